@@ -11,6 +11,7 @@
 #include <string.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -43,6 +44,12 @@ static bool meet(const struct need *need)
 	return setrlimit(need->resource, &limit) == 0;
 }
 
+/* musl has sched_setscheduler(2) and sched_getscheduler(2), but they always fail. */
+static bool set_policy(long policy)
+{
+	return syscall(SYS_sched_setscheduler, 0, policy, &(struct sched_param){0}) == 0;
+}
+
 /* Lifts the limits that this process has inherited, as far as the user may. */
 static void shed_limits(void)
 {
@@ -57,7 +64,7 @@ static void shed_limits(void)
 		limit.rlim_cur = limit.rlim_max;
 		setrlimit(resource, &limit);
 	}
-	sched_setscheduler(0, SCHED_OTHER, &(struct sched_param){0});
+	set_policy(SCHED_OTHER);
 	setpriority(PRIO_PROCESS, 0, 0);
 	/* The kernel ignores CPUs that do not exist or that this user may not use. */
 	memset(&all, 0xff, sizeof all);
@@ -72,16 +79,15 @@ static void shed_limits(void)
 /* The nice value that this user cannot lower, or 0. 20 stands for SCHED_IDLE. */
 static int lasting_nice(void)
 {
-	static const struct sched_param none;
 	int before = getpriority(PRIO_PROCESS, 0);
-	int policy = sched_getscheduler(0);
+	long policy = syscall(SYS_sched_getscheduler, 0);
 	int lasting = before > 0 && setpriority(PRIO_PROCESS, 0, 0) < 0 ? before : 0;
-	if (policy == SCHED_IDLE && sched_setscheduler(0, SCHED_OTHER, &none) < 0)
+	if (policy == SCHED_IDLE && !set_policy(SCHED_OTHER))
 		lasting = 20;
 	/* A command that runs here must get the original values. */
 	setpriority(PRIO_PROCESS, 0, before);
 	if (policy == SCHED_IDLE)
-		sched_setscheduler(0, policy, &none);
+		set_policy(policy);
 	return lasting;
 }
 

@@ -33,7 +33,7 @@ describe('an agent', async () => {
 
   test('has limits, priority and CPUs of its own', async () => {
     const script =
-      'ulimit -St 100; ulimit -Sn 30; ulimit -Sv 5000000; umask 0; exec taskset 1 $DSH -q true';
+      'ulimit -St 100; ulimit -Sn 30; ulimit -Sv 5000000; umask 0; exec chrt -b 0 taskset 1 $DSH -q true';
     const { status } = await ending(scene.shell(isRoot ? `renice 5 $$; ${script}` : script));
     expect(status).toBe(0);
     const [agent] = findAgents(scene.agentPath);
@@ -47,6 +47,7 @@ describe('an agent', async () => {
     expect(cpusOf(state)).toBe(cpusOf(readFileSync('/proc/self/status', 'utf8')));
     const fields = readFileSync(`/proc/${agent!.pid}/stat`, 'latin1').split(') ')[1]!.split(' ');
     expect(fields[19 - 3]).toBe(isRoot ? '0' : `${getPriority()}`);
+    expect(fields[41 - 3], 'the scheduling policy').toBe('0');
   });
 
   test('that keeps limits serves those who have the same', async () => {
