@@ -93,6 +93,8 @@ export function serveClient(socket: Socket, services: Services, onEnd: () => voi
 
   return {
     end() {
+      // Nothing has run for a client that was not greeted, so it turns to the next agent.
+      if (!isGreeted) return link.destroy();
       command?.end('the dsh agent was stopped');
       close();
       socket.destroySoon();

@@ -104,6 +104,7 @@ describe('an agent ends', () => {
     const local = scene.run('true', { exclude: ['h2', 'hung'] });
     await local.take('run-here');
     const pid = Number(/runner (\d+)/.exec(await runner.takeOutput('.\n'))![1]);
+    await waiting.take('hello');
     scene.agent.end();
     const lost = await runner.takeEnd();
     expect(lost).toMatchObject({ type: 'lost', pid: expect.any(Number) as number });

@@ -69,7 +69,7 @@ describeWith([...ofAll] as never, 'a new user', () => {
     expect(own).toMatch(/^tar /);
     const printed = await follow('ben', `${own}${project}\n${program}\n${examples}`);
     expect(printed).toContain(`2 nodes, ${checkCount} checks: no problems\n`);
-    expect(printed).toContain('dsh gcc');
+    expect(printed).toMatch(/^cc +a\.o +-o a$/m);
     expect(printed).toContain('simulated\n');
     expect(printed).toContain('train.py on GPU 0\n');
   });
