@@ -20,6 +20,12 @@ void outcome_not_started(struct outcome *outcome, const char *format, ...)
 	errno = error;
 }
 
+void outcome_failed(struct outcome *outcome, const struct failure *failure)
+{
+	outcome_not_started(outcome, "%s", failure->message);
+	outcome->value = (int)failure->reason;
+}
+
 void outcome_lost(struct outcome *outcome, const char *format, ...)
 {
 	va_list values;

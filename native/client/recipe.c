@@ -1,6 +1,5 @@
 #include "recipe.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,6 +11,7 @@
 #include "line-costs.h"
 #include "line-kind.h"
 #include "memory.h"
+#include "plain-line.h"
 #include "program.h"
 
 /* The kind of the line that this process belongs to, while that line is measured. */
@@ -42,9 +42,10 @@ static char **name_real_shell(int *count, char *words[])
 
 static _Noreturn void execute_words(char *words[])
 {
-	execvp(words[0], words);
+	struct failure failure;
 	struct outcome outcome;
-	outcome_not_started(&outcome, "%s: %s", words[0], strerror(errno));
+	become_program(words, &failure);
+	outcome_failed(&outcome, &failure);
 	outcome_finish(&outcome);
 }
 
@@ -56,22 +57,11 @@ static const char *find_line(int count, char *words[])
 	return is_line ? words[count - 1] : NULL;
 }
 
-/*
- * The words of a line that only calls a program, so that it needs no shell. make does the same without us. Returns
- * NULL for any other line.
- */
-static char **split_plain_line(const char *line)
+/* With another shell or other flags, make always starts the shell. */
+static bool is_usual_call(int count, char *words[])
 {
-	static const char plain[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789 \t_-+./,:@%=";
-	if (line[strspn(line, plain)] != '\0')
-		return NULL;
-	char **words = allocate(strlen(line) / 2 + 2, sizeof(char *));
-	char *word = strtok(copy_text(line), " \t");
-	for (size_t count = 0; word != NULL; word = strtok(NULL, " \t"))
-		words[count++] = word;
-	/* A shell would do something else with `name=value`, or with one of its own commands. */
-	bool is_call = words[0] != NULL && strchr(words[0], '=') == NULL && is_program(words[0]);
-	return is_call ? words : NULL;
+	return count == 3 && strcmp(words[0], usual_shell) == 0 &&
+	       (strcmp(words[1], "-c") == 0 || strcmp(words[1], "-ec") == 0);
 }
 
 static bool open_costs(uint64_t kind)
@@ -128,7 +118,7 @@ const struct options *read_line(int count, char *words[])
 	if (line == NULL || !open_costs(line_kind(line)))
 		execute_words(words);
 	keep_outer_line();
-	char **call = strcmp(words[0], usual_shell) == 0 ? split_plain_line(line) : NULL;
+	char **call = is_usual_call(count, words) ? split_plain_line(line) : NULL;
 	words = call != NULL ? call : words;
 	enum line_cost cost = line_calls_make(line) ? LINE_IS_SHORT : line_cost(&costs);
 	if (cost == LINE_IS_SHORT || (cost == LINE_IS_LONG && has_input()))

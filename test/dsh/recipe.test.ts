@@ -1,7 +1,8 @@
 /** The recipe shell: which lines run here, and which ones dsh sends. */
 import { spawn } from 'node:child_process';
-import { linkSync, rmSync } from 'node:fs';
+import { linkSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { type ClientEnd, ending, prepareClient } from './client.ts';
 import { startTestAgent, type TestAgent } from './test-agent.ts';
@@ -111,6 +112,24 @@ describe('a line of a recipe', () => {
     const end = await run(`${busy('second')}; make --version`);
     expect(end.stdout).toContain('GNU Make');
   });
+});
+
+test('random lines print the same as when make starts them itself', async () => {
+  writeFileSync(`${dsh.directory}/bare`, 'printf "<%s>" "$@"; echo\n', { mode: 0o755 });
+  const program = fc.constantFrom('echo', 'echo -e', './bare', 'a=b echo', "'echo'");
+  const plain = [' ', ' ', '\t', 'a', '=', "'' ", "'b\\t; c'", '\\\\t', '\\ ', '\\;', '\\\n\t'];
+  const rest = fc.array(fc.constantFrom(...plain, '"d\\te"', '~', '!', '#'), { maxLength: 6 });
+  const lines = fc.sample(fc.tuple(program, rest), 300);
+  const recipe = lines.map(([name, pieces]) => `\t-${name} ${pieces.join('')}z\n`).join('');
+  writeFileSync(`${dsh.directory}/Makefile`, `all:\n${recipe}`);
+  // Each line has input, so none leaves this machine.
+  const make = (words: string) => ending(dsh.shell(`make ${words} <Makefile`));
+  expect(await make(`SHELL=${shell}`)).toEqual(await make(''));
+});
+
+test('messages of many lines do not mix', async () => {
+  const script = `for i in $(seq 200); do ${shell} --as=no-shell & done 2>&1 | sort -u`;
+  expect((await ending(dsh.shell(script))).stdout).toBe('dsh: no-shell: command not found\n');
 });
 
 test('another shell gets its lines back', async () => {
