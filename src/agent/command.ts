@@ -51,10 +51,11 @@ export function startCommand(
   reply: (frame: Frame) => void,
   services: Services,
 ): Command {
+  const { lines, placer, refusals } = services;
   const relay = createRelay(reply);
   const call: PlacedCall = {
     line: request.isLine
-      ? services.lines.take(() => services.placer.countPlaces(request))
+      ? lines.take(() => placer.listNodes(request, refusals.find(request)?.nodes))
       : undefined,
     request,
     relay,

@@ -1,5 +1,5 @@
 /** Where a command runs: asks dshd, and handles the case that there is none. */
-import { availableParallelism, hostname } from 'node:os';
+import { availableParallelism, hostname, loadavg } from 'node:os';
 import type { GrantedGpu } from '../core/gpus.ts';
 import { type JobLabel, LABEL_COMMAND_MAX } from '../core/wire/wishes.ts';
 import { explainChoice } from '../core/placement/explain.ts';
@@ -7,6 +7,7 @@ import { peekArguments } from '../core/wire/command.ts';
 import type { DaemonLink } from '../node/control-client.ts';
 import { readUser } from '../node/user.ts';
 import { createDshd, type Dshd, type Reservation } from './dshd.ts';
+import type { NodeLoad } from './lines.ts';
 import type { JobRequest } from './request.ts';
 import type { WaitingNotice } from './waiting-notice.ts';
 
@@ -48,8 +49,8 @@ export interface Placer {
     isOnlyHere: boolean,
     waiting: WaitingNotice | undefined,
   ): Promise<Place>;
-  /** How many commands with one CPU each keep all nodes busy. */
-  countPlaces(request: JobRequest): Promise<number>;
+  /** This node, and the others that take commands. */
+  listNodes(request: JobRequest, excluded?: readonly string[]): Promise<readonly NodeLoad[]>;
   close(): void;
 }
 
@@ -105,11 +106,12 @@ export function createPlacer(): Placer {
       if (here && !gpus) return stayHere(request, chosen);
       return { kind: 'node', destination, gpus, isHere: here, ...chosen };
     },
-    async countPlaces(request) {
+    async listNodes(request, excluded = []) {
       const found = await findDaemon(request).ask((link) => link.nodes());
-      const nodes = found.link ? found.reply : [{ cpus: availableParallelism(), cost: 0 }];
-      const usable = nodes.filter(({ cost }) => cost !== null);
-      return usable.reduce((sum, { cpus }) => sum + Math.ceil(cpus) + 2, 0);
+      if (!found.link) return [{ cpus: availableParallelism(), load: loadavg()[0]! }];
+      return found.reply.filter(
+        ({ name, state, self }) => self || (state === 'ok' && !excluded.includes(name)),
+      );
     },
     close() {
       for (const daemon of daemons.values()) daemon.close();
