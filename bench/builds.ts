@@ -10,8 +10,6 @@ import { timeInTurn } from './timing.ts';
 export interface Contender {
   readonly name: string;
   readonly ways: readonly Way[];
-  /** How often it builds. Default: as the plan says. */
-  readonly rounds?: number;
   /** Prepares each of its builds, and cleans up. */
   around?<T>(build: () => Promise<T>): Promise<T>;
 }
@@ -72,10 +70,8 @@ export async function timeBuilds(
 ): Promise<BuildResults> {
   const seconds = new Map<string, number[]>(contenders.map(({ name }) => [name, []]));
   const load = new Map<string, number[]>(contenders.map(({ name }) => [name, []]));
-  const most = Math.max(rounds, ...contenders.map((each) => each.rounds ?? rounds));
-  for (let round = 1; round <= setting.count(most, 1); round += 1) {
-    for (const { name, ways, around, ...own } of contenders) {
-      if (round > (own.rounds ?? rounds)) continue;
+  for (let round = 1; round <= setting.count(rounds, 1); round += 1) {
+    for (const { name, ways, around } of contenders) {
       const way = ways[0]!;
       const build = (): Promise<Observed<number>> => timeBuild(setting, lab, tree, way);
       const seen = await (around ? around(build) : build());

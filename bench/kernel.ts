@@ -2,10 +2,18 @@
 import { ALONE, chooseWays, compareBuilds, DSH_MAKE, timeBuilds } from './builds.ts';
 import { type BuildResults, type Contender, waysOf } from './builds.ts';
 import { scale } from './figure.ts';
-import { KERNEL_BUILD, kernelNeeds, startKernelLab, whileApart } from './kernel-lab.ts';
+import {
+  KERNEL_BUILD,
+  type KernelLab,
+  kernelNeeds,
+  startKernelLab,
+  whileApart,
+} from './kernel-lab.ts';
 import { startCompilers } from './peers/compilers.ts';
+import { type Builds, compareResults, readResults } from './results.ts';
 import { makeRow, type Row } from './row.ts';
 import type { Setting } from './setting.ts';
+import { runStep } from './source-tree.ts';
 
 const GOALS = { overOneHost: 4.5, overCompilers: 2.8 };
 const APART_OVER_ONE_HOST = 4.3;
@@ -14,29 +22,65 @@ const ANY_JOBS_MOST = 1.02;
 const ANY_JOBS = 'any number of jobs';
 const APART = 'nothing shared';
 
-const jobs = [8, 12, 16];
+/** Without these, the kernel notes when and where it was built. */
+const environment = {
+  KBUILD_BUILD_TIMESTAMP: '2026-01-01',
+  KBUILD_BUILD_HOST: 'h1',
+  KBUILD_BUILD_VERSION: '1',
+};
+
 const contenders: readonly Contender[] = [
-  { name: ALONE, ways: waysOf([2]) },
   { name: 'CC="dsh gcc"', ways: waysOf([8, 10], { prefix: 'dsh' }) },
-  // These two differ so little that each builds twice.
-  { name: DSH_MAKE, ways: waysOf(jobs, { program: DSH_MAKE }), rounds: 2 },
-  { name: ANY_JOBS, ways: waysOf([500], { program: DSH_MAKE }), rounds: 2 },
+  { name: DSH_MAKE, ways: waysOf([8, 12, 16], { program: DSH_MAKE }) },
+  { name: ANY_JOBS, ways: waysOf([500], { program: DSH_MAKE }) },
 ];
 
 export async function benchKernel(setting: Setting): Promise<readonly Row[]> {
   if (!setting.has('kernel', kernelNeeds)) return [];
   const kernelLab = await startKernelLab(setting);
   const { lab, nodes, kernel, tree } = kernelLab;
-  const apart: Contender = {
-    name: APART,
-    ways: waysOf(jobs.slice(1, 2), { program: DSH_MAKE }),
-    around: (build) => whileApart(kernelLab, build),
-  };
+  const builds: Partial<Builds> = {};
+  const [alone, apart] = makeCompared(kernelLab, builds);
   const peers = await startCompilers(setting, lab, nodes, ['distcc', 'icecc']);
   // With all of the kernel, to find the best number of jobs would take an hour.
   const trial = kernel.part('kernel/time');
-  const all = await chooseWays(setting, lab, [...contenders, apart, ...peers], trial);
-  return makeRows(await timeBuilds(setting, lab, all, { tree, rounds: 1 }));
+  const all = await chooseWays(setting, lab, [alone, ...contenders, apart, ...peers], trial);
+  const rows = makeRows(await timeBuilds(setting, lab, all, { tree, rounds: 1 }));
+  const { here, there, later } = builds;
+  if (!here || !there || !later) return rows;
+  return [...rows, compareResults(['kernel', APART], { here, there, later })];
+}
+
+/** The two contenders that note in `builds` what they have made. */
+function makeCompared(
+  kernelLab: KernelLab,
+  builds: Partial<Builds>,
+): readonly [Contender, Contender] {
+  const { directory, make } = kernelLab.tree;
+  const alone: Contender = {
+    name: ALONE,
+    ways: waysOf([2], { environment }),
+    async around(build) {
+      const result = await build();
+      builds.here = readResults(directory);
+      return result;
+    },
+  };
+  const apart: Contender = {
+    name: APART,
+    ways: waysOf([16], { program: DSH_MAKE, environment }),
+    async around(build) {
+      const result = await whileApart(kernelLab, build);
+      builds.there = readResults(directory);
+      await runStep(make({ jobs: 2 }), {
+        directory,
+        environment: { ...process.env, ...environment },
+      });
+      builds.later = readResults(directory);
+      return result;
+    },
+  };
+  return [alone, apart];
 }
 
 function makeRows({ seconds, load }: BuildResults): readonly Row[] {

@@ -19,6 +19,7 @@ import { formatTable, type RecordedRow, type Row } from './row.ts';
 import { type Extent, openSetting, type Setting } from './setting.ts';
 import { benchNfs } from './nfs.ts';
 import { benchOnce } from './once.ts';
+import { benchSame } from './same-builds.ts';
 import { benchStream } from './stream.ts';
 import { benchTerminal } from './terminal.ts';
 import { benchThroughput } from './throughput.ts';
@@ -31,6 +32,7 @@ const benches: Readonly<Record<string, (setting: Setting) => Promise<readonly Ro
   build: benchBuild,
   kernel: benchKernel,
   apart: benchApart,
+  same: benchSame,
   files: benchFiles,
   growth: benchGrowth,
   stream: benchStream,

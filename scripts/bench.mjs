@@ -26,9 +26,17 @@ const ofBench = {
   build: [{ name: 'dpkg-dev', program: 'dpkg-source' }, ...compilers],
   kernel: [...kernelPackages, ...compilers],
   apart: kernelPackages,
+  same: ['build-essential', 'debhelper', 'cmake', 'bison', 'help2man', 'texinfo'].map((name) => ({
+    name,
+  })),
   nfs: nfsPackages,
   usage: compilers.slice(0, 1),
   terminal: [{ name: 'tmux', program: 'tmux' }],
+};
+
+const sourcesOfBench = {
+  build: ['lua5.4'],
+  same: ['lua5.4', 'zlib', 'bash', 'hello', 'cjson', 'tree'],
 };
 
 try {
@@ -48,7 +56,9 @@ function missing(words) {
     ...hostPackages,
     ...names.flatMap((name) => ofBench[name]),
   ]);
-  const sources = isWanted('build') ? ensureDebianSources() : [];
+  const sources = ensureDebianSources({
+    names: [...new Set(names.flatMap((name) => sourcesOfBench[name] ?? []))],
+  });
   const user = process.getuid() === 0 ? [] : ['root'];
   return [...user, ...packages, ...sources.map((name) => `source:${name}`)];
 }
