@@ -113,6 +113,6 @@ int main(int count, char *words[])
 		is_recipe_shell(words[0]) ? read_line(count, words) : read_options(count, words);
 	run(options, &outcome);
 	if (options->is_line)
-		note_line(&outcome);
+		finish_line(&outcome);
 	outcome_finish(&outcome);
 }

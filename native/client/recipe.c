@@ -8,11 +8,13 @@
 #include <unistd.h>
 
 #include "agent-socket.h"
+#include "complain.h"
 #include "line-costs.h"
 #include "line-kind.h"
 #include "memory.h"
 #include "plain-line.h"
 #include "program.h"
+#include "signals.h"
 
 /* The kind of the line that this process belongs to, while that line is measured. */
 static const char measured_line[] = "DSH_LINE";
@@ -134,7 +136,7 @@ const struct options *read_line(int count, char *words[])
 	return options;
 }
 
-void note_line(const struct outcome *outcome)
+_Noreturn void finish_line(const struct outcome *outcome)
 {
 	/* On another node, a server in the background would end with its line. */
 	if (outcome->has_left_processes)
@@ -144,4 +146,9 @@ void note_line(const struct outcome *outcome)
 		line_cost_note(&costs, outcome->cpu_ms);
 	else
 		line_cost_forget(&costs);
+	if (outcome->verdict != VERDICT_LOST)
+		outcome_finish(outcome);
+	/* Its target may be half written. make removes that only after a signal, and would use it next time. */
+	complain("%s", outcome->message);
+	die_by_signal(SIGHUP);
 }

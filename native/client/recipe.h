@@ -17,7 +17,7 @@ bool is_recipe_shell(const char *program);
  * Returns how dsh has to run any other line.
  */
 const struct options *read_line(int count, char *words[]);
-/* Remembers what the line has cost. */
-void note_line(const struct outcome *outcome);
+/* Remembers what the line has cost, and ends this process as the line ended. */
+_Noreturn void finish_line(const struct outcome *outcome);
 
 #endif

@@ -1,6 +1,6 @@
 /** The recipe shell: which lines run here, and which ones dsh sends. */
 import { spawn } from 'node:child_process';
-import { linkSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, linkSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
@@ -58,6 +58,18 @@ describe('a line of a recipe', () => {
     client.send({ type: 'usage', cpuMs: 1 });
     client.send({ type: 'exited', status: 0 });
     expect(await ending(other)).toMatchObject({ status: 0 });
+  });
+
+  test('that is lost leaves no half of its target for the next make', async () => {
+    const line = `${busy('first')}; true`;
+    await run(line);
+    writeFileSync(`${dsh.directory}/Makefile`, `half: ; ${line.replaceAll('$', '$$$$')}`);
+    const make = dsh.shell(`make SHELL=${shell}`);
+    const client = await agent.accept();
+    writeFileSync(`${dsh.directory}/half`, '');
+    client.send({ type: 'lost', pid: 7, message: 'h2: contact was lost' });
+    expect((await ending(make)).stderr).toContain('dsh: h2: contact was lost');
+    expect(existsSync(`${dsh.directory}/half`)).toBe(false);
   });
 
   test('gives its place back when it ends, whatever it leaves running', async () => {
