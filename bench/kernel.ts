@@ -10,7 +10,7 @@ import {
   whileApart,
 } from './kernel-lab.ts';
 import { startCompilers } from './peers/compilers.ts';
-import { type Builds, compareResults, readResults } from './results.ts';
+import { type Builds, compareResults, readResults, type Results } from './results.ts';
 import { makeRow, type Row } from './row.ts';
 import type { Setting } from './setting.ts';
 import { runStep } from './source-tree.ts';
@@ -62,7 +62,7 @@ function makeCompared(
     ways: waysOf([2], { environment }),
     async around(build) {
       const result = await build();
-      builds.here = readResults(directory);
+      builds.here = readObjects(directory);
       return result;
     },
   };
@@ -71,16 +71,23 @@ function makeCompared(
     ways: waysOf([16], { program: DSH_MAKE, environment }),
     async around(build) {
       const result = await whileApart(kernelLab, build);
-      builds.there = readResults(directory);
+      builds.there = readObjects(directory);
       await runStep(make({ jobs: 2 }), {
         directory,
         environment: { ...process.env, ...environment },
       });
-      builds.later = readResults(directory);
+      builds.later = readObjects(directory);
       return result;
     },
   };
   return [alone, apart];
+}
+
+/** Without the tool for the configuration: make builds that only if the build before had another CC. */
+function readObjects(directory: string): Results {
+  return new Map(
+    [...readResults(directory)].filter(([path]) => !path.includes('/scripts/kconfig/')),
+  );
 }
 
 function makeRows({ seconds, load }: BuildResults): readonly Row[] {
