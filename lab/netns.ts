@@ -4,10 +4,12 @@
  */
 import { existsSync, writeFileSync } from 'node:fs';
 import { type Lab, type LabOptions, startCluster, type Tier } from './cluster.ts';
+import { runCommand } from './command.ts';
 import { LAB_VARIABLE } from './configuration.ts';
 import type { Journal, LabHost } from './host.ts';
 import { createNetnsMachine, startInit, writeEntrance } from './netns-machine.ts';
 import { connectHost, cutCableFor, netnsNetwork, setCable, startWire } from './netns-wire.ts';
+import { ports } from './network.ts';
 import type { ProcessIdentity } from './process-table.ts';
 import { createQuotas } from './quota.ts';
 import { projectDirectory } from './project.ts';
@@ -27,6 +29,8 @@ export interface NetnsHost extends LabHost {
   /** From now on, packets to and from the host are lost without notice. */
   cut(): Promise<void>;
   mend(): Promise<void>;
+  /** Replaces the host's firewall by these chains of nft(8), such as `onlySsh`. */
+  filter(chains: string): Promise<void>;
   /** Cuts and mends. */
   cutFor(durationMs: number): Promise<void>;
 }
@@ -41,13 +45,14 @@ export async function startNetnsLab(options: NetnsOptions): Promise<NetnsLab> {
     throw new Error('a netns lab makes namespaces, which needs root: run it as root');
   }
   let wire: number;
+  const inits = new Map<string, number>();
   const lab = await startCluster(
     {
       remoteShell: (directory) => `ssh -F ${directory}/ssh_config`,
       claimNetwork: async () => netnsNetwork,
       async boot(directory, places, journal) {
         wire = await startOwnWire(directory, journal);
-        return bootHosts(directory, places, journal, { wire, ...options });
+        return bootHosts(directory, places, journal, { wire, inits, ...options });
       },
       prepare: prepareSshd,
     },
@@ -58,12 +63,22 @@ export async function startNetnsLab(options: NetnsOptions): Promise<NetnsLab> {
     ...host,
     cut: () => setCable(wire, host.name, 'down'),
     mend: () => setCable(wire, host.name, 'up'),
+    filter: (chains: string) => filterPackets(inits.get(host.name)!, chains),
     cutFor: (durationMs: number) => cutCableFor(wire, host.name, durationMs),
   }));
   // Uses `lab.host` for its error message about unknown names.
   const host = (name: string): NetnsHost =>
     hosts.find((each) => each.name === lab.host(name).name)!;
   return { ...lab, hosts, host };
+}
+
+export const onlySsh = `chain input { type filter hook input priority 0; policy drop
+  iif lo accept; tcp dport ${ports.ssh} accept; tcp sport ${ports.ssh} accept; }`;
+
+async function filterPackets(init: number, chains: string): Promise<void> {
+  const rules = `flush ruleset; table inet firewall {\n${chains}\n}`;
+  const { status, stderr } = await runCommand(['nsenter', `-t${init}`, '--net', 'nft', rules]);
+  if (status !== 0) throw new Error(`nft: ${stderr.trim()}`);
 }
 
 export function isInNamespaces(record: LabRecord): boolean {
@@ -94,7 +109,13 @@ async function bootHosts(
   directory: string,
   places: Parameters<Tier['boot']>[1],
   journal: Journal,
-  { wire, quotaPercent, isApart, otherRelease }: { readonly wire: number } & Partial<NetnsOptions>,
+  {
+    wire,
+    inits,
+    quotaPercent,
+    isApart,
+    otherRelease,
+  }: { readonly wire: number; readonly inits: Map<string, number> } & Partial<NetnsOptions>,
 ): ReturnType<Tier['boot']> {
   const names = places.map(({ name }) => name);
   const tasksFiles =
@@ -103,7 +124,6 @@ async function bootHosts(
   const lines = places.map(({ name, address }) => `${address} ${name}\n`);
   writeFileSync(hostsFile, `127.0.0.1 localhost\n${lines.join('')}`);
 
-  const inits = new Map<string, number>();
   for (const place of places) {
     const root = place.name === otherRelease ? 'debian-other' : 'debian';
     const ownRoot = isApart ? [findDebianRoot(root), directory] : [];

@@ -3,6 +3,7 @@
  */
 #include <errno.h>
 #include <signal.h>
+#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -22,13 +23,18 @@ const char program_name[] = "dsh";
  * Call it if there is no agent; errno says why. In a sandbox that forbids what an agent needs, the command
  * runs here, as without a daemon. Options that ask for a cluster prevent that.
  */
-static enum relay_end do_without_agent(const struct options *options, const struct outcome *outcome)
+static enum relay_end do_without_agent(const struct options *options, struct outcome *outcome)
 {
 	bool is_forbidden = errno == EPERM || errno == EACCES || errno == EROFS;
 	bool needs_cluster = options->requires_cluster || options->waits || options->is_detached ||
 	                     options->only.count > 0;
-	if (!options->is_line && (!is_forbidden || needs_cluster))
+	if (!options->may_run_here && (!is_forbidden || needs_cluster)) {
+		size_t length = strlen(outcome->message);
+		if (is_forbidden)
+			snprintf(outcome->message + length, sizeof outcome->message - length,
+			         "; in a sandbox, allow Unix sockets");
 		return RELAY_NOT_GREETED;
+	}
 	if (!options->is_quiet)
 		complain("%s; running here", outcome->message);
 	return RELAY_RUN_HERE;

@@ -108,3 +108,24 @@ void read_nodes(const char *name, const char *text, struct list *list)
 		refuse("%s '%s': expected names of nodes", name, text);
 	list_add(list, text);
 }
+
+char **shell_command(const char *text, char **words)
+{
+	static char shell[] = "/bin/sh", flag[] = "-c", name[] = "sh";
+	size_t count = 0;
+	while (words[count] != NULL)
+		count += 1;
+	char **command = allocate(count + 5, sizeof(char *));
+	command[0] = shell;
+	command[1] = flag;
+	command[2] = (char *)text;
+	command[3] = name;
+	memcpy(command + 4, words, (count + 1) * sizeof(char *));
+	return command;
+}
+
+const char *read_variable(const char *name)
+{
+	const char *value = getenv(name);
+	return value == NULL || value[0] == '\0' ? NULL : value;
+}

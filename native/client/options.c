@@ -5,8 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "memory.h"
-
 enum {
 	/* An NFS client caches attributes for at most 60 s (acregmax, acdirmax). */
 	COHERENCE_MS = 60000,
@@ -19,7 +17,7 @@ enum {
 
 #define NOT_GIVEN UINT64_MAX
 
-static struct options given = {.cpus = 1, .coherence = COHERENCE_NOT_GIVEN, .coherence_ms = NOT_GIVEN};
+static struct options given = {.coherence = COHERENCE_NOT_GIVEN, .coherence_ms = NOT_GIVEN};
 static bool wants_terminal, wants_no_terminal;
 static const char *shell_text;
 
@@ -60,7 +58,7 @@ static const struct rule {
 	{'v', "--verbose", NULL, "print the chosen node; -vv: and why", VERBOSE, &given.verbosity},
 	{'H', "--host", " NODE[,NODE...]", "use only these nodes", NODES, &given.only},
 	{'x', "--exclude", " NODE[,NODE...]", "use none of these nodes", NODES, &given.excluded},
-	{0, "--cpus", " N", "reserve N CPUs (default: 1)", COUNT, &given.cpus},
+	{0, "--cpus", " N", "reserve N CPUs (default: 1); with --wait, until the end", COUNT, &given.cpus},
 	{0, "--mem", " SIZE", "require so much free memory: 512M, 2G", SIZE, &given.memory_bytes},
 	{0, "--mem-limit", " SIZE",
 	 "as --mem, and end the command if it takes more", SIZE, &given.memory_limit},
@@ -83,6 +81,7 @@ static const struct rule {
 	{0, "--sh", " TEXT", "run /bin/sh -c TEXT; arguments become $1, $2...", TEXT, &shell_text},
 	{0, "--require-cluster", NULL,
 	 "fail without a dshd, instead of running here", SWITCH, &given.requires_cluster},
+	{0, "--or-here", NULL, "run here instead of failing if there is no place", SWITCH, &given.may_run_here},
 	{0, "--retry", " N",
 	 "run again up to N times if the connection is lost", COUNT_OR_ZERO, &given.retries},
 	{0, "--coherence", " WHEN",
@@ -231,29 +230,6 @@ static char **read_arguments(int count, char *words[])
 	return words + optind;
 }
 
-/* `--sh TEXT WORD...` is /bin/sh -c TEXT sh WORD... */
-static char **shell_command(const char *text, char **words)
-{
-	static char shell[] = "/bin/sh", flag[] = "-c", name[] = "sh";
-	size_t count = 0;
-	while (words[count] != NULL)
-		count += 1;
-	char **command = allocate(count + 5, sizeof(char *));
-	command[0] = shell;
-	command[1] = flag;
-	command[2] = (char *)text;
-	command[3] = name;
-	memcpy(command + 4, words, (count + 1) * sizeof(char *));
-	return command;
-}
-
-/* An empty variable counts as unset. */
-static const char *read_variable(const char *name)
-{
-	const char *value = getenv(name);
-	return value == NULL || value[0] == '\0' ? NULL : value;
-}
-
 /* Variables and defaults say what the options leave open. */
 static void complete_options(void)
 {
@@ -283,10 +259,23 @@ static void combine_options(void)
 		refuse("--detach has no --timeout; use dsh --detach timeout SECONDS COMMAND");
 	if (given.gpu_memory_bytes > 0 && given.gpus == 0)
 		refuse("--gpu-mem needs --gpus N");
+	if (given.may_run_here && (given.gpus > 0 || given.is_detached || given.requires_cluster))
+		refuse("--or-here does not go with --gpus, --detach or --require-cluster");
 	bool has_none = wants_no_terminal || given.is_detached;
 	given.terminal = wants_terminal ? TERMINAL_ALWAYS : has_none ? TERMINAL_NEVER : TERMINAL_AUTO;
 	given.has_no_input |= given.is_detached;
 	given.waits |= given.gpus > 0;
+}
+
+/* A command inside one that holds CPUs uses those. It would wait for them for ever. */
+static void plan_cpus(void)
+{
+	static const char inside[] = "DSH_HOLDS_CPUS";
+	given.waits &= given.gpus > 0 || read_variable(inside) == NULL;
+	given.holds_cpus = given.waits && given.cpus > 0 && given.gpus == 0;
+	if (given.holds_cpus)
+		setenv(inside, "1", true);
+	given.cpus = given.cpus > 0 ? given.cpus : 1;
 }
 
 const struct options *read_options(int count, char *words[])
@@ -295,5 +284,6 @@ const struct options *read_options(int count, char *words[])
 	given.command = shell_text == NULL ? rest : shell_command(shell_text, rest);
 	complete_options();
 	combine_options();
+	plan_cpus();
 	return &given;
 }

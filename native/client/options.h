@@ -39,11 +39,15 @@ struct options {
 	/* The command goes on by itself. */
 	bool is_detached;
 	bool keeps_output;
-	/* It is a line of a Makefile, and runs here if it can run nowhere else. */
+	/* It runs here if it gets no place. */
+	bool may_run_here;
+	/* It is a line of a Makefile. */
 	bool is_line;
 	/* That line runs here, to see what it costs. */
 	bool is_measured;
 	uint64_t cpus;
+	/* They count as busy until the command ends. */
+	bool holds_cpus;
 	uint64_t memory_bytes;
 	/* 0: no limit. */
 	uint64_t memory_limit;
@@ -87,6 +91,10 @@ uint64_t read_size(const char *name, const char *text);
 /* In milliseconds. */
 uint64_t read_duration(const char *name, const char *text);
 enum coherence_wish read_coherence(const char *name, const char *text);
+/* An empty variable counts as unset: NULL. */
+const char *read_variable(const char *name);
+/* `--sh TEXT WORD...` is /bin/sh -c TEXT sh WORD... */
+char **shell_command(const char *text, char **words);
 /* Adds names of nodes to the list. */
 void read_nodes(const char *name, const char *text, struct list *list);
 void list_add(struct list *list, const char *value);

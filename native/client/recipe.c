@@ -109,7 +109,7 @@ static struct options *options_for(char *words[])
 	all[0] = name;
 	memcpy(all + 1, words, (size_t)count * sizeof(char *));
 	options = *read_options(count + 1, all);
-	options.is_line = true;
+	options.is_line = options.may_run_here = true;
 	return &options;
 }
 

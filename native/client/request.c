@@ -33,6 +33,9 @@ enum {
 	TAG_NODE_DIRECTORY = 56,
 	TAG_NODE_SYSTEM = 57,
 	TAG_IS_LINE = 58,
+	TAG_IS_HELD = 59,
+	TAG_MAY_RUN_HERE = 60,
+	TAG_IS_UNDER_MAKE = 61,
 };
 
 static void put_terminal(struct buffer *buffer, const struct terminal *terminal)
@@ -147,6 +150,9 @@ static void put_request(struct request *request, const char *directory)
 		put_number(buffer, TAG_WAIT_MS, options->wait_ms);
 	put_number_if(buffer, TAG_IS_DETACHED, options->is_detached);
 	put_number_if(buffer, TAG_IS_LINE, options->is_line);
+	put_number_if(buffer, TAG_IS_HELD, options->holds_cpus);
+	put_number_if(buffer, TAG_MAY_RUN_HERE, options->may_run_here);
+	put_number_if(buffer, TAG_IS_UNDER_MAKE, options->waits && getenv("MAKELEVEL") != NULL);
 	put_number(buffer, TAG_SESSION, (uint64_t)getsid(0));
 	put_number_if(buffer, TAG_VERBOSITY, options->verbosity);
 	put_number_if(buffer, TAG_REQUIRE_CLUSTER, options->requires_cluster);

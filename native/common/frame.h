@@ -87,6 +87,7 @@ enum command_tag {
 	TAG_SEARCH = 26,
 	TAG_GROUPS = 27,
 	TAG_ONE_OUTPUT = 28,
+	TAG_GUEST_NICE = 29,
 	TAG_COUNT,
 };
 

@@ -172,6 +172,8 @@ static void read_numbers(struct command *command, const struct field last[TAG_CO
 	command->umask = number(&last[TAG_UMASK], UMASK_DEFAULT) & 0777;
 	command->has_nice = nice < 2 * NICE_ORIGIN;
 	command->nice = command->has_nice ? (int)nice - NICE_ORIGIN : 0;
+	uint64_t guest_nice = number(&last[TAG_GUEST_NICE], UINT64_MAX);
+	command->guest_nice = guest_nice < NICE_ORIGIN ? (int)guest_nice : -1;
 	command->timeout_ms = number(&last[TAG_TIMEOUT_MS], 0);
 	command->keeps_output = number(&last[TAG_KEEP_OUTPUT], 0) == 1;
 	command->ignored_signals = number(&last[TAG_IGNORED_SIGNALS], 0);

@@ -35,6 +35,8 @@ struct command {
 	mode_t umask;
 	bool has_nice;
 	int nice;
+	/* guest.h; -1: the cluster file does not say. */
+	int guest_nice;
 	/* Indexed by resource, such as RLIMIT_CPU. */
 	struct limit limits[RLIM_NLIMITS];
 	/* Masks of the descriptors 0, 1 and 2; the others are pipes. */

@@ -15,6 +15,7 @@
 
 #include "complain.h"
 #include "descriptors.h"
+#include "guest.h"
 #include "job-folder.h"
 #include "program.h"
 
@@ -22,6 +23,7 @@ enum { PIECE_BYTES = 65536 };
 
 struct program {
 	char *const *arguments;
+	int guest_nice;
 	/* The command gets them back. */
 	sigset_t signals;
 	mode_t umask;
@@ -97,15 +99,16 @@ static void on_end(struct keeper *self)
 }
 
 /* Processes that the command leaves behind may go on printing, as they do after nohup(1). */
-_Noreturn static void keep_output(struct keeper *self)
+_Noreturn static void keep_output(struct keeper *self, int guest_nice)
 {
-	bool is_open = true;
+	bool is_open = true, is_lowered = false;
 	while (is_open || self->command != 0) {
 		struct pollfd watched[] = {
 			{.fd = is_open ? self->output : -1, .events = POLLIN},
 			{.fd = self->signals, .events = POLLIN},
 		};
-		if (poll(watched, 2, -1) < 0)
+		is_lowered = is_lowered || lower_session(guest_nice);
+		if (poll(watched, 2, is_lowered ? -1 : LOWER_SESSION_MS) < 0)
 			continue;
 		if (watched[0].revents)
 			is_open = read_output(self) != 0;
@@ -159,7 +162,7 @@ _Noreturn static void keep(struct job_folder *folder, struct program *program, i
 	if (begin(&self, program, report)) {
 		close(report);
 		let_go_of_standard();
-		keep_output(&self);
+		keep_output(&self, program->guest_nice);
 	}
 	failure_set(&failure, FAILURE_SPAWN_FAILED, "%s: %s", program->arguments[0], strerror(errno));
 	_exit(write(report, &failure, sizeof failure) < 0 ? 1 : 0);
@@ -173,15 +176,16 @@ _Noreturn static void tell_name(const struct job_folder *folder)
 	_exit(1);
 }
 
-void run_detached(char *const arguments[], const char *node, struct failure *failure)
+void run_detached(const struct command *command, struct failure *failure)
 {
+	char *const *arguments = command->arguments;
 	struct job_folder folder;
 	/* The files of the job are for its user alone, whatever the command's umask is. */
-	struct program program = {arguments, .umask = umask(077)};
+	struct program program = {arguments, command->guest_nice, .umask = umask(077)};
 	int report[2];
 	/* No file that is opened from now on may get the number of one that is closed. */
 	fill_standard_descriptors();
-	if (!job_folder_make(&folder, node, arguments, failure))
+	if (!job_folder_make(&folder, command->detached, arguments, failure))
 		return;
 	pid_t keeper = pipe2(report, O_CLOEXEC) < 0 ? -1 : fork();
 	if (keeper == 0)

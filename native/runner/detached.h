@@ -5,13 +5,12 @@
 #ifndef DSH_DETACHED_H
 #define DSH_DETACHED_H
 
-#include "frame.h"
+#include "command.h"
 
 /*
  * Starts the program as become_program does, but as a job that goes on by itself. Prints the job's
  * name and ends this process. Returns only if the program cannot be started.
- * `node` is the name of this machine.
  */
-void run_detached(char *const arguments[], const char *node, struct failure *failure);
+void run_detached(const struct command *command, struct failure *failure);
 
 #endif

@@ -33,6 +33,8 @@ struct job {
 	bool has_free_supervisor;
 	/* The view that the supervisor has joined; 0: none. */
 	uint64_t view;
+	/* The priority of the supervisor's session. */
+	int guest_nice;
 	/* 0 until it runs. */
 	pid_t command;
 	/* When to send STARTED; NEVER: it was sent, or the command does not run yet. */
@@ -59,6 +61,7 @@ struct spares {
 		int lease;
 		pid_t supervisor;
 		uint64_t view;
+		int guest_nice;
 	} list[SPARES_MAX];
 	size_t count;
 };

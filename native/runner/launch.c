@@ -10,6 +10,7 @@
 
 #include "detached.h"
 #include "directory-check.h"
+#include "guest.h"
 #include "host-variables.h"
 #include "lease.h"
 #include "memory.h"
@@ -130,6 +131,7 @@ static void run(const struct command *command, const struct endpoints *ends, int
 	/* It stays unchanged if this user may not have it here. */
 	if (command->has_nice)
 		setpriority(PRIO_PROCESS, 0, command->nice);
+	lower_process(command->guest_nice);
 	apply_limits(command);
 	set_signals(command);
 	/* A directory may have taken long to answer. */
@@ -138,7 +140,7 @@ static void run(const struct command *command, const struct endpoints *ends, int
 	if (command->is_search)
 		_exit(describe_directory(command->arguments));
 	if (command->detached != NULL)
-		run_detached(command->arguments, command->detached, failure);
+		run_detached(command, failure);
 	else
 		become_program(command->arguments, failure);
 }

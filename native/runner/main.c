@@ -10,6 +10,7 @@
 #include "complain.h"
 #include "descriptors.h"
 #include "runner.h"
+#include "tunnel.h"
 
 const char program_name[] = "dshexec";
 
@@ -74,6 +75,8 @@ int main(int count, char *words[])
 {
 	if (count == 2 && strcmp(words[1], "--serve") == 0)
 		return serve();
+	if (count == 3 && strcmp(words[1], "--tunnel") == 0)
+		return run_tunnel(words[2]);
 	if (count == 2 && strcmp(words[1], "--version") == 0)
 		return puts("dshexec " DSH_VERSION) < 0 ? EXIT_NOT_STARTED : 0;
 	complain("expected --serve or --version");

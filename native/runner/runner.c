@@ -11,6 +11,7 @@
 #include "command.h"
 #include "complain.h"
 #include "directory-check.h"
+#include "guest.h"
 #include "job.h"
 #include "link.h"
 #include "memory.h"
@@ -74,6 +75,8 @@ static void on_start(struct runner *runner, const struct frame *frame)
 		refuse(runner, frame->job, FAILURE_BAD_REQUEST, fault);
 		return;
 	}
+	if (command.guest_nice < 0)
+		command.guest_nice = command.is_search ? 0 : usual_guest_nice();
 	if (command.proof != NO_PROOF && !is_proof_valid(&runner->proofs, command.proof))
 		refuse(runner, frame->job, FAILURE_NO_DIRECTORY,
 		       "file systems were mounted there just now; try again");

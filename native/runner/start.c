@@ -24,6 +24,7 @@ static struct job *create(uint32_t number, const struct command *command,
 	job->terminal = ends->terminal;
 	job->announce_by_ms = NEVER;
 	job->view = command->view;
+	job->guest_nice = command->guest_nice;
 	job->keeps_output = command->keeps_output;
 	sink_init(&job->input, ends->input, number, 0);
 	job->input.is_terminal = (command->terminals & 1) != 0;
@@ -69,7 +70,7 @@ static bool use_spare(struct job *job, const struct frame *start, const struct c
 	                   start->length <= HANDED_BYTES_MAX;
 	for (size_t i = spares->count; is_possible && i-- > 0;) {
 		struct spare spare = spares->list[i];
-		if (spare.view != 0 && spare.view != command->view)
+		if ((spare.view != 0 && spare.view != command->view) || spare.guest_nice != command->guest_nice)
 			continue;
 		spares->count -= 1;
 		spares->list[i] = spares->list[spares->count];
@@ -99,7 +100,7 @@ void release_supervisor(struct job *job, struct spares *spares)
 		spares->count -= 1;
 		memmove(spares->list, spares->list + 1, spares->count * sizeof spares->list[0]);
 	}
-	spares->list[spares->count++] = (struct spare){job->lease, job->supervisor, job->view};
+	spares->list[spares->count++] = (struct spare){job->lease, job->supervisor, job->view, job->guest_nice};
 }
 
 struct job *job_start(const struct frame *start, const struct command *command, struct spares *spares,

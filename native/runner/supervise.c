@@ -36,6 +36,7 @@
 #include "clock.h"
 #include "command.h"
 #include "descriptors.h"
+#include "guest.h"
 #include "launch.h"
 #include "network-mount.h"
 #include "view.h"
@@ -178,6 +179,8 @@ _Noreturn static void give_up(struct supervisor *self, const struct command *com
 static int64_t next_deadline_ms(const struct supervisor *self)
 {
 	int64_t due_ms = self->end_word != 0 ? worker_due_ms(&self->files->worker) : NEVER;
+	if (!self->is_lowered)
+		due_ms = now_ms() + LOWER_SESSION_MS;
 	return due_ms < self->deadline_ms ? due_ms : self->deadline_ms;
 }
 
@@ -209,6 +212,7 @@ static void run(struct supervisor *self, struct endpoints *ends)
 			[SIGNALS] = {.fd = self->signals, .events = POLLIN},
 			[FILES] = {.fd = self->end_word != 0 ? self->files->worker.done : -1, .events = POLLIN},
 		};
+		self->is_lowered = self->is_lowered || lower_session(command->guest_nice);
 		if (poll(watched, WATCHED, ms_until(next_deadline_ms(self))) < 0)
 			continue;
 		if (watched[REPORT].revents)
@@ -256,6 +260,7 @@ _Noreturn void supervise(const struct command *command, struct endpoints *ends, 
 			.report = -1,
 			.signals = self.signals,
 			.terminal = self.terminal,
+			.is_lowered = self.is_lowered,
 			.timeout_ms = own.timeout_ms,
 			.deadline_ms = NEVER,
 			/* This is reported if the command cannot even be killed and so never returns a status. */
@@ -264,5 +269,6 @@ _Noreturn void supervise(const struct command *command, struct endpoints *ends, 
 		run(&self, ends);
 		command_free(&own);
 		take_over(&self, &own, ends);
+		own.guest_nice = command->guest_nice;
 	}
 }

@@ -27,6 +27,8 @@ struct supervisor {
 	 * this one, that would end its output.
 	 */
 	int terminal;
+	/* Its session has the priority that its commands should have (guest.h). */
+	bool is_lowered;
 	bool has_failed;
 	bool is_reaped;
 	/* The command has ended and left nothing behind, neither here nor below: it can take the next one. */

@@ -58,7 +58,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   // A plain object, since each access to process.env calls getenv(3), and a command needs many.
   const environment = { ...options.environment };
   const services: Services = {
-    placer: createPlacer(),
+    placer: createPlacer(withoutCallVariables(environment)),
     lines: createLines(),
     channels: createChannels(connectTimeoutMs),
     shared: createSharedDirectories(createMarkFiles(socketPath), createTurns()),

@@ -4,7 +4,7 @@ import { machine } from 'node:os';
 import { dirname, join } from 'node:path';
 import { gpuVariables } from '../core/gpus.ts';
 import { quoteForShell } from '../core/text/shell-words.ts';
-import { encodePlaced } from '../core/wire/command.ts';
+import { encodePlaced } from '../core/wire/placing.ts';
 import type { EndFrame, Frame } from '../core/wire/frame.ts';
 import { readUser } from '../node/user.ts';
 import type { Channel, Channels } from './channel.ts';
@@ -169,7 +169,7 @@ function unreachable({ message }: Error): FailedAttempt {
 /** Sends the command, and relays it to its end. */
 async function relayTo(
   call: Call,
-  { node, gpus, reservation }: NodePlace,
+  { node, gpus, nice, isHere, reservation }: NodePlace,
   channel: Channel,
   files: CommandFiles,
 ): Promise<AttemptEnd> {
@@ -185,6 +185,7 @@ async function relayTo(
   const command = encodePlaced(request.command, {
     ...files.placing,
     ...(gpus && { gpus: gpus.map(({ id }) => id), ownVariables: gpuVariables(gpus) }),
+    guestNice: isHere ? 0 : nice,
     detached: request.isDetached ? node : undefined,
   });
   const sentMs = Date.now();

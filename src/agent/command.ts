@@ -158,8 +158,8 @@ function notify({ reply }: Call, message: string): void {
 
 function refuse(call: PlacedCall, message: string): void {
   const { reply, request, relay, failure = { type: 'failed', reason: 'no-node', message } } = call;
-  if (!request.isLine || relay.hasStarted || failure.type !== 'failed') return reply(failure);
-  call.notifyOnce('line', `${failure.message}; running here`);
+  if (!request.mayRunHere || relay.hasStarted || failure.type !== 'failed') return reply(failure);
+  call.notifyOnce('here', `${failure.message}; running here`);
   reply({ type: 'run-here', node: hostname() });
 }
 

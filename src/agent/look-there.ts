@@ -1,5 +1,6 @@
 /** Asks a node about its directories (`native/runner/directory-check.h`). */
-import { encodeCommand, encodePlaced, nothingSpecial } from '../core/wire/command.ts';
+import { encodeCommand, nothingSpecial } from '../core/wire/command.ts';
+import { encodePlaced } from '../core/wire/placing.ts';
 import { encodeFileReport } from '../core/wire/file-report.ts';
 import type { Channel } from './channel.ts';
 

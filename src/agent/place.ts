@@ -1,6 +1,7 @@
 /** Where a command runs: asks dshd, and handles the case that there is none. */
 import { availableParallelism, hostname, loadavg } from 'node:os';
 import type { GrantedGpu } from '../core/gpus.ts';
+import { shareOf } from '../core/load/ledger.ts';
 import { type JobLabel, LABEL_COMMAND_MAX } from '../core/wire/wishes.ts';
 import { explainChoice } from '../core/placement/explain.ts';
 import { peekArguments } from '../core/wire/command.ts';
@@ -9,6 +10,7 @@ import { readUser } from '../node/user.ts';
 import { createDshd, type Dshd, type Reservation } from './dshd.ts';
 import type { NodeLoad } from './lines.ts';
 import type { JobRequest } from './request.ts';
+import { createTunnelKeeper } from './tunnels.ts';
 import type { WaitingNotice } from './waiting-notice.ts';
 
 export type Place = NodePlace | HerePlace | { readonly kind: 'refused'; readonly reason: string };
@@ -25,6 +27,7 @@ interface Chosen {
 export interface NodePlace extends Chosen {
   readonly kind: 'node';
   readonly destination: string;
+  readonly nice?: number | undefined;
   readonly gpus?: readonly GrantedGpu[] | undefined;
   /**
    * It is this node. Only the runner can take GPUs and let a job go on by itself, but it needs no
@@ -56,7 +59,9 @@ export interface Placer {
 
 const noReservation: Reservation = { started() {}, ended() {}, unreachable() {} };
 
-export function createPlacer(): Placer {
+/** @param environment the agent's, for a new ssh. */
+export function createPlacer(environment: NodeJS.ProcessEnv): Placer {
+  const keepTunnels = createTunnelKeeper(environment);
   const daemons = new Map<string, Dshd>();
 
   /**
@@ -75,13 +80,14 @@ export function createPlacer(): Placer {
 
   return {
     async place(request, excluded, isOnlyHere, waiting) {
-      const { cpus, memoryBytes, verbosity } = request;
+      const share = shareOf(request);
       const daemon = findDaemon(request);
       const label = labelOf(request);
       const question = async (link: DaemonLink) => {
+        await keepTunnels(link, request);
         const own = isOnlyHere && request.only.length === 0 ? (await link.about()).node : '';
         const only = own === '' || excluded.has(own) ? request.only : [own];
-        const plain = { only, exclude: [...excluded], cpus, memoryBytes };
+        const plain = { only, exclude: [...excluded], ...share };
         if (!waiting) return link.place(plain, label);
         const wait = { ...request.wait!, waitedMs: waiting.waitedMs() };
         return link.place({ ...plain, wait }, label, ({ job, reason }) =>
@@ -96,18 +102,21 @@ export function createPlacer(): Placer {
       if (!answer.link) return placeAlone(request, answer.reason);
       const { link, reply } = answer;
       if (reply.op === 'refused') return { kind: 'refused', reason: reply.reason };
-      const { job, node, destination, gpus, here } = reply;
-      const reservation = daemon.reserve(link, job, { node, cpus, memoryBytes, label });
+      const { job, node, destination, gpus, here, nice } = reply;
+      const reservation = daemon.reserve(link, job, { node, ...share, label });
       const chosen = {
         node,
         reservation: request.isDetached ? lingerAfter(reservation) : reservation,
-        explanation: verbosity < 2 ? [] : await explain(link, job),
+        explanation: request.verbosity < 2 ? [] : await explain(link, job),
       };
       if (here && !gpus) return stayHere(request, chosen);
-      return { kind: 'node', destination, gpus, isHere: here, ...chosen };
+      return { kind: 'node', destination, gpus, nice, isHere: here, ...chosen };
     },
     async listNodes(request, excluded = []) {
-      const found = await findDaemon(request).ask((link) => link.nodes());
+      const found = await findDaemon(request).ask(async (link) => {
+        await keepTunnels(link, request);
+        return link.nodes();
+      });
       if (!found.link) return [{ cpus: availableParallelism(), load: loadavg()[0]! }];
       return found.reply.filter(
         ({ name, state, self }) => self || (state === 'ok' && !excluded.includes(name)),

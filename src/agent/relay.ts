@@ -6,7 +6,7 @@
  * Until then the client's frames are kept, and sent to the next run as well.
  */
 import { setTimeout as pause } from 'node:timers/promises';
-import type { Placing } from '../core/wire/command.ts';
+import type { Placing } from '../core/wire/placing.ts';
 import { readStampMs } from '../core/wire/file-report.ts';
 import {
   type EndFrame,

@@ -16,20 +16,24 @@ export interface WaitingNotice {
 
 /** Who waits for less than this needs no message. */
 const SILENT_MS = 1000;
+const CPU_SILENT_MS = 3000;
 /** Many may wait in one terminal, and each release of a GPU changes all their reasons. */
 const AGAIN_MS = 30_000;
 
 /** The command that waits. */
 interface WaitingCall {
-  readonly request: Pick<JobRequest, 'wait' | 'verbosity'>;
+  readonly request: Pick<JobRequest, 'wait' | 'verbosity' | 'isUnderMake'>;
   reply(frame: { readonly type: 'notice'; readonly message: string }): void;
   reservation: Reservation | undefined;
   readonly isGone: boolean;
 }
 
 export function createWaitingNotice(call: WaitingCall): WaitingNotice {
+  const { wait, verbosity, isUnderMake } = call.request;
+  // Otherwise one line says that it waits.
+  const isDetailed = (wait?.gpus ?? 0) > 0 || verbosity > 0;
   // Hundreds of compilers may wait for a CPU in a build.
-  const isWanted = (call.request.wait?.gpus ?? 0) > 0 || call.request.verbosity > 0;
+  let isWanted = isDetailed || !isUnderMake;
   let sinceMs: number | undefined;
   let timer: NodeJS.Timeout | undefined;
   let reason = '';
@@ -37,6 +41,7 @@ export function createWaitingNotice(call: WaitingCall): WaitingNotice {
 
   function say(message: string): void {
     if (isWanted) call.reply({ type: 'notice', message });
+    isWanted = isDetailed;
   }
 
   function tell(): void {
@@ -57,14 +62,15 @@ export function createWaitingNotice(call: WaitingCall): WaitingNotice {
       reason = newReason;
       if (call.isGone) reservation.ended();
       else call.reservation = reservation;
-      timer ??= setTimeout(tell, told === undefined ? SILENT_MS : AGAIN_MS);
+      const firstMs = isDetailed ? SILENT_MS : CPU_SILENT_MS;
+      timer ??= setTimeout(tell, told === undefined ? firstMs : AGAIN_MS);
     },
     end({ node, gpus }) {
       clearTimeout(timer);
       // Another job may have taken the GPU, and then the command waits again.
       timer = undefined;
       told = undefined;
-      if (waitedMs() >= SILENT_MS) {
+      if (isDetailed && waitedMs() >= SILENT_MS) {
         say(`${node}${gpus ? nameGpus(gpus) : ''}, after ${formatSpan(waitedMs())}`);
       }
     },

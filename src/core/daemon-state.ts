@@ -9,6 +9,7 @@ import {
   LOAD_TAU_MS,
   LOADAVG_TAU_MS,
   type LoadEstimate,
+  type Share,
 } from './load/ledger.ts';
 import type { Policy } from './placement/cost.ts';
 import type { Choice, KeptReport, Promised, Question } from './placement/placement-state.ts';
@@ -16,7 +17,7 @@ import type { Gpu, OwnGpu } from './gpus.ts';
 import { createTable, type Table } from './gossip/table.ts';
 import { createQueue, type Queue, type WaitingRequest } from './waiting/waiting-state.ts';
 import { type Authenticator, refusalKinds, type VersionNumber, withoutKey } from './wire/packet.ts';
-import type { ControlReply } from './wire/control.ts';
+import type { ControlReply, Route } from './wire/control.ts';
 import type { Counters } from './wire/control-report.ts';
 
 /** One reading of the node's own /proc and cgroups. */
@@ -31,16 +32,16 @@ export interface Measurement {
   readonly totalBytes: number;
   /** Share of the time in which all processes waited for memory, 0 to 1. */
   readonly memoryPressure: number;
+  /** A user of this machine wants to be left alone for now. */
+  readonly isDrained?: boolean;
   /** Absent: the node has none. */
   readonly gpus?: readonly OwnGpu[];
 }
 
 /** A job that this daemon placed for a client of its own. */
-export interface PlacedJob {
+export interface PlacedJob extends Share {
   readonly client: number;
   readonly node: number;
-  readonly cpus: number;
-  readonly memoryBytes: number;
   /** Undefined: its client did not wait for it. */
   readonly waitingSinceMs: number | undefined;
 }
@@ -75,6 +76,7 @@ export interface DaemonState {
   selfSlot: number;
   policy: Policy;
   authenticator: Authenticator;
+  readonly routeOf?: DaemonOptions['routeOf'];
   draining: boolean;
   measurement: Measurement;
   estimate: LoadEstimate;
@@ -157,6 +159,8 @@ export interface DaemonOptions {
   readonly version: VersionNumber;
   /** Default: packets are not authenticated. */
   readonly authenticator?: Authenticator;
+  /** For display: how the shell sends packets to the node with this id. */
+  readonly routeOf?: (node: number) => Route | undefined;
 }
 
 export function createDaemonState(options: DaemonOptions, nowMs: number): DaemonState {

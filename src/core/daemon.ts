@@ -9,6 +9,7 @@ import {
   failJob,
   findExcess,
   openClient,
+  renewHolds,
   resumeJob,
   startJob,
 } from './jobs/client-jobs.ts';
@@ -28,7 +29,7 @@ import {
   nextChoiceDeadline,
 } from './placement/choose.ts';
 import { findReport } from './placement/explain.ts';
-import { disseminate, watchLoad } from './gossip/dissemination.ts';
+import { disseminate, greetNode, watchLoad } from './gossip/dissemination.ts';
 import { moveFreshness } from './gossip/freshness.ts';
 import { listJobs } from './jobs/job-register.ts';
 import { endOrigin, foldLedger, foldSample } from './load/ledger.ts';
@@ -53,6 +54,8 @@ export type DaemonEvent =
     }
   /** `from` is the node that owns the sender's address; undefined: no node does. */
   | { readonly type: 'datagram'; readonly from: number | undefined; readonly bytes: Uint8Array }
+  /** Packets reach a node that they did not reach before. */
+  | { readonly type: 'route-opened'; readonly node: number }
   | { readonly type: 'client-opened'; readonly client: number }
   | { readonly type: 'client-closed'; readonly client: number }
   | { readonly type: 'request'; readonly client: number; readonly request: ControlRequest }
@@ -75,7 +78,11 @@ export function step(
   handleEvent(context, event);
   // A daemon that was held up finds many answers at once, so it reads all of them before it gives up.
   if (event.type === 'wakeup') expireChoices(context);
-  if (isTick) restateRequests(context);
+  if (isTick) {
+    // In this order, so that a node that was cut off does not offer what is held.
+    renewHolds(context);
+    restateRequests(context);
+  }
   serveWaiting(context);
   disseminate(context);
   watchLoad(context);
@@ -112,6 +119,9 @@ function handleEvent(context: Context, event: DaemonEvent): void {
       return;
     case 'datagram':
       receive(context, event.from, event.bytes);
+      return;
+    case 'route-opened':
+      greetNode(context, event.node);
       return;
     case 'client-opened':
       openClient(context, event.client);

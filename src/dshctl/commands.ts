@@ -67,6 +67,12 @@ export const commands: readonly CommandEntry[] = [
     brief: 'stop placing jobs on a node, or start again',
     load: async () => (await import('./drain.ts')).command,
   },
+  {
+    name: 'gate',
+    words: '',
+    brief: 'make builds of coding agents wait for free CPUs',
+    load: async () => (await import('./gate/command.ts')).command,
+  },
 ];
 
 /** Subcommands that others have replaced. */

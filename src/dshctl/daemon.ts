@@ -2,7 +2,8 @@
 import { explainUnknownNode } from '../core/cluster/cluster.ts';
 import type { NodeView } from '../core/wire/control.ts';
 import { connectDaemon, type DaemonLink, daemonSocketPath } from '../node/control-client.ts';
-import { exitStatuses, failure } from './command.ts';
+import { openTunnels } from '../node/open-tunnels.ts';
+import { exitStatuses, failure, readShell } from './command.ts';
 
 /** Closes the connection when `ask` is done. Throws if no daemon answers. */
 export async function withDaemon<Answer>(
@@ -16,6 +17,8 @@ export async function withDaemon<Answer>(
     throw failure(`no dshd answers at ${where}; ${fix}`, exitStatuses.noDaemon);
   }
   try {
+    const { words: shell } = readShell({ rsh: undefined, timeout: undefined });
+    await openTunnels(daemon.path, { shell, environment: process.env });
     return await ask(daemon);
   } finally {
     daemon.close();

@@ -123,6 +123,12 @@ const figureColumns: readonly TextColumn<NodeView>[] = [
 const lastColumns: readonly TextColumn<NodeView>[] = [
   figure('age', ({ ageSeconds }) => `${ageSeconds.toFixed(1)}s`, 6),
   figure('cost', ({ cost }) => cost?.toFixed(2) ?? '-', 8),
+  {
+    title: 'via',
+    isNumber: false,
+    rank: 5,
+    text: ({ route = 'none' }) => (route === 'none' ? '-' : route),
+  },
   { title: 'version', isNumber: false, rank: 9, text: ({ version }) => version ?? '-' },
   { title: 'note', isNumber: false, rank: 2, text: ({ note }) => note },
 ];

@@ -20,6 +20,8 @@ type PortRequest =
 
 export interface Engine {
   feed(event: DaemonEvent): void;
+  /** Returns whether the packet was valid and new. */
+  receive(from: number | undefined, bytes: Uint8Array): boolean;
   ask(request: PortRequest): ControlReply;
   knownNodes(): NodeView[];
   /** Whether a job runs, or a client here or elsewhere has recently asked for a node. */
@@ -91,6 +93,11 @@ export function createEngine({ perform, onUse, ...options }: EngineOptions): Eng
 
   return {
     feed: (event) => void feed(event),
+    receive(from, bytes) {
+      const { packetsRefused } = state.counters;
+      feed({ type: 'datagram', from, bytes });
+      return state.counters.packetsRefused === packetsRefused;
+    },
     ask: (request) =>
       feed({ type: 'request', client: PORT_CLIENT, request: { ...request, id: 0 } }) ?? {
         op: 'error',

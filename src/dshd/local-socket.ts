@@ -38,7 +38,7 @@ export interface LocalSocket {
   close(): void;
 }
 
-const everybody = 0o666;
+export const everybody = 0o666;
 const owner = 0o600;
 
 /** Throws an Error of one line if a socket is not available. Client numbers start at 1. */
@@ -77,7 +77,8 @@ export async function openLocalSocket(
   };
 }
 
-async function listen(
+/** Throws an Error of one line. */
+export async function listen(
   path: string,
   mode: number,
   admit: (socket: Socket) => void,

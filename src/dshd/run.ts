@@ -4,6 +4,7 @@ import type { NodeView } from '../core/wire/control.ts';
 import { encodeVersion } from '../core/wire/packet.ts';
 import { formatStatusLine } from '../core/wire/status-line.ts';
 import { noWishes } from '../core/wire/wishes.ts';
+import { isDrained } from '../node/drain-file.ts';
 import { createAddressBook } from './addresses.ts';
 import { createPidFile } from './background.ts';
 import { openEpoch } from './clock.ts';
@@ -13,10 +14,16 @@ import { startHttp } from './http/server.ts';
 import { type LocalSocket, openLocalSocket } from './local-socket.ts';
 import type { Log } from './log.ts';
 import { createMeasurer, type Measurer } from './measure.ts';
+import { type Network, openNetwork } from './network.ts';
 import type { DshdOptions } from './options.ts';
-import { describeDaemon, describeSettings, describeUntrusted, readSettings } from './settings.ts';
+import {
+  describeDaemon,
+  describeSettings,
+  describeUntrusted,
+  readSettings,
+  type Settings,
+} from './settings.ts';
 import { openTcpPort } from './tcp-ports.ts';
-import { openDatagramPort } from './udp.ts';
 
 declare const DSH_VERSION: string;
 
@@ -79,18 +86,19 @@ async function assemble(
       clockMs: Date.now(),
       measurement: measurer.sample(),
       perform: (effect) => perform(effect),
+      routeOf: (node) => network.routeOf(node),
       onUse: () => sampling.hurry(),
     }),
   );
   const sampling = keep(createSampling(engine, measurer, gpus));
   const perform = (effect: Effect): void => {
-    if (effect.type === 'send') datagrams.send(effect.to, effect.bytes);
+    if (effect.type === 'send') network.send(effect.to, effect.bytes);
     else localSocket.reply(effect.client, effect.reply);
   };
 
-  const onDatagram = (from: number | undefined, bytes: Uint8Array): void =>
-    engine.feed({ type: 'datagram', from, bytes });
-  const datagrams = keep(await openDatagramPort({ port: options.udpPort, listen, onDatagram }));
+  const onOpen = (node: number): void => engine.feed({ type: 'route-opened', node });
+  const ends = { port: options.udpPort, listen, socketPath, self: cluster.self.id };
+  const network: Network = keep(await openNetwork({ ...ends, onPacket: engine.receive, onOpen }));
   const localSocket: LocalSocket = keep(
     await openLocalSocket(socketPath, {
       onOpen: (client) => engine.feed({ type: 'client-opened', client }),
@@ -99,14 +107,8 @@ async function assemble(
       describe: () => describeDaemon(options, settings),
     }),
   );
-  const addresses = keep(
-    createAddressBook({
-      onChange: (node, found) => datagrams.setAddresses(node, found),
-      onUnresolved: (name) => log(`cannot resolve the name of node '${name}'; trying again`),
-      onUntrusted: (names) => log(describeUntrusted(names)),
-    }),
-  );
-  addresses.setNodes(cluster.peers, settings.isOpen);
+  const peers = keep(followPeers(network, log));
+  peers.set(settings);
   // The first event triggers the first tick, which must reach all peers, so addresses are set
   // before it.
   engine.feed({ type: 'wakeup' });
@@ -124,8 +126,25 @@ async function assemble(
     if (read instanceof Error) return log(`${read.message}; keeping the old cluster and keys`);
     settings = read;
     engine.feed({ type: 'configured', ...settings });
-    addresses.setNodes(settings.cluster.peers, settings.isOpen);
+    peers.set(settings);
     log(`cluster file and keys read again: ${describeSettings(options, settings)}`);
+  };
+}
+
+/** Tells the network who the peers are, and where. */
+function followPeers(network: Network, log: Log): Part & { set(settings: Settings): void } {
+  const addresses = createAddressBook({
+    onChange: network.setAddresses,
+    onUnresolved: (name) => log(`cannot resolve the name of node '${name}'; trying again`),
+    onUntrusted: (names) => log(describeUntrusted(names)),
+  });
+  return {
+    set({ cluster, keys, isOpen }) {
+      // Without a key, any user of this machine could speak for a node through a tunnel.
+      network.setPeers(keys.length > 0 ? cluster.peers : []);
+      addresses.setNodes(cluster.peers, isOpen);
+    },
+    close: addresses.close,
   };
 }
 
@@ -150,7 +169,7 @@ function createSampling(engine: Engine, measurer: Measurer, gpus: GpuWatcher): S
   }
 
   function sample(): void {
-    const measurement = { ...measurer.sample(), gpus: gpus.read() };
+    const measurement = { ...measurer.sample(), gpus: gpus.read(), isDrained: isDrained() };
     engine.feed({ type: 'measured', measurement, clockMs: Date.now() });
     plan(engine.isInUse() ? SAMPLE_MS : SAMPLE_IDLE_MS);
   }

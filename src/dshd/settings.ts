@@ -18,7 +18,7 @@ declare const DSH_VERSION: string;
 
 const DEFAULT_CLUSTER_FILE = '/etc/dsh/cluster';
 
-interface Settings {
+export interface Settings {
   readonly cluster: Cluster;
   readonly policy: Policy;
   readonly authenticator: Authenticator;

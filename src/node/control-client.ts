@@ -66,7 +66,7 @@ export interface DaemonLink {
   close(): void;
 }
 
-const SYSTEM_SOCKET = '/run/dsh/dshd.sock';
+export const SYSTEM_SOCKET = '/run/dsh/dshd.sock';
 
 /** Where the daemon's socket may be: a cluster of the user's own goes before the one for all. */
 export function daemonSocketPath(environment: NodeJS.ProcessEnv): string[] {

@@ -5,7 +5,7 @@ afterEach(() => void vi.useRealTimers());
 
 test('the time waited is a whole number, which the daemon expects if a request comes again', async () => {
   const notice = createWaitingNotice({
-    request: { wait: { gpus: 1, gpuMemoryBytes: 0 }, verbosity: 0 },
+    request: { wait: { gpus: 1, gpuMemoryBytes: 0 }, verbosity: 0, isUnderMake: false },
     reply() {},
     reservation: undefined,
     isGone: false,
@@ -20,7 +20,7 @@ test('a command that waits again says so again', () => {
   vi.useFakeTimers();
   const said: string[] = [];
   const notice = createWaitingNotice({
-    request: { wait: { gpus: 1, gpuMemoryBytes: 0 }, verbosity: 0 },
+    request: { wait: { gpus: 1, gpuMemoryBytes: 0 }, verbosity: 0, isUnderMake: false },
     reply: ({ message }) => said.push(message),
     reservation: undefined,
     isGone: false,
@@ -37,3 +37,27 @@ test('a command that waits again says so again', () => {
     'h2, after 4 s',
   ]);
 });
+
+test.each([
+  [2000, false, []],
+  [100_000, false, ['waiting for 2 CPUs']],
+  [100_000, true, []],
+])(
+  'after waits of %i ms for CPUs, under make: %s, the user has read %j',
+  (ms, isUnderMake, lines) => {
+    vi.useFakeTimers();
+    const said: string[] = [];
+    const notice = createWaitingNotice({
+      request: { wait: { gpus: 0, gpuMemoryBytes: 0 }, verbosity: 0, isUnderMake },
+      reply: ({ message }) => said.push(message),
+      reservation: undefined,
+      isGone: false,
+    });
+    for (const node of ['h1', 'h2']) {
+      notice.onWaiting({ started() {}, ended() {}, unreachable() {} }, '2 CPUs');
+      vi.advanceTimersByTime(ms);
+      notice.end({ node });
+    }
+    expect(said).toEqual(lines);
+  },
+);

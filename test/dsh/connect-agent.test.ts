@@ -180,7 +180,9 @@ describe('in a sandbox', () => {
     async (...options) => {
       const ended = await run(closed, ...options, 'echo', 'ran');
       expect(ended).toMatchObject({ status: 125, stdout: '' });
-      expect(ended.stderr).toMatch(/^dsh: cannot connect to the agent at .*: Permission denied\n$/);
+      expect(ended.stderr).toMatch(
+        /^dsh: cannot connect to the agent at .*: Permission denied; in a sandbox, .*\n$/,
+      );
     },
   );
 });

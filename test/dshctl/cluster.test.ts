@@ -13,7 +13,7 @@ it('begins a cluster file with a heading', () => {
 });
 
 it('keeps what is there, and adds what is not', () => {
-  const text = '# ours\nh1 2.0 1.0 tags=big   # the old one';
+  const text = '# ours\nh0\nh1 2.0 1.0 tags=big   # the old one';
   expect(addNodes(text, [node('h1', '10.0.0.9'), node('h2')])).toBe(`${text}\nh2\n`);
   expect(addNodes(text, [node('h1', '10.0.0.9')])).toBe(text);
 });
@@ -24,4 +24,9 @@ it.each([
   ['h1 address=10.0.0.1\n', [node('h2', '10.0.0.1')], 'cluster file, line 2: address 10.0.0.1 is '],
 ])('refuses what no cluster file can be: %j with %j', (text, nodes, message) => {
   expect(() => addNodes(text, nodes)).toThrow(message);
+});
+
+it('gives a machine that was alone its address', () => {
+  const nodes = [node('h1', '10.0.0.9'), node('h2')];
+  expect(addNodes('h1 2.0 # old\n', nodes)).toBe('h1 2.0 address=10.0.0.9 # old\nh2\n');
 });

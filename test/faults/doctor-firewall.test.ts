@@ -1,12 +1,12 @@
-/** `dshctl doctor` when one host has a firewall. */
+/** One host has a firewall, and the others have none. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { runCommand } from '../../lab/command.ts';
 import { type NetnsLab, startNetnsLab } from '../../lab/netns.ts';
 import { waitUntil } from '../../lab/wait.ts';
+import type { NodeView } from '../../src/core/wire/control.ts';
 import { describeWith } from '../support/lab-requirements.ts';
 import { createTemporaryFolder } from '../support/temporary-folder.ts';
 
-describeWith(['namespaces', 'iproute2', 'openssh-server', 'nftables'], 'dshctl doctor', () => {
+describeWith(['namespaces', 'iproute2', 'openssh-server', 'nftables'], 'a firewall', () => {
   const directory = createTemporaryFolder();
   let lab: NetnsLab;
   beforeAll(async () => {
@@ -14,59 +14,46 @@ describeWith(['namespaces', 'iproute2', 'openssh-server', 'nftables'], 'dshctl d
   });
   afterAll(async () => lab.close());
 
-  /** Makes h2 drop incoming or outgoing packets at the daemons' port. */
-  async function dropPackets(hooks: readonly ('input' | 'output')[]): Promise<void> {
-    const chains = hooks.map(
-      (hook) => `chain ${hook} { type filter hook ${hook} priority 0; udp dport 8181 drop; }\n`,
+  const run = (line: string) => lab.runFrom('h1', ['sh', '-c', line], { directory });
+  const drop = (hook: string) =>
+    lab
+      .host('h2')
+      .filter(`chain ${hook} { type filter hook ${hook} priority 0; udp dport 8181 drop; }`);
+  /** As an older dshexec, it opens no tunnel. */
+  const old = `DSH_EXEC="sh -c '[ \\$0 != --tunnel ] && exec \${DSH_EXEC:-dshexec} \\$0'"`;
+
+  function waitFor(expected: string, variables = ''): Promise<void> {
+    return waitUntil(expected, async () => {
+      const { stdout } = await run(`${variables} dshctl status --json`);
+      const [, ...others] = (JSON.parse(stdout) as { nodes: NodeView[] }).nodes;
+      return (
+        others.map(({ state, route }) => (state === 'ok' ? route : 'unheard')).join() === expected
+      );
+    });
+  }
+
+  test('is named by the doctor if no tunnel helps', async () => {
+    await drop('output');
+    await waitFor('unheard,udp', old);
+    const { stdout } = await run(`${old} dshctl doctor`);
+    expect(stdout).toMatch(
+      /^h2: its packets to UDP port 8181 do not reach h1 .*\n.*ufw allow 8181\/udp/,
     );
-    const rules = `flush ruleset; table inet firewall {\n${chains.join('')}}`;
-    const words = lab.host('h2').words(['nft', rules]);
-    expect(await runCommand(words)).toMatchObject({ status: 0, stderr: '' });
-  }
-
-  async function waitFor(host: string, other: string, pattern: RegExp): Promise<void> {
-    await waitUntil(`${host} to see ${other} as ${pattern}`, async () => {
-      const { stdout } = await lab.runFrom(host, ['dshctl', 'status', '--json']);
-      const { nodes } = JSON.parse(stdout) as { nodes: { name: string; state: string }[] };
-      return pattern.test(nodes.find(({ name }) => name === other)?.state ?? '');
-    });
-  }
-
-  async function findings(): Promise<readonly unknown[]> {
-    const { stdout } = await lab.runFrom('h1', ['dshctl', 'doctor', '--json'], { directory });
-    return (JSON.parse(stdout) as { findings: unknown[] }).findings;
-  }
-
-  const silent = /silent|unknown/;
-
-  test('finds nothing where packets pass', async () => {
-    expect(await findings()).toEqual([]);
   });
 
-  test('finds a node that hears and is not heard', async () => {
-    await dropPackets(['output']);
-    for (const host of ['h1', 'h3']) await waitFor(host, 'h2', silent);
-    expect(await findings()).toEqual([
-      {
-        check: 'firewall',
-        node: 'h2',
-        what: 'its packets to UDP port 8181 do not reach h1, h3',
-        fix: expect.stringContaining('ufw allow 8181/udp'),
-      },
-    ]);
-  });
+  test.each(['output', 'input'])(
+    'that drops its %s is no problem, and UDP comes back after it',
+    async (hook) => {
+      await drop(hook);
+      await waitFor('ssh,udp');
+      expect((await run('dsh -q --wait --cpus 1 -H h2 hostname')).stdout).toBe('h2\n');
+      expect((await run('dshctl doctor')).stdout).toContain('no problems');
+      await lab.host('h2').filter('');
+      await waitFor('udp,udp');
+    },
+  );
 
-  test('finds nodes between which no packet passes', async () => {
-    await dropPackets(['input', 'output']);
-    for (const other of ['h1', 'h3']) await waitFor('h2', other, silent);
-    const lost = (node: string, others: string): unknown => ({
-      node,
-      what: `its packets to UDP port 8181 do not reach ${others}`,
-    });
-    expect(await findings()).toMatchObject([
-      lost('h1', 'h2'),
-      lost('h2', 'h1, h3'),
-      lost('h3', 'h2'),
-    ]);
+  test('leaves no tunnel behind', async () => {
+    await waitUntil('its end', async () => (await run('pgrep -f dsh-[t]unnel')).status === 1);
   });
 });

@@ -192,6 +192,21 @@ rule one:
       expect(printed).not.toContain('warning');
       expect(jobs(printed)).toContain('rustc --crate-name sample');
     });
+
+    test('runs tests', async () => {
+      const line = readRecipe('Rust and Go').blocks[2];
+      const printed = await run('rust-tests', `${line}dshctl jobs --ended\n`, projects);
+      expect(jobs(printed)).toContain('/rust-tests/target/debug/');
+    });
+  });
+
+  describeWith(['python3-pytest-xdist'], 'for Python functions', () => {
+    test('gets their results', async () => {
+      const files = { 'sum.py': readRecipe('Python functions').blocks[0]! };
+      expect(await run('execnet', '/usr/bin/python3 sum.py', files)).toBe(
+        '[499999500000, 499999500000]\n',
+      );
+    });
   });
 
   describeWith(['golang-go'], 'for Go', () => {

@@ -22,6 +22,8 @@ export function encodeRequest(request: Request): Uint8Array {
     [tags.realDirectory, request.directory],
     ...repeated(tags.nodeDirectory, request.nodeDirectories),
     [tags.usesNodeSystem, request.usesNodeSystem ? 1 : undefined],
+    [tags.mayRunHere, request.mayRunHere ? 1 : undefined],
+    [tags.isUnderMake, request.isUnderMake ? 1 : undefined],
     [tags.isLine, request.isLine ? 1 : undefined],
     [tags.gpus, wait?.gpus],
     [tags.gpuMemoryBytes, wait?.gpuMemoryBytes],

@@ -2,12 +2,8 @@
 import { type SpawnOptions, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import type { Readable } from 'node:stream';
-import {
-  type Command,
-  encodeCommand,
-  encodePlaced,
-  nothingSpecial,
-} from '../../src/core/wire/command.ts';
+import { type Command, encodeCommand, nothingSpecial } from '../../src/core/wire/command.ts';
+import { encodePlaced } from '../../src/core/wire/placing.ts';
 import {
   type Frame,
   isEndFrame,

@@ -3,7 +3,7 @@
  *
  *     nodename [loadweight [memweight]] [key=value ...]
  *
- * Blank lines and everything from `#` on are ignored. Keys: address, ssh, cpus, speed, tags.
+ * Blank lines and everything from `#` on are ignored. Keys: address, ssh, cpus, speed, tags, nice.
  */
 import { addressesOf, type ClusterNode, plainNode } from './cluster.ts';
 
@@ -108,6 +108,10 @@ const attributeParsers: {
   tags: {
     expected: 'words separated by commas',
     parse: (value) => (value === '' ? undefined : { tags: value.split(',') }),
+  },
+  nice: {
+    expected: 'a whole number from 0 to 19',
+    parse: (value) => (/^1?\d$/.test(value) ? { nice: Number(value) } : undefined),
   },
 };
 

@@ -20,6 +20,8 @@ export interface ClusterNode {
   /** Speed of one CPU, relative to the others. Default: 1. */
   readonly speed: number;
   readonly tags: readonly string[];
+  /** Commands from other machines have at least this nice value. Default: 19 if somebody else sits there, else 0. */
+  readonly nice?: number;
 }
 
 export interface Cluster {

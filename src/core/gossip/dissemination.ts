@@ -82,6 +82,16 @@ export function receiveState(context: Context, slot: number, body: StateBody): v
   mergeRelayed(state, records, RECORD_BYTES, nowMs);
 }
 
+/** Tells one node at once what the next tick would. */
+export function greetNode(context: Context, id: number): void {
+  const { state, nowMs } = context;
+  nextSequence(context);
+  const records = encodeRecord(ownRecord(state, nowMs));
+  const statement = listStatements(state.jobs).get(id) ?? noJobs;
+  sendPacket(context, id, { type: 'state', ...statement, version: state.version, records });
+  tellGpus(context, [state.roster.slotOfId.get(id)!]);
+}
+
 function sendStates(context: Context, relayed: number): void {
   const { state, nowMs } = context;
   state.nextPushMs = undefined;

@@ -8,7 +8,14 @@ import { receiveAnswer } from '../placement/choose.ts';
 import { receiveState, tellGpus } from './dissemination.ts';
 import { adoptEpoch, judgeEpoch, noteRequestCounter, noteStateCounter } from './freshness.ts';
 import { answerHello, challenge, proves, receiveWelcome } from './hello.ts';
-import { cancelReservation, endOrigin, markEnded, markStarted, reserve } from '../load/ledger.ts';
+import {
+  cancelReservation,
+  endOrigin,
+  markEnded,
+  markStarted,
+  reserve,
+  shareOf,
+} from '../load/ledger.ts';
 import { nextSequence, ownRecord } from '../load/own-load.ts';
 import { sendPacket } from './send.ts';
 import { forgetRecord, mergeRecord } from './table.ts';
@@ -147,8 +154,10 @@ function handlePacket(context: Context, slot: number, { sender, body }: Packet):
 
 function receiveReserve(context: Context, origin: number, body: ReserveBody): void {
   const { state, nowMs } = context;
-  const { nonce, job, cpus, memoryBytes } = body;
-  reserve(state.ledger, { origin, job, cpus, memoryBytes }, nowMs);
+  const { nonce, job } = body;
+  reserve(state.ledger, { origin, job, ...shareOf(body) }, nowMs);
+  // No STARTED follows a hold that is renewed.
+  if (body.isHeld) markStarted(state.ledger, origin, job, nowMs);
   state.statedMs.set(origin, nowMs);
   closeOffer(state.queue, origin, job);
   state.lastAskedMs = nowMs;

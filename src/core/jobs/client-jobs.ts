@@ -1,7 +1,7 @@
 /** What clients of the local socket report about their jobs. */
 import type { Backoff, Client, Context, PlacedJob } from '../daemon-state.ts';
 import { sendPacket } from '../gossip/send.ts';
-import { markEnded, markStarted, reserve } from '../load/ledger.ts';
+import { markEnded, markStarted, reserve, shareOf } from '../load/ledger.ts';
 import { hashJob, noJobs, type Statement } from '../load/reconcile.ts';
 import { placeJob } from '../placement/answer.ts';
 import { withdraw } from '../waiting/request.ts';
@@ -114,6 +114,15 @@ export function listStatements(jobs: ReadonlyMap<number, PlacedJob>): Map<number
   return statements;
 }
 
+/** A statement does not say which CPUs are held, and their node may have restarted. Call this in each tick. */
+export function renewHolds(context: Context): void {
+  const { jobs, cluster } = context.state;
+  for (const [job, placed] of jobs) {
+    if (!placed.isHeld || placed.node === cluster.self.id) continue;
+    sendPacket(context, placed.node, { type: 'reserve', nonce: 0, job, ...shareOf(placed) });
+  }
+}
+
 /** Returns the job only if it belongs to this client. */
 function ownedJob({ state }: Context, client: number, job: number): PlacedJob | undefined {
   const placed = state.jobs.get(job);
@@ -129,7 +138,7 @@ export function resumeJob(
   client: number,
   request: Extract<ControlRequest, { op: 'resume' }>,
 ): void {
-  const { id, node: name, cpus, memoryBytes, runMs, pid, label } = request;
+  const { id, node: name, runMs, pid, label } = request;
   const { state, nowMs, effects } = context;
   const slot = state.roster.slotOfName.get(name);
   if (slot === undefined) {
@@ -140,10 +149,10 @@ export function resumeJob(
   state.lastJob += 1;
   const job = state.lastJob;
   const node = state.roster.nodes[slot]!.id;
-  const reservation = { job, cpus, memoryBytes };
+  const reservation = { job, ...shareOf(request) };
   if (slot === state.selfSlot) reserve(state.ledger, { origin: node, ...reservation }, nowMs);
   else sendPacket(context, node, { type: 'reserve', nonce: 0, ...reservation });
-  const wishes = { ...noWishes, cpus, memoryBytes };
+  const wishes = { ...noWishes, ...shareOf(request) };
   const placement = placeJob(context, { client, wishes, ...(label && { label }) }, slot, job);
   registerStart(state.register, job, pid, nowMs - runMs);
   startJob(context, client, job, pid);

@@ -21,11 +21,22 @@
 const MEMORY_TAU_MS = 5000;
 const ENTRIES_MAX = 65_536;
 
-export interface Reservation {
-  readonly origin: number;
-  readonly job: number;
+/** What a job takes of its node. */
+export interface Share {
   readonly cpus: number;
   readonly memoryBytes: number;
+  /** The CPUs count as busy until the job ends. */
+  readonly isHeld?: true;
+}
+
+/** Leaves out all other fields. */
+export function shareOf({ cpus, memoryBytes, isHeld }: Share): Share {
+  return { cpus, memoryBytes, ...(isHeld && { isHeld }) };
+}
+
+export interface Reservation extends Share {
+  readonly origin: number;
+  readonly job: number;
   /** The ids of its GPUs. */
   readonly gpus?: readonly string[];
 }
@@ -50,6 +61,8 @@ export interface Ledger {
   live: number;
   /** CPUs of the live jobs. */
   liveCpus: number;
+  /** Those of them that are held. */
+  heldCpus: number;
   /** CPUs of jobs that are reserved but have not started. */
   cpusOnTheWay: number;
   /** Starts (+) and ends (-) since the last sample of the load. */
@@ -70,6 +83,7 @@ export function createLedger(tauMs: number, loadavgTauMs: number): Ledger {
     jobs: new Map(),
     live: 0,
     liveCpus: 0,
+    heldCpus: 0,
     cpusOnTheWay: 0,
     recent: [],
     cpusRecent: 0,
@@ -94,6 +108,7 @@ export function reserve(ledger: Ledger, reservation: Reservation, nowMs: number)
   own.set(job, entry);
   ledger.live += 1;
   ledger.liveCpus += cpus;
+  if (entry.isHeld) ledger.heldCpus += Math.ceil(cpus);
   ledger.cpusOnTheWay += cpus;
   promiseMemory(ledger, entry, reservation.memoryBytes);
   if (reservation.gpus) ledger.withGpus.add(entry);
@@ -116,6 +131,7 @@ export function markEnded(ledger: Ledger, origin: number, job: number, nowMs: nu
   if (own.size === 0) ledger.jobs.delete(origin);
   ledger.live -= 1;
   ledger.liveCpus -= entry.cpus;
+  if (entry.isHeld) ledger.heldCpus -= Math.ceil(entry.cpus);
   ledger.withMemory.delete(entry);
   entry.hasEnded = true;
   // A job that never ran left no trace in the measured load.

@@ -21,14 +21,16 @@ export function ownRecord(state: DaemonState, nowMs: number): NodeRecord {
     freeBytes: spareMemoryBytes(ledger, measurement, nowMs),
     totalBytes: measurement.totalBytes,
     jobs: countLive(ledger),
-    draining: state.draining,
+    draining: state.draining || measurement.isDrained === true,
     pressed: measurement.memoryPressure > MEMORY_PRESSURE_MAX,
     hasGpus: (measurement.gpus?.length ?? 0) > 0,
   };
 }
 
-export function ownLoad(state: DaemonState): number {
-  return Math.max(0, state.estimate.runnable + unseenLoad(state.ledger, LOAD_TAU_MS));
+/** Nobody can tell whose processes the measured ones are. So while CPUs are held, each job counts in full. */
+export function ownLoad({ estimate, ledger }: DaemonState): number {
+  const least = ledger.heldCpus > 0 ? ledger.liveCpus : 0;
+  return Math.max(least, estimate.runnable + unseenLoad(ledger, LOAD_TAU_MS));
 }
 
 /** Call this before a record is sent; `wire/record.ts` says why the sequence follows the time. */

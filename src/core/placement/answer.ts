@@ -1,6 +1,7 @@
 /** What clients are told: the node of a job, the best node, all nodes, or why there is none. */
 import type { Context, DaemonState } from '../daemon-state.ts';
 import { registerJob } from '../jobs/job-register.ts';
+import { shareOf } from '../load/ledger.ts';
 import { gpusOf } from '../waiting/room.ts';
 import type { NodeView, NodeViewState, Placement } from '../wire/control.ts';
 import { decodeVersion } from '../wire/packet.ts';
@@ -12,16 +13,22 @@ import type { Judgement, Question } from './placement-state.ts';
 /** The job belongs to the client from now on. */
 export function placeJob(
   { state, nowMs: placedMs }: Context,
-  { client, wishes: { cpus, memoryBytes }, label }: Omit<Question, 'id'>,
+  { client, wishes, label }: Omit<Question, 'id'>,
   slot: number,
   job: number,
   waitingSinceMs?: number,
 ): Placement {
-  const { id: node, name, destination } = state.roster.nodes[slot]!;
+  const { id: node, name, destination, nice } = state.roster.nodes[slot]!;
   state.clients.get(client)?.jobs.add(job);
-  state.jobs.set(job, { client, node, cpus, memoryBytes, waitingSinceMs });
-  registerJob(state.register, { job, node: name, cpus, placedMs }, label);
-  return { job, node: name, destination, here: slot === state.selfSlot };
+  state.jobs.set(job, { client, node, ...shareOf(wishes), waitingSinceMs });
+  registerJob(state.register, { job, node: name, cpus: wishes.cpus, placedMs }, label);
+  return {
+    job,
+    node: name,
+    destination,
+    here: slot === state.selfSlot,
+    ...(nice !== undefined && { nice }),
+  };
 }
 
 export function refuse(
@@ -97,6 +104,7 @@ function viewNode(judge: Judge, judgement: Judgement): NodeView {
   const isUsable = exclusion === undefined;
   const version = decodeVersion(self ? state.version : state.table.versions[slot]!);
   const gpus = gpusOf(state, slot);
+  const route = state.routeOf?.(state.roster.nodes[slot]!.id);
   return {
     name,
     state: stateOf(judgement),
@@ -113,6 +121,7 @@ function viewNode(judge: Judge, judgement: Judgement): NodeView {
     cost: isUsable ? cost : null,
     ...(isUsable && state.policy.terms && { terms: state.policy.terms(node, wishes) }),
     self,
+    ...(route && { route }),
     ...(version !== undefined && { version }),
     ...(gpus.length > 0 && { gpus }),
     note: describeObstacle(judge, judgement),

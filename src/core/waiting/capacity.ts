@@ -25,7 +25,10 @@ const BOOT_MS = 300_000;
 /** The node can be reached, takes jobs, and has what is needed. */
 export function canServe(judge: Judge, slot: number, need: Need): boolean {
   const { exclusion, lastResort } = judgeNode(judge, slot);
-  const isOpen = exclusion === undefined && lastResort !== 'draining';
+  // Users drain their machine to have it for themselves.
+  const isDraining =
+    slot === judge.state.selfSlot ? judge.state.draining : lastResort === 'draining';
+  const isOpen = exclusion === undefined && !isDraining;
   return isOpen && hasCapacity(judge.state, slot, need);
 }
 

@@ -5,7 +5,7 @@
 import type { Context, DaemonState } from '../daemon-state.ts';
 import type { GrantedGpu } from '../gpus.ts';
 import { sendPacket } from '../gossip/send.ts';
-import { cancelReservation } from '../load/ledger.ts';
+import { cancelReservation, shareOf } from '../load/ledger.ts';
 import { closeOffer } from './queue.ts';
 import { gpusOf } from './room.ts';
 import type { WaitingRequest } from './waiting-state.ts';
@@ -50,10 +50,9 @@ export function acceptOffer(
   { job, question }: WaitingRequest,
 ): void {
   const { state } = context;
-  const { cpus, memoryBytes } = question.wishes;
   if (node === state.cluster.self.id) closeOffer(state.queue, node, job);
   else {
-    sendPacket(context, node, { type: 'reserve', nonce: 0, job, cpus, memoryBytes });
+    sendPacket(context, node, { type: 'reserve', nonce: 0, job, ...shareOf(question.wishes) });
   }
 }
 

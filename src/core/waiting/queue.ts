@@ -5,7 +5,7 @@
  */
 import type { Context } from '../daemon-state.ts';
 import type { GrantedGpu } from '../gpus.ts';
-import { cancelReservation, reserve } from '../load/ledger.ts';
+import { cancelReservation, reserve, shareOf } from '../load/ledger.ts';
 import { ownRecord } from '../load/own-load.ts';
 import type { Need, Ticket } from './ticket.ts';
 import type { Offer, Queue, Waiter } from './waiting-state.ts';
@@ -40,13 +40,15 @@ export function receiveTickets(
 
 /** Reserves what is free for those who are next, and returns the offers for them. */
 export function makeOffers({ state, nowMs }: Context): readonly Offer[] {
-  const { queue, ledger, startedMs, draining } = state;
-  if (queue.waiters.length === 0 || draining || nowMs < startedMs + RECALL_MS) return [];
-  if (ownRecord(state, nowMs).pressed) return [];
+  const { queue, ledger, startedMs } = state;
+  if (queue.waiters.length === 0 || nowMs < startedMs + RECALL_MS) return [];
+  const { pressed, draining } = ownRecord(state, nowMs);
+  if (pressed || state.draining) return [];
   const room = roomOf(state, nowMs);
   const made: Offer[] = [];
   for (const { origin, job, need, isClaim } of listByTurn(queue)) {
     if (ledger.jobs.get(origin)?.has(job)) continue;
+    if (draining && origin !== state.cluster.self.id) continue;
     const gpus = fit(room, need);
     if (gpus) {
       // Without a reservation, the same offer would be made again and again.
@@ -112,9 +114,9 @@ function byAge(a: Waiter, b: Waiter): number {
 function reservationOf(
   origin: number,
   job: number,
-  { cpus, memoryBytes }: Need,
+  need: Need,
   gpus: readonly GrantedGpu[],
 ): Parameters<typeof reserve>[1] {
   const ids = gpus.map(({ id }) => id);
-  return { origin, job, cpus, memoryBytes, ...(ids.length > 0 && { gpus: ids }) };
+  return { origin, job, ...shareOf(need), ...(ids.length > 0 && { gpus: ids }) };
 }

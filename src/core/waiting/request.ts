@@ -23,11 +23,11 @@ const NODES_MAX = 32;
 const LEARN_MS = 10_000;
 
 /**
- * Whether the nodes decide who is next. If nobody waits, a command that needs no GPU is placed as if it did not wait,
+ * Whether the nodes decide who is next. If nobody waits, a command that holds nothing is placed as if it did not wait,
  * which takes a fraction of the packets. It waits only if that finds no free CPU.
  */
-export function mustQueue({ requests }: DaemonState, { wait }: Wishes): boolean {
-  return wait !== undefined && (wait.gpus > 0 || requests.size > 0);
+export function mustQueue({ requests }: DaemonState, { wait, isHeld }: Wishes): boolean {
+  return wait !== undefined && (wait.gpus > 0 || isHeld || requests.size > 0);
 }
 
 export function beginRequest(context: Context, question: Question): void {

@@ -12,6 +12,8 @@ const SPARE_CPUS = 1;
 
 interface Room {
   cpus: number;
+  /** Of these there is none to spare. */
+  unheldCpus: number;
   memoryBytes: number;
   /** The smallest first, so that the large ones stay for those who need them. */
   gpus: readonly OwnGpu[];
@@ -22,6 +24,7 @@ export function roomOf(state: DaemonState, nowMs: number): Room {
   const { cpus, load, freeBytes, totalBytes } = ownRecord(state, nowMs);
   return {
     cpus: Math.ceil(cpus) + SPARE_CPUS - load,
+    unheldCpus: Math.ceil(cpus) - state.ledger.heldCpus,
     memoryBytes: freeBytes,
     gpus: ownGpus(state)
       .filter((gpu) => gpu.state === 'free')
@@ -58,7 +61,9 @@ export function ownGpus({ measurement, ledger, estimate }: DaemonState): readonl
  * several CPUs busy, so busy CPUs keep no GPU idle.
  */
 export function fit(room: Room, need: Need): readonly OwnGpu[] | undefined {
-  if (need.gpus === 0 && need.cpus > room.cpus) return undefined;
+  // Rounded, or one process that never rests would keep out a job that holds all CPUs.
+  const cpus = need.isHeld ? Math.min(Math.round(room.cpus), room.unheldCpus) : room.cpus;
+  if (need.gpus === 0 && need.cpus > cpus) return undefined;
   if (need.memoryBytes > room.memoryBytes) return undefined;
   const gpus = chooseGpus(room, need);
   return gpus.length === need.gpus ? gpus : undefined;
@@ -68,6 +73,7 @@ export function fit(room: Room, need: Need): readonly OwnGpu[] | undefined {
 export function subtract(room: Room, need: Need, gpus: readonly OwnGpu[] | undefined): void {
   const taken = gpus ?? chooseGpus(room, need);
   if (need.gpus === 0) room.cpus -= need.cpus;
+  if (need.isHeld) room.unheldCpus -= need.cpus;
   room.memoryBytes -= need.memoryBytes;
   room.gpus = room.gpus.filter((gpu) => !taken.includes(gpu));
 }

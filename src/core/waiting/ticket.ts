@@ -6,6 +6,7 @@ import type { Wishes } from '../wire/wishes.ts';
 export interface Need {
   readonly cpus: number;
   readonly memoryBytes: number;
+  readonly isHeld?: true;
   readonly gpus: number;
   /** Memory that each of the GPUs must have. */
   readonly gpuMemoryBytes: number;
@@ -21,8 +22,14 @@ export interface Ticket {
   readonly isClaim: boolean;
 }
 
-export function needOf({ cpus, memoryBytes, wait }: Wishes): Need {
-  return { cpus, memoryBytes, gpus: wait?.gpus ?? 0, gpuMemoryBytes: wait?.gpuMemoryBytes ?? 0 };
+export function needOf({ cpus, memoryBytes, isHeld, wait }: Wishes): Need {
+  return {
+    cpus,
+    memoryBytes,
+    gpus: wait?.gpus ?? 0,
+    gpuMemoryBytes: wait?.gpuMemoryBytes ?? 0,
+    ...(isHeld && { isHeld }),
+  };
 }
 
 /** Whether several releases may be needed for it. Others get the next thing that is freed. */

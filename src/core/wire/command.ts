@@ -12,7 +12,7 @@ import {
   readFields,
 } from './field-list.ts';
 
-const commandTags = {
+export const commandTags = {
   argument: 1,
   /** `NAME=value`, repeated. */
   variable: 2,
@@ -55,6 +55,8 @@ const commandTags = {
   /** The caller's further groups, 4 bytes each. They count only where the caller's files travel. */
   groups: 27,
   oneOutput: 28,
+  /** 0 to 19 (`native/runner/guest.h`). If absent, the node decides. */
+  guestNice: 29,
 } as const;
 
 /** A bit for each of the descriptors 0, 1 and 2. */
@@ -194,38 +196,6 @@ export function decodeCommand(bytes: Uint8Array): Result<Command> {
     return { ok: false, reason: 'a command whose directory is not an absolute path' };
   }
   return { ok: true, value: command };
-}
-
-/** What the agent adds to a command for the node that it has found. */
-export interface Placing {
-  /** The command starts only if nothing was mounted on the node since this comparison. */
-  readonly proof?: number;
-  /** The view of the files that the command joins. */
-  readonly view?: number;
-  /** The ids of the GPUs that the command gets, and the variables that name them to programs. */
-  readonly gpus?: readonly string[];
-  readonly ownVariables?: readonly string[];
-  /** The command becomes a job that outlives its connection, on the node of that name. */
-  readonly detached?: string | undefined;
-  /** No program runs: the node describes a directory (`native/runner/directory-check.h`). */
-  readonly isSearch?: boolean;
-}
-
-/** @param command is encoded, and is not decoded. */
-export function encodePlaced(command: Uint8Array, placing: Placing): Uint8Array {
-  const { gpus = [], ownVariables = [] } = placing;
-  const fields = encodeFields([
-    [commandTags.proof, placing.proof],
-    [commandTags.view, placing.view],
-    ...gpus.map((id) => [commandTags.gpu, id] as const),
-    ...ownVariables.map((variable) => [commandTags.ownVariable, variable] as const),
-    [commandTags.detached, placing.detached],
-    [commandTags.search, placing.isSearch ? 1 : undefined],
-  ]);
-  const whole = new Uint8Array(command.byteLength + fields.byteLength);
-  whole.set(command);
-  whole.set(fields, command.byteLength);
-  return whole;
 }
 
 /** The first arguments of an encoded command, until their length reaches `bytesMax`, for display. */

@@ -71,7 +71,7 @@ function readRequest(value: JsonObject): ControlRequest | undefined {
       if (!isCount(id) || typeof node !== 'string' || !isCpus(cpus)) return undefined;
       if (!isCount(memoryBytes) || !isCount(runMs)) return undefined;
       const known = { ...(isProcess(pid) && { pid }), ...(label && { label }) };
-      return { op, id, node, cpus, memoryBytes, runMs, ...known };
+      return { op, id, node, cpus, memoryBytes, runMs, ...known, ...readHold(value) };
     }
     case 'unreachable':
       return isCount(job) ? { op, job } : undefined;
@@ -102,7 +102,18 @@ function readWishes(value: unknown): Wishes | undefined {
   if (!isCpus(cpus) || !isCount(memoryBytes)) return undefined;
   const wait = value['wait'] === undefined ? undefined : readWait(value['wait']);
   if (wait === undefined && value['wait'] !== undefined) return undefined;
-  return { only, exclude, cpus, memoryBytes, ...(wait && { wait }) };
+  return {
+    only,
+    exclude,
+    cpus,
+    memoryBytes,
+    ...(wait && { wait }),
+    ...(wait?.gpus === 0 && readHold(value)),
+  };
+}
+
+function readHold({ isHeld }: JsonObject): Pick<Wishes, 'isHeld'> {
+  return isHeld === true ? { isHeld } : {};
 }
 
 function readWait(value: unknown): WaitWishes | undefined {

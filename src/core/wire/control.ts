@@ -56,6 +56,7 @@ export type ControlRequest =
       readonly node: string;
       readonly cpus: number;
       readonly memoryBytes: number;
+      readonly isHeld?: true;
       readonly runMs: number;
       readonly pid?: number | undefined;
       readonly label?: JobLabel;
@@ -94,6 +95,8 @@ export interface NodeView {
   /** The parts of the cost, if the policy gives them. */
   readonly terms?: { readonly [name: string]: number };
   readonly self: boolean;
+  /** How packets get there. Absent for this node, and where they can only go by UDP. */
+  readonly route?: Route;
   /** Version of the node's dshd, if it was heard directly. */
   readonly version?: string;
   /** Absent: it has none. */
@@ -116,6 +119,8 @@ export const nodeViewStates = [
 ] as const;
 export type NodeViewState = (typeof nodeViewStates)[number];
 
+export type Route = 'udp' | 'ssh' | 'none';
+
 /** Where a job was placed. */
 export interface Placement {
   readonly job: number;
@@ -123,6 +128,8 @@ export interface Placement {
   readonly destination: string;
   /** The chosen node is the daemon's own. */
   readonly here: boolean;
+  /** The node's `nice=` in the cluster file. */
+  readonly nice?: number;
   /** The GPUs that the job may use, and no other ones. */
   readonly gpus?: readonly GrantedGpu[];
 }

@@ -26,7 +26,7 @@ export function encodePacket({ sender, epoch, counter, body }: Packet): Uint8Arr
   const bytes = new Uint8Array(PACKET_HEADER_BYTES + bodyLength(body));
   writeU16(bytes, 0, PACKET_MAGIC);
   bytes[packetOffsets.version] = PACKET_VERSION;
-  bytes[packetOffsets.type] = packetTypes[body.type];
+  bytes[packetOffsets.type] = packetTypes['isHeld' in body ? 'hold' : body.type];
   writeU32(bytes, packetOffsets.sender, sender);
   writeU48(bytes, packetOffsets.epoch, epoch);
   writeU48(bytes, packetOffsets.counter, counter);
@@ -141,6 +141,7 @@ function readBody(type: number, bytes: Uint8Array, at: number): PacketBody | und
       return { type: 'reply', nonce: readU32(bytes, at), record };
     }
     case packetTypes.reserve:
+    case packetTypes.hold:
       if (length !== lengths.reserve) return undefined;
       return {
         type: 'reserve',
@@ -148,6 +149,7 @@ function readBody(type: number, bytes: Uint8Array, at: number): PacketBody | und
         job: readU32(bytes, at + 4),
         cpus: readU16(bytes, at + 8) / 8,
         memoryBytes: decodeMemory(readU16(bytes, at + 10)),
+        ...(type === packetTypes.hold && { isHeld: true }),
       };
     case packetTypes.started:
       return length === lengths.started ? { type: 'started', job: readU32(bytes, at) } : undefined;

@@ -17,6 +17,7 @@
  *     PROBE    nonce 4
  *     REPLY    nonce 4, one record; answers PROBE and RESERVE
  *     RESERVE  nonce 4, job 4, CPUs 2 (eighths), memory 2
+ *     HOLD     as RESERVE, for CPUs that count as busy until the job ends; repeated each tick
  *     STARTED  job 4
  *     ENDED    job 4
  *     HELLO    nonce 4, page 2; asks for a page of the receiver's table and for proof of its epoch
@@ -55,6 +56,8 @@ export interface ReserveBody {
   readonly job: number;
   readonly cpus: number;
   readonly memoryBytes: number;
+  /** It is sent as HOLD. */
+  readonly isHeld?: true;
 }
 
 export interface StateBody {
@@ -119,6 +122,7 @@ export const packetTypes = {
   gpus: 9,
   want: 10,
   offer: 11,
+  hold: 12,
 } as const;
 
 /**

@@ -43,6 +43,11 @@ export const requestTags = {
   /** --node-system. */
   usesNodeSystem: 57,
   isLine: 58,
+  /** --cpus with --wait. */
+  isHeld: 59,
+  /** --or-here. */
+  mayRunHere: 60,
+  isUnderMake: 61,
 } as const;
 
 export interface Request {
@@ -70,8 +75,12 @@ export interface Request {
   readonly wait?: Omit<WaitWishes, 'waitedMs'>;
   /** The command outlives its connection, so it cannot use files of the caller's machine. */
   readonly isDetached: boolean;
-  /** A line of a Makefile, which runs here if it can run nowhere else. */
+  /** A line of a Makefile. */
   readonly isLine: boolean;
+  /** The command runs here if it gets no place. */
+  readonly mayRunHere: boolean;
+  readonly isUnderMake: boolean;
+  readonly isHeld?: true;
 }
 
 export function decodeRequest(bytes: Uint8Array): Result<Request> {
@@ -107,6 +116,9 @@ export function decodeRequest(bytes: Uint8Array): Result<Request> {
       ...(wait && { wait }),
       isDetached: number(requestTags.isDetached) === 1,
       isLine: number(requestTags.isLine) === 1,
+      mayRunHere: number(requestTags.mayRunHere) === 1,
+      isUnderMake: number(requestTags.isUnderMake) === 1,
+      ...(number(requestTags.isHeld) === 1 && { isHeld: true }),
     },
   };
 }

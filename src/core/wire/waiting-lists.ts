@@ -6,7 +6,7 @@
  *     CPUs        2  eighths
  *     memory      2  as in a record
  *     GPUs        1
- *     claim       1  1: keep for it what is freed
+ *     flags       1  1: keep for it what is freed; 2: it holds its CPUs
  *     GPU memory  2  of each
  *
  * OFFER says what a node has reserved for such a request: the epoch of the dispatcher (6 bytes) and the job (4),
@@ -22,6 +22,8 @@ import { createReader, createWriter } from './bytes.ts';
 import { decodeMemory, encodeMemory } from './record.ts';
 
 const TICKET_BYTES = 16;
+const CLAIM = 1;
+const HELD = 2;
 export const TICKETS_MAX = 64;
 
 export function encodeTickets(tickets: readonly Ticket[]): Uint8Array {
@@ -32,7 +34,7 @@ export function encodeTickets(tickets: readonly Ticket[]): Uint8Array {
     writer.u16(Math.min(0xffff, Math.round(need.cpus * 8)));
     writer.u16(encodeMemory(need.memoryBytes));
     writer.u8(need.gpus);
-    writer.u8(isClaim ? 1 : 0);
+    writer.u8((isClaim ? CLAIM : 0) | (need.isHeld ? HELD : 0));
     writer.u16(encodeMemory(need.gpuMemoryBytes));
   }
   return writer.finish();
@@ -46,9 +48,15 @@ export function decodeTickets(bytes: Uint8Array): Ticket[] | undefined {
   return Array.from({ length: count }, () => {
     const [job, waitedMs] = [reader.u32(), reader.u32()];
     const [cpus, memoryBytes] = [reader.u16() / 8, decodeMemory(reader.u16())];
-    const [gpus, claim, gpuMemoryBytes] = [reader.u8(), reader.u8(), decodeMemory(reader.u16())];
-    const need = { cpus, memoryBytes, gpus, gpuMemoryBytes };
-    return { job, need, waitedMs, isClaim: claim === 1 };
+    const [gpus, flags, gpuMemoryBytes] = [reader.u8(), reader.u8(), decodeMemory(reader.u16())];
+    const need = {
+      cpus,
+      memoryBytes,
+      gpus,
+      gpuMemoryBytes,
+      ...((flags & HELD) !== 0 && { isHeld: true as const }),
+    };
+    return { job, need, waitedMs, isClaim: (flags & CLAIM) !== 0 };
   });
 }
 

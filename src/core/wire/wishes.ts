@@ -7,6 +7,8 @@ export interface Wishes {
   readonly exclude: readonly string[];
   readonly cpus: number;
   readonly memoryBytes: number;
+  /** The CPUs count as busy until the job ends, also while it does not use them. */
+  readonly isHeld?: true;
   /** Present: the command waits until a node has all of this free. */
   readonly wait?: WaitWishes;
 }

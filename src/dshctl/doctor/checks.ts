@@ -126,9 +126,13 @@ function checkFirewall(speaker: Examined, nodes: readonly Examined[]): Finding[]
   const isAlike = (other: Examined): boolean =>
     knownNodes(other) === knownNodes(speaker) &&
     settings.every(([, read]) => aboutDaemon(read)(other) === aboutDaemon(read)(speaker));
-  const deaf = nodes.filter(({ facts }) =>
+  // Two other nodes get a tunnel when somebody uses dsh on one of them.
+  const deaf = nodes.filter(({ facts, isHere }) =>
     facts.daemon.nodes?.some(
-      ({ name, state }) => name === speaker.name && (state === 'silent' || state === 'unknown'),
+      ({ name, state, route }) =>
+        name === speaker.name &&
+        (route !== 'none' || isHere || speaker.isHere) &&
+        (state === 'silent' || state === 'unknown'),
     ),
   );
   const names = deaf.filter(isAlike).map(({ name }) => name);

@@ -3,6 +3,8 @@ import { randomBytes } from 'node:crypto';
 import { accessSync, constants, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dshexecCommand } from '../../core/text/shell-words.ts';
+import { connectDaemon } from '../../node/control-client.ts';
+import { openTunnels } from '../../node/open-tunnels.ts';
 import { exitStatuses, failure, type RemoteShell } from '../command.ts';
 import { forAll, type Host, parseAnswer, runOn } from '../host.ts';
 import { countText } from '../output.ts';
@@ -23,6 +25,10 @@ export async function examine(
   shell: RemoteShell,
   directory = findOwnDirectory(),
 ): Promise<readonly Finding[]> {
+  const daemon = await connectDaemon();
+  daemon?.close();
+  const caller = { shell: shell.words, environment: process.env, isInsistent: true };
+  if (daemon) await openTunnels(daemon.path, caller);
   const place = directory && makePlace(directory);
   try {
     const answers = await forAll('checking nodes', hosts, (host) => askHost(host, shell, place));

@@ -48,11 +48,7 @@ export function listMembers(
   for (const { name, destination } of cluster === '' ? [] : nodesOf(cluster)) {
     if (!members.has(name)) members.set(name, { name, destination, isHere: false });
   }
-  if (members.size > 1 || cluster !== '') return [...members.values()];
-  throw failure(
-    'there is no cluster yet; name the other machines: dshctl up HOST...',
-    exitStatuses.misuse,
-  );
+  return [...members.values()];
 }
 
 /** This host's name in the cluster file, else its own host name. */
@@ -91,15 +87,29 @@ export function addNodes(text: string, nodes: readonly NewNode[]): string {
   const known = new Set(nodesOf(text).map(({ name }) => name));
   const lines = nodes.filter(({ name }) => !known.has(name)).map(describe);
   if (lines.length === 0) return text;
-  const before = text === '' ? HEADING : text.replace(/\n*$/, '\n');
+  const before = text === '' ? HEADING : addOwnAddress(text, nodes).replace(/\n*$/, '\n');
   const all = `${before}${lines.join('')}`;
   nodesOf(all);
   return all;
 }
 
+/** A machine that was alone has had no connection from which to learn its address. */
+function addOwnAddress(text: string, nodes: readonly NewNode[]): string {
+  const [alone, ...others] = nodesOf(text);
+  const { name, address } = nodes.find((node) => node.name === alone?.name) ?? {};
+  if (others.length > 0 || alone?.address !== undefined || address === undefined) return text;
+  const complete = (line: string): string =>
+    nameIn(line) === name ? line.replace(/\s*(?:#|$)/, ` address=${address}$&`) : line;
+  return text.split('\n').map(complete).join('\n');
+}
+
+function nameIn(line: string): string {
+  return line.trim().split(/[\s#]/)[0]!;
+}
+
 export function removeNodes(text: string, names: readonly string[]): string {
   const lines = text.split('\n');
-  return lines.filter((line) => !names.includes(line.trim().split(/[\s#]/)[0]!)).join('\n');
+  return lines.filter((line) => !names.includes(nameIn(line))).join('\n');
 }
 
 const HEADING = '# The nodes of the cluster; dsh-cluster(5) says what a line may hold.\n';

@@ -18,8 +18,8 @@ doctor. They need only sshd and sh. As root, the cluster is for all users and
 starts again at boot. Otherwise it is yours alone, until dshctl down or a
 reboot. Repeat it to add hosts, or to go on after an error.
 
-In a job of Slurm, dshctl up without HOST takes the nodes of the job, until the
-job ends.`,
+Without HOST, the first call makes a cluster of this machine alone. In a job of
+Slurm it takes the nodes of the job, until the job ends.`,
   async run({ values, words }) {
     const shell = readShell(values, 120_000);
     const { cluster, key } = readOwnCluster();
@@ -34,9 +34,14 @@ job ends.`,
     if (!isDryRun && !present.every(({ isHere }) => isHere)) {
       print(describeFindings(await examine(present, shell), present.length));
     }
+    if (!isDryRun && hosts.length === 1 && done.length === 1) print(ALONE);
     return done.length === results.length ? exitStatuses.done : exitStatuses.failed;
   },
 });
+
+const ALONE = `Commands take turns here with dsh --wait --cpus N COMMAND, and those of coding agents
+after dshctl gate. To add a machine: dshctl up HOST
+`;
 
 /** The same format as `dshd keygen` prints. */
 function makeKey(): string {

@@ -66,7 +66,7 @@ export async function bringUp(plan: Plan): Promise<readonly Result[]> {
   const looked = await step('looking at hosts', plan.hosts, (host) => look(host, plan.shell));
   const pack = createPacker();
   const ready = await step('installing dsh', looked, (each) => install(each, plan, pack));
-  if (plan.cluster === '' && ready.every(({ host }) => host.isHere)) {
+  if (plan.cluster === '' && failed.length > 0 && ready.every(({ host }) => host.isHere)) {
     const text = 'unchanged: no other host is ready';
     return [...ready.map(({ host }) => ({ name: host.name, isDone: true, text })), ...failed];
   }

@@ -256,6 +256,6 @@ export const mutations: readonly Mutation[] = [
   {
     what: 'waiting requests are named only once',
     invariant: 'I10',
-    patches: [{ file: 'daemon.ts', find: 'if (isTick) restateRequests(context);', replace: '' }],
+    patches: [{ file: 'daemon.ts', find: 'restateRequests(context);', replace: '' }],
   },
 ];

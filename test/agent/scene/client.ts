@@ -102,6 +102,8 @@ export function requestShell(
       requireCluster: false,
       isDetached: false,
       isLine: false,
+      mayRunHere: false,
+      isUnderMake: false,
       remoteShell: 'ssh',
       retries: 0,
       shellVariables: [],

@@ -61,6 +61,8 @@ const request = fc.record({
   nodeDirectories: names,
   usesNodeSystem: fc.boolean(),
   isLine: fc.boolean(),
+  mayRunHere: fc.boolean(),
+  isUnderMake: fc.boolean(),
 });
 
 describe('fields', () => {

@@ -1,0 +1,64 @@
+/** `dshctl gate`: makes builds and tests of coding agents wait for free CPUs, or undoes that. */
+import type { NodeView } from '../../core/wire/control.ts';
+import { createCommand, exitStatuses, failure } from '../command.ts';
+import { findNode, withDaemon } from '../daemon.ts';
+import { printLines } from '../output.ts';
+import { gateFolder, removeLinks, writeLinks } from './links.ts';
+import { planTools } from './tools.ts';
+
+export const command = createCommand({
+  options: [
+    { name: 'cpus', value: 'N', help: 'hold N CPUs for each (default: half, but at least 2)' },
+    { name: 'mem', value: 'SIZE', help: 'hold so much memory for each: 512M, 4G' },
+    { name: 'anywhere', help: 'use the other machines of the cluster, too' },
+    { name: 'remove', help: 'take the gate out again' },
+  ],
+  notes: `Puts links for make, cargo, pytest, npm and others first in the PATH of Claude
+Code and Codex. Their builds and tests then run by dsh --wait. Other commands
+stay as they are. Run it again after you install another build tool.`,
+  async run({ values }) {
+    const folder = gateFolder();
+    const changeTools = planTools(folder, values.remove);
+    if (values.remove) {
+      printLines([...changeTools(), removeLinks(folder)]);
+      return exitStatuses.done;
+    }
+    const options = chooseOptions(
+      values,
+      await withDaemon((daemon) => findNode(daemon, undefined)),
+    );
+    const names = writeLinks(folder, options);
+    printLines([
+      `Builds and tests now run by dsh ${options}: ${names.join(' ')}`,
+      `${folder}/commands says which ones.`,
+      ...changeTools(),
+      `Start any other agent after: . ${folder}/enter`,
+    ]);
+    return exitStatuses.done;
+  },
+});
+
+interface Choices {
+  readonly cpus: string | undefined;
+  readonly mem: string | undefined;
+  readonly anywhere: boolean;
+}
+
+/**
+ * With half of the CPUs, a long test that uses only one does not stop all other work. The wait has a limit, since the command
+ * that holds them may wait for this one.
+ */
+function chooseOptions({ cpus, mem, anywhere }: Choices, node: NodeView): string {
+  if (cpus !== undefined && !/^[1-9]\d{0,2}$/.test(cpus)) {
+    throw failure(`--cpus ${cpus}: expected a number from 1 to 999`, exitStatuses.misuse);
+  }
+  if (mem !== undefined && !/^[1-9]\d{0,5}[MG]$/.test(mem)) {
+    throw failure(`--mem ${mem}: expected a size such as 512M or 4G`, exitStatuses.misuse);
+  }
+  const all = Math.ceil(node.cpus);
+  return [
+    `--or-here --wait=10m --cpus ${cpus ?? Math.min(all, Math.max(2, Math.floor(all / 2)))}`,
+    ...(mem === undefined ? [] : [`--mem ${mem}`]),
+    ...(anywhere ? [] : [`-H ${node.name}`]),
+  ].join(' ');
+}
