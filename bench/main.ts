@@ -11,6 +11,7 @@ import { benchDaemon } from './daemon.ts';
 import { benchDispatch } from './dispatch.ts';
 import { benchEndurance } from './endurance.ts';
 import { benchFiles } from './files.ts';
+import { benchGate } from './gate.ts';
 import { benchGrowth } from './growth.ts';
 import { benchKernel } from './kernel.ts';
 import { benchTable } from './large-table.ts';
@@ -19,10 +20,12 @@ import { formatTable, type RecordedRow, type Row } from './row.ts';
 import { type Extent, openSetting, type Setting } from './setting.ts';
 import { benchNfs } from './nfs.ts';
 import { benchOnce } from './once.ts';
+import { benchOwner } from './owner.ts';
 import { benchSame } from './same-builds.ts';
 import { benchStream } from './stream.ts';
 import { benchTerminal } from './terminal.ts';
 import { benchThroughput } from './throughput.ts';
+import { benchTunnels } from './tunnels.ts';
 import { benchView } from './view.ts';
 import { benchWay } from './way.ts';
 
@@ -34,6 +37,9 @@ const benches: Readonly<Record<string, (setting: Setting) => Promise<readonly Ro
   apart: benchApart,
   same: benchSame,
   files: benchFiles,
+  gate: benchGate,
+  owner: benchOwner,
+  tunnels: benchTunnels,
   growth: benchGrowth,
   stream: benchStream,
   cold: benchCold,

@@ -18,12 +18,17 @@ const compilers = [
   { name: 'icecc', program: 'iceccd' },
 ];
 
+const unpacker = { name: 'dpkg-dev', program: 'dpkg-source' };
+
 const ofBench = {
   throughput: [
     { name: 'parallel', program: 'parallel' },
     { name: 'slurm-wlm', program: 'slurmd' },
   ],
-  build: [{ name: 'dpkg-dev', program: 'dpkg-source' }, ...compilers],
+  build: [unpacker, ...compilers],
+  gate: [unpacker],
+  owner: [unpacker],
+  tunnels: [{ name: 'nftables', program: 'nft' }],
   kernel: [...kernelPackages, ...compilers],
   apart: kernelPackages,
   same: ['build-essential', 'debhelper', 'cmake', 'bison', 'help2man', 'texinfo'].map((name) => ({
@@ -36,6 +41,8 @@ const ofBench = {
 
 const sourcesOfBench = {
   build: ['lua5.4'],
+  gate: ['lua5.4'],
+  owner: ['lua5.4'],
   same: ['lua5.4', 'zlib', 'bash', 'hello', 'cjson', 'tree'],
 };
 
