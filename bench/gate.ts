@@ -38,14 +38,15 @@ export async function benchGate(setting: Setting): Promise<readonly Row[]> {
   writeFileSync(`${directory}/build`, build, { mode: 0o755 });
   await runOn(lab, 'h1', ['dsh', '--wait', '--cpus', '1', 'true']);
   const seen = new Map<string, Observed<string>>();
-  for (const [name, words] of Object.entries(ways)) {
+  // The two that are compared run again, in the other order, and their faster runs count.
+  const all = Object.entries(ways);
+  for (const [name, words] of [...all, ...all.slice(0, 2).toReversed()]) {
     const line = `echo 0 >${group}; seq ${count} | xargs -n1 ${words} ./build | wc -l`;
-    seen.set(
-      name,
-      await observe(lab, () =>
-        runOn(lab, 'h1', ['sh', '-c', line], { directory, deadlineMs: 600_000 }),
-      ),
+    const run = await observe(lab, () =>
+      runOn(lab, 'h1', ['sh', '-c', line], { directory, deadlineMs: 600_000 }),
     );
+    setting.say(`${name}: ${(run.ms / 1000).toFixed(1)} s`);
+    if (run.ms < (seen.get(name)?.ms ?? Infinity)) seen.set(name, run);
   }
   const row = (
     what: string,
