@@ -118,25 +118,28 @@ interface Attendance {
 function attend(socket: Socket, { client, mayAdminister, handlers, forget }: Attendance): Attended {
   const splitter = createLineSplitter(CONTROL_REQUEST_BYTES_MAX);
   let lines: string[] = [];
-  let unanswered = 0;
+  const unanswered = new Set<number | undefined>();
   let hasEnded = false;
 
   function reply(line: ControlReply): void {
-    if (line.op !== 'waiting') unanswered -= 1;
+    unanswered.delete(line.id);
     socket.write(`${JSON.stringify(line)}\n`);
     endIfDone();
   }
 
-  /** A client that has finished sending may still wait for answers, as `echo ... | nc -U` does. */
+  /**
+   * A client that has finished sending may still read answers, as `echo ... | nc -U` does. But it may as well have been
+   * killed, so it gets only the first to each request. Otherwise its jobs would last as long as one of them waits.
+   */
   function endIfDone(): void {
-    if (hasEnded && unanswered === 0 && lines.length === 0) socket.end();
+    if (hasEnded && unanswered.size === 0 && lines.length === 0) socket.end();
   }
 
   function handle(line: string): void {
     const decoded = permit(decodeControlRequest(line), mayAdminister);
     if (decoded.ok) {
       const { request } = decoded;
-      if ('id' in request) unanswered += 1;
+      if ('id' in request) unanswered.add(request.id);
       if (request.op !== 'about') handlers.onRequest(client, request);
       else reply({ op: 'about', id: request.id, about: handlers.describe() });
       return;

@@ -27,18 +27,23 @@ const checks = udpChecks.map((text) => Buffer.from(text));
 /** Throws an Error of one line if the port or the socket is not available. */
 export async function openNetwork(options: NetworkOptions): Promise<Network> {
   let routes = createRoutes([]);
-  const tunnels = await acceptTunnels({ ...options, routes: () => routes });
-  // Last, so that no packet comes before the caller can answer it.
-  const udp = await openDatagramPort({ ...options, onDatagram }).catch((error: unknown) => {
-    tunnels.close();
-    throw error;
-  });
+  let isOpen = false;
+  // The port comes first, since only one of two daemons that start at once gets it.
+  const udp = await openDatagramPort({ ...options, onDatagram });
+  const tunnels = await acceptTunnels({ ...options, routes: () => routes }).catch(
+    (error: unknown) => {
+      udp.close();
+      throw error;
+    },
+  );
+  isOpen = true;
   const timer = setInterval(() => {
     for (const node of routes.keys()) checkUdp(node);
     tunnels.tidy();
   }, TICK_MS);
 
   function onDatagram(from: number | undefined, bytes: Uint8Array): void {
+    if (!isOpen) return;
     const route = from === undefined ? undefined : routes.get(from);
     const check = checks.findIndex((each) => each.length === bytes.length && each.equals(bytes));
     if (route) noteDatagram(route, check, performance.now());

@@ -107,7 +107,7 @@ describe('in the background', () => {
     expect(started).toMatchObject({ status: 0, stderr: '' });
     const pid = Number(started.stdout);
     expect(readFileSync(join(directory, 'pid'), 'utf8')).toBe(`${pid}\n`);
-    const files = ['dshd.sock', 'dshd.sock.admin', 'dshd.sock.epoch', 'pid'];
+    const files = ['dshd.sock', 'dshd.sock.admin', 'dshd.sock.epoch', 'dshd.sock.ssh', 'pid'];
     expect(readdirSync(directory).toSorted()).toEqual(files);
     await endByPid(pid);
     // The time of its last packet stays, so that the next start is later whatever the clock says.
@@ -122,7 +122,7 @@ describe('in the background', () => {
       /^dshd: cannot use UDP port 8181 of [0-9.]+: address already in use: .*--udp-port/,
     );
     const third = await dshd('--udp-port', '18181');
-    expect(third.stderr).toMatch(/^dshd: .*dshd.sock: another dshd answers there/);
+    expect(third.stderr).toMatch(/^dshd: .*dshd.sock.ssh: another dshd answers there/);
     await endByPid(pid);
   });
 
