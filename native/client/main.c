@@ -35,9 +35,7 @@ static enum relay_end do_without_agent(const struct options *options, struct out
 			         "; in a sandbox, allow Unix sockets");
 		return RELAY_NOT_GREETED;
 	}
-	if (!options->is_quiet)
-		complain("%s; running here", outcome->message);
-	return RELAY_RUN_HERE;
+	return fall_back(options, outcome);
 }
 
 /* Returns when the command has ended, or when it must run here. */

@@ -4,6 +4,7 @@
 #include <poll.h>
 
 #include "clock.h"
+#include "complain.h"
 #include "link.h"
 
 enum {
@@ -114,6 +115,13 @@ static enum link_state turn(struct relay *relay, struct outcome *outcome)
 	return state;
 }
 
+enum relay_end fall_back(const struct options *options, const struct outcome *outcome)
+{
+	if (!options->is_quiet)
+		complain("%s; running here", outcome->message);
+	return RELAY_RUN_HERE;
+}
+
 enum relay_end relay_command(struct relay *relay, struct outcome *outcome)
 {
 	enum link_state state = LINK_OPEN;
@@ -125,6 +133,10 @@ enum relay_end relay_command(struct relay *relay, struct outcome *outcome)
 		return RELAY_NOT_GREETED;
 	if (!relay->has_ended)
 		lose_agent(relay, outcome, "closed by the other side");
+	/* Not lines of Makefiles, since hundreds of them may have waited. */
+	if (relay->options->may_run_here && !relay->options->is_line && relay->node[0] == '\0' &&
+	    relay->process == 0 && outcome->verdict == VERDICT_NOT_STARTED)
+		return fall_back(relay->options, outcome);
 	streams_end(&relay->streams);
 	/* Modes that a command leaves when it exits stay, as they would here (stty). */
 	if (outcome->verdict != VERDICT_EXITED)

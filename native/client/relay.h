@@ -61,6 +61,8 @@ struct relay {
 
 /* The request must be queued in `relay->link`. Sets `outcome` if it returns RELAY_ENDED. */
 enum relay_end relay_command(struct relay *relay, struct outcome *outcome);
+/* Says that the command runs here because of `outcome`, and returns RELAY_RUN_HERE. */
+enum relay_end fall_back(const struct options *options, const struct outcome *outcome);
 
 /*
  * After RELAY_RUN_HERE, this process becomes the command. The socket to the agent stays open in the

@@ -159,7 +159,9 @@ function notify({ reply }: Call, message: string): void {
 function refuse(call: PlacedCall, message: string): void {
   const { reply, request, relay, failure = { type: 'failed', reason: 'no-node', message } } = call;
   if (!request.mayRunHere || relay.hasStarted || failure.type !== 'failed') return reply(failure);
-  call.notifyOnce('here', `${failure.message}; running here`);
+  const notice = `${failure.message}; running here`;
+  if (request.isLine) call.notifyOnce('line', notice);
+  else notify(call, notice);
   reply({ type: 'run-here', node: hostname() });
 }
 

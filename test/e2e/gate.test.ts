@@ -1,6 +1,7 @@
 /** `dshctl gate` on a machine with two CPUs, used as coding agents use it. */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { findAgents } from '../../bench/bench-lab.ts';
 import type { Lab } from '../../lab/cluster.ts';
 import { startLoopbackLab } from '../../lab/loopback.ts';
 import { writeProcfs } from '../../lab/procfs.ts';
@@ -114,6 +115,25 @@ describeWith(['openssh-server', 'make'], 'the gate', () => {
     writeFileSync(`${home}/stop`, '');
     expect(await first).toMatchObject({ status: 0 });
   });
+
+  test.each(['SIGKILL', 'SIGTERM'])(
+    'holds nothing for an agent that gets %s, and what waited runs',
+    async (signal) => {
+      await run('rm -f ../started ../stop');
+      const first = gated('make long');
+      await waitUntil('the build', () => existsSync(`${home}/started`));
+      const second = gated('make held 2>said');
+      await waitUntil(
+        'the notice',
+        async () => (await run('grep waiting said && rm said')).status === 0,
+      );
+      for (const { pid } of findAgents(lab.host('h1'))) process.kill(pid, signal);
+      expect(await second).toMatchObject({ status: 0, stdout: '1\n' });
+      writeFileSync(`${home}/stop`, '');
+      await first;
+      expect(await run('dsh --wait=50 --cpus 2 true')).toMatchObject({ status: 0 });
+    },
+  );
 
   test('does not wait for its own CPUs', async () => {
     const dsh = 'dsh --wait --cpus 2';

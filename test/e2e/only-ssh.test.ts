@@ -53,6 +53,7 @@ describeWith([...needs], 'where only ssh passes,', () => {
   ] as const)('the cluster of %s', (owner, port) => {
     test('begins with one machine, and grows', async () => {
       expect(await read('dshctl up', owner)).toContain('To add a machine');
+      expect(await read('! dsh --wait --cpus 999 true 2>&1')).toContain('more than any node has');
       expect(await read('dsh --wait --cpus 1 hostname')).toBe('h1\n');
       expect(await read('dshctl up h2 h3', owner)).toContain('no problems');
       await waitForPage(port, whole);

@@ -48,6 +48,17 @@ describeWith([...travellingNeeds, 'make'], 'dsh-make', () => {
     expect(await read(`${make}; ${make}`)).toMatch(/h[23]/);
   });
 
+  test('does so from a directory behind a link', async () => {
+    writeFileSync(
+      `${lab().directory}/link.mk`,
+      `all: 1 2 3 4 5 6 7 8\n%: ; @${work} echo $$(hostname) $$PWD\n`,
+    );
+    const make = `dsh-make -s -j8 -f ${lab().directory}/link.mk`;
+    expect(await read(`mkdir real; ln -s real link; cd link; ${make}; ${make}`)).toMatch(
+      /^h[23] .*\/link$/m,
+    );
+  });
+
   describeWith(['source:zlib', 'dpkg-dev', 'gcc', 'libc6-dev'], 'zlib', () => {
     test('has the same objects, and nothing is left to do', async () => {
       const source = await unpackSource('zlib', `${lab().directory}/zlib`);

@@ -37,8 +37,8 @@ export function findLack(context: Context, question: Question): string | undefin
   const { state, nowMs } = context;
   const { wishes } = question;
   const ageMs = nowMs - state.startedMs;
-  if (ageMs < ACQUAINTED_TICKS * TICK_MS) return undefined;
   const need = needOf(wishes);
+  if (need.gpus > 0 && ageMs < ACQUAINTED_TICKS * TICK_MS) return undefined;
   const { nodes } = state.roster;
   const allowed = nodes
     .map((_, slot) => slot)

@@ -37,7 +37,7 @@ export function isLarge({ cpus, memoryBytes, gpus }: Need): boolean {
   return gpus > 1 || cpus > 1 || memoryBytes > 0;
 }
 
-/** `2 GPUs of 40G`, `16 CPUs and 64G of memory`, or just `a free CPU`. */
+/** `2 GPUs of 40G`, `16 CPUs and 64G of memory`, or just `a CPU`. */
 export function describeNeed({ cpus, memoryBytes, gpus, gpuMemoryBytes }: Need): string {
   const size = (bytes: number): string => `${Number((bytes / 2 ** 30).toFixed(1))}G`;
   const of = gpuMemoryBytes > 0 ? ` of ${size(gpuMemoryBytes)}` : '';
@@ -46,7 +46,7 @@ export function describeNeed({ cpus, memoryBytes, gpus, gpuMemoryBytes }: Need):
     ...(cpus > 1 ? [`${cpus} CPUs`] : []),
     ...(memoryBytes > 0 ? [`${size(memoryBytes)} of memory`] : []),
   ];
-  return parts.length === 0 ? 'a free CPU' : parts.join(' and ');
+  return parts.length === 0 ? 'a CPU' : parts.join(' and ');
 }
 
 /** @param ahead how many requests of this node came first. */

@@ -1,4 +1,5 @@
 /** `dshctl gate`: makes builds and tests of coding agents wait for free CPUs, or undoes that. */
+import { CPUS_MAX } from '../../core/wire/control-request.ts';
 import type { NodeView } from '../../core/wire/control.ts';
 import { createCommand, exitStatuses, failure } from '../command.ts';
 import { findNode, withDaemon } from '../daemon.ts';
@@ -29,7 +30,7 @@ stay as they are. Run it again after you install another build tool.`,
     );
     const names = writeLinks(folder, options);
     printLines([
-      `Builds and tests now run by dsh ${options}: ${names.join(' ')}`,
+      `The gate runs builds and tests by dsh ${options}: ${names.join(' ')}`,
       `${folder}/commands says which ones.`,
       ...changeTools(),
       `Start any other agent after: . ${folder}/enter`,
@@ -49,13 +50,14 @@ interface Choices {
  * that holds them may wait for this one.
  */
 function chooseOptions({ cpus, mem, anywhere }: Choices, node: NodeView): string {
-  if (cpus !== undefined && !/^[1-9]\d{0,2}$/.test(cpus)) {
-    throw failure(`--cpus ${cpus}: expected a number from 1 to 999`, exitStatuses.misuse);
+  const all = Math.ceil(node.cpus);
+  const most = anywhere ? CPUS_MAX : all;
+  if (cpus !== undefined && !(/^[1-9]\d*$/.test(cpus) && Number(cpus) <= most)) {
+    throw failure(`--cpus ${cpus}: expected a number from 1 to ${most}`, exitStatuses.misuse);
   }
-  if (mem !== undefined && !/^[1-9]\d{0,5}[MG]$/.test(mem)) {
+  if (mem !== undefined && !/^[1-9]\d{0,5}[MGT]$/.test(mem)) {
     throw failure(`--mem ${mem}: expected a size such as 512M or 4G`, exitStatuses.misuse);
   }
-  const all = Math.ceil(node.cpus);
   return [
     `--or-here --wait=10m --cpus ${cpus ?? Math.min(all, Math.max(2, Math.floor(all / 2)))}`,
     ...(mem === undefined ? [] : [`--mem ${mem}`]),

@@ -47,8 +47,9 @@ export function replaceFile(path: string, text: string, mode: number): void {
   try {
     writeFileSync(temporary, text, { mode });
     renameSync(temporary, path);
-  } finally {
+  } catch (error) {
     rmSync(temporary, { force: true });
+    throw new Error(`cannot write ${path}: ${(error as Error).message}`, { cause: error });
   }
 }
 

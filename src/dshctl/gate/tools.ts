@@ -2,7 +2,7 @@
  * Puts the gate into the settings of coding agents. Their hooks could also rewrite each command line. But then the user's
  * rules of what is allowed and denied would no longer match (docs/internals/decisions/0023-gate.md).
  */
-import { existsSync, realpathSync, rmSync, statSync } from 'node:fs';
+import { existsSync, realpathSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { quoteForShell } from '../../core/text/shell-words.ts';
 import { readIfThere } from '../up/cluster.ts';
@@ -40,6 +40,11 @@ const tools: readonly Tool[] = [
 /** Throws an Error of one line if settings cannot be read. The result changes them, and returns lines for the user. */
 export function planTools(folder: string, isRemoved: boolean): () => readonly string[] {
   const installed = tools.filter(({ directory }) => existsSync(directory));
+  if (installed.length === 0 && !isRemoved) {
+    return () => [
+      `No agent uses it yet: there is no ${tools.map(({ directory }) => directory).join(' or ')}.`,
+    ];
+  }
   const changes = installed.map(({ name, directory, file, sandbox, edit }) => {
     const path = `${directory}/${file}`;
     const before = readIfThere(path);
@@ -48,6 +53,8 @@ export function planTools(folder: string, isRemoved: boolean): () => readonly st
       ? `${name}: taken out of ${path}`
       : `${name}: from its next start, by ${path}; its sandbox needs ${sandbox}`;
     try {
+      // These bytes would be lost.
+      if (before.includes('\uFFFD')) throw new Error('not UTF-8');
       return [{ path, line, text: edit(before, isRemoved ? undefined : folder) }];
     } catch (error) {
       throw new Error(`${path} has no valid settings; correct it first`, { cause: error });
@@ -62,7 +69,7 @@ export function planTools(folder: string, isRemoved: boolean): () => readonly st
 
 /** Many keep their settings in a repository, behind a link. */
 function writeSettings(path: string, text: string): void {
-  if (!existsSync(path)) replaceFile(path, text, 0o600);
+  if (!existsSync(path)) writeFileSync(path, text, { mode: 0o600 });
   else if (text === '' && realpathSync(path) === path) rmSync(path);
   else replaceFile(realpathSync(path), text, statSync(path).mode);
 }
