@@ -55,6 +55,7 @@ describeWith([...ofLab, ...ofBuild], 'in a job of Slurm', () => {
   test('dshctl up takes its nodes, and a build uses all of them', async () => {
     const make = `make -s linux AR='ar rc' MYLIBS= SYSLIBS='-Wl,-E -ldl' SYSCFLAGS=-DLUA_USE_LINUX`;
     const script = `#!/bin/bash
+      export DSH_NODE_SYSTEM=1
       dshctl up
       cd lua/src
       ${make} && md5sum *.o >../sums && make -s clean
