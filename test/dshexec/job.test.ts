@@ -182,7 +182,8 @@ describe('streams', () => {
   it('says that the command reads no more', async () => {
     const lifeline = createLifeline(folder);
     const job = runShell(`exec <&-; exec sleep 1000 >${lifeline.path}`);
-    await lifeline.opened;
+    // Until STARTED, the supervisor may have the pipe open too. So a client sends nothing before that.
+    await Promise.all([lifeline.opened, job.frame('started')]);
     job.send({ type: 'data', stream: 0, bytes: Buffer.from('unread') });
     expect(await job.frame('broken')).toEqual({ type: 'broken', stream: 0 });
     job.send({ type: 'abandon' });
