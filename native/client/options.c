@@ -65,7 +65,7 @@ static const struct rule {
 	{0, "--gpus", " N",
 	 "wait for N free GPUs of one node, and use only these", GPU_COUNT, &given.gpus},
 	{0, "--gpu-mem", " SIZE",
-	 "require GPUs with so much memory each: 40G", SIZE, &given.gpu_memory_bytes},
+	 "wait for such a part of a GPU: 8G; with --gpus, the size of each", SIZE, &given.gpu_memory_bytes},
 	{0, "--wait", "[=TIME]",
 	 "wait for free CPUs and memory, at most TIME: 30, 5m, 2h", WAIT, &given.wait_ms},
 	{0, "--detach", NULL,
@@ -246,6 +246,11 @@ static void complete_options(void)
 		                                     : COHERENCE_MS;
 }
 
+static bool needs_gpu(void)
+{
+	return given.gpus > 0 || given.gpu_memory_bytes > 0;
+}
+
 /* Ends dsh if options contradict each other. */
 static void combine_options(void)
 {
@@ -257,22 +262,20 @@ static void combine_options(void)
 		refuse("--detach: a job has no terminal; leave out -t");
 	if (given.is_detached && given.timeout_ms > 0)
 		refuse("--detach has no --timeout; use dsh --detach timeout SECONDS COMMAND");
-	if (given.gpu_memory_bytes > 0 && given.gpus == 0)
-		refuse("--gpu-mem needs --gpus N");
-	if (given.may_run_here && (given.gpus > 0 || given.is_detached || given.requires_cluster))
-		refuse("--or-here does not go with --gpus, --detach or --require-cluster");
+	if (given.may_run_here && (needs_gpu() || given.is_detached || given.requires_cluster))
+		refuse("--or-here does not go with GPUs, --detach or --require-cluster");
 	bool has_none = wants_no_terminal || given.is_detached;
 	given.terminal = wants_terminal ? TERMINAL_ALWAYS : has_none ? TERMINAL_NEVER : TERMINAL_AUTO;
 	given.has_no_input |= given.is_detached;
-	given.waits |= given.gpus > 0;
+	given.waits |= needs_gpu();
 }
 
 /* A command inside one that holds CPUs uses those. It would wait for them for ever. */
 static void plan_cpus(void)
 {
 	static const char inside[] = "DSH_HOLDS_CPUS";
-	given.waits &= given.gpus > 0 || read_variable(inside) == NULL;
-	given.holds_cpus = given.waits && given.cpus > 0 && given.gpus == 0;
+	given.waits &= needs_gpu() || read_variable(inside) == NULL;
+	given.holds_cpus = given.waits && given.cpus > 0 && !needs_gpu();
 	if (given.holds_cpus)
 		setenv(inside, "1", true);
 	given.cpus = given.cpus > 0 ? given.cpus : 1;

@@ -2,7 +2,7 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { machine } from 'node:os';
 import { dirname, join } from 'node:path';
-import { gpuVariables } from '../core/gpus.ts';
+import { formatGpuLock, gpuVariables } from '../core/gpus.ts';
 import { quoteForShell } from '../core/text/shell-words.ts';
 import { encodePlaced } from '../core/wire/placing.ts';
 import type { EndFrame, Frame } from '../core/wire/frame.ts';
@@ -184,7 +184,7 @@ async function relayTo(
   if (call.isGone) return { kind: 'ended' };
   const command = encodePlaced(request.command, {
     ...files.placing,
-    ...(gpus && { gpus: gpus.map(({ id }) => id), ownVariables: gpuVariables(gpus) }),
+    ...(gpus && { gpus: gpus.map(formatGpuLock), ownVariables: gpuVariables(gpus) }),
     guestNice: isHere ? 0 : nice,
     detached: request.isDetached ? node : undefined,
   });

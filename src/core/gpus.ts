@@ -3,10 +3,10 @@
 type GpuKind = 'nvidia' | 'amd';
 
 /**
- * `taken`: by a job of dsh. `used`: by another program. `unusable`: it needs a reset, or it is divided
- * (MIG). `silent`: its driver does not answer.
+ * `taken`: a job of dsh has all of it. `shared`: jobs have parts of it. `used`: by another program. `unusable`: it needs a
+ * reset, or it is divided (MIG). `silent`: its driver does not answer.
  */
-export const gpuStates = ['free', 'taken', 'used', 'unusable', 'silent'] as const;
+export const gpuStates = ['free', 'taken', 'used', 'unusable', 'silent', 'shared'] as const;
 type GpuState = (typeof gpuStates)[number];
 
 export interface Gpu {
@@ -17,11 +17,17 @@ export interface Gpu {
   /** 0: the GPU uses the memory of the host. */
   readonly totalBytes: number;
   readonly usedBytes: number;
+  /** The parts of its jobs together. A job that takes more than its part counts with what it takes. */
+  readonly partBytes: number;
+  /** What programs use without dsh. */
+  readonly outsideBytes: number;
   /** Share of the last second in which it computed, 0 to 1; absent: its driver does not say. */
   readonly busyShare?: number;
   readonly state: GpuState;
-  /** Who uses it; empty if nobody does, or if it is not known. */
+  /** Who uses it, with commas between several; empty if nobody does, or if it is not known. */
   readonly user: string;
+  /** How long its oldest job has had it. */
+  readonly heldSeconds: number;
 }
 
 /** A GPU of this node. */
@@ -31,7 +37,12 @@ export interface OwnGpu extends Gpu {
 }
 
 /** What a job must know of its GPU. */
-export type GrantedGpu = Pick<OwnGpu, 'index' | 'kind' | 'id'>;
+export interface GrantedGpu extends Pick<OwnGpu, 'index' | 'kind' | 'id'> {
+  /** Both are whole mebibytes. Absent: the job gets the whole GPU. */
+  readonly part?: { readonly bytes: number; readonly ofBytes: number };
+}
+
+export const MEBIBYTE = 2 ** 20;
 
 /** What the driver says of a GPU. An absent value is one that it does not give. */
 export interface GpuReading {
@@ -54,70 +65,125 @@ export interface GpuProcess {
 }
 
 /** An idle GPU has some memory in use: by its driver, and on a desktop by the screen. */
-const IDLE_BYTES = 2 ** 30;
+const IDLE_BYTES = 2 * 2 ** 30;
 /** A desktop's programs use less. */
 const PROCESS_BYTES = 100 * 2 ** 20;
 
+/** What the node knows besides the driver's readings. */
+export interface GpuUsage {
+  readonly locks: readonly GpuLock[];
+  readonly processes: readonly GpuProcess[];
+  readonly uptimeSeconds: number;
+  nameUser(uid: number): string;
+  userOf(pid: number): string;
+  isBelow(pid: number, ancestor: number): boolean;
+}
+
 /**
- * Whether a job may have this GPU. The share of time in which it computes says nothing: some idle GPUs
- * report 100 %.
- *
- * @param holder who has it by dsh; undefined: nobody.
- * @param userOf names the user of a process.
+ * What a job may have of this GPU. The share of time in which it computes says nothing: some idle GPUs
+ * report 100 %. Memory of which the driver names no process counts as used without dsh.
  */
-export function judgeGpu(
-  reading: GpuReading,
-  processes: readonly GpuProcess[],
-  holder: string | undefined,
-  userOf: (pid: number) => string,
-): OwnGpu {
+export function judgeGpu(reading: GpuReading, usage: GpuUsage): OwnGpu {
   const { isUnusable, isSilent = false, totalBytes = 0, usedBytes = 0, ...others } = reading;
-  const large = processes.find(
-    ({ gpu, usedBytes: bytes = Infinity }) => gpu === reading.id && bytes > PROCESS_BYTES,
+  const locks = usage.locks.filter(({ gpu }) => gpu === reading.id);
+  const processes = usage.processes.filter(({ gpu }) => gpu === reading.id);
+  const bytesOfJobs = locks.map((lock) =>
+    sum(processes.map((each) => (usage.isBelow(each.pid, lock.pid) ? (each.usedBytes ?? 0) : 0))),
   );
-  const isUsed = large !== undefined || usedBytes >= IDLE_BYTES;
-  const rest = isUnusable ? 'unusable' : isUsed ? 'used' : 'free';
-  const state = holder !== undefined ? 'taken' : isSilent ? 'silent' : rest;
-  const user = holder ?? (large === undefined ? '' : userOf(large.pid));
-  return { ...others, totalBytes, usedBytes, state, user };
+  const large = processes.find(({ usedBytes: bytes = Infinity }) => bytes > PROCESS_BYTES);
+  const states = [
+    ['taken', locks.some(({ partBytes }) => partBytes === 0)],
+    ['silent', isSilent],
+    ['unusable', isUnusable],
+    ['shared', locks.length > 0],
+    ['used', large !== undefined || usedBytes >= IDLE_BYTES],
+  ] as const;
+  const holders = new Set(locks.map(({ uid }) => usage.nameUser(uid)));
+  return {
+    ...others,
+    totalBytes,
+    usedBytes,
+    partBytes: sum(locks.map(({ partBytes }, at) => Math.max(partBytes, bytesOfJobs[at]!))),
+    outsideBytes: Math.max(0, usedBytes - sum(bytesOfJobs)),
+    state: states.find(([, isSo]) => isSo)?.[0] ?? 'free',
+    user: [...holders].toSorted().join(',') || (large ? usage.userOf(large.pid) : ''),
+    heldSeconds: Math.max(0, ...locks.map((lock) => usage.uptimeSeconds - lock.sinceSeconds)),
+  };
+}
+
+function sum(numbers: readonly number[]): number {
+  return numbers.reduce((all, each) => all + each, 0);
+}
+
+/** Whether the GPU would be free if its jobs ended. */
+export function hasOnlyJobs({ outsideBytes }: Gpu): boolean {
+  return outsideBytes < IDLE_BYTES;
+}
+
+/** The largest part that a job can get now. */
+export function spareBytes({ state, totalBytes, partBytes, outsideBytes }: Gpu): number {
+  const isOpen = state === 'free' || state === 'shared' || state === 'used';
+  return isOpen ? Math.max(0, totalBytes - partBytes - outsideBytes) : 0;
 }
 
 /**
- * The lock of a GPU: an abstract Unix socket whose name has the GPU's id. The runner binds it
- * (`native/runner/gpus.c`), and the command inherits it. The kernel lets only one process bind a name,
- * and frees it when the last process of the job has ended. So no GPU is ever given twice, and none
- * stays taken, whatever happens to daemons, agents and connections.
- *
- * A second name ends with the user's number, so that everybody sees who has the GPU.
+ * A job has a GPU, or a part of one. The runner takes the lock (`native/runner/gpus.c`), and the kernel frees it
+ * when the job has ended. So nothing is given twice and nothing stays taken, whatever happens to daemons,
+ * agents and connections.
  */
-const PREFIX = '@dsh-gpu/';
+export interface GpuLock {
+  readonly gpu: string;
+  /** 0: the whole GPU. */
+  readonly partBytes: number;
+  readonly uid: number;
+  /** The job's processes are below this one. */
+  readonly pid: number;
+  /** Counted from the boot of the machine. */
+  readonly sinceSeconds: number;
+}
 
-/** Reads /proc/net/unix. Returns the user's number by the id of each locked GPU. */
-export function parseGpuLocks(text: string): Map<string, number> {
-  const locks = new Map<string, number>();
-  for (let at = text.indexOf(PREFIX); at >= 0; at = text.indexOf(PREFIX, at + 1)) {
-    const end = text.indexOf('\n', at);
-    const [id = '', user] = text.slice(at + PREFIX.length, end < 0 ? undefined : end).split('/');
-    if (user !== undefined) locks.set(id, Number(user));
-    else if (!locks.has(id)) locks.set(id, Number.NaN);
-  }
-  return locks;
+/** What the runner is to lock: `ID/PART/ALL`, in mebibytes. */
+export function formatGpuLock({ id, part = { bytes: 0, ofBytes: 0 } }: GrantedGpu): string {
+  return `${id}/${part.bytes / MEBIBYTE}/${part.ofBytes / MEBIBYTE}`;
+}
+
+/** Reads /proc/net/unix, where each lock shows as the name of a socket. */
+export function parseGpuLocks(text: string): GpuLock[] {
+  const names = text.match(/@dsh-gpu\/[^/\n]+(\/\d{1,10}){4}$/gm) ?? [];
+  // The list may change while it is read, and then a line may come twice.
+  return [...new Set(names)].map((name) => {
+    const [, gpu = '', ...numbers] = name.split('/');
+    const [part = 0, uid = 0, pid = 0, sinceSeconds = 0] = numbers.map(Number);
+    return { gpu, partBytes: part * MEBIBYTE, uid, pid, sinceSeconds };
+  });
 }
 
 /**
- * The variables by which a program sees only its GPUs. They are numbers and not ids, since some
- * programs read them as numbers.
+ * The variables by which programs and containers see only their GPUs. Programs get numbers and not ids, since some
+ * read them as numbers.
  */
-export function gpuVariables(gpus: readonly GrantedGpu[]): string[] {
-  const indices = gpus.map(({ index }) => index).toSorted((a, b) => a - b);
+export function gpuVariables(granted: readonly GrantedGpu[]): string[] {
+  const gpus = granted.toSorted((a, b) => a.index - b.index);
+  const indices = gpus.map(({ index }) => index).join(',');
+  // Without these, JAX and TensorFlow take most of the memory at their start.
+  const modest = gpus[0]?.part
+    ? ['XLA_PYTHON_CLIENT_PREALLOCATE=false', 'TF_FORCE_GPU_ALLOW_GROWTH=true']
+    : [];
   if (gpus[0]?.kind !== 'amd') {
-    return ['CUDA_DEVICE_ORDER=PCI_BUS_ID', `CUDA_VISIBLE_DEVICES=${indices.join(',')}`];
+    return [
+      'CUDA_DEVICE_ORDER=PCI_BUS_ID',
+      `CUDA_VISIBLE_DEVICES=${indices}`,
+      `NVIDIA_VISIBLE_DEVICES=${gpus.map(({ id }) => id).join(',')}`,
+      ...modest,
+    ];
   }
   // HIP filters a second time, and counts only the GPUs that are left.
-  const all = indices.map((_, position) => position).join(',');
+  const all = gpus.map((_, position) => position).join(',');
   return [
-    `ROCR_VISIBLE_DEVICES=${indices.join(',')}`,
+    `ROCR_VISIBLE_DEVICES=${indices}`,
     `HIP_VISIBLE_DEVICES=${all}`,
     `CUDA_VISIBLE_DEVICES=${all}`,
+    `AMD_VISIBLE_DEVICES=${indices}`,
+    ...modest,
   ];
 }

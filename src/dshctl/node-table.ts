@@ -1,5 +1,5 @@
 /** The tables of nodes and GPUs that `status` prints and `top` redraws. */
-import type { Gpu } from '../core/gpus.ts';
+import { type Gpu, spareBytes } from '../core/gpus.ts';
 import {
   type Color,
   formatCpus,
@@ -172,6 +172,7 @@ type GpuRow = Gpu & { readonly node: string };
 const gpuColors: { readonly [S in Gpu['state']]: Color } = {
   free: 'green',
   taken: 'cyan',
+  shared: 'cyan',
   used: 'yellow',
   unusable: 'red',
   silent: 'red',
@@ -188,6 +189,11 @@ const gpuColumns: readonly TextColumn<GpuRow>[] = [
   { title: 'memory', isNumber: true, text: ({ totalBytes }) => formatMemory(totalBytes) },
   { title: 'used', isNumber: true, text: ({ usedBytes }) => formatGibibytes(usedBytes) },
   {
+    title: 'left',
+    isNumber: true,
+    text: (gpu) => (gpu.totalBytes === 0 ? '-' : formatGibibytes(spareBytes(gpu))),
+  },
+  {
     title: 'busy',
     isNumber: true,
     text: ({ busyShare }) => (busyShare === undefined ? '-' : `${Math.round(100 * busyShare)}%`),
@@ -197,5 +203,5 @@ const gpuColumns: readonly TextColumn<GpuRow>[] = [
 ];
 
 function formatMemory(bytes: number): string {
-  return bytes === 0 ? 'shared' : formatGibibytes(bytes);
+  return bytes === 0 ? "host's" : formatGibibytes(bytes);
 }

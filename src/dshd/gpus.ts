@@ -1,5 +1,12 @@
 /** The GPUs of this node: what their drivers say, who has locked one, and who uses one without that. */
-import { type GpuReading, judgeGpu, type OwnGpu, parseGpuLocks } from '../core/gpus.ts';
+import { uptime } from 'node:os';
+import {
+  type GpuReading,
+  type GpuUsage,
+  judgeGpu,
+  type OwnGpu,
+  parseGpuLocks,
+} from '../core/gpus.ts';
 import { watchNvidia } from './nvidia.ts';
 import type { DshdOptions } from './options.ts';
 import { listNames, readLink, readText } from './read-files.ts';
@@ -18,16 +25,31 @@ export function watchGpus(options: Pick<DshdOptions, 'procfs' | 'sysfs'>): GpuWa
     read() {
       const readings = [...nvidia.readings(), ...readAmd()];
       if (readings.length === 0) return [];
-      const locks = parseGpuLocks(readText(`${procfs}/net/unix`) ?? '');
-      const processes = nvidia.processes();
-      return readings.map((reading) => {
-        const user = locks.get(reading.id);
-        const holder = user === undefined ? undefined : users.ofUser(user);
-        return judgeGpu(reading, processes, holder, users.ofProcess);
-      });
+      const usage: GpuUsage = {
+        locks: parseGpuLocks(readText(`${procfs}/net/unix`) ?? ''),
+        processes: nvidia.processes(),
+        uptimeSeconds: Math.floor(uptime()),
+        nameUser: users.ofUser,
+        userOf: users.ofProcess,
+        isBelow: createAncestry(procfs),
+      };
+      return readings.map((reading) => judgeGpu(reading, usage));
     },
     close: nvidia.close,
   };
+}
+
+/** For one moment: it reads each process once. */
+function createAncestry(procfs: string): GpuUsage['isBelow'] {
+  const lines = new Map<number, readonly number[]>([[0, []]]);
+  function listAncestors(pid: number): readonly number[] {
+    if (!lines.has(pid)) {
+      const parent = /^PPid:\s+(\d+)/m.exec(readText(`${procfs}/${pid}/status`) ?? '')?.[1];
+      lines.set(pid, [pid, ...listAncestors(Number(parent ?? 0))]);
+    }
+    return lines.get(pid)!;
+  }
+  return (pid, ancestor) => listAncestors(pid).includes(ancestor);
 }
 
 interface UserNames {
@@ -48,7 +70,7 @@ function createUserNames(procfs: string): UserNames {
       names = readNames();
       readMs = performance.now();
     }
-    return names.get(uid) ?? (Number.isNaN(uid) ? '?' : String(uid));
+    return names.get(uid) ?? String(uid);
   }
 
   return {

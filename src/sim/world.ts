@@ -172,6 +172,9 @@ function listGpus(node: number, count: number, locks: ReadonlySet<string>): OwnG
       model: '',
       totalBytes: 2 ** 35,
       usedBytes: 0,
+      partBytes: 0,
+      outsideBytes: 0,
+      heldSeconds: 0,
       state,
       user: '',
     };

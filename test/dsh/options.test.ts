@@ -77,7 +77,6 @@ describe('a mistake is one line that names the option, the value and the fix', (
     [['--cpus', '1.5', 'ls'], '--cpus 1.5: expected a whole number from 1 to 999999'],
     [['--retry', '-1', 'ls'], '--retry -1: expected a whole number from 0 to 999999'],
     [['--gpus', '17', 'ls'], '--gpus 17: expected a whole number from 1 to 16'],
-    [['--gpu-mem', '4G', 'ls'], '--gpu-mem needs --gpus N'],
     [['-t', '-T', 'ls'], '-t and -T contradict each other; leave one out'],
     [['--detach', '-t', 'ls'], '--detach: a job has no terminal; leave out -t'],
     [

@@ -58,7 +58,15 @@ describe('a screen', () => {
   });
 
   test('shows GPUs instead of jobs', () => {
-    const gpu = { kind: 'nvidia', model: 'H200', totalBytes: 2 ** 37, usedBytes: 0 } as const;
+    const gpu = {
+      kind: 'nvidia',
+      model: 'H200',
+      totalBytes: 2 ** 37,
+      usedBytes: 0,
+      partBytes: 0,
+      outsideBytes: 0,
+      heldSeconds: 0,
+    } as const;
     const gpus = [
       { index: 0, state: 'taken', user: 'ann', ...gpu },
       { index: 1, state: 'free', user: '', ...gpu },

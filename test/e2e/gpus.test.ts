@@ -109,7 +109,9 @@ describeWith(['root', 'iproute2', 'openssh-server', 'openssh-client'], 'dsh --gp
     );
     const explain = `dshctl jobs $(dshctl jobs | awk '/ waiting / { print $1 }')`;
     await waitUntil('the reason', async () =>
-      /waits for 1 GPU: 0 of 1 free at h1\n/.test((await sh(explain)).stdout),
+      /waits for 1 GPU: 0 of 1 free at h1\nh1:0 has been taken by root for \d+ s\n/.test(
+        (await sh(explain)).stdout,
+      ),
     );
     const killed = await sh('dsh -H h1 --gpus 1 true & sleep 0.5; kill $!; wait $!; echo $?');
     expect(killed.stdout).toBe('143\n');
@@ -122,17 +124,41 @@ describeWith(['root', 'iproute2', 'openssh-server', 'openssh-client'], 'dsh --gp
     expect((await sh('dshctl jobs')).stdout).toBe('');
   });
 
+  test('gives parts of one GPU side by side, and counts what a job takes only once', async () => {
+    const script =
+      'echo $$ >>parts; until [ -e parted ]; do sleep 0.1; done; echo $NVIDIA_VISIBLE_DEVICES';
+    const parts = [1, 2].map(() => sh(`dsh -H h1 --gpu-mem 60G sh -c '${script}'`));
+    await waitUntil('both to run', async () => (await sh('wc -l <parts')).stdout === '2\n');
+    const [id, pid] = [gpuId('h1', 0), (await sh('head -n 1 parts')).stdout.trim()];
+    writeGpus(
+      `${directory}/h1`,
+      [`${id}, NVIDIA H200, 143771, 51200, 0`],
+      [`${id}, ${pid}, 51200`],
+    );
+    await waitUntil('dshd to see it', async () =>
+      /h1:0 +shared +140.4G +50.0G +20.4G +0% +root/.test((await sh('dshctl status')).stdout),
+    );
+    for (const more of ['--gpus 1', '--gpu-mem 21G']) {
+      expect((await sh(`dsh -H h1 --wait=0.5 ${more} true`)).status).toBe(125);
+    }
+    expect((await sh('dsh -H h1 --gpu-mem 20G touch parted')).status).toBe(0);
+    for (const part of parts) expect(await part).toMatchObject({ status: 0, stdout: `${id}\n` });
+  });
+
   test('leaves GPUs alone that other programs use, and says who does', async () => {
     const used = `${gpuId('h2', 0)}, NVIDIA H200, 143771, 32362, 100`;
     writeGpus(`${directory}/h2`, [used, idleGpu('h2', 1)], [`${gpuId('h2', 0)}, 1, 32000`]);
     await waitUntil('dshd to see it', async () => !(await listFree('h1')).includes('h2:0'));
     await waitUntil('dshd to see the user', async () =>
-      /h2:0 +used +140.4G +31.6G +100% +root +H200/.test((await sh('dshctl status')).stdout),
+      /h2:0 +used +140.4G +31.6G +108.8G +100% +root +H200/.test(
+        (await sh('dshctl status')).stdout,
+      ),
     );
     expect((await sh('dsh -H h2 --gpus 1 sh -c "echo $CUDA_VISIBLE_DEVICES"')).status).toBe(0);
   });
 
   test.each([
+    ['dsh --gpu-mem 200G true', '200G of a GPU: more than any node has'],
     ['dsh --gpus 9 true', '9 GPUs: more than any node has'],
     ['dsh --gpus 1 --gpu-mem 200G true', '1 GPU of 200G: more than any node has'],
   ])('%s: %s', async (line, reason) => {

@@ -1,4 +1,4 @@
-/** 200 jobs of 1 to 4 GPUs from three hosts, in a cluster that is disturbed all the time. */
+/** 200 jobs of 1 to 4 GPUs, or of 2 to 24 GiB of one, from three hosts, in a cluster that is disturbed all the time. */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -7,7 +7,7 @@ import { type NetnsHost, type NetnsLab, startNetnsLab } from '../../lab/netns.ts
 import { waitUntil } from '../../lab/wait.ts';
 import { describeWith } from '../support/lab-requirements.ts';
 import { createRandom } from '../../src/sim/random.ts';
-import { writeIdleGpus } from '../support/scripted-gpus.ts';
+import { gpuId, writeGpus } from '../support/scripted-gpus.ts';
 import { createTemporaryFolder } from '../support/temporary-folder.ts';
 
 const JOBS = 200;
@@ -16,15 +16,21 @@ const KILLED = 20;
 /** TCP waits longer after each try. After a cut it gets through within the same time, but not if the next cut has come. */
 const PAUSE_MS = 1500;
 const counts: Readonly<Record<string, number>> = { h1: 2, h2: 4, h3: 8 };
-/** Locks each of its GPUs. The kernel frees the locks with the process, however that ends. */
-const job = `fd=3
-for gpu in $(echo "$CUDA_VISIBLE_DEVICES" | tr , ' '); do
-  eval "exec $fd>held/$(hostname)-$gpu"
-  flock -n $fd || echo "$(hostname)-$gpu" >>twice
-  fd=$((fd + 1))
-done
-sleep "$2"
-[ $((fd - 3)) = "$1" ] && echo "$1" >>done
+/** Locks a file for each GiB that it has. The kernel frees the locks with the process, however that ends. */
+const job = `use Fcntl ':flock';
+my ($count, $size, $seconds) = @ARGV;
+my @gpus = split /,/, $ENV{NVIDIA_VISIBLE_DEVICES};
+sub note { open my $file, '>>', $_[0]; print $file $_[1], $/ }
+for my $gpu (@gpus) {
+  my $left = $size;
+  for (my $at = 0; $at < 48 && $left > 0; $at++) {
+    open my $file, '>', "held/$gpu-" . $at % 24;
+    if (flock $file, LOCK_EX | LOCK_NB) { push @held, $file; $left-- } else { note 'beside', $gpu }
+  }
+  note 'twice', $gpu if $left > 0;
+}
+select undef, undef, undef, $seconds;
+note 'done', $count if @gpus == $count;
 `;
 
 describeWith(['root', 'iproute2', 'openssh-server', 'openssh-client'], 'jobs with GPUs', () => {
@@ -33,7 +39,10 @@ describeWith(['root', 'iproute2', 'openssh-server', 'openssh-client'], 'jobs wit
   let lab: NetnsLab;
 
   beforeAll(async () => {
-    writeIdleGpus(directory, counts);
+    for (const [host, length] of Object.entries(counts)) {
+      const rows = Array.from({ length }, (_, at) => `${gpuId(host, at)}, NVIDIA L4, 24576, 0, 0`);
+      writeGpus(`${directory}/${host}`, rows);
+    }
     lab = await startNetnsLab({
       hosts: Object.keys(counts),
       daemonPrograms: (host) => `${directory}/${host}`,
@@ -45,12 +54,15 @@ describeWith(['root', 'iproute2', 'openssh-server', 'openssh-client'], 'jobs wit
   async function runJobs(): Promise<readonly number[]> {
     const random = createRandom(2, 'test');
     const runs = Array.from({ length: JOBS }, async (_, index) => {
-      const gpus = 1 + Math.floor(random() * 4);
+      const isPart = random() < 0.7;
+      const gpus = isPart ? 1 : 1 + Math.floor(random() * 4);
+      const size = isPart ? 2 + Math.floor(random() * 23) : 24;
+      const wish = isPart ? `--gpu-mem ${size}G` : `--gpus ${gpus}`;
       const seconds = (0.1 + random() / 2).toFixed(2);
       const host = `h${1 + Math.floor(random() * 3)}`;
       const end = index < KILLED ? 'timeout -s KILL 4' : '';
       await sleep(random() * 10_000);
-      const line = `exec ${end} dsh -q --gpus ${gpus} sh job ${gpus} ${seconds}`;
+      const line = `exec ${end} dsh -q ${wish} perl job ${gpus} ${size} ${seconds}`;
       const { status, stderr } = await callWhenDaemonAnswers(host, line);
       if (index < KILLED) return 0;
       expect({ status, stderr }).toEqual({ status: 0, stderr: '' });
@@ -76,9 +88,9 @@ describeWith(['root', 'iproute2', 'openssh-server', 'openssh-client'], 'jobs wit
     await host.startDaemon();
   }
 
-  test('never share one, and all run, though daemons restart, nodes are cut off, and clients die', async () => {
+  test('never get more than there is, and all run, though daemons restart, nodes are cut off, and clients die', async () => {
     mkdirSync(`${directory}/held`);
-    for (const name of ['twice', 'done']) writeFileSync(`${directory}/${name}`, '');
+    for (const name of ['twice', 'done', 'beside']) writeFileSync(`${directory}/${name}`, '');
     writeFileSync(`${directory}/job`, job);
     const running = runJobs();
     for (const host of [...lab.hosts, ...lab.hosts]) {
@@ -89,6 +101,7 @@ describeWith(['root', 'iproute2', 'openssh-server', 'openssh-client'], 'jobs wit
     }
     const asked = await running;
     expect(readFileSync(`${directory}/twice`, 'utf8')).toBe('');
+    expect(readFileSync(`${directory}/beside`, 'utf8')).not.toBe('');
     const done = readFileSync(`${directory}/done`, 'utf8').trim().split('\n').map(Number);
     const count = (list: readonly number[], gpus: number): number =>
       list.filter((each) => each === gpus).length;

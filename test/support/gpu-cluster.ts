@@ -79,6 +79,9 @@ function listGpus(node: string, count: number): OwnGpu[] {
     model: 'H200',
     totalBytes: 141 * 2 ** 30,
     usedBytes: 0,
+    partBytes: 0,
+    outsideBytes: 0,
+    heldSeconds: 0,
     state: 'free',
     user: '',
   }));

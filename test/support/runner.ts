@@ -24,6 +24,7 @@ export interface TestRunner {
 }
 
 export interface StartOptions {
+  readonly gpus?: readonly string[];
   readonly withoutCredit?: boolean;
   /** The number of the comparison on which the command relies. */
   readonly proof?: number;
@@ -80,10 +81,10 @@ export async function startRunner(
     link,
     channel,
     ended,
-    start(command, { withoutCredit = false, proof } = {}) {
+    start(command, { withoutCredit = false, ...placing } = {}) {
       const job = add(jobs.size, withoutCredit);
       const encoded = encodeCommand({ ...emptyCommand, ...command });
-      const fields = encodePlaced(encoded, proof === undefined ? {} : { proof });
+      const fields = encodePlaced(encoded, placing);
       job.send({ type: 'start', fields });
       return job;
     },

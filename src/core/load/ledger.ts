@@ -16,6 +16,7 @@
  * Rewritten, these sums are an impulse of +1 at each start and one of -1 at each end, which all
  * fade alike. So one number for each tau covers all jobs that ever ran.
  */
+import type { GrantedGpu } from '../gpus.ts';
 
 /** Measured free memory reflects a new job after about this long. */
 const MEMORY_TAU_MS = 5000;
@@ -37,8 +38,7 @@ export function shareOf({ cpus, memoryBytes, isHeld }: Share): Share {
 export interface Reservation extends Share {
   readonly origin: number;
   readonly job: number;
-  /** The ids of its GPUs. */
-  readonly gpus?: readonly string[];
+  readonly gpus?: readonly GrantedGpu[];
 }
 
 /** A job that was reserved and has not ended. */

@@ -1,4 +1,8 @@
 /** Why a job got its node: the daemon keeps reports of its last choices, and `explainChoice` makes them a text. */
+import { describeKind } from '../waiting/capacity.ts';
+import { listHolders } from '../waiting/reasons.ts';
+import { needOf } from '../waiting/ticket.ts';
+import type { WaitingRequest } from '../waiting/waiting-state.ts';
 import type { Context, DaemonState } from '../daemon-state.ts';
 import { formatGibibytes, formatTable, type Sheet, type TextColumn } from '../text/text-table.ts';
 import type { ControlReply } from '../wire/control.ts';
@@ -135,9 +139,10 @@ function keep({ reports }: DaemonState, report: KeptReport): void {
 
 /** Answers `explain`. */
 export function findReport(
-  { state, nowMs }: Context,
+  context: Context,
   { id, job }: { readonly id: number; readonly job: number },
 ): ControlReply {
+  const { state, nowMs } = context;
   const found = state.reports.findLast((report) => report.job === job);
   if (found) {
     const { chosenMs, ...report } = found;
@@ -146,9 +151,15 @@ export function findReport(
   }
   const waiting = state.requests.get(job);
   const reason = waiting
-    ? `job ${job} waits for ${waiting.reason}`
+    ? explainWait(context, waiting)
     : `job ${job}: not among the last ${REPORTS_MAX} that this daemon placed`;
   return { op: 'refused', id, reason };
+}
+
+function explainWait(context: Context, { job, reason, question }: WaitingRequest): string {
+  const { slots } = describeKind(context, question);
+  const holders = listHolders(context, slots, needOf(question.wishes));
+  return [`job ${job} waits for ${reason}`, ...holders].join('\n');
 }
 
 function findReason({ question, answered, waiting, later }: Choice, node: Judgement): string {

@@ -13,8 +13,9 @@ import {
   recordId,
   recordTotalBytes,
 } from '../wire/record.ts';
-import { gpusOf } from './room.ts';
-import { describeNeed, describePlaces, type Need, needOf } from './ticket.ts';
+import { describeNeed, describePlaces } from './reasons.ts';
+import { listEmptiest, sizedGpusOf } from './room.ts';
+import { type Need, needOf } from './ticket.ts';
 import type { WaitingRequest } from './waiting-state.ts';
 
 /** After so many ticks, daemons that have started know their GPUs. */
@@ -71,11 +72,11 @@ function hasCapacity(state: DaemonState, slot: number, need: Need): boolean {
   const cpus = roster.nodes[slot]!.cpus ?? (isSelf ? measurement.cpus : recordCpus(records, at));
   const totalBytes = isSelf ? measurement.totalBytes : recordTotalBytes(records, at);
   if (need.cpus > Math.ceil(cpus) || need.memoryBytes > totalBytes) return false;
-  const gpus = gpusOf(state, slot);
+  const gpus = sizedGpusOf(state, slot);
   // In a large cluster, a node may send its list only when it is asked.
   if (!isSelf && gpus.length === 0 && (recordFlags(records, at) & HAS_GPUS) !== 0) return true;
   const isEnough = (gpu: Gpu): boolean =>
-    gpu.state !== 'unusable' && (gpu.totalBytes || totalBytes) >= need.gpuMemoryBytes;
+    gpu.state !== 'unusable' && gpu.totalBytes >= need.gpuMemoryBytes;
   return gpus.filter(isEnough).length >= need.gpus;
 }
 
@@ -85,6 +86,8 @@ export interface Kind {
   readonly slots: readonly number[];
   /** Where GPUs are free, as text. */
   readonly places: string;
+  /** If they need one GPU: the node whose shared GPU is nearest to having room. */
+  readonly emptiest?: number | undefined;
 }
 
 /** By key, for one moment. */
@@ -104,7 +107,7 @@ export function describeKind(context: Context, question: Question): Kind {
     .map((_, slot) => slot)
     .filter((slot) => canServe(judge, slot, need));
   if (need.gpus === 0) return { slots, places: '' };
-  if (slots.length === 0) return { slots, places: ': no node has that now' };
-  const gpus = slots.map((slot) => [state.roster.nodes[slot]!.name, gpusOf(state, slot)] as const);
-  return { slots, places: describePlaces(gpus.filter(([, list]) => list.length > 0)) };
+  const gpus = slots.flatMap((slot) => sizedGpusOf(state, slot).map((gpu) => ({ ...gpu, slot })));
+  const emptiest = need.gpus === 1 ? listEmptiest(gpus, need)[0]?.slot : undefined;
+  return { slots, places: describePlaces(context, slots, need), emptiest };
 }

@@ -7,7 +7,7 @@ import type { GrantedGpu } from '../gpus.ts';
 import { sendPacket } from '../gossip/send.ts';
 import { cancelReservation, shareOf } from '../load/ledger.ts';
 import { closeOffer } from './queue.ts';
-import { gpusOf } from './room.ts';
+import { costOfPart, sizedGpusOf } from './room.ts';
 import type { WaitingRequest } from './waiting-state.ts';
 
 /** Nodes of a LAN answer within this time of each other. */
@@ -25,11 +25,17 @@ export function addOffer(
   request.chooseMs = Math.min(request.chooseMs, chooseMs);
 }
 
-/** The id of the node that keeps the fewest GPUs. */
+/** The id of the node that keeps the fewest GPUs, or has the best GPU for a part. */
 export function findBestOffer(state: DaemonState, { offers }: WaitingRequest): number {
   const spare = (node: number): number => {
     const slot = state.roster.slotOfId.get(node)!;
-    const free = gpusOf(state, slot).filter((gpu) => gpu.state === 'free').length;
+    const gpus = sizedGpusOf(state, slot);
+    const [offered] = offers.get(node)!;
+    if (offered?.part) {
+      const gpu = gpus.find(({ index }) => index === offered.index);
+      return gpu ? costOfPart(gpu) + (slot === state.selfSlot ? offered.part.bytes : 0) : Infinity;
+    }
+    const free = gpus.filter((gpu) => gpu.state === 'free').length;
     // This node has subtracted its own offer.
     return slot === state.selfSlot ? free : free - offers.get(node)!.length;
   };

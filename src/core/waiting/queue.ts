@@ -4,12 +4,11 @@
  * ENDED if the job got another node first.
  */
 import type { Context } from '../daemon-state.ts';
-import type { GrantedGpu } from '../gpus.ts';
 import { cancelReservation, reserve, shareOf } from '../load/ledger.ts';
 import { ownRecord } from '../load/own-load.ts';
-import type { Need, Ticket } from './ticket.ts';
+import type { Ticket } from './ticket.ts';
 import type { Offer, Queue, Waiter } from './waiting-state.ts';
-import { fit, roomOf, subtract } from './room.ts';
+import { closeShared, fit, roomOf, subtract } from './room.ts';
 
 /** An answer takes less than 1 ms on a LAN; a busy dispatcher may need longer. */
 const OFFER_MS = 1000;
@@ -19,6 +18,8 @@ const LAST_MS = 5000;
 const RECALL_MS = 3000;
 /** Requests that their dispatcher does not name any more are forgotten after five ticks. */
 const NAMED_MS = 7500;
+/** The GPU that is kept for a request may have a job that runs for days. So after this time no part overtakes it anywhere. */
+const OVERDUE_MS = 3_600_000;
 
 /** These are all the requests of this dispatcher that the node needs to know. */
 export function receiveTickets(
@@ -46,16 +47,18 @@ export function makeOffers({ state, nowMs }: Context): readonly Offer[] {
   if (pressed || state.draining) return [];
   const room = roomOf(state, nowMs);
   const made: Offer[] = [];
-  for (const { origin, job, need, isClaim } of listByTurn(queue)) {
+  for (const { origin, job, need, isClaim, sinceMs } of listByTurn(queue)) {
     if (ledger.jobs.get(origin)?.has(job)) continue;
     if (draining && origin !== state.cluster.self.id) continue;
     const gpus = fit(room, need);
     if (gpus) {
+      const reservation = { origin, job, ...shareOf(need), ...(gpus.length > 0 && { gpus }) };
       // Without a reservation, the same offer would be made again and again.
-      if (!reserve(ledger, reservationOf(origin, job, need, gpus), nowMs)) continue;
+      if (!reserve(ledger, reservation, nowMs)) continue;
       made.push({ origin, job, gpus, untilMs: nowMs + OFFER_MS });
     }
     if (gpus || isClaim) subtract(room, need, gpus);
+    if (!gpus && need.gpus > 0 && nowMs - sinceMs > OVERDUE_MS) closeShared(room, need, Infinity);
   }
   if (made.length > 0) queue.offers = [...queue.offers, ...made];
   return made;
@@ -109,14 +112,4 @@ function listByTurn({ waiters, unanswered }: Queue): readonly Waiter[] {
 
 function byAge(a: Waiter, b: Waiter): number {
   return a.sinceMs - b.sinceMs || a.origin - b.origin || a.job - b.job;
-}
-
-function reservationOf(
-  origin: number,
-  job: number,
-  need: Need,
-  gpus: readonly GrantedGpu[],
-): Parameters<typeof reserve>[1] {
-  const ids = gpus.map(({ id }) => id);
-  return { origin, job, ...shareOf(need), ...(ids.length > 0 && { gpus: ids }) };
 }

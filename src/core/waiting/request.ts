@@ -14,11 +14,14 @@ import type { Wishes } from '../wire/wishes.ts';
 import { canServe, describeKind, findLack, judgeForWait, kindOf, type Kinds } from './capacity.ts';
 import { acceptOffer, addOffer, declineOffer, findBestOffer } from './offers.ts';
 import { receiveTickets } from './queue.ts';
-import { describeNeed, describeWait, isLarge, needOf, type Ticket } from './ticket.ts';
+import { describeNeed, describeWait } from './reasons.ts';
+import { isLarge, needOf, type Ticket } from './ticket.ts';
 import type { WaitingRequest } from './waiting-state.ts';
 
 /** In a large cluster, each tick goes to so many of the nodes that could serve a request. */
 const NODES_MAX = 32;
+/** The other tickets are for further kinds of requests, which may fit where the oldest do not. */
+const OLDEST_MAX = TICKETS_MAX - 24;
 /** Agents notice within a second that their daemon has restarted. */
 const LEARN_MS = 10_000;
 
@@ -212,6 +215,7 @@ function tellNode(context: Context, slot: number): void {
   const tickets: Ticket[] = [];
   for (const { question, key, job, sinceMs, claimed } of state.requests.values()) {
     if (tickets.length === TICKETS_MAX) break;
+    if (tickets.length >= OLDEST_MAX && answers.has(key)) continue;
     const need = needOf(question.wishes);
     const isServed = answers.get(key) ?? canServe(judgeForWait(context, question), slot, need);
     answers.set(key, isServed);
@@ -234,8 +238,9 @@ function claimNodes(context: Context, kinds: Kinds): Iterable<number> {
   const add = (id: number): unknown => claims.set(id, (claims.get(id) ?? 0) + 1);
   const open: WaitingRequest[] = [];
   for (const request of requests.values()) {
-    if (!isLarge(needOf(request.question.wishes))) continue;
-    const { slots } = kindOf(context, kinds, request);
+    const { slots, emptiest } = kindOf(context, kinds, request);
+    if (emptiest !== undefined) request.claimed = roster.nodes[emptiest]!.id;
+    else if (!isLarge(needOf(request.question.wishes))) continue;
     const slot = request.claimed === undefined ? undefined : roster.slotOfId.get(request.claimed);
     if (slot !== undefined && slots.includes(slot)) add(request.claimed!);
     else open.push(request);

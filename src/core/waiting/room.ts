@@ -1,7 +1,15 @@
 /** What is free on a node, and what a request takes of it. */
 import type { DaemonState } from '../daemon-state.ts';
-import type { Gpu, OwnGpu } from '../gpus.ts';
+import {
+  type Gpu,
+  type GrantedGpu,
+  hasOnlyJobs,
+  MEBIBYTE,
+  type OwnGpu,
+  spareBytes,
+} from '../gpus.ts';
 import { ownRecord } from '../load/own-load.ts';
+import { RECORD_BYTES, recordTotalBytes } from '../wire/record.ts';
 import type { Need } from './ticket.ts';
 
 /**
@@ -17,7 +25,8 @@ interface Room {
   memoryBytes: number;
   /** The smallest first, so that the large ones stay for those who need them. */
   gpus: readonly OwnGpu[];
-  readonly totalBytes: number;
+  /** The ids of those that give no new parts. */
+  readonly closed: Set<string>;
 }
 
 export function roomOf(state: DaemonState, nowMs: number): Room {
@@ -27,9 +36,9 @@ export function roomOf(state: DaemonState, nowMs: number): Room {
     unheldCpus: Math.ceil(cpus) - state.ledger.heldCpus,
     memoryBytes: freeBytes,
     gpus: ownGpus(state)
-      .filter((gpu) => gpu.state === 'free')
+      .map((gpu) => withSize(gpu, totalBytes))
       .toSorted((a, b) => a.totalBytes - b.totalBytes || a.index - b.index),
-    totalBytes,
+    closed: new Set(),
   };
 }
 
@@ -37,6 +46,19 @@ export function roomOf(state: DaemonState, nowMs: number): Room {
 export function gpusOf(state: DaemonState, slot: number): readonly Gpu[] {
   if (slot === state.selfSlot) return ownGpus(state);
   return state.gpus.get(state.roster.nodes[slot]!.id) ?? [];
+}
+
+/** The same, but a GPU that uses the memory of its host has the size of that. */
+export function sizedGpusOf(state: DaemonState, slot: number): readonly Gpu[] {
+  const hostBytes =
+    slot === state.selfSlot
+      ? state.measurement.totalBytes
+      : recordTotalBytes(state.table.records, slot * RECORD_BYTES);
+  return gpusOf(state, slot).map((gpu) => withSize(gpu, hostBytes));
+}
+
+function withSize<Kind extends Gpu>(gpu: Kind, hostBytes: number): Kind {
+  return gpu.totalBytes > 0 ? gpu : { ...gpu, totalBytes: hostBytes };
 }
 
 /**
@@ -50,17 +72,22 @@ export function ownGpus({ measurement, ledger, estimate }: DaemonState): readonl
   const unsampled = [...ledger.withGpus].filter(
     ({ startedMs = Infinity, hasEnded }) => hasEnded || startedMs >= estimate.sampledMs,
   );
-  const reserved = new Set(unsampled.flatMap((entry) => entry.gpus ?? []));
-  return gpus.map((gpu) =>
-    gpu.state === 'free' && reserved.has(gpu.id) ? { ...gpu, state: 'taken' } : gpu,
-  );
+  return unsampled.flatMap((entry) => entry.gpus ?? []).reduce(book, gpus);
+}
+
+function book(gpus: readonly OwnGpu[], { id, part }: GrantedGpu): readonly OwnGpu[] {
+  return gpus.map((gpu) => {
+    if (gpu.id !== id || !['free', 'shared', 'used'].includes(gpu.state)) return gpu;
+    if (!part) return { ...gpu, state: 'taken' };
+    return { ...gpu, state: 'shared', partBytes: gpu.partBytes + part.bytes };
+  });
 }
 
 /**
  * The GPUs that the request would get; undefined: it does not fit. A program on a GPU often keeps
  * several CPUs busy, so busy CPUs keep no GPU idle.
  */
-export function fit(room: Room, need: Need): readonly OwnGpu[] | undefined {
+export function fit(room: Room, need: Need): readonly GrantedGpu[] | undefined {
   // Rounded, or one process that never rests would keep out a job that holds all CPUs.
   const cpus = need.isHeld ? Math.min(Math.round(room.cpus), room.unheldCpus) : room.cpus;
   if (need.gpus === 0 && need.cpus > cpus) return undefined;
@@ -70,17 +97,55 @@ export function fit(room: Room, need: Need): readonly OwnGpu[] | undefined {
 }
 
 /** Subtracts what a request gets, or what is kept for it although it does not fit yet. */
-export function subtract(room: Room, need: Need, gpus: readonly OwnGpu[] | undefined): void {
+export function subtract(room: Room, need: Need, gpus: readonly GrantedGpu[] | undefined): void {
   const taken = gpus ?? chooseGpus(room, need);
   if (need.gpus === 0) room.cpus -= need.cpus;
   if (need.isHeld) room.unheldCpus -= need.cpus;
   room.memoryBytes -= need.memoryBytes;
-  room.gpus = room.gpus.filter((gpu) => !taken.includes(gpu));
+  room.gpus = taken.reduce(book, room.gpus);
+  closeShared(room, need, need.gpus - taken.length);
+}
+
+/** So many shared GPUs give no new parts, so that their jobs make room for the request. */
+export function closeShared(room: Room, need: Need, count: number): void {
+  for (const { id } of listEmptiest(room.gpus, need).slice(0, count)) room.closed.add(id);
+}
+
+/**
+ * The shared GPUs that will have room for the request when their jobs end, the emptiest first. A closed GPU only gets
+ * emptier, so all requests agree on the same one, and the others stay open.
+ */
+export function listEmptiest<Kind extends Gpu>(gpus: readonly Kind[], need: Need): Kind[] {
+  const isEnough = (gpu: Gpu): boolean =>
+    need.isPart
+      ? gpu.totalBytes - gpu.outsideBytes >= need.gpuMemoryBytes
+      : gpu.totalBytes >= need.gpuMemoryBytes && hasOnlyJobs(gpu);
+  return gpus
+    .filter((gpu) => gpu.state === 'shared' && isEnough(gpu))
+    .toSorted((a, b) => a.partBytes - b.partBytes);
 }
 
 /** As many as there are, if they are too few. */
-function chooseGpus(room: Room, need: Need): readonly OwnGpu[] {
-  return room.gpus
-    .filter(({ totalBytes }) => (totalBytes || room.totalBytes) >= need.gpuMemoryBytes)
-    .slice(0, need.gpus);
+function chooseGpus({ gpus, closed }: Room, need: Need): readonly GrantedGpu[] {
+  if (!need.isPart) {
+    return gpus
+      .filter(({ state, totalBytes }) => state === 'free' && totalBytes >= need.gpuMemoryBytes)
+      .slice(0, need.gpus);
+  }
+  const bytes = Math.max(1, Math.ceil(need.gpuMemoryBytes / MEBIBYTE)) * MEBIBYTE;
+  return gpus
+    .filter((gpu) => !closed.has(gpu.id) && spareBytes(gpu) >= bytes)
+    .toSorted((a, b) => costOfPart(a) - costOfPart(b))
+    .slice(0, 1)
+    .map(({ index, kind, id, totalBytes }) => {
+      return { index, kind, id, part: { bytes, ofBytes: totalBytes - (totalBytes % MEBIBYTE) } };
+    });
+}
+
+/**
+ * A part goes to the fullest GPU, so that others stay whole. One that somebody uses without dsh comes last, since
+ * nobody knows how much that program will need.
+ */
+export function costOfPart(gpu: Gpu): number {
+  return spareBytes(gpu) + (hasOnlyJobs(gpu) ? 0 : 2 ** 50);
 }

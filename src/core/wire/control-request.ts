@@ -121,7 +121,14 @@ function readWait(value: unknown): WaitWishes | undefined {
   const { gpus, gpuMemoryBytes, limitMs, waitedMs } = value;
   if (!isCount(gpus) || gpus > GPUS_MAX || !isCount(gpuMemoryBytes)) return undefined;
   if (!isCount(waitedMs) || !(limitMs === undefined || isCount(limitMs))) return undefined;
-  return { gpus, gpuMemoryBytes, waitedMs, ...(limitMs !== undefined && { limitMs }) };
+  const isPart = value['isPart'] === true && gpus === 1;
+  return {
+    gpus,
+    gpuMemoryBytes,
+    waitedMs,
+    ...(isPart && { isPart }),
+    ...(limitMs !== undefined && { limitMs }),
+  };
 }
 
 function isObject(value: unknown): value is JsonObject {

@@ -7,6 +7,9 @@
  *     busy    1  percent; 255: unknown
  *     total   2  memory, as in a record
  *     used    2
+ *     parts   2
+ *     outside 2
+ *     held    4  seconds
  *     model   1 and its length
  *     user    1 and its length
  */
@@ -27,16 +30,16 @@ export function encodeGpus(gpus: readonly Gpu[]): Uint8Array {
     writer.u8(bytes.byteLength);
     writer.bytes(bytes);
   };
-  for (const { index, kind, model, totalBytes, usedBytes, busyShare, state, user } of gpus.slice(
-    0,
-    GPUS_MAX,
-  )) {
+  for (const gpu of gpus.slice(0, GPUS_MAX)) {
+    const { index, kind, model, busyShare, state, user } = gpu;
     writer.u8(index);
     writer.u8(kind === 'amd' ? 1 : 0);
     writer.u8(gpuStates.indexOf(state));
     writer.u8(busyShare === undefined ? UNKNOWN : Math.round(100 * busyShare));
-    writer.u16(encodeMemory(totalBytes));
-    writer.u16(encodeMemory(usedBytes));
+    for (const bytes of [gpu.totalBytes, gpu.usedBytes, gpu.partBytes, gpu.outsideBytes]) {
+      writer.u16(encodeMemory(bytes));
+    }
+    writer.u32(gpu.heldSeconds);
     text(model);
     text(user);
   }
@@ -51,13 +54,15 @@ export function decodeGpus(bytes: Uint8Array): Gpu[] | undefined {
   const gpus: Gpu[] = [];
   while (reader.remaining() > 0 && !reader.hasFailed() && gpus.length < GPUS_MAX) {
     const [index, kind, state, busy] = [reader.u8(), reader.u8(), reader.u8(), reader.u8()];
-    const [totalBytes, usedBytes] = [decodeMemory(reader.u16()), decodeMemory(reader.u16())];
     gpus.push({
       index,
       kind: kind === 1 ? 'amd' : 'nvidia',
+      totalBytes: decodeMemory(reader.u16()),
+      usedBytes: decodeMemory(reader.u16()),
+      partBytes: decodeMemory(reader.u16()),
+      outsideBytes: decodeMemory(reader.u16()),
+      heldSeconds: reader.u32(),
       model: text(),
-      totalBytes,
-      usedBytes,
       ...(busy !== UNKNOWN && { busyShare: busy / 100 }),
       state: gpuStates[state] ?? 'unusable',
       user: text(),

@@ -119,7 +119,8 @@ export const packetTypes = {
   ended: 6,
   hello: 7,
   welcome: 8,
-  gpus: 9,
+  /** 9 had a list without parts. */
+  gpus: 13,
   want: 10,
   offer: 11,
   hold: 12,

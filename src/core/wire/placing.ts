@@ -8,7 +8,7 @@ export interface Placing {
   readonly proof?: number;
   /** The view of the files that the command joins. */
   readonly view?: number;
-  /** The ids of the GPUs that the command gets, and the variables that name them to programs. */
+  /** The locks of the GPUs that the command gets, and the variables that name them to programs. */
   readonly gpus?: readonly string[];
   readonly ownVariables?: readonly string[];
   /** The command becomes a job that outlives its connection, on the node of that name. */
@@ -24,7 +24,7 @@ export function encodePlaced(command: Uint8Array, placing: Placing): Uint8Array 
   const fields = encodeFields([
     [commandTags.proof, placing.proof],
     [commandTags.view, placing.view],
-    ...gpus.map((id) => [commandTags.gpu, id] as const),
+    ...gpus.map((lock) => [commandTags.gpu, lock] as const),
     ...ownVariables.map((variable) => [commandTags.ownVariable, variable] as const),
     [commandTags.detached, placing.detached],
     [commandTags.guestNice, placing.guestNice],

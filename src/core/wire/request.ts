@@ -90,9 +90,12 @@ export function decodeRequest(bytes: Uint8Array): Result<Request> {
   const command = all(requestTags.command)[0];
   if (command === undefined) return { ok: false, reason: 'a request without a command' };
   const limitMs = number(requestTags.waitMs);
+  const gpus = number(requestTags.gpus) ?? 0;
+  const gpuMemoryBytes = number(requestTags.gpuMemoryBytes) ?? 0;
   const wait = limitMs !== undefined && {
-    gpus: number(requestTags.gpus) ?? 0,
-    gpuMemoryBytes: number(requestTags.gpuMemoryBytes) ?? 0,
+    gpus,
+    gpuMemoryBytes,
+    ...(gpus === 0 && gpuMemoryBytes > 0 && { gpus: 1, isPart: true as const }),
     ...(limitMs > 0 && { limitMs }),
   };
   return {

@@ -14,10 +14,11 @@ export interface Wishes {
 }
 
 export interface WaitWishes {
-  /** GPUs that no other job uses. */
   readonly gpus: number;
   /** Memory that each of them must have. */
   readonly gpuMemoryBytes: number;
+  /** It takes only that memory of one GPU, beside other jobs. */
+  readonly isPart?: true;
   /** Absent: no limit. */
   readonly limitMs?: number;
   /** The time that it has waited already, for another daemon or for a node that failed. */
