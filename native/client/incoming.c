@@ -5,6 +5,7 @@
 
 #include "bytes.h"
 #include "complain.h"
+#include "detached.h"
 #include "memory.h"
 
 void lose_agent(struct relay *relay, struct outcome *outcome, const char *reason)
@@ -112,6 +113,7 @@ static void note_node(struct relay *relay, const struct frame *frame)
 static void start_streams(struct relay *relay, uint32_t process)
 {
 	relay->process = process;
+	detached_started(relay->node);
 	if (!relay->streams.is_open)
 		streams_open(&relay->streams, relay->standard, relay->terminal);
 }
@@ -149,6 +151,10 @@ static bool handle_frame(struct relay *relay, const struct frame *frame)
 	case FRAME_RUN_HERE:
 		relay->runs_here = true;
 		note_node(relay, frame);
+		detached_started(relay->node);
+		return true;
+	case FRAME_ACCEPTED:
+		detached_accepted(frame->payload, frame->length);
 		return true;
 	case FRAME_STARTED:
 		start_streams(relay, read_u32(frame->payload));

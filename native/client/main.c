@@ -11,6 +11,7 @@
 #include "coherence.h"
 #include "complain.h"
 #include "descriptors.h"
+#include "detached.h"
 #include "options.h"
 #include "outcome.h"
 #include "recipe.h"
@@ -63,7 +64,7 @@ static enum relay_end run_by_agent(struct relay *relay, const struct request *re
 	return end;
 }
 
-static void run(const struct options *options, struct outcome *outcome)
+static void run(const struct options *options, const char *job, struct outcome *outcome)
 {
 	static struct request request;
 	static struct relay relay;
@@ -79,6 +80,7 @@ static void run(const struct options *options, struct outcome *outcome)
 	terminal_plan(&terminal, &standard, options->terminal);
 	request = (struct request){
 		.options = options,
+		.job = job,
 		.standard = &standard,
 		.terminal = &terminal,
 		.signals = &signals,
@@ -112,11 +114,13 @@ static void run(const struct options *options, struct outcome *outcome)
 
 int main(int count, char *words[])
 {
-	static struct outcome outcome;
+	static struct outcome own;
+	struct outcome *outcome = &own;
 	const struct options *options =
 		is_recipe_shell(words[0]) ? read_line(count, words) : read_options(count, words);
-	run(options, &outcome);
+	const char *job = options->is_detached ? detach(options, words, &outcome) : NULL;
+	run(options, job, outcome);
 	if (options->is_line)
-		finish_line(&outcome);
-	outcome_finish(&outcome);
+		finish_line(outcome);
+	outcome_finish(outcome);
 }

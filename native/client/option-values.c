@@ -129,3 +129,26 @@ const char *read_variable(const char *name)
 	const char *value = getenv(name);
 	return value == NULL || value[0] == '\0' ? NULL : value;
 }
+
+const struct options *hand_over(const struct options *given, char *words[], char *node)
+{
+	/* The runner is the parent there, and has a dsh beside it. */
+	static const char own_dsh[] = "dsh=$(readlink /proc/$PPID/exe); exec \"${dsh%/*}/dsh\" \"$@\"";
+	static struct options options;
+	options = (struct options){
+		.command = shell_command(own_dsh, words + 1),
+		.is_independent = true,
+		.is_quiet = given->is_quiet,
+		.has_no_input = true,
+		.terminal = TERMINAL_NEVER,
+		.cpus = 1,
+		.coherence = given->coherence,
+		.coherence_ms = given->coherence_ms,
+		.node_directories = given->node_directories,
+		.shell = given->shell,
+	};
+	read_nodes("--detach", node, &options.only);
+	/* The argument now ends at its `=`. */
+	node[-1] = '\0';
+	return &options;
+}

@@ -20,6 +20,8 @@ enum {
 static struct options given = {.coherence = COHERENCE_NOT_GIVEN, .coherence_ms = NOT_GIVEN};
 static bool wants_terminal, wants_no_terminal;
 static const char *shell_text;
+/* The NODE of --detach=NODE, within its argument. */
+static char *keeper;
 
 /* What an option does with its value, and what its target points to. */
 enum kind {
@@ -38,6 +40,7 @@ enum kind {
 	LIST,
 	/* To a const char *. */
 	TEXT,
+	DETACH,
 	/* To an enum coherence_wish. */
 	COHERENCE,
 	HELP,
@@ -68,8 +71,8 @@ static const struct rule {
 	 "wait for such a part of a GPU: 8G; with --gpus, the size of each", SIZE, &given.gpu_memory_bytes},
 	{0, "--wait", "[=TIME]",
 	 "wait for free CPUs and memory, at most TIME: 30, 5m, 2h", WAIT, &given.wait_ms},
-	{0, "--detach", NULL,
-	 "leave it running, and print its name for dshctl output", SWITCH, &given.is_detached},
+	{0, "--detach", "[=NODE]",
+	 "go on in the background, here or on NODE; print the job's name", DETACH, &keeper},
 	{'e', "--rsh", " SHELL", "connect by SHELL (default: $DSH_RSH, else ssh)", TEXT, &given.shell},
 	{'n', "--no-stdin", NULL, "read standard input from /dev/null", SWITCH, &given.has_no_input},
 	{'t', "--terminal", NULL, "always allocate a terminal", SWITCH, &wants_terminal},
@@ -170,6 +173,9 @@ static void set_option(const struct rule *rule, const char *value)
 	case LIST:
 		list_add(rule->target, value);
 		break;
+	case DETACH:
+		given.is_detached = true;
+		/* Falls through. */
 	case TEXT:
 		*(const char **)rule->target = value;
 		break;
@@ -260,8 +266,6 @@ static void combine_options(void)
 		refuse("-t and -T contradict each other; leave one out");
 	if (given.is_detached && wants_terminal)
 		refuse("--detach: a job has no terminal; leave out -t");
-	if (given.is_detached && given.timeout_ms > 0)
-		refuse("--detach has no --timeout; use dsh --detach timeout SECONDS COMMAND");
 	if (given.may_run_here && (needs_gpu() || given.is_detached || given.requires_cluster))
 		refuse("--or-here does not go with GPUs, --detach or --require-cluster");
 	bool has_none = wants_no_terminal || given.is_detached;
@@ -274,6 +278,8 @@ static void combine_options(void)
 static void plan_cpus(void)
 {
 	static const char inside[] = "DSH_HOLDS_CPUS";
+	if (given.is_detached)
+		unsetenv(inside);
 	given.waits &= needs_gpu() || read_variable(inside) == NULL;
 	given.holds_cpus = given.waits && given.cpus > 0 && !needs_gpu();
 	if (given.holds_cpus)
@@ -287,6 +293,8 @@ const struct options *read_options(int count, char *words[])
 	given.command = shell_text == NULL ? rest : shell_command(shell_text, rest);
 	complete_options();
 	combine_options();
+	if (keeper != NULL)
+		return hand_over(&given, words, keeper);
 	plan_cpus();
 	return &given;
 }

@@ -36,8 +36,10 @@ struct options {
 	bool has_no_input;
 	enum terminal_wish terminal;
 	bool requires_cluster;
-	/* The command goes on by itself. */
+	/* dsh goes on in the background. */
 	bool is_detached;
+	/* The command starts a detached job on its node, which must not need this machine. */
+	bool is_independent;
 	bool keeps_output;
 	/* It runs here if it gets no place. */
 	bool may_run_here;
@@ -95,6 +97,8 @@ enum coherence_wish read_coherence(const char *name, const char *text);
 const char *read_variable(const char *name);
 /* `--sh TEXT WORD...` is /bin/sh -c TEXT sh WORD... */
 char **shell_command(const char *text, char **words);
+/* `dsh --detach=NODE ...` runs `dsh --detach ...` on NODE. `node` points into its argument. */
+const struct options *hand_over(const struct options *given, char *words[], char *node);
 /* Adds names of nodes to the list. */
 void read_nodes(const char *name, const char *text, struct list *list);
 void list_add(struct list *list, const char *value);

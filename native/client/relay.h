@@ -65,11 +65,10 @@ enum relay_end relay_command(struct relay *relay, struct outcome *outcome);
 enum relay_end fall_back(const struct options *options, const struct outcome *outcome);
 
 /*
- * After RELAY_RUN_HERE, this process becomes the command. The socket to the agent stays open in the
- * command: as long as it is open, the agent knows that the command runs. Returns only if the command
- * could not be started, or had a time limit and has ended; `outcome` says how.
+ * After RELAY_RUN_HERE, this process runs the command as its child, or becomes it. As long as the socket to the agent is
+ * open, the agent knows that the command runs. If it returns, `outcome` says how the command ended.
  */
-void run_here(const struct relay *relay, struct outcome *outcome);
+void run_here(struct relay *relay, struct outcome *outcome);
 
 /* relay.c waits for events; these functions in incoming.c handle the frames from the agent. */
 

@@ -28,7 +28,7 @@ enum {
 	TAG_GPUS = 51,
 	TAG_GPU_MEMORY = 52,
 	TAG_WAIT_MS = 53,
-	TAG_IS_DETACHED = 54,
+	TAG_IS_INDEPENDENT = 54,
 	TAG_REAL_DIRECTORY = 55,
 	TAG_NODE_DIRECTORY = 56,
 	TAG_NODE_SYSTEM = 57,
@@ -36,6 +36,7 @@ enum {
 	TAG_IS_HELD = 59,
 	TAG_MAY_RUN_HERE = 60,
 	TAG_IS_UNDER_MAKE = 61,
+	TAG_DETACHED = 62,
 };
 
 static void put_terminal(struct buffer *buffer, const struct terminal *terminal)
@@ -148,7 +149,9 @@ static void put_request(struct request *request, const char *directory)
 	put_number_if(buffer, TAG_GPU_MEMORY, options->gpu_memory_bytes);
 	if (options->waits)
 		put_number(buffer, TAG_WAIT_MS, options->wait_ms);
-	put_number_if(buffer, TAG_IS_DETACHED, options->is_detached);
+	put_number_if(buffer, TAG_IS_INDEPENDENT, options->is_independent);
+	if (request->job != NULL)
+		put_text(buffer, TAG_DETACHED, request->job);
 	put_number_if(buffer, TAG_IS_LINE, options->is_line);
 	put_number_if(buffer, TAG_IS_HELD, options->holds_cpus);
 	put_number_if(buffer, TAG_MAY_RUN_HERE, options->may_run_here);
@@ -157,7 +160,8 @@ static void put_request(struct request *request, const char *directory)
 	put_number_if(buffer, TAG_VERBOSITY, options->verbosity);
 	put_number_if(buffer, TAG_REQUIRE_CLUSTER, options->requires_cluster);
 	put_text(buffer, TAG_SHELL, options->shell);
-	put_number_if(buffer, TAG_RETRIES, options->retries);
+	/* The keeper of a detached job repeats it. */
+	put_number_if(buffer, TAG_RETRIES, options->is_detached ? 0 : options->retries);
 	put_number(buffer, TAG_CALLER_PID, (uint64_t)getpid());
 	put_shell_variables(buffer);
 }

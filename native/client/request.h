@@ -17,6 +17,8 @@
 
 struct request {
 	const struct options *options;
+	/* The name of the detached job; NULL in the foreground. */
+	const char *job;
 	const struct standard *standard;
 	struct terminal *terminal;
 	struct signals *signals;

@@ -56,6 +56,7 @@ enum frame_type {
 	FRAME_CLOCK = 26,
 	FRAME_MODES = 27,
 	FRAME_USAGE = 28,
+	FRAME_ACCEPTED = 29,
 };
 
 /* The fields of START, which describe a command. */
@@ -82,7 +83,6 @@ enum command_tag {
 	TAG_VIEW = 21,
 	TAG_GPU = 22,
 	TAG_OWN_VARIABLE = 23,
-	TAG_DETACHED = 24,
 	TAG_MEMORY_LIMIT = 25,
 	TAG_SEARCH = 26,
 	TAG_GROUPS = 27,

@@ -90,7 +90,7 @@ bool is_program(const char *name)
 	return false;
 }
 
-static void explain_missing(const char *name, struct failure *failure)
+void explain_missing(const char *name, struct failure *failure)
 {
 	const char *reason = "command not found";
 	/* Then what is missing is its interpreter. */

@@ -17,6 +17,8 @@ void limit_memory(uint64_t bytes);
 
 /* Whether there is such a program, by its path or in PATH. */
 bool is_program(const char *name);
+/* Says why there is none, as a shell would. */
+void explain_missing(const char *name, struct failure *failure);
 
 /*
  * Becomes the program as execvp(3) does. Returns only if that fails; `failure` then says why, as a shell

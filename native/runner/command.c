@@ -134,8 +134,6 @@ static void read_repeated(struct command *command, struct texts *texts, const st
 		command->gpus[command->gpu_count++] = copy_text_field(texts, field);
 	else if (field->tag == TAG_OWN_VARIABLE)
 		read_own_variable(command, texts, field);
-	else if (field->tag == TAG_DETACHED)
-		command->detached = copy_text_field(texts, field);
 }
 
 static uint64_t number(const struct field *field, uint64_t missing)

@@ -71,8 +71,6 @@ struct command {
 	/* The ids of the GPUs that are for this command alone. */
 	const char **gpus;
 	size_t gpu_count;
-	/* This node's name, if the command goes on by itself (detached.h); otherwise NULL. */
-	const char *detached;
 	/* The process of `dsh-files mount` whose view of the files the command joins; 0: none. */
 	uint64_t view;
 	/* The caller's further groups, which count in a view. */

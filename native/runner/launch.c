@@ -8,7 +8,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "detached.h"
 #include "directory-check.h"
 #include "guest.h"
 #include "host-variables.h"
@@ -139,10 +138,7 @@ static void run(const struct command *command, const struct endpoints *ends, int
 		kill(getpid(), SIGKILL);
 	if (command->is_search)
 		_exit(describe_directory(command->arguments));
-	if (command->detached != NULL)
-		run_detached(command, failure);
-	else
-		become_program(command->arguments, failure);
+	become_program(command->arguments, failure);
 }
 
 static void die_with_parent(pid_t parent)

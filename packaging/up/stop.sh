@@ -22,7 +22,7 @@ look() {
   [ "$(id -u)" -eq 0 ] || files=$own
   [ ! -e "$files/cluster" ] || grep -qE "^[[:blank:]]*$asker([[:blank:]]|$)" "$files/cluster" ||
     echo dsh-separate
-  [ "$(id -u)" -eq 0 ] || list_jobs | sed 's/^/dsh-job /; s/ -[0-9]*$//'
+  list_jobs | sed 's/^/dsh-job /; s/ -[0-9]*$//'
 }
 
 main

@@ -26,6 +26,8 @@ export interface Call {
   reply(frame: Frame): void;
   /** Shows a message, if there is one, once in a session for each topic. */
   notifyOnce(topic: string, message: string | undefined): void;
+  /** Tells a detached job that it runs or waits, so that its caller can go on. */
+  accept?: (() => void) | undefined;
   /** The node that the command was last sent to. */
   node: string;
   isGone: boolean;
@@ -114,7 +116,7 @@ async function findFiles(
   { channel, target, sharing }: Node,
   { travelling, refusals }: NodeServices,
 ): Promise<CommandFiles> {
-  const { directory, nodeDirectories, isDetached, only } = request;
+  const { directory, nodeDirectories, isIndependent, only } = request;
   const isOtherKind = sharing.machine !== machine();
   if (isOtherKind && only.length === 0) {
     const reason = `its processor is of another kind, ${sharing.machine}; use -H ${node} to run the command there`;
@@ -122,12 +124,12 @@ async function findFiles(
     throw new Error(reason);
   }
   const isEqual = [...sharing.named, ...nodeDirectories].includes('/');
-  // A detached job must not need this machine, so it uses the node's system and home directory. And no program of this
+  // A job that the node keeps must not need this machine, so it uses the node's system and home directory. And no program of this
   // machine runs on another kind.
-  const usesNodeSystem = request.usesNodeSystem || isEqual || isDetached || isOtherKind;
+  const usesNodeSystem = request.usesNodeSystem || isEqual || isIndependent || isOtherKind;
   const wishes = {
     directory,
-    home: isDetached ? directory : home,
+    home: isIndependent ? directory : home,
     nodeDirectories,
     usesNodeSystem,
   };
@@ -135,9 +137,9 @@ async function findFiles(
     refusals.remove(node);
     return { placing: { proof: sharing.proof } };
   }
-  if (isDetached) {
+  if (isIndependent) {
     throw new Error(
-      'it does not share your directory, which --detach needs: copy it there, or leave out --detach',
+      'it does not share your directory, so it cannot keep the job; use --detach without a node',
     );
   }
   // It would end the order for `dsh-files serve`, and the rest would be another one.
@@ -186,7 +188,6 @@ async function relayTo(
     ...files.placing,
     ...(gpus && { gpus: gpus.map(formatGpuLock), ownVariables: gpuVariables(gpus) }),
     guestNice: isHere ? 0 : nice,
-    detached: request.isDetached ? node : undefined,
   });
   const sentMs = Date.now();
 
@@ -197,7 +198,10 @@ async function relayTo(
   }
 
   const end = await relay.run(channel, command, files, {
-    onStarted: reservation.started,
+    onStarted(pid) {
+      call.accept?.();
+      reservation.started(pid);
+    },
     onClock(timeMs) {
       if (files.stampsHere) return;
       call.notifyOnce('clock', explainClock(request.command, node, timeMs, sentMs));

@@ -58,7 +58,7 @@ export function serveClient(socket: Socket, services: Services, onEnd: () => voi
       if (frame.type === 'abandon') link.destroy();
       else if (frame.type === 'ping') link.send(number, { type: 'pong' });
       else command?.onFrame(frame);
-    }
+    } else if (isEndFrame(frame)) command?.onEndHere(frame);
   }
 
   function onHello(frame: Frame): void {

@@ -9,7 +9,7 @@
 import { hostname } from 'node:os';
 import type { EndFrame, Frame } from '../core/wire/frame.ts';
 import { type Call, type FailedAttempt, type NodeServices, tryNode } from './attempt.ts';
-import type { Reservation } from './dshd.ts';
+import { describeEnd, type Reservation } from './dshd.ts';
 import type { Line, Lines } from './lines.ts';
 import type { NodePlace, Placer } from './place.ts';
 import { createRelay } from './relay.ts';
@@ -20,6 +20,8 @@ import { createWaitingNotice } from './waiting-notice.ts';
 export interface Command {
   /** A frame from the client for its command; the bytes are valid during the call only. */
   onFrame(frame: Frame): void;
+  /** The client has run the command itself. */
+  onEndHere(frame: EndFrame): void;
   /** The client is gone: ends the command, wherever it is. */
   abandon(): void;
   /** The agent ends: tells the client, and does not wait for the command. */
@@ -88,6 +90,7 @@ export function startCommand(
   });
   return {
     abandon,
+    onEndHere: (frame) => call.reservation?.ended(describeEnd(frame)),
     end(message) {
       const isLost = abandon() || call.failure?.type === 'lost';
       if (isLost) reply(explainLoss(relay.pid, `${call.node}: ${message}`));
@@ -106,6 +109,10 @@ async function placeAndRun(call: PlacedCall): Promise<void> {
   const { request, relay, services } = call;
   const { placer, refusals } = services;
   await call.line?.turn;
+  if (request.detached !== undefined) {
+    const node = await placer.findOwnName(request);
+    call.accept = () => call.reply({ type: 'accepted', node });
+  }
   const waiting = request.wait && createWaitingNotice(call);
   const lack = refusals.find(request);
   if (lack) call.failure = { type: 'failed', reason: 'no-directory', message: lack.message };
@@ -147,6 +154,7 @@ async function placeAndRun(call: PlacedCall): Promise<void> {
       reservation.ended();
     } else {
       reservation.started();
+      call.accept?.();
       return call.reply({ type: 'run-here', node });
     }
   }

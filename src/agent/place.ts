@@ -29,10 +29,7 @@ export interface NodePlace extends Chosen {
   readonly destination: string;
   readonly nice?: number | undefined;
   readonly gpus?: readonly GrantedGpu[] | undefined;
-  /**
-   * It is this node. Only the runner can take GPUs and let a job go on by itself, but it needs no
-   * remote shell here.
-   */
+  /** It is this node. Only the runner can take GPUs, but it needs no remote shell here. */
   readonly isHere: boolean;
 }
 
@@ -54,6 +51,7 @@ export interface Placer {
   ): Promise<Place>;
   /** This node, and the others that take commands. */
   listNodes(request: JobRequest, excluded?: readonly string[]): Promise<readonly NodeLoad[]>;
+  findOwnName(request: JobRequest): Promise<string>;
   close(): void;
 }
 
@@ -103,13 +101,12 @@ export function createPlacer(environment: NodeJS.ProcessEnv): Placer {
       const { link, reply } = answer;
       if (reply.op === 'refused') return { kind: 'refused', reason: reply.reason };
       const { job, node, destination, gpus, here, nice } = reply;
-      const reservation = daemon.reserve(link, job, { node, ...share, label });
       const chosen = {
         node,
-        reservation: request.isDetached ? lingerAfter(reservation) : reservation,
+        reservation: daemon.reserve(link, job, { node, ...share, label }),
         explanation: request.verbosity < 2 ? [] : await explain(link, job),
       };
-      if (here && !gpus) return stayHere(request, chosen);
+      if (here && !gpus) return { kind: 'here', ...chosen };
       return { kind: 'node', destination, gpus, nice, isHere: here, ...chosen };
     },
     async listNodes(request, excluded = []) {
@@ -122,6 +119,10 @@ export function createPlacer(environment: NodeJS.ProcessEnv): Placer {
         ({ name, state, self }) => self || (state === 'ok' && !excluded.includes(name)),
       );
     },
+    async findOwnName(request) {
+      const found = await findDaemon(request).ask((link) => link.about());
+      return found.link ? found.reply.node : hostname();
+    },
     close() {
       for (const daemon of daemons.values()) daemon.close();
     },
@@ -129,7 +130,7 @@ export function createPlacer(environment: NodeJS.ProcessEnv): Placer {
 }
 
 /** How the job appears to other users, with as much of the command as DSH_SHOW allows. */
-function labelOf({ command, variables, callerPid }: JobRequest): JobLabel {
+function labelOf({ command, variables, callerPid, detached }: JobRequest): JobLabel {
   const show = variables['DSH_SHOW'] || 'command';
   // An unknown value hides the whole command, so that a typo reveals nothing.
   const wordsMax = show === 'command' ? Infinity : show === 'program' ? 1 : 0;
@@ -139,6 +140,7 @@ function labelOf({ command, variables, callerPid }: JobRequest): JobLabel {
     user: (userName ??= readUser().name),
     command: shown.slice(0, LABEL_COMMAND_MAX),
     ...(callerPid > 0 && { callerPid }),
+    ...(detached !== undefined && { detached }),
   };
 }
 
@@ -153,30 +155,7 @@ function placeAlone(request: JobRequest, reason: string): Place {
   if (requireCluster || wait) return { kind: 'refused', reason };
   if (only.length > 0) return { kind: 'refused', reason: `${reason}, so no node can be chosen` };
   const notice = `${reason}; running here (dshctl doctor says why)`;
-  return stayHere(request, { node: hostname(), reservation: noReservation, notice });
-}
-
-function stayHere({ isDetached }: JobRequest, chosen: Chosen): Place {
-  return isDetached
-    ? { kind: 'node', destination: chosen.node, isHere: true, ...chosen }
-    : { kind: 'here', ...chosen };
-}
-
-/** Longer than the node needs to measure the load of a command that has just started. */
-const LINGER_MS = 2000;
-
-/**
- * A detached job goes on when its `dsh` has ended. Its place stays reserved until the load shows it.
- * Otherwise the next commands would all go there.
- */
-function lingerAfter(reservation: Reservation): Reservation {
-  return {
-    ...reservation,
-    ended(outcome = '0') {
-      if (outcome === '0') setTimeout(() => reservation.ended('detached'), LINGER_MS).unref();
-      else reservation.ended(outcome);
-    },
-  };
+  return { kind: 'here', node: hostname(), reservation: noReservation, notice };
 }
 
 /** The command runs without an explanation if the daemon has none. */

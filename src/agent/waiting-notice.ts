@@ -19,12 +19,15 @@ const SILENT_MS = 1000;
 const CPU_SILENT_MS = 3000;
 /** Many may wait in one terminal, and each release of a GPU changes all their reasons. */
 const AGAIN_MS = 30_000;
+/** What is free now is offered within this time. */
+const OFFER_MS = 20;
 
 /** The command that waits. */
 interface WaitingCall {
   readonly request: Pick<JobRequest, 'wait' | 'verbosity' | 'isUnderMake'>;
   reply(frame: { readonly type: 'notice'; readonly message: string }): void;
   reservation: Reservation | undefined;
+  readonly accept?: (() => void) | undefined;
   readonly isGone: boolean;
 }
 
@@ -36,6 +39,7 @@ export function createWaitingNotice(call: WaitingCall): WaitingNotice {
   let isWanted = isDetailed || !isUnderMake;
   let sinceMs: number | undefined;
   let timer: NodeJS.Timeout | undefined;
+  let acceptance: NodeJS.Timeout | undefined;
   let reason = '';
   let told: string | undefined;
 
@@ -60,6 +64,7 @@ export function createWaitingNotice(call: WaitingCall): WaitingNotice {
     onWaiting(reservation, newReason) {
       sinceMs ??= performance.now();
       reason = newReason;
+      if (call.accept) acceptance ??= setTimeout(call.accept, OFFER_MS);
       if (call.isGone) reservation.ended();
       else call.reservation = reservation;
       const firstMs = isDetailed ? SILENT_MS : CPU_SILENT_MS;
@@ -67,6 +72,8 @@ export function createWaitingNotice(call: WaitingCall): WaitingNotice {
     },
     end({ node, gpus }) {
       clearTimeout(timer);
+      clearTimeout(acceptance);
+      acceptance = undefined;
       // Another job may have taken the GPU, and then the command waits again.
       timer = undefined;
       told = undefined;

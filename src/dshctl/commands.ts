@@ -62,6 +62,12 @@ export const commands: readonly CommandEntry[] = [
     load: async () => (await import('./jobs/output.ts')).command,
   },
   {
+    name: 'repeat',
+    words: '[JOB...]',
+    brief: 'start detached jobs again, such as all that failed',
+    load: async () => (await import('./jobs/repeat.ts')).command,
+  },
+  {
     name: 'drain',
     words: '[NODE]',
     brief: 'stop placing jobs on a node, or start again',

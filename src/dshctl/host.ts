@@ -2,11 +2,11 @@
 import { execFile, type ExecFileException, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, realpathSync } from 'node:fs';
-import { constants, machine } from 'node:os';
-import { dirname, join } from 'node:path';
+import { constants } from 'node:os';
 import { ownProgramCommand, quoteForShell } from '../core/text/shell-words.ts';
 import { cleanText } from '../core/text/text-table.ts';
 import { remoteWords } from '../node/remote-shell.ts';
+import { findDsh } from '../node/detached.ts';
 import { readUser } from '../node/user.ts';
 import type { RemoteShell } from './command.ts';
 import { showProgress } from './output.ts';
@@ -107,11 +107,10 @@ const passedOn = ['SIGTERM', 'SIGHUP'] as const;
  * are.
  */
 export async function runDshctlOn(node: string, words: readonly string[]): Promise<number> {
-  const dsh = join(dirname(process.argv[1]!), machine(), 'dsh');
   // The node's own files have the jobs.
   const { home } = readUser();
   const ofNode = ['--node-system', '--node-dir', existsSync(home) ? realpathSync(home) : home];
-  const child = spawn(dsh, [...ofNode, '-H', node, '--sh', dshctlCommand(words)], {
+  const child = spawn(findDsh(), [...ofNode, '-H', node, '--sh', dshctlCommand(words)], {
     stdio: 'inherit',
     // Every node has this directory.
     cwd: '/',

@@ -2,6 +2,7 @@
 import { writeSync } from 'node:fs';
 import { isatty } from 'node:tty';
 import { cleanText } from '../core/text/text-table.ts';
+import { writeAll } from '../node/print.ts';
 
 export function print(text: string): void {
   writeAll(1, Buffer.from(text));
@@ -26,26 +27,6 @@ export function say(message: string): void {
 export function printBytes(bytes: Buffer): boolean {
   return writeAll(1, bytes);
 }
-
-function writeAll(descriptor: number, bytes: Buffer): boolean {
-  let done = 0;
-  while (done < bytes.length) {
-    try {
-      done += writeSync(descriptor, bytes, done);
-    } catch (error) {
-      const { code } = error as NodeJS.ErrnoException;
-      // The reader has closed the pipe, as in `dshctl status | head`.
-      if (code === 'EPIPE') return false;
-      // Another process made this pipe non-blocking, and its reader is slow.
-      if (code === 'EAGAIN') Atomics.wait(pause, 0, 0, RETRY_MS);
-      else throw error;
-    }
-  }
-  return true;
-}
-
-const RETRY_MS = 5;
-const pause = new Int32Array(new SharedArrayBuffer(4));
 
 /** `1 job`, `2 jobs`. */
 export function countText(count: number, noun: string): string {

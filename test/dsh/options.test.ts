@@ -79,10 +79,6 @@ describe('a mistake is one line that names the option, the value and the fix', (
     [['--gpus', '17', 'ls'], '--gpus 17: expected a whole number from 1 to 16'],
     [['-t', '-T', 'ls'], '-t and -T contradict each other; leave one out'],
     [['--detach', '-t', 'ls'], '--detach: a job has no terminal; leave out -t'],
-    [
-      ['--detach', '--timeout=5', 'ls'],
-      '--detach has no --timeout; use dsh --detach timeout SECONDS COMMAND',
-    ],
     [['--coherence', 'yes', 'ls'], '--coherence yes: expected auto, on or off'],
     ...['5x', '25d', '', '.', '-1', '5 s'].map((text) => [
       [`--timeout=${text}`, 'ls'],

@@ -1,4 +1,4 @@
-/** `dsh --detach`: jobs that outlive dsh, its agent and the machine on which they were started. */
+/** `dsh --detach`: jobs that go on in the background, on hosts that share their files. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { CommandResult } from '../../lab/command.ts';
 import { type NetnsLab, startNetnsLab } from '../../lab/netns.ts';
@@ -21,7 +21,10 @@ describeWith(['root', 'iproute2', 'openssh-server', 'openssh-client'], 'dsh --de
     lab.runFrom(from, ['sh', '-c', text], { directory, deadlineMs: 60_000 });
 
   async function detach(options: string, script: string, from = 'h1'): Promise<string> {
-    const { status, stdout, stderr } = await sh(`dsh --detach ${options} sh -c '${script}'`, from);
+    const { status, stdout, stderr } = await sh(
+      `dsh -q --detach ${options} sh -c '${script}'`,
+      from,
+    );
     expect({ status, stderr }).toEqual({ status: 0, stderr: '' });
     expect(stdout).toMatch(/^h\d:d\d+\n$/);
     return stdout.trim();
@@ -32,14 +35,15 @@ describeWith(['root', 'iproute2', 'openssh-server', 'openssh-client'], 'dsh --de
       `-H ${node}`,
       'echo begun; until [ -e go ]; do sleep 0.1; done; exit 3',
     );
-    const listed = await sh('dshctl jobs', node);
+    const listed = await sh('dshctl jobs');
     expect(listed.stdout).toMatch(new RegExp(`^ *${job} +root +${node} .* sh -c echo begun;`, 'm'));
+    expect(listed.stdout.match(/begun/g)).toHaveLength(1);
     const followed = ['h1', 'h2', 'h3'].map((from) => sh(`dshctl output -f ${job}`, from));
     expect(await sh(`dshctl output ${job}`)).toMatchObject({ status: 0, stdout: 'begun\n' });
     await sh('touch go');
     for (const each of followed) expect(await each).toMatchObject({ status: 3, stdout: 'begun\n' });
-    expect((await sh('dshctl jobs', node)).stdout).not.toContain(job);
-    const ended = await sh('dshctl jobs --ended', node);
+    expect((await sh('dshctl jobs')).stdout).not.toContain(job);
+    const ended = await sh('dshctl jobs --ended');
     expect(ended.stdout).toMatch(new RegExp(`${job} .* 3 +sh -c echo begun`));
     await sh('rm go');
   });
@@ -52,7 +56,7 @@ describeWith(['root', 'iproute2', 'openssh-server', 'openssh-client'], 'dsh --de
 
   test('a clean-up of /var/tmp leaves running jobs alone, and does no harm to the list', async () => {
     const job = await detach('-H h1', 'until [ -e go ]; do sleep 0.1; done');
-    const folder = `/var/tmp/dsh-0/jobs/${job}`;
+    const folder = `/var/tmp/dsh-0/jobs/${job.split(':')[1]}`;
     // So systemd-tmpfiles leaves it alone.
     expect((await sh(`flock -n ${folder} true`)).status).toBe(1);
     await sh(`touch go; dshctl output -f ${job}; rm go`);
@@ -62,15 +66,15 @@ describeWith(['root', 'iproute2', 'openssh-server', 'openssh-client'], 'dsh --de
 
   test('its place there keeps no agent alive here', async () => {
     const agent = `${directory}/idle.sock`;
-    const started = await sh(`DSH_AGENT=${agent} DSH_AGENT_IDLE=1 dsh --detach -H h2 true`);
+    const started = await sh(`DSH_AGENT=${agent} DSH_AGENT_IDLE=1 dsh -q --detach -H h2 true`);
     expect(started).toMatchObject({ status: 0, stderr: '' });
     const isRunning = `pgrep -f '[a]gent.cjs --agent ${agent}'`;
     await waitUntil('the agent to end', async () => (await sh(isRunning)).status !== 0);
   });
 
-  test('the command goes on though the machine that started it is gone, with its agent', async () => {
+  test('a job that another node keeps goes on though the machine that started it is gone, with its agent', async () => {
     const script = 'for i in $(seq 200); do echo line $i; sleep 0.02; done; touch finished; exit 7';
-    const job = await detach('-H h2', script, 'h3');
+    const job = await detach('--detach=h2 -x h3', script, 'h3');
     await lab.host('h3').kill('all');
     expect((await sh(`dshctl output -f ${job}`)).status).toBe(7);
     const { stdout } = await sh(`dshctl output ${job}`);
@@ -86,12 +90,12 @@ describeWith(['root', 'iproute2', 'openssh-server', 'openssh-client'], 'dsh --de
     const again = await sh(`dshctl kill ${ended}`);
     expect(again).toMatchObject({ status: 1, stderr: `dshctl: job ${ended}: it has ended\n` });
 
-    const lost = await detach('-H h3', 'sleep 60');
+    const lost = await detach('-H h3', 'sleep 60', 'h3');
     await lab.host('h3').kill('all');
     await lab.host('h3').start();
     await waitUntil('h1 to know h3', async () => (await sh('dsh -H h3 true')).status === 0);
     const { status, stderr } = await sh(`dshctl output -f ${lost}`);
-    expect(stderr).toContain(`${lost}: nobody knows how it ended`);
+    expect(stderr).toContain(`: nobody knows how it ended`);
     expect(status).toBe(123);
   });
 
@@ -105,25 +109,26 @@ describeWith(['root', 'iproute2', 'openssh-server', 'openssh-client'], 'dsh --de
   });
 
   test('waits for a GPU while nobody is there', async () => {
-    const queued = '-H h1 dsh --gpus 1';
+    const queued = '--gpus 1';
     const first = await detach(queued, 'until [ -e free ]; do sleep 0.1; done; echo 1');
     const [second, third] = [await detach(queued, 'echo 2'), await detach(queued, 'echo 3')];
     await waitUntil('both to wait', async () => {
       const { stdout } = await sh('dshctl jobs');
       return stdout.match(/ waiting /g)?.length === 2;
     });
+    expect((await sh(`dshctl jobs ${third}`)).stdout).toContain('waits for 1 GPU');
     expect((await sh(`dshctl kill ${second}; dshctl output -f ${second}`)).status).toBe(143);
     await sh('touch free');
     expect((await sh(`dshctl output -f ${first} ${third}`)).status).toBe(0);
     expect((await sh(`dshctl output ${third}`)).stdout).toMatch(/^3$/m);
   });
 
-  test('can be ended though its keeper was killed', async () => {
-    const job = await detach('-H h2', 'echo $$ >process; exec sleep 60');
+  test('ends if its keeper is killed', async () => {
+    const job = await detach('-H h1', 'echo $$ >process; exec sleep 60');
     await sh('until [ -s process ]; do sleep 0.1; done');
-    const keeper = 'ps -o ppid= -p $(cat process)';
-    expect((await sh(`kill -9 $(${keeper}); dshctl kill ${job}`, 'h2')).stderr).toBe('');
-    const gone = await sh('while kill -0 $(cat process); do sleep 0.1; done; rm process', 'h2');
+    const keeper = 'ps -o ppid= -p $(ps -o ppid= -p $(cat process))';
+    expect((await sh(`kill -9 $(${keeper}); dshctl output -f ${job}`)).status).toBe(123);
+    const gone = await sh('while kill -0 $(cat process); do sleep 0.1; done; rm process');
     expect(gone.status).toBe(0);
   });
 
@@ -135,15 +140,60 @@ describeWith(['root', 'iproute2', 'openssh-server', 'openssh-client'], 'dsh --de
     );
     // There is room again for a moment. If the path were plain, h3 would need the same directory.
     const script = `yes | head -c 3000000; rm /var/tmp/dsh-?/jobs/other; yes | head -c 100000; exit 5`;
-    const job = await detach('-H h3', script);
+    const job = await detach('-H h3', script, 'h3');
     expect((await sh(`dshctl output -f ${job}`)).status).toBe(5);
     const { stdout, stderr } = await sh(`dshctl output ${job}`);
     expect(stderr).toBe(
-      `dshctl: ${job}: some of its output is lost: the disk was full, or it was more than 1 GiB\n`,
+      'dshctl: d1: some of its output is lost: the disk was full, or there was too much of it\n',
     );
     expect(stdout.length).toBeGreaterThan(500_000);
     expect(stdout.length).toBeLessThan(1_100_000);
-    await sh(`umount ${jobs}`, 'h3');
+    await sh(`umount -l ${jobs}`, 'h3');
+  });
+
+  test('keeps jobs for 30 days, and the newest 4 GiB of their outputs', async () => {
+    const script = `cd /; rm -rf /var/tmp/dsh-0/jobs; run() { dshctl output -f $(dsh -q --detach -H h3 echo hello) >/dev/null; }
+      for i in 1 2 3 4; do run; done; cd /var/tmp/dsh-0/jobs; for job in *; do flock $job true; done
+      touch -d '31 days ago' d1; truncate -s 3G d3/output d4/output; run; flock d5 stat -c '%n %s' d[2-5]/output; ls`;
+    expect((await sh(script, 'h3')).stdout).toBe(
+      'd2/output 6\nd3/output 0\nd4/output 3221225472\nd5/output 6\nd2\nd3\nd4\nd5\n',
+    );
+  });
+
+  test('has a time limit like any command', async () => {
+    const job = await detach('--timeout 0.2', 'sleep 60');
+    expect((await sh(`dshctl output -f ${job}`)).status).toBe(124);
+    expect((await sh(`dshctl jobs ${job}`)).stdout).toContain(' timed out ');
+  });
+
+  test('goes on waiting if its agent is killed', async () => {
+    const first = await detach('--gpus 1', 'touch held; exec sleep 60', 'h2');
+    await sh('until [ -e held ]; do sleep 0.1; done');
+    const agent = `${directory}/killed.sock`;
+    const { stdout: job } = await sh(`DSH_AGENT=${agent} dsh --detach --gpus 1 echo ran`);
+    await sh(`kill -9 $(pgrep -f '[a]gent.cjs --agent ${agent}'); dshctl kill ${first}`);
+    expect((await sh(`dshctl output -f ${job}`)).stdout).toMatch(/trying again in 5 s\n[^]*ran\n$/);
+  });
+
+  test('of 200 runs, one line lists those that failed, and one line repeats them', async () => {
+    const run = `'[ $(($1 % 9)) != 0 ] || [ -e mended ] || exit 3; echo "$1 $2 $RATE" >>results'`;
+    await sh(`mkdir sweep; cd sweep
+      dshctl output -f $(for i in $(seq 200); do RATE=a=1 dsh -q --detach --wait --sh ${run} $i 'x  y'; done)`);
+    const failed = 'dshctl jobs --failed | grep -c mended';
+    expect((await sh(failed)).stdout).toBe('22\n');
+    const repeated = await sh(
+      'cd sweep; touch mended; dshctl output -f $(dshctl repeat --failed) && sort -n results',
+    );
+    expect(repeated.stdout).toBe(
+      Array.from({ length: 200 }, (_, at) => `${at + 1} x  y a=1\n`).join(''),
+    );
+    expect((await sh(failed)).stdout).toBe('0\n');
+  });
+
+  test('the list also has commands that failed here in the foreground', async () => {
+    await sh(`seq 0 2 | xargs -n1 dsh -H h1 sh -c 'exit $1' foreground`);
+    const outcomes = `dshctl jobs --failed | awk '/foreground/ { print $4, $6 }'`;
+    await waitUntil('both', async () => (await sh(outcomes)).stdout === 'h1 1\nh1 2\n');
   });
 
   test('works under any umask, which the command keeps', async () => {
@@ -159,7 +209,9 @@ describeWith(['root', 'iproute2', 'openssh-server', 'openssh-client'], 'dsh --de
 
   test.each([
     ['dsh --detach -t top', '-t'],
-    ['dsh --detach --timeout 2h x', 'dsh --detach timeout SECONDS COMMAND'],
+    ['dsh --detach --gpus 2 true', 'more than any node has'],
+    ['dsh --detach=h9 true', 'h9'],
+    ['dshctl repeat', 'expected either'],
     ['dsh --detach -H h2 no-such-program', 'no-such-program: command not found'],
     ['dsh --detach -H h1 no-such-program', 'no-such-program: command not found'],
     ['dshctl output 46', 'there is no detached job h1:46; dshctl jobs --all lists those that run'],

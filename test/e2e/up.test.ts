@@ -112,19 +112,21 @@ describeWith([...requirements], 'dshctl up, by users', () => {
   test('lets go of a machine, and does not end detached jobs unasked', async () => {
     const user = 'anna';
     await fresh.run('h1', 'dshctl up h2', { user });
-    const detach = `cd /; dsh --detach -H h2 sleep 1000; dsh --detach -H h2 sh -c 'echo out; exit 3'
+    const detach = `cd /; dsh -q --detach -H h2 sleep 1000; dsh -q --detach=h2 -H h2 sleep 1000
+      dsh -q --detach=h2 -H h2 sh -c 'echo out; exit 3'
       dshctl output -f h2:d2; echo $?`;
     const detached = await fresh.run('h1', detach, { user });
-    expect(detached).toMatchObject({ stdout: 'h2:d1\nh2:d2\nout\n3\n', stderr: '' });
+    expect(detached).toMatchObject({ stdout: 'h1:d1\nh2:d1\nh2:d2\nout\n3\n', stderr: '' });
     for (const words of ['', 'h2']) {
       expect(await fresh.run('h1', `dshctl down ${words}`, { user })).toMatchObject({
         status: 1,
-        stderr: 'dshctl: there are detached jobs: h2:d1; wait for them, or end them with --force\n',
+        stderr: `dshctl: there are detached jobs: ${words ? 'h2:d1, h1:d1' : 'h1:d1, h2:d1'}; wait for them, or end them with --force\n`,
       });
     }
     const removed = await fresh.run('h1', 'dshctl down --force h2', { user });
     expect(removed.stdout).toMatch(/^dshd has ended on 1 machine\nh1 .*wrote cluster; .*\n$/);
     expect((await fresh.run('h2', 'ls /tmp; pgrep -u anna')).stdout).toBe('');
+    expect((await fresh.run('h1', 'dshctl output -f d1', { user })).status).toBe(123);
     expect((await fresh.run('h1', 'dshctl down', { user })).stdout).toBe(
       'dshd has ended on 1 machine\n',
     );

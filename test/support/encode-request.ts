@@ -28,6 +28,6 @@ export function encodeRequest(request: Request): Uint8Array {
     [tags.gpus, wait?.gpus],
     [tags.gpuMemoryBytes, wait?.gpuMemoryBytes],
     [tags.waitMs, wait && (wait.limitMs ?? 0)],
-    [tags.isDetached, request.isDetached ? 1 : undefined],
+    [tags.isIndependent, request.isIndependent ? 1 : undefined],
   ]);
 }

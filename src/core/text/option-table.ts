@@ -13,7 +13,7 @@ export interface Option {
   readonly name: string;
   /** One letter. */
   readonly short?: string;
-  /** The option's value in help and messages: `HOST[:PORT]`. Without it, the option is a switch. */
+  /** The option's value in help and messages: `HOST[:PORT]`. Without it, the option is a switch. `[=N]` may be missing. */
   readonly value?: string;
   readonly help: string;
   /**
@@ -21,6 +21,8 @@ export interface Option {
    * counts.
    */
   readonly repeatable?: boolean;
+  /** The beginning of its name is enough, if no other option begins so. */
+  readonly mayBeShortened?: boolean;
   /** Not in the help: only the programs of dsh use it. */
   readonly isInternal?: boolean;
 }
@@ -117,13 +119,14 @@ function readLong(table: readonly Option[], text: string, nextWord: string | und
   const equals = text.indexOf('=');
   const name = equals < 0 ? text : text.slice(0, equals);
   const attached = equals < 0 ? undefined : text.slice(equals + 1);
-  const option = table.find((candidate) => candidate.name === name);
+  const longer = table.filter((each) => each.mayBeShortened && each.name.startsWith(name));
+  const option = table.find((each) => each.name === name) ?? (longer.length === 1 && longer[0]);
   if (!option) return { ok: false, reason: `unknown option --${name}${suggest(table, name)}` };
   if (option.value !== undefined) return readValue(option, `--${name}`, attached, nextWord);
   if (attached !== undefined) {
     return { ok: false, reason: `option --${name} takes no value, but '${attached}' was given` };
   }
-  return { ok: true, found: [[name, '']], takesNext: false };
+  return { ok: true, found: [[option.name, '']], takesNext: false };
 }
 
 /** Also recognises a long option that was written with one dash. */
@@ -159,6 +162,8 @@ function readValue(
   attached: string | undefined,
   nextWord: string | undefined,
 ): Step {
+  if (option.value!.startsWith('[='))
+    return { ok: true, found: [[option.name, attached ?? '']], takesNext: false };
   const value = attached ?? nextWord;
   if (value === undefined) {
     return { ok: false, reason: `option ${written} needs a value: ${written} ${option.value}` };

@@ -47,8 +47,6 @@ export const commandTags = {
   gpu: 22,
   /** Replaces the caller's variable of the same name; repeated. */
   ownVariable: 23,
-  /** The node's name, if the command goes on by itself (`native/runner/detached.h`). */
-  detached: 24,
   /** The most memory in bytes that the command and its children may take together. */
   memoryLimit: 25,
   search: 26,

@@ -83,11 +83,12 @@ function readRequest(value: JsonObject): ControlRequest | undefined {
 /** A label is only displayed, so a malformed one is left out and the job is not refused. */
 function readLabel(value: unknown): JobLabel | undefined {
   if (!isObject(value)) return undefined;
-  const { callerPid } = value;
+  const { callerPid, detached } = value;
   return {
     user: readText(value['user'], LABEL_USER_MAX),
     command: readText(value['command'], LABEL_COMMAND_MAX),
     ...(isProcess(callerPid) && { callerPid }),
+    ...(detached !== undefined && { detached: readText(detached, LABEL_USER_MAX) }),
   };
 }
 

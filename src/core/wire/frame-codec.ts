@@ -45,6 +45,7 @@ const layouts: { readonly [T in FrameType]: { readonly [field: string]: Kind } }
   clock: { timeMs: 8 },
   modes: { fields: 'bytes' },
   usage: { cpuMs: 4 },
+  accepted: { node: 'text' },
 };
 
 /** By the number of the type. */

@@ -13,7 +13,7 @@
  * number. Both ends start with HELLO. A runner prints RUNNER_PREAMBLE before it, since a login
  * shell's start-up files may print anything first.
  *
- * The life of a command, seen by dsh:   REQUEST -> (NOTICE) -> RUN_HERE
+ * The life of a command, seen by dsh:   REQUEST -> (NOTICE) -> RUN_HERE (-> end, sent by dsh)
  *                                       REQUEST -> (NOTICE) -> PLACED -> STARTED -> streams -> end
  *                      by the runner:   START -> STARTED -> streams -> end
  * where an end is exactly one of FAILED, EXITED, SIGNALLED, TIMED_OUT or LOST, and nothing follows
@@ -59,7 +59,7 @@ export type Stream = 0 | 1 | 2 | 3;
 export type Frame =
   | { readonly type: 'hello'; readonly version: number; readonly capabilities: number }
   | { readonly type: 'request' | 'start' | 'changed' | 'modes'; readonly fields: Uint8Array }
-  | { readonly type: 'placed' | 'run-here'; readonly node: string }
+  | { readonly type: 'placed' | 'run-here' | 'accepted'; readonly node: string }
   | { readonly type: 'started'; readonly pid: number }
   | { readonly type: 'failed'; readonly reason: FailureReason; readonly message: string }
   | { readonly type: 'exited'; readonly status: number }
@@ -124,6 +124,8 @@ export const frameTypes: { readonly [T in FrameType]: number } = {
   /** As in `command.ts`. */
   modes: 27,
   usage: 28,
+  /** A detached job runs or waits. It has the name of the client's node. */
+  accepted: 29,
 };
 
 /** Whether a frame ends its command: no frame follows it. */

@@ -11,8 +11,6 @@ export interface Placing {
   /** The locks of the GPUs that the command gets, and the variables that name them to programs. */
   readonly gpus?: readonly string[];
   readonly ownVariables?: readonly string[];
-  /** The command becomes a job that outlives its connection, on the node of that name. */
-  readonly detached?: string | undefined;
   /** No program runs: the node describes a directory (`native/runner/directory-check.h`). */
   readonly isSearch?: boolean;
   readonly guestNice?: number | undefined;
@@ -26,7 +24,6 @@ export function encodePlaced(command: Uint8Array, placing: Placing): Uint8Array 
     [commandTags.view, placing.view],
     ...gpus.map((lock) => [commandTags.gpu, lock] as const),
     ...ownVariables.map((variable) => [commandTags.ownVariable, variable] as const),
-    [commandTags.detached, placing.detached],
     [commandTags.guestNice, placing.guestNice],
     [commandTags.search, placing.isSearch ? 1 : undefined],
   ]);

@@ -34,8 +34,9 @@ export const requestTags = {
   gpuMemoryBytes: 52,
   /** 0: no limit. */
   waitMs: 53,
-  /** --detach. */
-  isDetached: 54,
+  /** --detach=NODE. */
+  isIndependent: 54,
+  detached: 62,
   /** The current directory without links. */
   realDirectory: 55,
   /** --node-dir: the command uses the node's own; repeated. */
@@ -73,8 +74,10 @@ export interface Request {
   /** The same for directories with programs, libraries and settings. */
   readonly usesNodeSystem: boolean;
   readonly wait?: Omit<WaitWishes, 'waitedMs'>;
-  /** The command outlives its connection, so it cannot use files of the caller's machine. */
-  readonly isDetached: boolean;
+  /** What the command starts outlives its connection, so it cannot use files of the caller's machine. */
+  readonly isIndependent: boolean;
+  /** The name of the detached job on this machine, such as `d3`. */
+  readonly detached?: string;
   /** A line of a Makefile. */
   readonly isLine: boolean;
   /** The command runs here if it gets no place. */
@@ -89,6 +92,7 @@ export function decodeRequest(bytes: Uint8Array): Result<Request> {
   const { all, texts, number } = fields.value;
   const command = all(requestTags.command)[0];
   if (command === undefined) return { ok: false, reason: 'a request without a command' };
+  const [detached] = texts(requestTags.detached);
   const limitMs = number(requestTags.waitMs);
   const gpus = number(requestTags.gpus) ?? 0;
   const gpuMemoryBytes = number(requestTags.gpuMemoryBytes) ?? 0;
@@ -117,7 +121,8 @@ export function decodeRequest(bytes: Uint8Array): Result<Request> {
       nodeDirectories: texts(requestTags.nodeDirectory),
       usesNodeSystem: number(requestTags.usesNodeSystem) === 1,
       ...(wait && { wait }),
-      isDetached: number(requestTags.isDetached) === 1,
+      isIndependent: number(requestTags.isIndependent) === 1,
+      ...(detached !== undefined && { detached }),
       isLine: number(requestTags.isLine) === 1,
       mayRunHere: number(requestTags.mayRunHere) === 1,
       isUnderMake: number(requestTags.isUnderMake) === 1,

@@ -38,6 +38,8 @@ export interface JobLabel {
   readonly command: string;
   /** The process of its `dsh` on the daemon's host; if the command runs there, its own process. */
   readonly callerPid?: number;
+  /** Its user's name for a detached job, such as `d3`. */
+  readonly detached?: string;
 }
 
 export const LABEL_USER_MAX = 32;

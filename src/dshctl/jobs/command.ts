@@ -15,11 +15,12 @@ import { printJson, printLines } from '../output.ts';
 import { describeScreen } from '../screen.ts';
 import { gatherJobs, listJobs } from './list.ts';
 import { isDetached, onNodesOf } from './on-node.ts';
-import { endedColumns, fromColumn, isRunning, nameOf, runningColumns } from './table.ts';
+import { endedColumns, fromColumn, isFailure, isRunning, nameOf, runningColumns } from './table.ts';
 
 export const command = createCommand({
   options: [
     { name: 'ended', help: 'list the last jobs that have ended, and how' },
+    { name: 'failed', help: 'list all jobs that have failed' },
     { name: 'lines', short: 'n', value: 'N', help: 'with --ended: list N jobs (default: 20)' },
     { name: 'user', short: 'u', value: 'NAME', help: 'list only jobs of this user' },
     { name: 'node', value: 'NODE', help: 'list only jobs on this node' },
@@ -27,23 +28,30 @@ export const command = createCommand({
     ...shellOptions,
     jsonOption,
   ],
-  notes: `Lists jobs that this machine started, on whichever node they run, and your
-detached jobs on this machine. With JOB, explains why that job got its node.`,
+  notes: `Lists jobs that this machine started, on whichever node they run. With JOB,
+explains why that job got its node, or who has what it waits for.`,
   async run({ values, words: [word] }) {
     if (word !== undefined) return describeJob(word, values.json);
-    const { ended, lines = '20', user, node, all, json } = values;
+    const { failed, lines = failed ? '999999' : '20', user, node, all, json } = values;
+    const ended = values.ended || failed;
     if (!/^[1-9][0-9]{0,5}$/.test(lines)) {
       throw failure(`-n ${lines}: expected a whole number, at least 1`, exitStatuses.misuse);
     }
     const shell = readShell(values);
     const found = await withDaemon(async (daemon) => {
       if (node !== undefined) await findNode(daemon, node);
-      if (all) return gatherJobs(daemon, shell, ended ? ['--ended', '-n', lines] : []);
+      if (all)
+        return gatherJobs(
+          daemon,
+          shell,
+          ended ? [failed ? '--failed' : '--ended', '-n', lines] : [],
+        );
       return { jobs: await listJobs(daemon), isWhole: true };
     });
     const wanted = found.jobs.filter(
       (job) =>
         isRunning(job) !== ended &&
+        (!failed || isFailure(job)) &&
         (user === undefined || job.user === user) &&
         (node === undefined || job.node === node),
     );
@@ -66,7 +74,7 @@ function describeJob(word: string, isJson: boolean): Promise<number> {
       const name = isDetached(number) ? `${self}:${number}` : number;
       const job = (await listJobs(daemon)).find((each) => nameOf(each) === name);
       if (!job) throw new Error(`there is no job ${name} here; see dshctl jobs --all`);
-      const reply = isDetached(number) ? undefined : await daemon.explain(job.job);
+      const reply = job.job === 0 ? undefined : await daemon.explain(job.job);
       const decision = reply?.op === 'explained' ? reply.decision : undefined;
       if (isJson) printJson({ job, ...(decision && { decision }) });
       else {

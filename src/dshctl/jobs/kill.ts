@@ -15,15 +15,15 @@
  */
 import { spawnSync } from 'node:child_process';
 import { readFileSync, statSync } from 'node:fs';
-import { constants } from 'node:os';
 import { cleanText } from '../../core/text/text-table.ts';
 import { LABEL_USER_MAX } from '../../core/wire/wishes.ts';
 import type { JobReport } from '../../core/wire/control-report.ts';
-import { findTree, killTree, signalProcess, type TreeProcess } from './process-tree.ts';
+import { findTree, signalProcess, type TreeProcess } from '../../node/process-tree.ts';
+import { parseSignal } from '../../node/signals.ts';
 import { createCommand, exitStatuses, failure } from '../command.ts';
 import { withDaemon } from '../daemon.ts';
 import { say } from '../output.ts';
-import { type DetachedJob, readDetachedJob } from './detached.ts';
+import { dismiss, readDetachedJob, signalDetached } from '../../node/detached.ts';
 import { isDetached, onNodesOf } from './on-node.ts';
 import { isRunning } from './table.ts';
 
@@ -42,7 +42,7 @@ command has started. For a job that another node started, use NODE:JOB.`,
     const signal = readSignal(values.signal ?? 'TERM');
     return onNodesOf(words, ['kill', '-s', signal], async (job, self) => {
       const reason = isDetached(job)
-        ? killDetached(`${self}:${job}`, signal)
+        ? killDetached(job, signal)
         : killJob(await withDaemon((daemon) => daemon.jobs()), Number(job), signal);
       if (reason === undefined) return exitStatuses.done;
       const name = isDetached(job) ? `${self}:${job}` : job;
@@ -104,25 +104,10 @@ function killJob(
 function killDetached(name: string, signal: NodeJS.Signals): string | undefined {
   const job = readDetachedJob(name);
   if (!job) return 'there is no such job; see dshctl jobs';
-  const { state } = job;
-  if (state.kind !== 'running' && !(state.kind === 'lost' && isCommandOf(job, state.pid)))
-    return 'it has ended';
-  const { pid } = state;
-  if (signal === 'SIGKILL') killTree(pid);
-  // The command leads a process group.
-  else process.kill(-pid, signal);
+  if (!signalDetached(job, signal)) return 'it has ended';
+  if (['SIGINT', 'SIGTERM', 'SIGKILL'].includes(signal)) dismiss(job);
   return undefined;
 }
-
-/** If its keeper was killed, another process may have the process id by now. */
-function isCommandOf({ startedMs }: DetachedJob, pid: number): boolean {
-  const [top] = findTree(pid);
-  if (!top) return false;
-  return Math.abs(ageSeconds(top) - (Date.now() - startedMs) / 1000) < START_SECONDS_MAX;
-}
-
-/** Between the folder of a job and its process. */
-const START_SECONDS_MAX = 5;
 
 /** Linux reports the start of a process in hundredths of a second since boot, whatever its timer rate. */
 const TICK_SECONDS = 0.01;
@@ -144,10 +129,7 @@ function nameOf(owner: number | undefined): string | undefined {
 }
 
 function readSignal(text: string): NodeJS.Signals {
-  const word = text.toUpperCase();
-  const found = Object.entries(constants.signals).find(
-    ([name, number]) => name === word || name === `SIG${word}` || String(number) === word,
-  );
-  if (found) return found[0] as NodeJS.Signals;
+  const signal = parseSignal(text);
+  if (signal) return signal;
   throw failure(`-s ${text}: expected a signal such as TERM, KILL or 15`, exitStatuses.misuse);
 }

@@ -15,7 +15,12 @@ import { findNode } from '../daemon.ts';
 import { dshctlCommand, forAll, parseAnswer, reasonOf, runOn } from '../host.ts';
 import { compareNames } from '../node-table.ts';
 import { say } from '../output.ts';
-import { type DetachedJob, type JobState, listDetachedJobs } from './detached.ts';
+import {
+  type DetachedJob,
+  type JobState,
+  listDetachedJobs,
+  readWords,
+} from '../../node/detached.ts';
 
 export interface JobFrom extends JobReport {
   /** The node on which the job was started, if the list covers several nodes. */
@@ -25,34 +30,50 @@ export interface JobFrom extends JobReport {
 /** The jobs that this machine's daemon placed, and the user's detached jobs here. */
 export async function listJobs(daemon: DaemonLink): Promise<readonly JobReport[]> {
   const { name } = await findNode(daemon, undefined);
-  const detached = listDetachedJobs(name).map((job) => reportJob(job, name));
-  return [...(await daemon.jobs()), ...detached];
+  const user = readUser().name;
+  const placed = await daemon.jobs();
+  // Their folders know more, and for longer. The newest attempt comes first.
+  const isOwn = (job: JobReport): boolean => job.detached !== undefined && job.user === user;
+  const attempts = new Map(
+    placed
+      .filter(isOwn)
+      .toReversed()
+      .map((job) => [job.detached, job]),
+  );
+  const detached = listDetachedJobs().map((job) => {
+    const { job: number = 0, cpus = 1, pid } = attempts.get(job.name) ?? {};
+    const known = { job: number, cpus, ...(pid !== undefined && { pid }) };
+    return { ...known, detached: `${name}:${job.name}`, user, ...reportJob(job) };
+  });
+  const others = placed.filter((job) => !isOwn(job)).map(byNumber);
+  return [...others, ...detached];
 }
 
-function reportJob(
-  { name, words, startedMs, endedMs, state }: DetachedJob,
-  node: string,
-): JobReport {
+/** The name of a detached job means something only to its user. */
+function byNumber(job: JobReport): JobReport {
+  const { detached: _, ...rest } = job;
+  return rest;
+}
+
+function reportJob(job: DetachedJob): Omit<JobReport, 'job' | 'cpus' | 'user'> {
+  const { node, calledMs, startedMs, endedMs, state, isDismissed } = job;
   const secondsAgo = (ms: number): number => Math.max(0, Date.now() - ms) / 1000;
   return {
-    job: 0,
-    detached: name,
-    user: readUser().name,
     node,
-    cpus: 1,
-    command: words.join(' '),
-    placedSecondsAgo: secondsAgo(startedMs),
-    startedSecondsAgo: secondsAgo(startedMs),
-    ...(state.kind === 'running' && { pid: state.pid }),
+    command: readWords(job, 'command').join(' '),
+    placedSecondsAgo: secondsAgo(startedMs ?? calledMs),
+    ...(startedMs !== undefined && { startedSecondsAgo: secondsAgo(startedMs) }),
     ...(endedMs !== undefined && { endedSecondsAgo: secondsAgo(endedMs) }),
     ...(state.kind !== 'running' && { outcome: describeState(state) }),
+    ...(isDismissed && { isDismissed }),
   };
 }
 
 /** As the daemon describes the end of other jobs. */
 function describeState(state: Exclude<JobState, { kind: 'running' }>): string {
-  if (state.kind === 'lost') return 'lost';
+  if (state.kind === 'unknown') return 'lost';
   if (state.kind === 'exited') return String(state.status);
+  if (state.kind !== 'killed') return state.kind.replace('-', ' ');
   const names = Object.entries(constants.signals);
   return names.find(([, number]) => number === state.signal)?.[0] ?? `signal ${state.signal}`;
 }
@@ -118,4 +139,5 @@ const jobFields: { readonly [Name in keyof JobReport]-?: readonly string[] } = {
   endedSecondsAgo: ['number', 'undefined'],
   detached: ['string', 'undefined'],
   outcome: ['string', 'undefined'],
+  isDismissed: ['boolean', 'undefined'],
 };

@@ -3,29 +3,29 @@ import { closeSync, openSync, readSync, statSync, watch } from 'node:fs';
 import { exitStatuses as dshStatuses } from '../../core/outcome.ts';
 import { createCommand, exitStatuses, failure } from '../command.ts';
 import { printBytes, say } from '../output.ts';
-import { type DetachedJob, readDetachedJob, watchEnd } from './detached.ts';
+import { type DetachedJob, readDetachedJob, watchEnd } from '../../node/detached.ts';
 import { onNodesOf } from './on-node.ts';
 
 export const command = createCommand({
   options: [
     { name: 'follow', short: 'f', help: 'keep printing until the job ends, and exit as it does' },
   ],
-  notes: `The job's node keeps up to 1 GiB, for your last 100 jobs there.
+  notes: `Output is kept for 30 days: up to 1 GiB of a job, and 4 GiB of all that ended.
 
 With -f, ^C leaves the job running. The exit status is that of the job, 128+S if
 signal S killed it, or 123 if nobody knows how it ended. Of several jobs, the
 first that failed counts.`,
   run: ({ values: { follow }, words }) =>
     onNodesOf(words, follow ? ['output', '-f'] : ['output'], (job, self) =>
-      showOutput(`${self}:${job}`, follow),
+      showOutput(self, job, follow),
     ),
 });
 
-async function showOutput(name: string, isFollowed: boolean): Promise<number> {
+async function showOutput(node: string, name: string, isFollowed: boolean): Promise<number> {
   const job = readDetachedJob(name);
   if (!job) {
     const next = 'dshctl jobs --all lists those that run';
-    throw failure(`there is no detached job ${name}; ${next}`, exitStatuses.failed);
+    throw failure(`there is no detached job ${node}:${name}; ${next}`, exitStatuses.failed);
   }
   await printOutput(job, isFollowed);
   return isFollowed ? statusOf(name) : exitStatuses.done;
@@ -34,7 +34,7 @@ async function showOutput(name: string, isFollowed: boolean): Promise<number> {
 /** The end of a job as a shell reports it. */
 function statusOf(name: string): number {
   const state = readDetachedJob(name)?.state;
-  if (state?.kind === 'exited') return state.status;
+  if (state && 'status' in state) return state.status;
   if (state?.kind === 'killed') return 128 + state.signal;
   // Nobody reads the output any more.
   if (state?.kind === 'running') return exitStatuses.done;
@@ -70,7 +70,7 @@ async function printOutput(job: DetachedJob, isFollowed: boolean): Promise<void>
 function tellLoss({ name, folder }: DetachedJob): void {
   // The keeper takes away the right to write.
   if ((statSync(`${folder}/output`).mode & 0o200) !== 0) return;
-  say(`${name}: some of its output is lost: the disk was full, or it was more than 1 GiB`);
+  say(`${name}: some of its output is lost: the disk was full, or there was too much of it`);
 }
 
 interface Changes {

@@ -12,6 +12,10 @@ export function isRunning({ endedSecondsAgo }: JobReport): boolean {
   return endedSecondsAgo === undefined;
 }
 
+export function isFailure({ outcome = '0', isDismissed }: JobReport): boolean {
+  return outcome !== '0' && outcome !== 'cancelled' && !isDismissed;
+}
+
 /** The node on which a job was started. */
 export const fromColumn: TextColumn<JobFrom> = {
   title: 'from',
@@ -54,7 +58,8 @@ function tookText({ placedSecondsAgo, endedSecondsAgo = 0 }: JobReport): string 
 }
 
 function outcomeText(job: JobReport): string {
-  return isRunning(job) ? 'running' : (job.outcome ?? '-');
+  if (isRunning(job)) return job.node === '' ? 'waiting' : 'running';
+  return job.outcome ?? '-';
 }
 
 function outcomeColor(job: JobReport): Color | undefined {

@@ -1,5 +1,6 @@
 /** `dshctl down`: ends the cluster that `dshctl up` has made, or takes machines out of it. */
 import { explainUnknownNode } from '../../core/cluster/cluster.ts';
+import { listDetachedJobs } from '../../node/detached.ts';
 import {
   createCommand,
   exitStatuses,
@@ -70,9 +71,9 @@ async function endAll(
   shell: RemoteShell,
 ): Promise<readonly Answer[]> {
   const looked = await runOnAll(members, shell, { asker, looks: 'yes' });
-  const jobs = looked.flatMap(({ text }) => [...text.matchAll(/^dsh-job (.*)$/gm)]);
+  const jobs = listEndangered(looked, asker);
   if (jobs.length > 0 && !isForced) {
-    const names = jobs.map(([, name]) => name).join(', ');
+    const names = jobs.join(', ');
     const fix = 'wait for them, or end them with --force';
     throw failure(`there are detached jobs: ${names}; ${fix}`, exitStatuses.failed);
   }
@@ -85,6 +86,19 @@ async function endAll(
     ended.push(...(await runOnAll(next, shell, { asker, looks: '' })));
   }
   return [...looked.filter((answer) => !isReady(answer)), ...ended];
+}
+
+/** The detached jobs that these machines keep, or run for this one. In root's cluster, they go on. */
+function listEndangered(looked: readonly Answer[], asker: string): readonly string[] {
+  if (process.getuid!() === 0) return [];
+  const kept = looked.flatMap(({ text, member }) =>
+    [...text.matchAll(/^dsh-job (.*)$/gm)].map(([, name]) => `${member.name}:${name}`),
+  );
+  const own = listDetachedJobs().filter(
+    ({ state, node }) =>
+      state.kind === 'running' && looked.some(({ member }) => member.name === node),
+  );
+  return [...new Set([...kept, ...own.map(({ name }) => `${asker}:${name}`)])];
 }
 
 /** The cluster there has taken out this machine, which still has the old cluster file. */

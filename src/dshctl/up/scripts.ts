@@ -94,7 +94,7 @@ interface SlurmJob {
 /** The job in which this command runs, if it does. Root's cluster outlives jobs, so it is not for them. */
 export function findSlurmJob(environment: NodeJS.ProcessEnv): SlurmJob | undefined {
   const { SLURM_JOB_ID: id, SLURM_JOB_NODELIST: list } = environment;
-  if (!id || !list || process.getuid!() === 0) return undefined;
+  if (!id || !list || environment['DSH_SLURM_SPOOL'] || process.getuid!() === 0) return undefined;
   // Slurm abbreviates: `node[1-3,7]`.
   const { stdout, stderr, error } = spawnSync('scontrol', ['show', 'hostnames', list], {
     encoding: 'utf8',

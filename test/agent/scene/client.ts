@@ -100,7 +100,7 @@ export function requestShell(
       session: 1,
       verbosity: 0,
       requireCluster: false,
-      isDetached: false,
+      isIndependent: false,
       isLine: false,
       mayRunHere: false,
       isUnderMake: false,

@@ -52,7 +52,7 @@ const request = fc.record({
   session: fc.nat({ max: 2 ** 22 }),
   verbosity: fc.nat({ max: 2 }),
   requireCluster: fc.boolean(),
-  isDetached: fc.boolean(),
+  isIndependent: fc.boolean(),
   remoteShell: fc.string(),
   retries: fc.nat({ max: 9 }),
   shellVariables: names,

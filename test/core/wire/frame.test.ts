@@ -23,7 +23,10 @@ const frame: fc.Arbitrary<Frame> = fc.oneof(
     type: fc.constantFrom('request' as const, 'start' as const, 'changed' as const),
     fields: bytes,
   }),
-  fc.record({ type: fc.constantFrom('placed' as const, 'run-here' as const), node: text }),
+  fc.record({
+    type: fc.constantFrom('placed' as const, 'run-here' as const, 'accepted' as const),
+    node: text,
+  }),
   fc.record({ type: of('started'), pid: u32 }),
   fc.record({
     type: of('failed'),

@@ -70,7 +70,7 @@ function listProcesses(): ListedProcess[] {
 }
 
 /** Reads fields 4 and 22 of /proc/PID/stat. Field 2 is a name in parentheses and may contain anything. */
-function readProcess(pid: string): ListedProcess[] {
+export function readProcess(pid: string): ListedProcess[] {
   try {
     const text = readFileSync(`/proc/${pid}/stat`, 'latin1');
     const fields = text.slice(text.lastIndexOf(')') + 2).split(' ');
