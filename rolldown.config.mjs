@@ -20,6 +20,7 @@ function bundle(dir, input) {
 
 const programs = bundle('dist', {
   'dsh-classic': 'src/classic/main.ts',
+  slurm: 'src/slurm/main.ts',
   dshd: 'src/dshd/main.ts',
   dshctl: 'src/dshctl/main.ts',
 });

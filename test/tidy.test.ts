@@ -68,6 +68,7 @@ describe('a program', () => {
       'src/dshd',
       'src/dshexec',
       'src/dshctl',
+      'src/slurm',
       'src/sim',
       'src/web',
       'lab',

@@ -1,0 +1,50 @@
+/**
+ * The commands of Slurm, on top of `dsh --detach` (docs/internals/decisions/0025-slurm-commands.md).
+ *
+ *     sbatch ──▶ spool ◀──▶ scheduler ──▶ dsh --detach ══▶ batch ──▶ the script ──▶ srun ──▶ step
+ *                  └──▶ squeue, sacct                      (on the node)
+ */
+import { printLine } from '../node/print.ts';
+import { runBatch } from './batch.ts';
+import { sacct } from './commands/sacct.ts';
+import { sbatch } from './commands/sbatch.ts';
+import { scancel } from './commands/scancel.ts';
+import { scontrol } from './commands/scontrol.ts';
+import { sinfo } from './commands/sinfo.ts';
+import { squeue } from './commands/squeue.ts';
+import { srun } from './commands/srun.ts';
+import { runScheduler } from './scheduler.ts';
+
+/** Returns the exit status, or the lines to print. A thrown Error is one line for the user. */
+type Program = (words: readonly string[]) => Promise<number | readonly string[]>;
+
+const programs: Readonly<Record<string, Program>> = {
+  sbatch,
+  srun,
+  squeue,
+  scancel,
+  sacct,
+  sinfo,
+  scontrol,
+  scheduler: runScheduler,
+  batch: runBatch,
+};
+
+/** Tools choose their options by it. The tests compare with this release. */
+const VERSION = 'slurm 22.05.8';
+
+function main(name: string, words: readonly string[]): ReturnType<Program> {
+  if (!Object.hasOwn(programs, name)) throw new Error('dsh has no such command of Slurm');
+  if (words[0] === '--version' || words[0] === '-V') return Promise.resolve([VERSION]);
+  return programs[name]!(words);
+}
+
+const [name = '', ...words] = process.argv.slice(2);
+try {
+  const result = await main(name, words);
+  if (typeof result === 'number') process.exitCode = result;
+  else if (result.length > 0) printLine(1, result.join('\n'));
+} catch (error) {
+  printLine(2, `${name}: error: ${(error as Error).message}`);
+  process.exitCode = 1;
+}

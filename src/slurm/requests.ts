@@ -1,0 +1,105 @@
+/**
+ * How commands ask the scheduler: by files, since only those reach from a node to this machine. A request is `NAME.asked`,
+ * then `NAME.taken`, and then `NAME.answered` with the answer in it.
+ */
+import { spawn } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
+import { readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { hostname } from 'node:os';
+import { basename } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Result } from '../core/result.ts';
+import { printLine } from '../node/print.ts';
+import type { Signal, Submission } from './job.ts';
+import { makeSpool, readLines, readSpool, spool, type Spooled } from './spool.ts';
+
+export type Request =
+  | {
+      readonly type: 'submit';
+      readonly submission: Submission;
+      readonly script: string;
+      readonly environment: NodeJS.ProcessEnv;
+    }
+  | { readonly type: 'change'; readonly change: Change; readonly numbers: readonly number[] }
+  | { readonly type: 'look' };
+
+export type Change = 'cancel' | 'requeue' | 'hold' | 'release' | Signal;
+
+export const requestFolder = `${spool}/requests`;
+const PAUSE_MS = { least: 5, most: 500 };
+const WAKE_MS = 1000;
+const DEADLINE_MS = 120_000;
+
+/** Returns the id of a new job. Throws one line if the request is refused. */
+export async function ask(request: Request): Promise<number> {
+  makeSpool();
+  const name = `${Date.now()}-${randomUUID()}`;
+  const path = `${requestFolder}/${name}`;
+  try {
+    writeFileSync(`${path}.new`, JSON.stringify(request));
+    renameSync(`${path}.new`, `${path}.asked`);
+    await awaitAnswer(name);
+    const [answer] = readLines(`${path}.answered`) as Result<number>[];
+    if (answer?.ok) return answer.value;
+    throw new Error(answer?.reason ?? 'the scheduler was killed before it answered; see squeue');
+  } finally {
+    for (const end of ['new', 'asked', 'answered']) rmSync(`${path}.${end}`, { force: true });
+  }
+}
+
+async function awaitAnswer(name: string): Promise<void> {
+  let wokenMs = -Infinity;
+  // NFS would remember that a single name is missing, but it lists a folder anew.
+  for (let waitedMs = 0; !readdirSync(requestFolder).includes(`${name}.answered`); ) {
+    if (waitedMs > DEADLINE_MS) throw new Error(`the scheduler does not answer; see ${spool}/log`);
+    if (waitedMs > wokenMs + WAKE_MS) {
+      wakeScheduler();
+      wokenMs = waitedMs;
+    }
+    const pauseMs = Math.min(PAUSE_MS.most, PAUSE_MS.least + waitedMs / 10);
+    await sleep(pauseMs);
+    waitedMs += pauseMs;
+  }
+}
+
+/** Starts one, unless one runs. It belongs on the machine where the jobs were submitted. */
+export function wakeScheduler(): void {
+  if (basename(spool) !== hostname()) return;
+  const line = 'exec 2>>log 9>>lock; flock -n 9 && exec "$@" scheduler';
+  spawn('/bin/sh', ['-c', line, 'sh', ...ownProgram], {
+    cwd: spool,
+    env: { PATH: `${process.env['PATH']}:/usr/bin:/bin`, DSH_SLURM_SPOOL: spool },
+    detached: true,
+    stdio: 'ignore',
+  }).unref();
+}
+
+export const ownProgram = [process.execPath, process.argv[1]!] as const;
+
+/** The jobs as they are now. After a restart of this machine, that takes a new scheduler. */
+export async function readCurrent(): Promise<Spooled> {
+  const spooled = readSpool();
+  if (spooled.jobs.length === 0) return spooled;
+  // With a full disk, the last known state is better than none.
+  await ask({ type: 'look' }).catch(({ message }: Error) => printLine(2, message));
+  return readSpool();
+}
+
+/** For the scheduler. Returns whether there was a request. */
+export async function answerAll(serve: (request: Request) => Promise<number>): Promise<boolean> {
+  const files = readdirSync(requestFolder).filter((file) => /\.(asked|taken)$/.test(file));
+  for (const file of files.toSorted()) {
+    const path = `${requestFolder}/${file.split('.')[0]}`;
+    // What an earlier scheduler has taken is not done twice.
+    if (file.endsWith('.asked')) {
+      renameSync(`${path}.asked`, `${path}.taken`);
+      const answer = await serve((readLines(`${path}.taken`) as Request[])[0]!).then(
+        (value) => ({ ok: true, value }),
+        ({ message }: Error) => ({ ok: false, reason: message }),
+      );
+      writeFileSync(`${path}.taken`, JSON.stringify(answer));
+    }
+    renameSync(`${path}.taken`, `${path}.answered`);
+  }
+  return files.length > 0;
+}

@@ -1,0 +1,171 @@
+/**
+ * The batch jobs of one user from one machine, in ~/.local/state/dsh/slurm/HOST. Jobs see these files on every node, so
+ * all commands work there too.
+ *
+ *     ID/job           as it was submitted
+ *     ID/script, ID/environment
+ *     ID/runs          a line for each change of a run; the last one counts
+ *     ID/signals-...   a line for each signal that a run is to get
+ *     requests/        to the scheduler, which alone writes the files above (requests.ts)
+ *     ../next/NUMBER   the next id
+ */
+import {
+  appendFileSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
+import { homedir, hostname } from 'node:os';
+import { dirname } from 'node:path';
+import { hasEnded, type Job, type JobRun, type Run, type Signal, type Submission } from './job.ts';
+import { parseDependency, type Queue } from './rules.ts';
+
+const KEPT_MS = 30 * 86_400_000;
+
+export const spool =
+  process.env['DSH_SLURM_SPOOL'] || `${homedir()}/.local/state/dsh/slurm/${hostname()}`;
+
+export function makeSpool(): void {
+  mkdirSync(`${spool}/requests`, { recursive: true, mode: 0o700 });
+}
+
+/** Returns the first of so many numbers. Machines with one home count together, or their jobs would write the same files. */
+export function takeNumbers(count: number): number {
+  const counter = `${dirname(spool)}/next`;
+  for (;;) {
+    const [first] = listNumbers(counter);
+    try {
+      if (first === undefined) makeCounter(counter);
+      else {
+        renameSync(`${counter}/${first}`, `${counter}/${first + count}`);
+        return first;
+      }
+    } catch (error) {
+      // Otherwise another process was faster.
+      if (listNumbers(counter)[0] === first) throw error;
+    }
+  }
+}
+
+function makeCounter(path: string): void {
+  makeSpool();
+  const made = mkdtempSync(`${path}-`);
+  try {
+    writeFileSync(`${made}/1`, '');
+    renameSync(made, path);
+  } finally {
+    rmSync(made, { recursive: true, force: true });
+  }
+}
+
+/** @param script has a character for each byte. */
+export function addJob(
+  submission: Submission,
+  script: string,
+  environment: NodeJS.ProcessEnv,
+): Job {
+  const id = takeNumbers(1 + (submission.array?.indices.length ?? 0));
+  const made = `${spool}/new`;
+  mkdirSync(made, { recursive: true });
+  writeFileSync(`${made}/script`, script, { encoding: 'latin1', mode: 0o700 });
+  writeFileSync(`${made}/environment`, JSON.stringify(environment));
+  writeFileSync(`${made}/runs`, '');
+  writeFileSync(`${made}/job`, JSON.stringify({ ...submission, id, submittedMs: Date.now() }));
+  renameSync(made, `${spool}/${id}`);
+  return readJob(id)!;
+}
+
+export function removeJob({ id }: Job): void {
+  rmSync(`${spool}/${id}`, { recursive: true, force: true });
+}
+
+/** Removes the jobs that ended long ago, unless another depends on them. */
+export function removeOld({ jobs, all, findJob }: Spooled): void {
+  const conditions = jobs.flatMap(({ dependency }) => parseDependency(dependency)!);
+  const needed = new Set([
+    ...jobs,
+    ...conditions.map(({ job }) => findJob(Number.parseInt(job, 10))),
+  ]);
+  for (const job of all) {
+    if (!needed.has(job) && statSync(`${spool}/${job.id}/runs`).mtimeMs < Date.now() - KEPT_MS)
+      removeJob(job);
+  }
+}
+
+export interface Spooled extends Queue {
+  /** Also those that have ended. */
+  readonly all: Job[];
+}
+
+export function readSpool(): Spooled {
+  return toQueue(listNumbers(spool).flatMap((id) => readJob(id) ?? []));
+}
+
+export function toQueue(all: Job[]): Spooled {
+  const jobs = all.filter(({ runs }) => !runs.every(hasEnded));
+  return { all, jobs, findJob: (number) => all.findLast(({ id }) => id <= number) };
+}
+
+export function readJob(id: number): Job | undefined {
+  const [job] = readLines(`${spool}/${id}/job`) as Omit<Job, 'runs'>[];
+  if (!job) return undefined;
+  const { array, isHeld } = job;
+  const runs = (array?.indices ?? [0]).map(
+    (_, at): Run => ({ at, state: 'PENDING', restarts: 0, isHeld }),
+  );
+  for (const run of readLines(`${spool}/${id}/runs`) as Run[]) runs[run.at] = run;
+  return { ...job, runs };
+}
+
+export function readEnvironment({ id }: Job): NodeJS.ProcessEnv {
+  return JSON.parse(readFileSync(`${spool}/${id}/environment`, 'utf8')) as NodeJS.ProcessEnv;
+}
+
+/** Also changes the job, unless it throws. */
+export function saveRun(job: Job, run: Run): void {
+  appendLine(`${spool}/${job.id}/runs`, run);
+  job.runs[run.at] = run;
+}
+
+export function addSignal(each: JobRun, signal: Signal): void {
+  appendLine(signalsOf(each), signal);
+}
+
+export function readSignals(each: JobRun): readonly Signal[] {
+  return readLines(signalsOf(each)) as Signal[];
+}
+
+function signalsOf({ job, run }: JobRun): string {
+  return `${spool}/${job.id}/signals-${run.at}-${run.restarts}`;
+}
+
+/** The break comes first, since a full disk may have cut the line before. */
+function appendLine(path: string, value: unknown): void {
+  appendFileSync(path, `\n${JSON.stringify(value)}`);
+}
+
+/** Leaves out lines that are not whole. A file that does not exist has none. */
+export function readLines(path: string): readonly unknown[] {
+  const lines = existsSync(path) ? readFileSync(path, 'utf8').split('\n') : [];
+  return lines.filter(Boolean).flatMap((line) => {
+    try {
+      return [JSON.parse(line) as unknown];
+    } catch {
+      return [];
+    }
+  });
+}
+
+function listNumbers(folder: string): readonly number[] {
+  const names = existsSync(folder) ? readdirSync(folder) : [];
+  return names
+    .filter((name) => /^\d+$/.test(name))
+    .map(Number)
+    .toSorted((a, b) => a - b);
+}
