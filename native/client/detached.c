@@ -16,6 +16,7 @@
 #include "complain.h"
 #include "descriptors.h"
 #include "job-folder.h"
+#include "network-mount.h"
 #include "program.h"
 
 enum {
@@ -211,6 +212,8 @@ const char *detach(const struct options *options, char *const words[], struct ou
 {
 	int ends[2];
 	char byte;
+	if (mount_kind_of("/var/tmp") == MOUNT_TRAVELLING)
+		refuse("--detach: these are the files of another machine; start the job there");
 	check_program(options, *outcome);
 	/* No file that is opened from now on may get the number of one that is closed. */
 	fill_standard_descriptors();

@@ -130,12 +130,15 @@ static bool write_words(const struct job_folder *folder, const char *name, char 
 	return file != NULL && fclose(file) == 0 && is_written;
 }
 
-static bool make_files(struct job_folder *folder, char *const command[], char *const call[])
+static bool make_files(struct job_folder *folder, char *const command[], char *const call[], mode_t mask)
 {
+	char octal[8];
+	snprintf(octal, sizeof octal, "%o", mask & 0777);
 	if (!write_words(folder, "command", command) || !write_words(folder, "call", call) ||
 	    !write_words(folder, "environment", environ) ||
 	    !write_words(folder, "directory", (char *[]){(char *)kernel_path(), NULL}) ||
 	    !write_words(folder, "node", (char *[]){"", NULL}) ||
+	    !write_words(folder, "umask", (char *[]){octal, NULL}) ||
 	    mkfifoat(folder->descriptor, folder->state, 0600) < 0)
 		return false;
 	folder->alive = open_file(folder, folder->state);
@@ -154,7 +157,7 @@ bool job_folder_make(struct job_folder *folder, char *const command[], char *con
 	int own = open_own_directory(AT_FDCWD, path);
 	if (own >= 0)
 		folder->parent = open_own_directory(own, "jobs");
-	bool is_made = folder->parent >= 0 && make_numbered(folder) && make_files(folder, command, call);
+	bool is_made = folder->parent >= 0 && make_numbered(folder) && make_files(folder, command, call, mask);
 	if (!is_made)
 		outcome_not_started(outcome, "cannot keep the output in %s/jobs: %s", path,
 		                    errno == EPERM ? "it must belong to you alone" : strerror(errno));

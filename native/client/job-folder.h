@@ -2,7 +2,7 @@
  * What is known of a detached job, in /var/tmp/dsh-UID/jobs/dNUMBER:
  *
  *     command          its arguments, each with a NUL behind it
- *     call, environment, directory
+ *     call, environment, directory, umask
  *                      the same for the arguments of dsh and the rest, so that dshctl can repeat it
  *     node             where it runs, up to the first NUL; empty while it waits
  *     output           what it printed; read-only if some of it is lost

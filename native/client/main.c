@@ -12,6 +12,7 @@
 #include "complain.h"
 #include "descriptors.h"
 #include "detached.h"
+#include "host-variables.h"
 #include "options.h"
 #include "outcome.h"
 #include "recipe.h"
@@ -120,6 +121,9 @@ int main(int count, char *words[])
 		is_recipe_shell(words[0]) ? read_line(count, words) : read_options(count, words);
 	const char *job = options->is_detached ? detach(options, words, &outcome) : NULL;
 	run(options, job, outcome);
+	/* What may have run must not look like a refusal. */
+	if (outcome->verdict == VERDICT_LOST)
+		detached_accepted((const uint8_t *)host_name(), strlen(host_name()));
 	if (options->is_line)
 		finish_line(outcome);
 	outcome_finish(outcome);

@@ -59,6 +59,8 @@ list_jobs() {
 
 # Ends the cluster of this user on this host, and removes all that belongs to it.
 end_own() {
+  # First, or they would start the next batch jobs.
+  end_all $(find_processes '*/dsh-slurm --run scheduler ') $(find_processes '*/slurm.js scheduler ')
   end_all $(list_jobs | cut -d' ' -f2) $(find_dshd '' "$own/dshd.sock") \
     $(find_processes "$own/*") $(find_processes '*/agent.cjs --agent *')
   # Until the process that `start.sh` has left has noticed.

@@ -9,6 +9,7 @@ import {
   readFileSync,
   readSync,
   statSync,
+  unlinkSync,
 } from 'node:fs';
 import { Socket } from 'node:net';
 import { machine } from 'node:os';
@@ -40,6 +41,9 @@ export interface DetachedJob {
 
 const parent = `/var/tmp/dsh-${process.getuid!()}/jobs`;
 
+/** It takes longer only if dshd or the agent hangs. */
+const START_MS_MAX = 60_000;
+
 /** The client of this installation. */
 export function findDsh(): string {
   return join(dirname(process.argv[1]!), machine(), 'dsh');
@@ -56,6 +60,7 @@ export function startDetached(
     cwd,
     env,
     encoding: 'utf8',
+    timeout: START_MS_MAX,
   });
   if (status === 0) return { ok: true, value: stdout.trim() };
   return { ok: false, reason: error?.message ?? stderr.trim().replace(/^[^]*dsh: /, '') };
@@ -102,8 +107,19 @@ export function hasFailed({ state, isDismissed }: DetachedJob): boolean {
   );
 }
 
-export function dismiss({ folder }: DetachedJob): void {
-  closeSync(openSync(`${folder}/dismissed`, 'w'));
+/** False: somebody has done so before. */
+export function dismiss({ folder }: DetachedJob): boolean {
+  try {
+    closeSync(openSync(`${folder}/dismissed`, 'wx'));
+    return true;
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'EEXIST') return false;
+    throw error;
+  }
+}
+
+export function undoDismissal({ folder }: DetachedJob): void {
+  unlinkSync(`${folder}/dismissed`);
 }
 
 /** Its dsh passes the signal on. False: the job has ended. */
@@ -135,7 +151,7 @@ export function watchEnd(
 /** A clean-up of /var/tmp may have removed the file, and other files of the job not yet. */
 export function readWords(
   { folder }: Pick<DetachedJob, 'folder'>,
-  file: 'command' | 'call' | 'environment' | 'directory' | 'node',
+  file: 'command' | 'call' | 'environment' | 'directory' | 'umask' | 'node',
 ): readonly string[] {
   const path = `${folder}/${file}`;
   return existsSync(path) ? readFileSync(path, 'utf8').split('\0').slice(0, -1) : [];

@@ -61,6 +61,7 @@ function findBelow(top: number): ListedProcess[] {
 
 interface ListedProcess extends TreeProcess {
   readonly parent: number;
+  readonly isStopped: boolean;
 }
 
 function listProcesses(): ListedProcess[] {
@@ -69,12 +70,19 @@ function listProcesses(): ListedProcess[] {
     .flatMap(readProcess);
 }
 
-/** Reads fields 4 and 22 of /proc/PID/stat. Field 2 is a name in parentheses and may contain anything. */
+/** Reads fields 3, 4 and 22 of /proc/PID/stat. Field 2 is a name in parentheses and may contain anything. */
 export function readProcess(pid: string): ListedProcess[] {
   try {
     const text = readFileSync(`/proc/${pid}/stat`, 'latin1');
     const fields = text.slice(text.lastIndexOf(')') + 2).split(' ');
-    return [{ pid: Number(pid), parent: Number(fields[4 - 3]), startTicks: fields[22 - 3]! }];
+    return [
+      {
+        pid: Number(pid),
+        parent: Number(fields[4 - 3]),
+        isStopped: fields[0] === 'T',
+        startTicks: fields[22 - 3]!,
+      },
+    ];
   } catch {
     return [];
   }

@@ -1,8 +1,7 @@
 /** On the node: runs the script of a batch job, and sends each signal to the processes that are to get it. */
-import { spawn } from 'node:child_process';
-import { randomUUID } from 'node:crypto';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { readFileSync, writeSync } from 'node:fs';
+import { readFileSync, write, writeSync } from 'node:fs';
 import { constants, hostname } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { findTree, signalProcess, type TreeProcess } from '../node/process-tree.ts';
@@ -26,7 +25,6 @@ export async function runBatch([name = '']: readonly string[]): Promise<number> 
     ...exportVariables(process.env, job.exported),
     ...variablesOfRun(each),
     ...variablesOfTask(0),
-    DSH_SLURM_RUN: randomUUID(),
   };
   process.umask(job.umask);
   const stdio = openStreams(
@@ -38,7 +36,9 @@ export async function runBatch([name = '']: readonly string[]): Promise<number> 
   process.on('SIGTERM', () => {
     isEnding = true;
     send({ signal: 'SIGTERM', target: 'all' }, script.pid);
-    writeSync(stdio[2], describeEnding(each));
+    setTimeout(() => send({ signal: 'SIGKILL', target: 'all' }, undefined), GRACE_MS).unref();
+    // The disk may be full.
+    write(stdio[2], describeEnding(each), () => {});
   });
   // The scheduler sends this when it has added a signal. It does no harm to a process that is still starting.
   process.on('SIGCONT', () => {
@@ -52,11 +52,17 @@ export async function runBatch([name = '']: readonly string[]): Promise<number> 
     stdio,
     detached: true,
   });
+  // If this process is killed, the guard's input ends.
+  guard = spawn('/bin/sh', ['-c', `read _; kill -KILL -${script.pid}`], {
+    stdio: ['pipe', 'ignore', 'ignore'],
+    detached: true,
+  });
   const [status, signal] = (await once(script, 'exit').catch(({ code }: NodeJS.ErrnoException) => {
     writeSync(stdio[2], `dsh: cannot run the script: ${code}; check its first line\n`);
     return [1, null];
   })) as [number | null, NodeJS.Signals | null];
   await endLeftovers(isEnding);
+  guard.kill('SIGKILL');
   process.removeAllListeners('SIGTERM');
   // Others would start the debugger of Node.js, or leave its core.
   if (signal && /KILL|TERM|INT|HUP|USR2/.test(signal)) process.kill(process.pid, signal);
@@ -73,9 +79,12 @@ function send({ signal, target }: Signal, script: number | undefined): void {
 
 /** Our parent, a process of dsh, adopts the orphans of this job. */
 const parent = process.ppid;
+let guard: ChildProcess | undefined;
 
 function listProcesses(): readonly TreeProcess[] {
-  return findTree(parent).filter(({ pid }) => pid !== parent && pid !== process.pid);
+  return findTree(process.ppid === parent ? parent : process.pid).filter(
+    ({ pid }) => ![parent, process.pid, guard?.pid].includes(pid),
+  );
 }
 
 function isOfStep({ pid }: TreeProcess): boolean {

@@ -1,4 +1,5 @@
 /** A batch job, as it was submitted, and what has become of it. A job has one run, or one for each index of its array. */
+import type { TreeProcess } from '../node/process-tree.ts';
 import type { Resources } from './resources.ts';
 import { parseIndices } from './values.ts';
 
@@ -26,6 +27,8 @@ export interface Submission {
   readonly isRequeuedIfLost: boolean;
   readonly isHeld: boolean;
   readonly beginMs: number;
+  /** The srun of a job in the foreground. That calls dsh itself. */
+  readonly caller?: TreeProcess | undefined;
 }
 
 /** Patterns of file names. */
@@ -66,7 +69,9 @@ export interface Run {
   readonly state: State;
   readonly restarts: number;
   readonly isHeld?: boolean;
-  /** Its job of dsh, from the moment it waits for a node. The time tells it from a later one of that name. */
+  /** DSH_SLURM_RUN, from the moment it waits for a node: the job's id, a dash and a random text. */
+  readonly token?: string;
+  /** Its job of dsh. The time tells it from a later one of that name. */
   readonly detached?: { readonly name: string; readonly calledMs: number };
   readonly node?: string;
   readonly startedMs?: number;
@@ -97,7 +102,7 @@ export function hasEnded({ state }: Run): boolean {
 
 /** It waits for a node, or runs. */
 export function isLive(run: Run): boolean {
-  return run.detached !== undefined && !hasEnded(run);
+  return run.token !== undefined && !hasEnded(run);
 }
 
 /** SLURM_JOB_ID. The runs of an array have the numbers after that of the whole. */

@@ -94,6 +94,8 @@ function describeRun(each: JobRun, reason: string) {
     node: run.node ?? '',
     place: run.node ?? `(${reason})`,
     nodes: '1',
+    priority: run.isHeld ? '0' : '1',
+    detached: run.detached?.name ?? '(null)',
     tasks: String(resources.tasks),
     cpus: String(cpus),
     memory: size,

@@ -36,15 +36,26 @@ const VERSION = 'slurm 22.05.8';
 function main(name: string, words: readonly string[]): ReturnType<Program> {
   if (!Object.hasOwn(programs, name)) throw new Error('dsh has no such command of Slurm');
   if (words[0] === '--version' || words[0] === '-V') return Promise.resolve([VERSION]);
+  if (name === 'sbatch' || name === 'srun') expectText(words);
   return programs[name]!(words);
 }
 
-const [name = '', ...words] = process.argv.slice(2);
-try {
-  const result = await main(name, words);
-  if (typeof result === 'number') process.exitCode = result;
-  else if (result.length > 0) printLine(1, result.join('\n'));
-} catch (error) {
-  printLine(2, `${name}: error: ${(error as Error).message}`);
-  process.exitCode = 1;
+/** Node.js has replaced other bytes, so the job would get something else. */
+function expectText(words: readonly string[]): void {
+  const isChanged = (text = ''): boolean => text.includes('\uFFFD');
+  const found =
+    words.find((word) => isChanged(word)) ??
+    Object.keys(process.env).find((each) => isChanged(process.env[each]));
+  if (found) throw new Error(`${found}: expected UTF-8 in arguments and variables`);
 }
+
+// Jobs get this signal as a warning. Without a handler, it starts the debugger of Node.js.
+process.on('SIGUSR1', () => {});
+const [name = '', ...words] = process.argv.slice(2);
+process.on('uncaughtException', ({ message }) => {
+  printLine(2, `${name}: error: ${message}`);
+  process.exit(1);
+});
+const result = await main(name, words);
+if (typeof result === 'number') process.exitCode = result;
+else if (result.length > 0) printLine(1, result.join('\n'));

@@ -4,11 +4,12 @@
  */
 import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
-import { readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { closeSync, openSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
-import { basename } from 'node:path';
+import { basename, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Result } from '../core/result.ts';
+import { replaceInheritedFiles } from '../node/inherited-files.ts';
 import { printLine } from '../node/print.ts';
 import type { Signal, Submission } from './job.ts';
 import { makeSpool, readLines, readSpool, spool, type Spooled } from './spool.ts';
@@ -21,6 +22,9 @@ export type Request =
       readonly environment: NodeJS.ProcessEnv;
     }
   | { readonly type: 'change'; readonly change: Change; readonly numbers: readonly number[] }
+  /** From the srun of a job in the foreground. */
+  | { readonly type: 'started'; readonly id: number; readonly node: string }
+  | { readonly type: 'ended'; readonly id: number; readonly status: number }
   | { readonly type: 'look' };
 
 export type Change = 'cancel' | 'requeue' | 'hold' | 'release' | Signal;
@@ -35,6 +39,12 @@ export async function ask(request: Request): Promise<number> {
   makeSpool();
   const name = `${Date.now()}-${randomUUID()}`;
   const path = `${requestFolder}/${name}`;
+  function withdraw(signal?: NodeJS.Signals): void {
+    for (const end of ['new', 'asked', 'answered']) rmSync(`${path}.${end}`, { force: true });
+    process.off('SIGINT', withdraw).off('SIGTERM', withdraw);
+    if (signal) process.kill(process.pid, signal);
+  }
+  if (request.type === 'submit') process.on('SIGINT', withdraw).on('SIGTERM', withdraw);
   try {
     writeFileSync(`${path}.new`, JSON.stringify(request));
     renameSync(`${path}.new`, `${path}.asked`);
@@ -43,7 +53,7 @@ export async function ask(request: Request): Promise<number> {
     if (answer?.ok) return answer.value;
     throw new Error(answer?.reason ?? 'the scheduler was killed before it answered; see squeue');
   } finally {
-    for (const end of ['new', 'asked', 'answered']) rmSync(`${path}.${end}`, { force: true });
+    withdraw();
   }
 }
 
@@ -64,17 +74,22 @@ async function awaitAnswer(name: string): Promise<void> {
 
 /** Starts one, unless one runs. It belongs on the machine where the jobs were submitted. */
 export function wakeScheduler(): void {
-  if (basename(spool) !== hostname()) return;
-  const line = 'exec 2>>log 9>>lock; flock -n 9 && exec "$@" scheduler';
-  spawn('/bin/sh', ['-c', line, 'sh', ...ownProgram], {
+  if (!isAtHome) return;
+  // The shell replaces a scheduler that was killed.
+  const line =
+    'exec 2>>log 9>>lock; flock -n 9 && until "$@"; do sleep 1; [ -e lock -a -e "$1" ] || exit; done';
+  const nothing = openSync('/dev/null', 'r');
+  spawn('/bin/sh', ['-c', line, 'sh', ...ownProgram, 'scheduler'], {
     cwd: spool,
     env: { PATH: `${process.env['PATH']}:/usr/bin:/bin`, DSH_SLURM_SPOOL: spool },
     detached: true,
-    stdio: 'ignore',
+    stdio: ['ignore', 'ignore', 'ignore', ...replaceInheritedFiles(3, nothing)],
   }).unref();
+  closeSync(nothing);
 }
 
-export const ownProgram = [process.execPath, process.argv[1]!] as const;
+export const isAtHome = basename(spool) === hostname();
+export const ownProgram = [join(process.argv[1]!, '../../bin/dsh-slurm'), '--run'] as const;
 
 /** The jobs as they are now. After a restart of this machine, that takes a new scheduler. */
 export async function readCurrent(): Promise<Spooled> {

@@ -25,7 +25,7 @@ export const NO_WHOLE_NODES = 'dsh gives no whole nodes; ask for their CPUs with
 export const commonOptions = {
   known: `J|job-name= D|chdir= o|output= e|error= i|input= open-mode= export= t|time= N|nodes= n|ntasks=
     ntasks-per-node= tasks-per-node= c|cpus-per-task= cpus-per-gpu= mem= mem-per-cpu= mem-per-gpu= gres= G|gpus=
-    gpus-per-node= gpus-per-task= ntasks-per-gpu= w|nodelist= x|exclude= Q|quiet`,
+    gpus-per-node= gpus-per-task= ntasks-per-gpu= gpu-bind= w|nodelist= x|exclude= Q|quiet`,
   ignored: `A|account= p|partition= q|qos= M|clusters= reservation= wckey= comment= nice? priority= time-min= hint=
     m|distribution= threads-per-core= ntasks-per-core= mem-bind= gres-flags= s|oversubscribe k|no-kill? v|verbose
     mail-type= mail-user=`,
@@ -45,6 +45,7 @@ export function readResources(given: Given): Resources {
   const hosts = (name: string): readonly string[] =>
     given.read(name, parseHosts, 'nodes such as a,b[1-3]') ?? [];
   given.read('nodes', (text) => /^1(-\d+)?$/.exec(text)?.[0], '1, since a job of dsh has one node');
+  given.read('gpu-bind', (text) => /^(none|closest)$/.exec(text)?.[0], 'none or closest');
   const { ofNode, ofTask, ...kind } = readGpus(given);
   const perNode = count('ntasks-per-node') ?? count('tasks-per-node');
   const givenTasks =
@@ -69,7 +70,7 @@ export function readResources(given: Given): Resources {
     GPUS: given.get('gpus'),
     GPUS_PER_NODE: given.get('gpus-per-node'),
     GPUS_PER_TASK: ofTask,
-    GPUS_ON_NODE: gpus,
+    GPUS_ON_NODE: gpus || Math.sign(kind.gpuMebibytes),
   }).filter(([, value]) => value);
   return {
     tasks,
@@ -92,18 +93,22 @@ interface Gpus extends Pick<Resources, 'gpuModel' | 'gpuMebibytes'> {
 function readGpus(given: Given): Gpus {
   const read = (name: string): ReturnType<typeof parseGpus> =>
     given.read(name, parseGpus, 'N or MODEL:N');
-  let ofNode = read('gpus') ?? read('gpus-per-node');
+  const wishes = [read('gpus'), read('gpus-per-node')].filter((wish) => wish !== undefined);
   let gpuMebibytes = 0;
   for (const resource of given.get('gres')?.split(',') ?? []) {
     const [name = '', value = '1'] = resource.split(/:(.*)/);
-    if (name === 'gpu' && parseGpus(value)) ofNode ??= parseGpus(value);
+    if (name === 'gpu' && parseGpus(value)) wishes.push(parseGpus(value)!);
     else if (name === 'gpumem' && parseMemory(value)) gpuMebibytes = parseMemory(value)!;
     else if (!/^(none)?$/i.test(name)) {
       throw new Error(`--gres=${resource}: expected gpu:N, gpu:MODEL:N or gpumem:SIZE`);
     }
   }
+  const [ofNode] = wishes;
+  if (wishes.some(({ count }) => count !== ofNode!.count)) {
+    throw new Error('--gres, --gpus and --gpus-per-node contradict each other; use one of them');
+  }
   const ofTask = read('gpus-per-task');
-  const gpuModel = ofNode?.model ?? ofTask?.model ?? '';
+  const gpuModel = [...wishes, ofTask].find((wish) => wish?.model)?.model ?? '';
   return { ofNode: ofNode?.count ?? 0, ofTask: ofTask?.count ?? 0, gpuModel, gpuMebibytes };
 }
 

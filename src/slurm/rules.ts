@@ -120,8 +120,8 @@ export function requeue({ at, restarts, node, isHeld = false }: Run): Run {
 
 /** Between SIGTERM and SIGKILL, as Slurm's KillWait. */
 export const GRACE_MS = 30_000;
-/** A program needs time to set up its handler. */
-const WARNING_SECONDS_MIN = 30;
+/** For a warning that is due from the start. A program needs time to set up its handler. */
+const FIRST_WARNING_SECONDS = 30;
 
 /** What the clock demands of a live run. */
 export function findDue(
@@ -133,7 +133,7 @@ export function findDue(
   if (run.startedMs === undefined || limitSeconds === 0) return undefined;
   const seconds = (nowMs - run.startedMs) / 1000;
   const isNear =
-    warning && seconds >= Math.max(WARNING_SECONDS_MIN, limitSeconds - warning.seconds);
+    warning && seconds >= (Math.max(0, limitSeconds - warning.seconds) || FIRST_WARNING_SECONDS);
   if (isNear && !run.isWarned) return 'warn';
   return seconds >= limitSeconds ? 'time-out' : undefined;
 }

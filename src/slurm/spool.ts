@@ -36,7 +36,7 @@ export function makeSpool(): void {
 }
 
 /** Returns the first of so many numbers. Machines with one home count together, or their jobs would write the same files. */
-export function takeNumbers(count: number): number {
+function takeNumbers(count: number): number {
   const counter = `${dirname(spool)}/next`;
   for (;;) {
     const [first] = listNumbers(counter);
@@ -121,6 +121,12 @@ export function readJob(id: number): Job | undefined {
   );
   for (const run of readLines(`${spool}/${id}/runs`) as Run[]) runs[run.at] = run;
   return { ...job, runs };
+}
+
+/** The job in which this process runs. */
+export function readOwnJob(): Job | undefined {
+  const token = process.env['DSH_SLURM_RUN'];
+  return token ? readJob(Number.parseInt(token, 10)) : undefined;
 }
 
 export function readEnvironment({ id }: Job): NodeJS.ProcessEnv {

@@ -1,10 +1,11 @@
 /** On the node: runs the tasks of one srun with what the job has. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, readdirSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readlinkSync } from 'node:fs';
 import { createServer, type Server } from 'node:net';
 import { constants, hostname } from 'node:os';
 import { createInterface } from 'node:readline';
+import type { Writable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { printLine, writeAll } from '../node/print.ts';
 import type { Given } from './options.ts';
@@ -26,14 +27,20 @@ const TIMER_MS_MAX = 2 ** 31 - 1;
 /** Returns the highest status of a task. */
 export async function runStep(given: Given): Promise<number> {
   const limitSeconds = given.read('time', parseLimit, 'a time such as 30 or 1-12:00:00');
+  if (given.has('chdir')) {
+    process.chdir(given.get('chdir')!);
+    process.env['PWD'] = process.cwd();
+  }
   const environments = await planTasks(given);
-  process.chdir(given.get('chdir') ?? '.');
   const streams = readStreams(given);
   // All files are emptied before the first task writes.
   const files = environments.map((env) => openStreams(streams, env));
   const tasks: ChildProcess[] = [];
   passSignals(tasks);
   tasks.push(...environments.map((env, rank) => startTask(given, env, files[rank]!)));
+  const inputs = tasks.flatMap(({ stdin }) => stdin?.on('error', () => {}) ?? []);
+  // It fails when the last task has ended before the input.
+  if (inputs.length > 0) copyInput(inputs).catch(() => {});
   function endAll(): void {
     for (const task of tasks) task.kill();
     setTimeout(() => tasks.forEach((task) => task.kill('SIGKILL')), GRACE_MS).unref();
@@ -49,7 +56,7 @@ export async function runStep(given: Given): Promise<number> {
       return status;
     }),
   );
-  if (tasks.some(({ stdin }) => stdin)) process.stdin.destroy();
+  if (inputs.length > 0) process.stdin.destroy();
   return Math.max(...statuses);
 }
 
@@ -133,8 +140,6 @@ async function takePlaces(
 
 function takeStepNumber(): number {
   const { SLURM_JOB_ID: id, SLURM_ARRAY_JOB_ID: job = id } = process.env;
-  // Without sbatch, there is one step.
-  if (!existsSync(`${spool}/${job}`)) return 0;
   const folder = `${spool}/${job}/steps-${id}`;
   mkdirSync(folder, { recursive: true });
   let number = readdirSync(folder).length;
@@ -149,7 +154,8 @@ function startTask(
   [input, ...outputs]: readonly number[],
 ): ChildProcess {
   const [program, ...words] = given.rest;
-  const isShared = input === 0 && env['SLURM_NTASKS'] !== '1';
+  const isShared =
+    input === 0 && env['SLURM_NTASKS'] !== '1' && readlinkSync('/proc/self/fd/0') !== '/dev/null';
   const stdio = [
     isShared ? 'pipe' : input,
     ...outputs.map((each) => (given.has('label') ? 'pipe' : each)),
@@ -157,15 +163,27 @@ function startTask(
   // As in Slurm, a program may be in the current directory.
   const path = !program!.includes('/') && isHere(program!, env) ? `./${program}` : program!;
   const task = spawn(path, words, { env, stdio: [...stdio] });
-  // Each task gets all of the input, and need not read it.
-  if (task.stdin) process.stdin.setMaxListeners(0).pipe(task.stdin.on('error', () => {}));
   for (const [at, stream] of [task.stdout, task.stderr].entries()) {
     if (!stream) continue;
-    createInterface({ input: stream.setEncoding('latin1') }).on('line', (line) =>
-      writeAll(outputs[at]!, Buffer.from(`${env['SLURM_PROCID']}: ${line}\n`, 'latin1')),
-    );
+    createInterface({ input: stream.setEncoding('latin1') }).on('line', (line) => {
+      const bytes = Buffer.from(`${env['SLURM_PROCID']}: ${line}\n`, 'latin1');
+      if (!writeAll(outputs[at]!, bytes)) stream.destroy();
+    });
   }
   return task;
+}
+
+/** Each task gets all of the input, unless it ends before. */
+async function copyInput(inputs: readonly Writable[]): Promise<void> {
+  try {
+    for await (const piece of process.stdin) {
+      await Promise.all(
+        inputs.map((input) => new Promise((resolve) => input.write(piece, resolve))),
+      );
+    }
+  } finally {
+    for (const input of inputs) input.end();
+  }
 }
 
 function isHere(program: string, { PATH = '' }: NodeJS.ProcessEnv): boolean {

@@ -8,7 +8,7 @@ import { expect, test } from 'vitest';
 test('a child gets another file in place of each that its parent inherited', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'dsh-descriptors-'));
   try {
-    const source = join(import.meta.dirname, '../../src/dshd/background.ts');
+    const source = join(import.meta.dirname, '../../src/node/inherited-files.ts');
     await build({ input: source, platform: 'node', output: { file: join(folder, 'module.mjs') } });
     const program = `
       import { spawnSync } from 'node:child_process';

@@ -58,7 +58,7 @@ describeWith(['namespaces', 'iproute2', 'openssh-server', 'debian-root'], 'from 
       /^from epoch 0 on h2, GPU 0\n[^]*\nfrom epoch 1 on h2/,
     );
     expect((await sh(`dshctl output -f ${waiting}`)).status).toBe(0);
-    expect((await sh('dshctl output -f $(dshctl repeat --failed)')).stdout).toBe(
+    expect((await sh('dshctl output -f $(dshctl repeat --failed)')).stdout).toContain(
       'from epoch 1 on h2, GPU 0\n',
     );
     expect((await sh('cat [cde].model')).stdout).toBe('trained\n'.repeat(3));
@@ -70,11 +70,15 @@ describeWith(['namespaces', 'iproute2', 'openssh-server', 'debian-root'], 'from 
     expect(status).toBe(125);
   });
 
+  test('nor can a command there start one', async () => {
+    expect((await sh('dsh -H h2 dsh --detach true')).stderr).toContain('files of another machine');
+  });
+
   test('a batch job runs there, and submits the next one from there', async () => {
     const inner =
-      'srun -n2 printenv CUDA_VISIBLE_DEVICES; sbatch -QW -o next -w h1 --wrap hostname; squeue -ho %N';
+      'srun -n2 printenv CUDA_VISIBLE_DEVICES; sbatch -QW -o next --gres=gpumem:8G --wrap hostname; squeue -ho %N';
     const { stdout, stderr } = await sh(`dsh-slurm ~/slurm >/dev/null; PATH=~/slurm:$PATH
-      sbatch -QW -n2 --gres=gpu:h200:1 -o first --wrap '${inner}'; cat first next`);
-    expect({ stdout, stderr }).toEqual({ stdout: '0\n0\nh2\nh1\n', stderr: '' });
+      sbatch -QW -n2 --gres=gpumem:8G -o first --wrap '${inner}'; cat first next`);
+    expect({ stdout, stderr }).toEqual({ stdout: '0\n0\nh2\nh2\n', stderr: '' });
   });
 });

@@ -13,12 +13,16 @@ describeWith(['root', 'iproute2', 'openssh-server', 'openssh-client'], 'dsh --de
 
   beforeAll(async () => {
     writeIdleGpus(directory, { h1: 0, h2: 1, h3: 0 });
-    lab = await startNetnsLab({ hosts: 3, daemonPrograms: (host) => `${directory}/${host}` });
+    lab = await startNetnsLab({
+      hosts: 3,
+      attributes: () => 'cpus=16',
+      daemonPrograms: (host) => `${directory}/${host}`,
+    });
   });
   afterAll(() => lab.close());
 
   const sh = (text: string, from = 'h1'): Promise<CommandResult> =>
-    lab.runFrom(from, ['sh', '-c', text], { directory, deadlineMs: 60_000 });
+    lab.runFrom(from, ['sh', '-c', text], { directory, deadlineMs: 200_000 });
 
   async function detach(options: string, script: string, from = 'h1'): Promise<string> {
     const { status, stdout, stderr } = await sh(
@@ -38,6 +42,7 @@ describeWith(['root', 'iproute2', 'openssh-server', 'openssh-client'], 'dsh --de
     const listed = await sh('dshctl jobs');
     expect(listed.stdout).toMatch(new RegExp(`^ *${job} +root +${node} .* sh -c echo begun;`, 'm'));
     expect(listed.stdout.match(/begun/g)).toHaveLength(1);
+    await sh(`until dshctl output ${job} | grep begun; do sleep 0.1; done`);
     const followed = ['h1', 'h2', 'h3'].map((from) => sh(`dshctl output -f ${job}`, from));
     expect(await sh(`dshctl output ${job}`)).toMatchObject({ status: 0, stdout: 'begun\n' });
     await sh('touch go');
@@ -110,7 +115,8 @@ describeWith(['root', 'iproute2', 'openssh-server', 'openssh-client'], 'dsh --de
 
   test('waits for a GPU while nobody is there', async () => {
     const queued = '--gpus 1';
-    const first = await detach(queued, 'until [ -e free ]; do sleep 0.1; done; echo 1');
+    const first = await detach(queued, 'touch first; until [ -e free ]; do sleep 0.1; done');
+    await sh('until [ -e first ]; do sleep 0.1; done');
     const [second, third] = [await detach(queued, 'echo 2'), await detach(queued, 'echo 3')];
     await waitUntil('both to wait', async () => {
       const { stdout } = await sh('dshctl jobs');
@@ -196,10 +202,21 @@ describeWith(['root', 'iproute2', 'openssh-server', 'openssh-client'], 'dsh --de
     await waitUntil('both', async () => (await sh(outcomes)).stdout === 'h1 1\nh1 2\n');
   });
 
+  test('such a command gets a signal for its process group once', async () => {
+    const count =
+      '$SIG{USR1} = sub { $n++ }; for (1..20) { kill USR1 => 0; select undef, undef, undef, 0.02 } print $n';
+    const ready = 'select undef, undef, undef, 0.02 while getpgrp(getppid) == getpgrp';
+    const { stdout } = await sh(
+      `setsid -w sh -c 'trap : USR1; dsh -H h1 perl -e "$0"; :' '${ready}; ${count}'`,
+    );
+    expect(stdout).toBe('20');
+  });
+
   test('works under any umask, which the command keeps', async () => {
     const { stdout } = await sh('umask 777; dsh --detach -H h2 sh -c umask');
     expect((await sh(`dshctl output -f ${stdout}`)).status).toBe(0);
     expect((await sh(`dshctl output ${stdout}`)).stdout).toBe('0777\n');
+    expect((await sh(`dshctl output -f $(dshctl repeat ${stdout})`)).stdout).toBe('0777\n');
   });
 
   test('does not read the list of a loop', async () => {

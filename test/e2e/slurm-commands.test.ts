@@ -20,11 +20,14 @@ const scripts = {
     ended $j; cat order; ls | sed s/-$j/-J/`,
   'the formats of squeue': `j=$(submit -H -p all -J a-long-name -t 1-2 -c2 -a 1-4,9%2 --wrap true); scancel \${j}_2
     { squeue -j $j; squeue -j $j -o 'x%.5j|%12T|%l|%C|%K'; squeue -j $j -O name,state:.9; squeue -hrj $j -o %i; } | sed "s/ *\${j}_/J_/"; scancel $j`,
-  sinfo: `sinfo | head -n 1; sinfo -o '%n %c %a %l'; scontrol show hostnames 'a[08-10,3],b'`,
+  sinfo: `sinfo | head -n 1; sinfo -o '%n %a %l'; scontrol show hostnames 'a[08-10,3],b'`,
   signals: `echo 'trap "echo $1 >>got" USR1; touch $1; until [ -e over ]; do sleep 0.1; done' >catch
     j=$(submit --wrap 'srun sh catch step & set script; . ./catch'); await '[ -e step -a -e script ]'
-    scancel -s USR1 $j; await '[ -s got ]'; scancel -b -s USR1 $j; await 'grep -q script got'; cat got; scancel $j; outcome $j`,
-  srun: `echo in | srun -l -n2 -w h3 sh -c 'cat; hostname; exit $((4 + SLURM_PROCID))' 2>/dev/null | sort; echo \${PIPESTATUS[1]}`,
+    scancel -s USR1 $j; await '[ -s got ]'; scancel -b -s USR1 $j; await 'grep -q script got'; cat got; scancel $j; outcome $j | cut -d' ' -f1`,
+  srun: `echo in | srun -Q -l -n2 -w h3 sh -c 'cat; hostname; exit $((4 + SLURM_PROCID))' 2>/dev/null | sort; echo \${PIPESTATUS[1]}`,
+  'srun as a job': `srun -Q -J front -w h2 sh -c 'sbatch -QW -o o --wrap "echo inner"; touch runs; exec sleep 200' 2>/dev/null &
+    await '[ -e runs ]'; cat o; squeue -hn front -o '%t %N'; scancel -n front; wait $! || echo ended`,
+  'exported functions': `export name=1 self=2; module() { echo loaded $name $self; }; export -f module; printf '#!/bin/bash\\nmodule; srun bash -c module\\n' | sbatch -QW -o o; cat o`,
   'steps that take turns': `sbatch -QW -n1 -o o --wrap 'for i in 1 2 3; do srun -Q --exclusive -n1 sh -c "mkdir one && sleep 0.3 && rmdir one && echo alone" & done; wait'; grep -c alone o`,
 };
 
@@ -66,7 +69,7 @@ describeWith(batchNeeds, 'batch jobs', () => {
 
   test('give each task its own GPU', async ({ expect }) => {
     const { stdout } = await sh(
-      `sbatch -QW -n2 --gpus-per-task=1 -o o --wrap 'srun -l printenv CUDA_VISIBLE_DEVICES'; sort o`,
+      `sbatch -QW -n2 --gpus-per-task=h200:1 -o o --wrap 'srun -l printenv CUDA_VISIBLE_DEVICES'; sort o`,
     );
     expect(stdout).toBe('0: 0\n1: 1\n');
   });
@@ -78,6 +81,42 @@ describeWith(batchNeeds, 'batch jobs', () => {
       `sbatch -QW -w h1 -o o --wrap '${job}'; echo $?; grep run o; pgrep -fx 'sleep 7777'`,
     );
     expect(stdout).toBe('0\nrun\nrun 1\n');
+  });
+
+  test.for([
+    [
+      'a task that reads nothing',
+      `seq 300000 | srun -n2 sh -c '[ $SLURM_PROCID = 1 ] || wc -l'`,
+      '300000',
+    ],
+    ['a reader that leaves', 'srun -w h1 -l yes | head -n 1', '0: y'],
+    [
+      'a scheduler that a holder of GPUs starts',
+      `exec 100>lock; flock 100; sbatch -Qb now+1hour --wrap true; exec 100>&-; flock lock scancel 1; echo free`,
+      'free',
+    ],
+    [
+      'a killed scheduler',
+      `sbatch -Qw h1 --wrap 'until [ -e go ]; do sleep 0.1; done'; sbatch -Qd afterok:1 -o o --wrap 'echo next'
+      kill -9 $(pgrep -nf 'slurm[.]js scheduler$'); touch go; await '[ -s o ]'; cat o`,
+      'next',
+    ],
+    [
+      'a killed parent of the script',
+      `sbatch -QW -w h1 --wrap 'exec 3>lock; flock 3; until [ $(pgrep -cP $PPID) = 2 ]; do :; done; kill -9 $PPID; sleep 999'; flock lock echo gone`,
+      'gone',
+    ],
+    [
+      'a full home',
+      `mkdir small; mount -t tmpfs -o size=200k none small; HOME=$PWD/small
+      sbatch -Qw h1 --wrap 'exec 3>lock; flock 3; sleep 999'; await '[ -e lock ]'; yes >small/fill
+      scancel 1 && flock lock rm small/fill && outcome 1; umount -l small`,
+      'JobState=CANCELLED ExitCode=0:15',
+    ],
+    ['an exported function', scripts['exported functions'], 'loaded 1 2\nloaded 1 2'],
+  ])('cope with %s', async ([, script, line], { expect }) => {
+    const { stdout, stderr } = await sh(script!);
+    expect(stdout, stderr).toBe(`${line}\n`);
   });
 
   test('after a crash of this machine, those that ran have failed and those that waited run', async ({

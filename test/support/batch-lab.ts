@@ -1,4 +1,4 @@
-/** Three hosts with the commands of `dsh-slurm`. Each counts as having 8 CPUs, and h2 and h3 have two GPUs. */
+/** Three hosts with the commands of `dsh-slurm`. h2 and h3 have two GPUs. Each counts as having 64 CPUs, so that other tests do not fill it. */
 import { mkdtempSync } from 'node:fs';
 import { afterAll, beforeAll } from 'vitest';
 import type { CommandResult } from '../../lab/command.ts';
@@ -34,7 +34,7 @@ export function useBatchLab(): BatchLab {
     lab = await startNetnsLab({
       hosts: 3,
       daemonPrograms: (host) => `${folder}/${host}`,
-      attributes: () => 'cpus=8',
+      attributes: () => 'cpus=64',
     });
     await lab.runFrom('h1', ['dsh-slurm', `${folder}/links`]);
   });

@@ -81,7 +81,7 @@ function describeJob(word: string, isJson: boolean): Promise<number> {
         const screen = describeScreen();
         const why = decision ? explainChoice(decision, screen) : [];
         // It waits for a node, or was placed too long ago.
-        if (reply?.op === 'refused') why.push(reply.reason);
+        if (reply?.op === 'refused') why.push(reply.reason.replace(/^job \d+/, `job ${name}`));
         printLines([...formatTable(endedColumns, [job], screen), ...why]);
       }
       return exitStatuses.done;

@@ -7,6 +7,7 @@ import {
   readDetachedJob,
   readWords,
   startDetached,
+  undoDismissal,
   withLogin,
 } from '../../node/detached.ts';
 import { createCommand, exitStatuses, failure } from '../command.ts';
@@ -24,13 +25,20 @@ one keeps its output, and no longer counts as failed.`,
     if (!failed) return onNodesOf(words, ['repeat'], async (name) => repeat(name));
     const jobs = listDetachedJobs().filter(hasFailed).filter(isFromHere);
     if (jobs.length === 0) say('no detached job has failed in this directory');
-    return Math.max(exitStatuses.done, ...jobs.map(({ name }) => repeat(name)));
+    return Math.max(exitStatuses.done, ...jobs.map(repeatOnce));
   },
 });
 
 function isFromHere(job: DetachedJob): boolean {
   const [directory] = readWords(job, 'directory');
   return `${directory}/`.startsWith(process.cwd().replace(/\/?$/, '/'));
+}
+
+/** Another dshctl may be repeating the same jobs. */
+function repeatOnce(job: DetachedJob): number {
+  const status = dismiss(job) ? repeat(job.name) : exitStatuses.done;
+  if (status !== exitStatuses.done) undoDismissal(job);
+  return status;
 }
 
 function repeat(name: string): number {
@@ -52,6 +60,7 @@ function startAgain(job: DetachedJob | undefined): string | undefined {
   const environment = Object.fromEntries(
     variables.map((each) => each.split(/=(.*)/s, 2)),
   ) as NodeJS.ProcessEnv;
+  process.umask(readWords(job, 'umask')[0] ?? '077');
   const started = startDetached(call, directory, withLogin(environment, process.env));
   if (!started.ok) return started.reason;
   dismiss(job);

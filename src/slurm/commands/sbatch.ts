@@ -12,7 +12,7 @@ import { type Given, readOptions } from '../options.ts';
 import { ask, wakeScheduler } from '../requests.ts';
 import { commonOptions, NO_WHOLE_NODES, readResources } from '../resources.ts';
 import { parseDependency } from '../rules.ts';
-import { readEnvironment, readJob } from '../spool.ts';
+import { readEnvironment, readJob, readOwnJob } from '../spool.ts';
 import { readStreams, variablesOfCall } from '../surroundings.ts';
 import { ARRAY_TASKS_MAX, parseIndices, parseLimit, parseMoment } from '../values.ts';
 
@@ -96,7 +96,7 @@ function readVariables(): readonly string[] {
   });
 }
 
-function readSubmission(given: Given): Submission {
+export function readSubmission(given: Given): Submission {
   const [path, ...words] = given.rest;
   const array = given.read(
     'array',
@@ -111,7 +111,7 @@ function readSubmission(given: Given): Submission {
     comment: given.get('comment') ?? '',
     command: path === undefined ? [] : [resolve(path), ...words],
     directory: resolve(given.get('chdir') ?? '.'),
-    umask: process.umask(0o077),
+    umask: readUmask(),
     streams: { ...streams, output: streams.output || (array ? 'slurm-%A_%a.out' : 'slurm-%j.out') },
     exported: given.get('export') ?? 'ALL',
     resources: readResources(given),
@@ -125,6 +125,12 @@ function readSubmission(given: Given): Submission {
     beginMs:
       given.read('begin', parseBegin, 'a time such as 16:00, now+1hour or 2027-01-20T12:00') ?? 0,
   };
+}
+
+function readUmask(): number {
+  const mask = process.umask(0o077);
+  process.umask(mask);
+  return mask;
 }
 
 function parseArray(text: string): Submission['array'] {
@@ -155,8 +161,7 @@ function parseBegin(text: string): number | undefined {
 /** A job that another one submits starts from the same machine, so it needs the keys and sockets of that. */
 function findEnvironment({ name, resources, directory }: Submission): NodeJS.ProcessEnv {
   const own = { ...variablesOfCall(name, resources), PWD: directory };
-  const { DSH_SLURM_RUN, SLURM_JOB_ID, SLURM_ARRAY_JOB_ID = SLURM_JOB_ID } = process.env;
-  const outer = DSH_SLURM_RUN && readJob(Number(SLURM_ARRAY_JOB_ID));
+  const outer = readOwnJob();
   return outer ? withLogin(own, readEnvironment(outer)) : own;
 }
 

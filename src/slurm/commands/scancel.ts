@@ -1,9 +1,10 @@
 /** scancel: ends jobs, or sends them a signal. */
 import { parseSignal } from '../../node/signals.ts';
-import { hasEnded, numberOf } from '../job.ts';
+import { hasEnded, isLive, numberOf } from '../job.ts';
 import { selectRuns } from '../listing.ts';
 import { readOptions } from '../options.ts';
-import { ask, readCurrent } from '../requests.ts';
+import { ask, isAtHome, readCurrent } from '../requests.ts';
+import { interruptRun } from '../runs.ts';
 
 const options = {
   known: 'u|user= me n|name= jobname= p|partition= t|states= w|nodelist= s|signal= b|batch f|full',
@@ -18,14 +19,22 @@ export async function scancel(words: readonly string[]): Promise<number> {
   if (isEmpty || (filters.length + given.rest.length === 0 && !given.has('me'))) {
     throw new Error('No job identification provided');
   }
+  given.read('states', (text) => /^(pending|pd|running|r)$/i.exec(text)?.[0], 'PENDING or RUNNING');
   const signal = given.read('signal', parseSignal, 'a signal such as USR1') ?? 'SIGKILL';
   const target = given.has('full') ? 'all' : given.has('batch') ? 'script' : 'steps';
   const runs = selectRuns(await readCurrent(), given.rest, given).filter(
     ({ run }) => !hasEnded(run),
   );
   const change = signal === 'SIGKILL' ? 'cancel' : ({ signal, target } as const);
-  // The youngest first, or they would start in the place of the others.
-  return runs.length === 0
-    ? 0
-    : ask({ type: 'change', change, numbers: runs.map(numberOf).toReversed() });
+  if (runs.length === 0) return 0;
+  try {
+    // The youngest first, or they would start in the place of the others.
+    return await ask({ type: 'change', change, numbers: runs.map(numberOf).toReversed() });
+  } catch (error) {
+    // It may be this job that has filled the disk.
+    const live = runs.filter(({ run }) => isAtHome && change === 'cancel' && isLive(run));
+    for (const each of live) interruptRun(each);
+    if (live.length < runs.length) throw error;
+    return 0;
+  }
 }

@@ -64,5 +64,6 @@ function listLines(run: Facts): readonly string[] {
     `StdErr=${run.error}`,
     `StdIn=${run.input}`,
     `StdOut=${run.output}`,
+    `DshJob=${run.detached}`,
   ];
 }

@@ -29,6 +29,7 @@ const fields: readonly Field<keyof Row>[] = [
   ['m', 'memory', 'MEMORY', 'memory'],
   ['e', 'freemem', 'FREE_MEM', 'free'],
   ['G', 'gres', 'GRES', 'gres'],
+  ['', 'gresused', 'GRES_USED', 'gresUsed'],
   ['f', 'features', 'AVAIL_FEATURES', 'features'],
 ];
 
@@ -79,6 +80,7 @@ function describeNode(node: NodeView) {
     load: node.load.toFixed(2),
     memory: String(Math.floor(node.totalBytes / MEBIBYTE)),
     free: String(Math.floor(node.freeBytes / MEBIBYTE)),
+    gresUsed: `gpu:${node.gpus?.filter(({ state }) => state !== 'free').length ?? 0}`,
     gres: node.gpus ? `gpu:${node.gpus.length}` : '(null)',
   };
 }
@@ -89,7 +91,7 @@ function sumUp(nodes: readonly NodeView[]) {
     const cpus = Math.ceil(node.cpus);
     all += cpus;
     if (['down', 'drained'].includes(stateOf(node))) other += cpus;
-    else busy += Math.min(cpus, Math.max(node.jobs, Math.round(node.load)));
+    else busy += Math.min(cpus, node.jobs);
   }
   const names = nodes.map(({ name }) => name).join(',');
   return {

@@ -43,6 +43,8 @@ const fields: readonly Field<keyof Facts>[] = [
   ['L', 'timeleft', 'TIME_LEFT', 'left'],
   ['o', 'command', 'COMMAND', 'command'],
   ['Z', 'workdir', 'WORK_DIR', 'directory'],
+  ['Q', 'prioritylong', 'PRIORITY', 'priority'],
+  ['', 'tres-alloc', 'TRES_ALLOC', 'tres'],
   ['', 'stdout', 'STDOUT', 'output'],
   ['', 'stderr', 'STDERR', 'error'],
 ];

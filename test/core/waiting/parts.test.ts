@@ -70,6 +70,16 @@ test('a small job finds its room behind a hundred large ones', () => {
   expect(small.startedMs! - small.atMs).toBeLessThan(4000);
 });
 
+test('a request says that it waits for a driver', () => {
+  const cluster = createVirtualCluster({ nodes: names.map((name) => ({ name })) });
+  cluster.measure('g2', { gpus: readGpus('g2', []).map((gpu) => ({ ...gpu, state: 'silent' })) });
+  cluster.run(6000);
+  const wait = { gpus: 1, gpuMemoryBytes: G, waitedMs: 0, isPart: true } as const;
+  expect(cluster.ask('g1', 'place', { wait })).toMatchObject({
+    reason: '1G of a GPU: the driver does not answer at g2',
+  });
+});
+
 function listSmall(count: number, gapMs: number, runMs: number): Job[] {
   return Array.from({ length: count }, (_, at) => ({
     from: 'g1',
