@@ -91,7 +91,9 @@ static unsigned plan_attempt(const struct options *options, uint64_t *losses, un
 		return 0;
 	if (outcome->verdict == VERDICT_LOST)
 		return ++*losses <= options->retries ? PAUSE_SECONDS_MIN : 0;
-	bool lacks_node = outcome->verdict == VERDICT_NOT_STARTED && outcome->value == FAILURE_NO_NODE;
+	/* After a sleep, the connection for the files may be the first that is found dead. */
+	bool lacks_node = outcome->verdict == VERDICT_NOT_STARTED &&
+	                  (outcome->value == FAILURE_NO_NODE || outcome->value == FAILURE_NO_DIRECTORY);
 	if (!lacks_node || options->wait_ms > 0 || last_seconds >= PAUSE_SECONDS_MAX)
 		return 0;
 	return last_seconds == 0 ? PAUSE_SECONDS_MIN : 2 * last_seconds;

@@ -1,7 +1,7 @@
 /** On the node: runs the script of a batch job, and sends each signal to the processes that are to get it. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { readFileSync, write, writeSync } from 'node:fs';
+import { readFileSync, writeSync } from 'node:fs';
 import { constants, hostname } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { findTree, signalProcess, type TreeProcess } from '../node/process-tree.ts';
@@ -37,8 +37,11 @@ export async function runBatch([name = '']: readonly string[]): Promise<number> 
     isEnding = true;
     send({ signal: 'SIGTERM', target: 'all' }, script.pid);
     setTimeout(() => send({ signal: 'SIGKILL', target: 'all' }, undefined), GRACE_MS).unref();
-    // The disk may be full.
-    write(stdio[2], describeEnding(each), () => {});
+    try {
+      writeSync(stdio[2], describeEnding(each));
+    } catch {
+      // A full disk must not cut short the time for a checkpoint.
+    }
   });
   // The scheduler sends this when it has added a signal. It does no harm to a process that is still starting.
   process.on('SIGCONT', () => {

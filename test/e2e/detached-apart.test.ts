@@ -57,7 +57,8 @@ describeWith(['namespaces', 'iproute2', 'openssh-server', 'debian-root'], 'from 
     expect((await sh(`dshctl output -f ${retried}`)).stdout).toMatch(
       /^from epoch 0 on h2, GPU 0\n[^]*\nfrom epoch 1 on h2/,
     );
-    expect((await sh(`dshctl output -f ${waiting}`)).status).toBe(0);
+    const late = await sh(`dshctl output -f ${waiting}`);
+    expect(late.status, late.stdout).toBe(0);
     expect((await sh('dshctl output -f $(dshctl repeat --failed)')).stdout).toContain(
       'from epoch 1 on h2, GPU 0\n',
     );
