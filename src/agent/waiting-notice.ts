@@ -19,8 +19,8 @@ const SILENT_MS = 1000;
 const CPU_SILENT_MS = 3000;
 /** Many may wait in one terminal, and each release of a GPU changes all their reasons. */
 const AGAIN_MS = 30_000;
-/** What is free now is offered within this time. */
-const OFFER_MS = 20;
+/** Nodes offer what is free within this time. After it, a detached job counts as waiting. */
+const ACCEPT_MS = 20;
 
 /** The command that waits. */
 interface WaitingCall {
@@ -64,7 +64,7 @@ export function createWaitingNotice(call: WaitingCall): WaitingNotice {
     onWaiting(reservation, newReason) {
       sinceMs ??= performance.now();
       reason = newReason;
-      if (call.accept) acceptance ??= setTimeout(call.accept, OFFER_MS);
+      if (call.accept) acceptance ??= setTimeout(call.accept, ACCEPT_MS);
       if (call.isGone) reservation.ended();
       else call.reservation = reservation;
       const firstMs = isDetailed ? SILENT_MS : CPU_SILENT_MS;

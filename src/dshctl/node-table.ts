@@ -9,7 +9,7 @@ import {
 } from '../core/text/text-table.ts';
 import type { NodeView } from '../core/wire/control.ts';
 import { exitStatuses, failure } from './command.ts';
-import { countText } from './output.ts';
+import { countText } from '../core/text/quantity.ts';
 import type { Screen } from './screen.ts';
 
 /** Extra columns between jobs and age; `top` shows the load history there. */

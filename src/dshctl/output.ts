@@ -28,11 +28,6 @@ export function printBytes(bytes: Buffer): boolean {
   return writeAll(1, bytes);
 }
 
-/** `1 job`, `2 jobs`. */
-export function countText(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? '' : 's'}`;
-}
-
 /** `0.4s`, `12s`, `3m05s`, `2h07m`, `3d04h`. */
 export function formatAge(seconds: number): string {
   if (seconds < 9.95) return `${Math.max(0, seconds).toFixed(1)}s`;

@@ -3,7 +3,7 @@ import { isIP } from 'node:net';
 import { resolve } from 'node:path';
 import { type Option, parseOptions } from '../core/text/option-table.ts';
 import { describeError } from './log.ts';
-import { readSettingsFile } from './read-files.ts';
+import { readSettingsFile } from '../node/read-files.ts';
 
 export const dshdOptions = [
   {

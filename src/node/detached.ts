@@ -5,7 +5,6 @@ import {
   constants,
   existsSync,
   openSync,
-  readdirSync,
   readFileSync,
   readSync,
   statSync,
@@ -16,6 +15,7 @@ import { machine } from 'node:os';
 import { dirname, join } from 'node:path';
 import type { Result } from '../core/result.ts';
 import { killTree, readProcess, signalProcess } from './process-tree.ts';
+import { listNames } from './read-files.ts';
 
 export type JobState =
   /** It may still wait for a node. The process is its dsh. */
@@ -77,7 +77,7 @@ export function withLogin(job: NodeJS.ProcessEnv, login: NodeJS.ProcessEnv): Nod
 
 /** The oldest comes first. */
 export function listDetachedJobs(): readonly DetachedJob[] {
-  return listFiles(parent)
+  return listNames(parent)
     .filter((name) => /^d\d+$/.test(name))
     .toSorted((a, b) => Number(a.slice(1)) - Number(b.slice(1)))
     .flatMap((name) => readDetachedJob(name) ?? []);
@@ -86,7 +86,7 @@ export function listDetachedJobs(): readonly DetachedJob[] {
 /** Returns undefined if there is no such job here. */
 export function readDetachedJob(name: string): DetachedJob | undefined {
   const folder = `${parent}/${name}`;
-  const files = listFiles(folder);
+  const files = listNames(folder);
   const sign = files.find((file) => signs.test(file));
   if (sign === undefined) return undefined;
   const state = readState(folder, sign);
@@ -186,13 +186,5 @@ function openAlive(folder: string, sign: string): number | undefined {
     return openSync(`${folder}/${sign}`, constants.O_RDONLY | constants.O_NONBLOCK);
   } catch {
     return undefined;
-  }
-}
-
-function listFiles(folder: string): readonly string[] {
-  try {
-    return readdirSync(folder);
-  } catch {
-    return [];
   }
 }

@@ -74,7 +74,7 @@ async function awaitAnswer(name: string): Promise<void> {
 
 /** Starts one, unless one runs. It belongs on the machine where the jobs were submitted. */
 export function wakeScheduler(): void {
-  if (!isAtHome) return;
+  if (!isOnSubmitHost) return;
   // The shell replaces a scheduler that was killed.
   const line =
     'exec 2>>log 9>>lock; flock -n 9 && until "$@"; do sleep 1; [ -e lock -a -e "$1" ] || exit; done';
@@ -88,7 +88,7 @@ export function wakeScheduler(): void {
   closeSync(nothing);
 }
 
-export const isAtHome = basename(spool) === hostname();
+export const isOnSubmitHost = basename(spool) === hostname();
 export const ownProgram = [join(process.argv[1]!, '../../bin/dsh-slurm'), '--run'] as const;
 
 /** The jobs as they are now. After a restart of this machine, that takes a new scheduler. */

@@ -1,4 +1,4 @@
-/** Durations, as users write and read them. */
+/** Durations and counts, as users write and read them. */
 
 /** `40 s`, `12 min` or `3.5 h`. */
 export function formatSpan(ms: number): string {
@@ -29,4 +29,9 @@ export function parseDurationMs(text: string): number | undefined {
   if (!match) return undefined;
   const ms = Math.ceil(Number(match[1]) * unitMs[match[2] as 's']);
   return ms <= DURATION_MS_MAX ? ms : undefined;
+}
+
+/** `1 job`, `2 jobs`. */
+export function countText(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? '' : 's'}`;
 }

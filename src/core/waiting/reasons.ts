@@ -1,7 +1,7 @@
 /** Why a request waits, as users read it. */
 import type { Context } from '../daemon-state.ts';
 import { type Gpu, spareBytes } from '../gpus.ts';
-import { formatSpan } from '../text/quantity.ts';
+import { countText, formatSpan } from '../text/quantity.ts';
 import { sizedGpusOf } from './room.ts';
 import type { Need } from './ticket.ts';
 
@@ -11,7 +11,7 @@ const HOLDERS_MAX = 64;
 /** `2 GPUs of 40G`, `8G of a GPU`, `16 CPUs and 64G of memory`, or just `a CPU`. */
 export function describeNeed({ cpus, memoryBytes, gpus, gpuMemoryBytes, isPart }: Need): string {
   const of = gpuMemoryBytes > 0 ? ` of ${size(gpuMemoryBytes)}` : '';
-  const gpu = isPart ? `${size(gpuMemoryBytes)} of a GPU` : `${count(gpus, 'GPU')}${of}`;
+  const gpu = isPart ? `${size(gpuMemoryBytes)} of a GPU` : `${countText(gpus, 'GPU')}${of}`;
   const parts = [
     ...(gpus > 0 ? [gpu] : []),
     ...(cpus > 1 ? [`${cpus} CPUs`] : []),
@@ -22,7 +22,7 @@ export function describeNeed({ cpus, memoryBytes, gpus, gpuMemoryBytes, isPart }
 
 /** @param ahead how many requests of this node came first. */
 export function describeWait(need: Need, ahead: number, places: string): string {
-  const line = ahead === 0 ? '' : `, behind ${count(ahead, 'other request')} from this machine`;
+  const line = ahead === 0 ? '' : `, behind ${countText(ahead, 'other request')} from this machine`;
   return `${describeNeed(need)}${need.gpus === 0 ? '' : line}${places}`;
 }
 
@@ -57,7 +57,7 @@ export function listHolders(
     .filter(({ node }) => names.includes(node))
     .map(({ label, cpus, node, startedMs = nowMs }) => {
       const span = formatSpan(nowMs - startedMs);
-      return `${label.user} has had ${count(cpus, 'CPU')} of ${node} for ${span}: ${label.command}`;
+      return `${label.user} has had ${countText(cpus, 'CPU')} of ${node} for ${span}: ${label.command}`;
     });
   return [...shorten(jobs, HOLDERS_MAX), 'dshctl jobs --all adds the jobs of other machines'];
 }
@@ -82,8 +82,4 @@ function shorten(texts: readonly string[], most: number): readonly string[] {
 
 function size(bytes: number): string {
   return `${Number((bytes / 2 ** 30).toFixed(1))}G`;
-}
-
-function count(number: number, noun: string): string {
-  return `${number} ${noun}${number === 1 ? '' : 's'}`;
 }

@@ -36,7 +36,7 @@ export interface JobLabel {
   readonly user: string;
   /** The command line, or the part that its user wants to show; may be empty. */
   readonly command: string;
-  /** The process of its `dsh` on the daemon's host; if the command runs there, its own process. */
+  /** The process of its `dsh` on the daemon's host. That may have become the command. */
   readonly callerPid?: number;
   /** Its user's name for a detached job, such as `d3`. */
   readonly detached?: string;

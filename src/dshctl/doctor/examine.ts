@@ -7,7 +7,7 @@ import { connectDaemon } from '../../node/control-client.ts';
 import { openTunnels } from '../../node/open-tunnels.ts';
 import { exitStatuses, failure, type RemoteShell } from '../command.ts';
 import { forAll, type Host, parseAnswer, runOn } from '../host.ts';
-import { countText } from '../output.ts';
+import { countText } from '../../core/text/quantity.ts';
 import { ownRoot } from '../up/installation.ts';
 import { checks, type Examined, type Finding, findProblems } from './checks.ts';
 import { FACTS_MARK, type NodeFacts, type ProbeRequest, readRoot } from './facts.ts';

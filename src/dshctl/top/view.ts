@@ -3,7 +3,7 @@ import { formatTable, type TextColumn, cutText } from '../../core/text/text-tabl
 import type { NodeView } from '../../core/wire/control.ts';
 import { runningColumns } from '../jobs/table.ts';
 import { formatGpus, formatNodes, summarize } from '../node-table.ts';
-import { countText } from '../output.ts';
+import { countText } from '../../core/text/quantity.ts';
 import type { Screen } from '../screen.ts';
 import { listJobs, listNodes, type TopState } from './state.ts';
 

@@ -10,7 +10,8 @@ import {
   shellOptions,
 } from '../command.ts';
 import { expectSuccess, forAll, type Host } from '../host.ts';
-import { countText, print } from '../output.ts';
+import { countText } from '../../core/text/quantity.ts';
+import { print } from '../output.ts';
 import { findOwnName, listMembers, readOwnCluster, removeNodes } from './cluster.ts';
 import { runScript } from './scripts.ts';
 import { bringUp, describeResults } from './steps.ts';

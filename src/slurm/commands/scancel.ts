@@ -3,7 +3,7 @@ import { parseSignal } from '../../node/signals.ts';
 import { hasEnded, isLive, numberOf } from '../job.ts';
 import { selectRuns } from '../listing.ts';
 import { readOptions } from '../options.ts';
-import { ask, isAtHome, readCurrent } from '../requests.ts';
+import { ask, isOnSubmitHost, readCurrent } from '../requests.ts';
 import { interruptRun } from '../runs.ts';
 
 const options = {
@@ -32,7 +32,7 @@ export async function scancel(words: readonly string[]): Promise<number> {
     return await ask({ type: 'change', change, numbers: runs.map(numberOf).toReversed() });
   } catch (error) {
     // It may be this job that has filled the disk.
-    const live = runs.filter(({ run }) => isAtHome && change === 'cancel' && isLive(run));
+    const live = runs.filter(({ run }) => isOnSubmitHost && change === 'cancel' && isLive(run));
     for (const each of live) interruptRun(each);
     if (live.length < runs.length) throw error;
     return 0;

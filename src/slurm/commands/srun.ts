@@ -5,7 +5,7 @@ import { findDsh } from '../../node/detached.ts';
 import { findTree, readProcess } from '../../node/process-tree.ts';
 import { listRuns } from '../job.ts';
 import { type Given, readOptions } from '../options.ts';
-import { ask, isAtHome, ownProgram } from '../requests.ts';
+import { ask, isOnSubmitHost, ownProgram } from '../requests.ts';
 import { commonOptions, listDshOptions, NO_WHOLE_NODES, readResources } from '../resources.ts';
 import { readJob, readOwnJob } from '../spool.ts';
 import { awaitStatus, passSignals, runStep } from '../step.ts';
@@ -36,7 +36,7 @@ export async function srun(words: readonly string[]): Promise<number> {
 
 async function runJob(given: Given, words: readonly string[]): Promise<number> {
   if (given.has('exclusive')) throw new Error(`--exclusive: ${NO_WHOLE_NODES}`);
-  if (!isAtHome) throw new Error('a job can start another one only with sbatch');
+  if (!isOnSubmitHost) throw new Error('a job can start another one only with sbatch');
   const submission = { ...readSubmission(given), caller: readProcess(String(process.pid))[0] };
   const environment = variablesOfCall(submission.name, submission.resources);
   const ofDsh = [
