@@ -25,6 +25,7 @@ enum message_type {
 	/*
 	 * The number of an order, and what the node is to show, such as `node /data` (serve/serve.c). When its kernel
 	 * has taken all notifications until now, struct result comes back. With an empty text, nothing else happens.
+	 * `prune` evicts all names that no process uses. `unused` fails with EBUSY while a process uses the view.
 	 */
 	MESSAGE_SHOW,
 	/* With number 0, it comes once and unasked: the view of the files is ready. */
@@ -121,6 +122,9 @@ enum {
  * has made the file.
  */
 #define MADE_HANDLE (UINT64_C(1) << 63)
+
+/* The number of a MESSAGE_SHOW whose result nobody waits for. */
+#define UNANSWERED_ORDER UINT32_MAX
 
 /* Marks the numbers of requests that come from the mount of system directories. */
 #define OF_SYSTEM (UINT64_C(1) << 62)

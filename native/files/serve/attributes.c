@@ -33,9 +33,9 @@ static int set_owner(const struct file *file, const struct fuse_setattr_in *in)
 static int set_size(struct server *server, struct file *file, uint64_t size)
 {
 	int descriptor = borrow_writer(server, file);
-	int result = descriptor < 0 ? -1 : ftruncate(descriptor, (off_t)size);
-	return_writer(server, file, descriptor);
-	return result;
+	int error = descriptor < 0 || ftruncate(descriptor, (off_t)size) < 0 ? errno : 0;
+	errno = return_writer(server, file, descriptor, error);
+	return errno == 0 ? 0 : -1;
 }
 
 static struct timespec time_of(uint32_t valid, uint32_t given, uint32_t now, uint64_t seconds,

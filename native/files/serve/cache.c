@@ -3,8 +3,12 @@
 
 #include "server.h"
 
-/* Each takes half a kilobyte, together with its file. */
-enum { NAMES_MAX = 250 * 1000 };
+enum {
+	/* Beyond this, unused names are evicted. Each takes half a kilobyte, together with its file. */
+	NAMES_MAX = 250 * 1000,
+	/* Only a node that ignores evictions gets this far. It must not exhaust the caller's memory. */
+	NAMES_LIMIT = 4 * NAMES_MAX,
+};
 
 static void invalidate(struct server *server, int code, const void *body, size_t length,
                        const char *name)
@@ -82,27 +86,39 @@ void note_answer(struct server *server, struct file *file, const struct statx *s
 	file->is_cached = true;
 }
 
-bool limit_names(struct server *server)
+/* The kernel sends no FORGET for a name that is missing, so these are dropped here. */
+static void drop_missing_names(struct server *server)
 {
-	struct known *known = &server->known;
-	size_t place = 0, count = 0;
+	size_t place = 0;
 	struct file *directory;
-	if (known->entries.count < NAMES_MAX)
-		server->names_max = NAMES_MAX;
-	if (known->entries.count < server->names_max)
-		return true;
-	server->names_max += NAMES_MAX / 4;
-	while ((directory = map_each(&known->files, &place)) != NULL)
+	while ((directory = map_each(&server->known.files, &place)) != NULL)
 		for (struct entry *entry = directory->children, *next; entry != NULL; entry = next) {
 			next = entry->next;
-			/* Something may be mounted below a directory. */
-			bool is_directory = entry->file != NULL && S_ISDIR(entry->file->cached.stx_mode);
-			count += 1;
-			if (is_directory || count % 4 != 0)
+			if (entry->file != NULL)
 				continue;
 			invalidate_name(server, directory, entry->name);
-			if (entry->file == NULL)
-				known_unname(known, entry);
+			known_unname(&server->known, entry);
 		}
-	return server->names_max < 2 * NAMES_MAX;
+}
+
+/*
+ * Only the node's kernel knows which names are unused. Invalidating one that is in use would detach the mounts on it
+ * and break getcwd(3) below it.
+ */
+void limit_names(struct server *server)
+{
+	size_t count = server->known.entries.count;
+	if (count < NAMES_MAX)
+		server->names_max = NAMES_MAX;
+	if (count < server->names_max)
+		return;
+	/* FORGETs take a while to arrive, and names in use stay. */
+	server->names_max = count + NAMES_MAX / 4;
+	drop_missing_names(server);
+	wire_send(&server->wire, MESSAGE_SHOW, &(uint32_t){UNANSWERED_ORDER}, sizeof(uint32_t), "prune", sizeof "prune");
+}
+
+bool has_room_for_name(const struct server *server)
+{
+	return server->known.entries.count < NAMES_LIMIT;
 }

@@ -41,12 +41,10 @@ static void compare_change(struct server *server, struct file *file, const struc
 }
 
 /* If it was closed, it stays so: its file system may be about to be unmounted. */
-static void leave(struct file *file, bool was_open)
+static void leave(struct server *server, struct file *file, bool was_open)
 {
-	if (was_open || file->descriptor < 0)
-		return;
-	close(file->descriptor);
-	file->descriptor = -1;
+	if (!was_open)
+		known_close(&server->known, &file->descriptor);
 }
 
 static void look_at_file(struct server *server, struct file *file, uint32_t kinds)
@@ -55,7 +53,7 @@ static void look_at_file(struct server *server, struct file *file, uint32_t kind
 	bool was_open = file->descriptor >= 0;
 	if (open_known(server, file) == 0 && read_status(file->descriptor, "", &now) == 0)
 		compare_change(server, file, &now, kinds);
-	leave(file, was_open);
+	leave(server, file, was_open);
 }
 
 bool has_name(const struct file *file)
@@ -119,6 +117,9 @@ static void look_at_names(struct server *server, struct file *directory, bool is
 	struct entry *entry = directory->children;
 	for (struct entry *next; entry != NULL; entry = next) {
 		next = entry->next;
+		/* Each name may open another file, which could evict the directory. */
+		if (open_known(server, directory) != 0)
+			return;
 		if (!is_of_mounts || is_other_directory(directory, entry))
 			look_at_name(server, directory, entry->name, IN_CLOSE_WRITE);
 	}
@@ -130,11 +131,10 @@ static void look_at_all(struct server *server, bool is_of_mounts)
 	struct file *directory;
 	while ((directory = map_each(&server->known.watches, &place)) != NULL) {
 		bool was_open = directory->descriptor >= 0;
-		if (open_known(server, directory) == 0)
-			look_at_names(server, directory, is_of_mounts);
+		look_at_names(server, directory, is_of_mounts);
 		if (!is_of_mounts)
 			look_at_file(server, directory, 0);
-		leave(directory, was_open);
+		leave(server, directory, was_open);
 	}
 }
 
@@ -170,7 +170,7 @@ static void handle_notice(struct server *server, const struct inotify_event *not
 	                  notice->mask & (IN_CREATE | IN_DELETE | IN_MOVED_FROM | IN_MOVED_TO);
 	if (is_changed && file->is_cached)
 		look_at_file(server, file, notice->mask);
-	leave(file, was_open);
+	leave(server, file, was_open);
 }
 
 void handle_changes(struct server *server)

@@ -1,10 +1,6 @@
 /* Requests about open files and what they contain. */
-#include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <limits.h>
-#include <stdio.h>
-#include <string.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
@@ -34,11 +30,14 @@ static int answer_made(struct server *server, struct request *request, const cha
 		known_forget(&server->known, file, 1);
 		file = NULL;
 	}
-	if (file == NULL || file->writer >= 0)
+	uint64_t handle = MADE_HANDLE | request->head->unique;
+	if (file == NULL || file->writer >= 0) {
 		close(descriptor);
-	else
+	} else {
 		/* Its mode may forbid to open it again. */
-		file->writer = descriptor;
+		known_keep(&server->known, &file->writer, descriptor);
+		file->writer_handle = handle;
+	}
 	if (file != NULL) {
 		file->is_made = true;
 		file->closed_turn = server->turn;
@@ -47,10 +46,7 @@ static int answer_made(struct server *server, struct request *request, const cha
 		/* The kernel asks for the size again and again while the file is written. */
 		send_attributes(server, file);
 	}
-	out->open = (struct fuse_open_out){
-		.fh = MADE_HANDLE | request->head->unique,
-		.open_flags = FOPEN_KEEP_CACHE,
-	};
+	out->open = (struct fuse_open_out){.fh = handle, .open_flags = FOPEN_KEEP_CACHE};
 	return error;
 }
 
@@ -125,23 +121,6 @@ int do_seek(struct server *server, struct request *request)
 	return error;
 }
 
-/*
- * Keeps the error for the close that follows. Programs may ignore that, so the agent is told as well:
- * number 0, and a line of text.
- */
-static void note_loss(struct server *server, struct file *file, int error)
-{
-	char path[PATH_MAX];
-	file->error = error;
-	if (open_known(server, file) != 0 || !path_of(file, path))
-		strcpy(path, "a file");
-	/* It is for a terminal. */
-	for (char *at = path; *at != '\0'; at += 1)
-		if (iscntrl((unsigned char)*at))
-			*at = '?';
-	dprintf(STDOUT_FILENO, "0 %s could not be written here: %s\n", path, strerror(error));
-}
-
 static int write_all(int descriptor, const struct request *request, const struct fuse_write_in *in)
 {
 	/* The file server did not answer (mounts.c). */
@@ -167,15 +146,17 @@ int do_write(struct server *server, struct request *request)
 	/* While a descriptor is open for writing, nobody here can run the file. So what the kernel writes
 	 * back later, when the writer may have closed it, gets one for itself. */
 	bool is_written_back = (in->write_flags & FUSE_WRITE_CACHE) != 0;
+	open_known(server, file);
+	switch_writer(server, file, in->fh);
 	int descriptor = borrow_writer(server, file);
 	int error = descriptor < 0 ? errno : write_all(descriptor, request, in);
 	if (is_written_back)
-		return_writer(server, file, descriptor);
-	else
-		file->writer = descriptor;
+		error = return_writer(server, file, descriptor, error);
+	else if (descriptor != file->writer)
+		known_keep(&server->known, &file->writer, descriptor);
 	refresh_written(server, file);
 	if (error != 0)
-		note_loss(server, file, error);
+		record_write_error(server, file, in->fh, error);
 	else if (in->flags & O_APPEND && file->cached.stx_size != in->offset + in->size)
 		/* Another process has appended to it, so the node's kernel expects the bytes at another place. */
 		invalidate_file(server, file);
@@ -190,19 +171,14 @@ int do_flush(struct server *server, struct request *request)
 {
 	const struct fuse_flush_in *in = request->in;
 	struct file *file = request->file;
-	int error = file->error;
-	file->error = 0;
+	open_known(server, file);
+	/* Before the locks, so that the next holder finds the data on a file server. */
+	close_writer(server, file);
 	drop_locks(server, file->nodeid, in->lock_owner);
-	/* A file server may report only now that there was no room. */
-	if (file->writer >= 0 && close_written(server, file, file->writer) < 0) {
-		error = errno;
-		note_loss(server, file, error);
-	}
-	file->writer = -1;
 	compare_own(server, file, 0);
 	/* At once, so that somebody else's close hardly comes between. */
 	handle_changes(server);
-	return error;
+	return write_error_of(server, in->fh);
 }
 
 int do_allocate(struct server *server, struct request *request)
@@ -211,8 +187,7 @@ int do_allocate(struct server *server, struct request *request)
 	int descriptor = borrow_writer(server, request->file);
 	bool is_done = descriptor >= 0 && fallocate(descriptor, (int)in->mode, (off_t)in->offset,
 	                                            (off_t)in->length) == 0;
-	int error = is_done ? 0 : errno;
-	return_writer(server, request->file, descriptor);
+	int error = return_writer(server, request->file, descriptor, is_done ? 0 : errno);
 	refresh(server, request->file);
 	return error;
 }

@@ -25,8 +25,8 @@ static const struct operation {
 	[FUSE_READ] = {do_read, sizeof(struct fuse_read_in)},
 	[FUSE_WRITE] = {do_write, sizeof(struct fuse_write_in)},
 	[FUSE_STATFS] = {do_file_system, 0},
-	[FUSE_FSYNC] = {do_sync, 0},
-	[FUSE_FSYNCDIR] = {do_sync, 0},
+	[FUSE_FSYNC] = {do_sync, sizeof(struct fuse_fsync_in)},
+	[FUSE_FSYNCDIR] = {do_sync, sizeof(struct fuse_fsync_in)},
 	[FUSE_FLUSH] = {do_flush, sizeof(struct fuse_flush_in)},
 	[FUSE_READDIR] = {do_list, sizeof(struct fuse_read_in)},
 	[FUSE_READDIRPLUS] = {do_list, sizeof(struct fuse_read_in)},
@@ -94,8 +94,7 @@ bool on_request(struct server *server, const uint8_t *bytes, size_t length)
 	/* So that a change by somebody else is not taken for one that this request makes. */
 	handle_changes(server);
 	make_room(server);
-	if (!limit_names(server))
-		return false;
+	limit_names(server);
 	server->is_of_system = (head->unique & OF_SYSTEM) != 0;
 	struct operation operation = {0};
 	if (head->opcode < sizeof operations / sizeof operations[0])

@@ -83,12 +83,10 @@ static void free_file(struct known *known, struct file *file)
 		map_put(&known->watches, (uint64_t)file->watch, NULL);
 		inotify_rm_watch(known->notices, file->watch);
 	}
-	if (file->descriptor >= 0)
-		close(file->descriptor);
-	if (file->writer >= 0)
-		close(file->writer);
-	free(file->listing.all);
-	buffer_free(&file->listing.names);
+	known_unlist(known, file);
+	known_close(known, &file->descriptor);
+	known_close(known, &file->writer);
+	snapshot_free(&file->listing);
 	map_put(&known->files, file->nodeid, NULL);
 	free(file);
 }
@@ -98,6 +96,41 @@ void known_forget(struct known *known, struct file *file, uint64_t nlookup)
 	file->nlookup -= nlookup < file->nlookup ? nlookup : file->nlookup;
 	if (file->nlookup == 0)
 		free_file(known, file);
+}
+
+void known_keep(struct known *known, int *field, int descriptor)
+{
+	*field = descriptor;
+	known->descriptor_count += 1;
+}
+
+int known_close(struct known *known, int *field)
+{
+	int descriptor = *field;
+	if (descriptor < 0)
+		return 0;
+	*field = -1;
+	known->descriptor_count -= 1;
+	return close(descriptor);
+}
+
+void known_touch(struct known *known, struct file *file)
+{
+	known_unlist(known, file);
+	file->less_recent = known->most_recent;
+	*(known->most_recent == NULL ? &known->least_recent : &known->most_recent->more_recent) = file;
+	known->most_recent = file;
+	known->listed_count += 1;
+}
+
+void known_unlist(struct known *known, struct file *file)
+{
+	if (file->less_recent == NULL && known->least_recent != file)
+		return;
+	*(file->less_recent == NULL ? &known->least_recent : &file->less_recent->more_recent) = file->more_recent;
+	*(file->more_recent == NULL ? &known->most_recent : &file->more_recent->less_recent) = file->less_recent;
+	file->less_recent = file->more_recent = NULL;
+	known->listed_count -= 1;
 }
 
 static uint64_t hash_of(const struct file *directory, const char *name)

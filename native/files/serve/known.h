@@ -10,8 +10,8 @@
 #include <stdint.h>
 #include <sys/stat.h>
 
-#include "buffer.h"
 #include "map.h"
+#include "snapshot.h"
 
 /* A name in a directory, as it was looked up. */
 struct entry {
@@ -28,16 +28,6 @@ struct entry {
 	char name[];
 };
 
-struct listing {
-	struct listed {
-		uint64_t inode;
-		uint32_t type;
-		uint32_t name;
-	} *all;
-	struct buffer names;
-	size_t count;
-};
-
 struct file {
 	/* Both as in <linux/fuse.h>. */
 	uint64_t nodeid;
@@ -52,18 +42,21 @@ struct file {
 	bool is_cached;
 	/* Other files with the same inode number, on other file systems. */
 	struct file *same_inode;
-	/* O_PATH. -1: not open yet. */
+	/* Neighbours in the list of open files (struct known). */
+	struct file *less_recent;
+	struct file *more_recent;
+	/* O_PATH. -1: not open. */
 	int descriptor;
 	/* Open for writing, from the first write until the writer closes the file; or -1. */
 	int writer;
+	/* The node's handle whose writes went through `writer` last. */
+	uint64_t writer_handle;
 	/* Of inotify(7), or -1. */
 	int watch;
 	/* When the node itself has changed it last (struct server). */
 	uint64_t own_turn;
 	/* When this side has closed it last after writing. */
 	uint64_t closed_turn;
-	/* An error of a write, for the close that follows. */
-	int error;
 	/* The node has made it. */
 	bool is_made;
 	/* It is `.ssh`, or below that: nothing may be changed, and of `.ssh` not all is shown (shown.c). */
@@ -76,7 +69,7 @@ struct file {
 	/* How many files were sent after the last one that was read, and the nodeid of the one behind (read-ahead.c). */
 	unsigned ahead;
 	uint64_t next_read;
-	struct listing listing;
+	struct snapshot listing;
 };
 
 struct known {
@@ -87,6 +80,12 @@ struct known {
 	/* By a hash of directory and name. */
 	struct map entries;
 	uint64_t last_nodeid;
+	/* Files that may be closed to free descriptors, by last use. */
+	struct file *least_recent;
+	struct file *most_recent;
+	size_t listed_count;
+	/* How many `descriptor` and `writer` fields are open. */
+	size_t descriptor_count;
 	/* Of inotify(7). */
 	int notices;
 };
@@ -101,6 +100,15 @@ void known_identify(struct known *known, struct file *file, const struct statx *
 void known_drop_identity(struct known *known, struct file *file);
 /* The kernel has forgotten the file so many times; frees it if that were all. */
 void known_forget(struct known *known, struct file *file, uint64_t nlookup);
+
+/* Stores a descriptor in `field`, the closed `descriptor` or `writer` of a file, and counts it. */
+void known_keep(struct known *known, int *field, int descriptor);
+/* Closes such a field, if it is open. Returns the result of close(2). */
+int known_close(struct known *known, int *field);
+/* Moves the file to the most recent end of the list of open files. */
+void known_touch(struct known *known, struct file *file);
+/* Removes the file from that list, if it is there. */
+void known_unlist(struct known *known, struct file *file);
 
 struct entry *known_entry(const struct known *known, const struct file *directory, const char *name);
 /* The name means this file now; NULL: there is none. */

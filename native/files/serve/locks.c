@@ -65,6 +65,7 @@ static int hold(struct server *server, struct file *file, const struct fuse_lk_i
 		.handle = in->fh,
 		.descriptor = descriptor,
 	};
+	server->locks.holder_count += 1;
 	return descriptor;
 }
 
@@ -135,19 +136,20 @@ int do_find_lock(struct server *server, struct request *request)
 	return 0;
 }
 
-static void drop(struct lock_holder **place)
+static void drop(struct locks *locks, struct lock_holder **place)
 {
 	struct lock_holder *holder = *place;
 	*place = holder->next;
 	close(holder->descriptor);
 	free(holder);
+	locks->holder_count -= 1;
 }
 
 void drop_locks(struct server *server, uint64_t nodeid, uint64_t owner)
 {
 	struct lock_holder **place = find_holder(&server->locks, nodeid, owner);
 	if (*place != NULL)
-		drop(place);
+		drop(&server->locks, place);
 }
 
 /* If a file was open for reading only, nothing else tells that a process has closed it. */
@@ -156,7 +158,7 @@ static void drop_locks_by(struct locks *locks, uint64_t handle)
 	struct lock_holder **place = &locks->holders;
 	while (*place != NULL)
 		if ((*place)->handle == handle)
-			drop(place);
+			drop(locks, place);
 		else
 			place = &(*place)->next;
 }
@@ -166,6 +168,7 @@ int do_release(struct server *server, struct request *request)
 	const struct fuse_release_in *in = request->in;
 	drop_locks(server, request->file->nodeid, in->lock_owner);
 	drop_locks_by(&server->locks, in->fh);
+	clear_write_error(server, in->fh);
 	return 0;
 }
 

@@ -44,6 +44,8 @@ int look_up(struct server *server, struct file *directory, const char *name,
 	struct statx status;
 	if (is_mount(server, directory, name))
 		return EAGAIN;
+	if (!has_room_for_name(server) && known_entry(&server->known, directory, name) == NULL)
+		return ENOMEM;
 	/* Watch first: what changes after that is reported. */
 	bool is_watched = watch_file(server, directory);
 	int error = read_status(directory->descriptor, name, &status);
@@ -143,7 +145,8 @@ static int look_up_root(struct server *server, struct file *root, struct fuse_en
 int do_lookup(struct server *server, struct request *request)
 {
 	const char *name;
-	if (server->is_child && request->file->names == NULL && memcmp(request->rest, ".", 2) == 0)
+	if (server->is_child && request->file->names == NULL && request->rest_length == 2 &&
+	    memcmp(request->rest, ".", 2) == 0)
 		return look_up_root(server, request->file, answer_with(request, sizeof(struct fuse_entry_out)));
 	int error = read_name(server, request, request->file, false, &name);
 	if (error != 0)

@@ -30,6 +30,9 @@ struct mount {
 	bool is_there;
 	char *path;
 	uint64_t number;
+	/* A lookup has led the node to its root. Until then, its nodeids are guesses. */
+	bool is_looked_up;
+	bool is_automounter;
 	/* 0: nobody has used the files yet. */
 	pid_t child;
 	struct wire wire;
@@ -49,7 +52,7 @@ static void unescape(char *text)
 	*to = '\0';
 }
 
-static void note_mount(struct server *server, unsigned id, const char *path)
+static void note_mount(struct server *server, unsigned id, const char *path, bool is_automounter)
 {
 	unsigned count = 0;
 	struct mount *mount = server->mounts;
@@ -66,6 +69,7 @@ static void note_mount(struct server *server, unsigned id, const char *path)
 		forget_path(server, path);
 	}
 	mount->is_there = true;
+	mount->is_automounter = is_automounter;
 }
 
 void mounts_read(struct server *server)
@@ -78,13 +82,13 @@ void mounts_read(struct server *server)
 		each->is_there = false;
 	while (table != NULL && fgets(line, sizeof line, table) != NULL) {
 		/* An automounter waits for file servers, too. The files of a view of dsh hang only together. */
-		bool may_hang = mount_kind_in(line) != MOUNT_LOCAL || strstr(line, " - fuse ") != NULL ||
-		                strstr(line, " - autofs ") != NULL;
+		bool is_automounter = strstr(line, " - autofs ") != NULL;
+		bool may_hang = mount_kind_in(line) != MOUNT_LOCAL || is_automounter;
 		if (!may_hang || strstr(line, " - fuse.dsh ") != NULL ||
 		    sscanf(line, "%u %*u %*s %*s %4095s", &id, path) != 2)
 			continue;
 		unescape(path);
-		note_mount(server, id, path);
+		note_mount(server, id, path, is_automounter);
 	}
 	if (table != NULL)
 		fclose(table);
@@ -111,8 +115,10 @@ static struct mount *mount_at(struct server *server, struct file *directory, con
 	const struct mount *each = server->mounts;
 	while (each != NULL && strcmp(strrchr(each->path, '/') + 1, name) != 0)
 		each = each->next;
-	bool may_be_there = each != NULL && directory != NULL && open_known(server, directory) == 0 &&
-	                    check_use(&server->shown, directory, S_IXOTH) == 0;
+	/* A child would not know the rules for `.ssh`, so this process serves what is mounted there. */
+	bool may_be_there = each != NULL && directory != NULL && !directory->is_ssh && !directory->is_below_ssh &&
+	                    open_known(server, directory) == 0 && check_use(&server->shown, directory, S_IXOTH) == 0 &&
+	                    !is_secret(&server->shown, directory, name);
 	return may_be_there && path_of(directory, path) ? find(server, path, name) : NULL;
 }
 
@@ -126,11 +132,12 @@ static struct mount *mount_of(struct server *server, const struct fuse_in_header
                               bool *is_root)
 {
 	struct mount *mount = server->mounts, *below = NULL;
-	while (mount != NULL && mount->number != head->nodeid >> FILES_BITS)
+	while (mount != NULL && (mount->number != head->nodeid >> FILES_BITS || !mount->is_looked_up))
 		mount = mount->next;
 	if (name != NULL && mount == NULL)
 		below = mount_at(server, known_file(&server->known, head->nodeid), name);
-	else if (name != NULL && head->nodeid == root_of(mount))
+	/* Only the outer child can tell whether root's nodes may enter its top directory (check_use). */
+	else if (name != NULL && head->nodeid == root_of(mount) && (getuid() != 0 || mount->is_automounter))
 		below = find(server, mount->path, name);
 	*is_root = below != NULL;
 	return *is_root ? below : mount;
@@ -148,6 +155,7 @@ bool mounts_pass(struct server *server, const struct fuse_in_header *head, const
 	struct mount *mount = mount_of(server, head, has_name ? body : NULL, &is_root);
 	struct fuse_in_header passed = *head;
 	if (is_root) {
+		mount->is_looked_up = true;
 		passed.nodeid = root_of(mount);
 		passed.len = sizeof passed + sizeof ".";
 		body = ".";
@@ -182,8 +190,13 @@ static void become_child(struct server *server, const struct mount *mount, int s
 	server->locks = (struct locks){0};
 	server->mounts = NULL;
 	server->known = (struct known){.last_nodeid = mount->number << FILES_BITS};
+	server->sync_count = 0;
 	server->is_child = true;
-	open_root(server, mount->path);
+	/* The node may have moved the mount point, and put a symbolic link to a protected directory in its place. */
+	char path[PATH_MAX];
+	struct file *root = open_root(server, mount->path) ? known_file(&server->known, root_of(mount)) : NULL;
+	if (root != NULL && (!path_of(root, path) || strcmp(path, mount->path) != 0))
+		known_forget(&server->known, root, root->nlookup);
 }
 
 bool mounts_start(struct server *server)

@@ -11,12 +11,6 @@
 
 #include "server.h"
 
-enum {
-	RELEASED_AT_ONCE = 1000,
-	/* For one request. */
-	DESCRIPTORS_FREE = 16,
-};
-
 const char *link_of(const struct file *file, char link[64])
 {
 	snprintf(link, 64, "/proc/self/fd/%d", file->descriptor);
@@ -60,55 +54,8 @@ bool open_root(struct server *server, const char *path)
 	server->is_automounter = fstatfs(descriptor, &file_system) == 0 && file_system.f_type == AUTOFS_SUPER_MAGIC;
 	struct file *root = known_add(&server->known, &status);
 	root->nlookup = 1;
-	root->descriptor = descriptor;
+	known_keep(&server->known, &root->descriptor, descriptor);
 	return true;
-}
-
-/* Their names lead to them again, from the root, which stays open. */
-static int release(struct server *server, int most, bool with_directories)
-{
-	size_t place = 0;
-	int released = 0;
-	struct file *file;
-	while (released < most && (file = map_each(&server->known.files, &place)) != NULL) {
-		if (file->descriptor < 0 || file->names == NULL ||
-		    (S_ISDIR(file->cached.stx_mode) && !with_directories))
-			continue;
-		close(file->descriptor);
-		file->descriptor = -1;
-		released += 1;
-	}
-	return released;
-}
-
-static bool is_on(const struct file *file, const struct statx *other)
-{
-	return file->cached.stx_dev_major == other->stx_dev_major &&
-	       file->cached.stx_dev_minor == other->stx_dev_minor &&
-	       file->cached.stx_mnt_id == other->stx_mnt_id;
-}
-
-void release_mounts(struct server *server)
-{
-	size_t place = 0;
-	struct file *file;
-	const struct file *root = known_file(&server->known, FUSE_ROOT_ID);
-	while (root != NULL && (file = map_each(&server->known.files, &place)) != NULL)
-		if (file->descriptor >= 0 && file->names != NULL && !is_on(file, &root->cached) &&
-		    !is_on(file, &server->home)) {
-			close(file->descriptor);
-			file->descriptor = -1;
-		}
-}
-
-void make_room(struct server *server)
-{
-	/* The lowest number that is free. */
-	int next = dup(STDIN_FILENO);
-	close(next);
-	if ((next < 0 || next > server->descriptors_max - DESCRIPTORS_FREE) &&
-	    release(server, RELEASED_AT_ONCE, false) == 0)
-		release(server, INT_MAX, true);
 }
 
 /* Opens it from the nearest directory that is open. */
@@ -138,11 +85,11 @@ static int open_by_names(const struct file *file)
 int open_known(struct server *server, struct file *file)
 {
 	struct statx status;
+	known_touch(&server->known, file);
 	if (file->descriptor >= 0)
 		return 0;
+	make_room(server);
 	int descriptor = open_by_names(file);
-	if (descriptor < 0 && errno == EMFILE && release(server, RELEASED_AT_ONCE, false) > 0)
-		descriptor = open_by_names(file);
 	if (descriptor < 0)
 		return errno == ENOENT || errno == ENOTDIR ? ESTALE : errno;
 	int error = read_status(descriptor, "", &status);
@@ -152,7 +99,7 @@ int open_known(struct server *server, struct file *file)
 		close(descriptor);
 		return error;
 	}
-	file->descriptor = descriptor;
+	known_keep(&server->known, &file->descriptor, descriptor);
 	return 0;
 }
 
@@ -214,21 +161,15 @@ int open_contents(struct server *server, struct file *file, int flags)
 	return descriptor < 0 && errno == EACCES && was_allowed ? open_against_mode(link, flags) : descriptor;
 }
 
-int close_written(struct server *server, struct file *file, int descriptor)
-{
-	file->closed_turn = server->turn;
-	return close(descriptor);
-}
-
 int borrow_writer(struct server *server, struct file *file)
 {
 	return file->writer >= 0 ? file->writer : open_contents(server, file, O_WRONLY);
 }
 
-void return_writer(struct server *server, struct file *file, int descriptor)
+int return_writer(struct server *server, struct file *file, int descriptor, int error)
 {
-	int error = errno;
-	if (descriptor >= 0 && descriptor != file->writer)
-		close_written(server, file, descriptor);
-	errno = error;
+	if (descriptor < 0 || descriptor == file->writer)
+		return error;
+	file->closed_turn = server->turn;
+	return close(descriptor) < 0 && error == 0 ? errno : error;
 }

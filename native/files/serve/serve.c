@@ -10,6 +10,7 @@
  *   NUMBER own PATH              a command works there (struct shown)
  *   NUMBER leave PATH            it has ended
  *   NUMBER settle                the answer comes when the node knows of all changes here until now
+ *   NUMBER show unused           fails with EBUSY while a process on the node uses the view
  *   NUMBER release               no command uses the files now: file systems may be unmounted
  *
  * The answer is the number, and what went wrong, if anything did. The first line is 0 and the process
@@ -23,7 +24,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/resource.h>
 #include <unistd.h>
 
 #include "clock.h"
@@ -84,10 +84,13 @@ static void own(struct server *server, uint32_t number, const char *path)
 	char order[LINE_BYTES_MAX];
 	/* There, the node uses a mount that is only for reading. */
 	snprintf(order, sizeof order, "caller %s", path);
-	if (is_in_system(path))
-		show(server, number, order);
-	else
+	if (!is_in_system(path)) {
 		reply(number, "");
+		return;
+	}
+	/* The directory may just have been replaced, and then the node must mount the new one. */
+	handle_changes(server);
+	show(server, number, order);
 }
 
 /* Usually nothing has changed, and the node need not be asked. */
@@ -158,6 +161,8 @@ static bool on_shown(struct session *session, const struct result *result)
 {
 	const char *text = result->error == 0 ? "" : strerror((int)result->error);
 	char process[16];
+	if (result->number == UNANSWERED_ORDER)
+		return true;
 	snprintf(process, sizeof process, "%u", session->process);
 	if (result->number == 0 && result->error != 0)
 		complain("cannot show your files there: %s", text);
@@ -258,22 +263,12 @@ static bool take_turn(struct session *session)
 	return wire_flush(wire);
 }
 
-/* Returns the new limit. */
-static int raise_limit(void)
-{
-	struct rlimit files = {0};
-	getrlimit(RLIMIT_NOFILE, &files);
-	files.rlim_cur = files.rlim_max;
-	setrlimit(RLIMIT_NOFILE, &files);
-	return files.rlim_max < INT_MAX ? (int)files.rlim_max : INT_MAX;
-}
-
 int serve(char *const words[])
 {
 	struct session session = {0};
 	struct server *server = &session.server;
 	server->turn = 1;
-	server->descriptors_max = raise_limit();
+	server->descriptors_max = raise_descriptor_limit();
 	umask(0);
 	signal(SIGPIPE, SIG_IGN);
 	int shell = start_shell(words + 1);

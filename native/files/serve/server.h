@@ -15,6 +15,7 @@
 /* Locks that commands at the node take. The kernel here holds them, so they also keep out everybody else. */
 struct locks {
 	struct lock_holder *holders;
+	size_t holder_count;
 	/* In the order in which they asked. */
 	struct lock_waiter *waiters;
 };
@@ -25,6 +26,8 @@ struct server {
 	struct shown shown;
 	struct place *places;
 	struct locks locks;
+	/* By handle: the first error of a write (write-errors.c). */
+	struct map write_errors;
 	/* So does the node's kernel, not only the caller. */
 	bool knows_everybody;
 	/* The request comes from the mount of system directories. */
@@ -88,8 +91,10 @@ void report_replaced(struct server *server, const struct file *file);
 void compare_with_cached(struct server *server, struct file *file, const struct statx *now);
 /* Call it with the status that an answer has. */
 void note_answer(struct server *server, struct file *file, const struct statx *status);
-/* Tells the node's kernel to forget names if it knows too many. False: it does not. */
-bool limit_names(struct server *server);
+/* Has the node evict its unused names if it knows too many. */
+void limit_names(struct server *server);
+/* False: the node has ignored evictions, and gets no new names. */
+bool has_room_for_name(const struct server *server);
 /*
  * own-changes.c: the node's kernel has changed this file itself. `note_own_change`: the answer has the new attributes.
  * `refresh`: the kernel has dropped its own, and will ask. `refresh_written`: the same, and more will be written.
@@ -128,24 +133,38 @@ bool is_reported(const struct file *file, const struct statx *status);
 
 /* opening.c. All known files are below that path. Returns false and errno if it fails. */
 bool open_root(struct server *server, const char *path);
-/* Opens a known file (O_PATH), if it is still what it was. Returns 0 or the error. */
+/*
+ * Opens a known file (O_PATH), if it is still what it was. Returns 0 or the error. This may close files that were not
+ * opened recently, so a loop over many files must reopen its directory each time.
+ */
 int open_known(struct server *server, struct file *file);
 /* The same for a directory in which something is looked for. Automounters mount only then, and it becomes what they mount. */
 int enter_directory(struct server *server, struct file *directory);
 /* Returns a descriptor, or -1 and errno. */
 int open_contents(struct server *server, struct file *file, int flags);
-/* Every close of a file for writing is reported, and somebody else's must not be taken for it. */
-int close_written(struct server *server, struct file *file, int descriptor);
 /* Returns the file's own writer, or one that return_writer closes; or -1 and errno. */
 int borrow_writer(struct server *server, struct file *file);
-void return_writer(struct server *server, struct file *file, int descriptor);
-/* Known files stay open. Call this before each request, which needs descriptors of its own. */
-void make_room(struct server *server);
-/* Closes files, so that their file systems can be unmounted, except for those of the root and the home directory. */
-void release_mounts(struct server *server);
+/* Returns `error`, the result of the work on the descriptor, or else the error of closing it. */
+int return_writer(struct server *server, struct file *file, int descriptor, int error);
 /* The path that leads to the open file itself. */
 const char *link_of(const struct file *file, char link[64]);
 int read_status(int directory, const char *name, struct statx *status);
+
+/* descriptor-cache.c: raises the soft limit to the hard one, and returns it. */
+int raise_descriptor_limit(void);
+/* Closes the least recently used files until a request has enough descriptors. */
+void make_room(struct server *server);
+/* Closes files, so that their file systems can be unmounted, except for those of the root and the home directory. */
+void release_mounts(struct server *server);
+
+/* write-errors.c: the first error of a write through the node's handle, or 0. */
+int write_error_of(const struct server *server, uint64_t handle);
+void clear_write_error(struct server *server, uint64_t handle);
+void record_write_error(struct server *server, struct file *file, uint64_t handle, int error);
+/* Closes the file's writer, if it is open. An error goes to the handle that wrote last. */
+void close_writer(struct server *server, struct file *file);
+/* Call it before a handle uses the file's writer, so that the handle does not get the delayed error of another one. */
+void switch_writer(struct server *server, struct file *file, uint64_t handle);
 
 /* lookup.c: a file was opened at the node, and its content was there. */
 void note_opened(struct file *file);

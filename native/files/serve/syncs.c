@@ -29,9 +29,14 @@ static void *work(void *argument)
 int do_sync(struct server *server, struct request *request)
 {
 	pthread_t thread;
+	const struct fuse_fsync_in *in = request->in;
 	struct file *file = request->file;
-	if (file->error != 0 || !S_ISREG(file->cached.stx_mode))
-		return file->error;
+	if (!S_ISREG(file->cached.stx_mode))
+		return 0;
+	switch_writer(server, file, in->fh);
+	int error = write_error_of(server, in->fh);
+	if (error != 0)
+		return error;
 	int descriptor = file->writer >= 0 ? fcntl(file->writer, F_DUPFD_CLOEXEC, 0) : open_contents(server, file, O_RDONLY);
 	if (descriptor < 0)
 		return errno;
