@@ -39,16 +39,15 @@ static void answer_init(const struct node *node, const struct fuse_in_header *he
 static bool is_plain_flush(const struct node *node, const struct fuse_in_header *head)
 {
 	const struct fuse_flush_in *in = (const void *)(head + 1);
-	return (in->fh & MADE_HANDLE) == 0 && map_get(&node->changed, head->nodeid) == NULL;
+	return (in->fh & MADE_HANDLE) == 0 && map_get(&node->changed, head->nodeid) == NULL &&
+	       !handles_has_changed(&node->handles, in->fh);
 }
 
-/* Forgets the handle. Returns whether locks were taken by it, which the caller's machine must release. */
+/* Forgets the handle. Returns whether the caller's machine must hear of that. */
 static bool finish_handle(struct node *node, const struct fuse_in_header *head)
 {
 	const struct fuse_release_in *in = (const void *)(head + 1);
-	bool has_locked = map_get(&node->lockers, in->fh) != NULL;
-	map_put(&node->lockers, in->fh, NULL);
-	return has_locked || (in->release_flags & FUSE_RELEASE_FLOCK_UNLOCK) != 0;
+	return handles_release(&node->handles, in->fh) || (in->release_flags & FUSE_RELEASE_FLOCK_UNLOCK) != 0;
 }
 
 static void open_file(struct node *node, const struct fuse_in_header *head)
@@ -74,8 +73,14 @@ static void open_file(struct node *node, const struct fuse_in_header *head)
 		.fh = head->unique,
 		.open_flags = FOPEN_KEEP_CACHE | (may_write ? 0 : FOPEN_NOFLUSH),
 	};
-	if (prefetched_give(&node->prefetched, head->nodeid, node->caller))
+	if (prefetched_give(&node->prefetched, head->nodeid, node->devices.caller))
 		wire_send(&node->wire, MESSAGE_OPENED, &head->nodeid, sizeof head->nodeid, NULL, 0);
+	answer_kernel(node, head, 0, &opened, sizeof opened);
+}
+
+static void open_directory(struct node *node, const struct fuse_in_header *head)
+{
+	struct fuse_open_out opened = handles_open_directory(&node->handles, head->nodeid);
 	answer_kernel(node, head, 0, &opened, sizeof opened);
 }
 
@@ -144,6 +149,7 @@ static bool answer_system(struct node *node, const struct fuse_in_header *head)
 {
 	switch (head->opcode) {
 	case FUSE_OPEN:
+	case FUSE_OPENDIR:
 	case FUSE_FLUSH:
 		/* The kernel never asks again, nor does it tell of the last close. */
 		answer_kernel(node, head, ENOSYS, "", 0);
@@ -177,11 +183,17 @@ bool answer_here(struct node *node, const struct fuse_in_header *head)
 	case FUSE_READDIRPLUS:
 		return answer_list(node, head);
 	case FUSE_OPENDIR:
+		open_directory(node, head);
+		return true;
+	case FUSE_RELEASEDIR:
+		handles_release_directory(&node->handles, ((const struct fuse_release_in *)(head + 1))->fh);
+		answer_kernel(node, head, 0, "", 0);
+		return true;
 	case FUSE_GETXATTR:
 	case FUSE_LISTXATTR:
 	case FUSE_SETXATTR:
 	case FUSE_REMOVEXATTR:
-		/* The kernel never asks again. For directories, that means that nothing need be opened. */
+		/* The kernel never asks again. */
 		answer_kernel(node, head, ENOSYS, "", 0);
 		return true;
 	case FUSE_IOCTL:

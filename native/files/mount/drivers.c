@@ -38,7 +38,7 @@ static void link_driver(const char *folder, const char *name)
 	char path[512], descriptor[64], target[512], link[512];
 	snprintf(path, sizeof path, "%s/%s", folder, name);
 	int file = open_below("/.dsh/node", path);
-	snprintf(descriptor, sizeof descriptor, "/proc/self/fd/%d", file);
+	snprintf(descriptor, sizeof descriptor, "/proc/thread-self/fd/%d", file);
 	ssize_t length = file < 0 ? -1 : readlink(descriptor, target, sizeof target - 1);
 	if (file >= 0)
 		close(file);

@@ -17,26 +17,26 @@ static void write_parts(int kernel, struct fuse_out_header head, const void *bod
 	}
 }
 
-static void give(const struct node *node, const struct fuse_out_header *head, const void *body,
+static void give(const struct devices *devices, const struct fuse_out_header *head, const void *body,
                  size_t length)
 {
 	bool is_notification = head->unique == 0;
 	if (is_notification || (head->unique & OF_SYSTEM) == 0)
-		write_parts(node->caller, *head, body, length);
+		write_parts(devices->caller, *head, body, length);
 	if (is_notification || (head->unique & OF_SYSTEM) != 0)
-		write_parts(node->system, *head, body, length);
+		write_parts(devices->system, *head, body, length);
 }
 
-void give_kernel(const struct node *node, const void *bytes, size_t length)
+void give_kernel(const struct devices *devices, const void *bytes, size_t length)
 {
 	const struct fuse_out_header *head = bytes;
 	if (length >= sizeof *head)
-		give(node, head, head + 1, length - sizeof *head);
+		give(devices, head, head + 1, length - sizeof *head);
 }
 
 void answer_kernel(const struct node *node, const struct fuse_in_header *request, int error,
                    const void *body, size_t length)
 {
 	struct fuse_out_header head = {(uint32_t)(sizeof head + length), -error, request->unique};
-	give(node, &head, body, length);
+	give(&node->devices, &head, body, length);
 }

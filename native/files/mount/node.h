@@ -7,6 +7,7 @@
 
 #include <limits.h>
 #include <pthread.h>
+#include <semaphore.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -17,13 +18,43 @@
 #include "wire.h"
 
 /*
+ * /dev/fuse for each of the two mounts. Both show all files of the caller, by the same nodeids. No command
+ * changes or locks a file by `system`, so its kernel need not tell who opens and closes files.
+ */
+struct devices {
+	int caller;
+	int system;
+};
+
+/* An entry in the queue of a notifier. */
+struct notification {
+	struct notification *next;
+	enum notification_kind {
+		NOTIFICATION_FOR_KERNEL,
+		/* An answer that must not overtake the notifications before it. */
+		NOTIFICATION_ANSWER,
+		/* The body of MESSAGE_SHOW. It comes after the notifications of this notifier and of the next one. */
+		NOTIFICATION_SHOW,
+	} kind;
+	/* Of NOTIFICATION_SHOW. */
+	struct result result;
+	/* The main thread posts it when it has passed on the answer or the result. */
+	sem_t is_passed_on;
+	size_t length;
+	_Alignas(uint64_t) uint8_t bytes[];
+};
+
+/*
  * A thread that writes notifications to /dev/fuse, in order. Such a write blocks while a lookup in the same
  * directory waits for its answer, so the thread that gives the answers must not do it.
  */
 struct notifier {
 	const struct node *node;
-	/* Gets a struct result for each path that was to be shown. */
-	int shown;
+	/* A pipe to the main thread, which gets the address of each notification that it must pass on. */
+	int events;
+	/* Of errno, if the thread could not start. */
+	int error;
+	sem_t is_started;
 	pthread_mutex_t lock;
 	pthread_cond_t is_new;
 	struct notification *first;
@@ -45,24 +76,33 @@ struct prefetched {
 	char removed[NAME_MAX + 1];
 };
 
+struct handles {
+	/* Of struct handle: by its number, and by the number of its pending FLUSH. */
+	struct map by_id;
+	struct map by_flush;
+	/* By nodeid: directories of which an open handle uses the kernel's cached listing. */
+	struct map cached_directories;
+};
+
 struct node {
-	/*
-	 * /dev/fuse for each of the two mounts. Both show all files of the caller, by the same nodeids. No command
-	 * changes or locks a file by `system`, so its kernel need not tell who opens and closes files.
-	 */
-	int caller;
-	int system;
+	/* Only the main thread has `devices`; notifiers use the clones (watchdog.c). */
+	struct devices devices;
+	struct devices clones;
+	/* A pipe that tells the watchdog when the last thread has exited. */
+	int notifier_lifeline;
+	/* This node's /proc. */
+	int proc;
 	/* The kernel knows all users of the caller's machine, not only the caller. */
 	bool knows_everybody;
-	int shown;
+	/* The other end of the notifiers' pipe. */
+	int events;
 	struct wire wire;
 	/* Notifications about names, and about contents. */
 	struct notifier names;
 	struct notifier contents;
 	/* By nodeid: files that were opened, not made, and then written or locked. */
 	struct map changed;
-	/* By handle: open files by which locks were taken. */
-	struct map lockers;
+	struct handles handles;
 	/* By nodeid: files whose name may mean another one now, though the kernel may not have known that. */
 	struct map replaced;
 	struct prefetched prefetched;
@@ -81,9 +121,6 @@ struct node {
  */
 int mount_files(uid_t user, gid_t group);
 
-/* Marks the numbers of requests by `system`, also on the other end. Handles have another mark. */
-#define OF_SYSTEM (UINT64_C(1) << 62)
-
 /* requests.c: reads the next requests of one mount. False: the kernel has taken the files away. */
 bool pass_requests(struct node *node, int kernel);
 /* Keeps them until they change, unless a program here has written the file since. */
@@ -92,7 +129,7 @@ void keep_attributes(struct node *node, const struct known_attributes *known);
 void keep_content(struct node *node, const struct known_content *known, const void *content, size_t length);
 
 /* kernel.c: an answer, or a notification for both mounts, as the kernel expects it. */
-void give_kernel(const struct node *node, const void *bytes, size_t length);
+void give_kernel(const struct devices *devices, const void *bytes, size_t length);
 void answer_kernel(const struct node *node, const struct fuse_in_header *request, int error,
                    const void *body, size_t length);
 bool is_of_system(const struct fuse_in_header *head);
@@ -102,15 +139,31 @@ bool answer_here(struct node *node, const struct fuse_in_header *head);
 /* The body of MESSAGE_LIST_END. */
 void note_list_end(struct node *node, const struct list_end *end, size_t length);
 
-/* notifier.c */
-bool notifier_start(struct notifier *notifier, const struct node *node, int shown);
+/* handles.c: a write or a lock through this handle is sent to the caller's machine. */
+void handles_note_change(struct handles *handles, uint64_t id, bool is_lock);
+bool handles_has_changed(const struct handles *handles, uint64_t id);
+/* A FLUSH is sent. Returns true if the handle has unconfirmed changes, so that the close must wait for the answer. */
+bool handles_begin_flush(struct handles *handles, uint64_t id, uint64_t request);
+/* A successful answer to such a FLUSH confirms the changes that were sent before it. */
+void handles_note_answer(struct handles *handles, const struct fuse_out_header *answer, size_t length);
+/* Forgets the handle. Returns true if the caller's machine may still have locks or a write error for it. */
+bool handles_release(struct handles *handles, uint64_t id);
+/* Returns the answer to OPENDIR. Pass its `fh` to handles_release_directory. */
+struct fuse_open_out handles_open_directory(struct handles *handles, uint64_t nodeid);
+void handles_release_directory(struct handles *handles, uint64_t id);
+
+/* notifier.c: returns false and errno if the thread cannot start. */
+bool notifier_start(struct notifier *notifier, const struct node *node, int events);
 bool notifier_is_idle(struct notifier *notifier);
-void notifier_write(struct notifier *notifier, const void *bytes, size_t length);
-/*
- * Shows a path of the caller, the body of MESSAGE_SHOW, after all notifications until now, of this notifier
- * and of the next one.
- */
-void notifier_show(struct notifier *notifier, const void *bytes, size_t length);
+void notifier_add(struct notifier *notifier, enum notification_kind kind, const void *bytes, size_t length);
+
+/* watchdog.c: call it before any thread starts. Both return false and errno if they fail. */
+bool watchdog_start(struct node *node);
+/* Gives the calling thread a descriptor table of its own, with only what a notifier needs. */
+bool isolate_notifier(const struct node *node, int events);
+
+/* view-users.c: whether any process other than dsh's own uses the view. `proc` is the node's /proc. */
+bool is_view_in_use(int proc);
 
 /* prefetched.c: `store` is a FUSE_NOTIFY_STORE of a whole file. */
 void prefetched_keep(struct prefetched *prefetched, const void *store, size_t length);
@@ -144,6 +197,11 @@ int view_open(struct node *node, uid_t user, gid_t group);
  */
 int view_enter(void);
 int view_show(const char *order);
+/*
+ * binding.c: shows at `target` what a part of the view (`caller`, `system` or `node`) has at `path`, unless it is there
+ * already. Returns 0 or the error.
+ */
+int bind_part(const char *part, const char *path, const char *target);
 /* open-below.c: opens a path (O_PATH) as it is below that root, whose links may be absolute. Returns -1 and errno if it cannot. */
 int open_below(const char *root, const char *path);
 

@@ -1,17 +1,10 @@
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "memory.h"
 #include "node.h"
-
-struct notification {
-	struct notification *next;
-	/* It is the body of MESSAGE_SHOW, and not for the kernel. */
-	bool is_show;
-	size_t length;
-	uint8_t bytes[];
-};
 
 static struct notification *take_first(struct notifier *notifier)
 {
@@ -26,10 +19,10 @@ static struct notification *take_first(struct notifier *notifier)
 	return first;
 }
 
-static void add(struct notifier *notifier, bool is_show, const void *bytes, size_t length)
+void notifier_add(struct notifier *notifier, enum notification_kind kind, const void *bytes, size_t length)
 {
 	struct notification *added = allocate(1, sizeof *added + length + 1);
-	added->is_show = is_show;
+	added->kind = kind;
 	added->length = length;
 	memcpy(added->bytes, bytes, length);
 	pthread_mutex_lock(&notifier->lock);
@@ -52,34 +45,62 @@ static struct result show(const uint8_t *bytes)
 	return result;
 }
 
+static void await(sem_t *semaphore)
+{
+	while (sem_wait(semaphore) < 0)
+		continue;
+}
+
+/* Only the main thread can answer requests. Later notifications wait, so that the order holds. */
+static void pass_to_main_thread(const struct notifier *notifier, struct notification *notification)
+{
+	sem_init(&notification->is_passed_on, 0, 0);
+	if (write(notifier->events, &notification, sizeof notification) > 0)
+		await(&notification->is_passed_on);
+}
+
+static void carry_out(struct notifier *notifier, struct notification *notification)
+{
+	if (notification->kind == NOTIFICATION_FOR_KERNEL) {
+		give_kernel(&notifier->node->clones, notification->bytes, notification->length);
+	} else if (notification->kind == NOTIFICATION_SHOW && notifier->next != NULL) {
+		notifier_add(notifier->next, NOTIFICATION_SHOW, notification->bytes, notification->length);
+	} else {
+		if (notification->kind == NOTIFICATION_SHOW)
+			notification->result = show(notification->bytes);
+		pass_to_main_thread(notifier, notification);
+	}
+}
+
 static void *work(void *argument)
 {
 	struct notifier *notifier = argument;
+	notifier->error = isolate_notifier(notifier->node, notifier->events) ? 0 : errno;
+	sem_post(&notifier->is_started);
 	for (;;) {
 		struct notification *first = take_first(notifier);
-		if (first->is_show && notifier->next != NULL) {
-			notifier_show(notifier->next, first->bytes, first->length);
-		} else if (first->is_show) {
-			struct result result = show(first->bytes);
-			if (write(notifier->shown, &result, sizeof result) < 0)
-				return NULL;
-		} else {
-			give_kernel(notifier->node, first->bytes, first->length);
-		}
+		carry_out(notifier, first);
 		free(first);
 		pthread_mutex_lock(&notifier->lock);
 		notifier->open_count -= 1;
 		pthread_mutex_unlock(&notifier->lock);
 	}
+	return NULL;
 }
 
-bool notifier_start(struct notifier *notifier, const struct node *node, int shown)
+bool notifier_start(struct notifier *notifier, const struct node *node, int events)
 {
 	pthread_t thread;
-	*notifier = (struct notifier){.node = node, .shown = shown, .last = &notifier->first};
+	*notifier = (struct notifier){.node = node, .events = events, .last = &notifier->first};
 	pthread_mutex_init(&notifier->lock, NULL);
 	pthread_cond_init(&notifier->is_new, NULL);
-	return pthread_create(&thread, NULL, work, notifier) == 0;
+	sem_init(&notifier->is_started, 0, 0);
+	errno = pthread_create(&thread, NULL, work, notifier);
+	if (errno != 0)
+		return false;
+	await(&notifier->is_started);
+	errno = notifier->error;
+	return errno == 0;
 }
 
 bool notifier_is_idle(struct notifier *notifier)
@@ -88,14 +109,4 @@ bool notifier_is_idle(struct notifier *notifier)
 	bool is_idle = notifier->open_count == 0;
 	pthread_mutex_unlock(&notifier->lock);
 	return is_idle;
-}
-
-void notifier_write(struct notifier *notifier, const void *bytes, size_t length)
-{
-	add(notifier, false, bytes, length);
-}
-
-void notifier_show(struct notifier *notifier, const void *bytes, size_t length)
-{
-	add(notifier, true, bytes, length);
 }

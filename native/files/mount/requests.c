@@ -28,6 +28,7 @@ static void note_change(struct node *node, const struct fuse_in_header *head)
 	if (head->opcode != FUSE_WRITE || (in->fh & MADE_HANDLE) == 0)
 		map_put(&node->changed, head->nodeid, node);
 	if (head->opcode == FUSE_WRITE) {
+		handles_note_change(&node->handles, in->fh, false);
 		*last_write(node, head->nodeid) = node->request_count;
 		prefetched_note_write(&node->prefetched, head->nodeid, in);
 	}
@@ -68,13 +69,13 @@ static void answer_write(struct node *node, const struct fuse_in_header *head)
 }
 
 /*
- * What was written since the last close may have failed, and the program must hear of it. Otherwise it need not wait
- * until the caller's machine has closed the file.
+ * An unconfirmed write may have failed, and the program must hear of it. Other closes need not wait: every subshell
+ * closes the files that its shell has open.
  */
 static void note_flush(struct node *node, const struct fuse_in_header *head)
 {
-	const struct fuse_attr_out *known = map_get(&node->prefetched.attributes, head->nodeid);
-	if (known != NULL && known->attr_valid != 0)
+	const struct fuse_flush_in *in = (const void *)(head + 1);
+	if (!handles_begin_flush(&node->handles, in->fh, head->unique))
 		answer_kernel(node, head, 0, "", 0);
 }
 
@@ -107,7 +108,7 @@ static void note_request(struct node *node, const struct fuse_in_header *head)
 	case FUSE_SETLK:
 	case FUSE_SETLKW:
 		note_change(node, head);
-		map_put(&node->lockers, ((const struct fuse_lk_in *)(head + 1))->fh, node);
+		handles_note_change(&node->handles, ((const struct fuse_lk_in *)(head + 1))->fh, true);
 		break;
 	case FUSE_FORGET:
 	case FUSE_BATCH_FORGET:
@@ -135,7 +136,7 @@ bool pass_requests(struct node *node, int kernel)
 		if (read(kernel, bytes, sizeof bytes) < 0)
 			return errno == EAGAIN || errno == EINTR || errno == ENOENT;
 		struct fuse_in_header *head = (void *)bytes;
-		if (kernel == node->system)
+		if (kernel == node->devices.system)
 			head->unique |= OF_SYSTEM;
 		if (!answer_here(node, head))
 			pass_on(node, head);

@@ -13,6 +13,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -31,14 +32,23 @@ static const char building_site[] = "/tmp";
 /* The user's number outside of the view. */
 static uid_t user_of_node;
 
-static bool mount_part(const char *name, int kernel, unsigned long flags)
+static const unsigned long caller_flags = MS_NOSUID | MS_NODEV | MS_NOATIME;
+static const unsigned long system_flags = MS_NOSUID | MS_NODEV | MS_NOATIME | MS_RDONLY;
+
+static int open_device(void)
+{
+	return open("/dev/fuse", O_RDWR | O_CLOEXEC | O_NONBLOCK);
+}
+
+/* Also attaches `clone` to the same connection. */
+static bool mount_part(const char *name, int kernel, int clone, unsigned long flags)
 {
 	char options[160];
 	snprintf(options, sizeof options,
 	         "fd=%d,rootmode=40000,user_id=%u,group_id=%u,default_permissions,allow_other,max_read=%d",
 	         kernel, geteuid(), getegid(), DATA_BYTES_MAX);
-	return mkdir(name, 0755) == 0 &&
-	       mount("dsh", name, "fuse.dsh", MS_NOSUID | MS_NODEV | MS_NOATIME | flags, options) == 0;
+	return mkdir(name, 0755) == 0 && mount("dsh", name, "fuse.dsh", flags, options) == 0 &&
+	       ioctl(clone, FUSE_DEV_IOC_CLONE, &(uint32_t){(uint32_t)kernel}) == 0;
 }
 
 /* Makes a new root with the three parts. What is mounted on this node later appears in its part, too. */
@@ -46,9 +56,10 @@ static bool prepare(const struct node *node)
 {
 	return mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) == 0 &&
 	       mount("dsh", building_site, "tmpfs", MS_NOSUID | MS_NODEV, "mode=755") == 0 &&
-	       chdir(building_site) == 0 && mount_part("caller", node->caller, 0) &&
-	       mount_part("system", node->system, MS_RDONLY) && mkdir("node", 0755) == 0 &&
-	       syscall(SYS_pivot_root, ".", "node") == 0 && chdir("/") == 0;
+	       chdir(building_site) == 0 &&
+	       mount_part("caller", node->devices.caller, node->clones.caller, caller_flags) &&
+	       mount_part("system", node->devices.system, node->clones.system, system_flags) &&
+	       mkdir("node", 0755) == 0 && syscall(SYS_pivot_root, ".", "node") == 0 && chdir("/") == 0;
 }
 
 int view_open(struct node *node, uid_t user, gid_t group)
@@ -61,9 +72,9 @@ int view_open(struct node *node, uid_t user, gid_t group)
 		return -1;
 	}
 	/* Only now: the kernel wants the same namespace of users for this and the mount. */
-	node->caller = open("/dev/fuse", O_RDWR | O_CLOEXEC | O_NONBLOCK);
-	node->system = open("/dev/fuse", O_RDWR | O_CLOEXEC | O_NONBLOCK);
-	if (node->system < 0)
+	node->devices = (struct devices){open_device(), open_device()};
+	node->clones = (struct devices){open_device(), open_device()};
+	if (node->clones.system < 0)
 		complain("%s: /dev/fuse: %s; load the module fuse, and give the device mode 0666",
 		         refusal, strerror(errno));
 	else if (prepare(node))
@@ -73,23 +84,9 @@ int view_open(struct node *node, uid_t user, gid_t group)
 	return -1;
 }
 
-/* Shows at a path what one part of the view has at another. Returns 0 or the error. */
-static int show_as(const char *part, const char *path, const char *target)
-{
-	char root[32], source[64];
-	snprintf(root, sizeof root, "/.dsh/%s", part);
-	int found = open_below(root, path);
-	if (found < 0)
-		return errno;
-	snprintf(source, sizeof source, "/.dsh/node/proc/self/fd/%d", found);
-	int error = mount(source, target, NULL, MS_BIND | MS_REC, NULL) == 0 ? 0 : errno;
-	close(found);
-	return error;
-}
-
 static int show(const char *part, const char *path)
 {
-	return show_as(part, path, path);
+	return bind_part(part, path, path);
 }
 
 /* Commands may call dsh as well. Its sockets are in a directory with the user's number, which may be another one here. */
@@ -99,7 +96,7 @@ static int show_own_directory(void)
 	snprintf(own, sizeof own, "/.dsh/node/tmp/dsh-%u", user_of_node);
 	snprintf(path, sizeof path, "/tmp/dsh-%u", user_of_node);
 	snprintf(target, sizeof target, "/tmp/dsh-%u", getuid());
-	return mkdir(own, 0700) < 0 && errno != EEXIST ? errno : show_as("node", path, target);
+	return mkdir(own, 0700) < 0 && errno != EEXIST ? errno : bind_part("node", path, target);
 }
 
 /* Returns 0 or the error. */
@@ -141,9 +138,19 @@ int view_enter(void)
 	return error != 0 ? error : show_system("system");
 }
 
+/* A remount makes the kernel drop all unused names of a file system, and send FORGET for their inodes. */
+static int prune(void)
+{
+	bool is_done = mount(NULL, "/.dsh/caller", NULL, MS_REMOUNT | caller_flags, NULL) == 0 &&
+	               mount(NULL, "/.dsh/system", NULL, MS_REMOUNT | system_flags, NULL) == 0;
+	return is_done ? 0 : errno;
+}
+
 int view_show(const char *order)
 {
 	char part[16] = "";
+	if (strcmp(order, "prune") == 0)
+		return prune();
 	if (strcmp(order, "node-system") == 0)
 		return show_system("node");
 	const char *path = strchr(order, '/');
@@ -151,8 +158,6 @@ int view_show(const char *order)
 	if (length == 0 || length >= sizeof part)
 		return EINVAL;
 	memcpy(part, order, length);
-	/* What was there before may have been removed since. Commands that are in it keep it. */
-	umount2(path, MNT_DETACH | UMOUNT_NOFOLLOW);
 	int error = show(part, path);
 	/* A node may lack what --node-dir or its administrator names. */
 	return error == ENOENT && strcmp(part, "node") == 0 ? 0 : error;
