@@ -45,6 +45,7 @@ static const struct payload_rule rules[] = {
 	[FRAME_MODES] = {"modes", TERMINAL_MODES_BYTES, TERMINAL_MODES_BYTES, false},
 	[FRAME_USAGE] = {"usage", 4, 4, false},
 	[FRAME_ACCEPTED] = {"accepted", 0, MESSAGE_BYTES_MAX, false},
+	[FRAME_BACKGROUND] = {"background", 0, 0, false},
 };
 
 static bool is_known(uint8_t type)

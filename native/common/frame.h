@@ -57,6 +57,7 @@ enum frame_type {
 	FRAME_MODES = 27,
 	FRAME_USAGE = 28,
 	FRAME_ACCEPTED = 29,
+	FRAME_BACKGROUND = 30,
 };
 
 /* The fields of START, which describe a command. */

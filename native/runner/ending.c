@@ -46,6 +46,8 @@ static void note_end(struct supervisor *self, bool is_childless)
 	if (self->is_ending || self->has_failed || !has_files(self->started))
 		return;
 	self->is_free = is_childless && !has_terminal && self->files == NULL && self->started->gpu_count == 0;
+	if (!is_childless && self->started->view != 0)
+		tell(self, LEASE_BACKGROUND, 0);
 	tell_end(self, LEASE_ENDED);
 }
 

@@ -162,10 +162,11 @@ static void hear(struct job *job, const struct lease_message *message, struct li
 		          message->word == LEASE_CHANGED ? FRAME_CHANGED : FRAME_NOTICE,
 		          message->text, message->text_length);
 		break;
+	case LEASE_BACKGROUND:
+		link_send(link, job->number, FRAME_BACKGROUND, NULL, 0);
+		break;
 	case LEASE_TIMED_OUT:
 		decide(job, FRAME_TIMED_OUT, 0, link);
-		break;
-	default:
 		break;
 	}
 }

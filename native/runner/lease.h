@@ -30,6 +30,8 @@ enum lease_word {
 	LEASE_CHANGED,
 	/* text is a message for the user. */
 	LEASE_NOTICE,
+	/* The command has left processes running, which may use its view. Comes before ENDED. */
+	LEASE_BACKGROUND,
 
 	/*
 	 * From the runner. SIGNAL: value is the signal, target a process group, or 0 for the

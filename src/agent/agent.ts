@@ -67,7 +67,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
     isFirst: createFirstTimes(),
     environment: withoutCallVariables(environment),
   };
-  const { placer, channels } = services;
+  const { placer, channels, travelling } = services;
   const clients = new Set<Client>();
   let usedMs = performance.now();
   let isListening = true;
@@ -86,6 +86,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
       clients.add(client);
     },
     isIdle() {
+      if (travelling.hasBackgroundProcesses()) usedMs = performance.now();
       // Without a connection there is nothing to keep warm. In a sandbox with a /tmp of its own, each
       // command starts an agent.
       const usual = channels.counts().channels > 0 ? IDLE_SECONDS : ALONE_SECONDS;
@@ -113,6 +114,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
     end() {
       server.close();
       for (const client of clients) client.end();
+      travelling.close();
       void channels.close();
     },
     ended,

@@ -25,6 +25,8 @@ export interface CommandFiles {
   settle?(): Promise<void>;
   /** If files travel: this machine stamps those in the current directory, so the node's clock does not matter. */
   readonly stampsHere?: boolean;
+  /** With file forwarding: the command has left processes running, which still need its files. */
+  keep?(): void;
   /** If files travel: the command is over, or was given up. Call it at least once. */
   leave?(): void;
   /**
@@ -137,6 +139,7 @@ export function createRelay(reply: (frame: Frame) => void): Relay {
     return new Promise((resolve) => {
       const job = channel.start(command, {
         onFrame(frame) {
+          if (frame.type === 'background') return files.keep?.();
           if (!isEndFrame(frame)) return fromRunner(frame, handlers);
           remote = undefined;
           handlers.onEnd(frame);

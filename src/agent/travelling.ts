@@ -11,7 +11,8 @@ import { isWithin } from './mounts.ts';
 import type { CommandFiles } from './relay.ts';
 import { isShared, type Sharing } from './sharing.ts';
 import { type SshTarget, sshWords } from './ssh.ts';
-import { planView, type Wishes } from './view-plan.ts';
+import { ownerAt, planView, type ViewPlan, type Wishes } from './view-plan.ts';
+import { createViewUsers, type ViewUsers } from './view-users.ts';
 
 export interface TravellingFiles {
   /** Makes the view that a command joins on the node of the channel. Rejects with the reason why there is none. */
@@ -21,6 +22,10 @@ export interface TravellingFiles {
     channel: Channel,
     target: SshTarget,
   ): Promise<CommandFiles>;
+  /** Whether a process that has outlived its command may still use a view. */
+  hasBackgroundProcesses(): boolean;
+  /** Ends all views at once. Otherwise a view ends when its channel is closed and no process uses it. */
+  close(): void;
 }
 
 /** For other reasons than a lost connection, such as a kernel without FUSE. */
@@ -29,6 +34,7 @@ const ASK_AGAIN_MS = 60_000;
 /** @param timeoutMs how long a node may take to answer. */
 export function createTravellingFiles(timeoutMs: number): TravellingFiles {
   const views = new Map<Channel, Map<string, Promise<View>>>();
+  const running = new Set<View>();
 
   function viewsOn(channel: Channel): Map<string, Promise<View>> {
     const known = views.get(channel);
@@ -46,43 +52,68 @@ export function createTravellingFiles(timeoutMs: number): TravellingFiles {
     const view = known.get(key) ?? startView(wishes, channel, target, timeoutMs);
     if (known.has(key)) return view;
     known.set(key, view);
-    // Not at once, because each of many commands would wait for the same refusal.
-    view.catch(() => setTimeout(() => known.delete(key), ASK_AGAIN_MS).unref());
+    view.then(
+      (started) => keepRunning(started, channel),
+      // Not at once, because each of many commands would wait for the same refusal.
+      () => setTimeout(() => known.delete(key), ASK_AGAIN_MS).unref(),
+    );
     return view;
+  }
+
+  async function keepRunning(view: View, channel: Channel): Promise<void> {
+    running.add(view);
+    await channel.ended;
+    await view.users.whenUnused();
+    view.stop();
+    running.delete(view);
   }
 
   return {
     async show(sharing, wishes, channel, target) {
-      const { process, losses, order, arrange, readAll } = await findView(wishes, channel, target);
-      await arrange(sharing);
-      const { directory, home } = wishes;
-      const before = losses.length;
-      // The command must see what has changed here before it was called.
-      let isThere = !isWithin(directory, home);
-      await Promise.all([isThere && order(`own ${directory}`), order('settle')]);
-      return {
-        leave() {
-          // The view may be gone, and with it all that it remembers.
-          if (isThere) order(`leave ${directory}`).catch(() => {});
-          isThere = false;
-        },
-        placing: { view: process, proof: sharing.proof },
-        settle: () => order('settle'),
-        stampsHere: !isShared(sharing, directory),
-        async finish() {
-          await readAll();
-          // Files that stay open would keep a file system from being unmounted.
-          if (channel.jobCount() === 0) await order('release');
-          // Nobody knows whose write it was, so every command that ran then is told.
-          return losses[before] ?? '';
-        },
-      };
+      return enterView(await findView(wishes, channel, target), sharing, wishes);
+    },
+    hasBackgroundProcesses: () => [...running].some(({ users }) => users.hasBackgroundProcesses()),
+    close() {
+      for (const view of running) view.stop();
+    },
+  };
+}
+
+async function enterView(view: View, sharing: Sharing, wishes: Wishes): Promise<CommandFiles> {
+  const { losses, order } = view;
+  const { directory, home } = wishes;
+  const plan = await view.arrange(sharing);
+  const before = losses.length;
+  const needsGrant = !isWithin(directory, home) && ownerAt(plan, directory) === 'caller';
+  const user = view.users.add(() => {
+    // The view may be gone, and with it all that it remembers.
+    if (needsGrant) order(`leave ${directory}`).catch(() => {});
+  });
+  try {
+    // The command must see what has changed here before it was called.
+    await Promise.all([needsGrant && order(`own ${directory}`), order('settle')]);
+  } catch (error) {
+    void user.end();
+    throw error;
+  }
+  return {
+    placing: { view: view.process, proof: sharing.proof },
+    stampsHere: !isShared(sharing, directory),
+    settle: () => order('settle'),
+    keep: user.keep,
+    leave: () => void user.end(),
+    async finish() {
+      await view.readAll();
+      await user.end();
+      // Nobody knows whose write it was, so every command that ran then is told.
+      return losses[before] ?? '';
     },
   };
 }
 
 interface View {
   readonly process: number;
+  readonly users: ViewUsers;
   /** What could not be kept here, as it was reported. */
   readonly losses: readonly string[];
   /** Then `losses` has all that was reported until now. Rejects if the view is gone. */
@@ -90,7 +121,8 @@ interface View {
   /** Rejects with the reason if it cannot be done. */
   order(text: string): Promise<void>;
   /** Shows the files of the node where it has the caller's, and others where that has changed. */
-  arrange(sharing: Sharing): Promise<void>;
+  arrange(sharing: Sharing): Promise<ViewPlan>;
+  stop(): void;
 }
 
 async function startView(
@@ -103,7 +135,6 @@ async function startView(
   const shell = sshWords(target, `files ${process.getuid!()} ${process.getgid!()}`);
   const words = [program, 'serve', wishes.home, ...shell] as const;
   const server = await startFilesProcess(words, target.environment, timeoutMs);
-  void channel.ended.then(server.stop);
   // Commands there would go on without their files, and might seem to succeed.
   server.ended.catch((error: Error) =>
     channel.close(`your files are gone there: ${error.message}`),
@@ -114,26 +145,39 @@ async function startView(
     if (reason !== '') throw new Error(`cannot show your files there: ${text}: ${reason}`);
   }
 
-  let arranged: { sharing: Sharing; shown: Set<string>; done: Promise<unknown> } | undefined;
+  let arranged: { sharing: Sharing; plan: ViewPlan; done: Promise<unknown> } | undefined;
   const { losses, readAll } = server;
-  await order(`own ${wishes.home}`);
-  if (wishes.usesNodeSystem) await order('show node-system');
+  try {
+    await order(`own ${wishes.home}`);
+    if (wishes.usesNodeSystem) await order('show node-system');
+  } catch (error) {
+    void channel.ended.then(server.stop);
+    throw error;
+  }
   return {
     process: Number(server.greeting),
+    users: createViewUsers({
+      isInUse: async () => /busy/i.test(await server.ask('show unused').catch(() => '')),
+      // Files that stay open would keep a file system from being unmounted.
+      onUnused: () => order('release').catch(() => {}),
+    }),
+    stop: server.stop,
     losses,
     readAll,
     order,
     async arrange(sharing) {
       if (arranged?.sharing !== sharing) {
         const plan = planView(sharing, wishes);
-        const gone = [...(arranged?.shown ?? [])].filter((path) => !plan.has(path));
+        const gone = [...(arranged?.plan.keys() ?? [])].filter((path) => !plan.has(path));
         const orders = [
           ...gone.map((path) => `show caller ${path}`),
           ...[...plan].map(([path, owner]) => `show ${owner} ${path}`),
         ];
-        arranged = { sharing, shown: new Set(plan.keys()), done: Promise.all(orders.map(order)) };
+        arranged = { sharing, plan, done: Promise.all(orders.map(order)) };
       }
-      await arranged.done;
+      const { plan, done } = arranged;
+      await done;
+      return plan;
     },
   };
 }

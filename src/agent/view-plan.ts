@@ -19,7 +19,7 @@ export interface Wishes {
 type Owner = 'node' | 'node-file' | 'caller';
 
 /** Paths at which the owner changes. Elsewhere it is that of the nearest path above, and above all the caller. */
-type ViewPlan = ReadonlyMap<string, Owner>;
+export type ViewPlan = ReadonlyMap<string, Owner>;
 
 /** Directories of which the command uses the node's own. `/` among them stands for the node's system. */
 function namedDirectories(sharing: Sharing, wishes: Wishes): readonly string[] {
@@ -49,14 +49,20 @@ export function planView(sharing: Sharing, wishes: Wishes): ViewPlan {
     ([one], [other]) => one.length - other.length,
   )) {
     if (path === '/' || isOfPlace(path)) continue;
-    const above = [...plan].findLast(([each]) => isWithin(path, each))?.[1] ?? 'caller';
     const owner = isSame ? 'node' : 'caller';
-    if (owner !== above) plan.set(path, owner);
+    if (owner !== ownerAt(plan, path)) plan.set(path, owner);
   }
   for (const path of namedDirectories(sharing, wishes)) plan.set(path, 'node');
   // With a system of its own, the node has these already.
   if (!wishes.usesNodeSystem) for (const path of nameService) plan.set(path, 'node-file');
   return plan;
+}
+
+/** Returns whose files a command sees at an absolute path. */
+export function ownerAt(plan: ViewPlan, path: string): Owner {
+  const above = [...plan.keys()].filter((each) => isWithin(path, each));
+  const [nearest] = above.toSorted((one, other) => other.length - one.length);
+  return nearest === undefined ? 'caller' : plan.get(nearest)!;
 }
 
 /** The network of a node has names of its own, and may have resolvers that only it reaches. */

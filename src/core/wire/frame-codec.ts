@@ -46,6 +46,7 @@ const layouts: { readonly [T in FrameType]: { readonly [field: string]: Kind } }
   modes: { fields: 'bytes' },
   usage: { cpuMs: 4 },
   accepted: { node: 'text' },
+  background: {},
 };
 
 /** By the number of the type. */

@@ -71,7 +71,7 @@ export type Frame =
   | { readonly type: 'signal' | 'stopped'; readonly signal: number }
   | { readonly type: 'resize'; readonly rows: number; readonly columns: number }
   | { readonly type: 'notice'; readonly message: string }
-  | { readonly type: 'abandon' | 'ping' | 'pong' | 'keys' }
+  | { readonly type: 'abandon' | 'ping' | 'pong' | 'keys' | 'background' }
   | { readonly type: 'timed-out' }
   | { readonly type: 'ending'; readonly end: EndFrame }
   | { readonly type: 'clock'; readonly timeMs: number }
@@ -126,6 +126,8 @@ export const frameTypes: { readonly [T in FrameType]: number } = {
   usage: 28,
   /** A detached job runs or waits. It has the name of the client's node. */
   accepted: 29,
+  /** To the agent, before the end: the command has left processes running in a view. */
+  background: 30,
 };
 
 /** Whether a frame ends its command: no frame follows it. */
