@@ -2,6 +2,7 @@
 import { spawn } from 'node:child_process';
 import { constants } from 'node:os';
 import { parseArgs } from 'node:util';
+import { openOwnDirectory, ownPaths } from '../src/node/own-directory.ts';
 import { runCommand } from './command.ts';
 import { exportLines, type HostPlace, hostVariables, LAB_VARIABLE } from './configuration.ts';
 import { runDemo } from './demo.ts';
@@ -31,11 +32,11 @@ const usage = `usage: npm run lab -- up N             start a cluster of N hosts
        npm run lab -- status           what runs, and the nodes as h1 sees them
        npm run lab -- down             end everything and leave nothing`;
 
-const directory = process.env.XDG_RUNTIME_DIR
-  ? `${process.env.XDG_RUNTIME_DIR}/dsh-lab`
-  : `/tmp/dsh-lab-${process.getuid?.()}`;
+const directory = ownPaths.lab();
 
 async function main([verb = 'nothing', ...words]: readonly string[]): Promise<number> {
+  // Its record names processes to kill and programs to run.
+  if (verb !== 'demo') openOwnDirectory(directory);
   switch (verb) {
     case 'up':
       return up(words);

@@ -12,51 +12,9 @@
 
 #include "descriptors.h"
 #include "frame.h"
+#include "own-directory.h"
 
 enum { PLACE_NUMBERS = 3 };
-
-static bool is_private(const char *path, struct stat *status)
-{
-	return lstat(path, status) == 0 && S_ISDIR(status->st_mode) &&
-	       status->st_uid == getuid() && (status->st_mode & 0777) == 0700;
-}
-
-static void explain_refusal(const char *path, const struct stat *status, struct outcome *outcome)
-{
-	static const char fix[] =
-		"remove it, or set XDG_RUNTIME_DIR to a directory of yours with mode 0700";
-	if (!S_ISDIR(status->st_mode))
-		outcome_not_started(outcome, "%s is not a directory; %s", path, fix);
-	else if (status->st_uid != getuid())
-		outcome_not_started(outcome, "%s belongs to user %u, not to you (%u); %s", path,
-		                    status->st_uid, getuid(), fix);
-	else
-		outcome_not_started(outcome, "%s has mode 0%o; expected 0700: chmod 700 %s", path,
-		                    status->st_mode & 0777, path);
-}
-
-static bool prepare_directory(char path[PATH_MAX], struct outcome *outcome)
-{
-	const char *login = getenv("XDG_RUNTIME_DIR");
-	struct stat status = {0};
-	if (login != NULL && login[0] == '/' && is_private(login, &status))
-		snprintf(path, PATH_MAX, "%s/dsh", login);
-	else
-		snprintf(path, PATH_MAX, "/tmp/dsh-%u", getuid());
-	if (is_private(path, &status))
-		return true;
-	/* A umask such as 0277 would remove the owner's rights, too. */
-	if (mkdir(path, 0700) == 0)
-		chmod(path, 0700);
-	else if (errno != EEXIST) {
-		outcome_not_started(outcome, "cannot use %s: %s", path, strerror(errno));
-		return false;
-	}
-	if (is_private(path, &status))
-		return true;
-	explain_refusal(path, &status, outcome);
-	return false;
-}
 
 /* The kernel would cut a path that is too long, and so use another socket. */
 static bool set_path(char path[SOCKET_PATH_BYTES], const char *whole, struct outcome *outcome)
@@ -84,9 +42,14 @@ bool find_agent_socket(char path[SOCKET_PATH_BYTES], struct outcome *outcome)
 		snprintf(whole, sizeof whole, "%s/%.*s", directory, NAME_MAX, named);
 		return set_path(path, whole, outcome);
 	}
-	if (!prepare_directory(directory, outcome))
+	struct own_directory own;
+	int checked = open_own_directory(&own, OWN_RUNTIME, NULL, OWN_CREATE);
+	if (checked < 0) {
+		outcome_not_started(outcome, "%s", own.problem);
 		return false;
-	snprintf(whole, sizeof whole, "%s/agent-%d.sock", directory, PROTOCOL_VERSION);
+	}
+	close(checked);
+	snprintf(whole, sizeof whole, "%s/agent-%d.sock", own.path, PROTOCOL_VERSION);
 	return set_path(path, whole, outcome);
 }
 

@@ -10,9 +10,8 @@
 enum { SOCKET_PATH_BYTES = 108, MARK_BYTES = 64 };
 
 /*
- * $DSH_AGENT, or else agent-PROTOCOL.sock in a directory of the user's own, which is created:
- * $XDG_RUNTIME_DIR/dsh if only the user can access that, else /tmp/dsh-UID. A directory that
- * somebody else could have prepared is refused; `outcome` says why. After an upgrade that changes the
+ * $DSH_AGENT, or else agent-PROTOCOL.sock in the user's runtime directory (own-directory.h). A directory
+ * that somebody else could have prepared is refused; `outcome` says why. After an upgrade that changes the
  * protocol, the old agent serves its last commands, and a new one starts beside it.
  */
 bool find_agent_socket(char path[SOCKET_PATH_BYTES], struct outcome *outcome);

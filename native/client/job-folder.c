@@ -107,7 +107,7 @@ static bool make_numbered(struct job_folder *folder)
 		number += 1;
 		snprintf(folder->name, sizeof folder->name, "d%lu", number);
 		if (mkdirat(folder->parent, folder->name, 0700) == 0) {
-			folder->descriptor = open_own_directory(folder->parent, folder->name);
+			folder->descriptor = openat(folder->parent, folder->name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 			/* While the keeper holds this lock, systemd-tmpfiles does not clean the folder up. */
 			return folder->descriptor >= 0 && flock(folder->descriptor, LOCK_SH) == 0;
 		}
@@ -149,21 +149,18 @@ static bool make_files(struct job_folder *folder, char *const command[], char *c
 bool job_folder_make(struct job_folder *folder, char *const command[], char *const call[],
                      struct outcome *outcome)
 {
-	char path[PATH_BYTES];
+	struct own_directory jobs;
 	/* The files of the job are for its user alone, whatever the command's umask is. */
 	mode_t mask = umask(077);
-	snprintf(path, sizeof path, "/var/tmp/dsh-%u", getuid());
-	*folder = (struct job_folder){.descriptor = -1, .parent = -1, .state = "new"};
-	int own = open_own_directory(AT_FDCWD, path);
-	if (own >= 0)
-		folder->parent = open_own_directory(own, "jobs");
+	*folder = (struct job_folder){.descriptor = -1, .state = "new"};
+	folder->parent = open_own_directory(&jobs, OWN_PERSISTENT, "jobs", OWN_CREATE);
 	bool is_made = folder->parent >= 0 && make_numbered(folder) && make_files(folder, command, call, mask);
-	if (!is_made)
-		outcome_not_started(outcome, "cannot keep the output in %s/jobs: %s", path,
-		                    errno == EPERM ? "it must belong to you alone" : strerror(errno));
+	if (folder->parent < 0)
+		outcome_not_started(outcome, "%s", jobs.problem);
+	else if (!is_made)
+		outcome_not_started(outcome, "cannot keep the output in %s: %s", jobs.path, strerror(errno));
 	if (!is_made && folder->descriptor >= 0)
 		job_folder_remove(folder);
-	close_descriptor(&own);
 	umask(mask);
 	return is_made;
 }

@@ -76,7 +76,7 @@ int main(int count, char *words[])
 	if (count == 2 && strcmp(words[1], "--serve") == 0)
 		return serve();
 	if (count == 3 && strcmp(words[1], "--tunnel") == 0)
-		return run_tunnel(words[2]);
+		return run_tunnel(strcmp(words[2], "own") == 0);
 	if (count == 2 && strcmp(words[1], "--version") == 0)
 		return puts("dshexec " DSH_VERSION) < 0 ? EXIT_NOT_STARTED : 0;
 	complain("expected --serve or --version");

@@ -2,7 +2,12 @@
 #ifndef DSH_TUNNEL_H
 #define DSH_TUNNEL_H
 
-/* Copies between standard input and output and the daemon's socket, until one side ends. Returns the exit status. */
-int run_tunnel(const char *path);
+#include <stdbool.h>
+
+/*
+ * Copies between standard input and output and the daemon's socket, until one side ends. With `prefers_own`, a
+ * single-user daemon takes precedence over the system's. Returns the exit status.
+ */
+int run_tunnel(bool prefers_own);
 
 #endif

@@ -1,21 +1,5 @@
-# What the other scripts here share. dshctl puts this text before theirs.
-
-# The directory of this user's cluster. In /tmp, anyone may make a directory or a link of that name.
-own=/tmp/dsh-$(id -u)
-
-# Makes the directory. Fails if that name belongs to another user.
-make_own() {
-  mkdir -m 700 "$own" 2>/dev/null || is_own || {
-    echo "$own belongs to another user there: remove it" >&2
-    exit 1
-  }
-}
-
-# Whether it is a directory of this user, and no link. A link may lead elsewhere at each look, so this looks
-# only once, from inside. From then on nobody else can replace the directory, because /tmp is sticky.
-is_own() {
-  (cd "$own" && [ -O . ] && [ "$(readlink /proc/self/cwd)" = "$own" ]) 2>/dev/null
-}
+# What the other scripts here share. dshctl puts this text before theirs, and before it the function `open_own`
+# (src/core/text/own-directory-shell.ts), which checks a per-user directory and sets `$own` to its path.
 
 # Prints the dshd that serves the socket, with programs from a directory: '' for any. A pid file would not do.
 # After a crash, its number may be that of another program.
@@ -49,16 +33,19 @@ end_all() {
 
 # Prints the detached jobs of this user that run: the name of each, and the group of its processes. A keeper
 # holds the FIFO open while the job runs. Otherwise there is an end to read, and the number may be another's.
-list_jobs() {
-  for fifo in /var/tmp/dsh-"$(id -u)"/jobs/*/running-*; do
+list_jobs() (
+  open_own persistent || exit 0
+  for fifo in "$own"/jobs/*/running-*; do
     [ -p "$fifo" ] && ! dd if="$fifo" iflag=nonblock of=/dev/null 2>/dev/null || continue
     folder=${fifo%/*}
     echo "${folder##*/} -${fifo##*-}"
   done
-}
+)
 
 # Ends the cluster of this user on this host, and removes all that belongs to it.
 end_own() {
+  # Creating it keeps other users from taking the name in the meantime.
+  open_own temporary create || exit 1
   # First, or they would start the next batch jobs.
   end_all $(find_processes '*/dsh-slurm --run scheduler ') $(find_processes '*/slurm.js scheduler ')
   end_all $(list_jobs | cut -d' ' -f2) $(find_dshd '' "$own/dshd.sock") \
@@ -67,5 +54,5 @@ end_own() {
   flock -w 5 "$own" true || :
   rm -rf "$own"
   # What commands here have read of their callers' files. Detached jobs may have left their output beside it.
-  (own=/var/tmp/dsh-$(id -u) && is_own && rm -rf "$own/files" && rmdir "$own" 2>/dev/null) || :
+  (open_own persistent && rm -rf "$own/files" && rmdir "$own" 2>/dev/null) || :
 }

@@ -13,13 +13,18 @@ tell home "$HOME"
 tell connection "${SSH_CONNECTION-}"
 tell libc "$(getconf GNU_LIBC_VERSION 2>/dev/null)"
 
-# Programs are run from there.
-is_own || [ ! -e "$own" -a ! -h "$own" ] || tell stranger "$own"
+# Programs are run from there, so it is searched only if it is safe.
+checked=
+if open_own temporary 2>/dev/null; then
+  checked=$own
+elif [ $? -eq 2 ]; then
+  tell stranger "$own"
+fi
 
 # Where to install it, if it is not there.
 target=/usr/local
 [ "$(id -u)" -eq 0 ] || target=$own
-for place in $prefix /usr/local /usr "$HOME/.local" "$own"; do
+for place in $prefix /usr/local /usr "$HOME/.local" $checked; do
   programs=$place/lib/dsh/dist
   [ "$(cat "$programs/digest" 2>/dev/null)" = "$digest" ] || continue
   [ -x "$programs/$machine/node" ] || continue
@@ -27,7 +32,8 @@ for place in $prefix /usr/local /usr "$HOME/.local" "$own"; do
   break
 done
 tell target "$target"
-tell runtime "$("$target/lib/dsh/dist/$machine/node" --version 2>/dev/null)"
+[ "$target" != "$own" -o -n "$checked" ] &&
+  tell runtime "$("$target/lib/dsh/dist/$machine/node" --version 2>/dev/null)"
 
 # The free space in KiB, of the nearest directory that exists.
 until [ -d "$target" ]; do target=${target%/*}; done

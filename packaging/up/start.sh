@@ -13,8 +13,7 @@ programs=$(readlink -f "$prefix/lib/dsh")/dist
 
 main() {
   if [ "$(id -u)" -ne 0 ]; then
-    make_own
-    chmod 700 "$own"
+    open_own temporary create || exit 1
     write_files "$own"
     start_for_user
   else

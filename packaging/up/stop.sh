@@ -19,7 +19,10 @@ main() {
 # `dsh-job NAME` for each detached job that would end.
 look() {
   files=/etc/dsh
-  [ "$(id -u)" -eq 0 ] || files=$own
+  if [ "$(id -u)" -ne 0 ]; then
+    open_own temporary || [ $? -eq 1 ] || exit 1
+    files=$own
+  fi
   [ ! -e "$files/cluster" ] || grep -qE "^[[:blank:]]*$asker([[:blank:]]|$)" "$files/cluster" ||
     echo dsh-separate
   list_jobs | sed 's/^/dsh-job /; s/ -[0-9]*$//'

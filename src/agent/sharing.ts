@@ -9,6 +9,7 @@
 import { readFileSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { setTimeout as pause } from 'node:timers/promises';
+import { isInPersistentDirectory } from '../node/own-directory.ts';
 import { readUser } from '../node/user.ts';
 import type { Channel } from './channel.ts';
 import { type DirectoryNumbers, lookThere, type PlaceThere, readPlaceThere } from './look-there.ts';
@@ -42,9 +43,8 @@ export function isShared({ points }: Sharing, path: string): boolean {
 
 /** What a machine shows of itself. All have these directories, each its own. */
 export function isOfPlace(path: string): boolean {
-  return /^\/(?:proc|sys|dev|run|etc\/(?:hosts|hostname|resolv\.conf)|var\/tmp\/dsh-\d+)(?:\/|$)/.test(
-    path,
-  );
+  const ofKernel = /^\/(?:proc|sys|dev|run|etc\/(?:hosts|hostname|resolv\.conf))(?:\/|$)/;
+  return ofKernel.test(path) || isInPersistentDirectory(path);
 }
 
 /** These directories are in the memory of each machine, so what a command leaves there would stay on the node. */

@@ -3,6 +3,7 @@ import { explainUnknownNode } from '../core/cluster/cluster.ts';
 import type { NodeView } from '../core/wire/control.ts';
 import { connectDaemon, type DaemonLink, daemonSocketPath } from '../node/control-client.ts';
 import { openTunnels } from '../node/open-tunnels.ts';
+import { openOwnDirectory, ownPaths } from '../node/own-directory.ts';
 import { exitStatuses, failure, readShell } from './command.ts';
 
 /** Closes the connection when `ask` is done. Throws if no daemon answers. */
@@ -12,6 +13,8 @@ export async function withDaemon<Answer>(
   const paths = daemonSocketPath(process.env);
   const daemon = await connectDaemon(paths);
   if (!daemon) {
+    // An unsafe directory was skipped, and is the likelier cause.
+    if (paths.length > 1) openOwnDirectory(ownPaths.temporary());
     const where = paths.join(' or ');
     const fix = 'start it (systemctl start dshd, or dshd -b), or make a cluster: dshctl up HOST...';
     throw failure(`no dshd answers at ${where}; ${fix}`, exitStatuses.noDaemon);

@@ -3,6 +3,7 @@ import { accessSync, constants, mkdirSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { helpText } from '../core/text/option-table.ts';
 import { daemonSocketPath } from '../node/control-client.ts';
+import { openOwnDirectory, ownPaths } from '../node/own-directory.ts';
 import { keepHeapSmall } from '../node/small-heap.ts';
 import { openReport, startInBackground } from './background.ts';
 import { generateKey } from './key-file.ts';
@@ -89,7 +90,9 @@ function socketPathOf({ socket }: DshdOptions): string {
   if (socket !== undefined) return socket;
   const paths = daemonSocketPath(process.env);
   const system = paths.at(-1)!;
-  return isWritable(dirname(system)) ? system : paths[0]!;
+  if (isWritable(dirname(system)) || paths.length === 1) return system;
+  openOwnDirectory(ownPaths.temporary(), { create: true });
+  return paths[0]!;
 }
 
 function isWritable(directory: string): boolean {

@@ -1,5 +1,4 @@
 /** The client's side of the daemon's Unix socket; `core/wire/control.ts` is the protocol. */
-import { lstatSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { dirname } from 'node:path';
 import type { About, Counters, JobReport } from '../core/wire/control-report.ts';
@@ -14,6 +13,7 @@ import {
 } from '../core/wire/control.ts';
 import type { JobLabel, Wishes } from '../core/wire/wishes.ts';
 import { createLineSplitter } from './line-splitter.ts';
+import { openOwnDirectory, ownPaths } from './own-directory.ts';
 
 type WaitingReply = Extract<ControlReply, { op: 'waiting' }>;
 type RefusedReply = Extract<ControlReply, { op: 'refused' }>;
@@ -71,7 +71,7 @@ export const SYSTEM_SOCKET = '/run/dsh/dshd.sock';
 /** Where the daemon's socket may be: a cluster of the user's own goes before the one for all. */
 export function daemonSocketPath(environment: NodeJS.ProcessEnv): string[] {
   if (environment['DSH_SOCKET']) return [environment['DSH_SOCKET']];
-  return [`/tmp/dsh-${process.getuid!()}/dshd.sock`, SYSTEM_SOCKET];
+  return [`${ownPaths.temporary()}/dshd.sock`, SYSTEM_SOCKET];
 }
 
 /**
@@ -83,7 +83,7 @@ export async function connectDaemon(
   environment: NodeJS.ProcessEnv = process.env,
 ): Promise<DaemonLink | undefined> {
   for (const path of paths) {
-    if (path !== environment['DSH_SOCKET'] && !isTrusted(path)) continue;
+    if (!isTrustedSocket(path, environment)) continue;
     const socket = await connectSocket(path);
     if (socket) return createDaemonLink(path, socket);
   }
@@ -101,14 +101,17 @@ export async function connectAdministrator(path: string): Promise<DaemonLink | u
 
 /**
  * The daemon decides where ssh sends a command with all its data. So unless the user named the
- * socket, root or the user must have created its directory: anyone may create /tmp/dsh-UID.
+ * socket, root or the user must have created its directory.
  */
-function isTrusted(path: string): boolean {
-  const stats = lstatSync(dirname(path), { throwIfNoEntry: false });
-  if (!stats) return false;
-  // Only root creates directories in /run, so this one is trusted, whichever user owns it.
-  if (path === SYSTEM_SOCKET) return true;
-  return stats.isDirectory() && stats.uid === process.getuid!() && (stats.mode & 0o022) === 0;
+export function isTrustedSocket(path: string, environment: NodeJS.ProcessEnv): boolean {
+  // Only root creates directories in /run, so that one is trusted, whichever user owns it.
+  if (path === environment['DSH_SOCKET'] || path === SYSTEM_SOCKET) return true;
+  try {
+    return openOwnDirectory(dirname(path)) !== undefined;
+  } catch {
+    // The system's daemon may still serve this user.
+    return false;
+  }
 }
 
 function connectSocket(path: string): Promise<Socket | undefined> {

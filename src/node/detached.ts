@@ -14,6 +14,7 @@ import { Socket } from 'node:net';
 import { machine } from 'node:os';
 import { dirname, join } from 'node:path';
 import type { Result } from '../core/result.ts';
+import { openOwnDirectory, ownPaths } from './own-directory.ts';
 import { killTree, readProcess, signalProcess } from './process-tree.ts';
 import { listNames } from './read-files.ts';
 
@@ -38,8 +39,6 @@ export interface DetachedJob {
   /** The user has ended or repeated it. */
   readonly isDismissed: boolean;
 }
-
-const parent = `/var/tmp/dsh-${process.getuid!()}/jobs`;
 
 /** It takes longer only if dshd or the agent hangs. */
 const START_MS_MAX = 60_000;
@@ -75,8 +74,16 @@ export function withLogin(job: NodeJS.ProcessEnv, login: NodeJS.ProcessEnv): Nod
   ]);
 }
 
+/** Returns undefined if this user has no jobs yet. Throws an Error of one line if the directory is unsafe. */
+function openJobsDirectory(): string | undefined {
+  const own = openOwnDirectory(ownPaths.persistent());
+  return own && openOwnDirectory(`${own}/jobs`);
+}
+
 /** The oldest comes first. */
 export function listDetachedJobs(): readonly DetachedJob[] {
+  const parent = openJobsDirectory();
+  if (parent === undefined) return [];
   return listNames(parent)
     .filter((name) => /^d\d+$/.test(name))
     .toSorted((a, b) => Number(a.slice(1)) - Number(b.slice(1)))
@@ -85,6 +92,8 @@ export function listDetachedJobs(): readonly DetachedJob[] {
 
 /** Returns undefined if there is no such job here. */
 export function readDetachedJob(name: string): DetachedJob | undefined {
+  const parent = openJobsDirectory();
+  if (parent === undefined) return undefined;
   const folder = `${parent}/${name}`;
   const files = listNames(folder);
   const sign = files.find((file) => signs.test(file));

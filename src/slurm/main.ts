@@ -4,6 +4,7 @@
  *     sbatch ──▶ spool ◀──▶ scheduler ──▶ dsh --detach ══▶ batch ──▶ the script ──▶ srun ──▶ step
  *                  └──▶ squeue, sacct                      (on the node)
  */
+import { openOwnDirectory } from '../node/own-directory.ts';
 import { printLine } from '../node/print.ts';
 import { runBatch } from './batch.ts';
 import { sacct } from './commands/sacct.ts';
@@ -14,6 +15,7 @@ import { sinfo } from './commands/sinfo.ts';
 import { squeue } from './commands/squeue.ts';
 import { srun } from './commands/srun.ts';
 import { runScheduler } from './scheduler.ts';
+import { spool } from './spool.ts';
 
 /** Returns the exit status, or the lines to print. A thrown Error is one line for the user. */
 type Program = (words: readonly string[]) => Promise<number | readonly string[]>;
@@ -37,6 +39,7 @@ function main(name: string, words: readonly string[]): ReturnType<Program> {
   if (!Object.hasOwn(programs, name)) throw new Error('dsh has no such command of Slurm');
   if (words[0] === '--version' || words[0] === '-V') return Promise.resolve([VERSION]);
   if (name === 'sbatch' || name === 'srun') expectText(words);
+  openOwnDirectory(spool);
   return programs[name]!(words);
 }
 

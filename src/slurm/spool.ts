@@ -21,17 +21,18 @@ import {
   statSync,
   writeFileSync,
 } from 'node:fs';
-import { homedir, hostname } from 'node:os';
 import { dirname } from 'node:path';
+import { openOwnDirectory, ownPaths } from '../node/own-directory.ts';
 import { hasEnded, type Job, type JobRun, type Run, type Signal, type Submission } from './job.ts';
 import { parseDependency, type Queue } from './rules.ts';
 
 const KEPT_MS = 30 * 86_400_000;
 
-export const spool =
-  process.env['DSH_SLURM_SPOOL'] || `${homedir()}/.local/state/dsh/slurm/${hostname()}`;
+/** `main.ts` checks this directory before any command reads it. */
+export const spool = ownPaths.slurm();
 
 export function makeSpool(): void {
+  openOwnDirectory(spool, { create: true });
   mkdirSync(`${spool}/requests`, { recursive: true, mode: 0o700 });
 }
 

@@ -1,5 +1,13 @@
 import { spawnSync } from 'node:child_process';
-import { chownSync, mkdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  chownSync,
+  mkdirSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import { type SshTarget, sshWords } from '../../src/agent/ssh.ts';
 import { createTemporaryFolder } from '../support/temporary-folder.ts';
@@ -29,6 +37,7 @@ test.runIf(process.getuid!() === 0)('programs in /tmp are not reached by a link'
   mkdirSync(`${folder}/bin`);
   writeFileSync(`${folder}/bin/dshexec`, '#!/bin/sh\necho ran', { mode: 0o755 });
   chownSync(folder, uid, uid);
+  chmodSync(folder, 0o700);
   symlinkSync(folder, own);
   onTestFinished(() => rmSync(own, { recursive: true }));
   expect(run()).toBe('');

@@ -90,7 +90,7 @@ describe('is refused where', () => {
 
   test('a link has been put in its place', () => {
     symlinkSync(temporary, path());
-    expect(call(login)).toMatch(/ is not a directory; remove it, or set XDG_RUNTIME_DIR/);
+    expect(call(login)).toMatch(/ is not a directory; remove it/);
   });
 
   test('a file has been put in its place', () => {
@@ -102,7 +102,9 @@ describe('is refused where', () => {
     mkdirSync(path());
     chmodSync(path(), 0o755);
     if (process.getuid!() === 0) chownSync(path(), uid, uid);
-    expect(call(login)).toBe(`dsh: ${path()} has mode 0755; expected 0700: chmod 700 ${path()}\n`);
+    expect(call(login)).toBe(
+      `dsh: ${path()} has mode 0755; expected 0700: check its contents, then chmod 700 ${path()}\n`,
+    );
   });
 
   test.runIf(process.getuid!() === 0)('it belongs to somebody else', () => {

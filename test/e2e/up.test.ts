@@ -144,7 +144,7 @@ describeWith([...requirements], 'dshctl up, by users', () => {
     [
       'the directory of somebody else',
       'mkdir /tmp/dsh-$(id -u anna)',
-      /\/tmp\/dsh-\d+ belongs to another user there: remove it/,
+      /\/tmp\/dsh-\d+ is not a directory of yours with mode 0700; remove it/,
     ],
   ])('names %s, and leaves that host out', async (_, line, message) => {
     const fake = `fake() { printf '#!/bin/sh\\necho "%s"\\n' "$2" >/usr/local/bin/$1; chmod 755 /usr/local/bin/$1; }`;

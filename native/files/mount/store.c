@@ -10,6 +10,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "complain.h"
 #include "memory.h"
 #include "own-directory.h"
 
@@ -31,16 +32,18 @@ struct pending {
 	char path[];
 };
 
-void store_open(struct store *store)
+bool store_open(struct store *store)
 {
-	char path[64];
-	snprintf(path, sizeof path, "/var/tmp/dsh-%u", getuid());
-	int own = open_own_directory(AT_FDCWD, path);
+	struct own_directory own;
 	store->root = open("/", O_PATH | O_DIRECTORY | O_CLOEXEC);
-	store->directory = own < 0 ? -1 : open_own_directory(own, "files");
+	/* A node whose disk is full or read-only works without a cache. */
+	store->directory = open_own_directory(&own, OWN_PERSISTENT, "files", OWN_CREATE);
+	if (store->directory < 0 && own.is_unsafe) {
+		complain("%s", own.problem);
+		return false;
+	}
 	store_open_room(store);
-	if (own >= 0)
-		close(own);
+	return true;
 }
 
 static const char *name_of(const char *path, char name[NAME_BYTES])

@@ -21,6 +21,7 @@
 
 #include "complain.h"
 #include "node.h"
+#include "own-directory.h"
 #include "system-directories.h"
 
 /* What the kernel and the programs that run here show. */
@@ -65,7 +66,15 @@ static bool prepare(const struct node *node)
 int view_open(struct node *node, uid_t user, gid_t group)
 {
 	static const char refusal[] = "cannot show your files there";
+	struct own_directory own;
 	user_of_node = getuid();
+	/* For show_own_directory. Inside the user namespace, owners are no longer reliable. */
+	int checked = open_own_directory(&own, OWN_TEMPORARY, NULL, OWN_CREATE);
+	if (checked < 0) {
+		complain("%s", own.problem);
+		return -1;
+	}
+	close(checked);
 	if (!enter_namespaces(node, user, group)) {
 		complain("%s: users may not make namespaces (%s); docs/files.md says how to allow it",
 		         refusal, strerror(errno));
@@ -92,11 +101,9 @@ static int show(const char *part, const char *path)
 /* Commands may call dsh as well. Its sockets are in a directory with the user's number, which may be another one here. */
 static int show_own_directory(void)
 {
-	char own[64], path[32], target[32];
-	snprintf(own, sizeof own, "/.dsh/node/tmp/dsh-%u", user_of_node);
-	snprintf(path, sizeof path, "/tmp/dsh-%u", user_of_node);
-	snprintf(target, sizeof target, "/tmp/dsh-%u", getuid());
-	return mkdir(own, 0700) < 0 && errno != EEXIST ? errno : bind_part("node", path, target);
+	char path[OWN_NAME_BYTES], target[OWN_NAME_BYTES];
+	return bind_part("node", name_temporary_directory(user_of_node, path),
+	                 name_temporary_directory(getuid(), target));
 }
 
 /* Returns 0 or the error. */

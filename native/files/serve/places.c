@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "memory.h"
+#include "own-directory.h"
 #include "request.h"
 #include "system-directories.h"
 
@@ -75,12 +76,11 @@ void add_place(struct server *server, const char *path, bool is_directory)
 void add_places_of_kernel(struct server *server)
 {
 	static const char *const paths[] = {"/proc", "/sys", "/dev", "/run", "/.dsh"};
-	char own[32];
+	char own[OWN_NAME_BYTES];
 	for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i += 1)
 		add_place(server, paths[i], true);
 	/* With the sockets of dsh. */
-	snprintf(own, sizeof own, "/tmp/dsh-%u", getuid());
-	add_place(server, own, true);
+	add_place(server, name_temporary_directory(getuid(), own), true);
 }
 
 void add_places_of_system(struct server *server)

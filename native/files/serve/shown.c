@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "memory.h"
+#include "own-directory.h"
 
 /*
  * Programs keep keys, passwords and tokens there, below a home directory. Other paths may lead to it as well, such
@@ -66,14 +67,6 @@ static bool is_ticket(const char *name)
 	return strncmp(name, "krb5cc", 6) == 0;
 }
 
-/* The sockets of the caller's agent, and the key of a cluster of one user. */
-static bool is_of_agent(const char *path)
-{
-	static const char start[] = "/tmp/dsh-";
-	const char *user = path + sizeof start - 1;
-	return strncmp(path, start, sizeof start - 1) == 0 && user[strspn(user, "0123456789")] == '\0';
-}
-
 static bool is_one_of(const struct paths *paths, const char *path)
 {
 	for (unsigned i = 0; i < paths->count; i += 1)
@@ -84,7 +77,8 @@ static bool is_one_of(const struct paths *paths, const char *path)
 
 bool is_secret_path(const struct shown *shown, const char *path)
 {
-	return is_one_of(&shown->secrets, path) || is_of_agent(path);
+	/* The latter has the sockets of the caller's agent, and the key of a single-user cluster. */
+	return is_one_of(&shown->secrets, path) || is_temporary_directory(path);
 }
 
 /* In `.ssh`: who calls ssh from a node needs them, and the keys can come from an agent. */

@@ -1,5 +1,6 @@
 /** Words as a shell reads them, and the command that starts a program of dsh on another node. */
 import type { Result } from '../result.ts';
+import { OPEN_OWN_FUNCTION } from './own-directory-shell.ts';
 
 /** Splits at spaces, except in 'single' and "double" quotes, as a shell does. */
 export function splitWords(text: string): Result<readonly string[]> {
@@ -51,11 +52,5 @@ export function ownProgramCommand(name: string): string {
   return `sh -c '${OWN_PROGRAMS}; ${check}; exec ${name} "$@"' sh`;
 }
 
-/**
- * A cluster that `dshctl up` has made for this user goes first. The directory in /tmp must be this user's, and
- * no link, as `is_own` in packaging/up/common.sh explains.
- */
-const OWN_PROGRAMS =
-  'PATH=$PATH:$HOME/.local/bin; own=/tmp/dsh-$(id -u); ' +
-  '(cd $own && [ -O . ] && [ "$(readlink /proc/self/cwd)" = $own ]) 2>/dev/null && ' +
-  'PATH=$own/bin:$PATH; export PATH';
+/** The programs that `dshctl up` has installed for this user take precedence. */
+const OWN_PROGRAMS = `${OPEN_OWN_FUNCTION}; PATH=$PATH:$HOME/.local/bin; open_own temporary && PATH=$own/bin:$PATH; export PATH`;

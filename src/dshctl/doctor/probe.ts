@@ -10,7 +10,7 @@ import { hostname } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { About } from '../../core/wire/control-report.ts';
 import type { ControlReply, NodeView } from '../../core/wire/control.ts';
-import { daemonSocketPath } from '../../node/control-client.ts';
+import { daemonSocketPath, isTrustedSocket } from '../../node/control-client.ts';
 import { readUser } from '../../node/user.ts';
 import {
   type DaemonFacts,
@@ -44,7 +44,7 @@ async function probe({ dshexec, directory, root }: ProbeRequest): Promise<NodeFa
 
 async function askDaemon(): Promise<DaemonFacts> {
   const sockets = daemonSocketPath(process.env);
-  for (const path of sockets) {
+  for (const path of sockets.filter((each) => isTrustedSocket(each, process.env))) {
     const answers = await ask(path, ['about', 'nodes']);
     if (answers === undefined) continue;
     const about = answers.find((reply) => reply.op === 'about')?.about;

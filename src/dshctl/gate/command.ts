@@ -1,10 +1,11 @@
 /** `dshctl gate`: makes builds and tests of coding agents wait for free CPUs, or undoes that. */
 import { CPUS_MAX } from '../../core/wire/control-request.ts';
 import type { NodeView } from '../../core/wire/control.ts';
+import { openOwnDirectory, ownPaths } from '../../node/own-directory.ts';
 import { createCommand, exitStatuses, failure } from '../command.ts';
 import { findNode, withDaemon } from '../daemon.ts';
 import { printLines } from '../output.ts';
-import { gateFolder, removeLinks, writeLinks } from './links.ts';
+import { removeLinks, writeLinks } from './links.ts';
 import { planTools } from './tools.ts';
 
 export const command = createCommand({
@@ -18,7 +19,8 @@ export const command = createCommand({
 Code and Codex. Their builds and tests then run by dsh --wait. Other commands
 stay as they are. Run it again after you install another build tool.`,
   async run({ values }) {
-    const folder = gateFolder();
+    const folder = ownPaths.gate();
+    openOwnDirectory(folder);
     const changeTools = planTools(folder, values.remove);
     if (values.remove) {
       printLines([...changeTools(), removeLinks(folder)]);

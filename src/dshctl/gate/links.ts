@@ -1,16 +1,14 @@
 /** The folder of the gate: links with the names of build tools, and what they need. */
 import { existsSync, mkdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { homedir, machine } from 'node:os';
+import { machine } from 'node:os';
 import { quoteForShell } from '../../core/text/shell-words.ts';
+import { openOwnDirectory } from '../../node/own-directory.ts';
 import { readIfThere } from '../up/cluster.ts';
 import { ownPrefix, ownRoot } from '../up/installation.ts';
 
-export function gateFolder(): string {
-  return `${process.env['XDG_CONFIG_HOME'] || `${homedir()}/.config`}/dsh-gate`;
-}
-
 /** Returns the names of the links. Programs that are not installed get none, or they would seem to be. */
 export function writeLinks(folder: string, options: string): readonly string[] {
+  openOwnDirectory(folder, { create: true });
   const commands = readIfThere(`${folder}/commands`) || readOwn('commands');
   const others = (process.env['PATH'] ?? '').split(':').filter((each) => each !== `${folder}/bin`);
   const names = [...new Set(commands.match(/^\w[\w.+-]*/gm))].filter((name) =>

@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import type { ClusterNode } from '../../core/cluster/cluster.ts';
 import { parseClusterFile } from '../../core/cluster/cluster-file.ts';
+import { openOwnDirectory, ownPaths } from '../../node/own-directory.ts';
 import { exitStatuses, failure } from '../command.ts';
 import type { Host } from '../host.ts';
 
@@ -14,8 +15,8 @@ interface OwnCluster {
 
 /** Root's cluster is for all users. That of another user is in a directory that a reboot empties. */
 export function readOwnCluster(): OwnCluster {
-  const uid = process.getuid!();
-  const own = uid === 0 ? '/etc/dsh' : `/tmp/dsh-${uid}`;
+  const own = process.getuid!() === 0 ? '/etc/dsh' : openOwnDirectory(ownPaths.temporary());
+  if (own === undefined) return { cluster: '', key: '' };
   return { cluster: readIfThere(`${own}/cluster`), key: readIfThere(`${own}/key`) };
 }
 

@@ -44,7 +44,7 @@ export async function look(host: Host, shell: RemoteShell): Promise<Looked> {
     hasRuntime: fact('runtime') === process.version,
   };
   if (facts.has('stranger')) {
-    throw new Error(`${fact('stranger')} belongs to another user there: remove it`);
+    throw new Error(`${fact('stranger')} is not a directory of yours with mode 0700; remove it`);
   }
   const obstacle = installed ? undefined : findObstacle(looked, fact('libc'), Number(fact('free')));
   if (obstacle !== undefined) throw new Error(obstacle);

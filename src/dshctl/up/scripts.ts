@@ -2,6 +2,7 @@
 import { spawn, spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
+import { OPEN_OWN_FUNCTION } from '../../core/text/own-directory-shell.ts';
 import { quoteForShell } from '../../core/text/shell-words.ts';
 import { remoteWords } from '../../node/remote-shell.ts';
 import { exitStatuses, failure, type RemoteShell } from '../command.ts';
@@ -28,7 +29,7 @@ function writeScript(script: string, variables: Variables): string {
   const texts = ['common', script].map((name) =>
     readFileSync(`${ownRoot()}/packaging/up/${name}.sh`, 'utf8'),
   );
-  return [...lines, ...texts].join('');
+  return [...lines, `${OPEN_OWN_FUNCTION}\n`, ...texts].join('');
 }
 
 /** Starts dshd on the host, and returns what the script has done. */

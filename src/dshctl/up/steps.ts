@@ -4,6 +4,7 @@
  * it does not get into the cluster file, unless it was there before. A second call does only what is
  * left to do.
  */
+import { OPEN_OWN_FUNCTION } from '../../core/text/own-directory-shell.ts';
 import { cleanText } from '../../core/text/text-table.ts';
 import type { RemoteShell } from '../command.ts';
 import { expectSuccess, forAll, type Host, runOn } from '../host.ts';
@@ -95,7 +96,8 @@ async function install(looked: Looked, plan: Plan, pack: Packer): Promise<Looked
   const script = [
     `set -e; umask 077; part=$(mktemp -d); trap 'rm -rf "$part"' EXIT`,
     `said=$(tar -xzf - -C "$part" 2>&1) || { echo "$said" | head -n 1 >&2; exit 1; }`,
-    `. "$part/packaging/up/common.sh"; [ '${prefix}' != "$own" ] || make_own`,
+    OPEN_OWN_FUNCTION,
+    `[ "$(id -u)" -eq 0 ] || open_own temporary create`,
     `PREFIX='${prefix}' sh "$part/packaging/install"`,
   ].join('; ');
   expectSuccess(await runOn(host, plan.shell, script, await pack(looked)));
