@@ -10,12 +10,18 @@ const common = {
 };
 
 /**
+ * Every program ignores SIGUSR1, which administrators send to reopen logs and Slurm jobs get as a warning. Without a
+ * handler, Node.js would report that its debugger cannot start (native/common/installation.c).
+ */
+const intro = ({ isEntry }) => (isEntry ? "process.on('SIGUSR1', () => {});" : '');
+
+/**
  * Each program is one file: a start reads one module instead of thirty. What a program loads only
  * sometimes (a command of dshctl) becomes a chunk beside it.
  */
 function bundle(dir, input) {
   const names = { entryFileNames: '[name].js', chunkFileNames: 'chunks/[name].js' };
-  return { ...common, input, output: { dir, format: 'esm', ...names } };
+  return { ...common, input, output: { dir, format: 'esm', intro, ...names } };
 }
 
 const programs = bundle('dist', {
@@ -40,7 +46,7 @@ const tools = bundle('build/tools', {
 const agent = {
   ...common,
   input: { agent: 'src/agent/main.ts' },
-  output: { dir: 'dist', format: 'cjs', entryFileNames: '[name].cjs' },
+  output: { dir: 'dist', format: 'cjs', intro, entryFileNames: '[name].cjs' },
 };
 
 export default [programs, tools, agent, probe];

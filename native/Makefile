@@ -1,7 +1,8 @@
-# The native programs: the client (client/), the runner (runner/) and the files that travel (files/),
-# with their shared code (common/). They need only a C11 compiler and libc (glibc or musl).
+# The native programs: the client (client/), the runner (runner/), the files that travel (files/) and the
+# launcher of Node.js (launcher/), with their shared code (common/).
+# They need only a C11 compiler and libc (glibc or musl).
 #
-#   make -C native                  the three programs, in build/native
+#   make -C native                  the programs, in build/native
 #   make -C native STATIC=          linked with this machine's shared C library
 #   make -C native MUSL=            the client with the same C library as the others
 #   make -C native SAN=1            the same with AddressSanitizer and UBSan, in build/native/san
@@ -49,7 +50,8 @@ CLIENT := $(wildcard client/*.c) $(COMMON)
 RUNNER := $(wildcard runner/*.c) $(COMMON)
 FUZZED := runner/command.c $(COMMON)
 FILES := $(wildcard files/*.c files/*/*.c) $(COMMON)
-PROGRAMS := $(OUTPUT)/dsh $(OUTPUT)/dshexec-serve $(OUTPUT)/dsh-files
+LAUNCHER := launcher/main.c common/installation.c common/complain.c common/memory.c
+PROGRAMS := $(OUTPUT)/dsh $(OUTPUT)/dshexec-serve $(OUTPUT)/dsh-files $(OUTPUT)/dsh-node
 
 all: $(PROGRAMS) $(OUTPUT)/sh
 
@@ -62,6 +64,7 @@ $(OUTPUT)/dsh: $(CLIENT:%.c=$(OUTPUT)/%.o)
 endif
 $(OUTPUT)/dshexec-serve: $(RUNNER:%.c=$(OUTPUT)/%.o)
 $(OUTPUT)/dsh-files: $(FILES:%.c=$(OUTPUT)/%.o)
+$(OUTPUT)/dsh-node: $(LAUNCHER:%.c=$(OUTPUT)/%.o)
 
 $(PROGRAMS):
 	$(CC) -pthread $(LINKING) $(LDFLAGS) -o $@ $^

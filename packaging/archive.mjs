@@ -60,7 +60,7 @@ function buildPrograms({ machine, tools }, target) {
   const folder = `${projectDirectory}/build/${machine}`;
   const settings = [`CC=${tools}-gcc`, 'STATIC=-static-pie', `BUILD=${folder}`];
   if (!makeNative(...settings)) fail('make failed');
-  for (const name of ['dsh', 'dsh-files', 'dshexec-serve', 'sh']) {
+  for (const name of ['dsh', 'dsh-files', 'dsh-node', 'dshexec-serve', 'sh']) {
     expectSuccess([`${tools}-strip`, '-o', `${target}/${name}`, `${folder}/${name}`]);
   }
 }

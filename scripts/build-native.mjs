@@ -12,7 +12,7 @@ if (!makeNative()) process.exit(1);
 
 const target = `dist/${machine()}`;
 mkdirSync(target, { recursive: true });
-for (const name of ['dsh', 'dsh-files', 'dshexec-serve', 'sh']) {
+for (const name of ['dsh', 'dsh-files', 'dsh-node', 'dshexec-serve', 'sh']) {
   // Copy, then rename: a program that is running cannot be overwritten.
   copyFileSync(`build/native/${name}`, `${target}/${name}.new`);
   renameSync(`${target}/${name}.new`, `${target}/${name}`);

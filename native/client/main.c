@@ -13,6 +13,7 @@
 #include "descriptors.h"
 #include "detached.h"
 #include "host-variables.h"
+#include "installation.h"
 #include "options.h"
 #include "outcome.h"
 #include "recipe.h"
@@ -119,6 +120,8 @@ int main(int count, char *words[])
 	struct outcome *outcome = &own;
 	const struct options *options =
 		is_recipe_shell(words[0]) ? read_line(count, words) : read_options(count, words);
+	/* Short recipe commands never get here, so they do not pay for it. */
+	hold_installation();
 	const char *job = options->is_detached ? detach(options, words, &outcome) : NULL;
 	run(options, job, outcome);
 	/* What may have run must not look like a refusal. */

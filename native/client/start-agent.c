@@ -2,7 +2,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <limits.h>
 #include <sched.h>
 #include <signal.h>
 #include <stdbool.h>
@@ -17,6 +16,7 @@
 
 #include "complain.h"
 #include "descriptors.h"
+#include "installation.h"
 
 /* How much of a resource an agent may need. Most users have more, and many have no limit. */
 struct need {
@@ -141,27 +141,6 @@ static void keep_lasting_variables(void)
 	*kept = NULL;
 }
 
-/*
- * An installation has the agent in one directory. Below that is a directory for each kind of machine,
- * with this program and its Node.js. Returns only if the agent cannot run, after printing why.
- */
-static void become_agent(const char *socket_path)
-{
-	char directory[PATH_MAX] = "", node[PATH_MAX + 8], script[PATH_MAX + 16];
-	/* The program's own path, not that of a link to it. */
-	if (readlink("/proc/self/exe", directory, sizeof directory - 1) < 0) {
-		complain("/proc/self/exe does not say where dsh is: %s", strerror(errno));
-		return;
-	}
-	*strrchr(directory, '/') = '\0';
-	snprintf(node, sizeof node, "%s/node", directory);
-	snprintf(script, sizeof script, "%s/../agent.cjs", directory);
-	const char *missing = access(script, R_OK) < 0 ? script : node;
-	if (missing == node)
-		execl(node, node, script, "--agent", socket_path, (char *)NULL);
-	complain("cannot run %s: %s; reinstall dsh", missing, strerror(errno));
-}
-
 /* The agent gets a session of its own, so that neither ^C nor the end of the terminal reaches it. */
 _Noreturn static void run_agent(const char *socket_path, int log)
 {
@@ -180,7 +159,7 @@ _Noreturn static void run_agent(const char *socket_path, int log)
 	keep_lasting_variables();
 	/* The current directory may be unmounted or removed while the agent runs. */
 	if (fill_standard_descriptors() && chdir("/") == 0)
-		become_agent(socket_path);
+		become_script("agent.cjs", (char *[]){"--agent", (char *)socket_path, NULL});
 	else
 		complain("%s", strerror(errno));
 	_exit(1);

@@ -9,6 +9,7 @@
 
 #include "complain.h"
 #include "descriptors.h"
+#include "installation.h"
 #include "runner.h"
 #include "tunnel.h"
 
@@ -73,6 +74,7 @@ static int serve(void)
 
 int main(int count, char *words[])
 {
+	hold_installation();
 	if (count == 2 && strcmp(words[1], "--serve") == 0)
 		return serve();
 	if (count == 3 && strcmp(words[1], "--tunnel") == 0)

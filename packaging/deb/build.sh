@@ -13,6 +13,10 @@ chmod 755 "$stage"
 
 DESTDIR=$stage PREFIX=/usr packaging/install
 strip "$stage/usr/lib/dsh/dist/$(uname -m)"/*
+# dpkg deletes the files of the old package during an upgrade, even if they are in use. So it owns only this copy, from
+# which postinst installs the version that runs.
+mv "$(readlink -f "$stage/usr/lib/dsh")" "$stage/usr/lib/dsh-cluster"
+rm "$stage/usr/lib/dsh"
 mkdir -p "$stage/usr/share/doc/dsh-cluster" "$stage/usr/lib/systemd/system" "$stage/etc/default"
 sed 's|^ExecStart=dshd|ExecStart=/usr/bin/dshd|' packaging/dshd.service \
   >"$stage/usr/lib/systemd/system/dshd.service"

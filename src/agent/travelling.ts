@@ -3,8 +3,7 @@
  * `dsh-files serve` runs here and `dsh-files mount` there, joined by a remote shell of their own.
  * `files-process.ts` speaks with the former.
  */
-import { machine } from 'node:os';
-import { dirname, join } from 'node:path';
+import { findNativeProgram } from '../node/native-programs.ts';
 import type { Channel } from './channel.ts';
 import { startFilesProcess } from './files-process.ts';
 import { isWithin } from './mounts.ts';
@@ -131,7 +130,7 @@ async function startView(
   target: SshTarget,
   timeoutMs: number,
 ): Promise<View> {
-  const program = join(dirname(process.argv[1]!), machine(), 'dsh-files');
+  const program = findNativeProgram('dsh-files');
   const shell = sshWords(target, `files ${process.getuid!()} ${process.getgid!()}`);
   const words = [program, 'serve', wishes.home, ...shell] as const;
   const server = await startFilesProcess(words, target.environment, timeoutMs);

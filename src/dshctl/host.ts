@@ -6,7 +6,7 @@ import { constants } from 'node:os';
 import { ownProgramCommand, quoteForShell } from '../core/text/shell-words.ts';
 import { cleanText } from '../core/text/text-table.ts';
 import { remoteWords } from '../node/remote-shell.ts';
-import { findDsh } from '../node/detached.ts';
+import { findNativeProgram } from '../node/native-programs.ts';
 import { readUser } from '../node/user.ts';
 import type { RemoteShell } from './command.ts';
 import { showProgress } from './output.ts';
@@ -110,13 +110,17 @@ export async function runDshctlOn(node: string, words: readonly string[]): Promi
   // The node's own files have the jobs.
   const { home } = readUser();
   const ofNode = ['--node-system', '--node-dir', existsSync(home) ? realpathSync(home) : home];
-  const child = spawn(findDsh(), [...ofNode, '-H', node, '--sh', dshctlCommand(words)], {
-    stdio: 'inherit',
-    // Every node has this directory.
-    cwd: '/',
-    // It is no job of the user's.
-    env: { ...process.env, DSH_SHOW: 'nothing' },
-  });
+  const child = spawn(
+    findNativeProgram('dsh'),
+    [...ofNode, '-H', node, '--sh', dshctlCommand(words)],
+    {
+      stdio: 'inherit',
+      // Every node has this directory.
+      cwd: '/',
+      // It is no job of the user's.
+      env: { ...process.env, DSH_SHOW: 'nothing' },
+    },
+  );
   for (const signal of passedOn) process.on(signal, () => child.kill(signal));
   // The terminal sends this to both.
   process.on('SIGINT', () => {});

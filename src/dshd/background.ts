@@ -8,6 +8,7 @@ import { once } from 'node:events';
 import { openSync, rmSync, writeFileSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { replaceInheritedFiles } from '../node/inherited-files.ts';
+import { findNativeProgram } from '../node/native-programs.ts';
 import { describeError } from './log.ts';
 
 /** Set in the child: the file descriptor for its report. */
@@ -22,7 +23,7 @@ type StartReport =
 /** Starts this program again with `words` in the background and waits for its report. */
 export async function startInBackground(words: readonly string[]): Promise<StartReport> {
   const nowhere = openSync('/dev/null', 'r');
-  const child = spawn(process.execPath, [...process.execArgv, process.argv[1]!, ...words], {
+  const child = spawn(findNativeProgram('dsh-node'), [process.argv[1]!, ...words], {
     detached: true,
     env: { ...process.env, [REPORT_VARIABLE]: String(REPORT_FD) },
     stdio: ['ignore', 'ignore', 'ignore', 'pipe', ...replaceInheritedFiles(REPORT_FD + 1, nowhere)],

@@ -11,9 +11,8 @@ import {
   unlinkSync,
 } from 'node:fs';
 import { Socket } from 'node:net';
-import { machine } from 'node:os';
-import { dirname, join } from 'node:path';
 import type { Result } from '../core/result.ts';
+import { findNativeProgram } from './native-programs.ts';
 import { openOwnDirectory, ownPaths } from './own-directory.ts';
 import { killTree, readProcess, signalProcess } from './process-tree.ts';
 import { listNames } from './read-files.ts';
@@ -43,11 +42,6 @@ export interface DetachedJob {
 /** It takes longer only if dshd or the agent hangs. */
 const START_MS_MAX = 60_000;
 
-/** The client of this installation. */
-export function findDsh(): string {
-  return join(dirname(process.argv[1]!), machine(), 'dsh');
-}
-
 /** Runs dsh with these words, which include --detach. Returns `NODE:dNUMBER`, or the last line of dsh. */
 export function startDetached(
   words: readonly string[],
@@ -55,7 +49,7 @@ export function startDetached(
   env: NodeJS.ProcessEnv,
 ): Result<string> {
   if (!existsSync(cwd)) return { ok: false, reason: `the directory ${cwd} does not exist` };
-  const { status, stdout, stderr, error } = spawnSync(findDsh(), words, {
+  const { status, stdout, stderr, error } = spawnSync(findNativeProgram('dsh'), words, {
     cwd,
     env,
     encoding: 'utf8',

@@ -52,8 +52,6 @@ function expectText(words: readonly string[]): void {
   if (found) throw new Error(`${found}: expected UTF-8 in arguments and variables`);
 }
 
-// Jobs get this signal as a warning. Without a handler, it starts the debugger of Node.js.
-process.on('SIGUSR1', () => {});
 const [name = '', ...words] = process.argv.slice(2);
 process.on('uncaughtException', ({ message }) => {
   printLine(2, `${name}: error: ${message}`);

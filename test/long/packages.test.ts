@@ -111,7 +111,7 @@ describeWith(['openssh-server', 'gcc-aarch64-linux-gnu', 'qemu-user-static'], 'o
     const armPrograms = `${folder}/arm/dist/aarch64`;
     await run('gunzip', `${armPrograms}/node.gz`);
     // This kernel runs no programs for aarch64, so a script in the place of each calls the emulator.
-    for (const name of ['dsh', 'dshexec-serve', 'node']) {
+    for (const name of ['dsh', 'dsh-node', 'dshexec-serve', 'node']) {
       const real = `${armPrograms}/real-${name}`;
       renameSync(`${armPrograms}/${name}`, real);
       chmodSync(real, 0o755);

@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { accessSync, constants, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { homedir } from 'node:os';
-import { dshexecCommand } from '../../core/text/shell-words.ts';
+import { dshexecCommand, quoteForShell } from '../../core/text/shell-words.ts';
 import { connectDaemon } from '../../node/control-client.ts';
 import { openTunnels } from '../../node/open-tunnels.ts';
 import { exitStatuses, failure, type RemoteShell } from '../command.ts';
@@ -77,15 +77,9 @@ async function askHost(
   };
   const program = readFileSync(`${ownRoot()}/dist/doctor-probe.js`, 'utf8');
   const input = `globalThis.dshDoctorRequest = ${JSON.stringify(request)};\n${program}`;
-  // What `dshexec --probe` runs.
-  const here = `exec '${process.execPath}' --input-type=module -`;
+  const dshexec = host.isHere ? quoteForShell(`${ownRoot()}/bin/dshexec`) : request.dshexec;
   const sentMs = Date.now();
-  const result = await runOn(
-    host,
-    shell,
-    host.isHere ? here : `exec ${request.dshexec} --probe`,
-    input,
-  );
+  const result = await runOn(host, shell, `exec ${dshexec} --probe`, input);
   const answeredMs = Date.now();
   const [, line = ''] = result.stdout.split(FACTS_MARK);
   const facts = parseAnswer(line) as NodeFacts | undefined;

@@ -1,7 +1,7 @@
 /** srun: in a job it runs a step there. Elsewhere it is a dsh in the foreground, which runs the step on its node. */
 import { spawn } from 'node:child_process';
 import { hostname } from 'node:os';
-import { findDsh } from '../../node/detached.ts';
+import { findNativeProgram } from '../../node/native-programs.ts';
 import { findTree, readProcess } from '../../node/process-tree.ts';
 import { listRuns } from '../job.ts';
 import { type Given, readOptions } from '../options.ts';
@@ -45,7 +45,7 @@ async function runJob(given: Given, words: readonly string[]): Promise<number> {
   ];
   const id = await ask({ type: 'submit', submission, script: '', environment });
   const each = listRuns([readJob(id)!])[0]!;
-  const dsh = spawn(findDsh(), [...ofDsh, ...ownProgram, 'srun', ...words], {
+  const dsh = spawn(findNativeProgram('dsh'), [...ofDsh, ...ownProgram, 'srun', ...words], {
     env: { ...environment, ...variablesOfRun(each), DSH_SLURM_RUN: each.run.token },
     stdio: 'inherit',
   });
