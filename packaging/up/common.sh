@@ -1,6 +1,14 @@
 # What the other scripts here share. dshctl puts this text before theirs, and before it the function `open_own`
 # (src/core/text/own-directory-shell.ts), which checks a per-user directory and sets `$own` to its path.
 
+unit=/etc/systemd/system/dshd.service
+# The checksums of all that `dshctl up` has written as root.
+record=/etc/dsh/up.sha256
+
+is_recorded() {
+  grep -qsxF "$(sha256sum <"$1")" $record
+}
+
 # Prints the dshd that serves the socket, with programs from a directory: '' for any. A pid file would not do.
 # After a crash, its number may be that of another program.
 find_dshd() {

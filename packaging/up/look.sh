@@ -4,6 +4,7 @@
 #
 #   prefix     where dsh is installed here, if that is known
 #   digest     the version that is wanted; it is one if it has the same files
+#   copies     checksums of the cluster file, key and unit file on the calling node
 tell() { printf 'dsh-%s %s\n' "$1" "$2"; }
 
 machine=$(uname -m)
@@ -19,6 +20,17 @@ if open_own temporary 2>/dev/null; then
   checked=$own
 elif [ $? -eq 2 ]; then
   tell stranger "$own"
+fi
+
+# start.sh replaces these files. Nothing is lost if it wrote them, or if the calling node has the same.
+if [ "$(id -u)" -eq 0 ]; then
+  for file in /etc/dsh/cluster /etc/dsh/key $([ ! -d /run/systemd/system ] || echo $unit); do
+    [ -e $file ] && ! is_recorded $file || continue
+    case $copies in
+      *"$(sha256sum <$file | cut -d' ' -f1)"*) ;;
+      *) tell foreign $file ;;
+    esac
+  done
 fi
 
 # Where to install it, if it is not there.

@@ -20,6 +20,7 @@ main() {
     mkdir -p /etc/dsh
     write_files /etc/dsh
     chown nobody /etc/dsh/key
+    record_files /etc/dsh/cluster /etc/dsh/key
     if [ -d /run/systemd/system ]; then start_by_systemd; else start_by_rc; fi
   fi
 }
@@ -42,17 +43,24 @@ write() {
   changed=$changed${changed:+, }${1##*/}
 }
 
+# Remembers what has been written, so that look.sh can tell these files from an administrator's.
+record_files() {
+  for file; do
+    is_recorded "$file" || (umask 077 && sha256sum <"$file" >>$record)
+  done
+}
+
 # Whether a dshd of this version serves all users. Each version has a directory of its own.
 is_current() {
   [ -n "$(find_dshd "$programs" /run/dsh/dshd.sock)" ]
 }
 
 start_by_systemd() {
-  unit=/etc/systemd/system/dshd.service
-  sed "s|^ExecStart=dshd|ExecStart=$prefix/bin/dshd|" "$prefix/lib/dsh/packaging/dshd.service" >$unit.new
+  sed "s|^ExecStart=dshd|ExecStart=$prefix/bin/dshd|" "$prefix/lib/dsh/packaging/dshd.service" >$unit.new-$$
   is_same=yes
-  cmp -s $unit.new $unit || is_same=
-  mv -f $unit.new $unit
+  cmp -s $unit.new-$$ $unit || is_same=
+  mv -f $unit.new-$$ $unit
+  record_files $unit
   systemctl daemon-reload
   systemctl enable --quiet dshd
   if [ -n "$is_same" ] && is_current; then
@@ -69,7 +77,6 @@ start_by_systemd() {
 
 start_by_rc() {
   rc=$prefix/lib/dsh/packaging/rc.dsh
-  PATH=$prefix/bin:$PATH
   if is_current; then
     "$rc" reload >/dev/null
     report 'dshd runs'

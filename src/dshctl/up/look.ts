@@ -1,8 +1,10 @@
 /** Examines a host before anything is changed there, and decides where dsh goes. */
+import { createHash } from 'node:crypto';
+import { existsSync, readFileSync } from 'node:fs';
 import type { RemoteShell } from '../command.ts';
 import { explainFailure } from '../doctor/login.ts';
 import type { Host } from '../host.ts';
-import { hasProgramsFor, ownDigest, ownPrefix } from './installation.ts';
+import { hasProgramsFor, ownDigest, ownPrefix, ownRoot } from './installation.ts';
 import { runScript } from './scripts.ts';
 
 export interface Looked {
@@ -25,7 +27,8 @@ const FREE_KIB_MIN = 300 * 1024;
 
 /** Rejects with one line that says what is wrong and how to fix it. */
 export async function look(host: Host, shell: RemoteShell): Promise<Looked> {
-  const variables = { prefix: host.isHere ? ownPrefix() : '', digest: ownDigest() };
+  const prefix = host.isHere ? ownPrefix() : '';
+  const variables = { prefix, digest: ownDigest(), copies: hashLocalFiles() };
   const result = await runScript(host, shell, 'look', variables);
   const lines = [...result.stdout.matchAll(/^dsh-(\w+) (.*)$/gm)];
   const facts = new Map(lines.map(([, name, value]) => [name, value!]));
@@ -46,9 +49,21 @@ export async function look(host: Host, shell: RemoteShell): Promise<Looked> {
   if (facts.has('stranger')) {
     throw new Error(`${fact('stranger')} is not a directory of yours with mode 0700; remove it`);
   }
+  if (facts.has('foreign')) {
+    throw new Error(`${fact('foreign')} was not written by dshctl up; move it away to replace it`);
+  }
   const obstacle = installed ? undefined : findObstacle(looked, fact('libc'), Number(fact('free')));
   if (obstacle !== undefined) throw new Error(obstacle);
   return looked;
+}
+
+/** Returns the SHA-256 sums of this node's cluster file and key, and of the unit file as it is shipped. */
+function hashLocalFiles(): string {
+  if (process.getuid!() !== 0) return '';
+  return ['/etc/dsh/cluster', '/etc/dsh/key', `${ownRoot()}/packaging/dshd.service`]
+    .filter((path) => existsSync(path))
+    .map((path) => createHash('sha256').update(readFileSync(path)).digest('hex'))
+    .join(' ');
 }
 
 /** Why dsh cannot be installed there. */
