@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs';
+import { bundledLicenses } from './scripts/licenses.mjs';
 
 const { version } = JSON.parse(readFileSync(new URL('package.json', import.meta.url), 'utf8'));
 
@@ -6,6 +7,7 @@ const common = {
   platform: 'node',
   // The simulator plants bugs in the core with it.
   external: [/^node:/, 'rolldown'],
+  plugins: [bundledLicenses],
   transform: { define: { DSH_VERSION: JSON.stringify(version) } },
 };
 

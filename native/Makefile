@@ -6,6 +6,7 @@
 #   make -C native STATIC=          linked with this machine's shared C library
 #   make -C native MUSL=            the client with the same C library as the others
 #   make -C native SAN=1            the same with AddressSanitizer and UBSan, in build/native/san
+#   make -C native DSH_WERROR=1     warnings are errors, as in continuous integration
 #   make -C native fuzz             build/native/fuzz-frames, always with both sanitizers
 #
 # `npm run test:native` tests the programs with sanitizers and under valgrind.
@@ -15,9 +16,16 @@ BUILD ?= ../build/native
 VERSION := $(shell sed -n 's/^ *"version": "\(.*\)",$$/\1/p' ../package.json)
 SANITIZE := -fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer
 
-CFLAGS ?= -O2 -g
-WARNINGS := -Wall -Wextra -Werror -Wshadow -Wconversion
-OPTIONS := -std=c11 -pthread -iquote common -D_GNU_SOURCE -D_FILE_OFFSET_BITS=64 -DDSH_VERSION='"$(VERSION)"' $(WARNINGS)
+# The user's flags come last, so they can override any of these.
+CFLAGS ?= -g
+WARNINGS := -Wall -Wextra -Wshadow -Wconversion $(if $(filter 1,$(DSH_WERROR)),-Werror)
+OPTIONS := -O2 -std=c11 -pthread -iquote common -D_GNU_SOURCE -D_FILE_OFFSET_BITS=64 -DDSH_VERSION='"$(VERSION)"' $(WARNINGS)
+
+# _FORTIFY_SOURCE needs optimization, and a level that the compiler or the user has chosen stays.
+MACROS := $(shell $(CC) -O2 $(CPPFLAGS) $(CFLAGS) -dM -E -x c /dev/null | grep -owE '_FORTIFY_SOURCE|__OPTIMIZE__')
+FORTIFY := $(if $(filter-out __OPTIMIZE__,$(MACROS)),,$(if $(MACROS),-D_FORTIFY_SOURCE=2))
+HARDENING = -fstack-protector-strong $(FORTIFY)
+RELRO := -Wl,-z,relro,-z,now
 
 # Without a dynamic linker, a start takes 0.2 ms less (2 x AMD EPYC, glibc 2.36, 2026-11-25). STATIC is
 # empty if libc has no static version.
@@ -27,8 +35,10 @@ STATIC ?= $(shell echo 'int main(void) { return 0; }' | \
 OUTPUT := $(BUILD)
 ifeq ($(SAN),1)
 OUTPUT := $(BUILD)/san
-CFLAGS += $(SANITIZE)
-LDFLAGS += $(SANITIZE)
+override CFLAGS += $(SANITIZE)
+override LDFLAGS += $(SANITIZE)
+# AddressSanitizer does not see into the fortified functions.
+FORTIFY :=
 else ifneq ($(STATIC),)
 OPTIONS += -fPIE
 LINKING := $(STATIC)
@@ -56,9 +66,9 @@ PROGRAMS := $(OUTPUT)/dsh $(OUTPUT)/dshexec-serve $(OUTPUT)/dsh-files $(OUTPUT)/
 all: $(PROGRAMS) $(OUTPUT)/sh
 
 ifeq ($(HAS_MUSL),yes)
-$(OUTPUT)/dsh: $(CLIENT:%.c=$(OUTPUT)/musl/%.o)
+$(OUTPUT)/dsh: $(CLIENT:%.c=$(OUTPUT)/musl/%.o) $(OUTPUT)/musl/client/musl/hardening.o
 $(OUTPUT)/dsh: LINKING := $(WITH_MUSL) $(MUSL_START)
-$(OUTPUT)/musl/%.o: OPTIONS += $(WITH_MUSL)
+$(OUTPUT)/musl/%.o: OPTIONS += $(WITH_MUSL) -include client/musl/fortify.h
 else
 $(OUTPUT)/dsh: $(CLIENT:%.c=$(OUTPUT)/%.o)
 endif
@@ -67,7 +77,7 @@ $(OUTPUT)/dsh-files: $(FILES:%.c=$(OUTPUT)/%.o)
 $(OUTPUT)/dsh-node: $(LAUNCHER:%.c=$(OUTPUT)/%.o)
 
 $(PROGRAMS):
-	$(CC) -pthread $(LINKING) $(LDFLAGS) -o $@ $^
+	$(CC) -pthread $(LINKING) $(RELRO) $(LDFLAGS) -o $@ $^
 
 # The recipe shell is the client under another name (client/recipe.h).
 $(OUTPUT)/sh: $(OUTPUT)/dsh
@@ -77,7 +87,7 @@ $(OUTPUT)/files/%.o: OPTIONS += -iquote files
 
 define COMPILE
 	@mkdir -p $(@D)
-	$(CC) $(OPTIONS) $(CFLAGS) -MMD -MP -c -o $@ $<
+	$(CC) $(OPTIONS) $(HARDENING) $(CPPFLAGS) $(CFLAGS) -MMD -MP -c -o $@ $<
 endef
 
 $(OUTPUT)/%.o: %.c Makefile
@@ -103,4 +113,4 @@ clean:
 	rm -rf $(BUILD)
 
 .PHONY: all sanitized fuzz clean
--include $(wildcard $(OUTPUT)/*/*.d $(OUTPUT)/*/*/*.d)
+-include $(wildcard $(OUTPUT)/*/*.d $(OUTPUT)/*/*/*.d $(OUTPUT)/*/*/*/*.d)

@@ -6,6 +6,7 @@
 import { copyFileSync, existsSync, mkdirSync, renameSync, symlinkSync } from 'node:fs';
 import { machine } from 'node:os';
 import { writeDigest } from './digest.mjs';
+import { copyLicenses } from './licenses.mjs';
 import { makeNative, projectDirectory, say } from './run.mjs';
 
 if (!makeNative()) process.exit(1);
@@ -18,11 +19,13 @@ for (const name of ['dsh', 'dsh-files', 'dsh-node', 'dshexec-serve', 'sh']) {
   renameSync(`${target}/${name}.new`, `${target}/${name}`);
 }
 
-const runtime = `node_modules/node-linux-${process.arch}/bin/node`;
+const runtimePackage = `node_modules/node-linux-${process.arch}`;
+const runtime = `${runtimePackage}/bin/node`;
 if (!existsSync(runtime)) {
   say(`build: ${runtime} is missing: run npm install without --omit=optional`);
   process.exit(1);
 }
 if (!existsSync(`${target}/node`)) symlinkSync(`../../${runtime}`, `${target}/node`);
 
+copyLicenses(runtimePackage);
 writeDigest(projectDirectory);

@@ -6,6 +6,7 @@ import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { build } from 'rolldown';
+import { bundledLicenses } from './licenses.mjs';
 import { projectDirectory } from './run.mjs';
 
 const source = join(projectDirectory, 'src/web');
@@ -23,11 +24,16 @@ async function bundleScript() {
   const { output } = await build({
     input: join(source, 'main.ts'),
     platform: 'browser',
+    plugins: [bundledLicenses],
     write: false,
     logLevel: 'warn',
     output: { format: 'esm', minify: true },
   });
-  // The licence of the bundled code must be included.
+  mkdirSync(join(target, '../licenses'), { recursive: true });
+  for (const asset of output.filter(({ type }) => type === 'asset')) {
+    writeFileSync(join(target, '..', asset.fileName), asset.source);
+  }
+  // Browsers receive the script alone, so it carries the notice, too.
   const licence = readText(join(projectDirectory, 'node_modules/uplot/LICENSE'));
   return `/* uPlot: ${licence.trim()} */\n${output[0].code}`;
 }

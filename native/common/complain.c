@@ -10,7 +10,7 @@ void complain(const char *format, ...)
 {
 	char text[COMPLAINT_BYTES_MAX];
 	va_list values;
-	size_t length = (size_t)sprintf(text, "%s: ", program_name);
+	size_t length = (size_t)snprintf(text, sizeof text, "%s: ", program_name);
 	va_start(values, format);
 	vsnprintf(text + length, sizeof text - length, format, values);
 	va_end(values);

@@ -76,8 +76,8 @@ static bool is_selected(const struct search *search, pid_t pid, const struct cal
 	size_t length = (count + NFDBITS - 1) / NFDBITS * sizeof(fd_mask);
 	if (!copy_memory(pid, call->arguments[1], &selected, length))
 		return false;
-	for (unsigned long i = 0; i < count; i += 1)
-		if (FD_ISSET(i, &selected) && is_terminal(search, pid, (long)i))
+	for (int i = 0; i < (int)count; i += 1)
+		if (FD_ISSET(i, &selected) && is_terminal(search, pid, i))
 			return true;
 	return false;
 }

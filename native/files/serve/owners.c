@@ -76,6 +76,8 @@ void give_to_maker(const struct request *request, int descriptor, const char *na
 	uid_t user = request->head->uid;
 	/* It has the group of such a directory. */
 	gid_t group = request->file->cached.stx_mode & S_ISGID ? (gid_t)-1 : request->head->gid;
-	if (getuid() == 0 && (user != 0 || request->head->gid != 0))
-		fchownat(descriptor, name, user, group, AT_EMPTY_PATH | AT_SYMLINK_NOFOLLOW);
+	if (getuid() == 0 && (user != 0 || request->head->gid != 0) &&
+	    fchownat(descriptor, name, user, group, AT_EMPTY_PATH | AT_SYMLINK_NOFOLLOW) < 0) {
+		/* The file system has no owners, or squashes root. The file exists regardless. */
+	}
 }
