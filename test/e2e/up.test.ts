@@ -132,6 +132,15 @@ describeWith([...requirements], 'dshctl up, by users', () => {
     );
   });
 
+  test('runs no program that another user has planted on a host', async () => {
+    const programs = '/tmp/dsh-$(id -u anna)/lib/dsh/dist/$(uname -m)';
+    const plant = `mkdir -p ${programs}; echo 'touch /tmp/ran' >${programs}/node; chmod 755 ${programs}/node`;
+    await fresh.run('h3', plant, { user: 'ben' });
+    const { status } = await fresh.run('h1', 'dshctl up h3', { user: 'anna' });
+    const ran = await fresh.run('h3', 'ls /tmp/ran; rm -rf /tmp/ran /tmp/dsh-*');
+    expect({ status, ran: ran.stdout }).toEqual({ status: 1, ran: '' });
+  });
+
   test.each([
     ['another kind of machine', 'fake uname mips', /it is of the kind mips, /],
     ['an old glibc', 'fake getconf "glibc 2.17"', /it has glibc 2\.17; dsh needs 2\.28 or later/],
@@ -172,6 +181,14 @@ describeWith([...requirements], 'dshctl up, by root', () => {
     expect(await fresh.run('h2', 'ls /etc/dsh /usr/local/lib/dsh')).toMatchObject({ status: 2 });
   });
 
+  test.each(['cluster', 'key'])('does not replace a hand-written /etc/dsh/%s', async (name) => {
+    await fresh.run('h2', `mkdir /etc/dsh; echo mine >/etc/dsh/${name}`);
+    const { status, stdout } = await fresh.run('h1', 'dshctl up h2');
+    const left = await fresh.run('h2', 'cat /etc/dsh/*; rm -r /etc/dsh');
+    expect({ status, left: left.stdout }).toEqual({ status: 1, left: 'mine\n' });
+    expect(stdout).toContain(`FAILED: /etc/dsh/${name} was not written by dshctl up`);
+  });
+
   test('makes a cluster for all users', async () => {
     const { status, stdout, stderr } = await fresh.run('h1', 'dshctl up h2');
     expect({ status, stderr }, stdout).toEqual({ status: 0, stderr: '' });
@@ -179,6 +196,8 @@ describeWith([...requirements], 'dshctl up, by root', () => {
     const line = `cd ${fresh.shared}; stat -c "%U %a" /etc/dsh/key; dsh -H h1 hostname`;
     const there = await fresh.run('h2', line, { user: 'ben' });
     expect(there).toMatchObject({ stdout: 'nobody 600\nh1\n', stderr: '' });
+    const licenses = await fresh.run('h2', 'ls /usr/local/share/doc/dsh-cluster/licenses/');
+    expect(licenses.stdout).toMatch(/LICENSE\.dsh\n[^]*LICENSE\.node\n/);
   });
 
   test('adds a host to all, and keeps what was written into the cluster file', async () => {

@@ -18,6 +18,13 @@ import { projectDirectory } from '../../lab/project.ts';
 import { waitUntil } from '../../lab/wait.ts';
 import { type FreshHosts, makeArchive, startFreshHosts } from '../support/fresh-hosts.ts';
 import { describeWith } from '../support/lab-requirements.ts';
+import {
+  expectFullRelro,
+  expectHardenedObject,
+  expectLicenses,
+  licenses,
+  nativePrograms,
+} from '../support/shipped.ts';
 import { createTemporaryFolder } from '../support/temporary-folder.ts';
 
 const folder = createTemporaryFolder();
@@ -85,6 +92,16 @@ describeWith(['openssh-server', 'gcc-aarch64-linux-gnu'], 'an installation', () 
     expect(await run('find', prefix, '-not', '-type', 'd')).toBe(`${strange}\n`);
   });
 
+  test('from the archive has the licences, and hardened programs for both architectures', async () => {
+    await run('tar', '-xf', await makeArchive(), '-C', folder);
+    const dist = `${folder}/dsh-${version}/dist`;
+    expectLicenses(`${dist}/licenses`);
+    for (const machine of ['x86_64', 'aarch64']) {
+      for (const name of nativePrograms) expectFullRelro(`${dist}/${machine}/${name}`);
+      expectHardenedObject(`${projectDirectory}/build/${machine}/files/mount/view.o`);
+    }
+  });
+
   test('by npm works without scripts, and brings the runtime', async () => {
     const packed = (await run('flock', 'build/archive.lock', 'make', '-s', 'npm'))
       .trim()
@@ -93,6 +110,7 @@ describeWith(['openssh-server', 'gcc-aarch64-linux-gnu'], 'an installation', () 
     await run('npm', 'install', '--silent', '--global', ...options, `./${packed.at(-1)}`);
     expect(readdirSync(`${folder}/npm/bin`).toSorted()).toEqual(programs);
     await expectToWork(`${folder}/npm/bin`);
+    expectLicenses(`${folder}/npm/lib/node_modules/dsh-cluster/dist/licenses`);
     await run('npm', 'uninstall', '--silent', '--global', ...options, 'dsh-cluster');
     expect(await run('find', `${folder}/npm`, '-not', '-type', 'd')).toBe('');
   });
@@ -173,6 +191,20 @@ describeWith(['namespaces', 'openssh-server', 'iproute2', 'debian-root'], 'on a 
     expect((await fresh.run('h1', listFiles)).stdout).toBe(before.stdout);
   });
 
+  test('the installer leaves a foreign AppArmor profile alone', async () => {
+    const profile = '/etc/apparmor.d/dsh-files';
+    await fresh.run(
+      'h1',
+      `mkdir -p /etc/apparmor.d/abi; touch /etc/apparmor.d/abi/4.0; echo mine >${profile}`,
+    );
+    await fresh.install('h1');
+    const removed = await fresh.run(
+      'h1',
+      `/usr/local/lib/dsh/packaging/install --remove; cat ${profile}`,
+    );
+    expect(removed.stdout).toBe('mine\n');
+  });
+
   test('the Debian package installs, upgrades, and leaves nothing after its purge', async () => {
     const file = (await run('make', '-s', 'deb')).trim();
     copyFileSync(`${projectDirectory}/${file}`, `${fresh.shared}/dsh.deb`);
@@ -189,6 +221,26 @@ describeWith(['namespaces', 'openssh-server', 'iproute2', 'debian-root'], 'on a 
     const installed = programs.map((name) => `/usr/bin/${name}\n`).join('');
     expect(stdout).toBe(`${installed}${versions}cluster\nkey\n`);
     expect((await fresh.run('h2', listFiles)).stdout).toBe(before.stdout);
+  });
+
+  test('the Debian package has the licences, and its upgrade keeps a version that is in use', async () => {
+    const { stdout, stderr } = await fresh.run(
+      'h2',
+      `set -e; dpkg-deb -R ${fresh.shared}/dsh.deb next
+      printf bbbbbbbbbbbb >next/usr/lib/dsh-cluster/dist/digest
+      dpkg-deb -Znone --build next next.deb >/dev/null
+      dpkg -i ${fresh.shared}/dsh.deb >/dev/null; old=$(readlink -f /usr/lib/dsh)
+      ls /usr/share/doc/dsh-cluster/licenses/ | grep -c ^LICENSE
+      coproc runner { exec setpriv --reuid=anna dshexec --serve; }; read -rn1 <&\${runner[0]}
+      dpkg -i next.deb >/dev/null; readlink /usr/lib/dsh; $old/bin/dshctl --version
+      kill $runner_PID; wait
+      dpkg -i next.deb >/dev/null; [ -e $old ] || echo removed
+      dpkg -P dsh-cluster >/dev/null; rm -r next next.deb`,
+    );
+    expect({ stdout, stderr }).toEqual({
+      stdout: `${Object.keys(licenses).length}\ndsh-bbbbbbbbbbbb\ndshctl ${version}\nremoved\n`,
+      stderr: '',
+    });
   });
 
   test('the Debian package does not replace the dsh of Debian, which has the same command', async () => {

@@ -1,0 +1,75 @@
+/** SIGUSR1 neither opens the debugger of a Node.js process of dsh nor terminates it, even during start-up. */
+import { readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { machine } from 'node:os';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import type { Lab } from '../../lab/cluster.ts';
+import { daemonArguments } from '../../lab/configuration.ts';
+import { startEmbeddedLab } from '../../lab/loopback.ts';
+import { builtPrograms } from '../../lab/project.ts';
+import { prepareInstallation } from '../support/installation.ts';
+
+const installation = prepareInstallation();
+const { folder, prefix } = installation;
+const report = `${folder}/report`;
+
+/** Runs before any code of dsh. A debugger that stays closed gives no event, so the wait has a limit. */
+const preload = `
+  const { url } = require('node:inspector');
+  process.kill(process.pid, 'SIGUSR1');
+  for (const end = Date.now() + 200; !url() && Date.now() < end; );
+  const script = require('node:path').basename(process.argv[1]);
+  require('node:fs').appendFileSync(${JSON.stringify(report)}, script + ' ' + (url() ?? 'closed') + '\\n');`;
+
+beforeAll(async () => {
+  await installation.install();
+  writeFileSync(`${folder}/preload.cjs`, preload);
+});
+
+describe.each([
+  ['the shipped Node.js', realpathSync(`${builtPrograms}/node`)],
+  ['the Node.js of the tests', process.execPath],
+])('on %s', (_, node) => {
+  let lab: Lab;
+  beforeAll(async () => {
+    const runtime = `${prefix}/lib/dsh/dist/${machine()}/node`;
+    rmSync(runtime);
+    const wrapper = `#!/bin/sh\nexec '${node}' --require '${folder}/preload.cjs' "$@"\n`;
+    writeFileSync(runtime, wrapper, { mode: 0o755 });
+    lab = await startEmbeddedLab({ hosts: 1, daemons: false });
+  });
+  afterAll(() => lab.close());
+
+  async function run([program, ...words]: readonly string[]): Promise<[string, string]> {
+    writeFileSync(report, '');
+    const environment = { DSH_SLURM_SPOOL: `${folder}/spool` };
+    const result = await lab.runFrom('h1', [`${prefix}/bin/${program}`, ...words], { environment });
+    expect(result, result.stderr).toMatchObject({ status: 0 });
+    return [readFileSync(report, 'utf8'), result.stdout];
+  }
+
+  test.each([
+    ['dsh --or-here true', 'agent.cjs'],
+    ['dshctl --version', 'dshctl.js'],
+    ['dsh-classic --help', 'dsh-classic.js'],
+    ['dsh-slurm --run squeue', 'slurm.js'],
+    ['dshexec --probe', '-'],
+  ])('%s keeps its debugger closed', async (line, script) => {
+    expect((await run(line.split(' ')))[0]).toBe(`${script} closed\n`);
+  });
+
+  test('dshd and its background child keep it closed, and the daemon survives the signal', async () => {
+    const [seen, pid] = await run([
+      'dshd',
+      '-b',
+      '-p',
+      ...daemonArguments(lab.directory, lab.host('h1')),
+    ]);
+    try {
+      process.kill(Number(pid), 'SIGUSR1');
+      expect((await run(['dshctl', 'status']))[1]).toContain('h1');
+      expect(seen).toBe('dshd.js closed\ndshd.js closed\n');
+    } finally {
+      process.kill(Number(pid));
+    }
+  });
+});

@@ -1,0 +1,85 @@
+/** An upgrade keeps each version that a process uses, and removes the others. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, readdirSync, writeFileSync } from 'node:fs';
+import { hostname } from 'node:os';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import type { Lab } from '../../lab/cluster.ts';
+import { daemonArguments } from '../../lab/configuration.ts';
+import { startEmbeddedLab } from '../../lab/loopback.ts';
+import { waitUntil } from '../../lab/wait.ts';
+import { endAgents } from '../dsh/running-agents.ts';
+import { prepareInstallation } from '../support/installation.ts';
+import { unprivileged } from '../support/temporary-folder.ts';
+
+const installation = prepareInstallation();
+const { folder, prefix } = installation;
+let version = 0;
+let lab: Lab;
+
+beforeAll(async () => {
+  await installation.install(version);
+  lab = await startEmbeddedLab({ hosts: 1, daemons: false });
+});
+afterAll(() => lab.close());
+
+async function upgrade(): Promise<void> {
+  version += 1;
+  expect(await installation.install(version)).toMatchObject({ status: 0, stderr: '' });
+}
+
+async function run(program: string, words: readonly string[], environment = {}): Promise<string> {
+  const result = await lab.runFrom('h1', [`${prefix}/bin/${program}`, ...words], { environment });
+  expect(result, result.stderr).toMatchObject({ status: 0 });
+  return result.stdout;
+}
+
+/** Upgrades twice while the current version is in use, and again after `release` has ended that use. */
+async function expectKeptUntil(release: () => unknown): Promise<void> {
+  const used = installation.rootOf(version);
+  await upgrade();
+  await upgrade();
+  const isKept = existsSync(`${used}/dist/agent.cjs`);
+  await release();
+  expect(isKept, 'the version in use is kept').toBe(true);
+  await waitUntil('the removal of the unused version', async () => {
+    await installation.install(version);
+    return !existsSync(used);
+  });
+}
+
+test('keeps the version of an idle agent', async () => {
+  const socket = `${folder}/agent.sock`;
+  await run('dsh', ['--or-here', 'true'], { DSH_AGENT: socket });
+  await expectKeptUntil(() => endAgents(socket));
+});
+
+test('keeps the version of a daemon in the background', async () => {
+  const pid = await run('dshd', ['-b', '-p', ...daemonArguments(lab.directory, lab.host('h1'))]);
+  await expectKeptUntil(() => process.kill(Number(pid)));
+});
+
+test('keeps the version of a runner, which as root belongs to another user', async () => {
+  const runner = spawn(`${prefix}/bin/dshexec`, ['--serve'], { cwd: '/', ...unprivileged });
+  onTestFinished(() => void runner.kill());
+  await once(runner.stdout, 'data');
+  await expectKeptUntil(() => runner.kill());
+});
+
+test('keeps the version of the Slurm scheduler, so that a pending job still starts', async () => {
+  await lab.host('h1').startDaemon();
+  await waitUntil('the socket of dshd', () => existsSync(lab.host('h1').socket));
+  const environment = { DSH_SLURM_SPOOL: `${folder}/slurm/${hostname()}` };
+  const slurm = (...words: string[]): Promise<string> =>
+    run('dsh-slurm', ['--run', ...words], environment);
+  const submit = (...words: string[]): Promise<string> =>
+    slurm('sbatch', '--parsable', '-o', '/dev/null', ...words);
+  const first = await submit('--wrap', `until [ -e ${folder}/go ]; do sleep 0.1; done`);
+  await submit('-d', `afterok:${first.trim()}`, '--wrap', `touch ${folder}/second`);
+  await expectKeptUntil(async () => {
+    writeFileSync(`${folder}/go`, '');
+    await waitUntil('the second job', () => existsSync(`${folder}/second`));
+    endAgents(lab.environment('h1')['DSH_AGENT']!);
+  });
+  expect(readdirSync(`${prefix}/lib`)).toHaveLength(2);
+});
