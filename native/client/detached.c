@@ -15,6 +15,7 @@
 
 #include "complain.h"
 #include "descriptors.h"
+#include "installation.h"
 #include "job-folder.h"
 #include "network-mount.h"
 #include "program.h"
@@ -133,6 +134,7 @@ static int become_keeper(void)
 	setsid();
 	close_descriptors_except(kept, sizeof kept / sizeof kept[0]);
 	fill_standard_descriptors();
+	hold_installation();
 	sigfillset(&signals);
 	sigprocmask(SIG_SETMASK, &signals, NULL);
 	sigemptyset(&signals);

@@ -8,11 +8,13 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
-#include <sys/mman.h>
 #include <unistd.h>
 
 #include "complain.h"
 #include "memory.h"
+
+/* The highest descriptor for which the kernel need not enlarge its table. */
+enum { LOCK_DESCRIPTOR_MIN = 63 };
 
 /*
  * On SIGUSR1, Node.js opens a debugger port through which every local user can run code. --disable-sigusr1 does
@@ -47,8 +49,11 @@ void hold_installation(void)
 	int file = lock_installation();
 	if (file < 0)
 		return;
-	/* A mapping keeps the lock without a descriptor, whose number could be mistaken for one of the caller's. */
-	mmap(NULL, 1, PROT_NONE, MAP_PRIVATE, file, 0);
+	/*
+	 * A low number could be mistaken for a descriptor of the caller, such as make's jobserver. A process that is
+	 * limited to fewer descriptors needs them all, and goes without the lock.
+	 */
+	fcntl(file, F_DUPFD_CLOEXEC, LOCK_DESCRIPTOR_MIN);
 	close(file);
 }
 

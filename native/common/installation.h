@@ -6,9 +6,9 @@
 #define DSH_INSTALLATION_H
 
 /*
- * Marks this version as in use until this process and its forks exit or exec, so that an upgrade does not
- * remove it. The mark is a shared flock(2) on dist/digest, which packaging/install tests. It therefore also
- * works across users, containers and NFS clients. Failure is ignored: the file system may lack locks.
+ * Marks this version as in use, so that an upgrade does not remove it. The mark is a shared flock(2) on
+ * dist/digest, which packaging/install tests. It therefore also works across users, containers and NFS clients.
+ * It lasts until exit, exec or close_descriptors_except. Failure is ignored: the file system may lack locks.
  */
 void hold_installation(void);
 

@@ -65,6 +65,7 @@ static int serve(void)
 		complain("cannot open /dev/null");
 		return EXIT_NOT_STARTED;
 	}
+	hold_installation();
 	set_signals();
 	raise_file_limit();
 	unblock(STDIN_FILENO);
@@ -74,7 +75,6 @@ static int serve(void)
 
 int main(int count, char *words[])
 {
-	hold_installation();
 	if (count == 2 && strcmp(words[1], "--serve") == 0)
 		return serve();
 	if (count == 3 && strcmp(words[1], "--tunnel") == 0)

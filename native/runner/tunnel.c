@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "complain.h"
+#include "installation.h"
 #include "own-directory.h"
 
 enum { PIECE_BYTES = 16384 };
@@ -48,6 +49,7 @@ static bool copy_piece(int from, int to)
 int run_tunnel(bool prefers_own)
 {
 	char path[PATH_MAX + 16];
+	hold_installation();
 	find_socket(prefers_own, path, sizeof path);
 	int daemon = socket(AF_UNIX, SOCK_STREAM, 0);
 	if (!connect_to(daemon, path)) {

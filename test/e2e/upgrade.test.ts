@@ -1,12 +1,15 @@
 /** An upgrade keeps each version that a process uses, and removes the others. */
-import { spawn } from 'node:child_process';
+import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, readdirSync, writeFileSync } from 'node:fs';
+import { connect } from 'node:net';
 import { hostname } from 'node:os';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { Lab } from '../../lab/cluster.ts';
 import { daemonArguments } from '../../lab/configuration.ts';
 import { startEmbeddedLab } from '../../lab/loopback.ts';
+import { writeProcfs } from '../../lab/procfs.ts';
+import { builtPrograms, projectDirectory } from '../../lab/project.ts';
 import { waitUntil } from '../../lab/wait.ts';
 import { endAgents } from '../dsh/running-agents.ts';
 import { prepareInstallation } from '../support/installation.ts';
@@ -48,10 +51,28 @@ async function expectKeptUntil(release: () => unknown): Promise<void> {
   });
 }
 
-test('keeps the version of an idle agent', async () => {
+test('keeps the version of the agent', async () => {
   const socket = `${folder}/agent.sock`;
   await run('dsh', ['--or-here', 'true'], { DSH_AGENT: socket });
-  await expectKeptUntil(() => endAgents(socket));
+  // An agent without any connection exits soon.
+  const connection = connect(socket);
+  await once(connection, 'connect');
+  await expectKeptUntil(() => connection.destroy() && endAgents(socket));
+});
+
+test('keeps the version of a client whose agent has another version', async () => {
+  const socket = `${folder}/other-agent.sock`;
+  const env = { ...lab.environment('h1'), DSH_AGENT: socket };
+  async function start(dsh: string): Promise<ChildProcessWithoutNullStreams> {
+    // The time limit makes the client stay as the command's parent.
+    const client = spawn(dsh, ['--or-here', '--timeout', '1h', 'sh', '-c', 'echo; cat'], { env });
+    onTestFinished(() => void client.stdin.end());
+    await once(client.stdout, 'data');
+    return client;
+  }
+  await start(`${builtPrograms}/dsh`);
+  const client = await start(`${prefix}/bin/dsh`);
+  await expectKeptUntil(() => client.stdin.end());
 });
 
 test('keeps the version of a daemon in the background', async () => {
@@ -67,8 +88,10 @@ test('keeps the version of a runner, which as root belongs to another user', asy
 });
 
 test('keeps the version of the Slurm scheduler, so that a pending job still starts', async () => {
-  await lab.host('h1').startDaemon();
-  await waitUntil('the socket of dshd', () => existsSync(lab.host('h1').socket));
+  // Batch jobs wait for a free CPU, so the node must look idle.
+  writeProcfs(`${folder}/proc`, { cpus: 2 });
+  const dshd = [`${projectDirectory}/bin/dshd`, '-b', '--path.procfs', `${folder}/proc`];
+  await lab.runFrom('h1', [...dshd, ...daemonArguments(lab.directory, lab.host('h1'))]);
   const environment = { DSH_SLURM_SPOOL: `${folder}/slurm/${hostname()}` };
   const slurm = (...words: string[]): Promise<string> =>
     run('dsh-slurm', ['--run', ...words], environment);
