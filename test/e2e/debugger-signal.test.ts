@@ -27,13 +27,14 @@ beforeAll(async () => {
 
 describe.each([
   ['the shipped Node.js', realpathSync(`${builtPrograms}/node`)],
-  ['the Node.js of the tests', process.execPath],
+  ['the Node.js that runs npm', process.env['npm_node_execpath'] ?? process.execPath],
 ])('on %s', (_, node) => {
   let lab: Lab;
   beforeAll(async () => {
     const runtime = `${prefix}/lib/dsh/dist/${machine()}/node`;
     rmSync(runtime);
-    const wrapper = `#!/bin/sh\nexec '${node}' --require '${folder}/preload.cjs' "$@"\n`;
+    // With the default port, one open debugger would hide all others.
+    const wrapper = `#!/bin/sh\nexec '${node}' --inspect-port=0 --require '${folder}/preload.cjs' "$@"\n`;
     writeFileSync(runtime, wrapper, { mode: 0o755 });
     lab = await startEmbeddedLab({ hosts: 1, daemons: false });
   });
