@@ -6,7 +6,7 @@ import { accessSync, constants } from 'node:fs';
 import { isHostVariable } from './host-variables.ts';
 
 /** Those that say what to test; all others of dsh say how the user works with it. */
-const ofTests = /^DSH_(?:FILES|NFS|SCREENSHOTS|TEST)/;
+const ofTests = /^DSH_(?:FILES|NFS|SCREENSHOTS|TEST|WERROR)/;
 const ofMessages = /^(?:LANG|LANGUAGE|LC_.*|NO_COLOR|TZ)$/;
 const ofMake = /^(?:MAKEFLAGS|MAKELEVEL|MFLAGS)$/;
 
