@@ -3,23 +3,30 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 
 const words = ['eight', 'small', 'files', 'compiled', 'on', 'three', 'nodes', 'together'];
 
-/**
- * @param functions number of extra functions in each file. Nobody calls them, but they take time to
- * compile.
- */
-export function writeProgram(directory: string, functions = 0): void {
+export interface ProgramOptions {
+  /** Extra functions in each file. They are never called, but take time to compile. */
+  readonly functions?: number;
+  /** Whether each compile prints a line such as `beta compiled main.c`, taking the name from HOSTNAME. */
+  readonly reportsNodes?: boolean;
+}
+
+/** Creates `directory` with the sources and the Makefile. */
+export function writeProgram(directory: string, options: ProgramOptions = {}): void {
   mkdirSync(directory);
-  for (const [name, text] of Object.entries(programFiles(functions))) {
+  for (const [name, text] of Object.entries(programFiles(options))) {
     writeFileSync(`${directory}/${name}`, text);
   }
 }
 
-function programFiles(functions: number): Readonly<Record<string, string>> {
+function programFiles({
+  functions = 0,
+  reportsNodes = false,
+}: ProgramOptions): Readonly<Record<string, string>> {
   const sources = words.map((word) => [
     `${word}.c`,
     `const char *word_${word}(void) { return "${word}"; }\n${listFunctions(word, functions)}`,
   ]);
-  return { ...Object.fromEntries(sources), 'main.c': mainFile(), Makefile: makefile() };
+  return { ...Object.fromEntries(sources), 'main.c': mainFile(), Makefile: makefile(reportsNodes) };
 }
 
 function listFunctions(word: string, count: number): string {
@@ -38,13 +45,13 @@ function mainFile(): string {
   ].join('\n');
 }
 
-function makefile(): string {
+function makefile(reportsNodes: boolean): string {
   const objects = ['main', ...words].map((name) => `${name}.o`).join(' ');
   return [
     `program: ${objects}`,
     `\t$(CC) -o $@ ${objects}`,
     '%.o: %.c',
-    '\t$(CC) -O2 -c $<',
+    `\t$(CC) -O2 -c $<${reportsNodes ? ' && echo "$$HOSTNAME compiled $<"' : ''}`,
     'clean:',
     '\trm -f program *.o\n',
   ].join('\n');

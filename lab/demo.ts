@@ -1,13 +1,12 @@
 /**
- * `npm run demo`: starts three daemons on this machine, runs commands through dsh, and compares a
- * build on one CPU with one on all nodes. It always removes what it has started and written.
+ * `npm run demo`: starts three daemons on this machine, runs commands through dsh, and distributes a
+ * build with dsh-make. It always removes what it has started and written.
  */
 import { spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
-import { availableParallelism, tmpdir } from 'node:os';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Lab } from './cluster.ts';
-import { runCommand } from './command.ts';
 import { writeProgram } from './demo-program.ts';
 import { startEmbeddedLab } from './loopback.ts';
 import { endLab } from './end.ts';
@@ -37,11 +36,12 @@ export async function runDemo(): Promise<void> {
   console.log(farewell);
 }
 
-const introduction = `This demo simulates a cluster of three nodes on this machine. It runs some commands and a build there, and
-removes everything afterwards. It needs no root and no ssh, and takes about 15 seconds.`;
+const introduction = `This demo simulates a cluster of three nodes on this machine, runs a few commands and a build on it, and
+removes everything afterwards. It needs neither root nor ssh.`;
 
 const farewell = `
-Everything is stopped and removed. To make a cluster of your own machines (docs/install.md):
+The simulated nodes share this machine's CPUs and files, so the demo shows placement, not a speed-up.
+Everything is stopped and removed. To set up a cluster of your own machines (docs/install.md):
 
   make install PREFIX=~/.local
   ~/.local/bin/dshctl up HOST...`;
@@ -51,7 +51,7 @@ async function show(lab: Lab, programDirectory: string, cleanUp: CleanUp): Promi
     if (cleanUp.isUnderWay()) throw new Error('interrupted');
     await runShown(lab, text, programDirectory);
   }
-  writeProgram(programDirectory, FUNCTIONS);
+  writeProgram(programDirectory, { functions: FUNCTIONS, reportsNodes: true });
 
   tell('Run a command on the best node; -v prints which one that is. We are on alpha.');
   await run('dsh -v echo hello');
@@ -66,34 +66,9 @@ async function show(lab: Lab, programDirectory: string, cleanUp: CleanUp): Promi
   tell('Look at the cluster.');
   await run('dshctl status');
 
-  await showBuild(run);
-}
-
-async function showBuild(run: (text: string) => Promise<void>): Promise<void> {
-  const { status } = await runCommand(['sh', '-c', 'command -v cc && command -v make']);
-  if (status !== 0) {
-    tell('The build is left out: this machine has no cc or no make.');
-    return;
-  }
-  tell('Build a program of nine files, one after the other.');
-  const aloneMs = await measure(() => run('make'));
-  await run('make clean');
-
-  tell('Build it again on all nodes; -v prints which node compiled each file.');
-  const togetherMs = await measure(() => run('make -j8 --output-sync=target CC="dsh -v cc"'));
+  tell('Build a program of nine files with dsh-make. Its Makefile prints where each one compiles.');
+  await run('dsh-make -s -j3');
   await run('./program');
-
-  const [alone, together] = [aloneMs, togetherMs].map((ms) => (ms / 1000).toFixed(1));
-  const factor = (aloneMs / togetherMs).toFixed(1);
-  tell(`One file at a time: ${alone} s. With dsh: ${together} s, ${factor} times as fast.`);
-  const cpus = availableParallelism();
-  console.log(`The three nodes share the ${cpus} CPUs of this machine. Real nodes add their own.`);
-}
-
-async function measure(work: () => Promise<void>): Promise<number> {
-  const begunMs = performance.now();
-  await work();
-  return performance.now() - begunMs;
 }
 
 function tell(text: string): void {
@@ -105,7 +80,7 @@ function runShown(lab: Lab, text: string, directory: string): Promise<void> {
   console.log(`$ ${text}`);
   const child = spawn('sh', ['-c', text], {
     cwd: directory,
-    env: lab.environment('alpha'),
+    env: { ...lab.environment('alpha'), HOSTNAME: 'alpha' },
     stdio: ['ignore', 'inherit', process.stdout],
     // ^C goes only to the demo, which then ends everything that runs on its lab.
     detached: true,

@@ -1,30 +1,33 @@
-/** `npm run demo` says what it will do, measures a build, and names the next command to type. */
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+/** `npm run demo` distributes a build with dsh-make, shows which node compiled what, and claims no speed-up. */
+import { cpSync, mkdirSync, readdirSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { runCommand } from '../../lab/command.ts';
 import { projectDirectory } from '../../lab/project.ts';
 import { describeWith } from '../support/lab-requirements.ts';
+import { createTemporaryFolder } from '../support/temporary-folder.ts';
 
-describeWith(['gcc', 'libc6-dev'], 'npm run demo', () => {
-  test('tells a newcomer what happens, how much faster it was, and how to go on', async () => {
-    const directory = mkdtempSync(join(tmpdir(), 'dsh-demo-test-'));
-    try {
-      const demo = await runCommand(
-        [process.execPath, `${projectDirectory}/build/tools/lab.js`, 'demo'],
-        {
-          environment: { ...process.env, TMPDIR: directory },
-          deadlineMs: 200_000,
-        },
-      );
-      expect(demo).toMatchObject({ status: 0 });
-      expect(demo.stdout).toMatch(/^This demo simulates a cluster .* takes about \d+ seconds\.\n/s);
-      expect(demo.stdout).toMatch(/^# One file at a time: [\d.]+ s\. With dsh: .* as fast\.$/m);
-      expect(demo.stdout).toMatch(/^ {2}~\/\.local\/bin\/dshctl up HOST\.\.\.\n$/m);
-      expect(readdirSync(directory)).toEqual([]);
-    } finally {
-      rmSync(directory, { recursive: true });
+describeWith(['gcc', 'libc6-dev', 'make'], 'npm run demo', () => {
+  test('shows which node compiled what, from a path with a space and with umask 077', async () => {
+    const folder = createTemporaryFolder();
+    const [checkout, home, temporary] = [`${folder}/my dsh`, `${folder}/home`, `${folder}/tmp`];
+    for (const name of ['package.json', 'bin', 'dist', 'lab', 'build/tools']) {
+      cpSync(`${projectDirectory}/${name}`, `${checkout}/${name}`, { recursive: true });
     }
+    for (const each of [home, temporary]) mkdirSync(each);
+
+    const demo = [process.execPath, `${checkout}/build/tools/lab.js`, 'demo'];
+    const { status, stdout, stderr } = await runCommand(
+      ['sh', '-c', 'umask 077; exec "$@"', 'sh', ...demo],
+      { environment: { ...process.env, HOME: home, TMPDIR: temporary }, deadlineMs: 200_000 },
+    );
+
+    expect(status, stdout + stderr).toBe(0);
+    expect(stdout).toMatch(/^\$ dsh-make /m);
+    const nodes = [...stdout.matchAll(/^(alpha|beta|gamma) compiled \w+\.c$/gm)];
+    expect(nodes).toHaveLength(9);
+    expect(nodes.filter(([, node]) => node !== 'alpha')).not.toEqual([]);
+    expect(stdout).toContain('not a speed-up');
+    expect(stdout).not.toMatch(/as fast|faster|\d s\b/);
+    expect([...readdirSync(home), ...readdirSync(temporary)]).toEqual([]);
   });
 });
