@@ -1,8 +1,8 @@
-/** The Linux kernel on five hosts that share nothing, by a network with delay. */
+/** The Linux kernel on five hosts that do not share the source tree, over a network with latency. */
 import { delayConnections } from './bench-lab.ts';
 import { DSH_MAKE, timeBuilds, waysOf } from './builds.ts';
 import type { Figure } from './figure.ts';
-import { KERNEL_BUILD, kernelNeeds, startKernelLab, whileApart } from './kernel-lab.ts';
+import { KERNEL_BUILD, kernelNeeds, startKernelLab, withTreeUnshared } from './kernel-lab.ts';
 import { makeRow, type Row } from './row.ts';
 import type { Setting } from './setting.ts';
 
@@ -16,18 +16,23 @@ export async function benchApart(setting: Setting): Promise<readonly Row[]> {
   const time = async (name: string): Promise<Figure> => {
     const contender = { name, ways: waysOf([12], { program: DSH_MAKE }) };
     const plan = { tree, rounds: 1 };
-    const { seconds } = await whileApart(kernelLab, () =>
+    const { seconds } = await withTreeUnshared(kernelLab, () =>
       timeBuilds(setting, lab, [contender], plan),
     );
     return seconds[name]!;
   };
-  const prompt = await time('nothing shared');
+  const prompt = await time('source tree unshared');
   await delayConnections(setting, lab, DELAY_MS);
   const delayed = await time(`and ${DELAY_MS} ms each way`);
   return [
-    makeRow(['apart', `${KERNEL_BUILD}, ${DELAY_MS} ms each way`], delayed, 's', {
-      goal: { relation: '<=', limit: prompt.value * MOST, basis: 'without delay, and 10 %' },
-      peers: { 'without delay': prompt },
-    }),
+    makeRow(
+      ['apart', `${KERNEL_BUILD}, source tree unshared, ${DELAY_MS} ms each way`],
+      delayed,
+      's',
+      {
+        goal: { relation: '<=', limit: prompt.value * MOST, basis: 'without delay, and 10 %' },
+        peers: { 'without delay': prompt },
+      },
+    ),
   ];
 }

@@ -1,17 +1,32 @@
 /** Builds of one program by several contenders, each at its best. */
 import type { Lab } from '../lab/cluster.ts';
+import { runOn } from './bench-lab.ts';
 import { type Figure, median, scale } from './figure.ts';
 import { observe, type Observed } from './observe.ts';
 import { type Goal, makeRow, type Row } from './row.ts';
 import type { Setting } from './setting.ts';
-import type { MakeCall, SourceTree } from './source-tree.ts';
-import { timeInTurn } from './timing.ts';
+import { DEADLINE_MS, type MakeCall, type SourceTree } from './source-tree.ts';
 
 export interface Contender {
   readonly name: string;
   readonly ways: readonly Way[];
+  /** Where it builds, if not in the benchmark's own lab and tree. */
+  readonly site?: BuildSite;
   /** Prepares each of its builds, and cleans up. */
   around?<T>(build: () => Promise<T>): Promise<T>;
+}
+
+/** make runs in `tree` on the lab's host h1. */
+export interface BuildSite {
+  readonly lab: Lab;
+  readonly tree: SourceTree;
+}
+
+/** The hosts that compile for h1, and the values of `-j` that every tool is tried with. */
+export interface CompileFarm {
+  readonly lab: Lab;
+  readonly nodes: readonly string[];
+  readonly jobCounts: readonly number[];
 }
 
 export interface Way extends MakeCall {
@@ -36,6 +51,8 @@ export interface BuildResults {
   readonly seconds: BuildFigures;
   /** How many processes ran or waited for a CPU on the busiest host, on average. */
   readonly load: BuildFigures;
+  /** How each contender called make, such as `-j12`. */
+  readonly ways: Readonly<Record<string, string>>;
 }
 
 /** The contender without other hosts. */
@@ -43,7 +60,7 @@ export const ALONE = 'one host alone';
 /** The contender that all others are compared with. */
 export const DSH_MAKE = 'dsh-make';
 
-/** Builds `trial` once in each way of each contender, and keeps the fastest one. */
+/** After a warm-up build, builds `trial` once in each way of each contender, and keeps the fastest way. */
 export async function chooseWays(
   setting: Setting,
   lab: Lab,
@@ -55,7 +72,7 @@ export async function chooseWays(
   for (const each of contenders) {
     if (only !== undefined && only !== each.name) continue;
     const ways = jobs === undefined ? each.ways : [{ ...each.ways[0]!, jobs }];
-    const way = await findBestWay(setting, lab, trial, { ...each, ways });
+    const way = await findBestWay(setting, each.site ?? { lab, tree: trial }, { ...each, ways });
     best.push({ ...each, ways: [way] });
   }
   return best;
@@ -71,9 +88,9 @@ export async function timeBuilds(
   const seconds = new Map<string, number[]>(contenders.map(({ name }) => [name, []]));
   const load = new Map<string, number[]>(contenders.map(({ name }) => [name, []]));
   for (let round = 1; round <= setting.count(rounds, 1); round += 1) {
-    for (const { name, ways, around } of contenders) {
+    for (const { name, ways, site = { lab, tree }, around } of contenders) {
       const way = ways[0]!;
-      const build = (): Promise<Observed<number>> => timeBuild(setting, lab, tree, way);
+      const build = (): Promise<Observed<number>> => timeBuild(site, way);
       const seen = await (around ? around(build) : build());
       const took = `${seen.result.toFixed(1)} s`;
       setting.say(`${name} ${describeWay(way)}: ${took}, CPU time ${describeCpu(seen.cpuMs)}`);
@@ -81,7 +98,10 @@ export async function timeBuilds(
       load.get(name)!.push(Math.max(...seen.load));
     }
   }
-  return { seconds: takeMedians(seconds), load: takeMedians(load) };
+  const ways = Object.fromEntries(
+    contenders.map((each) => [each.name, describeWay(each.ways[0]!)]),
+  );
+  return { seconds: takeMedians(seconds), load: takeMedians(load), ways };
 }
 
 function describeCpu([first = 0, ...others]: readonly number[]): string {
@@ -95,15 +115,17 @@ function takeMedians(samples: ReadonlyMap<string, readonly number[]>): BuildFigu
 
 async function findBestWay(
   setting: Setting,
-  lab: Lab,
-  trial: SourceTree,
+  trial: BuildSite,
   { name, ways }: Contender,
 ): Promise<Way> {
   let best = ways[0]!;
-  if (setting.isQuick || ways.length === 1) return best;
+  if (setting.isQuick) return best;
+  // An untimed build opens connections and fills caches, such as icecc's copy of the compiler.
+  if (name !== ALONE) await timeBuild(trial, best);
+  if (ways.length === 1) return best;
   let bestSeconds = Infinity;
   for (const way of ways) {
-    const { result: seconds } = await timeBuild(setting, lab, trial, way);
+    const { result: seconds } = await timeBuild(trial, way);
     setting.say(`trial: ${name} ${describeWay(way)}: ${seconds.toFixed(1)} s`);
     if (seconds < bestSeconds) best = way;
     bestSeconds = Math.min(seconds, bestSeconds);
@@ -118,22 +140,23 @@ export interface BuildGoals {
   readonly overCompilers: number;
 }
 
-/** Two rows: the seconds of dsh-make beside those of the others, and how many times one host that is. */
+/** Two rows: the seconds of dsh-make beside those of the others, and the speed-ups over one host. */
 export function compareBuilds(
   [bench, what]: readonly [bench: string, what: string],
-  times: BuildFigures,
+  { seconds, ways }: Pick<BuildResults, 'seconds' | 'ways'>,
   { overOneHost, overCompilers }: BuildGoals,
 ): readonly Row[] {
-  const { [DSH_MAKE]: ours, ...others } = times;
+  const { [DSH_MAKE]: ours, ...others } = seconds;
   const { [ALONE]: alone, ...peers } = others;
   // With --only, there is nothing to compare.
   if (!ours || !alone) return [];
-  const speedUp = (of: Figure): Figure => scale(of, (seconds) => alone.value / seconds);
+  const speedUp = (of: Figure): Figure => scale(of, (each) => alone.value / each);
   const speedUps = Object.entries(peers).map(([name, figure]) => [name, speedUp(figure)]);
+  const times = Object.entries(others).map(([name, figure]) => [`${name}, ${ways[name]}`, figure]);
   return [
-    makeRow([bench, what], ours, 's', {
+    makeRow([bench, `${what}: ${DSH_MAKE} ${ways[DSH_MAKE]}`], ours, 's', {
       goal: fasterThanCompilers(peers, overCompilers),
-      peers: others,
+      peers: Object.fromEntries(times),
     }),
     makeRow([bench, 'the same, over one host alone'], speedUp(ours), 'x', {
       goal: { relation: '>=', limit: overOneHost },
@@ -150,22 +173,13 @@ function fasterThanCompilers({ distcc, icecc }: BuildFigures, times: number): Go
 }
 
 /** One build from clean on host h1, in seconds. */
-async function timeBuild(
-  setting: Setting,
-  lab: Lab,
-  tree: SourceTree,
-  way: Way,
-): Promise<Observed<number>> {
+async function timeBuild({ lab, tree }: BuildSite, way: Way): Promise<Observed<number>> {
   await tree.clean();
-  const assignments = Object.entries(way.environment ?? {}).map(
-    ([name, value]) => `${name}=${value}`,
-  );
-  const words = ['env', ...assignments, ...tree.make(way)];
-  const plan = { commands: { build: { words } }, rounds: 1, directory: tree.directory };
-  const seen = await observe(lab, async () => {
-    const { build } = await timeInTurn(setting, lab, 'h1', plan);
-    return build[0]! / 1000;
-  });
-  if (!tree.isBuilt()) throw new Error(`${words.join(' ')} succeeded and built nothing`);
-  return seen;
+  const { directory, product } = tree;
+  const words = tree.make(way);
+  const options = { directory, environment: way.environment, deadlineMs: DEADLINE_MS };
+  const seen = await observe(lab, () => runOn(lab, 'h1', words, options));
+  const { status } = await lab.runFrom('h1', ['test', '-e', product], { directory });
+  if (status !== 0) throw new Error(`${words.join(' ')} succeeded, but did not build ${product}`);
+  return { ...seen, result: seen.ms / 1_000 };
 }

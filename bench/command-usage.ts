@@ -60,7 +60,9 @@ async function makeCases(
   const compile = ['gcc', '-c', 'a.c'];
   const dsh = ['dsh', '-H', 'h2'];
   const ssh = [...multiplexedSsh(lab), 'h2'];
-  const [distcc] = await startCompilers(setting, lab, ['h2'], ['distcc']);
+  const [distcc] = await startCompilers(setting, { lab, nodes: ['h2'], jobCounts: [1] }, [
+    'distcc',
+  ]);
   const { environment = {} } = distcc?.ways[0] ?? {};
   const assignments = Object.entries(environment).map(([name, value]) => `${name}=${value}`);
   const few = { direct: compile, count: setting.count(20, 3) };

@@ -3,11 +3,12 @@
 export interface Figure {
   readonly value: number;
   readonly samples: number;
-  /** The quartiles around a median; null if the value is no median. */
+  /** The quartiles around a median; null if the value is no median, or the only sample. */
   readonly spread: readonly [low: number, high: number] | null;
 }
 
 export function median(samples: readonly number[]): Figure {
+  if (samples.length === 1) return single(samples[0]!);
   const spread = [percentileOf(samples, 25), percentileOf(samples, 75)] as const;
   return { value: percentileOf(samples, 50), samples: samples.length, spread };
 }

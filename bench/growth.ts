@@ -1,6 +1,7 @@
 /**
  * How many machines one caller can keep busy. They are all on this one, so nothing compiles: a process that
- * sleeps stands for a compiler that computes as long. All that dsh does for it is real.
+ * sleeps stands for a compiler that computes as long. The nodes' load figures are simulated to match; make,
+ * dsh and ssh are real.
  */
 import { writeFileSync } from 'node:fs';
 import type { Lab } from '../lab/cluster.ts';

@@ -60,8 +60,8 @@ async function hidePlugins({ directory }: Setting, lab: Lab): Promise<void> {
   }
 }
 
-/** Only h1 has the tree meanwhile, and no node has seen any of its files. */
-export async function whileApart<T>(
+/** Hides the source tree from all hosts but h1 during `work`. The compiler, system headers and /tmp stay shared. */
+export async function withTreeUnshared<T>(
   { lab, nodes, kernel }: KernelLab,
   work: () => Promise<T>,
 ): Promise<T> {
@@ -116,12 +116,11 @@ async function unpack(
   renameSync(partial, directory);
 }
 
-/** @param result the file that make(1) writes last for that target. */
-function treeOf(directory: string, target: string, result: string): SourceTree {
+function treeOf(directory: string, target: string, product: string): SourceTree {
   return {
     directory,
     make: (call) => makeWords(call, target, 'gcc'),
     clean: () => runStep(['make', '-s', 'clean'], { directory }),
-    isBuilt: () => existsSync(`${directory}/${result}`),
+    product,
   };
 }

@@ -7,7 +7,7 @@ import {
   type KernelLab,
   kernelNeeds,
   startKernelLab,
-  whileApart,
+  withTreeUnshared,
 } from './kernel-lab.ts';
 import { startCompilers } from './peers/compilers.ts';
 import { type Builds, compareResults, readResults, type Results } from './results.ts';
@@ -20,7 +20,9 @@ const APART_OVER_ONE_HOST = 4.3;
 /** With any number of jobs, over the best number. */
 const ANY_JOBS_MOST = 1.02;
 const ANY_JOBS = 'any number of jobs';
-const APART = 'nothing shared';
+const APART = 'source tree unshared';
+/** Every distributed tool is tried with each of these. */
+const JOB_COUNTS = [8, 12, 16];
 
 /** Without these, the kernel notes when and where it was built. */
 const environment = {
@@ -30,8 +32,8 @@ const environment = {
 };
 
 const contenders: readonly Contender[] = [
-  { name: 'CC="dsh gcc"', ways: waysOf([8, 10], { prefix: 'dsh' }) },
-  { name: DSH_MAKE, ways: waysOf([8, 12, 16], { program: DSH_MAKE }) },
+  { name: 'CC="dsh gcc"', ways: waysOf(JOB_COUNTS, { prefix: 'dsh' }) },
+  { name: DSH_MAKE, ways: waysOf(JOB_COUNTS, { program: DSH_MAKE }) },
   { name: ANY_JOBS, ways: waysOf([500], { program: DSH_MAKE }) },
 ];
 
@@ -41,7 +43,7 @@ export async function benchKernel(setting: Setting): Promise<readonly Row[]> {
   const { lab, nodes, kernel, tree } = kernelLab;
   const builds: Partial<Builds> = {};
   const [alone, apart] = makeCompared(kernelLab, builds);
-  const peers = await startCompilers(setting, lab, nodes, ['distcc', 'icecc']);
+  const peers = await startCompilers(setting, { lab, nodes, jobCounts: JOB_COUNTS });
   // With all of the kernel, to find the best number of jobs would take an hour.
   const trial = kernel.part('kernel/time');
   const all = await chooseWays(setting, lab, [alone, ...contenders, apart, ...peers], trial);
@@ -70,7 +72,7 @@ function makeCompared(
     name: APART,
     ways: waysOf([16], { program: DSH_MAKE, environment }),
     async around(build) {
-      const result = await whileApart(kernelLab, build);
+      const result = await withTreeUnshared(kernelLab, build);
       builds.there = readObjects(directory);
       await runStep(make({ jobs: 2 }), {
         directory,
@@ -90,7 +92,7 @@ function readObjects(directory: string): Results {
   );
 }
 
-function makeRows({ seconds, load }: BuildResults): readonly Row[] {
+function makeRows({ seconds, load, ways }: BuildResults): readonly Row[] {
   const { [ANY_JOBS]: anyJobs, [APART]: apart, ...rest } = seconds;
   const { [ALONE]: alone, [DSH_MAKE]: best } = rest;
   const { [ANY_JOBS]: anyLoad, ...otherLoads } = load;
@@ -98,9 +100,9 @@ function makeRows({ seconds, load }: BuildResults): readonly Row[] {
   if (!anyJobs || !apart || !alone || !best || !anyLoad) return [];
   const basis = 'the best number of jobs, and 2 %';
   return [
-    ...compareBuilds(['kernel', KERNEL_BUILD], rest, GOALS),
+    ...compareBuilds(['kernel', KERNEL_BUILD], { seconds: rest, ways }, GOALS),
     makeRow(
-      ['kernel', 'where nothing is shared, over one host alone'],
+      ['kernel', `${APART}, over one host alone`],
       scale(apart, (each) => alone.value / each),
       'x',
       {

@@ -17,7 +17,7 @@ const marks = /(<!-- figures: (\w+) -->\n)[\s\S]*?(<!-- end of figures -->)/g;
 const files = process.argv.slice(2);
 
 if (files.length === 0) fail('expected the files that npm run bench -- … --json has written');
-const rows = files.flatMap((file) => JSON.parse(readFileSync(file, 'utf8')));
+const rows = numberRepeatedRuns(files.map((file) => JSON.parse(readFileSync(file, 'utf8'))));
 const pages = ['docs/benchmarks.md', 'docs/internals/performance.md'].map((name) => {
   const path = join(projectDirectory, name);
   return { path, text: readFileSync(path, 'utf8') };
@@ -36,6 +36,17 @@ for (const { path, text } of pages) {
 function fail(message) {
   process.stderr.write(`report: ${message}\n`);
   process.exit(1);
+}
+
+/** Joins the rows of all files. If several files have the same benchmark, its rows say which run they are from. */
+function numberRepeatedRuns(runs) {
+  return runs.flatMap((own) =>
+    own.map((row) => {
+      const repeats = runs.filter((other) => other.some(({ bench }) => bench === row.bench));
+      const name = `run ${repeats.indexOf(own) + 1}: ${row.name}`;
+      return repeats.length > 1 ? { ...row, name } : row;
+    }),
+  );
 }
 
 function fillTable(block, head, bench, tail) {
@@ -61,17 +72,23 @@ function formatBench(own) {
   return `\n${lines.join('\n')}\n\n`;
 }
 
-function formatRow({ name, value, unit, spread, goal, met, samples, peers }) {
-  const around = spread ? ` (${spread.map(digits).join(' to ')})` : '';
-  const others = Object.entries(peers).map(([peer, other]) => `${peer}: ${digits(other)} ${unit}`);
+function formatRow({ name, value, unit, spread, goal, met, samples, peers, peerSpreads }) {
+  const withUnit = (number) => `${digits(number)} ${unit}`.trimEnd();
+  const others = Object.entries(peers).map(
+    ([peer, other]) => `${peer}: ${withUnit(other)}${formatSpread(peerSpreads[peer])}`,
+  );
   const missed = met === false ? ', **missed**' : '';
   return [
     name,
-    `**${digits(value)} ${unit}**${around}`,
+    `**${withUnit(value)}**${formatSpread(spread)}`,
     others.join('; '),
     `${goal ?? ''}${missed}`,
     samples,
   ];
+}
+
+function formatSpread(spread) {
+  return spread ? ` (${spread.map(digits).join(' to ')})` : '';
 }
 
 /** Three significant digits; the measurements are no more precise. */

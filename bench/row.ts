@@ -14,7 +14,9 @@ export interface Row {
   /** The same figure for other tools, measured in the same run and in the same unit. */
   readonly peers: Readonly<Record<string, number>>;
   /** The quartiles: half of the samples are between them. null if the value is no median. */
-  readonly spread: readonly [low: number, high: number] | null;
+  readonly spread: Figure['spread'];
+  /** The quartiles of each of `peers`. */
+  readonly peerSpreads: Readonly<Record<string, Figure['spread']>>;
 }
 
 /** A row as `--json` writes it. */
@@ -49,8 +51,13 @@ export function makeRow(
     met: goal ? isMet(figure.value, goal) : null,
     samples: figure.samples,
     peers: Object.fromEntries(known.map(([peer, each]) => [peer, round(each!.value)])),
-    spread: figure.spread && [round(figure.spread[0]), round(figure.spread[1])],
+    spread: roundSpread(figure),
+    peerSpreads: Object.fromEntries(known.map(([peer, each]) => [peer, roundSpread(each!)])),
   };
+}
+
+function roundSpread({ spread }: Figure): Figure['spread'] {
+  return spread && [round(spread[0]), round(spread[1])];
 }
 
 /** Three significant digits: measurements on a noisy machine are no more precise. */
@@ -60,7 +67,7 @@ function formatNumber(value: number): string {
 }
 
 function describeGoal({ relation, limit, basis }: Goal, unit: string): string {
-  const text = `${relation} ${formatNumber(limit)} ${unit}`;
+  const text = `${relation} ${formatNumber(limit)} ${unit}`.trimEnd();
   return basis === undefined ? text : `${text}: ${basis}`;
 }
 
@@ -80,7 +87,7 @@ export function formatTable(rows: readonly Row[]): string {
     ...Object.entries(row.peers).map(([peer, value]) => [
       '',
       `  beside ${peer}`,
-      `${formatNumber(value)} ${row.unit}`,
+      measured({ value, unit: row.unit, spread: row.peerSpreads[peer] ?? null }),
       ratio(row.value, value),
       '',
     ]),
@@ -88,7 +95,7 @@ export function formatTable(rows: readonly Row[]): string {
   return alignColumns([['BENCH', 'WHAT', 'FIGURE (QUARTILES)', 'GOAL', 'SAMPLES'], ...lines]);
 }
 
-function measured({ value, unit, spread }: Row): string {
+function measured({ value, unit, spread }: Pick<Row, 'value' | 'unit' | 'spread'>): string {
   const around = spread ? ` (${spread.map(formatNumber).join(' to ')})` : '';
   return `${formatNumber(value)} ${unit}${around}`;
 }

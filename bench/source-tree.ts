@@ -1,5 +1,5 @@
 /** Programs that benchmarks and tests build, from Debian's source packages. */
-import { existsSync, readdirSync, rmSync } from 'node:fs';
+import { readdirSync, rmSync } from 'node:fs';
 import { type CommandOptions, runCommand } from '../lab/command.ts';
 import { projectDirectory } from '../lab/project.ts';
 
@@ -9,7 +9,8 @@ export interface SourceTree {
   make(call: MakeCall): readonly string[];
   /** Removes what was built. */
   clean(): Promise<void>;
-  isBuilt(): boolean;
+  /** The file that a complete build writes last, relative to `directory`. */
+  readonly product: string;
 }
 
 /** How make(1) is called. */
@@ -41,7 +42,7 @@ export async function runStep(
 }
 
 /** An hour: it ends what hangs, not what is slow. */
-const DEADLINE_MS = 3_600_000;
+export const DEADLINE_MS = 3_600_000;
 
 /**
  * Unpacks a source that `scripts/debian-sources.mjs` has fetched, without Debian's patches: with them, the build
@@ -62,13 +63,13 @@ export async function unpackSource(name: string, target: string): Promise<string
 /** The compiler of Lua's Makefile. */
 const COMPILER = 'gcc -std=gnu99';
 
-/** Lua 5.4, with 33 compiles, most of them short, in one directory. */
+/** Lua 5.4, with 34 compiles, most of them short, in one directory. */
 export async function unpackLua(target: string): Promise<SourceTree> {
   const directory = `${await unpackSource('lua5.4', target)}/src`;
   return {
     directory,
     make: (call) => makeWords(call, 'linux', COMPILER),
     clean: () => runStep(['make', '-s', 'clean'], { directory }),
-    isBuilt: () => existsSync(`${directory}/lua`) && existsSync(`${directory}/luac`),
+    product: 'luac',
   };
 }

@@ -4,6 +4,7 @@ import type { Lab } from '../lab/cluster.ts';
 import { runCommand } from '../lab/command.ts';
 import { projectDirectory } from '../lab/project.ts';
 import type { Setting } from './setting.ts';
+import { DEADLINE_MS } from './source-tree.ts';
 
 export interface Timed {
   readonly words: readonly string[];
@@ -49,9 +50,6 @@ export async function timeInTurn<Name extends string>(
   const none = Object.keys(commands).map((name) => [name, []]);
   return Object.fromEntries([...none, ...samples]) as Record<Name, readonly number[]>;
 }
-
-/** An hour: long enough for slow commands, so that it ends only those that hang. */
-const DEADLINE_MS = 3_600_000;
 
 /** Builds one of the small programs in C here, once for each benchmark. */
 export async function buildHelper({ directory }: Setting, name: string): Promise<string> {

@@ -127,7 +127,8 @@ async function bootHosts(
   for (const place of places) {
     const root = place.name === otherRelease ? 'debian-other' : 'debian';
     const ownRoot = isApart ? [findDebianRoot(root), directory] : [];
-    const init = await startInit(place, [hostsFile, ...ownRoot], serverEnvironment(directory));
+    const environment = { ...serverEnvironment(directory), DSH_LAB_QUOTA: `${quotaPercent ?? ''}` };
+    const init = await startInit(place, [hostsFile, ...ownRoot], environment);
     journal.record(place.name, 'machine', init);
     writeEntrance(directory, place, init.pid, {
       tasksFiles: tasksFiles?.(place.name),

@@ -10,6 +10,7 @@ import {
   kernelPackages,
   nfsPackages,
 } from './debian-packages.mjs';
+import { ensureDebianRoots } from './debian-root.mjs';
 import { ensureDebianSources } from './debian-sources.mjs';
 import { say } from './run.mjs';
 
@@ -25,7 +26,7 @@ const ofBench = {
     { name: 'parallel', program: 'parallel' },
     { name: 'slurm-wlm', program: 'slurmd' },
   ],
-  build: [unpacker, ...compilers],
+  build: [unpacker, { name: 'mmdebstrap', program: 'mmdebstrap' }, ...compilers],
   gate: [unpacker],
   owner: [unpacker],
   tunnels: [{ name: 'nftables', program: 'nft' }],
@@ -52,11 +53,11 @@ try {
   say(`bench: ${error.message}`);
   process.exit(1);
 }
-process.env.DSH_BENCH_LEFT_OUT = missing(process.argv.slice(2)).join(',');
+process.env.DSH_BENCH_LEFT_OUT = (await missing(process.argv.slice(2))).join(',');
 await import('../build/tools/bench.js');
 
-/** Names what is missing: `root`, Debian packages and, with the prefix `source:`, source packages. */
-function missing(words) {
+/** Names what is missing: `root`, `debian-root`, Debian packages and, with the prefix `source:`, source packages. */
+async function missing(words) {
   const isWanted = (name) => words.includes(name) || words.includes('all');
   const names = Object.keys(ofBench).filter(isWanted);
   const packages = ensureDebianPackages([
@@ -67,5 +68,6 @@ function missing(words) {
     names: [...new Set(names.flatMap((name) => sourcesOfBench[name] ?? []))],
   });
   const user = process.getuid() === 0 ? [] : ['root'];
-  return [...user, ...packages, ...sources.map((name) => `source:${name}`)];
+  const roots = !isWanted('build') || (await ensureDebianRoots()) ? [] : ['debian-root'];
+  return [...user, ...roots, ...packages, ...sources.map((name) => `source:${name}`)];
 }

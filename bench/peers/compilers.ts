@@ -1,21 +1,16 @@
 /** The other tools that compile on several hosts. */
-import { chmodSync, mkdirSync, writeFileSync } from 'node:fs';
-import type { Lab } from '../../lab/cluster.ts';
+import { chmodSync, mkdirSync } from 'node:fs';
 import { runOn } from '../bench-lab.ts';
-import { type Contender, waysOf } from '../builds.ts';
+import { type CompileFarm, type Contender, waysOf } from '../builds.ts';
 import type { Setting } from '../setting.ts';
 import { startIcecc } from './icecc.ts';
-import { multiplexedSsh, openMasters } from './ssh.ts';
 
 /** Of each node. */
 const DISTCC_JOBS = 2;
 /** The user that Debian's package creates; distccd refuses to serve as root. */
 const DISTCC_USER = 'distccd';
 
-export const SSH = 'ssh, ControlMaster, round robin';
-
 const compilers = {
-  [SSH]: { packages: [], start: startSshCompiler },
   distcc: { packages: ['distcc'], start: startDistcc },
   icecc: { packages: ['icecc'], start: startIcecc },
 };
@@ -23,9 +18,8 @@ const compilers = {
 /** Starts these compilers on the nodes. Those that fail to start are left out, and it says why. */
 export async function startCompilers(
   setting: Setting,
-  lab: Lab,
-  nodes: readonly string[],
-  names: readonly (keyof typeof compilers)[],
+  farm: CompileFarm,
+  names: readonly (keyof typeof compilers)[] = ['distcc', 'icecc'],
 ): Promise<readonly Contender[]> {
   const started: Contender[] = [];
   for (const name of names) {
@@ -33,7 +27,7 @@ export async function startCompilers(
     const { packages, start } = compilers[name];
     if (!setting.has(name, packages)) continue;
     try {
-      started.push(await start(lab, nodes));
+      started.push(await start(farm));
     } catch (error) {
       setting.say(`left out: ${name}: ${(error as Error).message}`);
     }
@@ -41,30 +35,8 @@ export async function startCompilers(
   return started;
 }
 
-/** What people write who have only ssh: a compiler script that uses the nodes in turn. */
-async function startSshCompiler(lab: Lab, nodes: readonly string[]): Promise<Contender> {
-  await openMasters(lab, 'h1', nodes);
-  const script = `${lab.directory}/ssh-compiler`;
-  writeFileSync(script, writeScript(lab, nodes), { mode: 0o755 });
-  return { name: SSH, ways: waysOf([4, 6, 8], { prefix: script }) };
-}
-
-/** Each call appends a byte to the file `turns`; the file's size then selects the node. */
-function writeScript(lab: Lab, nodes: readonly string[]): string {
-  return [
-    '#!/bin/sh',
-    `printf x >>${lab.directory}/turns`,
-    `turn=$(stat -c %s ${lab.directory}/turns)`,
-    `case $((turn % ${nodes.length})) in`,
-    ...nodes.map((node, index) => `${index}) node=${node} ;;`),
-    'esac',
-    `exec ${multiplexedSsh(lab).join(' ')} $node "cd $PWD && $*"`,
-    '',
-  ].join('\n');
-}
-
 /** distcc: a distccd on each node of a lab in namespaces, so that all can use the default port. */
-async function startDistcc(lab: Lab, nodes: readonly string[]): Promise<Contender> {
+async function startDistcc({ lab, nodes, jobCounts }: CompileFarm): Promise<Contender> {
   const directory = `${lab.directory}/distcc`;
   mkdirSync(directory);
   // distccd's user must enter these directories. Secret files inside have their own modes.
@@ -89,8 +61,8 @@ async function startDistcc(lab: Lab, nodes: readonly string[]): Promise<Contende
   return {
     name: 'distcc',
     ways: [
-      ...waysOf([4, 5, 8], { prefix: 'distcc', environment: { ...base, DISTCC_HOSTS: remote } }),
-      ...waysOf([5, 6], {
+      ...waysOf(jobCounts, { prefix: 'distcc', environment: { ...base, DISTCC_HOSTS: remote } }),
+      ...waysOf(jobCounts, {
         prefix: 'distcc',
         environment: { ...base, DISTCC_HOSTS: `localhost/1 ${remote}` },
         note: 'with localhost/1',

@@ -3,7 +3,7 @@ import { chmodSync, mkdirSync, readFileSync } from 'node:fs';
 import type { Lab } from '../../lab/cluster.ts';
 import { waitUntil } from '../../lab/wait.ts';
 import { runOn } from '../bench-lab.ts';
-import { type Contender, waysOf } from '../builds.ts';
+import { type CompileFarm, type Contender, waysOf } from '../builds.ts';
 
 /** The user that Debian's package creates. */
 const USER = 'icecc';
@@ -11,7 +11,7 @@ const PER_NODE = 2;
 /** An iceccd retries only every few seconds. */
 const READY_MS = 60_000;
 
-export async function startIcecc(lab: Lab, nodes: readonly string[]): Promise<Contender> {
+export async function startIcecc({ lab, nodes, jobCounts }: CompileFarm): Promise<Contender> {
   const directory = `${lab.directory}/icecc`;
   mkdirSync(directory);
   // icecc's user must enter these directories. Secret files inside have their own modes.
@@ -31,7 +31,7 @@ export async function startIcecc(lab: Lab, nodes: readonly string[]): Promise<Co
   );
   return {
     name: 'icecc',
-    ways: waysOf([4, 6, 8], {
+    ways: waysOf(jobCounts, {
       prefix: 'icecc',
       environment: { ICECC_TEST_SOCKET: socketOf(directory, 'h1') },
     }),

@@ -7,7 +7,7 @@ import { openSetting } from '../setting.ts';
 import { drawFilm } from './film.ts';
 import { recordSession } from './session.ts';
 
-const TITLE = 'The same build on one machine and on five';
+const TITLE = 'The same build on one simulated node and on five, sped up';
 /** A page with a larger picture loads slowly. */
 const BYTES_MAX = 150_000;
 

@@ -52,6 +52,7 @@ describeWith(['openssh-server', 'openssh-client', 'gcc', 'libc6-dev'], 'npm run 
         'no dispatch': expect.any(Number),
       },
       spread: expect.toSatisfy((spread) => spread === null || spread.length === 2),
+      peerSpreads: expect.any(Object),
       run: expect.stringContaining('npm run bench -- dispatch --quick'),
     };
     const careless = { ...row, peers: { '--coherence off': expect.any(Number) } };
