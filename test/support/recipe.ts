@@ -1,4 +1,4 @@
-/** A section of docs/recipes.md, as tests run it. */
+/** A section of docs/recipes.md or of another page, as tests run it. */
 import { readFileSync } from 'node:fs';
 import { projectDirectory } from '../../lab/project.ts';
 
@@ -9,13 +9,13 @@ export interface Recipe {
   readonly spans: readonly string[];
 }
 
-export function readRecipe(heading: string): Recipe {
-  const page = readFileSync(`${projectDirectory}/docs/recipes.md`, 'utf8');
+export function readRecipe(heading: string, path = 'docs/recipes.md'): Recipe {
+  const page = readFileSync(`${projectDirectory}/${path}`, 'utf8');
   // A block of Markdown has headings of its own.
-  const found = new RegExp(`^## ${heading}\n((?:^\`\`\`[^]*?^\`\`\`$|(?!^## )[^])*)`, 'm').exec(
+  const found = new RegExp(`^##? ${heading}\n((?:^\`\`\`[^]*?^\`\`\`$|(?!^## )[^])*)`, 'm').exec(
     page,
   );
-  if (!found) throw new Error(`docs/recipes.md has no section '${heading}'`);
+  if (!found) throw new Error(`${path} has no section '${heading}'`);
   const section = found[1]!;
   return {
     blocks: [...section.matchAll(/^```\w*\n([^]*?)^```$/gm)].map(([, block]) => block!),
