@@ -105,7 +105,7 @@ export function usage(): string {
 First steps: dshctl up HOST... makes a cluster, and dshctl doctor checks it.
 
 ${lines.join('')}
-Run dshctl COMMAND --help for its options. Most commands take --json.
+Run dshctl COMMAND --help for its options. status, jobs and doctor take --json.
 Exit status: 0 success, 1 failure, 2 wrong usage, 3 no dshd on this machine.
 `;
 }

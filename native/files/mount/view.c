@@ -76,7 +76,7 @@ int view_open(struct node *node, uid_t user, gid_t group)
 	}
 	close(checked);
 	if (!enter_namespaces(node, user, group)) {
-		complain("%s: users may not make namespaces (%s); docs/files.md says how to allow it",
+		complain("%s: users may not make namespaces (%s); see NODE REQUIREMENTS in man dsh",
 		         refusal, strerror(errno));
 		return -1;
 	}

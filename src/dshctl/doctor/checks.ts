@@ -178,7 +178,7 @@ function checkFiles(
 ): Finding[] {
   const { directoryError, filesRefusal, uid } = facts;
   if (filesRefusal !== '') {
-    const fix = 'docs/files.md says what it needs, and how nodes with equal software do without';
+    const fix = 'enable FUSE and user namespaces on that node; see NODE REQUIREMENTS in man dsh';
     return [{ check: 'files', node: name, what: filesRefusal, fix }];
   }
   // Another user may lack access to the directory, which the next check reports.

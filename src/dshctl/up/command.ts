@@ -14,9 +14,9 @@ export const command = createCommand({
     ...shellOptions,
   ],
   notes: `Copies dsh to the other hosts by ssh, starts a daemon on each, and runs dshctl
-doctor. They need only sshd and sh. As root, the cluster is for all users and
-starts again at boot. Otherwise it is yours alone, until dshctl down or a
-reboot. Repeat it to add hosts, or to go on after an error.
+doctor. The hosts need sshd, FUSE and user namespaces (see man dsh). As root,
+the cluster is for all users and starts again at boot. Otherwise it is yours
+alone, until dshctl down or a reboot. Repeat it to add hosts, or after an error.
 
 Without HOST, the first call makes a cluster of this machine alone. In a job of
 Slurm it takes the nodes of the job, until the job ends.`,

@@ -115,6 +115,6 @@ function respond(
   const answer =
     answerRoute(sources, path, new URLSearchParams(search)) ??
     page.answer(path, request.headers) ??
-    refusal(404, 'no such path; docs/http.md of dsh lists all paths');
+    refusal(404, 'no such path; try /, /metrics or /api/v1/nodes');
   sendAnswer(response, answer, isHead);
 }
