@@ -29,7 +29,7 @@ export async function benchBuild(setting: Setting): Promise<readonly Row[]> {
   const tree = await unpackLua(`${setting.directory}/lua`);
   await warmUp(lab, 'h1', nodes);
   const contenders = [
-    { name: ALONE, ways: waysOf([2]) },
+    { name: ALONE, ways: waysOf([2]), isTimedOnce: true },
     { name: DSH_MAKE, ways: dshMakeWays },
     ...(await startOnSeparateRoots(setting, cluster, tree)),
     ...(await startCompilers(setting, { lab, nodes, jobCounts: JOB_COUNTS })),

@@ -12,6 +12,8 @@ export interface Contender {
   readonly ways: readonly Way[];
   /** Where it builds, if not in the benchmark's own lab and tree. */
   readonly site?: BuildSite;
+  /** Builds only in the first round, because it takes as long as all others together. */
+  readonly isTimedOnce?: boolean;
   /** Prepares each of its builds, and cleans up. */
   around?<T>(build: () => Promise<T>): Promise<T>;
 }
@@ -88,7 +90,8 @@ export async function timeBuilds(
   const seconds = new Map<string, number[]>(contenders.map(({ name }) => [name, []]));
   const load = new Map<string, number[]>(contenders.map(({ name }) => [name, []]));
   for (let round = 1; round <= setting.count(rounds, 1); round += 1) {
-    for (const { name, ways, site = { lab, tree }, around } of contenders) {
+    const due = contenders.filter(({ isTimedOnce }) => round === 1 || !isTimedOnce);
+    for (const { name, ways, site = { lab, tree }, around } of due) {
       const way = ways[0]!;
       const build = (): Promise<Observed<number>> => timeBuild(site, way);
       const seen = await (around ? around(build) : build());
