@@ -203,14 +203,14 @@ describeWith(['namespaces', 'iproute2', 'openssh-server', 'debian-root'], 'remot
   test('more directories than can be cached disturb no running command', async () => {
     await prepare('h1', 'install -d /opt/many; mount -t tmpfs -o nr_inodes=0 none /opt/many');
     const script = `cd /opt/many; mkdir -p bystander/in tree
-      python3 -c 'import os; [os.makedirs(f"tree/{a}/{b}") for a in range(450) for b in range(1000)]'
+      python3 -c 'import os; [os.makedirs(f"tree/{a}/{b}") for a in range(600) for b in range(1000)]'
       cd bystander/in; dsh -H h2 sh -c 'touch up; until [ -e down ]; do sleep 0.3; done; /bin/pwd -P' &
       until [ -e up ]; do sleep 0.1; done; cd /opt/many/tree
       dsh -H h2 python3 -c 'import os; print(sum(len(os.listdir(a)) for a in os.listdir()))'
       touch ../bystander/in/down; wait
       for pid in $(${findServers}); do echo $(( $(grep VmHWM /proc/$pid/status | tr -dc 0-9) < 250000 )); done | sort -u`;
     const { stdout, stderr } = await hosts.run('h1', script, { user: 'anna', deadlineMs: 420_000 });
-    expect(stdout + stderr).toBe('450000\n/opt/many/bystander/in\n1\n');
+    expect(stdout + stderr).toBe('600000\n/opt/many/bystander/in\n1\n');
   });
 });
 
