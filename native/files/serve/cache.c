@@ -107,7 +107,7 @@ static void drop_missing_names(struct server *server)
  */
 void limit_names(struct server *server)
 {
-	size_t count = server->known.entries.count;
+	size_t count = server->known.entry_count;
 	if (count < NAMES_MAX)
 		server->names_max = NAMES_MAX;
 	if (count < server->names_max)
@@ -120,5 +120,5 @@ void limit_names(struct server *server)
 
 bool has_room_for_name(const struct server *server)
 {
-	return server->known.entries.count < NAMES_LIMIT;
+	return server->known.entry_count < NAMES_LIMIT;
 }

@@ -135,7 +135,8 @@ void known_unlist(struct known *known, struct file *file)
 
 static uint64_t hash_of(const struct file *directory, const char *name)
 {
-	uint64_t hash = directory->nodeid;
+	/* Mixed first, or similar names in neighbouring directories would collide. */
+	uint64_t hash = directory->nodeid * UINT64_C(0x9e3779b97f4a7c15);
 	for (; *name != '\0'; name += 1)
 		hash = (hash ^ (uint8_t)*name) * UINT64_C(0x100000001b3);
 	return hash ^ hash >> 32;
@@ -164,6 +165,7 @@ void known_name(struct known *known, struct file *directory, const char *name, s
 	entry->file = file;
 	entry->next_of_hash = map_get(&known->entries, hash);
 	map_put(&known->entries, hash, entry);
+	known->entry_count += 1;
 	entry->next = directory->children;
 	entry->place = &directory->children;
 	if (entry->next != NULL)
@@ -196,5 +198,6 @@ void known_unname(struct known *known, struct entry *entry)
 		*entry->place_of_file = entry->next_of_file;
 	if (entry->next_of_file != NULL)
 		entry->next_of_file->place_of_file = entry->place_of_file;
+	known->entry_count -= 1;
 	free(entry);
 }

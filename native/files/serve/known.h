@@ -79,6 +79,7 @@ struct known {
 	struct map watches;
 	/* By a hash of directory and name. */
 	struct map entries;
+	size_t entry_count;
 	uint64_t last_nodeid;
 	/* Files that may be closed to free descriptors, by last use. */
 	struct file *least_recent;
