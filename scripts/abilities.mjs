@@ -2,25 +2,49 @@
  * What tests need from the machine and no package provides. In a container, even root may lack some
  * of it.
  */
-import { accessSync, constants, mkdirSync, readFileSync, rmdirSync } from 'node:fs';
-import { read } from './run.mjs';
+import { accessSync, constants, existsSync, mkdirSync, readFileSync, rmdirSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { projectDirectory, read } from './run.mjs';
 
-/** Returns the names of what is missing. */
-export function findMissingAbilities() {
-  return Object.keys(abilities).filter((name) => !abilities[name]());
-}
-
-const abilities = {
-  root: () => process.getuid() === 0,
-  namespaces: canMakeNamespaces,
+/** A probe for each ability. None of them leaves a trace. */
+export const abilities = {
+  root: isRoot,
+  // Everything that a host of a netns lab needs.
+  namespaces: () =>
+    canUnshare(ofHost, 'ip link add bridge type bridge && ip link add cable type veth'),
+  'privileged-namespaces': () => canUnshare(ofHost),
+  'user-namespaces': () => canUnshare(['--map-root-user', '--mount']),
+  fuse: canMountFuse,
   'cpu-quota': canLimitCpu,
+  'cgroup-v1': () => ['cpu/cgroup.procs', 'memory/memory.limit_in_bytes'].every(isWritableCgroup),
+  'debian-root': () =>
+    ['debian', 'debian-other'].every((name) => existsSync(`${projectDirectory}/build/${name}`)),
 };
 
-/** Whether namespaces and a cable for a host of a netns lab can be made. */
-function canMakeNamespaces() {
-  const unshare = ['unshare', '--net', '--uts', '--mount', '--mount-proc', '--pid', '--fork'];
-  const script = 'ip link add bridge type bridge && ip link add cable type veth';
-  return read([...unshare, 'sh', '-c', script]) !== undefined;
+const ofHost = ['--net', '--uts', '--mount', '--mount-proc', '--pid', '--fork'];
+
+function isRoot() {
+  return process.getuid() === 0;
+}
+
+function canUnshare(options, script = 'true') {
+  return read(['unshare', ...options, 'sh', '-c', script, 'sh', tmpdir()]) !== undefined;
+}
+
+/** In a mount namespace of its own: directly as root, and in a user namespace otherwise. */
+function canMountFuse() {
+  const options = 'fd=3,rootmode=40000,user_id=0,group_id=0';
+  const script = `mount -cin -t fuse -o ${options} probe "$1" 3<>/dev/fuse`;
+  return canUnshare(isRoot() ? ['--mount'] : ['--map-root-user', '--mount'], script);
+}
+
+function isWritableCgroup(file) {
+  try {
+    accessSync(`/sys/fs/cgroup/${file}`, constants.W_OK);
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 /** Checks both versions of cgroups. */
@@ -30,12 +54,10 @@ function canLimitCpu() {
 }
 
 function hasCpuController(root) {
-  try {
-    accessSync(`${root}/cgroup.subtree_control`, constants.W_OK);
-    return readFileSync(`${root}/cgroup.controllers`, 'utf8').split(/\s/).includes('cpu');
-  } catch {
-    return false;
-  }
+  return (
+    isWritableCgroup('cgroup.subtree_control') &&
+    readFileSync(`${root}/cgroup.controllers`, 'utf8').split(/\s/).includes('cpu')
+  );
 }
 
 function canMakeFolder(parent) {

@@ -70,6 +70,7 @@ export const packagesOfTests = [
   { name: 'meson', program: 'meson' },
   { name: 'ccache', program: 'ccache' },
   { name: 'perl', program: 'prove' },
+  { name: 'procps', program: 'ps' },
   { name: 'python3', program: 'python3' },
   { name: 'python3-pytest', file: '/usr/lib/python3/dist-packages/pytest' },
   { name: 'python3-pytest-xdist', file: '/usr/lib/python3/dist-packages/xdist' },
@@ -98,6 +99,11 @@ export function ensureDebianPackages(requirements) {
     install(missing);
   }
   return listMissing(requirements);
+}
+
+/** Whether a package, or what the tests use of it, is installed. */
+export function hasDebianPackage(name) {
+  return isPresent(packagesOfTests.find((each) => each.name === name) ?? { name });
 }
 
 /** The names of packages that are not there. */

@@ -30,6 +30,11 @@ export function ensureDebianSources({
   return findMissing(names, target);
 }
 
+/** Whether a source package has been fetched. */
+export function hasDebianSource(name) {
+  return findMissing([name], `${projectDirectory}/build/sources`).length === 0;
+}
+
 /** The distinct versions of a source package in the output of `apt-cache showsrc`. */
 export function listVersions(text, name) {
   const paragraphs = text.split(/\n{2,}/).filter((each) => readField(each, 'Package') === name);

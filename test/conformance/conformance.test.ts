@@ -12,7 +12,7 @@ import type { Lab } from '../../lab/cluster.ts';
 import { shellQuote } from '../../lab/configuration.ts';
 import { startLoopbackLab } from '../../lab/loopback.ts';
 import { builtPrograms, projectDirectory } from '../../lab/project.ts';
-import { describeWith } from '../support/lab-requirements.ts';
+import { describeWith, skipFor } from '../support/lab-requirements.ts';
 import type { Expectation, Path, Result, Row } from './row.ts';
 import { rows, themes } from './rows/index.ts';
 import { runSituation } from './situation.ts';
@@ -55,13 +55,12 @@ describeWith(['openssh-server', 'openssh-client'], 'a command', () => {
 
   describe.each(['remote', 'local'] as const)('%s', (path) => {
     for (const [theme, themeRows] of Object.entries(themes)) {
-      const runnable = themeRows.filter((row) => explainAbsence(row, path) === undefined);
-      if (runnable.length === 0) continue;
       describe(theme, () => {
-        for (const row of runnable) test.concurrent(row.name, () => compare(row, path));
+        for (const row of themeRows) {
+          test.concurrent(row.name, skipFor(explainAbsence(row, path)), () => compare(row, path));
+        }
       });
     }
-    tellAbsences(path);
   });
 });
 
@@ -70,16 +69,6 @@ function explainAbsence(row: Row, path: Path): string | undefined {
   if (row.leftOut?.on.includes(path)) return row.leftOut.because;
   if (row.forUsersOnly && process.getuid?.() === 0) return 'root may do it all';
   return undefined;
-}
-
-function tellAbsences(path: Path): void {
-  const absences = rows
-    .map((row) => explainAbsence(row, path))
-    .filter((each) => each !== undefined);
-  for (const reason of new Set(absences)) {
-    const count = absences.filter((each) => each === reason).length;
-    console.warn(`left out: ${path}: ${count} rows: ${reason}`);
-  }
 }
 
 async function compare(row: Row, path: Path): Promise<void> {

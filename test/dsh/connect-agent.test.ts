@@ -17,12 +17,12 @@ import { type Frame, PROTOCOL_VERSION } from '../../src/core/wire/frame.ts';
 import { encodeFrame } from '../../src/core/wire/frame-codec.ts';
 import { withRuntime } from '../support/build-client.ts';
 import { eventually } from '../support/eventually.ts';
+import { needs } from '../support/lab-requirements.ts';
 import { unprivileged } from '../support/temporary-folder.ts';
 import { type ClientEnd, ending, prepareClient } from './client.ts';
 import { endAgents, findAgents } from './running-agents.ts';
 
 const dsh = await prepareClient();
-const isRoot = process.getuid!() === 0;
 
 describe('without an agent', () => {
   test('one is started, in the background and away from our directory', async () => {
@@ -49,7 +49,7 @@ describe('without an agent', () => {
     }
   });
 
-  test.runIf(isRoot)('one starts for a user who is in no user database', async () => {
+  test('one starts for a user who is in no user database', needs('root'), async () => {
     const folder = mkdtempSync(join(dsh.directory, 'user-'));
     const uid = 54_323;
     chownSync(folder, uid, uid);
@@ -102,7 +102,7 @@ describe('without an agent', () => {
     expect(findAgents(socketPath)).toEqual([]);
   });
 
-  test.runIf(process.getuid!() === 0)('one that ends says so though nobody reaps it', async () => {
+  test('one that ends says so though nobody reaps it', needs('privileged-namespaces'), async () => {
     const socketPath = join(dsh.directory, 'unreaped.sock');
     // dsh is process 1, as in a container.
     const script = `exec unshare --pid --fork --mount-proc ${withRuntime(dsh.path, 'false')} true`;
@@ -257,7 +257,7 @@ describe('places that cannot hold a socket', () => {
     expect(readFileSync(file, 'utf8')).toBe('mine');
   });
 
-  test.runIf(isRoot)('an agent of somebody else', async () => {
+  test('an agent of somebody else', needs('root'), async () => {
     const socketPath = join(mkdtempSync(join(dsh.directory, 'folder-')), 'agent.sock');
     const heard: Buffer[] = [];
     const script = `require('node:net').createServer((socket) => socket.on('data', () =>

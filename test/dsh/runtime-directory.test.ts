@@ -14,6 +14,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { PROTOCOL_VERSION } from '../../src/core/wire/frame.ts';
 import { withRuntime } from '../support/build-client.ts';
+import { needs } from '../support/lab-requirements.ts';
 import { prepareClient, priorityMark } from './client.ts';
 
 const dsh = await prepareClient();
@@ -56,7 +57,7 @@ test('lies in the login directory, made private and found again', () => {
   expect(lstatSync(join(login, 'dsh', log)).isFile()).toBe(true);
 });
 
-describe.runIf(process.getuid!() === 0)('lies in /tmp where the login directory', () => {
+describe('lies in /tmp where the login directory', needs('root'), () => {
   function expectFallback(path?: string): void {
     expect(call(path)).toBe(isGood);
     expect(lstatSync(fallback)).toMatchObject({ uid, mode: 0o40700 });
@@ -107,7 +108,7 @@ describe('is refused where', () => {
     );
   });
 
-  test.runIf(process.getuid!() === 0)('it belongs to somebody else', () => {
+  test('it belongs to somebody else', needs('root'), () => {
     mkdirSync(path(), { mode: 0o700 });
     expect(call(login)).toMatch(/ belongs to user 0, not to you \(54321\); remove it/);
   });

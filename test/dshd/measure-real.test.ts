@@ -1,14 +1,6 @@
 /** The measurements on a real system: this machine, a pid namespace, a cgroup. */
 import { execFile } from 'node:child_process';
-import {
-  accessSync,
-  constants,
-  mkdirSync,
-  mkdtempSync,
-  rmdirSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
+import { mkdirSync, mkdtempSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir, totalmem } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -16,7 +8,7 @@ import { promisify } from 'node:util';
 import { rolldown } from 'rolldown';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Measurement } from '../../src/core/daemon-state.ts';
-import { canUnshare } from '../support/namespaces.ts';
+import { needs } from '../support/lab-requirements.ts';
 
 const MIB = 1024 ** 2;
 const LIMIT_BYTES = 512 * MIB;
@@ -24,9 +16,6 @@ const TIMEOUT_MS = 120_000;
 const run = promisify(execFile);
 
 const ofProcesses = ['--pid', '--fork', '--kill-child', '--mount-proc'];
-const cgroupFiles = ['cpu/cgroup.procs', 'memory/memory.limit_in_bytes'];
-const hasCgroups = cgroupFiles.every((file) => isWritable(`/sys/fs/cgroup/${file}`));
-if (!hasCgroups) console.log('left out: a cgroup with limits: this needs root, cgroup v1');
 
 let directory: string;
 let program: string;
@@ -47,14 +36,14 @@ test('on this machine, busy processes are counted', { timeout: TIMEOUT_MS }, asy
   expect(busy!.totalBytes).toBeLessThanOrEqual(totalmem());
 });
 
-describe.runIf(canUnshare('dshd in a container', ofProcesses))('in a pid namespace', () => {
+describe('in a pid namespace', needs('privileged-namespaces'), () => {
   test('only its own busy processes are counted', { timeout: TIMEOUT_MS }, async () => {
     const measurements = await measureWithin(['unshare', ...ofProcesses], [2, 0]);
     expect(measurements.map(({ runnable }) => runnable)).toEqual([2, 0]);
   });
 });
 
-describe.runIf(hasCgroups)('in a cgroup with a quota and a memory limit', () => {
+describe('in a cgroup with a quota and a memory limit', needs('cgroup-v1'), () => {
   const cpu = `/sys/fs/cgroup/cpu/dsh-measure-${process.pid}`;
   const memory = `/sys/fs/cgroup/memory/dsh-measure-${process.pid}`;
 
@@ -88,13 +77,4 @@ async function measureWithin(wrapper: string[], counts: number[]): Promise<Measu
     .trim()
     .split('\n')
     .map((line) => JSON.parse(line));
-}
-
-function isWritable(path: string): boolean {
-  try {
-    accessSync(path, constants.W_OK);
-    return true;
-  } catch {
-    return false;
-  }
 }

@@ -13,12 +13,11 @@ import {
 } from '../../lab/process-table.ts';
 import { waitUntil } from '../../lab/wait.ts';
 import { exitStatuses } from '../../src/core/outcome.ts';
-import { describeWith } from '../support/lab-requirements.ts';
+import { describeWith, needs } from '../support/lab-requirements.ts';
 import {
   type Call,
   callDsh,
   findParty,
-  hasNamespaces,
   type Party,
   readJobs,
   SILENCE_MS_MAX,
@@ -125,8 +124,6 @@ async function expectLost({ call }: Job): Promise<void> {
   expect(status).toBe(exitStatuses.lost);
 }
 
-if (!hasNamespaces) console.warn('left out: a cable that is cut: this needs root, namespaces');
-
 describeWith(['openssh-server', 'openssh-client', 'iproute2'], 'nothing is left of a job', () => {
   beforeAll(async () => {
     slowestMs = 0;
@@ -186,7 +183,7 @@ describeWith(['openssh-server', 'openssh-client', 'iproute2'], 'nothing is left 
   });
 
   // All commands at once: it takes its time to find out.
-  test.runIf(hasNamespaces)('after its cable was cut', async () => {
+  test('after its cable was cut', needs('root', 'namespaces'), async () => {
     const jobs = await Promise.all(whats.map(startJob));
     const node = (lab as NetnsLab).host('h2');
     await node.cut();

@@ -3,7 +3,7 @@ import { chmodSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { ending, prepareClient } from '../dsh/client.ts';
-import { canUnshare } from '../support/namespaces.ts';
+import { needs } from '../support/lab-requirements.ts';
 import { unprivileged } from '../support/temporary-folder.ts';
 
 describe('the current directory', async () => {
@@ -11,7 +11,7 @@ describe('the current directory', async () => {
   // Also a user without rights is to use it.
   chmodSync(scene.directory, 0o777);
 
-  test.runIf(process.getuid!() === 0)('may not be entered', async () => {
+  test('may not be entered', needs('root'), async () => {
     const cwd = join(scene.directory, 'closed');
     mkdirSync(cwd, { mode: 0o700 });
     expect(await ending(scene.shell('exec $DSH id', { cwd, ...unprivileged }))).toMatchObject({
@@ -30,7 +30,7 @@ describe('the current directory', async () => {
 
   const ofMounts = ['--map-root-user', '--mount'];
   // Its path would be `/`, and there is one everywhere.
-  test.runIf(canUnshare('an unmounted directory', ofMounts))('was unmounted', async () => {
+  test('was unmounted', needs('user-namespaces'), async () => {
     const script = `mkdir lost; unshare ${ofMounts.join(' ')} sh -c '
       mount -t tmpfs none lost; cd lost; umount --lazy ../lost; exec $DSH id'`;
     expect(await ending(scene.shell(script))).toMatchObject({

@@ -15,6 +15,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { type BadNode, hashOf, readRequest, ROOT, startBadNode } from '../support/bad-node.ts';
 import { fields, names, opcodes, readListing } from '../support/fuse.ts';
+import { needs } from '../support/lab-requirements.ts';
 import { createTemporaryFolder } from '../support/temporary-folder.ts';
 import { makeNative } from './program.ts';
 
@@ -24,7 +25,6 @@ const words = `exec unshare -m sh -c '
   mkdir -p "$3/jail/proc" && mount -t proc proc "$3/jail/proc" && exec "$@"' sh`;
 const program = makeNative('sanitized', 'san/dsh-files');
 const folder = createTemporaryFolder();
-const testAsRoot = test.runIf(process.getuid!() === 0);
 let bad: BadNode;
 
 beforeEach(async () => {
@@ -35,7 +35,7 @@ afterEach(async () => {
   await bad.node.ended;
 });
 
-testAsRoot('gets no secrets of others, whom root visits', async () => {
+test('gets no secrets of others, whom root visits', needs('root'), async () => {
   const other = mkdtempSync('/home/dsh-');
   try {
     mkdirSync(join(other, 'settings/aws'), { recursive: true });
@@ -51,7 +51,7 @@ testAsRoot('gets no secrets of others, whom root visits', async () => {
   }
 });
 
-testAsRoot('sees no processes in a directory for chroot', async () => {
+test('sees no processes in a directory for chroot', needs('root'), async () => {
   const jail = await bad.lookUp(await bad.find(bad.home), 'jail');
   expect(await bad.errorOf(opcodes.lookup, jail, names('proc'))).toBe(EACCES);
   const { body } = await bad.node.ask(opcodes.listWithAttributes, jail, readRequest(4096));
@@ -59,8 +59,9 @@ testAsRoot('sees no processes in a directory for chroot', async () => {
   expect(found?.[1].number).toBe(0n);
 });
 
-testAsRoot(
+test(
   'changes nothing in system directories, and sees there only what everybody may see',
+  needs('root'),
   async () => {
     const system = mkdtempSync('/opt/dsh-test-');
     try {
@@ -109,7 +110,7 @@ testAsRoot(
   },
 );
 
-testAsRoot('reads no private files of other users, wherever it moves them', async () => {
+test('reads no private files of other users, wherever it moves them', needs('root'), async () => {
   const elsewhere = mkdtempSync('/srv/dsh-test-');
   try {
     chmodSync(elsewhere, 0o755);

@@ -3,6 +3,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
 import { hashOf, readRequest } from '../support/bad-node.ts';
+import { needs } from '../support/lab-requirements.ts';
 import * as kernels from '../support/node-kernel.ts';
 import { fields, names, opcodes } from '../support/fuse.ts';
 import { createTemporaryFolder } from '../support/temporary-folder.ts';
@@ -41,26 +42,23 @@ test('more files and directories are used than may be open', async () => {
   }
 });
 
-test.runIf(process.getuid!() === 0)(
-  'who makes a file owns it, also if root has started dsh',
-  async () => {
-    await start('exec');
-    fs.mkdirSync(join(home, 'team'));
-    fs.chownSync(join(home, 'team'), 0, 50);
-    fs.chmodSync(join(home, 'team'), 0o2777);
-    kernel.node.user = 4711;
-    await kernels.writeFile(kernel, 'file', 'text');
-    await kernels.writeFile(kernel, 'team/file', 'text');
-    await kernels.makeDirectory(kernel, 'directory');
-    const ownersOf = (path: string): readonly number[] => {
-      const { uid, gid } = fs.lstatSync(join(home, path));
-      return [uid, gid];
-    };
-    expect(ownersOf('file')).toEqual([4711, 4711]);
-    expect(ownersOf('directory')).toEqual([4711, 4711]);
-    expect(ownersOf('team/file')).toEqual([4711, 50]);
-  },
-);
+test('who makes a file owns it, also if root has started dsh', needs('root'), async () => {
+  await start('exec');
+  fs.mkdirSync(join(home, 'team'));
+  fs.chownSync(join(home, 'team'), 0, 50);
+  fs.chmodSync(join(home, 'team'), 0o2777);
+  kernel.node.user = 4711;
+  await kernels.writeFile(kernel, 'file', 'text');
+  await kernels.writeFile(kernel, 'team/file', 'text');
+  await kernels.makeDirectory(kernel, 'directory');
+  const ownersOf = (path: string): readonly number[] => {
+    const { uid, gid } = fs.lstatSync(join(home, path));
+    return [uid, gid];
+  };
+  expect(ownersOf('file')).toEqual([4711, 4711]);
+  expect(ownersOf('directory')).toEqual([4711, 4711]);
+  expect(ownersOf('team/file')).toEqual([4711, 50]);
+});
 
 test('many files are written to the disk at a time', async () => {
   await start('exec');
@@ -129,7 +127,7 @@ const mountDead = `exec unshare -m sh -c '
   mkdir "$3/dead" && exec 3<>/dev/fuse &&
   mount -i -t fuse.dead -o fd=3,rootmode=40000,user_id=0,group_id=0 dead "$3/dead" && exec "$@"' sh`;
 
-test.runIf(process.getuid!() === 0)('a file server that hangs holds up nobody else', async () => {
+test('a file server that hangs holds up nobody else', needs('root', 'fuse'), async () => {
   await start(mountDead);
   const { node, top } = kernel;
   const answers: string[] = [];
@@ -143,7 +141,7 @@ test.runIf(process.getuid!() === 0)('a file server that hangs holds up nobody el
 });
 
 // The made-up node says that root asks, as it does if this test is run by root.
-test.runIf(process.getuid!() === 0)('a write-protected file stays as it is', async () => {
+test('a write-protected file stays as it is', needs('root'), async () => {
   await start('exec setpriv --bounding-set -dac_override,-dac_read_search');
   fs.writeFileSync(join(home, 'mine'), 'old', { mode: 0o444 });
   await kernels.appendFile(kernel, 'mine', 'new');

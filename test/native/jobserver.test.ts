@@ -19,7 +19,7 @@ async function sent(environment: NodeJS.ProcessEnv): Promise<string[]> {
   return client.command.variables.map((entry) => Buffer.from(entry).toString());
 }
 
-describe.runIf(nativeClient !== undefined)('the job server of make stays here', () => {
+describe('the job server of make stays here', () => {
   beforeAll(async () => {
     agent = await startTestAgent(socket);
   });

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { type Command, MODES_BYTES } from '../../src/core/wire/command.ts';
 import type { Frame } from '../../src/core/wire/frame.ts';
+import { needs } from '../support/lab-requirements.ts';
 import { startRunner, type TestJob, type TestRunner, toBytes } from '../support/runner.ts';
 import { createTemporaryFolder } from '../support/temporary-folder.ts';
 import { copyRunner, nativeProgram } from './program.ts';
@@ -64,7 +65,7 @@ function story(job: TestJob): readonly string[] {
   });
 }
 
-describe.runIf(nativeProgram !== undefined)('a terminal of the client', () => {
+describe('a terminal of the client', () => {
   beforeAll(async () => {
     runner = await startRunner(nativeProgram);
     return () => runner.link.destroy();
@@ -182,7 +183,7 @@ describe.runIf(nativeProgram !== undefined)('a terminal of the client', () => {
   });
 });
 
-describe.runIf(nativeProgram !== undefined && process.getuid?.() === 0)('another user', () => {
+describe('another user', needs('root', 'privileged-namespaces'), () => {
   it('gets keys for a program that /proc hides from the runner', async () => {
     // As sudo is, on a machine where users see only their own processes.
     const program = join(folder, 'head');

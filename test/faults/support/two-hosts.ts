@@ -22,7 +22,7 @@ import { isMet } from '../../support/lab-requirements.ts';
 /** When an end of a channel is cut off, the other one knows it after so long: docs/internals/failures.md. */
 export const SILENCE_MS_MAX = 15_000;
 
-export const hasNamespaces = isMet('root') && isMet('namespaces');
+const hasNamespaces = isMet('root') && isMet('namespaces');
 
 /** In namespaces where that is allowed: then no process of h2 can hide from the tests. */
 export function startTwoHosts(): Promise<Lab | NetnsLab> {
