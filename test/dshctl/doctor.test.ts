@@ -103,6 +103,33 @@ test.each<[string, Examined, string[]]>([
   expect(findingsOf(second)).toEqual(findings);
 });
 
+describe('with cluster files that list only neighbours', () => {
+  const listing = (name: string, others: string, silent = ''): Examined => {
+    const nodes = [name, ...others.split(' ')].map((each) =>
+      madeUpNode(each, { self: each === name, state: each === silent ? 'silent' : 'ok' }),
+    );
+    return examined(name, { daemon: { ...examined(name).facts.daemon, nodes } });
+  };
+  const find = (...nodes: readonly Examined[]): readonly string[] =>
+    findProblems(nodes, '1.0', '/').map(({ check, node, what }) => `${node} ${check}: ${what}`);
+
+  it('accepts a chain', () => {
+    expect(find(listing('h1', 'h2'), listing('h2', 'h1 h3'), listing('h3', 'h2'))).toEqual([]);
+  });
+
+  it('finds a node that ignores a neighbour', () => {
+    expect(find(listing('h1', 'h2', 'h2'), listing('h2', 'h3'), listing('h3', 'h2'))).toEqual([
+      'h2 cluster-file: it is in the cluster file of h1, but its own dshd does not list h1',
+    ]);
+  });
+
+  it('finds a firewall between neighbours', () => {
+    expect(find(listing('h1', 'h2', 'h2'), listing('h2', 'h1 h3'), listing('h3', 'h2'))).toEqual([
+      'h2 firewall: its packets to UDP port 8181 do not reach h1',
+    ]);
+  });
+});
+
 describe('of different values', () => {
   it('takes the most common one for correct, even if this node has another', () => {
     const first = examined('h1', { uid: 1001 });

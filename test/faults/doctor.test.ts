@@ -61,20 +61,21 @@ describeWith(['root', 'openssh-server', 'gcc'], 'dshctl doctor', () => {
     await lab.host('h2').startSshd();
   });
 
-  test('finds a dshd that has not read the new cluster file', async () => {
-    for (const host of ['h1', 'h2', 'h3']) appendFileSync(clinic.file(host, 'cluster'), 'h4\n');
-    await clinic.stopDaemon('h1', 'SIGHUP');
-    await clinic.stopDaemon('h3', 'SIGHUP');
-    await clinic.waitFor('h1', 'h4', ['unknown']);
-    await clinic.waitFor('h3', 'h4', ['unknown']);
-    expect(await clinic.findings()).toContainEqual(
-      finding(
-        'cluster-file',
-        'h2',
-        /knows other nodes than that of h1: it lacks h4/,
-        /reload dshd/,
-      ),
-    );
+  test('accepts cluster files that list only neighbours', async () => {
+    for (const [host, other] of [
+      ['h2', 'h3'],
+      ['h3', 'h2'],
+    ] as const) {
+      const file = clinic.file(host, 'cluster');
+      writeFileSync(file, withoutLine(file, other));
+      await clinic.stopDaemon(host);
+      await clinic.startDaemon(host);
+    }
+    for (const host of ['h2', 'h3']) {
+      await clinic.waitFor('h1', host, ['ok', 'low-memory']);
+      await clinic.waitFor(host, 'h1', ['ok', 'low-memory']);
+    }
+    expect(await clinic.findings()).toEqual([]);
     await clinic.heal();
   });
 
@@ -97,8 +98,8 @@ describeWith(['root', 'openssh-server', 'gcc'], 'dshctl doctor', () => {
           withoutLine(clinic.file('h2', 'cluster'), 'h1'),
         ),
       'cluster-file',
-      /knows other nodes than that of h1: it lacks h1/,
-      /copy the cluster file of h1/,
+      /its own dshd does not list h1$/,
+      /^add h1 to the cluster file of h2/,
     ],
     [
       'another key',

@@ -12,7 +12,7 @@ export const checks = {
   runner: 'dsh is installed',
   version: 'all nodes have the same version',
   daemon: 'dshd runs',
-  'cluster-file': 'all nodes have the same cluster file',
+  'cluster-file': 'nodes list each other in their cluster files',
   key: 'all nodes have the same key, cluster name and port',
   firewall: 'packets pass between all nodes',
   clock: 'the clocks agree',
@@ -48,10 +48,7 @@ export function findProblems(
   return [
     ...nodes.flatMap((node) => checkVersion(node, version)),
     ...nodes.flatMap(checkDaemon),
-    ...compare('cluster-file', nodes, knownNodes, ({ value, usual, usualNode }) => ({
-      what: `its dshd knows other nodes than that of ${usualNode}: ${describeNames(value, usual)}`,
-      fix: `run dshctl up; or copy the cluster file of ${usualNode} there, and run systemctl reload dshd`,
-    })),
+    ...nodes.flatMap((node) => checkClusterFile(node, nodes)),
     ...settings.flatMap(([name, valueOf]) =>
       compare('key', nodes, aboutDaemon(valueOf), ({ usualNode }) => ({
         what: `its dshd has another ${name} than that of ${usualNode}, so they ignore each other`,
@@ -94,6 +91,26 @@ function checkDaemon({ name, facts }: Examined): Finding[] {
   return [{ check: 'daemon', node: name, what, fix }];
 }
 
+/** A file may list only the node's neighbours, but a daemon ignores the nodes that its file omits. */
+function checkClusterFile(node: Examined, nodes: readonly Examined[]): Finding[] {
+  const ignored = nodes.filter((other) => lists(other, node) && lists(node, other) === false);
+  if (ignored.length === 0) return [];
+  const names = ignored.map(({ name }) => name).join(', ');
+  return [
+    {
+      check: 'cluster-file',
+      node: node.name,
+      what: `it is in the cluster file of ${names}, but its own dshd does not list ${names}`,
+      fix: `add ${names} to the cluster file of ${node.name}, and run systemctl reload dshd there`,
+    },
+  ];
+}
+
+/** Whether the daemon of `node` has `other` in its cluster file; undefined if it does not answer. */
+function lists(node: Examined, other: Examined): boolean | undefined {
+  return node.facts.daemon.nodes?.some(({ name }) => name === other.name);
+}
+
 /** Daemons of which one of these differs ignore each other. */
 const settings: readonly (readonly [string, (about: About) => string | number | undefined])[] = [
   // During a change of keys a daemon has two and accepts both, so it is not compared.
@@ -106,25 +123,10 @@ function aboutDaemon<Value>(read: (about: About) => Value) {
   return ({ facts: { daemon } }: Examined): Value | undefined => daemon.about && read(daemon.about);
 }
 
-function knownNodes({ facts }: Examined): string | undefined {
-  const names = facts.daemon.nodes?.map(({ name }) => name);
-  return names?.toSorted().join(' ');
-}
-
-function describeNames(names: string, usual: string): string {
-  const [own, others] = [names.split(' '), usual.split(' ')];
-  const lacking = others.filter((name) => !own.includes(name));
-  const extra = own.filter((name) => !others.includes(name));
-  return [
-    ...(lacking.length > 0 ? [`it lacks ${lacking.join(', ')}`] : []),
-    ...(extra.length > 0 ? [`it also has ${extra.join(', ')}`] : []),
-  ].join(', and ');
-}
-
 /** Daemons that do not hear this one, though no other check explains it: something drops its packets. */
 function checkFirewall(speaker: Examined, nodes: readonly Examined[]): Finding[] {
   const isAlike = (other: Examined): boolean =>
-    knownNodes(other) === knownNodes(speaker) &&
+    lists(speaker, other) === true &&
     settings.every(([, read]) => aboutDaemon(read)(other) === aboutDaemon(read)(speaker));
   // Two other nodes get a tunnel when somebody uses dsh on one of them.
   const deaf = nodes.filter(({ facts, isHere }) =>
