@@ -33,6 +33,7 @@ export function sshdConfiguration(
     'PermitRootLogin prohibit-password',
     'MaxStartups 200:30:500',
     'UseDNS no',
+    'PermitUserRC no',
     'PrintMotd no',
     'PrintLastLog no',
     // sshd takes the first SetEnv line only.

@@ -5,6 +5,7 @@ import { type HostPlace, knownHost, sshConfiguration, sshdConfiguration } from '
 import type { Machine } from './machine.ts';
 import { ports } from './network.ts';
 import type { Program } from './program.ts';
+import { projectDirectory } from './project.ts';
 
 /**
  * Writes keys and configurations; returns a function that says how to start a host's sshd.
@@ -16,7 +17,8 @@ export async function prepareSshd(
   options: readonly string[],
 ): Promise<(host: HostPlace, machine: Machine) => Program> {
   const file = findSshd();
-  makePrivilegeSeparationDirectory();
+  const preload = process.getuid?.() === 0 && { LD_PRELOAD: await buildPreload(labDirectory) };
+  const environment = { ...process.env, ...preload };
   await Promise.all([
     generateKey(`${labDirectory}/key`),
     ...hosts.map(({ directory }) => generateKey(`${directory}/host_key`)),
@@ -30,11 +32,11 @@ export async function prepareSshd(
     const text = sshdConfiguration(labDirectory, host, options);
     writeFileSync(configurationFile(host), text);
   }
-  const extra = await penaltyOption(file, hosts);
+  const extra = await penaltyOption(file, hosts, environment);
   return (host, machine) => ({
     file,
     arguments: ['-D', '-e', '-f', configurationFile(host), ...extra],
-    environment: process.env,
+    environment,
     log: `${host.directory}/sshd.log`,
     isReady: () => machine.acceptsConnections(ports.ssh),
   });
@@ -42,18 +44,22 @@ export async function prepareSshd(
 
 /** sshd starts itself again for every connection and therefore insists on an absolute path. */
 function findSshd(): string {
-  const places = [...(process.env.PATH ?? '').split(':'), '/usr/sbin', '/usr/local/sbin'];
+  const places = ['/usr/local/sbin', '/usr/sbin', ...(process.env.PATH ?? '').split(':')];
   const found = places.map((place) => `${place}/sshd`).find((path) => existsSync(path));
   if (!found) throw new Error('there is no sshd on this machine: install openssh-server');
   return found;
 }
 
-/**
- * As root, sshd needs this directory for its unprivileged part. Debian's service creates it; the
- * lab runs without that service.
- */
-function makePrivilegeSeparationDirectory(): void {
-  if (process.getuid?.() === 0) mkdirSync('/run/sshd', { recursive: true, mode: 0o755 });
+/** Compiles `sshd-preload.c`, which lets root run sshd without changing the machine. Returns its path. */
+async function buildPreload(labDirectory: string): Promise<string> {
+  const library = `${labDirectory}/sshd-preload.so`;
+  const empty = `${labDirectory}/empty`;
+  mkdirSync(empty, { mode: 0o755 });
+  const source = `${projectDirectory}/lab/sshd-preload.c`;
+  const options = ['-shared', '-fPIC', `-DPRIVSEP_DIRECTORY="${empty}"`];
+  const { status, stderr } = await runCommand(['cc', ...options, '-o', library, source, '-ldl']);
+  if (status !== 0) throw new Error(`cannot compile ${source}: ${stderr.trim()}`);
+  return library;
 }
 
 async function generateKey(file: string): Promise<void> {
@@ -69,11 +75,13 @@ async function generateKey(file: string): Promise<void> {
 async function penaltyOption(
   file: string,
   hosts: readonly HostPlace[],
+  environment: NodeJS.ProcessEnv,
 ): Promise<readonly string[]> {
   const option = ['-o', 'PerSourcePenalties=no'];
   const [first] = hosts;
   if (first === undefined) return [];
-  const { status } = await runCommand([file, '-t', '-f', configurationFile(first), ...option]);
+  const words = [file, '-t', '-f', configurationFile(first), ...option];
+  const { status } = await runCommand(words, { environment });
   return status === 0 ? option : [];
 }
 
