@@ -126,8 +126,7 @@ test('an agent that is killed leaves nothing that hinders the next one', async (
   const program = await bundleProgram('test/agent/scene/agent-process.ts', programs.directory);
   const socketPath = join(programs.directory, 'killed');
   const spawnAgent = async (): Promise<ReturnType<typeof spawn>> => {
-    const [node, file] = program.split(' ') as [string, string];
-    const agent = spawn(node, [file, socketPath], { stdio: 'inherit' });
+    const agent = spawn(process.execPath, [program, socketPath], { stdio: 'inherit' });
     onTestFinished(() => void agent.kill('SIGKILL'));
     await eventually(() => expect(existsSync(socketPath)).toBe(true));
     return agent;

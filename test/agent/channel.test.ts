@@ -61,7 +61,7 @@ test('noise before the preamble is skipped', async () => {
 test('a channel that died while it was idle is replaced', async () => {
   scene = await startScene(programs, ['h2']);
   // Between the two is the command's supervisor.
-  const client = scene.run('echo "runner $(ps -o ppid= -p $PPID)."');
+  const client = scene.run(`echo "runner $(cut -d' ' -f4 /proc/$PPID/stat)."`);
   const runner = Number(/runner +(\d+)/.exec(await client.takeOutput('.\n'))![1]);
   await client.takeEnd();
   process.kill(runner, 'SIGKILL');

@@ -18,6 +18,7 @@ import { encodeFrame } from '../../src/core/wire/frame-codec.ts';
 import { withRuntime } from '../support/build-client.ts';
 import { eventually } from '../support/eventually.ts';
 import { needs } from '../support/lab-requirements.ts';
+import { publicNode } from '../support/public-node.ts';
 import { unprivileged } from '../support/temporary-folder.ts';
 import { type ClientEnd, ending, prepareClient } from './client.ts';
 import { endAgents, findAgents } from './running-agents.ts';
@@ -263,7 +264,7 @@ describe('places that cannot hold a socket', () => {
     const script = `require('node:net').createServer((socket) => socket.on('data', () =>
       process.stdout.write('heard'))).listen(process.argv[1], () => process.stdout.write('up'))`;
     chmodSync(dirname(socketPath), 0o777);
-    const agent = spawn(process.execPath, ['-e', script, socketPath], unprivileged);
+    const agent = spawn(publicNode(), ['-e', script, socketPath], unprivileged);
     agent.stdout.on('data', (piece: Buffer) => heard.push(piece));
     await once(agent.stdout, 'data');
     const child = dsh.start(['true'], { env: { DSH_AGENT: socketPath } });

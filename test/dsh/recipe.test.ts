@@ -88,7 +88,8 @@ describe('a line of a recipe', () => {
     const first = startLine(line);
     first.stdin.end();
     await ending(first);
-    const lines = `printf '1\\n2\\n' | { "$0" -c "$1"; "$0" -c "$1"; }`;
+    // Unlike a pipe from printf, a here-document is complete before its reader starts.
+    const lines = `{ "$0" -c "$1"; "$0" -c "$1"; } <<END\n1\n2\nEND`;
     const child = spawn('sh', ['-c', lines, shell, line], { env: dsh.environment });
     expect(await ending(child)).toMatchObject({ stdout: '1\n2\n' });
   });

@@ -33,7 +33,7 @@ async function endOf(child: ChildProcess): Promise<readonly [number, string, str
 
 describe.each([['dash'], ['bash --posix']])('%s', (shell) => {
   function start(words: readonly string[], options: SpawnOptions = {}): ChildProcess {
-    const [program, ...own] = `${shell} ${resolve('bin/dshexec')}`.split(' ');
+    const [program, ...own] = [...shell.split(' '), resolve('bin/dshexec')];
     return spawn(program!, [...own, ...words], options);
   }
 

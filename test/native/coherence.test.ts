@@ -2,6 +2,7 @@
 import { mkdirSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
+import { shellQuote } from '../../lab/configuration.ts';
 import type { Coherence } from '../../src/core/wire/command.ts';
 import {
   decodeFileReports,
@@ -104,7 +105,9 @@ describe('after a command the client hears of', () => {
   it('each of 100 nested directories, though threads have small stacks as with musl', async () => {
     const small = join(folder, 'small');
     const program = makeNative('all', 'dshexec-serve');
-    writeFileSync(small, `#!/bin/sh\nulimit -s 128; exec ${program} "$@"\n`, { mode: 0o755 });
+    writeFileSync(small, `#!/bin/sh\nulimit -s 128; exec ${shellQuote(program)} "$@"\n`, {
+      mode: 0o755,
+    });
     const own = await startRunner(small);
     mkdirSync(join(folder, 'nested', 'd/'.repeat(99)), { recursive: true });
     const changes = await changesOf(makeDirectory(), 'mv ../nested d', [], own);

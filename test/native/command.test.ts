@@ -4,6 +4,7 @@ import { constants, getPriority } from 'node:os';
 import { join } from 'node:path';
 import * as fc from 'fast-check';
 import { beforeAll, describe, expect, it } from 'vitest';
+import { shellQuote } from '../../lab/configuration.ts';
 import type { Command } from '../../src/core/wire/command.ts';
 import { arbitraryCommand, expectedReport } from '../support/arbitrary-command.ts';
 import { startRunner, type TestRunner, toBytes } from '../support/runner.ts';
@@ -28,7 +29,7 @@ beforeAll(async () => {
   mkdirSync(latin1Folder);
   // As from a remote shell that leaves a descriptor open, under nohup, and with little to spare.
   const wrapper = join(folder, 'wrapper');
-  const text = `#!/bin/sh\ntrap '' HUP INT\nexec 9</dev/null ${nativeProgram} "$@"\n`;
+  const text = `#!/bin/sh\ntrap '' HUP INT\nexec 9</dev/null ${shellQuote(nativeProgram)} "$@"\n`;
   writeFileSync(wrapper, text, { mode: 0o755 });
   runner = await startRunner(wrapper);
   return () => runner.link.destroy();
@@ -70,7 +71,7 @@ describe('a command', () => {
   });
 
   it('leads a group of its own, in which no signal is ignored or blocked', async () => {
-    const text = 'ps -o pgid= -p $$; grep -E "Sig(Blk|Ign)" /proc/self/status';
+    const text = 'cut -d" " -f5 /proc/$$/stat; grep -E "Sig(Blk|Ign)" /proc/self/status';
     const job = runner.start({ arguments: toBytes('sh', '-c', text) });
     const { pid } = await job.frame('started');
     await job.end();

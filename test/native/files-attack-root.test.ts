@@ -2,6 +2,7 @@
 import {
   chmodSync,
   chownSync,
+  copyFileSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -20,11 +21,18 @@ import { createTemporaryFolder } from '../support/temporary-folder.ts';
 import { makeNative } from './program.ts';
 
 const { EACCES, EROFS, EXDEV } = constants.errno;
-/** As in a directory for `chroot`. */
-const words = `exec unshare -m sh -c '
-  mkdir -p "$3/jail/proc" && mount -t proc proc "$3/jail/proc" && exec "$@"' sh`;
-const program = makeNative('sanitized', 'san/dsh-files');
 const folder = createTemporaryFolder();
+/** The server sees these instead of the machine's directories, in a mount namespace of its own. */
+const standIns = ['home', 'opt', 'srv'];
+for (const name of standIns) mkdirSync(join(folder, name));
+/** With /proc in a directory, as for `chroot`. */
+const words = `exec unshare -m sh -c '
+  for name in ${standIns.join(' ')}; do mount --bind ${folder}/$name /$name || exit; done
+  mkdir -p "$3/jail/proc" && mount -t proc proc "$3/jail/proc" && exec "$@"' sh`;
+// The checkout may be in one of the hidden directories.
+const program = join(folder, 'dsh-files');
+copyFileSync(makeNative('sanitized', 'san/dsh-files'), program);
+const asRoot = needs('root', 'privileged-namespaces');
 let bad: BadNode;
 
 beforeEach(async () => {
@@ -35,13 +43,13 @@ afterEach(async () => {
   await bad.node.ended;
 });
 
-test('gets no secrets of others, whom root visits', needs('root'), async () => {
-  const other = mkdtempSync('/home/dsh-');
+test('gets no secrets of others, whom root visits', asRoot, async () => {
+  const other = mkdtempSync(`${folder}/home/dsh-`);
   try {
     mkdirSync(join(other, 'settings/aws'), { recursive: true });
     symlinkSync('settings/aws', join(other, '.aws'));
-    await bad.node.order(`own ${other}`);
-    const top = await bad.find(other);
+    await bad.node.order(`own ${served(other)}`);
+    const top = await bad.find(served(other));
     expect(await bad.errorOf(opcodes.lookup, top, names('.aws'))).toBe(EACCES);
     expect(await bad.errorOf(opcodes.lookup, await bad.lookUp(top, 'settings'), names('aws'))).toBe(
       EACCES,
@@ -51,7 +59,7 @@ test('gets no secrets of others, whom root visits', needs('root'), async () => {
   }
 });
 
-test('sees no processes in a directory for chroot', needs('root'), async () => {
+test('sees no processes in a directory for chroot', asRoot, async () => {
   const jail = await bad.lookUp(await bad.find(bad.home), 'jail');
   expect(await bad.errorOf(opcodes.lookup, jail, names('proc'))).toBe(EACCES);
   const { body } = await bad.node.ask(opcodes.listWithAttributes, jail, readRequest(4096));
@@ -61,9 +69,9 @@ test('sees no processes in a directory for chroot', needs('root'), async () => {
 
 test(
   'changes nothing in system directories, and sees there only what everybody may see',
-  needs('root'),
+  asRoot,
   async () => {
-    const system = mkdtempSync('/opt/dsh-test-');
+    const system = mkdtempSync(`${folder}/opt/dsh-test-`);
     try {
       chmodSync(system, 0o755);
       mkdirSync(join(system, 'src'));
@@ -71,8 +79,8 @@ test(
       writeFileSync(join(system, 'shadow'), 'secret', { mode: 0o640 });
       mkdirSync(join(system, 'private'), { mode: 0o700 });
       writeFileSync(join(system, 'private/key'), 'secret');
-      await bad.node.order(`own ${join(system, 'src')}`);
-      const top = await bad.find(system);
+      await bad.node.order(`own ${served(join(system, 'src'))}`);
+      const top = await bad.find(served(system));
       const file = await bad.lookUp(top, 'public');
       expect(String((await bad.node.ask(opcodes.read, file, readRequest())).body)).toBe('content');
 
@@ -93,7 +101,7 @@ test(
       expect(await bad.errorOf(opcodes.rename, ROOT, rename)).toBe(EROFS);
       // Somebody works in that directory.
       expect(await bad.errorOf(opcodes.create, await bad.lookUp(top, 'src'), create)).toBe(0);
-      await bad.node.order(`leave ${join(system, 'src')}`);
+      await bad.node.order(`leave ${served(join(system, 'src'))}`);
       expect(await bad.errorOf(opcodes.create, await bad.lookUp(top, 'src'), create)).toBe(EROFS);
 
       const shadow = await bad.lookUp(top, 'shadow');
@@ -110,8 +118,8 @@ test(
   },
 );
 
-test('reads no private files of other users, wherever it moves them', needs('root'), async () => {
-  const elsewhere = mkdtempSync('/srv/dsh-test-');
+test('reads no private files of other users, wherever it moves them', asRoot, async () => {
+  const elsewhere = mkdtempSync(`${folder}/srv/dsh-test-`);
   try {
     chmodSync(elsewhere, 0o755);
     mkdirSync(join(elsewhere, 'vault/work'), { recursive: true });
@@ -120,10 +128,10 @@ test('reads no private files of other users, wherever it moves them', needs('roo
     const mine = join(elsewhere, 'mine');
     writeFileSync(mine, 'mine', { mode: 0o600 });
     chownSync(join(elsewhere, 'vault/work/key'), 4711, 4711);
-    await bad.node.order(`own ${join(elsewhere, 'project/work')}`);
-    const top = await bad.find(elsewhere);
+    await bad.node.order(`own ${served(join(elsewhere, 'project/work'))}`);
+    const top = await bad.find(served(elsewhere));
     const vault = await bad.lookUp(top, 'vault', 'work');
-    const { body } = await bad.node.ask(opcodes.read, await bad.find(mine), readRequest());
+    const { body } = await bad.node.ask(opcodes.read, await bad.find(served(mine)), readRequest());
     expect(String(body)).toBe('mine');
     const key = await bad.lookUp(vault, 'key');
     const own = await bad.lookUp(top, 'project', 'work');
@@ -144,3 +152,8 @@ test('reads no private files of other users, wherever it moves them', needs('roo
     rmSync(elsewhere, { recursive: true });
   }
 });
+
+/** The path under which the server sees a file of the stand-ins. */
+function served(path: string): string {
+  return path.slice(folder.length);
+}

@@ -2,6 +2,7 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
+import { shellQuote } from '../../lab/configuration.ts';
 import { hashOf, readRequest } from '../support/bad-node.ts';
 import { needs } from '../support/lab-requirements.ts';
 import * as kernels from '../support/node-kernel.ts';
@@ -20,7 +21,7 @@ async function start(words: string): Promise<void> {
   home = join(folder, 'home');
   fs.mkdirSync(home);
   const starter = join(folder, 'start');
-  fs.writeFileSync(starter, `#!/bin/sh\n${words} ${program} "$@"\n`, { mode: 0o755 });
+  fs.writeFileSync(starter, `#!/bin/sh\n${words} ${shellQuote(program)} "$@"\n`, { mode: 0o755 });
   kernel = await kernels.startNodeKernel(starter, { home, folder });
 }
 afterEach(async () => {

@@ -2,6 +2,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, it } from 'vitest';
+import { shellQuote } from '../../lab/configuration.ts';
 import type { Frame } from '../../src/core/wire/frame.ts';
 import { isMet, needs } from '../support/lab-requirements.ts';
 import { startRunner, type TestRunner, toBytes } from '../support/runner.ts';
@@ -18,7 +19,7 @@ beforeAll(async () => {
   // What its commands mount is seen by nobody else.
   const wrapper = `${path}.wrapper`;
   const apart = canMount ? `unshare ${ofMounts.join(' ')}` : '';
-  const text = `#!/bin/sh\nexec ${apart} ${nativeProgram} "$@"\n`;
+  const text = `#!/bin/sh\nexec ${apart} ${shellQuote(nativeProgram)} "$@"\n`;
   writeFileSync(wrapper, text, { mode: 0o755 });
   runner = await startRunner(wrapper);
   return () => runner.link.destroy();

@@ -28,7 +28,7 @@ describe('a terminal', () => {
 
   it('is what the command sees at 0, 1, 2 and as /dev/tty, with its size', async () => {
     const job = onTerminal(
-      'test -t 0 -a -t 1 -a -t 2 && stty size && echo typed >/dev/tty; tty <&2; ps -o tpgid= $$',
+      'test -t 0 -a -t 1 -a -t 2 && stty size && echo typed >/dev/tty; tty <&2; cut -d" " -f8 /proc/$$/stat',
     );
     const { pid } = await job.frame('started');
     expect(await job.end()).toEqual({ type: 'exited', status: 0 });

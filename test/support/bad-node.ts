@@ -2,6 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { shellQuote } from '../../lab/configuration.ts';
 import { type FilesNode, startFilesNode, type TakeNews } from './files-node.ts';
 import { fields, names, opcodes } from './fuse.ts';
 
@@ -36,7 +37,7 @@ export async function startBadNode(
   symlinkSync('../outside', join(home, 'out'));
   symlinkSync('settings/kube', join(home, '.kube'));
   const starter = join(place, 'start');
-  writeFileSync(starter, `#!/bin/sh\n${words} ${program} "$@"\n`, { mode: 0o755 });
+  writeFileSync(starter, `#!/bin/sh\n${words} ${shellQuote(program)} "$@"\n`, { mode: 0o755 });
   const node = await startFilesNode(starter, {
     home,
     folder: place,

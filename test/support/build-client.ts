@@ -1,10 +1,11 @@
-import { copyFileSync, mkdirSync, symlinkSync } from 'node:fs';
+import { chmodSync, copyFileSync, mkdirSync, symlinkSync } from 'node:fs';
 import { machine } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build, type BuildOptions } from 'rolldown';
 import { loadConfig } from 'rolldown/config';
 import { nativeClient } from '../native/program.ts';
+import { publicNode } from './public-node.ts';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 
@@ -20,7 +21,7 @@ export async function buildClient(folder: string, program = nativeClient): Promi
     output: { ...agent.output, dir: directory },
     logLevel: 'warn',
   });
-  return addClient(directory, machine(), process.execPath, program);
+  return addClient(directory, machine(), publicNode(), program);
 }
 
 /** A client beside that one, whose runtime is another program. */
@@ -34,5 +35,7 @@ function addClient(scripts: string, name: string, runtime: string, program: stri
   mkdirSync(directory, { recursive: true });
   symlinkSync(runtime, join(directory, 'node'));
   copyFileSync(program, join(directory, 'dsh'));
+  // Tests run it as other users, whatever the umask was when it was built.
+  chmodSync(join(directory, 'dsh'), 0o755);
   return join(directory, 'dsh');
 }

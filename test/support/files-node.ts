@@ -75,7 +75,8 @@ export async function startFilesNode(
   await once(server, 'listening');
   const bridge = `process.on('uncaughtException', () => process.exit());
     const s = require('net').connect(${JSON.stringify(path)}); process.stdin.pipe(s); s.pipe(process.stdout)`;
-  const child = spawn(program, ['serve', home, process.execPath, '-e', bridge], {
+  // Unlike its path, this link still leads to Node.js if a test mounts something over that path.
+  const child = spawn(program, ['serve', home, `/proc/${process.pid}/exe`, '-e', bridge], {
     stdio: ['pipe', 'pipe', 'inherit'],
   });
   const [socket] = (await once(server, 'connection')) as [Socket];

@@ -2,7 +2,7 @@
 import { join, resolve } from 'node:path';
 import { build } from 'rolldown';
 
-/** Bundles `source`, a path in the project, and returns the command that runs it. */
+/** Bundles `source`, a path in the project, and returns the path of the bundle. */
 export async function bundleProgram(source: string, directory: string): Promise<string> {
   const file = join(directory, source.replaceAll('/', '-').replace(/\.ts$/, '.mjs'));
   await build({
@@ -13,5 +13,5 @@ export async function bundleProgram(source: string, directory: string): Promise<
     output: { file, format: 'esm', codeSplitting: false },
     logLevel: 'warn',
   });
-  return `${process.execPath} ${file}`;
+  return file;
 }

@@ -2,6 +2,7 @@
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { shellQuote } from '../../../lab/configuration.ts';
 import type { Request } from '../../../src/core/wire/request.ts';
 import { type Agent, startAgent } from '../../../src/agent/agent.ts';
 import { nativeProgram } from '../../native/program.ts';
@@ -43,14 +44,21 @@ case $node in
   noisy) echo "Welcome to $node!"; exec sh -c "$*" ;;
   roaring) exec cat /dev/zero ;;
   nologin) echo "This account is currently not available."; exit 1 ;;
-  dies-*|answers-*|speaks-*|sends-*|stamps-*|clock-*|talks-*) exec ${odd} "$node" ;;
+  dies-*|answers-*|speaks-*|sends-*|stamps-*|clock-*|talks-*) exec ${shellQuote(process.execPath)} ${odd} "$node" ;;
   *) exec sh -c "$*" ;;
 esac
 `,
   );
   chmodSync(remoteShell, 0o755);
   const remove = (): void => rmSync(directory, { recursive: true });
-  return { directory, remoteShell, runner: nativeProgram, callsFile, hungPidFile, remove };
+  return {
+    directory,
+    remoteShell,
+    runner: shellQuote(nativeProgram),
+    callsFile,
+    hungPidFile,
+    remove,
+  };
 }
 
 export interface Scene {
