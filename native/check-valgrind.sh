@@ -5,8 +5,13 @@ set -eu
 cd "$(dirname "$0")/.."
 build=$PWD/build/native
 
+# Usage: skipped REASON WHAT. `npm run test:all` prints that file at its end.
+skipped() {
+  printf 'skipped: %s\n  valgrind: %s\n' "$1" "$2" >>"${DSH_TEST_SUMMARY:-/dev/stderr}"
+}
+
 command -v valgrind >/dev/null || {
-  echo 'left out: native/check-valgrind.sh: expected valgrind in PATH'
+  skipped 'needs valgrind' 'all tests'
   exit 0
 }
 logs=$build/valgrind
@@ -36,21 +41,21 @@ wrap dshexec-serve "$dynamic/dshexec-serve"
 wrap dsh "$dynamic/dsh"
 
 # The sanitizers find everything but the use of memory that was never written. So these are only the
-# tests that run most of the code. If DSH_TEST_DAYS=3, each day has a third of them.
-files='test/dshexec/job test/dshexec/prepare test/dshexec/channel-end test/native/terminal
-  test/native/coherence test/dsh/coherence test/dsh/dispatch test/dsh/known-files test/dsh/request
-  test/dsh/run-here test/dsh/terminal test/dsh/used-directories'
-days=${DSH_TEST_DAYS:-1}
-day=$(($(date +%s) / 86400))
+# tests that run most of the code.
+files='test/dshexec/job test/native/terminal test/dsh/dispatch test/dsh/request'
+more='test/dshexec/prepare test/dshexec/channel-end test/native/coherence test/dsh/coherence
+  test/dsh/known-files test/dsh/run-here test/dsh/terminal'
+if [ -n "${DSH_TEST_CI-}" ]; then
+  skipped 'too slow for CI; run `npm run test:all`' "$(echo $more)"
+  more=
+fi
 set --
-for file in $files; do
-  [ $((day % days)) -ne 0 ] || set -- "$@" "$file.test.ts"
-  day=$((day + 1))
-done
+for file in $files $more; do set -- "$@" "$file.test.ts"; done
 
 # Left out are tests of what valgrind itself cannot do: an exec that fails halfway, closed descriptors,
 # limits of open files, a shell without a directory, a command without the descriptor of valgrind's own
 # log.
+skipped 'valgrind cannot run them' 'the tests that -t excludes below'
 DSH_TEST_NATIVE=$build/dshexec-serve-valgrind DSH_TEST_NATIVE_CLIENT=$build/dsh-valgrind \
   npx vitest run --project unit --testTimeout=300000 --hookTimeout=300000 \
   -t '^(?!.*(without its interpreter|than the system takes|<&-|runs here has it|leave nothing open|that was removed))' \

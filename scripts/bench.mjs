@@ -1,13 +1,13 @@
 /**
- * `npm run bench -- …`: builds if something has changed, and installs the Debian packages of the
- * peers if it runs as root. It then runs `bench/main.ts`, with the names of what is missing in
- * DSH_BENCH_LEFT_OUT.
+ * `npm run bench -- …`: builds if something has changed, and runs `bench/main.ts`, with the names of
+ * what is missing in DSH_BENCH_LEFT_OUT.
  */
 import { ensureBuild } from './build.mjs';
 import {
-  ensureDebianPackages,
+  explainMissing,
   hostPackages,
   kernelPackages,
+  listMissing,
   nfsPackages,
 } from './debian-packages.mjs';
 import { ensureDebianRoots } from './debian-root.mjs';
@@ -60,10 +60,8 @@ await import('../build/tools/bench.js');
 async function missing(words) {
   const isWanted = (name) => words.includes(name) || words.includes('all');
   const names = Object.keys(ofBench).filter(isWanted);
-  const packages = ensureDebianPackages([
-    ...hostPackages,
-    ...names.flatMap((name) => ofBench[name]),
-  ]);
+  const packages = listMissing([...hostPackages, ...names.flatMap((name) => ofBench[name])]);
+  if (packages.length > 0) say(`bench: ${explainMissing(packages)}`);
   const sources = ensureDebianSources({
     names: [...new Set(names.flatMap((name) => sourcesOfBench[name] ?? []))],
   });

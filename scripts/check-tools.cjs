@@ -3,8 +3,7 @@
  * which would fail a minute later and blame itself. So any Node.js must be able to read this file:
  * it uses no new syntax.
  *
- * A script that may install the compiler itself preloads this file with `-r`, which checks Node.js
- * alone.
+ * Scripts preload this file with `-r`, which checks Node.js alone.
  */
 const { spawnSync } = require('child_process');
 const { engines } = require('../package.json');

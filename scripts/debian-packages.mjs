@@ -1,25 +1,15 @@
-/** Debian packages that tests and benchmarks use. As root, installs them; otherwise names those missing. */
-import { existsSync, rmSync, writeFileSync } from 'node:fs';
-import { read, run, say } from './run.mjs';
+/** The Debian packages that tests and benchmarks use. `provision.mjs` installs them. */
+import { existsSync } from 'node:fs';
+import { read } from './run.mjs';
 
-/** What a build needs. */
-export const compilerPackages = [
+/** What the lab needs for hosts in network namespaces that compile. */
+export const hostPackages = [
   { name: 'gcc', program: 'gcc' },
   // Has the C headers; gcc only recommends it, and recommended packages are not installed.
   { name: 'libc6-dev', file: '/usr/include/stdio.h' },
   { name: 'make', program: 'make' },
-];
-
-/** What `npm test` needs: a build, and hosts with a real sshd. */
-export const packagesOfDailyTests = [
   { name: 'openssh-server', program: 'sshd' },
   { name: 'openssh-client', program: 'ssh' },
-  ...compilerPackages,
-];
-
-/** What the lab needs for hosts in network namespaces that compile. */
-export const hostPackages = [
-  ...packagesOfDailyTests,
   { name: 'iproute2', program: 'ip' },
   { name: 'xz-utils', program: 'xz' },
 ];
@@ -92,15 +82,6 @@ export const packagesOfTests = [
   { name: 'dpkg-dev', program: 'dpkg-source' },
 ];
 
-/** If run as root, installs what is missing; returns the names of what is still missing. */
-export function ensureDebianPackages(requirements) {
-  const missing = listMissing(requirements);
-  if (missing.length > 0 && process.getuid() === 0 && read(['apt-get', '--version'])) {
-    install(missing);
-  }
-  return listMissing(requirements);
-}
-
 /** Whether a package, or what the tests use of it, is installed. */
 export function hasDebianPackage(name) {
   return isPresent(packagesOfTests.find((each) => each.name === name) ?? { name });
@@ -111,54 +92,9 @@ export function listMissing(requirements) {
   return requirements.filter((each) => !isPresent(each)).map(({ name }) => name);
 }
 
-function install(names) {
-  say(`installing Debian packages: ${names.join(' ')}`);
-  withoutServices(() => {
-    const packages = names.filter(isKnown);
-    if (packages.length === names.length && aptInstall(packages)) return;
-    // The package lists are missing or out of date. Packages in none of them are reported to the
-    // caller.
-    run(['apt-get', 'update', '-q']);
-    const known = names.filter(isKnown);
-    // If one package cannot be fetched, apt-get installs none, so try them one by one.
-    if (!aptInstall(known)) for (const name of known) aptInstall([name]);
-  });
-}
-
-function aptInstall(names) {
-  const words = ['install', '-q', '-y', '--no-install-recommends', ...names];
-  if (replacesSsh(read(['apt-get', '--simulate', ...words]) ?? '')) {
-    say(`not installed: ${names.join(' ')}: apt-get would replace the ssh client that is here`);
-    return false;
-  }
-  return run(['apt-get', ...words], {
-    env: { ...process.env, DEBIAN_FRONTEND: 'noninteractive', RUNLEVEL: '1' },
-  });
-}
-
-/** Debian's sshd needs a client of the same version. The one that is here may be another, or not Debian's. */
-function replacesSsh(simulation) {
-  return /^Inst openssh-client /m.test(simulation) && isOnPath('ssh');
-}
-
-/**
- * Prevents Debian from starting the servers that it installs: tests run their own sshd and must not
- * start the machine's. RUNLEVEL=1 tells sysvinit so; this file also tells systemd.
- */
-function withoutServices(action) {
-  const policy = '/usr/sbin/policy-rc.d';
-  const isOurs = !existsSync(policy);
-  if (isOurs) writeFileSync(policy, '#!/bin/sh\nexit 101\n', { mode: 0o755, flag: 'wx' });
-  try {
-    action();
-  } finally {
-    if (isOurs) rmSync(policy, { force: true });
-  }
-}
-
-/** Whether this machine's package lists contain the package. */
-export function isKnown(name) {
-  return /^ {2}Candidate: (?!\(none\))/m.test(read(['apt-cache', 'policy', name]) ?? '');
+/** The line that tells the user how to get these packages. */
+export function explainMissing(names) {
+  return `missing Debian packages; as root, run: npm run provision -- ${names.join(' ')}`;
 }
 
 /** Its program, or a file, shows that it is there, however it was installed. */
@@ -168,7 +104,8 @@ function isPresent({ name, program, file }) {
   return read(['dpkg-query', '-W', '-f', '${db:Status-Status}', name]) === 'installed';
 }
 
-function isOnPath(program) {
+/** Also looks in the directories that only root has on its PATH. */
+export function isOnPath(program) {
   const places = [...process.env.PATH.split(':'), '/usr/sbin', '/sbin'];
   return places.some((place) => existsSync(`${place}/${program}`));
 }

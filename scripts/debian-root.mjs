@@ -19,19 +19,25 @@ const MADE = '.packages';
 
 /** Makes them once, both at a time; resolves to whether they are there. */
 export async function ensureDebianRoots() {
+  const made = await Promise.all([
+    ensureDebianRoot('debian', [...packages, ...more, ...tools]),
+    ensureDebianRoot('debian-other', [...packages, 'apparmor'], { isOtherRelease: true }),
+  ]);
+  return made.every(Boolean);
+}
+
+/** Makes `build/NAME` once, with the `included` packages; resolves to whether it is there. */
+export async function ensureDebianRoot(name, included, { isOtherRelease = false } = {}) {
+  if (isMade(name, included)) return true;
   const lists = ['/etc/apt/sources.list.d/debian.sources', '/etc/apt/sources.list'];
   const list = lists.find((file) => existsSync(file));
   const release = /^VERSION_CODENAME=(.*)$/m.exec(readFileSync('/etc/os-release', 'utf8'))?.[1];
   const canMake = process.getuid() === 0 && list && release && read(['mmdebstrap', '--version']);
-  const other = release === 'trixie' ? 'bookworm' : 'trixie';
+  if (!canMake) return false;
   mkdirSync(`${projectDirectory}/build`, { recursive: true });
-  const make = (name, ...words) =>
-    isMade(name, words.at(-1)) || (canMake && makeRoot(name, ...words));
-  const made = await Promise.all([
-    make('debian', release, list, [...packages, ...more, ...tools]),
-    make('debian-other', other, listFor(other, release, list), [...packages, 'apparmor']),
-  ]);
-  return made.every(Boolean);
+  if (!isOtherRelease) return makeRoot(name, release, list, included);
+  const other = release === 'trixie' ? 'bookworm' : 'trixie';
+  return makeRoot(name, other, listFor(other, release, list), included);
 }
 
 /** False if it was made when it had other packages. */
@@ -56,7 +62,6 @@ async function makeRoot(name, release, list, included) {
 
 /** This machine's list of archives, for another release. */
 function listFor(other, release, list) {
-  if (!list) return undefined;
   const file = `${projectDirectory}/build/${other}${extname(list)}`;
   writeFileSync(file, readFileSync(list, 'utf8').replaceAll(release, other));
   return file;

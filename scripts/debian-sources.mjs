@@ -1,5 +1,6 @@
 /** Debian source packages that a test builds, kept in `build/sources`; fetched without root. */
 import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { preparePrivateApt } from './private-apt.mjs';
 import { projectDirectory, read, run, say } from './run.mjs';
 
 /** Names of source packages, which may differ from the program's name: make is `make-dfsg`. */
@@ -52,25 +53,15 @@ function findMissing(names, target) {
   );
 }
 
-/**
- * The machine's own lists rarely include sources, and adding them would change the machine. So apt
- * gets its own lists, state and cache; it still uses the machine's keys and proxy.
- */
+/** The machine's own lists rarely include sources, and adding them would change the machine. */
 function prepareApt(work, configuration) {
-  for (const part of ['lists/partial', 'cache/archives/partial', 'sources.list.d']) {
-    mkdirSync(`${work}/${part}`, { recursive: true });
-  }
+  mkdirSync(`${work}/sources.list.d`, { recursive: true });
   copySourceLists(work, configuration);
-  const settings = {
-    'Dir::Etc::sourcelist': '/dev/null',
-    'Dir::Etc::sourceparts': `${work}/sources.list.d`,
-    'Dir::State::lists': `${work}/lists`,
-    'Dir::Cache': `${work}/cache`,
-    // As root, apt would fetch as the user _apt, who cannot write here.
-    'APT::Sandbox::User': '',
-    'Acquire::Languages': 'none',
-  };
-  const options = Object.entries(settings).flatMap(([key, value]) => ['-o', `${key}=${value}`]);
+  const options = [
+    ...preparePrivateApt(work),
+    '-oDir::Etc::sourcelist=/dev/null',
+    `-oDir::Etc::sourceparts=${work}/sources.list.d`,
+  ];
   // This fails if one archive has no sources, but still lists those of the others.
   run(['apt-get', '-q', ...options, 'update']);
   return options;

@@ -1,15 +1,19 @@
 /** `npm run lab -- …`: builds if something has changed, then runs `lab/main.ts`. */
 import { ensureBuild } from './build.mjs';
-import { ensureDebianPackages, hostPackages } from './debian-packages.mjs';
+import { explainMissing, hostPackages, listMissing } from './debian-packages.mjs';
 import { ensureDebianRoots } from './debian-root.mjs';
+import { addOpenSshToPath, ensureOpenSsh } from './openssh.mjs';
 import { say } from './run.mjs';
 
 try {
   ensureBuild();
   if (process.argv.includes('--apart')) {
-    ensureDebianPackages([...hostPackages, { name: 'mmdebstrap', program: 'mmdebstrap' }]);
+    const missing = listMissing([...hostPackages, { name: 'mmdebstrap', program: 'mmdebstrap' }]);
+    if (missing.length > 0) throw new Error(explainMissing(missing));
     await ensureDebianRoots();
   }
+  if (process.argv[2] === 'up') ensureOpenSsh();
+  addOpenSshToPath();
 } catch (error) {
   say(`lab: ${error.message}`);
   process.exit(1);

@@ -1,9 +1,8 @@
 /**
- * `npm run record`: builds when something has changed, installs the Debian packages that the session
- * needs, and is then the program `bench/recording/main.ts`.
+ * `npm run record`: builds when something has changed, and then runs `bench/recording/main.ts`.
  */
 import { ensureBuild } from './build.mjs';
-import { ensureDebianPackages, hostPackages } from './debian-packages.mjs';
+import { explainMissing, hostPackages, listMissing } from './debian-packages.mjs';
 import { ensureDebianSources } from './debian-sources.mjs';
 import { say } from './run.mjs';
 
@@ -15,8 +14,10 @@ const packages = [
 
 try {
   ensureBuild();
-  const missing = [...ensureDebianPackages(packages), ...ensureDebianSources()];
-  if (missing.length > 0) throw new Error(`install these packages first: ${missing.join(' ')}`);
+  const missing = listMissing(packages);
+  if (missing.length > 0) throw new Error(explainMissing(missing));
+  const sources = ensureDebianSources();
+  if (sources.length > 0) throw new Error(`cannot fetch the sources of ${sources.join(', ')}`);
 } catch (error) {
   say(`record: ${error.message}`);
   process.exit(1);

@@ -1,76 +1,64 @@
 /**
- * `npm test`: what shows in a few minutes that this tree works, on a machine with Node.js, npm and git.
- * `npm run test:all` runs all tests.
+ * Runs the tests in stages, and ends with a summary of what failed and what was skipped. It installs
+ * nothing on the machine, and writes only to the checkout and to temporary directories.
  *
- * Installs what is missing, if it has the rights. Tests that cannot run here are listed by name,
- * not skipped silently: they read the missing names in DSH_TEST_LEFT_OUT
- * (`test/support/lab-requirements.ts`). With `--complete`, the run fails if it leaves out something
- * that this machine could run.
+ *     npm test            shows in a few minutes that this tree works
+ *     npm run test:all    all tests; `npm run provision` installs what they need
+ *     npm run test:ci     the fixed set that continuous integration runs after `npm test`
  */
-import { findMissingAbilities } from './abilities.mjs';
-import { ensureNpmPackages } from './build.mjs';
-import {
-  compilerPackages,
-  ensureDebianPackages,
-  isKnown,
-  packagesOfDailyTests,
-  packagesOfTests,
-} from './debian-packages.mjs';
-import { ensureDebianRoots } from './debian-root.mjs';
-import { ensureDebianSources } from './debian-sources.mjs';
-import { say } from './run.mjs';
-import { mainJob, runStage, summarize } from './stage.mjs';
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { ensureBuild, ensureNpmPackages } from './build.mjs';
+import { ensureOpenSsh } from './openssh.mjs';
+import { run, say } from './run.mjs';
 
-// One build serves all tests. A single vitest run lets tests that wait run beside tests that
-// compute.
-const daily = ['check', 'build', 'test:daily'];
-const long = ['check', 'build', 'test:together', 'test:valgrind', 'test:sim'];
-const withoutCompiler = ['check', 'test:core'];
+// A single vitest run lets tests that wait run beside tests that compute.
+const stagesOf = {
+  quick: ['check', 'build', 'test:quick'],
+  all: ['check', 'build', 'test:together', 'test:valgrind', 'test:sim'],
+  ci: ['test:together', 'test:valgrind', 'test:sim'],
+};
 
-const isAll = process.argv.includes('--all');
-const isComplete = process.argv.includes('--complete');
-
-const wanted = isAll ? packagesOfTests : packagesOfDailyTests;
-if (!isAll) say(`test: needs ${wanted.map(({ name }) => name).join(', ')}`);
-const packages = ensureDebianPackages(wanted);
-nameMissingPackages();
-installNpmPackages();
-const sources = isAll ? ensureDebianSources().map((name) => `source:${name}`) : [];
-const missing = [...packages, ...sources, ...(isAll ? await findOtherNeeds() : [])];
-const obtainable = [...packages.filter(isKnown), ...sources];
-
-const compiler = compilerPackages.map(({ name }) => name).filter((name) => packages.includes(name));
-const isPartial = !isAll && compiler.length > 0;
-const results = [];
-for (const stage of isAll ? long : isPartial ? withoutCompiler : daily) {
-  say(`\n== npm run ${stage}`);
-  results.push(await runStage(stage, { ...process.env, DSH_TEST_LEFT_OUT: missing.join(',') }));
+const mode = process.argv[2] ?? 'quick';
+prepare();
+// The stages append to this file what they have to report (`test/support/summary-reporter.ts`).
+const directory = mkdtempSync(`${tmpdir()}/dsh-test-`);
+const summary = `${directory}/summary`;
+const results = runStages();
+say(`\n== summary\n${existsSync(summary) ? readFileSync(summary, 'utf8') : ''}`);
+rmSync(directory, { recursive: true });
+if (mode === 'quick') say('test: the larger suites run in `npm run test:all`; see HACKING.md');
+for (const { stage, isPassed, seconds } of results) {
+  say(`test: ${isPassed ? 'passed' : 'FAILED'}: ${stage}, ${seconds} s`);
 }
-const untested = (isPartial ? ['the programs', mainJob] : []).map(
-  (what) => `${what}: this needs ${compiler.join(', ')}`,
-);
-const { lines, isPassed } = summarize(results, { isComplete, missing, obtainable, untested });
-for (const line of lines) say(line);
-nameMissingPackages();
-process.exit(isPassed ? 0 : 1);
+process.exit(results.every(({ isPassed }) => isPassed) ? 0 : 1);
 
-function nameMissingPackages() {
-  if (packages.length === 0) return;
-  const names = packages.join(' ');
-  say(`test: not installed: ${names}; to test the rest, as root: apt-get install ${names}`);
-}
-
-function installNpmPackages() {
+/** Exits if dsh cannot be built here, since the main job could then not be tested. */
+function prepare() {
   try {
+    if (!Object.hasOwn(stagesOf, mode)) {
+      throw new Error(`unexpected argument ${mode}; to select tests, use: npx vitest run FILE`);
+    }
+    if (!run(['node', 'scripts/check-tools.cjs'])) throw new Error('FAILED: dsh cannot be built');
     ensureNpmPackages();
+    ensureOpenSsh();
+    if (mode === 'ci') ensureBuild();
   } catch (error) {
     say(`test: ${error.message}`);
     process.exit(1);
   }
 }
 
-/** What no package provides. */
-async function findOtherNeeds() {
-  const roots = (await ensureDebianRoots()) ? [] : ['debian-root'];
-  return [...roots, ...findMissingAbilities()];
+function runStages() {
+  const env = { ...process.env, DSH_TEST_SUMMARY: summary };
+  if (mode === 'ci') env.DSH_TEST_CI = '1';
+  const done = [];
+  for (const stage of stagesOf[mode]) {
+    say(`\n== npm run ${stage}`);
+    const startMs = performance.now();
+    const isPassed = run(['npm', 'run', '--silent', stage], { env });
+    done.push({ stage, isPassed, seconds: Math.round((performance.now() - startMs) / 1000) });
+    if (stage === 'build' && !isPassed) break;
+  }
+  return done;
 }

@@ -171,7 +171,9 @@ describe('every file', () => {
 describe('the tests', () => {
   it.each(sources.filter((path) => path.startsWith('test/')))('%s runs whole and once', (path) => {
     // Spelt so that this file does not match itself.
-    const forbidden = new RegExp(String.raw`\b(it|test|describe)\.(only|todo|skip)\b|\bretry\s*:`);
+    const forbidden = new RegExp(
+      String.raw`\b(it|test|describe)\.(only|todo|skip)\b|\.(runIf|skipIf)\b|\bretry\s*:`,
+    );
     expect(forbidden.exec(codeOf(path))?.[0]).toBeUndefined();
   });
 });

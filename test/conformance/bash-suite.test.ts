@@ -20,8 +20,8 @@ import { runCommand } from '../../lab/command.ts';
 import { startLoopbackLab } from '../../lab/loopback.ts';
 import { builtPrograms } from '../../lab/project.ts';
 import { unpackSource } from '../../bench/source-tree.ts';
-import { describeWith } from '../support/lab-requirements.ts';
-import { itemsOfToday } from '../support/today.ts';
+import { describeWith, needs } from '../support/lab-requirements.ts';
+import { type Exclusion, reportExclusions } from './exclusions.ts';
 
 /** Deadline for one script. */
 const DEADLINE_MS = 300_000;
@@ -39,30 +39,38 @@ interface ScriptEnd {
   readonly said: string;
 }
 
-const leftOut: ReadonlySet<string> = new Set([
-  // No tests, or repetitions of other tests.
-  'run-all',
-  'run-minimal',
-  'run-gprof',
-  // It needs a terminal.
-  'run-jobs',
-  // They pass on descriptors other than 0, 1 and 2, which dsh does not support.
-  'run-redir',
-  // They differ from one direct run to the next: whether a coprocess, or a process substitution
-  // that is waited for, is reaped yet (1 of 60 runs on 0.3 CPU).
-  'run-nameref',
-  'run-procsub',
-  // A shell and its child warn of a missing locale at the same time, in either order.
-  'run-glob-test',
-  // They read the clock twice, and fail if a second, or even 10 ms, passes in between.
-  'run-posixpipe',
-  'run-printf',
-  // It reads with time limits of milliseconds, which a busy machine exceeds.
-  'run-read',
-  // They sleep or compute for seconds, and start hardly any process.
-  'run-ifs-posix',
-  'run-trap',
-]);
+const leftOut: readonly Exclusion[] = [
+  {
+    names: ['run-all', 'run-minimal', 'run-gprof'],
+    reason: 'no tests, or repetitions of other tests',
+  },
+  { names: ['run-jobs'], reason: 'it needs a terminal' },
+  {
+    names: ['run-redir'],
+    reason: 'they pass on descriptors other than 0, 1 and 2, which dsh does not support',
+  },
+  {
+    names: ['run-nameref', 'run-procsub'],
+    reason:
+      'they differ from one direct run to the next: whether a coprocess, or a process substitution that is waited for, is reaped yet (1 of 60 runs on 0.3 CPU)',
+  },
+  {
+    names: ['run-glob-test'],
+    reason: 'a shell and its child warn of a missing locale at the same time, in either order',
+  },
+  {
+    names: ['run-posixpipe', 'run-printf'],
+    reason: 'they read the clock twice, and fail if a second, or even 10 ms, passes in between',
+  },
+  {
+    names: ['run-read'],
+    reason: 'it reads with time limits of milliseconds, which a busy machine exceeds',
+  },
+  {
+    names: ['run-ifs-posix', 'run-trap'],
+    reason: 'they sleep or compute for seconds, and start hardly any process',
+  },
+];
 
 describeWith(
   ['openssh-server', 'openssh-client', 'gcc', 'libc6-dev', 'dpkg-dev', 'source:bash'],
@@ -92,26 +100,31 @@ describeWith(
       rmSync(directory, { recursive: true });
     });
 
-    test(
-      'says the same',
-      async () => {
-        const names = readdirSync(tests).filter(
-          (name) => name.startsWith('run-') && !leftOut.has(name),
-        );
-        expect(names.length).toBeGreaterThan(70);
-        const ofToday = itemsOfToday(names);
-        let passes = 0;
-        for (const name of ofToday) {
-          const direct = await runTest(name, 'direct');
-          // A script of the suite prints how its output differs from what it should be.
-          if (direct.status === 0 && direct.stdout === '') passes += 1;
-          expect.soft(await runTest(name, 'remote'), name).toEqual(direct);
-        }
-        expect(passes / ofToday.length).toBeGreaterThan(PASSES_SHARE_MIN);
-        expect(statSync(calls).size).toBeGreaterThan(ofToday.length);
-      },
-      SUITE_DEADLINE_MS,
+    const deadline = { timeout: SUITE_DEADLINE_MS };
+    test('says the same in every third script', deadline, () => compare((at) => at % 3 === 0));
+    test('says the same in the others', { ...deadline, ...needs('full-suite') }, () =>
+      compare((at) => at % 3 !== 0),
     );
+    reportExclusions('bash', leftOut);
+
+    async function compare(isSelected: (index: number) => boolean): Promise<void> {
+      const excluded = leftOut.flatMap(({ names }) => names);
+      const all = readdirSync(tests).filter(
+        (name) => name.startsWith('run-') && !excluded.includes(name),
+      );
+      expect(all.length).toBeGreaterThan(70);
+      const names = all.toSorted().filter((_, index) => isSelected(index));
+      writeFileSync(calls, '');
+      let passes = 0;
+      for (const name of names) {
+        const direct = await runTest(name, 'direct');
+        // A script of the suite prints how its output differs from what it should be.
+        if (direct.status === 0 && direct.stdout === '') passes += 1;
+        expect.soft(await runTest(name, 'remote'), name).toEqual(direct);
+      }
+      expect(passes / names.length).toBeGreaterThan(PASSES_SHARE_MIN);
+      expect(statSync(calls).size).toBeGreaterThan(names.length);
+    }
 
     async function compile(tree: string, program: string, source: string): Promise<void> {
       const words = ['gcc', '-w', '-I.', '-Iinclude', '-o', program, source];

@@ -18,8 +18,8 @@ import { runCommand } from '../../lab/command.ts';
 import { startLoopbackLab } from '../../lab/loopback.ts';
 import { builtPrograms, projectDirectory } from '../../lab/project.ts';
 import { unpackSource } from '../../bench/source-tree.ts';
-import { describeWith } from '../support/lab-requirements.ts';
-import { itemsOfToday } from '../support/today.ts';
+import { describeWith, needs } from '../support/lab-requirements.ts';
+import { type Exclusion, reportExclusions } from './exclusions.ts';
 
 const DEADLINE_MS = 1_200_000;
 
@@ -33,8 +33,7 @@ interface Suite {
   readonly name: string;
   /** Shell text that runs the suite; `$program` is the tool, `$left_out` a pattern of grep -E. */
   readonly run: string;
-  /** Names of tests that are left out. */
-  readonly leftOut: readonly string[];
+  readonly leftOut: readonly Exclusion[];
   /** The outcome of each test. */
   readonly result: RegExp;
   readonly resultsMin: number;
@@ -54,12 +53,19 @@ echo "%CONFIG_FLAGS = (CC => 'gcc', CPP => 'gcc -E', AR => 'ar', USE_SYSTEM_GLOB
 cp -r tests part.$$ && cd part.$$ && perl run_make_tests.pl -srcdir .. -make "$0" "$@" >said 2>&1' "$program"
 cat part.*/said`,
   leftOut: [
-    // A make on another node has a job server of its own, and need not warn (docs/internals/conformance.md).
-    'features/jobserver',
-    // A full disk here is not noticed there (docs/internals/conformance.md).
-    'misc/close_stdout',
-    // It makes make overflow its stack where a process may open a million files.
-    'misc/fopen-fail',
+    {
+      names: ['features/jobserver'],
+      reason:
+        'a make on another node has a job server of its own, and need not warn (docs/internals/conformance.md)',
+    },
+    {
+      names: ['misc/close_stdout'],
+      reason: 'a full disk here is not noticed there (docs/internals/conformance.md)',
+    },
+    {
+      names: ['misc/fopen-fail'],
+      reason: 'it makes make overflow its stack where a process may open a million files',
+    },
   ],
   result: /^\w+\/\S+ \.\.\.+ .*/gm,
   resultsMin: 100,
@@ -87,12 +93,15 @@ esac
 SED_TEST_NAME=$(basename "$0") "$@" "$0" 9>&2 >"$0.log" 2>&1
 echo "$0: $?"'`,
   leftOut: [
-    // No test.
-    'testsuite/init.sh',
-    // A full disk here is not noticed there (docs/internals/conformance.md).
-    'testsuite/help-version.sh',
-    // What sed leaves of a pipe, the next command misses (docs/internals/conformance.md).
-    'testsuite/unbuffered.sh',
+    { names: ['testsuite/init.sh'], reason: 'no test' },
+    {
+      names: ['testsuite/help-version.sh'],
+      reason: 'a full disk here is not noticed there (docs/internals/conformance.md)',
+    },
+    {
+      names: ['testsuite/unbuffered.sh'],
+      reason: 'what sed leaves of a pipe, the next command misses (docs/internals/conformance.md)',
+    },
   ],
   result: /^testsuite\/\S+: \d+$/gm,
   resultsMin: 60,
@@ -112,21 +121,25 @@ names='names:;@printf "%s\\n" $(BASIC_TESTS) $(UNIX_TESTS) $(GAWK_EXT_TESTS)'
 make -k -j4 $(make -s --eval="$names" names | grep -vxE "$left_out")
 grep -a '' _*`,
   leftOut: [
-    // They hand on descriptors beyond the three (docs/internals/conformance.md).
-    'devfd',
-    'devfd1',
-    'devfd2',
-    // A command there is not the process that was started here (docs/internals/conformance.md).
-    'pid',
-    // gawk and a process that it started (`cat 1>&2`) write to the same file, in either order.
-    'clos1way2',
-    'clos1way3',
-    'clos1way4',
-    'clos1way6',
-    // It reads a clock that is up to a tick behind the one of `date`.
-    'strftime',
-    // It gives a shell 0.4 s to start.
-    'timeout',
+    {
+      names: ['devfd', 'devfd1', 'devfd2'],
+      reason: 'they hand on descriptors beyond the three (docs/internals/conformance.md)',
+    },
+    {
+      names: ['pid'],
+      reason:
+        'a command there is not the process that was started here (docs/internals/conformance.md)',
+    },
+    {
+      names: ['clos1way2', 'clos1way3', 'clos1way4', 'clos1way6'],
+      reason:
+        'gawk and a process that it started (`cat 1>&2`) write to the same file, in either order',
+    },
+    {
+      names: ['strftime'],
+      reason: 'it reads a clock that is up to a tick behind the one of `date`',
+    },
+    { names: ['timeout'], reason: 'it gives a shell 0.4 s to start' },
   ],
   result: /^(?:_\S+:.*|\w+)$/gm,
   resultsMin: 300,
@@ -155,9 +168,9 @@ describeWith(
     });
     afterAll(() => lab.close());
 
-    test.each(itemsOfToday([make, sed, gawk]))(
-      'of $source ends as directly',
-      async (suite) => {
+    for (const suite of [make, sed, gawk]) {
+      const options = { timeout: DEADLINE_MS, ...(suite !== make && needs('full-suite')) };
+      test(`of ${suite.source} ends as directly`, options, async () => {
         const tree = await buildOnce(suite);
         const program = join(tree, suite.program);
         const calls = join(tree, 'calls');
@@ -172,9 +185,9 @@ describeWith(
         chmodSync(program, 0o755);
         expect(await runSuite(suite, tree)).toEqual(direct);
         expect(statSync(calls).size).toBeGreaterThan(suite.callsMin);
-      },
-      DEADLINE_MS,
-    );
+      });
+      reportExclusions(suite.source, suite.leftOut);
+    }
   },
 );
 
@@ -225,7 +238,7 @@ async function runSuite(suite: Suite, tree: string): Promise<readonly string[]> 
       HOME: tree,
       SHELL: '/bin/sh',
       program: join(tree, suite.program),
-      left_out: suite.leftOut.join('|'),
+      left_out: suite.leftOut.flatMap(({ names }) => names).join('|'),
     },
   });
   return (stdout.match(suite.result) ?? []).toSorted();

@@ -1,16 +1,17 @@
 /**
  * The main job: a real build over real ssh, on four hosts. dsh compiles itself, and all files must equal
- * those of a direct build to the byte, even when a host dies in the middle.
+ * those of a direct build to the byte, even when a host dies in the middle. These tests have
+ * no requirements, so they cannot be skipped. Without an sshd, the build uses the embedded transport.
  */
 import { createHash } from 'node:crypto';
 import { chmodSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Lab } from '../../lab/cluster.ts';
-import { startLoopbackLab } from '../../lab/loopback.ts';
 import { projectDirectory } from '../../lab/project.ts';
 import { waitUntil } from '../../lab/wait.ts';
-import { describeWith } from '../support/lab-requirements.ts';
+import { needs } from '../support/lab-requirements.ts';
+import { startLab, transport } from '../support/ssh-lab.ts';
 import { createTemporaryFolder } from '../support/temporary-folder.ts';
 
 const BUILD_DEADLINE_MS = 240_000;
@@ -20,45 +21,49 @@ const made = join(directory, 'made');
 let lab: Lab;
 let direct: Record<string, string>;
 
-describeWith(
-  ['openssh-server', 'openssh-client', 'gcc', 'libc6-dev', 'make'],
-  'a build on four hosts',
-  () => {
-    beforeAll(async () => {
-      lab = await startLoopbackLab({ hosts: 4 });
-      direct = await build('gcc');
-      expect(Object.keys(direct).length).toBeGreaterThan(30);
-    });
-    afterAll(() => lab.close());
+describe(`a build on four hosts ${transport}`, () => {
+  beforeAll(async () => {
+    lab = await startLab({ hosts: 4 });
+    direct = await build('gcc');
+    expect(Object.keys(direct).length).toBeGreaterThan(30);
+  });
+  afterAll(() => lab.close());
 
-    test.each([
-      { make: ['dsh-make', '-j100'], prefix: '' },
-      { make: usualMake, prefix: 'dsh ' },
-    ])('by $make.0 and "$prefix" has the same files as a direct one', async ({ make, prefix }) => {
-      const { counted, workers } = countingCompiler();
+  test.each([
+    { make: ['dsh-make', '-j100'], prefix: '' },
+    { make: usualMake, prefix: 'dsh ' },
+  ])('by $make.0 and "$prefix" has the same files as a direct one', async ({ make, prefix }) => {
+    const { counted, workers } = countingCompiler();
 
-      expect(await build(`${prefix}${counted}`, make)).toEqual(direct);
-      // All of them share this machine, whose load each has measured at another moment.
-      expect(new Set(workers()).size).toBeGreaterThan(1);
-    });
+    expect(await build(`${prefix}${counted}`, make)).toEqual(direct);
+    // All of them share this machine, whose load each has measured at another moment.
+    expect(new Set(workers()).size).toBeGreaterThan(1);
+  });
 
-    test('ends well when sshd and dshd of a host are killed in the middle', async () => {
+  test(
+    'ends well when sshd and dshd of a host are killed in the middle',
+    needs('openssh-server'),
+    async () => {
       const building = build('dsh gcc');
       await waitForObjects(6);
       await Promise.all([lab.host('h3').kill('sshd'), lab.host('h3').kill('dshd')]);
       expect(await building).toEqual(direct);
       await lab.host('h3').start();
-    });
+    },
+  );
 
-    test('ends well with --retry when a host dies with all that runs on it', async () => {
+  test(
+    'ends well with --retry when a host dies with all that runs on it',
+    needs('openssh-server'),
+    async () => {
       const building = build('dsh --retry 3 gcc');
       await waitForObjects(6);
       await lab.host('h2').kill('all');
       expect(await building).toEqual(direct);
       await lab.host('h2').start();
-    });
-  },
-);
+    },
+  );
+});
 
 /** Builds the client anew, always in the same place; returns the digests of all files. */
 async function build(compiler: string, make = usualMake): Promise<Record<string, string>> {
@@ -91,11 +96,11 @@ async function waitForObjects(count: number): Promise<void> {
   });
 }
 
-/** A compiler that records the host on which it runs: under sshd, the address of the connection. */
+/** A compiler that records its host: the address of the ssh connection, or the name from `direct-shell`. */
 function countingCompiler(): { counted: string; workers(): string[] } {
   const counted = join(directory, 'counting-cc');
   const notes = `${counted}.notes`;
-  const note = `echo "\${SSH_CONNECTION:-here}" | cut -d' ' -f3 >>${notes}`;
+  const note = `echo "\${SSH_CONNECTION:-\${HOSTNAME:-here}}" | cut -d' ' -f3 >>${notes}`;
   rmSync(notes, { force: true });
   writeFileSync(counted, `#!/bin/sh\n${note}\nexec gcc "$@"\n`);
   chmodSync(counted, 0o755);

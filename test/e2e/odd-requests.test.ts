@@ -2,7 +2,7 @@
  * Any user may connect to the socket of dshd. One who sends random but valid requests must not keep the
  * daemons from answering others, and must not fill their memory.
  *
- * DSH_REQUESTS_SECONDS=600 runs longer, and DSH_REQUESTS_SEED repeats a run.
+ * DSH_REQUESTS_SECONDS=600 runs longer, and DSH_TEST_SEED repeats a run.
  */
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
@@ -19,10 +19,10 @@ import { createOddRequests } from '../../src/sim/faults/odd-requests.ts';
 import { askControl } from '../support/control.ts';
 import { createRandom } from '../../src/sim/random.ts';
 import { writeIdleGpus } from '../support/scripted-gpus.ts';
+import { testSeed } from '../support/seed.ts';
 import { createTemporaryFolder } from '../support/temporary-folder.ts';
 
 const SECONDS = Number(process.env['DSH_REQUESTS_SECONDS'] || 20);
-const SEED = Number(process.env['DSH_REQUESTS_SEED'] || Date.now() % 2 ** 32);
 /** An idle daemon takes a quarter of it. */
 const MEMORY_BYTES_MAX = 256 * 2 ** 20;
 /** A daemon that takes so long does not answer any more. */
@@ -39,9 +39,9 @@ beforeAll(async () => {
 });
 afterAll(() => lab.close());
 
-test(`daemons answer others while a client sends random requests, seed ${SEED}`, async () => {
+test('daemons answer others while a client sends random requests', async () => {
   const endMs = performance.now() + SECONDS * 1000;
-  const guests = names.map((name, index) => sendOddRequests(name, SEED + index, endMs));
+  const guests = names.map((name, index) => sendOddRequests(name, testSeed + index, endMs));
   const op = 'place';
   for (let isOver = false; !isOver; ) {
     isOver = performance.now() > endMs;

@@ -4,17 +4,18 @@
  * of its section "Usage".
  */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import type { Lab } from '../../lab/cluster.ts';
 import { type CommandResult, runCommand } from '../../lab/command.ts';
 import { writeProgram } from '../../lab/demo-program.ts';
 import { namesInTable } from '../../lab/dshd.ts';
-import { startLoopbackLab } from '../../lab/loopback.ts';
+import { startEmbeddedLab } from '../../lab/loopback.ts';
 import { claimNetwork, readPort } from '../../lab/network.ts';
 import { writeProcfs } from '../../lab/procfs.ts';
 import { projectDirectory } from '../../lab/project.ts';
 import { waitUntil } from '../../lab/wait.ts';
-import { describeWith } from '../support/lab-requirements.ts';
+import { describeWith, needs } from '../support/lab-requirements.ts';
+import { startLab, transport } from '../support/ssh-lab.ts';
 import { createTemporaryFolder } from '../support/temporary-folder.ts';
 
 const folder = createTemporaryFolder();
@@ -32,13 +33,13 @@ function sh(text: string): Promise<CommandResult> {
   return lab.runFrom('newton', ['sh', '-c', text], { directory: work });
 }
 
-describeWith(['openssh-server', 'openssh-client'], 'dsh 0.1.3', () => {
+describe(`dsh 0.1.3 ${transport}`, () => {
   beforeAll(async () => {
     mkdirSync(work);
     for (const host of hosts) setLoad(host, 0);
     const policy = `export default ({ name }) => (name === 'galileo' ? 1 : 2);\n`;
     writeFileSync(`${folder}/policy.mjs`, policy);
-    lab = await startLoopbackLab({
+    lab = await startLab({
       hosts,
       weights: [1, 2, 2],
       attributes: (host) => (host === 'kepler' ? '' : '1.0'),
@@ -78,7 +79,7 @@ describeWith(['openssh-server', 'openssh-client'], 'dsh 0.1.3', () => {
     );
   });
 
-  test('It uses rsh or ssh to connect to the remote machine', async () => {
+  test('It uses rsh or ssh to connect to the remote machine', needs('openssh-server'), async () => {
     const { stdout } = await sh(`dsh-classic -r 'echo kepler' sh -c 'echo $SSH_CONNECTION'`);
     expect(stdout.split(' ')[2]).toBe(lab.host('kepler').address);
   });
@@ -102,16 +103,22 @@ describeWith(['openssh-server', 'openssh-client'], 'dsh 0.1.3', () => {
   });
 
   test('the command on the least-loaded machine', async () => {
-    setLoad('newton', 30);
-    setLoad('galileo', 30);
-    // On a busy machine, kepler may answer too late for some calls.
-    for (const dsh of ['dsh-classic', 'dsh']) {
-      await waitUntil(`${dsh} to choose kepler`, async () =>
-        (await sh(`${dsh} -v true`)).stderr.endsWith(': kepler\n'),
-      );
+    const chosen: string[] = [];
+    const expected: string[] = [];
+    for (const idle of hosts) {
+      await loadAllBut(idle);
+      for (const dsh of ['dsh-classic -v', 'dsh-classic -v', 'dsh -vv', 'dsh -vv', 'dsh -vv']) {
+        const { stderr } = await sh(`${dsh} true`);
+        // dsh rightly avoids a node whose daemon gets no CPU in time, and says so.
+        if (new RegExp(`^dsh: ${idle} .*(no answer|did not answer)`, 'm').test(stderr)) continue;
+        chosen.push(`${dsh}: ${/^dsh\S*: (?:job \d+ got )?(\w+)(?:$|:)/m.exec(stderr)?.[1]}`);
+        expected.push(`${dsh}: ${idle}`);
+      }
     }
-    setLoad('newton', 0);
-    setLoad('galileo', 0);
+    for (const host of hosts) setLoad(host, 0);
+    expect(chosen).toEqual(expected);
+    // The three calls of dsh with the local node idle need no answer, so they always count.
+    expect(chosen.length).toBeGreaterThanOrEqual(9);
   });
 
   test('possible improvements: catch SIGINT and send to remote process', async () => {
@@ -152,6 +159,19 @@ async function knownTo(host: string, other: string): Promise<boolean> {
   return namesInTable(await lab.host(host).statusTable()).includes(other);
 }
 
+/** Returns when newton's daemon knows that all other hosts are busy. */
+async function loadAllBut(idle: string): Promise<void> {
+  for (const host of hosts) setLoad(host, host === idle ? 0 : 100);
+  await waitUntil(`only ${idle} to be idle`, async () => {
+    const lines = (await lab.host('newton').statusTable()).trim().split('\n');
+    const rows = lines.map((line) => line.split(' '));
+    return hosts.every((host) => {
+      const load = Number(rows.find(([name]) => name === host)?.[2]);
+      return host === idle ? load < 10 : load > 70;
+    });
+  });
+}
+
 /** Until the virtual load of earlier tests is over. */
 async function waitForIdle(): Promise<void> {
   await waitUntil('all nodes to be idle', async () => {
@@ -159,6 +179,25 @@ async function waitForIdle(): Promise<void> {
     return lines.every((line) => line.split(' ')[2] === '0');
   });
 }
+
+describe('The second number is a memory weight: a higher value means faster RAM', () => {
+  // galileo has less free memory than newton, so only its weight can make it the best machine.
+  test.each([
+    { weight: '1.0', best: 'newton' },
+    { weight: '4.0', best: 'galileo' },
+  ])('with $weight for galileo, $best is chosen', async ({ weight, best }) => {
+    const memory = createTemporaryFolder();
+    writeProcfs(`${memory}/newton`, { freeBytes: 4 * 2 ** 30 });
+    writeProcfs(`${memory}/galileo`, { freeBytes: 3.5 * 2 ** 30 });
+    const pair = await startEmbeddedLab({
+      hosts: ['newton', 'galileo'],
+      attributes: (host) => `1.0 ${host === 'galileo' ? weight : '1.0'}`,
+      procfs: (host) => `${memory}/${host}`,
+    });
+    onTestFinished(() => pair.close());
+    expect((await pair.host('newton').bestNode()).split(' ')[0]).toBe(best);
+  });
+});
 
 describe('Usage: dshd [-f clusterdesc] [-b] [-p] [-t txport] [-r rxport]', () => {
   test('still starts a daemon', async () => {

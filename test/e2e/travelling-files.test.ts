@@ -3,6 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { createRandom } from '../../src/sim/random.ts';
 import { describeWith } from '../support/lab-requirements.ts';
+import { testSeed } from '../support/seed.ts';
 import { prepareTravelling, travellingNeeds } from '../support/travelling.ts';
 
 const LOCKS = Number(process.env['DSH_FILES_LOCKS'] ?? 100);
@@ -12,7 +13,6 @@ const STEPS = Number(process.env['DSH_FILES_STEPS'] ?? 25);
 const AT_A_TIME = 8;
 const SEEDS = Number(process.env['DSH_FILES_SEEDS'] ?? 1);
 const deadlineMs = 300_000 + SEEDS * STEPS * 1000;
-const SEED = Number(process.env['DSH_FILES_SEED'] ?? new Date().getDate());
 
 describeWith(travellingNeeds, 'files travel', () => {
   const { lab, run, read } = prepareTravelling();
@@ -107,8 +107,8 @@ describeWith(travellingNeeds, 'files travel', () => {
       const script = [step, begin, ...drawSteps(seed)].join('\n');
       expect(await read(script), `seed ${seed}`).toBe('');
     };
-    for (let seed = SEED; seed < SEED + SEEDS; seed += AT_A_TIME) {
-      const count = Math.min(AT_A_TIME, SEED + SEEDS - seed);
+    for (let seed = testSeed; seed < testSeed + SEEDS; seed += AT_A_TIME) {
+      const count = Math.min(AT_A_TIME, testSeed + SEEDS - seed);
       await Promise.all(Array.from({ length: count }, (_, index) => check(seed + index)));
     }
   });

@@ -8,6 +8,7 @@ import { createRandom } from '../../src/sim/random.ts';
 import { compareMachines, summarize } from '../support/compare-machines.ts';
 import type { FreshHosts } from '../support/fresh-hosts.ts';
 import { describeWith } from '../support/lab-requirements.ts';
+import { testSeed } from '../support/seed.ts';
 import { startUnlikeHosts, unlikeNeeds } from '../support/unlike-hosts.ts';
 
 type User = 'root' | 'anna';
@@ -172,8 +173,6 @@ const begin = (node: string): string =>
 /** Where lines are run: at home, elsewhere, and through a link. */
 const places = ['~', '/srv/$USER/x', '~/link'];
 
-const SEED = Number(process.env['DSH_FILES_SEED'] ?? Date.now());
-
 describeWith(unlikeNeeds, 'on a node that is unlike its machine,', () => {
   let fresh: FreshHosts;
   beforeAll(async () => {
@@ -217,7 +216,7 @@ describeWith(unlikeNeeds, 'on a node that is unlike its machine,', () => {
   });
 
   test('ordinary command lines do what they do here', async () => {
-    const random = createRandom(SEED, 'lines');
+    const random = createRandom(testSeed, 'lines');
     const pick = <T>(list: readonly T[]): T => list[Math.floor(random() * list.length)]!;
     const lines = readFileSync('test/support/ordinary-lines.txt', 'utf8').trimEnd().split('\n');
     const drawn = lines
@@ -239,7 +238,7 @@ describeWith(unlikeNeeds, 'on a node that is unlike its machine,', () => {
       return stdout + stderr;
     };
     const said = await Promise.all([compare('anna'), compare('root')]);
-    expect(said, `DSH_FILES_SEED=${SEED}`).toEqual(['', '']);
+    expect(said).toEqual(['', '']);
   });
 
   test('and another kind of processor gets only commands that name it, with the system there', async () => {

@@ -70,7 +70,7 @@ exec /usr/bin/ssh -F ${home}/.ssh/config "$@"
   writeFileSync(`${home}/.ssh/config`, best! + own);
 }
 
-describeWith(['openssh-server', 'openssh-client'], 'the nodes for', () => {
+describeWith(['full-suite', 'openssh-server', 'openssh-client'], 'the nodes for', () => {
   beforeAll(async () => {
     lab = await startLoopbackLab({ hosts: 3 });
     writeProgram(directory);

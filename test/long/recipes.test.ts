@@ -13,7 +13,7 @@ import { createTemporaryFolder } from '../support/temporary-folder.ts';
 
 const PROGRAM_OUTPUT = 'eight small files compiled on three nodes together \n';
 
-describeWith(['openssh-server', 'gcc', 'libc6-dev', 'make'], 'a recipe', () => {
+describeWith(['full-suite', 'openssh-server', 'gcc', 'libc6-dev', 'make'], 'a recipe', () => {
   const folder = createTemporaryFolder();
   let lab: Lab;
   let directory: string;

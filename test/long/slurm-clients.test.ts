@@ -98,7 +98,7 @@ print(job.result())
 executor.update_parameters(tasks_per_node=2)
 print(executor.submit(lambda: submitit.JobEnvironment().global_rank).results())`;
 
-describeWith([...batchNeeds, 'snakemake'], 'clients of Slurm', () => {
+describeWith(['full-suite', ...batchNeeds, 'snakemake'], 'clients of Slurm', () => {
   const { sh } = useBatchLab();
   const write = (file: string, text: string): string => `cat >${file} <<'END'\n${text}\nEND\n`;
 

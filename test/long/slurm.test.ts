@@ -12,7 +12,7 @@ import { describeWith } from '../support/lab-requirements.ts';
 const ofLab = ['root', 'namespaces', 'iproute2', 'openssh-server', 'slurm-wlm'] as const;
 const ofBuild = ['gcc', 'make', 'dpkg-dev', 'source:lua5.4', 'gcc-aarch64-linux-gnu'] as const;
 
-describeWith([...ofLab, ...ofBuild], 'in a job of Slurm', () => {
+describeWith(['full-suite', ...ofLab, ...ofBuild], 'in a job of Slurm', () => {
   const nodes = ['h1', 'h2', 'h3'];
   const user = 'www-data';
   // The hosts share this directory, and each has a /tmp of its own.

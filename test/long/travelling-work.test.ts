@@ -5,7 +5,7 @@ import { unpackSource } from '../../bench/source-tree.ts';
 import { describeWith } from '../support/lab-requirements.ts';
 import { prepareTravelling, travellingNeeds } from '../support/travelling.ts';
 
-describeWith(travellingNeeds, 'on files that travel', () => {
+describeWith(['full-suite', ...travellingNeeds], 'on files that travel', () => {
   const { lab, run: runLine } = prepareTravelling();
 
   async function run(script: string): Promise<string> {

@@ -9,10 +9,10 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { createRandom, pick } from '../../src/sim/random.ts';
 import type { KeptFile } from '../support/kept-files.ts';
 import * as kernels from '../support/node-kernel.ts';
+import { testSeed } from '../support/seed.ts';
 import { createTemporaryFolder } from '../support/temporary-folder.ts';
 import { makeNative } from './program.ts';
 
-const SEED = Number(process.env['DSH_FILES_SEED'] ?? new Date().getDate());
 const SEEDS = Number(process.env['DSH_FILES_SEEDS'] ?? 100);
 const ROUNDS = 20;
 const NAMES = ['a', 'b', 'd', 'd/a', 'd/b', 'c', 'e', 'e/a'];
@@ -31,7 +31,7 @@ afterAll(async () => {
 });
 
 test('what the kernel keeps is true', { timeout: 60_000 + SEEDS * 1000 }, async () => {
-  for (let seed = SEED; seed < SEED + SEEDS; seed += 1) {
+  for (let seed = testSeed; seed < testSeed + SEEDS; seed += 1) {
     const directory = String(seed);
     fs.mkdirSync(join(home, directory));
     const random = createRandom(seed, 'files');

@@ -67,15 +67,13 @@ function withLength(input: Uint8Array): Buffer {
 
 describe('the decoders', () => {
   it(`survive ${INPUTS} mutated inputs`, () => {
-    const seed = Math.trunc(Math.random() * 2 ** 31);
-    const inputs = fc.sample(mutated, { numRuns: INPUTS, seed });
+    const inputs = fc.sample(mutated, INPUTS);
     const input = Buffer.concat(inputs.map(withLength));
     const { status, stdout, stderr } = spawnSync(program, { input, encoding: 'utf8' });
-    expect({ status, stdout, stderr, seed }).toEqual({
+    expect({ status, stdout, stderr }).toEqual({
       status: 0,
       stdout: `${INPUTS} inputs\n`,
       stderr: '',
-      seed,
     });
   });
 

@@ -1,7 +1,6 @@
 /** What only real NFS shows. All parts use the same hosts, since their kernels take 40 s to start. */
 import { describe } from 'vitest';
 import { describeWith } from '../support/lab-requirements.ts';
-import { itemsOfToday } from '../support/today.ts';
 import { testBuilds } from './build.ts';
 import { testClassic } from './classic.ts';
 import { testClocks } from './clock.ts';
@@ -17,24 +16,16 @@ describeWith(
   'on a directory that three hosts share by NFS',
   () => {
     const hosts = prepareHosts();
-    const parts = [
-      () => {
-        describe('a node', () => testFiles(hosts));
-        describe('steps that depend on each other', () => testSteps(hosts));
-      },
-      () =>
-        describeWith(
-          ['libc6-dev', 'make', 'dpkg-dev', 'xz-utils', 'source:lua5.4'],
-          'make -j6 CC="dsh gcc" of Lua',
-          () => testBuilds(hosts),
-        ),
-      () => {
-        describe('dsh-classic', () => testClassic(hosts));
-        describe('with trouble', () => testTrouble(hosts));
-        // This one sets a clock.
-        describe('a clock that is wrong', () => testClocks(hosts));
-      },
-    ];
-    for (const test of itemsOfToday(parts)) test();
+    describe('a node', () => testFiles(hosts));
+    describeWith(['full-suite'], 'steps that depend on each other', () => testSteps(hosts));
+    describeWith(
+      ['full-suite', 'libc6-dev', 'make', 'dpkg-dev', 'xz-utils', 'source:lua5.4'],
+      'make -j6 CC="dsh gcc" of Lua',
+      () => testBuilds(hosts),
+    );
+    describe('dsh-classic', () => testClassic(hosts));
+    describeWith(['full-suite'], 'with trouble', () => testTrouble(hosts));
+    // This one sets a clock.
+    describeWith(['full-suite'], 'a clock that is wrong', () => testClocks(hosts));
   },
 );

@@ -6,11 +6,11 @@ import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import type { Lab } from '../../lab/cluster.ts';
 import type { CommandResult } from '../../lab/command.ts';
-import { startEmbeddedLab } from '../../lab/loopback.ts';
 import { findByArguments } from '../../lab/process-table.ts';
 import { waitUntil } from '../../lab/wait.ts';
 import { describeWith } from '../support/lab-requirements.ts';
 import { readRecipe } from '../support/recipe.ts';
+import { startLab, transport } from '../support/ssh-lab.ts';
 import { createTemporaryFolder } from '../support/temporary-folder.ts';
 
 const folder = createTemporaryFolder();
@@ -19,7 +19,7 @@ let lab: Lab;
 
 beforeAll(async () => {
   mkdirSync(directory);
-  lab = await startEmbeddedLab({ hosts: 2 });
+  lab = await startLab({ hosts: 2 });
 });
 afterAll(() => lab.close());
 afterEach(() => expect(readdirSync(directory)).toEqual([]));
@@ -28,7 +28,7 @@ function sh(text: string, environment: NodeJS.ProcessEnv = {}): Promise<CommandR
   return lab.runFrom('h1', ['sh', '-c', text], { directory, environment });
 }
 
-describe('dsh-classic', () => {
+describe(`dsh-classic ${transport}`, () => {
   const words = String.raw`'a  b' "it's" '$HOME' '' '\' 'new
 line' '*' 'é'`;
 

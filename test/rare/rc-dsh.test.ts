@@ -1,7 +1,6 @@
 import { once } from 'node:events';
 import {
   chmodSync,
-  cpSync,
   existsSync,
   mkdtempSync,
   readFileSync,
@@ -23,7 +22,7 @@ import { describeWith } from '../support/lab-requirements.ts';
 /** The same on every Linux. */
 const NOBODY = 65_534;
 
-describeWith(['root'], 'rc.dsh', () => {
+describeWith(['root', 'dpkg'], 'rc.dsh', () => {
   let directory: string;
   let address: string;
 
@@ -31,10 +30,9 @@ describeWith(['root'], 'rc.dsh', () => {
     directory = mkdtempSync(join(tmpdir(), 'rc-dsh-'));
     // The daemon is nobody, who has to come through, and may not reach the folder of the sources.
     chmodSync(directory, 0o755);
-    for (const name of ['bin', 'dist', 'package.json']) {
-      const copying = { recursive: true, dereference: true };
-      cpSync(`${projectDirectory}/${name}`, `${directory}/${name}`, copying);
-    }
+    const copy = ['cp', '-RL', 'bin', 'dist', 'package.json', directory];
+    expect(await runCommand(copy, { directory: projectDirectory })).toMatchObject({ status: 0 });
+    await runCommand(['chmod', '-R', 'a+rX', directory]);
     const network = await claimNetwork(1);
     address = network.address(1);
     await network.release();

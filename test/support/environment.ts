@@ -2,19 +2,40 @@
  * Gives all tests the same environment, whoever runs them and wherever: `vitest.config.ts` calls this before
  * it starts the processes in which they run.
  */
+import { randomInt } from 'node:crypto';
 import { accessSync, constants } from 'node:fs';
+import { startLoopbackLab } from '../../lab/loopback.ts';
+import { addOpenSshToPath } from '../../scripts/openssh.mjs';
 import { isHostVariable } from './host-variables.ts';
 
 /** Those that say what to test; all others of dsh say how the user works with it. */
-const ofTests = /^DSH_(?:FILES|NFS|SCREENSHOTS|TEST|WERROR)/;
+const ofTests = /^DSH_(?:FILES|NFS|REQUESTS|SCREENSHOTS|TEST|WERROR)/;
 const ofMessages = /^(?:LANG|LANGUAGE|LC_.*|NO_COLOR|TZ)$/;
 const ofMake = /^(?:MAKEFLAGS|MAKELEVEL|MFLAGS)$/;
 
-export function setup(): void {
+export async function setup(): Promise<void> {
   for (const name of Object.keys(process.env)) if (!isKept(name)) delete process.env[name];
   process.env['LANG'] = 'C.UTF-8';
   process.env['PATH'] = process.env['PATH']?.split(':').filter(isOpen).join(':');
+  process.env['DSH_TEST_SEED'] ||= String(randomInt(2 ** 30));
+  if (!/^\d+$/.test(process.env['DSH_TEST_SEED'])) throw new Error('DSH_TEST_SEED is not a number');
   process.umask(0o022);
+  addOpenSshToPath();
+  const problem = await findSshProblem();
+  if (problem && process.env['DSH_TEST_CI']) throw new Error(`CI needs ssh: ${problem}`);
+  process.env['DSH_TEST_SSH_PROBLEM'] = problem;
+}
+
+/** Tries a login, since an sshd may be there and still refuse this account. Empty if it works. */
+async function findSshProblem(): Promise<string> {
+  try {
+    const lab = await startLoopbackLab({ hosts: 1, daemons: false });
+    const login = lab.runFrom('h1', [...lab.remoteShell.split(' '), 'h1', 'true']);
+    const { status, stderr } = await login.finally(() => lab.close());
+    return status === 0 ? '' : `a login with ssh failed: ${stderr.trim()}`;
+  } catch (error) {
+    return (error as Error).message.replace(/\s+/g, ' ');
+  }
 }
 
 /** After `su`, PATH may have directories of root. There, a program that is missing is one that nobody may start. */

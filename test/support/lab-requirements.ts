@@ -69,7 +69,9 @@ export type Requirement =
   | 'gcc-aarch64-linux-gnu'
   | 'qemu-user-static'
   | 'slurm-wlm'
+  | 'dpkg'
   | 'dpkg-dev'
+  | 'mmdebstrap'
   | 'xz-utils'
   | `source:${string}`;
 
