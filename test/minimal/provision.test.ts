@@ -1,0 +1,26 @@
+/** `npm run provision` on a throwaway machine. */
+import { expect, test } from 'vitest';
+import { describeWith } from '../support/lab-requirements.ts';
+import { runOnMinimalDebian } from './machine.ts';
+
+const provision = 'npm run provision -- openssh-server';
+
+describeWith(['full-suite', 'root', 'privileged-namespaces', 'mmdebstrap'], 'provisioning', () => {
+  test('installs a server without starting it', async () => {
+    // This stands for an init system that would obey.
+    const init = `printf '#!/bin/sh\\ntouch /started\\n' >/usr/sbin/invoke-rc.d`;
+    const line = `${init} && ${provision}`;
+    const { status, stdout, changes } = await runOnMinimalDebian({ user: 'root' }, line);
+    expect(status, stdout).toBe(0);
+    expect(changes).toContain('/usr/sbin/sshd');
+    expect(changes).not.toContain('/started');
+  });
+
+  test('leaves no policy-rc.d if it is killed', async () => {
+    // When this shell exits, the kernel kills all other processes of the machine.
+    const line = `{ ${provision} & until [ -e /usr/bin/ssh ]; do kill -0 $! || exit; sleep 0.1; done; }`;
+    const { changes } = await runOnMinimalDebian({ user: 'root' }, line);
+    expect(changes).toContain('/usr/bin/ssh');
+    expect(changes).not.toContain('/usr/sbin/policy-rc.d');
+  });
+});
