@@ -45,7 +45,7 @@ export default defineConfig({
     maxWorkers: 4,
     projects: [
       // All that is nowhere else, so that no test is forgotten.
-      project('unit', [unit], 2, { exclude: larger.map((folder) => `test/${folder}/**`) }),
+      project('unit', [unit], 5, { exclude: larger.map((folder) => `test/${folder}/**`) }),
       project('build', isCi ? [] : [build], 8),
       project('spec-1998', isCi ? [classic] : spec1998, 8),
       project('e2e', ['test/e2e/**/*.test.ts'], 8, { exclude: [build, ...spec1998] }),

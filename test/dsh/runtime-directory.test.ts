@@ -41,6 +41,8 @@ function call(runtime?: string, umask = '022'): string {
   const options = {
     env: { PATH: process.env['PATH'], XDG_RUNTIME_DIR: runtime },
     encoding: 'utf8',
+    // That user may not be able to enter the checkout.
+    cwd: '/',
     ...(process.getuid!() === 0 && { uid, gid: uid }),
   } as const;
   const script = `umask ${umask}; exec "$0" true`;
