@@ -90,6 +90,8 @@ const name = process.argv[2]!;
 process.stdout.write(RUNNER_PREAMBLE);
 const link = createFrameLink(process.stdin, process.stdout, {
   onFrame(job, frame) {
+    // On a busy machine, any channel may be idle for long enough to be probed.
+    if (frame.type === 'ping' && name !== 'answers-no-ping') link.send(0, { type: 'pong' });
     if (job === 0) return;
     const found = frame.type === 'start' ? answerSearch(frame.fields) : undefined;
     if (found === undefined) {
