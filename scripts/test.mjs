@@ -50,7 +50,8 @@ function prepare() {
 }
 
 function runStages() {
-  const env = { ...process.env, DSH_TEST_SUMMARY: summary };
+  // Biome would create a directory in ~/.cache.
+  const env = { ...process.env, DSH_TEST_SUMMARY: summary, XDG_CACHE_HOME: `${directory}/cache` };
   if (mode === 'ci') env.DSH_TEST_CI = '1';
   const done = [];
   for (const stage of stagesOf[mode]) {

@@ -34,7 +34,7 @@ async function endOf(child: ChildProcess): Promise<readonly [number, string, str
 describe.each([['dash'], ['bash --posix']])('%s', (shell) => {
   function start(words: readonly string[], options: SpawnOptions = {}): ChildProcess {
     const [program, ...own] = [...shell.split(' '), resolve('bin/dshexec')];
-    return spawn(program!, [...own, ...words], options);
+    return spawn(program, [...own, ...words], options);
   }
 
   test.each([

@@ -32,7 +32,7 @@ describe('the current directory', async () => {
   // Its path would be `/`, and there is one everywhere.
   test('was unmounted', needs('user-namespaces'), async () => {
     const script = `mkdir lost; unshare ${ofMounts.join(' ')} sh -c '
-      mount -t tmpfs none lost; cd lost; umount --lazy ../lost; exec $DSH id'`;
+      mount -n -t tmpfs none lost; cd lost; umount -n --lazy ../lost; exec $DSH id'`;
     expect(await ending(scene.shell(script))).toMatchObject({
       status: 125,
       stderr: 'dsh: the current directory was removed or unmounted; change to another one\n',

@@ -190,7 +190,7 @@ describe('another user', needs('root', 'privileged-namespaces'), () => {
     copyFileSync('/usr/bin/head', program);
     chmodSync(program, 0o4755);
     const wrapper = join(folder, 'hidden');
-    const mount = 'mount -t proc -o hidepid=2 proc /proc';
+    const mount = 'mount -n -t proc -o hidepid=2 proc /proc';
     const user = 'setpriv --reuid 65534 --regid 65534 --clear-groups';
     writeFileSync(
       wrapper,

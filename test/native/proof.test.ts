@@ -30,7 +30,7 @@ function start(proof: number, line = 'true'): Promise<Frame> {
 }
 
 it('that is from before something was mounted', needs('user-namespaces'), async () => {
-  expect(await start(3, `mount -t tmpfs none ${path}`)).toEqual({ type: 'exited', status: 0 });
+  expect(await start(3, `mount -n -t tmpfs none ${path}`)).toEqual({ type: 'exited', status: 0 });
   expect(await start(3)).toMatchObject({ type: 'failed', reason: 'no-directory' });
   expect(await start(2)).toMatchObject({ type: 'failed', reason: 'no-directory' });
   expect(await start(4)).toEqual({ type: 'exited', status: 0 });

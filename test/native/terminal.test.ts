@@ -100,7 +100,7 @@ describe('a terminal', () => {
   });
 
   it('has a shell whose jobs stop and go on', async () => {
-    const words = toBytes('bash', '--norc', '--noprofile', '-i');
+    const words = toBytes('bash', '--norc', '--noprofile', '+o', 'history', '-i');
     const job = runner.start({
       arguments: words,
       terminals: 7,

@@ -2,8 +2,9 @@
  * Gives all tests the same environment, whoever runs them and wherever: `vitest.config.ts` calls this before
  * it starts the processes in which they run.
  */
-import { randomInt } from 'node:crypto';
-import { accessSync, constants } from 'node:fs';
+import { randomBytes, randomInt } from 'node:crypto';
+import { accessSync, constants, readdirSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { startLoopbackLab } from '../../lab/loopback.ts';
 import { addOpenSshToPath } from '../../scripts/openssh.mjs';
 import { isHostVariable } from './host-variables.ts';
@@ -19,11 +20,22 @@ export async function setup(): Promise<void> {
   process.env['PATH'] = process.env['PATH']?.split(':').filter(isOpen).join(':');
   process.env['DSH_TEST_SEED'] ||= String(randomInt(2 ** 30));
   if (!/^\d+$/.test(process.env['DSH_TEST_SEED'])) throw new Error('DSH_TEST_SEED is not a number');
+  // Otherwise, mount(8) creates /run/mount.
+  process.env['LIBMOUNT_UTAB'] = '/dev/null';
+  process.env['DSH_TEST_FOLDER_PREFIX'] = `dsh-test-${randomBytes(3).toString('hex')}-`;
   process.umask(0o022);
   addOpenSshToPath();
   const problem = await findSshProblem();
   if (problem && process.env['DSH_TEST_CI']) throw new Error(`CI needs ssh: ${problem}`);
   process.env['DSH_TEST_SSH_PROBLEM'] = problem;
+}
+
+/** Removes the temporary folders of files whose tests were all skipped, since their hooks do not run. */
+export function teardown(): void {
+  const prefix = process.env['DSH_TEST_FOLDER_PREFIX']!;
+  for (const name of readdirSync(tmpdir()).filter((each) => each.startsWith(prefix))) {
+    rmSync(`${tmpdir()}/${name}`, { recursive: true, force: true });
+  }
 }
 
 /** Tries a login, since an sshd may be there and still refuse this account. Empty if it works. */

@@ -6,7 +6,7 @@ import { afterAll, onTestFinished, TestRunner } from 'vitest';
 
 /** A folder that other users can enter, removed after the caller's test, or after all tests of its file. */
 export function createTemporaryFolder(): string {
-  const folder = mkdtempSync(join(tmpdir(), 'dsh-test-'));
+  const folder = mkdtempSync(join(tmpdir(), process.env['DSH_TEST_FOLDER_PREFIX']!));
   chmodSync(folder, 0o755);
   const remove = (): void => {
     // Tests close directories to users, and only root could remove these.
