@@ -159,12 +159,12 @@ describe('a channel that is cut', () => {
 
   test('by the death of the real runner is noticed', async () => {
     scene = await startScene(programs, ['h2']);
-    const client = scene.run('echo "runner $PPID."; sleep 60');
+    // With exec, the command dies with its parent and leaves nothing to clean up.
+    const client = scene.run('echo "runner $PPID."; exec sleep 60');
     const { pid } = await client.take('started');
     const runner = Number(/runner (\d+)/.exec(await client.takeOutput('.\n'))![1]);
     process.kill(runner, 'SIGKILL');
     expect(await client.takeEnd()).toMatchObject({ type: 'lost', pid });
-    process.kill(-pid, 'SIGKILL');
   });
 
   test.each(['dies-at-start', 'dies-when-started'])(

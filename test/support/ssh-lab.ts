@@ -9,5 +9,7 @@ export const transport = isMet('openssh-server')
 
 /** A lab for tests that must never be skipped: with a real sshd if possible, and otherwise without. */
 export function startLab(options: LabOptions): Promise<Lab> {
-  return isMet('openssh-server') ? startLoopbackLab(options) : startEmbeddedLab(options);
+  if (!isMet('openssh-server')) return startEmbeddedLab(options);
+  // dsh-classic logs in for each command, and the default key exchange is much slower.
+  return startLoopbackLab({ sshdOptions: ['KexAlgorithms curve25519-sha256'], ...options });
 }
