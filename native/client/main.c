@@ -70,9 +70,9 @@ static void run(const struct options *options, const char *job, struct outcome *
 {
 	static struct request request;
 	static struct relay relay;
-	struct standard standard;
-	struct terminal terminal;
-	struct signals signals;
+	static struct standard standard;
+	static struct terminal terminal;
+	static struct signals signals;
 	standard_examine(&standard, options);
 	/* No file that is opened later may get the number of a closed standard descriptor. */
 	if (!fill_standard_descriptors()) {
