@@ -1,3 +1,4 @@
+import { mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { createDshd } from '../../src/agent/dshd.ts';
@@ -6,7 +7,7 @@ import { createTemporaryFolder } from '../support/temporary-folder.ts';
 import { startDaemon } from './scene/daemon.ts';
 
 test('closes its connection to a daemon that another has replaced, though that has ended', async () => {
-  const folder = createTemporaryFolder();
+  const folder = createPrivateFolder();
   const paths = [join(folder, 'own'), join(folder, 'system')] as const;
   const dshd = createDshd({}, paths);
   const ask = () =>
@@ -23,7 +24,7 @@ test('closes its connection to a daemon that another has replaced, though that h
 });
 
 test('tells the start and the end of a short command in one message', async () => {
-  const path = join(createTemporaryFolder(), 'dshd');
+  const path = join(createPrivateFolder(), 'dshd');
   const daemon = await startDaemon(path, ['h1']);
   const dshd = createDshd({}, [path]);
   const wishes = { only: [], exclude: [], cpus: 1, memoryBytes: 0 };
@@ -36,3 +37,8 @@ test('tells the start and the end of a short command in one message', async () =
   dshd.close();
   await daemon.close();
 });
+
+/** The agent trusts a socket only in a directory of mode 0700. */
+function createPrivateFolder(): string {
+  return mkdtempSync(join(createTemporaryFolder(), 'private-'));
+}

@@ -8,7 +8,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type Frame, frameTypes, PROTOCOL_VERSION } from '../../src/core/wire/frame.ts';
 import { encodeFrame } from '../../src/core/wire/frame-codec.ts';
 import { createTemporaryFolder } from '../support/temporary-folder.ts';
-import { makeNative } from './program.ts';
+import { makeUsual } from './program.ts';
 
 /** Others each time. */
 const RUNS = 100;
@@ -56,7 +56,7 @@ const speech = fc
 describe('the native client', () => {
   const folder = createTemporaryFolder();
   const socketPath = join(folder, 'agent.sock');
-  const client = makeNative('sanitized', 'san/dsh');
+  const client = makeUsual('dsh');
   let server: Server;
   let words: Buffer;
   // What is left of the agent's connections: the client may come again if it was not greeted.

@@ -7,20 +7,22 @@ import { type BadNode, readRequest, startBadNode } from '../support/bad-node.ts'
 import { fields, names, opcodes } from '../support/fuse.ts';
 import { describeWith } from '../support/lab-requirements.ts';
 import { createTemporaryFolder } from '../support/temporary-folder.ts';
-import { makeNative } from './program.ts';
+import { makeUsual } from './program.ts';
 
 const { ESTALE } = constants.errno;
-const program = makeNative('sanitized', 'san/dsh-files');
+const program = makeUsual('dsh-files');
 
-/** `$3` is the home directory. The process namespace ends each bindfs together with the server. */
-const words = `exec unshare --mount --pid --fork --kill-child --mount-proc sh -c '
+/** `$3` is the home directory. Each bindfs is killed when its parent, which becomes the server, exits. */
+const words = `exec unshare --mount sh -c '
   cd "$3" && mkdir source && echo content >source/file || exit
   for point in .config/gcloud/vault .ssh/vault work/share; do
-    mkdir $point && bindfs source $point || exit
+    mkdir $point
+    setpriv --pdeathsig KILL bindfs -f source $point >/dev/null &
+    until mountpoint -q $point; do kill -0 $! || exit; sleep 0.05; done
   done
   cd /; exec "$@"' sh`;
 
-describeWith(['root', 'namespaces', 'bindfs'], 'a hostile node', () => {
+describeWith(['root', 'fuse', 'bindfs'], 'a hostile node', () => {
   const folder = createTemporaryFolder();
   let bad: BadNode;
 
@@ -28,7 +30,7 @@ describeWith(['root', 'namespaces', 'bindfs'], 'a hostile node', () => {
     bad = await startBadNode(program, folder, { words });
   });
   afterEach(async () => {
-    bad.node.send(Buffer.alloc(8, 0xff));
+    bad.node.close();
     await bad.node.ended;
   });
 

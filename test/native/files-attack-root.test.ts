@@ -18,7 +18,7 @@ import { type BadNode, hashOf, readRequest, ROOT, startBadNode } from '../suppor
 import { fields, names, opcodes, readListing } from '../support/fuse.ts';
 import { needs } from '../support/lab-requirements.ts';
 import { createTemporaryFolder } from '../support/temporary-folder.ts';
-import { makeNative } from './program.ts';
+import { makeUsual } from './program.ts';
 
 const { EACCES, EROFS, EXDEV } = constants.errno;
 const folder = createTemporaryFolder();
@@ -31,7 +31,7 @@ const words = `exec unshare -m sh -c '
   mkdir -p "$3/jail/proc" && mount -t proc proc "$3/jail/proc" && exec "$@"' sh`;
 // The checkout may be in one of the hidden directories.
 const program = join(folder, 'dsh-files');
-copyFileSync(makeNative('sanitized', 'san/dsh-files'), program);
+copyFileSync(makeUsual('dsh-files'), program);
 const asRoot = needs('root', 'privileged-namespaces');
 let bad: BadNode;
 

@@ -16,10 +16,10 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { type BadNode, hashOf, readRequest, ROOT, startBadNode } from '../support/bad-node.ts';
 import { fields, names, newsCodes, opcodes, readListing } from '../support/fuse.ts';
 import { createTemporaryFolder } from '../support/temporary-folder.ts';
-import { makeNative } from './program.ts';
+import { makeNative, makeUsual } from './program.ts';
 
 const { ENOENT, EACCES, EBUSY, EINVAL, ESTALE, EPERM, ELOOP } = constants.errno;
-const program = makeNative('sanitized', 'san/dsh-files');
+const program = makeUsual('dsh-files');
 const folder = createTemporaryFolder();
 let bad: BadNode;
 

@@ -11,12 +11,12 @@ import type { KeptFile } from '../support/kept-files.ts';
 import * as kernels from '../support/node-kernel.ts';
 import { testSeed } from '../support/seed.ts';
 import { createTemporaryFolder } from '../support/temporary-folder.ts';
-import { makeNative } from './program.ts';
+import { makeUsual } from './program.ts';
 
 const SEEDS = Number(process.env['DSH_FILES_SEEDS'] ?? 100);
 const ROUNDS = 20;
 const NAMES = ['a', 'b', 'd', 'd/a', 'd/b', 'c', 'e', 'e/a'];
-const program = makeNative('sanitized', 'san/dsh-files');
+const program = makeUsual('dsh-files');
 const folder = createTemporaryFolder();
 const home = join(folder, 'home');
 let kernel: kernels.NodeKernel;

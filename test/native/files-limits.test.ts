@@ -6,9 +6,9 @@ import { afterEach, expect, test } from 'vitest';
 import { type BadNode, startBadNode } from '../support/bad-node.ts';
 import { fields, names, opcodes, readEntry, readListing } from '../support/fuse.ts';
 import { createTemporaryFolder } from '../support/temporary-folder.ts';
-import { makeNative } from './program.ts';
+import { makeUsual } from './program.ts';
 
-const program = makeNative('sanitized', 'san/dsh-files');
+const program = makeUsual('dsh-files');
 const folder = createTemporaryFolder();
 let bad: BadNode;
 

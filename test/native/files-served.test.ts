@@ -8,10 +8,10 @@ import { needs } from '../support/lab-requirements.ts';
 import * as kernels from '../support/node-kernel.ts';
 import { fields, names, opcodes } from '../support/fuse.ts';
 import { createTemporaryFolder } from '../support/temporary-folder.ts';
-import { makeNative } from './program.ts';
+import { makeUsual } from './program.ts';
 
 const MIB = 1_048_576;
-const program = makeNative('sanitized', 'san/dsh-files');
+const program = makeUsual('dsh-files');
 let kernel: kernels.NodeKernel;
 let home: string;
 

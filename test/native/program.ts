@@ -18,7 +18,8 @@ export const nativeProgram: string = process.env.DSH_TEST_NATIVE ?? makeUsual('d
 /** The client, likewise: DSH_TEST_NATIVE_CLIENT. */
 export const nativeClient: string = process.env.DSH_TEST_NATIVE_CLIENT ?? makeUsual('dsh');
 
-function makeUsual(name: string): string {
+/** Builds a program, with sanitizers if `isSanitized`, and returns its path. */
+export function makeUsual(name: string): string {
   return isSanitized ? makeNative('sanitized', `san/${name}`) : makeNative('all', name);
 }
 
