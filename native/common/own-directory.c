@@ -55,7 +55,6 @@ static int open_private(struct own_directory *own, enum own_access access)
 	if (is_known && is_private(&status))
 		return directory;
 	int error = is_known ? EEXIST : errno;
-	own->is_unsafe = is_known;
 	if (is_known)
 		explain_refusal(own, &status);
 	else

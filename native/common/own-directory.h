@@ -24,8 +24,6 @@ struct own_directory {
 	char path[PATH_MAX];
 	/* After a failure: one line for the user. */
 	char problem[2 * PATH_MAX + 128];
-	/* After a failure: the path exists, but is not a private directory. */
-	bool is_unsafe;
 };
 
 /*

@@ -158,7 +158,7 @@ async function startView(
     users: createViewUsers({
       isInUse: async () => /busy/i.test(await server.ask('show unused').catch(() => '')),
       // Files that stay open would keep a file system from being unmounted.
-      onUnused: () => order('release').catch(() => {}),
+      onIdle: (hasBackground) => order(hasBackground ? 'release local' : 'release').catch(() => {}),
     }),
     stop: server.stop,
     losses,

@@ -16,20 +16,20 @@ export interface ViewUsers {
 interface ViewUser {
   /** Records that the command has left processes running. Call it before `end`. */
   keep(): void;
-  /** Unregisters the command. Resolves after `onUnused`, if this was the last user. Idempotent. */
+  /** Unregisters the command. Resolves after `onIdle`, if this was the last one. Idempotent. */
   end(): Promise<void>;
 }
 
 interface ViewUsersOptions {
   /** Asks the node whether any process uses the view. Never rejects. */
   isInUse(): Promise<boolean>;
-  /** Called whenever the last user is done. Never rejects. */
-  onUnused(): Promise<void>;
+  /** Called when the last command ends, and again when the last background process does. Never rejects. */
+  onIdle(hasBackgroundProcesses: boolean): Promise<void>;
 }
 
 const POLL_INTERVAL_MS = 1000;
 
-export function createViewUsers({ isInUse, onUnused }: ViewUsersOptions): ViewUsers {
+export function createViewUsers({ isInUse, onIdle }: ViewUsersOptions): ViewUsers {
   let commandCount = 0;
   let deferred: (() => void)[] = [];
   let polling: Promise<void> | undefined;
@@ -46,7 +46,7 @@ export function createViewUsers({ isInUse, onUnused }: ViewUsersOptions): ViewUs
       await sleep(POLL_INTERVAL_MS);
     }
     polling = undefined;
-    if (commandCount === 0) await onUnused();
+    if (commandCount === 0) await onIdle(false);
   }
 
   function whenUnused(): Promise<void> {
@@ -69,10 +69,8 @@ export function createViewUsers({ isInUse, onUnused }: ViewUsersOptions): ViewUs
         if (isKept) {
           deferred.push(leave);
           void whenUnused();
-          return;
-        }
-        leave();
-        if (commandCount === 0 && !polling) await onUnused();
+        } else leave();
+        if (commandCount === 0) await onIdle(polling !== undefined);
       },
     };
   }

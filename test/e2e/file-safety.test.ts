@@ -62,6 +62,18 @@ END
     prints: "b'x'\n",
   },
   {
+    title: 'fsync through another descriptor reports a lost write',
+    script: `$on python3 - 2>/dev/null <<'END'
+import os
+is_told = os.write(os.open('small/f', os.O_CREAT | os.O_WRONLY), bytes(100000)) < 100000
+try: os.fsync(os.open('small/f', os.O_RDONLY))
+except OSError: is_told = True
+print(is_told)
+END
+      :`,
+    prints: 'True\n',
+  },
+  {
     title: 'a listing returns each entry once, while entries go and others list the directory',
     script: `mkdir q; (cd q; touch $(seq 1500)); $on python3 - <<'END'
 import os
@@ -83,6 +95,21 @@ for name in order[:-254]: os.unlink('q/' + name)
 os.listdir('q')
 print(set(order[-254:]) <= seen | {entry.name for entry in reader})
 END`,
+    prints: 'True\n',
+  },
+  {
+    title: 'the same holds in a read-only system directory',
+    script: `mkdir q; export top=$PWD; (cd q; touch $(seq 1500)); cd; rm -f reading removed
+      $on python3 - <<'END' &
+import os, time
+q = os.environ['top'] + '/q'
+order = os.listdir(q); reader = os.scandir(q); seen = {next(reader).name}; os.mknod('reading')
+while not os.path.exists('removed'): time.sleep(0.1)
+os.listdir(q); os.listdir(q)
+print(set(order[-254:]) <= seen | {entry.name for entry in reader})
+END
+      until [ -e reading ]; do sleep 0.1; done
+      (cd $top/q; rm $(ls -U | head -n -254)); $on touch removed; wait`,
     prints: 'True\n',
   },
   {
@@ -157,7 +184,8 @@ describeWith(['namespaces', 'iproute2', 'openssh-server', 'debian-root'], 'remot
       await awaitNoView();
       // A second agent, started later and as idle, shows when the first one would have exited.
       const script = `export DSH_AGENT_IDLE=0
-        $on setsid -f sh -c 'until [ -e stop ]; do sleep 0.1; done; echo alive >result' >/dev/null 2>&1
+        echo '${daemonSource}' | gcc -pthread -x c -o dsh-filesync -
+        $on setsid -f ./dsh-filesync >/dev/null 2>&1
         for i in 1 2; do
           socket=$(mktemp -d)/agent; DSH_AGENT=$socket $on true; while [ -e $socket ]; do sleep 0.1; done
         done
@@ -200,6 +228,14 @@ describeWith(['namespaces', 'iproute2', 'openssh-server', 'debian-root'], 'remot
     });
   });
 
+  test('directories that another user plants on the node are not used, and lock nobody out', async () => {
+    const planted = '/tmp/dsh-$(id -u ben) /var/tmp/dsh-$(id -u ben)';
+    await prepare('h2', `install -d -o anna -m 777 ${planted}`);
+    const script = 'echo text >f; dsh -H h2 sh -c "cat f; touch /tmp/dsh-$UID/x 2>/dev/null"';
+    expect(await hosts.run('h1', script, { user: 'ben' })).toMatchObject({ stdout: 'text\n' });
+    expect(await prepare('h2', `find ${planted} -mindepth 1`)).toBe('');
+  });
+
   test('more directories than can be cached disturb no running command', async () => {
     await prepare('h1', 'install -d /opt/many; mount -t tmpfs -o nr_inodes=0 none /opt/many');
     const script = `cd /opt/many; mkdir -p bystander/in tree
@@ -218,6 +254,13 @@ describeWith(['namespaces', 'iproute2', 'openssh-server', 'debian-root'], 'remot
 function findProcesses(pattern: string): string {
   return `grep -lszP '${pattern}' /proc/[0-9]*/cmdline | cut -d/ -f3`;
 }
+
+/** Hard to find: its main thread exits, and its name begins like one of dsh's own. */
+const daemonSource = String.raw`#include <pthread.h>
+#include <stdio.h>
+#include <unistd.h>
+void *work(void *_) { while (access("stop", F_OK)) usleep(100000); fputs("alive\n", fopen("result", "w")); return 0; }
+int main(void) { pthread_t thread; pthread_create(&thread, 0, work, 0); pthread_exit(0); }`;
 
 const findServers = findProcesses('^serve$');
 const stopAgent = `kill $(${findProcesses('/agent[.]cjs$')}) 2>/dev/null`;

@@ -63,8 +63,6 @@ describeWith(['root'], 'a per-user directory', () => {
       ['dshctl up --dry-run', temporary],
       ['dshctl down', temporary],
       ['dsh true', temporary],
-      [`dshexec --files ${victim} ${victim}`, temporary],
-      [`dshexec --files ${victim} ${victim}`, persistent],
       ['dsh --detach true', persistent],
       ['dshctl repeat --failed', persistent],
       ['dshctl output d1', persistent],

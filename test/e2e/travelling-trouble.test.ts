@@ -23,6 +23,13 @@ describeWith(travellingNeeds, 'files travel', () => {
     expect(await read(line)).toBe('below\nabove\nabove\nbelow\nbelow\n');
   });
 
+  test('a daemon on the node does not keep a disk from being unmounted', async () => {
+    const line = `dsh -H h2 setsid -f sh -c 'until [ -e stop ]; do sleep 0.1; done; rm stop' >/dev/null 2>&1
+      mkdir usb; mount -t tmpfs none usb; echo data >usb/f; dsh -H h2 cat usb/f; umount usb
+      touch stop; while [ -e stop ]; do sleep 0.1; done`;
+    expect(await read(line)).toBe('data\n');
+  });
+
   test.each([
     ['the files’ side here', 'pkill -f "dsh-files serve"'],
     ['the files’ side there', 'pkill -9 -f "dsh-files moun[t]"'],

@@ -46,6 +46,25 @@ test('more files are written at a time than may be open', async () => {
   }
 });
 
+test('a file that is being written survives evictions and a local rename', async () => {
+  bad = await startBadNode(program, folder, { words: 'ulimit -n 64; exec' });
+  for (let i = 0; i < 300; i += 1) fs.mkdirSync(join(bad.home, `work/${i}`));
+  const work = await bad.find(join(bad.home, 'work'));
+  const file = await bad.lookUp(work, 'file');
+  const write = (offset: bigint, text: string): bigint =>
+    bad.node.tell(
+      opcodes.write,
+      file,
+      Buffer.concat([fields(7n, offset, 4, 0, 0n, 0, 0), Buffer.from(text)]),
+    );
+  write(0n, 'one ');
+  await bad.node.ask(opcodes.listWithAttributes, work, listRequest(0n, 65_536));
+  fs.renameSync(join(bad.home, 'work/file'), join(bad.home, 'rotated'));
+  write(4n, 'two ');
+  expect(await bad.errorOf(opcodes.flush, file, fields(7n, 0n, 0n))).toBe(0);
+  expect(fs.readFileSync(join(bad.home, 'rotated'), 'utf8')).toBe('one two ');
+});
+
 const step = fc.oneof(
   fc.record({ read: fc.nat(2) }),
   fc.record({ toggle: fc.uniqueArray(fc.nat(59), { maxLength: 20 }) }),

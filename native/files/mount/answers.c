@@ -80,7 +80,9 @@ static void open_file(struct node *node, const struct fuse_in_header *head)
 
 static void open_directory(struct node *node, const struct fuse_in_header *head)
 {
-	struct fuse_open_out opened = handles_open_directory(&node->handles, head->nodeid);
+	/* Each of the two mounts has its own cache. */
+	uint64_t directory = head->nodeid | (head->unique & OF_SYSTEM);
+	struct fuse_open_out opened = handles_open_directory(&node->handles, directory);
 	answer_kernel(node, head, 0, &opened, sizeof opened);
 }
 
@@ -149,7 +151,6 @@ static bool answer_system(struct node *node, const struct fuse_in_header *head)
 {
 	switch (head->opcode) {
 	case FUSE_OPEN:
-	case FUSE_OPENDIR:
 	case FUSE_FLUSH:
 		/* The kernel never asks again, nor does it tell of the last close. */
 		answer_kernel(node, head, ENOSYS, "", 0);

@@ -75,12 +75,12 @@ bool handles_release(struct handles *handles, uint64_t id)
  * latter can miss entries, or reach the end early (fuse_readdir_cached in Linux). So only one open handle of a
  * directory uses that cache, and concurrent readers ask the caller's machine.
  */
-struct fuse_open_out handles_open_directory(struct handles *handles, uint64_t nodeid)
+struct fuse_open_out handles_open_directory(struct handles *handles, uint64_t directory)
 {
-	if (map_get(&handles->cached_directories, nodeid) != NULL)
+	if (map_get(&handles->cached_directories, directory) != NULL)
 		return (struct fuse_open_out){.open_flags = FOPEN_KEEP_CACHE};
-	map_put(&handles->cached_directories, nodeid, handles);
-	return (struct fuse_open_out){.fh = nodeid, .open_flags = FOPEN_KEEP_CACHE | FOPEN_CACHE_DIR};
+	map_put(&handles->cached_directories, directory, handles);
+	return (struct fuse_open_out){.fh = directory, .open_flags = FOPEN_KEEP_CACHE | FOPEN_CACHE_DIR};
 }
 
 void handles_release_directory(struct handles *handles, uint64_t id)

@@ -166,7 +166,8 @@ int mount_files(uid_t user, gid_t group)
 	/* A core dump would go into the view, which only this process serves. */
 	setrlimit(RLIMIT_CORE, &(struct rlimit){0});
 	node.proc = open("/proc", O_PATH | O_DIRECTORY | O_CLOEXEC);
-	if (!store_open(&node.store) || view_open(&node, user, group) < 0)
+	store_open(&node.store);
+	if (view_open(&node, user, group) < 0)
 		return 1;
 	struct greeting greeting = {FILES_VERSION, (uint32_t)getpid(), node.knows_everybody};
 	if (!watchdog_start(&node) || pipe2(events, O_CLOEXEC) < 0 || !notifier_start(&node.names, &node, events[1]) ||

@@ -80,7 +80,7 @@ struct handles {
 	/* Of struct handle: by its number, and by the number of its pending FLUSH. */
 	struct map by_id;
 	struct map by_flush;
-	/* By nodeid: directories of which an open handle uses the kernel's cached listing. */
+	/* By nodeid and mount: directories of which an open handle uses the kernel's cached listing. */
 	struct map cached_directories;
 };
 
@@ -149,7 +149,7 @@ void handles_note_answer(struct handles *handles, const struct fuse_out_header *
 /* Forgets the handle. Returns true if the caller's machine may still have locks or a write error for it. */
 bool handles_release(struct handles *handles, uint64_t id);
 /* Returns the answer to OPENDIR. Pass its `fh` to handles_release_directory. */
-struct fuse_open_out handles_open_directory(struct handles *handles, uint64_t nodeid);
+struct fuse_open_out handles_open_directory(struct handles *handles, uint64_t directory);
 void handles_release_directory(struct handles *handles, uint64_t id);
 
 /* notifier.c: returns false and errno if the thread cannot start. */

@@ -10,7 +10,6 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "complain.h"
 #include "memory.h"
 #include "own-directory.h"
 
@@ -32,18 +31,13 @@ struct pending {
 	char path[];
 };
 
-bool store_open(struct store *store)
+void store_open(struct store *store)
 {
 	struct own_directory own;
 	store->root = open("/", O_PATH | O_DIRECTORY | O_CLOEXEC);
-	/* A node whose disk is full or read-only works without a cache. */
+	/* The node works without a cache if its disk is full, or if another user has taken that name. */
 	store->directory = open_own_directory(&own, OWN_PERSISTENT, "files", OWN_CREATE);
-	if (store->directory < 0 && own.is_unsafe) {
-		complain("%s", own.problem);
-		return false;
-	}
 	store_open_room(store);
-	return true;
 }
 
 static const char *name_of(const char *path, char name[NAME_BYTES])

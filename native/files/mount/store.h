@@ -33,8 +33,8 @@ struct store {
 	void *given;
 };
 
-/* Call it before the view hides this node's own files. Returns false after printing why the cache is unsafe. */
-bool store_open(struct store *store);
+/* Call it before the view hides this node's own files. */
+void store_open(struct store *store);
 /* The request is passed on. Returns how many bytes go with it: those of the hash, or none. */
 size_t store_guess(struct store *store, const struct fuse_in_header *head, uint8_t hash[HASH_BYTES]);
 /* An answer has come, or MESSAGE_PREFETCHED. */

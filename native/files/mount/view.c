@@ -20,6 +20,7 @@
 #include <unistd.h>
 
 #include "complain.h"
+#include "descriptors.h"
 #include "node.h"
 #include "own-directory.h"
 #include "system-directories.h"
@@ -32,6 +33,8 @@ static const char building_site[] = "/tmp";
 
 /* The user's number outside of the view. */
 static uid_t user_of_node;
+/* False if another user has taken its name. That must not lock this user out, so the view goes without it. */
+static bool has_own_directory;
 
 static const unsigned long caller_flags = MS_NOSUID | MS_NODEV | MS_NOATIME;
 static const unsigned long system_flags = MS_NOSUID | MS_NODEV | MS_NOATIME | MS_RDONLY;
@@ -70,11 +73,8 @@ int view_open(struct node *node, uid_t user, gid_t group)
 	user_of_node = getuid();
 	/* For show_own_directory. Inside the user namespace, owners are no longer reliable. */
 	int checked = open_own_directory(&own, OWN_TEMPORARY, NULL, OWN_CREATE);
-	if (checked < 0) {
-		complain("%s", own.problem);
-		return -1;
-	}
-	close(checked);
+	has_own_directory = checked >= 0;
+	close_descriptor(&checked);
 	if (!enter_namespaces(node, user, group)) {
 		complain("%s: users may not make namespaces (%s); see NODE REQUIREMENTS in man dsh",
 		         refusal, strerror(errno));
@@ -135,7 +135,7 @@ int view_enter(void)
 	int error = is_entered ? 0 : errno;
 	for (size_t i = 0; i < sizeof places / sizeof places[0] && error == 0; i += 1)
 		error = show("node", places[i]);
-	if (error == 0)
+	if (error == 0 && has_own_directory)
 		error = show_own_directory();
 	show_drivers();
 	/* The cache of names there would answer with this node's users. */

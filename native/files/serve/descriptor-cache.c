@@ -31,18 +31,26 @@ static bool is_over_budget(const struct server *server)
 
 static void evict(struct server *server, struct file *file)
 {
-	known_unlist(&server->known, file);
+	move_to_list(file, NULL);
 	close_writer(server, file);
 	/* Nothing else leads to a file without a name. It is closed when the node forgets it. */
 	if (file->names != NULL)
 		known_close(&server->known, &file->descriptor);
 }
 
+/* Files that are being written go last: after a local rename, such as of a log, they could not be opened again. */
 void make_room(struct server *server)
 {
 	struct known *known = &server->known;
-	while (known->listed_count > RECENT_FILES && is_over_budget(server))
-		evict(server, known->least_recent);
+	while (known->open_files.count > RECENT_FILES && is_over_budget(server)) {
+		struct file *file = known->open_files.least_recent;
+		if (file->writer >= 0)
+			move_to_list(file, &known->spared_files);
+		else
+			evict(server, file);
+	}
+	while (known->spared_files.count > 0 && is_over_budget(server))
+		evict(server, known->spared_files.least_recent);
 }
 
 static bool is_on(const struct file *file, const struct statx *other)
@@ -55,9 +63,10 @@ static bool is_on(const struct file *file, const struct statx *other)
 void release_mounts(struct server *server)
 {
 	const struct file *root = known_file(&server->known, FUSE_ROOT_ID);
-	for (struct file *file = server->known.least_recent, *next; root != NULL && file != NULL; file = next) {
+	struct file *file = root == NULL ? NULL : server->known.open_files.least_recent;
+	for (struct file *next; file != NULL; file = next) {
 		next = file->more_recent;
-		if (!is_on(file, &root->cached) && !is_on(file, &server->home))
+		if (file->writer < 0 && !is_on(file, &root->cached) && !is_on(file, &server->home))
 			evict(server, file);
 	}
 }

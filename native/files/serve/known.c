@@ -83,7 +83,7 @@ static void free_file(struct known *known, struct file *file)
 		map_put(&known->watches, (uint64_t)file->watch, NULL);
 		inotify_rm_watch(known->notices, file->watch);
 	}
-	known_unlist(known, file);
+	move_to_list(file, NULL);
 	known_close(known, &file->descriptor);
 	known_close(known, &file->writer);
 	snapshot_free(&file->listing);
@@ -114,23 +114,22 @@ int known_close(struct known *known, int *field)
 	return close(descriptor);
 }
 
-void known_touch(struct known *known, struct file *file)
+void move_to_list(struct file *file, struct file_list *list)
 {
-	known_unlist(known, file);
-	file->less_recent = known->most_recent;
-	*(known->most_recent == NULL ? &known->least_recent : &known->most_recent->more_recent) = file;
-	known->most_recent = file;
-	known->listed_count += 1;
-}
-
-void known_unlist(struct known *known, struct file *file)
-{
-	if (file->less_recent == NULL && known->least_recent != file)
+	struct file_list *old = file->list;
+	if (old != NULL) {
+		*(file->less_recent == NULL ? &old->least_recent : &file->less_recent->more_recent) = file->more_recent;
+		*(file->more_recent == NULL ? &old->most_recent : &file->more_recent->less_recent) = file->less_recent;
+		old->count -= 1;
+	}
+	file->list = list;
+	if (list == NULL)
 		return;
-	*(file->less_recent == NULL ? &known->least_recent : &file->less_recent->more_recent) = file->more_recent;
-	*(file->more_recent == NULL ? &known->most_recent : &file->more_recent->less_recent) = file->less_recent;
-	file->less_recent = file->more_recent = NULL;
-	known->listed_count -= 1;
+	file->less_recent = list->most_recent;
+	file->more_recent = NULL;
+	*(list->most_recent == NULL ? &list->least_recent : &list->most_recent->more_recent) = file;
+	list->most_recent = file;
+	list->count += 1;
 }
 
 static uint64_t hash_of(const struct file *directory, const char *name)

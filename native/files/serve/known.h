@@ -42,7 +42,8 @@ struct file {
 	bool is_cached;
 	/* Other files with the same inode number, on other file systems. */
 	struct file *same_inode;
-	/* Neighbours in the list of open files (struct known). */
+	/* The list of open files that it is in, or NULL; and its neighbours there. */
+	struct file_list *list;
 	struct file *less_recent;
 	struct file *more_recent;
 	/* O_PATH. -1: not open. */
@@ -57,6 +58,9 @@ struct file {
 	uint64_t own_turn;
 	/* When this side has closed it last after writing. */
 	uint64_t closed_turn;
+	/* How many of the node's open handles have lost a write to it, and the last such error. */
+	unsigned failed_handle_count;
+	int write_error;
 	/* The node has made it. */
 	bool is_made;
 	/* It is `.ssh`, or below that: nothing may be changed, and of `.ssh` not all is shown (shown.c). */
@@ -72,6 +76,13 @@ struct file {
 	struct snapshot listing;
 };
 
+/* Sorted by last use. */
+struct file_list {
+	struct file *least_recent;
+	struct file *most_recent;
+	size_t count;
+};
+
 struct known {
 	/* By nodeid, by inode number and by watch. */
 	struct map files;
@@ -81,10 +92,9 @@ struct known {
 	struct map entries;
 	size_t entry_count;
 	uint64_t last_nodeid;
-	/* Files that may be closed to free descriptors, by last use. */
-	struct file *least_recent;
-	struct file *most_recent;
-	size_t listed_count;
+	/* Files that may be closed to free descriptors; and those that were spared, because they are being written. */
+	struct file_list open_files;
+	struct file_list spared_files;
 	/* How many `descriptor` and `writer` fields are open. */
 	size_t descriptor_count;
 	/* Of inotify(7). */
@@ -106,10 +116,8 @@ void known_forget(struct known *known, struct file *file, uint64_t nlookup);
 void known_keep(struct known *known, int *field, int descriptor);
 /* Closes such a field, if it is open. Returns the result of close(2). */
 int known_close(struct known *known, int *field);
-/* Moves the file to the most recent end of the list of open files. */
-void known_touch(struct known *known, struct file *file);
-/* Removes the file from that list, if it is there. */
-void known_unlist(struct known *known, struct file *file);
+/* Moves the file to the most recent end of `list`. NULL only removes it from its current list. */
+void move_to_list(struct file *file, struct file_list *list);
 
 struct entry *known_entry(const struct known *known, const struct file *directory, const char *name);
 /* The name means this file now; NULL: there is none. */

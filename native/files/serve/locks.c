@@ -168,7 +168,7 @@ int do_release(struct server *server, struct request *request)
 	const struct fuse_release_in *in = request->in;
 	drop_locks(server, request->file->nodeid, in->lock_owner);
 	drop_locks_by(&server->locks, in->fh);
-	clear_write_error(server, in->fh);
+	clear_write_error(server, request->file, in->fh);
 	return 0;
 }
 

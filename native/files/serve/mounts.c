@@ -195,7 +195,11 @@ static void become_child(struct server *server, const struct mount *mount, int s
 	/* The node may have moved the mount point, and put a symbolic link to a protected directory in its place. */
 	char path[PATH_MAX];
 	struct file *root = open_root(server, mount->path) ? known_file(&server->known, root_of(mount)) : NULL;
-	if (root != NULL && (!path_of(root, path) || strcmp(path, mount->path) != 0))
+	if (root == NULL)
+		return;
+	/* Its result is no help: some file systems report no links for their root. */
+	path_of(root, path);
+	if (strcmp(path, mount->path) != 0)
 		known_forget(&server->known, root, root->nlookup);
 }
 

@@ -85,7 +85,7 @@ static int open_by_names(const struct file *file)
 int open_known(struct server *server, struct file *file)
 {
 	struct statx status;
-	known_touch(&server->known, file);
+	move_to_list(file, &server->known.open_files);
 	if (file->descriptor >= 0)
 		return 0;
 	make_room(server);

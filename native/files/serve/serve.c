@@ -11,7 +11,8 @@
  *   NUMBER leave PATH            it has ended
  *   NUMBER settle                the answer comes when the node knows of all changes here until now
  *   NUMBER show unused           fails with EBUSY while a process on the node uses the view
- *   NUMBER release               no command uses the files now: file systems may be unmounted
+ *   NUMBER release               no process uses the files now: file systems may be unmounted
+ *   NUMBER release local         only background processes use them: the same, except for network file systems
  *
  * The answer is the number, and what went wrong, if anything did. The first line is 0 and the process
  * at the node whose view of the files commands can join; it comes when that view is ready. Later lines with 0 report a loss.
@@ -114,9 +115,10 @@ static void on_order(struct session *session, char *line)
 	note_order(server, order + 1);
 	if (strcmp(order, " settle") == 0) {
 		settle(session, number);
-	} else if (strcmp(order, " release") == 0) {
+	} else if (strncmp(order, " release", 8) == 0) {
 		release_mounts(server);
-		mounts_release(server, server->home_path);
+		if (strcmp(order, " release") == 0)
+			mounts_release(server, server->home_path);
 		reply(number, "");
 	} else if (strncmp(order, " own ", 5) == 0) {
 		own(server, number, order + 5);

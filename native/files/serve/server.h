@@ -154,12 +154,12 @@ int read_status(int directory, const char *name, struct statx *status);
 int raise_descriptor_limit(void);
 /* Closes the least recently used files until a request has enough descriptors. */
 void make_room(struct server *server);
-/* Closes files, so that their file systems can be unmounted, except for those of the root and the home directory. */
+/* Closes files that nobody writes, so that their file systems can be unmounted, except for those of / and the home. */
 void release_mounts(struct server *server);
 
 /* write-errors.c: the first error of a write through the node's handle, or 0. */
 int write_error_of(const struct server *server, uint64_t handle);
-void clear_write_error(struct server *server, uint64_t handle);
+void clear_write_error(struct server *server, struct file *file, uint64_t handle);
 void record_write_error(struct server *server, struct file *file, uint64_t handle, int error);
 /* Closes the file's writer, if it is open. An error goes to the handle that wrote last. */
 void close_writer(struct server *server, struct file *file);

@@ -34,9 +34,9 @@ int do_sync(struct server *server, struct request *request)
 	if (!S_ISREG(file->cached.stx_mode))
 		return 0;
 	switch_writer(server, file, in->fh);
-	int error = write_error_of(server, in->fh);
-	if (error != 0)
-		return error;
+	/* It vouches for the whole file, whichever handle wrote it. */
+	if (file->failed_handle_count > 0)
+		return file->write_error;
 	int descriptor = file->writer >= 0 ? fcntl(file->writer, F_DUPFD_CLOEXEC, 0) : open_contents(server, file, O_RDONLY);
 	if (descriptor < 0)
 		return errno;

@@ -1,6 +1,7 @@
 /*
  * Write errors. The node acknowledges a write before it reaches the caller's disk, so an error can only be reported
- * later. It sticks to the handle that wrote: every close and fsync of that handle fails until the node releases it.
+ * later. It sticks to the handle that wrote: until the node releases that handle, each close of it fails, and so does
+ * each fsync of the file.
  */
 #include <ctype.h>
 #include <errno.h>
@@ -17,8 +18,10 @@ int write_error_of(const struct server *server, uint64_t handle)
 	return (int)(intptr_t)map_get(&server->write_errors, handle);
 }
 
-void clear_write_error(struct server *server, uint64_t handle)
+void clear_write_error(struct server *server, struct file *file, uint64_t handle)
 {
+	if (write_error_of(server, handle) != 0 && file->failed_handle_count > 0)
+		file->failed_handle_count -= 1;
 	map_put(&server->write_errors, handle, NULL);
 }
 
@@ -43,6 +46,8 @@ void record_write_error(struct server *server, struct file *file, uint64_t handl
 	if (write_error_of(server, handle) != 0)
 		return;
 	map_put(&server->write_errors, handle, (void *)(intptr_t)error);
+	file->failed_handle_count += 1;
+	file->write_error = error;
 	report_loss(file, error);
 }
 
