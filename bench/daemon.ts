@@ -83,7 +83,7 @@ async function measureCpu(lab: Lab, spanMs: number): Promise<readonly number[]> 
 /** Milliseconds from a request to its answer: the daemon asks four nodes over UDP, and one reserves. */
 async function timeDecisions(lab: Lab, count: number): Promise<readonly number[]> {
   const { socket } = lab.host('h1');
-  const link = await connectDaemon([socket]);
+  const link = await connectDaemon([socket], { DSH_SOCKET: socket });
   if (!link) throw new Error(`no dshd answers at ${socket}`);
   const taken: number[] = [];
   while (taken.length < count) {

@@ -105,7 +105,7 @@ interface Load {
 function startLoad(lab: Lab): Load {
   const timers = new Set<NodeJS.Timeout>();
   const { socket } = lab.host('h1');
-  let link: Promise<DaemonLink | undefined> = connectDaemon([socket]);
+  let link: Promise<DaemonLink | undefined> = connectDaemon([socket], { DSH_SOCKET: socket });
   let count = 0;
   let placed = 0;
 
@@ -129,7 +129,7 @@ function startLoad(lab: Lab): Load {
 
   async function reconnect(): Promise<void> {
     const old = await link;
-    link = connectDaemon([socket]);
+    link = connectDaemon([socket], { DSH_SOCKET: socket });
     old?.close();
   }
 

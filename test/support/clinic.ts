@@ -134,7 +134,7 @@ async function isGone(folder: string): Promise<boolean> {
 }
 
 async function stateOf(socket: string, node: string): Promise<NodeViewState | undefined> {
-  const daemon = await connectDaemon([socket]);
+  const daemon = await connectDaemon([socket], { DSH_SOCKET: socket });
   const nodes = await daemon?.nodes();
   daemon?.close();
   return nodes?.find(({ name }) => name === node)?.state;
