@@ -7,7 +7,7 @@ import { run, say } from './run.mjs';
 
 const isCi = Boolean(process.env.DSH_TEST_CI);
 const suites = [
-  ['faults', '--seeds', isCi ? '150' : '1000'],
+  ['faults', '--seeds', isCi ? '50' : '1000'],
   ['faults', '--nodes', '40', '--seeds', isCi ? '1' : '4'],
   ...(isCi ? [] : [['mutations']]),
 ];
@@ -18,7 +18,7 @@ const isPassed = suites.map((words) => {
 if (isCi) {
   const lines = [
     'skipped: too slow for CI; run `npm run test:all`',
-    '  the simulator: 850 of 1,000 small clusters, 3 of 4 large ones, and the planted bugs\n',
+    '  the simulator: 950 of 1,000 small clusters, 3 of 4 large ones, and the planted bugs\n',
   ];
   appendFileSync(process.env.DSH_TEST_SUMMARY ?? '/dev/stderr', lines.join('\n'));
 }

@@ -51,7 +51,16 @@ case $1 in
 esac`;
 
 describeWith(
-  ['openssh-server', 'openssh-client', 'gcc', 'libc6-dev', 'make', 'dpkg-dev', 'source:make-dfsg'],
+  [
+    'full-suite',
+    'openssh-server',
+    'openssh-client',
+    'gcc',
+    'libc6-dev',
+    'make',
+    'dpkg-dev',
+    'source:make-dfsg',
+  ],
   "GNU make's test suite",
   () => {
     let lab: Lab;

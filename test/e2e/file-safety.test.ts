@@ -157,7 +157,10 @@ describeWith(['namespaces', 'iproute2', 'openssh-server', 'debian-root'], 'remot
     return stdout.trim();
   }
 
-  describe.each(['root', 'anna'] as const)('of %s', (user) => {
+  describe('of an ordinary user', () => testAs('anna'));
+  describeWith(['full-suite'], 'of root', () => testAs('root'));
+
+  function testAs(user: 'root' | 'anna'): void {
     async function run(script: string, on = 'dsh -H h2'): Promise<string> {
       const directory = await prepare(
         'h1',
@@ -226,7 +229,7 @@ describeWith(['namespaces', 'iproute2', 'openssh-server', 'debian-root'], 'remot
         }
       });
     });
-  });
+  }
 
   test('directories that another user plants on the node are not used, and lock nobody out', async () => {
     const planted = '/tmp/dsh-$(id -u ben) /var/tmp/dsh-$(id -u ben)';

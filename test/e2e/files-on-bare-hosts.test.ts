@@ -9,7 +9,15 @@ import { describeWith } from '../support/lab-requirements.ts';
 const ROUNDS = Number(process.env['DSH_FILES_ROUNDS'] ?? 1);
 
 describeWith(
-  ['namespaces', 'iproute2', 'openssh-server', 'debian-root', 'dpkg-dev', 'source:lua5.4'],
+  [
+    'full-suite',
+    'namespaces',
+    'iproute2',
+    'openssh-server',
+    'debian-root',
+    'dpkg-dev',
+    'source:lua5.4',
+  ],
   'files travel to hosts that share nothing',
   () => {
     const user = 'anna';

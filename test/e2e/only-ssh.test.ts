@@ -9,7 +9,7 @@ import { writeIdleGpus } from '../support/scripted-gpus.ts';
 
 const needs = ['namespaces', 'iproute2', 'openssh-server', 'debian-root', 'nftables'] as const;
 
-describeWith([...needs], 'where only ssh passes,', () => {
+describeWith(['full-suite', ...needs], 'where only ssh passes,', () => {
   let fresh: FreshHosts;
   beforeAll(async () => {
     fresh = await startFreshHosts(['h1', 'h2', 'h3']);

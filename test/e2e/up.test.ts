@@ -248,7 +248,7 @@ describeWith([...requirements], 'dshctl up, by root', () => {
   });
 });
 
-describeWith([...requirements], 'dshctl up, in a home that machines share', () => {
+describeWith(['full-suite', ...requirements], 'dshctl up, in a home that machines share', () => {
   let fresh: FreshHosts;
   beforeAll(async () => {
     fresh = await startFreshHosts(['h1', 'h2', 'h3']);

@@ -30,7 +30,7 @@ const makefiles: Readonly<Record<string, readonly [rules: string, call?: string]
   ],
 };
 
-describeWith([...travellingNeeds, 'make'], 'dsh-make', () => {
+describeWith(['full-suite', ...travellingNeeds, 'make'], 'dsh-make', () => {
   const { lab, read, run } = prepareTravelling();
 
   test.each(Object.entries(makefiles))('does as make: %s', async (_, [rules, call = '$MAKE']) => {

@@ -17,7 +17,7 @@ const own = `{ set -e; echo ben >/tmp/of-ben; echo ben >/var/tmp/of-ben; chown b
 const listOwn = `ps -eo user,args --no-headers | grep 'sleep infinity$' | sort; cat /var/tmp/of-ben ~anna/.local/lib/dsh-data/file`;
 
 describeWith(
-  ['namespaces', 'iproute2', 'openssh-server', 'debian-root'],
+  ['full-suite', 'namespaces', 'iproute2', 'openssh-server', 'debian-root'],
   'the cluster of a user',
   () => {
     let fresh: FreshHosts;
