@@ -21,6 +21,12 @@ export function findAgents(socketPath: string): number[] {
 /** Ends the agents of a test and returns how many there were: there should be one. */
 export function endAgents(socketPath: string): number {
   const agents = findAgents(socketPath);
-  for (const pid of agents) process.kill(pid, 'SIGTERM');
+  for (const pid of agents) {
+    try {
+      process.kill(pid, 'SIGTERM');
+    } catch {
+      // It has exited since the search.
+    }
+  }
   return agents.length;
 }

@@ -98,34 +98,32 @@ function snapshot(state: DaemonState): Buffer {
   return serialize({ ...plain, counters: 0 });
 }
 
-test(
-  'a million random, changed, cut, lengthened and repeated packets leave a daemon as it is',
-  needs('full-suite'),
-  () => {
-    const random = createRandom(1, 'test');
-    const target = createNode(0);
-    const recorded = recordPackets(target, random);
-    expect(recorded.length).toBeGreaterThan(8);
-    expect(target.ledger.live).toBeGreaterThan(0);
-    target.nextTickMs = Infinity;
-    step(target, { type: 'wakeup' }, NOW_MS, random);
-    target.nextPushMs = undefined;
-    const before = snapshot(target);
-    const refused = target.counters.packetsRefused;
-    let answers = 0;
-    for (let count = 0; count < PACKETS; count += 1) {
-      const bytes = mutate(recorded[count % recorded.length]!, random);
-      const from = nodes[1 + (count % 7 === 0 ? 1 : 0)]!.id;
-      answers += step(target, { type: 'datagram', from, bytes }, NOW_MS, random).length;
-      if (count % PACKETS_PER_ROUND === 0) target.freshness.packets.fill(0);
-    }
-    expect(answers).toBe(0);
-    expect(target.counters.packetsRefused - refused).toBe(PACKETS);
-    expect(target.counters.refused['rate-limited']).toBe(0);
-    expect(snapshot(target).equals(before)).toBe(true);
-  },
-  300_000,
-);
+test('a million random, changed, cut, lengthened and repeated packets leave a daemon as it is', {
+  ...needs('full-suite'),
+  timeout: 300_000,
+}, () => {
+  const random = createRandom(1, 'test');
+  const target = createNode(0);
+  const recorded = recordPackets(target, random);
+  expect(recorded.length).toBeGreaterThan(8);
+  expect(target.ledger.live).toBeGreaterThan(0);
+  target.nextTickMs = Infinity;
+  step(target, { type: 'wakeup' }, NOW_MS, random);
+  target.nextPushMs = undefined;
+  const before = snapshot(target);
+  const refused = target.counters.packetsRefused;
+  let answers = 0;
+  for (let count = 0; count < PACKETS; count += 1) {
+    const bytes = mutate(recorded[count % recorded.length]!, random);
+    const from = nodes[1 + (count % 7 === 0 ? 1 : 0)]!.id;
+    answers += step(target, { type: 'datagram', from, bytes }, NOW_MS, random).length;
+    if (count % PACKETS_PER_ROUND === 0) target.freshness.packets.fill(0);
+  }
+  expect(answers).toBe(0);
+  expect(target.counters.packetsRefused - refused).toBe(PACKETS);
+  expect(target.counters.refused['rate-limited']).toBe(0);
+  expect(snapshot(target).equals(before)).toBe(true);
+});
 
 test('a sender that passes authentication can lie, but breaks nothing', () => {
   const random = createRandom(2, 'test');
