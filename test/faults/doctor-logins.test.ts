@@ -8,6 +8,9 @@ import { createTemporaryFolder } from '../support/temporary-folder.ts';
 
 const folder = createTemporaryFolder();
 const COMMAND = 'exec sh -c "$SSH_ORIGINAL_COMMAND"';
+/** Options of setpriv. The checkout may be below a directory that other users cannot enter. */
+const READ_ANYTHING =
+  '--securebits +no_setuid_fixup --inh-caps +dac_read_search --ambient-caps +dac_read_search';
 
 describeWith(['root', 'openssh-server', 'gcc'], 'dshctl doctor', () => {
   let clinic: Clinic;
@@ -42,7 +45,8 @@ describeWith(['root', 'openssh-server', 'gcc'], 'dshctl doctor', () => {
     ],
     [
       'another user',
-      () => `exec setpriv --reuid 65534 --clear-groups sh -c "$SSH_ORIGINAL_COMMAND"`,
+      () =>
+        `exec setpriv --reuid 65534 --clear-groups ${READ_ANYTHING} sh -c "$SSH_ORIGINAL_COMMAND"`,
       'user',
       /you have user ID 65534 \(nobody\) there, and 0 on h1/,
       /user with ID 0 there: ssh=USER@h2/,
@@ -53,7 +57,7 @@ describeWith(['root', 'openssh-server', 'gcc'], 'dshctl doctor', () => {
         `exec unshare --mount sh -c 'mount -t tmpfs none ${folder}/shared; mount --bind /dev/null /dev/fuse; ${COMMAND}'`,
       'files',
       /^cannot show your files there: mount/,
-      /docs\/files\.md/,
+      /NODE REQUIREMENTS in man dsh/,
     ],
     [
       'a directory that is read-only',
