@@ -38,8 +38,9 @@ describeWith(
       expect
         .soft(/^main job .*/m.exec(stdout)?.[0])
         .toBe(`main job passed: a build on four hosts over ${transport}`);
-      // npm keeps compiled code there with Node.js 22 and later.
-      expect(changes.filter((path) => !/^\/tmp($|\/node-compile-cache)/.test(path))).toEqual([]);
+      // npm caches compiled code in /tmp, and a compiler leaves its file there when its host is killed.
+      const harmless = /^\/tmp($|\/node-compile-cache|\/cc\w{6}\.s$)/;
+      expect(changes.filter((path) => !harmless.test(path))).toEqual([]);
     });
   },
 );
