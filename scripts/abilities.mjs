@@ -15,6 +15,8 @@ export const abilities = {
   'privileged-namespaces': () => canUnshare(ofHost),
   'user-namespaces': () => canUnshare(['--map-root-user', '--mount']),
   fuse: canMountFuse,
+  // A container or Yama may forbid ptrace.
+  strace: () => read(['strace', '-o', '/dev/null', 'true']) !== undefined,
   'cpu-quota': canLimitCpu,
   'cgroup-v1': () => ['cpu/cgroup.procs', 'memory/memory.limit_in_bytes'].every(isWritableCgroup),
   'debian-root': () =>

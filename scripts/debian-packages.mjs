@@ -66,6 +66,7 @@ export const packagesOfTests = [
   { name: 'python3-pytest-xdist', file: '/usr/lib/python3/dist-packages/xdist' },
   { name: 'stress-ng', program: 'stress-ng' },
   { name: 'valgrind', program: 'valgrind' },
+  { name: 'strace', program: 'strace' },
   { name: 'prometheus', program: 'promtool' },
   { name: 'chromium', program: 'chromium' },
   { name: 'gawk', program: 'gawk' },

@@ -3,7 +3,6 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
 import { shellQuote } from '../../lab/configuration.ts';
-import { hashOf, readRequest } from '../support/bad-node.ts';
 import { needs } from '../support/lab-requirements.ts';
 import * as kernels from '../support/node-kernel.ts';
 import { fields, names, opcodes } from '../support/fuse.ts';
@@ -106,21 +105,20 @@ test('holes of files are known', async () => {
   expect(Number(body.readBigUInt64LE(0))).toBe(MIB);
 });
 
-test('the node hears from this machine while that is busy with what came at once', async () => {
-  await start('exec');
-  fs.writeFileSync(join(home, 'file'), Buffer.alloc(MIB, 'text'));
-  const { number } = (await kernels.findFile(kernel, 'file'))!;
-  // Each is read and compared, which takes this machine a while.
-  const guess = [readRequest(MIB), undefined, hashOf(join(home, 'file'))] as const;
-  const begin = performance.now();
-  const times: number[] = [begin];
-  const note = (): void => void times.push(performance.now());
-  const { ask } = kernel.node;
+test('heartbeats continue while a slow disk handles queued requests', needs('strace'), async () => {
+  // Each mkdir takes longer than the heartbeat interval. The delay is in microseconds.
+  await start('exec strace -D -o /dev/null -e inject=mkdirat:delay_enter=1100000');
+  const { node, top } = kernel;
+  const heartbeatsAtReplies = new Set<number>();
   await Promise.all(
-    Array.from({ length: 2000 }, async () => ask(opcodes.read, number, ...guess).then(note)),
+    ['a', 'b', 'c'].map((name) => {
+      const request = Buffer.concat([fields(0o755, 0), names(name)]);
+      return node.ask(opcodes.makeDirectory, top.number, request, () => {
+        heartbeatsAtReplies.add(node.heartbeats);
+      });
+    }),
   );
-  const silences = times.slice(1).map((time, index) => time - times[index]!);
-  expect(Math.max(...silences)).toBeLessThan(1000 + (performance.now() - begin) / 5);
+  expect(heartbeatsAtReplies.size, 'a heartbeat separates every two replies').toBe(3);
 });
 
 /** A network file system whose server never answers. */

@@ -12,6 +12,8 @@ import { newsCodes } from './fuse.ts';
 export interface FilesNode {
   /** Whose processes ask: user and group. */
   user: number;
+  /** How many heartbeats have arrived. */
+  heartbeats: number;
   /**
    * Sends a request of the kernel, and resolves with its answer.
    *
@@ -51,6 +53,7 @@ const messages = {
   news: 4,
   show: 5,
   shown: 6,
+  heartbeat: 7,
   contentAhead: 9,
   opened: 10,
   attributesAhead: 12,
@@ -86,6 +89,7 @@ export async function startFilesNode(
   let unique = 0n;
 
   function receive(type: number, body: Buffer): void {
+    if (type === messages.heartbeat) node.heartbeats += 1;
     if (type === messages.show) {
       const result = Buffer.alloc(8);
       body.copy(result, 0, 0, 4);
@@ -153,6 +157,7 @@ export async function startFilesNode(
   createInterface(child.stdout).on('line', (line) => ordered[Number.parseInt(line, 10) - 1]?.());
   const node: FilesNode = {
     user: process.getuid!(),
+    heartbeats: 0,
     ask: (opcode, file, body, take, hash) =>
       new Promise((resolve) => {
         tell(opcode, file, body, hash);
