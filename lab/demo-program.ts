@@ -1,7 +1,7 @@
 /** The small C program that the demo builds: one file per word of what it prints, and a Makefile. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 
-const words = ['eight', 'small', 'files', 'compiled', 'on', 'three', 'nodes', 'together'];
+const words = ['eight', 'small', 'files', 'were', 'compiled', 'and', 'linked', 'together'];
 
 export interface ProgramOptions {
   /** Extra functions in each file. They are never called, but take time to compile. */
@@ -46,7 +46,8 @@ function mainFile(): string {
 }
 
 function makefile(reportsNodes: boolean): string {
-  const objects = ['main', ...words].map((name) => `${name}.o`).join(' ');
+  // main.c comes last: it compiles so fast that dsh-make would expect the same of the other files.
+  const objects = [...words, 'main'].map((name) => `${name}.o`).join(' ');
   return [
     `program: ${objects}`,
     `\t$(CC) -o $@ ${objects}`,

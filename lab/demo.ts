@@ -10,10 +10,14 @@ import type { Lab } from './cluster.ts';
 import { writeProgram } from './demo-program.ts';
 import { startEmbeddedLab } from './loopback.ts';
 import { endLab } from './end.ts';
+import { writeProcfs } from './procfs.ts';
 import { type CleanUp, cleanUpOnSignal } from './signals.ts';
 
 /** With so many functions, each file takes a noticeable part of a second to compile. */
 const FUNCTIONS = 150;
+
+/** Simulated, because daemons that all read this machine's load would differ only by noise. */
+const loads = { alpha: 4, beta: 0, gamma: 0 };
 
 export async function runDemo(): Promise<void> {
   console.log(introduction);
@@ -25,9 +29,14 @@ export async function runDemo(): Promise<void> {
   };
   const cleanUp = cleanUpOnSignal(end);
   try {
+    const procfs = (host: string): string => `${directory}/proc/${host}`;
+    for (const [host, runnable] of Object.entries(loads)) {
+      writeProcfs(procfs(host), { cpus: 2, runnable });
+    }
     const lab = await startEmbeddedLab({
-      hosts: ['alpha', 'beta', 'gamma'],
+      hosts: Object.keys(loads),
       directory: labDirectory,
+      procfs,
     });
     await show(lab, `${directory}/program`, cleanUp);
   } finally {
@@ -37,7 +46,7 @@ export async function runDemo(): Promise<void> {
 }
 
 const introduction = `This demo simulates a cluster of three nodes on this machine, runs a few commands and a build on it, and
-removes everything afterwards. It needs neither root nor ssh.`;
+removes everything afterwards. It needs neither root nor ssh. We are on alpha, which pretends to be busy.`;
 
 const farewell = `
 The simulated nodes share this machine's CPUs and files, so the demo shows placement, not a speed-up.
@@ -53,7 +62,7 @@ async function show(lab: Lab, programDirectory: string, cleanUp: CleanUp): Promi
   }
   writeProgram(programDirectory, { functions: FUNCTIONS, reportsNodes: true });
 
-  tell('Run a command on the best node; -v prints which one that is. We are on alpha.');
+  tell('Run a command on the best node; -v prints which one that is.');
   await run('dsh -v echo hello');
 
   tell('Choose the node yourself. Input, output and exit status are those of the command.');
@@ -66,7 +75,8 @@ async function show(lab: Lab, programDirectory: string, cleanUp: CleanUp): Promi
   tell('Look at the cluster.');
   await run('dshctl status');
 
-  tell('Build a program of nine files with dsh-make. Its Makefile prints where each one compiles.');
+  tell(`Build a program of nine files with dsh-make. Its Makefile prints where each one compiles.
+# The first ones run here, until dsh-make has seen that they take long enough to move.`);
   await run('dsh-make -s -j3');
   await run('./program');
 }

@@ -58,7 +58,7 @@ describeWith(['openssh-server', 'gcc', 'libc6-dev', 'make'], 'dsh-masquerade', (
     expect(parents).toHaveLength(10);
     expect(parents).toContain(realpathSync(`${builtPrograms}/dshexec-serve`));
     const built = await runFromH1(links, ['./program']);
-    expect(built.stdout).toBe('eight small files compiled on three nodes together \n');
+    expect(built.stdout).toBe('eight small files were compiled and linked together \n');
   });
 
   test('does not call itself, however many directories of links there are', async () => {

@@ -135,7 +135,7 @@ describe(`dsh 0.1.3 ${transport}`, () => {
       writeProgram(`${work}/program`);
       const made = await sh('make -s -C program -j4 CC="dsh-classic gcc" && program/program');
       expect(made).toMatchObject({ status: 0, stderr: '' });
-      expect(made.stdout).toContain('eight small files compiled on three nodes together');
+      expect(made.stdout).toContain('eight small files were compiled and linked together');
     });
   });
 

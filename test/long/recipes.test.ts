@@ -11,7 +11,7 @@ import { describeWith } from '../support/lab-requirements.ts';
 import { readRecipe } from '../support/recipe.ts';
 import { createTemporaryFolder } from '../support/temporary-folder.ts';
 
-const PROGRAM_OUTPUT = 'eight small files compiled on three nodes together \n';
+const PROGRAM_OUTPUT = 'eight small files were compiled and linked together \n';
 
 describeWith(['full-suite', 'openssh-server', 'gcc', 'libc6-dev', 'make'], 'a recipe', () => {
   const folder = createTemporaryFolder();

@@ -22,6 +22,7 @@ describeWith(['gcc', 'libc6-dev', 'make'], 'npm run demo', () => {
     );
 
     expect(status, stdout + stderr).toBe(0);
+    expect(stdout).toMatch(/^alpha\* +ok +4\.00 /m);
     expect(stdout).toMatch(/^\$ dsh-make /m);
     const nodes = [...stdout.matchAll(/^(alpha|beta|gamma) compiled \w+\.c$/gm)];
     expect(nodes).toHaveLength(9);
