@@ -143,7 +143,7 @@ dshctl jobs --ended
   describeWith(['meson'], 'for Meson', () => {
     test('builds and tests', async () => {
       const project = `project('program', 'c')
-words = ['main', 'eight', 'small', 'files', 'compiled', 'on', 'three', 'nodes', 'together']
+words = ['main', 'eight', 'small', 'files', 'were', 'compiled', 'and', 'linked', 'together']
 sources = []
 foreach word : words
   sources += word + '.c'

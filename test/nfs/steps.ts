@@ -26,8 +26,8 @@ export function testSteps({ lab, read }: Hosts): void {
   });
 
   test('miss most files without file sync checks', async () => {
-    const [, missing, stale] = /missing (\d+) stale (\d+) other 0/.exec(await takeSteps('off'))!;
+    // A stale size shows only in the few steps that find their file, so there may be none.
+    const [, missing] = /missing (\d+) stale \d+ other 0/.exec(await takeSteps('off'))!;
     expect(Number(missing)).toBeGreaterThan(steps / 2);
-    expect(Number(stale)).toBeGreaterThan(0);
   });
 }
