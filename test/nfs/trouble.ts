@@ -93,7 +93,17 @@ export function testTrouble(hosts: Hosts): void {
     await read('cd ../full; rm -f big');
   });
 
+  /**
+   * NFS mounts a nested export on first use. Until then, dsh can recognize it on a node only by writing
+   * a file there. It would otherwise forward the directory, but these kernels have no FUSE.
+   */
+  async function mountOnNode(name: string): Promise<void> {
+    const listed = await hosts.lab().runFrom('h2', ['ls', `/mnt/work/${name}/`]);
+    expect(listed).toMatchObject({ status: 0 });
+  }
+
   test('one that can be read only', async () => {
+    await mountOnNode('read-only');
     expect(await run('cd ../read-only; dsh -H h2 touch a')).toMatchObject({
       status: 1,
       stderr: "touch: cannot touch 'a': Read-only file system\n",
@@ -102,6 +112,7 @@ export function testTrouble(hosts: Hosts): void {
   });
 
   test('one on which root is nobody', async () => {
+    await mountOnNode('squash');
     expect(await run('cd ../squash; dsh -H h2 touch a')).toMatchObject({
       status: 1,
       stderr: "touch: cannot touch 'a': Permission denied\n",
