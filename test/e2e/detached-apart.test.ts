@@ -43,7 +43,7 @@ describeWith(
       expect(back.stdout).toBe('trained\ntrained\n');
     });
 
-    test('after a sleep, a job is lost, one with --retry goes on from its checkpoint, and one that waited runs', async () => {
+    test('after a sleep, a job is lost, one with --retry resumes from its checkpoint, and one that waited runs', async () => {
       const start = async (options: string, name: string): Promise<string> =>
         (await sh(`dsh -q --detach ${options} --gpu-mem 60G sh train ${name}`)).stdout;
       const [lost, retried] = [await start('', 'c'), await start('--retry 3', 'd')];

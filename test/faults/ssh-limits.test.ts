@@ -46,7 +46,7 @@ describeWith(
       async () => {
         const gate = join(directory, 'gate');
         execFileSync('mkfifo', [gate]);
-        // Each says that it is there and goes on when somebody opens the gate for writing.
+        // Each reports that it has started, then blocks until the gate is opened for writing.
         const each = 'dsh -n -x h1 sh -c ": >at-$1; : <gate; echo $1" sh $1';
         const crowd = lab.runFrom(
           'h1',

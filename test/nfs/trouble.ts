@@ -98,7 +98,7 @@ export function testTrouble(hosts: Hosts): void {
    * a file there. It would otherwise forward the directory, but these kernels have no FUSE.
    */
   async function mountOnNode(name: string): Promise<void> {
-    const listed = await hosts.lab().runFrom('h2', ['ls', `/mnt/work/${name}/`]);
+    const listed = await lab().runFrom('h2', ['ls', `/mnt/work/${name}/`]);
     expect(listed).toMatchObject({ status: 0 });
   }
 
