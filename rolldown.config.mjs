@@ -7,6 +7,8 @@ const common = {
   platform: 'node',
   // The simulator plants bugs in the core with it.
   external: [/^node:/, 'rolldown'],
+  // The default entry of jsonc-parser is a UMD module, whose imports a bundler cannot follow.
+  resolve: { alias: { 'jsonc-parser': 'jsonc-parser/lib/esm/main.js' } },
   plugins: [bundledLicenses],
   transform: { define: { DSH_VERSION: JSON.stringify(version) } },
 };
