@@ -31,6 +31,22 @@ export function parseDurationMs(text: string): number | undefined {
   return ms <= DURATION_MS_MAX ? ms : undefined;
 }
 
+/** No program needs less, so a smaller size, such as `50`, lacks its unit. */
+const SIZE_BYTES_MIN = 2 ** 20;
+
+/**
+ * Parses a size such as `512M`, `1.5G` or `8GiB` into bytes, rounding up. Units are powers of 1024
+ * and case-insensitive. Returns undefined for any other text, and for sizes between 0 and 1 MiB.
+ */
+export function parseSizeBytes(text: string): number | undefined {
+  const match = /^([0-9]+\.?[0-9]*|\.[0-9]+)(?:([kmgt])(?:i?b)?)?$/.exec(text.toLowerCase());
+  if (!match) return undefined;
+  const exponent = match[2] === undefined ? 0 : 1 + 'kmgt'.indexOf(match[2]);
+  const bytes = Math.ceil(Number(match[1]) * 1024 ** exponent);
+  const isPlausible = bytes === 0 || bytes >= SIZE_BYTES_MIN;
+  return isPlausible && Number.isSafeInteger(bytes) ? bytes : undefined;
+}
+
 /** `1 job`, `2 jobs`. */
 export function countText(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? '' : 's'}`;

@@ -1,0 +1,71 @@
+/** The command-line conventions that all programs share: help, version and usage errors. */
+import {
+  Command,
+  type CommandUnknownOpts,
+  type ErrorOptions,
+  Help,
+} from '@commander-js/extra-typings';
+
+/** The build defines this. */
+declare const DSH_VERSION: string;
+
+/** The exit status after a usage error, unless a program passes through that of a command. */
+export const USAGE_STATUS = 2;
+
+const HELP_COLUMNS = 80;
+
+/**
+ * Creates the root command of a program, with `-h`, `--help` and `--version`. Its subcommands
+ * inherit the conventions. A usage error prints one line and exits with `usageStatus`.
+ *
+ * Only the first paragraph of an option's description appears in `--help`. The manual and the CLI
+ * reference show all paragraphs.
+ */
+export function createProgram(name: string, usageStatus = USAGE_STATUS): Command {
+  return new DshCommand(name)
+    .version(`${name} ${DSH_VERSION}`, '--version', 'print the version')
+    .helpOption('-h, --help', 'print this help')
+    .configureHelp({
+      helpWidth: HELP_COLUMNS,
+      minWidthToWrap: 30,
+      optionDescription(option) {
+        const description = option.description.split('\n\n')[0]!;
+        const summary = Object.assign(Object.create(option) as typeof option, { description });
+        return Help.prototype.optionDescription.call(this, summary);
+      },
+    })
+    .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : usageStatus));
+}
+
+/** Formats the section that ends every help text. Pass the result to `addHelpText('after', …)`. */
+export function formatExamples(
+  ...examples: readonly (readonly [purpose: string, commandLine: string])[]
+): string {
+  const entries = examples.map(([purpose, commandLine]) => `  # ${purpose}\n  ${commandLine}`);
+  return `\nExamples:\n${entries.join('\n\n')}`;
+}
+
+/** Returns the words that invoke a command, such as `dshctl shims slurm`. */
+export function commandPath(command: CommandUnknownOpts): string {
+  return command.parent ? `${commandPath(command.parent)} ${command.name()}` : command.name();
+}
+
+/** Reports a usage error in one line that names the program and the help to read. */
+class DshCommand extends Command {
+  override createCommand(name?: string): Command {
+    return new DshCommand(name);
+  }
+
+  override error(message: string, options?: ErrorOptions): never {
+    const path = commandPath(this);
+    const reason = message
+      .replace(/^error: /, '')
+      .replace('\n(Did you mean', ' (did you mean')
+      .replace(/ is invalid( for argument '[^']*')?\. (.)/, (_, argument = '', first: string) => {
+        return ` is invalid${argument}: ${first.toLowerCase()}`;
+      })
+      .replaceAll(/\p{Cc}/gu, ' ')
+      .replace(/\.$/, '');
+    return super.error(`${path.split(' ')[0]}: ${reason}; see ${path} --help`, options);
+  }
+}
