@@ -1,13 +1,13 @@
 /**
  * Builds what depends on the kind of machine, in `dist/MACHINE`: the client `dsh`, the programs
- * that `bin/dshexec` executes, and a link to the Node.js that npm installed for both. This is the last step of a
+ * that `bin/dshexec` executes, and a link to the Node.js that runs the build. This is the last step of a
  * build, so the digest of all that it has made comes after it.
  */
-import { copyFileSync, existsSync, mkdirSync, renameSync, symlinkSync } from 'node:fs';
+import { copyFileSync, mkdirSync, renameSync, symlinkSync } from 'node:fs';
 import { machine } from 'node:os';
 import { writeDigest } from './digest.mjs';
 import { copyLicenses } from './licenses.mjs';
-import { makeNative, projectDirectory, say } from './run.mjs';
+import { makeNative, projectDirectory } from './run.mjs';
 
 if (!makeNative()) process.exit(1);
 
@@ -19,13 +19,8 @@ for (const name of ['dsh', 'dsh-files', 'dsh-node', 'dshexec-serve', 'sh']) {
   renameSync(`${target}/${name}.new`, `${target}/${name}`);
 }
 
-const runtimePackage = `node_modules/node-linux-${process.arch}`;
-const runtime = `${runtimePackage}/bin/node`;
-if (!existsSync(runtime)) {
-  say(`build: ${runtime} is missing: run npm install without --omit=optional`);
-  process.exit(1);
-}
-if (!existsSync(`${target}/node`)) symlinkSync(`../../${runtime}`, `${target}/node`);
+symlinkSync(process.execPath, `${target}/node.new`);
+renameSync(`${target}/node.new`, `${target}/node`);
 
-copyLicenses(runtimePackage);
+copyLicenses();
 writeDigest(projectDirectory);

@@ -8,8 +8,7 @@
 const { spawnSync } = require('child_process');
 const { engines } = require('../package.json');
 
-// Scripts of npm may find another Node.js, which the packages have brought. The one that runs npm
-// decides which packages it installs.
+// The Node.js that runs npm decides which packages are installed.
 const ofNpm = / node\/v(\S+)/.exec(process.env.npm_config_user_agent || '');
 const problems = [
   explainNode(ofNpm ? ofNpm[1] : process.versions.node),

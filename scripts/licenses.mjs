@@ -1,14 +1,26 @@
 /** Collects the licences of dsh and of everything that it bundles in `dist/licenses`, which every package ships. */
-import { copyFileSync, cpSync, readdirSync, readFileSync } from 'node:fs';
+import { copyFileSync, cpSync, existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { projectDirectory } from './run.mjs';
 
-/** Adds the licences of dsh, of the C libraries, and of the Node.js in the package `runtime`. */
-export function copyLicenses(runtime) {
+/** Adds the licences of dsh, of the C libraries, and of the Node.js that runs the build. */
+export function copyLicenses() {
   const target = join(projectDirectory, 'dist/licenses');
   cpSync(join(projectDirectory, 'licenses'), target, { recursive: true });
   copyFileSync(join(projectDirectory, 'LICENSE'), join(target, 'LICENSE.dsh'));
-  copyFileSync(join(projectDirectory, runtime, 'LICENSE'), join(target, 'LICENSE.node'));
+  // licenses/LICENSE.node has only the terms of Node.js itself; the full file adds those of its libraries.
+  const full = findNodeLicense();
+  if (full) copyFileSync(full, join(target, 'LICENSE.node'));
+}
+
+/** Official tarballs and nvm keep the licence beside `bin`; distributions keep it below `share`. */
+function findNodeLicense() {
+  const places = ['.', 'share/doc/nodejs', 'share/doc/node', 'share/licenses/nodejs'];
+  return places
+    .map((place) => join(process.execPath, '../..', place, 'LICENSE'))
+    .find(
+      (path) => existsSync(path) && readFileSync(path, 'utf8').startsWith('Node.js is licensed'),
+    );
 }
 
 /** A rolldown plugin that emits `licenses/LICENSE.NAME` for each npm package in a bundle. */
