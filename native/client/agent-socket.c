@@ -24,8 +24,8 @@ static bool set_path(char path[SOCKET_PATH_BYTES], const char *whole, struct out
 		memcpy(path, whole, length + 1);
 		return true;
 	}
-	outcome_not_started(outcome, "the socket path %s has %zu bytes; at most %d are possible",
-	                    whole, length, SOCKET_PATH_BYTES - 1);
+	outcome_not_started(outcome, "the socket path %s has %zu bytes; at most %d are possible", whole,
+	                    length, SOCKET_PATH_BYTES - 1);
 	return false;
 }
 
@@ -127,8 +127,7 @@ enum agent_state connect_to_agent(const char *path, int *descriptor)
 	*descriptor = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 	if (*descriptor < 0)
 		return AGENT_UNREACHABLE;
-	bool is_connected =
-		connect(*descriptor, (struct sockaddr *)&address, sizeof address) == 0;
+	bool is_connected = connect(*descriptor, (struct sockaddr *)&address, sizeof address) == 0;
 	enum agent_state state = is_connected ? judge_peer(*descriptor) : judge_error(path);
 	int error = errno;
 	if (state != AGENT_CONNECTED)

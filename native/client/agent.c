@@ -139,8 +139,8 @@ int agent_connect(struct agent *agent, struct outcome *outcome)
 		case AGENT_CONNECTED:
 			return descriptor;
 		case AGENT_UNREACHABLE:
-			outcome_not_started(outcome, "cannot connect to the agent at %s: %s",
-			                    agent->path, strerror(errno));
+			outcome_not_started(outcome, "cannot connect to the agent at %s: %s", agent->path,
+			                    strerror(errno));
 			return -1;
 		case AGENT_ELSEWHERE:
 			if (!turn_to_own_place(agent, outcome))

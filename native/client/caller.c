@@ -24,8 +24,7 @@ bool is_variable(const char *entry)
 static bool has_dots(const char *path)
 {
 	for (const char *at = strstr(path, "/."); at != NULL; at = strstr(at + 1, "/."))
-		if (at[2] == '\0' || at[2] == '/' ||
-		    (at[2] == '.' && (at[3] == '\0' || at[3] == '/')))
+		if (at[2] == '\0' || at[2] == '/' || (at[2] == '.' && (at[3] == '\0' || at[3] == '/')))
 			return true;
 	return false;
 }
@@ -44,8 +43,7 @@ static bool is_directory(const char *path, const struct stat *wanted)
 {
 	struct stat found;
 	errno = 0;
-	return stat(path, &found) == 0 && found.st_dev == wanted->st_dev &&
-	       found.st_ino == wanted->st_ino;
+	return stat(path, &found) == 0 && found.st_dev == wanted->st_dev && found.st_ino == wanted->st_ino;
 }
 
 const char *caller_directory(struct outcome *outcome)
@@ -55,8 +53,9 @@ const char *caller_directory(struct outcome *outcome)
 	if (stat(".", &here) < 0) {
 		const char *reason = strerror(errno);
 		const char *path = kernel_path();
-		outcome_not_started(outcome, "cannot enter the current directory, %s: %s; "
-		                             "change to another one",
+		outcome_not_started(outcome,
+		                    "cannot enter the current directory, %s: %s; "
+		                    "change to another one",
 		                    path[0] != '\0' ? path : ".", reason);
 		return NULL;
 	}

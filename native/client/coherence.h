@@ -36,7 +36,7 @@ void coherence_settle(const struct options *options, const char *node, struct bu
  * `*awaited`, where "." is the current directory. Returns false if the work was not done within the time
  * limit for files, or could not start. The user has been told then, and the work may still go on.
  */
-bool have_patience(const struct options *options, const char *_Atomic *awaited,
-                   void (*work)(void *argument), void *argument);
+bool have_patience(const struct options *options, const char *_Atomic *awaited, void (*work)(void *argument),
+                   void *argument);
 
 #endif

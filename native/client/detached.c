@@ -32,7 +32,7 @@ static struct {
 	/* Empty until the agent has accepted the job. */
 	char own_node[MESSAGE_BYTES_MAX + 1];
 	struct outcome outcome;
-} *shared;
+} * shared;
 
 static struct job_folder folder;
 /* The caller's process waits until nobody has this pipe open. */

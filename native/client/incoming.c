@@ -15,8 +15,7 @@ void lose_agent(struct relay *relay, struct outcome *outcome, const char *reason
 	if (relay->node[0] == '\0' && relay->process == 0)
 		outcome_not_started(outcome, "contact with the agent was lost: %s", reason);
 	else if (relay->process == 0)
-		outcome_lost(outcome,
-		             "%s: contact with the agent was lost: %s; the command may have run",
+		outcome_lost(outcome, "%s: contact with the agent was lost: %s; the command may have run",
 		             relay->node, reason);
 	else
 		outcome_lost(outcome,
@@ -67,8 +66,7 @@ bool was_wanted(const struct relay *relay, const struct outcome *outcome)
 {
 	if (outcome->verdict == VERDICT_TIMED_OUT)
 		return true;
-	return outcome->verdict == VERDICT_SIGNALLED && outcome->value >= 1 &&
-	       outcome->value <= 64 &&
+	return outcome->verdict == VERDICT_SIGNALLED && outcome->value >= 1 && outcome->value <= 64 &&
 	       (relay->sent_signals >> (outcome->value - 1) & 1) != 0;
 }
 

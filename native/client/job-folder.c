@@ -53,7 +53,8 @@ static void empty_output(int parent, const char *name)
 
 static int is_job(const struct dirent *entry)
 {
-	return entry->d_name[0] == 'd' && strspn(entry->d_name + 1, "0123456789") + 1 == strlen(entry->d_name);
+	return entry->d_name[0] == 'd' &&
+	       strspn(entry->d_name + 1, "0123456789") + 1 == strlen(entry->d_name);
 }
 
 /* The oldest comes first. Returns how many there are. The caller ends soon, so nobody frees them. */
@@ -75,7 +76,8 @@ void job_folder_remove_old(const struct job_folder *folder)
 		char output[sizeof jobs[i]->d_name + 8];
 		struct stat status;
 		snprintf(output, sizeof output, "%s/output", name);
-		if (fstatat(folder->parent, name, &status, 0) == 0 && status.st_mtime < time(NULL) - KEPT_SECONDS)
+		if (fstatat(folder->parent, name, &status, 0) == 0 &&
+		    status.st_mtime < time(NULL) - KEPT_SECONDS)
 			remove_job(folder->parent, name);
 		if (fstatat(folder->parent, output, &status, 0) < 0)
 			continue;
@@ -107,7 +109,8 @@ static bool make_numbered(struct job_folder *folder)
 		number += 1;
 		snprintf(folder->name, sizeof folder->name, "d%lu", number);
 		if (mkdirat(folder->parent, folder->name, 0700) == 0) {
-			folder->descriptor = openat(folder->parent, folder->name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+			folder->descriptor =
+				openat(folder->parent, folder->name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 			/* While the keeper holds this lock, systemd-tmpfiles does not clean the folder up. */
 			return folder->descriptor >= 0 && flock(folder->descriptor, LOCK_SH) == 0;
 		}
@@ -154,7 +157,8 @@ bool job_folder_make(struct job_folder *folder, char *const command[], char *con
 	mode_t mask = umask(077);
 	*folder = (struct job_folder){.descriptor = -1, .state = "new"};
 	folder->parent = open_own_directory(&jobs, OWN_PERSISTENT, "jobs", OWN_CREATE);
-	bool is_made = folder->parent >= 0 && make_numbered(folder) && make_files(folder, command, call, mask);
+	bool is_made =
+		folder->parent >= 0 && make_numbered(folder) && make_files(folder, command, call, mask);
 	if (folder->parent < 0)
 		outcome_not_started(outcome, "%s", jobs.problem);
 	else if (!is_made)
@@ -192,8 +196,10 @@ void job_folder_note_node(const struct job_folder *folder, const char *node)
 void job_folder_note_end(struct job_folder *folder, enum verdict verdict, int status)
 {
 	static const char *const words[] = {
-		[VERDICT_EXITED] = "exited",           [VERDICT_SIGNALLED] = "exited",
-		[VERDICT_NOT_STARTED] = "not-started", [VERDICT_TIMED_OUT] = "timed-out",
+		[VERDICT_EXITED] = "exited",
+		[VERDICT_SIGNALLED] = "exited",
+		[VERDICT_NOT_STARTED] = "not-started",
+		[VERDICT_TIMED_OUT] = "timed-out",
 		[VERDICT_LOST] = "lost",
 	};
 	if (WIFSIGNALED(status))

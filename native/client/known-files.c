@@ -43,8 +43,7 @@ static void try_path(struct collection *collection, const char *path);
 
 static uint64_t nanoseconds(const struct timespec *time)
 {
-	return time->tv_sec < 0 ? 0
-	                        : (uint64_t)time->tv_sec * 1000000000 + (uint64_t)time->tv_nsec;
+	return time->tv_sec < 0 ? 0 : (uint64_t)time->tv_sec * 1000000000 + (uint64_t)time->tv_nsec;
 }
 
 static void put_known(struct collection *collection, const char *path, enum report_kind kind,
@@ -88,8 +87,7 @@ static void put_target(struct collection *collection, const char *path)
 	char *target = realpath(path, NULL);
 	if (target == NULL && errno == ENOENT)
 		try_missing_target(collection, path);
-	if (target != NULL && strlen(target) <= REPORT_PATH_BYTES_MAX &&
-	    lstat(target, &status) == 0) {
+	if (target != NULL && strlen(target) <= REPORT_PATH_BYTES_MAX && lstat(target, &status) == 0) {
 		if (S_ISREG(status.st_mode))
 			put_known(collection, target, REPORT_FILE, &status);
 		else if (S_ISDIR(status.st_mode))
@@ -150,8 +148,8 @@ static void try_line(struct collection *collection, const char *line)
 	if (copy == NULL)
 		return;
 	size_t count = 0;
-	for (char *word = strtok_r(copy, separators, &rest);
-	     word != NULL && count < LINE_WORDS_MAX; word = strtok_r(NULL, separators, &rest)) {
+	for (char *word = strtok_r(copy, separators, &rest); word != NULL && count < LINE_WORDS_MAX;
+	     word = strtok_r(NULL, separators, &rest)) {
 		try_word(collection, word);
 		count += 1;
 	}

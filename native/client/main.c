@@ -102,8 +102,7 @@ static void run(const struct options *options, const char *job, struct outcome *
 		.terminal = &terminal,
 		.signals = &signals,
 	};
-	enum relay_end end = options->is_measured ? RELAY_RUN_HERE
-	                                          : run_by_agent(&relay, &request, outcome);
+	enum relay_end end = options->is_measured ? RELAY_RUN_HERE : run_by_agent(&relay, &request, outcome);
 	if (end == RELAY_RUN_HERE)
 		run_here(&relay, outcome);
 	if (end != RELAY_ENDED)

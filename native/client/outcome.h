@@ -28,12 +28,11 @@ struct outcome {
 };
 
 /* Leaves errno as it is. */
-__attribute__((format(printf, 2, 3))) void outcome_not_started(struct outcome *outcome,
-                                                               const char *format, ...);
+__attribute__((format(printf, 2, 3))) void outcome_not_started(struct outcome *outcome, const char *format,
+                                                               ...);
 /* The program could not be started here. */
 void outcome_failed(struct outcome *outcome, const struct failure *failure);
-__attribute__((format(printf, 2, 3))) void outcome_lost(struct outcome *outcome, const char *format,
-                                                        ...);
+__attribute__((format(printf, 2, 3))) void outcome_lost(struct outcome *outcome, const char *format, ...);
 /* The command itself could not notice a failure, and must not seem to have succeeded: ends with `status`. */
 void outcome_deny_success(struct outcome *outcome, int status);
 /* Ends this process as the command ended. */

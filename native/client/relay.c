@@ -78,8 +78,7 @@ static void await_greeting(struct relay *relay, struct outcome *outcome)
  */
 static void await_answer(struct relay *relay, struct outcome *outcome)
 {
-	if (relay->has_ended || relay->answer_deadline_ms == 0 ||
-	    now_ms() < relay->answer_deadline_ms)
+	if (relay->has_ended || relay->answer_deadline_ms == 0 || now_ms() < relay->answer_deadline_ms)
 		return;
 	relay->is_agent_silent = true;
 	lose_agent(relay, outcome, "it does not answer");

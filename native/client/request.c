@@ -113,8 +113,8 @@ static void put_node_directories(struct buffer *buffer, const struct list *given
 static void put_shell_variables(struct buffer *buffer)
 {
 	static const char *const names[] = {
-		"DISPLAY", "XAUTHORITY", "PATH", "XDG_RUNTIME_DIR", "SLURM_CONF",
-		"DSH_EXEC", "DSH_SHOW", "DSH_SOCKET",
+		"DISPLAY",    "XAUTHORITY", "PATH",     "XDG_RUNTIME_DIR",
+		"SLURM_CONF", "DSH_EXEC",   "DSH_SHOW", "DSH_SOCKET",
 	};
 	static const char *const groups[] = {"SSH_", "KRB5", "AWS_"};
 	for (char **entry = environ; *entry != NULL; entry += 1) {
@@ -142,9 +142,9 @@ static void put_request(struct request *request, const char *directory)
 	put_nodes(buffer, TAG_EXCLUDE, &options->excluded);
 	put_number(buffer, TAG_CPUS, options->cpus);
 	/* A node must have the memory that the command may take. */
-	put_number_if(buffer, TAG_MEMORY, options->memory_bytes > options->memory_limit
-	                                          ? options->memory_bytes
-	                                          : options->memory_limit);
+	put_number_if(buffer, TAG_MEMORY,
+	              options->memory_bytes > options->memory_limit ? options->memory_bytes
+	                                                            : options->memory_limit);
 	put_number_if(buffer, TAG_GPUS, options->gpus);
 	put_number_if(buffer, TAG_GPU_MEMORY, options->gpu_memory_bytes);
 	if (options->waits)

@@ -62,7 +62,7 @@ void standard_examine(struct standard *standard, const struct options *options)
 	for (int each = 0; each < STANDARD_COUNT; each += 1)
 		if (standard_has(standard->terminals, each) &&
 		    !is_same_terminal(&status[each], &status[standard->own_terminal]))
-			standard->terminals &= (uint8_t)~(1 << each);
+			standard->terminals &= (uint8_t) ~(1 << each);
 	if (options->terminal == TERMINAL_NEVER)
 		standard->terminals = 0;
 	standard->has_one_output = (standard->closed & 6) == 0 && is_one_output(&status[1], &status[2]);

@@ -97,8 +97,7 @@ static int lasting_limit(const struct need *need, char *text, size_t size)
 	if (getrlimit(need->resource, &before) < 0)
 		return 0;
 	if (!meet(need))
-		return snprintf(text, size, "%c%llu", need->letter,
-		                (unsigned long long)before.rlim_max);
+		return snprintf(text, size, "%c%llu", need->letter, (unsigned long long)before.rlim_max);
 	setrlimit(need->resource, &before);
 	return 0;
 }
@@ -129,8 +128,8 @@ static void reset_signals(void)
  */
 static void keep_lasting_variables(void)
 {
-	static const char *const lasting[] = {"HOME=", "USER=", "LOGNAME=", "SHELL=", "LANG=",
-	                                      "LC_",   "TZ=",   "DSH_"};
+	static const char *const lasting[] = {
+		"HOME=", "USER=", "LOGNAME=", "SHELL=", "LANG=", "LC_", "TZ=", "DSH_"};
 	char **kept = environ;
 	for (char **entry = environ; *entry != NULL; entry += 1)
 		for (size_t i = 0; i < sizeof lasting / sizeof lasting[0]; i += 1)
@@ -207,7 +206,8 @@ bool start_agent(const char *socket_path, int log, long *process, struct outcome
  */
 static const char *find_reason(char *text)
 {
-	static const char *const signs[] = {"dsh: ", "Error: ", "Error [", "Fatal ", "FATAL ", "Assertion failed"};
+	static const char *const signs[] = {"dsh: ",  "Error: ", "Error [",
+	                                    "Fatal ", "FATAL ",  "Assertion failed"};
 	const char *last = "it ended at once";
 	char *rest = NULL;
 	for (char *line = strtok_r(text, "\n", &rest); line != NULL; line = strtok_r(NULL, "\n", &rest)) {

@@ -16,8 +16,7 @@ static void open_input(struct streams *streams)
 {
 	struct source *input = &streams->input;
 	const struct standard *standard = streams->standard;
-	bool is_keyboard = standard_has(standard->terminals, STDIN_FILENO) &&
-	                   streams->terminal->has_keyboard;
+	bool is_keyboard = standard_has(standard->terminals, STDIN_FILENO) && streams->terminal->has_keyboard;
 	enum descriptor_kind kind;
 	source_init(input, -1, CLIENT_JOB, STDIN_FILENO);
 	if (is_keyboard || standard_has(standard->null_devices | standard->closed, STDIN_FILENO))
@@ -29,8 +28,7 @@ static void open_input(struct streams *streams)
 		input->end_key = streams->terminal->end_key;
 }
 
-void streams_open(struct streams *streams, const struct standard *standard,
-                  struct terminal *terminal)
+void streams_open(struct streams *streams, const struct standard *standard, struct terminal *terminal)
 {
 	*streams = (struct streams){
 		.standard = standard,
@@ -48,8 +46,8 @@ static bool is_output(const struct streams *streams, uint8_t stream)
 {
 	const uint8_t outputs = (1 << STDOUT_FILENO) | (1 << STDERR_FILENO);
 	return stream != STDIN_FILENO ||
-	       (streams->standard->terminals != 0 &&
-	        (streams->standard->terminals & outputs) == 0 && isatty(STDIN_FILENO));
+	       (streams->standard->terminals != 0 && (streams->standard->terminals & outputs) == 0 &&
+	        isatty(STDIN_FILENO));
 }
 
 /* Called for the first byte, because most commands print nothing. */

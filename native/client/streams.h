@@ -31,8 +31,7 @@ struct streams {
 };
 
 /* Call it only after the command has started, because input that was read cannot be put back. */
-void streams_open(struct streams *streams, const struct standard *standard,
-                  struct terminal *terminal);
+void streams_open(struct streams *streams, const struct standard *standard, struct terminal *terminal);
 /* Returns false if the agent has sent more than its window. */
 bool streams_data(struct streams *streams, struct link *link, uint8_t stream, const uint8_t *bytes,
                   size_t length);

@@ -12,10 +12,19 @@ static const struct termios new_terminal = {
 	.c_oflag = OPOST | ONLCR,
 	.c_cflag = B38400 | CS8 | CREAD,
 	.c_lflag = ISIG | ICANON | ECHO | ECHOE | ECHOK | ECHOCTL | ECHOKE | IEXTEN,
-	.c_cc = {[VINTR] = 3,     [VQUIT] = 28,    [VERASE] = 127, [VKILL] = 21,
-	         [VEOF] = 4,      [VMIN] = 1,      [VSTART] = 17,  [VSTOP] = 19,
-	         [VSUSP] = 26,    [VREPRINT] = 18, [VDISCARD] = 15, [VWERASE] = 23,
-	         [VLNEXT] = 22},
+	.c_cc = {[VINTR] = 3,
+                 [VQUIT] = 28,
+                 [VERASE] = 127,
+                 [VKILL] = 21,
+                 [VEOF] = 4,
+                 [VMIN] = 1,
+                 [VSTART] = 17,
+                 [VSTOP] = 19,
+                 [VSUSP] = 26,
+                 [VREPRINT] = 18,
+                 [VDISCARD] = 15,
+                 [VWERASE] = 23,
+                 [VLNEXT] = 22},
 };
 
 bool is_in_background(int terminal)

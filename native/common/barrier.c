@@ -44,8 +44,7 @@ static void report_absence(struct file_report *report, const char *path)
 	char parent[REPORT_PATH_BYTES_MAX + 1];
 	struct statx status;
 	*report = (struct file_report){.path = path, .path_length = strlen(path)};
-	if (parent_directory(path, parent) &&
-	    statx(AT_FDCWD, parent, 0, STATX_CTIME, &status) == 0)
+	if (parent_directory(path, parent) && statx(AT_FDCWD, parent, 0, STATX_CTIME, &status) == 0)
 		report->ctime_ns = nanoseconds(&status.stx_ctime);
 }
 
@@ -157,8 +156,7 @@ static void ask_nearby(const char *path, struct file_report *seen)
 	look(path, AT_STATX_FORCE_SYNC | AT_SYMLINK_NOFOLLOW, seen);
 }
 
-bool barrier_await(struct barrier *barrier, const struct file_report *expected,
-                   struct file_report *seen)
+bool barrier_await(struct barrier *barrier, const struct file_report *expected, struct file_report *seen)
 {
 	int64_t touch_ms = now_ms() + TOUCH_AFTER_MS;
 	int pause_ms = PAUSE_MS_MIN;

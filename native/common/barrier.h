@@ -39,8 +39,7 @@ void barrier_ask_all(struct barrier *barrier, const char *path, struct file_repo
  * Waits until this node sees `expected`, whose path ends in NUL, or a later state. Returns false if
  * the deadline has passed; `seen` is then what is there instead.
  */
-bool barrier_await(struct barrier *barrier, const struct file_report *expected,
-                   struct file_report *seen);
+bool barrier_await(struct barrier *barrier, const struct file_report *expected, struct file_report *seen);
 /* Asks about each entry of a directory, because any of them may have changed. */
 void barrier_ask_within(struct barrier *barrier, const char *directory);
 

@@ -39,6 +39,5 @@ int shorter_wait_ms(int one, int other)
 uint32_t cpu_ms(const struct rusage *usage)
 {
 	const struct timeval *user = &usage->ru_utime, *system = &usage->ru_stime;
-	return (uint32_t)((user->tv_sec + system->tv_sec) * 1000 +
-	                  (user->tv_usec + system->tv_usec) / 1000);
+	return (uint32_t)((user->tv_sec + system->tv_sec) * 1000 + (user->tv_usec + system->tv_usec) / 1000);
 }

@@ -59,13 +59,12 @@ static bool is_well_formed(const struct frame *frame)
 	if (frame->length < rule->bytes_min || frame->length > rule->bytes_max)
 		return false;
 	if (frame->type == FRAME_FAILED)
-		return frame->payload[0] >= FAILURE_NO_NODE &&
-		       frame->payload[0] <= FAILURE_INCOHERENT;
+		return frame->payload[0] >= FAILURE_NO_NODE && frame->payload[0] <= FAILURE_INCOHERENT;
 	return !rule->has_stream || frame->payload[0] <= KEYBOARD_STREAM;
 }
 
-enum frame_state frame_read(const uint8_t *bytes, size_t length, struct frame *frame,
-                            size_t *wanted, char *reason)
+enum frame_state frame_read(const uint8_t *bytes, size_t length, struct frame *frame, size_t *wanted,
+                            char *reason)
 {
 	*wanted = FRAME_HEADER_BYTES;
 	if (length < FRAME_HEADER_BYTES)
@@ -87,8 +86,8 @@ enum frame_state frame_read(const uint8_t *bytes, size_t length, struct frame *f
 	};
 	if (!is_known(frame->type) || is_well_formed(frame))
 		return FRAME_WHOLE;
-	snprintf(reason, FRAME_REASON_BYTES, "malformed %s frame of %u bytes",
-	         rules[frame->type].name, payload_bytes);
+	snprintf(reason, FRAME_REASON_BYTES, "malformed %s frame of %u bytes", rules[frame->type].name,
+	         payload_bytes);
 	return FRAME_INVALID;
 }
 

@@ -122,8 +122,7 @@ struct failure {
 };
 
 /* A message that is too long is cut. */
-__attribute__((format(printf, 3, 4))) void failure_set(struct failure *failure,
-                                                       enum failure_reason reason,
+__attribute__((format(printf, 3, 4))) void failure_set(struct failure *failure, enum failure_reason reason,
                                                        const char *format, ...);
 
 /* Bits of HELLO's capabilities. */
@@ -154,8 +153,8 @@ enum frame_state {
  * For a partial frame, `*wanted` is its full length, as far as that is known yet. For an invalid
  * one, `reason` (FRAME_REASON_BYTES) says what is wrong.
  */
-enum frame_state frame_read(const uint8_t *bytes, size_t length, struct frame *frame,
-                            size_t *wanted, char *reason);
+enum frame_state frame_read(const uint8_t *bytes, size_t length, struct frame *frame, size_t *wanted,
+                            char *reason);
 
 /* Writes FRAME_HEADER_BYTES. */
 void frame_write_header(uint8_t *at, uint32_t job, uint8_t type, size_t payload_bytes);

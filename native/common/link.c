@@ -36,8 +36,7 @@ void link_send_credit(struct link *link, uint32_t job, uint8_t stream, size_t by
 	link_send(link, job, FRAME_CREDIT, payload, sizeof payload);
 }
 
-void link_send_failure(struct link *link, uint32_t job, uint8_t reason, const char *message,
-                       size_t length)
+void link_send_failure(struct link *link, uint32_t job, uint8_t reason, const char *message, size_t length)
 {
 	uint8_t payload[1 + MESSAGE_BYTES_MAX] = {reason};
 	memcpy(payload + 1, message, length);
@@ -57,8 +56,8 @@ bool link_is_choked(const struct link *link)
 enum link_state link_flush(struct link *link)
 {
 	while (buffer_length(&link->queued) > 0) {
-		ssize_t length = write(link->output, buffer_front(&link->queued),
-		                       buffer_length(&link->queued));
+		ssize_t length =
+			write(link->output, buffer_front(&link->queued), buffer_length(&link->queued));
 		if (length >= 0)
 			buffer_consume(&link->queued, (size_t)length);
 		else if (errno == EAGAIN)
@@ -81,8 +80,8 @@ enum link_state link_fill(struct link *link)
 enum frame_state link_next(const struct link *link, struct frame *frame, char *reason)
 {
 	size_t wanted;
-	return frame_read(buffer_front(&link->received), buffer_length(&link->received), frame,
-	                  &wanted, reason);
+	return frame_read(buffer_front(&link->received), buffer_length(&link->received), frame, &wanted,
+	                  reason);
 }
 
 void link_drop(struct link *link, const struct frame *frame)

@@ -32,8 +32,7 @@ void link_send(struct link *link, uint32_t job, uint8_t type, const void *payloa
 void link_send_byte(struct link *link, uint32_t job, uint8_t type, uint8_t value);
 void link_send_credit(struct link *link, uint32_t job, uint8_t stream, size_t bytes);
 /* FAILED; the message is at most MESSAGE_BYTES_MAX long. */
-void link_send_failure(struct link *link, uint32_t job, uint8_t reason, const char *message,
-                       size_t length);
+void link_send_failure(struct link *link, uint32_t job, uint8_t reason, const char *message, size_t length);
 
 /* So much is queued for the agent that no command's output may be added. */
 bool link_is_congested(const struct link *link);
@@ -66,4 +65,3 @@ int watch_add(struct watch_list *list, int descriptor, short events);
 bool watch_has(const struct watch_list *list, int place);
 
 #endif
-

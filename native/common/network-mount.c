@@ -23,9 +23,9 @@ static const char mount_table[] = "/proc/self/mountinfo";
 static bool is_network_type(const char *type)
 {
 	static const char *const types[] = {
-		"cifs",   "smb3",  "smbfs", "ceph",     "lustre", "gpfs",
-		"afs",    "coda",  "9p",    "beegfs",   "pvfs2",  "gfs2",
-		"ocfs2",  "panfs", "wekafs", "orangefs", "virtiofs", "glusterfs", "fuse",
+		"cifs",   "smb3",     "smbfs",    "ceph",      "lustre", "gpfs",  "afs",
+		"coda",   "9p",       "beegfs",   "pvfs2",     "gfs2",   "ocfs2", "panfs",
+		"wekafs", "orangefs", "virtiofs", "glusterfs", "fuse",
 	};
 	for (size_t i = 0; i < sizeof types / sizeof types[0]; i += 1)
 		if (strcmp(type, types[i]) == 0)

@@ -32,8 +32,9 @@ static void explain_refusal(struct own_directory *own, const struct stat *status
 	if (!S_ISDIR(status->st_mode))
 		snprintf(own->problem, sizeof own->problem, "%s is not a directory; remove it", own->path);
 	else if (status->st_uid != getuid())
-		snprintf(own->problem, sizeof own->problem, "%s belongs to user %u, not to you (%u); remove it",
-		         own->path, status->st_uid, getuid());
+		snprintf(own->problem, sizeof own->problem,
+		         "%s belongs to user %u, not to you (%u); remove it", own->path, status->st_uid,
+		         getuid());
 	else
 		snprintf(own->problem, sizeof own->problem,
 		         "%s has mode 0%o; expected 0700: check its contents, then chmod 700 %s", own->path,

@@ -208,8 +208,7 @@ void sink_eof(struct sink *sink)
 
 void sink_write(struct sink *sink, struct link *link)
 {
-	size_t written = write_some(sink, link, buffer_front(&sink->pending),
-	                            buffer_length(&sink->pending));
+	size_t written = write_some(sink, link, buffer_front(&sink->pending), buffer_length(&sink->pending));
 	if (sink->descriptor < 0)
 		return;
 	buffer_consume(&sink->pending, written);

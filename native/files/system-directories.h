@@ -8,7 +8,8 @@
 #include <stddef.h>
 
 static const char *const system_directories[] = {
-	"bin", "boot", "etc", "gnu", "lib", "lib32", "lib64", "libx32", "nix", "opt", "sbin", "snap", "usr", "var", NULL,
+	"bin", "boot", "etc",  "gnu",  "lib", "lib32", "lib64", "libx32",
+	"nix", "opt",  "sbin", "snap", "usr", "var",   NULL,
 };
 
 #endif

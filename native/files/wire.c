@@ -28,8 +28,8 @@ bool wire_is_choked(const struct wire *wire)
 bool wire_flush(struct wire *wire)
 {
 	while (buffer_length(&wire->queued) > 0) {
-		ssize_t written = write(wire->output, buffer_front(&wire->queued),
-		                        buffer_length(&wire->queued));
+		ssize_t written =
+			write(wire->output, buffer_front(&wire->queued), buffer_length(&wire->queued));
 		if (written < 0)
 			return errno == EAGAIN || errno == EINTR;
 		buffer_consume(&wire->queued, (size_t)written);

@@ -91,8 +91,7 @@ static void read_text(struct command *command, struct texts *texts, const struct
 }
 
 /* Replaces the caller's variable of the same name. */
-static void read_own_variable(struct command *command, struct texts *texts,
-                              const struct field *field)
+static void read_own_variable(struct command *command, struct texts *texts, const struct field *field)
 {
 	char *variable = copy_text_field(texts, field);
 	size_t at = 0;
@@ -156,8 +155,8 @@ static void read_descriptors(struct command *command, const struct field last[TA
 	command->has_window = last[TAG_WINDOW].length == WINDOW_BYTES;
 	if (command->has_window) {
 		const uint8_t *value = last[TAG_WINDOW].value;
-		command->window = (struct winsize){read_u16(value), read_u16(value + 2),
-		                                   read_u16(value + 4), read_u16(value + 6)};
+		command->window = (struct winsize){read_u16(value), read_u16(value + 2), read_u16(value + 4),
+		                                   read_u16(value + 6)};
 	}
 	command->has_modes = last[TAG_MODES].length == TERMINAL_MODES_BYTES;
 	if (command->has_modes)
@@ -206,8 +205,7 @@ const char *command_decode(const uint8_t *bytes, size_t length, struct command *
 	/* Enough memory for all texts: a field's header is longer than the NUL that each text gets. */
 	command->memory = allocate(length, 1);
 	command->arguments = allocate(counts[TAG_ARGUMENT] + 1, sizeof(char *));
-	command->variables =
-		allocate(counts[TAG_VARIABLE] + counts[TAG_OWN_VARIABLE] + 1, sizeof(char *));
+	command->variables = allocate(counts[TAG_VARIABLE] + counts[TAG_OWN_VARIABLE] + 1, sizeof(char *));
 	command->gpus = allocate(counts[TAG_GPU], sizeof(char *));
 	command->known_files = allocate(counts[TAG_KNOWN_FILE], sizeof(struct file_report));
 	read_groups(command, &last[TAG_GROUPS]);

@@ -40,7 +40,8 @@ int describe_directory(char *const arguments[])
 	struct stat found;
 	const char *path = arguments[0], *mark = arguments[1];
 	/* chdir(2) mounts what is mounted on demand; stat(2) does not. Single files can be mounted as well. */
-	bool is_there = chdir(path) == 0 ? stat(".", &found) == 0 : errno == ENOTDIR && stat(path, &found) == 0;
+	bool is_there =
+		chdir(path) == 0 ? stat(".", &found) == 0 : errno == ENOTDIR && stat(path, &found) == 0;
 	if (!is_there || (mark != NULL && mark[0] != '\0' && unlink(mark) != 0))
 		return 1;
 	printf("%ju %ju\n", (uintmax_t)found.st_dev, (uintmax_t)found.st_ino);

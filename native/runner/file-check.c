@@ -10,8 +10,7 @@
 /* A missing directory is perhaps not shared at all, so report it soon. */
 enum { DIRECTORY_MS = 200 };
 
-static void fail(struct file_check *check, const struct file_report *expected,
-                 const struct file_report *seen)
+static void fail(struct file_check *check, const struct file_report *expected, const struct file_report *seen)
 {
 	char wanted[DESCRIPTION_BYTES], found[DESCRIPTION_BYTES];
 	describe_report(expected, wanted);
@@ -19,8 +18,7 @@ static void fail(struct file_check *check, const struct file_report *expected,
 	failure_set(&check->failure, FAILURE_INCOHERENT,
 	            "%s is not the same there as here: expected %s, found %s, after %.1f s "
 	            "(--coherence-timeout)",
-	            expected->path, wanted, found,
-	            (double)check->command->coherence_ms / 1000);
+	            expected->path, wanted, found, (double)check->command->coherence_ms / 1000);
 }
 
 static bool is_right_directory(const struct command *command, const struct file_report *seen)
@@ -69,8 +67,7 @@ static bool settle_file(struct file_check *check, const struct file_report *file
 		observe(check, parent);
 		strcpy(directory, parent);
 	}
-	return barrier_await(&check->barrier, file, &seen) ||
-	       (fail(check, file, &seen), false);
+	return barrier_await(&check->barrier, file, &seen) || (fail(check, file, &seen), false);
 }
 
 static void settle(void *argument)

@@ -110,7 +110,8 @@ static void decide(struct job *job, uint8_t type, int value, struct link *link)
 	for (int stream = 0; stream < STREAM_COUNT; stream += 1)
 		source_limit(&job->outputs[stream]);
 	if (is_held_up(job) && type != FRAME_LOST)
-		link_send(link, job->number, FRAME_ENDING, ending, type == FRAME_TIMED_OUT ? 1 : sizeof ending);
+		link_send(link, job->number, FRAME_ENDING, ending,
+		          type == FRAME_TIMED_OUT ? 1 : sizeof ending);
 }
 
 /* The supervisor was killed. It may have started the command without reporting that yet. */
@@ -139,8 +140,7 @@ static void hear(struct job *job, const struct lease_message *message, struct li
 		announce_soon(job);
 		break;
 	case LEASE_FAILED:
-		link_send_failure(link, job->number, (uint8_t)value, message->text,
-		                  message->text_length);
+		link_send_failure(link, job->number, (uint8_t)value, message->text, message->text_length);
 		close_job(job);
 		break;
 	case LEASE_STOPPED:
@@ -158,8 +158,7 @@ static void hear(struct job *job, const struct lease_message *message, struct li
 		break;
 	case LEASE_CHANGED:
 	case LEASE_NOTICE:
-		link_send(link, job->number,
-		          message->word == LEASE_CHANGED ? FRAME_CHANGED : FRAME_NOTICE,
+		link_send(link, job->number, message->word == LEASE_CHANGED ? FRAME_CHANGED : FRAME_NOTICE,
 		          message->text, message->text_length);
 		break;
 	case LEASE_BACKGROUND:
@@ -253,18 +252,15 @@ void job_watch(struct job *job, struct watch_list *list, const struct link *link
 	list->wait_ms = shorter_wait_ms(list->wait_ms, ms_until(job->announce_by_ms));
 	/* No frame of a stream may come before STARTED, nor with FAILED. */
 	bool is_held = job->command == 0 || link_is_congested(link);
-	job->watched_lease = job->lease >= 0 && !link_is_choked(link)
-	                             ? watch_add(list, job->lease, POLLIN)
-	                             : -1;
+	job->watched_lease =
+		job->lease >= 0 && !link_is_choked(link) ? watch_add(list, job->lease, POLLIN) : -1;
 	job->watched_input = sink_watch(&job->input, list);
 	keyboard_watch(job, list);
 	for (int stream = 0; stream < STREAM_COUNT; stream += 1)
-		job->watched_outputs[stream] =
-			is_held ? -1 : watch_output(&job->outputs[stream], list);
+		job->watched_outputs[stream] = is_held ? -1 : watch_output(&job->outputs[stream], list);
 }
 
-static void handle_output(struct job *job, int stream, const struct watch_list *list,
-                          struct link *link)
+static void handle_output(struct job *job, int stream, const struct watch_list *list, struct link *link)
 {
 	struct source *output = &job->outputs[stream];
 	int place = job->watched_outputs[stream];

@@ -24,8 +24,7 @@ enum {
 void keyboard_init(struct job *job, const struct command *command)
 {
 	struct keyboard *keyboard = &job->keyboard;
-	int keys = job->terminal < 0 ? -1
-	                             : fcntl(job->terminal, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
+	int keys = job->terminal < 0 ? -1 : fcntl(job->terminal, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
 	sink_init(&keyboard->keys, keys, job->number, KEYBOARD_STREAM);
 	keyboard->watched_keys = -1;
 	keyboard->look_at_ms = keyboard->reclaim_at_ms = NEVER;

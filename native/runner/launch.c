@@ -108,8 +108,7 @@ static bool enter_directory(const struct command *command, struct failure *failu
 	if (is_entered && (command->directory_inode == 0 || status.st_ino == command->directory_inode))
 		return true;
 	const char *reason = is_entered ? "it is another directory there" : strerror(errno);
-	failure_set(failure, FAILURE_NO_DIRECTORY,
-	            "cannot enter %s on %s: %s; share that directory",
+	failure_set(failure, FAILURE_NO_DIRECTORY, "cannot enter %s on %s: %s; share that directory",
 	            command->directory, host_name(), reason);
 	return false;
 }
@@ -119,8 +118,7 @@ static void run(const struct command *command, const struct endpoints *ends, int
 {
 	lead_process_group(ends);
 	if (!set_descriptors(command, ends)) {
-		failure_set(failure, FAILURE_SPAWN_FAILED, "%s: %s", command->arguments[0],
-		            strerror(errno));
+		failure_set(failure, FAILURE_SPAWN_FAILED, "%s: %s", command->arguments[0], strerror(errno));
 		return;
 	}
 	limit_memory(command->memory_limit);

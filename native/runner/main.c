@@ -51,8 +51,7 @@ static void raise_file_limit(void)
 static void unblock(int descriptor)
 {
 	struct stat status;
-	if (fstat(descriptor, &status) == 0 &&
-	    (S_ISFIFO(status.st_mode) || S_ISSOCK(status.st_mode)))
+	if (fstat(descriptor, &status) == 0 && (S_ISFIFO(status.st_mode) || S_ISSOCK(status.st_mode)))
 		set_nonblocking(descriptor);
 }
 

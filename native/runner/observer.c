@@ -17,8 +17,8 @@
 
 enum {
 	EVENT_BYTES = 65536,
-	OBSERVED = IN_CREATE | IN_DELETE | IN_MOVED_FROM | IN_MOVED_TO | IN_MODIFY |
-	           IN_CLOSE_WRITE | IN_ATTRIB | IN_ONLYDIR,
+	OBSERVED = IN_CREATE | IN_DELETE | IN_MOVED_FROM | IN_MOVED_TO | IN_MODIFY | IN_CLOSE_WRITE |
+	           IN_ATTRIB | IN_ONLYDIR,
 };
 
 /* An NFS client renames an open file that is removed to such a name. */
@@ -93,8 +93,8 @@ static const char *note_change(struct observer *observer, struct observed_direct
 	/* Not on the stack, since this calls itself for each directory in a new one. musl's threads have 128 KiB. */
 	static char path[REPORT_PATH_BYTES_MAX + 1];
 	bool is_here = strcmp(directory->path, ".") == 0;
-	int length = snprintf(path, sizeof path, "%s%s%s", is_here ? "" : directory->path,
-	                      is_here ? "" : "/", name);
+	int length = snprintf(path, sizeof path, "%s%s%s", is_here ? "" : directory->path, is_here ? "" : "/",
+	                      name);
 	if (strncmp(name, silly_prefix, sizeof silly_prefix - 1) == 0)
 		return NULL;
 	bool has_room = length < (int)sizeof path && observer->changed_count < CHANGED_PATHS_MAX;
@@ -123,9 +123,9 @@ static void add_below(struct observer *observer, const char *directory)
 		struct stat status;
 		if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0)
 			continue;
-		bool is_directory = fstatat(dirfd(listing), entry->d_name, &status,
-		                            AT_SYMLINK_NOFOLLOW) == 0 &&
-		                    S_ISDIR(status.st_mode);
+		bool is_directory =
+			fstatat(dirfd(listing), entry->d_name, &status, AT_SYMLINK_NOFOLLOW) == 0 &&
+			S_ISDIR(status.st_mode);
 		note_change(observer, &outer, entry->d_name, is_directory);
 	}
 	if (outer.is_all_changed && count < observer->directory_count)
@@ -190,8 +190,7 @@ static uint64_t report_path(const char *path, struct barrier *barrier, struct bu
 	return report.kind == REPORT_ABSENT ? 0 : report.ctime_ns;
 }
 
-uint64_t observer_report(const struct observer *observer, struct barrier *barrier,
-                         struct buffer *reports)
+uint64_t observer_report(const struct observer *observer, struct barrier *barrier, struct buffer *reports)
 {
 	uint64_t stamp_ns = 0;
 	for (size_t i = 0; i < observer->changed_count; i += 1) {

@@ -53,7 +53,6 @@ void observer_run(struct observer *observer);
  * Writes a report of each changed path, with its current state on the server. Returns the newest
  * ctime that the server has set for a change, in ns since 1970; 0: not known.
  */
-uint64_t observer_report(const struct observer *observer, struct barrier *barrier,
-                         struct buffer *reports);
+uint64_t observer_report(const struct observer *observer, struct barrier *barrier, struct buffer *reports);
 
 #endif

@@ -14,8 +14,8 @@
 /* A time limit longer than this, 35 years, counts as none. */
 #define TIMEOUT_MS_MAX (UINT64_C(1) << 40)
 
-static void tell_all(const struct supervisor *self, enum lease_word word, int value,
-                     const void *text, size_t length)
+static void tell_all(const struct supervisor *self, enum lease_word word, int value, const void *text,
+                     size_t length)
 {
 	struct lease_message message = {
 		.word = word,
@@ -104,8 +104,7 @@ bool await_files(struct supervisor *self, struct failure *failure)
 {
 	static struct file_check files;
 	if (!file_check_open(&files, self->started)) {
-		failure_set(failure, FAILURE_INCOHERENT, "cannot check the files: %s",
-		            strerror(errno));
+		failure_set(failure, FAILURE_INCOHERENT, "cannot check the files: %s", strerror(errno));
 		return false;
 	}
 	self->files = &files;
@@ -125,8 +124,8 @@ static void tell_reports(const struct supervisor *self, struct buffer *reports)
 	struct file_report report;
 	while (buffer_length(reports) > 0) {
 		size_t length = 0, next;
-		while ((next = read_report(buffer_front(reports) + length,
-		                           buffer_length(reports) - length, &report)) > 0 &&
+		while ((next = read_report(buffer_front(reports) + length, buffer_length(reports) - length,
+		                           &report)) > 0 &&
 		       length + next <= MESSAGE_BYTES_MAX)
 			length += next;
 		if (length == 0)

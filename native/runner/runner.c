@@ -115,8 +115,8 @@ static bool on_frame(struct runner *runner, const struct frame *frame)
 		/* An unknown job has just ended: its last frame crossed with this one. */
 		if (job == NULL || job_receive(job, frame, &runner->link))
 			return true;
-		complain("protocol error: job %u was sent more than a window of %d bytes",
-		         frame->job, STREAM_WINDOW_BYTES);
+		complain("protocol error: job %u was sent more than a window of %d bytes", frame->job,
+		         STREAM_WINDOW_BYTES);
 		return false;
 	}
 }
@@ -183,8 +183,7 @@ static int watch_all(struct runner *runner)
 	int input = link_is_choked(link) ? -1 : watch_add(list, link->input, POLLIN);
 	for (size_t i = 0; i < runner->count; i += 1)
 		job_watch(runner->jobs[i], list, link);
-	while (poll(list->entries, list->count, list->is_urgent ? 0 : list->wait_ms) < 0 &&
-	       errno == EINTR)
+	while (poll(list->entries, list->count, list->is_urgent ? 0 : list->wait_ms) < 0 && errno == EINTR)
 		continue;
 	return input;
 }

@@ -16,8 +16,7 @@
 
 enum { ANNOUNCE_MS = 10 };
 
-static struct job *create(uint32_t number, const struct command *command,
-                          const struct endpoints *ends)
+static struct job *create(uint32_t number, const struct command *command, const struct endpoints *ends)
 {
 	struct job *job = allocate(1, sizeof *job);
 	job->number = number;
@@ -31,8 +30,7 @@ static struct job *create(uint32_t number, const struct command *command,
 	for (uint8_t stream = 0; stream < STREAM_COUNT; stream += 1) {
 		source_init(&job->outputs[stream], ends->outputs[stream], number, stream);
 		job->outputs[stream].is_output = true;
-		job->outputs[stream].is_terminal =
-			stream == 0 || (command->terminals & (1 << stream)) != 0;
+		job->outputs[stream].is_terminal = stream == 0 || (command->terminals & (1 << stream)) != 0;
 		job->outputs[stream].has_reports =
 			job->outputs[stream].is_terminal && terminal_has_client(command);
 	}
@@ -66,11 +64,12 @@ static bool fork_supervisor(struct job *job, const struct command *command, stru
 static bool use_spare(struct job *job, const struct frame *start, const struct command *command,
                       const struct endpoints *ends, struct spares *spares)
 {
-	bool is_possible = command->terminals == 0 && command->gpu_count == 0 &&
-	                   start->length <= HANDED_BYTES_MAX;
+	bool is_possible =
+		command->terminals == 0 && command->gpu_count == 0 && start->length <= HANDED_BYTES_MAX;
 	for (size_t i = spares->count; is_possible && i-- > 0;) {
 		struct spare spare = spares->list[i];
-		if ((spare.view != 0 && spare.view != command->view) || spare.guest_nice != command->guest_nice)
+		if ((spare.view != 0 && spare.view != command->view) ||
+		    spare.guest_nice != command->guest_nice)
 			continue;
 		spares->count -= 1;
 		spares->list[i] = spares->list[spares->count];
@@ -100,7 +99,8 @@ void release_supervisor(struct job *job, struct spares *spares)
 		spares->count -= 1;
 		memmove(spares->list, spares->list + 1, spares->count * sizeof spares->list[0]);
 	}
-	spares->list[spares->count++] = (struct spare){job->lease, job->supervisor, job->view, job->guest_nice};
+	spares->list[spares->count++] =
+		(struct spare){job->lease, job->supervisor, job->view, job->guest_nice};
 }
 
 struct job *job_start(const struct frame *start, const struct command *command, struct spares *spares,
@@ -113,15 +113,14 @@ struct job *job_start(const struct frame *start, const struct command *command, 
 	bool is_started = endpoints_open(&ends, command);
 	if (is_started) {
 		job = create(number, command, &ends);
-		is_started = use_spare(job, start, command, &ends, spares) ||
-		             fork_supervisor(job, command, &ends);
+		is_started =
+			use_spare(job, start, command, &ends, spares) || fork_supervisor(job, command, &ends);
 	}
 	if (is_started) {
 		endpoints_close_command(&ends);
 		return job;
 	}
-	failure_set(&failure, FAILURE_SPAWN_FAILED, "%s: %s", command->arguments[0],
-	            strerror(errno));
+	failure_set(&failure, FAILURE_SPAWN_FAILED, "%s: %s", command->arguments[0], strerror(errno));
 	link_send_failure(link, number, (uint8_t)failure.reason, failure.message, failure.length);
 	if (job != NULL) {
 		endpoints_close(&ends);

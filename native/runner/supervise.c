@@ -170,8 +170,7 @@ static bool create_command(struct supervisor *self, struct endpoints *ends)
 _Noreturn static void give_up(struct supervisor *self, const struct command *command)
 {
 	struct failure failure;
-	failure_set(&failure, FAILURE_SPAWN_FAILED, "%s: %s", command->arguments[0],
-	            strerror(errno));
+	failure_set(&failure, FAILURE_SPAWN_FAILED, "%s: %s", command->arguments[0], strerror(errno));
 	tell_failure(self, &failure);
 	_exit(0);
 }
@@ -210,7 +209,8 @@ static void run(struct supervisor *self, struct endpoints *ends)
 			[REPORT] = {.fd = self->report, .events = POLLIN},
 			[LEASE] = {.fd = self->lease, .events = POLLIN},
 			[SIGNALS] = {.fd = self->signals, .events = POLLIN},
-			[FILES] = {.fd = self->end_word != 0 ? self->files->worker.done : -1, .events = POLLIN},
+			[FILES] = {.fd = self->end_word != 0 ? self->files->worker.done : -1,
+		                   .events = POLLIN},
 		};
 		self->is_lowered = self->is_lowered || lower_session(command->guest_nice);
 		if (poll(watched, WATCHED, ms_until(next_deadline_ms(self))) < 0)

@@ -155,8 +155,8 @@ static bool does_thread_wait(const struct search *search, pid_t pid, const char 
 	FILE *file = fopen(path, "re");
 	if (file == NULL)
 		return is_hidden(atoi(thread));
-	int count = fscanf(file, "%ld %lx %lx %lx", &call.number, &call.arguments[0],
-	                   &call.arguments[1], &call.arguments[2]);
+	int count = fscanf(file, "%ld %lx %lx %lx", &call.number, &call.arguments[0], &call.arguments[1],
+	                   &call.arguments[2]);
 	fclose(file);
 	return count < 0 ? is_hidden(atoi(thread)) : count == 4 && waits_for_key(search, pid, &call);
 }
@@ -192,8 +192,8 @@ bool has_terminal_reader(pid_t root, int terminal)
 	int slave = terminal_open_slave(terminal);
 	if (slave < 0)
 		return false;
-	bool is_ready = fstat(slave, &status) == 0 && tcgetattr(slave, &modes) == 0 &&
-	                !has_unread_keys(slave);
+	bool is_ready =
+		fstat(slave, &status) == 0 && tcgetattr(slave, &modes) == 0 && !has_unread_keys(slave);
 	close(slave);
 	if (!is_ready)
 		return false;

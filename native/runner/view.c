@@ -43,8 +43,7 @@ static bool join(uint64_t process, const char *kind, int type)
 	int namespace = open(path, O_RDONLY | O_CLOEXEC);
 	if (namespace < 0)
 		return false;
-	bool is_there = fstat(namespace, &there) == 0 && stat(own, &here) == 0 &&
-	                there.st_ino == here.st_ino;
+	bool is_there = fstat(namespace, &there) == 0 && stat(own, &here) == 0 && there.st_ino == here.st_ino;
 	bool is_joined = is_there || setns(namespace, type) == 0;
 	close(namespace);
 	return is_joined;

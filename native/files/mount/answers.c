@@ -20,9 +20,8 @@ static void answer_init(const struct node *node, const struct fuse_in_header *he
 		.minor = 31,
 		.max_readahead = kernel->max_readahead,
 		.flags = kernel->flags & (FUSE_ASYNC_READ | FUSE_BIG_WRITES | FUSE_PARALLEL_DIROPS |
-		                          FUSE_MAX_PAGES | FUSE_CACHE_SYMLINKS | FUSE_DO_READDIRPLUS |
-		                          FUSE_EXPLICIT_INVAL_DATA |
-		                          FUSE_HANDLE_KILLPRIV | locks),
+	                                  FUSE_MAX_PAGES | FUSE_CACHE_SYMLINKS | FUSE_DO_READDIRPLUS |
+	                                  FUSE_EXPLICIT_INVAL_DATA | FUSE_HANDLE_KILLPRIV | locks),
 		.max_background = 64,
 		.congestion_threshold = 48,
 		.max_write = DATA_BYTES_MAX,
@@ -47,7 +46,8 @@ static bool is_plain_flush(const struct node *node, const struct fuse_in_header 
 static bool finish_handle(struct node *node, const struct fuse_in_header *head)
 {
 	const struct fuse_release_in *in = (const void *)(head + 1);
-	return handles_release(&node->handles, in->fh) || (in->release_flags & FUSE_RELEASE_FLOCK_UNLOCK) != 0;
+	return handles_release(&node->handles, in->fh) ||
+	       (in->release_flags & FUSE_RELEASE_FLOCK_UNLOCK) != 0;
 }
 
 static void open_file(struct node *node, const struct fuse_in_header *head)

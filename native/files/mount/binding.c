@@ -18,14 +18,15 @@ static const char staging[] = "/.dsh/staging";
 static struct node_path {
 	struct node_path *next;
 	char path[];
-} *node_paths;
+} * node_paths;
 
 static bool is_same_inode(int descriptor, const char *path)
 {
 	struct statx one, other;
 	return statx(descriptor, "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, STATX_INO, &one) == 0 &&
-	       statx(AT_FDCWD, path, AT_STATX_DONT_SYNC, STATX_INO, &other) == 0 && one.stx_ino == other.stx_ino &&
-	       one.stx_dev_major == other.stx_dev_major && one.stx_dev_minor == other.stx_dev_minor;
+	       statx(AT_FDCWD, path, AT_STATX_DONT_SYNC, STATX_INO, &other) == 0 &&
+	       one.stx_ino == other.stx_ino && one.stx_dev_major == other.stx_dev_major &&
+	       one.stx_dev_minor == other.stx_dev_minor;
 }
 
 static bool bind_tree(const char *source, const char *target)

@@ -15,13 +15,19 @@
 static const char links[] = "/.dsh/gpu";
 
 static const char *const folders[] = {
-	"/usr/lib/x86_64-linux-gnu", "/usr/lib/aarch64-linux-gnu", "/usr/lib64", "/usr/lib",
-	"/usr/lib/wsl/lib", "/usr/local/nvidia/lib64", "/run/opengl-driver/lib", "/usr/bin",
+	"/usr/lib/x86_64-linux-gnu",
+	"/usr/lib/aarch64-linux-gnu",
+	"/usr/lib64",
+	"/usr/lib",
+	"/usr/lib/wsl/lib",
+	"/usr/local/nvidia/lib64",
+	"/run/opengl-driver/lib",
+	"/usr/bin",
 };
 
 static const char *const patterns[] = {
-	"libcuda.so*", "libcudadebugger.so*", "libnvidia-*.so*", "libnvcuvid.so*", "libnvoptix.so*",
-	"libGLX_nvidia.so*", "libEGL_nvidia.so*", "nvidia-smi",
+	"libcuda.so*",    "libcudadebugger.so*", "libnvidia-*.so*",   "libnvcuvid.so*",
+	"libnvoptix.so*", "libGLX_nvidia.so*",   "libEGL_nvidia.so*", "nvidia-smi",
 };
 
 static bool is_driver(const char *name)

@@ -34,8 +34,8 @@ void give_kernel(const struct devices *devices, const void *bytes, size_t length
 		give(devices, head, head + 1, length - sizeof *head);
 }
 
-void answer_kernel(const struct node *node, const struct fuse_in_header *request, int error,
-                   const void *body, size_t length)
+void answer_kernel(const struct node *node, const struct fuse_in_header *request, int error, const void *body,
+                   size_t length)
 {
 	struct fuse_out_header head = {(uint32_t)(sizeof head + length), -error, request->unique};
 	give(&node->devices, &head, body, length);

@@ -128,7 +128,8 @@ static void on_notifier_event(struct node *node)
 	if (notification->kind == NOTIFICATION_ANSWER)
 		give_kernel(&node->devices, notification->bytes, notification->length);
 	else
-		wire_send(&node->wire, MESSAGE_SHOWN, &notification->result, sizeof notification->result, NULL, 0);
+		wire_send(&node->wire, MESSAGE_SHOWN, &notification->result, sizeof notification->result,
+		          NULL, 0);
 	sem_post(&notification->is_passed_on);
 }
 
@@ -170,7 +171,8 @@ int mount_files(uid_t user, gid_t group)
 	if (view_open(&node, user, group) < 0)
 		return 1;
 	struct greeting greeting = {FILES_VERSION, (uint32_t)getpid(), node.knows_everybody};
-	if (!watchdog_start(&node) || pipe2(events, O_CLOEXEC) < 0 || !notifier_start(&node.names, &node, events[1]) ||
+	if (!watchdog_start(&node) || pipe2(events, O_CLOEXEC) < 0 ||
+	    !notifier_start(&node.names, &node, events[1]) ||
 	    !notifier_start(&node.contents, &node, events[1])) {
 		complain("cannot show your files there: %s", strerror(errno));
 		return 1;

@@ -55,7 +55,8 @@ static struct map_text write_map(unsigned caller, unsigned own, struct spare spa
 	unsigned below = caller < spare.count ? caller : spare.count;
 	int length = snprintf(map.text, sizeof map.text, "%u %u 1", caller, own);
 	if (below > 0)
-		length += snprintf(map.text + length, sizeof map.text - (size_t)length, "\n0 %u %u", spare.first, below);
+		length += snprintf(map.text + length, sizeof map.text - (size_t)length, "\n0 %u %u",
+		                   spare.first, below);
 	if (caller + 1 < spare.count)
 		snprintf(map.text + length, sizeof map.text - (size_t)length, "\n%u %u %u", caller + 1,
 		         spare.first + caller + 1, spare.count - caller - 1);

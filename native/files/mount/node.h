@@ -130,8 +130,8 @@ void keep_content(struct node *node, const struct known_content *known, const vo
 
 /* kernel.c: an answer, or a notification for both mounts, as the kernel expects it. */
 void give_kernel(const struct devices *devices, const void *bytes, size_t length);
-void answer_kernel(const struct node *node, const struct fuse_in_header *request, int error,
-                   const void *body, size_t length);
+void answer_kernel(const struct node *node, const struct fuse_in_header *request, int error, const void *body,
+                   size_t length);
 bool is_of_system(const struct fuse_in_header *head);
 
 /* answers.c. False: only the caller's machine knows the answer, or must hear of it. */
@@ -170,7 +170,8 @@ void prefetched_keep(struct prefetched *prefetched, const void *store, size_t le
 /* A program opens the file: gives its content to the kernel. False: there is none. */
 bool prefetched_give(struct prefetched *prefetched, uint64_t nodeid, int kernel);
 /* The same for a file that programs may have opened already. */
-void prefetched_keep_content(struct prefetched *prefetched, uint64_t nodeid, const void *bytes, size_t length);
+void prefetched_keep_content(struct prefetched *prefetched, uint64_t nodeid, const void *bytes,
+                             size_t length);
 /* Where the content is that the request wants, and its length; or NULL. */
 const void *prefetched_find(const struct prefetched *prefetched, uint64_t nodeid,
                             const struct fuse_read_in *wanted, size_t *length);

@@ -39,7 +39,8 @@ static struct kept *list(int directory, size_t *count, int64_t *used)
 	DIR *files = copy < 0 ? NULL : fdopendir(copy);
 	for (const struct dirent *each; files != NULL && (each = readdir(files)) != NULL;) {
 		if (strlen(each->d_name) >= sizeof all->name ||
-		    fstatat(directory, each->d_name, &status, AT_SYMLINK_NOFOLLOW) < 0 || !S_ISREG(status.st_mode))
+		    fstatat(directory, each->d_name, &status, AT_SYMLINK_NOFOLLOW) < 0 ||
+		    !S_ISREG(status.st_mode))
 			continue;
 		/* Twice as much room at 0, 1, 3, 7... */
 		if ((*count & (*count + 1)) == 0)

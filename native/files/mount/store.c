@@ -86,7 +86,8 @@ static uint8_t *read_guess(const struct store *store, const char *path, const st
 	int file = open_guess(store, path);
 	/* Only parts of a file may have been read. */
 	if (file >= 0 && fstat(file, &status) == 0 && S_ISREG(status.st_mode) &&
-	    (range->size > 0 || status.st_size <= SMALL_BYTES_MAX) && lseek(file, offset, SEEK_DATA) == offset) {
+	    (range->size > 0 || status.st_size <= SMALL_BYTES_MAX) &&
+	    lseek(file, offset, SEEK_DATA) == offset) {
 		size_t size = range->size > 0 ? range->size : (size_t)status.st_size;
 		guess = reallocate(NULL, HEAD_BYTES_MAX + size, 1);
 		ssize_t done = pread(file, guess + HEAD_BYTES_MAX, size, offset);

@@ -76,16 +76,16 @@ int view_open(struct node *node, uid_t user, gid_t group)
 	has_own_directory = checked >= 0;
 	close_descriptor(&checked);
 	if (!enter_namespaces(node, user, group)) {
-		complain("%s: users may not make namespaces (%s); see NODE REQUIREMENTS in man dsh",
-		         refusal, strerror(errno));
+		complain("%s: users may not make namespaces (%s); see NODE REQUIREMENTS in man dsh", refusal,
+		         strerror(errno));
 		return -1;
 	}
 	/* Only now: the kernel wants the same namespace of users for this and the mount. */
 	node->devices = (struct devices){open_device(), open_device()};
 	node->clones = (struct devices){open_device(), open_device()};
 	if (node->clones.system < 0)
-		complain("%s: /dev/fuse: %s; load the module fuse, and give the device mode 0666",
-		         refusal, strerror(errno));
+		complain("%s: /dev/fuse: %s; load the module fuse, and give the device mode 0666", refusal,
+		         strerror(errno));
 	else if (prepare(node))
 		return 0;
 	else

@@ -10,8 +10,7 @@ enum {
 	NAMES_LIMIT = 4 * NAMES_MAX,
 };
 
-static void invalidate(struct server *server, int code, const void *body, size_t length,
-                       const char *name)
+static void invalidate(struct server *server, int code, const void *body, size_t length, const char *name)
 {
 	uint8_t bytes[sizeof(struct fuse_out_header) + 64 + NAME_MAX + 1];
 	size_t name_length = name == NULL ? 0 : strlen(name) + 1;
@@ -115,7 +114,8 @@ void limit_names(struct server *server)
 	/* FORGETs take a while to arrive, and names in use stay. */
 	server->names_max = count + NAMES_MAX / 4;
 	drop_missing_names(server);
-	wire_send(&server->wire, MESSAGE_SHOW, &(uint32_t){UNANSWERED_ORDER}, sizeof(uint32_t), "prune", sizeof "prune");
+	wire_send(&server->wire, MESSAGE_SHOW, &(uint32_t){UNANSWERED_ORDER}, sizeof(uint32_t), "prune",
+	          sizeof "prune");
 }
 
 bool has_room_for_name(const struct server *server)

@@ -28,8 +28,7 @@ enum {
  * somebody else has, even if no time stamp shows it: kernels before 6.13 count them in milliseconds.
  * If somebody else closes the file while the node writes it, the status was read after both.
  */
-static void compare_change(struct server *server, struct file *file, const struct statx *now,
-                           uint32_t kinds)
+static void compare_change(struct server *server, struct file *file, const struct statx *now, uint32_t kinds)
 {
 	bool is_closed_by_other = (kinds & IN_CLOSE_WRITE) != 0 && file->closed_turn != server->turn;
 	if (file->own_turn == server->turn && !is_closed_by_other) {
@@ -85,8 +84,7 @@ void lose_name(struct server *server, struct entry *entry)
 }
 
 /* `directory` must be open. */
-static void look_at_name(struct server *server, struct file *directory, const char *name,
-                         uint32_t kinds)
+static void look_at_name(struct server *server, struct file *directory, const char *name, uint32_t kinds)
 {
 	struct entry *entry = known_entry(&server->known, directory, name);
 	struct file *file = entry == NULL ? NULL : entry->file;
@@ -166,8 +164,8 @@ static void handle_notice(struct server *server, const struct inotify_event *not
 	if (is_known && open_known(server, file) == 0)
 		look_at_name(server, file, notice->name, notice->mask);
 	/* A directory changes often, and its attributes are soon forgotten. */
-	bool is_changed = notice->len == 0 ||
-	                  notice->mask & (IN_CREATE | IN_DELETE | IN_MOVED_FROM | IN_MOVED_TO);
+	bool is_changed =
+		notice->len == 0 || notice->mask & (IN_CREATE | IN_DELETE | IN_MOVED_FROM | IN_MOVED_TO);
 	if (is_changed && file->is_cached)
 		look_at_file(server, file, notice->mask);
 	leave(server, file, was_open);
@@ -218,8 +216,8 @@ bool needs_own_watch(const struct statx *status)
 
 bool is_reported(const struct file *file, const struct statx *status)
 {
-	return file->watch >= 0 || (file->names != NULL && !needs_own_watch(status) &&
-	                            file->names->directory->watch >= 0);
+	return file->watch >= 0 ||
+	       (file->names != NULL && !needs_own_watch(status) && file->names->directory->watch >= 0);
 }
 
 /* On the file system of its directory, which is watched and so local. To ask the kernel takes longer. */

@@ -185,8 +185,8 @@ int do_allocate(struct server *server, struct request *request)
 {
 	const struct fuse_fallocate_in *in = request->in;
 	int descriptor = borrow_writer(server, request->file);
-	bool is_done = descriptor >= 0 && fallocate(descriptor, (int)in->mode, (off_t)in->offset,
-	                                            (off_t)in->length) == 0;
+	bool is_done = descriptor >= 0 &&
+	               fallocate(descriptor, (int)in->mode, (off_t)in->offset, (off_t)in->length) == 0;
 	int error = return_writer(server, request->file, descriptor, is_done ? 0 : errno);
 	refresh(server, request->file);
 	return error;

@@ -56,8 +56,8 @@ static void forget_many(struct server *server, const struct fuse_batch_forget_in
 }
 
 /* The kernel expects no answer to these. False: the request is another one. */
-static bool is_done_without_answer(struct server *server, const struct fuse_in_header *head,
-                                   const void *body, size_t length)
+static bool is_done_without_answer(struct server *server, const struct fuse_in_header *head, const void *body,
+                                   size_t length)
 {
 	switch (head->opcode) {
 	case FUSE_FORGET:
@@ -116,7 +116,8 @@ bool on_request(struct server *server, const uint8_t *bytes, size_t length)
 	} else {
 		request.rest = body + operation.length;
 		request.rest_length = length - operation.length;
-		error = request.file->place != NULL ? use_place(server, &request) : operation.handle(server, &request);
+		error = request.file->place != NULL ? use_place(server, &request)
+		                                    : operation.handle(server, &request);
 	}
 	if (error != NO_ANSWER)
 		answer(server, head, error, out, request.out_length);

@@ -118,8 +118,10 @@ void move_to_list(struct file *file, struct file_list *list)
 {
 	struct file_list *old = file->list;
 	if (old != NULL) {
-		*(file->less_recent == NULL ? &old->least_recent : &file->less_recent->more_recent) = file->more_recent;
-		*(file->more_recent == NULL ? &old->most_recent : &file->more_recent->less_recent) = file->less_recent;
+		*(file->less_recent == NULL ? &old->least_recent : &file->less_recent->more_recent) =
+			file->more_recent;
+		*(file->more_recent == NULL ? &old->most_recent : &file->more_recent->less_recent) =
+			file->less_recent;
 		old->count -= 1;
 	}
 	file->list = list;

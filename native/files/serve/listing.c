@@ -54,7 +54,8 @@ static void put_entry(struct server *server, struct file *directory, const char 
 	struct fuse_entry_out entry = {0};
 	bool is_asked = strcmp(name, ".") != 0 && strcmp(name, "..") != 0;
 	/* The entries before this one may have evicted the directory. */
-	if (!is_asked || open_known(server, directory) != 0 || check_use(&server->shown, directory, S_IXOTH) != 0 ||
+	if (!is_asked || open_known(server, directory) != 0 ||
+	    check_use(&server->shown, directory, S_IXOTH) != 0 ||
 	    look_up(server, directory, name, &entry) != 0)
 		entry = (struct fuse_entry_out){0};
 	memcpy(at, &entry, sizeof entry);
@@ -82,7 +83,8 @@ int do_list(struct server *server, struct request *request)
 		uint8_t *at = (uint8_t *)request->out + request->out_length;
 		size_t left = room - request->out_length;
 		const char *name = snapshot_name(listing, &listing->entries[index]);
-		size_t length = left <= head ? 0 : put_listed(&listing->entries[index], name, at + head, left - head);
+		size_t length =
+			left <= head ? 0 : put_listed(&listing->entries[index], name, at + head, left - head);
 		if (length == 0)
 			break;
 		if (has_attributes)
@@ -90,7 +92,8 @@ int do_list(struct server *server, struct request *request)
 		request->out_length += head + length;
 	}
 	if (index > 0 && index == listing->count) {
-		struct list_end end = {directory->nodeid, listing->entries[index - 1].cookie, request->head->unique};
+		struct list_end end = {directory->nodeid, listing->entries[index - 1].cookie,
+		                       request->head->unique};
 		wire_send(&server->wire, MESSAGE_LIST_END, &end, sizeof end, NULL, 0);
 	}
 	return 0;

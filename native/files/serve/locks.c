@@ -90,9 +90,8 @@ static int try_lock(struct server *server, struct file *file, const struct fuse_
 	if (descriptor < 0)
 		return errno;
 	struct flock range = range_of(&in->lk);
-	int result = in->lk_flags & FUSE_LK_FLOCK
-	                     ? flock(descriptor, operations[in->lk.type] | LOCK_NB)
-	                     : fcntl(descriptor, F_OFD_SETLK, &range);
+	int result = in->lk_flags & FUSE_LK_FLOCK ? flock(descriptor, operations[in->lk.type] | LOCK_NB)
+	                                          : fcntl(descriptor, F_OFD_SETLK, &range);
 	return result < 0 ? errno : 0;
 }
 

@@ -18,8 +18,7 @@ enum { UNOPENED_MAX = 8 };
  * The answer may change nothing in the kernel if it is part of a list, and it concerns only the process that
  * asks. So the name is invalidated if it meant another file before.
  */
-static void name_anew(struct server *server, struct file *directory, const char *name,
-                      struct file *file)
+static void name_anew(struct server *server, struct file *directory, const char *name, struct file *file)
 {
 	struct entry *before = known_entry(&server->known, directory, name);
 	if (before != NULL && before->file != NULL && before->file != file)
@@ -38,8 +37,7 @@ static int answer_missing(struct server *server, struct file *directory, const c
 	return 0;
 }
 
-int look_up(struct server *server, struct file *directory, const char *name,
-            struct fuse_entry_out *out)
+int look_up(struct server *server, struct file *directory, const char *name, struct fuse_entry_out *out)
 {
 	struct statx status;
 	if (is_mount(server, directory, name))
@@ -124,8 +122,8 @@ static void prefetch(struct server *server, const struct request *request, struc
 	};
 	directory->prefetched += 1;
 	bool is_there = is_there_already(request, bytes, size);
-	wire_send(&server->wire, is_there ? MESSAGE_SAME : MESSAGE_PREFETCHED, &content, sizeof content, bytes,
-	          is_there ? 0 : size);
+	wire_send(&server->wire, is_there ? MESSAGE_SAME : MESSAGE_PREFETCHED, &content, sizeof content,
+	          bytes, is_there ? 0 : size);
 }
 
 /* Nobody here reports its other names. */
@@ -147,7 +145,8 @@ int do_lookup(struct server *server, struct request *request)
 	const char *name;
 	if (server->is_child && request->file->names == NULL && request->rest_length == 2 &&
 	    memcmp(request->rest, ".", 2) == 0)
-		return look_up_root(server, request->file, answer_with(request, sizeof(struct fuse_entry_out)));
+		return look_up_root(server, request->file,
+		                    answer_with(request, sizeof(struct fuse_entry_out)));
 	int error = read_name(server, request, request->file, false, &name);
 	if (error != 0)
 		return error;

@@ -63,8 +63,10 @@ static void note_mount(struct server *server, unsigned id, const char *path, boo
 	if (mount == NULL) {
 		mount = allocate(1, sizeof *mount);
 		server->last_mount += 1;
-		*mount = (struct mount){
-			.next = server->mounts, .id = id, .path = copy_text(path), .number = server->last_mount};
+		*mount = (struct mount){.next = server->mounts,
+		                        .id = id,
+		                        .path = copy_text(path),
+		                        .number = server->last_mount};
 		server->mounts = mount;
 		forget_path(server, path);
 	}
@@ -116,8 +118,9 @@ static struct mount *mount_at(struct server *server, struct file *directory, con
 	while (each != NULL && strcmp(strrchr(each->path, '/') + 1, name) != 0)
 		each = each->next;
 	/* A child would not know the rules for `.ssh`, so this process serves what is mounted there. */
-	bool may_be_there = each != NULL && directory != NULL && !directory->is_ssh && !directory->is_below_ssh &&
-	                    open_known(server, directory) == 0 && check_use(&server->shown, directory, S_IXOTH) == 0 &&
+	bool may_be_there = each != NULL && directory != NULL && !directory->is_ssh &&
+	                    !directory->is_below_ssh && open_known(server, directory) == 0 &&
+	                    check_use(&server->shown, directory, S_IXOTH) == 0 &&
 	                    !is_secret(&server->shown, directory, name);
 	return may_be_there && path_of(directory, path) ? find(server, path, name) : NULL;
 }
@@ -194,7 +197,8 @@ static void become_child(struct server *server, const struct mount *mount, int s
 	server->is_child = true;
 	/* The node may have moved the mount point, and put a symbolic link to a protected directory in its place. */
 	char path[PATH_MAX];
-	struct file *root = open_root(server, mount->path) ? known_file(&server->known, root_of(mount)) : NULL;
+	struct file *root =
+		open_root(server, mount->path) ? known_file(&server->known, root_of(mount)) : NULL;
 	if (root == NULL)
 		return;
 	/* Its result is no help: some file systems report no links for their root. */
@@ -270,7 +274,8 @@ void mounts_release(struct server *server, const char *home)
 	bool is_ended = false;
 	for (struct mount *each; (each = *place) != NULL;) {
 		size_t length = strlen(each->path);
-		bool has_home = strncmp(home, each->path, length) == 0 && (home[length] == '/' || home[length] == '\0');
+		bool has_home = strncmp(home, each->path, length) == 0 &&
+		                (home[length] == '/' || home[length] == '\0');
 		if (has_home || (each->is_there && each->child == 0)) {
 			place = &each->next;
 			continue;

@@ -30,7 +30,9 @@ static int make_link(struct server *server, const struct request *request, const
 	if (errno == 0 && file->is_below_ssh)
 		errno = EACCES;
 	if (errno == 0)
-		errno = path_of(file, from) && path_at(request->file, name, to) ? check_move(&server->shown, from, to) : ENOENT;
+		errno = path_of(file, from) && path_at(request->file, name, to)
+		                ? check_move(&server->shown, from, to)
+		                : ENOENT;
 	if (errno != 0)
 		return -1;
 	return linkat(AT_FDCWD, link_of(file, link), request->file->descriptor, name, AT_SYMLINK_FOLLOW);
@@ -47,12 +49,15 @@ static int make(struct server *server, const struct request *request, const char
 	case FUSE_MKNOD:
 		/* A node must not get at the devices of this machine, not even through root. */
 		errno = EPERM;
-		return S_ISCHR(node->mode) || S_ISBLK(node->mode) ? -1 : mknodat(directory, name, node->mode, 0);
+		return S_ISCHR(node->mode) || S_ISBLK(node->mode) ? -1
+		                                                  : mknodat(directory, name, node->mode, 0);
 	case FUSE_MKDIR:
 		return mkdirat(directory, name, new_directory->mode & 07777);
 	case FUSE_SYMLINK:
 		errno = EINVAL;
-		return memchr(target, '\0', request->rest_length) == NULL ? -1 : symlinkat(target, directory, name);
+		return memchr(target, '\0', request->rest_length) == NULL
+		               ? -1
+		               : symlinkat(target, directory, name);
 	default:
 		return make_link(server, request, name);
 	}
@@ -131,8 +136,7 @@ int do_remove(struct server *server, struct request *request)
  * If there is no file, somebody here has replaced it just before, and the kernel still takes the name for
  * that of the old one.
  */
-static void take_over(struct server *server, struct file *directory, const char *name,
-                      struct file *file)
+static void take_over(struct server *server, struct file *directory, const char *name, struct file *file)
 {
 	if (file == NULL)
 		invalidate_name(server, directory, name);

@@ -20,7 +20,9 @@ const char *link_of(const struct file *file, char link[64])
 int read_status(int directory, const char *name, struct statx *status)
 {
 	int flags = AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT | (name[0] == '\0' ? AT_EMPTY_PATH : 0);
-	return statx(directory, name, flags, STATX_BASIC_STATS | STATX_BTIME | STATX_MNT_ID, status) < 0 ? errno : 0;
+	return statx(directory, name, flags, STATX_BASIC_STATS | STATX_BTIME | STATX_MNT_ID, status) < 0
+	               ? errno
+	               : 0;
 }
 
 /* The caller's other programs need some of them as well. */
@@ -51,7 +53,8 @@ bool open_root(struct server *server, const char *path)
 	if (descriptor < 0 || read_status(descriptor, "", &status) != 0)
 		return false;
 	struct statfs file_system;
-	server->is_automounter = fstatfs(descriptor, &file_system) == 0 && file_system.f_type == AUTOFS_SUPER_MAGIC;
+	server->is_automounter =
+		fstatfs(descriptor, &file_system) == 0 && file_system.f_type == AUTOFS_SUPER_MAGIC;
 	struct file *root = known_add(&server->known, &status);
 	root->nlookup = 1;
 	known_keep(&server->known, &root->descriptor, descriptor);
@@ -108,8 +111,9 @@ int enter_directory(struct server *server, struct file *directory)
 	struct statx status;
 	int error = open_known(server, directory);
 	const struct entry *entry = directory->names;
-	bool may_be_automount = server->is_child && entry != NULL &&
-	                        (server->is_automounter || directory->cached.stx_attributes & STATX_ATTR_AUTOMOUNT);
+	bool may_be_automount =
+		server->is_child && entry != NULL &&
+		(server->is_automounter || directory->cached.stx_attributes & STATX_ATTR_AUTOMOUNT);
 	if (error != 0 || !may_be_automount || open_known(server, entry->directory) != 0)
 		return error;
 	int entered = openat(entry->directory->descriptor, entry->name, O_PATH | O_DIRECTORY | O_CLOEXEC);
@@ -150,7 +154,8 @@ int open_contents(struct server *server, struct file *file, int flags)
 	/* The node's kernel handles pipes and devices itself. Only an attacker asks for them here. */
 	int error = S_ISREG(file->cached.stx_mode) ? open_known(server, file) : EINVAL;
 	if (error == 0)
-		error = flags == O_RDONLY ? check_use(&server->shown, file, S_IROTH) : check_change(&server->shown, file);
+		error = flags == O_RDONLY ? check_use(&server->shown, file, S_IROTH)
+		                          : check_change(&server->shown, file);
 	if (error != 0) {
 		errno = error;
 		return -1;

@@ -31,8 +31,7 @@ static uint16_t rights_of_caller(const struct statx *status)
  * System directories are for reading only. What the caller may read there belongs to the caller, too: ssh and zsh want
  * no settings that belong to nobody.
  */
-static void put_owner(const struct server *server, const struct statx *status,
-                      struct fuse_attr *attributes)
+static void put_owner(const struct server *server, const struct statx *status, struct fuse_attr *attributes)
 {
 	attributes->mode = status->stx_mode;
 	attributes->uid = status->stx_uid;
@@ -51,8 +50,7 @@ static void put_owner(const struct server *server, const struct statx *status,
 		attributes->mode = (uint16_t)((status->stx_mode & ~0700) | rights << 6);
 }
 
-void put_attributes(const struct server *server, const struct statx *status,
-                    struct fuse_attr *attributes)
+void put_attributes(const struct server *server, const struct statx *status, struct fuse_attr *attributes)
 {
 	*attributes = (struct fuse_attr){
 		.ino = status->stx_ino,

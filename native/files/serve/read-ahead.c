@@ -65,9 +65,11 @@ void read_ahead(struct server *server, const struct request *request, bool is_th
 	for (struct entry *entry = file->names; (entry = next_listed(entry)) != NULL;) {
 		struct file *next = entry->file;
 		/* The node has read it if it is watched. */
-		if (next == NULL || !S_ISREG(next->cached.stx_mode) || next->cached.stx_size == 0 || next->watch >= 0)
+		if (next == NULL || !S_ISREG(next->cached.stx_mode) || next->cached.stx_size == 0 ||
+		    next->watch >= 0)
 			continue;
-		if (count == directory->ahead || next->cached.stx_size > room || !send_content(server, next, is_there)) {
+		if (count == directory->ahead || next->cached.stx_size > room ||
+		    !send_content(server, next, is_there)) {
 			directory->next_read = next->nodeid;
 			return;
 		}

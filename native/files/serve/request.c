@@ -33,8 +33,7 @@ void answer(struct server *server, const struct fuse_in_header *head, int error,
 		.error = -error,
 		.unique = head->unique,
 	};
-	wire_send(&server->wire, type_of_answer(head->opcode), &out, sizeof out, body,
-	          out.len - sizeof out);
+	wire_send(&server->wire, type_of_answer(head->opcode), &out, sizeof out, body, out.len - sizeof out);
 }
 
 bool is_there_already(const struct request *request, const void *content, size_t length)
@@ -66,7 +65,8 @@ static int check_name(const char *name)
 static int error_of_ssh(const struct file *directory, const char *name, bool is_change)
 {
 	struct statx status;
-	bool is_directory = read_status(directory->descriptor, name, &status) == 0 && S_ISDIR(status.stx_mode);
+	bool is_directory =
+		read_status(directory->descriptor, name, &status) == 0 && S_ISDIR(status.stx_mode);
 	return is_change || is_directory ? EINVAL : ENOENT;
 }
 

@@ -52,8 +52,7 @@ int read_name(struct server *server, struct request *request, struct file *direc
               const char **name);
 
 /* lookup.c: the file's data as the kernel keeps it, with one more lookup counted. Returns 0 or the error. */
-int look_up(struct server *server, struct file *directory, const char *name,
-            struct fuse_entry_out *out);
+int look_up(struct server *server, struct file *directory, const char *name, struct fuse_entry_out *out);
 /* The file was read, since its content was not prefetched. */
 void note_read(struct file *file);
 
@@ -65,8 +64,7 @@ void look_up_place(struct server *server, struct place *place, struct fuse_entry
 request_handler use_place;
 
 /* owners.c: the attributes for the node. */
-void put_attributes(const struct server *server, const struct statx *status,
-                    struct fuse_attr *attributes);
+void put_attributes(const struct server *server, const struct statx *status, struct fuse_attr *attributes);
 /* Root's commands may become other users. `name`: of the new file in that directory; if empty, that file itself. */
 void give_to_maker(const struct request *request, int descriptor, const char *name);
 

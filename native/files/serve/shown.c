@@ -16,11 +16,31 @@
  * as that of another mount, so only these last names count.
  */
 static const char *const secrets[] = {
-	".ssh", ".gnupg", ".aws", ".azure", ".config/gcloud", ".config/gh", ".config/op",
-	".config/rclone", ".config/sops", ".docker/config.json", ".docker/contexts", ".docker/trust",
-	".git-credentials", ".kube", ".my.cnf", ".netrc", ".password-store", ".pgpass", ".pypirc",
-	".vault-token", ".cargo/credentials.toml", ".local/share/keyrings", ".mozilla",
-	".config/google-chrome", ".config/chromium",
+	".ssh",
+	".gnupg",
+	".aws",
+	".azure",
+	".config/gcloud",
+	".config/gh",
+	".config/op",
+	".config/rclone",
+	".config/sops",
+	".docker/config.json",
+	".docker/contexts",
+	".docker/trust",
+	".git-credentials",
+	".kube",
+	".my.cnf",
+	".netrc",
+	".password-store",
+	".pgpass",
+	".pypirc",
+	".vault-token",
+	".cargo/credentials.toml",
+	".local/share/keyrings",
+	".mozilla",
+	".config/google-chrome",
+	".config/chromium",
 };
 
 /* Whether the path leads through that directory. */
@@ -162,8 +182,8 @@ bool is_secret(const struct shown *shown, const struct file *directory, const ch
 	char path[PATH_BYTES];
 	if (is_ticket(name) || (directory->is_ssh && !is_ssh_setting(name)))
 		return true;
-	return may_be_secret(shown, name) &&
-	       (!path_at(directory, name, path) || (is_secret_path(shown, path) && !is_one_of(&shown->ssh, path)));
+	return may_be_secret(shown, name) && (!path_at(directory, name, path) ||
+	                                      (is_secret_path(shown, path) && !is_one_of(&shown->ssh, path)));
 }
 
 bool is_ssh(const struct shown *shown, const struct file *directory, const char *name)

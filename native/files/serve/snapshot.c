@@ -18,7 +18,8 @@ void snapshot_add(struct snapshot *snapshot, const struct dirent *found)
 {
 	/* Twice as much room at 0, 1, 3, 7... */
 	if ((snapshot->count & (snapshot->count + 1)) == 0)
-		snapshot->entries = reallocate(snapshot->entries, 2 * snapshot->count + 2, sizeof *snapshot->entries);
+		snapshot->entries =
+			reallocate(snapshot->entries, 2 * snapshot->count + 2, sizeof *snapshot->entries);
 	snapshot->entries[snapshot->count++] = (struct snapshot_entry){
 		.inode = found->d_ino,
 		.type = found->d_type,
@@ -41,7 +42,8 @@ static void inherit_cookies(struct snapshot *fresh, const struct snapshot *old)
 {
 	struct named_cookie *index = allocate(old->count, sizeof *index);
 	for (size_t i = 0; i < old->count; i += 1)
-		index[i] = (struct named_cookie){snapshot_name(old, &old->entries[i]), old->entries[i].cookie};
+		index[i] =
+			(struct named_cookie){snapshot_name(old, &old->entries[i]), old->entries[i].cookie};
 	qsort(index, old->count, sizeof *index, compare_names);
 	for (size_t i = 0; i < fresh->count; i += 1) {
 		struct named_cookie key = {.name = snapshot_name(fresh, &fresh->entries[i])};

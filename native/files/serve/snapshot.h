@@ -22,7 +22,7 @@ struct snapshot {
 		uint32_t type;
 		/* Its offset in `names`. */
 		uint32_t name;
-	} *entries;
+	} * entries;
 	size_t count;
 	struct buffer names;
 };

@@ -37,7 +37,8 @@ int do_sync(struct server *server, struct request *request)
 	/* It vouches for the whole file, whichever handle wrote it. */
 	if (file->failed_handle_count > 0)
 		return file->write_error;
-	int descriptor = file->writer >= 0 ? fcntl(file->writer, F_DUPFD_CLOEXEC, 0) : open_contents(server, file, O_RDONLY);
+	int descriptor = file->writer >= 0 ? fcntl(file->writer, F_DUPFD_CLOEXEC, 0)
+	                                   : open_contents(server, file, O_RDONLY);
 	if (descriptor < 0)
 		return errno;
 	struct sync *sync = allocate(1, sizeof *sync);
