@@ -28,11 +28,12 @@ enum {
 };
 
 /* The caller's process, the keeper and the dsh in the background share this memory. */
-static struct {
+struct shared_state {
 	/* Empty until the agent has accepted the job. */
 	char own_node[MESSAGE_BYTES_MAX + 1];
 	struct outcome outcome;
-} * shared;
+};
+static struct shared_state *shared;
 
 static struct job_folder folder;
 /* The caller's process waits until nobody has this pipe open. */

@@ -5,11 +5,13 @@
 #include <stddef.h>
 #include <stdint.h>
 
+struct map_slot {
+	uint64_t key;
+	void *value;
+};
+
 struct map {
-	struct map_slot {
-		uint64_t key;
-		void *value;
-	} * slots;
+	struct map_slot *slots;
 	size_t capacity;
 	size_t count;
 };

@@ -15,10 +15,11 @@
 static const char staging[] = "/.dsh/staging";
 
 /* Paths at which the view shows the node's own files. */
-static struct node_path {
+struct node_path {
 	struct node_path *next;
 	char path[];
-} * node_paths;
+};
+static struct node_path *node_paths;
 
 static bool is_same_inode(int descriptor, const char *path)
 {

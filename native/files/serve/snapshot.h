@@ -14,15 +14,17 @@
 
 #include "buffer.h"
 
+struct snapshot_entry {
+	uint64_t inode;
+	uint64_t cookie;
+	uint32_t type;
+	/* Its offset in `names`. */
+	uint32_t name;
+};
+
 struct snapshot {
 	/* Sorted by cookie. */
-	struct snapshot_entry {
-		uint64_t inode;
-		uint64_t cookie;
-		uint32_t type;
-		/* Its offset in `names`. */
-		uint32_t name;
-	} * entries;
+	struct snapshot_entry *entries;
 	size_t count;
 	struct buffer names;
 };
