@@ -3,12 +3,12 @@
  *
  *     command          its arguments, each with a NUL behind it
  *     call, environment, directory, umask
- *                      the same for the arguments of dsh and the rest, so that dshctl can repeat it
+ *                      the same for the arguments of dsh and the rest, so that dshctl can rerun it
  *     node             where it runs, up to the first NUL; empty while it waits
  *     output           what it printed; read-only if some of it is lost
  *     running-PID      a FIFO that the keeper holds open until the job ends
  *     exited-STATUS    the same FIFO afterwards; or killed-SIGNAL, lost-123, timed-out-124, not-started-STATUS
- *     dismissed        dshctl has ended or repeated it, so it does not count as failed
+ *     dismissed        dshctl has killed or rerun it, so it does not count as failed
  *
  * What has happened is in names and modes, since these can be changed even if the disk is full. If nobody
  * holds running-PID open, the keeper was killed or the machine restarted. src/node/detached.ts reads the folder.

@@ -1,31 +1,5 @@
-/** The parts of a subcommand of dshctl, and the options that several subcommands share. */
-import type { Option, OptionValues } from '../core/text/option-table.ts';
-import { parseDurationMs } from '../core/text/quantity.ts';
+/** What the commands of dshctl share: exit statuses, and the remote shell. */
 import { splitWords } from '../core/text/shell-words.ts';
-
-export interface Command<Table extends readonly Option[] = readonly Option[]> {
-  /** Without `--help`, which every subcommand has. */
-  readonly options: Table;
-  /** Sentences for `--help`, below the options; empty if the options need no more. */
-  readonly notes: string;
-  /**
-   * Prints to stdout and returns the exit status. A thrown Error is one line for the user;
-   * `failure` also sets the exit status.
-   */
-  run(line: CommandLine<Table>): Promise<number>;
-}
-
-interface CommandLine<Table extends readonly Option[] = readonly Option[]> {
-  readonly values: OptionValues<Table>;
-  readonly words: readonly string[];
-}
-
-/** Keeps the types of the options' values inside the subcommand, so that callers need not know them. */
-export function createCommand<const Table extends readonly Option[]>(
-  command: Command<Table>,
-): Command {
-  return command;
-}
 
 export const exitStatuses = {
   done: 0,
@@ -43,22 +17,15 @@ export function failure(message: string, status: ExitStatus): Error & { status: 
   return Object.assign(new Error(message), { status });
 }
 
-/** For every subcommand that lists something; docs/dshctl.md describes the fields. */
-export const jsonOption = {
-  name: 'json',
-  help: 'print JSON with stable fields',
-} as const satisfies Option;
+/** Ends dshctl with the status of a child process that has already printed the reason. */
+export class ReportedFailure extends Error {
+  readonly status: number;
 
-/** For the subcommands that connect to other nodes by ssh. */
-export const shellOptions = [
-  {
-    name: 'rsh',
-    short: 'e',
-    value: 'SHELL',
-    help: 'connect by SHELL (default: $DSH_RSH, else ssh)',
-  },
-  { name: 'timeout', value: 'DURATION', help: 'wait at most so long for a node: 30, 2m' },
-] as const;
+  constructor(status: number) {
+    super(`a child process exited with status ${status}`);
+    this.status = status;
+  }
+}
 
 /** How to reach other nodes. */
 export interface RemoteShell {
@@ -68,15 +35,20 @@ export interface RemoteShell {
   readonly deadlineMs: number;
 }
 
-export function readShell(
-  { rsh, timeout }: { readonly rsh: string | undefined; readonly timeout: string | undefined },
-  usualMs = 30_000,
-): RemoteShell {
-  const text = rsh ?? (process.env['DSH_RSH'] || 'ssh');
-  const words = splitWords(text);
-  if (!words.ok) throw failure(`-e ${text}: ${words.reason}`, exitStatuses.misuse);
-  const deadlineMs = timeout === undefined ? usualMs : parseDurationMs(timeout);
-  if (deadlineMs) return { words: words.value, deadlineMs };
-  const expected = 'expected seconds such as 30, or 2m';
-  throw failure(`--timeout ${timeout}: ${expected}`, exitStatuses.misuse);
+/** The values of `--rsh` and `--timeout`. */
+export interface ShellOptions {
+  readonly rsh?: string;
+  /** In milliseconds. */
+  readonly timeout: number;
+}
+
+export function readShell({ rsh, timeout }: ShellOptions): RemoteShell {
+  return { words: splitShellCommand(rsh), deadlineMs: timeout };
+}
+
+/** Splits the remote shell command into arguments. Throws a usage error if its quoting is invalid. */
+export function splitShellCommand(command = process.env['DSH_RSH'] || 'ssh'): readonly string[] {
+  const words = splitWords(command);
+  if (words.ok) return words.value;
+  throw failure(`invalid remote shell '${command}': ${words.reason}`, exitStatuses.misuse);
 }

@@ -4,7 +4,7 @@ import type { NodeView } from '../core/wire/control.ts';
 import { connectDaemon, type DaemonLink, daemonSocketPath } from '../node/control-client.ts';
 import { openTunnels } from '../node/open-tunnels.ts';
 import { openOwnDirectory, ownPaths } from '../node/own-directory.ts';
-import { exitStatuses, failure, readShell } from './command.ts';
+import { exitStatuses, failure, splitShellCommand } from './command.ts';
 
 /** Closes the connection when `ask` is done. Throws if no daemon answers. */
 export async function withDaemon<Answer>(
@@ -20,8 +20,7 @@ export async function withDaemon<Answer>(
     throw failure(`no dshd answers at ${where}; ${fix}`, exitStatuses.noDaemon);
   }
   try {
-    const { words: shell } = readShell({ rsh: undefined, timeout: undefined });
-    await openTunnels(daemon.path, { shell, environment: process.env });
+    await openTunnels(daemon.path, { shell: splitShellCommand(), environment: process.env });
     return await ask(daemon);
   } finally {
     daemon.close();

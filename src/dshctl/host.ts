@@ -104,9 +104,13 @@ const passedOn = ['SIGTERM', 'SIGHUP'] as const;
 
 /**
  * Runs `dshctl WORDS` on another node by dsh, so that output, signals and exit status come back as they
- * are.
+ * are. With `onOutput`, standard output goes there instead.
  */
-export async function runDshctlOn(node: string, words: readonly string[]): Promise<number> {
+export async function runDshctlOn(
+  node: string,
+  words: readonly string[],
+  onOutput?: (text: string) => void,
+): Promise<number> {
   // The node's own files have the jobs.
   const { home } = readUser();
   const ofNode = ['--node-system', '--node-dir', existsSync(home) ? realpathSync(home) : home];
@@ -114,17 +118,18 @@ export async function runDshctlOn(node: string, words: readonly string[]): Promi
     findNativeProgram('dsh'),
     [...ofNode, '-H', node, '--sh', dshctlCommand(words)],
     {
-      stdio: 'inherit',
+      stdio: ['inherit', onOutput ? 'pipe' : 'inherit', 'inherit'],
       // Every node has this directory.
       cwd: '/',
       // It is no job of the user's.
       env: { ...process.env, DSH_SHOW: 'nothing' },
     },
   );
+  if (onOutput) child.stdout!.setEncoding('utf8').on('data', onOutput);
   for (const signal of passedOn) process.on(signal, () => child.kill(signal));
   // The terminal sends this to both.
   process.on('SIGINT', () => {});
-  const [status, signal] = (await once(child, 'exit')) as [number | null, NodeJS.Signals | null];
+  const [status, signal] = (await once(child, 'close')) as [number | null, NodeJS.Signals | null];
   for (const each of [...passedOn, 'SIGINT'] as const) process.removeAllListeners(each);
   return status ?? 128 + constants.signals[signal!];
 }

@@ -8,8 +8,8 @@ import {
   type TextColumn,
 } from '../core/text/text-table.ts';
 import type { NodeView } from '../core/wire/control.ts';
-import { exitStatuses, failure } from './command.ts';
 import { countText } from '../core/text/quantity.ts';
+import { compareNames, loadShare } from './node-order.ts';
 import type { Screen } from './screen.ts';
 
 /** Extra columns between jobs and age; `top` shows the load history there. */
@@ -34,40 +34,6 @@ export function summarize(nodes: readonly NodeView[]): string {
   const cpus = formatCpus(sum((node) => node.cpus));
   const jobs = sum((node) => node.jobs);
   return `${usable.length} of ${nodes.length} nodes usable, load ${load} on ${cpus} cpus, ${free} free, ${countText(jobs, 'job')}`;
-}
-
-/** Puts `h2` before `h10`. */
-export function compareNames(a: { readonly name: string }, b: { readonly name: string }): number {
-  return collator.compare(a.name, b.name);
-}
-
-/** The node's load per CPU; 0 if unknown. */
-export function loadShare({ load, cpus }: NodeView): number {
-  return cpus > 0 ? load / cpus : 0;
-}
-
-const collator = new Intl.Collator('en', { numeric: true });
-
-type NodeOrder = (a: NodeView, b: NodeView) => number;
-
-/** The nodes of most interest come first: highest load, least free memory, most jobs. */
-const orders: Readonly<Record<string, NodeOrder>> = {
-  name: compareNames,
-  load: (a, b) => loadShare(b) - loadShare(a),
-  free: (a, b) => a.freeBytes - b.freeBytes,
-  jobs: (a, b) => b.jobs - a.jobs,
-  age: (a, b) => b.ageSeconds - a.ageSeconds,
-  cost: (a, b) => (a.cost ?? Infinity) - (b.cost ?? Infinity),
-};
-
-export const nodeOrderNames: readonly string[] = Object.keys(orders);
-
-/** Nodes with equal values are sorted by name. */
-export function readNodeOrder(name: string): NodeOrder {
-  const order = Object.hasOwn(orders, name) && orders[name];
-  if (order) return (a, b) => order(a, b) || compareNames(a, b);
-  const expected = nodeOrderNames.join(', ');
-  throw failure(`--sort ${name}: expected one of ${expected}`, exitStatuses.misuse);
 }
 
 const BAR_WIDTH = 10;

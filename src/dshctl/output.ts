@@ -3,6 +3,7 @@ import { writeSync } from 'node:fs';
 import { isatty } from 'node:tty';
 import { cleanText } from '../core/text/text-table.ts';
 import { writeAll } from '../node/print.ts';
+import { exitStatuses, ReportedFailure } from './command.ts';
 
 export function print(text: string): void {
   writeAll(1, Buffer.from(text));
@@ -21,6 +22,13 @@ export function printJson(value: unknown): void {
 export function say(message: string): void {
   showProgress('');
   writeAll(2, Buffer.from(`dshctl: ${cleanText(message.trimEnd(), Infinity)}\n`));
+}
+
+/** Prints an error, unless that has been done, and returns the exit status for it. */
+export function reportError(error: unknown): number {
+  const { message, status = exitStatuses.failed } = error as Error & { status?: number };
+  if (!(error instanceof ReportedFailure)) say(message);
+  return status;
 }
 
 /** Returns false if nobody reads stdout any more. */

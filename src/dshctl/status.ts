@@ -1,36 +1,35 @@
 /** `dshctl status`: lists all nodes of the cluster. */
-import { createCommand, exitStatuses, jsonOption } from './command.ts';
+import type { NodeView } from '../core/wire/control.ts';
 import { withDaemon } from './daemon.ts';
-import { formatGpus, formatNodes, nodeOrderNames, readNodeOrder, summarize } from './node-table.ts';
+import { compareBy, type SortField } from './node-order.ts';
+import { formatGpus, formatNodes, summarize } from './node-table.ts';
 import { printJson, printLines } from './output.ts';
 import { describeScreen } from './screen.ts';
 
-export const command = createCommand({
-  options: [
-    { name: 'sort', value: 'FIELD', help: `sort by ${nodeOrderNames.join(', ')} (default: name)` },
-    { name: 'names', help: 'print only the usable nodes, each as ssh calls it' },
-    jsonOption,
-  ],
-  notes: `A * marks this node. Load covers the last second and includes jobs that are
-about to start. Age is the time since the node was measured.`,
-  async run({ values }) {
-    const order = readNodeOrder(values.sort ?? 'name');
-    const nodes = (await withDaemon((daemon) => daemon.nodes())).toSorted(order);
-    if (values.names) {
-      const usable = nodes.filter(({ state }) => state === 'ok' || state === 'low-memory');
-      if (usable.length === 0) throw new Error('no node is usable now; see dshctl status');
-      printLines(usable.map(({ destination }) => destination));
-    } else if (values.json) printJson({ nodes });
-    else {
-      const screen = describeScreen();
-      const gpus = formatGpus(nodes, screen);
-      const summary = screen.paint('dim', summarize(nodes));
-      printLines([
-        ...formatNodes(nodes, screen),
-        summary,
-        ...(gpus.length > 0 ? ['', ...gpus] : []),
-      ]);
-    }
-    return exitStatuses.done;
-  },
-});
+interface StatusOptions {
+  readonly sort: SortField;
+  readonly names?: boolean;
+  readonly json?: boolean;
+}
+
+export async function status({ sort, names, json }: StatusOptions): Promise<void> {
+  const nodes = (await withDaemon((daemon) => daemon.nodes())).toSorted(compareBy(sort));
+  if (json) printJson({ nodes });
+  else printLines(names ? listUsableDestinations(nodes) : formatStatus(nodes));
+}
+
+function listUsableDestinations(nodes: readonly NodeView[]): string[] {
+  const usable = nodes.filter(({ state }) => state === 'ok' || state === 'low-memory');
+  if (usable.length === 0) throw new Error('no node is usable now; see dshctl status');
+  return usable.map(({ destination }) => destination);
+}
+
+function formatStatus(nodes: readonly NodeView[]): string[] {
+  const screen = describeScreen();
+  const gpus = formatGpus(nodes, screen);
+  return [
+    ...formatNodes(nodes, screen),
+    screen.paint('dim', summarize(nodes)),
+    ...(gpus.length > 0 ? ['', ...gpus] : []),
+  ];
+}

@@ -35,7 +35,7 @@ export interface DetachedJob {
   readonly startedMs: number | undefined;
   readonly endedMs: number | undefined;
   readonly state: JobState;
-  /** The user has ended or repeated it. */
+  /** The user has killed or rerun it. */
   readonly isDismissed: boolean;
 }
 

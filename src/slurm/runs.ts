@@ -81,7 +81,7 @@ function followDetached({ job, run: before }: JobRun): void {
   const pause = run.restarts > before.restarts &&
     !before.ending && { retryMs: Date.now() + GRACE_MS };
   saveRun(job, { ...run, ...pause, ...(detached && hasEnded(run) && findReason(detached)) });
-  // `dshctl repeat --failed` would run it without the scheduler.
+  // `dshctl rerun --failed` would run it without the scheduler.
   if (detached && !isLive(run)) dismiss(detached);
 }
 

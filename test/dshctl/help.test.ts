@@ -1,22 +1,20 @@
-import { expect, test } from 'vitest';
-import { commands, commandUsage, usage } from '../../src/dshctl/commands.ts';
+import type { CommandUnknownOpts } from '@commander-js/extra-typings';
+import { expect, test, vi } from 'vitest';
+import { commandPath } from '../../src/cli/program.ts';
+import { createDshctl } from '../../src/dshctl/program.ts';
 
-/** A terminal of the usual size. */
-const LINES_MAX = 24;
-const COLUMNS_MAX = 80;
+vi.stubGlobal('DSH_VERSION', '0.0.0');
 
-function expectToFit(text: string): void {
-  const lines = text.trimEnd().split('\n');
-  expect(lines.length).toBeLessThanOrEqual(LINES_MAX);
-  expect(lines.filter((line) => line.length > COLUMNS_MAX)).toEqual([]);
+function listCommands(command: CommandUnknownOpts): CommandUnknownOpts[] {
+  return [command, ...command.commands.flatMap(listCommands)];
 }
 
-test('dshctl --help fits on one screen and has every command', () => {
-  const text = usage();
-  expectToFit(text);
-  for (const { name } of commands) expect(text).toContain(`\n  ${name} `);
-});
-
-test.each(commands)('dshctl $name --help fits on one screen', async (entry) => {
-  expectToFit(commandUsage(entry, await entry.load()));
-});
+test.each(listCommands(createDshctl()).map((command) => [commandPath(command), command] as const))(
+  '%s --help fits 80 columns and ends with examples',
+  (_path, command) => {
+    let text = '';
+    command.configureOutput({ writeOut: (part) => (text += part) }).outputHelp();
+    expect(text.split('\n').filter((line) => line.length > 80)).toEqual([]);
+    expect(text).toMatch(/\nExamples:\n(( {2}.*)?\n)+$/);
+  },
+);

@@ -8,12 +8,8 @@ import {
   textWidth,
 } from '../../src/core/text/text-table.ts';
 import type { NodeView } from '../../src/core/wire/control.ts';
-import {
-  formatNodes,
-  nodeOrderNames,
-  readNodeOrder,
-  summarize,
-} from '../../src/dshctl/node-table.ts';
+import { formatNodes, summarize } from '../../src/dshctl/node-table.ts';
+import { compareBy, type SortField, sortFields } from '../../src/dshctl/node-order.ts';
 import { formatAge } from '../../src/dshctl/output.ts';
 import { describeScreen, type Screen } from '../../src/dshctl/screen.ts';
 import { makeNode } from './made-up.ts';
@@ -75,14 +71,13 @@ describe('the table of nodes', () => {
 });
 
 test('nodes stand in every order that has a name, and alike ones in that of their names', () => {
-  const names = (field: string): string[] =>
-    nodes.toSorted(readNodeOrder(field)).map(({ name }) => name);
+  const names = (field: SortField): string[] =>
+    nodes.toSorted(compareBy(field)).map(({ name }) => name);
   expect(names('name')).toEqual(['h1', 'h2', 'h3', 'h10']);
   expect(names('load')[0]).toBe('h10');
   expect(names('jobs')).toEqual(['h1', 'h2', 'h3', 'h10']);
   expect(names('cost').slice(2)).toEqual(['h1', 'h3']);
-  expect(nodeOrderNames.map((field) => names(field).length)).toEqual(nodeOrderNames.map(() => 4));
-  expect(() => readNodeOrder('constructor')).toThrow('--sort constructor: expected one of name');
+  expect(sortFields.map((field) => names(field).length)).toEqual(sortFields.map(() => 4));
 });
 
 describe('a table', () => {

@@ -38,7 +38,7 @@ describeWith(
       );
       await awaitStart('a');
       const back = await sh(
-        'touch a.enough b.enough; dshctl output -f d1 d2 >/dev/null && cat a.model b.model',
+        'touch a.enough b.enough; dshctl logs -f d1 d2 >/dev/null && cat a.model b.model',
       );
       expect(back.stdout).toBe('trained\ntrained\n');
     });
@@ -56,13 +56,13 @@ describeWith(
       await fresh.lab.host('h1').mend();
       await fresh.run('h1', 'kill -CONT $(pgrep -u anna)');
       await sh('touch c.enough d.enough e.enough');
-      expect((await sh(`dshctl output -f ${lost}`)).status).toBe(123);
-      expect((await sh(`dshctl output -f ${retried}`)).stdout).toMatch(
+      expect((await sh(`dshctl logs -f ${lost}`)).status).toBe(123);
+      expect((await sh(`dshctl logs -f ${retried}`)).stdout).toMatch(
         /^from epoch 0 on h2, GPU 0\n[^]*\nfrom epoch 1 on h2/,
       );
-      const late = await sh(`dshctl output -f ${waiting}`);
+      const late = await sh(`dshctl logs -f ${waiting}`);
       expect(late.status, late.stdout).toBe(0);
-      expect((await sh('dshctl output -f $(dshctl repeat --failed)')).stdout).toContain(
+      expect((await sh('dshctl logs -f $(dshctl rerun --failed)')).stdout).toContain(
         'from epoch 1 on h2, GPU 0\n',
       );
       expect((await sh('cat [cde].model')).stdout).toBe('trained\n'.repeat(3));

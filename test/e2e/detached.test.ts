@@ -42,9 +42,9 @@ describeWith(['root', 'iproute2', 'openssh-server', 'openssh-client'], 'dsh --de
     const listed = await sh('dshctl jobs');
     expect(listed.stdout).toMatch(new RegExp(`^ *${job} +root +${node} .* sh -c echo begun;`, 'm'));
     expect(listed.stdout.match(/begun/g)).toHaveLength(1);
-    await sh(`until dshctl output ${job} | grep begun; do sleep 0.1; done`);
-    const followed = ['h1', 'h2', 'h3'].map((from) => sh(`dshctl output -f ${job}`, from));
-    expect(await sh(`dshctl output ${job}`)).toMatchObject({ status: 0, stdout: 'begun\n' });
+    await sh(`until dshctl logs ${job} | grep begun; do sleep 0.1; done`);
+    const followed = ['h1', 'h2', 'h3'].map((from) => sh(`dshctl logs -f ${job}`, from));
+    expect(await sh(`dshctl logs ${job}`)).toMatchObject({ status: 0, stdout: 'begun\n' });
     await sh('touch go');
     for (const each of followed) expect(await each).toMatchObject({ status: 3, stdout: 'begun\n' });
     expect((await sh('dshctl jobs')).stdout).not.toContain(job);
@@ -64,7 +64,7 @@ describeWith(['root', 'iproute2', 'openssh-server', 'openssh-client'], 'dsh --de
     const folder = `/var/tmp/dsh-0/jobs/${job.split(':')[1]}`;
     // So systemd-tmpfiles leaves it alone.
     expect((await sh(`flock -n ${folder} true`)).status).toBe(1);
-    await sh(`touch go; dshctl output -f ${job}; rm go`);
+    await sh(`touch go; dshctl logs -f ${job}; rm go`);
     expect((await sh(`flock ${folder} rm ${folder}/command`)).status).toBe(0);
     expect((await sh('dshctl jobs --ended')).stdout).toContain(`${job} `);
   });
@@ -81,8 +81,8 @@ describeWith(['root', 'iproute2', 'openssh-server', 'openssh-client'], 'dsh --de
     const script = 'for i in $(seq 200); do echo line $i; sleep 0.02; done; touch finished; exit 7';
     const job = await detach('--detach=h2 -x h3', script, 'h3');
     await lab.host('h3').kill('all');
-    expect((await sh(`dshctl output -f ${job}`)).status).toBe(7);
-    const { stdout } = await sh(`dshctl output ${job}`);
+    expect((await sh(`dshctl logs -f ${job}`)).status).toBe(7);
+    const { stdout } = await sh(`dshctl logs ${job}`);
     expect(stdout.split('\n')).toHaveLength(201);
     expect(stdout).toMatch(/^line 1\n[^]*\nline 200\n$/);
     await lab.host('h3').start();
@@ -91,7 +91,7 @@ describeWith(['root', 'iproute2', 'openssh-server', 'openssh-client'], 'dsh --de
   test('ends by a signal, or by the reset of its own machine', async () => {
     const ended = await detach('-H h2', 'sleep 60 & wait');
     expect(await sh(`dshctl kill ${ended}`)).toMatchObject({ status: 0, stderr: '' });
-    expect((await sh(`dshctl output -f ${ended}`)).status).toBe(143);
+    expect((await sh(`dshctl logs -f ${ended}`)).status).toBe(143);
     const again = await sh(`dshctl kill ${ended}`);
     expect(again).toMatchObject({ status: 1, stderr: `dshctl: job ${ended}: it has ended\n` });
 
@@ -99,7 +99,7 @@ describeWith(['root', 'iproute2', 'openssh-server', 'openssh-client'], 'dsh --de
     await lab.host('h3').kill('all');
     await lab.host('h3').start();
     await waitUntil('h1 to know h3', async () => (await sh('dsh -H h3 true')).status === 0);
-    const { status, stderr } = await sh(`dshctl output -f ${lost}`);
+    const { status, stderr } = await sh(`dshctl logs -f ${lost}`);
     expect(stderr).toContain(`: nobody knows how it ended`);
     expect(status).toBe(123);
   });
@@ -109,7 +109,7 @@ describeWith(['root', 'iproute2', 'openssh-server', 'openssh-client'], 'dsh --de
     const refused = await sh('dsh --wait=2 --gpus 1 true');
     expect(refused.status).toBe(125);
     await sh('touch enough');
-    expect((await sh(`dshctl output -f ${job}`)).status).toBe(0);
+    expect((await sh(`dshctl logs -f ${job}`)).status).toBe(0);
     expect((await sh('dsh --gpus 1 true')).status).toBe(0);
   });
 
@@ -123,17 +123,17 @@ describeWith(['root', 'iproute2', 'openssh-server', 'openssh-client'], 'dsh --de
       return stdout.match(/ waiting /g)?.length === 2;
     });
     expect((await sh(`dshctl jobs ${third}`)).stdout).toContain('waits for 1 GPU');
-    expect((await sh(`dshctl kill ${second}; dshctl output -f ${second}`)).status).toBe(143);
+    expect((await sh(`dshctl kill ${second}; dshctl logs -f ${second}`)).status).toBe(143);
     await sh('touch free');
-    expect((await sh(`dshctl output -f ${first} ${third}`)).status).toBe(0);
-    expect((await sh(`dshctl output ${third}`)).stdout).toMatch(/^3$/m);
+    expect((await sh(`dshctl logs -f ${first} ${third}`)).status).toBe(0);
+    expect((await sh(`dshctl logs ${third}`)).stdout).toMatch(/^3$/m);
   });
 
   test('ends if its keeper is killed', async () => {
     const job = await detach('-H h1', 'echo $$ >process; exec sleep 60');
     await sh('until [ -s process ]; do sleep 0.1; done');
     const keeper = 'ps -o ppid= -p $(ps -o ppid= -p $(cat process))';
-    expect((await sh(`kill -9 $(${keeper}); dshctl output -f ${job}`)).status).toBe(123);
+    expect((await sh(`kill -9 $(${keeper}); dshctl logs -f ${job}`)).status).toBe(123);
     const gone = await sh('while kill -0 $(cat process); do sleep 0.1; done; rm process');
     expect(gone.status).toBe(0);
   });
@@ -147,8 +147,8 @@ describeWith(['root', 'iproute2', 'openssh-server', 'openssh-client'], 'dsh --de
     // There is room again for a moment. If the path were plain, h3 would need the same directory.
     const script = `yes | head -c 3000000; rm /var/tmp/dsh-?/jobs/other; yes | head -c 100000; exit 5`;
     const job = await detach('-H h3', script, 'h3');
-    expect((await sh(`dshctl output -f ${job}`)).status).toBe(5);
-    const { stdout, stderr } = await sh(`dshctl output ${job}`);
+    expect((await sh(`dshctl logs -f ${job}`)).status).toBe(5);
+    const { stdout, stderr } = await sh(`dshctl logs ${job}`);
     expect(stderr).toBe(
       'dshctl: d1: some of its output is lost: the disk was full, or there was too much of it\n',
     );
@@ -158,7 +158,7 @@ describeWith(['root', 'iproute2', 'openssh-server', 'openssh-client'], 'dsh --de
   });
 
   test('keeps jobs for 30 days, and the newest 4 GiB of their outputs', async () => {
-    const script = `cd /; rm -rf /var/tmp/dsh-0/jobs; run() { dshctl output -f $(dsh -q --detach -H h3 echo hello) >/dev/null; }
+    const script = `cd /; rm -rf /var/tmp/dsh-0/jobs; run() { dshctl logs -f $(dsh -q --detach -H h3 echo hello) >/dev/null; }
       for i in 1 2 3 4; do run; done; cd /var/tmp/dsh-0/jobs; for job in *; do flock $job true; done
       touch -d '31 days ago' d1; truncate -s 3G d3/output d4/output; run; flock d5 stat -c '%n %s' d[2-5]/output; ls`;
     expect((await sh(script, 'h3')).stdout).toBe(
@@ -166,9 +166,41 @@ describeWith(['root', 'iproute2', 'openssh-server', 'openssh-client'], 'dsh --de
     );
   });
 
+  test('wait reports several jobs, local and remote, and prints none of their output', async () => {
+    const local = await detach('', 'echo hello');
+    const failing = await detach('', 'echo hello; exit 7', 'h2');
+    const blocked = await detach('', 'until [ -e unblocked ]; do sleep 0.1; done; exit 9', 'h2');
+    expect(await sh(`dshctl wait ${local} ${failing}`)).toMatchObject({
+      status: 7,
+      stdout: '',
+      stderr: `dshctl: ${failing} failed with status 7\n`,
+    });
+    const early = await sh(`dshctl wait --json --timeout 0.1 ${failing} ${blocked} ${local}`);
+    expect(early).toMatchObject({ status: 124, stderr: '' });
+    expect(JSON.parse(early.stdout)).toEqual({
+      jobs: [
+        { id: failing, state: 'exited', status: 7 },
+        { id: blocked, state: 'running', status: null },
+        { id: local, state: 'exited', status: 0 },
+      ],
+    });
+    expect(await sh(`dshctl wait --timeout 0 ${blocked}`, 'h2')).toMatchObject({
+      status: 124,
+      stderr: `dshctl: timed out waiting for ${blocked}, which is still running\n`,
+    });
+    expect((await sh(`dshctl wait ${blocked} d999`)).status).toBe(1);
+    expect((await sh(`touch unblocked; dshctl wait ${blocked} ${failing}`)).status).toBe(9);
+    const { jobs } = JSON.parse((await sh(`dshctl rerun --json ${local} ${failing}`)).stdout);
+    expect(jobs).toEqual([
+      { id: expect.stringMatching(/^h1:d\d+$/), rerunOf: local },
+      { id: expect.stringMatching(/^h2:d\d+$/), rerunOf: failing },
+    ]);
+    expect((await sh(`dshctl wait ${jobs[0].id} ${jobs[1].id}`)).status).toBe(7);
+  });
+
   test('has a time limit like any command', async () => {
     const job = await detach('--timeout 0.2', 'sleep 60');
-    expect((await sh(`dshctl output -f ${job}`)).status).toBe(124);
+    expect((await sh(`dshctl logs -f ${job}`)).status).toBe(124);
     expect((await sh(`dshctl jobs ${job}`)).stdout).toContain(' timed out ');
   });
 
@@ -178,17 +210,17 @@ describeWith(['root', 'iproute2', 'openssh-server', 'openssh-client'], 'dsh --de
     const agent = `${directory}/killed.sock`;
     const { stdout: job } = await sh(`DSH_AGENT=${agent} dsh --detach --gpus 1 echo ran`);
     await sh(`kill -9 $(pgrep -f '[a]gent.cjs --agent ${agent}'); dshctl kill ${first}`);
-    expect((await sh(`dshctl output -f ${job}`)).stdout).toMatch(/trying again in 5 s\n[^]*ran\n$/);
+    expect((await sh(`dshctl logs -f ${job}`)).stdout).toMatch(/trying again in 5 s\n[^]*ran\n$/);
   });
 
   test('of 200 runs, one line lists those that failed, and one line repeats them', async () => {
     const run = `'[ $(($1 % 9)) != 0 ] || [ -e mended ] || exit 3; echo "$1 $2 $RATE" >>results'`;
     await sh(`mkdir sweep; cd sweep
-      dshctl output -f $(for i in $(seq 200); do RATE=a=1 dsh -q --detach --wait --sh ${run} $i 'x  y'; done)`);
+      dshctl logs -f $(for i in $(seq 200); do RATE=a=1 dsh -q --detach --wait --sh ${run} $i 'x  y'; done)`);
     const failed = 'dshctl jobs --failed | grep -c mended';
     expect((await sh(failed)).stdout).toBe('22\n');
     const repeated = await sh(
-      'cd sweep; touch mended; dshctl output -f $(dshctl repeat --failed) && sort -n results',
+      'cd sweep; touch mended; dshctl logs -f $(dshctl rerun --failed) && sort -n results',
     );
     expect(repeated.stdout).toBe(
       Array.from({ length: 200 }, (_, at) => `${at + 1} x  y a=1\n`).join(''),
@@ -214,9 +246,9 @@ describeWith(['root', 'iproute2', 'openssh-server', 'openssh-client'], 'dsh --de
 
   test('works under any umask, which the command keeps', async () => {
     const { stdout } = await sh('umask 777; dsh --detach -H h2 sh -c umask');
-    expect((await sh(`dshctl output -f ${stdout}`)).status).toBe(0);
-    expect((await sh(`dshctl output ${stdout}`)).stdout).toBe('0777\n');
-    expect((await sh(`dshctl output -f $(dshctl repeat ${stdout})`)).stdout).toBe('0777\n');
+    expect((await sh(`dshctl logs -f ${stdout}`)).status).toBe(0);
+    expect((await sh(`dshctl logs ${stdout}`)).stdout).toBe('0777\n');
+    expect((await sh(`dshctl logs -f $(dshctl rerun ${stdout})`)).stdout).toBe('0777\n');
   });
 
   test('does not read the list of a loop', async () => {
@@ -228,18 +260,13 @@ describeWith(['root', 'iproute2', 'openssh-server', 'openssh-client'], 'dsh --de
     ['dsh --detach -t top', '-t'],
     ['dsh --detach --gpus 2 true', 'more than any node has'],
     ['dsh --detach=h9 true', 'h9'],
-    ['dshctl repeat', 'expected either'],
+    ['dshctl rerun', 'expected either'],
+    ['dshctl wait h2:d999', 'there is no detached job h2:d999'],
     ['dsh --detach -H h2 no-such-program', 'no-such-program: command not found'],
     ['dsh --detach -H h1 no-such-program', 'no-such-program: command not found'],
-    ['dshctl output 46', 'there is no detached job h1:46; dshctl jobs --all lists those that run'],
-    [
-      'dshctl output h1:d999',
-      'there is no detached job h1:d999; dshctl jobs --all lists those that run',
-    ],
-    [
-      'dshctl output h2:d999',
-      'there is no detached job h2:d999; dshctl jobs --all lists those that run',
-    ],
+    ['dshctl logs 46', 'there is no detached job h1:46; see dshctl jobs --all'],
+    ['dshctl logs h1:d999', 'there is no detached job h1:d999; see dshctl jobs --all'],
+    ['dshctl logs h2:d999', 'there is no detached job h2:d999; see dshctl jobs --all'],
   ])('%s: %s', async (line, reason) => {
     const { status, stderr } = await sh(line);
     expect(stderr).toContain(reason);

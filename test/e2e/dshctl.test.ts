@@ -98,7 +98,11 @@ describeWith(['openssh-server', 'openssh-client'], 'dshctl', () => {
     const { nodes } = await json<{ nodes: NodeView[] }>('dshctl status --json --sort cost');
     const costs = nodes.map(({ cost }) => cost!);
     expect(costs).toEqual(costs.toSorted((a, b) => a - b));
-    await expectFailure('dshctl status --sort size', 2, /--sort size: expected one of name, load/);
+    await expectFailure(
+      'dshctl status --sort size',
+      2,
+      /'size' is invalid: allowed choices are name, load/,
+    );
   });
 
   describe('a job', () => {
@@ -155,8 +159,8 @@ describeWith(['openssh-server', 'openssh-client'], 'dshctl', () => {
     });
 
     test.each(['1x', '-1'])('is named by a number, not %s', async (word) => {
-      for (const command of ['jobs', 'kill', 'output'])
-        await expectFailure(`dshctl ${command} -- ${word}`, 2, /expected a job as in dshctl jobs/);
+      for (const command of ['jobs', 'kill', 'logs', 'wait', 'rerun'])
+        await expectFailure(`dshctl ${command} -- ${word}`, 2, /expected a job ID such as/);
     });
 
     test('that nobody knows is an error', async () => {
@@ -174,7 +178,7 @@ describeWith(['openssh-server', 'openssh-client'], 'dshctl', () => {
         return nodes.some(({ name, state }) => name === node && state === 'draining');
       });
       expect((await sh('dshctl status --names')).stdout).not.toContain(node);
-      expect((await sh(`dshctl drain --end ${node}`)).stdout).toBe(`${node}: in use again\n`);
+      expect((await sh(`dshctl resume ${node}`)).stdout).toBe(`${node}: in use again\n`);
     }
     await expectFailure('dshctl drain h9', 2, /no node is called h9;/);
     const broken = await sh('DSH_RSH=false dshctl drain h2');
@@ -185,13 +189,15 @@ describeWith(['openssh-server', 'openssh-client'], 'dshctl', () => {
   });
 
   test.each([
-    ['dshctl staus', 2, /unknown command staus \(did you mean status\?\); see dshctl --help/],
-    ['dshctl status --jsn', 2, /unknown option --jsn \(did you mean --json\?\)/],
-    ['dshctl dance', 2, /unknown command dance; see dshctl --help/],
-    ['dshctl status h1', 2, /unexpected argument 'h1'/],
-    ['dshctl kill', 2, /expected JOB\.\.\.; see dshctl kill --help/],
-    ['dshctl jobs --bogus', 2, /unknown option --bogus; see dshctl jobs --help/],
-    ['dshctl log', 2, /there is no log any more: use dshctl jobs --ended/],
+    ['dshctl staus', 2, /unknown command 'staus' \(did you mean status\?\); see dshctl --help/],
+    ['dshctl status --jsn', 2, /unknown option '--jsn' \(did you mean --json\?\)/],
+    ['dshctl dance', 2, /unknown command 'dance'; see dshctl --help/],
+    ['dshctl status h1', 2, /too many arguments for 'status'/],
+    ['dshctl kill', 2, /missing required argument 'JOB'; see dshctl kill --help/],
+    ['dshctl jobs --bogus', 2, /unknown option '--bogus'; see dshctl jobs --help/],
+    ['dshctl jobs 1 --ended', 2, /JOB cannot be used with --all or a filter/],
+    ['dshctl status --names --json', 2, /'--names' cannot be used with option '--json'/],
+    ['dshctl drain --for 2d', 2, /expected a duration from 0.001s to 1d/],
     ['DSH_SOCKET=/nowhere dshctl status', 3, /no dshd answers at \/nowhere; .*dshctl up HOST/],
   ] as const)('%s ends with %i and one line', (text, status, message) =>
     expectFailure(text, status, message),

@@ -64,8 +64,8 @@ describeWith(['root'], 'a per-user directory', () => {
       ['dshctl down', temporary],
       ['dsh true', temporary],
       ['dsh --detach true', persistent],
-      ['dshctl repeat --failed', persistent],
-      ['dshctl output d1', persistent],
+      ['dshctl rerun --failed', persistent],
+      ['dshctl logs d1', persistent],
       ['dshctl kill d1', persistent],
       ['dsh-slurm --run squeue', `${home}/.local/state/dsh/slurm/${hostname()}`],
       ['dshctl gate --remove', `${home}/.config/dsh-gate`],
@@ -78,7 +78,7 @@ describeWith(['root'], 'a per-user directory', () => {
     });
   });
 
-  test('of another user cannot make dshctl repeat run a planted command', () => {
+  test('of another user cannot make dshctl rerun run a planted command', () => {
     const job = `${persistent}/jobs/d1`;
     make(job, attacker, 0o777);
     make(persistent, attacker, 0o777);
@@ -89,7 +89,7 @@ describeWith(['root'], 'a per-user directory', () => {
       'exited-1': '',
     };
     for (const [name, text] of Object.entries(files)) writeFileSync(`${job}/${name}`, text);
-    expect(run('dshctl repeat --failed')).toEqual({
+    expect(run('dshctl rerun --failed')).toEqual({
       status: 1,
       output: `dshctl: ${persistent} belongs to user ${attacker}, not to you (${victim}); remove it\n`,
     });

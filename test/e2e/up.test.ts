@@ -114,7 +114,7 @@ describeWith([...requirements], 'dshctl up, by users', () => {
     await fresh.run('h1', 'dshctl up h2', { user });
     const detach = `cd /; dsh -q --detach -H h2 sleep 1000; dsh -q --detach=h2 -H h2 sleep 1000
       dsh -q --detach=h2 -H h2 sh -c 'echo out; exit 3'
-      dshctl output -f h2:d2; echo $?`;
+      dshctl logs -f h2:d2; echo $?`;
     const detached = await fresh.run('h1', detach, { user });
     expect(detached).toMatchObject({ stdout: 'h1:d1\nh2:d1\nh2:d2\nout\n3\n', stderr: '' });
     for (const words of ['', 'h2']) {
@@ -126,7 +126,7 @@ describeWith([...requirements], 'dshctl up, by users', () => {
     const removed = await fresh.run('h1', 'dshctl down --force h2', { user });
     expect(removed.stdout).toMatch(/^dshd has ended on 1 machine\nh1 .*wrote cluster; .*\n$/);
     expect((await fresh.run('h2', 'ls /tmp; pgrep -u anna')).stdout).toBe('');
-    expect((await fresh.run('h1', 'dshctl output -f d1', { user })).status).toBe(123);
+    expect((await fresh.run('h1', 'dshctl logs -f d1', { user })).status).toBe(123);
     expect((await fresh.run('h1', 'dshctl down', { user })).stdout).toBe(
       'dshd has ended on 1 machine\n',
     );

@@ -87,7 +87,7 @@ describeWith(['full-suite', 'openssh-server', 'openssh-client'], 'the nodes for'
     try {
       expect(nodesOf(await output(ask))).toEqual(['h3']);
     } finally {
-      await sh('dshctl drain --end h1; dshctl drain --end h2');
+      await sh('dshctl resume h1; dshctl resume h2');
     }
   });
 

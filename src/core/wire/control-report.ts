@@ -53,7 +53,7 @@ export interface JobReport extends JobLabel {
   readonly job: number;
   /** The name of a detached job, such as `d1`. dshctl puts its node before that. */
   readonly detached?: string;
-  /** Its user has ended or repeated that detached job. Only dshctl knows this. */
+  /** Its user has killed or rerun that detached job. Only dshctl knows this. */
   readonly isDismissed?: boolean;
   /** Empty: it waits for one. */
   readonly node: string;

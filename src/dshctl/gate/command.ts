@@ -2,49 +2,35 @@
 import { CPUS_MAX } from '../../core/wire/control-request.ts';
 import type { NodeView } from '../../core/wire/control.ts';
 import { openOwnDirectory, ownPaths } from '../../node/own-directory.ts';
-import { createCommand, exitStatuses, failure } from '../command.ts';
+import { exitStatuses, failure } from '../command.ts';
 import { findNode, withDaemon } from '../daemon.ts';
 import { printLines } from '../output.ts';
 import { removeLinks, writeLinks } from './links.ts';
 import { planTools } from './tools.ts';
 
-export const command = createCommand({
-  options: [
-    { name: 'cpus', value: 'N', help: 'hold N CPUs for each (default: half, but at least 2)' },
-    { name: 'mem', value: 'SIZE', help: 'hold so much memory for each: 512M, 4G' },
-    { name: 'anywhere', help: 'use the other machines of the cluster, too' },
-    { name: 'remove', help: 'take the gate out again' },
-  ],
-  notes: `Puts links for make, cargo, pytest, npm and others first in the PATH of Claude
-Code and Codex. Their builds and tests then run by dsh --wait. Other commands
-stay as they are. Run it again after you install another build tool.`,
-  async run({ values }) {
-    const folder = ownPaths.gate();
-    openOwnDirectory(folder);
-    const changeTools = planTools(folder, values.remove);
-    if (values.remove) {
-      printLines([...changeTools(), removeLinks(folder)]);
-      return exitStatuses.done;
-    }
-    const options = chooseOptions(
-      values,
-      await withDaemon((daemon) => findNode(daemon, undefined)),
-    );
-    const names = writeLinks(folder, options);
-    printLines([
-      `The gate runs builds and tests by dsh ${options}: ${names.join(' ')}`,
-      `${folder}/commands says which ones.`,
-      ...changeTools(),
-      `Start any other agent after: . ${folder}/enter`,
-    ]);
+export async function gate(values: Choices & { readonly remove?: boolean }): Promise<number> {
+  const folder = ownPaths.gate();
+  openOwnDirectory(folder);
+  const changeTools = planTools(folder, values.remove ?? false);
+  if (values.remove) {
+    printLines([...changeTools(), removeLinks(folder)]);
     return exitStatuses.done;
-  },
-});
+  }
+  const options = chooseOptions(values, await withDaemon((daemon) => findNode(daemon, undefined)));
+  const names = writeLinks(folder, options);
+  printLines([
+    `The gate runs builds and tests by dsh ${options}: ${names.join(' ')}`,
+    `${folder}/commands says which ones.`,
+    ...changeTools(),
+    `Start any other agent after: . ${folder}/enter`,
+  ]);
+  return exitStatuses.done;
+}
 
 interface Choices {
-  readonly cpus: string | undefined;
-  readonly mem: string | undefined;
-  readonly anywhere: boolean;
+  readonly cpus?: string;
+  readonly mem?: string;
+  readonly anywhere?: boolean;
 }
 
 /**

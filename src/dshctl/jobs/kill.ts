@@ -19,38 +19,25 @@ import { cleanText } from '../../core/text/text-table.ts';
 import { LABEL_USER_MAX } from '../../core/wire/wishes.ts';
 import type { JobReport } from '../../core/wire/control-report.ts';
 import { findTree, signalProcess, type TreeProcess } from '../../node/process-tree.ts';
-import { parseSignal } from '../../node/signals.ts';
-import { createCommand, exitStatuses, failure } from '../command.ts';
+import { exitStatuses } from '../command.ts';
 import { withDaemon } from '../daemon.ts';
 import { say } from '../output.ts';
 import { dismiss, readDetachedJob, signalDetached } from '../../node/detached.ts';
-import { isDetached, onNodesOf } from './on-node.ts';
+import { isDetached, type JobId } from './job-id.ts';
+import { onNodesOf } from './on-node.ts';
 import { isRunning } from './table.ts';
 
-export const command = createCommand({
-  options: [
-    {
-      name: 'signal',
-      short: 's',
-      value: 'SIGNAL',
-      help: 'send SIGNAL: INT, KILL, 15... (default: TERM)',
-    },
-  ],
-  notes: `Only root can end jobs of other users. KILL also ends everything that the
-command has started. For a job that another node started, use NODE:JOB.`,
-  async run({ values, words }) {
-    const signal = readSignal(values.signal ?? 'TERM');
-    return onNodesOf(words, ['kill', '-s', signal], async (job, self) => {
-      const reason = isDetached(job)
-        ? killDetached(job, signal)
-        : killJob(await withDaemon((daemon) => daemon.jobs()), Number(job), signal);
-      if (reason === undefined) return exitStatuses.done;
-      const name = isDetached(job) ? `${self}:${job}` : job;
-      say(`job ${name}: ${reason}`);
-      return exitStatuses.failed;
-    });
-  },
-});
+export function kill(ids: readonly JobId[], signal: NodeJS.Signals): Promise<number> {
+  return onNodesOf(ids, ['kill', '-s', signal], async (job, localNode) => {
+    const reason = isDetached(job)
+      ? killDetached(job, signal)
+      : killJob(await withDaemon((daemon) => daemon.jobs()), Number(job), signal);
+    if (reason === undefined) return exitStatuses.done;
+    const name = isDetached(job) ? `${localNode}:${job}` : job;
+    say(`job ${name}: ${reason}`);
+    return exitStatuses.failed;
+  });
+}
 
 /** The process that now has the process id of a job's `dsh`. */
 export interface Suspect {
@@ -126,10 +113,4 @@ function nameOf(owner: number | undefined): string | undefined {
   if (owner === undefined) return undefined;
   const { status, stdout } = spawnSync('id', ['-nu', String(owner)], { encoding: 'utf8' });
   return status === 0 ? cleanText(stdout.trim(), LABEL_USER_MAX) : String(owner);
-}
-
-function readSignal(text: string): NodeJS.Signals {
-  const signal = parseSignal(text);
-  if (signal) return signal;
-  throw failure(`-s ${text}: expected a signal such as TERM, KILL or 15`, exitStatuses.misuse);
 }

@@ -13,7 +13,7 @@ import { readUser } from '../../node/user.ts';
 import type { RemoteShell } from '../command.ts';
 import { findNode } from '../daemon.ts';
 import { dshctlCommand, forAll, parseAnswer, reasonOf, runOn } from '../host.ts';
-import { compareNames } from '../node-table.ts';
+import { compareNames } from '../node-order.ts';
 import { say } from '../output.ts';
 import {
   type DetachedJob,

@@ -1,44 +1,49 @@
-/** Reads the names of jobs, and finds the nodes that know them. */
+/** Routes an operation on a job to the node from which the job was submitted. */
 import { hostname } from 'node:os';
 import { connectDaemon } from '../../node/control-client.ts';
-import { exitStatuses, failure } from '../command.ts';
-import { runDshctlOn } from '../host.ts';
+import { ReportedFailure } from '../command.ts';
+import { parseAnswer, runDshctlOn } from '../host.ts';
+import type { JobId } from './job-id.ts';
 
 /**
- * For each job, calls `here` with its number and this node's name, if this node knows the job. Otherwise runs
- * `dshctl WORDS NUMBER` on the node that does. Returns the status of the first that failed.
+ * Handles the jobs in order. Calls `handleLocal` for a job of the local node, and runs
+ * `dshctl ARGS JOB` on the node of any other. Returns the first exit status that is not 0.
  */
 export async function onNodesOf(
-  names: readonly string[],
-  words: readonly string[],
-  here: (job: string, self: string) => Promise<number>,
+  ids: readonly JobId[],
+  args: readonly string[],
+  handleLocal: (job: string, localNode: string) => Promise<number>,
 ): Promise<number> {
-  // All names are checked before anything happens to the first job.
-  const jobs = names.map(parseName);
-  const self = await findOwnName();
-  let status = 0;
-  for (const { node = self, job } of jobs) {
-    const ended = await (node === self ? here(job, self) : runDshctlOn(node, [...words, job]));
-    status ||= ended;
+  const localNode = await findLocalNodeName();
+  let firstFailure = 0;
+  for (const { node = localNode, job } of ids) {
+    const status = await (node === localNode
+      ? handleLocal(job, localNode)
+      : runDshctlOn(node, [...args, job]));
+    firstFailure ||= status;
   }
-  return status;
+  return firstFailure;
 }
 
-/** The name of a node may contain colons, as an IPv6 address does. */
-function parseName(name: string): { readonly node: string | undefined; readonly job: string } {
-  const [, node, job] = /^(?:([\p{L}\p{N}_.:-]+):)?(d?\d{1,15})$/u.exec(name) ?? [];
-  if (job !== undefined) return { node, job };
-  const expected = 'expected a job as in dshctl jobs, such as 17, newton:17 or newton:d3';
-  throw failure(`'${name}': ${expected}`, exitStatuses.misuse);
+/**
+ * Runs `dshctl ARGS --json` on another node, and returns its `jobs`. If it prints none, it has
+ * reported the reason on stderr, and this throws a ReportedFailure.
+ */
+export async function queryJobsOn<Job>(
+  node: string,
+  args: readonly string[],
+): Promise<readonly Job[]> {
+  let output = '';
+  const status = await runDshctlOn(node, [...args, '--json'], (text) => (output += text));
+  const { jobs } = Object(parseAnswer(output)) as { readonly jobs?: unknown };
+  if (Array.isArray(jobs) && jobs.length > 0) return jobs as Job[];
+  throw status === 0
+    ? new Error(`${node}: invalid response from dshctl ${args[0]}`)
+    : new ReportedFailure(status);
 }
 
-/** `d1`, as opposed to the plain number of a job that a daemon placed. */
-export function isDetached(job: string): boolean {
-  return job.startsWith('d');
-}
-
-/** This machine's name in the cluster. Without a daemon, detached jobs have the host's name. */
-async function findOwnName(): Promise<string> {
+/** Returns this machine's node name. Without a daemon, job IDs use the host name. */
+export async function findLocalNodeName(): Promise<string> {
   const daemon = await connectDaemon();
   const nodes = await daemon?.nodes();
   daemon?.close();

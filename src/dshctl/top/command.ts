@@ -1,49 +1,31 @@
 /** `dshctl top`: shows the cluster and refreshes it until the user quits. */
 import { readUser } from '../../node/user.ts';
-import { createCommand, exitStatuses, failure } from '../command.ts';
+import { exitStatuses, failure } from '../command.ts';
 import { withDaemon } from '../daemon.ts';
 import { openLiveTerminal } from './terminal.ts';
-import { nodeOrderNames, readNodeOrder } from '../node-table.ts';
+import type { SortField } from '../node-order.ts';
 import { describeScreen } from '../screen.ts';
 import { formatClock } from '../output.ts';
 import { createTopState, pressKey, updateTop, type TopState } from './state.ts';
 import { countNodeRows, drawTop, type TopFrame } from './view.ts';
 
-export const command = createCommand({
-  options: [
-    {
-      name: 'interval',
-      short: 'i',
-      value: 'N',
-      help: 'refresh every N seconds (default: 1)',
-    },
-    { name: 'sort', value: 'FIELD', help: `sort by ${nodeOrderNames.join(', ')} (default: load)` },
-  ],
-  notes: `Keys: arrows move, Enter shows one node, s changes the order, / filters, ?
-lists all keys. The history shows the load per CPU. The jobs are those that
-this machine started.`,
-  async run({ values: { interval = '1', sort = 'load' } }) {
-    if (!process.stdin.isTTY || !process.stdout.isTTY) {
-      throw failure(
-        'top needs a terminal; programs can use dshctl status --json',
-        exitStatuses.misuse,
-      );
-    }
-    if (
-      !(/^[0-9]{1,4}(?:\.[0-9]{1,3})?$/.test(interval) && Number(interval) >= INTERVAL_SECONDS_MIN)
-    ) {
-      const expected = `expected seconds, at least ${INTERVAL_SECONDS_MIN}`;
-      throw failure(`-i ${interval}: ${expected}`, exitStatuses.misuse);
-    }
-    readNodeOrder(sort);
-    // If there is no daemon at the start, report that before switching the screen.
-    await withDaemon((daemon) => daemon.counters());
-    await watch(createTopState(sort), Number(interval) * 1000);
-    return exitStatuses.done;
-  },
-});
+interface TopOptions {
+  /** In milliseconds. */
+  readonly interval: number;
+  readonly sort: SortField;
+}
 
-const INTERVAL_SECONDS_MIN = 0.1;
+export async function top({ interval, sort }: TopOptions): Promise<void> {
+  if (!process.stdin.isTTY || !process.stdout.isTTY) {
+    throw failure(
+      'top needs a terminal; programs can use dshctl status --json',
+      exitStatuses.misuse,
+    );
+  }
+  // If there is no daemon at the start, report that before switching the screen.
+  await withDaemon((daemon) => daemon.counters());
+  await watch(createTopState(sort), interval);
+}
 
 /** Resolves when the user quits. */
 async function watch(initial: TopState, intervalMs: number): Promise<void> {

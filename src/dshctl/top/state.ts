@@ -2,7 +2,7 @@
 import type { NodeView } from '../../core/wire/control.ts';
 import type { JobReport } from '../../core/wire/control-report.ts';
 import { isRunning } from '../jobs/table.ts';
-import { loadShare, nodeOrderNames, readNodeOrder } from '../node-table.ts';
+import { compareBy, loadShare, type SortField, sortFields } from '../node-order.ts';
 
 export interface TopState {
   readonly nodes: readonly NodeView[];
@@ -10,7 +10,7 @@ export interface TopState {
   readonly jobs: readonly JobReport[];
   /** The last load values per CPU of each node, newest last. */
   readonly history: ReadonlyMap<string, readonly number[]>;
-  readonly order: string;
+  readonly order: SortField;
   readonly filter: string;
   /** Keys now go into the filter. */
   readonly isTyping: boolean;
@@ -30,7 +30,7 @@ export interface TopState {
 
 const HISTORY_MAX = 60;
 
-export function createTopState(order: string): TopState {
+export function createTopState(order: SortField): TopState {
   return {
     nodes: [],
     jobs: [],
@@ -70,7 +70,7 @@ export function listNodes(state: TopState): readonly NodeView[] {
   const busy = new Set(jobs.filter((job) => isAbout(job, filter)).map(({ node }) => node));
   return nodes
     .filter((node) => matchesNode(node, filter) || busy.has(node.name))
-    .toSorted(readNodeOrder(order));
+    .toSorted(compareBy(order));
 }
 
 /** The jobs to show, newest first. */
@@ -92,7 +92,7 @@ export function pressKey(state: TopState, key: string, page: number): TopState {
     case 'q':
       return { ...state, isOver: true };
     case 's':
-      return { ...state, order: nextOf(nodeOrderNames, state.order) };
+      return { ...state, order: nextOf(sortFields, state.order) };
     case '/':
       return { ...state, isTyping: true, isAlone: false };
     case 'return':
@@ -150,6 +150,6 @@ function isAbout({ user, command }: JobReport, filter: string): boolean {
   return filter !== '' && (user.includes(filter) || command.includes(filter));
 }
 
-function nextOf(list: readonly string[], current: string): string {
+function nextOf<Item>(list: readonly Item[], current: Item): Item {
   return list[(list.indexOf(current) + 1) % list.length]!;
 }

@@ -2,12 +2,11 @@
 import { explainUnknownNode } from '../../core/cluster/cluster.ts';
 import { listDetachedJobs } from '../../node/detached.ts';
 import {
-  createCommand,
   exitStatuses,
   failure,
   readShell,
   type RemoteShell,
-  shellOptions,
+  type ShellOptions,
 } from '../command.ts';
 import { expectSuccess, forAll, type Host } from '../host.ts';
 import { countText } from '../../core/text/quantity.ts';
@@ -16,32 +15,30 @@ import { findOwnName, listMembers, readOwnCluster, removeNodes } from './cluster
 import { runScript } from './scripts.ts';
 import { bringUp, describeResults } from './steps.ts';
 
-export const command = createCommand({
-  options: [{ name: 'force', help: 'end detached jobs, too' }, ...shellOptions],
-  notes: `With HOST, takes only these machines out of the cluster. A cluster of your own
-leaves nothing behind, and your commands there end. Root's keeps its files, so
-that dshctl up starts it again, and commands go on.`,
-  async run({ values, words }) {
-    const shell = readShell(values);
-    const { cluster, key } = readOwnCluster();
-    if (cluster === '') {
-      throw failure('there is no cluster of yours: nothing to end', exitStatuses.failed);
-    }
-    const members = listMembers([], findOwnName(cluster), cluster);
-    const leaving = words.length === 0 ? members : findLeaving(words, members);
-    const answers = await endAll(leaving, members[0]!.name, values.force, shell);
-    print(describeAnswers(answers));
-    let isDone = answers.every(({ reason }) => reason === undefined);
-    if (words.length > 0) {
-      const hosts = members.filter((member) => !leaving.includes(member));
-      const rest = removeNodes(cluster, words);
-      const results = await bringUp({ hosts, shell, cluster: rest, key, isDryRun: false });
-      print(describeResults(results));
-      isDone &&= results.every((result) => result.isDone);
-    }
-    return isDone ? exitStatuses.done : exitStatuses.failed;
-  },
-});
+interface DownOptions extends ShellOptions {
+  readonly force?: boolean;
+}
+
+export async function down(words: readonly string[], options: DownOptions): Promise<number> {
+  const shell = readShell(options);
+  const { cluster, key } = readOwnCluster();
+  if (cluster === '') {
+    throw failure('there is no cluster of yours: nothing to end', exitStatuses.failed);
+  }
+  const members = listMembers([], findOwnName(cluster), cluster);
+  const leaving = words.length === 0 ? members : findLeaving(words, members);
+  const answers = await endAll(leaving, members[0]!.name, options.force ?? false, shell);
+  print(describeAnswers(answers));
+  let isDone = answers.every(({ reason }) => reason === undefined);
+  if (words.length > 0) {
+    const hosts = members.filter((member) => !leaving.includes(member));
+    const rest = removeNodes(cluster, words);
+    const results = await bringUp({ hosts, shell, cluster: rest, key, isDryRun: false });
+    print(describeResults(results));
+    isDone &&= results.every((result) => result.isDone);
+  }
+  return isDone ? exitStatuses.done : exitStatuses.failed;
+}
 
 function findLeaving(words: readonly string[], members: readonly Host[]): readonly Host[] {
   return words.map((word) => {

@@ -1,45 +1,22 @@
-/** `dshctl output`: prints what detached jobs have printed, and waits for their end. */
+/** `dshctl logs`: prints the output of detached jobs. */
 import { closeSync, openSync, readSync, statSync, watch } from 'node:fs';
-import { exitStatuses as dshStatuses } from '../../core/outcome.ts';
-import { createCommand, exitStatuses, failure } from '../command.ts';
+import { type DetachedJob, watchEnd } from '../../node/detached.ts';
+import { exitStatuses } from '../command.ts';
 import { printBytes, say } from '../output.ts';
-import { type DetachedJob, readDetachedJob, watchEnd } from '../../node/detached.ts';
+import type { JobId } from './job-id.ts';
 import { onNodesOf } from './on-node.ts';
+import { explainResults, findDetachedJob, readResult } from './wait.ts';
 
-export const command = createCommand({
-  options: [
-    { name: 'follow', short: 'f', help: 'keep printing until the job ends, and exit as it does' },
-  ],
-  notes: `Output is kept for 30 days: up to 1 GiB of a job, and 4 GiB of all that ended.
-
-With -f, ^C leaves the job running. The exit status is that of the job, 128+S if
-signal S killed it, or 123 if nobody knows how it ended. Of several jobs, the
-first that failed counts.`,
-  run: ({ values: { follow }, words }) =>
-    onNodesOf(words, follow ? ['output', '-f'] : ['output'], (job, self) =>
-      showOutput(self, job, follow),
-    ),
-});
-
-async function showOutput(node: string, name: string, isFollowed: boolean): Promise<number> {
-  const job = readDetachedJob(name);
-  if (!job) {
-    const next = 'dshctl jobs --all lists those that run';
-    throw failure(`there is no detached job ${node}:${name}; ${next}`, exitStatuses.failed);
-  }
-  await printOutput(job, isFollowed);
-  return isFollowed ? statusOf(name) : exitStatuses.done;
-}
-
-/** The end of a job as a shell reports it. */
-function statusOf(name: string): number {
-  const state = readDetachedJob(name)?.state;
-  if (state && 'status' in state) return state.status;
-  if (state?.kind === 'killed') return 128 + state.signal;
-  // Nobody reads the output any more.
-  if (state?.kind === 'running') return exitStatuses.done;
-  say(`${name}: nobody knows how it ended; the machine was restarted, or its keeper was killed`);
-  return dshStatuses.lost;
+/** With `follow`, returns the status of the first job that failed. */
+export function logs(ids: readonly JobId[], { follow = false }): Promise<number> {
+  return onNodesOf(ids, follow ? ['logs', '-f'] : ['logs'], async (name, localNode) => {
+    await printOutput(findDetachedJob(localNode, name), follow);
+    const result = readResult(localNode, name);
+    // A followed job is still running only if the reader has closed the pipe.
+    if (!follow || result.status === null) return exitStatuses.done;
+    explainResults([result]);
+    return result.status;
+  });
 }
 
 /** @param isFollowed print on until the job ends. */

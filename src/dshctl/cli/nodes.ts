@@ -1,0 +1,112 @@
+/** Definitions of the commands that show and drain nodes. */
+import { type Command, Option } from '@commander-js/extra-typings';
+import { formatExamples } from '../../cli/program.ts';
+import { type SortField, sortFields } from '../node-order.ts';
+import { durationBetween, jsonOption } from './options.ts';
+
+export function defineStatus(program: Command): void {
+  program
+    .command('status')
+    .summary('show the state, load and memory of each node')
+    .description(
+      'Show the state, load, free memory, jobs and GPUs of each node. A * marks the local node. ' +
+        'Load covers the last second and includes jobs that are about to start. Age is the age ' +
+        'of the metrics, and cost is the placement cost of one more job.',
+    )
+    .addOption(sortOption('name'))
+    .addOption(
+      new Option(
+        '--names',
+        'print only the ssh destinations of usable nodes\n\n' +
+          'They are printed one per line, as GNU parallel and pdsh expect.',
+      ).conflicts('json'),
+    )
+    .addOption(jsonOption('{"nodes": [...]}'))
+    .addHelpText(
+      'after',
+      formatExamples(
+        ['Show the busiest nodes first', 'dshctl status --sort load'],
+        ['Write a host list for GNU parallel', 'dshctl status --names >nodes'],
+      ),
+    )
+    .action(async (options) => {
+      const { status } = await import('../status.ts');
+      await status(options);
+    });
+}
+
+export function defineTop(program: Command): void {
+  program
+    .command('top')
+    .summary('monitor nodes and running jobs')
+    .description(
+      'Monitor the nodes, and the jobs submitted from this machine. The history column shows the ' +
+        'load per CPU. Use the arrow keys and Enter to select a node, s to change the order, / ' +
+        'to filter, ? to list all keys, and q to quit.',
+    )
+    .addOption(
+      new Option('-i, --interval <DURATION>', 'time between updates')
+        .argParser(durationBetween('0.1s', '1d'))
+        .default(1000, '1s'),
+    )
+    .addOption(sortOption('load'))
+    .addHelpText(
+      'after',
+      formatExamples(['Watch for nodes that run out of memory', 'dshctl top --sort free -i 5s']),
+    )
+    .action(async (options) => {
+      const { top } = await import('../top/command.ts');
+      await top(options);
+    });
+}
+
+export function defineDrain(program: Command): void {
+  program
+    .command('drain')
+    .summary('stop placing new jobs on a node')
+    .description(
+      'Stop placing new jobs on a node, unless no other node is usable. Running jobs continue.\n\n' +
+        'Any user of a machine may drain it, for all clusters on it. Such a drain expires after ' +
+        'four hours, or when the user logs out. A drain by root, or by the owner of a private ' +
+        'cluster who names the NODE, lasts until dshctl resume or a restart of dshd.',
+    )
+    .argument('[NODE]', 'node to drain (default: this machine)')
+    .option(
+      '--for <DURATION>',
+      'resume automatically after DURATION, at most 1d',
+      durationBetween('0.001s', '1d'),
+    )
+    .addHelpText(
+      'after',
+      formatExamples(
+        ['Keep jobs off your workstation during a call', 'dshctl drain --for 45m'],
+        ['Prepare a node for maintenance', 'dshctl drain kepler'],
+      ),
+    )
+    .action(async (node, options) => {
+      const { drain } = await import('../drain.ts');
+      process.exitCode = await drain(node, options.for);
+    });
+}
+
+export function defineResume(program: Command): void {
+  program
+    .command('resume')
+    .summary('place jobs on a drained node again')
+    .description(
+      'Undo dshctl drain. If another user has also drained the node, it stays drained and the ' +
+        'exit status is 1.',
+    )
+    .argument('[NODE]', 'node to resume (default: this machine)')
+    .addHelpText('after', formatExamples(['Return a node to service', 'dshctl resume kepler']))
+    .action(async (node) => {
+      const { resume } = await import('../drain.ts');
+      process.exitCode = await resume(node);
+    });
+}
+
+function sortOption(defaultField: SortField) {
+  return new Option('--sort <FIELD>', 'sort the nodes by FIELD')
+    .choices(sortFields)
+    .default(defaultField);
+}

@@ -1,0 +1,37 @@
+/** Options and value parsers that several commands of dshctl share. */
+import { InvalidArgumentError, Option } from '@commander-js/extra-typings';
+import { durationMs } from '../../cli/values.ts';
+import { parseDurationMs } from '../../core/text/quantity.ts';
+
+export function jsonOption(...shapes: readonly string[]) {
+  const shape = shapes.map((each) => `\`${each}\``).join(' or ');
+  return new Option(
+    '--json',
+    `print JSON\n\nThe output is one line: ${shape}. Later versions may add fields.`,
+  );
+}
+
+export function rshOption() {
+  return new Option(
+    '-e, --rsh <COMMAND>',
+    'connect with this remote shell (default: $DSH_RSH, or ssh)',
+  ).helpGroup(CONNECTION_GROUP);
+}
+
+export function hostTimeoutOption(defaultDuration: string) {
+  return new Option('--timeout <DURATION>', 'give up on a host after DURATION')
+    .argParser(durationBetween('0.001s', '24d'))
+    .default(parseDurationMs(defaultDuration)!, defaultDuration)
+    .helpGroup(CONNECTION_GROUP);
+}
+
+const CONNECTION_GROUP = 'Connection options:';
+
+/** Returns a parser for a DURATION from `min` to `max`, inclusive. It returns milliseconds. */
+export function durationBetween(min: string, max: string): (text: string) => number {
+  return (text) => {
+    const ms = durationMs(text);
+    if (ms >= durationMs(min) && ms <= durationMs(max)) return ms;
+    throw new InvalidArgumentError(`expected a duration from ${min} to ${max}`);
+  };
+}

@@ -1,0 +1,42 @@
+/**
+ * The command line of dshctl. Help, the manual, the CLI reference and shell completion are generated
+ * from this tree, so it only has definitions: each action imports its implementation when it runs.
+ */
+import type { Command } from '@commander-js/extra-typings';
+import { createProgram, formatExamples } from '../cli/program.ts';
+import { defineDoctor, defineDown, defineUp } from './cli/cluster.ts';
+import { defineJobs, defineKill, defineLogs, defineRerun, defineWait } from './cli/jobs.ts';
+import { defineDrain, defineResume, defineStatus, defineTop } from './cli/nodes.ts';
+import { defineShims } from './cli/shims.ts';
+
+/** Returns the root command. Its actions set `process.exitCode`, or throw an Error of one line. */
+export function createDshctl(): Command {
+  const program = createProgram('dshctl')
+    .description('Set up, monitor and manage a dsh cluster.')
+    .addHelpText('after', EXIT_STATUS_HELP)
+    .addHelpText(
+      'after',
+      formatExamples(
+        ['Create a cluster of this machine and two others', 'dshctl up newton kepler'],
+        ['Watch its nodes and jobs', 'dshctl top'],
+        ['Show the options of a command', 'dshctl jobs --help'],
+      ),
+    );
+  for (const [heading, definitions] of Object.entries(commandGroups)) {
+    program.commandsGroup(heading);
+    for (const define of definitions) define(program);
+  }
+  return program
+    .commandsGroup('Help:')
+    .helpCommand('help [COMMAND]', 'print the help of a command');
+}
+
+const commandGroups = {
+  'Cluster:': [defineUp, defineDown, defineDoctor],
+  'Nodes:': [defineStatus, defineTop, defineDrain, defineResume],
+  'Jobs:': [defineJobs, defineLogs, defineWait, defineKill, defineRerun],
+  'Shell integration:': [defineShims],
+};
+
+const EXIT_STATUS_HELP = `
+Exit status: 0 success, 1 failure, 2 usage error, 3 no local dshd.`;
