@@ -1,8 +1,10 @@
 /** `npm run bench -- …`: compares dsh with other tools that do the same. See `docs/benchmarks.md`. */
 import { writeFileSync } from 'node:fs';
 import { cpus, release, totalmem } from 'node:os';
-import { parseArgs } from 'node:util';
+import { Argument, InvalidArgumentError } from '@commander-js/extra-typings';
 import { cleanUpOnSignal } from '../lab/signals.ts';
+import { createProgram, formatExamples } from '../src/cli/program.ts';
+import { integer } from '../src/cli/values.ts';
 import { benchApart } from './apart.ts';
 import { benchBuild } from './build.ts';
 import { benchCold } from './cold.ts';
@@ -55,13 +57,29 @@ const benches: Readonly<Record<string, (setting: Setting) => Promise<readonly Ro
   way: benchWay,
 };
 
-const usage = `usage: npm run bench -- BENCH… [--json FILE] [--quick] [--minutes N] [--only NAME] [--jobs N]
-       BENCH is one of ${Object.keys(benches).join(' ')}, or all
-       --minutes is how long endurance takes: 30
-       --only and --jobs: in kernel and build, just this contender, and with this -j: --only dsh-make --jobs 10`;
+const program = createProgram('bench')
+  .description('Compare dsh with other tools. docs/benchmarks.md describes each benchmark.')
+  .addArgument(
+    new Argument('<benchmark...>', 'what to run').choices([...Object.keys(benches), 'all']),
+  )
+  .option('--json <file>', 'also write the results to this file')
+  .option('--quick', 'only check that the benchmarks work; the results mean nothing')
+  .option('--minutes <n>', 'the duration of endurance (default: 30)', positiveNumber)
+  .option('--only <name>', 'in kernel and build, measure only this tool')
+  .option('--jobs <n>', 'in kernel and build, use this -j', integer(1, 100_000))
+  .addHelpText(
+    'after',
+    formatExamples(
+      ['Measure how fast commands start', 'npm run bench -- dispatch --json dispatch.json'],
+      ['Measure one tool in one build', 'npm run bench -- build --only dsh-make --jobs 10'],
+    ),
+  )
+  .action((names, { json, quick = false, minutes, only, jobs }) => {
+    const selected = names.includes('all') ? Object.keys(benches) : names;
+    return runBenches(selected, { isQuick: quick, minutes, only, jobs }, json);
+  });
 
-async function main(words: readonly string[]): Promise<void> {
-  const { names, json, ...extent } = parseWords(words);
+async function runBenches(names: readonly string[], extent: Extent, json?: string): Promise<void> {
   const { isQuick, minutes } = extent;
   const more = [
     ...(isQuick ? ['--quick'] : []),
@@ -81,45 +99,12 @@ async function main(words: readonly string[]): Promise<void> {
     // Write after each benchmark, so that a failure does not lose hours of results.
     if (json !== undefined) writeFileSync(json, `${JSON.stringify(rows, null, 2)}\n`);
   }
-  process.stdout.write(`${describeRun(words)}\n`);
+  process.stdout.write(`${describeRun(process.argv.slice(2))}\n`);
 }
 
-function parseWords(words: readonly string[]): Extent & {
-  readonly names: readonly string[];
-  readonly json: string | undefined;
-} {
-  const { values, positionals } = parseArgs({
-    args: [...words],
-    options: {
-      json: { type: 'string' },
-      quick: { type: 'boolean', default: false },
-      minutes: { type: 'string' },
-      only: { type: 'string' },
-      jobs: { type: 'string' },
-    },
-    allowPositionals: true,
-  });
-  const names = positionals.includes('all') ? Object.keys(benches) : positionals;
-  const unknown = names.find((name) => !Object.hasOwn(benches, name));
-  if (unknown !== undefined || names.length === 0) {
-    throw new Error(
-      `${unknown === undefined ? 'no bench named' : `no bench ${unknown}`}\n${usage}`,
-    );
-  }
-  return {
-    names,
-    json: values.json,
-    isQuick: values.quick,
-    minutes: readNumber('--minutes', values.minutes),
-    only: values.only,
-    jobs: readNumber('--jobs', values.jobs),
-  };
-}
-
-function readNumber(option: string, text: string | undefined): number | undefined {
-  const number = text === undefined ? undefined : Number(text);
-  if (number === undefined || number > 0) return number;
-  throw new Error(`${option} takes a number above 0, not ${text}`);
+function positiveNumber(text: string): number {
+  if (Number(text) > 0) return Number(text);
+  throw new InvalidArgumentError('expected a number above 0');
 }
 
 async function runBench(name: string, extent: Extent): Promise<readonly Row[]> {
@@ -147,7 +132,7 @@ function describeRun(words: readonly string[]): string {
 }
 
 try {
-  await main(process.argv.slice(2));
+  await program.parseAsync();
 } catch (error) {
   process.stderr.write(`bench: ${(error as Error).message}\n`);
   process.exitCode = 1;

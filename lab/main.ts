@@ -1,7 +1,9 @@
 /** `npm run lab -- …`: a cluster on this machine to play with. `lab/README.md` shows it at work. */
-import { spawn } from 'node:child_process';
 import { constants } from 'node:os';
-import { parseArgs } from 'node:util';
+import { Option } from '@commander-js/extra-typings';
+import { execa } from 'execa';
+import { createProgram, formatExamples } from '../src/cli/program.ts';
+import { integer } from '../src/cli/values.ts';
 import { openOwnDirectory, ownPaths } from '../src/node/own-directory.ts';
 import { runCommand } from './command.ts';
 import { exportLines, type HostPlace, hostVariables, LAB_VARIABLE } from './configuration.ts';
@@ -20,53 +22,100 @@ import { cleanUpOnSignal } from './signals.ts';
 import { isOfKernels, startUmlLab } from './uml.ts';
 import { createUmlMachine } from './uml-kernel.ts';
 
-const usage = `usage: npm run lab -- up N             start a cluster of N hosts: h1, h2, …
-       npm run lab -- up N --netns [--quota PERCENT]
-                                       the same in namespaces, each with so much of a CPU; as root
-       npm run lab -- up N --apart     the same, each with a minimal Debian of its own, without dsh
-       npm run lab -- up N --uml       the same, each a kernel of its own, with /mnt/work by NFS
-       npm run lab -- cut HOST         cut the cable of a host in namespaces
-       npm run lab -- mend HOST        and mend it
-       npm run lab -- exec HOST CMD…   run a command as on that host, such as dsh -v hostname
-       npm run lab -- env [HOST]       print the lines that make a shell use the cluster
-       npm run lab -- status           what runs, and the nodes as h1 sees them
-       npm run lab -- down             end everything and leave nothing`;
+/** A hundred CPUs. */
+const QUOTA_PERCENT_MAX = 10_000;
 
 const directory = ownPaths.lab();
 
-async function main([verb = 'nothing', ...words]: readonly string[]): Promise<number> {
-  // Its record names processes to kill and programs to run.
-  if (verb !== 'demo') openOwnDirectory(directory);
-  switch (verb) {
-    case 'up':
-      return up(words);
-    case 'exec':
-      return exec(words);
-    case 'env':
-      process.stdout.write(exportLines(shellVariables(requireLab(), words[0] ?? 'h1')));
-      return 0;
-    case 'status':
-      process.stdout.write(await status(requireLab()));
-      return 0;
-    case 'cut':
-      await setCableOf(requireLab(), words, 'down');
-      return 0;
-    case 'mend':
-      await setCableOf(requireLab(), words, 'up');
-      return 0;
-    case 'down':
-      await endLab(directory);
-      return 0;
-    case 'demo':
-      await runDemo();
-      return 0;
-    default:
-      throw new Error(`expected up, exec, env, status, cut, mend or down, not ${verb}\n${usage}`);
-  }
+const program = createProgram('lab')
+  .description('Run a cluster on this machine. lab/README.md describes the kinds of lab.')
+  .enablePositionalOptions()
+  .hook('preAction', (_, command) => {
+    // The record in this directory names processes to kill and programs to run.
+    if (command.name() !== 'demo') openOwnDirectory(directory);
+  })
+  .addHelpText(
+    'after',
+    formatExamples(
+      ['Start four hosts', 'npm run lab -- up 4'],
+      ['Run a command from the first host', 'npm run lab -- exec h1 dsh -v hostname'],
+      ['Point this shell at the cluster', 'eval "$(npm run --silent lab -- env)"'],
+    ),
+  );
+
+program
+  .command('up')
+  .description('start a cluster of hosts named h1, h2, …')
+  .argument('[hosts]', 'the number of hosts', integer(1, HOSTS_MAX), 3)
+  .option('--netns', 'give each host its own namespaces; needs root')
+  .addOption(
+    new Option('--apart', 'like --netns, each host a minimal Debian without dsh').implies({
+      netns: true,
+    }),
+  )
+  .addOption(
+    new Option('--uml', 'give each host its own kernel, with /mnt/work over NFS').conflicts([
+      'apart',
+      'netns',
+    ]),
+  )
+  .option(
+    '--quota <percent>',
+    'with --netns, limit each host to this share of a CPU',
+    integer(1, QUOTA_PERCENT_MAX),
+  )
+  .action((hosts, { netns, apart = false, uml, quota }, command) => {
+    if (quota !== undefined && !netns) command.error('--quota needs --netns');
+    const tier = uml ? 'uml' : netns ? 'netns' : 'loopback';
+    return up({ hosts, tier, quotaPercent: quota, isApart: apart });
+  });
+
+program
+  .command('exec')
+  .description('run a command on a host')
+  .argument('<host>')
+  .argument('<command...>')
+  .passThroughOptions()
+  .action(exec);
+
+program
+  .command('env')
+  .description('print the exports that make a shell use the cluster')
+  .argument('[host]', 'the host to act as', 'h1')
+  .action((host) => void process.stdout.write(exportLines(shellVariables(requireLab(), host))));
+
+program
+  .command('status')
+  .description('list the servers, and the nodes as h1 sees them')
+  .action(async () => void process.stdout.write(await status(requireLab())));
+
+program
+  .command('cut')
+  .description('disconnect a host from the network (--netns)')
+  .argument('<host>')
+  .action((host) => setCableOf(requireLab(), host, 'down'));
+
+program
+  .command('mend')
+  .description('reconnect a host')
+  .argument('<host>')
+  .action((host) => setCableOf(requireLab(), host, 'up'));
+
+program
+  .command('down')
+  .description('stop the cluster and remove its files')
+  .action(() => endLab(directory));
+
+program.command('demo', { hidden: true }).action(runDemo);
+
+interface UpOptions {
+  readonly hosts: number;
+  readonly tier: 'loopback' | 'netns' | 'uml';
+  readonly quotaPercent: number | undefined;
+  readonly isApart: boolean;
 }
 
-async function up(words: readonly string[]): Promise<number> {
-  const { hosts, tier, quotaPercent, isApart } = parseUp(words);
+async function up({ hosts, tier, quotaPercent, isApart }: UpOptions): Promise<void> {
   if (readRecord(directory)) {
     throw new Error(`a lab is up in ${directory}: end it with \`npm run lab -- down\``);
   }
@@ -83,82 +132,35 @@ async function up(words: readonly string[]): Promise<number> {
   if (isApart) {
     console.log('They have sshd, gcc and make. lab/README.md says how to install dsh there.');
     console.log('try: npm run lab -- exec h1 gcc --version');
-    return 0;
+    return;
   }
   console.log(`try: npm run lab -- exec h1 dsh -v hostname`);
   console.log(`or:  eval "$(npm run --silent lab -- env)"; dsh -v hostname`);
   // In the other tiers, hosts have a network of their own that a browser on this machine cannot
   // reach.
   if (tier === 'loopback') console.log(`see: http://${lab.hosts[0]!.address}:${ports.http}/`);
-  return 0;
 }
 
-/** Parses a number of hosts, the tier, and the options of the netns tier. */
-function parseUp(words: readonly string[]): {
-  readonly hosts: number;
-  readonly tier: 'loopback' | 'netns' | 'uml';
-  readonly quotaPercent: number | undefined;
-  readonly isApart: boolean;
-} {
-  const { values, positionals } = parseArgs({
-    args: [...words],
-    options: {
-      netns: { type: 'boolean', default: false },
-      uml: { type: 'boolean', default: false },
-      apart: { type: 'boolean', default: false },
-      quota: { type: 'string' },
-    },
-    allowPositionals: true,
-  });
-  if (values.uml && (values.netns || values.apart)) {
-    throw new Error('up: expected --uml alone, or --netns and --apart');
-  }
-  const isNetns = values.netns || values.apart;
-  const hosts = Number(positionals[0] ?? 3);
-  if (!isWithin(hosts, HOSTS_MAX) || positionals.length > 1) {
-    const given = positionals.join(' ');
-    throw new Error(`up: expected one number from 1 to ${HOSTS_MAX}, not ${given}`);
-  }
-  const quotaPercent = values.quota === undefined ? undefined : Number(values.quota);
-  if (quotaPercent !== undefined && (!isNetns || !isWithin(quotaPercent, PERCENT_MAX))) {
-    throw new Error(
-      `up: expected --quota with 1 to ${PERCENT_MAX} percent of a CPU, and with --netns, ` +
-        `not ${values.quota}`,
-    );
-  }
-  const tier = values.uml ? 'uml' : isNetns ? 'netns' : 'loopback';
-  return { hosts, tier, quotaPercent, isApart: values.apart };
-}
-
-/** A hundred CPUs. */
-const PERCENT_MAX = 10_000;
-
-function isWithin(number: number, most: number): boolean {
-  return Number.isInteger(number) && number >= 1 && number <= most;
-}
-
-async function setCableOf(
-  record: LabRecord,
-  [name = '']: readonly string[],
-  state: 'up' | 'down',
-): Promise<void> {
+async function setCableOf(record: LabRecord, name: string, state: 'up' | 'down'): Promise<void> {
   await setCable(findWire(record), findHost(record, name).name, state);
 }
 
-/** Runs a command as on a host and returns its exit status. */
-function exec([host, ...words]: readonly string[]): Promise<number> {
-  if (host === undefined || words.length === 0) throw new Error('exec: expected HOST COMMAND…');
+/** Runs a command on a host, and passes on its exit status. */
+async function exec(host: string, command: readonly string[]): Promise<void> {
   const record = requireLab();
-  const [program, ...rest] = machineOf(record, host).words(words);
-  const environment = { ...process.env, ...variables(record, host) };
-  const child = spawn(program!, rest, { stdio: 'inherit', env: environment });
+  const [file, ...args] = machineOf(record, host).words(command);
+  const child = execa(file!, args, {
+    stdio: 'inherit',
+    env: variables(record, host),
+    reject: false,
+    forceKillAfterDelay: false,
+  });
   // The terminal sends ^C to the command too, and the command decides what happens.
   process.on('SIGINT', () => {});
   process.on('SIGTERM', () => child.kill('SIGTERM'));
-  return new Promise((resolve, reject) => {
-    child.on('error', reject);
-    child.on('exit', (code, signal) => resolve(signal ? 128 + constants.signals[signal] : code!));
-  });
+  const { exitCode, signal, shortMessage } = await child;
+  if (exitCode === undefined && !signal) throw new Error(shortMessage);
+  process.exitCode = signal ? 128 + constants.signals[signal] : exitCode;
 }
 
 async function status(record: LabRecord): Promise<string> {
@@ -180,7 +182,7 @@ async function status(record: LabRecord): Promise<string> {
 
 function variables(record: LabRecord, name: string): Readonly<Record<string, string>> {
   // Hosts apart have no daemon of the lab, and see nothing of this tree.
-  if (isInNamespaces(record) && !record.processes.some(({ program }) => program === 'dshd')) {
+  if (isInNamespaces(record) && !record.processes.some((each) => each.program === 'dshd')) {
     return { DSH_RSH: record.remoteShell, PATH: '/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin' };
   }
   return hostVariables(directory, findHost(record, name), record.remoteShell, projectDirectory);
@@ -220,7 +222,7 @@ function requireLab(): LabRecord {
 }
 
 try {
-  process.exitCode = await main(process.argv.slice(2));
+  await program.parseAsync();
 } catch (error) {
   console.error(`lab: ${(error as Error).message}`);
   process.exitCode = 1;

@@ -33,7 +33,7 @@ const JOBS_PER_CPU = [1, 1.5, 2, 3];
 const MANY = 500;
 
 export function runBuilds(options: SimOptions, say: (line: string) => void): Row[] {
-  const seeds = listSeeds(options, 5);
+  const seeds = listSeeds(options);
   return builds.flatMap((build) => {
     say(build.title);
     const time = (jobs: number, places: number): readonly number[] =>

@@ -35,7 +35,7 @@ const hugeGoals: { readonly [F in Figure]?: Goal } = {
 export function runDissemination(options: SimOptions, say: (line: string) => void): Row[] {
   const sizes = options.nodes === undefined ? usualSizes : [options.nodes];
   return sizes.flatMap((nodes) => {
-    const runs = listSeeds(options, 1).map((seed) => runCluster(nodes, seed));
+    const runs = listSeeds(options).map((seed) => runCluster(nodes, seed));
     const gibibytes = (process.memoryUsage().rss / 2 ** 30).toFixed(1);
     say(`${nodes} nodes: ${gibibytes} GiB, ${process.uptime().toFixed(0)} s since the start`);
     return figures.map(([figure, title, unit, divisor]) => {

@@ -1,4 +1,5 @@
 /** The results of the suites: rows that are printed as a table and saved as JSON. */
+import { getBorderCharacters, table } from 'table';
 
 export interface Row {
   readonly suite: string;
@@ -81,15 +82,13 @@ export function formatRows(rows: readonly Row[]): string {
   return alignColumns(cells);
 }
 
-/** Lines whose columns begin at the same places. All rows have as many cells. */
+/** Formats rows of equal length as a table without borders. */
 export function alignColumns(rows: readonly (readonly string[])[]): string {
-  const widths = (rows[0] ?? []).map((_, column) =>
-    Math.max(...rows.map((row) => row[column]!.length)),
-  );
-  return rows
-    .map((row) => row.map((cell, column) => cell.padEnd(widths[column]!)).join('  '))
-    .map((line) => `${line.trimEnd()}\n`)
-    .join('');
+  return table(rows, {
+    border: getBorderCharacters('void'),
+    columnDefault: { paddingLeft: 0, paddingRight: 2 },
+    drawHorizontalLine: () => false,
+  }).replaceAll(/ +$/gm, '');
 }
 
 /** Four digits: the seeds give no more precision. */

@@ -16,7 +16,7 @@ const JOBS = 500;
 export function runWaiting(options: SimOptions, say: (line: string) => void): Row[] {
   return mixes.flatMap((mix) => {
     say(mix.title);
-    return rowsOf(mix, listSeeds(options, 10));
+    return rowsOf(mix, listSeeds(options));
   });
 }
 

@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
 import { runDissemination } from '../../src/sim/dissemination.ts';
-import { readSimOptions } from '../../src/sim/options.ts';
 import { formatRows, quantileOf, ratiosOf, rowOf } from '../../src/sim/report.ts';
 
 describe('rows', () => {
@@ -25,7 +24,7 @@ describe('rows', () => {
   });
 
   it('of a small cluster have all of their goals met', () => {
-    const rows = runDissemination(readSimOptions(['--nodes', '8'])!, () => {});
+    const rows = runDissemination({ seed: 1, seeds: 1, nodes: 8 }, () => {});
     expect(rows.filter(({ met }) => met === false)).toEqual([]);
     expect(rows.find(({ name }) => name === '8 nodes: known')?.value).toBe(7);
   });
@@ -34,19 +33,4 @@ describe('rows', () => {
 it('quantiles are the value at that place', () => {
   expect(quantileOf([1, 2, 3, 4], 0.5)).toBe(3);
   expect(quantileOf([], 0.5)).toBeNaN();
-});
-
-describe('the options', () => {
-  it('are read', () => {
-    const options = readSimOptions(['--seed', '7', '--seeds', '2', '--without', 'loss,end']);
-    expect(options).toMatchObject({ firstSeed: 7, seeds: 2, without: ['loss', 'end'] });
-    expect(readSimOptions(['--help'])).toBeUndefined();
-  });
-
-  it.each([
-    { words: ['--seeds', 'x'], reason: '--seeds x: expected a whole number from 1' },
-    { words: ['more'], reason: "'more' is one too many" },
-  ])('are refused with a reason: $words', ({ words, reason }) => {
-    expect(() => readSimOptions(words)).toThrow(reason);
-  });
 });

@@ -3,14 +3,13 @@
  * notice it.
  */
 import { loadPatchedCore, type Patch } from '../patched-core.ts';
-import type { SimOptions } from '../options.ts';
 import { type Row, rowOf } from '../report.ts';
 import { runTrial } from './trial.ts';
 
 /** Some bugs only show with faults that few trials have. */
 const TRIALS_MAX = 100;
 
-export async function runMutations(_: SimOptions, say: (line: string) => void): Promise<Row[]> {
+export async function runMutations(say: (line: string) => void): Promise<Row[]> {
   const rows: Row[] = [];
   for (const mutation of mutations) {
     const seed = await findSeed(mutation);

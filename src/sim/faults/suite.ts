@@ -5,13 +5,11 @@
 import { fork } from 'node:child_process';
 import { availableParallelism } from 'node:os';
 import type { Core } from '../daemon.ts';
-import { checkNames, type SimOptions } from '../options.ts';
+import type { SimOptions } from '../options.ts';
 import { type Goal, type Row, rowOf } from '../report.ts';
-import { faultClassNames } from './fault-classes.ts';
 import type { Violation } from './scenario.ts';
 import { runTrial } from './trial.ts';
 
-const TRIALS = 1000;
 const SHRUNK_MAX = 5;
 const PROCESSES_MAX = 8;
 
@@ -50,8 +48,7 @@ interface PartResult {
 }
 
 export async function runFaults(options: SimOptions, say: (line: string) => void): Promise<Row[]> {
-  const { firstSeed, seeds: count = TRIALS, nodes, without } = options;
-  checkNames('without', without, faultClassNames);
+  const { seed: firstSeed, seeds: count, nodes, without = [] } = options;
   const all = { firstSeed, count, nodes, without };
   const results = await Promise.all(shareOut(all).map(startPart));
   const failures = results.flatMap((result) => result.failures);
@@ -83,11 +80,11 @@ function shareOut(all: Part): Part[] {
   });
 }
 
-/** The first argument of a process that runs a part. The second one is the part, as JSON. */
-export const PART = '--part';
+/** The hidden subcommand that runs one part, given as JSON, in a child process. */
+export const WORKER_COMMAND = 'faults-worker';
 
 async function startPart(part: Part): Promise<PartResult> {
-  const child = fork(process.argv[1]!, [PART, JSON.stringify(part)]);
+  const child = fork(process.argv[1]!, [WORKER_COMMAND, JSON.stringify(part)]);
   return new Promise((resolve, reject) => {
     child.on('message', (result) => resolve(result as PartResult));
     child.on('error', reject);
@@ -95,7 +92,7 @@ async function startPart(part: Part): Promise<PartResult> {
   });
 }
 
-export function runAsPart(part: string): void {
+export function runAsWorker(part: string): void {
   process.send!(runPart(JSON.parse(part) as Part));
   process.disconnect();
 }

@@ -2,7 +2,7 @@
  * `sim placement`: runs the shipped rule, chance and perfect knowledge on every workload, and compares the
  * results with goals.
  */
-import { checkNames, listSeeds, type SimOptions, UsageError } from '../options.ts';
+import { listSeeds, type SimOptions } from '../options.ts';
 import { type Goal, meanOf, ratiosOf, type Row, rowOf } from '../report.ts';
 import { oraclePlacer, placers, randomPlacer, shippedPlacer } from './placers.ts';
 import { type RunResult, runWorkload } from './run.ts';
@@ -25,7 +25,7 @@ interface Criterion {
 }
 
 export function runPlacement(options: SimOptions, say: (line: string) => void): Row[] {
-  const seeds = listSeeds(options, 10);
+  const seeds = listSeeds(options);
   const cells = chooseWorkloads(options).flatMap((workload) =>
     placers.map((kind): Cell => {
       const runs = seeds.map((seed) => runWorkload(workload, kind, seed));
@@ -36,16 +36,13 @@ export function runPlacement(options: SimOptions, say: (line: string) => void): 
   return [...cells.map(cellRow), ...criteria.flatMap((criterion) => goalRows(criterion, cells))];
 }
 
-function chooseWorkloads({ cases, nodes }: SimOptions): Workload[] {
-  const names = workloads.map(({ name }) => name);
-  checkNames('case', cases, names);
-  const chosen = workloads.filter(
+/** Returns the workloads that match `--case` and `--nodes`. */
+export function chooseWorkloads({ case: names, nodes }: SimOptions): Workload[] {
+  return workloads.filter(
     (workload) =>
-      (cases.length === 0 || cases.includes(workload.name)) &&
+      (names === undefined || names.includes(workload.name)) &&
       (nodes === undefined || workload.nodes.length === nodes),
   );
-  if (chosen.length === 0) throw new UsageError(`--nodes ${nodes}: no workload is of that size`);
-  return chosen;
 }
 
 function cellRow({ workload, placer, runs }: Cell): Row {
