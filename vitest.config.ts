@@ -1,4 +1,11 @@
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
+import { prepareEnvironment } from './test/support/environment.ts';
+import { defineRequirementTags } from './test/support/requirements.ts';
+
+const isCi = Boolean(process.env['DSH_TEST_CI']);
+
+prepareEnvironment();
+const tags = await defineRequirementTags(isCi);
 
 /** @param minutes a deadline for each test and hook, not an expectation: the machine may be busy. */
 function project(
@@ -17,6 +24,7 @@ function project(
       // Modules keep no state that could pass from one file to the next. To load them all again takes long.
       isolate: false,
       setupFiles: 'test/support/seed.ts',
+      tags,
       ...more,
     },
   };
@@ -33,13 +41,12 @@ const larger = ['browser', 'conformance', 'e2e', 'faults', 'long', 'minimal', 'n
 
 // Continuous integration has just run `npm test`. It repeats only what now runs differently: the C
 // programs with sanitizers, and dsh-classic with rsh installed.
-const isCi = Boolean(process.env['DSH_TEST_CI']);
 const unit = isCi ? 'test/{agent,dsh,dshexec,native}/**/*.test.ts' : 'test/**/*.test.ts';
 
 export default defineConfig({
   test: {
     globalSetup: 'test/support/environment.ts',
-    reporters: ['default', './test/support/summary-reporter.ts'],
+    reporters: ['default', './test/support/skip-reporter.ts'],
     allowOnly: false,
     // More than a small machine has CPUs: many tests start real programs and wait for them.
     maxWorkers: 4,

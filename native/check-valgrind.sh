@@ -5,9 +5,9 @@ set -eu
 cd "$(dirname "$0")/.."
 build=$PWD/build/native
 
-# Usage: skipped REASON WHAT. `npm run test:all` prints that file at its end.
+# Usage: skipped REASON WHAT.
 skipped() {
-  printf 'skipped: %s\n  valgrind: %s\n' "$1" "$2" >>"${DSH_TEST_SUMMARY:-/dev/stderr}"
+  printf 'check-valgrind: skipped %s: %s\n' "$2" "$1" >&2
 }
 
 command -v valgrind >/dev/null || {

@@ -79,14 +79,10 @@ export const packagesOfTests = [
   { name: 'qemu-user-static', program: 'qemu-aarch64-static' },
   { name: 'mmdebstrap', program: 'mmdebstrap' },
   { name: 'slurm-wlm', program: 'srun' },
+  { name: 'dpkg', program: 'dpkg-deb' },
   // Unpacks Debian's source packages.
   { name: 'dpkg-dev', program: 'dpkg-source' },
 ];
-
-/** Whether a package, or what the tests use of it, is installed. */
-export function hasDebianPackage(name) {
-  return isPresent(packagesOfTests.find((each) => each.name === name) ?? { name });
-}
 
 /** The names of packages that are not there. */
 export function listMissing(requirements) {

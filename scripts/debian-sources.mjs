@@ -4,7 +4,7 @@ import { preparePrivateApt } from './private-apt.mjs';
 import { projectDirectory, read, run, say } from './run.mjs';
 
 /** Names of source packages, which may differ from the program's name: make is `make-dfsg`. */
-const sourceNames = ['bash', 'gawk', 'lua5.4', 'make-dfsg', 'sed', 'zlib'];
+export const sourceNames = ['bash', 'gawk', 'lua5.4', 'make-dfsg', 'sed', 'zlib'];
 
 /**
  * Returns the names of the source packages that could not be fetched.

@@ -10,7 +10,6 @@ import {
 } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import { type SshTarget, sshWords } from '../../src/agent/ssh.ts';
-import { needs } from '../support/lab-requirements.ts';
 import { createTemporaryFolder } from '../support/temporary-folder.ts';
 
 function target(remoteShell: readonly string[], environment = {}): SshTarget {
@@ -25,7 +24,7 @@ test('ssh is made to ask nothing, after the options that the user gave', () => {
   expect(command).toMatch(/^sh -c '.*\.local\/bin.*dshexec "\$@"' sh --serve$/);
 });
 
-test('programs in /tmp are not reached by a link', needs('root'), () => {
+test('programs in /tmp are not reached by a link', { tags: ['root'] }, () => {
   // A user without a directory in /tmp. Others could turn a link elsewhere before the program starts.
   const uid = 54_322;
   const own = `/tmp/dsh-${uid}`;

@@ -1,7 +1,6 @@
 /** The page of a daemon that knows a thousand nodes. */
 import type { Browser } from 'playwright-core';
-import { afterAll, beforeAll, expect, test } from 'vitest';
-import { describeWith } from '../support/lab-requirements.ts';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { findBarriers } from './support/axe.ts';
 import { openPage, startBrowser, takeScreenshot } from './support/browser.ts';
 import { type LargeCluster, startLargeCluster } from './support/large-cluster.ts';
@@ -12,7 +11,7 @@ const SILENT = 20;
 /** The smallest target that people can hit reliably (WCAG 2.2, 2.5.8). */
 const TARGET_PX = 24;
 
-describeWith(['chromium'], 'the page of a cluster of a thousand', () => {
+describe('the page of a cluster of a thousand', { tags: ['chromium'] }, () => {
   let cluster: LargeCluster;
   let browser: Browser;
 

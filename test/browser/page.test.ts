@@ -2,14 +2,13 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
-import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import type { Lab } from '../../lab/cluster.ts';
 import type { CommandResult } from '../../lab/command.ts';
 import { startEmbeddedLab } from '../../lab/loopback.ts';
 import { ports } from '../../lab/network.ts';
 import { type ProcfsFigures, writeProcfs } from '../../lab/procfs.ts';
 import { createTemporaryFolder } from '../support/temporary-folder.ts';
-import { describeWith } from '../support/lab-requirements.ts';
 import { findBarriers } from './support/axe.ts';
 import { openPage, type PageOptions, startBrowser } from './support/browser.ts';
 
@@ -23,7 +22,7 @@ const figures: Readonly<Record<string, ProcfsFigures>> = {
   curie: { runnable: 3, cpus: 4, totalBytes: 8 * GIBIBYTE, freeBytes: GIBIBYTE / 4 },
 };
 
-describeWith(['chromium'], 'the page of a cluster of four', () => {
+describe('the page of a cluster of four', { tags: ['chromium'] }, () => {
   const folder = createTemporaryFolder();
   let lab: Lab;
   let browser: Browser;

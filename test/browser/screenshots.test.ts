@@ -6,7 +6,7 @@
 import { chmodSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Browser } from 'playwright-core';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { drawFilm } from '../../bench/recording/film.ts';
 import type { Lab } from '../../lab/cluster.ts';
 import { startEmbeddedLab } from '../../lab/loopback.ts';
@@ -16,7 +16,6 @@ import { projectDirectory } from '../../lab/project.ts';
 import { openScreen } from '../../lab/tmux.ts';
 import { waitUntil } from '../../lab/wait.ts';
 import { askHttp } from '../support/http-answer.ts';
-import { describeWith } from '../support/lab-requirements.ts';
 import { gpuId, idleGpu, writeGpus } from '../support/scripted-gpus.ts';
 import { createTemporaryFolder } from '../support/temporary-folder.ts';
 import { openPage, startBrowser, takeScreenshot } from './support/browser.ts';
@@ -26,7 +25,7 @@ const POINTS = process.env.DSH_SCREENSHOTS ? 16 : 1;
 const DEADLINE_MS = 240_000;
 const GIBIBYTE = 2 ** 30;
 
-describeWith(['chromium', 'tmux'], 'screenshots', () => {
+describe('screenshots', { tags: ['chromium', 'tmux'] }, () => {
   const folder = createTemporaryFolder();
   const bin = join(folder, 'bin');
   let lab: Lab;

@@ -14,13 +14,12 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Lab } from '../../lab/cluster.ts';
 import { runCommand } from '../../lab/command.ts';
 import { startLoopbackLab } from '../../lab/loopback.ts';
 import { builtPrograms } from '../../lab/project.ts';
 import { unpackSource } from '../../bench/source-tree.ts';
-import { describeWith, needs } from '../support/lab-requirements.ts';
 import { type Exclusion, reportExclusions } from './exclusions.ts';
 
 /** Deadline for one script. */
@@ -72,107 +71,105 @@ const leftOut: readonly Exclusion[] = [
   },
 ];
 
-describeWith(
-  ['openssh-server', 'openssh-client', 'gcc', 'libc6-dev', 'dpkg-dev', 'source:bash'],
-  'the test suite of bash, where each bash that it starts runs on another host',
-  () => {
-    let lab: Lab;
-    let directory: string;
-    let tests: string;
-    /** Has a byte for each bash that was started by dsh. */
-    let calls: string;
+describe('the test suite of bash, where each bash that it starts runs on another host', {
+  tags: ['openssh-server', 'openssh-client', 'gcc', 'libc6-dev', 'dpkg-dev', 'source:bash'],
+}, () => {
+  let lab: Lab;
+  let directory: string;
+  let tests: string;
+  /** Has a byte for each bash that was started by dsh. */
+  let calls: string;
 
-    beforeAll(async () => {
-      lab = await startLoopbackLab({ hosts: 2 });
-      directory = mkdtempSync(join(tmpdir(), 'dsh-suites-'));
-      const tree = await unpackSource('bash', join(directory, 'bash'));
-      tests = join(tree, 'tests');
-      for (const name of ['recho', 'zecho', 'printenv', 'xcase']) {
-        await compile(tree, `tests/${name}`, `support/${name}.c`);
-      }
-      calls = join(directory, 'calls');
-      // Some of the suite sets PATH.
-      writeShell('direct', 'exec /bin/bash "$@"');
-      writeShell('remote', `echo >>${calls}; exec ${builtPrograms}/dsh -H h2 -- /bin/bash "$@"`);
-    });
-    afterAll(async () => {
-      await lab.close();
-      rmSync(directory, { recursive: true });
-    });
+  beforeAll(async () => {
+    lab = await startLoopbackLab({ hosts: 2 });
+    directory = mkdtempSync(join(tmpdir(), 'dsh-suites-'));
+    const tree = await unpackSource('bash', join(directory, 'bash'));
+    tests = join(tree, 'tests');
+    for (const name of ['recho', 'zecho', 'printenv', 'xcase']) {
+      await compile(tree, `tests/${name}`, `support/${name}.c`);
+    }
+    calls = join(directory, 'calls');
+    // Some of the suite sets PATH.
+    writeShell('direct', 'exec /bin/bash "$@"');
+    writeShell('remote', `echo >>${calls}; exec ${builtPrograms}/dsh -H h2 -- /bin/bash "$@"`);
+  });
+  afterAll(async () => {
+    await lab.close();
+    rmSync(directory, { recursive: true });
+  });
 
-    const deadline = { timeout: SUITE_DEADLINE_MS };
-    test('says the same in every third script', deadline, () => compare((at) => at % 3 === 0));
-    test('says the same in the others', { ...deadline, ...needs('full-suite') }, () =>
-      compare((at) => at % 3 !== 0),
+  const deadline = { timeout: SUITE_DEADLINE_MS };
+  test('says the same in every third script', deadline, () => compare((at) => at % 3 === 0));
+  test('says the same in the others', { ...deadline, tags: ['full-suite'] }, () =>
+    compare((at) => at % 3 !== 0),
+  );
+  reportExclusions('bash', leftOut);
+
+  async function compare(isSelected: (index: number) => boolean): Promise<void> {
+    const excluded = leftOut.flatMap(({ names }) => names);
+    const all = readdirSync(tests).filter(
+      (name) => name.startsWith('run-') && !excluded.includes(name),
     );
-    reportExclusions('bash', leftOut);
-
-    async function compare(isSelected: (index: number) => boolean): Promise<void> {
-      const excluded = leftOut.flatMap(({ names }) => names);
-      const all = readdirSync(tests).filter(
-        (name) => name.startsWith('run-') && !excluded.includes(name),
-      );
-      expect(all.length).toBeGreaterThan(70);
-      const names = all.toSorted().filter((_, index) => isSelected(index));
-      writeFileSync(calls, '');
-      let passes = 0;
-      for (const name of names) {
-        const direct = await runTest(name, 'direct');
-        // A script of the suite prints how its output differs from what it should be.
-        if (direct.status === 0 && direct.stdout === '') passes += 1;
-        expect.soft(await runTest(name, 'remote'), name).toEqual(direct);
-      }
-      expect(passes / names.length).toBeGreaterThan(PASSES_SHARE_MIN);
-      expect(statSync(calls).size).toBeGreaterThan(names.length);
+    expect(all.length).toBeGreaterThan(70);
+    const names = all.toSorted().filter((_, index) => isSelected(index));
+    writeFileSync(calls, '');
+    let passes = 0;
+    for (const name of names) {
+      const direct = await runTest(name, 'direct');
+      // A script of the suite prints how its output differs from what it should be.
+      if (direct.status === 0 && direct.stdout === '') passes += 1;
+      expect.soft(await runTest(name, 'remote'), name).toEqual(direct);
     }
+    expect(passes / names.length).toBeGreaterThan(PASSES_SHARE_MIN);
+    expect(statSync(calls).size).toBeGreaterThan(names.length);
+  }
 
-    async function compile(tree: string, program: string, source: string): Promise<void> {
-      const words = ['gcc', '-w', '-I.', '-Iinclude', '-o', program, source];
-      expect(await runCommand(words, { directory: tree })).toMatchObject({ status: 0 });
-    }
+  async function compile(tree: string, program: string, source: string): Promise<void> {
+    const words = ['gcc', '-w', '-I.', '-Iinclude', '-o', program, source];
+    expect(await runCommand(words, { directory: tree })).toMatchObject({ status: 0 });
+  }
 
-    function writeShell(folder: string, text: string): void {
-      mkdirSync(join(directory, folder));
-      const file = shellFile(folder);
-      writeFileSync(file, `#!/bin/bash\n${text}\n`);
-      chmodSync(file, 0o755);
-    }
+  function writeShell(folder: string, text: string): void {
+    mkdirSync(join(directory, folder));
+    const file = shellFile(folder);
+    writeFileSync(file, `#!/bin/bash\n${text}\n`);
+    chmodSync(file, 0o755);
+  }
 
-    /** The suite copies it, and names it by the last part of its path. */
-    function shellFile(folder: string): string {
-      return join(directory, folder, 'this-sh');
-    }
+  /** The suite copies it, and names it by the last part of its path. */
+  function shellFile(folder: string): string {
+    return join(directory, folder, 'this-sh');
+  }
 
-    async function runTest(name: string, folder: string): Promise<ScriptEnd> {
-      const scratch = join(directory, 'scratch');
-      mkdirSync(scratch);
-      const { DSH_SOCKET, DSH_AGENT, DSH_RSH, DSH_EXEC, DSH_LAB, PATH } = lab.environment('h1');
-      const { status, stdout, stderr } = await runCommand(
-        ['/bin/sh', '-c', 'exec sh "$1" </dev/null', 'sh', name],
-        {
-          directory: tests,
-          deadlineMs: DEADLINE_MS,
-          environment: {
-            DSH_SOCKET,
-            DSH_AGENT,
-            DSH_RSH,
-            DSH_EXEC,
-            DSH_LAB,
-            PATH: `.:${PATH}`,
-            HOME: directory,
-            LANG: 'C.UTF-8',
-            TMPDIR: scratch,
-            BASH_TSTOUT: join(scratch, 'output'),
-            BUILD_DIR: join(tests, '..'),
-            THIS_SH: shellFile(folder),
-          },
+  async function runTest(name: string, folder: string): Promise<ScriptEnd> {
+    const scratch = join(directory, 'scratch');
+    mkdirSync(scratch);
+    const { DSH_SOCKET, DSH_AGENT, DSH_RSH, DSH_EXEC, DSH_LAB, PATH } = lab.environment('h1');
+    const { status, stdout, stderr } = await runCommand(
+      ['/bin/sh', '-c', 'exec sh "$1" </dev/null', 'sh', name],
+      {
+        directory: tests,
+        deadlineMs: DEADLINE_MS,
+        environment: {
+          DSH_SOCKET,
+          DSH_AGENT,
+          DSH_RSH,
+          DSH_EXEC,
+          DSH_LAB,
+          PATH: `.:${PATH}`,
+          HOME: directory,
+          LANG: 'C.UTF-8',
+          TMPDIR: scratch,
+          BASH_TSTOUT: join(scratch, 'output'),
+          BUILD_DIR: join(tests, '..'),
+          THIS_SH: shellFile(folder),
         },
-      );
-      const said = readdirSync(scratch).includes('output')
-        ? readFileSync(join(scratch, 'output'), 'latin1')
-        : '';
-      rmSync(scratch, { recursive: true });
-      return { status, stdout, stderr, said };
-    }
-  },
-);
+      },
+    );
+    const said = readdirSync(scratch).includes('output')
+      ? readFileSync(join(scratch, 'output'), 'latin1')
+      : '';
+    rmSync(scratch, { recursive: true });
+    return { status, stdout, stderr, said };
+  }
+});

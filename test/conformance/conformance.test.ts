@@ -12,7 +12,6 @@ import type { Lab } from '../../lab/cluster.ts';
 import { shellQuote } from '../../lab/configuration.ts';
 import { startLoopbackLab } from '../../lab/loopback.ts';
 import { builtPrograms, projectDirectory } from '../../lab/project.ts';
-import { describeWith, skipFor } from '../support/lab-requirements.ts';
 import type { Expectation, Path, Result, Row } from './row.ts';
 import { rows, themes } from './rows/index.ts';
 import { runSituation } from './situation.ts';
@@ -47,7 +46,7 @@ test('docs/internals/conformance.md names the differences, and no others', () =>
   );
 });
 
-describeWith(['openssh-server', 'openssh-client'], 'a command', () => {
+describe('a command', { tags: ['openssh-server', 'openssh-client'] }, () => {
   beforeAll(async () => {
     lab = await startLoopbackLab({ hosts: 2 });
   });
@@ -57,7 +56,11 @@ describeWith(['openssh-server', 'openssh-client'], 'a command', () => {
     for (const [theme, themeRows] of Object.entries(themes)) {
       describe(theme, () => {
         for (const row of themeRows) {
-          test.concurrent(row.name, skipFor(explainAbsence(row, path)), () => compare(row, path));
+          test.concurrent(row.name, ({ skip }) => {
+            const reason = explainAbsence(row, path);
+            skip(reason !== undefined, reason);
+            return compare(row, path);
+          });
         }
       });
     }

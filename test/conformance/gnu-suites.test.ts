@@ -12,13 +12,12 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { basename, join } from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Lab } from '../../lab/cluster.ts';
 import { runCommand } from '../../lab/command.ts';
 import { startLoopbackLab } from '../../lab/loopback.ts';
 import { builtPrograms, projectDirectory } from '../../lab/project.ts';
 import { unpackSource } from '../../bench/source-tree.ts';
-import { describeWith, needs } from '../support/lab-requirements.ts';
 import { type Exclusion, reportExclusions } from './exclusions.ts';
 
 const DEADLINE_MS = 1_200_000;
@@ -146,8 +145,8 @@ grep -a '' _*`,
   callsMin: 300,
 };
 
-describeWith(
-  [
+describe('each test of the suite', {
+  tags: [
     'openssh-server',
     'openssh-client',
     'gawk',
@@ -160,36 +159,34 @@ describeWith(
     'source:make-dfsg',
     'source:sed',
   ],
-  'each test of the suite',
-  () => {
-    let lab: Lab;
-    beforeAll(async () => {
-      lab = await startLoopbackLab({ hosts: 2 });
+}, () => {
+  let lab: Lab;
+  beforeAll(async () => {
+    lab = await startLoopbackLab({ hosts: 2 });
+  });
+  afterAll(() => lab.close());
+
+  for (const suite of [make, sed, gawk]) {
+    const options = { timeout: DEADLINE_MS, tags: suite === make ? [] : ['full-suite'] };
+    test(`of ${suite.source} ends as directly`, options, async () => {
+      const tree = await buildOnce(suite);
+      const program = join(tree, suite.program);
+      const calls = join(tree, 'calls');
+      rmSync(program, { force: true });
+      symlinkSync(realProgram(suite, tree), program);
+      const direct = await runSuite(suite, tree);
+      expect(direct.length).toBeGreaterThan(suite.resultsMin);
+
+      rmSync(program);
+      writeFileSync(calls, '');
+      writeFileSync(program, wrapper(lab, suite, tree));
+      chmodSync(program, 0o755);
+      expect(await runSuite(suite, tree)).toEqual(direct);
+      expect(statSync(calls).size).toBeGreaterThan(suite.callsMin);
     });
-    afterAll(() => lab.close());
-
-    for (const suite of [make, sed, gawk]) {
-      const options = { timeout: DEADLINE_MS, ...(suite !== make && needs('full-suite')) };
-      test(`of ${suite.source} ends as directly`, options, async () => {
-        const tree = await buildOnce(suite);
-        const program = join(tree, suite.program);
-        const calls = join(tree, 'calls');
-        rmSync(program, { force: true });
-        symlinkSync(realProgram(suite, tree), program);
-        const direct = await runSuite(suite, tree);
-        expect(direct.length).toBeGreaterThan(suite.resultsMin);
-
-        rmSync(program);
-        writeFileSync(calls, '');
-        writeFileSync(program, wrapper(lab, suite, tree));
-        chmodSync(program, 0o755);
-        expect(await runSuite(suite, tree)).toEqual(direct);
-        expect(statSync(calls).size).toBeGreaterThan(suite.callsMin);
-      });
-      reportExclusions(suite.source, suite.leftOut);
-    }
-  },
-);
+    reportExclusions(suite.source, suite.leftOut);
+  }
+});
 
 /** Kept under `build/`, where the suite runs too: its Makefiles name the directory. */
 async function buildOnce(suite: Suite): Promise<string> {

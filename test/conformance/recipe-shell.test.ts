@@ -5,14 +5,13 @@
  */
 import { chmodSync, cpSync, mkdirSync, writeFileSync } from 'node:fs';
 import { machine } from 'node:os';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { unpackSource } from '../../bench/source-tree.ts';
 import type { Lab } from '../../lab/cluster.ts';
 import { runCommand } from '../../lab/command.ts';
 import { startLoopbackLab } from '../../lab/loopback.ts';
 import { writeProcfs } from '../../lab/procfs.ts';
 import { builtPrograms, projectDirectory } from '../../lab/project.ts';
-import { describeWith } from '../support/lab-requirements.ts';
 import { createTemporaryFolder } from '../support/temporary-folder.ts';
 
 const DEADLINE_MS = 1_200_000;
@@ -50,8 +49,8 @@ case $1 in
 --as=*) shell=\${1#--as=}; shift ;;
 esac`;
 
-describeWith(
-  [
+describe("GNU make's test suite", {
+  tags: [
     'full-suite',
     'openssh-server',
     'openssh-client',
@@ -61,73 +60,71 @@ describeWith(
     'dpkg-dev',
     'source:make-dfsg',
   ],
-  "GNU make's test suite",
-  () => {
-    let lab: Lab;
-    let tree: string;
-    beforeAll(async () => {
-      const procfs = (host: string): string => `${folder}/proc-${host}`;
-      // What is worth the way goes to h2.
-      writeProcfs(procfs('h1'), { runnable: 8, loadavg: 8 });
-      writeProcfs(procfs('h2'), { cpus: 64 });
-      lab = await startLoopbackLab({ hosts: 2, procfs });
-      tree = await unpackSource('make-dfsg', `${folder}/make`);
-      expect(await runCommand(['sh', '-c', prepare], { directory: tree })).toMatchObject({
-        status: 0,
-      });
+}, () => {
+  let lab: Lab;
+  let tree: string;
+  beforeAll(async () => {
+    const procfs = (host: string): string => `${folder}/proc-${host}`;
+    // What is worth the way goes to h2.
+    writeProcfs(procfs('h1'), { runnable: 8, loadavg: 8 });
+    writeProcfs(procfs('h2'), { cpus: 64 });
+    lab = await startLoopbackLab({ hosts: 2, procfs });
+    tree = await unpackSource('make-dfsg', `${folder}/make`);
+    expect(await runCommand(['sh', '-c', prepare], { directory: tree })).toMatchObject({
+      status: 0,
     });
-    afterAll(() => lab.close());
+  });
+  afterAll(() => lab.close());
 
-    test(
-      'ends the same with each recipe shell',
-      async () => {
-        const expected = await runSuite(makeRoot('here', 'exec "$shell" "$@"'));
-        const results = expected.filter((line) => /^\w+\/\S+ \.\.\.+ /.test(line));
-        expect(results.length).toBeGreaterThan(RESULTS_MIN);
-        const passes = results.filter((line) => line.includes('... ok '));
-        expect(passes.length).toBeGreaterThan(PASSES_MIN);
-        expect(await runSuite(projectDirectory)).toEqual(expected);
-        const send = `exec ${builtPrograms}/dsh -H h2 -- "$shell" "$@"`;
-        expect(leaveOut(await runSuite(makeRoot('there', send)))).toEqual(leaveOut(expected));
+  test(
+    'ends the same with each recipe shell',
+    async () => {
+      const expected = await runSuite(makeRoot('here', 'exec "$shell" "$@"'));
+      const results = expected.filter((line) => /^\w+\/\S+ \.\.\.+ /.test(line));
+      expect(results.length).toBeGreaterThan(RESULTS_MIN);
+      const passes = results.filter((line) => line.includes('... ok '));
+      expect(passes.length).toBeGreaterThan(PASSES_MIN);
+      expect(await runSuite(projectDirectory)).toEqual(expected);
+      const send = `exec ${builtPrograms}/dsh -H h2 -- "$shell" "$@"`;
+      expect(leaveOut(await runSuite(makeRoot('there', send)))).toEqual(leaveOut(expected));
+    },
+    DEADLINE_MS,
+  );
+
+  /** A place with dsh-make, and a script instead of its recipe shell. */
+  function makeRoot(name: string, script: string): string {
+    const root = `${folder}/${name}`;
+    mkdirSync(`${root}/dist/${machine()}`, { recursive: true });
+    cpSync(`${projectDirectory}/bin`, `${root}/bin`, { recursive: true });
+    writeProgram(`${root}/dist/${machine()}/sh`, `${readShell}\n${script}`);
+    return root;
+  }
+
+  /** @param root has bin/dsh-make. Returns the outcome of each test, and what make said in those that failed. */
+  async function runSuite(root: string): Promise<readonly string[]> {
+    const program = `${folder}/bin/make`;
+    mkdirSync(`${folder}/bin`, { recursive: true });
+    // The suite asks make for its name, so dsh-make must go by the name of make there.
+    writeProgram(program, `PATH=\${PATH#*:} exec ${root}/bin/dsh-make "$@"`);
+    const { DSH_SOCKET, DSH_AGENT, DSH_RSH, DSH_EXEC, PATH } = lab.environment('h1');
+    const { stdout } = await runCommand(['sh', '-c', run], {
+      directory: tree,
+      deadlineMs: DEADLINE_MS,
+      environment: {
+        DSH_SOCKET,
+        DSH_AGENT,
+        DSH_RSH,
+        DSH_EXEC,
+        PATH: `${folder}/bin:${PATH}`,
+        HOME: tree,
+        program,
+        root,
+        left_out: leftOut.join('|'),
       },
-      DEADLINE_MS,
-    );
-
-    /** A place with dsh-make, and a script instead of its recipe shell. */
-    function makeRoot(name: string, script: string): string {
-      const root = `${folder}/${name}`;
-      mkdirSync(`${root}/dist/${machine()}`, { recursive: true });
-      cpSync(`${projectDirectory}/bin`, `${root}/bin`, { recursive: true });
-      writeProgram(`${root}/dist/${machine()}/sh`, `${readShell}\n${script}`);
-      return root;
-    }
-
-    /** @param root has bin/dsh-make. Returns the outcome of each test, and what make said in those that failed. */
-    async function runSuite(root: string): Promise<readonly string[]> {
-      const program = `${folder}/bin/make`;
-      mkdirSync(`${folder}/bin`, { recursive: true });
-      // The suite asks make for its name, so dsh-make must go by the name of make there.
-      writeProgram(program, `PATH=\${PATH#*:} exec ${root}/bin/dsh-make "$@"`);
-      const { DSH_SOCKET, DSH_AGENT, DSH_RSH, DSH_EXEC, PATH } = lab.environment('h1');
-      const { stdout } = await runCommand(['sh', '-c', run], {
-        directory: tree,
-        deadlineMs: DEADLINE_MS,
-        environment: {
-          DSH_SOCKET,
-          DSH_AGENT,
-          DSH_RSH,
-          DSH_EXEC,
-          PATH: `${folder}/bin:${PATH}`,
-          HOME: tree,
-          program,
-          root,
-          left_out: leftOut.join('|'),
-        },
-      });
-      return stdout.split('\n');
-    }
-  },
-);
+    });
+    return stdout.split('\n');
+  }
+});
 
 /** Lines there have no job server of ours, and the way there changes which of two lines ends first. */
 function leaveOut(said: readonly string[]): readonly string[] {

@@ -17,7 +17,6 @@ import { type Frame, PROTOCOL_VERSION } from '../../src/core/wire/frame.ts';
 import { encodeFrame } from '../../src/core/wire/frame-codec.ts';
 import { withRuntime } from '../support/build-client.ts';
 import { eventually } from '../support/eventually.ts';
-import { needs } from '../support/lab-requirements.ts';
 import { publicNode } from '../support/public-node.ts';
 import { unprivileged } from '../support/temporary-folder.ts';
 import { type ClientEnd, ending, prepareClient } from './client.ts';
@@ -50,7 +49,7 @@ describe('without an agent', () => {
     }
   });
 
-  test('one starts for a user who is in no user database', needs('root'), async () => {
+  test('one starts for a user who is in no user database', { tags: ['root'] }, async () => {
     const folder = mkdtempSync(join(dsh.directory, 'user-'));
     const uid = 54_323;
     chownSync(folder, uid, uid);
@@ -103,7 +102,9 @@ describe('without an agent', () => {
     expect(findAgents(socketPath)).toEqual([]);
   });
 
-  test('one that ends says so though nobody reaps it', needs('privileged-namespaces'), async () => {
+  test('one that ends says so though nobody reaps it', {
+    tags: ['privileged-namespaces'],
+  }, async () => {
     const socketPath = join(dsh.directory, 'unreaped.sock');
     // dsh is process 1, as in a container.
     const script = `exec unshare --pid --fork --mount-proc ${withRuntime(dsh.path, 'false')} true`;
@@ -258,7 +259,7 @@ describe('places that cannot hold a socket', () => {
     expect(readFileSync(file, 'utf8')).toBe('mine');
   });
 
-  test('an agent of somebody else', needs('root'), async () => {
+  test('an agent of somebody else', { tags: ['root'] }, async () => {
     const socketPath = join(mkdtempSync(join(dsh.directory, 'folder-')), 'agent.sock');
     const heard: Buffer[] = [];
     const script = `require('node:net').createServer((socket) => socket.on('data', () =>

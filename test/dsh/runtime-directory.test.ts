@@ -14,7 +14,6 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { PROTOCOL_VERSION } from '../../src/core/wire/frame.ts';
 import { withRuntime } from '../support/build-client.ts';
-import { needs } from '../support/lab-requirements.ts';
 import { prepareClient, priorityMark } from './client.ts';
 
 const dsh = await prepareClient();
@@ -59,7 +58,7 @@ test('lies in the login directory, made private and found again', () => {
   expect(lstatSync(join(login, 'dsh', log)).isFile()).toBe(true);
 });
 
-describe('lies in /tmp where the login directory', needs('root'), () => {
+describe('lies in /tmp where the login directory', { tags: ['root'] }, () => {
   function expectFallback(path?: string): void {
     expect(call(path)).toBe(isGood);
     expect(lstatSync(fallback)).toMatchObject({ uid, mode: 0o40700 });
@@ -110,7 +109,7 @@ describe('is refused where', () => {
     );
   });
 
-  test('it belongs to somebody else', needs('root'), () => {
+  test('it belongs to somebody else', { tags: ['root'] }, () => {
     mkdirSync(path(), { mode: 0o700 });
     expect(call(login)).toMatch(/ belongs to user 0, not to you \(54321\); remove it/);
   });

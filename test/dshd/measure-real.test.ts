@@ -8,7 +8,6 @@ import { promisify } from 'node:util';
 import { rolldown } from 'rolldown';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Measurement } from '../../src/core/daemon-state.ts';
-import { needs } from '../support/lab-requirements.ts';
 
 const MIB = 1024 ** 2;
 const LIMIT_BYTES = 512 * MIB;
@@ -36,14 +35,14 @@ test('on this machine, busy processes are counted', { timeout: TIMEOUT_MS }, asy
   expect(busy!.totalBytes).toBeLessThanOrEqual(totalmem());
 });
 
-describe('in a pid namespace', needs('privileged-namespaces'), () => {
+describe('in a pid namespace', { tags: ['privileged-namespaces'] }, () => {
   test('only its own busy processes are counted', { timeout: TIMEOUT_MS }, async () => {
     const measurements = await measureWithin(['unshare', ...ofProcesses], [2, 0]);
     expect(measurements.map(({ runnable }) => runnable)).toEqual([2, 0]);
   });
 });
 
-describe('in a cgroup with a quota and a memory limit', needs('cgroup-v1'), () => {
+describe('in a cgroup with a quota and a memory limit', { tags: ['cgroup-v1'] }, () => {
   const cpu = `/sys/fs/cgroup/cpu/dsh-measure-${process.pid}`;
   const memory = `/sys/fs/cgroup/memory/dsh-measure-${process.pid}`;
 

@@ -10,7 +10,6 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Lab } from '../../lab/cluster.ts';
 import { projectDirectory } from '../../lab/project.ts';
 import { waitUntil } from '../../lab/wait.ts';
-import { needs } from '../support/lab-requirements.ts';
 import { startLab, transport } from '../support/ssh-lab.ts';
 import { createTemporaryFolder } from '../support/temporary-folder.ts';
 
@@ -40,29 +39,25 @@ describe(`a build on four hosts ${transport}`, () => {
     expect(new Set(workers()).size).toBeGreaterThan(1);
   });
 
-  test(
-    'ends well when sshd and dshd of a host are killed in the middle',
-    needs('openssh-server'),
-    async () => {
-      const building = build('dsh gcc');
-      await waitForObjects(6);
-      await Promise.all([lab.host('h3').kill('sshd'), lab.host('h3').kill('dshd')]);
-      expect(await building).toEqual(direct);
-      await lab.host('h3').start();
-    },
-  );
+  test('ends well when sshd and dshd of a host are killed in the middle', {
+    tags: ['openssh-server'],
+  }, async () => {
+    const building = build('dsh gcc');
+    await waitForObjects(6);
+    await Promise.all([lab.host('h3').kill('sshd'), lab.host('h3').kill('dshd')]);
+    expect(await building).toEqual(direct);
+    await lab.host('h3').start();
+  });
 
-  test(
-    'ends well with --retry when a host dies with all that runs on it',
-    needs('openssh-server'),
-    async () => {
-      const building = build('dsh --retry 3 gcc');
-      await waitForObjects(6);
-      await lab.host('h2').kill('all');
-      expect(await building).toEqual(direct);
-      await lab.host('h2').start();
-    },
-  );
+  test('ends well with --retry when a host dies with all that runs on it', {
+    tags: ['openssh-server'],
+  }, async () => {
+    const building = build('dsh --retry 3 gcc');
+    await waitForObjects(6);
+    await lab.host('h2').kill('all');
+    expect(await building).toEqual(direct);
+    await lab.host('h2').start();
+  });
 });
 
 /** Builds the client anew, always in the same place; returns the digests of all files. */

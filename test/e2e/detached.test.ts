@@ -1,13 +1,12 @@
 /** `dsh --detach`: jobs that go on in the background, on hosts that share their files. */
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { CommandResult } from '../../lab/command.ts';
 import { type NetnsLab, startNetnsLab } from '../../lab/netns.ts';
 import { waitUntil } from '../../lab/wait.ts';
-import { describeWith } from '../support/lab-requirements.ts';
 import { writeIdleGpus } from '../support/scripted-gpus.ts';
 import { createTemporaryFolder } from '../support/temporary-folder.ts';
 
-describeWith(['root', 'iproute2', 'openssh-server', 'openssh-client'], 'dsh --detach', () => {
+describe('dsh --detach', { tags: ['root', 'iproute2', 'openssh-server', 'openssh-client'] }, () => {
   const directory = createTemporaryFolder();
   let lab: NetnsLab;
 

@@ -2,13 +2,12 @@
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import type { Lab } from '../../lab/cluster.ts';
 import type { CommandResult } from '../../lab/command.ts';
 import { startLoopbackLab } from '../../lab/loopback.ts';
 import { findByArguments } from '../../lab/process-table.ts';
 import { waitUntil } from '../../lab/wait.ts';
-import { describeWith } from '../support/lab-requirements.ts';
 
 let lab: Lab;
 let directory: string;
@@ -25,7 +24,7 @@ async function expectFailure(text: string, status: number, message: RegExp): Pro
   expect(result.stderr).toMatch(message);
 }
 
-describeWith(['openssh-server', 'openssh-client'], 'dsh over ssh', () => {
+describe('dsh over ssh', { tags: ['openssh-server', 'openssh-client'] }, () => {
   beforeAll(async () => {
     lab = await startLoopbackLab({ hosts: 3 });
   });

@@ -11,7 +11,6 @@ import { startLoopbackLab } from '../../lab/loopback.ts';
 import { waitUntil } from '../../lab/wait.ts';
 import type { NodeView } from '../../src/core/wire/control.ts';
 import type { JobReport } from '../../src/core/wire/control-report.ts';
-import { describeWith } from '../support/lab-requirements.ts';
 
 let lab: Lab;
 let directory: string;
@@ -68,7 +67,7 @@ async function expectFailure(text: string, status: number, message: RegExp): Pro
   expect(result.stderr).toMatch(message);
 }
 
-describeWith(['openssh-server', 'openssh-client'], 'dshctl', () => {
+describe('dshctl', { tags: ['openssh-server', 'openssh-client'] }, () => {
   beforeAll(async () => {
     lab = await startLoopbackLab({ hosts: 3 });
   });

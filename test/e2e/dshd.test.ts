@@ -13,7 +13,6 @@ import { claimNetwork, type Network, ports } from '../../lab/network.ts';
 import { isAlive, readProcess } from '../../lab/process-table.ts';
 import { projectDirectory } from '../../lab/project.ts';
 import { waitUntil } from '../../lab/wait.ts';
-import { describeWith } from '../support/lab-requirements.ts';
 
 const program = join(projectDirectory, 'dist/dshd.js');
 let directory: string;
@@ -205,7 +204,7 @@ describe('clients of the ports', () => {
   });
 });
 
-describeWith(['netcat-openbsd', 'telnet'], 'the test clients of old', () => {
+describe('the test clients of old', { tags: ['netcat-openbsd', 'telnet'] }, () => {
   test('nc and telnet print the lines and end', async () => {
     const lab = await startEmbeddedLab({ hosts: 2 });
     try {

@@ -4,7 +4,6 @@
  */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type FreshHosts, startFreshHosts } from '../support/fresh-hosts.ts';
-import { describeWith } from '../support/lab-requirements.ts';
 
 interface Scenario {
   readonly title: string;
@@ -139,7 +138,9 @@ END
   },
 ];
 
-describeWith(['namespaces', 'iproute2', 'openssh-server', 'debian-root'], 'remote files', () => {
+describe('remote files', {
+  tags: ['namespaces', 'iproute2', 'openssh-server', 'debian-root'],
+}, () => {
   let hosts: FreshHosts;
 
   beforeAll(async () => {
@@ -158,7 +159,7 @@ describeWith(['namespaces', 'iproute2', 'openssh-server', 'debian-root'], 'remot
   }
 
   describe('of an ordinary user', () => testAs('anna'));
-  describeWith(['full-suite'], 'of root', () => testAs('root'));
+  describe('of root', { tags: ['full-suite'] }, () => testAs('root'));
 
   function testAs(user: 'root' | 'anna'): void {
     async function run(script: string, on = 'dsh -H h2'): Promise<string> {

@@ -1,11 +1,10 @@
 /** What a node has already of the caller's files does not cross the network again. */
-import { beforeAll, expect, test } from 'vitest';
-import { describeWith } from '../support/lab-requirements.ts';
+import { beforeAll, describe, expect, test } from 'vitest';
 import { prepareTravelling, travellingNeeds } from '../support/travelling.ts';
 
 const MB = 1_000_000;
 
-describeWith(travellingNeeds, 'files cross the network once', () => {
+describe('files cross the network once', { tags: travellingNeeds }, () => {
   const { lab, read } = prepareTravelling();
 
   async function runThere(line: string): Promise<string> {

@@ -1,12 +1,11 @@
 /** `dshctl gate` on a machine with two CPUs, used as coding agents use it. */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { findAgents } from '../../bench/bench-lab.ts';
 import type { Lab } from '../../lab/cluster.ts';
 import { startLoopbackLab } from '../../lab/loopback.ts';
 import { writeProcfs } from '../../lab/procfs.ts';
 import { waitUntil } from '../../lab/wait.ts';
-import { describeWith } from '../support/lab-requirements.ts';
 import { createTemporaryFolder } from '../support/temporary-folder.ts';
 
 const settings = {
@@ -41,7 +40,7 @@ const lines = [
   'make --version; make -q; command -v no-such-tool bazel',
 ];
 
-describeWith(['openssh-server', 'make'], 'the gate', () => {
+describe('the gate', { tags: ['openssh-server', 'make'] }, () => {
   const folder = createTemporaryFolder();
   const home = `${folder}/it's home`;
   const file = `${home}/.claude/settings.json`;

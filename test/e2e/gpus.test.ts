@@ -1,17 +1,16 @@
 /** Commands that need GPUs, on hosts with a scripted nvidia-smi. */
 import { readFileSync } from 'node:fs';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Lab } from '../../lab/cluster.ts';
 import type { CommandResult } from '../../lab/command.ts';
 import { startNetnsLab } from '../../lab/netns.ts';
 import { waitUntil } from '../../lab/wait.ts';
-import { describeWith } from '../support/lab-requirements.ts';
 import { gpuId, idleGpu, writeGpus, writeIdleGpus } from '../support/scripted-gpus.ts';
 import { createTemporaryFolder } from '../support/temporary-folder.ts';
 
 const counts: Readonly<Record<string, number>> = { h1: 1, h2: 2, h3: 4 };
 
-describeWith(['root', 'iproute2', 'openssh-server', 'openssh-client'], 'dsh --gpus', () => {
+describe('dsh --gpus', { tags: ['root', 'iproute2', 'openssh-server', 'openssh-client'] }, () => {
   const directory = createTemporaryFolder();
   let lab: Lab;
 

@@ -13,7 +13,6 @@ import { isAlive, readProcess } from '../../lab/process-table.ts';
 import { projectDirectory } from '../../lab/project.ts';
 import { waitUntil } from '../../lab/wait.ts';
 import { askHttp, type HttpPlace, sendRaw } from '../support/http-answer.ts';
-import { describeWith } from '../support/lab-requirements.ts';
 import { findSchemaFaults, openapi, schemaOf } from '../support/openapi.ts';
 import { createTemporaryFolder } from '../support/temporary-folder.ts';
 
@@ -118,7 +117,7 @@ describe('the files of the page', () => {
   });
 });
 
-describeWith(['prometheus'], 'promtool', () => {
+describe('promtool', { tags: ['prometheus'] }, () => {
   test('finds nothing wrong with the metrics', async () => {
     const { body, headers } = await askHttp(place, '/metrics');
     expect(headers['content-type']).toBe('text/plain; version=0.0.4; charset=utf-8');

@@ -1,14 +1,13 @@
 /** `dshctl jobs --all` and `kill NODE:JOB`: jobs that were started on other machines. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import type { Lab } from '../../lab/cluster.ts';
 import type { CommandResult } from '../../lab/command.ts';
 import { startLoopbackLab } from '../../lab/loopback.ts';
 import { waitUntil } from '../../lab/wait.ts';
-import { describeWith } from '../support/lab-requirements.ts';
 
-describeWith(['openssh-server', 'openssh-client'], 'a job that was started elsewhere', () => {
+describe('a job that was started elsewhere', { tags: ['openssh-server', 'openssh-client'] }, () => {
   let lab: Lab;
   const children: ChildProcess[] = [];
   beforeAll(async () => {

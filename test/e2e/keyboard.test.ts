@@ -1,10 +1,9 @@
 /** Which program gets the keys if dsh is in a pipeline or reads a file, at a real terminal. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import type { Lab } from '../../lab/cluster.ts';
 import { startLoopbackLab } from '../../lab/loopback.ts';
-import { describeWith } from '../support/lab-requirements.ts';
 import { createTemporaryFolder } from '../support/temporary-folder.ts';
 import { openScreen, type Screen } from '../../lab/tmux.ts';
 
@@ -24,9 +23,9 @@ function writeScript(name: string, ...lines: readonly string[]): void {
   writeFileSync(join(directory, name), `${lines.join('\n')}\n`);
 }
 
-const requirements = ['openssh-server', 'openssh-client', 'gcc', 'libc6-dev', 'make'] as const;
+const requirements = ['openssh-server', 'openssh-client', 'gcc', 'libc6-dev', 'make'];
 
-describeWith([...requirements, 'tmux', 'less', 'vim-tiny'], 'the keyboard', () => {
+describe('the keyboard', { tags: [...requirements, 'tmux', 'less', 'vim-tiny'] }, () => {
   beforeAll(async () => {
     lab = await startLoopbackLab({ hosts: 2 });
   });

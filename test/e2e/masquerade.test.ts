@@ -7,16 +7,15 @@ import {
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { writeProgram } from '../../lab/demo-program.ts';
 import { type CommandResult, runCommand } from '../../lab/command.ts';
 import type { Lab } from '../../lab/cluster.ts';
 import { startLoopbackLab } from '../../lab/loopback.ts';
 import { builtPrograms, projectDirectory } from '../../lab/project.ts';
-import { describeWith } from '../support/lab-requirements.ts';
 import { createTemporaryFolder } from '../support/temporary-folder.ts';
 
-describeWith(['openssh-server', 'gcc', 'libc6-dev', 'make'], 'dsh-masquerade', () => {
+describe('dsh-masquerade', { tags: ['openssh-server', 'gcc', 'libc6-dev', 'make'] }, () => {
   const folder = createTemporaryFolder();
   const program = `${projectDirectory}/bin/dsh-masquerade`;
   const links = `${folder}/links`;

@@ -4,12 +4,11 @@ import { onlySsh } from '../../lab/netns.ts';
 import { waitUntil } from '../../lab/wait.ts';
 import type { NodeView } from '../../src/core/wire/control.ts';
 import { type FreshHosts, startFreshHosts } from '../support/fresh-hosts.ts';
-import { describeWith } from '../support/lab-requirements.ts';
 import { writeIdleGpus } from '../support/scripted-gpus.ts';
 
-const needs = ['namespaces', 'iproute2', 'openssh-server', 'debian-root', 'nftables'] as const;
+const needs = ['namespaces', 'iproute2', 'openssh-server', 'debian-root', 'nftables'];
 
-describeWith(['full-suite', ...needs], 'where only ssh passes,', () => {
+describe('where only ssh passes,', { tags: ['full-suite', ...needs] }, () => {
   let fresh: FreshHosts;
   beforeAll(async () => {
     fresh = await startFreshHosts(['h1', 'h2', 'h3']);

@@ -14,7 +14,6 @@ import { claimNetwork, readPort } from '../../lab/network.ts';
 import { writeProcfs } from '../../lab/procfs.ts';
 import { projectDirectory } from '../../lab/project.ts';
 import { waitUntil } from '../../lab/wait.ts';
-import { describeWith, needs } from '../support/lab-requirements.ts';
 import { startLab, transport } from '../support/ssh-lab.ts';
 import { createTemporaryFolder } from '../support/temporary-folder.ts';
 
@@ -79,7 +78,9 @@ describe(`dsh 0.1.3 ${transport}`, () => {
     );
   });
 
-  test('It uses rsh or ssh to connect to the remote machine', needs('openssh-server'), async () => {
+  test('It uses rsh or ssh to connect to the remote machine', {
+    tags: ['openssh-server'],
+  }, async () => {
     const { stdout } = await sh(`dsh-classic -r 'echo kepler' sh -c 'echo $SSH_CONNECTION'`);
     expect(stdout.split(' ')[2]).toBe(lab.host('kepler').address);
   });
@@ -130,7 +131,7 @@ describe(`dsh 0.1.3 ${transport}`, () => {
     );
   });
 
-  describeWith(['gcc', 'libc6-dev', 'make'], 'clustred compiling', () => {
+  describe('clustred compiling', { tags: ['gcc', 'libc6-dev', 'make'] }, () => {
     test('I simply redefined MAKE and CC', async () => {
       writeProgram(`${work}/program`);
       const made = await sh('make -s -C program -j4 CC="dsh-classic gcc" && program/program');

@@ -14,7 +14,6 @@ import { hostname } from 'node:os';
 import { dirname } from 'node:path';
 import { afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { prepareInstallation } from '../support/installation.ts';
-import { describeWith } from '../support/lab-requirements.ts';
 
 /** Neither exists on this machine. */
 const victim = 54_323;
@@ -22,7 +21,7 @@ const attacker = 54_324;
 const temporary = `/tmp/dsh-${victim}`;
 const persistent = `/var/tmp/dsh-${victim}`;
 
-describeWith(['root'], 'a per-user directory', () => {
+describe('a per-user directory', { tags: ['root'] }, () => {
   const installation = prepareInstallation();
   const home = `${installation.folder}/home`;
   const decoy = `${installation.folder}/decoy`;

@@ -1,13 +1,12 @@
 /** README.md as a new user follows it, on three hosts that share nothing. The commands come from its text. */
 import { realpathSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { runStep, unpackSource } from '../../bench/source-tree.ts';
 import { runCommand } from '../../lab/command.ts';
 import { builtPrograms, projectDirectory } from '../../lab/project.ts';
 import { waitUntil } from '../../lab/wait.ts';
 import { type FreshHosts, startFreshHosts } from '../support/fresh-hosts.ts';
-import { describeWith } from '../support/lab-requirements.ts';
 import { readRecipe } from '../support/recipe.ts';
 
 const hosts = ['newton', 'kepler', 'curie'];
@@ -16,82 +15,80 @@ const readBlocks = (heading: string): readonly string[] => readRecipe(heading, '
 
 let fresh: FreshHosts;
 
-describeWith(
-  ['namespaces', 'iproute2', 'openssh-server', 'debian-root', 'dpkg-dev', 'source:lua5.4'],
-  'an ordinary user who follows the README',
-  () => {
-    let installOutput: string;
-    beforeAll(async () => {
-      // curie has another release of Debian and no compiler.
-      fresh = await startFreshHosts(hosts, 'curie');
-      await addProgram('kepler', 'nvidia-smi', scriptedGpu);
-      await provideNodeJs();
-      await provideClone();
-      installOutput = await follow(`umask 077; cd '${CLONE}'\n${readBlocks('Install').join('')}`);
-    });
-    afterAll(async () => fresh.close());
+describe('an ordinary user who follows the README', {
+  tags: ['namespaces', 'iproute2', 'openssh-server', 'debian-root', 'dpkg-dev', 'source:lua5.4'],
+}, () => {
+  let installOutput: string;
+  beforeAll(async () => {
+    // curie has another release of Debian and no compiler.
+    fresh = await startFreshHosts(hosts, 'curie');
+    await addProgram('kepler', 'nvidia-smi', scriptedGpu);
+    await provideNodeJs();
+    await provideClone();
+    installOutput = await follow(`umask 077; cd '${CLONE}'\n${readBlocks('Install').join('')}`);
+  });
+  afterAll(async () => fresh.close());
 
-    test('gets a cluster from the install section', () => {
-      expect(installOutput).toMatch(/^3 nodes, \d+ checks: no problems$/m);
-      expect(installOutput).toMatch(/^(newton|kepler|curie)$/m);
-    });
+  test('gets a cluster from the install section', () => {
+    expect(installOutput).toMatch(/^3 nodes, \d+ checks: no problems$/m);
+    expect(installOutput).toMatch(/^(newton|kepler|curie)$/m);
+  });
 
-    test('builds Lua with dsh-make, partly on other nodes, and gets the objects of make', async () => {
-      await unpackSource('lua5.4', `${fresh.shared}/lua`);
-      const [dshMake] = readBlocks('dsh')[0]!.split('\n');
-      await follow(`cp -r ${fresh.shared}/lua lua`);
-      await follow('cd lua/src; make -s -j2; mkdir ~/expected; cp *.o ~/expected; make -s clean');
+  test('builds Lua with dsh-make, partly on other nodes, and gets the objects of make', async () => {
+    await unpackSource('lua5.4', `${fresh.shared}/lua`);
+    const [dshMake] = readBlocks('dsh')[0]!.split('\n');
+    await follow(`cp -r ${fresh.shared}/lua lua`);
+    await follow('cd lua/src; make -s -j2; mkdir ~/expected; cp *.o ~/expected; make -s clean');
 
-      await follow(`cd lua/src; ${dshMake}`);
+    await follow(`cd lua/src; ${dshMake}`);
 
-      const sumsIn = (directory: string) => follow(`cd ${directory}; sha256sum *.o`);
-      expect(await sumsIn('lua/src')).toBe(await sumsIn('expected'));
-      expect(await follow("cd lua/src; make -q all; ./lua -e 'print(6 * 7)'")).toBe('42\n');
-      const jobs = await follow('dshctl jobs --ended -n 100');
-      expect(jobs).toMatch(/ anna +(kepler|curie) +\S+ +0 +gcc .* -c /);
-    });
+    const sumsIn = (directory: string) => follow(`cd ${directory}; sha256sum *.o`);
+    expect(await sumsIn('lua/src')).toBe(await sumsIn('expected'));
+    expect(await follow("cd lua/src; make -q all; ./lua -e 'print(6 * 7)'")).toBe('42\n');
+    const jobs = await follow('dshctl jobs --ended -n 100');
+    expect(jobs).toMatch(/ anna +(kepler|curie) +\S+ +0 +gcc .* -c /);
+  });
 
-    test('runs the examples', async () => {
-      await addProgram('newton', 'python', 'echo "$1 on GPU $CUDA_VISIBLE_DEVICES"');
-      const project = `mkdir p; cd p; echo 'int main(void) {}' >a.c; echo 'a: a.o' >Makefile
+  test('runs the examples', async () => {
+    await addProgram('newton', 'python', 'echo "$1 on GPU $CUDA_VISIBLE_DEVICES"');
+    const project = `mkdir p; cd p; echo 'int main(void) {}' >a.c; echo 'a: a.o' >Makefile
         printf '#!/bin/sh\necho simulated' >simulate; chmod +x simulate`;
-      const [examples] = readBlocks('dsh');
-      const printed = await follow(`${project}\n${examples}`);
-      expect(printed).toMatch(/^cc +a\.o +-o a$/m);
-      expect(printed).toContain('simulated\n');
-      expect(printed).toContain('train.py on GPU 0\n');
-    });
+    const [examples] = readBlocks('dsh');
+    const printed = await follow(`${project}\n${examples}`);
+    expect(printed).toMatch(/^cc +a\.o +-o a$/m);
+    expect(printed).toContain('simulated\n');
+    expect(printed).toContain('train.py on GPU 0\n');
+  });
 
-    test('runs the demo in the clone', async () => {
-      const [demo, tests] = readBlocks('dsh')[1]!.split('\n');
-      const printed = await follow(`umask 077; cd '${CLONE}'; ${demo}`);
-      expect(printed).toMatch(/^(beta|gamma) compiled \w+\.c$/m);
-      expect(tests).toMatch(/^npm test /);
-    });
+  test('runs the demo in the clone', async () => {
+    const [demo, tests] = readBlocks('dsh')[1]!.split('\n');
+    const printed = await follow(`umask 077; cd '${CLONE}'; ${demo}`);
+    expect(printed).toMatch(/^(beta|gamma) compiled \w+\.c$/m);
+    expect(tests).toMatch(/^npm test /);
+  });
 
-    test('can use the original workflow that root has set up', async () => {
-      const [clusterFile, commands] = readBlocks('The original workflow');
-      const [keygen, start, listLoads, printBest, run] = commands!.split('\n');
-      const staged = `${fresh.shared}/root`;
-      await asRoot('newton', `make -s -C '${CLONE}' install DESTDIR=${staged}`);
-      for (const host of hosts) await asRoot(host, `cp -a ${staged}/usr/local/. /usr/local`);
-      await asRoot('newton', `mkdir /etc/dsh; printf '${clusterFile}' >/etc/dsh/cluster`);
-      await asRoot(
-        'newton',
-        `${keygen}\nfor h in kepler curie; do tar -C /etc -c dsh | ssh $h tar -C /etc -x; done`,
-      );
-      for (const host of hosts) await asRoot(host, start!);
+  test('can use the original workflow that root has set up', async () => {
+    const [clusterFile, commands] = readBlocks('The original workflow');
+    const [keygen, start, listLoads, printBest, run] = commands!.split('\n');
+    const staged = `${fresh.shared}/root`;
+    await asRoot('newton', `make -s -C '${CLONE}' install DESTDIR=${staged}`);
+    for (const host of hosts) await asRoot(host, `cp -a ${staged}/usr/local/. /usr/local`);
+    await asRoot('newton', `mkdir /etc/dsh; printf '${clusterFile}' >/etc/dsh/cluster`);
+    await asRoot(
+      'newton',
+      `${keygen}\nfor h in kepler curie; do tar -C /etc -c dsh | ssh $h tar -C /etc -x; done`,
+    );
+    for (const host of hosts) await asRoot(host, start!);
 
-      await waitUntil('newton to list all nodes', async () => {
-        const loads = await follow(listLoads!, 'ben');
-        return hosts.every((host) => loads.includes(`${host} ok `));
-      });
-      expect(await follow(printBest!, 'ben')).toMatch(/^(newton|kepler|curie) .*\n$/);
-      expect(await follow(run!, 'ben')).toMatch(/^(newton|kepler|curie)\n$/);
-      expect(await follow('dsh -H kepler hostname', 'ben')).toBe('kepler\n');
+    await waitUntil('newton to list all nodes', async () => {
+      const loads = await follow(listLoads!, 'ben');
+      return hosts.every((host) => loads.includes(`${host} ok `));
     });
-  },
-);
+    expect(await follow(printBest!, 'ben')).toMatch(/^(newton|kepler|curie) .*\n$/);
+    expect(await follow(run!, 'ben')).toMatch(/^(newton|kepler|curie)\n$/);
+    expect(await follow('dsh -H kepler hostname', 'ben')).toBe('kepler\n');
+  });
+});
 
 /** Runs a script in a login shell, expects every command to succeed, and returns stdout and stderr. */
 async function follow(

@@ -2,10 +2,9 @@
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import type { CommandResult } from '../../lab/command.ts';
 import { type NetnsLab, startNetnsLab } from '../../lab/netns.ts';
-import { describeWith } from '../support/lab-requirements.ts';
 
 const requirements = [
   'root',
@@ -14,7 +13,7 @@ const requirements = [
   'openssh-client',
   'iproute2',
   'bindfs',
-] as const;
+];
 let lab: NetnsLab;
 let shared: string;
 
@@ -28,7 +27,7 @@ function runOn(host: string, directory: string, line: string): Promise<CommandRe
   return lab.runFrom(host, ['sh', '-c', `cd "$1" && ${line}`, 'sh', directory]);
 }
 
-describeWith(requirements, 'the same directory, not one of the same name', () => {
+describe('the same directory, not one of the same name', { tags: requirements }, () => {
   beforeAll(async () => {
     lab = await startNetnsLab({ hosts: 3 });
     for (const host of ['h1', 'h2', 'h3']) {

@@ -1,8 +1,7 @@
 /** The commands of `dsh-slurm` print what those of a real Slurm on the same hosts print. */
-import { beforeAll, test } from 'vitest';
+import { beforeAll, describe, test } from 'vitest';
 import { startSlurm } from '../../lab/slurm.ts';
 import { batchNeeds, useBatchLab } from '../support/batch-lab.ts';
-import { describeWith } from '../support/lab-requirements.ts';
 
 const variables = `env | grep -E "^SLURM_(NTASKS|NPROCS|NNODES|JOB_NUM_NODES|JOB_NODELIST|CPUS_PER_TASK|TASKS_PER_NODE|PROCID|LOCALID|NODEID|JOB_NAME|ARRAY_TASK_.*|STEP_ID)=" | sort`;
 
@@ -31,7 +30,7 @@ const scripts = {
   'steps that take turns': `sbatch -QW -n1 -o o --wrap 'for i in 1 2 3; do srun -Q --exclusive -n1 sh -c "mkdir one && sleep 0.3 && rmdir one && echo alone" & done; wait'; grep -c alone o`,
 };
 
-describeWith([...batchNeeds, 'slurm-wlm'], 'as in a real Slurm:', () => {
+describe('as in a real Slurm:', { tags: [...batchNeeds, 'slurm-wlm'] }, () => {
   const { lab, sh } = useBatchLab();
   let real: Record<string, string>;
   beforeAll(async () => {
@@ -51,7 +50,7 @@ describeWith([...batchNeeds, 'slurm-wlm'], 'as in a real Slurm:', () => {
   });
 });
 
-describeWith(batchNeeds, 'batch jobs', () => {
+describe('batch jobs', { tags: batchNeeds }, () => {
   const { lab, sh } = useBatchLab();
 
   test.for([

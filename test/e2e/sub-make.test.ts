@@ -1,10 +1,9 @@
 /** A make that a recipe of another calls through dsh. */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Lab } from '../../lab/cluster.ts';
 import { startLoopbackLab } from '../../lab/loopback.ts';
-import { describeWith } from '../support/lab-requirements.ts';
 import { createTemporaryFolder } from '../support/temporary-folder.ts';
 
 const outer = `all:
@@ -30,7 +29,7 @@ echo "$MAKEFLAGS" | grep -o 'jobserver-auth=[^ ]*'
 readlink /proc/self/fd/3
 `;
 
-describeWith(['openssh-server', 'openssh-client', 'make'], 'make -j3 of dsh make', () => {
+describe('make -j3 of dsh make', { tags: ['openssh-server', 'openssh-client', 'make'] }, () => {
   const directory = createTemporaryFolder();
   const read = (name: string): string => readFileSync(join(directory, name), 'utf8');
   let lab: Lab;

@@ -1,26 +1,32 @@
 /** People at a terminal see the same with dsh on another node as without it. */
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { see, situations } from '../../bench/terminal-situations.ts';
 import type { Lab } from '../../lab/cluster.ts';
 import { startLoopbackLab } from '../../lab/loopback.ts';
-import { describeWith } from '../support/lab-requirements.ts';
 
 let lab: Lab;
 
-describeWith(
-  ['openssh-server', 'openssh-client', 'gcc', 'libc6-dev', 'make', 'tmux', 'vim-tiny', 'less'],
-  'a terminal shows and does the same:',
-  () => {
-    beforeAll(async () => {
-      lab = await startLoopbackLab({ hosts: 2 });
-    });
-    afterAll(() => lab.close());
+describe('a terminal shows and does the same:', {
+  tags: [
+    'openssh-server',
+    'openssh-client',
+    'gcc',
+    'libc6-dev',
+    'make',
+    'tmux',
+    'vim-tiny',
+    'less',
+  ],
+}, () => {
+  beforeAll(async () => {
+    lab = await startLoopbackLab({ hosts: 2 });
+  });
+  afterAll(() => lab.close());
 
-    test.each(Object.keys(situations))('%s', async (name) => {
-      const situation = situations[name]!;
-      const here = await see(situation, '', lab.environment('h1'));
-      const there = await see(situation, 'dsh -H h2', lab.environment('h1'));
-      expect(there.screen).toBe(here.screen);
-    });
-  },
-);
+  test.each(Object.keys(situations))('%s', async (name) => {
+    const situation = situations[name]!;
+    const here = await see(situation, '', lab.environment('h1'));
+    const there = await see(situation, 'dsh -H h2', lab.environment('h1'));
+    expect(there.screen).toBe(here.screen);
+  });
+});

@@ -6,7 +6,6 @@ import type { Lab } from '../../lab/cluster.ts';
 import { startLoopbackLab } from '../../lab/loopback.ts';
 import { waitUntil } from '../../lab/wait.ts';
 import { isAlive, parentOf } from '../native/processes.ts';
-import { describeWith } from '../support/lab-requirements.ts';
 import { createTemporaryFolder } from '../support/temporary-folder.ts';
 import { openScreen, type Screen } from '../../lab/tmux.ts';
 
@@ -20,16 +19,9 @@ async function expectModesOfBefore(): Promise<void> {
   await screen.shows(/^as before$/m);
 }
 
-const requirements = [
-  'openssh-server',
-  'openssh-client',
-  'gcc',
-  'libc6-dev',
-  'make',
-  'tmux',
-] as const;
+const requirements = ['openssh-server', 'openssh-client', 'gcc', 'libc6-dev', 'make', 'tmux'];
 
-describeWith(requirements, 'a terminal, for a command on', () => {
+describe('a terminal, for a command on', { tags: requirements }, () => {
   beforeAll(async () => {
     lab = await startLoopbackLab({ hosts: 2 });
   });

@@ -9,7 +9,6 @@ import { keyFile } from '../../lab/configuration.ts';
 import { startEmbeddedLab } from '../../lab/loopback.ts';
 import { findByArguments } from '../../lab/process-table.ts';
 import { waitUntil } from '../../lab/wait.ts';
-import { describeWith } from '../support/lab-requirements.ts';
 import { openScreen, type Screen } from '../../lab/tmux.ts';
 
 let lab: Lab;
@@ -18,7 +17,7 @@ let screen: Screen;
 const isTop = (words: readonly string[]): boolean =>
   words.some((word) => word.endsWith('/dshctl.js')) && words.includes('top');
 
-describeWith(['tmux'], 'dshctl top', () => {
+describe('dshctl top', { tags: ['tmux'] }, () => {
   beforeAll(async () => {
     lab = await startEmbeddedLab({ hosts: 4 });
   });

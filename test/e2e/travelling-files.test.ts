@@ -2,7 +2,6 @@
 import { writeFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { createRandom } from '../../src/sim/random.ts';
-import { describeWith } from '../support/lab-requirements.ts';
 import { testSeed } from '../support/seed.ts';
 import { prepareTravelling, travellingNeeds } from '../support/travelling.ts';
 
@@ -14,7 +13,7 @@ const AT_A_TIME = 8;
 const SEEDS = Number(process.env['DSH_FILES_SEEDS'] ?? 1);
 const deadlineMs = 300_000 + SEEDS * STEPS * 1000;
 
-describeWith(travellingNeeds, 'files travel', () => {
+describe('files travel', { tags: travellingNeeds }, () => {
   const { lab, run, read } = prepareTravelling();
 
   test.each([

@@ -1,10 +1,9 @@
 /** Disks, mounts and processes that fail while a command on another host uses the caller's files. */
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { runCommand } from '../../lab/command.ts';
-import { describeWith } from '../support/lab-requirements.ts';
 import { prepareTravelling, travellingNeeds } from '../support/travelling.ts';
 
-describeWith(travellingNeeds, 'files travel', () => {
+describe('files travel', { tags: travellingNeeds }, () => {
   const { lab, place, run, read } = prepareTravelling();
 
   test('but a full disk here is no success there', async () => {

@@ -1,10 +1,9 @@
 /** docs/tutorial.md as a new user follows it: every line, on two hosts that share nothing. */
 import { copyFileSync, readFileSync } from 'node:fs';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { projectDirectory } from '../../lab/project.ts';
 import { checks } from '../../src/dshctl/doctor/checks.ts';
 import { type FreshHosts, makeArchive, startFreshHosts } from '../support/fresh-hosts.ts';
-import { describeWith } from '../support/lab-requirements.ts';
 
 const checkCount = Object.keys(checks).length;
 const readPage = (name: string): string => readFileSync(`${projectDirectory}/${name}`, 'utf8');
@@ -12,7 +11,7 @@ const blocksOf = (page: string): readonly string[] =>
   [...page.matchAll(/^```sh\n([\s\S]*?)^```$/gm)].map(([, block]) => block!);
 const ofAll = ['namespaces', 'iproute2', 'openssh-server', 'debian-root', 'gcc-aarch64-linux-gnu'];
 
-describeWith([...ofAll] as never, 'a new user', () => {
+describe('a new user', { tags: ofAll }, () => {
   let fresh: FreshHosts;
   beforeAll(async () => {
     fresh = await startFreshHosts(['newton', 'kepler']);

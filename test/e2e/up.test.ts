@@ -1,12 +1,11 @@
 /** `dshctl up` and `down` on hosts that share nothing and have never seen dsh. */
 import { writeFileSync } from 'node:fs';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type FreshHosts, startFreshHosts } from '../support/fresh-hosts.ts';
-import { describeWith } from '../support/lab-requirements.ts';
 
-const requirements = ['namespaces', 'iproute2', 'openssh-server', 'debian-root'] as const;
+const requirements = ['namespaces', 'iproute2', 'openssh-server', 'debian-root'];
 
-describeWith([...requirements], 'dshctl up, by users', () => {
+describe('dshctl up, by users', { tags: requirements }, () => {
   let fresh: FreshHosts;
   beforeAll(async () => {
     fresh = await startFreshHosts(['h1', 'h2', 'h3']);
@@ -166,7 +165,7 @@ describeWith([...requirements], 'dshctl up, by users', () => {
   });
 });
 
-describeWith([...requirements], 'dshctl up, by root', () => {
+describe('dshctl up, by root', { tags: requirements }, () => {
   let fresh: FreshHosts;
   beforeAll(async () => {
     fresh = await startFreshHosts(['h1', 'h2', 'h3']);
@@ -248,7 +247,9 @@ describeWith([...requirements], 'dshctl up, by root', () => {
   });
 });
 
-describeWith(['full-suite', ...requirements], 'dshctl up, in a home that machines share', () => {
+describe('dshctl up, in a home that machines share', {
+  tags: ['full-suite', ...requirements],
+}, () => {
   let fresh: FreshHosts;
   beforeAll(async () => {
     fresh = await startFreshHosts(['h1', 'h2', 'h3']);

@@ -7,7 +7,6 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { createRandom } from '../../src/sim/random.ts';
 import { compareMachines, summarize } from '../support/compare-machines.ts';
 import type { FreshHosts } from '../support/fresh-hosts.ts';
-import { describeWith } from '../support/lab-requirements.ts';
 import { testSeed } from '../support/seed.ts';
 import { startUnlikeHosts, unlikeNeeds } from '../support/unlike-hosts.ts';
 
@@ -173,7 +172,7 @@ const begin = (node: string): string =>
 /** Where lines are run: at home, elsewhere, and through a link. */
 const places = ['~', '/srv/$USER/x', '~/link'];
 
-describeWith(unlikeNeeds, 'on a node that is unlike its machine,', () => {
+describe('on a node that is unlike its machine,', { tags: unlikeNeeds }, () => {
   let fresh: FreshHosts;
   beforeAll(async () => {
     fresh = await startUnlikeHosts();

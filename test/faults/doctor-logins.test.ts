@@ -1,9 +1,8 @@
 /** `dshctl doctor` and faults of a login on a node: each is planted, found, and reported with its fix. */
 import { mkdirSync, writeFileSync } from 'node:fs';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { projectDirectory } from '../../lab/project.ts';
 import { type Clinic, finding, openClinic } from '../support/clinic.ts';
-import { describeWith } from '../support/lab-requirements.ts';
 import { createTemporaryFolder } from '../support/temporary-folder.ts';
 
 const folder = createTemporaryFolder();
@@ -12,7 +11,7 @@ const COMMAND = 'exec sh -c "$SSH_ORIGINAL_COMMAND"';
 const READ_ANYTHING =
   '--securebits +no_setuid_fixup --inh-caps +dac_read_search --ambient-caps +dac_read_search';
 
-describeWith(['root', 'openssh-server', 'gcc'], 'dshctl doctor', () => {
+describe('dshctl doctor', { tags: ['root', 'openssh-server', 'gcc'] }, () => {
   let clinic: Clinic;
   beforeAll(async () => {
     clinic = await openClinic(folder);

@@ -1,13 +1,12 @@
 /** `dshctl doctor` with planted faults: it reports each with its fix, and nothing else. */
 import { appendFileSync, chmodSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type Clinic, finding, openClinic } from '../support/clinic.ts';
-import { describeWith } from '../support/lab-requirements.ts';
 import { createTemporaryFolder } from '../support/temporary-folder.ts';
 
 const folder = createTemporaryFolder();
 
-describeWith(['root', 'openssh-server', 'gcc'], 'dshctl doctor', () => {
+describe('dshctl doctor', { tags: ['root', 'openssh-server', 'gcc'] }, () => {
   let clinic: Clinic;
   beforeAll(async () => {
     clinic = await openClinic(folder);

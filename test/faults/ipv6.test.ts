@@ -1,7 +1,7 @@
 /** Daemons that use IPv6, with several addresses. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { runCommand } from '../../lab/command.ts';
 import { type NetnsLab, startNetnsLab } from '../../lab/netns.ts';
 import { builtDaemon } from '../../lab/project.ts';
@@ -9,7 +9,6 @@ import { keyFile } from '../../lab/configuration.ts';
 import { waitUntil } from '../../lab/wait.ts';
 import { noWishes } from '../../src/core/wire/wishes.ts';
 import { askControl } from '../support/control.ts';
-import { describeWith } from '../support/lab-requirements.ts';
 
 const names = ['h1', 'h2', 'h3'];
 const first = { h1: 'fd77::11', h2: 'fd77::12', h3: 'fd77::13' } as const;
@@ -47,7 +46,7 @@ async function countersOf(name: string): Promise<Record<string, unknown>> {
   return { ...reply.counters };
 }
 
-describeWith(['root', 'namespaces', 'openssh-server', 'iproute2'], 'over IPv6', () => {
+describe('over IPv6', { tags: ['root', 'namespaces', 'openssh-server', 'iproute2'] }, () => {
   beforeEach(async () => {
     daemons = [];
     lab = await startNetnsLab({ hosts: 3, daemons: false });

@@ -3,7 +3,7 @@ import { spawn, spawnSync } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { networkInterfaces, tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, expect, test } from 'vitest';
+import { afterEach, describe, expect, test } from 'vitest';
 import { type CommandResult, runCommand } from '../../lab/command.ts';
 import { LAB_VARIABLE } from '../../lab/configuration.ts';
 import { namesInTable } from '../../lab/dshd.ts';
@@ -13,7 +13,6 @@ import { findByVariable, listProcesses, namespaceOf } from '../../lab/process-ta
 import { projectDirectory } from '../../lab/project.ts';
 import { readRecord } from '../../lab/record.ts';
 import { waitUntil } from '../../lab/wait.ts';
-import { describeWith } from '../support/lab-requirements.ts';
 
 const labs: NetnsLab[] = [];
 
@@ -34,7 +33,7 @@ const requirements = [
   'openssh-server',
   'openssh-client',
   'iproute2',
-] as const;
+];
 const namespaces = ['net', 'pid', 'uts', 'mnt'] as const;
 
 /** The names of the lab hosts' namespaces. */
@@ -66,7 +65,7 @@ function tracesOf(directory: string): readonly string[] {
   ];
 }
 
-describeWith(requirements, 'a netns lab', () => {
+describe('a netns lab', { tags: requirements }, () => {
   test('has hosts with names, addresses and processes of their own', async () => {
     const before = { links: networkInterfaces(), hosts: readFileSync('/etc/hosts', 'utf8') };
     const lab = await start({ hosts: 3 });
@@ -204,7 +203,7 @@ describeWith(requirements, 'a netns lab', () => {
   });
 });
 
-describeWith(requirements, 'npm run lab -- up --netns', () => {
+describe('npm run lab -- up --netns', { tags: requirements }, () => {
   async function withRuntime(
     action: (
       lab: (...words: readonly string[]) => Promise<CommandResult>,
@@ -228,7 +227,7 @@ describeWith(requirements, 'npm run lab -- up --netns', () => {
 
   test('takes the same commands as the other tier, and two more', async () => {
     await withRuntime(async (lab, directory) => {
-      expect(await lab('up', '2', '--quota', '20')).toMatchObject({ status: 1 });
+      expect(await lab('up', '2', '--quota', '20')).toMatchObject({ status: 2 });
       expect(await lab('up', '2', '--netns', '--quota', '50')).toMatchObject({
         status: 0,
         stderr: '',

@@ -13,7 +13,6 @@ import {
 } from '../../lab/process-table.ts';
 import { waitUntil } from '../../lab/wait.ts';
 import { exitStatuses } from '../../src/core/outcome.ts';
-import { describeWith, needs } from '../support/lab-requirements.ts';
 import {
   type Call,
   callDsh,
@@ -124,7 +123,9 @@ async function expectLost({ call }: Job): Promise<void> {
   expect(status).toBe(exitStatuses.lost);
 }
 
-describeWith(['openssh-server', 'openssh-client', 'iproute2'], 'nothing is left of a job', () => {
+describe('nothing is left of a job', {
+  tags: ['openssh-server', 'openssh-client', 'iproute2'],
+}, () => {
   beforeAll(async () => {
     slowestMs = 0;
     lab = await startTwoHosts();
@@ -183,7 +184,7 @@ describeWith(['openssh-server', 'openssh-client', 'iproute2'], 'nothing is left 
   });
 
   // All commands at once: it takes its time to find out.
-  test('after its cable was cut', needs('root', 'namespaces'), async () => {
+  test('after its cable was cut', { tags: ['root', 'namespaces'] }, async () => {
     const jobs = await Promise.all(whats.map(startJob));
     const node = (lab as NetnsLab).host('h2');
     await node.cut();

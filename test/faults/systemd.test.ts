@@ -1,9 +1,8 @@
 /** The unit that an installation brings, under a real systemd in a kernel of its own. */
 import { chmodSync, copyFileSync, cpSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { beforeAll, expect, test } from 'vitest';
+import { beforeAll, describe, expect, test } from 'vitest';
 import { runCommand } from '../../lab/command.ts';
-import { describeWith } from '../support/lab-requirements.ts';
 import { createTemporaryFolder } from '../support/temporary-folder.ts';
 
 const support = new URL('../support/', import.meta.url).pathname;
@@ -12,7 +11,7 @@ const DEADLINE_MS = 400_000;
 /** Nobody logs in there. They take most of the time of a boot, as all that talks to others. */
 const unneeded = ['getty.target', 'systemd-logind.service', 'systemd-user-sessions.service'];
 
-describeWith(['root', 'user-mode-linux', 'systemd', 'make'], 'dshd under systemd', () => {
+describe('dshd under systemd', { tags: ['root', 'user-mode-linux', 'systemd', 'make'] }, () => {
   const folder = createTemporaryFolder();
   let facts: readonly string[];
 

@@ -13,7 +13,6 @@ import { findByVariable } from '../../lab/process-table.ts';
 import { projectDirectory } from '../../lab/project.ts';
 import { waitUntil } from '../../lab/wait.ts';
 import { exitStatuses } from '../../src/core/outcome.ts';
-import { describeWith } from '../support/lab-requirements.ts';
 
 const cuttingShell = `${projectDirectory}/test/faults/support/cutting-shell.mjs`;
 const append = 'echo ran >>log';
@@ -72,7 +71,7 @@ async function h3ToBeKnown(): Promise<void> {
 const oneLine = (text: string): unknown =>
   expect.stringMatching(new RegExp(`^dsh: h3: .*${text}.*\n$`));
 
-describeWith(['openssh-server', 'openssh-client'], 'a node that vanishes', () => {
+describe('a node that vanishes', { tags: ['openssh-server', 'openssh-client'] }, () => {
   beforeAll(async () => {
     lab = await startLoopbackLab({ hosts: 3, weights: [1, 50, 1] });
   });

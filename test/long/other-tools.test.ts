@@ -1,12 +1,11 @@
 /** Recipes for tools that connect to the nodes themselves: nodes from `dsh-classic` and `dshctl status --names`. */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Lab } from '../../lab/cluster.ts';
 import type { CommandResult } from '../../lab/command.ts';
 import { writeProgram } from '../../lab/demo-program.ts';
 import { startLoopbackLab } from '../../lab/loopback.ts';
 import { ports } from '../../lab/network.ts';
-import { describeWith } from '../support/lab-requirements.ts';
 import { readRecipe } from '../support/recipe.ts';
 import { createTemporaryFolder } from '../support/temporary-folder.ts';
 
@@ -70,7 +69,7 @@ exec /usr/bin/ssh -F ${home}/.ssh/config "$@"
   writeFileSync(`${home}/.ssh/config`, best! + own);
 }
 
-describeWith(['full-suite', 'openssh-server', 'openssh-client'], 'the nodes for', () => {
+describe('the nodes for', { tags: ['full-suite', 'openssh-server', 'openssh-client'] }, () => {
   beforeAll(async () => {
     lab = await startLoopbackLab({ hosts: 3 });
     writeProgram(directory);
@@ -91,7 +90,7 @@ describeWith(['full-suite', 'openssh-server', 'openssh-client'], 'the nodes for'
     }
   });
 
-  describeWith(['rsync'], 'rsync', () => {
+  describe('rsync', { tags: ['rsync'] }, () => {
     test('copies to the best one', async () => {
       const copy = readRecipe('ssh and rsync').blocks[2]!.replace('/scratch', folder);
       await output(`mkdir results; echo bread >results/data; ${copy}`);
@@ -99,7 +98,7 @@ describeWith(['full-suite', 'openssh-server', 'openssh-client'], 'the nodes for'
     });
   });
 
-  describeWith(['parallel'], 'GNU parallel', () => {
+  describe('GNU parallel', { tags: ['parallel'] }, () => {
     test('runs a command for each file', async () => {
       // Without this file, each run of GNU parallel prints a request to cite it.
       writeFileSync(`${home}/will-cite`, '');
@@ -110,7 +109,7 @@ describeWith(['full-suite', 'openssh-server', 'openssh-client'], 'the nodes for'
     });
   });
 
-  describeWith(['pdsh'], 'pdsh', () => {
+  describe('pdsh', { tags: ['pdsh'] }, () => {
     test('runs a command on each', async () => {
       const line = lineFor('pdsh').replace('uptime', "'echo $SSH_CONNECTION'");
       const printed = await output(`export PDSH_SSH_ARGS_APPEND=-q; ${line}`);
@@ -118,7 +117,7 @@ describeWith(['full-suite', 'openssh-server', 'openssh-client'], 'the nodes for'
     });
   });
 
-  describeWith(['distcc', 'gcc', 'libc6-dev', 'make'], 'distcc', () => {
+  describe('distcc', { tags: ['distcc', 'gcc', 'libc6-dev', 'make'] }, () => {
     test('compiles over ssh', async () => {
       const { status, stderr } = await sh(lineFor('distcc'));
       expect(stderr).toMatch(/compile eight\.c on @?(h[123]|localhost)\S* completed ok/);
@@ -126,7 +125,7 @@ describeWith(['full-suite', 'openssh-server', 'openssh-client'], 'the nodes for'
     });
   });
 
-  describeWith(['ansible-core'], 'Ansible', () => {
+  describe('Ansible', { tags: ['ansible-core'] }, () => {
     test('reaches each of them', async () => {
       const ping = `export ANSIBLE_HOST_KEY_CHECKING=False; ${lineFor('ansible')}`;
       expect((await output(ping)).match(/"ping": "pong"/g)).toHaveLength(3);

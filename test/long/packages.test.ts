@@ -9,7 +9,7 @@ import {
   renameSync,
   writeFileSync,
 } from 'node:fs';
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { type CommandResult, runCommand } from '../../lab/command.ts';
 import type { Lab } from '../../lab/cluster.ts';
 import { daemonArguments } from '../../lab/configuration.ts';
@@ -17,7 +17,6 @@ import { startLoopbackLab } from '../../lab/loopback.ts';
 import { projectDirectory } from '../../lab/project.ts';
 import { waitUntil } from '../../lab/wait.ts';
 import { type FreshHosts, makeArchive, startFreshHosts } from '../support/fresh-hosts.ts';
-import { describeWith } from '../support/lab-requirements.ts';
 import {
   expectFullRelro,
   expectHardenedObject,
@@ -55,7 +54,7 @@ async function run(...words: string[]): Promise<string> {
   return stdout;
 }
 
-describeWith(['openssh-server', 'gcc-aarch64-linux-gnu'], 'an installation', () => {
+describe('an installation', { tags: ['openssh-server', 'gcc-aarch64-linux-gnu'] }, () => {
   let lab: Lab;
   beforeAll(async () => {
     lab = await startLoopbackLab({ hosts: 2, dshexec: 'dshexec' });
@@ -116,7 +115,9 @@ describeWith(['openssh-server', 'gcc-aarch64-linux-gnu'], 'an installation', () 
   });
 });
 
-describeWith(['openssh-server', 'gcc-aarch64-linux-gnu', 'qemu-user-static'], 'on aarch64', () => {
+describe('on aarch64', {
+  tags: ['openssh-server', 'gcc-aarch64-linux-gnu', 'qemu-user-static'],
+}, () => {
   let lab: Lab;
   beforeAll(async () => {
     const tree = (await makeArchive()).replace(/-linux\.tar$/, '');
@@ -163,7 +164,9 @@ describeWith(['openssh-server', 'gcc-aarch64-linux-gnu', 'qemu-user-static'], 'o
   });
 });
 
-describeWith(['namespaces', 'openssh-server', 'iproute2', 'debian-root'], 'on a fresh host', () => {
+describe('on a fresh host', {
+  tags: ['namespaces', 'openssh-server', 'iproute2', 'debian-root'],
+}, () => {
   let fresh: FreshHosts;
   beforeAll(async () => {
     fresh = await startFreshHosts(['h1', 'h2'], 'h1');

@@ -9,7 +9,6 @@ import { builtinPolicies } from '../../src/core/placement/cost.ts';
 import { PACKET_BYTES_MAX, withoutKey } from '../../src/core/wire/packet.ts';
 import { createAuthenticator } from '../../src/dshd/authenticator.ts';
 import { createRandom } from '../../src/sim/random.ts';
-import { needs } from '../support/lab-requirements.ts';
 import { idle } from '../support/virtual-cluster.ts';
 
 const PACKETS = 1_000_000;
@@ -99,7 +98,7 @@ function snapshot(state: DaemonState): Buffer {
 }
 
 test('a million random, changed, cut, lengthened and repeated packets leave a daemon as it is', {
-  ...needs('full-suite'),
+  tags: ['full-suite'],
   timeout: 300_000,
 }, () => {
   const random = createRandom(1, 'test');

@@ -2,18 +2,17 @@
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname } from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Lab } from '../../lab/cluster.ts';
 import { writeProgram } from '../../lab/demo-program.ts';
 import { startLoopbackLab } from '../../lab/loopback.ts';
 import { projectDirectory } from '../../lab/project.ts';
-import { describeWith } from '../support/lab-requirements.ts';
 import { readRecipe } from '../support/recipe.ts';
 import { createTemporaryFolder } from '../support/temporary-folder.ts';
 
 const PROGRAM_OUTPUT = 'eight small files were compiled and linked together \n';
 
-describeWith(['full-suite', 'openssh-server', 'gcc', 'libc6-dev', 'make'], 'a recipe', () => {
+describe('a recipe', { tags: ['full-suite', 'openssh-server', 'gcc', 'libc6-dev', 'make'] }, () => {
   const folder = createTemporaryFolder();
   let lab: Lab;
   let directory: string;
@@ -81,7 +80,7 @@ describeWith(['full-suite', 'openssh-server', 'gcc', 'libc6-dev', 'make'], 'a re
     expect(logged()[0]).toBe('fit.R 0.1 result-0.1.rds');
   });
 
-  describeWith(['parallel'], 'for many files', () => {
+  describe('for many files', { tags: ['parallel'] }, () => {
     test('runs a command for each', async () => {
       const files = { 'a.wav': '', 'b c.wav': '' };
       await run('files', readRecipe('Many files').blocks.join(''), files);
@@ -94,7 +93,7 @@ describeWith(['full-suite', 'openssh-server', 'gcc', 'libc6-dev', 'make'], 'a re
     });
   });
 
-  describeWith(['ccache'], 'for ccache', () => {
+  describe('for ccache', { tags: ['ccache'] }, () => {
     test('compiles by dsh what is not in the cache, and all again with another compiler', async () => {
       const build = `${readRecipe('ccache').blocks.join('')}ccache -s\n./program\nrm program *.o\n`;
       const upgrade = `mkdir new; printf '#!/bin/sh\\nexec %s "$@"\\n' $(command -v gcc) >new/gcc
@@ -110,7 +109,7 @@ chmod +x new/gcc; PATH=$PWD/new:$PATH\n`;
   /** What ran by dsh, here or elsewhere. */
   const jobs = (printed: string): string => printed.split(/^when .*/m)[1] ?? '';
 
-  describeWith(['cmake', 'ninja-build'], 'for CMake', () => {
+  describe('for CMake', { tags: ['cmake', 'ninja-build'] }, () => {
     const lists = `cmake_minimum_required(VERSION 3.13)
 project(program C)
 file(GLOB sources *.c)
@@ -140,7 +139,7 @@ dshctl jobs --ended
     });
   });
 
-  describeWith(['meson'], 'for Meson', () => {
+  describe('for Meson', { tags: ['meson'] }, () => {
     test('builds and tests', async () => {
       const project = `project('program', 'c')
 words = ['main', 'eight', 'small', 'files', 'were', 'compiled', 'and', 'linked', 'together']
@@ -158,7 +157,7 @@ test('one', executable('program', sources))
     });
   });
 
-  describeWith(['snakemake'], 'for Snakemake', () => {
+  describe('for Snakemake', { tags: ['snakemake'] }, () => {
     test('runs each job by dsh', async () => {
       const rules = `rule all:
     input: expand("{n}.out", n=range(2))
@@ -174,7 +173,7 @@ rule one:
     });
   });
 
-  describeWith(['python3-pytest'], 'for coding agents', () => {
+  describe('for coding agents', { tags: ['python3-pytest'] }, () => {
     test('has commands that an agent can copy', async () => {
       const commands = readRecipe('Coding agents').spans.filter((span) => /^dsh -n ./.test(span));
       const printed = await run('agents', `${commands.join('\n')}\n`, projects);
@@ -185,7 +184,7 @@ rule one:
     });
   });
 
-  describeWith(['cargo'], 'for Rust', () => {
+  describe('for Rust', { tags: ['cargo'] }, () => {
     test('compiles without a warning', async () => {
       const [build] = readRecipe('Rust and Go').blocks;
       const printed = await run('rust', `{ ${build}} 2>&1\ndshctl jobs --ended\n`, projects);
@@ -200,7 +199,7 @@ rule one:
     });
   });
 
-  describeWith(['python3-pytest-xdist'], 'for Python functions', () => {
+  describe('for Python functions', { tags: ['python3-pytest-xdist'] }, () => {
     test('gets their results', async () => {
       const files = { 'sum.py': readRecipe('Python functions').blocks[0]! };
       expect(await run('execnet', '/usr/bin/python3 sum.py', files)).toBe(
@@ -209,7 +208,7 @@ rule one:
     });
   });
 
-  describeWith(['golang-go'], 'for Go', () => {
+  describe('for Go', { tags: ['golang-go'] }, () => {
     test('compiles', async () => {
       const [, build] = readRecipe('Rust and Go').blocks;
       const printed = await run('go', `rm *.c\n${build}dshctl jobs --ended\n`, projects);
@@ -218,7 +217,7 @@ rule one:
   });
 
   for (const [requirement, tool, result, job] of spreadSuites) {
-    describeWith([requirement], `for the tests of one project: ${tool}`, () => {
+    describe(`for the tests of one project: ${tool}`, { tags: [requirement] }, () => {
       test('runs them on all machines', async () => {
         const [block] = readRecipe('Test suites').blocks;
         const line = block!.split('\n').find((each) => each.startsWith(tool))!;
@@ -232,7 +231,7 @@ rule one:
   }
 
   for (const [requirement, command, result] of suites) {
-    describeWith([requirement], `for test suites: ${command}`, () => {
+    describe(`for test suites: ${command}`, { tags: [requirement] }, () => {
       test('runs by dsh', async () => {
         const { blocks, spans } = readRecipe('Test suites');
         expect(spans).toContain(command);

@@ -1,7 +1,6 @@
 /** Programs and scripts that were written for Slurm, with the commands of `dsh-slurm`. */
-import { test } from 'vitest';
+import { describe, test } from 'vitest';
 import { batchNeeds, useBatchLab } from '../support/batch-lab.ts';
-import { describeWith, skipFor } from '../support/lab-requirements.ts';
 
 const index = '$SLURM_ARRAY_TASK_ID';
 
@@ -98,7 +97,7 @@ print(job.result())
 executor.update_parameters(tasks_per_node=2)
 print(executor.submit(lambda: submitit.JobEnvironment().global_rank).results())`;
 
-describeWith(['full-suite', ...batchNeeds, 'snakemake'], 'clients of Slurm', () => {
+describe('clients of Slurm', { tags: ['full-suite', ...batchNeeds, 'snakemake'] }, () => {
   const { sh } = useBatchLab();
   const write = (file: string, text: string): string => `cat >${file} <<'END'\n${text}\nEND\n`;
 
@@ -136,14 +135,14 @@ describeWith(['full-suite', ...batchNeeds, 'snakemake'], 'clients of Slurm', () 
 
   // Debian has no submitit either. The variable names a Python that has it.
   const python = process.env['DSH_TEST_SUBMITIT'];
-  test.concurrent(
-    'submitit runs arrays and tasks, and goes on from a checkpoint',
-    skipFor(python ? undefined : 'needs DSH_TEST_SUBMITIT, a Python that has submitit'),
-    async ({ expect }) => {
-      const { stdout, stderr } = await sh(`${write('example.py', submitit)} ${python} example.py`);
-      expect(stdout, stderr).toBe('slurm [4, 9, 16]\n2\n[0, 1]\n');
-    },
-  );
+  test.concurrent('submitit runs arrays and tasks, and goes on from a checkpoint', async ({
+    expect,
+    skip,
+  }) => {
+    skip(!python, 'needs DSH_TEST_SUBMITIT, a Python that has submitit');
+    const { stdout, stderr } = await sh(`${write('example.py', submitit)} ${python} example.py`);
+    expect(stdout, stderr).toBe('slurm [4, 9, 16]\n2\n[0, 1]\n');
+  });
 
   test.concurrent.for(labs)(
     'a script as at %s',

@@ -1,18 +1,17 @@
 /** A cluster for as long as a job of Slurm lasts, on nodes that no ssh reaches. */
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type CommandResult, runCommand } from '../../lab/command.ts';
 import { type NetnsLab, startNetnsLab } from '../../lab/netns.ts';
 import { startSlurm } from '../../lab/slurm.ts';
 import { waitUntil } from '../../lab/wait.ts';
 import { unpackSource } from '../../bench/source-tree.ts';
 import { makeArchive } from '../support/fresh-hosts.ts';
-import { describeWith } from '../support/lab-requirements.ts';
 
-const ofLab = ['root', 'namespaces', 'iproute2', 'openssh-server', 'slurm-wlm'] as const;
-const ofBuild = ['gcc', 'make', 'dpkg-dev', 'source:lua5.4', 'gcc-aarch64-linux-gnu'] as const;
+const ofLab = ['root', 'namespaces', 'iproute2', 'openssh-server', 'slurm-wlm'];
+const ofBuild = ['gcc', 'make', 'dpkg-dev', 'source:lua5.4', 'gcc-aarch64-linux-gnu'];
 
-describeWith(['full-suite', ...ofLab, ...ofBuild], 'in a job of Slurm', () => {
+describe('in a job of Slurm', { tags: ['full-suite', ...ofLab, ...ofBuild] }, () => {
   const nodes = ['h1', 'h2', 'h3'];
   const user = 'www-data';
   // The hosts share this directory, and each has a /tmp of its own.

@@ -1,11 +1,10 @@
 /** Real work on a node that has none of the caller's files: what it makes is what it makes here. */
 import { writeFileSync } from 'node:fs';
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { unpackSource } from '../../bench/source-tree.ts';
-import { describeWith } from '../support/lab-requirements.ts';
 import { prepareTravelling, travellingNeeds } from '../support/travelling.ts';
 
-describeWith(['full-suite', ...travellingNeeds], 'on files that travel', () => {
+describe('on files that travel', { tags: ['full-suite', ...travellingNeeds] }, () => {
   const { lab, run: runLine } = prepareTravelling();
 
   async function run(script: string): Promise<string> {
@@ -14,7 +13,7 @@ describeWith(['full-suite', ...travellingNeeds], 'on files that travel', () => {
     return stdout;
   }
 
-  describeWith(['source:zlib', 'dpkg-dev', 'gcc', 'libc6-dev', 'make'], 'zlib', () => {
+  describe('zlib', { tags: ['source:zlib', 'dpkg-dev', 'gcc', 'libc6-dev', 'make'] }, () => {
     test('builds the same objects, and passes its own tests', async () => {
       const source = await unpackSource('zlib', `${lab().directory}/zlib`);
       const printed = await run(`cp -r ${source} zlib; cd zlib; ./configure >/dev/null
@@ -25,7 +24,7 @@ describeWith(['full-suite', ...travellingNeeds], 'on files that travel', () => {
     });
   });
 
-  describeWith(['python3-pytest', 'python3'], 'a virtual environment of Python', () => {
+  describe('a virtual environment of Python', { tags: ['python3-pytest', 'python3'] }, () => {
     test('runs a test suite, whose caches come here', async () => {
       const printed = await run(`mkdir suite; cd suite; unset PYTHONDONTWRITEBYTECODE
         dsh -H h2 python3 -m venv --without-pip --system-site-packages venv
@@ -42,7 +41,7 @@ def test_twice(tmp_path):
     });
   });
 
-  describeWith(['cmake', 'gcc', 'libc6-dev', 'make'], 'CTest', () => {
+  describe('CTest', { tags: ['cmake', 'gcc', 'libc6-dev', 'make'] }, () => {
     test('runs what another node has built', async () => {
       const lists = `cmake_minimum_required(VERSION 3.13)
 project(p C)
@@ -57,7 +56,7 @@ add_test(NAME p COMMAND p)`;
     });
   });
 
-  describeWith(['stress-ng'], 'stress-ng', () => {
+  describe('stress-ng', { tags: ['stress-ng'] }, () => {
     test('finds nothing wrong with the file system', async () => {
       // Nothing about files, and extended attributes, which are not there.
       const leftOut = 'binderfs,dup,eventfd,ioprio,procfs,xattr';
@@ -69,7 +68,7 @@ add_test(NAME p COMMAND p)`;
     });
   });
 
-  describeWith(['python3'], 'a database', () => {
+  describe('a database', { tags: ['python3'] }, () => {
     test('counts right from several nodes at once', async () => {
       writeFileSync(`${lab().directory}/count.py`, countInDatabase);
       const count = `python3 ${lab().directory}/count.py`;
@@ -79,7 +78,7 @@ add_test(NAME p COMMAND p)`;
     });
   });
 
-  describeWith(['python3'], 'one file', () => {
+  describe('one file', { tags: ['python3'] }, () => {
     test.each([1, 2, 3, 4, 5])('has what was written, cut and mapped (seed %i)', async (seed) => {
       writeFileSync(`${lab().directory}/any-access.py`, anyAccess);
       const printed = await run(`dsh -H h2 python3 ${lab().directory}/any-access.py ${seed}

@@ -1,8 +1,7 @@
 /** Makefiles do with dsh-make what they do with make, on nodes that have none of the caller's files. */
 import { writeFileSync } from 'node:fs';
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { unpackSource } from '../../bench/source-tree.ts';
-import { describeWith } from '../support/lab-requirements.ts';
 import { prepareTravelling, travellingNeeds } from '../support/travelling.ts';
 
 /** Takes long enough that from the second line on, lines like this one travel. */
@@ -30,7 +29,7 @@ const makefiles: Readonly<Record<string, readonly [rules: string, call?: string]
   ],
 };
 
-describeWith(['full-suite', ...travellingNeeds, 'make'], 'dsh-make', () => {
+describe('dsh-make', { tags: ['full-suite', ...travellingNeeds, 'make'] }, () => {
   const { lab, read, run } = prepareTravelling();
 
   test.each(Object.entries(makefiles))('does as make: %s', async (_, [rules, call = '$MAKE']) => {
@@ -59,7 +58,7 @@ describeWith(['full-suite', ...travellingNeeds, 'make'], 'dsh-make', () => {
     );
   });
 
-  describeWith(['source:zlib', 'dpkg-dev', 'gcc', 'libc6-dev'], 'zlib', () => {
+  describe('zlib', { tags: ['source:zlib', 'dpkg-dev', 'gcc', 'libc6-dev'] }, () => {
     test('has the same objects, and nothing is left to do', async () => {
       const source = await unpackSource('zlib', `${lab().directory}/zlib`);
       const printed = await read(`cp -r ${source} zlib; cd zlib; ./configure >/dev/null

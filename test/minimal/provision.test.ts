@@ -1,11 +1,12 @@
 /** `npm run provision` on a throwaway machine. */
-import { expect, test } from 'vitest';
-import { describeWith } from '../support/lab-requirements.ts';
+import { describe, expect, test } from 'vitest';
 import { runOnMinimalDebian } from './machine.ts';
 
 const provision = 'npm run provision -- openssh-server';
 
-describeWith(['full-suite', 'root', 'privileged-namespaces', 'mmdebstrap'], 'provisioning', () => {
+describe('provisioning', {
+  tags: ['full-suite', 'root', 'privileged-namespaces', 'mmdebstrap'],
+}, () => {
   test('installs a server without starting it', async () => {
     // This stands for an init system that would obey.
     const init = `printf '#!/bin/sh\\ntouch /started\\n' >/usr/sbin/invoke-rc.d`;

@@ -5,7 +5,6 @@ import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
 import { ending, prepareClient, priorityMark } from '../dsh/client.ts';
 import { startControlDaemon } from '../dsh/test-daemon.ts';
-import { needs } from '../support/lab-requirements.ts';
 import { unprivileged } from '../support/temporary-folder.ts';
 import { makeNative } from './program.ts';
 
@@ -74,7 +73,7 @@ describe('an agent', async () => {
     });
   });
 
-  test('in another network is left alone', needs('privileged-namespaces'), async () => {
+  test('in another network is left alone', { tags: ['privileged-namespaces'] }, async () => {
     const script = 'unshare --net $DSH -q true; $DSH -q true; $DSH -q true';
     expect(await ending(scene.shell(script))).toMatchObject({ status: 0, stderr: '' });
     expect(marks()).toEqual(['', expect.stringMatching(/^-net\d+-\d+-\d+$/)]);

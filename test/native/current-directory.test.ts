@@ -3,7 +3,6 @@ import { chmodSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { ending, prepareClient } from '../dsh/client.ts';
-import { needs } from '../support/lab-requirements.ts';
 import { unprivileged } from '../support/temporary-folder.ts';
 
 describe('the current directory', async () => {
@@ -11,7 +10,7 @@ describe('the current directory', async () => {
   // Also a user without rights is to use it.
   chmodSync(scene.directory, 0o777);
 
-  test('may not be entered', needs('root'), async () => {
+  test('may not be entered', { tags: ['root'] }, async () => {
     const cwd = join(scene.directory, 'closed');
     mkdirSync(cwd, { mode: 0o700 });
     expect(await ending(scene.shell('exec $DSH id', { cwd, ...unprivileged }))).toMatchObject({
@@ -30,7 +29,7 @@ describe('the current directory', async () => {
 
   const ofMounts = ['--map-root-user', '--mount'];
   // Its path would be `/`, and there is one everywhere.
-  test('was unmounted', needs('user-namespaces'), async () => {
+  test('was unmounted', { tags: ['user-namespaces'] }, async () => {
     const script = `mkdir lost; unshare ${ofMounts.join(' ')} sh -c '
       mount -n -t tmpfs none lost; cd lost; umount -n --lazy ../lost; exec $DSH id'`;
     expect(await ending(scene.shell(script))).toMatchObject({

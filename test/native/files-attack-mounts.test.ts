@@ -2,10 +2,9 @@
 import { readFileSync, readlinkSync } from 'node:fs';
 import { constants } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { type BadNode, readRequest, startBadNode } from '../support/bad-node.ts';
 import { fields, names, opcodes } from '../support/fuse.ts';
-import { describeWith } from '../support/lab-requirements.ts';
 import { createTemporaryFolder } from '../support/temporary-folder.ts';
 import { makeUsual } from './program.ts';
 
@@ -22,7 +21,7 @@ const words = `exec unshare --mount sh -c '
   done
   cd /; exec "$@"' sh`;
 
-describeWith(['root', 'fuse', 'bindfs'], 'a hostile node', () => {
+describe('a hostile node', { tags: ['root', 'fuse', 'bindfs'] }, () => {
   const folder = createTemporaryFolder();
   let bad: BadNode;
 

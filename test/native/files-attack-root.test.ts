@@ -16,7 +16,6 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { type BadNode, hashOf, readRequest, ROOT, startBadNode } from '../support/bad-node.ts';
 import { fields, names, opcodes, readListing } from '../support/fuse.ts';
-import { needs } from '../support/lab-requirements.ts';
 import { createTemporaryFolder } from '../support/temporary-folder.ts';
 import { makeUsual } from './program.ts';
 
@@ -32,7 +31,7 @@ const words = `exec unshare -m sh -c '
 // The checkout may be in one of the hidden directories.
 const program = join(folder, 'dsh-files');
 copyFileSync(makeUsual('dsh-files'), program);
-const asRoot = needs('root', 'privileged-namespaces');
+const asRoot = { tags: ['root', 'privileged-namespaces'] };
 let bad: BadNode;
 
 beforeEach(async () => {

@@ -3,7 +3,6 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
 import { shellQuote } from '../../lab/configuration.ts';
-import { needs } from '../support/lab-requirements.ts';
 import * as kernels from '../support/node-kernel.ts';
 import { fields, names, opcodes } from '../support/fuse.ts';
 import { createTemporaryFolder } from '../support/temporary-folder.ts';
@@ -42,7 +41,7 @@ test('more files and directories are used than may be open', async () => {
   }
 });
 
-test('who makes a file owns it, also if root has started dsh', needs('root'), async () => {
+test('who makes a file owns it, also if root has started dsh', { tags: ['root'] }, async () => {
   await start('exec');
   fs.mkdirSync(join(home, 'team'));
   fs.chownSync(join(home, 'team'), 0, 50);
@@ -105,7 +104,9 @@ test('holes of files are known', async () => {
   expect(Number(body.readBigUInt64LE(0))).toBe(MIB);
 });
 
-test('heartbeats continue while a slow disk handles queued requests', needs('strace'), async () => {
+test('heartbeats continue while a slow disk handles queued requests', {
+  tags: ['strace'],
+}, async () => {
   // Each mkdir takes longer than the heartbeat interval. The delay is in microseconds.
   await start('exec strace -D -o /dev/null -e inject=mkdirat:delay_enter=1100000');
   const { node, top } = kernel;
@@ -126,7 +127,7 @@ const mountDead = `exec unshare -m sh -c '
   mkdir "$3/dead" && exec 3<>/dev/fuse &&
   mount -i -t fuse.dead -o fd=3,rootmode=40000,user_id=0,group_id=0 dead "$3/dead" && exec "$@"' sh`;
 
-test('a file server that hangs holds up nobody else', needs('root', 'fuse'), async () => {
+test('a file server that hangs holds up nobody else', { tags: ['root', 'fuse'] }, async () => {
   await start(mountDead);
   const { node, top } = kernel;
   const answers: string[] = [];
@@ -140,7 +141,7 @@ test('a file server that hangs holds up nobody else', needs('root', 'fuse'), asy
 });
 
 // The made-up node says that root asks, as it does if this test is run by root.
-test('a write-protected file stays as it is', needs('root'), async () => {
+test('a write-protected file stays as it is', { tags: ['root'] }, async () => {
   await start('exec setpriv --bounding-set -dac_override,-dac_read_search');
   fs.writeFileSync(join(home, 'mine'), 'old', { mode: 0o444 });
   await kernels.appendFile(kernel, 'mine', 'new');

@@ -5,7 +5,6 @@ import { join } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { type Command, MODES_BYTES } from '../../src/core/wire/command.ts';
 import type { Frame } from '../../src/core/wire/frame.ts';
-import { needs } from '../support/lab-requirements.ts';
 import { startRunner, type TestJob, type TestRunner, toBytes } from '../support/runner.ts';
 import { createTemporaryFolder } from '../support/temporary-folder.ts';
 import { copyRunner, nativeProgram } from './program.ts';
@@ -183,7 +182,7 @@ describe('a terminal of the client', () => {
   });
 });
 
-describe('another user', needs('root', 'privileged-namespaces'), () => {
+describe('another user', { tags: ['root', 'privileged-namespaces'] }, () => {
   it('gets keys for a program that /proc hides from the runner', async () => {
     // As sudo is, on a machine where users see only their own processes.
     const program = join(folder, 'head');

@@ -2,16 +2,16 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, it } from 'vitest';
+import { abilities } from '../../scripts/abilities.mjs';
 import { shellQuote } from '../../lab/configuration.ts';
 import type { Frame } from '../../src/core/wire/frame.ts';
-import { isMet, needs } from '../support/lab-requirements.ts';
 import { startRunner, type TestRunner, toBytes } from '../support/runner.ts';
 import { createTemporaryFolder } from '../support/temporary-folder.ts';
 import { nativeProgram } from './program.ts';
 
 const path = join(createTemporaryFolder(), 'mounted');
 const ofMounts = ['--map-root-user', '--mount'];
-const canMount = isMet('user-namespaces');
+const canMount = abilities['user-namespaces']();
 let runner: TestRunner;
 
 beforeAll(async () => {
@@ -29,7 +29,7 @@ function start(proof: number, line = 'true'): Promise<Frame> {
   return runner.start({ arguments: toBytes('sh', '-c', line) }, { proof }).end();
 }
 
-it('that is from before something was mounted', needs('user-namespaces'), async () => {
+it('that is from before something was mounted', { tags: ['user-namespaces'] }, async () => {
   expect(await start(3, `mount -n -t tmpfs none ${path}`)).toEqual({ type: 'exited', status: 0 });
   expect(await start(3)).toMatchObject({ type: 'failed', reason: 'no-directory' });
   expect(await start(2)).toMatchObject({ type: 'failed', reason: 'no-directory' });

@@ -1,6 +1,5 @@
 /** What only real NFS shows. All parts use the same hosts, since their kernels take 40 s to start. */
 import { describe } from 'vitest';
-import { describeWith } from '../support/lab-requirements.ts';
 import { testBuilds } from './build.ts';
 import { testClassic } from './classic.ts';
 import { testClocks } from './clock.ts';
@@ -9,23 +8,21 @@ import { testSteps } from './steps.ts';
 import { prepareHosts } from './support/hosts.ts';
 import { testTrouble } from './trouble.ts';
 
-const packages = ['user-mode-linux', 'nfs-kernel-server', 'nfs-common', 'kmod'] as const;
+const packages = ['user-mode-linux', 'nfs-kernel-server', 'nfs-common', 'kmod'];
 
-describeWith(
-  ['root', ...packages, 'openssh-server', 'openssh-client', 'gcc'],
-  'on a directory that three hosts share by NFS',
-  () => {
-    const hosts = prepareHosts();
-    describe('a node', () => testFiles(hosts));
-    describeWith(['full-suite'], 'steps that depend on each other', () => testSteps(hosts));
-    describeWith(
-      ['full-suite', 'libc6-dev', 'make', 'dpkg-dev', 'xz-utils', 'source:lua5.4'],
-      'make -j6 CC="dsh gcc" of Lua',
-      () => testBuilds(hosts),
-    );
-    describe('dsh-classic', () => testClassic(hosts));
-    describeWith(['full-suite'], 'with trouble', () => testTrouble(hosts));
-    // This one sets a clock.
-    describeWith(['full-suite'], 'a clock that is wrong', () => testClocks(hosts));
-  },
-);
+describe('on a directory that three hosts share by NFS', {
+  tags: ['root', ...packages, 'openssh-server', 'openssh-client', 'gcc'],
+}, () => {
+  const hosts = prepareHosts();
+  describe('a node', () => testFiles(hosts));
+  describe('steps that depend on each other', { tags: ['full-suite'] }, () => testSteps(hosts));
+  describe(
+    'make -j6 CC="dsh gcc" of Lua',
+    { tags: ['full-suite', 'libc6-dev', 'make', 'dpkg-dev', 'xz-utils', 'source:lua5.4'] },
+    () => testBuilds(hosts),
+  );
+  describe('dsh-classic', () => testClassic(hosts));
+  describe('with trouble', { tags: ['full-suite'] }, () => testTrouble(hosts));
+  // This one sets a clock.
+  describe('a clock that is wrong', { tags: ['full-suite'] }, () => testClocks(hosts));
+});

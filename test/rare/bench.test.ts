@@ -2,12 +2,11 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { RecordedRow } from '../../bench/row.ts';
 import { type CommandResult, runCommand } from '../../lab/command.ts';
 import { findByArguments } from '../../lab/process-table.ts';
 import { projectDirectory } from '../../lab/project.ts';
-import { describeWith } from '../support/lab-requirements.ts';
 
 let directory: string;
 
@@ -32,7 +31,9 @@ function expectNothingElse(): void {
   ).toEqual([]);
 }
 
-describeWith(['openssh-server', 'openssh-client', 'gcc', 'libc6-dev'], 'npm run bench', () => {
+describe('npm run bench', {
+  tags: ['openssh-server', 'openssh-client', 'gcc', 'libc6-dev'],
+}, () => {
   test('dispatch --quick gives rows, and leaves nothing behind', async () => {
     const file = join(directory, 'rows.json');
     const result = await bench(['dispatch', '--quick', '--json', file]);
@@ -64,8 +65,8 @@ describeWith(['openssh-server', 'openssh-client', 'gcc', 'libc6-dev'], 'npm run 
 
   test('an unknown name is answered by those that there are', async () => {
     const result = await bench(['speed']);
-    expect(result).toMatchObject({ status: 1, stdout: '' });
-    expect(result.stderr).toContain('no bench speed');
+    expect(result).toMatchObject({ status: 2, stdout: '' });
+    expect(result.stderr).toContain("'speed' is invalid");
     expect(result.stderr).toContain('dispatch');
   });
 });

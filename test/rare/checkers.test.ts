@@ -1,15 +1,14 @@
 /** Programs that check formats find nothing wrong with the manual pages and the metrics. */
 import { readdirSync } from 'node:fs';
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { runCommand } from '../../lab/command.ts';
 import { projectDirectory } from '../../lab/project.ts';
-import { describeWith } from '../support/lab-requirements.ts';
 import { madeUpMetrics } from '../support/made-up-metrics.ts';
 
 const directory = `${projectDirectory}/man`;
 const pages = readdirSync(directory);
 
-describeWith(['man-db'], 'man --warnings', () => {
+describe('man --warnings', { tags: ['man-db'] }, () => {
   it.each(pages)('has nothing to say against %s', async (page) => {
     const [, name, section] = /(.*)\.(\d)$/.exec(page)!;
     const stdout: unknown = expect.stringContaining(`${name!.toUpperCase()}(${section})`);
@@ -18,14 +17,14 @@ describeWith(['man-db'], 'man --warnings', () => {
   });
 });
 
-describeWith(['mandoc'], 'mandoc', () => {
+describe('mandoc', { tags: ['mandoc'] }, () => {
   it.each(pages)('has nothing to say against %s', async (page) => {
     const result = await runCommand(['mandoc', '-Tlint', '-Wwarning', page], { directory });
     expect(result).toMatchObject({ status: 0, stdout: '' });
   });
 });
 
-describeWith(['prometheus'], 'promtool', () => {
+describe('promtool', { tags: ['prometheus'] }, () => {
   it.each([[['n1']], [['a"b\\c\nd', 'größe']], [[]]])(
     'finds nothing wrong with %j',
     async (names) => {

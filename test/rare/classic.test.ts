@@ -8,7 +8,6 @@ import type { Lab } from '../../lab/cluster.ts';
 import type { CommandResult } from '../../lab/command.ts';
 import { findByArguments } from '../../lab/process-table.ts';
 import { waitUntil } from '../../lab/wait.ts';
-import { describeWith } from '../support/lab-requirements.ts';
 import { readRecipe } from '../support/recipe.ts';
 import { startLab, transport } from '../support/ssh-lab.ts';
 import { createTemporaryFolder } from '../support/temporary-folder.ts';
@@ -99,7 +98,9 @@ async function expectToEnd(dsh: string): Promise<void> {
   );
 }
 
-describeWith(['root', 'namespaces', 'rsh-redone-server', 'rsh-redone-client'], 'with rsh', () => {
+describe('with rsh', {
+  tags: ['root', 'namespaces', 'rsh-redone-server', 'rsh-redone-client'],
+}, () => {
   let server: ChildProcess;
 
   beforeAll(async () => {

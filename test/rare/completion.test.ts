@@ -7,7 +7,6 @@ import type { Lab } from '../../lab/cluster.ts';
 import { runCommand } from '../../lab/command.ts';
 import { startEmbeddedLab } from '../../lab/loopback.ts';
 import { projectDirectory } from '../../lab/project.ts';
-import { describeWith } from '../support/lab-requirements.ts';
 import { openScreen, type Screen } from '../../lab/tmux.ts';
 
 let lab: Lab;
@@ -32,7 +31,7 @@ const shells = {
   ],
 } as const;
 
-describeWith(['tmux', 'bash-completion', 'zsh', 'fish'], 'completion in', () => {
+describe('completion in', { tags: ['tmux', 'bash-completion', 'zsh', 'fish'] }, () => {
   beforeAll(async () => {
     lab = await startEmbeddedLab({ hosts: ['node-one', 'node-two'] });
   });

@@ -1,8 +1,7 @@
 /** Fetches Debian source packages from an archive made by the test, in which some files are missing. */
 import { createHash } from 'node:crypto';
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
-import { expect, test } from 'vitest';
-import { describeWith } from '../support/lab-requirements.ts';
+import { describe, expect, test } from 'vitest';
 import { createTemporaryFolder } from '../support/temporary-folder.ts';
 
 interface Place {
@@ -36,7 +35,7 @@ test('only versions of the package itself are listed, each once', () => {
   expect(listVersions(`${text}${text}Package: a\nVersion: 1~b1\n`, 'a')).toEqual(['2', '1~b1']);
 });
 
-describeWith(['dpkg-dev'], 'from an archive that lacks files', () => {
+describe('from an archive that lacks files', { tags: ['dpkg-dev'] }, () => {
   test('each package is fetched by itself, in another version if need be', () => {
     mkdirSync(archive);
     const published = [

@@ -1,12 +1,11 @@
 /** `npm run demo` distributes a build with dsh-make, shows which node compiled what, and claims no speed-up. */
 import { cpSync, mkdirSync, readdirSync } from 'node:fs';
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { runCommand } from '../../lab/command.ts';
 import { projectDirectory } from '../../lab/project.ts';
-import { describeWith } from '../support/lab-requirements.ts';
 import { createTemporaryFolder } from '../support/temporary-folder.ts';
 
-describeWith(['gcc', 'libc6-dev', 'make'], 'npm run demo', () => {
+describe('npm run demo', { tags: ['gcc', 'libc6-dev', 'make'] }, () => {
   test('shows which node compiled what, from a path with a space and with umask 077', async () => {
     const folder = createTemporaryFolder();
     const [checkout, home, temporary] = [`${folder}/my dsh`, `${folder}/home`, `${folder}/tmp`];

@@ -12,7 +12,6 @@ import { namesInTable } from '../../lab/dshd.ts';
 import { startLoopbackLab } from '../../lab/loopback.ts';
 import { findByArguments, findByVariable, type ProcessIdentity } from '../../lab/process-table.ts';
 import { projectDirectory } from '../../lab/project.ts';
-import { describeWith } from '../support/lab-requirements.ts';
 
 const labs: Lab[] = [];
 
@@ -47,7 +46,7 @@ async function stay(lab: Lab, host: string): Promise<ReturnType<typeof spawn>> {
   return client;
 }
 
-describeWith(['openssh-server', 'openssh-client'], 'a loopback lab', () => {
+describe('a loopback lab', { tags: ['openssh-server', 'openssh-client'] }, () => {
   test('of three hosts is reached by ssh under their names, and then leaves nothing', async () => {
     const lab = await start({ hosts: 3 });
     for (const { name, address } of lab.hosts) {
@@ -122,7 +121,7 @@ describeWith(['openssh-server', 'openssh-client'], 'a loopback lab', () => {
   });
 });
 
-describeWith(['openssh-server', 'openssh-client'], 'npm run lab', () => {
+describe('npm run lab', { tags: ['openssh-server', 'openssh-client'] }, () => {
   test('starts a cluster, runs commands as on its hosts, and ends it', async () => {
     const runtime = mkdtempSync(join(tmpdir(), 'dsh-run-'));
     const environment = { ...process.env, XDG_RUNTIME_DIR: runtime };

@@ -11,18 +11,17 @@ import {
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { type CommandResult, runCommand } from '../../lab/command.ts';
 import { claimNetwork, ports, readPort } from '../../lab/network.ts';
 import { readProcess } from '../../lab/process-table.ts';
 import { projectDirectory } from '../../lab/project.ts';
 import { waitUntil } from '../../lab/wait.ts';
-import { describeWith } from '../support/lab-requirements.ts';
 
 /** The same on every Linux. */
 const NOBODY = 65_534;
 
-describeWith(['root', 'dpkg'], 'rc.dsh', () => {
+describe('rc.dsh', { tags: ['root', 'dpkg'] }, () => {
   let directory: string;
   let address: string;
 

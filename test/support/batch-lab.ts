@@ -12,13 +12,7 @@ export interface BatchLab {
   sh(script: string, environment?: Readonly<Record<string, string>>): Promise<CommandResult>;
 }
 
-export const batchNeeds = [
-  'root',
-  'namespaces',
-  'iproute2',
-  'openssh-server',
-  'openssh-client',
-] as const;
+export const batchNeeds = ['root', 'namespaces', 'iproute2', 'openssh-server', 'openssh-client'];
 
 const functions = `submit() { sbatch --parsable "$@"; }
 await() { until eval "$1"; do sleep 0.2; done; }

@@ -14,7 +14,7 @@ export interface Travelling {
   read(line: string): Promise<string>;
 }
 
-export const travellingNeeds = ['root', 'namespaces', 'iproute2', 'openssh-server'] as const;
+export const travellingNeeds = ['root', 'namespaces', 'iproute2', 'openssh-server'];
 
 /** A test ends sooner. */
 const DEADLINE_MS = 3_600_000;

@@ -3,14 +3,8 @@
  * users and their numbers, settings, and what directories of the same names contain. Dsh is on both.
  */
 import { type FreshHosts, startFreshHosts } from './fresh-hosts.ts';
-import type { Requirement } from './lab-requirements.ts';
 
-export const unlikeNeeds: readonly Requirement[] = [
-  'namespaces',
-  'iproute2',
-  'openssh-server',
-  'debian-root',
-];
+export const unlikeNeeds: string[] = ['namespaces', 'iproute2', 'openssh-server', 'debian-root'];
 
 /** Anna has another number on h2, and hers here is somebody else's there. */
 const users = `userdel -r ben; usermod -u 3001 anna; groupmod -g 3001 anna; chown -R anna: ~anna

@@ -7,6 +7,7 @@ import type { Lab } from '../../../lab/cluster.ts';
 import type { LabHost } from '../../../lab/host.ts';
 import { startLoopbackLab } from '../../../lab/loopback.ts';
 import { type NetnsLab, startNetnsLab } from '../../../lab/netns.ts';
+import { abilities } from '../../../scripts/abilities.mjs';
 import {
   childrenOf,
   descendantsOf,
@@ -17,12 +18,11 @@ import {
   readProcess,
 } from '../../../lab/process-table.ts';
 import { waitUntil } from '../../../lab/wait.ts';
-import { isMet } from '../../support/lab-requirements.ts';
 
 /** When an end of a channel is cut off, the other one knows it after so long: docs/internals/failures.md. */
 export const SILENCE_MS_MAX = 15_000;
 
-const hasNamespaces = isMet('root') && isMet('namespaces');
+const hasNamespaces = abilities.root() && abilities.namespaces();
 
 /** In namespaces where that is allowed: then no process of h2 can hide from the tests. */
 export function startTwoHosts(): Promise<Lab | NetnsLab> {
