@@ -212,15 +212,7 @@ function clusterWords(options: LabOptions): (host: HostPlace, index: number) => 
 function linkPrograms(directory: string): void {
   mkdirSync(directory);
   symlinkSync(`${builtPrograms}/dsh`, `${directory}/dsh`);
-  for (const name of [
-    'dshd',
-    'dshctl',
-    'dshexec',
-    'dsh-classic',
-    'dsh-make',
-    'dsh-masquerade',
-    'dsh-slurm',
-  ]) {
+  for (const name of ['dshd', 'dshctl', 'dshexec', 'dsh-classic', 'dsh-make']) {
     symlinkSync(`${projectDirectory}/bin/${name}`, `${directory}/${name}`);
   }
 }

@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 
 const root = join(import.meta.dirname, '..');
 const spelling =
-  /tmp\\?\/dsh-|XDG_RUNTIME_DIR['"\]}]*\/|getenv\("XDG_RUNTIME_DIR|state\/dsh|\/dsh-gate/;
+  /tmp\\?\/dsh-|XDG_RUNTIME_DIR['"\]}]*\/|getenv\("XDG_RUNTIME_DIR|state\/dsh|}\/dsh-shims/;
 
 function readCode(path: string): string {
   return readFileSync(join(root, path), 'utf8')

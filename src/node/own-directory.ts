@@ -16,7 +16,8 @@ export const ownPaths = {
   /** Detached jobs, and the cache of file contents. */
   persistent: () => `/var/tmp/dsh-${uid}`,
   slurm: () => env['DSH_SLURM_SPOOL'] || `${homedir()}/.local/state/dsh/slurm/${hostname()}`,
-  gate: () => `${env['XDG_CONFIG_HOME'] || `${homedir()}/.config`}/dsh-gate`,
+  /** The manifests of `dshctl shims`, and the default directories of the shims. */
+  shims: () => `${env['XDG_DATA_HOME'] || `${homedir()}/.local/share`}/dsh-shims`,
   lab: () => (env['XDG_RUNTIME_DIR'] ? `${env['XDG_RUNTIME_DIR']}/dsh-lab` : `/tmp/dsh-lab-${uid}`),
 } as const;
 

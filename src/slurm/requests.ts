@@ -89,7 +89,10 @@ export function wakeScheduler(): void {
 }
 
 export const isOnSubmitHost = basename(spool) === hostname();
-export const ownProgram = [join(process.argv[1]!, '../../bin/dsh-slurm'), '--run'] as const;
+export const ownProgram = [
+  join(process.argv[1]!, '../../packaging/shims/dsh-slurm'),
+  '--run',
+] as const;
 
 /** The jobs as they are now. After a restart of this machine, that takes a new scheduler. */
 export async function readCurrent(): Promise<Spooled> {

@@ -52,7 +52,7 @@ describe.each([
     ['dsh --or-here true', 'agent.cjs'],
     ['dshctl --version', 'dshctl.js'],
     ['dsh-classic --help', 'dsh-classic.js'],
-    ['dsh-slurm --run squeue', 'slurm.js'],
+    ['../lib/dsh/packaging/shims/dsh-slurm --run squeue', 'slurm.js'],
     ['dshexec --probe', '-'],
   ])('%s keeps its debugger closed', async (line, script) => {
     expect((await run(line.split(' ')))[0]).toBe(`${script} closed\n`);

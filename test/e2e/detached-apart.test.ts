@@ -79,7 +79,8 @@ describe('from a laptop', {
   test('a batch job runs there, and submits the next one from there', async () => {
     const inner =
       'srun -n2 printenv CUDA_VISIBLE_DEVICES; sbatch -QW -o next --gres=gpumem:8G --wrap hostname; squeue -ho %N';
-    const { stdout, stderr } = await sh(`dsh-slurm ~/slurm >/dev/null; PATH=~/slurm:$PATH
+    const { stdout, stderr } =
+      await sh(`dshctl shims slurm --dir ~/slurm >/dev/null; PATH=~/slurm:$PATH
       sbatch -QW -n2 --gres=gpumem:8G -o first --wrap '${inner}'; cat first next`);
     expect({ stdout, stderr }).toEqual({ stdout: '0\n0\nh2\nh2\n', stderr: '' });
   });

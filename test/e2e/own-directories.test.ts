@@ -66,8 +66,12 @@ describe('a per-user directory', { tags: ['root'] }, () => {
       ['dshctl rerun --failed', persistent],
       ['dshctl logs d1', persistent],
       ['dshctl kill d1', persistent],
-      ['dsh-slurm --run squeue', `${home}/.local/state/dsh/slurm/${hostname()}`],
-      ['dshctl gate --remove', `${home}/.config/dsh-gate`],
+      [
+        `${installation.prefix}/lib/dsh/packaging/shims/dsh-slurm --run squeue`,
+        `${home}/.local/state/dsh/slurm/${hostname()}`,
+      ],
+      ['dshctl shims remove --all', `${home}/.local/share/dsh-shims`],
+      ['dshctl shims slurm', `${home}/.local/share/dsh-shims`],
     ])('is refused by %s', (line, path) => {
       attack(path);
       const { status, output } = run(line);

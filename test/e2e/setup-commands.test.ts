@@ -5,6 +5,7 @@ import {
   readdirSync,
   readFileSync,
   readlinkSync,
+  rmSync,
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
@@ -13,11 +14,9 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Lab } from '../../lab/cluster.ts';
 import { runCommand } from '../../lab/command.ts';
 import { startEmbeddedLab } from '../../lab/loopback.ts';
-import { projectDirectory } from '../../lab/project.ts';
 import { prepareInstallation } from '../support/installation.ts';
 import { createTemporaryFolder } from '../support/temporary-folder.ts';
 
-const bin = `${projectDirectory}/bin`;
 let lab: Lab;
 
 beforeAll(async () => {
@@ -43,26 +42,26 @@ const foreignFiles = Object.entries({
   },
 });
 
-function runGate(config: string, ...words: string[]): ReturnType<Lab['runFrom']> {
-  const environment = {
-    HOME: config,
-    XDG_CONFIG_HOME: config,
-    CLAUDE_CONFIG_DIR: '',
-    CODEX_HOME: '',
-  };
-  return lab.runFrom('h1', ['dshctl', 'gate', ...words], { environment });
+function runShims(home: string, ...words: string[]): ReturnType<Lab['runFrom']> {
+  const environment = { HOME: home, XDG_DATA_HOME: home, CLAUDE_CONFIG_DIR: '', CODEX_HOME: '' };
+  return lab.runFrom('h1', ['dshctl', 'shims', ...words], { environment });
+}
+
+async function listFiles(directory: string): Promise<string[]> {
+  const { stdout } = await runCommand(['find', directory, '-not', '-type', 'd']);
+  return stdout.split('\n').filter(Boolean).toSorted();
 }
 
 describe.each(foreignFiles)('%s in the way', (_, create) => {
   test.each([
-    ['dsh-masquerade', ['cc', 'pytest'], 'pytest'],
-    ['dsh-slurm', [], 'squeue'],
-  ])('stops %s before it creates a link', async (program, names, taken) => {
+    ['compilers', ['cc', 'pytest'], 'pytest'],
+    ['slurm', [], 'squeue'],
+  ])('stops shims %s before it creates a link', async (kind, names, taken) => {
     const folder = createTemporaryFolder();
     const read = create(`${folder}/${taken}`);
-    expect(await runCommand([`${bin}/${program}`, folder, ...names])).toMatchObject({
+    expect(await runShims(folder, kind, '--dir', folder, ...names)).toMatchObject({
       status: 1,
-      stderr: `${program}: ${folder}/${taken} belongs to another program: choose another directory\n`,
+      stderr: `dshctl: ${folder}/${taken} was not created by dshctl shims, or was modified; move it away\n`,
     });
     expect([readdirSync(folder), read()]).toEqual([[taken], 'mine']);
   });
@@ -82,30 +81,58 @@ describe.each(foreignFiles)('%s in the way', (_, create) => {
     },
   );
 
-  test.each(['bin/make', 'enter'])('at %s stops dshctl gate', async (name) => {
-    const config = createTemporaryFolder();
-    const read = create(`${config}/dsh-gate/${name}`);
-    expect(await runGate(config)).toMatchObject({ status: 1 });
+  test.each(['bin/make', 'activate'])('at %s stops shims agents', async (name) => {
+    const home = createTemporaryFolder();
+    const read = create(`${home}/dsh-shims/agents/${name}`);
+    expect(await runShims(home, 'agents')).toMatchObject({ status: 1 });
     expect(read()).toBe('mine');
   });
 });
 
-test('dshctl gate keeps the files that a user has added', async () => {
-  const config = createTemporaryFolder();
-  expect(await runGate(config)).toMatchObject({ status: 0 });
-  const added = ['bin/my-tool', 'notes'].map((name) => `${config}/dsh-gate/${name}`);
-  for (const path of added) write(path, 'mine');
-  expect(await runGate(config)).toMatchObject({ status: 0 });
-  expect(await runGate(config, '--remove')).toMatchObject({ status: 0 });
-  const found = await runCommand(['find', config, '-not', '-type', 'd']);
-  expect(found.stdout.trim().split('\n').toSorted()).toEqual(added);
+test('shims agents keeps the files that a user has added or edited', async () => {
+  const home = createTemporaryFolder();
+  expect(await runShims(home, 'agents')).toMatchObject({ status: 0 });
+  const mine = ['bin/my-tool', 'commands', 'notes'].map(
+    (name) => `${home}/dsh-shims/agents/${name}`,
+  );
+  for (const path of mine) write(path, 'sleep');
+  expect(await runShims(home, 'agents', '--mem', '1.5G')).toMatchObject({
+    status: 0,
+    stdout: expect.stringContaining('--mem 1536M -H h1: sleep\n'),
+  });
+  expect(readdirSync(`${home}/dsh-shims/agents/bin`)).toEqual(['my-tool', 'sleep']);
+  expect(await runShims(home, 'remove', 'agents')).toMatchObject({ status: 0 });
+  expect(await listFiles(home)).toEqual(mine);
+});
+
+test('shims are listed, and only those that are selected and unmodified are removed', async () => {
+  const home = createTemporaryFolder();
+  const list = async (): Promise<unknown> =>
+    JSON.parse((await runShims(home, 'list', '--json')).stdout).shims;
+  await runShims(home, 'compilers', 'one');
+  await runShims(home, 'compilers', 'two');
+  await runShims(home, 'compilers', '--dir', `${home}/new/bin`, 'three');
+  await runShims(home, 'slurm', '--dir', `${home}/slurm`);
+  expect((await runShims(home, 'list')).stdout).toMatch(/^compilers +\S+\/new\/bin +three$/m);
+  rmSync(`${home}/slurm/srun`);
+  write(`${home}/slurm/srun`, 'mine');
+  expect((await runShims(home, 'remove', 'slurm')).stdout).toContain(`Kept ${home}/slurm/srun`);
+  await runShims(home, 'remove', '--dir', `${home}/new/bin`);
+  expect(await list()).toEqual([
+    { kind: 'compilers', directory: `${home}/dsh-shims/compilers`, commands: ['one', 'two'] },
+  ]);
+  expect(await runShims(home, 'remove')).toMatchObject({ status: 2 });
+  expect(await runShims(home, 'remove', '--all')).toMatchObject({ status: 0 });
+  expect(await runShims(home, 'remove', '--all')).toMatchObject({ status: 0 });
+  expect(await list()).toEqual([]);
+  expect(readdirSync(home, { recursive: true })).toEqual(['slurm', 'slurm/srun']);
 });
 
 test('a compiler shim ignores an unrelated dsh in PATH', async () => {
   const folder = createTemporaryFolder();
   write(`${folder}/other/dsh`, `#!/bin/sh\ntouch ${folder}/wrong\n`);
   write(`${folder}/other/mycc`, '#!/bin/sh\necho compiled "$@"\n');
-  await runCommand([`${bin}/dsh-masquerade`, `${folder}/shims`, 'mycc']);
+  await runShims(folder, 'compilers', '--dir', `${folder}/shims`, 'mycc');
   const PATH = `${folder}/shims:${folder}/other:${lab.environment('h1').PATH}`;
   const result = await lab.runFrom('h1', ['mycc', 'a.c'], { environment: { PATH } });
   expect(result).toMatchObject({ status: 0, stdout: 'compiled a.c\n' });

@@ -1,4 +1,4 @@
-/** The commands of `dsh-slurm` print what those of a real Slurm on the same hosts print. */
+/** The commands of `dshctl shims slurm` print what those of a real Slurm on the same hosts print. */
 import { beforeAll, describe, test } from 'vitest';
 import { startSlurm } from '../../lab/slurm.ts';
 import { batchNeeds, useBatchLab } from '../support/batch-lab.ts';
@@ -40,7 +40,9 @@ describe('as in a real Slurm:', { tags: [...batchNeeds, 'slurm-wlm'] }, () => {
   test('the links leave their names to the real one', async ({ expect }) => {
     expect((await sh('sinfo -ho %P', real)).stdout).toBe('all*\n');
     expect((await sh('sinfo -ho %P')).stdout).toBe('dsh*\n');
-    expect(await sh('touch srun; dsh-slurm .; echo $?; ls')).toMatchObject({ stdout: '1\nsrun\n' });
+    expect(await sh('touch srun; dshctl shims slurm --dir .; echo $?; ls')).toMatchObject({
+      stdout: '1\nsrun\n',
+    });
   });
 
   test.concurrent.for(Object.entries(scripts))('%s', async ([, script], { expect }) => {

@@ -92,11 +92,10 @@ test('keeps the version of the Slurm scheduler, so that a pending job still star
   writeProcfs(`${folder}/proc`, { cpus: 2 });
   const dshd = [`${projectDirectory}/bin/dshd`, '-b', '--path.procfs', `${folder}/proc`];
   await lab.runFrom('h1', [...dshd, ...daemonArguments(lab.directory, lab.host('h1'))]);
-  const environment = { DSH_SLURM_SPOOL: `${folder}/slurm/${hostname()}` };
-  const slurm = (...words: string[]): Promise<string> =>
-    run('dsh-slurm', ['--run', ...words], environment);
+  const environment = { DSH_SLURM: '1', DSH_SLURM_SPOOL: `${folder}/slurm/${hostname()}` };
+  await run('dshctl', ['shims', 'slurm', '--dir', `${prefix}/bin`], { XDG_DATA_HOME: folder });
   const submit = (...words: string[]): Promise<string> =>
-    slurm('sbatch', '--parsable', '-o', '/dev/null', ...words);
+    run('sbatch', ['--parsable', '-o', '/dev/null', ...words], environment);
   const first = await submit('--wrap', `until [ -e ${folder}/go ]; do sleep 0.1; done`);
   await submit('-d', `afterok:${first.trim()}`, '--wrap', `touch ${folder}/second`);
   await expectKeptUntil(async () => {
@@ -105,4 +104,6 @@ test('keeps the version of the Slurm scheduler, so that a pending job still star
     endAgents(lab.environment('h1')['DSH_AGENT']!);
   });
   expect(readdirSync(`${prefix}/lib`)).toHaveLength(2);
+  // The shims have outlived the version that created them.
+  expect(await run('squeue', ['--help'], environment)).toContain('belongs to dsh');
 });

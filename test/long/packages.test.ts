@@ -30,16 +30,7 @@ const folder = createTemporaryFolder();
 const { version } = JSON.parse(readFileSync(`${projectDirectory}/package.json`, 'utf8')) as {
   version: string;
 };
-const programs = [
-  'dsh',
-  'dsh-classic',
-  'dsh-make',
-  'dsh-masquerade',
-  'dsh-slurm',
-  'dshctl',
-  'dshd',
-  'dshexec',
-];
+const programs = ['dsh', 'dsh-classic', 'dsh-make', 'dshctl', 'dshd', 'dshexec'];
 
 // Packages are large, and a busy machine needs minutes for one.
 vi.setConfig({ testTimeout: 600_000 });

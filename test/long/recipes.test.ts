@@ -64,7 +64,7 @@ describe('a recipe', { tags: ['full-suite', 'openssh-server', 'gcc', 'libc6-dev'
     expect(builds).toHaveLength(3);
     expect(printed.split(PROGRAM_OUTPUT)).toHaveLength(4);
     expect(printed).toContain('dsh gcc -O2 -c');
-    expect(readdirSync(`${directory}/.dsh`)).toContain('gcc');
+    expect(readdirSync(`${directory}/.local/share/dsh-shims/compilers`)).toContain('gcc');
   });
 
   test('for CI runners runs the tests', async () => {

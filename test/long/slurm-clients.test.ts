@@ -1,4 +1,4 @@
-/** Programs and scripts that were written for Slurm, with the commands of `dsh-slurm`. */
+/** Programs and scripts that were written for Slurm, with the commands of `dshctl shims slurm`. */
 import { describe, test } from 'vitest';
 import { batchNeeds, useBatchLab } from '../support/batch-lab.ts';
 

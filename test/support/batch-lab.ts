@@ -1,4 +1,4 @@
-/** Three hosts with the commands of `dsh-slurm`. h2 and h3 have two GPUs. Each counts as having 64 CPUs, so that other tests do not fill it. */
+/** Three hosts with the commands of `dshctl shims slurm`. h2 and h3 have two GPUs. Each counts as having 64 CPUs, so that other tests do not fill it. */
 import { mkdtempSync } from 'node:fs';
 import { afterAll, beforeAll } from 'vitest';
 import type { CommandResult } from '../../lab/command.ts';
@@ -30,7 +30,9 @@ export function useBatchLab(): BatchLab {
       daemonPrograms: (host) => `${folder}/${host}`,
       attributes: () => 'cpus=64',
     });
-    await lab.runFrom('h1', ['dsh-slurm', `${folder}/links`]);
+    await lab.runFrom('h1', ['dshctl', 'shims', 'slurm', '--dir', `${folder}/links`], {
+      environment: { XDG_DATA_HOME: folder },
+    });
   });
   afterAll(() => lab.close());
   return {

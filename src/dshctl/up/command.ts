@@ -33,7 +33,7 @@ export async function up(destinations: readonly string[], options: UpOptions): P
 }
 
 const ALONE = `Commands take turns here with dsh --wait --cpus N COMMAND, and those of coding agents
-after dshctl gate. To add a machine: dshctl up HOST
+after dshctl shims agents. To add a machine: dshctl up HOST
 `;
 
 /** The same format as `dshd keygen` prints. */

@@ -1,4 +1,4 @@
-/** `dsh-masquerade`: distributes a build that does not know dsh, by PATH alone. */
+/** `dshctl shims compilers`: distributes a build that does not know dsh, by PATH alone. */
 import {
   mkdirSync,
   readdirSync,
@@ -9,15 +9,14 @@ import {
 } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { writeProgram } from '../../lab/demo-program.ts';
-import { type CommandResult, runCommand } from '../../lab/command.ts';
+import { type CommandResult } from '../../lab/command.ts';
 import type { Lab } from '../../lab/cluster.ts';
 import { startLoopbackLab } from '../../lab/loopback.ts';
-import { builtPrograms, projectDirectory } from '../../lab/project.ts';
+import { builtPrograms } from '../../lab/project.ts';
 import { createTemporaryFolder } from '../support/temporary-folder.ts';
 
-describe('dsh-masquerade', { tags: ['openssh-server', 'gcc', 'libc6-dev', 'make'] }, () => {
+describe('compiler shims', { tags: ['openssh-server', 'gcc', 'libc6-dev', 'make'] }, () => {
   const folder = createTemporaryFolder();
-  const program = `${projectDirectory}/bin/dsh-masquerade`;
   const links = `${folder}/links`;
   let lab: Lab;
 
@@ -38,14 +37,19 @@ describe('dsh-masquerade', { tags: ['openssh-server', 'gcc', 'libc6-dev', 'make'
     return lab.runFrom('h1', words, { directory: `${folder}/source`, environment: { PATH } });
   }
 
+  function createShims(directory: string, ...names: string[]): Promise<CommandResult> {
+    const words = ['dshctl', 'shims', 'compilers', '--dir', directory, ...names];
+    return lab.runFrom('h1', words, { environment: { XDG_DATA_HOME: folder } });
+  }
+
   test('makes links for the compilers of this machine, or those that are named', async () => {
-    const all = await runCommand([program, `${folder}/all`]);
+    const all = await createShims(`${folder}/all`);
     expect(all).toMatchObject({ status: 0, stderr: '' });
     expect(readdirSync(`${folder}/all`)).toEqual(expect.arrayContaining(['cc', 'gcc']));
-    const named = await runCommand([program, links, 'mycc']);
-    expect(named.stdout).toContain(`To use them in this shell: PATH=${links}:$PATH\n`);
+    const named = await createShims(links, 'mycc');
+    expect(named.stdout).toContain(`To use them in this shell: export PATH='${links}':$PATH\n`);
     expect(readdirSync(links)).toEqual(['mycc']);
-    expect(await runCommand([program, links, 'mycc'])).toMatchObject({ status: 0 });
+    expect(await createShims(links, 'mycc')).toMatchObject({ status: 0 });
   });
 
   test('has a real make compile on the other node, by PATH alone', async () => {
@@ -70,12 +74,12 @@ describe('dsh-masquerade', { tags: ['openssh-server', 'gcc', 'libc6-dev', 'make'
   });
 
   test('says what is missing', async () => {
-    await runCommand([program, links, 'no-such-cc']);
+    await createShims(links, 'no-such-cc');
     expect(await runFromH1(links, ['no-such-cc'])).toMatchObject({
       status: 127,
-      stderr: `dsh-masquerade: no other no-such-cc in PATH: expected the real compiler after ${links}\n`,
+      stderr: `dsh: no other no-such-cc in PATH: expected the real compiler after ${links}\n`,
     });
-    expect(await runCommand([program])).toMatchObject({ status: 2 });
-    expect(await runCommand([program, links, 'a/b'])).toMatchObject({ status: 2 });
+    expect(await createShims('')).toMatchObject({ status: 2 });
+    expect(await createShims(links, 'a/b')).toMatchObject({ status: 2 });
   });
 });

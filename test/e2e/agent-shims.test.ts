@@ -1,5 +1,15 @@
-/** `dshctl gate` on a machine with two CPUs, used as coding agents use it. */
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+/** `dshctl shims agents` on a machine with two CPUs, used as coding agents use it. */
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  readlinkSync,
+  renameSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { findAgents } from '../../bench/bench-lab.ts';
 import type { Lab } from '../../lab/cluster.ts';
@@ -40,7 +50,7 @@ const lines = [
   'make --version; make -q; command -v no-such-tool bazel',
 ];
 
-describe('the gate', { tags: ['openssh-server', 'make'] }, () => {
+describe('the shims for coding agents', { tags: ['openssh-server', 'make'] }, () => {
   const folder = createTemporaryFolder();
   const home = `${folder}/it's home`;
   const file = `${home}/.claude/settings.json`;
@@ -49,7 +59,7 @@ describe('the gate', { tags: ['openssh-server', 'make'] }, () => {
   async function run(line: string) {
     const environment = {
       HOME: home,
-      XDG_CONFIG_HOME: '',
+      XDG_DATA_HOME: '',
       CLAUDE_CONFIG_DIR: '',
       CODEX_HOME: '',
       CLAUDE_ENV_FILE: `${folder}/env`,
@@ -60,7 +70,7 @@ describe('the gate', { tags: ['openssh-server', 'make'] }, () => {
     });
     return { status, stdout, stderr: stderr.replaceAll('dsh: waiting for 2 CPUs\n', '') };
   }
-  const gated = (line: string) => run(`. "$CLAUDE_ENV_FILE"; ${line}`);
+  const withShims = (line: string) => run(`. "$CLAUDE_ENV_FILE"; ${line}`);
 
   beforeAll(async () => {
     writeProcfs(`${folder}/proc`, { cpus: 2 });
@@ -74,39 +84,46 @@ describe('the gate', { tags: ['openssh-server', 'make'] }, () => {
 
   test('changes nothing if settings cannot be read', async () => {
     writeFileSync(file, '{ "model": ');
-    expect(await run('dshctl gate')).toMatchObject({
+    expect(await run('dshctl shims agents')).toMatchObject({
       status: 1,
       stderr: expect.stringContaining(file),
     });
-    expect(existsSync(`${home}/.config`)).toBe(false);
+    expect(readFileSync(file, 'utf8')).toBe('{ "model": ');
+    expect(existsSync(`${home}/.local`)).toBe(false);
   });
 
   test('is installed once, beside other hooks', async () => {
+    renameSync(file, `${home}/dotfile`);
+    symlinkSync('../dotfile', file);
     writeFileSync(file, JSON.stringify(settings));
-    expect(await run('dshctl gate && dshctl gate')).toMatchObject({ status: 0, stderr: '' });
+    chmodSync(file, 0o664);
+    expect(await run('dshctl shims agents && dshctl shims agents')).toMatchObject({
+      status: 0,
+      stderr: '',
+    });
     const groups = (JSON.parse(readFileSync(file, 'utf8')) as typeof settings).hooks.SessionStart;
     expect(groups).toHaveLength(2);
     await run(groups[1]!.hooks[0]!.command);
-    expect((await gated('make held')).stdout).toBe('1\n');
+    expect((await withShims('make held')).stdout).toBe('1\n');
     expect((await run('set -a; . ~/.codex/.env; bash -lc "make held"')).stdout).toBe('1\n');
   });
 
   test.each(lines)('gives the same result: %s', async (line) => {
     const whole = `${line}\necho $? $PWD $Y`;
-    expect(await gated(whole)).toEqual(await run(whole));
+    expect(await withShims(whole)).toEqual(await run(whole));
   });
 
   test('lets one of eight builds run at a time, although they use no CPU', async () => {
-    expect(await gated('seq 8 | xargs -P8 -I{} make alone')).toMatchObject({
+    expect(await withShims('seq 8 | xargs -P8 -I{} make alone')).toMatchObject({
       status: 0,
       stderr: '',
     });
   });
 
   test('lets quick commands pass, and tells a build that waits, also after a restart of dshd', async () => {
-    const first = gated('make long');
+    const first = withShims('make long');
     await waitUntil('the build', () => existsSync(`${home}/started`));
-    expect(await gated('make -n && make --version')).toMatchObject({ status: 0 });
+    expect(await withShims('make -n && make --version')).toMatchObject({ status: 0 });
     await lab.host('h1').kill('dshd');
     await lab.host('h1').startDaemon();
     const late = await run('dsh --wait=8 --cpus 2 true 2>&1');
@@ -119,9 +136,9 @@ describe('the gate', { tags: ['openssh-server', 'make'] }, () => {
     'holds nothing for an agent that gets %s, and what waited runs',
     async (signal) => {
       await run('rm -f ../started ../stop');
-      const first = gated('make long');
+      const first = withShims('make long');
       await waitUntil('the build', () => existsSync(`${home}/started`));
-      const second = gated('make held 2>said');
+      const second = withShims('make held 2>said');
       await waitUntil(
         'the notice',
         async () => (await run('grep waiting said && rm said')).status === 0,
@@ -136,13 +153,13 @@ describe('the gate', { tags: ['openssh-server', 'make'] }, () => {
 
   test('does not wait for its own CPUs', async () => {
     const dsh = 'dsh --wait --cpus 2';
-    expect((await gated(`${dsh} ${dsh} make held`)).stdout).toBe('1\n');
+    expect((await withShims(`${dsh} ${dsh} make held`)).stdout).toBe('1\n');
   });
 
   test.each(['DSH_SOCKET', 'DSH_AGENT'])(
     'runs a build with one notice if %s cannot be used',
     async (name) => {
-      const end = await gated(`${name}=/proc/none make held`);
+      const end = await withShims(`${name}=/proc/none make held`);
       expect(end).toEqual({
         status: 0,
         stdout: '1\n',
@@ -152,8 +169,11 @@ describe('the gate', { tags: ['openssh-server', 'make'] }, () => {
   );
 
   test('is removed without a trace, and running agents go on', async () => {
-    expect(await run('dshctl gate --remove')).toMatchObject({ status: 0, stderr: '' });
-    expect(JSON.parse(readFileSync(file, 'utf8'))).toEqual(settings);
-    expect((await gated('ls -A ~/.config; cat ~/.codex/.env; make held')).stdout).toBe('KEY=1\n\n');
+    expect(await run('dshctl shims remove agents')).toMatchObject({ status: 0, stderr: '' });
+    expect(readFileSync(file, 'utf8')).toBe(JSON.stringify(settings));
+    expect([readlinkSync(file), statSync(file).mode & 0o777]).toEqual(['../dotfile', 0o664]);
+    expect((await withShims('ls -A ~/.local/share; cat ~/.codex/.env; make held')).stdout).toBe(
+      'KEY=1\n\n',
+    );
   });
 });

@@ -1,0 +1,126 @@
+/** Adds or removes a SessionStart hook in Claude Code's settings, preserving comments and formatting. */
+import {
+  applyEdits,
+  type Edit,
+  findNodeAtLocation,
+  format,
+  getNodePath,
+  type JSONPath,
+  modify,
+  type Node,
+  type ParseError,
+  parseTree,
+  printParseErrorCode,
+  visit,
+} from 'jsonc-parser';
+
+const GROUPS_PATH = ['hooks', 'SessionStart'];
+
+/**
+ * Returns the settings with `command` as the only hook that ends with `marker`, or with no such
+ * hook if `command` is undefined. Throws an Error of one line if the settings are malformed.
+ */
+export function setSessionHook(
+  settings: string,
+  marker: string,
+  command: string | undefined,
+): string {
+  const text = settings.trim() === '' ? '{}\n' : settings;
+  const existing = listHookCommands(text).filter(({ value }) => String(value).endsWith(marker));
+  if (existing.length === 1 && existing[0]!.value === command) return text;
+  if (existing[0])
+    return setSessionHook(removeHook(text, getNodePath(existing[0]).slice(0, -1)), marker, command);
+  return command === undefined
+    ? text
+    : appendGroup(text, { hooks: [{ type: 'command', command }] });
+}
+
+function listHookCommands(text: string): Node[] {
+  const groups = findNodeAtLocation(parseSettings(text), GROUPS_PATH)?.children ?? [];
+  return groups
+    .flatMap((group) => findNodeAtLocation(group, ['hooks'])?.children ?? [])
+    .flatMap((hook) => findNodeAtLocation(hook, ['command']) ?? []);
+}
+
+function parseSettings(text: string): Node {
+  const errors: ParseError[] = [];
+  const root = parseTree(text, errors, { allowTrailingComma: true });
+  if (errors[0]) {
+    const line = text.slice(0, errors[0].offset).split('\n').length;
+    throw new Error(`invalid JSON in line ${line} (${printParseErrorCode(errors[0].error)})`);
+  }
+  if (root?.type !== 'object') throw new Error('expected a JSON object');
+  const [hooks, groups] = [['hooks'], GROUPS_PATH].map((path) => findNodeAtLocation(root, path));
+  if (hooks && hooks.type !== 'object') throw new Error('"hooks" is not an object');
+  if (groups && groups.type !== 'array') throw new Error('"SessionStart" is not an array');
+  return root;
+}
+
+/** Formats only the inserted text: `modify` would also reformat the rest of the lines that it touches. */
+function appendGroup(text: string, group: object): string {
+  // As the first property, the new one does not come between another and its trailing comment.
+  const [edit] = modify(text, [...GROUPS_PATH, -1], group, { getInsertionIndex: () => 0 });
+  const inserted = applyEdits(text, [edit!]);
+  if (text.trim() === '{}') return `${JSON.stringify(JSON.parse(inserted), null, 2)}\n`;
+  const indent = /^[ \t]+(?=")/m.exec(text)?.[0];
+  if (indent === undefined) return inserted;
+  const range = { offset: edit!.offset - 1, length: edit!.content.length + 1 };
+  const style = { insertSpaces: !indent.includes('\t'), tabSize: indent.length };
+  return applyEdits(inserted, format(inserted, range, style));
+}
+
+/** Removes the hook at `path`, and each enclosing value that has no other content. */
+function removeHook(text: string, path: JSONPath): string {
+  const root = parseSettings(text);
+  const punctuation = findPunctuation(text);
+  const isOnlyContent = ({ parent }: Node): boolean =>
+    parent !== root &&
+    (parent!.type === 'property' || parent!.children!.length === 1) &&
+    !punctuation.commentEnds.some((offset) => offset > parent!.offset && offset < endOf(parent!));
+  let node = findNodeAtLocation(root, path)!;
+  while (isOnlyContent(node)) node = node.parent!;
+  const member = node.parent!.type === 'property' ? node.parent! : node;
+  return applyEdits(text, deleteMember(text, member, punctuation));
+}
+
+/**
+ * Returns the edits that delete a property or an array element, and one comma. `modify` would also
+ * delete the comments next to it, and corrupts an array that has no space before its `]`.
+ */
+function deleteMember(text: string, member: Node, { commas, commentEnds }: Punctuation): Edit[] {
+  const parent = member.parent!;
+  const siblings = parent.children!;
+  const limit = siblings[siblings.indexOf(member) + 1]?.offset ?? endOf(parent);
+  const comma =
+    commas.find((offset) => offset >= endOf(member) && offset < limit) ??
+    commas.findLast((offset) => offset > parent.offset && offset < member.offset);
+  const blankStart = text.slice(0, member.offset).trimEnd().length;
+  // The line break after a comment must stay, unless another one follows the member.
+  const isBreakNeeded =
+    commentEnds.some((offset) => offset >= blankStart && offset <= member.offset) &&
+    !/^,?\r?\n/.test(text.slice(endOf(member)));
+  const start = isBreakNeeded ? member.offset : blankStart;
+  const edits = [{ offset: start, length: endOf(member) - start, content: '' }];
+  return comma === undefined ? edits : [...edits, { offset: comma, length: 1, content: '' }];
+}
+
+/** Offsets of what the syntax tree omits. */
+interface Punctuation {
+  readonly commas: number[];
+  readonly commentEnds: number[];
+}
+
+function findPunctuation(text: string): Punctuation {
+  const found: Punctuation = { commas: [], commentEnds: [] };
+  visit(text, {
+    onSeparator(character, offset) {
+      if (character === ',') found.commas.push(offset);
+    },
+    onComment: (offset, length) => void found.commentEnds.push(offset + length),
+  });
+  return found;
+}
+
+function endOf({ offset, length }: Node): number {
+  return offset + length;
+}
