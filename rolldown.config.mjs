@@ -16,12 +16,15 @@ const common = {
 /**
  * Every program ignores SIGUSR1, which administrators send to reopen logs and Slurm jobs get as a warning. Without a
  * handler, Node.js would report that its debugger cannot start (native/common/installation.c).
+ * @param {import('rolldown').RenderedChunk} chunk
  */
 const intro = ({ isEntry }) => (isEntry ? "process.on('SIGUSR1', () => {});" : '');
 
 /**
  * Each program is one file: a start reads one module instead of thirty. What a program loads only
  * sometimes (a command of dshctl) becomes a chunk beside it.
+ * @param {string} dir
+ * @param {Record<string, string>} input
  */
 function bundle(dir, input) {
   const names = { entryFileNames: '[name].js', chunkFileNames: 'chunks/[name].js' };

@@ -48,6 +48,13 @@ export default defineConfig({
     globalSetup: 'test/support/environment.ts',
     reporters: ['default', './test/support/skip-reporter.ts'],
     allowOnly: false,
+    // V8 sees only the test workers. The programs run as child processes, so a figure for their
+    // code would be far too low.
+    coverage: {
+      include: ['src/core/**/*.ts'],
+      reporter: ['text-summary', 'html'],
+      reportsDirectory: 'build/coverage',
+    },
     // More than a small machine has CPUs: many tests start real programs and wait for them.
     maxWorkers: 4,
     projects: [

@@ -49,7 +49,7 @@ export interface Run {
   readonly callerMs: number;
 }
 
-/** `bench/picture.mjs` reads the names. */
+/** `bench/picture.ts` reads the names. */
 export function describeRuns(seconds: number, runs: readonly Run[]): readonly Row[] {
   const { nodes, busy, callerMs } = runs.at(-1)!;
   const what = `compiles of ${seconds} s`;

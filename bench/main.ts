@@ -2,6 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { cpus, release, totalmem } from 'node:os';
 import { Argument, InvalidArgumentError } from '@commander-js/extra-typings';
+import prettyBytes from 'pretty-bytes';
 import { cleanUpOnSignal } from '../lab/signals.ts';
 import { createProgram, formatExamples } from '../src/cli/program.ts';
 import { integer } from '../src/cli/values.ts';
@@ -18,6 +19,7 @@ import { benchGrowth } from './growth.ts';
 import { benchKernel } from './kernel.ts';
 import { benchTable } from './large-table.ts';
 import { benchMemory } from './memory.ts';
+import { writeReport } from './report.ts';
 import { formatTable, type RecordedRow, type Row } from './row.ts';
 import { type Extent, openSetting, type Setting } from './setting.ts';
 import { benchNfs } from './nfs.ts';
@@ -79,6 +81,12 @@ const program = createProgram('bench')
     return runBenches(selected, { isQuick: quick, minutes, only, jobs }, json);
   });
 
+program
+  .command('report')
+  .description('write result files into the tables of the documentation')
+  .argument('<file...>', 'files written by --json')
+  .action(writeReport);
+
 async function runBenches(names: readonly string[], extent: Extent, json?: string): Promise<void> {
   const { isQuick, minutes } = extent;
   const more = [
@@ -122,7 +130,7 @@ async function runBench(name: string, extent: Extent): Promise<readonly Row[]> {
 /** The command, the date and the machine: figures mean nothing without these. */
 function describeRun(words: readonly string[]): string {
   const processors = cpus();
-  const memory = `${Math.round(totalmem() / 2 ** 30)} GiB`;
+  const memory = prettyBytes(totalmem(), { binary: true, maximumFractionDigits: 0 });
   const model = processors[0]?.model.trim() ?? 'unknown';
   return [
     `npm run bench -- ${words.join(' ')}`,

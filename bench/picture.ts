@@ -1,18 +1,31 @@
 /** Draws the figures of `npm run bench -- growth`: how many CPUs work for one caller. Follows the reader's light or dark theme. */
+import type { Row } from './row.ts';
+
+interface Series {
+  readonly name: string;
+  readonly points: readonly (readonly [nodes: number, cpus: number])[];
+}
+
+interface Line extends Series {
+  /** The CSS class. */
+  readonly kind: string;
+}
+
+type Scale = (value: number) => number;
 
 const WIDTH = 720;
 const HEIGHT = 400;
 const plot = { left: 56, right: 696, top: 24, bottom: 344 };
 const STEP = 8;
 
-/** @param rows as `--json` writes them */
-export function drawGrowth(rows) {
+/** Returns the chart as an SVG document. */
+export function drawGrowth(rows: readonly Row[]): string {
   const series = rows.flatMap(readSeries);
   const most = Math.max(...series.flatMap(({ points }) => points.map(([nodes]) => nodes)));
-  const x = (nodes) => round(plot.left + (nodes / most) * (plot.right - plot.left));
-  const y = (cpus) => round(plot.bottom - (cpus / most) * (plot.bottom - plot.top));
+  const x: Scale = (nodes) => round(plot.left + (nodes / most) * (plot.right - plot.left));
+  const y: Scale = (cpus) => round(plot.bottom - (cpus / most) * (plot.bottom - plot.top));
   const marks = Array.from({ length: Math.floor(most / STEP) + 1 }, (_, index) => index * STEP);
-  const ideal = {
+  const ideal: Line = {
     name: 'as many as there are',
     kind: 'ideal',
     points: [
@@ -40,25 +53,27 @@ export function drawGrowth(rows) {
 }
 
 /** Of the rows, those with a figure for each number of nodes. */
-function readSeries({ name, value, peers }) {
+function readSeries({ name, value, peers }: Row): Series[] {
   const [, what, most] = /^(.*): .*\b(\d+) nodes$/.exec(name) ?? [];
   if (what === undefined) return [];
-  const others = Object.entries(peers).map(([nodes, cpus]) => [Number.parseInt(nodes, 10), cpus]);
+  const others = Object.entries(peers).map(
+    ([nodes, cpus]) => [Number.parseInt(nodes, 10), cpus] as const,
+  );
   return [{ name: what, points: [...others, [Number(most), value]] }];
 }
 
-function drawLine({ kind, points }, x, y) {
+function drawLine({ kind, points }: Line, x: Scale, y: Scale): string {
   const places = points.map(([nodes, cpus]) => `${x(nodes)} ${y(cpus)}`);
   const dots = points.map(([nodes, cpus]) => `<circle cx="${x(nodes)}" cy="${y(cpus)}" r="4"/>`);
   return `<g class="${kind}"><path d="M${places.join('L')}"/>${kind === 'ideal' ? '' : dots.join('')}</g>`;
 }
 
-function drawKey(name, kind, top) {
+function drawKey(name: string, kind: string, top: number): string {
   const left = plot.left + 12;
   return `<g class="${kind}"><path d="M${left} ${top - 5}h24"/></g><text x="${left + 32}" y="${top}">${name}</text>`;
 }
 
-function round(number) {
+function round(number: number): number {
   return Number(number.toFixed(1));
 }
 

@@ -1,5 +1,5 @@
 /**
- * `node bench/report.mjs FILE…`: puts the figures of `npm run bench -- … --json FILE` into
+ * `npm run bench -- report FILE…`: puts the figures of `npm run bench -- … --json FILE` into
  * docs/benchmarks.md and docs/internals/performance.md. Each benchmark has marks in one of them:
  *
  *     <!-- figures: dispatch -->
@@ -10,36 +10,38 @@
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { drawGrowth } from './picture.mjs';
-import { projectDirectory, run } from '../scripts/run.mjs';
+import { execa } from 'execa';
+import { projectDirectory } from '../lab/project.ts';
+import type { Figure } from './figure.ts';
+import { drawGrowth } from './picture.ts';
+import type { RecordedRow } from './row.ts';
 
 const marks = /(<!-- figures: (\w+) -->\n)[\s\S]*?(<!-- end of figures -->)/g;
-const files = process.argv.slice(2);
 
-if (files.length === 0) fail('expected the files that npm run bench -- … --json has written');
-const rows = numberRepeatedRuns(files.map((file) => JSON.parse(readFileSync(file, 'utf8'))));
-const pages = ['docs/benchmarks.md', 'docs/internals/performance.md'].map((name) => {
-  const path = join(projectDirectory, name);
-  return { path, text: readFileSync(path, 'utf8') };
-});
-const marked = pages.flatMap(({ text }) => [...text.matchAll(marks)].map((match) => match[2]));
-const homeless = new Set(rows.map(({ bench }) => bench).filter((bench) => !marked.includes(bench)));
-if (homeless.size > 0) fail(`no page has marks for ${[...homeless].join(', ')}`);
-for (const { path, text } of pages) {
-  const filled = text.replace(marks, fillTable);
-  if (filled === text) continue;
-  writeFileSync(path, filled);
-  // Pads the columns, as the format check expects.
-  run(['npx', 'biome', 'format', '--write', '--log-level=error', path]);
-}
-
-function fail(message) {
-  process.stderr.write(`report: ${message}\n`);
-  process.exit(1);
+/** Rewrites the tables from result files. Throws, changing nothing, if a benchmark has no marks. */
+export async function writeReport(files: readonly string[]): Promise<void> {
+  const runs = files.map((file) => JSON.parse(readFileSync(file, 'utf8')) as RecordedRow[]);
+  const rows = numberRepeatedRuns(runs);
+  const pages = ['docs/benchmarks.md', 'docs/internals/performance.md'].map((name) => {
+    const path = join(projectDirectory, name);
+    return { path, text: readFileSync(path, 'utf8') };
+  });
+  const marked = pages.flatMap(({ text }) => [...text.matchAll(marks)].map((match) => match[2]));
+  const unmarked = new Set(
+    rows.map(({ bench }) => bench).filter((bench) => !marked.includes(bench)),
+  );
+  if (unmarked.size > 0) throw new Error(`no page has marks for ${[...unmarked].join(', ')}`);
+  for (const { path, text } of pages) {
+    const filled = fillTables(text, rows);
+    if (filled === text) continue;
+    writeFileSync(path, filled);
+    // Pads the columns, as the format check expects.
+    await execa({ cwd: projectDirectory, preferLocal: true })`biome format --write ${path}`;
+  }
 }
 
 /** Joins the rows of all files. If several files have the same benchmark, its rows say which run they are from. */
-function numberRepeatedRuns(runs) {
+function numberRepeatedRuns(runs: readonly (readonly RecordedRow[])[]): RecordedRow[] {
   return runs.flatMap((own) =>
     own.map((row) => {
       const repeats = runs.filter((other) => other.some(({ bench }) => bench === row.bench));
@@ -49,18 +51,20 @@ function numberRepeatedRuns(runs) {
   );
 }
 
-function fillTable(block, head, bench, tail) {
-  const own = rows.filter((row) => row.bench === bench);
-  if (own.length === 0) return block;
-  return `${head}${bench === 'growth' ? placePicture(own) : ''}${formatBench(own)}${tail}`;
+function fillTables(text: string, rows: readonly RecordedRow[]): string {
+  return text.replace(marks, (block, head: string, bench: string, tail: string) => {
+    const own = rows.filter((row) => row.bench === bench);
+    if (own.length === 0) return block;
+    return `${head}${bench === 'growth' ? placePicture(own) : ''}${formatBench(own)}${tail}`;
+  });
 }
 
-function placePicture(own) {
+function placePicture(own: readonly RecordedRow[]): string {
   writeFileSync(join(projectDirectory, 'docs/growth.svg'), drawGrowth(own));
   return '\n![CPUs that work for one caller, by the number of nodes](growth.svg)\n';
 }
 
-function formatBench(own) {
+function formatBench(own: readonly RecordedRow[]): string {
   const runs = [...new Set(own.map((row) => row.run))];
   const lines = [
     '| what | dsh | others | goal | samples |',
@@ -72,8 +76,9 @@ function formatBench(own) {
   return `\n${lines.join('\n')}\n\n`;
 }
 
-function formatRow({ name, value, unit, spread, goal, met, samples, peers, peerSpreads }) {
-  const withUnit = (number) => `${digits(number)} ${unit}`.trimEnd();
+function formatRow(row: RecordedRow): string[] {
+  const { name, value, unit, spread, goal, met, samples, peers, peerSpreads } = row;
+  const withUnit = (number: number): string => `${digits(number)} ${unit}`.trimEnd();
   const others = Object.entries(peers).map(
     ([peer, other]) => `${peer}: ${withUnit(other)}${formatSpread(peerSpreads[peer])}`,
   );
@@ -83,15 +88,15 @@ function formatRow({ name, value, unit, spread, goal, met, samples, peers, peerS
     `**${withUnit(value)}**${formatSpread(spread)}`,
     others.join('; '),
     `${goal ?? ''}${missed}`,
-    samples,
+    String(samples),
   ];
 }
 
-function formatSpread(spread) {
+function formatSpread(spread: Figure['spread'] | undefined): string {
   return spread ? ` (${spread.map(digits).join(' to ')})` : '';
 }
 
 /** Three significant digits; the measurements are no more precise. */
-function digits(value) {
+function digits(value: number): string {
   return Number(value.toPrecision(3)).toString();
 }

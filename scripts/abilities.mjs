@@ -26,9 +26,10 @@ export const abilities = {
 const ofHost = ['--net', '--uts', '--mount', '--mount-proc', '--pid', '--fork'];
 
 function isRoot() {
-  return process.getuid() === 0;
+  return process.getuid?.() === 0;
 }
 
+/** @param {readonly string[]} options */
 function canUnshare(options, script = 'true') {
   return read(['unshare', ...options, 'sh', '-c', script, 'sh', tmpdir()]) !== undefined;
 }
@@ -40,6 +41,7 @@ function canMountFuse() {
   return canUnshare(isRoot() ? ['--mount'] : ['--map-root-user', '--mount'], script);
 }
 
+/** @param {string} file */
 function isWritableCgroup(file) {
   try {
     accessSync(`/sys/fs/cgroup/${file}`, constants.W_OK);
@@ -55,6 +57,7 @@ function canLimitCpu() {
   return canMakeFolder(`${root}/cpu`) || (hasCpuController(root) && canMakeFolder(root));
 }
 
+/** @param {string} root */
 function hasCpuController(root) {
   return (
     isWritableCgroup('cgroup.subtree_control') &&
@@ -62,6 +65,7 @@ function hasCpuController(root) {
   );
 }
 
+/** @param {string} parent */
 function canMakeFolder(parent) {
   const folder = `${parent}/dsh-test-${process.pid}`;
   try {

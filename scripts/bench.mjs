@@ -2,7 +2,7 @@
  * `npm run bench -- …`: builds if something has changed, and runs `bench/main.ts`, with the names of
  * what is missing in DSH_BENCH_LEFT_OUT.
  */
-import { ensureBuild } from './build.mjs';
+import { ensureBuild, runTool } from './build.mjs';
 import {
   explainMissing,
   hostPackages,
@@ -12,7 +12,7 @@ import {
 } from './debian-packages.mjs';
 import { ensureDebianRoots } from './debian-root.mjs';
 import { ensureDebianSources } from './debian-sources.mjs';
-import { say } from './run.mjs';
+import { exitWith, say } from './run.mjs';
 
 const compilers = [
   { name: 'distcc', program: 'distccd' },
@@ -21,6 +21,7 @@ const compilers = [
 
 const unpacker = { name: 'dpkg-dev', program: 'dpkg-source' };
 
+/** @type {Record<string, import('./debian-packages.mjs').DebianPackage[]>} */
 const ofBench = {
   throughput: [
     { name: 'parallel', program: 'parallel' },
@@ -40,6 +41,7 @@ const ofBench = {
   terminal: [{ name: 'tmux', program: 'tmux' }],
 };
 
+/** @type {Record<string, string[]>} */
 const sourcesOfBench = {
   build: ['lua5.4'],
   gate: ['lua5.4'],
@@ -50,22 +52,25 @@ const sourcesOfBench = {
 try {
   ensureBuild();
 } catch (error) {
-  say(`bench: ${error.message}`);
-  process.exit(1);
+  exitWith('bench', error);
 }
 process.env.DSH_BENCH_LEFT_OUT = (await missing(process.argv.slice(2))).join(',');
-await import('../build/tools/bench.js');
+await runTool('bench');
 
-/** Names what is missing: `root`, `debian-root`, Debian packages and, with the prefix `source:`, source packages. */
+/**
+ * Names what is missing: `root`, `debian-root`, Debian packages and, with the prefix `source:`, source packages.
+ * @param {readonly string[]} words
+ */
 async function missing(words) {
+  /** @param {string} name */
   const isWanted = (name) => words.includes(name) || words.includes('all');
   const names = Object.keys(ofBench).filter(isWanted);
-  const packages = listMissing([...hostPackages, ...names.flatMap((name) => ofBench[name])]);
+  const packages = listMissing([...hostPackages, ...names.flatMap((name) => ofBench[name] ?? [])]);
   if (packages.length > 0) say(`bench: ${explainMissing(packages)}`);
   const sources = ensureDebianSources({
     names: [...new Set(names.flatMap((name) => sourcesOfBench[name] ?? []))],
   });
-  const user = process.getuid() === 0 ? [] : ['root'];
+  const user = process.getuid?.() === 0 ? [] : ['root'];
   const roots = !isWanted('build') || (await ensureDebianRoots()) ? [] : ['debian-root'];
   return [...user, ...roots, ...packages, ...sources.map((name) => `source:${name}`)];
 }

@@ -30,7 +30,7 @@ async function bundleScript() {
     output: { format: 'esm', minify: true },
   });
   mkdirSync(join(target, '../licenses'), { recursive: true });
-  for (const asset of output.filter(({ type }) => type === 'asset')) {
+  for (const asset of output.filter((file) => file.type === 'asset')) {
     writeFileSync(join(target, '..', asset.fileName), asset.source);
   }
   // Browsers receive the script alone, so it carries the notice, too.
@@ -38,16 +38,24 @@ async function bundleScript() {
   return `/* uPlot: ${licence.trim()} */\n${output[0].code}`;
 }
 
+/**
+ * @param {string} name
+ * @param {string} text
+ */
 function put(name, text) {
   writeFileSync(join(target, name), text);
   writeFileSync(join(target, `${name}.gz`), gzipSync(text, { level: 9 }));
 }
 
+/** @param {string} path */
 function readText(path) {
   return readFileSync(path, 'utf8');
 }
 
-/** Removes comments and indentation. */
+/**
+ * Removes comments and indentation.
+ * @param {string} text
+ */
 function stripStyle(text) {
   return text
     .replace(/\/\*[\s\S]*?\*\//g, '')

@@ -32,18 +32,31 @@ export function ensureBuild() {
   ensureNpmPackages();
   say('building: npm run build');
   // The build's report matters only if it fails, and then it is on stderr.
+  /** @type {import('node:child_process').StdioOptions} */
   const stdio = ['ignore', 'ignore', 'inherit'];
   if (!run(['npm', 'run', '--silent', 'build'], { stdio })) throw new Error('npm run build failed');
 }
 
-/** If there is no such file, returns -Infinity: older than everything. */
+/**
+ * Runs a bundled program of `build/tools` in this process.
+ * @param {string} name
+ */
+export async function runTool(name) {
+  await import(new URL(`../build/tools/${name}.js`, import.meta.url).href);
+}
+
+/**
+ * If there is no such file, returns -Infinity: older than everything.
+ * @param {string} path
+ */
 function modifiedMs(path) {
   const status = statSync(join(projectDirectory, path), { throwIfNoEntry: false });
   return status ? status.mtimeMs : -Infinity;
 }
 
+/** @param {string} directory */
 function listFiles(directory) {
-  return readdirSync(join(projectDirectory, directory), { recursive: true }).map((name) =>
-    join(directory, name),
+  return readdirSync(join(projectDirectory, directory), { recursive: true, encoding: 'utf8' }).map(
+    (name) => join(directory, name),
   );
 }

@@ -2,6 +2,11 @@
 import { existsSync } from 'node:fs';
 import { read } from './run.mjs';
 
+/**
+ * A package, and optionally a program or file whose presence shows that it is installed.
+ * @typedef {{ name: string, program?: string, file?: string }} DebianPackage
+ */
+
 /** What the lab needs for hosts in network namespaces that compile. */
 export const hostPackages = [
   { name: 'gcc', program: 'gcc' },
@@ -65,6 +70,8 @@ export const packagesOfTests = [
   { name: 'python3-pytest', file: '/usr/lib/python3/dist-packages/pytest' },
   { name: 'python3-pytest-xdist', file: '/usr/lib/python3/dist-packages/xdist' },
   { name: 'stress-ng', program: 'stress-ng' },
+  { name: 'clang-format', program: 'clang-format' },
+  { name: 'shellcheck', program: 'shellcheck' },
   { name: 'valgrind', program: 'valgrind' },
   { name: 'strace', program: 'strace' },
   { name: 'prometheus', program: 'promtool' },
@@ -84,25 +91,37 @@ export const packagesOfTests = [
   { name: 'dpkg-dev', program: 'dpkg-source' },
 ];
 
-/** The names of packages that are not there. */
+/**
+ * The names of packages that are not there.
+ * @param {readonly DebianPackage[]} requirements
+ */
 export function listMissing(requirements) {
   return requirements.filter((each) => !isPresent(each)).map(({ name }) => name);
 }
 
-/** The line that tells the user how to get these packages. */
+/**
+ * The line that tells the user how to get these packages.
+ * @param {readonly string[]} names
+ */
 export function explainMissing(names) {
   return `missing Debian packages; as root, run: npm run provision -- ${names.join(' ')}`;
 }
 
-/** Its program, or a file, shows that it is there, however it was installed. */
+/**
+ * Its program, or a file, shows that it is there, however it was installed.
+ * @param {DebianPackage} requirement
+ */
 function isPresent({ name, program, file }) {
   if (program) return isOnPath(program);
   if (file) return existsSync(file);
   return read(['dpkg-query', '-W', '-f', '${db:Status-Status}', name]) === 'installed';
 }
 
-/** Also looks in the directories that only root has on its PATH. */
+/**
+ * Also looks in the directories that only root has on its PATH.
+ * @param {string} program
+ */
 export function isOnPath(program) {
-  const places = [...process.env.PATH.split(':'), '/usr/sbin', '/sbin'];
+  const places = [...(process.env.PATH ?? '').split(':'), '/usr/sbin', '/sbin'];
   return places.some((place) => existsSync(`${place}/${program}`));
 }

@@ -26,13 +26,17 @@ export async function ensureDebianRoots() {
   return made.every(Boolean);
 }
 
-/** Makes `build/NAME` once, with the `included` packages; resolves to whether it is there. */
+/**
+ * Makes `build/NAME` once, with the `included` packages; resolves to whether it is there.
+ * @param {string} name
+ * @param {readonly string[]} included
+ */
 export async function ensureDebianRoot(name, included, { isOtherRelease = false } = {}) {
   if (isMade(name, included)) return true;
   const lists = ['/etc/apt/sources.list.d/debian.sources', '/etc/apt/sources.list'];
   const list = lists.find((file) => existsSync(file));
   const release = /^VERSION_CODENAME=(.*)$/m.exec(readFileSync('/etc/os-release', 'utf8'))?.[1];
-  const canMake = process.getuid() === 0 && list && release && read(['mmdebstrap', '--version']);
+  const canMake = process.getuid?.() === 0 && list && release && read(['mmdebstrap', '--version']);
   if (!canMake) return false;
   mkdirSync(`${projectDirectory}/build`, { recursive: true });
   if (!isOtherRelease) return makeRoot(name, release, list, included);
@@ -40,12 +44,22 @@ export async function ensureDebianRoot(name, included, { isOtherRelease = false 
   return makeRoot(name, other, listFor(other, release, list), included);
 }
 
-/** False if it was made when it had other packages. */
+/**
+ * False if it was made when it had other packages.
+ * @param {string} name
+ * @param {readonly string[]} included
+ */
 function isMade(name, included) {
   const list = `${projectDirectory}/build/${name}${MADE}`;
   return existsSync(list) && readFileSync(list, 'utf8') === included.join(' ');
 }
 
+/**
+ * @param {string} name
+ * @param {string} release
+ * @param {string} list
+ * @param {readonly string[]} included
+ */
 async function makeRoot(name, release, list, included) {
   const root = `${projectDirectory}/build/${name}`;
   say(`making a minimal Debian ${release} in ${root}`);
@@ -60,7 +74,12 @@ async function makeRoot(name, release, list, included) {
   return true;
 }
 
-/** This machine's list of archives, for another release. */
+/**
+ * This machine's list of archives, for another release.
+ * @param {string} other
+ * @param {string} release
+ * @param {string} list
+ */
 function listFor(other, release, list) {
   const file = `${projectDirectory}/build/${other}${extname(list)}`;
   writeFileSync(file, readFileSync(list, 'utf8').replaceAll(release, other));

@@ -8,9 +8,7 @@ export const sourceNames = ['bash', 'gawk', 'lua5.4', 'make-dfsg', 'sed', 'zlib'
 
 /**
  * Returns the names of the source packages that could not be fetched.
- *
- * @param directory the packages are saved in its folder `sources`.
- * @param configuration the folder with apt's lists of archives.
+ * They are saved in `directory`/sources. `configuration` is the directory with apt's lists of archives.
  */
 export function ensureDebianSources({
   names = sourceNames,
@@ -31,21 +29,36 @@ export function ensureDebianSources({
   return findMissing(names, target);
 }
 
-/** Whether a source package has been fetched. */
+/**
+ * Whether a source package has been fetched.
+ * @param {string} name
+ */
 export function hasDebianSource(name) {
   return findMissing([name], `${projectDirectory}/build/sources`).length === 0;
 }
 
-/** The distinct versions of a source package in the output of `apt-cache showsrc`. */
+/**
+ * The distinct versions of a source package in the output of `apt-cache showsrc`.
+ * @param {string} text
+ * @param {string} name
+ */
 export function listVersions(text, name) {
   const paragraphs = text.split(/\n{2,}/).filter((each) => readField(each, 'Package') === name);
   return [...new Set(paragraphs.map((each) => readField(each, 'Version')))];
 }
 
+/**
+ * @param {string} paragraph
+ * @param {string} field
+ */
 function readField(paragraph, field) {
   return new RegExp(`^${field}: *(.*)$`, 'm').exec(paragraph)?.[1];
 }
 
+/**
+ * @param {readonly string[]} names
+ * @param {string} target
+ */
 function findMissing(names, target) {
   const files = list(target);
   return names.filter(
@@ -53,7 +66,11 @@ function findMissing(names, target) {
   );
 }
 
-/** The machine's own lists rarely include sources, and adding them would change the machine. */
+/**
+ * The machine's own lists rarely include sources, and adding them would change the machine.
+ * @param {string} work
+ * @param {string} configuration
+ */
 function prepareApt(work, configuration) {
   mkdirSync(`${work}/sources.list.d`, { recursive: true });
   copySourceLists(work, configuration);
@@ -70,6 +87,8 @@ function prepareApt(work, configuration) {
 /**
  * A mirror may list a version whose files it no longer has, so this tries each listed version. Each
  * gets its own folder, so that the remains of a failure are never taken for a source package.
+ * @param {string} name
+ * @param {{ options: string[], work: string, target: string }} apt
  */
 function fetchSource(name, { options, work, target }) {
   const versions = listVersions(read(['apt-cache', ...options, 'showsrc', name]) ?? '', name);
@@ -80,13 +99,19 @@ function fetchSource(name, { options, work, target }) {
     if (!run(['apt-get', '-q', ...options, ...words], { cwd: folder })) continue;
     mkdirSync(target, { recursive: true });
     // Move the .dsc file last: if it is there, all other files are too.
-    const files = readdirSync(folder).toSorted((a, b) => a.endsWith('.dsc') - b.endsWith('.dsc'));
+    const files = readdirSync(folder).toSorted(
+      (a, b) => Number(a.endsWith('.dsc')) - Number(b.endsWith('.dsc')),
+    );
     for (const file of files) renameSync(`${folder}/${file}`, `${target}/${file}`);
     return;
   }
 }
 
-/** Copies the machine's lists, in both of apt's formats, with sources instead of binaries. */
+/**
+ * Copies the machine's lists, in both of apt's formats, with sources instead of binaries.
+ * @param {string} work
+ * @param {string} configuration
+ */
 function copySourceLists(work, configuration) {
   const parts = `${configuration}/sources.list.d`;
   const files = [`${configuration}/sources.list`, ...list(parts).map((name) => `${parts}/${name}`)];
@@ -102,6 +127,7 @@ function copySourceLists(work, configuration) {
   }
 }
 
+/** @param {string} directory */
 function list(directory) {
   try {
     return readdirSync(directory);
@@ -110,6 +136,7 @@ function list(directory) {
   }
 }
 
+/** @param {string} file */
 function readIfThere(file) {
   try {
     return readFileSync(file, 'utf8');

@@ -6,6 +6,7 @@ import { join, relative } from 'node:path';
 /** What is installed, from the root of this project or of an archive. */
 export const installed = ['bin', 'dist', 'man', 'packaging', 'package.json'];
 
+/** @param {string} root */
 export function writeDigest(root) {
   const hash = createHash('sha256');
   for (const file of installed.flatMap((name) => listFiles(root, name))) {
@@ -15,6 +16,10 @@ export function writeDigest(root) {
   writeFileSync(join(root, 'dist/digest'), hash.digest('hex').slice(0, 12));
 }
 
+/**
+ * @param {string} root
+ * @param {string} name
+ */
 function listFiles(root, name) {
   if (name.endsWith('.json')) return [name];
   return readdirSync(join(root, name), { recursive: true, withFileTypes: true })

@@ -1,9 +1,9 @@
 /** `npm run lab -- …`: builds if something has changed, then runs `lab/main.ts`. */
-import { ensureBuild } from './build.mjs';
+import { ensureBuild, runTool } from './build.mjs';
 import { explainMissing, hostPackages, listMissing } from './debian-packages.mjs';
 import { ensureDebianRoots } from './debian-root.mjs';
 import { addOpenSshToPath, ensureOpenSsh } from './openssh.mjs';
-import { say } from './run.mjs';
+import { exitWith } from './run.mjs';
 
 try {
   ensureBuild();
@@ -15,7 +15,6 @@ try {
   if (process.argv[2] === 'up') ensureOpenSsh();
   addOpenSshToPath();
 } catch (error) {
-  say(`lab: ${error.message}`);
-  process.exit(1);
+  exitWith('lab', error);
 }
-await import('../build/tools/lab.js');
+await runTool('lab');

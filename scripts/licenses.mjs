@@ -23,22 +23,31 @@ function findNodeLicense() {
     );
 }
 
-/** A rolldown plugin that emits `licenses/LICENSE.NAME` for each npm package in a bundle. */
+/**
+ * A rolldown plugin that emits `licenses/LICENSE.NAME` for each npm package in a bundle.
+ * @type {import('rolldown').Plugin}
+ */
 export const bundledLicenses = {
   name: 'bundled-licenses',
   generateBundle(_, bundle) {
-    const modules = Object.values(bundle).flatMap((file) => file.moduleIds ?? []);
+    const modules = Object.values(bundle).flatMap((file) =>
+      file.type === 'chunk' ? file.moduleIds : [],
+    );
     for (const directory of new Set(modules.flatMap(findPackage))) {
-      const name = directory.split('node_modules/').at(-1).replace('@', '').replace('/', '-');
-      const file = readdirSync(directory).find((each) => /^licen[cs]e/i.test(each));
-      if (!file) this.error(`${directory} has no licence file, so it cannot be shipped`);
+      const name = directory.replace(/.*node_modules\/@?/, '').replace('/', '-');
+      const file =
+        readdirSync(directory).find((each) => /^licen[cs]e/i.test(each)) ??
+        this.error(`${directory} has no licence file, so it cannot be shipped`);
       const source = readFileSync(join(directory, file));
       this.emitFile({ type: 'asset', fileName: `licenses/LICENSE.${name}`, source });
     }
   },
 };
 
-/** Returns the directory of the module's package, or nothing for a module of dsh. */
+/**
+ * Returns the directory of the module's package, or nothing for a module of dsh.
+ * @param {string} id
+ */
 function findPackage(id) {
   // The helper functions that rolldown adds to a bundle.
   if (id.startsWith('\0rolldown')) return [join(projectDirectory, 'node_modules/rolldown')];

@@ -39,7 +39,10 @@ export function addOpenSshToPath() {
   if (existsSync(target)) process.env.PATH += `:${target}/wrappers`;
 }
 
-/** apt works out which libraries the machine lacks, which differs between releases. */
+/**
+ * apt works out which libraries the machine lacks, which differs between releases.
+ * @param {string} work
+ */
 function download(work) {
   const patience = ['-o', 'Acquire::Retries=1', '-o', 'Acquire::http::Timeout=20'];
   const apt = ['apt-get', '-qq', ...preparePrivateApt(work), ...patience];
@@ -49,6 +52,7 @@ function download(work) {
   return run([...apt, ...install, 'openssh-server', 'openssh-client']);
 }
 
+/** @param {string} work */
 function unpack(work) {
   const archives = `${work}/cache/archives`;
   const root = `${work}/root`;
@@ -64,7 +68,10 @@ function unpack(work) {
   return existsSync(`${root}/usr/sbin/sshd`);
 }
 
-/** Since OpenSSH 9.8, sshd executes helper programs by absolute paths. */
+/**
+ * Since OpenSSH 9.8, sshd executes helper programs by absolute paths.
+ * @param {string} root
+ */
 function helperOptions(root) {
   const helpers = { SshdSessionPath: 'sshd-session', SshdAuthPath: 'sshd-auth' };
   return Object.entries(helpers)
@@ -73,7 +80,11 @@ function helperOptions(root) {
     .join('');
 }
 
-/** Finds its files relative to itself, so that the clone can be moved. */
+/**
+ * Finds its files relative to itself, so that the clone can be moved.
+ * @param {string} program
+ * @param {string} options
+ */
 function wrapper(program, options) {
   const triplet = read(['cc', '-print-multiarch'])?.trim() ?? '';
   return `#!/bin/sh

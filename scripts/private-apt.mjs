@@ -4,6 +4,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 /**
  * Returns options that give apt-get and apt-cache their own lists, cache and logs in `directory`.
  * They still use the machine's archives, keys and proxy.
+ * @param {string} directory
  */
 export function preparePrivateApt(directory) {
   for (const part of ['lists/partial', 'cache/archives/partial']) {

@@ -10,7 +10,7 @@ import { ensureDebianRoots } from './debian-root.mjs';
 import { ensureDebianSources } from './debian-sources.mjs';
 import { read, run, say } from './run.mjs';
 
-if (process.getuid() !== 0 || !read(['apt-get', '--version'])) {
+if (process.getuid?.() !== 0 || !read(['apt-get', '--version'])) {
   say('provision: this installs Debian packages: run it as root on a machine with apt-get');
   process.exit(1);
 }
@@ -27,7 +27,10 @@ async function provisionTests() {
   return [...packages, ...sources, ...((await ensureDebianRoots()) ? [] : ['a minimal Debian'])];
 }
 
-/** Returns the names of the packages that are still missing. */
+/**
+ * Returns the names of the packages that are still missing.
+ * @param {readonly import('./debian-packages.mjs').DebianPackage[]} packages
+ */
 function install(packages) {
   const names = listMissing(packages);
   if (names.length === 0) return [];
@@ -43,6 +46,7 @@ function install(packages) {
  * Tests run their own servers, so the packages must not start the machine's. Maintainer scripts find
  * stubs on their PATH instead of the programs that would. The usual way, /usr/sbin/policy-rc.d, would
  * stay behind if this script were killed, and then keep all later packages from starting services.
+ * @param {readonly string[]} names
  */
 function installWithoutServices(names) {
   const stubs = mkdtempSync(`${tmpdir()}/dsh-provision-`);
@@ -59,7 +63,10 @@ function installWithoutServices(names) {
   }
 }
 
-/** Whether this machine's package lists contain the package. */
+/**
+ * Whether this machine's package lists contain the package.
+ * @param {string} name
+ */
 function isKnown(name) {
   const policy = read(['env', 'LC_ALL=C', 'apt-cache', 'policy', name]) ?? '';
   return /^ {2}Candidate: (?!\(none\))/m.test(policy);

@@ -1,10 +1,10 @@
 /**
  * `npm run record`: builds when something has changed, and then runs `bench/recording/main.ts`.
  */
-import { ensureBuild } from './build.mjs';
+import { ensureBuild, runTool } from './build.mjs';
 import { explainMissing, hostPackages, listMissing } from './debian-packages.mjs';
 import { ensureDebianSources } from './debian-sources.mjs';
-import { say } from './run.mjs';
+import { exitWith } from './run.mjs';
 
 const packages = [
   ...hostPackages,
@@ -19,7 +19,6 @@ try {
   const sources = ensureDebianSources();
   if (sources.length > 0) throw new Error(`cannot fetch the sources of ${sources.join(', ')}`);
 } catch (error) {
-  say(`record: ${error.message}`);
-  process.exit(1);
+  exitWith('record', error);
 }
-await import('../build/tools/record.js');
+await runTool('record');

@@ -1,13 +1,17 @@
-/** Runs other programs for the scripts and prints progress. */
+/** Helpers for the scripts that must work before `npm install`. The others use execa. */
 import { spawnSync } from 'node:child_process';
 import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
 
 export const projectDirectory = fileURLToPath(new URL('..', import.meta.url)).replace(/\/$/, '');
 
-/** Runs a command in the project's directory, connected to this terminal; returns whether it succeeded. */
+/**
+ * Runs a command in the project's directory, connected to this terminal; returns whether it succeeded.
+ * @param {readonly string[]} words
+ * @param {import('node:child_process').SpawnSyncOptions} options
+ */
 export function run(words, options = {}) {
-  const [program, ...rest] = words;
+  const [program = '', ...rest] = words;
   const { status, error } = spawnSync(program, rest, {
     cwd: projectDirectory,
     stdio: 'inherit',
@@ -17,7 +21,10 @@ export function run(words, options = {}) {
   return status === 0;
 }
 
-/** Builds the native programs with all CPUs. Returns whether it succeeded. */
+/**
+ * Builds the native programs with all CPUs. Returns whether it succeeded.
+ * @param {...string} settings
+ */
 export function makeNative(...settings) {
   // A make that has called this program may have decided how many jobs there are.
   const isDecided = process.env.MAKEFLAGS?.includes('-j');
@@ -25,9 +32,12 @@ export function makeNative(...settings) {
   return run(['make', '--no-print-directory', '-s', ...jobs, '-C', 'native', ...settings]);
 }
 
-/** Returns a command's output; `undefined` if it fails. */
+/**
+ * Returns a command's output; `undefined` if it fails.
+ * @param {readonly string[]} words
+ */
 export function read(words) {
-  const [program, ...rest] = words;
+  const [program = '', ...rest] = words;
   const { status, stdout } = spawnSync(program, rest, {
     encoding: 'utf8',
     stdio: ['ignore', 'pipe', 'ignore'],
@@ -35,6 +45,18 @@ export function read(words) {
   return status === 0 ? stdout : undefined;
 }
 
+/** @param {string} line */
 export function say(line) {
   process.stderr.write(`${line}\n`);
+}
+
+/**
+ * Prints `SCRIPT: REASON` and exits with status 1.
+ * @param {string} script
+ * @param {unknown} reason a message or an Error
+ * @returns {never}
+ */
+export function exitWith(script, reason) {
+  say(`${script}: ${reason instanceof Error ? reason.message : String(reason)}`);
+  process.exit(1);
 }

@@ -1,11 +1,10 @@
 /** `npm run sim -- …`: builds if something has changed, then runs `src/sim/main.ts`. */
-import { ensureBuild } from './build.mjs';
-import { say } from './run.mjs';
+import { ensureBuild, runTool } from './build.mjs';
+import { exitWith } from './run.mjs';
 
 try {
   ensureBuild();
 } catch (error) {
-  say(`sim: ${error.message}`);
-  process.exit(2);
+  exitWith('sim', error);
 }
-await import('../build/tools/sim.js');
+await runTool('sim');

@@ -1,9 +1,10 @@
-/** Each benchmark has a place in the documents, and `bench/report.mjs` finds it. */
+/** Each benchmark has a place in the documents, and `bench/report.ts` finds it. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { describeRuns } from '../bench/growth.ts';
-import { runCommand } from '../lab/command.ts';
+import { drawGrowth } from '../bench/picture.ts';
+import { writeReport } from '../bench/report.ts';
 import { projectDirectory } from '../lab/project.ts';
 import { createTemporaryFolder } from './support/temporary-folder.ts';
 
@@ -16,16 +17,10 @@ it('has marks for every benchmark', async () => {
   const file = join(directory, 'rows.json');
   // The last one has no marks, so nothing is written.
   writeFileSync(file, JSON.stringify([...names, 'missing'].map((bench) => ({ bench }))));
-  const result = await runCommand([process.execPath, 'bench/report.mjs', file], {
-    directory: projectDirectory,
-  });
-  expect(result.stderr).toBe('report: no page has marks for missing\n');
+  await expect(writeReport([file])).rejects.toThrow(/^no page has marks for missing$/);
 });
 
-it('draws a point for each number of nodes', async () => {
-  const { drawGrowth } = (await import(new URL('../bench/picture.mjs', import.meta.url).href)) as {
-    drawGrowth: (rows: readonly unknown[]) => string;
-  };
+it('draws a point for each number of nodes', () => {
   const runs = [2, 4, 8].map((nodes) => ({ nodes, busy: nodes / 2, callerMs: 3 }));
   const picture = drawGrowth([...describeRuns(0.3, runs), ...describeRuns(2, runs)]);
   expect(picture.match(/<circle /g)).toHaveLength(2 * runs.length);

@@ -2,6 +2,8 @@
  * `sim dissemination`: the network traffic for each size of cluster, and how well the nodes know each
  * other. The daemons have no jobs and run until their tables are stable.
  */
+import prettyBytes from 'pretty-bytes';
+import prettyMs from 'pretty-ms';
 import { ageOf } from '../core/gossip/table.ts';
 import { type Goal, meanOf, quantileOf, type Row, rowOf } from './report.ts';
 import { listSeeds, type SimOptions } from './options.ts';
@@ -36,8 +38,8 @@ export function runDissemination(options: SimOptions, say: (line: string) => voi
   const sizes = options.nodes === undefined ? usualSizes : [options.nodes];
   return sizes.flatMap((nodes) => {
     const runs = listSeeds(options).map((seed) => runCluster(nodes, seed));
-    const gibibytes = (process.memoryUsage().rss / 2 ** 30).toFixed(1);
-    say(`${nodes} nodes: ${gibibytes} GiB, ${process.uptime().toFixed(0)} s since the start`);
+    const memory = prettyBytes(process.memoryUsage().rss, { binary: true });
+    say(`${nodes} nodes: ${memory}, ${prettyMs(process.uptime() * 1000)} since the start`);
     return figures.map(([figure, title, unit, divisor]) => {
       const goal = trafficGoals[figure] ?? (nodes >= HUGE ? hugeGoals[figure] : undefined);
       const values = runs.map((run) => run[figure] / divisor);

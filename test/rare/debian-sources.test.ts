@@ -2,18 +2,8 @@
 import { createHash } from 'node:crypto';
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
+import { ensureDebianSources, listVersions } from '../../scripts/debian-sources.mjs';
 import { createTemporaryFolder } from '../support/temporary-folder.ts';
-
-interface Place {
-  readonly names: readonly string[];
-  readonly directory: string;
-  readonly configuration: string;
-}
-const script = new URL('../../scripts/debian-sources.mjs', import.meta.url).href;
-const { ensureDebianSources, listVersions } = (await import(script)) as {
-  ensureDebianSources: (place: Place) => string[];
-  listVersions: (text: string, name: string) => string[];
-};
 
 const folder = createTemporaryFolder();
 const archive = `${folder}/archive`;
