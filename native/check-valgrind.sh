@@ -46,7 +46,7 @@ files='test/dshexec/job test/native/terminal test/dsh/dispatch test/dsh/request'
 more='test/dshexec/prepare test/dshexec/channel-end test/native/coherence test/dsh/coherence
   test/dsh/known-files test/dsh/run-here test/dsh/terminal'
 if [ -n "${DSH_TEST_CI-}" ]; then
-  skipped 'too slow for CI; run `npm run test:all`' "$(echo $more)"
+  skipped 'too slow for CI; run npm run test:all' "$more"
   more=
 fi
 set --

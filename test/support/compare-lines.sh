@@ -1,6 +1,7 @@
 #!/bin/bash
 # compare-lines.sh HOST COUNT <LINES: runs each line here and through dsh on HOST, COUNT of them at a time, in
 # equal directories. Each line is a directory, a tab and a command line. Prints what is not the same.
+# shellcheck disable=SC2016 # make and the inner bash expand what is in single quotes.
 export node=$1 LC_ALL=C.UTF-8 GIT_PAGER=cat GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0=init.defaultBranch GIT_CONFIG_VALUE_0=main
 for who in AUTHOR COMMITTER; do
   export "GIT_${who}_NAME=Ann" "GIT_${who}_EMAIL=ann@example.org" "GIT_${who}_DATE=@1000000000 +0000"
