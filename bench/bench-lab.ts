@@ -1,6 +1,6 @@
 /** The cluster that a benchmark runs on; it ends with the benchmark's setting. */
-import { spawnSync } from 'node:child_process';
 import { appendFileSync } from 'node:fs';
+import { execaSync } from 'execa';
 import type { Lab, LabOptions } from '../lab/cluster.ts';
 import type { CommandOptions } from '../lab/command.ts';
 import type { HostPlace } from '../lab/configuration.ts';
@@ -44,7 +44,7 @@ export async function startBenchLab(setting: Setting, options: BenchLabOptions):
 const SESSIONS = 'MaxSessions 200';
 
 function canMakeNamespaces(): boolean {
-  return process.getuid?.() === 0 && spawnSync('ip', ['-V']).status === 0;
+  return process.getuid?.() === 0 && !execaSync({ reject: false })`ip -V`.failed;
 }
 
 /** Runs dsh once from host `from` on each of these, so that the agent and its channels exist. */

@@ -1,12 +1,13 @@
 /** Five hosts of 40 % of a CPU, and the Linux kernel in its smallest configuration to build on them: some 400 compiles. */
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
+import { execa } from 'execa';
 import type { Lab } from '../lab/cluster.ts';
 import { endTrees } from '../lab/process-table.ts';
 import { projectDirectory } from '../lab/project.ts';
 import { findAgents, hideOn, runOn, startBenchLab, warmUp } from './bench-lab.ts';
 import type { Setting } from './setting.ts';
-import { makeWords, runStep, type SourceTree } from './source-tree.ts';
+import { makeWords, type SourceTree } from './source-tree.ts';
 
 /** For `Setting.has`. */
 export const kernelNeeds = [
@@ -89,8 +90,13 @@ async function unpackKernel(lab: Lab): Promise<KernelTree> {
   if (archive === undefined) throw new Error(`${sources} has no linux-source-….tar.xz`);
   const directory = `${projectDirectory}/build/${archive.replace('.tar.xz', '')}`;
   const environment = lab.environment(lab.hosts[0]!.name);
-  if (!existsSync(directory)) await unpack(`${sources}/${archive}`, directory, environment);
-  await runStep(['make', '-s', 'tinyconfig'], { directory, environment });
+  if (!existsSync(directory)) await unpack(`${sources}/${archive}`, directory);
+  await execa({
+    cwd: directory,
+    env: environment,
+    extendEnv: false,
+    input: '',
+  })`make -s tinyconfig`;
   const whole = treeOf(directory, 'all', 'vmlinux');
   const part = (folder: string): SourceTree =>
     treeOf(directory, `${folder}/`, `${folder}/built-in.a`);
@@ -100,19 +106,16 @@ async function unpackKernel(lab: Lab): Promise<KernelTree> {
 /** This makes the programs that the build itself needs, which `clean` keeps, with all that this machine has. */
 async function buildOnce(lab: Lab, { directory, make }: SourceTree): Promise<void> {
   const environment = lab.environment(lab.hosts[0]!.name);
-  await runStep(make({ jobs: availableParallelism() }), { directory, environment });
+  const command = make({ jobs: availableParallelism() });
+  await execa({ cwd: directory, env: environment, extendEnv: false, input: '' })`${command}`;
 }
 
 /** Under another name first: an interrupted unpacking must not be taken for the tree. */
-async function unpack(
-  archive: string,
-  directory: string,
-  environment: NodeJS.ProcessEnv,
-): Promise<void> {
+async function unpack(archive: string, directory: string): Promise<void> {
   const partial = `${directory}.partial`;
   rmSync(partial, { recursive: true, force: true });
   mkdirSync(partial, { recursive: true });
-  await runStep(['tar', '-xf', archive, '-C', partial, '--strip-components=1'], { environment });
+  await execa`tar -xf ${archive} -C ${partial} --strip-components=1`;
   renameSync(partial, directory);
 }
 
@@ -120,7 +123,7 @@ function treeOf(directory: string, target: string, product: string): SourceTree 
   return {
     directory,
     make: (call) => makeWords(call, target, 'gcc'),
-    clean: () => runStep(['make', '-s', 'clean'], { directory }),
+    clean: () => execa({ cwd: directory })`make -s clean`,
     product,
   };
 }

@@ -1,4 +1,5 @@
 /** The benchmark of dsh 0.1 in 1998: the Linux kernel, on one host and on five. */
+import { execa } from 'execa';
 import { ALONE, chooseWays, compareBuilds, DSH_MAKE, timeBuilds } from './builds.ts';
 import { type BuildResults, type Contender, waysOf } from './builds.ts';
 import { scale } from './figure.ts';
@@ -13,7 +14,6 @@ import { startCompilers } from './peers/compilers.ts';
 import { type Builds, compareResults, readResults, type Results } from './results.ts';
 import { makeRow, type Row } from './row.ts';
 import type { Setting } from './setting.ts';
-import { runStep } from './source-tree.ts';
 
 const GOALS = { overOneHost: 4.5, overCompilers: 2.8 };
 const APART_OVER_ONE_HOST = 4.3;
@@ -74,10 +74,7 @@ function makeCompared(
     async around(build) {
       const result = await withTreeUnshared(kernelLab, build);
       builds.there = readObjects(directory);
-      await runStep(make({ jobs: 2 }), {
-        directory,
-        environment: { ...process.env, ...environment },
-      });
+      await execa({ cwd: directory, env: environment ?? {}, input: '' })`${make({ jobs: 2 })}`;
       builds.later = readObjects(directory);
       return result;
     },

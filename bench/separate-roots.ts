@@ -1,5 +1,6 @@
 /** A cluster whose hosts have separate root filesystems, set up the way a user does it. */
 import { mkdirSync } from 'node:fs';
+import { execa } from 'execa';
 import type { Lab } from '../lab/cluster.ts';
 import { runCommand } from '../lab/command.ts';
 import { LAB_VARIABLE } from '../lab/configuration.ts';
@@ -8,7 +9,7 @@ import { startNetnsLab } from '../lab/netns.ts';
 import { projectDirectory } from '../lab/project.ts';
 import { runOn } from './bench-lab.ts';
 import type { Setting } from './setting.ts';
-import { runStep, type SourceTree } from './source-tree.ts';
+import type { SourceTree } from './source-tree.ts';
 
 const PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 const TREE = '/root/source';
@@ -41,7 +42,7 @@ export async function startSeparateRoots(
 /** Copies a source tree to h1's own filesystem, where no other host can see it. */
 export async function copyToFirstHost(lab: Lab, tree: SourceTree): Promise<SourceTree> {
   const staged = `${lab.directory}/source`;
-  await runStep(['cp', '-R', tree.directory, staged]);
+  await execa`cp -R ${tree.directory} ${staged}`;
   await runOn(lab, 'h1', ['mv', staged, TREE]);
   return {
     ...tree,
@@ -67,7 +68,7 @@ function withoutLabVariables(lab: Lab): Lab {
 async function installCluster(lab: Lab): Promise<void> {
   const staged = `${lab.directory}/installation`;
   mkdirSync(staged);
-  await runStep(['make', '-s', 'install', `DESTDIR=${staged}`], { directory: projectDirectory });
+  await execa({ cwd: projectDirectory })`make -s install DESTDIR=${staged}`;
   const others = lab.hosts.slice(1).map(({ name }) => name);
   const script = [
     `cp -a ${staged}/usr/local/. /usr/local && rm -r ${staged}`,

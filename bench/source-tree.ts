@@ -1,6 +1,6 @@
 /** Programs that benchmarks and tests build, from Debian's source packages. */
 import { readdirSync, rmSync } from 'node:fs';
-import { type CommandOptions, runCommand } from '../lab/command.ts';
+import { execa } from 'execa';
 import { projectDirectory } from '../lab/project.ts';
 
 export interface SourceTree {
@@ -8,7 +8,7 @@ export interface SourceTree {
   readonly directory: string;
   make(call: MakeCall): readonly string[];
   /** Removes what was built. */
-  clean(): Promise<void>;
+  clean(): Promise<unknown>;
   /** The file that a complete build writes last, relative to `directory`. */
   readonly product: string;
 }
@@ -32,15 +32,6 @@ export function makeWords(
   return [program, '-s', `-j${jobs}`, target, ...assignments];
 }
 
-/** Runs a command that prepares a tree; rejects when it fails, with what it said. */
-export async function runStep(
-  words: readonly string[],
-  options: Pick<CommandOptions, 'directory' | 'environment'> = {},
-): Promise<void> {
-  const { status, stderr } = await runCommand(words, { ...options, deadlineMs: DEADLINE_MS });
-  if (status !== 0) throw new Error(`${words.join(' ')}: status ${status}: ${stderr.trim()}`);
-}
-
 /** An hour: it ends what hangs, not what is slow. */
 export const DEADLINE_MS = 3_600_000;
 
@@ -55,8 +46,7 @@ export async function unpackSource(name: string, target: string): Promise<string
   );
   if (description === undefined) throw new Error(`${sources} has no ${name}_….dsc`);
   rmSync(target, { recursive: true, force: true });
-  const unpack = ['dpkg-source', '--no-check', '--skip-patches', '-q', '-x'];
-  await runStep([...unpack, `${sources}/${description}`, target]);
+  await execa`dpkg-source --no-check --skip-patches -q -x ${sources}/${description} ${target}`;
   return target;
 }
 
@@ -69,7 +59,7 @@ export async function unpackLua(target: string): Promise<SourceTree> {
   return {
     directory,
     make: (call) => makeWords(call, 'linux', COMPILER),
-    clean: () => runStep(['make', '-s', 'clean'], { directory }),
+    clean: () => execa({ cwd: directory })`make -s clean`,
     product: 'luac',
   };
 }

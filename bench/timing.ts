@@ -1,7 +1,7 @@
 /** Times whole processes from outside; the commands to compare take turns (`time-process.c`). */
 import { existsSync } from 'node:fs';
+import { execa } from 'execa';
 import type { Lab } from '../lab/cluster.ts';
-import { runCommand } from '../lab/command.ts';
 import { projectDirectory } from '../lab/project.ts';
 import type { Setting } from './setting.ts';
 import { DEADLINE_MS } from './source-tree.ts';
@@ -56,8 +56,7 @@ export async function buildHelper({ directory }: Setting, name: string): Promise
   const program = `${directory}/${name}`;
   if (existsSync(program)) return program;
   const source = `${projectDirectory}/bench/${name}.c`;
-  const { status, stderr } = await runCommand(['cc', '-O2', '-o', program, source]);
-  if (status !== 0) throw new Error(`cc cannot build ${source}: ${stderr.trim()}`);
+  await execa`cc -O2 -o ${program} ${source}`;
   return program;
 }
 

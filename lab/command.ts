@@ -1,6 +1,5 @@
-/** Runs one command to its end and keeps its output. */
-import { type ChildProcess, spawn } from 'node:child_process';
-import { buffer } from 'node:stream/consumers';
+/** Runs one command to completion, for callers that examine its failures as well. */
+import { execa } from 'execa';
 
 export interface CommandOptions {
   readonly directory?: string | undefined;
@@ -8,10 +7,11 @@ export interface CommandOptions {
   readonly environment?: NodeJS.ProcessEnv | undefined;
   /** All of its standard input. Default: empty. */
   readonly input?: string | Uint8Array | undefined;
-  /** If the command takes longer, it is killed and the call fails. */
+  /** If the command takes longer, it is killed with SIGKILL. Default: a minute. */
   readonly deadlineMs?: number | undefined;
 }
 
+/** Only what a test may compare: unlike execa's result, it has no duration and no message. */
 export interface CommandResult {
   /** Exit status; `null` when a signal ended it. */
   readonly status: number | null;
@@ -21,42 +21,30 @@ export interface CommandResult {
   readonly stdoutBytes: Buffer;
 }
 
-export async function runCommand(
-  words: readonly string[],
-  options: CommandOptions = {},
-): Promise<CommandResult> {
-  const [program, ...rest] = words;
-  if (program === undefined) throw new Error('runCommand: a command without words');
-  const child = spawn(program, rest, {
-    cwd: options.directory,
-    env: options.environment,
-    timeout: options.deadlineMs ?? COMMAND_DEADLINE_MS,
-    killSignal: 'SIGKILL',
-  });
-  // A command may end without reading its input; its exit status says whether that was right.
-  child.stdin.on('error', () => {});
-  child.stdin.end(options.input ?? '');
-  const [stdoutBytes, stderr, end] = await Promise.all([
-    buffer(child.stdout),
-    buffer(child.stderr),
-    waitForEnd(child),
-  ]);
-  return { ...end, stdout: stdoutBytes.toString(), stderr: stderr.toString(), stdoutBytes };
-}
+const DEADLINE_MS = 60_000;
 
 /**
- * A line of bash for `runCommand`. Its standard input is a socket there, as under rshd, so that bash
- * would read the user's ~/.bashrc first.
+ * Returns the exit status and the unmodified output. Throws only if the command cannot be started.
+ * For a command that must succeed, call execa directly.
  */
-export function bashWords(line: string): readonly string[] {
-  return ['bash', '--norc', '-c', line];
-}
-
-const COMMAND_DEADLINE_MS = 60_000;
-
-function waitForEnd(child: ChildProcess): Promise<Pick<CommandResult, 'status' | 'signal'>> {
-  return new Promise((resolve, reject) => {
-    child.on('error', reject);
-    child.on('close', (status, signal) => resolve({ status, signal }));
+export async function runCommand(
+  [program = '', ...args]: readonly string[],
+  { directory, environment, input = '', deadlineMs = DEADLINE_MS }: CommandOptions = {},
+): Promise<CommandResult> {
+  const result = await execa(program, args, {
+    ...(directory !== undefined && { cwd: directory }),
+    env: environment ?? process.env,
+    extendEnv: false,
+    input,
+    timeout: deadlineMs,
+    killSignal: 'SIGKILL',
+    encoding: 'buffer',
+    stripFinalNewline: false,
+    maxBuffer: Infinity,
+    reject: false,
   });
+  const { exitCode: status = null, signal = null } = result;
+  if (status === null && signal === null) throw result;
+  const [stdoutBytes, stderrBytes] = [Buffer.from(result.stdout), Buffer.from(result.stderr)];
+  return { status, signal, stdout: String(stdoutBytes), stderr: String(stderrBytes), stdoutBytes };
 }

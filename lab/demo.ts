@@ -2,10 +2,10 @@
  * `npm run demo`: starts three daemons on this machine, runs commands through dsh, and distributes a
  * build with dsh-make. It always removes what it has started and written.
  */
-import { spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { execa } from 'execa';
 import type { Lab } from './cluster.ts';
 import { writeProgram } from './demo-program.ts';
 import { startEmbeddedLab } from './loopback.ts';
@@ -86,20 +86,14 @@ function tell(text: string): void {
 }
 
 /** Shows a command line, then its stdout and stderr in the order in which they arrive. */
-function runShown(lab: Lab, text: string, directory: string): Promise<void> {
+async function runShown(lab: Lab, text: string, directory: string): Promise<void> {
   console.log(`$ ${text}`);
-  const child = spawn('sh', ['-c', text], {
+  await execa('sh', ['-c', text], {
     cwd: directory,
     env: { ...lab.environment('alpha'), HOSTNAME: 'alpha' },
-    stdio: ['ignore', 'inherit', process.stdout],
+    extendEnv: false,
+    stdio: ['ignore', 'inherit', 1],
     // ^C goes only to the demo, which then ends everything that runs on its lab.
     detached: true,
-  });
-  return new Promise((resolve, reject) => {
-    child.on('error', reject);
-    child.on('exit', (status, signal) => {
-      if (status === 0) resolve();
-      else reject(new Error(`'${text}' ended with ${signal ?? status}, not 0`));
-    });
   });
 }

@@ -5,7 +5,6 @@ import { execa } from 'execa';
 import { createProgram, formatExamples } from '../src/cli/program.ts';
 import { integer } from '../src/cli/values.ts';
 import { openOwnDirectory, ownPaths } from '../src/node/own-directory.ts';
-import { runCommand } from './command.ts';
 import { exportLines, type HostPlace, hostVariables, LAB_VARIABLE } from './configuration.ts';
 import { runDemo } from './demo.ts';
 import { endLab } from './end.ts';
@@ -174,10 +173,14 @@ async function status(record: LabRecord): Promise<string> {
     return `${[name, address, ...servers].join('  ')}\n`;
   });
   const { name } = record.hosts[0]!;
-  const environment = { ...process.env, ...variables(record, name) };
-  const words = machineOf(record, name).words(['dshctl', 'status']);
-  const { stdout, stderr } = await runCommand(words, { environment });
-  return `${rows.join('')}\n${stdout}${stderr}`;
+  const [file, ...args] = machineOf(record, name).words(['dshctl', 'status']);
+  const { all } = await execa(file!, args, {
+    env: variables(record, name),
+    stdin: 'ignore',
+    all: true,
+    reject: false,
+  });
+  return `${rows.join('')}\n${all}\n`;
 }
 
 function variables(record: LabRecord, name: string): Readonly<Record<string, string>> {

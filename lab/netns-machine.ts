@@ -4,9 +4,10 @@
  * them (`netns-init`), so none can be left behind.
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
-import { bashWords, runCommand } from './command.ts';
+import { execa } from 'execa';
 import { type HostPlace, LAB_VARIABLE, shellQuote } from './configuration.ts';
 import type { Machine } from './machine.ts';
+import { createPortProbes } from './port-probe.ts';
 import {
   childrenOf,
   findInNamespace,
@@ -46,10 +47,6 @@ export function createNetnsMachine(place: HostPlace, init: number): Machine {
   const words: Machine['words'] = (given) => [entrance(place), ...given];
   const processes: Machine['processes'] = () =>
     findInNamespace('pid', init).filter(({ pid }) => pid !== init);
-  const inNetwork = (script: string): ReturnType<typeof runCommand> =>
-    runCommand(['nsenter', '--target', `${init}`, '--net', ...bashWords(script)], {
-      deadlineMs: SILENCE_MS,
-    });
 
   return {
     words,
@@ -57,16 +54,13 @@ export function createNetnsMachine(place: HostPlace, init: number): Machine {
       const [file, ...rest] = words([program.file, ...program.arguments]);
       return findEntered(startProgram({ ...program, file: file!, arguments: rest }), program);
     },
-    readPort: async (port) =>
-      (await inNetwork(`exec cat </dev/tcp/${place.address}/${port}`)).stdout,
-    acceptsConnections: async (port) =>
-      (await inNetwork(`: </dev/tcp/${place.address}/${port}`)).status === 0,
+    ...createPortProbes(init, place.address, SILENCE_MS),
     processes,
     async signalAll(_, signal) {
       const targets = processes([]);
       // -1 means every process that the sender can see, except itself and the first process.
-      const inside = ['nsenter', '--target', `${init}`, '--pid', 'sh', '-c'];
-      await runCommand([...inside, `kill -s ${signal.slice('SIG'.length)} -- -1`]);
+      const script = `kill -s ${signal.slice('SIG'.length)} -- -1`;
+      await execa({ reject: false })`nsenter --target ${init} --pid sh -c ${script}`;
       return targets;
     },
   };

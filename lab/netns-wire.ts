@@ -3,7 +3,7 @@
  * host. The machine's own network gets no address and no interface. Labs do not share bridges, so
  * all of them use the same addresses.
  */
-import { runCommand } from './command.ts';
+import { execa } from 'execa';
 import type { HostPlace } from './configuration.ts';
 import type { Network } from './network.ts';
 import { type Program, startProgram, waitUntilReady } from './program.ts';
@@ -74,7 +74,5 @@ function configure(pid: number, lines: readonly string[]): Promise<void> {
 }
 
 async function runIn(pid: number, command: readonly string[], input = ''): Promise<void> {
-  const words = ['nsenter', '--target', `${pid}`, '--net', ...command];
-  const { status, stderr } = await runCommand(words, { input });
-  if (status !== 0) throw new Error(`${command.join(' ')}: ${input}: ${stderr.trim()}`);
+  await execa({ input })`nsenter --target ${pid} --net ${command}`;
 }

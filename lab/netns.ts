@@ -3,8 +3,8 @@
  * and, if wanted, CPU quota, joined by cables that can be cut. Needs root, iproute2 and OpenSSH.
  */
 import { existsSync, writeFileSync } from 'node:fs';
+import { execa } from 'execa';
 import { type Lab, type LabOptions, startCluster, type Tier } from './cluster.ts';
-import { runCommand } from './command.ts';
 import { LAB_VARIABLE } from './configuration.ts';
 import type { Journal, LabHost } from './host.ts';
 import { createNetnsMachine, startInit, writeEntrance } from './netns-machine.ts';
@@ -77,8 +77,7 @@ export const onlySsh = `chain input { type filter hook input priority 0; policy 
 
 async function filterPackets(init: number, chains: string): Promise<void> {
   const rules = `flush ruleset; table inet firewall {\n${chains}\n}`;
-  const { status, stderr } = await runCommand(['nsenter', `-t${init}`, '--net', 'nft', rules]);
-  if (status !== 0) throw new Error(`nft: ${stderr.trim()}`);
+  await execa`nsenter --target ${init} --net nft ${rules}`;
 }
 
 export function isInNamespaces(record: LabRecord): boolean {

@@ -16,6 +16,8 @@ export interface Program {
 /**
  * Starts `program` as a session leader, so that ^C at the terminal does not reach it. The program
  * that uses the lab gets ^C and ends the lab in the right order.
+ *
+ * This uses `spawn`, not execa: the program outlives its caller, and nobody awaits its result.
  */
 export function startProgram(program: Program): ProcessIdentity {
   const log = openSync(program.log, 'a');

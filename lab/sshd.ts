@@ -1,6 +1,6 @@
 /** OpenSSH's server for each host of a lab, with the keys that let this user in. */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { runCommand } from './command.ts';
+import { execa } from 'execa';
 import { type HostPlace, knownHost, sshConfiguration, sshdConfiguration } from './configuration.ts';
 import type { Machine } from './machine.ts';
 import { ports } from './network.ts';
@@ -57,15 +57,14 @@ async function buildPreload(labDirectory: string): Promise<string> {
   mkdirSync(empty, { mode: 0o755 });
   const source = `${projectDirectory}/lab/sshd-preload.c`;
   const options = ['-shared', '-fPIC', `-DPRIVSEP_DIRECTORY="${empty}"`];
-  const { status, stderr } = await runCommand(['cc', ...options, '-o', library, source, '-ldl']);
-  if (status !== 0) throw new Error(`cannot compile ${source}: ${stderr.trim()}`);
+  await execa`cc ${options} -o ${library} ${source} -ldl`;
   return library;
 }
 
 async function generateKey(file: string): Promise<void> {
-  const words = ['ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-C', 'dsh lab', '-f', file];
-  const { status, stderr } = await runCommand(words);
-  if (status !== 0) throw new Error(`ssh-keygen cannot make ${file}: ${stderr.trim()}`);
+  await execa('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-C', 'dsh lab', '-f', file], {
+    stdin: 'ignore',
+  });
 }
 
 /**
@@ -80,9 +79,9 @@ async function penaltyOption(
   const option = ['-o', 'PerSourcePenalties=no'];
   const [first] = hosts;
   if (first === undefined) return [];
-  const words = [file, '-t', '-f', configurationFile(first), ...option];
-  const { status } = await runCommand(words, { environment });
-  return status === 0 ? option : [];
+  const args = ['-t', '-f', configurationFile(first), ...option];
+  const { failed } = await execa(file, args, { env: environment, extendEnv: false, reject: false });
+  return failed ? [] : option;
 }
 
 function configurationFile(host: HostPlace): string {

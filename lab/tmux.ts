@@ -1,10 +1,11 @@
 /** A shell with job control at a real terminal, provided by tmux. */
+import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { runCommand } from './command.ts';
+import { promisify } from 'node:util';
 import { readProcess, waitUntilGone } from './process-table.ts';
-import { waitUntil } from './wait.ts';
+import { DEADLINE_MS, waitUntil } from './wait.ts';
 
 export interface Screen {
   /** Types keys as tmux names them, such as `C-z`; other words are typed letter by letter. */
@@ -38,9 +39,10 @@ export async function openScreen(
 
   // A server of its own, with no configuration but tmux's defaults.
   async function tmux(...words: readonly string[]): Promise<string> {
-    const command = ['tmux', '-S', join(folder, 'socket'), '-f', '/dev/null', ...words];
-    const { status, stdout, stderr } = await runCommand(command, { directory, environment });
-    if (status !== 0) throw new Error(`tmux ${words[0]}: ${stderr}`);
+    const args = ['-S', join(folder, 'socket'), '-f', '/dev/null', ...words];
+    // Not execa: the terminal benchmark times these calls, and execa adds several milliseconds.
+    const options = { cwd: directory, env: environment, timeout: DEADLINE_MS };
+    const { stdout } = await promisify(execFile)('tmux', args, options);
     return stdout;
   }
 

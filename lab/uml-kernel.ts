@@ -5,10 +5,10 @@
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { basename } from 'node:path';
-import { bashWords, runCommand } from './command.ts';
 import { type HostPlace, LAB_VARIABLE, shellQuote } from './configuration.ts';
 import type { Machine } from './machine.ts';
 import { ports } from './network.ts';
+import { createPortProbes } from './port-probe.ts';
 import { childrenOf, type ProcessIdentity, signalProcess } from './process-table.ts';
 import { type Program, startProgram, waitUntilReady } from './program.ts';
 import { projectDirectory } from './project.ts';
@@ -51,7 +51,7 @@ export function startKernel(
     arguments: rest,
     environment,
     log: `${place.directory}/machine.log`,
-    isReady: () => acceptsConnections(wire, place.address, DOOR_PORT),
+    isReady: () => createPortProbes(wire, place.address, SILENCE_MS).acceptsConnections(DOOR_PORT),
   };
   const holder = startProgram(program);
   return { holder, waitUntilUp: () => waitUntilReady(program, holder, BOOT_DEADLINE_MS) };
@@ -63,17 +63,6 @@ export function pauseKernel(holder: ProcessIdentity, isPaused: boolean): void {
   if (!kernel) throw new Error(`no kernel runs below process ${holder.pid}`);
   // The kernel's other processes are traced by this one and wait for it.
   signalProcess(kernel, isPaused ? 'SIGSTOP' : 'SIGCONT');
-}
-
-async function acceptsConnections(wire: number, address: string, port: number): Promise<boolean> {
-  return (await runInNetwork(wire, `: </dev/tcp/${address}/${port}`)).status === 0;
-}
-
-/** Runs a line of bash in the lab's network, where the bridge has an address. */
-function runInNetwork(wire: number, line: string): ReturnType<typeof runCommand> {
-  return runCommand(['nsenter', '--target', `${wire}`, '--net', ...bashWords(line)], {
-    deadlineMs: SILENCE_MS,
-  });
 }
 
 /** A single kernel boots in 2 s, but several start at once on a busy machine. */
@@ -132,9 +121,7 @@ export function createUmlMachine(
         environment: { ...process.env, [LAB_VARIABLE]: labDirectory, FIFO: fifo },
       });
     },
-    readPort: async (port) =>
-      (await runInNetwork(wire, `exec cat </dev/tcp/${place.address}/${port}`)).stdout,
-    acceptsConnections: (port) => acceptsConnections(wire, place.address, port),
+    ...createPortProbes(wire, place.address, SILENCE_MS),
     // Processes of another kernel are not visible on this machine.
     processes: () => [],
     async signalAll(_, signal) {

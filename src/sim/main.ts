@@ -60,7 +60,7 @@ addSuite('mutations', 'check that the invariants catch planted bugs').action(asy
   report(await runMutations(log), options),
 );
 
-program.command(WORKER_COMMAND, { hidden: true }).argument('<json>').action(runAsWorker);
+program.command(WORKER_COMMAND, { hidden: true }).action(runAsWorker);
 
 await program.parseAsync();
 

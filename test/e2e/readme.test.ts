@@ -1,8 +1,9 @@
 /** README.md as a new user follows it, on three hosts that share nothing. The commands come from its text. */
 import { realpathSync } from 'node:fs';
 import { dirname } from 'node:path';
+import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { runStep, unpackSource } from '../../bench/source-tree.ts';
+import { unpackSource } from '../../bench/source-tree.ts';
 import { runCommand } from '../../lab/command.ts';
 import { builtPrograms, projectDirectory } from '../../lab/project.ts';
 import { waitUntil } from '../../lab/wait.ts';
@@ -110,7 +111,7 @@ function asRoot(host: string, script: string): Promise<string> {
 async function provideNodeJs(): Promise<void> {
   const { stdout: npm } = await runCommand(['sh', '-c', 'command -v npm']);
   const npmPackage = dirname(dirname(realpathSync(npm.trim())));
-  await runStep(['cp', '-RL', `${builtPrograms}/node`, npmPackage, fresh.shared]);
+  await execa('cp', ['-RL', `${builtPrograms}/node`, npmPackage, fresh.shared]);
   await asRoot(
     'newton',
     `cd /usr/local; mv ${fresh.shared}/node bin; mv ${fresh.shared}/npm lib; chmod -R a+rX bin lib
@@ -123,7 +124,7 @@ async function provideClone(): Promise<void> {
   const pack = 'tar -c --exclude=./.git --exclude=./build --exclude=./dist .';
   const unpack = `mkdir "$0" && tar -x -C "$0" && chown -R anna: "$0"`;
   const onNewton = fresh.lab.host('newton').words(['sh', '-c', unpack, CLONE]);
-  await runStep(['sh', '-c', `${pack} | "$@"`, 'sh', ...onNewton], { directory: projectDirectory });
+  await execa('sh', ['-c', `${pack} | "$@"`, 'sh', ...onNewton], { cwd: projectDirectory });
 }
 
 async function addProgram(host: string, name: string, text: string): Promise<void> {

@@ -2,8 +2,8 @@
  * `sim faults`: a thousand trials by default, each run twice, divided among one process per
  * core.
  */
-import { fork } from 'node:child_process';
 import { availableParallelism } from 'node:os';
+import { execaNode, getOneMessage, sendMessage } from 'execa';
 import type { Core } from '../daemon.ts';
 import type { SimOptions } from '../options.ts';
 import { type Goal, type Row, rowOf } from '../report.ts';
@@ -80,21 +80,16 @@ function shareOut(all: Part): Part[] {
   });
 }
 
-/** The hidden subcommand that runs one part, given as JSON, in a child process. */
+/** The hidden subcommand that runs one part in a child process. */
 export const WORKER_COMMAND = 'faults-worker';
 
 async function startPart(part: Part): Promise<PartResult> {
-  const child = fork(process.argv[1]!, [WORKER_COMMAND, JSON.stringify(part)]);
-  return new Promise((resolve, reject) => {
-    child.on('message', (result) => resolve(result as PartResult));
-    child.on('error', reject);
-    child.on('exit', (status) => reject(new Error(`a part ended with status ${status}`)));
-  });
+  const { ipcOutput } = await execaNode(process.argv[1]!, [WORKER_COMMAND], { ipcInput: part });
+  return ipcOutput[0] as PartResult;
 }
 
-export function runAsWorker(part: string): void {
-  process.send!(runPart(JSON.parse(part) as Part));
-  process.disconnect();
+export async function runAsWorker(): Promise<void> {
+  await sendMessage(runPart((await getOneMessage()) as Part));
 }
 
 function runPart({ firstSeed, count, nodes, without }: Part): PartResult {

@@ -1,0 +1,24 @@
+/** Connects to ports from inside a network namespace, which Node.js itself cannot enter. */
+import { execa } from 'execa';
+import type { Machine } from './machine.ts';
+
+/** Returns probes for the ports of `address`, as seen from the network of process `pid`. */
+export function createPortProbes(
+  pid: number,
+  address: string,
+  timeoutMs: number,
+): Pick<Machine, 'readPort' | 'acceptsConnections'> {
+  const probe = execa({
+    stdin: 'ignore',
+    stripFinalNewline: false,
+    timeout: timeoutMs,
+    killSignal: 'SIGKILL',
+    reject: false,
+  });
+  const connect = (command: string, port: number) =>
+    probe`nsenter --target ${pid} --net bash -c ${`${command} </dev/tcp/${address}/${port}`}`;
+  return {
+    readPort: async (port) => (await connect('exec cat', port)).stdout,
+    acceptsConnections: async (port) => !(await connect(':', port)).failed,
+  };
+}
