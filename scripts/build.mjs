@@ -26,7 +26,7 @@ export function ensureBuild() {
   if (changed.every((file) => modifiedMs(file) <= built)) return;
   if (!run(['node', 'scripts/check-tools.cjs'])) throw new Error('a build needs more tools');
   say(
-    'dsh is built first, with Node.js, a C compiler and make. npm installs 450 MB of packages in ' +
+    'dsh is built first, with Node.js, a C compiler and make. npm installs 300 MB of packages in ' +
       'node_modules, and nothing else is installed.',
   );
   ensureNpmPackages();
