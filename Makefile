@@ -4,10 +4,13 @@
 #   make install                    for root under /usr/local, for others under ~/.local
 #   make install PREFIX=DIR         under DIR; PREFIX/bin must be on the PATH
 #   make uninstall                  removes what install has made; give the same PREFIX
-#   make archive                    one file for all machines: build/dsh-VERSION-linux.tar
+#   make archive                    an archive for this architecture, in build/
+#   make archive NODE_DIST=DIR      the release archive for x86_64 and aarch64; DIR holds the official
+#                                   Node.js tarballs and their SHASUMS256.txt
 #   make deb                        a Debian package for machines like this one, in build/
 #   make npm                        a package for npm, in build/
-#   make release KEY=FILE           all of them, checked and signed by an ssh key
+#   make release KEY=FILE NODE_DIST=DIR
+#                                   all of them, checked and signed by an ssh key
 #
 # install, archive, deb and npm build first if nothing is built. Packagers also set DESTDIR: everything
 # is installed below that directory instead of the root.
@@ -15,6 +18,8 @@
 export DESTDIR
 # npm would read its settings there.
 unexport PREFIX
+
+ARCHIVE = node -r ./scripts/check-tools.cjs packaging/archive.mjs '$(NODE_DIST)'
 
 all:
 	@node scripts/check-tools.cjs
@@ -30,16 +35,16 @@ install: dist/digest
 uninstall:
 	@PREFIX='$(PREFIX)' packaging/install --remove
 
-archive:
-	@node -r ./scripts/check-tools.cjs packaging/archive.mjs
+archive: dist/digest
+	@$(ARCHIVE)
 
 deb: dist/digest
 	@sh packaging/deb/build.sh
 
-npm: archive
-	@node packaging/npm.mjs
+npm: dist/digest
+	@archive=$$($(ARCHIVE)) && node packaging/npm.mjs "$$archive"
 
 release:
-	@sh packaging/release.sh "$(KEY)"
+	@sh packaging/release.sh "$(KEY)" "$(NODE_DIST)"
 
 .PHONY: all install uninstall archive deb npm release

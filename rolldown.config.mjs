@@ -56,4 +56,10 @@ const agent = {
   output: { dir: 'dist', format: 'cjs', intro, entryFileNames: '[name].cjs' },
 };
 
-export default [programs, tools, agent, probe];
+// The installer runs it on a Node.js of any age.
+const inspectNode = {
+  ...agent,
+  input: { 'inspect-node': 'src/dshctl/up/inspect-node.ts' },
+};
+
+export default [programs, tools, agent, probe, inspectNode];

@@ -1,97 +1,110 @@
 /**
- * `make archive`: builds build/dsh-VERSION-linux.tar, with programs and the runtime for each kind of
- * machine. Needs Debian's cross compiler for the other kind.
+ * `make archive`: packs the current build, and prints the path of the archive.
+ *
+ *     node packaging/archive.mjs        build/dsh-VERSION-linux-MACHINE.tar, for this architecture
+ *     node packaging/archive.mjs DIR    build/dsh-VERSION-linux.tar, for all architectures
+ *
+ * DIR holds official Node.js tarballs and their SHASUMS256.txt. That form needs a cross compiler.
  */
-import { createHash } from 'node:crypto';
-import {
-  cpSync,
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  symlinkSync,
-} from 'node:fs';
+import { copyFileSync, cpSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, symlinkSync } from 'node:fs';
+import { availableParallelism, machine as readMachine } from 'node:os';
+import { resolve } from 'node:path';
+import { execa, ExecaError } from 'execa';
 import { installed, writeDigest } from '../scripts/digest.mjs';
-import { makeNative, projectDirectory, read, run, say } from '../scripts/run.mjs';
+import { architectures } from './architectures.mjs';
+import { extractFile, findVerifiedTarball } from './node-tarballs.mjs';
 
-/** The names by `uname -m`, by npm and in Debian's packages. */
-const machines = [
-  { machine: 'x86_64', npm: 'x64', tools: 'x86_64-linux-gnu', packaged: 'x86-64' },
-  { machine: 'aarch64', npm: 'arm64', tools: 'aarch64-linux-gnu', packaged: 'aarch64' },
-];
-
+const programs = ['dsh', 'dsh-files', 'dsh-node', 'dshexec-serve', 'sh'];
 const { version } = JSON.parse(readFileSync('package.json', 'utf8'));
-const tree = `build/dsh-${version}`;
+const name = `dsh-${version}`;
 
-for (const { tools, packaged } of machines) {
-  const compiler = `${tools}-gcc`;
-  if (read([compiler, '--version'])) continue;
-  fail(`cannot run ${compiler}; on Debian, as root: apt-get install gcc-${packaged}-linux-gnu`);
+mkdirSync('build', { recursive: true });
+const stage = mkdtempSync('build/archive-');
+const tree = `${stage}/${name}`;
+try {
+  process.stdout.write(`${await buildArchive(process.argv[2])}\n`);
+} catch (error) {
+  const detail = error instanceof ExecaError && String(error.stderr ?? '');
+  process.stderr.write(`archive: ${detail || /** @type {Error} */ (error).message}\n`);
+  process.exitCode = 1;
+} finally {
+  rmSync(stage, { recursive: true });
 }
-expectSuccess(['make', '--silent', 'dist/digest']);
-rmSync(tree, { recursive: true, force: true });
-mkdirSync(tree, { recursive: true });
-for (const name of [...installed, 'LICENSE', 'CHANGELOG.md']) {
-  const isOfOneMachine = (path) => machines.some(({ machine }) => path === `dist/${machine}`);
-  cpSync(name, `${tree}/${name}`, {
-    recursive: true,
-    verbatimSymlinks: true,
-    filter: (path) => !isOfOneMachine(path),
-  });
-}
-for (const each of machines) {
-  const target = `${tree}/dist/${each.machine}`;
-  mkdirSync(target);
-  buildPrograms(each, target);
-  cpSync(findRuntime(each), `${target}/node.gz`);
-}
-symlinkSync('packaging/install', `${tree}/install`);
-writeDigest(`${projectDirectory}/${tree}`);
 
-const archive = `${tree}-linux.tar`;
-const owner = ['--owner=0', '--group=0', '--numeric-owner', '--sort=name'];
-expectSuccess(['tar', '-C', 'build', ...owner, '-cf', `${archive}.new`, `dsh-${version}`]);
-renameSync(`${archive}.new`, archive);
-process.stdout.write(`${archive}\n`);
+/** @param {string | undefined} tarballDirectory */
+async function buildArchive(tarballDirectory) {
+  copyPortableFiles();
+  await (tarballDirectory ? addAllArchitectures(tarballDirectory) : addCurrentBuild());
+  writeDigest(tree);
+  const archive = `build/${name}-linux${tarballDirectory ? '' : `-${readMachine()}`}.tar`;
+  const reproducible = ['--owner=0', '--group=0', '--numeric-owner', '--sort=name'];
+  await execa`tar -C ${stage} ${reproducible} -cf ${stage}/archive ${name}`;
+  renameSync(`${stage}/archive`, archive);
+  return archive;
+}
 
-function buildPrograms({ machine, tools }, target) {
-  const folder = `${projectDirectory}/build/${machine}`;
-  const settings = [`CC=${tools}-gcc`, 'STATIC=-static-pie', `BUILD=${folder}`];
-  if (!makeNative(...settings)) fail('make failed');
-  for (const name of ['dsh', 'dsh-files', 'dsh-node', 'dshexec-serve', 'sh']) {
-    expectSuccess([`${tools}-strip`, '-o', `${target}/${name}`, `${folder}/${name}`]);
+function copyPortableFiles() {
+  for (const file of [...installed, 'LICENSE', 'CHANGELOG.md']) {
+    cpSync(file, `${tree}/${file}`, {
+      recursive: true,
+      verbatimSymlinks: true,
+      filter: (path) => path !== `dist/${readMachine()}`,
+    });
+  }
+  symlinkSync('packaging/install', `${tree}/install`);
+}
+
+/** A shared-library Node.js cannot be shipped, so the installer will then look for one on the host. */
+async function addCurrentBuild() {
+  const built = `dist/${readMachine()}`;
+  await addPrograms(built, `${tree}/${built}`, 'strip');
+  const { stdout } = await execa`${built}/node dist/inspect-node.cjs`;
+  if (stdout.startsWith('shared ')) return;
+  copyFileSync(`${built}/node`, `${tree}/${built}/node`);
+  await execa`gzip -n ${tree}/${built}/node`;
+}
+
+/** @param {string} tarballDirectory */
+async function addAllArchitectures(tarballDirectory) {
+  const targets = architectures.map(({ machine, arch }) => ({
+    machine,
+    tarball: findVerifiedTarball(tarballDirectory, arch),
+  }));
+  for (const { machine } of targets) await checkCompiler(machine);
+  for (const { machine, tarball } of targets) {
+    const target = `${tree}/dist/${machine}`;
+    await addPrograms(await compile(machine), target, `${machine}-linux-gnu-strip`);
+    await extractFile(tarball, 'LICENSE', `${tree}/dist/licenses/LICENSE.node`);
+    await extractFile(tarball, 'bin/node', `${target}/node`);
+    await execa`gzip -n ${target}/node`;
   }
 }
 
-/** The path of the stripped and compressed runtime. It is kept, since this takes a while. */
-function findRuntime({ npm, tools }) {
-  const name = `node-linux-${npm}`;
-  const lock = JSON.parse(readFileSync('package-lock.json', 'utf8'));
-  const wanted = lock.packages[`node_modules/${name}`];
-  const folder = `build/runtime/${name}-${wanted.version}`;
-  if (existsSync(`${folder}/node.gz`)) return `${folder}/node.gz`;
-  rmSync(folder, { recursive: true, force: true });
-  mkdirSync(folder, { recursive: true });
-  const packing = ['npm', 'pack', '--silent', '--pack-destination', folder];
-  if (read([...packing, `${name}@${wanted.version}`]) === undefined) fail(`cannot fetch ${name}`);
-  const packed = `${folder}/${readdirSync(folder)[0]}`;
-  const digest = createHash('sha512').update(readFileSync(packed)).digest('base64');
-  if (`sha512-${digest}` !== wanted.integrity)
-    fail(`${packed} is not what package-lock.json names`);
-  expectSuccess(['tar', '-xzf', packed, '-C', folder, '--strip-components=2', 'package/bin/node']);
-  expectSuccess([`${tools}-strip`, `${folder}/node`]);
-  rmSync(packed);
-  expectSuccess(['gzip', '-n', `${folder}/node`]);
-  return `${folder}/node.gz`;
+/** @param {string} machine */
+async function checkCompiler(machine) {
+  const compiler = `${machine}-linux-gnu-gcc`;
+  if (!(await execa({ reject: false })`${compiler} --version`).failed) return;
+  const debianPackage = `gcc-${machine.replace('_', '-')}-linux-gnu`;
+  throw new Error(`cannot run ${compiler}; on Debian, as root: apt-get install ${debianPackage}`);
 }
 
-function expectSuccess(words) {
-  if (!run(words)) fail(`${words[0]} failed`);
+/**
+ * Compiles the native programs, and returns their directory.
+ * @param {string} machine
+ */
+async function compile(machine) {
+  const directory = resolve(`build/${machine}`);
+  const settings = [`CC=${machine}-linux-gnu-gcc`, 'STATIC=-static-pie', `BUILD=${directory}`];
+  await execa`make -s -j${availableParallelism()} -C native ${settings}`;
+  return directory;
 }
 
-function fail(message) {
-  say(`archive: ${message}`);
-  process.exit(1);
+/**
+ * @param {string} source
+ * @param {string} target
+ * @param {string} strip the `strip` program for that architecture.
+ */
+async function addPrograms(source, target, strip) {
+  mkdirSync(target);
+  for (const program of programs) await execa`${strip} -o ${target}/${program} ${source}/${program}`;
 }

@@ -1,34 +1,29 @@
 /**
- * `make npm`: builds the package for npm from the tree of the archive. npm brings the runtime, as a
- * package that it chooses by the kind of machine. So a script that finds it takes its place.
+ * `make npm`: converts the archive that is named on the command line into an npm package, and prints
+ * the package's path. The package has no runtime; it uses the Node.js that installs it.
  */
-import { chmodSync, cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { projectDirectory, read } from '../scripts/run.mjs';
+import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { execa } from 'execa';
+import { architectures } from './architectures.mjs';
 
-const findRuntime = `#!/bin/sh
-# Runs the Node.js that npm has installed for dsh.
-self=$(readlink -f "$0")
-root=\${self%/*/*/*}
-for package in "$root"/node_modules/node-linux-* "$root"/../node-linux-*; do
-  [ ! -x "$package/bin/node" ] || exec "$package/bin/node" "$@"
-done
-echo 'dsh: its runtime is missing: install dsh-cluster again, without --omit=optional' >&2
-exit 127
-`;
+const [archive = ''] = process.argv.slice(2);
+const unpacked = 'build/npm/archive';
+const tree = 'build/npm/package';
 
-const description = JSON.parse(readFileSync('package.json', 'utf8'));
-const { version } = description;
-const tree = `${projectDirectory}/build/npm`;
-rmSync(tree, { recursive: true, force: true });
-cpSync(`build/dsh-${version}`, tree, { recursive: true, dereference: true });
-for (const machine of ['x86_64', 'aarch64']) {
-  rmSync(`${tree}/dist/${machine}/node.gz`);
-  writeFileSync(`${tree}/dist/${machine}/node`, findRuntime);
-  chmodSync(`${tree}/dist/${machine}/node`, 0o755);
-}
-// Whoever runs npm has a Node.js, but dsh does not use it.
-for (const key of ['devDependencies', 'scripts', 'engines']) delete description[key];
-writeFileSync(`${tree}/package.json`, `${JSON.stringify(description, null, 2)}\n`);
-const packed = read(['npm', 'pack', '--silent', '--pack-destination', 'build', tree]);
-if (!packed) process.exit(1);
-process.stdout.write(`build/${packed}`);
+rmSync('build/npm', { recursive: true, force: true });
+mkdirSync(unpacked, { recursive: true });
+await execa`tar -xf ${archive} -C ${unpacked} --strip-components=1 --exclude=node.gz`;
+// npm drops symbolic links.
+cpSync(unpacked, tree, { recursive: true, dereference: true });
+
+const included = architectures.filter(({ machine }) => existsSync(`${tree}/dist/${machine}`));
+for (const { machine } of included) cpSync('packaging/npm-node', `${tree}/dist/${machine}/node`);
+
+const manifest = JSON.parse(readFileSync('package.json', 'utf8'));
+manifest.cpu = included.map(({ arch }) => arch);
+// The libraries are bundled.
+for (const key of ['dependencies', 'devDependencies', 'scripts']) delete manifest[key];
+writeFileSync(`${tree}/package.json`, `${JSON.stringify(manifest, null, 2)}\n`);
+
+const { stdout } = await execa`npm pack --silent --pack-destination build ./${tree}`;
+process.stdout.write(`build/${stdout}\n`);

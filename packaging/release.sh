@@ -1,5 +1,5 @@
 #!/bin/sh
-# release.sh KEY: builds all packages of a release from a clean tree, checks them, and signs their
+# release.sh KEY NODE_DIST: builds all packages of a release from a clean tree, checks them, and signs their
 # checksums with an ssh key. Users check them with `ssh-keygen -Y verify`; docs/install.md says how.
 set -eu
 cd "$(dirname "$0")/.."
@@ -11,6 +11,7 @@ fail() {
 }
 
 [ -f "${1-}" ] || fail "'${1-}': expected the file of an ssh key: make release KEY=~/.ssh/id_ed25519"
+[ -d "${2-}" ] || fail "'${2-}': expected a directory with the official Node.js tarballs: make release NODE_DIST=DIR"
 [ -z "$(git status --porcelain)" ] || fail 'there are changes that are not committed'
 grep -q "^## $version " CHANGELOG.md || fail "CHANGELOG.md has no section for $version"
 # Who finds a hole must know whom to tell.
@@ -19,8 +20,11 @@ grep -q '@' SECURITY.md || fail 'SECURITY.md names no address for reports: add o
 npm install --no-save --loglevel=error
 npm run --silent check
 npm run --silent build >/dev/null
-npx vitest run test/long/packages.test.ts test/e2e/up.test.ts
-files="$(make -s archive) $(make -s deb) $(make -s npm | tail -n 1)"
+# make would pass NODE_DIST on to the archives that the tests build.
+env -u NODE_DIST npx vitest run test/long/packages.test.ts test/e2e/up.test.ts
+archive=$(make -s archive NODE_DIST="$2")
+deb=$(make -s deb)
+files="$archive $deb $(node packaging/npm.mjs "$archive")"
 cd build
 sha256sum $(printf '%s\n' $files | sed 's|.*/||') >SHA256SUMS
 rm -f SHA256SUMS.sig

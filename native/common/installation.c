@@ -57,15 +57,24 @@ void hold_installation(void)
 	close(file);
 }
 
-static bool find_readable(int levels, const char *name, char path[PATH_MAX])
+/* Like find_file, but prints why it failed. */
+static bool require_file(int levels, const char *name, char path[PATH_MAX])
 {
-	if (!find_file(levels, name, path))
-		complain("/proc/self/exe does not say where dsh is: %s", strerror(errno));
-	else if (access(path, R_OK) < 0)
-		complain("cannot run %s: %s; reinstall dsh", path, strerror(errno));
-	else
+	if (find_file(levels, name, path))
 		return true;
+	complain("/proc/self/exe does not say where dsh is: %s", strerror(errno));
 	return false;
+}
+
+/* A shared-library Node.js is only linked, so it may have been removed since dsh was installed. */
+static void complain_about_node(const char *node)
+{
+	const char *reason = strerror(errno);
+	char target[PATH_MAX] = "";
+	if (readlink(node, target, sizeof target - 1) < 0)
+		complain("cannot run %s: %s; reinstall dsh", node, reason);
+	else
+		complain("cannot run Node.js at %s: %s; restore it, or reinstall dsh", target, reason);
 }
 
 static char **prepend(char *first, char *const rest[])
@@ -84,7 +93,7 @@ void become_node(char *const arguments[])
 	char node[PATH_MAX];
 	/* Until Node.js handles this signal, it would terminate the process. */
 	signal(SIGUSR1, SIG_IGN);
-	if (!find_readable(1, "node", node))
+	if (!require_file(1, "node", node))
 		return;
 	/* The lock must survive the exec. Node.js then marks it close-on-exec, so its children do not inherit it. */
 	int lock = lock_installation();
@@ -93,12 +102,16 @@ void become_node(char *const arguments[])
 	else if (lock >= 0)
 		fcntl(lock, F_DUPFD, STDERR_FILENO + 1);
 	execv(node, prepend(node, prepend(no_debugger, arguments)));
-	complain("cannot run %s: %s; reinstall dsh", node, strerror(errno));
+	complain_about_node(node);
 }
 
 void become_script(const char *name, char *const arguments[])
 {
 	char script[PATH_MAX];
-	if (find_readable(2, name, script))
+	if (!require_file(2, name, script))
+		return;
+	if (access(script, R_OK) < 0)
+		complain("cannot run %s: %s; reinstall dsh", script, strerror(errno));
+	else
 		become_node(prepend(script, arguments));
 }

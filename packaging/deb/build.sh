@@ -12,7 +12,14 @@ umask 022
 chmod 755 "$stage"
 
 DESTDIR=$stage PREFIX=/usr packaging/install
-strip "$stage/usr/lib/dsh/dist/$(uname -m)"/*
+programs=$stage/usr/lib/dsh/dist/$(uname -m)
+find "$programs/" -type f -exec strip {} +
+runtime='libc6 (>= 2.28), libstdc++6, libgcc-s1 | libgcc1'
+if [ -h "$programs/node" ]; then
+  # A shared-library Node.js cannot be shipped, so the package uses the distribution's.
+  ln -sfn /usr/bin/node "$programs/node"
+  runtime='nodejs (>= 20.19)'
+fi
 # dpkg deletes the files of the old package during an upgrade, even if they are in use. So it owns only this copy, from
 # which postinst installs the version that runs.
 mv "$(readlink -f "$stage/usr/lib/dsh")" "$stage/usr/lib/dsh-cluster"
@@ -26,7 +33,7 @@ cp packaging/deb/default "$stage/etc/default/dsh"
 mkdir "$stage/DEBIAN" "$stage/etc/dsh"
 size=$(du -sk --exclude=DEBIAN "$stage" | cut -f1)
 sed -e "s/@VERSION@/$version/" -e "s/@ARCHITECTURE@/$architecture/" -e "s/@SIZE@/$size/" \
-  packaging/deb/control.in >"$stage/DEBIAN/control"
+  -e "s/@RUNTIME@/$runtime/" packaging/deb/control.in >"$stage/DEBIAN/control"
 install -m 755 packaging/deb/postinst packaging/deb/prerm packaging/deb/postrm "$stage/DEBIAN"
 echo /etc/default/dsh >"$stage/DEBIAN/conffiles"
 mkdir -p build

@@ -9,7 +9,7 @@ const checkCount = Object.keys(checks).length;
 const readPage = (name: string): string => readFileSync(`${projectDirectory}/${name}`, 'utf8');
 const blocksOf = (page: string): readonly string[] =>
   [...page.matchAll(/^```sh\n([\s\S]*?)^```$/gm)].map(([, block]) => block!);
-const ofAll = ['namespaces', 'iproute2', 'openssh-server', 'debian-root', 'gcc-aarch64-linux-gnu'];
+const ofAll = ['namespaces', 'iproute2', 'openssh-server', 'debian-root'];
 
 describe('a new user', { tags: ofAll }, () => {
   let fresh: FreshHosts;

@@ -107,7 +107,7 @@ export async function startFreshHosts(
 /** The path of the archive, which is made once for each build: that takes a while, and many tests install it. */
 export async function makeArchive(): Promise<string> {
   const isNew =
-    'for file in build/dsh-*-linux.tar; do [ "$file" -nt dist/digest ] && echo "$file" && exit; done';
+    'for file in build/dsh-*-linux-*.tar; do [ "$file" -nt dist/digest ] && echo "$file" && exit; done';
   const words = ['flock', 'build/archive.lock', 'sh', '-c', `${isNew}; exec make -s archive`];
   const options = { directory: projectDirectory, deadlineMs: 600_000 };
   const { status, stdout, stderr } = await runCommand(words, options);
