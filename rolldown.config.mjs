@@ -38,8 +38,9 @@ const programs = bundle('dist', {
   dshctl: 'src/dshctl/main.ts',
 });
 
-// ssh sends it to other hosts, so it has no chunks.
+// ssh sends these to other hosts, so they have no chunks.
 const probe = bundle('dist', { 'doctor-probe': 'src/dshctl/doctor/probe.ts' });
+const service = bundle('dist', { 'up-service': 'src/dshctl/up/service/main.ts' });
 
 // For work on dsh; they are not installed.
 const tools = bundle('build/tools', {
@@ -62,4 +63,4 @@ const inspectNode = {
   input: { 'inspect-node': 'src/dshctl/up/inspect-node.ts' },
 };
 
-export default [programs, tools, agent, probe, inspectNode];
+export default [programs, tools, agent, probe, service, inspectNode];

@@ -6,7 +6,16 @@
  *
  * DIR holds official Node.js tarballs and their SHASUMS256.txt. That form needs a cross compiler.
  */
-import { copyFileSync, cpSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, symlinkSync } from 'node:fs';
+import {
+  copyFileSync,
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+} from 'node:fs';
 import { availableParallelism, machine as readMachine } from 'node:os';
 import { resolve } from 'node:path';
 import { execa, ExecaError } from 'execa';
@@ -106,5 +115,6 @@ async function compile(machine) {
  */
 async function addPrograms(source, target, strip) {
   mkdirSync(target);
-  for (const program of programs) await execa`${strip} -o ${target}/${program} ${source}/${program}`;
+  for (const program of programs)
+    await execa`${strip} -o ${target}/${program} ${source}/${program}`;
 }

@@ -40,5 +40,8 @@ export function findVerifiedTarball(directory, arch) {
  */
 export async function extractFile(tarball, file, target) {
   const member = `${tarball.replace(/^.*\/|\.tar\..z$/g, '')}/${file}`;
-  await execa({ stdout: { file: target }, buffer: { stdout: false } })`tar -xOf ${tarball} ${member}`;
+  await execa({
+    stdout: { file: target },
+    buffer: { stdout: false },
+  })`tar -xOf ${tarball} ${member}`;
 }

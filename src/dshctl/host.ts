@@ -32,7 +32,7 @@ export function runOn(
   { isHere, destination }: Host,
   { words, deadlineMs }: RemoteShell,
   text: string,
-  input: string | Buffer = '',
+  input: string | Uint8Array = '',
 ): Promise<Result> {
   const [program, ...rest] = isHere
     ? ['sh', '-c', text]

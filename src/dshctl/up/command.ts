@@ -4,7 +4,7 @@ import { exitStatuses, readShell, type ShellOptions } from '../command.ts';
 import { describeFindings, examine } from '../doctor/examine.ts';
 import { print, printJson } from '../output.ts';
 import { findOwnName, listMembers, readOwnCluster } from './cluster.ts';
-import { findSlurmJob } from './scripts.ts';
+import { findSlurmJob } from './slurm.ts';
 import { bringUp, describeResults } from './steps.ts';
 
 interface UpOptions extends ShellOptions {
@@ -16,7 +16,8 @@ interface UpOptions extends ShellOptions {
 export async function up(destinations: readonly string[], options: UpOptions): Promise<number> {
   const shell = readShell(options);
   const { cluster, key } = readOwnCluster();
-  const job = destinations.length === 0 && cluster === '' ? findSlurmJob(process.env) : undefined;
+  const job =
+    destinations.length === 0 && cluster === '' ? await findSlurmJob(process.env) : undefined;
   const ownName = options.name ?? job?.own ?? findOwnName(cluster);
   const hosts = listMembers(job?.destinations ?? destinations, ownName, cluster);
   const isDryRun = options.dryRun ?? false;

@@ -8,11 +8,12 @@ import {
   type RemoteShell,
   type ShellOptions,
 } from '../command.ts';
-import { expectSuccess, forAll, type Host } from '../host.ts';
+import { forAll, type Host } from '../host.ts';
 import { countText } from '../../core/text/quantity.ts';
 import { print } from '../output.ts';
 import { findOwnName, listMembers, readOwnCluster, removeNodes } from './cluster.ts';
-import { runScript } from './scripts.ts';
+import { requestShutdown } from './service-client.ts';
+import type { InspectRequest, ServiceResponse } from './service/protocol.ts';
 import { bringUp, describeResults } from './steps.ts';
 
 interface DownOptions extends ShellOptions {
@@ -53,10 +54,8 @@ function findLeaving(words: readonly string[], members: readonly Host[]): readon
   });
 }
 
-interface Answer {
+interface Answer extends ServiceResponse {
   readonly member: Host;
-  /** What the script has printed there. */
-  readonly text: string;
   /** Why it failed. */
   readonly reason?: string;
 }
@@ -64,68 +63,61 @@ interface Answer {
 /** Throws an Error of one line if detached jobs run. Then nothing has ended. */
 async function endAll(
   members: readonly Host[],
-  asker: string,
+  caller: string,
   isForced: boolean,
   shell: RemoteShell,
 ): Promise<readonly Answer[]> {
-  const looked = await runOnAll(members, shell, { asker, looks: 'yes' });
-  const jobs = listEndangered(looked, asker);
+  const inspected = await runOnAll(members, shell, { op: 'inspect', caller });
+  const jobs = listEndangered(inspected, caller);
   if (jobs.length > 0 && !isForced) {
     const names = jobs.join(', ');
     const fix = 'wait for them, or end them with --force';
     throw failure(`there are detached jobs: ${names}; ${fix}`, exitStatuses.failed);
   }
-  const isReady = (answer: Answer): boolean => answer.reason === undefined && !isSeparate(answer);
-  const ready = looked.filter(isReady).map(({ member }) => member);
+  const isReady = (answer: Answer): boolean => answer.reason === undefined && !answer.isSeparate;
+  const ready = inspected.filter(isReady).map(({ member }) => member);
   const ended: Answer[] = [];
   // This machine is the last, because dshctl may be among the files to remove.
   for (const isHere of [false, true]) {
     const next = ready.filter((member) => member.isHere === isHere);
-    ended.push(...(await runOnAll(next, shell, { asker, looks: '' })));
+    ended.push(...(await runOnAll(next, shell, { op: 'stop' })));
   }
-  return [...looked.filter((answer) => !isReady(answer)), ...ended];
+  return [...inspected.filter((answer) => !isReady(answer)), ...ended];
 }
 
 /** The detached jobs that these machines keep, or run for this one. In root's cluster, they go on. */
-function listEndangered(looked: readonly Answer[], asker: string): readonly string[] {
+function listEndangered(inspected: readonly Answer[], caller: string): readonly string[] {
   if (process.getuid!() === 0) return [];
-  const kept = looked.flatMap(({ text, member }) =>
-    [...text.matchAll(/^dsh-job (.*)$/gm)].map(([, name]) => `${member.name}:${name}`),
+  const kept = inspected.flatMap(({ jobs = [], member }) =>
+    jobs.map((name) => `${member.name}:${name}`),
   );
   const own = listDetachedJobs().filter(
     ({ state, node }) =>
-      state.kind === 'running' && looked.some(({ member }) => member.name === node),
+      state.kind === 'running' && inspected.some(({ member }) => member.name === node),
   );
-  return [...new Set([...kept, ...own.map(({ name }) => `${asker}:${name}`)])];
-}
-
-/** The cluster there has taken out this machine, which still has the old cluster file. */
-function isSeparate({ text }: Answer): boolean {
-  return /^dsh-separate$/m.test(text);
+  return [...new Set([...kept, ...own.map(({ name }) => `${caller}:${name}`)])];
 }
 
 function runOnAll(
   members: readonly Host[],
   shell: RemoteShell,
-  variables: { readonly asker: string; readonly looks: string },
+  request: InspectRequest | { readonly op: 'stop' },
 ): Promise<readonly Answer[]> {
-  return forAll('ending dshd', members, async (member) => {
+  return forAll('stopping dshd', members, async (member) => {
     try {
-      return { member, text: expectSuccess(await runScript(member, shell, 'stop', variables)) };
+      return { ...(await requestShutdown(member, shell, request)), member };
     } catch (error) {
-      return { member, text: '', reason: (error as Error).message };
+      return { member, reason: (error as Error).message };
     }
   });
 }
 
 function describeAnswers(answers: readonly Answer[]): string {
   const failed = answers.filter(({ reason }) => reason !== undefined);
-  const separate = answers.filter(isSeparate);
+  const separate = answers.filter(({ isSeparate }) => isSeparate);
   const ended = answers.length - failed.length - separate.length;
   return [
-    ...failed.map(
-      ({ member, reason }) => `${member.name}  FAILED: ${reason}; run dshctl down there`,
-    ),
+    ...failed.map(({ member, reason }) => `${member.name}  FAILED: ${reason}`),
     ...separate.map(({ member }) => `${member.name}  goes on: this machine is not in its cluster`),
     `dshd has ended on ${countText(ended, 'machine')}`,
   ]

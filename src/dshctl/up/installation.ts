@@ -1,9 +1,9 @@
 /** The files of this installation, as `dshctl up` copies them to other hosts. */
-import { execFile } from 'node:child_process';
 import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import { machine as readMachine } from 'node:os';
 import { basename, dirname } from 'node:path';
-import { promisify } from 'node:util';
+import { execa } from 'execa';
+import { isSelfContained } from '../../core/runtime.ts';
 
 /** The directory that has `dist`, where dshctl is. */
 export function ownRoot(): string {
@@ -20,33 +20,37 @@ export function ownDigest(): string {
   return readFileSync(`${ownRoot()}/dist/digest`, 'latin1');
 }
 
-/** Whether there are programs for that kind of machine, as `uname -m` names it. */
+/** Returns whether there are native programs for an architecture, as `uname -m` names it. */
 export function hasProgramsFor(machine: string): boolean {
-  const programs = `${ownRoot()}/dist/${machine}`;
-  return existsSync(`${programs}/dsh`) && (machine === readMachine() || hasRuntime(programs));
+  return existsSync(`${ownRoot()}/dist/${machine}/dsh`);
 }
 
-/** A compressed tar file of all that packaging/install needs there. The runtime is most of it. */
-export async function packFor(machine: string, withRuntime: boolean): Promise<Buffer> {
-  const isAlike = machine === readMachine();
-  // These are the members before and after a change of the directory.
-  const programs = ['bin', 'dist', 'man', 'packaging', 'package.json'];
-  const others = [`--exclude=dist/*/node`, ...(withRuntime ? [] : ['--exclude=dist/*/node.gz'])];
-  const runtime = [
-    `--transform=s|^${basename(process.execPath)}$|dist/${machine}/node|`,
-    '-C',
-    dirname(process.execPath),
-    basename(process.execPath),
-  ];
-  const words = ['-I', 'gzip -1', '-cf', '-', ...others, '-C', ownRoot(), ...programs];
-  const all = withRuntime && isAlike ? [...words, ...runtime] : words;
-  const { stdout } = await execute('tar', all, { encoding: 'buffer', maxBuffer: PACKED_BYTES_MAX });
-  return stdout;
+/** Returns whether there is a Node.js that can be copied to a host of that architecture. */
+export function canSendRuntime(machine: string): boolean {
+  if (machine === readMachine()) return isSelfContained(process.config.variables);
+  return existsSync(`${ownRoot()}/dist/${machine}/node.gz`);
 }
 
-const execute = promisify(execFile);
+/** Returns a compressed tar file of what packaging/install needs on a host. The runtime is most of it. */
+export async function packFor(machine: string, withRuntime: boolean): Promise<Uint8Array> {
+  const excluded = ['dist/*/node', ...(withRuntime ? [] : ['dist/*/node.gz'])];
+  const members = ['-C', ownRoot(), 'bin', 'dist', 'man', 'packaging', 'package.json'];
+  if (withRuntime && machine === readMachine()) {
+    const name = basename(process.execPath);
+    members.push(
+      `--transform=s|^${name}$|dist/${machine}/node|`,
+      '-C',
+      dirname(process.execPath),
+      name,
+    );
+  }
+  const exclusions = excluded.map((pattern) => `--exclude=${pattern}`);
+  const tar = await execa('tar', ['-I', 'gzip -1', '-cf', '-', ...exclusions, ...members], {
+    encoding: 'buffer',
+    maxBuffer: PACKED_BYTES_MAX,
+    stripFinalNewline: false,
+  });
+  return tar.stdout;
+}
+
 const PACKED_BYTES_MAX = 256 * 1024 * 1024;
-
-function hasRuntime(programs: string): boolean {
-  return existsSync(`${programs}/node`) || existsSync(`${programs}/node.gz`);
-}

@@ -1,17 +1,18 @@
 /**
- * The steps of `dshctl up`. It looks at all hosts, installs dsh where it is missing, gives them the
+ * The steps of `dshctl up`. It probes all hosts, installs dsh where it is missing, gives them the
  * same cluster file and key, and starts their daemons. If a host fails, it is reported and left out:
  * it does not get into the cluster file, unless it was there before. A second call does only what is
  * left to do.
  */
 import { OPEN_OWN_FUNCTION } from '../../core/text/own-directory-shell.ts';
+import { quoteForShell } from '../../core/text/shell-words.ts';
 import { cleanText } from '../../core/text/text-table.ts';
 import type { RemoteShell } from '../command.ts';
 import { expectSuccess, forAll, type Host, runOn } from '../host.ts';
 import { addNodes, type NewNode, ownPort } from './cluster.ts';
 import { packFor } from './installation.ts';
-import { look, type Looked } from './look.ts';
-import { runStart } from './scripts.ts';
+import { type ProbedHost, probeHost } from './probe.ts';
+import { startDaemon } from './service-client.ts';
 
 interface Plan {
   /** The first one is this host. */
@@ -47,7 +48,7 @@ export function describeResults(results: readonly Result[]): string {
 export async function bringUp(plan: Plan): Promise<readonly Result[]> {
   const failed: Result[] = [];
   /** Returns what comes of the hosts that succeed, and notes the others. */
-  async function step<In extends Host | Looked, Out>(
+  async function step<In extends Host | ProbedHost, Out>(
     title: string,
     list: readonly In[],
     work: (each: In) => Promise<Out>,
@@ -64,9 +65,9 @@ export async function bringUp(plan: Plan): Promise<readonly Result[]> {
     return results.flat();
   }
 
-  const looked = await step('looking at hosts', plan.hosts, (host) => look(host, plan.shell));
+  const probed = await step('probing hosts', plan.hosts, (host) => probeHost(host, plan.shell));
   const pack = createPacker();
-  const ready = await step('installing dsh', looked, (each) => install(each, plan, pack));
+  const ready = await step('installing dsh', probed, (each) => install(each, plan, pack));
   if (plan.cluster === '' && failed.length > 0 && ready.every(({ host }) => host.isHere)) {
     const text = 'unchanged: no other host is ready';
     return [...ready.map(({ host }) => ({ name: host.name, isDone: true, text })), ...failed];
@@ -76,52 +77,52 @@ export async function bringUp(plan: Plan): Promise<readonly Result[]> {
   return [...started, ...failed];
 }
 
-type Packer = (looked: Looked) => Promise<Buffer>;
+type Packer = (probed: ProbedHost) => Promise<Uint8Array>;
 
 /** Packs once for all hosts that lack the same. */
 function createPacker(): Packer {
-  const packed = new Map<string, Promise<Buffer>>();
-  return ({ machine, hasRuntime }) => {
-    const key = `${machine} ${hasRuntime}`;
-    const bytes = packed.get(key) ?? packFor(machine, !hasRuntime);
+  const packed = new Map<string, Promise<Uint8Array>>();
+  return ({ machine, nodePath }) => {
+    const withRuntime = nodePath === undefined;
+    const key = `${machine} ${withRuntime}`;
+    const bytes = packed.get(key) ?? packFor(machine, withRuntime);
     packed.set(key, bytes);
     return bytes;
   };
 }
 
-async function install(looked: Looked, plan: Plan, pack: Packer): Promise<Looked> {
-  const { host, prefix, isInstalled } = looked;
-  if (plan.isDryRun || isInstalled) return looked;
+async function install(probed: ProbedHost, plan: Plan, pack: Packer): Promise<ProbedHost> {
+  const { host, prefix, isInstalled, nodePath = '' } = probed;
+  if (plan.isDryRun || isInstalled) return probed;
   // In one line, because the login shell may be tcsh, which knows no others between quotes.
   const script = [
     `set -e; umask 077; part=$(mktemp -d); trap 'rm -rf "$part"' EXIT`,
     `said=$(tar -xzf - -C "$part" 2>&1) || { echo "$said" | head -n 1 >&2; exit 1; }`,
     OPEN_OWN_FUNCTION,
     `[ "$(id -u)" -eq 0 ] || open_own temporary create`,
-    `PREFIX='${prefix}' sh "$part/packaging/install"`,
+    `PREFIX=${quoteForShell(prefix)} DSH_NODEJS=${quoteForShell(nodePath)} sh "$part/packaging/install"`,
   ].join('; ');
-  expectSuccess(await runOn(host, plan.shell, script, await pack(looked)));
-  return looked;
+  expectSuccess(await runOn(host, plan.shell, script, await pack(probed)));
+  return probed;
 }
 
 /** The other hosts get the address at which ssh reached them, and this host the one that ssh came from. */
-function toNode({ host, connection }: Looked, _: number, all: readonly Looked[]): NewNode {
+function toNode({ host, connection }: ProbedHost, _: number, all: readonly ProbedHost[]): NewNode {
   const { name, destination, isHere } = host;
   const ends = all.map((each) => each.connection.split(' '));
   const ours = ends.find((words) => words.length === 4)?.[0];
   return { name, destination, address: isHere ? ours : connection.split(' ')[2] };
 }
 
-async function start(looked: Looked, plan: Plan, cluster: string): Promise<Result> {
-  const { host, prefix, isInstalled } = looked;
+async function start(probed: ProbedHost, plan: Plan, cluster: string): Promise<Result> {
+  const { host, prefix, isInstalled } = probed;
   const { name } = host;
   if (plan.isDryRun) {
     const what = isInstalled ? 'would start dshd' : `would install dsh in ${prefix} and start dshd`;
     return { name, isDone: true, text: what };
   }
-  const files = { cluster: cluster.trimEnd(), key: plan.key.trimEnd() };
-  const variables = { name, prefix, ...files, port: String(ownPort()) };
-  const done = await runStart(host, plan.shell, variables);
+  const settings = { name, prefix, cluster, key: plan.key, port: ownPort() };
+  const done = await startDaemon(host, plan.shell, settings);
   const how = isInstalled ? 'has dsh in' : 'got dsh in';
   return { name, isDone: true, text: `${how} ${prefix}; ${done}` };
 }

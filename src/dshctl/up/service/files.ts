@@ -1,0 +1,25 @@
+/** Writes the configuration of dshd. */
+import { chmodSync, renameSync, writeFileSync } from 'node:fs';
+import { readText } from '../../../node/read-files.ts';
+import type { StartRequest } from './protocol.ts';
+
+/** Writes the cluster file and the key. Returns a prefix for the summary, such as `wrote key; `. */
+export function writeClusterFiles(directory: string, { cluster, key }: StartRequest): string {
+  const written = [
+    ...(updateFile(`${directory}/cluster`, `${cluster.trimEnd()}\n`, 0o644) ? ['cluster'] : []),
+    ...(updateFile(`${directory}/key`, `${key.trimEnd()}\n`, 0o600) ? ['key'] : []),
+  ];
+  return written.length === 0 ? '' : `wrote ${written.join(', ')}; `;
+}
+
+/** Replaces a file atomically, so that dshd never reads half of it. Returns whether its text changed. */
+export function updateFile(path: string, text: string, mode: number): boolean {
+  const isChanged = readText(path)?.trimEnd() !== text.trimEnd();
+  if (isChanged) {
+    const temporary = `${path}.new-${process.pid}`;
+    writeFileSync(temporary, text, { mode });
+    renameSync(temporary, path);
+  }
+  chmodSync(path, mode);
+  return isChanged;
+}
