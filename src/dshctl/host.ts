@@ -3,13 +3,14 @@ import { execFile, type ExecFileException, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, realpathSync } from 'node:fs';
 import { constants } from 'node:os';
+import pMap from 'p-map';
 import { ownProgramCommand, quoteForShell } from '../core/text/shell-words.ts';
 import { cleanText } from '../core/text/text-table.ts';
 import { remoteWords } from '../node/remote-shell.ts';
 import { findNativeProgram } from '../node/native-programs.ts';
 import { readUser } from '../node/user.ts';
 import type { RemoteShell } from './command.ts';
-import { showProgress } from './output.ts';
+import { startSpinner } from './progress.ts';
 
 export interface Host {
   readonly name: string;
@@ -135,7 +136,7 @@ export async function runDshctlOn(
 }
 
 /** The most connections open at a time, so as not to overload sshd or this machine. */
-const AT_ONCE = 32;
+const CONNECTIONS_MAX = 32;
 
 /**
  * Does the work for all items, and returns the results in their order. Meanwhile it shows `TITLE: 3 of
@@ -146,22 +147,18 @@ export async function forAll<Item, Out>(
   items: readonly Item[],
   work: (item: Item) => Promise<Out>,
 ): Promise<readonly Out[]> {
-  const results: Out[] = [];
-  const left = items.entries();
   let done = 0;
-  const tell = (): void => showProgress(`${title}: ${done} of ${items.length} done`);
-  async function workOn(): Promise<void> {
-    for (const [index, item] of left) {
-      results[index] = await work(item);
-      done += 1;
-      tell();
-    }
+  const describe = (): string => `${title}: ${done} of ${items.length} done`;
+  const spinner = await startSpinner(describe());
+  async function workAndCount(item: Item): Promise<Out> {
+    const result = await work(item);
+    done += 1;
+    if (spinner) spinner.text = describe();
+    return result;
   }
-  tell();
   try {
-    await Promise.all(Array.from({ length: AT_ONCE }, workOn));
-    return results;
+    return await pMap(items, workAndCount, { concurrency: CONNECTIONS_MAX });
   } finally {
-    showProgress('');
+    spinner?.stop();
   }
 }

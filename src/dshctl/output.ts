@@ -1,9 +1,8 @@
 /** Prints results to stdout, and dshctl's own messages to stderr, one line each. */
-import { writeSync } from 'node:fs';
-import { isatty } from 'node:tty';
 import { cleanText } from '../core/text/text-table.ts';
 import { writeAll } from '../node/print.ts';
 import { exitStatuses, ReportedFailure } from './command.ts';
+import { clearSpinner } from './progress.ts';
 
 export function print(text: string): void {
   writeAll(1, Buffer.from(text));
@@ -20,7 +19,7 @@ export function printJson(value: unknown): void {
 
 /** The message may quote what another machine has said, so it is cleaned for the terminal. */
 export function say(message: string): void {
-  showProgress('');
+  clearSpinner();
   writeAll(2, Buffer.from(`dshctl: ${cleanText(message.trimEnd(), Infinity)}\n`));
 }
 
@@ -54,15 +53,4 @@ export function formatClock(wallMs: number): string {
 
 function twoDigits(count: number): string {
   return String(count).padStart(2, '0');
-}
-
-/** Used if the terminal reports a width of 0, as some do. */
-const USUAL_COLUMNS = 80;
-const BEGIN_AND_ERASE = '\r\x1b[K';
-
-/** Replaces the line that says what dshctl is doing, if stderr is a terminal; '' removes it. */
-export function showProgress(line: string): void {
-  if (!isatty(2) || process.env['TERM'] === 'dumb') return;
-  const width = (process.stderr.columns || USUAL_COLUMNS) - 1;
-  writeSync(2, `${BEGIN_AND_ERASE}${line.slice(0, width)}`);
 }
