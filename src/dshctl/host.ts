@@ -1,8 +1,10 @@
-/** Runs commands on the hosts of the cluster: through the remote shell, or directly on this one. */
-import { execFile, type ExecFileException, spawn } from 'node:child_process';
-import { once } from 'node:events';
+/**
+ * Runs commands on the hosts of the cluster: through the remote shell, or directly on this one. execa is
+ * imported on first use, because `dshctl jobs` and others load this module but seldom start a process.
+ */
 import { existsSync, realpathSync } from 'node:fs';
 import { constants } from 'node:os';
+import type { Result as ExecaResult } from 'execa';
 import pMap from 'p-map';
 import { ownProgramCommand, quoteForShell } from '../core/text/shell-words.ts';
 import { cleanText } from '../core/text/text-table.ts';
@@ -29,7 +31,7 @@ export interface Result {
 }
 
 /** Runs `sh -c TEXT` on the host, with `input` as its whole standard input. */
-export function runOn(
+export async function runOn(
   { isHere, destination }: Host,
   { words, deadlineMs }: RemoteShell,
   text: string,
@@ -38,17 +40,26 @@ export function runOn(
   const [program, ...rest] = isHere
     ? ['sh', '-c', text]
     : remoteWords(words, destination, `exec sh -c ${quoteForShell(text)}`);
-  const limits = { timeout: deadlineMs, maxBuffer: OUTPUT_MAX, killSignal: 'SIGKILL' } as const;
-  return new Promise((resolve) => {
-    const child = execFile(program, rest, limits, (error, stdout, stderr) => {
-      if (typeof error?.code === 'number') resolve({ stdout, stderr, status: error.code });
-      else if (!error) resolve({ stdout, stderr, status: 0 });
-      else resolve({ stdout, stderr: describeFailure(error, deadlineMs), status: null });
-    });
-    // If the shell ends before it has read everything, its own message says why.
-    child.stdin!.on('error', () => {});
-    child.stdin!.end(input);
+  const { execa } = await import('execa');
+  const cancelSignal = AbortSignal.timeout(deadlineMs);
+  const child = execa(program, rest, {
+    input,
+    cancelSignal,
+    killSignal: 'SIGKILL',
+    maxBuffer: OUTPUT_MAX,
+    stripFinalNewline: false,
+    reject: false,
   });
+  // execa waits for the end of the output, which a descendant of the killed shell may hold open.
+  cancelSignal.addEventListener('abort', () => {
+    child.stdout.destroy();
+    child.stderr.destroy();
+  });
+  const result = await child;
+  const abnormal = describeAbnormalExit(result, deadlineMs);
+  // There is no output at all if spawning has thrown, as with ENOTDIR.
+  if (abnormal) return { stdout: result.stdout ?? '', stderr: abnormal, status: null };
+  return { stdout: result.stdout, stderr: result.stderr, status: result.exitCode! };
 }
 
 /**
@@ -57,15 +68,18 @@ export function runOn(
  */
 const OUTPUT_MAX = 8 * 2 ** 20;
 
-function describeFailure(
-  { code, killed, signal, message }: ExecFileException,
+/** Returns undefined if the command has exited by itself, with any status. */
+function describeAbnormalExit(
+  result: Pick<
+    ExecaResult,
+    'isMaxBuffer' | 'isCanceled' | 'signal' | 'exitCode' | 'originalMessage'
+  >,
   deadlineMs: number,
-): string {
-  if (String(code) === 'ERR_CHILD_PROCESS_STDIO_MAXBUFFER') {
-    return `it printed more than ${OUTPUT_MAX >> 20} MiB`;
-  }
-  if (killed) return `no answer within ${deadlineMs / 1000} s`;
-  return signal ? `it was ended by ${signal}` : message;
+): string | undefined {
+  if (result.isMaxBuffer) return `it printed more than ${OUTPUT_MAX >> 20} MiB`;
+  if (result.isCanceled) return `no answer within ${deadlineMs / 1000} s`;
+  if (result.signal) return `it was ended by ${result.signal}`;
+  return result.exitCode === undefined ? result.originalMessage : undefined;
 }
 
 /**
@@ -115,7 +129,8 @@ export async function runDshctlOn(
   // The node's own files have the jobs.
   const { home } = readUser();
   const ofNode = ['--node-system', '--node-dir', existsSync(home) ? realpathSync(home) : home];
-  const child = spawn(
+  const { execa } = await import('execa');
+  const child = execa(
     findNativeProgram('dsh'),
     [...ofNode, '-H', node, '--sh', dshctlCommand(words)],
     {
@@ -123,16 +138,23 @@ export async function runDshctlOn(
       // Every node has this directory.
       cwd: '/',
       // It is no job of the user's.
-      env: { ...process.env, DSH_SHOW: 'nothing' },
+      env: { DSH_SHOW: 'nothing' },
+      buffer: false,
+      reject: false,
+      // The handlers below forward signals, and dsh decides when to exit.
+      cleanup: false,
+      forceKillAfterDelay: false,
     },
   );
-  if (onOutput) child.stdout!.setEncoding('utf8').on('data', onOutput);
+  if (onOutput) child.stdout?.setEncoding('utf8').on('data', onOutput);
   for (const signal of passedOn) process.on(signal, () => child.kill(signal));
   // The terminal sends this to both.
   process.on('SIGINT', () => {});
-  const [status, signal] = (await once(child, 'close')) as [number | null, NodeJS.Signals | null];
+  const { exitCode, signal, originalMessage } = await child;
   for (const each of [...passedOn, 'SIGINT'] as const) process.removeAllListeners(each);
-  return status ?? 128 + constants.signals[signal!];
+  if (signal) return 128 + constants.signals[signal];
+  if (exitCode === undefined) throw new Error(originalMessage);
+  return exitCode;
 }
 
 /** The most connections open at a time, so as not to overload sshd or this machine. */

@@ -13,7 +13,6 @@
  * process that started after the job was placed cannot be the job's, and neither can one of another
  * user.
  */
-import { spawnSync } from 'node:child_process';
 import { readFileSync, statSync } from 'node:fs';
 import { cleanText } from '../../core/text/text-table.ts';
 import { LABEL_USER_MAX } from '../../core/wire/wishes.ts';
@@ -31,7 +30,7 @@ export function kill(ids: readonly JobId[], signal: NodeJS.Signals): Promise<num
   return onNodesOf(ids, ['kill', '-s', signal], async (job, localNode) => {
     const reason = isDetached(job)
       ? killDetached(job, signal)
-      : killJob(await withDaemon((daemon) => daemon.jobs()), Number(job), signal);
+      : await killJob(await withDaemon((daemon) => daemon.jobs()), Number(job), signal);
     if (reason === undefined) return exitStatuses.done;
     const name = isDetached(job) ? `${localNode}:${job}` : job;
     say(`job ${name}: ${reason}`);
@@ -69,17 +68,17 @@ export function findObjection(
 }
 
 /** Returns undefined if the job was signalled, else the reason why not. */
-function killJob(
+async function killJob(
   jobs: readonly JobReport[],
   number: number,
   signal: NodeJS.Signals,
-): string | undefined {
+): Promise<string | undefined> {
   const job = jobs.find((each) => each.job === number);
   if (!job) return 'dshd knows no such job; see dshctl jobs --all';
   const tree = job.callerPid === undefined ? [] : findTree(job.callerPid);
   const [top] = tree;
   const owner = top && ownerOf(top);
-  const suspect = top && { ageSeconds: ageSeconds(top), owner, ownerName: nameOf(owner) };
+  const suspect = top && { ageSeconds: ageSeconds(top), owner, ownerName: await nameOf(owner) };
   const objection = findObjection(job, suspect, process.getuid!());
   if (objection !== undefined) return objection;
   // SIGKILL ends the whole process tree, the same as on another node.
@@ -109,8 +108,9 @@ function ownerOf({ pid }: TreeProcess): number | undefined {
 }
 
 /** The user's name as dsh reports it: the number if the user has no name. */
-function nameOf(owner: number | undefined): string | undefined {
+async function nameOf(owner: number | undefined): Promise<string | undefined> {
   if (owner === undefined) return undefined;
-  const { status, stdout } = spawnSync('id', ['-nu', String(owner)], { encoding: 'utf8' });
-  return status === 0 ? cleanText(stdout.trim(), LABEL_USER_MAX) : String(owner);
+  const { execa } = await import('execa');
+  const { failed, stdout } = await execa({ reject: false })`id -nu ${owner}`;
+  return failed ? String(owner) : cleanText(stdout, LABEL_USER_MAX);
 }
