@@ -1,5 +1,5 @@
 /** Each way to build dsh first says what this machine lacks, before npm is called. */
-import { cpSync, mkdirSync, symlinkSync } from 'node:fs';
+import { cpSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { expect, test } from 'vitest';
 import { runCommand } from '../lab/command.ts';
@@ -54,14 +54,4 @@ test('a missing compiler is named', async () => {
     stderr:
       'build: this machine lacks a C compiler with the headers of the C library; on Debian, as root: apt-get install gcc libc6-dev make\n',
   });
-});
-
-test('make archive looks for the cross compilers before it builds', async () => {
-  mkdirSync(`${folder}/bin`);
-  symlinkSync(process.execPath, `${folder}/bin/node`);
-  const environment = { ...process.env, PATH: `${folder}/bin` };
-  const words = ['/usr/bin/make', '-s', 'archive'];
-  expect((await runCommand(words, { directory: folder, environment })).stderr).toMatch(
-    /^archive: cannot run x86_64-linux-gnu-gcc; on Debian, as root: apt-get install gcc-x86-64-linux-gnu\n/,
-  );
 });

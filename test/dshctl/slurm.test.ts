@@ -2,11 +2,11 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { expect, test, vi } from 'vitest';
 import { projectDirectory } from '../../lab/project.ts';
-import { runStart } from '../../src/dshctl/up/scripts.ts';
+import { startDaemon } from '../../src/dshctl/up/service-client.ts';
 import { createTemporaryFolder } from '../support/temporary-folder.ts';
 
 const folder = createTemporaryFolder();
-// From here, dshctl finds its scripts.
+// From here, dshctl finds its programs.
 process.argv[1] = `${projectDirectory}/bin/dshctl`;
 const host = { name: 'n1', destination: 'slurm:7@n1', isHere: false };
 
@@ -16,12 +16,13 @@ async function start(srun: string, deadlineMs = 60_000): Promise<string> {
   writeFileSync(`${folder}/bin/srun`, `#!/bin/sh\n${srun}\n`, { mode: 0o755 });
   vi.stubEnv('PATH', `${folder}/bin:${process.env['PATH']}`);
   // More than a pipe holds.
-  const variables = { key: 'x'.repeat(1_000_000) };
-  return runStart(host, { words: [], deadlineMs }, variables);
+  const settings = { name: 'n1', prefix: '/usr', cluster: '', key: 'x'.repeat(1_000_000), port: 1 };
+  return startDaemon(host, { words: [], deadlineMs }, settings);
 }
 
 test('goes on after the script has said that it is done', async () => {
-  expect(await start('cat >/dev/null; echo "dsh-done dshd runs"; exec sleep 1')).toBe('dshd runs');
+  const respond = `echo 'dsh-response {"summary":"dshd runs"}'`;
+  expect(await start(`cat >/dev/null; ${respond}; exec sleep 1`)).toBe('dshd runs');
 });
 
 test.each([

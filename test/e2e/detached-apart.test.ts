@@ -22,6 +22,7 @@ describe('from a laptop', {
     fresh = await startFreshHosts(['h1', 'h2']);
     writeIdleGpus(fresh.shared, { h2: 1 });
     await fresh.run('h2', `cp ${fresh.shared}/h2/* /usr/bin`);
+    await fresh.addNodeJs();
     await fresh.install('h1', 'anna');
     await sh(`dshctl up h2; cat >train <<'END'\n${train}\nEND`);
   });

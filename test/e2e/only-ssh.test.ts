@@ -15,6 +15,7 @@ describe('where only ssh passes,', { tags: ['full-suite', ...needs] }, () => {
     for (const host of fresh.lab.hosts) await host.filter(onlySsh);
     writeIdleGpus(fresh.shared, { h3: 1 });
     await fresh.run('h3', `install ${fresh.shared}/h3/* /usr/local/bin`);
+    await fresh.addNodeJs();
     await fresh.install('h1');
   });
   afterAll(async () => fresh.close());

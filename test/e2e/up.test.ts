@@ -1,4 +1,7 @@
-/** `dshctl up` and `down` on hosts that share nothing and have never seen dsh. */
+/**
+ * `dshctl up` and `down` on hosts that share nothing and have never seen dsh. They have Node.js, which makes
+ * each installation cheap; runtime.test.ts covers hosts without it.
+ */
 import { writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type FreshHosts, startFreshHosts } from '../support/fresh-hosts.ts';
@@ -9,6 +12,7 @@ describe('dshctl up, by users', { tags: requirements }, () => {
   let fresh: FreshHosts;
   beforeAll(async () => {
     fresh = await startFreshHosts(['h1', 'h2', 'h3']);
+    await fresh.addNodeJs();
     // Like csh, this login shell accepts no line break between quotes.
     const shell = `${fresh.shared}/one-line-shell`;
     const script = `#!/bin/bash\n[[ $2 != *$'\\n'* ]] || exit 1\nexec bash "$@"\n`;
@@ -141,8 +145,12 @@ describe('dshctl up, by users', { tags: requirements }, () => {
   });
 
   test.each([
-    ['another kind of machine', 'fake uname mips', /it is of the kind mips, /],
-    ['an old glibc', 'fake getconf "glibc 2.17"', /it has glibc 2\.17; dsh needs 2\.28 or later/],
+    ['another architecture', 'fake uname mips', /no programs for its architecture, mips; /],
+    [
+      'an old glibc',
+      'fake getconf "glibc 2.17"; fake node v16.20.2',
+      /it has glibc 2\.17; dsh needs 2\.28 or later/,
+    ],
     ['a full /tmp', 'mount -t tmpfs -o size=9M,mode=1777 t /tmp', /only \d MiB are free for \/tmp/],
     [
       'a /tmp without programs',
@@ -169,6 +177,7 @@ describe('dshctl up, by root', { tags: requirements }, () => {
   let fresh: FreshHosts;
   beforeAll(async () => {
     fresh = await startFreshHosts(['h1', 'h2', 'h3']);
+    await fresh.addNodeJs();
     await fresh.install('h1');
   });
   afterAll(async () => fresh.close());
@@ -253,6 +262,7 @@ describe('dshctl up, in a home that machines share', {
   let fresh: FreshHosts;
   beforeAll(async () => {
     fresh = await startFreshHosts(['h1', 'h2', 'h3']);
+    await fresh.addNodeJs();
     await fresh.run('h1', `cp -a /home/anna ${fresh.shared}`);
     for (const name of ['h1', 'h2', 'h3']) {
       await fresh.run(name, `mount --bind ${fresh.shared}/anna /home/anna`);

@@ -9,7 +9,7 @@ import { unpackSource } from '../../bench/source-tree.ts';
 import { makeArchive } from '../support/fresh-hosts.ts';
 
 const ofLab = ['root', 'namespaces', 'iproute2', 'openssh-server', 'slurm-wlm'];
-const ofBuild = ['gcc', 'make', 'dpkg-dev', 'source:lua5.4', 'gcc-aarch64-linux-gnu'];
+const ofBuild = ['gcc', 'make', 'dpkg-dev', 'source:lua5.4'];
 
 describe('in a job of Slurm', { tags: ['full-suite', ...ofLab, ...ofBuild] }, () => {
   const nodes = ['h1', 'h2', 'h3'];

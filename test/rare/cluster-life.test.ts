@@ -22,6 +22,7 @@ describe('the cluster of a user', {
   let ofOthers: string;
   beforeAll(async () => {
     fresh = await startFreshHosts(all);
+    await fresh.addNodeJs();
     for (const host of all) await fresh.run(host, own);
     ofOthers = await read('h1', listOwn, 'root');
   });

@@ -3,7 +3,7 @@
  * compiler, and shares nothing. Root and the users `anna` and `ben` log in by ssh without a password.
  * Needs root.
  */
-import { copyFileSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { chmodSync, copyFileSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { basename } from 'node:path';
 import { type CommandOptions, type CommandResult, runCommand } from '../../lab/command.ts';
 import { type NetnsLab, startNetnsLab } from '../../lab/netns.ts';
@@ -16,7 +16,9 @@ export interface FreshHosts {
   /** Runs a line of bash on a host, as a login of that user would. */
   run(host: string, line: string, options?: Options): Promise<CommandResult>;
   /** Installs `make archive` there, for that user. */
-  install(host: string, user?: User): Promise<void>;
+  install(host: string, user?: User, variables?: Record<string, string>): Promise<void>;
+  /** Gives every host the Node.js of this process, so that `dshctl up` need not compress and send it. */
+  addNodeJs(): Promise<void>;
   close(): Promise<void>;
 }
 
@@ -60,12 +62,19 @@ export async function startFreshHosts(
     return runCommand(words, { environment, deadlineMs: 180_000, ...more });
   }
 
-  async function install(host: string, user: User = 'root'): Promise<void> {
+  async function install(host: string, user: User = 'root', variables = {}): Promise<void> {
     const archive = await makeArchive();
     copyFileSync(archive, `${shared}/${basename(archive)}`);
-    const line = `tar -xf ${shared}/${basename(archive)} && ./dsh-*/install && rm -r dsh-*`;
+    const settings = Object.entries<string>(variables).map(([name, value]) => `${name}=${value} `);
+    const line = `tar -xf ${shared}/${basename(archive)} && ${settings.join('')}./dsh-*/install && rm -r dsh-*`;
     const { status, stderr } = await run(host, line, { user });
     if (status !== 0) throw new Error(`cannot install dsh on ${host}: ${stderr}`);
+  }
+
+  async function addNodeJs(): Promise<void> {
+    copyFileSync(process.execPath, `${labDirectory}/node`);
+    chmodSync(`${labDirectory}/node`, 0o755);
+    for (const host of names) await run(host, `ln -s ${labDirectory}/node /usr/bin/node`);
   }
 
   async function close(): Promise<void> {
@@ -82,7 +91,7 @@ export async function startFreshHosts(
     await close();
     throw error;
   }
-  return { lab, shared, run, install, close };
+  return { lab, shared, run, install, addNodeJs, close };
 
   async function addUsers(host: string): Promise<void> {
     const { status, stderr } = await run(

@@ -10,6 +10,7 @@ import { listMissing, packagesOfTests } from '../../scripts/debian-packages.mjs'
 import { hasDebianSource, sourceNames } from '../../scripts/debian-sources.mjs';
 
 const openSsh = ['openssh-server', 'openssh-client'];
+const condaReason = 'needs DSH_TEST_CONDA_NODE, a conda environment with Node.js';
 
 /**
  * Probes the machine, and returns a tag for each ability, Debian package and source package
@@ -27,6 +28,7 @@ export async function defineRequirementTags(isCi: boolean): Promise<TestTagDefin
   const missing = listMissing(packages);
   return [
     defineTag('full-suite', !isCi, 'too slow for CI; run `npm run test:all`'),
+    defineTag('conda-node', Boolean(process.env['DSH_TEST_CONDA_NODE']), condaReason),
     ...openSsh.map((name) => defineTag(name, !sshProblem, `needs ssh (${sshProblem})`)),
     ...Object.entries(abilities).map(([name, probe]) => defineTag(name, probe())),
     ...packages.map(({ name }) => defineTag(name, !missing.includes(name))),

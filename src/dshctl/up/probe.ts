@@ -58,7 +58,7 @@ async function collectFacts(host: Host, shell: RemoteShell): Promise<Facts> {
     prefix: host.isHere ? ownPrefix() : '',
     digest: ownDigest(),
     copies: hashLocalFiles(),
-    given_node: process.env['DSH_NODEJS'] ?? '',
+    given_node: host.isHere ? '' : (process.env['DSH_NODEJS'] ?? ''),
     local_node: process.execPath,
     is_local: host.isHere ? 'yes' : '',
   };

@@ -1,7 +1,7 @@
 /** Reports what stopping dsh on this host would affect. */
-import { listDetachedJobs } from '../../../node/detached.ts';
 import { openOwnDirectory, ownPaths } from '../../../node/own-directory.ts';
 import { readText } from '../../../node/read-files.ts';
+import { listRunningJobs } from './jobs.ts';
 import type { InspectRequest, ServiceResponse } from './protocol.ts';
 
 export function inspect({ caller }: InspectRequest): ServiceResponse {
@@ -11,7 +11,7 @@ export function inspect({ caller }: InspectRequest): ServiceResponse {
   // Not the full parser: an error elsewhere in the file must not prevent `dshctl down`.
   const names = cluster?.split('\n').map((line) => line.trim().split(/[\s#]/)[0]);
   // Stopping the system-wide daemon affects no jobs.
-  const jobs = isRoot ? [] : listDetachedJobs().filter(({ state }) => state.kind === 'running');
+  const jobs = isRoot ? [] : listRunningJobs();
   return {
     isSeparate: names !== undefined && !names.includes(caller),
     jobs: jobs.map(({ name }) => name),

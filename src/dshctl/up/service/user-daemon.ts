@@ -1,10 +1,10 @@
 /** Starts and stops this host's part of a single-user cluster, which lives in the user's temporary directory. */
 import { spawn } from 'node:child_process';
-import { closeSync, openSync, readdirSync, realpathSync, rmdirSync, rmSync } from 'node:fs';
-import { listDetachedJobs } from '../../../node/detached.ts';
+import { closeSync, openSync, realpathSync, rmSync } from 'node:fs';
 import { openOwnDirectory, ownPaths } from '../../../node/own-directory.ts';
 import { readLink, readText } from '../../../node/read-files.ts';
 import { writeClusterFiles } from './files.ts';
+import { listRunningJobs, removeFileCache } from './jobs.ts';
 import {
   findListeners,
   findVersionRoot,
@@ -40,7 +40,7 @@ export async function stopUserCluster(): Promise<void> {
   // Schedulers go first, or they would start the next batch jobs.
   await terminate(listProcesses().filter(isScheduler).map(pidOf));
   await terminate([
-    ...listDetachedJobs().flatMap(({ state }) => (state.kind === 'running' ? [-state.pid] : [])),
+    ...listRunningJobs().map(({ group }) => -group),
     ...findListeners(`${ownPaths.temporary()}/dshd.sock`).map(pidOf),
     ...listProcesses()
       .filter((each) => isAgent(each) || runsFrom(directory, each))
@@ -122,12 +122,4 @@ function runsFrom(directory: string, candidate: HostProcess): boolean {
 
 function isLockHolder(directory: string, { pid, argv }: HostProcess): boolean {
   return argv[0] === 'tail' && readLink(`/proc/${pid}/fd/0`) === directory;
-}
-
-/** Keeps the output of detached jobs, which is in the same directory. */
-function removeFileCache(): void {
-  const directory = openOwnDirectory(ownPaths.persistent());
-  if (directory === undefined) return;
-  rmSync(`${directory}/files`, { recursive: true, force: true });
-  if (readdirSync(directory).length === 0) rmdirSync(directory);
 }
