@@ -2,7 +2,8 @@
 import { availableParallelism, hostname, loadavg } from 'node:os';
 import type { GrantedGpu } from '../core/gpus.ts';
 import { shareOf } from '../core/load/ledger.ts';
-import { type JobLabel, LABEL_COMMAND_MAX } from '../core/wire/wishes.ts';
+import { LABEL_COMMAND_MAX } from '../core/wire/wishes.ts';
+import type { JobLabel } from '../core/wire/control-request.ts';
 import { explainChoice } from '../core/placement/explain.ts';
 import { peekArguments } from '../core/wire/command.ts';
 import type { DaemonLink } from '../node/control-client.ts';

@@ -41,7 +41,8 @@ import { forgetOrigin } from './waiting/queue.ts';
 import { beginRequest, mustQueue, restateRequests } from './waiting/request.ts';
 import { nextWaitingDeadline, serveWaiting } from './waiting/serve.ts';
 import type { Authenticator } from './wire/packet.ts';
-import type { ControlRequest, NodeView } from './wire/control.ts';
+import type { NodeView } from './wire/control.ts';
+import type { ControlRequest } from './wire/control-request.ts';
 import { noWishes } from './wire/wishes.ts';
 
 export type DaemonEvent =

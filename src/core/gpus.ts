@@ -1,46 +1,56 @@
 /** The GPUs of a node, and whether a job may have them. */
+import * as v from 'valibot';
+import { type Infer, nonNegative, unsigned } from './schema.ts';
 
-type GpuKind = 'nvidia' | 'amd';
+export type Gpu = Infer<typeof gpuSchema>;
+/** A GPU of the local node. */
+export type OwnGpu = Gpu & { readonly id: string };
+/** What a job must know about its GPU. */
+export type GrantedGpu = Infer<typeof grantedGpuSchema>;
+type GpuKind = Gpu['kind'];
 
-/**
- * `taken`: a job of dsh has all of it. `shared`: jobs have parts of it. `used`: by another program. `unusable`: it needs a
- * reset, or it is divided (MIG). `silent`: its driver does not answer.
- */
 export const gpuStates = ['free', 'taken', 'used', 'unusable', 'silent', 'shared'] as const;
-type GpuState = (typeof gpuStates)[number];
+const gpuKind = v.picklist(['nvidia', 'amd']);
 
-export interface Gpu {
-  /** The number by which a program names it: GPUs are counted in the order of their PCI addresses. */
-  readonly index: number;
-  readonly kind: GpuKind;
-  readonly model: string;
-  /** 0: the GPU uses the memory of the host. */
-  readonly totalBytes: number;
-  readonly usedBytes: number;
-  /** The parts of its jobs together. A job that takes more than its part counts with what it takes. */
-  readonly partBytes: number;
-  /** What programs use without dsh. */
-  readonly outsideBytes: number;
-  /** Share of the last second in which it computed, 0 to 1; absent: its driver does not say. */
-  readonly busyShare?: number;
-  readonly state: GpuState;
-  /** Who uses it, with commas between several; empty if nobody does, or if it is not known. */
-  readonly user: string;
-  /** How long its oldest job has had it. */
-  readonly heldSeconds: number;
-}
+export const gpuSchema = v.pipe(
+  v.object({
+    index: v.pipe(unsigned, v.description('Its number, in the order of PCI addresses.')),
+    kind: gpuKind,
+    model: v.string(),
+    totalBytes: v.pipe(v.number(), v.description('Its memory; 0 if it uses that of the node.')),
+    usedBytes: v.number(),
+    partBytes: v.pipe(
+      v.number(),
+      v.description('Memory reserved by the jobs that share it, or used by them if that is more.'),
+    ),
+    outsideBytes: v.pipe(v.number(), v.description('Memory used by programs outside dsh.')),
+    busyShare: v.exactOptional(
+      v.pipe(nonNegative, v.description('Utilization in the last second, from 0 to 1, if known.')),
+    ),
+    state: v.pipe(
+      v.picklist(gpuStates),
+      v.description(
+        'taken: by one dsh job. shared: by dsh jobs. used: by another program. unusable: it is ' +
+          'partitioned (MIG) or needs a reset. silent: its driver does not respond.',
+      ),
+    ),
+    user: v.pipe(v.string(), v.description('Its users, separated by commas; may be empty.')),
+    heldSeconds: v.pipe(v.number(), v.description('How long its oldest job has had it.')),
+    id: v.exactOptional(
+      v.pipe(v.string(), v.description("UUID or PCI address; only for the daemon's own node.")),
+    ),
+  }),
+  v.description('A GPU of a node.'),
+  v.metadata({ ref: 'Gpu' }),
+);
 
-/** A GPU of this node. */
-export interface OwnGpu extends Gpu {
-  /** Stays the same after a reboot. */
-  readonly id: string;
-}
-
-/** What a job must know of its GPU. */
-export interface GrantedGpu extends Pick<OwnGpu, 'index' | 'kind' | 'id'> {
+export const grantedGpuSchema = v.object({
+  index: unsigned,
+  kind: gpuKind,
+  id: v.string(),
   /** Both are whole mebibytes. Absent: the job gets the whole GPU. */
-  readonly part?: { readonly bytes: number; readonly ofBytes: number };
-}
+  part: v.exactOptional(v.object({ bytes: nonNegative, ofBytes: nonNegative })),
+});
 
 export const MEBIBYTE = 2 ** 20;
 

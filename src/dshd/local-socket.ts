@@ -12,9 +12,12 @@ import {
   administratorOps,
   CONTROL_REQUEST_BYTES_MAX,
   type ControlReply,
-  type ControlRequest,
 } from '../core/wire/control.ts';
-import { decodeControlRequest, type DecodedRequest } from '../core/wire/control-request.ts';
+import {
+  type ControlRequest,
+  decodeControlRequest,
+  type DecodedRequest,
+} from '../core/wire/control-request.ts';
 import { createLineSplitter } from '../node/line-splitter.ts';
 import { checkSocketPath } from '../node/socket-path.ts';
 import { bindError, describeError } from './log.ts';

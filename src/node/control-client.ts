@@ -7,11 +7,11 @@ import {
   CONTROL_REPLY_BYTES_MAX,
   CONTROL_REQUEST_BYTES_MAX,
   type ControlReply,
-  type ControlRequest,
   decodeControlReply,
   type NodeView,
 } from '../core/wire/control.ts';
-import type { JobLabel, Wishes } from '../core/wire/wishes.ts';
+import type { ControlRequest, JobLabel } from '../core/wire/control-request.ts';
+import type { Wishes } from '../core/wire/wishes.ts';
 import { createLineSplitter } from './line-splitter.ts';
 import { openOwnDirectory, ownPaths } from './own-directory.ts';
 

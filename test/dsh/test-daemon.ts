@@ -1,7 +1,8 @@
 /** A daemon played by the test, which answers JSON on its Unix socket. */
 import { once } from 'node:events';
 import { createServer, type Socket } from 'node:net';
-import type { ControlReply, ControlRequest } from '../../src/core/wire/control.ts';
+import type { ControlReply } from '../../src/core/wire/control.ts';
+import type { ControlRequest } from '../../src/core/wire/control-request.ts';
 import { createLineSplitter } from '../../src/node/line-splitter.ts';
 
 export interface TestDaemon {

@@ -6,7 +6,8 @@ import { type ClusterNode, createRoster, plainNode } from '../../src/core/cluste
 import type { DaemonState, Measurement } from '../../src/core/daemon-state.ts';
 import type { DaemonEvent } from '../../src/core/daemon.ts';
 import type { Policy } from '../../src/core/placement/cost.ts';
-import type { ControlReply, ControlRequest } from '../../src/core/wire/control.ts';
+import type { ControlReply } from '../../src/core/wire/control.ts';
+import type { ControlRequest } from '../../src/core/wire/control-request.ts';
 import type { Wishes } from '../../src/core/wire/wishes.ts';
 import { createAgenda } from '../../src/sim/agenda.ts';
 import * as core from '../../src/sim/core.ts';

@@ -5,7 +5,7 @@ import { markEnded, markStarted, reserve, shareOf } from '../load/ledger.ts';
 import { hashJob, noJobs, type Statement } from '../load/reconcile.ts';
 import { placeJob } from '../placement/answer.ts';
 import { withdraw } from '../waiting/request.ts';
-import type { ControlRequest } from '../wire/control.ts';
+import type { ControlRequest } from '../wire/control-request.ts';
 import { noWishes } from '../wire/wishes.ts';
 import { registerEnd, registerStart } from './job-register.ts';
 

@@ -3,7 +3,7 @@
  * display only and costs one object per job; the ledger keeps the reservations.
  */
 import type { JobReport } from '../wire/control-report.ts';
-import type { JobLabel } from '../wire/wishes.ts';
+import type { JobLabel } from '../wire/control-request.ts';
 
 export interface JobRegister {
   readonly running: Map<number, RegisteredJob>;

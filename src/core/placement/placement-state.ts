@@ -1,6 +1,7 @@
 /** What the daemon remembers of its choices, and how it judges nodes. */
 import type { DecisionReport } from '../wire/control-report.ts';
-import type { JobLabel, Wishes } from '../wire/wishes.ts';
+import type { Wishes } from '../wire/wishes.ts';
+import type { JobLabel } from '../wire/control-request.ts';
 import type { Candidate, Needs } from './cost.ts';
 
 /** A client's request for a node to run a job on. */
@@ -8,7 +9,7 @@ export interface Question {
   readonly client: number;
   readonly id: number;
   readonly wishes: Wishes;
-  readonly label?: JobLabel;
+  readonly label?: JobLabel | undefined;
 }
 
 /** An unfinished choice. Nodes are known by their slots. */

@@ -1,158 +1,124 @@
-/** Reads a line of the daemon's Unix socket: a request, or the reason why it is not one. */
+/** The requests of the control protocol (`control.ts`), which any local user can send. */
+import * as v from 'valibot';
+import { type Infer, parseJson, unsigned, validate } from '../schema.ts';
 import { cleanText } from '../text/text-table.ts';
 import {
-  type JobLabel,
+  cpusSchema,
   LABEL_COMMAND_MAX,
   LABEL_OUTCOME_MAX,
   LABEL_USER_MAX,
-  type WaitWishes,
   type Wishes,
+  wishesSchema,
 } from './wishes.ts';
-import type { ControlRequest } from './control.ts';
-import { GPUS_MAX } from './gpu-list.ts';
-
-const NAMES_MAX = 4096;
-/** The least that a packet can state. Jobs without weight could fill a node's memory unseen. */
-export const CPUS_MIN = 1 / 8;
-export const CPUS_MAX = 4096;
 
 export type DecodedRequest =
   | { readonly ok: true; readonly request: ControlRequest }
   | { readonly ok: false; readonly reason: string; readonly id?: number };
 
+/** Decodes one line. A failure has the request's `id`, if that is valid, so that it can be answered. */
 export function decodeControlRequest(line: string): DecodedRequest {
-  let value: unknown;
-  try {
-    value = JSON.parse(line);
-  } catch {
-    return { ok: false, reason: 'not a line of JSON' };
-  }
-  if (!isObject(value)) return { ok: false, reason: 'not a JSON object' };
-  const request = readRequest(value);
-  if (request) return { ok: true, request };
-  const { op, id } = value;
-  const reason = `malformed request, op ${JSON.stringify(op)}`;
-  return isCount(id) ? { ok: false, reason, id } : { ok: false, reason };
+  const value = parseJson(line);
+  if (value === undefined) return { ok: false, reason: 'not a line of JSON' };
+  const result = validate(requestSchema, value);
+  if (result.ok) return { ok: true, request: result.value };
+  const reason = `malformed request: ${result.reason}`;
+  return v.is(withId, value) ? { ok: false, reason, id: value.id } : { ok: false, reason };
 }
 
-type JsonObject = { readonly [key: string]: unknown };
+export type ControlRequest =
+  | Infer<typeof requestSchema>
+  /** Internal: dshd makes this request for its port 8282, and the socket does not accept it. */
+  | { readonly op: 'best'; readonly id: number; readonly wishes: Wishes };
 
-function readRequest(value: JsonObject): ControlRequest | undefined {
-  const { op, id, job } = value;
-  switch (op) {
-    case 'place': {
-      const wishes = readWishes(value['wishes']);
-      const label = readLabel(value['label']);
-      return isCount(id) && wishes ? { op, id, wishes, ...(label && { label }) } : undefined;
-    }
-    case 'nodes':
-    case 'counters':
-    case 'jobs':
-    case 'about':
-    case 'drain':
-    case 'undrain':
-      return isCount(id) ? { op, id } : undefined;
-    case 'explain':
-      return isCount(id) && isCount(job) ? { op, id, job } : undefined;
-    case 'started': {
-      const { pid } = value;
-      if (!isCount(job)) return undefined;
-      return isProcess(pid) ? { op, job, pid } : { op, job };
-    }
-    case 'ended': {
-      const outcome = readText(value['outcome'], LABEL_OUTCOME_MAX);
-      if (!isCount(job)) return undefined;
-      const { pid } = value;
-      return { op, job, ...(outcome !== '' && { outcome }), ...(isProcess(pid) && { pid }) };
-    }
-    case 'resume': {
-      const { node, cpus, memoryBytes, runMs, pid } = value;
-      const label = readLabel(value['label']);
-      if (!isCount(id) || typeof node !== 'string' || !isCpus(cpus)) return undefined;
-      if (!isCount(memoryBytes) || !isCount(runMs)) return undefined;
-      const known = { ...(isProcess(pid) && { pid }), ...(label && { label }) };
-      return { op, id, node, cpus, memoryBytes, runMs, ...known, ...readHold(value) };
-    }
-    case 'unreachable':
-      return isCount(job) ? { op, job } : undefined;
-    default:
-      return undefined;
-  }
+/**
+ * Who started a job and what it runs, for display. The client's claim is not verified, so no
+ * decision may depend on it.
+ */
+export type JobLabel = Infer<typeof labelSchema>;
+
+const id = unsigned;
+const job = unsigned;
+const withId = v.object({ id });
+
+/** Linux process IDs go up to 2^22. */
+const pid = ignoreIfInvalid(v.pipe(unsigned, v.minValue(1), v.maxValue(2 ** 22)));
+
+const labelSchema = v.object({
+  user: v.fallback(displayText(LABEL_USER_MAX), ''),
+  /** The command line, or the part that its user wants to show; may be empty. */
+  command: v.fallback(displayText(LABEL_COMMAND_MAX), ''),
+  /** The job's `dsh` on the daemon's node, which may have become the command. */
+  callerPid: pid,
+  /** The ID of a detached job, such as `d3`. */
+  detached: ignoreIfInvalid(displayText(LABEL_USER_MAX)),
+});
+
+/** `v.object` takes an array for an object without fields. */
+const label = ignoreIfInvalid(
+  v.pipe(
+    v.unknown(),
+    v.check((input) => !Array.isArray(input)),
+    labelSchema,
+  ),
+);
+
+/** The options are tried in order, so the requests that every job makes come first. */
+const requestSchema = v.variant('op', [
+  v.object({
+    op: v.literal('place'),
+    id,
+    wishes: v.pipe(wishesSchema, v.transform(dropInapplicableFlags)),
+    label,
+  }),
+  /** `outcome` is as in `JobReport`. `pid` is given if the start was not reported. */
+  v.object({
+    op: v.literal('ended'),
+    job,
+    outcome: ignoreIfInvalid(v.pipe(displayText(LABEL_OUTCOME_MAX), v.nonEmpty())),
+    pid,
+  }),
+  /** `pid` is the command's process ID on its node. */
+  v.object({ op: v.literal('started'), job, pid }),
+  /** The job did not start because its node is unreachable. The client avoids that node for a while. */
+  v.object({ op: v.literal('unreachable'), job }),
+  /** Registers a job that started before the daemon did. The response is `placed`, with a new job ID. */
+  v.object({
+    op: v.literal('resume'),
+    id,
+    node: v.string(),
+    cpus: cpusSchema,
+    memoryBytes: unsigned,
+    isHeld: v.exactOptional(v.literal(true)),
+    runMs: unsigned,
+    pid,
+    label,
+  }),
+  /** How the node of a job was chosen; only for recent jobs that this daemon placed. */
+  v.object({ op: v.literal('explain'), id, job }),
+  v.object({ op: v.literal('nodes'), id }),
+  v.object({ op: v.literal('jobs'), id }),
+  v.object({ op: v.literal('counters'), id }),
+  v.object({ op: v.literal('about'), id }),
+  v.object({ op: v.literal('drain'), id }),
+  v.object({ op: v.literal('undrain'), id }),
+]);
+
+/** Makes a field optional and discards an invalid value. A job must not fail over what is only displayed. */
+function ignoreIfInvalid<Schema extends v.GenericSchema>(schema: Schema) {
+  return v.fallback(v.optional(schema), () => undefined);
 }
 
-/** A label is only displayed, so a malformed one is left out and the job is not refused. */
-function readLabel(value: unknown): JobLabel | undefined {
-  if (!isObject(value)) return undefined;
-  const { callerPid, detached } = value;
-  return {
-    user: readText(value['user'], LABEL_USER_MAX),
-    command: readText(value['command'], LABEL_COMMAND_MAX),
-    ...(isProcess(callerPid) && { callerPid }),
-    ...(detached !== undefined && { detached: readText(detached, LABEL_USER_MAX) }),
-  };
-}
-
-function readText(value: unknown, charactersMax: number): string {
-  return typeof value === 'string' ? cleanText(value, charactersMax) : '';
-}
-
-function readWishes(value: unknown): Wishes | undefined {
-  if (!isObject(value)) return undefined;
-  const { only, exclude, cpus, memoryBytes } = value;
-  if (!isNames(only) || !isNames(exclude)) return undefined;
-  if (!isCpus(cpus) || !isCount(memoryBytes)) return undefined;
-  const wait = value['wait'] === undefined ? undefined : readWait(value['wait']);
-  if (wait === undefined && value['wait'] !== undefined) return undefined;
-  return {
-    only,
-    exclude,
-    cpus,
-    memoryBytes,
-    ...(wait && { wait }),
-    ...(wait?.gpus === 0 && readHold(value)),
-  };
-}
-
-function readHold({ isHeld }: JsonObject): Pick<Wishes, 'isHeld'> {
-  return isHeld === true ? { isHeld } : {};
-}
-
-function readWait(value: unknown): WaitWishes | undefined {
-  if (!isObject(value)) return undefined;
-  const { gpus, gpuMemoryBytes, limitMs, waitedMs } = value;
-  if (!isCount(gpus) || gpus > GPUS_MAX || !isCount(gpuMemoryBytes)) return undefined;
-  if (!isCount(waitedMs) || !(limitMs === undefined || isCount(limitMs))) return undefined;
-  const isPart = value['isPart'] === true && gpus === 1;
-  return {
-    gpus,
-    gpuMemoryBytes,
-    waitedMs,
-    ...(isPart && { isPart }),
-    ...(limitMs !== undefined && { limitMs }),
-  };
-}
-
-function isObject(value: unknown): value is JsonObject {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
-}
-
-function isNames(value: unknown): value is readonly string[] {
-  return (
-    Array.isArray(value) &&
-    value.length <= NAMES_MAX &&
-    value.every((name) => typeof name === 'string')
+/** A string that is truncated and stripped of control characters. */
+function displayText(charactersMax: number) {
+  return v.pipe(
+    v.string(),
+    v.transform((text) => cleanText(text, charactersMax)),
   );
 }
 
-function isCpus(value: unknown): value is number {
-  return typeof value === 'number' && value >= CPUS_MIN && value <= CPUS_MAX;
-}
-
-/** Linux process ids go up to 2^22. */
-function isProcess(value: unknown): value is number {
-  return isCount(value) && value > 0 && value <= 2 ** 22;
-}
-
-function isCount(value: unknown): value is number {
-  return Number.isSafeInteger(value) && (value as number) >= 0;
+/** Only a job that waits for CPUs alone can hold them, and only a single GPU can be shared. */
+function dropInapplicableFlags(wishes: v.InferOutput<typeof wishesSchema>): Wishes {
+  if (wishes.wait?.gpus !== 0) delete wishes.isHeld;
+  if (wishes.wait?.gpus !== 1) delete wishes.wait?.isPart;
+  return wishes;
 }

@@ -1,62 +1,74 @@
 /**
- * The JSON that dshd serves over HTTP under /api/v1. docs/openapi.json describes the same for
- * other programs, and a test compares the answers with it. New fields may be added; old ones never
- * get a new meaning.
- *
- *     /api/v1/nodes           NodesAnswer
- *     /api/v1/jobs            JobsAnswer
- *     /api/v1/explain/JOB     ExplainAnswer
- *     /api/v1/counters        CountersAnswer
- *     /api/v1/history?node=N  HistoryAnswer, of the whole cluster without a node
- *     /api/v1/events          server-sent events: first one `snapshot`, then a `change` for each
- *                             second in which something changed; the data of each is a NewsAnswer
- *
- * Refused requests get a RefusedAnswer, whatever the HTTP status.
+ * The JSON bodies that dshd serves under /api/v1. `src/dshd/http/routes.ts` maps paths to them, and
+ * docs/openapi.json is generated from both. Fields may be added, but never change their meaning.
  */
-import type { NodeView } from './control.ts';
-import type { Counters, DecisionReport, JobReport } from './control-report.ts';
+import * as v from 'valibot';
+import { type Infer, nonNegative } from '../schema.ts';
+import { countersSchema, decisionSchema, jobReportSchema } from './control-report.ts';
+import { nodeViewSchema } from './control.ts';
 
-export interface NodesAnswer {
-  /** The node whose daemon answers. */
-  readonly self: string;
-  /** Every node of its cluster file, best first. */
-  readonly nodes: readonly NodeView[];
-}
+export type NodesAnswer = Infer<typeof nodesAnswerSchema>;
+export type JobsAnswer = Infer<typeof jobsAnswerSchema>;
+export type NewsAnswer = Infer<typeof newsAnswerSchema>;
+export type ExplainAnswer = Infer<typeof explainAnswerSchema>;
+export type CountersAnswer = Infer<typeof countersAnswerSchema>;
+export type HistoryAnswer = Infer<typeof historyAnswerSchema>;
+export type RefusedAnswer = Infer<typeof refusedAnswerSchema>;
 
-export interface JobsAnswer {
-  /**
-   * The jobs that this daemon placed: running ones first, then those that ended recently, newest
-   * first. Other daemons report their own jobs.
-   */
-  readonly jobs: readonly JobReport[];
-}
+const self = v.pipe(v.string(), v.description('The node whose daemon responds.'));
 
-/** All rows, or only the changed ones: these replace the rows of the same node or job. */
-export type NewsAnswer = NodesAnswer & JobsAnswer;
+export const nodesAnswerSchema = v.pipe(
+  v.object({
+    self,
+    nodes: v.pipe(v.array(nodeViewSchema), v.description('All nodes of the cluster, best first.')),
+  }),
+  v.metadata({ ref: 'NodesAnswer' }),
+);
 
-export interface ExplainAnswer {
-  readonly decision: DecisionReport;
-}
+export const jobsAnswerSchema = v.pipe(
+  v.object({
+    jobs: v.pipe(
+      v.array(jobReportSchema),
+      v.description('Running jobs, then those that ended, each newest first.'),
+    ),
+  }),
+  v.metadata({ ref: 'JobsAnswer' }),
+);
 
-export interface CountersAnswer {
-  readonly counters: Counters;
-}
+export const newsAnswerSchema = v.pipe(
+  v.object({ self, nodes: v.array(nodeViewSchema), jobs: v.array(jobReportSchema) }),
+  v.description('A snapshot has all nodes and jobs; a change has only those that changed.'),
+  v.metadata({ ref: 'NewsAnswer' }),
+);
 
-export interface HistoryAnswer {
-  /** `null`: the whole cluster, meaning all nodes that were heard. */
-  readonly node: string | null;
-  /** Time between two points. */
-  readonly stepSeconds: number;
-  /** Time since the newest point. */
-  readonly ageSeconds: number;
-  /** Runnable processes, averaged over each step. Oldest first; `null` if nothing was heard. */
-  readonly load: readonly (number | null)[];
-  readonly cpus: readonly (number | null)[];
-  /** Share of the memory in use, 0 to 1. */
-  readonly memory: readonly (number | null)[];
-}
+export const explainAnswerSchema = v.pipe(
+  v.object({ decision: decisionSchema }),
+  v.metadata({ ref: 'ExplainAnswer' }),
+);
 
-export interface RefusedAnswer {
-  /** One line: what is wrong, and what was expected. */
-  readonly error: string;
-}
+export const countersAnswerSchema = v.pipe(
+  v.object({ counters: countersSchema }),
+  v.metadata({ ref: 'CountersAnswer' }),
+);
+
+const series = v.array(v.nullable(nonNegative));
+
+export const historyAnswerSchema = v.pipe(
+  v.object({
+    node: v.pipe(v.nullable(v.string()), v.description('null for the whole cluster.')),
+    stepSeconds: v.pipe(nonNegative, v.description('Time between two points.')),
+    ageSeconds: v.pipe(nonNegative, v.description('Age of the newest point.')),
+    load: v.pipe(series, v.description('Runnable processes, averaged over the step.')),
+    cpus: v.pipe(series, v.description('CPUs that jobs may use.')),
+    memory: v.pipe(series, v.description('Share of memory in use, from 0 to 1.')),
+  }),
+  v.description('Time series, oldest point first. A point is null if nothing was reported.'),
+  v.metadata({ ref: 'HistoryAnswer' }),
+);
+
+export const refusedAnswerSchema = v.pipe(
+  v.object({
+    error: v.pipe(v.string(), v.description('One line: what is wrong, and what was expected.')),
+  }),
+  v.metadata({ ref: 'RefusedAnswer' }),
+);

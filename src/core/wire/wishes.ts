@@ -1,46 +1,47 @@
-/** What a client says of its job: what the job needs, and what others may see of it. */
+/** A job's resource request and node constraints, and the limits of its label. */
+import * as v from 'valibot';
+import { type Infer, unsigned } from '../schema.ts';
+import { GPUS_MAX } from './gpu-list.ts';
 
-/** Where a command may run and what it needs. */
-export interface Wishes {
-  /** Only these nodes; empty: any. */
-  readonly only: readonly string[];
-  readonly exclude: readonly string[];
-  readonly cpus: number;
-  readonly memoryBytes: number;
-  /** The CPUs count as busy until the job ends, also while it does not use them. */
-  readonly isHeld?: true;
-  /** Present: the command waits until a node has all of this free. */
-  readonly wait?: WaitWishes;
-}
+export type Wishes = Infer<typeof wishesSchema>;
+export type WaitWishes = Infer<typeof waitSchema>;
 
-export interface WaitWishes {
-  readonly gpus: number;
-  /** Memory that each of them must have. */
-  readonly gpuMemoryBytes: number;
-  /** It takes only that memory of one GPU, beside other jobs. */
-  readonly isPart?: true;
-  /** Absent: no limit. */
-  readonly limitMs?: number;
-  /** The time that it has waited already, for another daemon or for a node that failed. */
-  readonly waitedMs: number;
-}
+/** The least that a packet can state. Jobs without weight could fill a node's memory unseen. */
+export const CPUS_MIN = 0.125;
+export const CPUS_MAX = 4096;
+const NAMES_MAX = 4096;
 
-/** The wishes of a client that only wants to look. */
+export const cpusSchema = v.pipe(v.number(), v.minValue(CPUS_MIN), v.maxValue(CPUS_MAX));
+const nodeNames = v.pipe(v.array(v.string()), v.maxLength(NAMES_MAX));
+
+const waitSchema = v.object({
+  gpus: v.pipe(unsigned, v.maxValue(GPUS_MAX)),
+  gpuMemoryBytes: v.pipe(unsigned, v.description('Memory that each GPU must have.')),
+  isPart: v.exactOptional(
+    v.pipe(v.literal(true), v.description('The job reserves only that memory, on a shared GPU.')),
+  ),
+  limitMs: v.exactOptional(v.pipe(unsigned, v.description('Timeout; missing if there is none.'))),
+  waitedMs: v.pipe(unsigned, v.description('Time already spent pending in earlier attempts.')),
+});
+
+export const wishesSchema = v.pipe(
+  v.object({
+    only: v.pipe(nodeNames, v.description('Use only these nodes; empty means all.')),
+    exclude: nodeNames,
+    cpus: v.pipe(cpusSchema, v.description('CPUs that the job needs.')),
+    memoryBytes: v.pipe(unsigned, v.description('Memory that the job needs.')),
+    isHeld: v.exactOptional(
+      v.pipe(v.literal(true), v.description('The CPUs stay reserved even while the job is idle.')),
+    ),
+    wait: v.exactOptional(
+      v.pipe(waitSchema, v.description('Present if the job waits until its resources are free.')),
+    ),
+  }),
+  v.metadata({ ref: 'Wishes' }),
+);
+
+/** The request of a client that only looks for the best node. */
 export const noWishes: Wishes = { only: [], exclude: [], cpus: 1, memoryBytes: 0 };
-
-/**
- * Who started a job and what it runs, for display. The caller states this and nobody checks it,
- * so no decision may depend on it.
- */
-export interface JobLabel {
-  readonly user: string;
-  /** The command line, or the part that its user wants to show; may be empty. */
-  readonly command: string;
-  /** The process of its `dsh` on the daemon's host. That may have become the command. */
-  readonly callerPid?: number;
-  /** Its user's name for a detached job, such as `d3`. */
-  readonly detached?: string;
-}
 
 export const LABEL_USER_MAX = 32;
 export const LABEL_COMMAND_MAX = 120;

@@ -2,7 +2,7 @@
 import { Argument, type Command, InvalidArgumentError, Option } from '@commander-js/extra-typings';
 import { formatExamples } from '../../cli/program.ts';
 import { integer, sizeBytes } from '../../cli/values.ts';
-import { CPUS_MAX } from '../../core/wire/control-request.ts';
+import { CPUS_MAX } from '../../core/wire/wishes.ts';
 import { shimKinds } from '../shims/kinds.ts';
 import { jsonOption } from './options.ts';
 

@@ -2,9 +2,8 @@
  * Random requests that any user may send to the daemon's socket. All are valid, and many have
  * odd values. One request seldom does harm, so most are sent many times in a row.
  */
-import { CPUS_MAX, CPUS_MIN } from '../../core/wire/control-request.ts';
-import type { ControlRequest } from '../../core/wire/control.ts';
-import type { WaitWishes, Wishes } from '../../core/wire/wishes.ts';
+import type { ControlRequest } from '../../core/wire/control-request.ts';
+import { CPUS_MAX, CPUS_MIN, type WaitWishes, type Wishes } from '../../core/wire/wishes.ts';
 import { pick, type Random } from '../random.ts';
 import type { Trial } from './scenario.ts';
 

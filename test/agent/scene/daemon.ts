@@ -1,6 +1,7 @@
 /** A small daemon: names the first node of its list that is not excluded. */
 import { createServer, type Socket } from 'node:net';
-import type { ControlReply, ControlRequest } from '../../../src/core/wire/control.ts';
+import type { ControlReply } from '../../../src/core/wire/control.ts';
+import type { ControlRequest } from '../../../src/core/wire/control-request.ts';
 import { CONTROL_REQUEST_BYTES_MAX } from '../../../src/core/wire/control.ts';
 import type { DecisionReport } from '../../../src/core/wire/control-report.ts';
 import { noWishes } from '../../../src/core/wire/wishes.ts';

@@ -6,6 +6,7 @@ import {
   type NodeView,
 } from '../../../src/core/wire/control.ts';
 import { decodeControlRequest } from '../../../src/core/wire/control-request.ts';
+import { noWishes } from '../../../src/core/wire/wishes.ts';
 
 const view: NodeView = {
   name: 'h1',
@@ -83,5 +84,43 @@ describe('what is no request or reply', () => {
     ['[]', { ok: false }],
   ])('is refused with the id that it has: %s', (line, answer) => {
     expect(decodeControlRequest(line)).toMatchObject(answer);
+  });
+
+  const place = (fields: string): string =>
+    `{"op":"place","id":1,"wishes":{"only":[],"exclude":[],${fields}}}`;
+
+  it.each([
+    ['wishes.memoryBytes', place('"cpus":1')],
+    ['wishes.cpus', place('"cpus":1e999,"memoryBytes":0')],
+    ['wishes.memoryBytes', place('"cpus":1,"memoryBytes":0.5')],
+    ['wishes.cpus', place(`"cpus":"a\\nb${'c'.repeat(999)}","memoryBytes":0`)],
+    ['wishes.cpus', place('"__proto__":{"cpus":1},"memoryBytes":0')],
+    ['op', '{"op":"best","id":1}'],
+    ['op', `{"op":${'['.repeat(30_000)}${']'.repeat(30_000)}}`],
+  ])('is refused in one short line that names %s (%#)', (field, line) => {
+    const reason = new RegExp(`^malformed request: ${field}: .{1,200}$`);
+    expect(decodeControlRequest(line)).toMatchObject({ reason: expect.stringMatching(reason) });
+  });
+});
+
+describe('a request', () => {
+  it('may have fields of a later version, which are dropped', () => {
+    const request = { op: 'nodes', id: 1 };
+    const line = JSON.stringify({ ...request, later: true });
+    expect(decodeControlRequest(line)).toEqual({ ok: true, request });
+  });
+
+  it.each([
+    [0, { isHeld: true, isPart: undefined }],
+    [1, { isHeld: undefined, isPart: true }],
+    [2, { isHeld: undefined, isPart: undefined }],
+  ])('for %i GPUs keeps only the flags that apply', (gpus, flags) => {
+    const wait = { gpus, gpuMemoryBytes: 0, waitedMs: 0 };
+    const wishes = { ...noWishes, isHeld: true, wait: { ...wait, isPart: true } };
+    const kept = { ...noWishes, isHeld: flags.isHeld, wait: { ...wait, isPart: flags.isPart } };
+    expect(decodeControlRequest(JSON.stringify({ op: 'place', id: 1, wishes }))).toEqual({
+      ok: true,
+      request: { op: 'place', id: 1, wishes: kept },
+    });
   });
 });
