@@ -50,11 +50,17 @@ const tools = bundle('build/tools', {
   sim: 'src/sim/main.ts',
 });
 
-// All in one file; a module that is loaded synchronously starts sooner.
+// One file, except for the table of `dsh -vv`. A module that is loaded synchronously starts sooner.
 const agent = {
   ...common,
   input: { agent: 'src/agent/main.ts' },
-  output: { dir: 'dist', format: 'cjs', intro, entryFileNames: '[name].cjs' },
+  output: {
+    dir: 'dist',
+    format: 'cjs',
+    intro,
+    entryFileNames: '[name].cjs',
+    chunkFileNames: 'chunks/[name].cjs',
+  },
 };
 
 // The installer runs it on a Node.js of any age.

@@ -3,6 +3,7 @@
  * at a time. There is at most one to each node, opened at first use and kept.
  */
 import { setMaxListeners } from 'node:events';
+import { formatDuration } from '../core/text/quantity.ts';
 import { capabilities, type Frame, isEndFrame, PROTOCOL_VERSION } from '../core/wire/frame.ts';
 import { createFrameLink } from './frame-link.ts';
 import { createHeartbeat, SILENCE_SECONDS_MAX } from './heartbeat.ts';
@@ -105,7 +106,7 @@ async function openChannel(
   const runner = await startRunner(target);
   const stop = (): void => runner.stop('this dsh agent was stopped');
   const timer = setTimeout(
-    () => runner.stop(`it did not answer within ${timeoutMs / 1000} s`),
+    () => runner.stop(`it did not answer within ${formatDuration(timeoutMs)}`),
     timeoutMs,
   );
   ending.addEventListener('abort', stop);
@@ -159,7 +160,8 @@ function createChannel(runner: Runner): { channel: Channel; version: Promise<num
   const heartbeat = createHeartbeat({
     isBusy: () => jobs.size > 0,
     sendPing: () => link.send(0, { type: 'ping' }),
-    onSilence: () => close(`nothing came from it for ${SILENCE_SECONDS_MAX} s`),
+    onSilence: () =>
+      close(`nothing came from it for ${formatDuration(SILENCE_SECONDS_MAX * 1000)}`),
   });
   const hello = { version: PROTOCOL_VERSION, capabilities: capabilities.heartbeats };
   link.send(0, { type: 'hello', ...hello });

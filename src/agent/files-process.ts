@@ -3,6 +3,7 @@
  * a line, as native/files/serve/serve.c describes.
  */
 import type { ChildProcessWithoutNullStreams } from 'node:child_process';
+import { formatDuration } from '../core/text/quantity.ts';
 import { createLineSplitter } from '../node/line-splitter.ts';
 import { keepLastLine, spawnShell } from './ssh.ts';
 
@@ -46,7 +47,7 @@ export async function startFilesProcess(
   const greeting = await new Promise<string>((resolve, reject) => {
     const timer = setTimeout(() => {
       child.kill();
-      reject(new Error(`it did not answer within ${timeoutMs / 1000} s`));
+      reject(new Error(`it did not answer within ${formatDuration(timeoutMs)}`));
     }, timeoutMs);
     const settled = orders.add(0).finally(() => clearTimeout(timer));
     settled.then(resolve, reject);

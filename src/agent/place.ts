@@ -4,7 +4,6 @@ import type { GrantedGpu } from '../core/gpus.ts';
 import { shareOf } from '../core/load/ledger.ts';
 import { LABEL_COMMAND_MAX } from '../core/wire/wishes.ts';
 import type { JobLabel } from '../core/wire/control-request.ts';
-import { explainChoice } from '../core/placement/explain.ts';
 import { peekArguments } from '../core/wire/command.ts';
 import type { DaemonLink } from '../node/control-client.ts';
 import { readUser } from '../node/user.ts';
@@ -162,5 +161,8 @@ function placeAlone(request: JobRequest, reason: string): Place {
 /** The command runs without an explanation if the daemon has none. */
 async function explain(link: DaemonLink, job: number): Promise<readonly string[]> {
   const reply = await link.explain(job).catch(() => undefined);
-  return reply?.op === 'explained' ? explainChoice(reply.decision) : [];
+  if (reply?.op !== 'explained') return [];
+  // Only `dsh -vv` needs the table library, so it must not slow down the agent's start.
+  const { explainChoice } = await import('../core/placement/choice-table.ts');
+  return explainChoice(reply.decision);
 }

@@ -1,6 +1,6 @@
 /** What the user of a waiting command reads: why it waits, and where it runs in the end. */
 import type { GrantedGpu } from '../core/gpus.ts';
-import { formatSpan } from '../core/text/quantity.ts';
+import { formatDuration } from '../core/text/quantity.ts';
 import type { Reservation } from './dshd.ts';
 import type { JobRequest } from './request.ts';
 
@@ -78,7 +78,7 @@ export function createWaitingNotice(call: WaitingCall): WaitingNotice {
       timer = undefined;
       told = undefined;
       if (isDetailed && waitedMs() >= SILENT_MS) {
-        say(`${node}${gpus ? nameGpus(gpus) : ''}, after ${formatSpan(waitedMs())}`);
+        say(`${node}${gpus ? nameGpus(gpus) : ''}, after ${formatDuration(waitedMs())}`);
       }
     },
   };

@@ -1,7 +1,7 @@
 /** Building blocks for valibot schemas, and validation that reports failure in one line. */
 import * as v from 'valibot';
 import type { Result } from './result.ts';
-import { cleanText } from './text/text-table.ts';
+import { cleanText } from './text/clean-text.ts';
 
 /** The output type of a schema, read-only at every level. */
 export type Infer<Schema extends v.GenericSchema> = DeepReadonly<v.InferOutput<Schema>>;

@@ -5,7 +5,7 @@
  * a socket that no other user can open. Packets from other nodes cannot request it. So to drain another node, dshctl runs there.
  */
 import { hostname } from 'node:os';
-import { formatSpan } from '../core/text/quantity.ts';
+import { formatDuration } from '../core/text/quantity.ts';
 import { connectAdministrator, connectDaemon, type DaemonLink } from '../node/control-client.ts';
 import { drainFor, listDrainFiles } from '../node/drain-file.ts';
 import { exitStatuses } from './command.ts';
@@ -52,7 +52,9 @@ async function applyOn(
 async function drainLocal(daemon: DaemonLink | undefined, ms: number | undefined): Promise<string> {
   const isLasting = ms === undefined && (await administer(daemon, true));
   if (!isLasting) drainFor(ms ?? DEFAULT_MS);
-  const span = isLasting ? '' : ` for ${formatSpan(ms ?? DEFAULT_MS)}, or until you log out there`;
+  const span = isLasting
+    ? ''
+    : ` for ${formatDuration(ms ?? DEFAULT_MS)}, or until you log out there`;
   return `draining${span}: new jobs go elsewhere, running jobs continue`;
 }
 

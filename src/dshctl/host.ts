@@ -6,8 +6,9 @@ import { existsSync, realpathSync } from 'node:fs';
 import { constants } from 'node:os';
 import type { Result as ExecaResult } from 'execa';
 import pMap from 'p-map';
+import { formatDuration, formatSize } from '../core/text/quantity.ts';
 import { ownProgramCommand, quoteForShell } from '../core/text/shell-words.ts';
-import { cleanText } from '../core/text/text-table.ts';
+import { cleanText } from '../core/text/clean-text.ts';
 import { remoteWords } from '../node/remote-shell.ts';
 import { findNativeProgram } from '../node/native-programs.ts';
 import { readUser } from '../node/user.ts';
@@ -76,8 +77,8 @@ function describeAbnormalExit(
   >,
   deadlineMs: number,
 ): string | undefined {
-  if (result.isMaxBuffer) return `it printed more than ${OUTPUT_MAX >> 20} MiB`;
-  if (result.isCanceled) return `no answer within ${deadlineMs / 1000} s`;
+  if (result.isMaxBuffer) return `it printed more than ${formatSize(OUTPUT_MAX)}`;
+  if (result.isCanceled) return `no answer within ${formatDuration(deadlineMs)}`;
   if (result.signal) return `it was ended by ${result.signal}`;
   return result.exitCode === undefined ? result.originalMessage : undefined;
 }

@@ -1,14 +1,8 @@
 /** The tables of nodes and GPUs that `status` prints and `top` redraws. */
 import { type Gpu, spareBytes } from '../core/gpus.ts';
-import {
-  type Color,
-  formatCpus,
-  formatGibibytes,
-  formatTable,
-  type TextColumn,
-} from '../core/text/text-table.ts';
+import { type Color, formatTable, type TextColumn } from '../core/text/text-table.ts';
 import type { NodeView } from '../core/wire/control.ts';
-import { countText } from '../core/text/quantity.ts';
+import { countText, formatCpus, formatDuration, formatSize } from '../core/text/quantity.ts';
 import { compareNames, loadShare } from './node-order.ts';
 import type { Screen } from './screen.ts';
 
@@ -30,7 +24,7 @@ export function summarize(nodes: readonly NodeView[]): string {
   const sum = (read: (node: NodeView) => number): number =>
     usable.reduce((total, node) => total + read(node), 0);
   const load = sum((node) => node.load).toFixed(1);
-  const free = formatGibibytes(sum(({ freeBytes }) => freeBytes));
+  const free = formatSize(sum(({ freeBytes }) => freeBytes));
   const cpus = formatCpus(sum((node) => node.cpus));
   const jobs = sum((node) => node.jobs);
   return `${usable.length} of ${nodes.length} nodes usable, load ${load} on ${cpus} cpus, ${free} free, ${countText(jobs, 'job')}`;
@@ -79,7 +73,7 @@ const figureColumns: readonly TextColumn<NodeView>[] = [
   figure('cpus', ({ cpus }) => formatCpus(cpus), 4),
   figure(
     'free',
-    ({ freeBytes }) => formatGibibytes(freeBytes),
+    ({ freeBytes }) => formatSize(freeBytes),
     undefined,
     (node) => (isHeard(node) && node.freeBytes < node.totalBytes / 20 ? 'red' : undefined),
   ),
@@ -87,7 +81,7 @@ const figureColumns: readonly TextColumn<NodeView>[] = [
 ];
 
 const lastColumns: readonly TextColumn<NodeView>[] = [
-  figure('age', ({ ageSeconds }) => `${ageSeconds.toFixed(1)}s`, 6),
+  figure('age', ({ ageSeconds }) => formatDuration(ageSeconds * 1000), 6),
   figure('cost', ({ cost }) => cost?.toFixed(2) ?? '-', 8),
   {
     title: 'via',
@@ -153,11 +147,11 @@ const gpuColumns: readonly TextColumn<GpuRow>[] = [
     color: ({ state }) => gpuColors[state],
   },
   { title: 'memory', isNumber: true, text: ({ totalBytes }) => formatMemory(totalBytes) },
-  { title: 'used', isNumber: true, text: ({ usedBytes }) => formatGibibytes(usedBytes) },
+  { title: 'used', isNumber: true, text: ({ usedBytes }) => formatSize(usedBytes) },
   {
     title: 'left',
     isNumber: true,
-    text: (gpu) => (gpu.totalBytes === 0 ? '-' : formatGibibytes(spareBytes(gpu))),
+    text: (gpu) => (gpu.totalBytes === 0 ? '-' : formatSize(spareBytes(gpu))),
   },
   {
     title: 'busy',
@@ -169,5 +163,5 @@ const gpuColumns: readonly TextColumn<GpuRow>[] = [
 ];
 
 function formatMemory(bytes: number): string {
-  return bytes === 0 ? "host's" : formatGibibytes(bytes);
+  return bytes === 0 ? "host's" : formatSize(bytes);
 }

@@ -1,5 +1,5 @@
 /** Prints results to stdout, and dshctl's own messages to stderr, one line each. */
-import { cleanText } from '../core/text/text-table.ts';
+import { cleanText } from '../core/text/clean-text.ts';
 import { writeAll } from '../node/print.ts';
 import { exitStatuses, ReportedFailure } from './command.ts';
 import { clearSpinner } from './progress.ts';
@@ -35,22 +35,7 @@ export function printBytes(bytes: Buffer): boolean {
   return writeAll(1, bytes);
 }
 
-/** `0.4s`, `12s`, `3m05s`, `2h07m`, `3d04h`. */
-export function formatAge(seconds: number): string {
-  if (seconds < 9.95) return `${Math.max(0, seconds).toFixed(1)}s`;
-  const whole = Math.round(seconds);
-  if (whole < 60) return `${whole}s`;
-  if (whole < 3600) return `${Math.floor(whole / 60)}m${twoDigits(whole % 60)}s`;
-  const minutes = Math.floor(whole / 60);
-  if (minutes < 1440) return `${Math.floor(minutes / 60)}h${twoDigits(minutes % 60)}m`;
-  return `${Math.floor(minutes / 1440)}d${twoDigits(Math.floor(minutes / 60) % 24)}h`;
-}
-
 /** The local time of day: `14:03:59`. */
 export function formatClock(wallMs: number): string {
   return new Date(wallMs).toTimeString().slice(0, 8);
-}
-
-function twoDigits(count: number): string {
-  return String(count).padStart(2, '0');
 }

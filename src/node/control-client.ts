@@ -1,6 +1,7 @@
 /** The client's side of the daemon's Unix socket; `core/wire/control.ts` is the protocol. */
 import { connect, type Socket } from 'node:net';
 import { dirname } from 'node:path';
+import { formatDuration } from '../core/text/quantity.ts';
 import type { About, Counters, JobReport } from '../core/wire/control-report.ts';
 import {
   ADMIN_SUFFIX,
@@ -222,7 +223,7 @@ function createTalk(path: string, socket: Socket): Talk {
         const seconds = onWaiting ? WAITING_SECONDS : ANSWER_SECONDS;
         const timer = setTimeout(() => {
           pending.delete(id);
-          fail(` did not answer within ${seconds} s`);
+          fail(` did not answer within ${formatDuration(seconds * 1000)}`);
         }, seconds * 1000);
         const onAnswer = (answer: Answer): void => {
           if ((expected as readonly string[]).includes(answer.op)) resolve(answer as never);

@@ -1,4 +1,5 @@
 /** Formats numbers for display. */
+import prettyBytes from 'pretty-bytes';
 import type { NodeRow } from './model.ts';
 
 export function formatLoad(load: number): string {
@@ -16,29 +17,11 @@ export function formatWhole(value: number): string {
 }
 
 export function formatBytes(bytes: number): string {
-  let [value, unit] = [bytes / 2 ** 20, 0];
-  while (Math.abs(value) >= 1024 && unit < UNITS.length - 1)
-    [value, unit] = [value / 1024, unit + 1];
-  return `${Math.abs(value) < 10 && unit > 0 ? value.toFixed(1) : Math.round(value)} ${UNITS[unit]}`;
+  return Number.isFinite(bytes) ? prettyBytes(bytes, { binary: true }) : '-';
 }
 
 export function formatShare(share: number): string {
   return `${Math.round(share * 100)} %`;
-}
-
-/** Formats a duration. */
-export function formatTime(ms: number): string {
-  const seconds = ms / 1000;
-  if (seconds < 10) return `${seconds.toFixed(1)} s`;
-  // Round first, or 119.6 s would become 1 min 60 s.
-  const whole = Math.round(seconds);
-  if (whole < 60) return `${whole} s`;
-  const [minutes, rest] = [Math.floor(whole / 60), whole % 60];
-  if (minutes < 60) return rest === 0 ? `${minutes} min` : `${minutes} min ${rest} s`;
-  const hours = Math.floor(minutes / 60);
-  return hours < 48
-    ? `${hours} h ${minutes % 60} min`
-    : `${Math.floor(hours / 24)} days ${hours % 24} h`;
 }
 
 export function formatCount(count: number, singular: string): string {
@@ -59,5 +42,3 @@ export function describeRest({ freeBytes, totalBytes, jobs }: NodeRow): string {
 export function formatLoadOf(load: number, cpus: number): string {
   return `${formatLoad(load)} of ${formatCpus(cpus)} ${cpus === 1 ? 'CPU' : 'CPUs'}`;
 }
-
-const UNITS = ['MiB', 'GiB', 'TiB', 'PiB'];

@@ -1,5 +1,6 @@
 /** Charts of load and memory in the last hour, for the cluster or one node, drawn by uPlot. */
 import uPlot from 'uplot';
+import { formatDuration } from '../core/text/quantity.ts';
 import type { HistoryAnswer } from '../core/wire/web-api.ts';
 import { fetchHistory } from './daemon.ts';
 import { h, setText } from './dom.ts';
@@ -147,7 +148,7 @@ function createOptions(
 
 function formatMinutes(minutes: number): string {
   if (minutes === 0) return 'now';
-  return minutes > -2 ? `${Math.round(minutes * 60)} s` : `${minutes} min`;
+  return `-${formatDuration(Math.round(-minutes * 60) * 1000)}`;
 }
 
 function describe({ values, format, unit }: Quantity, history: HistoryAnswer): string {
@@ -158,6 +159,6 @@ function describe({ values, format, unit }: Quantity, history: HistoryAnswer): s
   const present = now === undefined ? 'unknown' : `${format(now)}${unit(history)}`;
   // If the daemon has just started, its history covers less than an hour.
   const minutes = Math.max(1, Math.round((all.length * history.stepSeconds) / 60));
-  const span = minutes >= 60 ? 'the last hour' : `the last ${minutes} min`;
+  const span = minutes >= 60 ? 'the last hour' : `the last ${formatDuration(minutes * 60_000)}`;
   return `now ${present}, peak ${format(Math.max(...known))} in ${span}`;
 }

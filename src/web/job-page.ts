@@ -1,9 +1,9 @@
 /** The page of one job, which explains why it got its node. */
 import { comparedColumns, describeChoice } from '../core/placement/explain.ts';
 import type { DecisionReport } from '../core/wire/control-report.ts';
+import { formatDuration } from '../core/text/quantity.ts';
 import { fetchExplanation } from './daemon.ts';
 import { h, section, setAttribute, setText, type View } from './dom.ts';
-import { formatTime } from './format.ts';
 import type { Model } from './model.ts';
 import { nodeLink } from './route.ts';
 import { createTable } from './table.ts';
@@ -16,7 +16,7 @@ export function createJobPage(model: () => Model, number: number): View {
   function update(): void {
     const job = model().jobs.get(number);
     if (!job) return setText(about, 'The daemon no longer knows this job.');
-    const took = formatTime(jobDurationMs(job, performance.now()));
+    const took = formatDuration(jobDurationMs(job, performance.now()));
     setText(about, `${job.command} – ${job.user}, ${describeOutcome(job)}, ${took}`);
   }
 

@@ -1,6 +1,7 @@
 /** The page of one node: its metrics, its last hour, and the jobs placed on it. */
+import { formatDuration } from '../core/text/quantity.ts';
 import { createFigures, h, section, setAttribute, setText, type View } from './dom.ts';
-import { formatBytes, formatLoad, formatLoadOf, formatTime } from './format.ts';
+import { formatBytes, formatLoad, formatLoadOf } from './format.ts';
 import { createHistoryCharts } from './history-charts.ts';
 import { isUsable, type Model, type NodeRow } from './model.ts';
 import { createGpuSection, createJobTable } from './tables.ts';
@@ -54,6 +55,6 @@ const figureTexts: readonly [title: string, text: (node: NodeRow) => string][] =
     'last measured',
     // The daemon reports a usable node only when its metrics have changed.
     (node) =>
-      isUsable(node) ? 'just now' : `${formatTime(performance.now() - node.measuredMs)} ago`,
+      isUsable(node) ? 'just now' : `${formatDuration(performance.now() - node.measuredMs)} ago`,
   ],
 ];

@@ -1,7 +1,8 @@
 /** The tables of nodes, of their GPUs, and of jobs. */
 import type { Gpu } from '../core/gpus.ts';
+import { formatDuration } from '../core/text/quantity.ts';
 import { h, section, setAttribute } from './dom.ts';
-import { formatBytes, formatCpus, formatLoad, formatShare, formatTime } from './format.ts';
+import { formatBytes, formatCpus, formatLoad, formatShare } from './format.ts';
 import { compareNames, type JobRow, type NodeRow } from './model.ts';
 import { jobLink, nodeLink } from './route.ts';
 import { type Column, createTable, type Table } from './table.ts';
@@ -132,9 +133,13 @@ const jobColumns: readonly Column<JobRow>[] = [
   {
     title: 'placed',
     isNumber: true,
-    text: ({ placedMs }, nowMs) => `${formatTime(nowMs - placedMs)} ago`,
+    text: ({ placedMs }, nowMs) => `${formatDuration(nowMs - placedMs)} ago`,
   },
-  { title: 'took', isNumber: true, text: (job, nowMs) => formatTime(jobDurationMs(job, nowMs)) },
+  {
+    title: 'took',
+    isNumber: true,
+    text: (job, nowMs) => formatDuration(jobDurationMs(job, nowMs)),
+  },
   { title: 'outcome', text: describeOutcome },
 ];
 

@@ -2,8 +2,9 @@
  * The timeline: the jobs of the last ten minutes as bars, in the row of their node and the colour
  * of their user.
  */
+import { formatDuration } from '../core/text/quantity.ts';
 import { h, reconcile, setAttribute, setText } from './dom.ts';
-import { formatCount, formatTime } from './format.ts';
+import { formatCount } from './format.ts';
 import { layOutJobs, type TimelineRow, userColour } from './layout.ts';
 import type { JobRow } from './model.ts';
 import { jobLink } from './route.ts';
@@ -38,7 +39,7 @@ export function createTimeline(): Timeline {
       );
       for (const row of layout.rows) fillRow(rows.get(row.node)!, row);
       for (const [index, mark] of marks.entries()) {
-        setText(mark, `${formatTime(layout.windowMs * (1 - index / MARKS))} ago`);
+        setText(mark, `${formatDuration(layout.windowMs * (1 - index / MARKS))} ago`);
       }
       setAttribute(root, 'hidden', layout.rows.length === 0);
       setText(more, layout.more > 0 ? `and ${formatCount(layout.more, 'more node')}` : '');

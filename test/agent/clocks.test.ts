@@ -70,7 +70,7 @@ function expectWarnings(clock: string, directions: readonly string[]): string[] 
   return directions.map(
     (direction) =>
       expect.stringMatching(
-        `^${clock} is \\d{4}\\.\\d s ${direction} this one's; make compares file times, so synchronize the clocks$`,
+        `^${clock} is (59m\\d+s|1h\\S*) ${direction} this one's; make compares file times, so synchronize the clocks$`,
       ) as string,
   );
 }

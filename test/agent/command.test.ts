@@ -130,7 +130,7 @@ describe('a node that cannot be reached', () => {
     scene = await startScene(programs, ['hung', 'h2'], 1500);
     const client = scene.run('exit 4', { verbosity: 1 });
     const { message } = await client.take('notice');
-    expect(message).toMatch(/^hung: it did not answer within 1.5 s/);
+    expect(message).toMatch(/^hung: it did not answer within 1.5s/);
     expect(await client.takeEnd()).toMatchObject({ type: 'exited', status: 4 });
     const pid = Number(readFileSync(programs.hungPidFile, 'utf8'));
     expect(() => process.kill(pid, 0)).toThrow('ESRCH');

@@ -4,7 +4,7 @@ import { startFilesProcess } from '../../src/agent/files-process.ts';
 
 test('a login that hangs is given up', async () => {
   const started = startFilesProcess(['sleep', '1000'], process.env, 100);
-  await expect(started).rejects.toThrow('it did not answer within 0.1 s');
+  await expect(started).rejects.toThrow('it did not answer within 100ms');
 });
 
 test('without free file descriptors, it fails, and the agent goes on', async () => {

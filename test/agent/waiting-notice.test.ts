@@ -30,12 +30,7 @@ test('a command that waits again says so again', () => {
     vi.advanceTimersByTime(2000);
     notice.end({ node });
   }
-  expect(said).toEqual([
-    'waiting for 1 GPU',
-    'h1, after 2 s',
-    'waiting for 1 GPU',
-    'h2, after 4 s',
-  ]);
+  expect(said).toEqual(['waiting for 1 GPU', 'h1, after 2s', 'waiting for 1 GPU', 'h2, after 4s']);
 });
 
 test.each([

@@ -49,7 +49,7 @@ describe('the table', () => {
       )?.note;
     cluster.kill('h2');
     cluster.run(40_000);
-    expect(noteOf('h2', 'h1')).toMatch(/^silent for 4[01] s$/);
+    expect(noteOf('h2', 'h1')).toMatch(/^silent for 4[01]s$/);
     cluster.kill('h3');
     cluster.start('h3');
     expect(noteOf('h2', 'h3')).toBe('not heard from yet');

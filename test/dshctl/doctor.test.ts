@@ -76,7 +76,7 @@ test.each<[string, Examined, string[]]>([
   [
     'a clock that is ahead',
     examined('h2', {}, { skewMs: 92_000 }),
-    ['h2 clock: its clock is 92.0 s ahead of this one, so make may build too much or too little'],
+    ['h2 clock: its clock is 1m32s ahead of this one, so make may build too much or too little'],
   ],
   [
     'a GPU that does not answer',

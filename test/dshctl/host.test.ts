@@ -14,8 +14,8 @@ test.each([
   ['cat; echo said >&2; exit 3', { status: 3, stdout: 'ä', stderr: 'said\n' }],
   ['exec 0<&-; echo enough', { status: 0, stdout: 'enough\n' }],
   [`printf '\\303'; sleep 0.2; printf '\\244'`, { status: 0, stdout: 'ä' }],
-  ['yes', { status: null, stderr: 'it printed more than 8 MiB' }],
-  ['yes >&2', { status: null, stderr: 'it printed more than 8 MiB' }],
+  ['yes', { status: null, stderr: 'it printed more than 8MiB' }],
+  ['yes >&2', { status: null, stderr: 'it printed more than 8MiB' }],
   ['kill -9 $$', { status: null, stderr: 'it was ended by SIGKILL' }],
 ])('%s', async (text, result) => {
   expect(await run(text, 60_000, 'ä')).toMatchObject(result);
@@ -23,7 +23,7 @@ test.each([
 
 test('a shell that is late is killed, even if its child holds its output open', async () => {
   const { status, stdout, stderr } = await run('sleep 1000 & echo $!; wait', 500);
-  expect({ status, stderr }).toEqual({ status: null, stderr: 'no answer within 0.5 s' });
+  expect({ status, stderr }).toEqual({ status: null, stderr: 'no answer within 500ms' });
   process.kill(Number(stdout), 'SIGKILL');
 });
 

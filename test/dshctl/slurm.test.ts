@@ -33,5 +33,5 @@ test.each([
 });
 
 test('an srun that hangs is ended', async () => {
-  await expect(start('exec sleep 1000', 500)).rejects.toThrow('no answer within 0.5 s');
+  await expect(start('exec sleep 1000', 500)).rejects.toThrow('no answer within 500ms');
 });

@@ -1,16 +1,16 @@
 import { stripVTControlCharacters } from 'node:util';
+import fc from 'fast-check';
+import stringWidth from 'string-width';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import {
   formatTable,
   plainSheet,
   type TextColumn,
   cutText,
-  textWidth,
 } from '../../src/core/text/text-table.ts';
 import type { NodeView } from '../../src/core/wire/control.ts';
 import { formatNodes, summarize } from '../../src/dshctl/node-table.ts';
 import { compareBy, type SortField, sortFields } from '../../src/dshctl/node-order.ts';
-import { formatAge } from '../../src/dshctl/output.ts';
 import { describeScreen, type Screen } from '../../src/dshctl/screen.ts';
 import { makeNode } from './made-up.ts';
 
@@ -35,7 +35,7 @@ describe('the table of nodes', () => {
     );
     // Below 40 there is no room for the required columns.
     const most = Math.max(columns, 40);
-    expect(lines.filter((line) => textWidth(line) > most)).toEqual([]);
+    expect(lines.filter((line) => stringWidth(line) > most)).toEqual([]);
     expect(lines).toHaveLength(5);
   });
 
@@ -66,7 +66,7 @@ describe('the table of nodes', () => {
   });
 
   test('is summed up over the nodes that can be used', () => {
-    expect(summarize(nodes)).toBe('2 of 4 nodes usable, load 4.5 on 6 cpus, 4.0G free, 0 jobs');
+    expect(summarize(nodes)).toBe('2 of 4 nodes usable, load 4.5 on 6 cpus, 4GiB free, 0 jobs');
   });
 });
 
@@ -101,6 +101,25 @@ describe('a table', () => {
     expect(formatTable(columns, ['1234567890'], sheet)[1]).toBe('1234567890  10  1234567…');
   });
 
+  test('replaces control characters', () => {
+    expect(formatTable(columns, ['\u001b[2J\n\t'])[1]).toBe('?[2J??  6  ?[2J??');
+  });
+
+  test('keeps leading spaces, and has one line per row whatever the characters', () => {
+    expect(formatTable(columns, ['  x', 'four'])[1]).toBe('  x   3    x');
+    fc.assert(
+      fc.property(fc.array(fc.string({ unit: 'grapheme' })), fc.nat(60), (rows, width) => {
+        const ends: TextColumn<string>[] = [...columns, { ...columns[0]!, text: () => '|' }];
+        expect(
+          formatTable(ends, rows)
+            .slice(1)
+            .map((line) => line.at(-1)),
+        ).toEqual(rows.map(() => '|'));
+        expect(() => formatTable(columns, rows, { ...plainSheet, columns: width })).not.toThrow();
+      }),
+    );
+  });
+
   test('without rows is nothing', () => {
     expect(formatTable(columns, [])).toEqual([]);
   });
@@ -115,17 +134,4 @@ test.each([
   ['abc', 0, ''],
 ])('%s is cut to %i columns: %s', (text, columns, cut) => {
   expect(cutText(text, columns)).toBe(cut);
-});
-
-test.each([
-  [-0.1, '0.0s'],
-  [9.94, '9.9s'],
-  [9.96, '10s'],
-  [59.4, '59s'],
-  [59.6, '1m00s'],
-  [3599.6, '1h00m'],
-  [86_399, '23h59m'],
-  [90_061, '1d01h'],
-])('%f s are %s', (seconds, text) => {
-  expect(formatAge(seconds)).toBe(text);
 });

@@ -1,6 +1,6 @@
 import { stripVTControlCharacters } from 'node:util';
 import { describe, expect, test } from 'vitest';
-import { textWidth } from '../../src/core/text/text-table.ts';
+import stringWidth from 'string-width';
 import { describeScreen } from '../../src/dshctl/screen.ts';
 import { createTopState, pressKey, updateTop, type TopState } from '../../src/dshctl/top/state.ts';
 import { countNodeRows, drawTop, type TopFrame } from '../../src/dshctl/top/view.ts';
@@ -44,7 +44,7 @@ describe('a screen', () => {
         for (const shown of [state, press(state, 'down', 'return'), press(state, '?')]) {
           const lines = draw(shown, frameOf(columns, rows));
           expect(lines.length).toBeLessThanOrEqual(rows);
-          expect(lines.filter((line) => textWidth(line) > columns)).toEqual([]);
+          expect(lines.filter((line) => stringWidth(line) > columns)).toEqual([]);
         }
       }
     },
@@ -54,7 +54,7 @@ describe('a screen', () => {
     const text = draw(cluster(4, 3)).join('\n');
     for (const name of ['h1*', 'h2', 'h3', 'h4']) expect(text).toMatch(`\n  ${name} `);
     expect(text).toContain('\n3 jobs started on this machine\n');
-    expect(text).toMatch(/\n +1 {2}ann {3}h1 +1 +3\.0s +- {2}gcc -c a\.c(\n|$)/);
+    expect(text).toMatch(/\n +1 {2}ann {3}h1 +1 +3s +- {2}gcc -c a\.c(\n|$)/);
   });
 
   test('shows GPUs instead of jobs', () => {
@@ -73,7 +73,7 @@ describe('a screen', () => {
     ] as const;
     const state = updateTop(createTopState('name'), [makeNode({ name: 'h1', gpus })], []);
     const text = draw(press(state, 'g')).join('\n');
-    expect(text).toMatch(/\n2 GPUs\n +gpu .*\n +h1:0 +taken +128\.0G .* ann +H200\n +h1:1 +free /);
+    expect(text).toMatch(/\n2 GPUs\n +gpu .*\n +h1:0 +taken +128GiB .* ann +H200\n +h1:1 +free /);
     expect(draw(press(state, 'g', 'g')).join('\n')).toContain('0 jobs started');
   });
 

@@ -127,7 +127,7 @@ describe('the shims for coding agents', { tags: ['openssh-server', 'make'] }, ()
     await lab.host('h1').kill('dshd');
     await lab.host('h1').startDaemon();
     const late = await run('dsh --wait=8 --cpus 2 true 2>&1');
-    expect(late.stdout).toMatch(/^dsh: waiting for 2 CPUs\ndsh: gave up after 8 s/);
+    expect(late.stdout).toMatch(/^dsh: waiting for 2 CPUs\ndsh: gave up after 8s/);
     writeFileSync(`${home}/stop`, '');
     expect(await first).toMatchObject({ status: 0 });
   });

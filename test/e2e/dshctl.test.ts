@@ -92,7 +92,7 @@ describe('dshctl', { tags: ['openssh-server', 'openssh-client'] }, () => {
       ['h3', 'ok'],
     ]);
     expect(lines[4]).toMatch(
-      /^3 of 3 nodes usable, load [\d.]+ on \d+ cpus, [\d.]+G free, 0 jobs$/,
+      /^3 of 3 nodes usable, load [\d.]+ on \d+ cpus, [\d.]+[MGT]iB free, 0 jobs$/,
     );
     const { nodes } = await json<{ nodes: NodeView[] }>('dshctl status --json --sort cost');
     const costs = nodes.map(({ cost }) => cost!);
@@ -152,7 +152,7 @@ describe('dshctl', { tags: ['openssh-server', 'openssh-client'] }, () => {
       const { stdout } = await sh('dshctl jobs --ended -n 3');
       expect(stdout).toMatch(/^when +job +user +node +took +outcome +command\n/);
       expect(stdout).toMatch(
-        /^\d\d:\d\d:\d\d +\d+ +\S+ +h2 +[\d.]+s +SIGKILL +sh -c kill -9 \$\$$/m,
+        /^\d\d:\d\d:\d\d +\d+ +\S+ +h2 +[\d.]+m?s +SIGKILL +sh -c kill -9 \$\$$/m,
       );
       expect(stdout.trimEnd().split('\n')).toHaveLength(4);
     });

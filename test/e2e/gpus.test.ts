@@ -91,7 +91,7 @@ describe('dsh --gpus', { tags: ['root', 'iproute2', 'openssh-server', 'openssh-c
     expect(await listFree('h1')).toEqual(['h1:0', 'h2:0', 'h2:1']);
     const late = await sh('dsh --wait=5 -H h3 --gpus 1 true');
     expect(late.status).toBe(125);
-    expect(late.stderr).toMatch(/gave up after [5-9][.0-9]* s: no node had 1 GPU free/);
+    expect(late.stderr).toMatch(/gave up after [5-9][.0-9]*s: no node had 1 GPU free/);
     await sh('touch stop');
     expect((await running).status).toBe(0);
     await waitUntil('the GPUs to be free', async () => (await listFree('h1')).length === 7);
@@ -108,7 +108,7 @@ describe('dsh --gpus', { tags: ['root', 'iproute2', 'openssh-server', 'openssh-c
     );
     const explain = `dshctl jobs $(dshctl jobs | awk '/ waiting / { print $1 }')`;
     await waitUntil('the reason', async () =>
-      /waits for 1 GPU: 0 of 1 free at h1\nh1:0 has been taken by root for \d+ s\n/.test(
+      /waits for 1 GPU: 0 of 1 free at h1\nh1:0 has been taken by root for [\d.]+m?s\n/.test(
         (await sh(explain)).stdout,
       ),
     );
@@ -118,7 +118,7 @@ describe('dsh --gpus', { tags: ['root', 'iproute2', 'openssh-server', 'openssh-c
     await sh('touch over');
     expect((await first).status).toBe(0);
     expect((await second).stdout).toMatch(
-      /^dsh: waiting for 1 GPU.*\n(dsh: waiting for .*\n)*dsh: h1, GPU 0, after \d+ s\n$/,
+      /^dsh: waiting for 1 GPU.*\n(dsh: waiting for .*\n)*dsh: h1, GPU 0, after [\d.]+s\n$/,
     );
     expect((await sh('dshctl jobs')).stdout).toBe('');
   });
@@ -135,7 +135,7 @@ describe('dsh --gpus', { tags: ['root', 'iproute2', 'openssh-server', 'openssh-c
       [`${id}, ${pid}, 51200`],
     );
     await waitUntil('dshd to see it', async () =>
-      /h1:0 +shared +140.4G +50.0G +20.4G +0% +root/.test((await sh('dshctl status')).stdout),
+      /h1:0 +shared +140GiB +50GiB +20.4GiB +0% +root/.test((await sh('dshctl status')).stdout),
     );
     for (const more of ['--gpus 1', '--gpu-mem 21G']) {
       expect((await sh(`dsh -H h1 --wait=0.5 ${more} true`)).status).toBe(125);
@@ -149,7 +149,7 @@ describe('dsh --gpus', { tags: ['root', 'iproute2', 'openssh-server', 'openssh-c
     writeGpus(`${directory}/h2`, [used, idleGpu('h2', 1)], [`${gpuId('h2', 0)}, 1, 32000`]);
     await waitUntil('dshd to see it', async () => !(await listFree('h1')).includes('h2:0'));
     await waitUntil('dshd to see the user', async () =>
-      /h2:0 +used +140.4G +31.6G +108.8G +100% +root +H200/.test(
+      /h2:0 +used +140GiB +31.6GiB +109GiB +100% +root +H200/.test(
         (await sh('dshctl status')).stdout,
       ),
     );
@@ -157,9 +157,9 @@ describe('dsh --gpus', { tags: ['root', 'iproute2', 'openssh-server', 'openssh-c
   });
 
   test.each([
-    ['dsh --gpu-mem 200G true', '200G of a GPU: more than any node has'],
+    ['dsh --gpu-mem 200G true', '200GiB of a GPU: more than any node has'],
     ['dsh --gpus 9 true', '9 GPUs: more than any node has'],
-    ['dsh --gpus 1 --gpu-mem 200G true', '1 GPU of 200G: more than any node has'],
+    ['dsh --gpus 1 --gpu-mem 200G true', '1 GPU of 200GiB: more than any node has'],
   ])('%s: %s', async (line, reason) => {
     const { status, stderr } = await sh(line);
     expect(stderr).toContain(reason);

@@ -84,7 +84,7 @@ describe('where only ssh passes,', { tags: ['full-suite', ...needs] }, () => {
       });
     } else {
       test('keeps off a machine whose owner says so', async () => {
-        expect(await read('dshctl drain', 'ben', 'h2')).toMatch(/^h2: draining for 4.0 h/);
+        expect(await read('dshctl drain', 'ben', 'h2')).toMatch(/^h2: draining for 4h/);
         await waitForPage(port, /^h2 draining ssh,h3 ok/);
         expect(await read('for i in 1 2 3 4; do dsh -x h1 hostname; done | uniq')).toBe('h3\n');
         await read('dshctl drain --for 1', 'ben', 'h2');

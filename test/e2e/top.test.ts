@@ -1,7 +1,7 @@
 /** `dshctl top` on a real terminal, of a few nodes and of a thousand. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { appendFileSync } from 'node:fs';
+import { appendFileSync, readFileSync } from 'node:fs';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { inventNodes, startNodes } from '../../bench/made-up-nodes.ts';
 import type { Lab } from '../../lab/cluster.ts';
@@ -33,7 +33,9 @@ describe('dshctl top', { tags: ['tmux'] }, () => {
     const quiet = await screen.shows(/4 of 4 nodes usable.*\n(.*\n)+0 jobs started/);
     expect(quiet).toMatch(/^ +node +load +state +load +cpus +free +jobs +history/m);
     for (const name of ['h1\\*', 'h2', 'h3', 'h4']) {
-      expect(quiet).toMatch(new RegExp(`^  ${name} +[█░]{10} +ok +[\\d.]+ +\\d+ +[\\d.]+G `, 'm'));
+      expect(quiet).toMatch(
+        new RegExp(`^  ${name} +[█░]{10} +ok +[\\d.]+ +\\d+ +[\\d.]+[MGT]iB `, 'm'),
+      );
     }
     const job = spawn('dsh', ['-H', 'h3', 'sleep', '63'], {
       env: lab.environment('h1'),
@@ -48,6 +50,18 @@ describe('dshctl top', { tags: ['tmux'] }, () => {
     job.kill();
     await once(job, 'exit');
     await screen.shows(/^0 jobs started/m);
+  });
+
+  test.each([
+    ['', true],
+    ['NO_COLOR=1', false],
+  ])('with %j, the use of colours is %s', async (variable, hasColors) => {
+    const file = `${lab.directory}/top-${hasColors}`;
+    await screen.enter(`${variable} script -qc 'dshctl top' ${file}; echo ended $?`);
+    await screen.shows(/4 of 4 nodes usable/);
+    await screen.press('q');
+    await screen.shows(/^ended 0/m);
+    expect(/\[\d+m/.test(readFileSync(file, 'utf8'))).toBe(hasColors);
   });
 
   test('fills a screen of another size, and a narrow one', async () => {

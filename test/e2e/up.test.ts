@@ -151,7 +151,11 @@ describe('dshctl up, by users', { tags: requirements }, () => {
       'fake getconf "glibc 2.17"; fake node v16.20.2',
       /it has glibc 2\.17; dsh needs 2\.28 or later/,
     ],
-    ['a full /tmp', 'mount -t tmpfs -o size=9M,mode=1777 t /tmp', /only \d MiB are free for \/tmp/],
+    [
+      'a full /tmp',
+      'mount -t tmpfs -o size=9M,mode=1777 t /tmp',
+      /only [\d.]+MiB is free for \/tmp/,
+    ],
     [
       'a /tmp without programs',
       'mount -t tmpfs -o noexec,mode=1777 t /tmp',

@@ -39,7 +39,7 @@ describe('dshctl doctor', { tags: ['root', 'openssh-server', 'gcc'] }, () => {
       'a clock that is ahead',
       () => preload('const real = Date.now; Date.now = () => real() + 90_000; // ahead'),
       'clock',
-      /(8[5-9]|90)\.\d s ahead of this one/,
+      /1m(2[5-9]|30)s ahead of this one/,
       /NTP/,
     ],
     [
@@ -66,12 +66,12 @@ describe('dshctl doctor', { tags: ['root', 'openssh-server', 'gcc'] }, () => {
       /not writable there \(EROFS\)/,
       /mount it there with rw/,
     ],
-    ['a slow login', () => 'sleep 60', 'login', /no answer within 4 s/, /start-up files/],
+    ['a slow login', () => 'sleep 60', 'login', /no answer within 4s/, /start-up files/],
     [
       'a login that prints without end',
       () => 'exec yes',
       'login',
-      /it printed more than 8 MiB/,
+      /it printed more than 8MiB/,
       /start-up files/,
     ],
     [

@@ -12,11 +12,11 @@ export function testClocks({ lab }: Hosts): void {
     const { status, stderr } = await run('dsh -H h2 touch a; dsh -H h2 touch b');
     expect(status).toBe(0);
     expect(stderr).toMatch(
-      /^dsh: the clock of the file server is [23]\d\.\d s behind this one's; .*\n$/,
+      /^dsh: the clock of the file server is [23]\ds behind this one's; .*\n$/,
     );
     expect(await run('dsh -q -H h2 touch a')).toMatchObject({ status: 0, stderr: '' });
 
-    const warning = /^dsh: the clock of h2 is [23]\d\.\d s behind this one's; .*\n$/;
+    const warning = /^dsh: the clock of h2 is [23]\ds behind this one's; .*\n$/;
     await waitUntil('a warning where nodes stamp', async () =>
       warning.test((await run('cd /; dsh -H h2 true')).stderr),
     );

@@ -96,7 +96,7 @@ describe('an answer that does not come', () => {
     const { path, link, read, reply } = await startPeer();
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
     const answer = expect(link.place(wishes)).rejects.toThrow(
-      `dshd at ${path} did not answer within 10 s`,
+      `dshd at ${path} did not answer within 10s`,
     );
     const { id } = JSON.parse(await read()) as { id: number };
     vi.advanceTimersByTime(10_000);

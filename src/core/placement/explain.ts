@@ -1,10 +1,12 @@
-/** Why a job got its node: the daemon keeps reports of its last choices, and `explainChoice` makes them a text. */
+/** Why a job got its node: the daemon keeps reports of its last choices, and `describeChoice` puts one into words. */
+import prettyMilliseconds from 'pretty-ms';
 import { describeKind } from '../waiting/capacity.ts';
 import { listHolders } from '../waiting/reasons.ts';
 import { needOf } from '../waiting/ticket.ts';
 import type { WaitingRequest } from '../waiting/waiting-state.ts';
 import type { Context, DaemonState } from '../daemon-state.ts';
-import { formatGibibytes, formatTable, type Sheet, type TextColumn } from '../text/text-table.ts';
+import { formatSize } from '../text/quantity.ts';
+import type { TextColumn } from '../text/text-table.ts';
 import type { ControlReply } from '../wire/control.ts';
 import type { DecisionReport, ExcludedNodes, ShortlistedNode } from '../wire/control-report.ts';
 import { usableOf } from './candidates.ts';
@@ -23,12 +25,7 @@ const REPORTS_MAX = 256;
 /** So many nodes are named for each reason that excludes nodes. */
 const NAMES_MAX = 8;
 
-/** What `dsh -vv` and `dshctl` print: the sentences, and a table of the compared nodes. */
-export function explainChoice(report: DecisionReport, sheet?: Sheet): string[] {
-  return [...describeChoice(report), ...formatTable(comparedColumns, report.shortlist, sheet)];
-}
-
-/** The sentences, for the web page. */
+/** Returns the sentences that precede the table of `comparedColumns`. */
 export function describeChoice(report: DecisionReport): string[] {
   const { job, node, reason, policy, usable, looked } = report;
   return [
@@ -43,12 +40,14 @@ export const comparedColumns: readonly TextColumn<ShortlistedNode>[] = [
   { title: 'cost', isNumber: true, text: ({ cost }) => cost?.toFixed(3) ?? '-' },
   { title: 'load', isNumber: true, text: ({ load }) => load.toFixed(2) },
   { title: 'cpus', isNumber: true, text: ({ cpus }) => String(cpus) },
-  { title: 'free', isNumber: true, text: ({ freeBytes }) => formatGibibytes(freeBytes) },
+  { title: 'free', isNumber: true, text: ({ freeBytes }) => formatSize(freeBytes) },
   {
     title: 'metrics',
     isNumber: false,
     text: ({ source, answerMs }) =>
-      source === 'answer' ? `answered in ${answerMs!.toFixed(1)} ms` : sources[source],
+      source === 'answer'
+        ? `answered in ${prettyMilliseconds(answerMs!, { millisecondsDecimalDigits: 1 })}`
+        : sources[source],
   },
   {
     title: 'cost of',
@@ -75,7 +74,7 @@ function describeWishes({ wishes }: DecisionReport): string[] {
     ...(only.length > 0 ? [`only ${only.join(', ')}`] : []),
     ...(exclude.length > 0 ? [`not ${exclude.join(', ')}`] : []),
     ...(cpus === 1 ? [] : [`${cpus} cpus`]),
-    ...(memoryBytes > 0 ? [`${formatGibibytes(memoryBytes)} of memory`] : []),
+    ...(memoryBytes > 0 ? [`${formatSize(memoryBytes)} of memory`] : []),
   ];
   return parts.length > 0 ? [`wanted: ${parts.join('; ')}`] : [];
 }

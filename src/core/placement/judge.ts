@@ -3,7 +3,7 @@ import type { DaemonState } from '../daemon-state.ts';
 import { ageOf, lastAgeOf, type Table } from '../gossip/table.ts';
 import { usableMs } from '../gossip/peers.ts';
 import { ownRecord } from '../load/own-load.ts';
-import { formatSpan } from '../text/quantity.ts';
+import { formatDuration } from '../text/quantity.ts';
 import { decodeRecord, encodeRecord, type NodeRecord, RECORD_BYTES } from '../wire/record.ts';
 import type { Wishes } from '../wire/wishes.ts';
 import type { Candidate, Needs } from './cost.ts';
@@ -84,11 +84,11 @@ export function describeObstacle(
 ): string {
   if (exclusion === 'never-heard' || exclusion === 'stale') {
     const ageMs = lastAgeOf(state.table, slot, nowMs);
-    return ageMs === Infinity ? 'not heard from yet' : `silent for ${formatSpan(ageMs)}`;
+    return ageMs === Infinity ? 'not heard from yet' : `silent for ${formatDuration(ageMs)}`;
   }
   if (exclusion !== 'unreachable') return summarizeObstacle(exclusion, lastResort);
   const { untilMs } = unreachable.get(state.roster.nodes[slot]!.id)!;
-  return `${exclusionNotes.unreachable}; tried again in ${formatSpan(untilMs - nowMs)}`;
+  return `${exclusionNotes.unreachable}; tried again in ${formatDuration(untilMs - nowMs)}`;
 }
 
 /** The same for several nodes, so without times. */

@@ -1,19 +1,30 @@
-/** Durations and counts, as users write and read them. */
+/** Durations, sizes and counts, as users write and read them. */
+import prettyBytes from 'pretty-bytes';
+import prettyMilliseconds from 'pretty-ms';
 
-/** `40 s`, `12 min` or `3.5 h`. */
-export function formatSpan(ms: number): string {
-  const seconds = ms / 1000;
-  if (seconds < 100) return `${Math.round(seconds)} s`;
-  const minutes = seconds / 60;
-  return minutes < 100 ? `${Math.round(minutes)} min` : `${(minutes / 60).toFixed(1)} h`;
+/**
+ * Formats a duration as `400ms`, `2.5s`, `40s`, `3m5s` or `2d4h`. Like a size, it has no spaces, so
+ * that awk sees one field in a table. A negative duration counts as 0.
+ */
+export function formatDuration(ms: number): string {
+  if (!Number.isFinite(ms)) return '-';
+  const options = { unitCount: 2, secondsDecimalDigits: ms < 10_000 ? 1 : 0 };
+  return prettyMilliseconds(Math.max(0, ms), options).replace(' ', '');
 }
 
-/** `2.5 s behind` or `50.0 days ahead of`; the caller adds the name of the other clock. */
+/** Formats a size as `512MiB` or `21.1GiB`. */
+export function formatSize(bytes: number): string {
+  return Number.isFinite(bytes) ? prettyBytes(bytes, { binary: true, space: false }) : '-';
+}
+
+/** Formats a number of CPUs as `8` or `0.25`: a quota can be fractional. */
+export function formatCpus(cpus: number): string {
+  return String(Number(cpus.toFixed(2)));
+}
+
+/** Returns `2.5s behind` or `50d ahead of`; the caller adds the name of the other clock. */
 export function describeSkew(skewMs: number): string {
-  const seconds = Math.abs(skewMs) / 1000;
-  const days = seconds / 86_400;
-  const apart = days < 1 ? `${seconds.toFixed(1)} s` : `${days.toFixed(1)} days`;
-  return `${apart} ${skewMs > 0 ? 'ahead of' : 'behind'}`;
+  return `${formatDuration(Math.abs(skewMs))} ${skewMs > 0 ? 'ahead of' : 'behind'}`;
 }
 
 const unitMs = { '': 1000, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 };

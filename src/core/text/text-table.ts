@@ -1,4 +1,10 @@
-/** Tables for users: a line of titles and a line for each row, in aligned columns. */
+/**
+ * Tables for the terminal. The libraries take time to load, so the daemon and the agent may import
+ * only the types statically.
+ */
+import stringWidth from 'string-width';
+import { table } from 'table';
+import { cleanText } from './clean-text.ts';
 
 export interface TextColumn<Row> {
   readonly title: string;
@@ -26,8 +32,8 @@ export interface Sheet {
 export const plainSheet: Sheet = { columns: Infinity, paint: (_, text) => text };
 
 /**
- * Returns no lines if there are no rows. Lines have no trailing spaces. The last column is cut
- * to fit.
+ * Returns a header line and one line per row, or no lines if there are no rows. To fit the sheet,
+ * it drops ranked columns and truncates the last one. Control characters in cells become `?`.
  */
 export function formatTable<Row>(
   columns: readonly TextColumn<Row>[],
@@ -35,130 +41,69 @@ export function formatTable<Row>(
   sheet: Sheet = plainSheet,
 ): string[] {
   if (rows.length === 0) return [];
-  const laid = layOut(columns, rows, sheet.columns);
-  const titles = laid.map(({ column, width }) => pad(column.title, width, column.isNumber));
-  return [
-    sheet.paint('dim', joinCells(titles)),
-    ...rows.map((row, index) => {
-      const cells = laid.map(({ column, texts, width }) => {
-        const cell = pad(texts[index]!, width, column.isNumber);
-        const color = column.color?.(row);
-        return color === undefined ? cell : paintWord(sheet, color, cell);
-      });
-      return joinCells(cells);
-    }),
-  ];
+  const all = columns.map((column) => ({
+    ...column,
+    cells: [column.title, ...rows.map((row) => cleanText(column.text(row), Infinity))],
+  }));
+  const shown = sheet.columns === Infinity ? all : fitColumns(all, sheet.columns);
+  const body = rows.map((row, index) =>
+    shown.map(({ cells, color }) => paintCell(sheet, color?.(row), cells[index + 1]!)),
+  );
+  const text = table([shown.map(({ cells }) => cells[0]), ...body], {
+    columns: shown.map(({ isNumber }) => ({ alignment: isNumber ? 'right' : 'left' })),
+    columnDefault: { paddingLeft: 0, paddingRight: GAP_WIDTH },
+    drawHorizontalLine: () => false,
+    drawVerticalLine: () => false,
+  });
+  const [header, ...lines] = text.split('\n', rows.length + 1).map((line) => line.trimEnd());
+  return [sheet.paint('dim', header!), ...lines];
 }
 
-const GIBIBYTE = 1024 ** 3;
-
-export function formatGibibytes(bytes: number): string {
-  return `${(bytes / GIBIBYTE).toFixed(1)}G`;
-}
-
-/** `8` or `0.25`: a quota can give a fraction. */
-export function formatCpus(cpus: number): string {
-  return String(Number(cpus.toFixed(2)));
-}
-
-const GAP = '  ';
+const GAP_WIDTH = 2;
 /** A narrower last column would be useless. */
 const LAST_WIDTH_MIN = 8;
 
-interface LaidColumn<Row> {
-  readonly column: TextColumn<Row>;
-  readonly texts: readonly string[];
-  width: number;
+interface FilledColumn {
+  readonly rank?: number;
+  readonly cells: readonly string[];
 }
 
-function layOut<Row>(
-  columns: readonly TextColumn<Row>[],
-  rows: readonly Row[],
-  room: number,
-): LaidColumn<Row>[] {
-  let laid = columns.map((column): LaidColumn<Row> => {
-    const texts = rows.map((row) => column.text(row));
-    const widths = texts.map(textWidth);
-    const width = widths.reduce((most, each) => Math.max(most, each), column.title.length);
-    return { column, texts, width };
-  });
-  while (leastWidth(laid) > room) {
-    const rank = laid.reduce((most, { column }) => Math.max(most, column.rank ?? 0), 0);
+function fitColumns<Column extends FilledColumn>(all: readonly Column[], room: number): Column[] {
+  let columns = all.map((column) => ({ column, width: widthOf(column) }));
+  const roomForLast = (): number =>
+    columns.slice(0, -1).reduce((rest, { width }) => rest - width - GAP_WIDTH, room);
+  while (roomForLast() < Math.min(columns.at(-1)!.width, LAST_WIDTH_MIN)) {
+    const rank = Math.max(...columns.map(({ column }) => column.rank ?? 0));
     if (rank === 0) break;
-    laid = laid.filter(({ column }) => column.rank !== rank);
+    columns = columns.filter(({ column }) => column.rank !== rank);
   }
-  const last = laid.at(-1)!;
-  last.width = Math.max(0, last.width - Math.max(0, totalWidth(laid) - room));
-  return laid;
+  const kept = columns.map(({ column }) => column);
+  const last = kept.pop()!;
+  // `table` cannot draw a column of width 0.
+  if (roomForLast() < 1) return kept;
+  return [...kept, { ...last, cells: last.cells.map((cell) => cutText(cell, roomForLast())) }];
 }
 
-function totalWidth(laid: readonly LaidColumn<never>[]): number {
-  return laid.reduce((sum, { width }) => sum + width, GAP.length * (laid.length - 1));
+function widthOf({ cells }: FilledColumn): number {
+  return cells.reduce((widest, cell) => Math.max(widest, stringWidth(cell)), 0);
 }
 
-function leastWidth(laid: readonly LaidColumn<never>[]): number {
-  const last = laid.at(-1)!;
-  return totalWidth(laid) - Math.max(0, last.width - LAST_WIDTH_MIN);
+function paintCell(sheet: Sheet, color: Color | undefined, text: string): string {
+  return color === undefined || text === '' ? text : sheet.paint(color, text);
 }
 
-function pad(text: string, width: number, isNumber: boolean): string {
-  const cut = cutText(text, width);
-  const blanks = ' '.repeat(Math.max(0, width - textWidth(cut)));
-  return isNumber ? blanks + cut : cut + blanks;
-}
-
-/** Paints the word but not the spaces around it, so that trailing ones can be removed. */
-function paintWord(sheet: Sheet, color: Color, cell: string): string {
-  const word = cell.trim();
-  return word === '' ? cell : cell.replace(word, () => sheet.paint(color, word));
-}
-
-function joinCells(cells: readonly string[]): string {
-  return cells.join(GAP).trimEnd();
-}
-
-/** The width of a text on a terminal, in columns. It must not contain control characters. */
-export function textWidth(text: string): number {
-  // A fast path: nearly all texts are plain ASCII, and a table of a thousand nodes has many cells.
-  if (plain.test(text)) return text.length;
-  let width = 0;
-  for (const character of text) width += characterWidth(character);
-  return width;
-}
-
-/** Cuts a text to `columns`; if something is missing, the last column shows that. */
+/**
+ * Truncates a text to `columns` terminal columns, with an ellipsis if anything is cut. The
+ * `truncate` option of `table` counts characters instead, so wide ones would overflow.
+ */
 export function cutText(text: string, columns: number): string {
-  if (textWidth(text) <= columns) return text;
+  if (stringWidth(text) <= columns) return text;
   let kept = '';
   let width = 0;
   for (const character of text) {
-    width += characterWidth(character);
+    width += stringWidth(character);
     if (width > columns - 1) break;
     kept += character;
   }
   return columns > 0 ? `${kept}…` : '';
 }
-
-const plain = /^[\x20-\x7e]*$/;
-/** Marks that combine with the character before them. */
-const combining = /^[\p{Mn}\p{Me}]$/u;
-/** The main blocks of East Asian wide characters in the Unicode standard, and emoji. */
-const wide =
-  /^[\u1100-\u115f\u2e80-\ua4cf\uac00-\ud7a3\uf900-\ufaff\ufe30-\ufe6f\uff00-\uff60\uffe0-\uffe6\u{1f300}-\u{1faff}\u{20000}-\u{3fffd}]$/u;
-
-function characterWidth(character: string): number {
-  if (combining.test(character)) return 0;
-  return wide.test(character) ? 2 : 1;
-}
-
-/**
- * Text that is safe for a terminal, a page or a log: one line of limited length, without
- * controls.
- */
-export function cleanText(text: string, charactersMax: number): string {
-  // Cut first, so that cleaning a long text takes no long time.
-  return text.slice(0, charactersMax).replace(unshowable, '?');
-}
-
-/** Control characters, characters that reverse the text direction, and lone surrogates. */
-const unshowable = /[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/gu;

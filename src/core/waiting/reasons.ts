@@ -1,7 +1,7 @@
 /** Why a request waits, as users read it. */
 import type { Context } from '../daemon-state.ts';
 import { type Gpu, spareBytes } from '../gpus.ts';
-import { countText, formatSpan } from '../text/quantity.ts';
+import { countText, formatDuration, formatSize } from '../text/quantity.ts';
 import { sizedGpusOf } from './room.ts';
 import type { Need } from './ticket.ts';
 
@@ -10,12 +10,12 @@ const HOLDERS_MAX = 64;
 
 /** `2 GPUs of 40G`, `8G of a GPU`, `16 CPUs and 64G of memory`, or just `a CPU`. */
 export function describeNeed({ cpus, memoryBytes, gpus, gpuMemoryBytes, isPart }: Need): string {
-  const of = gpuMemoryBytes > 0 ? ` of ${size(gpuMemoryBytes)}` : '';
-  const gpu = isPart ? `${size(gpuMemoryBytes)} of a GPU` : `${countText(gpus, 'GPU')}${of}`;
+  const of = gpuMemoryBytes > 0 ? ` of ${formatSize(gpuMemoryBytes)}` : '';
+  const gpu = isPart ? `${formatSize(gpuMemoryBytes)} of a GPU` : `${countText(gpus, 'GPU')}${of}`;
   const parts = [
     ...(gpus > 0 ? [gpu] : []),
     ...(cpus > 1 ? [`${cpus} CPUs`] : []),
-    ...(memoryBytes > 0 ? [`${size(memoryBytes)} of memory`] : []),
+    ...(memoryBytes > 0 ? [`${formatSize(memoryBytes)} of memory`] : []),
   ];
   return parts.length === 0 ? 'a CPU' : parts.join(' and ');
 }
@@ -34,7 +34,7 @@ export function describePlaces({ state }: Context, slots: readonly number[], nee
     const gpus = sizedGpusOf(state, slot);
     if (gpus.length === 0) return [];
     if (gpus.some((gpu) => gpu.state === 'silent')) return `the driver does not answer at ${name}`;
-    if (need.isPart) return `${size(Math.max(...gpus.map(spareBytes)))} free at ${name}`;
+    if (need.isPart) return `${formatSize(Math.max(...gpus.map(spareBytes)))} free at ${name}`;
     return `${gpus.filter((gpu) => gpu.state === 'free').length} of ${gpus.length} free at ${name}`;
   });
   return free.length === 0 ? '' : `: ${shorten(free, NODES_MAX).join(', ')}`;
@@ -56,7 +56,7 @@ export function listHolders(
   const jobs = [...state.register.running.values()]
     .filter(({ node }) => names.includes(node))
     .map(({ label, cpus, node, startedMs = nowMs }) => {
-      const span = formatSpan(nowMs - startedMs);
+      const span = formatDuration(nowMs - startedMs);
       return `${label.user} has had ${countText(cpus, 'CPU')} of ${node} for ${span}: ${label.command}`;
     });
   return [...shorten(jobs, HOLDERS_MAX), 'dshctl jobs --all adds the jobs of other machines'];
@@ -64,8 +64,8 @@ export function listHolders(
 
 function describeGpu(gpu: Gpu): string {
   const by = gpu.user === '' ? '' : ` by ${gpu.user}`;
-  const held = `has been ${gpu.state}${by} for ${formatSpan(gpu.heldSeconds * 1000)}`;
-  const spare = `${size(spareBytes(gpu))} of ${size(gpu.totalBytes)} are left`;
+  const held = `has been ${gpu.state}${by} for ${formatDuration(gpu.heldSeconds * 1000)}`;
+  const spare = `${formatSize(spareBytes(gpu))} of ${formatSize(gpu.totalBytes)} are left`;
   return {
     free: `is free; ${spare}`,
     taken: held,
@@ -78,8 +78,4 @@ function describeGpu(gpu: Gpu): string {
 
 function shorten(texts: readonly string[], most: number): readonly string[] {
   return texts.length > most ? [...texts.slice(0, most), '...'] : texts;
-}
-
-function size(bytes: number): string {
-  return `${Number((bytes / 2 ** 30).toFixed(1))}G`;
 }

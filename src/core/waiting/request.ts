@@ -2,6 +2,7 @@
  * What clients of this daemon wait for. It names their requests to the nodes that have what they need
  * (WANT), at once and then each tick. One offer is accepted, and the others are declined.
  */
+import { formatDuration } from '../text/quantity.ts';
 import { sendPacket } from '../gossip/send.ts';
 import type { Context, DaemonState } from '../daemon-state.ts';
 import type { GrantedGpu } from '../gpus.ts';
@@ -164,9 +165,9 @@ export function expireRequests(context: Context): void {
   for (const request of state.requests.values()) {
     if (request.untilMs > nowMs) continue;
     const { wishes } = request.question;
-    const seconds = Number((wishes.wait!.limitMs! / 1000).toFixed(1));
+    const limit = formatDuration(wishes.wait!.limitMs!);
     const need = describeNeed(needOf(wishes));
-    end(context, request, `gave up after ${seconds} s: no node had ${need} free`);
+    end(context, request, `gave up after ${limit}: no node had ${need} free`);
   }
 }
 

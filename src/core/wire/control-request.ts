@@ -1,7 +1,7 @@
 /** The requests of the control protocol (`control.ts`), which any local user can send. */
 import * as v from 'valibot';
 import { type Infer, parseJson, unsigned, validate } from '../schema.ts';
-import { cleanText } from '../text/text-table.ts';
+import { cleanText } from '../text/clean-text.ts';
 import {
   cpusSchema,
   LABEL_COMMAND_MAX,

@@ -14,7 +14,7 @@
  *     user    1 and its length
  */
 import { type Gpu, gpuStates } from '../gpus.ts';
-import { cleanText } from '../text/text-table.ts';
+import { cleanText } from '../text/clean-text.ts';
 import { createReader, createWriter } from './bytes.ts';
 import { decodeMemory, encodeMemory } from './record.ts';
 

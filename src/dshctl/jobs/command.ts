@@ -1,5 +1,5 @@
 /** `dshctl jobs`: lists running jobs or the last that ended, or explains one. */
-import { explainChoice } from '../../core/placement/explain.ts';
+import { explainChoice } from '../../core/placement/choice-table.ts';
 import { quoteForShell } from '../../core/text/shell-words.ts';
 import { formatTable } from '../../core/text/text-table.ts';
 import type { JobReport } from '../../core/wire/control-report.ts';

@@ -14,7 +14,7 @@
  * user.
  */
 import { readFileSync, statSync } from 'node:fs';
-import { cleanText } from '../../core/text/text-table.ts';
+import { cleanText } from '../../core/text/clean-text.ts';
 import { LABEL_USER_MAX } from '../../core/wire/wishes.ts';
 import type { JobReport } from '../../core/wire/control-report.ts';
 import { findTree, signalProcess, type TreeProcess } from '../../node/process-tree.ts';

@@ -1,7 +1,8 @@
 /** The columns of tables of jobs. */
-import { type Color, formatCpus, type TextColumn } from '../../core/text/text-table.ts';
+import { formatCpus, formatDuration } from '../../core/text/quantity.ts';
+import type { Color, TextColumn } from '../../core/text/text-table.ts';
 import type { JobReport } from '../../core/wire/control-report.ts';
-import { formatAge, formatClock } from '../output.ts';
+import { formatClock } from '../output.ts';
 import type { JobFrom } from './list.ts';
 
 export function nameOf({ job, detached }: JobReport): string {
@@ -28,7 +29,11 @@ export const runningColumns: readonly TextColumn<JobReport>[] = [
   { title: 'user', isNumber: false, text: ({ user }) => user, rank: 2 },
   { title: 'node', isNumber: false, text: ({ node }) => node || 'waiting' },
   { title: 'cpus', isNumber: true, text: ({ cpus }) => formatCpus(cpus), rank: 4 },
-  { title: 'for', isNumber: true, text: ({ placedSecondsAgo }) => formatAge(placedSecondsAgo) },
+  {
+    title: 'for',
+    isNumber: true,
+    text: ({ placedSecondsAgo }) => formatDuration(placedSecondsAgo * 1000),
+  },
   {
     title: 'pid',
     isNumber: true,
@@ -54,7 +59,7 @@ export const endedColumns: readonly TextColumn<JobReport>[] = [
 
 /** The time from placement to the end, or until now. */
 function tookText({ placedSecondsAgo, endedSecondsAgo = 0 }: JobReport): string {
-  return formatAge(placedSecondsAgo - endedSecondsAgo);
+  return formatDuration((placedSecondsAgo - endedSecondsAgo) * 1000);
 }
 
 function outcomeText(job: JobReport): string {

@@ -84,15 +84,15 @@ function drawTables(state: TopState, frame: TopFrame, rows: number): string[] {
   const hidden = all.length - shown.length;
   const range =
     hidden > 0 ? `; nodes ${first + 1} to ${first + shown.length} of ${all.length}` : '';
+  const left = Math.max(0, rows - marked.length - JOB_HEAD_ROWS);
   const { title, lines } = state.showsGpus
     ? tableOfGpus(state, inner)
-    : tableOfJobs(state, user, inner);
-  const left = rows - marked.length - JOB_HEAD_ROWS;
+    : tableOfJobs(state, user, inner, left);
   return [
     ...marked,
     '',
     screen.paint('bold', cutText(`${title}${range}`, screen.columns)),
-    ...lines.slice(0, Math.max(0, left)).map((line) => `  ${line}`),
+    ...lines.slice(0, left).map((line) => `  ${line}`),
   ];
 }
 
@@ -101,10 +101,10 @@ interface Panel {
   readonly lines: readonly string[];
 }
 
-function tableOfJobs(state: TopState, user: string, screen: Screen): Panel {
+function tableOfJobs(state: TopState, user: string, screen: Screen, rows: number): Panel {
   const jobs = listJobs(state, user);
   const title = `${countText(jobs.length, 'job')} started on this machine`;
-  return { title, lines: formatTable(runningColumns, jobs, screen) };
+  return { title, lines: formatTable(runningColumns, jobs.slice(0, rows), screen) };
 }
 
 function tableOfGpus(state: TopState, screen: Screen): Panel {

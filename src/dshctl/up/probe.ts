@@ -1,6 +1,7 @@
 /** Examines a host before anything is changed there, and decides how dsh is installed. */
 import { createHash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
+import { formatSize } from '../../core/text/quantity.ts';
 import { OPEN_OWN_FUNCTION } from '../../core/text/own-directory-shell.ts';
 import { quoteForShell } from '../../core/text/shell-words.ts';
 import type { RemoteShell } from '../command.ts';
@@ -99,9 +100,11 @@ function parseNode(line: string): HostNode {
 }
 
 function checkFreeSpace(prefix: string, freeKib: number, withRuntime: boolean): void {
-  const freeMib = Math.floor(freeKib / 1024);
-  const neededMib = FREE_MIB_MIN[withRuntime ? 'withRuntime' : 'withoutRuntime'];
-  if (freeMib < neededMib) {
-    throw new Error(`only ${freeMib} MiB are free for ${prefix}; dsh needs ${neededMib} MiB`);
+  const free = freeKib * 1024;
+  const needed = FREE_MIB_MIN[withRuntime ? 'withRuntime' : 'withoutRuntime'] * 2 ** 20;
+  if (free < needed) {
+    throw new Error(
+      `only ${formatSize(free)} is free for ${prefix}; dsh needs ${formatSize(needed)}`,
+    );
   }
 }

@@ -1,6 +1,7 @@
 /** Creates a cluster from the nodes of a Slurm job. */
 import { hostname } from 'node:os';
 import { execa } from 'execa';
+import { formatDuration } from '../../core/text/quantity.ts';
 import { remoteWords } from '../../node/remote-shell.ts';
 import { exitStatuses, failure, type RemoteShell } from '../command.ts';
 import type { Host } from '../host.ts';
@@ -57,7 +58,7 @@ export async function startSlurmStep(
     const first = await Promise.race([responded, step]);
     if (typeof first === 'string') return first;
     const exit = first.isTerminated
-      ? `no answer within ${deadlineMs / 1000} s`
+      ? `no answer within ${formatDuration(deadlineMs)}`
       : first.originalMessage || `it ended with status ${first.exitCode}`;
     throw new Error(first.all?.trim().split('\n').at(-1) || exit);
   } finally {

@@ -6,7 +6,7 @@
  */
 import { OPEN_OWN_FUNCTION } from '../../core/text/own-directory-shell.ts';
 import { quoteForShell } from '../../core/text/shell-words.ts';
-import { cleanText } from '../../core/text/text-table.ts';
+import { cleanText } from '../../core/text/clean-text.ts';
 import type { RemoteShell } from '../command.ts';
 import { expectSuccess, forAll, type Host, runOn } from '../host.ts';
 import { addNodes, type NewNode, ownPort } from './cluster.ts';

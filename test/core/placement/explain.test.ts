@@ -1,6 +1,6 @@
 /** What an explained choice contains, and the text that users read. */
 import { describe, expect, test } from 'vitest';
-import { explainChoice } from '../../../src/core/placement/explain.ts';
+import { explainChoice } from '../../../src/core/placement/choice-table.ts';
 import type { ControlReply } from '../../../src/core/wire/control.ts';
 import type { DecisionReport, ShortlistedNode } from '../../../src/core/wire/control-report.ts';
 import { noWishes, type Wishes } from '../../../src/core/wire/wishes.ts';
@@ -156,10 +156,10 @@ test('a choice is explained in words, with a table of the compared nodes', () =>
   expect(explainChoice(decision)).toEqual([
     'job 7 got h3: the best of the nodes that answered in time',
     '4 of 4 nodes usable, compared by policy fresh',
-    'node   cost  load  cpus  free  metrics             cost of  note',
-    'h2    0.100  0.10     1  1.0G  no answer in time',
-    'h5    0.150  0.15     1  1.0G  last known',
-    'h3    0.200  0.20     1  1.0G  answered in 1.0 ms',
-    'h1    0.900  0.90     1  1.0G  this node',
+    'node   cost  load  cpus  free  metrics            cost of  note',
+    'h2    0.100  0.10     1  1GiB  no answer in time',
+    'h5    0.150  0.15     1  1GiB  last known',
+    'h3    0.200  0.20     1  1GiB  answered in 1.0ms',
+    'h1    0.900  0.90     1  1GiB  this node',
   ]);
 });

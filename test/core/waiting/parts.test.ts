@@ -76,7 +76,7 @@ test('a request says that it waits for a driver', () => {
   cluster.run(6000);
   const wait = { gpus: 1, gpuMemoryBytes: G, waitedMs: 0, isPart: true } as const;
   expect(cluster.ask('g1', 'place', { wait })).toMatchObject({
-    reason: '1G of a GPU: the driver does not answer at g2',
+    reason: '1GiB of a GPU: the driver does not answer at g2',
   });
 });
 

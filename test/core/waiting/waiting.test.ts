@@ -89,7 +89,7 @@ describe('a request for GPUs', () => {
     gpus.run(2900);
     expect(gpus.last(late)?.op).toBe('waiting');
     gpus.run(200);
-    expect(gpus.last(late)).toMatchObject({ reason: 'gave up after 3 s: no node had 1 GPU free' });
+    expect(gpus.last(late)).toMatchObject({ reason: 'gave up after 3s: no node had 1 GPU free' });
   });
 
   test('is forgotten when its client withdraws it', () => {
