@@ -99,7 +99,7 @@ describe('dsh --detach', { tags: ['root', 'iproute2', 'openssh-server', 'openssh
     await lab.host('h3').start();
     await waitUntil('h1 to know h3', async () => (await sh('dsh -H h3 true')).status === 0);
     const { status, stderr } = await sh(`dshctl logs -f ${lost}`);
-    expect(stderr).toContain(`: nobody knows how it ended`);
+    expect(stderr).toContain(`${lost}: exit status unknown`);
     expect(status).toBe(123);
   });
 

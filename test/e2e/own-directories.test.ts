@@ -40,7 +40,11 @@ describe('a per-user directory', { tags: ['root'] }, () => {
 
   function run(line: string): { status: number | null; output: string } {
     make(home, victim, 0o700);
-    const env = { PATH: `${installation.prefix}/bin:/usr/bin:/bin`, HOME: home };
+    const { prefix } = installation;
+    const env = {
+      PATH: `${prefix}/bin:${prefix}/lib/dsh/packaging/shims:/usr/bin:/bin`,
+      HOME: home,
+    };
     const options = { uid: victim, gid: victim, cwd: '/', env, timeout: 60_000 };
     const { status, stdout } = spawnSync('sh', ['-c', `exec ${line} 2>&1`], options);
     return { status, output: stdout.toString() };
@@ -66,10 +70,7 @@ describe('a per-user directory', { tags: ['root'] }, () => {
       ['dshctl rerun --failed', persistent],
       ['dshctl logs d1', persistent],
       ['dshctl kill d1', persistent],
-      [
-        `${installation.prefix}/lib/dsh/packaging/shims/dsh-slurm --run squeue`,
-        `${home}/.local/state/dsh/slurm/${hostname()}`,
-      ],
+      ['dsh-slurm --run squeue', `${home}/.local/state/dsh/slurm/${hostname()}`],
       ['dshctl shims remove --all', `${home}/.local/share/dsh-shims`],
       ['dshctl shims slurm', `${home}/.local/share/dsh-shims`],
     ])('is refused by %s', (line, path) => {
