@@ -2,13 +2,20 @@ import { readFileSync } from 'node:fs';
 import { bundledLicenses } from './scripts/licenses.mjs';
 
 const { version } = JSON.parse(readFileSync(new URL('package.json', import.meta.url), 'utf8'));
+const noConverters = `${import.meta.dirname}/src/dshd/http/no-converters.ts`;
 
 const common = {
   platform: 'node',
   // The simulator plants bugs in the core with it.
   external: [/^node:/, 'rolldown'],
-  // The default entry of jsonc-parser is a UMD module, whose imports a bundler cannot follow.
-  resolve: { alias: { 'jsonc-parser': 'jsonc-parser/lib/esm/main.js' } },
+  resolve: {
+    alias: {
+      // The default entry of jsonc-parser is a UMD module, whose imports a bundler cannot follow.
+      'jsonc-parser': 'jsonc-parser/lib/esm/main.js',
+      '@standard-community/standard-json': noConverters,
+      '@standard-community/standard-openapi': noConverters,
+    },
+  },
   plugins: [bundledLicenses],
   transform: { define: { DSH_VERSION: JSON.stringify(version) } },
 };
@@ -22,12 +29,13 @@ const intro = ({ isEntry }) => (isEntry ? "process.on('SIGUSR1', () => {});" : '
 
 /**
  * Each program is one file: a start reads one module instead of thirty. What a program loads only
- * sometimes (a command of dshctl) becomes a chunk beside it.
+ * sometimes (a command of dshctl) becomes a chunk beside it. Chunk names have a content hash, so a
+ * daemon that outlives its files cannot load a chunk of another build.
  * @param {string} dir
  * @param {Record<string, string>} input
  */
 function bundle(dir, input) {
-  const names = { entryFileNames: '[name].js', chunkFileNames: 'chunks/[name].js' };
+  const names = { entryFileNames: '[name].js', chunkFileNames: 'chunks/[name]-[hash].js' };
   return { ...common, input, output: { dir, format: 'esm', intro, ...names } };
 }
 

@@ -29,7 +29,7 @@ describe('promtool', { tags: ['prometheus'] }, () => {
     'finds nothing wrong with %j',
     async (names) => {
       const result = await runCommand(['promtool', 'check', 'metrics'], {
-        input: madeUpMetrics(names),
+        input: await madeUpMetrics(names),
       });
       expect(result).toMatchObject({ status: 0, stdout: '', stderr: '' });
     },

@@ -3,12 +3,12 @@ import type { Counters } from '../../src/core/wire/control-report.ts';
 import { renderMetrics } from '../../src/dshd/http/metrics.ts';
 import { madeUpNode } from './made-up-views.ts';
 
-export function madeUpMetrics(names: readonly string[]): string {
+export function madeUpMetrics(names: readonly string[]): Promise<string> {
   const nodes = [
     ...names.map((name) => madeUpNode(name)),
     madeUpNode('gone', { state: 'unknown', cost: null }),
   ];
-  return renderMetrics({ self: 'n1', version: '1.2.3', nodes, counters, streams: 4, process });
+  return renderMetrics({ self: 'n1', version: '1.2.3', nodes, counters, streams: 4 });
 }
 
 const counters = {
@@ -22,5 +22,3 @@ const counters = {
   refusals: 1,
   probesMissed: 2,
 } as unknown as Counters;
-
-const process = { cpuSeconds: 1.5, residentBytes: 5e7, startedSeconds: 1.7e9 };

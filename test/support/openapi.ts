@@ -30,9 +30,16 @@ export function schemaOf(path: string, status: number): string {
   return /schemas\/(\w+)/.exec(JSON.stringify(content))?.[1] ?? 'RefusedAnswer';
 }
 
-/** As plain JSON Schema, which knows no `components`. */
+/**
+ * Converts to plain JSON Schema, which knows no `components`. The document allows fields of later
+ * versions, but this version must send none that it does not describe.
+ */
 function schemas(): object {
   const { components } = openapi as unknown as { components: { schemas: object } };
   const text = JSON.stringify({ $defs: components.schemas });
-  return JSON.parse(text.replaceAll('#/components/schemas/', '#/$defs/')) as object;
+  const close = (_key: string, value: unknown): unknown =>
+    value instanceof Object && 'properties' in value
+      ? { ...value, additionalProperties: false }
+      : value;
+  return JSON.parse(text.replaceAll('#/components/schemas/', '#/$defs/'), close) as object;
 }

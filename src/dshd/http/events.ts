@@ -1,97 +1,118 @@
 /**
- * The event stream: first a snapshot, then the changes, once a second. The daemon finds and encodes
- * the changes once for all listeners, and does nothing if there are none. It keeps no old events: a
- * listener that reconnects gets a new snapshot. It disconnects listeners that do not read, since
- * their backlog would only grow.
+ * Server-sent events: first a snapshot, then the changes, once a second. Changes are computed and
+ * serialized once for all clients, and not at all if there are none. Old events are not kept, so a
+ * client that reconnects gets a new snapshot.
  */
-import type { ServerResponse } from 'node:http';
+import type { Socket } from 'node:net';
+import type { HttpBindings } from '@hono/node-server';
+import type { Context } from 'hono';
+import { type SSEMessage, type SSEStreamingApi, streamSSE } from 'hono/streaming';
 import type { NewsAnswer } from '../../core/wire/web-api.ts';
-import { commonHeaders, stringify } from './page.ts';
+import { errorResponse, stringify } from './responses.ts';
 
 const STREAMS_MAX = 128;
-/** The most unread bytes for one listener: more than a snapshot of the largest cluster. */
+/** The most unread bytes for one client: more than a snapshot of the largest cluster. */
 const BACKLOG_BYTES_MAX = 8 * 1024 * 1024;
 const CHANGE_MS = 1000;
 /** Keeps the stream open through proxies and tunnels that close silent connections. */
 const HEARTBEAT_MS = 15_000;
 
 export interface EventStreams {
-  /** False if too many streams are open. */
-  open(response: ServerResponse): boolean;
+  /** Responds with a stream, or with 503 if too many are open. */
+  open(c: Context<{ Bindings: HttpBindings }>): Response;
   count(): number;
-  close(): void;
 }
 
-/** `tell` returns all nodes and jobs, or undefined if the daemon is about to end. */
-export function createEventStreams(tell: () => NewsAnswer | undefined): EventStreams {
-  const listeners = new Set<ServerResponse>();
+interface Client {
+  readonly stream: SSEStreamingApi;
+  readonly socket: Socket;
+  /** Written to the stream, and not yet accepted by the socket. */
+  backlogBytes: number;
+}
+
+type ServerEvent = SSEMessage & { readonly data: string };
+
+/** @param read returns all nodes and jobs, or undefined if the daemon is stopping. */
+export function createEventStreams(read: () => NewsAnswer | undefined): EventStreams {
+  const clients = new Set<Client>();
   let timer: NodeJS.Timeout | undefined;
-  let known = new Map<string, string>();
+  let findChange = trackChanges();
   let silentMs = 0;
 
-  function open(response: ServerResponse): boolean {
+  function open(c: Context<{ Bindings: HttpBindings }>): Response {
     // Check the number first, so that a refused client costs nothing.
-    const news = listeners.size < STREAMS_MAX ? tell() : undefined;
-    if (!news) return false;
-    // All listeners share one known state, so the earlier ones must get these changes now.
-    if (listeners.size > 0) tellChange(news);
-    else known = describe(news);
-    response.writeHead(200, {
-      ...commonHeaders,
-      'Content-Type': 'text/event-stream',
-      'Cache-Control': 'no-store',
+    const news = clients.size < STREAMS_MAX ? read() : undefined;
+    if (!news)
+      return errorResponse(503, 'too many event streams are open', { 'Retry-After': '10' });
+    // All clients share one known state, so the earlier ones must get these changes now.
+    broadcast(findChange(news));
+    const response = streamSSE(c, async (stream) => {
+      const client = { stream, socket: c.env.incoming.socket, backlogBytes: 0 };
+      clients.add(client);
+      timer ??= setInterval(tick, CHANGE_MS);
+      send(client, toEvent('snapshot', news));
+      await new Promise<void>((resolve) => stream.onAbort(resolve));
+      remove(client);
     });
-    response.write(formatEvent('snapshot', news));
-    listeners.add(response);
-    response.on('close', () => forget(response));
-    timer ??= setInterval(turn, CHANGE_MS);
-    return true;
+    response.headers.set('Cache-Control', 'no-store');
+    return response;
   }
 
-  function turn(): void {
-    const news = tell();
-    if (news) tellChange(news);
+  function tick(): void {
+    // A pipelined request that awaits its turn is not aborted when its connection closes.
+    for (const { socket, stream } of clients) if (socket.destroyed) stream.abort();
+    const news = read();
+    if (news) broadcast(findChange(news));
     silentMs += CHANGE_MS;
-    if (silentMs >= HEARTBEAT_MS) broadcast(': still here\n\n');
-  }
-
-  function tellChange(news: NewsAnswer): void {
-    const descriptions = describe(news);
-    const hasChanged = (key: string): boolean => descriptions.get(key) !== known.get(key);
-    const nodes = news.nodes.filter((node) => hasChanged(nodeKey(node)));
-    const jobs = news.jobs.filter((job) => hasChanged(jobKey(job)));
-    const gone = [...known.keys()].filter((key) => !descriptions.has(key));
-    known = descriptions;
-    if (nodes.length + jobs.length + gone.length === 0) return;
-    // Nodes rarely leave the cluster file, so a new snapshot reports that.
-    if (gone.some((key) => key.startsWith('node '))) broadcast(formatEvent('snapshot', news));
-    else if (nodes.length + jobs.length > 0) {
-      broadcast(formatEvent('change', { ...news, nodes, jobs }));
-    }
-  }
-
-  function broadcast(text: string): void {
+    if (silentMs < HEARTBEAT_MS) return;
     silentMs = 0;
-    for (const listener of listeners) {
-      if (listener.writableLength > BACKLOG_BYTES_MAX) listener.destroy();
-      else if (!listener.destroyed) listener.write(text);
-    }
+    for (const { stream } of clients) void stream.write(': still here\n\n');
   }
 
-  function forget(response: ServerResponse): void {
-    listeners.delete(response);
-    if (listeners.size > 0) return;
+  function broadcast(event: ServerEvent | undefined): void {
+    if (!event) return;
+    silentMs = 0;
+    for (const client of clients) send(client, event);
+  }
+
+  function remove(client: Client): void {
+    clients.delete(client);
+    if (clients.size > 0) return;
     clearInterval(timer);
     timer = undefined;
-    known.clear();
+    findChange = trackChanges();
   }
 
-  return {
-    open,
-    count: () => listeners.size,
-    close() {
-      for (const listener of listeners) listener.destroy();
-    },
+  return { open, count: () => clients.size };
+}
+
+/** Never waits for a slow client, and disconnects one that has stopped reading. */
+function send(client: Client, event: ServerEvent): void {
+  if (client.backlogBytes > BACKLOG_BYTES_MAX) {
+    client.socket.destroy();
+    return;
+  }
+  const bytes = Buffer.byteLength(event.data);
+  client.backlogBytes += bytes;
+  void client.stream.writeSSE(event).then(() => (client.backlogBytes -= bytes));
+}
+
+/** Returns a function that gives the event for what has changed since its last call, if anything. */
+function trackChanges(): (news: NewsAnswer) => ServerEvent | undefined {
+  let known: Map<string, string> | undefined;
+  return (news) => {
+    const [before, after] = [known, describe(news)];
+    known = after;
+    if (!before) return undefined;
+    // Nodes rarely leave the cluster file, so a new snapshot reports that.
+    const hasNodeLeft = [...before.keys()].some(
+      (key) => key.startsWith('node ') && !after.has(key),
+    );
+    if (hasNodeLeft) return toEvent('snapshot', news);
+    const hasChanged = (key: string): boolean => after.get(key) !== before.get(key);
+    const nodes = news.nodes.filter((node) => hasChanged(nodeKey(node)));
+    const jobs = news.jobs.filter((job) => hasChanged(jobKey(job)));
+    return nodes.length + jobs.length > 0 ? toEvent('change', { ...news, nodes, jobs }) : undefined;
   };
 }
 
@@ -128,6 +149,6 @@ function describeJob({ node, startedSecondsAgo, endedSecondsAgo, pid, outcome }:
   return `${node} ${stage} ${pid} ${outcome}`;
 }
 
-function formatEvent(name: string, news: NewsAnswer): string {
-  return `event: ${name}\ndata: ${stringify(news)}\n\n`;
+function toEvent(event: 'snapshot' | 'change', news: NewsAnswer): ServerEvent {
+  return { event, data: stringify(news) };
 }

@@ -11,29 +11,33 @@
  */
 import type { IncomingMessage } from 'node:http';
 import { isLoopback } from '../addresses.ts';
-import { type Answer, refusal } from './page.ts';
 
-/** Undefined if the request may be answered. */
-export function findRefusal(request: IncomingMessage): Answer | undefined {
-  const { method, headers } = request;
+export interface Refusal {
+  readonly status: number;
+  /** One line: what is wrong, and what was expected. */
+  readonly error: string;
+  readonly headers?: Readonly<Record<string, string>>;
+}
+
+/** Returns why the request must be refused, or undefined if it may be answered. */
+export function findRefusal(request: IncomingMessage): Refusal | undefined {
+  const { method, headers, url = '/' } = request;
   // With several Host headers, a proxy may use a different one than Node.js.
   const [host = '', ...more] = request.headersDistinct['host'] ?? [];
   if (more.length > 0 || !isLoopbackHost(host)) {
-    return refusal(
-      421,
-      `host '${host}': expected localhost or a loopback address, as in an ssh -L`,
-    );
+    const error = `host '${host}': expected localhost or a loopback address, as in an ssh -L`;
+    return { status: 421, error };
   }
   if (headers['sec-fetch-site'] === 'cross-site' && headers['sec-fetch-mode'] !== 'navigate') {
-    return refusal(
-      403,
-      'the request came from a page of another site: expected this page, or a program',
-    );
+    const error = 'the request came from a page of another site: expected this page, or a program';
+    return { status: 403, error };
   }
   if (method !== 'GET' && method !== 'HEAD') {
     const error = `method ${method}: expected GET or HEAD; to change something, use dshctl`;
-    return refusal(405, error, { Allow: 'GET, HEAD' });
+    return { status: 405, error, headers: { Allow: 'GET, HEAD' } };
   }
+  // An absolute URL names a host of its own, which would bypass the check above.
+  if (!url.startsWith('/')) return { status: 404, error: `target '${url}': expected a path` };
   return undefined;
 }
 
@@ -43,3 +47,18 @@ export function isLoopbackHost(host: string): boolean {
   if (name === undefined) return false;
   return name === 'localhost' || (name.startsWith('[') ? name === '[::1]' : isLoopback(name));
 }
+
+/**
+ * Sent with every response. The page may load only what this daemon serves, and other sites may not
+ * embed it. There is no CORS header, so other sites cannot read the responses.
+ */
+export const securityHeaders = {
+  'Content-Security-Policy':
+    "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
+  'X-Content-Type-Options': 'nosniff',
+  'Referrer-Policy': 'no-referrer',
+  'Cross-Origin-Resource-Policy': 'same-origin',
+  'Cross-Origin-Opener-Policy': 'same-origin',
+  // The files of the page override this.
+  'Cache-Control': 'no-store',
+} as const;

@@ -1,19 +1,17 @@
 /**
- * HTTP on loopback: the web page, the API under /api/v1, and metrics. All of it is read-only.
- * `guard.ts` decides which requests to answer.
+ * The read-only HTTP server on loopback: limits, security headers and the guard. These wrap the
+ * application (`app.ts`), so they also cover requests that never reach a route.
  */
-import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import { createServer, type RequestListener, type Server, type ServerResponse } from 'node:http';
 import { join } from 'node:path';
 import { TICK_MS } from '../../core/gossip/table.ts';
-import type { Engine } from '../engine.ts';
-import type { Log } from '../log.ts';
-import type { DshdOptions } from '../options.ts';
-import { createPage, type Page, refusal, sendAnswer } from './page.ts';
-import { createEventStreams, type EventStreams } from './events.ts';
-import { findRefusal } from './guard.ts';
+import type { RefusedAnswer } from '../../core/wire/web-api.ts';
 import { isLoopback } from '../addresses.ts';
-import { answerRoute, type Sources, tellJobs, tellNodes } from './routes.ts';
+import type { Engine } from '../engine.ts';
+import { describeError, type Log } from '../log.ts';
+import type { DshdOptions } from '../options.ts';
 import { listenOn } from '../tcp-ports.ts';
+import { findRefusal, type Refusal, securityHeaders } from './guard.ts';
 
 const CONNECTIONS_MAX = 512;
 const HEADER_BYTES_MAX = 8192;
@@ -38,7 +36,7 @@ export async function startHttp(service: HttpService, log: Log): Promise<{ close
   const nothing = { close(): void {} };
   if (httpPort === 0) return nothing;
   try {
-    return await openHttp(service);
+    return await openHttp(service, log);
   } catch (error) {
     if (isHttpPortGiven) throw error;
     log(`${(error as Error).message}, 0 for none; dshd runs without the web page`);
@@ -46,75 +44,73 @@ export async function startHttp(service: HttpService, log: Log): Promise<{ close
   }
 }
 
-async function openHttp({
-  options,
-  engine,
-  self,
-  version,
-}: HttpService): Promise<{ close(): void }> {
-  const { httpPort, listen } = options;
-  const sources: Sources = { engine, self, version, streams: () => streams.count() };
-  const streams = createEventStreams(() => {
-    const [nodes, jobs] = [tellNodes(sources), tellJobs(sources)];
-    return nodes && jobs && { ...nodes, ...jobs };
-  });
-  // The build puts the page beside this program.
-  const page = createPage(join(import.meta.dirname, 'web'));
-  const server = createServer(
-    {
-      maxHeaderSize: HEADER_BYTES_MAX,
-      headersTimeout: REQUEST_MS_MAX,
-      requestTimeout: REQUEST_MS_MAX,
-      connectionsCheckingInterval: REQUEST_MS_MAX / 2,
-    },
-    (request, response) => respond(request, response, { sources, streams, page }),
-  );
-  server.maxConnections = CONNECTIONS_MAX;
-  server.setTimeout(SILENCE_MS_MAX);
+async function openHttp(service: HttpService, log: Log): Promise<{ close(): void }> {
+  const { httpPort, listen } = service.options;
+  const server = createLimitedServer(guard(loadOnDemand(service, log)));
   await listenOn(server, httpPort, '--http-port', isLoopback(listen ?? '') ? listen : undefined);
-  const timer = setInterval(() => engine.noteHistory(), TICK_MS);
+  const timer = setInterval(() => service.engine.noteHistory(), TICK_MS);
   return {
     close() {
       clearInterval(timer);
       server.close();
-      streams.close();
       server.closeAllConnections();
     },
   };
 }
 
-interface Parts {
-  readonly sources: Sources;
-  readonly streams: EventStreams;
-  readonly page: Page;
+function createLimitedServer(listener: RequestListener): Server {
+  const limits = {
+    maxHeaderSize: HEADER_BYTES_MAX,
+    headersTimeout: REQUEST_MS_MAX,
+    requestTimeout: REQUEST_MS_MAX,
+    connectionsCheckingInterval: REQUEST_MS_MAX / 2,
+  };
+  const server = createServer(limits, listener);
+  server.maxConnections = CONNECTIONS_MAX;
+  return server.setTimeout(SILENCE_MS_MAX);
 }
 
-function respond(
-  request: IncomingMessage,
-  response: ServerResponse,
-  { sources, streams, page }: Parts,
-): void {
-  response.on('error', () => response.destroy());
-  // Questions need no body, so any body is ignored.
-  request.resume();
-  const isHead = request.method === 'HEAD';
-  const refused = findRefusal(request);
-  if (refused) {
-    response.setHeader('Connection', 'close');
-    sendAnswer(response, refused, isHead);
-    return;
-  }
-  const [path = '', search = ''] = (request.url ?? '').split('?', 2);
-  if (path === '/api/v1/events') {
-    if (!isHead && streams.open(response)) return;
-    const busy = refusal(503, 'too many event streams are open', { 'Retry-After': '10' });
-    const endless = refusal(405, 'method HEAD: expected GET for an event stream', { Allow: 'GET' });
-    sendAnswer(response, isHead ? endless : busy, isHead);
-    return;
-  }
-  const answer =
-    answerRoute(sources, path, new URLSearchParams(search)) ??
-    page.answer(path, request.headers) ??
-    refusal(404, 'no such path; try /, /metrics or /api/v1/nodes');
-  sendAnswer(response, answer, isHead);
+function guard(next: RequestListener): RequestListener {
+  return (request, response) => {
+    response.on('error', () => response.destroy());
+    // No route takes a body.
+    request.resume();
+    for (const [name, value] of Object.entries(securityHeaders)) response.setHeader(name, value);
+    const refusal = findRefusal(request);
+    if (refusal) refuse(response, refusal);
+    else next(request, response);
+  };
+}
+
+/**
+ * Loads the application at the first request. Most daemons never get one, and so they save its
+ * memory and start-up time (decision 27).
+ */
+function loadOnDemand(service: HttpService, log: Log): RequestListener {
+  // The build puts the page beside this program.
+  const pageDirectory = join(import.meta.dirname, 'web');
+  let loading: Promise<RequestListener> | undefined;
+  return (request, response) => {
+    loading ??= import('./app.ts').then((app) => app.createListener(service, pageDirectory, log));
+    loading.then(
+      (listener) => listener(request, response),
+      (cause: unknown) => {
+        // A rebuild or a package manager may have replaced the files. Jobs do not depend on HTTP.
+        loading = undefined;
+        const error = `cannot load the HTTP application: ${describeError(cause)}; restart dshd`;
+        refuse(response, { status: 503, error });
+      },
+    );
+  };
+}
+
+function refuse(response: ServerResponse, { status, error, headers }: Refusal): void {
+  const body = `${JSON.stringify({ error } satisfies RefusedAnswer)}\n`;
+  response.writeHead(status, {
+    'Content-Type': 'application/json',
+    'Content-Length': Buffer.byteLength(body),
+    Connection: 'close',
+    ...headers,
+  });
+  response.end(body);
 }

@@ -1,8 +1,10 @@
 /** Event streams with a real server and real clients; the test makes the events. */
 import { once } from 'node:events';
 import { createServer, get, type IncomingMessage, type Server } from 'node:http';
-import type { AddressInfo } from 'node:net';
+import { type AddressInfo, createConnection } from 'node:net';
 import { createInterface } from 'node:readline';
+import { getRequestListener, type HttpBindings } from '@hono/node-server';
+import { Hono } from 'hono';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { waitUntil } from '../../../lab/wait.ts';
 import type { NewsAnswer } from '../../../src/core/wire/web-api.ts';
@@ -16,15 +18,15 @@ let server: Server;
 beforeEach(async () => {
   news = { self: 'n1', nodes: [madeUpNode('n1'), madeUpNode('n2')], jobs: [] };
   streams = createEventStreams(() => news);
-  server = createServer((_request, response) => {
-    if (!streams.open(response)) response.writeHead(503).end();
-  });
+  const app = new Hono<{ Bindings: HttpBindings }>().get('/', (c) => streams.open(c));
+  // Other test files share this process and its globals.
+  const listener = getRequestListener(app.fetch, { overrideGlobalObjects: false });
+  server = createServer((request, response) => void listener(request, response));
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');
 });
 
 afterEach(() => {
-  streams.close();
   server.close();
   server.closeAllConnections();
 });
@@ -110,5 +112,13 @@ describe('a stream of events', () => {
     open[0]!.destroy();
     await waitUntil('the daemon to notice', () => streams.count() === 127);
     expect((await connect()).statusCode).toBe(200);
+  });
+
+  it('releases the streams of pipelined requests when their connection closes', async () => {
+    const socket = createConnection((server.address() as AddressInfo).port, '127.0.0.1');
+    socket.write('GET / HTTP/1.1\r\nHost: localhost\r\n\r\n'.repeat(3));
+    await waitUntil('three streams', () => streams.count() === 3);
+    socket.destroy();
+    await waitUntil('their release', () => streams.count() === 0);
   });
 });
