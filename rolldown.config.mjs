@@ -42,9 +42,11 @@ function bundle(dir, input) {
 const programs = bundle('dist', {
   'dsh-classic': 'src/classic/main.ts',
   slurm: 'src/slurm/main.ts',
-  dshd: 'src/dshd/main.ts',
   dshctl: 'src/dshctl/main.ts',
 });
+
+// On its own, so that it does not load the many small chunks that it would share with dshctl.
+const daemon = bundle('dist', { dshd: 'src/dshd/main.ts' });
 
 // ssh sends these to other hosts, so they have no chunks.
 const probe = bundle('dist', { 'doctor-probe': 'src/dshctl/doctor/probe.ts' });
@@ -77,4 +79,4 @@ const inspectNode = {
   input: { 'inspect-node': 'src/dshctl/up/inspect-node.ts' },
 };
 
-export default [programs, tools, agent, probe, service, inspectNode];
+export default [programs, daemon, tools, agent, probe, service, inspectNode];
