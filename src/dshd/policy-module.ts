@@ -1,7 +1,9 @@
 /** Finds a policy by its name, or loads the user's own from a file with an absolute path. */
 import { isAbsolute } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import * as v from 'valibot';
 import { builtinPolicies, type Policy } from '../core/placement/cost.ts';
+import { validate } from '../core/schema.ts';
 import { describeError, type Log } from './log.ts';
 
 /** Throws an Error of one line. */
@@ -21,30 +23,30 @@ export async function loadPolicy(nameOrPath: string, log: Log): Promise<Policy> 
       cause: error,
     });
   }
-  const policy = asPolicy(exported, nameOrPath, log);
-  if (policy) return policy;
-  throw new Error(
-    `--policy '${nameOrPath}': expected a default export that is a function cost(candidate, wishes)`,
-  );
+  return toPolicy(exported, nameOrPath, log);
 }
 
-function asPolicy(exported: unknown, path: string, log: Log): Policy | undefined {
+const policySchema = v.object(
+  { name: v.optional(v.string()), cost: v.function(), terms: v.optional(v.function()) },
+  'expected a function cost(candidate, wishes), or an object that has one',
+);
+
+type PolicyFunction = v.InferOutput<typeof policySchema>['cost'];
+
+function toPolicy(exported: unknown, path: string, log: Log): Policy {
+  const input = typeof exported === 'function' ? { cost: exported } : exported;
+  const result = validate(policySchema, input);
+  if (!result.ok) throw new Error(`--policy '${path}': default export: ${result.reason}`);
+  const { name = path, cost, terms } = result.value;
   const complain = (what: string): void => log(`policy ${path}: ${what}; the node is not used`);
-  if (typeof exported === 'function') {
-    return { name: path, cost: guard(exported as Policy['cost'], complain) };
-  }
-  if (typeof exported !== 'object' || exported === null) return undefined;
-  const { name = path, cost, terms } = exported as Partial<Policy>;
-  if (typeof cost !== 'function') return undefined;
-  const policy = { name, cost: guard(cost, complain) };
-  return typeof terms === 'function' ? { ...policy, terms: guardTerms(terms) } : policy;
+  return { name, cost: guard(cost, complain), ...(terms && { terms: guardTerms(terms) }) };
 }
 
 /** Terms are only displayed, so if they fail, none are shown. */
-function guardTerms(terms: NonNullable<Policy['terms']>): NonNullable<Policy['terms']> {
+function guardTerms(terms: PolicyFunction): NonNullable<Policy['terms']> {
   return (candidate, wishes) => {
     try {
-      const found: unknown = terms({ ...candidate }, { ...wishes });
+      const found = terms({ ...candidate }, { ...wishes });
       const entries = typeof found === 'object' && found !== null ? Object.entries(found) : [];
       return Object.fromEntries(entries.filter(([, value]) => Number.isFinite(value)));
     } catch {
@@ -54,13 +56,13 @@ function guardTerms(terms: NonNullable<Policy['terms']>): NonNullable<Policy['te
 }
 
 /** If a policy throws or returns no number, the node is not used; the daemon keeps running. */
-function guard(cost: Policy['cost'], complain: (what: string) => void): Policy['cost'] {
+function guard(cost: PolicyFunction, complain: (what: string) => void): Policy['cost'] {
   let lastFault = '';
   return (candidate, wishes) => {
     let fault: string;
     try {
       // Pass copies, so that a policy cannot change the daemon's own data.
-      const value: unknown = cost({ ...candidate }, { ...wishes });
+      const value = cost({ ...candidate }, { ...wishes });
       if (typeof value === 'number') return value;
       fault = `it returned ${typeof value} for ${candidate.name}, expected a number`;
     } catch (error) {

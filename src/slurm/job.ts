@@ -1,49 +1,61 @@
 /** A batch job, as it was submitted, and what has become of it. A job has one run, or one for each index of its array. */
-import type { TreeProcess } from '../node/process-tree.ts';
-import type { Resources } from './resources.ts';
+import { constants } from 'node:os';
+import * as v from 'valibot';
+import { type Infer, unsigned } from '../core/schema.ts';
+import { resourcesSchema } from './resources.ts';
 import { parseIndices } from './values.ts';
 
-export interface Submission {
-  readonly name: string;
-  readonly partition: string;
-  readonly comment: string;
-  /** The path of the script, and its arguments. */
-  readonly command: readonly string[];
-  readonly directory: string;
-  readonly umask: number;
-  readonly streams: Streams;
-  /** As --export. */
-  readonly exported: string;
-  readonly resources: Resources;
-  /** 0: none. */
-  readonly limitSeconds: number;
-  /** It is sent so long before the limit. */
-  readonly warning: (Signal & { readonly seconds: number }) | undefined;
-  /** `most` of them run at a time; 0: all. */
-  readonly array: { readonly indices: readonly number[]; readonly most: number } | undefined;
-  /** As --dependency. */
-  readonly dependency: string;
-  readonly isCancelledIfHopeless: boolean;
-  readonly isRequeuedIfLost: boolean;
-  readonly isHeld: boolean;
-  readonly beginMs: number;
-  /** The srun of a job in the foreground. That calls dsh itself. */
-  readonly caller?: TreeProcess | undefined;
-}
+export type Submission = Infer<typeof submissionSchema>;
+export type Streams = Submission['streams'];
+export type Signal = Infer<typeof signalSchema>;
+export type Run = Infer<typeof runSchema>;
 
-/** Patterns of file names. */
-export interface Streams {
-  readonly input: string | undefined;
-  readonly output: string | undefined;
-  readonly error: string | undefined;
-  readonly isAppended: boolean;
-}
-
-export interface Signal {
-  readonly signal: NodeJS.Signals;
+export const signalSchema = v.object({
+  signal: v.picklist(Object.keys(constants.signals) as NodeJS.Signals[]),
   /** The script's shell, what srun has started, or all processes. */
-  readonly target: 'script' | 'steps' | 'all';
-}
+  target: v.picklist(['script', 'steps', 'all']),
+});
+
+export const submissionSchema = v.object({
+  name: v.string(),
+  partition: v.string(),
+  comment: v.string(),
+  /** The path of the script, and its arguments. */
+  command: v.array(v.string()),
+  directory: v.string(),
+  umask: unsigned,
+  /** Patterns of file names. */
+  streams: v.object({
+    input: v.optional(v.string()),
+    output: v.optional(v.string()),
+    error: v.optional(v.string()),
+    isAppended: v.boolean(),
+  }),
+  /** As --export. */
+  exported: v.string(),
+  resources: resourcesSchema,
+  /** 0: none. */
+  limitSeconds: v.number(),
+  /** The signal is sent this many seconds before the limit. */
+  warning: v.optional(v.object({ ...signalSchema.entries, seconds: v.number() })),
+  /** `most` of them run at a time; 0: all. */
+  array: v.optional(v.object({ indices: v.array(unsigned), most: v.number() })),
+  /** As --dependency. */
+  dependency: v.string(),
+  isCancelledIfHopeless: v.boolean(),
+  isRequeuedIfLost: v.boolean(),
+  isHeld: v.boolean(),
+  beginMs: v.number(),
+  /** The srun of a job in the foreground, which calls dsh itself. */
+  caller: v.optional(v.object({ pid: unsigned, startTicks: v.string() })),
+});
+
+/** Not `v.record`, which drops variables named `constructor` or `prototype`. */
+export const environmentSchema = v.custom<NodeJS.ProcessEnv>(
+  (input) =>
+    input instanceof Object && Object.values(input).every((each) => typeof each === 'string'),
+  'expected environment variables',
+);
 
 export interface Job extends Submission {
   readonly id: number;
@@ -63,29 +75,31 @@ export const stateCodes = {
 
 export type State = keyof typeof stateCodes;
 
-export interface Run {
+const stateSchema = v.picklist(Object.keys(stateCodes) as State[]);
+
+export const runSchema = v.object({
   /** Its position in the job. */
-  readonly at: number;
-  readonly state: State;
-  readonly restarts: number;
-  readonly isHeld?: boolean;
+  at: unsigned,
+  state: stateSchema,
+  restarts: unsigned,
+  isHeld: v.exactOptional(v.boolean()),
   /** DSH_SLURM_RUN, from the moment it waits for a node: the job's id, a dash and a random text. */
-  readonly token?: string;
+  token: v.exactOptional(v.string()),
   /** Its job of dsh. The time tells it from a later one of that name. */
-  readonly detached?: { readonly name: string; readonly calledMs: number };
-  readonly node?: string;
-  readonly startedMs?: number;
-  readonly endedMs?: number;
+  detached: v.exactOptional(v.object({ name: v.string(), calledMs: v.number() })),
+  node: v.exactOptional(v.string()),
+  startedMs: v.exactOptional(v.number()),
+  endedMs: v.exactOptional(v.number()),
   /** `STATUS:SIGNAL`. */
-  readonly exitCode?: string;
+  exitCode: v.exactOptional(v.string()),
   /** Why the script could not run. */
-  readonly reason?: string;
+  reason: v.exactOptional(v.string()),
   /** dsh has refused it, and is asked again at this time. */
-  readonly retryMs?: number;
-  readonly isWarned?: boolean;
+  retryMs: v.exactOptional(v.number()),
+  isWarned: v.exactOptional(v.boolean()),
   /** It was asked to end, and will then have that state. */
-  readonly ending?: { readonly state: State; readonly sinceMs: number };
-}
+  ending: v.exactOptional(v.object({ state: stateSchema, sinceMs: v.number() })),
+});
 
 export interface JobRun {
   readonly job: Job;

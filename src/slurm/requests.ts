@@ -8,26 +8,45 @@ import { closeSync, openSync, readdirSync, renameSync, rmSync, writeFileSync } f
 import { hostname } from 'node:os';
 import { basename, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Result } from '../core/result.ts';
+import * as v from 'valibot';
+import { type Infer, unsigned } from '../core/schema.ts';
 import { replaceInheritedFiles } from '../node/inherited-files.ts';
 import { printLine } from '../node/print.ts';
-import type { Signal, Submission } from './job.ts';
+import { environmentSchema, signalSchema, submissionSchema } from './job.ts';
 import { makeSpool, readLines, readSpool, spool, type Spooled } from './spool.ts';
 
-export type Request =
-  | {
-      readonly type: 'submit';
-      readonly submission: Submission;
-      readonly script: string;
-      readonly environment: NodeJS.ProcessEnv;
-    }
-  | { readonly type: 'change'; readonly change: Change; readonly numbers: readonly number[] }
-  /** From the srun of a job in the foreground. */
-  | { readonly type: 'started'; readonly id: number; readonly node: string }
-  | { readonly type: 'ended'; readonly id: number; readonly status: number }
-  | { readonly type: 'look' };
+export type Request = Infer<typeof requestSchema>;
+export type Change = Infer<typeof changeSchema>;
 
-export type Change = 'cancel' | 'requeue' | 'hold' | 'release' | Signal;
+const changeSchema = v.union([v.picklist(['cancel', 'requeue', 'hold', 'release']), signalSchema]);
+
+const requestSchema = v.variant('type', [
+  v.object({
+    type: v.literal('submit'),
+    submission: submissionSchema,
+    script: v.string(),
+    environment: environmentSchema,
+  }),
+  v.object({ type: v.literal('change'), change: changeSchema, numbers: v.array(unsigned) }),
+  /** From the srun of a job in the foreground. */
+  v.object({ type: v.literal('started'), id: unsigned, node: v.string() }),
+  v.object({ type: v.literal('ended'), id: unsigned, status: v.number() }),
+  v.object({ type: v.literal('look') }),
+]);
+
+/** If the scheduler was killed while serving a request, the file still holds that request. */
+const answerSchema = v.fallback(
+  v.variant('ok', [
+    v.object({ ok: v.literal(true), value: v.number() }),
+    v.object({ ok: v.literal(false), reason: v.string() }),
+  ]),
+  () => unanswered,
+);
+
+const unanswered = {
+  ok: false,
+  reason: 'the scheduler was killed before it answered; see squeue',
+} as const;
 
 export const requestFolder = `${spool}/requests`;
 const PAUSE_MS = { least: 5, most: 500 };
@@ -49,9 +68,9 @@ export async function ask(request: Request): Promise<number> {
     writeFileSync(`${path}.new`, JSON.stringify(request));
     renameSync(`${path}.new`, `${path}.asked`);
     await awaitAnswer(name);
-    const [answer] = readLines(`${path}.answered`) as Result<number>[];
-    if (answer?.ok) return answer.value;
-    throw new Error(answer?.reason ?? 'the scheduler was killed before it answered; see squeue');
+    const [answer = unanswered] = readLines(`${path}.answered`, answerSchema);
+    if (answer.ok) return answer.value;
+    throw new Error(answer.reason);
   } finally {
     withdraw();
   }
@@ -105,13 +124,15 @@ export async function readCurrent(): Promise<Spooled> {
 
 /** For the scheduler. Returns whether there was a request. */
 export async function answerAll(serve: (request: Request) => Promise<number>): Promise<boolean> {
+  const serveFile = async (path: string): Promise<number> =>
+    serve(readLines(path, requestSchema)[0]!);
   const files = readdirSync(requestFolder).filter((file) => /\.(asked|taken)$/.test(file));
   for (const file of files.toSorted()) {
     const path = `${requestFolder}/${file.split('.')[0]}`;
     // What an earlier scheduler has taken is not done twice.
     if (file.endsWith('.asked')) {
       renameSync(`${path}.asked`, `${path}.taken`);
-      const answer = await serve((readLines(`${path}.taken`) as Request[])[0]!).then(
+      const answer = await serveFile(`${path}.taken`).then(
         (value) => ({ ok: true, value }),
         ({ message }: Error) => ({ ok: false, reason: message }),
       );

@@ -1,24 +1,28 @@
 /** What sbatch and srun ask for, and how dsh is asked for the same. */
+import * as v from 'valibot';
+import type { Infer } from '../core/schema.ts';
 import { connectDaemon, daemonSocketPath } from '../node/control-client.ts';
 import type { NodeView } from '../core/wire/control.ts';
 import type { Given, OptionLists } from './options.ts';
 import { parseCount, parseHosts, parseMemory } from './values.ts';
 
 /** All on one node. */
-export interface Resources {
-  readonly tasks: number;
-  readonly cpus: number;
-  readonly memoryMebibytes: number;
-  readonly gpus: number;
+export type Resources = Infer<typeof resourcesSchema>;
+
+export const resourcesSchema = v.object({
+  tasks: v.number(),
+  cpus: v.number(),
+  memoryMebibytes: v.number(),
+  gpus: v.number(),
   /** A part of the name of their model, or empty. */
-  readonly gpuModel: string;
+  gpuModel: v.string(),
   /** As --gpu-mem. */
-  readonly gpuMebibytes: number;
-  readonly only: readonly string[];
-  readonly excluded: readonly string[];
-  /** Those by which Slurm tells a job what it has. */
-  readonly variables: Readonly<Record<string, string>>;
-}
+  gpuMebibytes: v.number(),
+  only: v.array(v.string()),
+  excluded: v.array(v.string()),
+  /** The environment variables by which Slurm tells a job what it has. */
+  variables: v.record(v.string(), v.string()),
+});
 
 export const NO_WHOLE_NODES = 'dsh gives no whole nodes; ask for their CPUs with --cpus-per-task';
 

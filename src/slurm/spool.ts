@@ -22,8 +22,21 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname } from 'node:path';
+import * as v from 'valibot';
+import { parseJson, unsigned, validate } from '../core/schema.ts';
 import { openOwnDirectory, ownPaths } from '../node/own-directory.ts';
-import { hasEnded, type Job, type JobRun, type Run, type Signal, type Submission } from './job.ts';
+import {
+  environmentSchema,
+  hasEnded,
+  type Job,
+  type JobRun,
+  type Run,
+  runSchema,
+  type Signal,
+  signalSchema,
+  type Submission,
+  submissionSchema,
+} from './job.ts';
 import { parseDependency, type Queue } from './rules.ts';
 
 const KEPT_MS = 30 * 86_400_000;
@@ -113,14 +126,16 @@ export function toQueue(all: Job[]): Spooled {
   return { all, jobs, findJob: (number) => all.findLast(({ id }) => id <= number) };
 }
 
+const jobSchema = v.object({ ...submissionSchema.entries, id: unsigned, submittedMs: v.number() });
+
 export function readJob(id: number): Job | undefined {
-  const [job] = readLines(`${spool}/${id}/job`) as Omit<Job, 'runs'>[];
+  const [job] = readLines(`${spool}/${id}/job`, jobSchema);
   if (!job) return undefined;
   const { array, isHeld } = job;
   const runs = (array?.indices ?? [0]).map(
     (_, at): Run => ({ at, state: 'PENDING', restarts: 0, isHeld }),
   );
-  for (const run of readLines(`${spool}/${id}/runs`) as Run[]) runs[run.at] = run;
+  for (const run of readLines(`${spool}/${id}/runs`, runSchema)) runs[run.at] = run;
   return { ...job, runs };
 }
 
@@ -131,7 +146,8 @@ export function readOwnJob(): Job | undefined {
 }
 
 export function readEnvironment({ id }: Job): NodeJS.ProcessEnv {
-  return JSON.parse(readFileSync(`${spool}/${id}/environment`, 'utf8')) as NodeJS.ProcessEnv;
+  const path = `${spool}/${id}/environment`;
+  return parseRecord(path, environmentSchema, parseJson(readFileSync(path, 'utf8')));
 }
 
 /** Also changes the job, unless it throws. */
@@ -145,7 +161,7 @@ export function addSignal(each: JobRun, signal: Signal): void {
 }
 
 export function readSignals(each: JobRun): readonly Signal[] {
-  return readLines(signalsOf(each)) as Signal[];
+  return readLines(signalsOf(each), signalSchema);
 }
 
 function signalsOf({ job, run }: JobRun): string {
@@ -157,16 +173,22 @@ function appendLine(path: string, value: unknown): void {
   appendFileSync(path, `\n${JSON.stringify(value)}`);
 }
 
-/** Leaves out lines that are not whole. A file that does not exist has none. */
-export function readLines(path: string): readonly unknown[] {
+/**
+ * Reads a file of JSON lines, and skips those that a full disk has cut. A missing file has none.
+ * Throws for a complete line that is invalid, since skipping it could run a finished job again.
+ */
+export function readLines<Value>(path: string, schema: v.GenericSchema<Value>): readonly Value[] {
   const lines = existsSync(path) ? readFileSync(path, 'utf8').split('\n') : [];
-  return lines.filter(Boolean).flatMap((line) => {
-    try {
-      return [JSON.parse(line) as unknown];
-    } catch {
-      return [];
-    }
-  });
+  const records = lines.filter(Boolean).map(parseJson);
+  return records
+    .filter((each) => each !== undefined)
+    .map((each) => parseRecord(path, schema, each));
+}
+
+function parseRecord<Value>(path: string, schema: v.GenericSchema<Value>, record: unknown): Value {
+  const result = validate(schema, record);
+  if (!result.ok) throw new Error(`${path} is damaged: ${result.reason}`);
+  return result.value;
 }
 
 function listNumbers(folder: string): readonly number[] {

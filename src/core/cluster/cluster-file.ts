@@ -5,6 +5,7 @@
  *
  * Blank lines and everything from `#` on are ignored. Keys: address, ssh, cpus, speed, tags, nice.
  */
+import * as v from 'valibot';
 import { addressesOf, type ClusterNode, plainNode } from './cluster.ts';
 
 const CLUSTER_NODES_MAX = 16_384;
@@ -56,7 +57,7 @@ interface PlacedNode {
 /** Reads one line's words; a string says what is wrong with them. */
 function parseNode(words: readonly string[]): ClusterNode | string {
   const name = words[0]!;
-  if (!isNodeName(name)) {
+  if (!v.is(nodeName, name)) {
     return `node name '${name}': expected letters, digits, '.', '-', '_' or ':', not a '-' first`;
   }
   const firstAttribute = words.findIndex((word, index) => index > 0 && word.includes('='));
@@ -64,10 +65,13 @@ function parseNode(words: readonly string[]): ClusterNode | string {
   if (weights.length > 2) {
     return `'${weights[2]}': expected at most two weights, then key=value attributes`;
   }
-  const [loadWeight, memoryWeight] = weights.map(parsePositive);
-  const bad = weights.find((word) => parsePositive(word) === undefined);
-  if (bad !== undefined) return `weight '${bad}': expected a number above 0, as in 'node 2.0 1.0'`;
-  let node = { ...plainNode(name), loadWeight: loadWeight ?? 1, memoryWeight: memoryWeight ?? 1 };
+  const parsed = v.safeParse(v.array(positive), weights);
+  if (!parsed.success) {
+    const bad = String(parsed.issues[0].path?.[0].value);
+    return `weight '${bad}': expected a number above 0, as in 'node 2.0 1.0'`;
+  }
+  const [loadWeight = 1, memoryWeight = 1] = parsed.output;
+  let node = { ...plainNode(name), loadWeight, memoryWeight };
   const keys = new Set<string>();
   for (const word of firstAttribute < 0 ? [] : words.slice(firstAttribute)) {
     const attribute = parseAttribute(word);
@@ -82,63 +86,91 @@ function parseNode(words: readonly string[]): ClusterNode | string {
 
 type Attribute = Partial<ClusterNode>;
 
-const attributeParsers: {
-  readonly [key: string]: { expected: string; parse: (value: string) => Attribute | undefined };
+/** The name reaches the command line of ssh, so it must never look like an option. */
+const nodeName = v.pipe(
+  v.string(),
+  v.maxLength(NODE_NAME_CHARACTERS_MAX),
+  v.regex(/^[\p{L}\p{N}_.:][\p{L}\p{N}_.:-]*$/u),
+);
+
+/** A decimal number in (0, 1e6]; anything larger is a typo. */
+const positive = v.pipe(
+  v.string(),
+  v.regex(/^\d*\.?\d+$|^\d+\.$/),
+  v.toNumber(),
+  v.gtValue(0),
+  v.maxValue(1e6),
+);
+
+const commaList = v.pipe(
+  v.string(),
+  v.nonEmpty(),
+  v.transform((text) => text.split(',')),
+);
+
+const attributes: {
+  readonly [key: string]: { expected: string; schema: v.GenericSchema<string, Attribute> };
 } = {
   address: {
     expected: 'an IPv4 or IPv6 address, or several separated by commas',
-    parse(value) {
-      const [address = '', ...otherAddresses] = value.split(',');
-      if (![address, ...otherAddresses].every(isAddress)) return undefined;
-      return otherAddresses.length > 0 ? { address, otherAddresses } : { address };
-    },
+    schema: v.pipe(
+      commaList,
+      v.everyItem(isAddress),
+      v.transform(([address = '', ...otherAddresses]) =>
+        otherAddresses.length > 0 ? { address, otherAddresses } : { address },
+      ),
+    ),
   },
   ssh: {
     expected: "a destination as ssh takes it, which does not start with '-'",
-    parse: (value) => (/^[^-\s][^\s]*$/.test(value) ? { destination: value } : undefined),
+    schema: v.pipe(
+      v.string(),
+      v.regex(/^[^-]/),
+      v.transform((destination) => ({ destination })),
+    ),
   },
   cpus: {
     expected: 'a number above 0',
-    parse: (value) => withNumber(value, (cpus) => ({ cpus })),
+    schema: v.pipe(
+      positive,
+      v.transform((cpus) => ({ cpus })),
+    ),
   },
   speed: {
     expected: 'a number above 0',
-    parse: (value) => withNumber(value, (speed) => ({ speed })),
+    schema: v.pipe(
+      positive,
+      v.transform((speed) => ({ speed })),
+    ),
   },
   tags: {
     expected: 'words separated by commas',
-    parse: (value) => (value === '' ? undefined : { tags: value.split(',') }),
+    schema: v.pipe(
+      commaList,
+      v.transform((tags) => ({ tags })),
+    ),
   },
   nice: {
     expected: 'a whole number from 0 to 19',
-    parse: (value) => (/^1?\d$/.test(value) ? { nice: Number(value) } : undefined),
+    schema: v.pipe(
+      v.string(),
+      v.regex(/^1?\d$/),
+      v.transform((nice) => ({ nice: Number(nice) })),
+    ),
   },
 };
 
-export const attributeKeys: readonly string[] = Object.keys(attributeParsers);
+export const attributeKeys: readonly string[] = Object.keys(attributes);
 
 function parseAttribute(word: string): Attribute | string {
   const separator = word.indexOf('=');
   if (separator < 0) return `'${word}' after the attributes: expected key=value`;
   const key = word.slice(0, separator);
   const value = word.slice(separator + 1);
-  const parser = Object.hasOwn(attributeParsers, key) ? attributeParsers[key] : undefined;
-  if (!parser) {
-    return `attribute '${key}': expected one of ${attributeKeys.join(', ')}`;
-  }
-  return parser.parse(value) ?? `${key} '${value}': expected ${parser.expected}`;
-}
-
-function withNumber(word: string, build: (value: number) => Attribute): Attribute | undefined {
-  const value = parsePositive(word);
-  return value === undefined ? undefined : build(value);
-}
-
-/** A decimal number in (0, 1e6]; anything larger is a typo. */
-function parsePositive(word: string): number | undefined {
-  if (!/^\d*\.?\d+$|^\d+\.$/.test(word)) return undefined;
-  const value = Number(word);
-  return value > 0 && value <= 1e6 ? value : undefined;
+  const attribute = Object.hasOwn(attributes, key) ? attributes[key] : undefined;
+  if (!attribute) return `attribute '${key}': expected one of ${attributeKeys.join(', ')}`;
+  const result = v.safeParse(attribute.schema, value);
+  return result.success ? result.output : `${key} '${value}': expected ${attribute.expected}`;
 }
 
 /** Four octets, or text that looks like IPv6; the system checks the rest. */
@@ -148,13 +180,6 @@ function isAddress(text: string): boolean {
     return octets.every((octet) => /^\d{1,3}$/.test(octet) && Number(octet) <= 255);
   }
   return text.includes(':') && /^[0-9a-fA-F:.]+$/.test(text);
-}
-
-/** The name reaches the command line of ssh: it must never look like an option. */
-function isNodeName(name: string): boolean {
-  return (
-    name.length <= NODE_NAME_CHARACTERS_MAX && /^[\p{L}\p{N}_.:][\p{L}\p{N}_.:-]*$/u.test(name)
-  );
 }
 
 function describeClash(node: ClusterNode, other: PlacedNode, shared: string | undefined): string {

@@ -2,6 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { accessSync, constants, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { homedir } from 'node:os';
+import { validate } from '../../core/schema.ts';
 import { dshexecCommand, quoteForShell } from '../../core/text/shell-words.ts';
 import { connectDaemon } from '../../node/control-client.ts';
 import { openTunnels } from '../../node/open-tunnels.ts';
@@ -10,7 +11,13 @@ import { forAll, type Host, parseAnswer, runOn } from '../host.ts';
 import { countText } from '../../core/text/quantity.ts';
 import { ownRoot } from '../up/installation.ts';
 import { checks, type Examined, type Finding, findProblems } from './checks.ts';
-import { FACTS_MARK, type NodeFacts, type ProbeRequest, readRoot } from './facts.ts';
+import {
+  FACTS_MARK,
+  type NodeFacts,
+  nodeFactsSchema,
+  type ProbeRequest,
+  readRoot,
+} from './facts.ts';
 import { explainFailure } from './login.ts';
 
 /** The build defines this. */
@@ -82,8 +89,14 @@ async function askHost(
   const result = await runOn(host, shell, `exec ${dshexec} --probe`, input);
   const answeredMs = Date.now();
   const [, line = ''] = result.stdout.split(FACTS_MARK);
-  const facts = parseAnswer(line) as NodeFacts | undefined;
-  if (!facts) return explainFailure(host, result);
+  const output = parseAnswer(line);
+  if (output === undefined) return explainFailure(host, result);
+  const parsed = validate(nodeFactsSchema, output);
+  if (!parsed.ok) {
+    const what = `its dshd reports in an unknown format (${parsed.reason})`;
+    return { check: 'version', node: host.name, what, fix: `run dshctl up ${host.name}` };
+  }
+  const facts = parsed.value;
   return { ...host, facts, skewMs: findSkew(facts, sentMs, answeredMs) };
 }
 

@@ -1,7 +1,8 @@
 /** What `probe.ts` finds out on a node, and prints as one line of JSON. */
 import { readFileSync, statSync } from 'node:fs';
-import type { About } from '../../core/wire/control-report.ts';
-import type { NodeView } from '../../core/wire/control.ts';
+import * as v from 'valibot';
+import { type Infer, unsigned } from '../../core/schema.ts';
+import { aboutSchema } from '../../core/wire/control-report.ts';
 
 /** Before the line, since start-up files of the login shell may print other text. */
 export const FACTS_MARK = 'dsh-doctor-facts:';
@@ -22,26 +23,36 @@ export function readRoot(): string {
   return `${readFileSync('/proc/sys/kernel/random/boot_id', 'utf8')} ${dev} ${ino}`;
 }
 
-export interface NodeFacts {
-  readonly uid: number;
-  readonly user: string;
-  /** `null` if dshexec does not print its version. */
-  readonly dshVersion: string | null;
-  readonly daemon: DaemonFacts;
-  /** Why the probe could not write in the directory, such as `ENOENT`; '' if it could. */
-  readonly directoryError: string;
-  /** Why commands there cannot see your files; '' if they can. */
-  readonly filesRefusal: string;
-  /** The node's wall clock at the end of the probe, and how long the probe has run by then. */
-  readonly clockMs: number;
-  readonly tookMs: number;
-}
+export type NodeFacts = Infer<typeof nodeFactsSchema>;
+export type DaemonFacts = NodeFacts['daemon'];
 
-export interface DaemonFacts {
-  /** `absent`: no daemon listens; `mute`: one listens but does not answer in time. */
-  readonly state: 'answers' | 'mute' | 'absent';
-  /** The socket at which it answers, or all that were tried. */
-  readonly sockets: readonly string[];
-  readonly about?: About;
-  readonly nodes?: readonly NodeView[];
-}
+/** Only what the checks read, with any state, because the daemon may be of another version. */
+const nodeSchema = v.object({
+  name: v.string(),
+  self: v.boolean(),
+  state: v.string(),
+  route: v.exactOptional(v.string()),
+  gpus: v.exactOptional(v.array(v.object({ index: unsigned, state: v.string() }))),
+});
+
+export const nodeFactsSchema = v.object({
+  uid: unsigned,
+  user: v.string(),
+  /** `null` if dshexec does not print its version. */
+  dshVersion: v.nullable(v.string()),
+  daemon: v.object({
+    /** `absent`: no daemon listens; `mute`: one listens but does not answer in time. */
+    state: v.picklist(['answers', 'mute', 'absent']),
+    /** The socket at which it answers, or all that were tried. */
+    sockets: v.array(v.string()),
+    about: v.exactOptional(aboutSchema),
+    nodes: v.exactOptional(v.array(nodeSchema)),
+  }),
+  /** Why the probe could not write in the directory, such as `ENOENT`; '' if it could. */
+  directoryError: v.string(),
+  /** Why commands there cannot see your files; '' if they can. */
+  filesRefusal: v.string(),
+  /** The node's wall clock at the end of the probe, and how long the probe has run by then. */
+  clockMs: v.number(),
+  tookMs: v.number(),
+});

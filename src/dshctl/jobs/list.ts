@@ -6,8 +6,9 @@
  * commands. So dshctl runs on each node through the user's own remote shell.
  */
 import { constants } from 'node:os';
+import * as v from 'valibot';
 import type { NodeView } from '../../core/wire/control.ts';
-import type { JobReport } from '../../core/wire/control-report.ts';
+import { type JobReport, jobReportSchema } from '../../core/wire/control-report.ts';
 import type { DaemonLink } from '../../node/control-client.ts';
 import { readUser } from '../../node/user.ts';
 import type { RemoteShell } from '../command.ts';
@@ -117,27 +118,6 @@ async function askNode(
 
 /** Undefined: the text is no list of jobs. It comes from another machine, which may have another version. */
 export function readJobs(text: string): readonly JobReport[] | undefined {
-  const { jobs } = Object(parseAnswer(text)) as { readonly jobs?: unknown };
-  return Array.isArray(jobs) && jobs.every(isJob) ? jobs : undefined;
+  const result = v.safeParse(v.object({ jobs: v.array(jobReportSchema) }), parseAnswer(text));
+  return result.success ? result.output.jobs : undefined;
 }
-
-function isJob(value: unknown): value is JobReport {
-  const job = Object(value) as { readonly [field: string]: unknown };
-  return Object.entries(jobFields).every(([name, types]) => types.includes(typeof job[name]));
-}
-
-const jobFields: { readonly [Name in keyof JobReport]-?: readonly string[] } = {
-  job: ['number'],
-  node: ['string'],
-  cpus: ['number'],
-  user: ['string'],
-  command: ['string'],
-  placedSecondsAgo: ['number'],
-  callerPid: ['number', 'undefined'],
-  pid: ['number', 'undefined'],
-  startedSecondsAgo: ['number', 'undefined'],
-  endedSecondsAgo: ['number', 'undefined'],
-  detached: ['string', 'undefined'],
-  outcome: ['string', 'undefined'],
-  isDismissed: ['boolean', 'undefined'],
-};

@@ -1,5 +1,7 @@
 /** Routes an operation on a job to the node from which the job was submitted. */
 import { hostname } from 'node:os';
+import * as v from 'valibot';
+import { validate } from '../../core/schema.ts';
 import { connectDaemon } from '../../node/control-client.ts';
 import { ReportedFailure } from '../command.ts';
 import { parseAnswer, runDshctlOn } from '../host.ts';
@@ -32,13 +34,15 @@ export async function onNodesOf(
 export async function queryJobsOn<Job>(
   node: string,
   args: readonly string[],
+  jobSchema: v.GenericSchema<Job>,
 ): Promise<readonly Job[]> {
   let output = '';
   const status = await runDshctlOn(node, [...args, '--json'], (text) => (output += text));
-  const { jobs } = Object(parseAnswer(output)) as { readonly jobs?: unknown };
-  if (Array.isArray(jobs) && jobs.length > 0) return jobs as Job[];
+  const schema = v.object({ jobs: v.pipe(v.array(jobSchema), v.nonEmpty()) });
+  const response = validate(schema, parseAnswer(output));
+  if (response.ok) return response.value.jobs;
   throw status === 0
-    ? new Error(`${node}: invalid response from dshctl ${args[0]}`)
+    ? new Error(`${node}: invalid response from dshctl ${args[0]}: ${response.reason}`)
     : new ReportedFailure(status);
 }
 

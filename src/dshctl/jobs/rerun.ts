@@ -1,4 +1,5 @@
 /** `dshctl rerun`: runs detached jobs again, exactly as they were submitted. */
+import * as v from 'valibot';
 import type { Result } from '../../core/result.ts';
 import {
   type DetachedJob,
@@ -17,10 +18,9 @@ import type { JobId } from './job-id.ts';
 import { findLocalNodeName, queryJobsOn } from './on-node.ts';
 
 /** One entry of the JSON output. */
-interface Rerun {
-  readonly id: string;
-  readonly rerunOf: string;
-}
+type Rerun = v.InferOutput<typeof rerunSchema>;
+
+const rerunSchema = v.object({ id: v.string(), rerunOf: v.string() });
 
 /** Reruns the given jobs, or with `failed` those that failed here. One failure does not stop the rest. */
 export async function rerun(
@@ -60,7 +60,7 @@ function isFromHere(job: DetachedJob): boolean {
 }
 
 async function rerunRemote(node: string, name: string): Promise<string | undefined> {
-  const [started] = await queryJobsOn<Rerun>(node, ['rerun', name]);
+  const [started] = await queryJobsOn(node, ['rerun', name], rerunSchema);
   return started?.id;
 }
 

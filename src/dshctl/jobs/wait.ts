@@ -1,5 +1,7 @@
 /** `dshctl wait`: waits for detached jobs, and exits with their status. */
+import * as v from 'valibot';
 import { exitStatuses as dshStatuses } from '../../core/outcome.ts';
+import { type Infer, unsigned } from '../../core/schema.ts';
 import { type DetachedJob, type JobState, readDetachedJob, watchEnd } from '../../node/detached.ts';
 import { printJson, say } from '../output.ts';
 import type { JobId } from './job-id.ts';
@@ -12,12 +14,14 @@ interface WaitOptions {
 }
 
 /** One entry of the JSON output. */
-interface WaitResult {
-  readonly id: string;
-  readonly state: JobState['kind'];
+type WaitResult = Infer<typeof waitResultSchema>;
+
+const waitResultSchema = v.object({
+  id: v.string(),
+  state: v.picklist(['running', 'exited', 'killed', 'lost', 'timed-out', 'not-started', 'unknown']),
   /** The exit status as a shell reports it, or null if the job is still running. */
-  readonly status: number | null;
-}
+  status: v.nullable(unsigned),
+});
 
 /** Returns 124 if the timeout expired, and otherwise the status of the first job that failed. */
 export async function wait(ids: readonly JobId[], { timeout, json }: WaitOptions): Promise<number> {
@@ -59,7 +63,7 @@ async function waitLocal(node: string, name: string, timeoutMs: number): Promise
 
 async function waitRemote(node: string, name: string, timeoutMs: number): Promise<WaitResult> {
   const limit = timeoutMs < Infinity ? ['--timeout', (timeoutMs / 1000).toFixed(3)] : [];
-  const [result] = await queryJobsOn<WaitResult>(node, ['wait', ...limit, name]);
+  const [result] = await queryJobsOn(node, ['wait', ...limit, name], waitResultSchema);
   return result!;
 }
 

@@ -1,5 +1,6 @@
 /** Runs the service program (`service/main.ts`) on a host, to start or stop its dshd. */
 import { readFileSync } from 'node:fs';
+import { validate } from '../../core/schema.ts';
 import { OPEN_OWN_FUNCTION } from '../../core/text/own-directory-shell.ts';
 import { dshexecCommand, quoteForShell } from '../../core/text/shell-words.ts';
 import type { RemoteShell } from '../command.ts';
@@ -7,6 +8,7 @@ import { expectSuccess, type Host, parseAnswer, runOn } from '../host.ts';
 import { ownRoot } from './installation.ts';
 import {
   RESPONSE_PREFIX,
+  responseSchema,
   type ServiceRequest,
   type ServiceResponse,
   type StartRequest,
@@ -73,5 +75,7 @@ function parseResponse(output: string): ServiceResponse {
   const line = output.split('\n').find((each) => each.startsWith(RESPONSE_PREFIX));
   const response = parseAnswer(line?.slice(RESPONSE_PREFIX.length) ?? '');
   if (!response) throw new Error('dshexec exited without a response');
-  return response;
+  const result = validate(responseSchema, response);
+  if (!result.ok) throw new Error(`dshexec sent an invalid response: ${result.reason}`);
+  return result.value;
 }

@@ -1,4 +1,6 @@
 /** The requests that dshctl sends to the service program (`main.ts`), and their responses. */
+import * as v from 'valibot';
+import type { Infer } from '../../../core/schema.ts';
 
 export type ServiceRequest = StartRequest | InspectRequest | { readonly op: 'stop' };
 
@@ -24,14 +26,16 @@ export interface InspectRequest {
   readonly caller: string;
 }
 
-export interface ServiceResponse {
+export type ServiceResponse = Infer<typeof responseSchema>;
+
+export const responseSchema = v.object({
   /** For `start`: what was done, in one line. */
-  readonly summary?: string;
+  summary: v.exactOptional(v.string()),
   /** For `inspect`: the host's cluster no longer includes the caller, whose cluster file is stale. */
-  readonly isSeparate?: boolean;
+  isSeparate: v.exactOptional(v.boolean()),
   /** For `inspect`: the names of the running detached jobs. */
-  readonly jobs?: readonly string[];
-}
+  jobs: v.exactOptional(v.array(v.string())),
+});
 
 /** Starts the line with the JSON response, because a login shell may print other lines. */
 export const RESPONSE_PREFIX = 'dsh-response ';
