@@ -45,7 +45,7 @@ const daemonOf = (change: object): Partial<NodeFacts> => {
 const withView = (state: string, name: string, more = {}): Partial<NodeFacts> => {
   const { daemon } = examined('h2').facts;
   const nodes = daemon.nodes!.map((view) =>
-    view.name === name ? { ...view, state: state as 'ok', ...more } : view,
+    view.name === name ? { ...view, state, ...more } : view,
   );
   return { daemon: { ...daemon, nodes } };
 };

@@ -38,7 +38,7 @@ function schemas(): object {
   const { components } = openapi as unknown as { components: { schemas: object } };
   const text = JSON.stringify({ $defs: components.schemas });
   const close = (_key: string, value: unknown): unknown =>
-    value instanceof Object && 'properties' in value
+    typeof value === 'object' && value !== null && 'properties' in value
       ? { ...value, additionalProperties: false }
       : value;
   return JSON.parse(text.replaceAll('#/components/schemas/', '#/$defs/'), close) as object;

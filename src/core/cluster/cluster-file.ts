@@ -57,7 +57,7 @@ interface PlacedNode {
 /** Reads one line's words; a string says what is wrong with them. */
 function parseNode(words: readonly string[]): ClusterNode | string {
   const name = words[0]!;
-  if (!v.is(nodeName, name)) {
+  if (!v.safeParse(nodeName, name).success) {
     return `node name '${name}': expected letters, digits, '.', '-', '_' or ':', not a '-' first`;
   }
   const firstAttribute = words.findIndex((word, index) => index > 0 && word.includes('='));
