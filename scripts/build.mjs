@@ -1,5 +1,6 @@
 /** Provides what programs of this project need to run: packages from npm, and a build. */
-import { readdirSync, statSync } from 'node:fs';
+import { existsSync, readdirSync, realpathSync, statSync } from 'node:fs';
+import { machine } from 'node:os';
 import { join } from 'node:path';
 import { projectDirectory, run, say } from './run.mjs';
 
@@ -19,11 +20,11 @@ export function ensureNpmPackages() {
   if (!run(words)) throw new Error('npm install failed');
 }
 
-/** Builds if a program is missing or older than a source file. */
+/** Builds if a program is missing or older than a source file, or if another Node.js made the last build. */
 export function ensureBuild() {
   const built = Math.min(...['dist/dshd.js', 'dist/digest', 'build/tools/lab.js'].map(modifiedMs));
   const changed = [...['src', 'native', 'lab', 'bench'].flatMap(listFiles), 'rolldown.config.mjs'];
-  if (changed.every((file) => modifiedMs(file) <= built)) return;
+  if (isBuiltByThisNode() && changed.every((file) => modifiedMs(file) <= built)) return;
   if (!run(['node', 'scripts/check-tools.cjs'])) throw new Error('a build needs more tools');
   say(
     'dsh is built first, with Node.js, a C compiler and make. npm installs 300 MB of packages in ' +

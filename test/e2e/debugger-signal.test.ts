@@ -25,10 +25,12 @@ beforeAll(async () => {
   writeFileSync(`${folder}/preload.cjs`, preload);
 });
 
-describe.each([
-  ['the shipped Node.js', realpathSync(`${builtPrograms}/node`)],
-  ['the Node.js that runs npm', process.env['npm_node_execpath'] ?? process.execPath],
-])('on %s', (_, node) => {
+const condaNode = `${process.env['DSH_TEST_CONDA_NODE']}/bin/node`;
+
+describe('on the Node.js of the build', () => testOn(realpathSync(`${builtPrograms}/node`)));
+describe("on conda's Node.js", { tags: ['conda-node'] }, () => testOn(condaNode));
+
+function testOn(node: string): void {
   let lab: Lab;
   beforeAll(async () => {
     const runtime = `${prefix}/lib/dsh/dist/${machine()}/node`;
@@ -58,6 +60,14 @@ describe.each([
     expect((await run(line.split(' ')))[0]).toBe(`${script} closed\n`);
   });
 
+  test('NODE_OPTIONS cannot open it', async () => {
+    const environment = { NODE_OPTIONS: '--inspect=127.0.0.1:0' };
+    const { stderr } = await lab.runFrom('h1', [`${prefix}/bin/dshctl`, '--version'], {
+      environment,
+    });
+    expect(stderr).toMatch(/^Starting inspector on ff02::1:0 failed/);
+  });
+
   test('dshd and its background child keep it closed, and the daemon survives the signal', async () => {
     const [seen, pid] = await run([
       'dshd',
@@ -73,4 +83,4 @@ describe.each([
       process.kill(Number(pid));
     }
   });
-});
+}

@@ -135,6 +135,15 @@ describe('dshctl up, by users', { tags: requirements }, () => {
     );
   });
 
+  test('stops the batch scheduler before its jobs, so that no pending job starts', async () => {
+    const sbatch = '~/.local/lib/dsh/packaging/shims/dsh-slurm --run sbatch -o /dev/null';
+    const submit = `dshctl up; ${sbatch} --wrap 'touch first; sleep 1000'; ${sbatch} -d afterany:1 --wrap 'touch second'
+      until [ -e first ]; do sleep 0.1; done; dshctl down --force`;
+    const result = await fresh.run('h1', `set -e; ${submit}`, { user: 'anna' });
+    expect(result, result.stderr).toMatchObject({ status: 0 });
+    expect((await fresh.run('h1', 'pgrep -au anna; ls ~anna | grep second')).stdout).toBe('');
+  });
+
   test('runs no program that another user has planted on a host', async () => {
     const programs = '/tmp/dsh-$(id -u anna)/lib/dsh/dist/$(uname -m)';
     const plant = `mkdir -p ${programs}; echo 'touch /tmp/ran' >${programs}/node; chmod 755 ${programs}/node`;

@@ -1,29 +1,20 @@
 /** Each way to install dsh, as users do it: the installed programs work, and can be removed again. */
 import {
-  chmodSync,
   copyFileSync,
-  cpSync,
   existsSync,
   readdirSync,
   readFileSync,
-  renameSync,
+  rmSync,
   writeFileSync,
 } from 'node:fs';
+import { machine } from 'node:os';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { type CommandResult, runCommand } from '../../lab/command.ts';
 import type { Lab } from '../../lab/cluster.ts';
-import { daemonArguments } from '../../lab/configuration.ts';
 import { startLoopbackLab } from '../../lab/loopback.ts';
 import { projectDirectory } from '../../lab/project.ts';
-import { waitUntil } from '../../lab/wait.ts';
 import { type FreshHosts, makeArchive, startFreshHosts } from '../support/fresh-hosts.ts';
-import {
-  expectFullRelro,
-  expectHardenedObject,
-  expectLicenses,
-  licenses,
-  nativePrograms,
-} from '../support/shipped.ts';
+import { expectFullRelro, expectLicenses, nativePrograms } from '../support/shipped.ts';
 import { createTemporaryFolder } from '../support/temporary-folder.ts';
 
 const folder = createTemporaryFolder();
@@ -45,7 +36,7 @@ async function run(...words: string[]): Promise<string> {
   return stdout;
 }
 
-describe('an installation', { tags: ['openssh-server', 'gcc-aarch64-linux-gnu'] }, () => {
+describe('an installation', { tags: ['openssh-server'] }, () => {
   let lab: Lab;
   beforeAll(async () => {
     lab = await startLoopbackLab({ hosts: 2, dshexec: 'dshexec' });
@@ -82,76 +73,28 @@ describe('an installation', { tags: ['openssh-server', 'gcc-aarch64-linux-gnu'] 
     expect(await run('find', prefix, '-not', '-type', 'd')).toBe(`${strange}\n`);
   });
 
-  test('from the archive has the licences, and hardened programs for both architectures', async () => {
+  test('from the archive has the licences and hardened programs', async () => {
     await run('tar', '-xf', await makeArchive(), '-C', folder);
     const dist = `${folder}/dsh-${version}/dist`;
     expectLicenses(`${dist}/licenses`);
-    for (const machine of ['x86_64', 'aarch64']) {
-      for (const name of nativePrograms) expectFullRelro(`${dist}/${machine}/${name}`);
-      expectHardenedObject(`${projectDirectory}/build/${machine}/files/mount/view.o`);
-    }
+    for (const name of nativePrograms) expectFullRelro(`${dist}/${machine()}/${name}`);
   });
 
-  test('by npm works without scripts, and brings the runtime', async () => {
-    const packed = (await run('flock', 'build/archive.lock', 'make', '-s', 'npm'))
-      .trim()
-      .split('\n');
+  test('by npm works without scripts, on the Node.js that installed it', async () => {
+    const packed = (await run('node', 'packaging/npm.mjs', await makeArchive())).trim();
     const options = ['--ignore-scripts', '--prefer-offline', '--prefix', `${folder}/npm`];
-    await run('npm', 'install', '--silent', '--global', ...options, `./${packed.at(-1)}`);
+    await run('npm', 'install', '--silent', '--global', ...options, `./${packed}`);
     expect(readdirSync(`${folder}/npm/bin`).toSorted()).toEqual(programs);
     await expectToWork(`${folder}/npm/bin`);
-    expectLicenses(`${folder}/npm/lib/node_modules/dsh-cluster/dist/licenses`);
+    const root = `${folder}/npm/lib/node_modules/dsh-cluster`;
+    expectLicenses(`${root}/dist/licenses`);
+    expect(existsSync(`${root}/node_modules`), 'the libraries are bundled').toBe(false);
+    // As with nvm, which keeps Node.js in npm's prefix.
+    writeFileSync(`${folder}/npm/bin/node`, '#!/bin/sh\necho beside npm\n', { mode: 0o755 });
+    expect(await run(`${folder}/npm/bin/dshctl`)).toBe('beside npm\n');
+    rmSync(`${folder}/npm/bin/node`);
     await run('npm', 'uninstall', '--silent', '--global', ...options, 'dsh-cluster');
     expect(await run('find', `${folder}/npm`, '-not', '-type', 'd')).toBe('');
-  });
-});
-
-describe('on aarch64', {
-  tags: ['openssh-server', 'gcc-aarch64-linux-gnu', 'qemu-user-static'],
-}, () => {
-  let lab: Lab;
-  beforeAll(async () => {
-    const tree = (await makeArchive()).replace(/-linux\.tar$/, '');
-    for (const name of ['bin', 'dist', 'package.json']) {
-      cpSync(`${tree}/${name}`, `${folder}/arm/${name}`, {
-        recursive: true,
-        verbatimSymlinks: true,
-      });
-    }
-    const armPrograms = `${folder}/arm/dist/aarch64`;
-    await run('gunzip', `${armPrograms}/node.gz`);
-    // This kernel runs no programs for aarch64, so a script in the place of each calls the emulator.
-    for (const name of ['dsh', 'dsh-node', 'dshexec-serve', 'node']) {
-      const real = `${armPrograms}/real-${name}`;
-      renameSync(`${armPrograms}/${name}`, real);
-      chmodSync(real, 0o755);
-      const script = `#!/bin/sh\nexec qemu-aarch64-static -L /usr/aarch64-linux-gnu ${real} "$@"\n`;
-      writeFileSync(`${armPrograms}/${name}`, script, { mode: 0o755 });
-    }
-    writeFileSync(`${folder}/uname`, '#!/bin/sh\necho aarch64\n', { mode: 0o755 });
-    const dshexec = `env PATH=${folder}:$PATH ${folder}/arm/bin/dshexec`;
-    lab = await startLoopbackLab({ hosts: 2, daemons: false, dshexec });
-  });
-  afterAll(async () => lab.close());
-
-  test('client, agent, runner and daemon run a command', async () => {
-    const environment = { PATH: `${folder}:${folder}/arm/bin:${process.env.PATH}` };
-    const startDaemon = async (host: string): Promise<number> => {
-      const { directory, socket } = lab.host(host);
-      const place = daemonArguments(lab.directory, lab.host(host));
-      const words = ['sh', '-c', `dshd "$@" >${directory}/dshd.log 2>&1 & echo $!`, 'sh', ...place];
-      const { stdout } = await lab.runFrom(host, words, { environment });
-      await waitUntil(`dshd to serve on ${host}`, () => existsSync(socket));
-      return Number(stdout);
-    };
-    const pids = [await startDaemon('h1'), await startDaemon('h2')];
-    const client = `${folder}/arm/dist/aarch64/dsh`;
-    const result = await lab.runFrom('h1', [client, '-vH', 'h2', 'sh', '-c', 'cat; exit 7'], {
-      environment,
-      input: 'through',
-    });
-    for (const pid of pids) process.kill(pid);
-    expect(result).toMatchObject({ status: 7, stdout: 'through', stderr: 'dsh: h2\n' });
   });
 });
 
@@ -231,8 +174,11 @@ describe('on a fresh host', {
       dpkg -i next.deb >/dev/null; [ -e $old ] || echo removed
       dpkg -P dsh-cluster >/dev/null; rm -r next next.deb`,
     );
+    const licenses = readdirSync(`${projectDirectory}/dist/licenses`).filter((name) =>
+      name.startsWith('LICENSE'),
+    );
     expect({ stdout, stderr }).toEqual({
-      stdout: `${Object.keys(licenses).length}\ndsh-bbbbbbbbbbbb\ndshctl ${version}\nremoved\n`,
+      stdout: `${licenses.length}\ndsh-bbbbbbbbbbbb\ndshctl ${version}\nremoved\n`,
       stderr: '',
     });
   });
@@ -249,4 +195,15 @@ describe('on a fresh host', {
     expect(status).toBe(1);
     expect(stderr).toContain('dsh-cluster conflicts with dsh');
   });
+});
+
+test('a Debian package of a shared-library Node.js depends on nodejs', {
+  tags: ['conda-node', 'dpkg'],
+}, async () => {
+  const node = `${process.env['DSH_TEST_CONDA_NODE']}/bin/node`;
+  const file = (await run('make', '-s', 'deb', `DSH_NODEJS=${node}`)).trim();
+  expect(await run('dpkg-deb', '--field', file, 'Depends')).toBe(
+    'openssh-client, nodejs (>= 20.19)\n',
+  );
+  expect(await run('dpkg-deb', '--contents', file)).toContain('/node -> /usr/bin/node\n');
 });
