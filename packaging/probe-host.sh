@@ -54,7 +54,8 @@ report_foreign_files() {
 # An installation whose Node.js no longer runs does not count, so that `dshctl up` repairs it.
 report_installation() {
   for place in "$prefix" /usr/local /usr "$HOME/.local" "$safe_own"; do
-    [ -n "$place" ] && [ "$(cat "$place/lib/dsh/dist/digest" 2>/dev/null)" = "$digest" ] || continue
+    [ -n "$place" ] || continue
+    [ "$(cat "$place/lib/dsh/dist/digest" 2>/dev/null)" = "$digest" ] || continue
     [ -n "$(node_version "$place/lib/dsh/dist/$machine/node")" ] || continue
     report installed "$place"
     return 0

@@ -21,12 +21,12 @@ npm install --no-save --loglevel=error
 npm run --silent check
 npm run --silent build >/dev/null
 # make would pass NODE_DIST on to the archives that the tests build.
-env -u NODE_DIST npx vitest run test/long/packages.test.ts test/e2e/up.test.ts
+env -u NODE_DIST npx vitest run test/long/packages.test.ts test/e2e/up.test.ts test/e2e/runtime.test.ts
 archive=$(make -s archive NODE_DIST="$2")
 deb=$(make -s deb)
-files="$archive $deb $(node packaging/npm.mjs "$archive")"
+npm=$(node packaging/npm.mjs "$archive")
 cd build
-sha256sum $(printf '%s\n' $files | sed 's|.*/||') >SHA256SUMS
+sha256sum "${archive##*/}" "${deb##*/}" "${npm##*/}" >SHA256SUMS
 rm -f SHA256SUMS.sig
 ssh-keygen -q -Y sign -f "$1" -n file SHA256SUMS
 cat SHA256SUMS

@@ -46,6 +46,11 @@ export async function runTool(name) {
   await import(new URL(`../build/tools/${name}.js`, import.meta.url).href);
 }
 
+function isBuiltByThisNode() {
+  const runtime = join(projectDirectory, `dist/${machine()}/node`);
+  return existsSync(runtime) && realpathSync(runtime) === process.execPath;
+}
+
 /**
  * If there is no such file, returns -Infinity: older than everything.
  * @param {string} path
