@@ -103,6 +103,12 @@ describe('dshd under systemd', { tags: ['root', 'user-mode-linux', 'systemd', 'm
     expect(fact('enabled')).toBe('1');
     expect(fact('again')).toBe('active enabled');
   });
+
+  test('is restarted, then reloaded by dshctl up, and disabled by dshctl down', () => {
+    expect(fact('up')).toMatch(/; dshd was started by systemd$/);
+    expect(fact('up-again')).toMatch(/; dshd runs$/);
+    expect(fact('down')).toBe('inactive disabled');
+  });
 });
 
 function isPlain(path: string): boolean {
