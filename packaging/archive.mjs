@@ -33,7 +33,7 @@ const tree = `${stage}/${name}`;
 try {
   process.stdout.write(`${await buildArchive(process.argv[2])}\n`);
 } catch (error) {
-  const detail = error instanceof ExecaError && String(error.stderr ?? '');
+  const detail = error instanceof ExecaError && error.stderr;
   process.stderr.write(`archive: ${detail || /** @type {Error} */ (error).message}\n`);
   process.exitCode = 1;
 } finally {

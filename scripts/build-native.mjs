@@ -4,12 +4,16 @@
  * build, so the digest of all that it has made comes after it.
  */
 import { copyFileSync, mkdirSync, renameSync, symlinkSync } from 'node:fs';
-import { machine } from 'node:os';
+import { availableParallelism, machine } from 'node:os';
+import { execa } from 'execa';
 import { writeDigest } from './digest.mjs';
 import { copyLicenses } from './licenses.mjs';
-import { makeNative, projectDirectory } from './run.mjs';
+import { projectDirectory } from './run.mjs';
 
-if (!makeNative()) process.exit(1);
+// A make that has called this script may have chosen the number of jobs.
+const jobs = process.env.MAKEFLAGS?.includes('-j') ? [] : [`-j${availableParallelism()}`];
+const make = execa({ stdio: 'inherit', reject: false });
+if ((await make`make --no-print-directory -s ${jobs} -C native`).failed) process.exit(1);
 
 const target = `dist/${machine()}`;
 mkdirSync(target, { recursive: true });

@@ -1,6 +1,5 @@
 /** Helpers for the scripts that must work before `npm install`. The others use execa. */
 import { spawnSync } from 'node:child_process';
-import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
 
 export const projectDirectory = fileURLToPath(new URL('..', import.meta.url)).replace(/\/$/, '');
@@ -19,17 +18,6 @@ export function run(words, options = {}) {
   });
   if (error) say(`cannot run ${program}: ${error.message}`);
   return status === 0;
-}
-
-/**
- * Builds the native programs with all CPUs. Returns whether it succeeded.
- * @param {...string} settings
- */
-export function makeNative(...settings) {
-  // A make that has called this program may have decided how many jobs there are.
-  const isDecided = process.env.MAKEFLAGS?.includes('-j');
-  const jobs = isDecided ? [] : [`-j${availableParallelism()}`];
-  return run(['make', '--no-print-directory', '-s', ...jobs, '-C', 'native', ...settings]);
 }
 
 /**
