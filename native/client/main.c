@@ -12,6 +12,7 @@
 #include "complain.h"
 #include "descriptors.h"
 #include "detached.h"
+#include "hints.h"
 #include "host-variables.h"
 #include "installation.h"
 #include "options.h"
@@ -128,5 +129,6 @@ int main(int count, char *words[])
 		detached_accepted((const uint8_t *)host_name(), strlen(host_name()));
 	if (options->is_line)
 		finish_line(outcome);
+	hint_at_missing_command(options, outcome);
 	outcome_finish(outcome);
 }

@@ -1,10 +1,12 @@
 #include "options.h"
 
+#include <ctype.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "complain.h"
 #include "memory.h"
@@ -20,6 +22,10 @@ void refuse(const char *format, ...)
 	va_start(values, format);
 	vsnprintf(text, sizeof text, format, values);
 	va_end(values);
+	/* The message quotes arguments, and must remain one line. */
+	for (char *next = text; *next != '\0'; next += 1)
+		if (iscntrl((unsigned char)*next))
+			*next = ' ';
 	complain("%s", text);
 	exit(EXIT_NOT_STARTED);
 }
@@ -29,69 +35,75 @@ uint64_t read_count(const char *name, const char *text, uint64_t least, uint64_t
 	size_t length = strspn(text, "0123456789");
 	uint64_t count = strtoull(text, NULL, 10);
 	if (length == 0 || text[length] != '\0' || count < least || count > most)
-		refuse("%s %s: expected a whole number from %ju to %ju", name, text, (uintmax_t)least,
+		refuse("%s %s: expected an integer from %ju to %ju", name, text, (uintmax_t)least,
 		       (uintmax_t)most);
 	return count;
 }
 
 /*
- * Reads a decimal number and an optional unit from `units`. `factors` has the factor without a
- * unit, then one for each unit. Rounds up. Returns false if the text is wrong.
+ * Parses a decimal number and an optional unit from `units`, rounding up. `factors` has the factor
+ * without a unit, then one for each unit. Returns the text after the unit, or NULL for an error.
+ * src/core/text/quantity.ts accepts the same syntax.
  */
-static bool read_quantity(const char *text, const char *units, const double factors[], uint64_t most,
-                          uint64_t *quantity)
+static const char *parse_quantity(const char *text, const char *units, const double factors[], uint64_t most,
+                                  uint64_t *quantity)
 {
 	char *rest;
 	/* strtod(3) also takes signs, exponents and words. */
 	const char *end = text + strspn(text, "0123456789.");
 	double value = strtod(text, &rest);
-	double factor = factors[0];
 	if (end == text || rest != end)
-		return false;
-	if (*end != '\0') {
-		const char *unit = strchr(units, *end);
-		if (unit == NULL || end[1] != '\0')
-			return false;
-		factor = factors[1 + (unit - units)];
-	}
-	value *= factor;
+		return NULL;
+	const char *unit = *end == '\0' ? NULL : strchr(units, *end);
+	if (*end != '\0' && unit == NULL)
+		return NULL;
+	value *= factors[unit == NULL ? 0 : 1 + (unit - units)];
 	if (value > (double)most)
-		return false;
+		return NULL;
 	*quantity = (uint64_t)value;
 	*quantity += (double)*quantity < value ? 1 : 0;
-	return true;
+	return unit == NULL ? end : end + 1;
 }
 
 uint64_t read_size(const char *name, const char *text)
 {
-	static const double factors[] = {1,       0x1p10, 0x1p20, 0x1p30, 0x1p40,
-	                                 0x1p10, 0x1p20, 0x1p30, 0x1p40};
+	static const double factors[] = {1, 0x1p10, 0x1p20, 0x1p30, 0x1p40, 0x1p10, 0x1p20, 0x1p30, 0x1p40};
 	uint64_t bytes;
+	const char *rest = parse_quantity(text, "KMGTkmgt", factors, size_max, &bytes);
+	bool is_size =
+		rest != NULL && (*rest == '\0' || strcasecmp(rest, "B") == 0 || strcasecmp(rest, "iB") == 0);
 	/* No program needs less than 1 MiB, so `50` lacks its letter. */
-	if (!read_quantity(text, "KMGTkmgt", factors, size_max, &bytes) ||
-	    (bytes > 0 && bytes < 1 << 20))
-		refuse("%s %s: expected a size such as 512M or 2G", name, text);
+	if (!is_size || (bytes > 0 && bytes < 1 << 20))
+		refuse("%s %s: expected a size such as 512M or 1.5G", name, text);
 	return bytes;
+}
+
+bool parse_duration(const char *text, uint64_t *ms)
+{
+	static const double factors[] = {1000, 1000, 60000, 3600000, 86400000};
+	const char *rest = parse_quantity(text, "smhd", factors, duration_ms_max, ms);
+	return rest != NULL && *rest == '\0';
 }
 
 uint64_t read_duration(const char *name, const char *text)
 {
-	static const double factors[] = {1000, 1000, 60000, 3600000, 86400000};
 	uint64_t ms;
-	if (!read_quantity(text, "smhd", factors, duration_ms_max, &ms))
+	if (!parse_duration(text, &ms))
 		refuse("%s %s: expected seconds such as 5 or 1.5, or 2m, 1h, up to 24d", name, text);
 	return ms;
 }
 
-enum coherence_wish read_coherence(const char *name, const char *text)
+size_t read_choice(const char *name, const char *text, const char *const choices[])
 {
-	if (strcmp(text, "auto") == 0)
-		return COHERENCE_AUTO;
-	if (strcmp(text, "on") == 0)
-		return COHERENCE_ON;
-	if (strcmp(text, "off") == 0)
-		return COHERENCE_OFF;
-	refuse("%s %s: expected auto, on or off", name, text);
+	char expected[COMPLAINT_BYTES_MAX] = "";
+	for (size_t i = 0; choices[i] != NULL; i += 1) {
+		if (strcmp(text, choices[i]) == 0)
+			return i;
+		size_t length = strlen(expected);
+		const char *separator = i == 0 ? "" : choices[i + 1] == NULL ? " or " : ", ";
+		snprintf(expected + length, sizeof expected - length, "%s%s", separator, choices[i]);
+	}
+	refuse("%s %s: expected %s", name, text, expected);
 }
 
 void list_add(struct list *list, const char *value)

@@ -18,8 +18,6 @@ enum coherence_wish {
 	COHERENCE_AUTO,
 	COHERENCE_ON,
 	COHERENCE_OFF,
-	/* Only while the options are read. */
-	COHERENCE_NOT_GIVEN,
 };
 
 /* The values of an option that may be repeated. For nodes, each value is a list of names with commas. */
@@ -81,7 +79,7 @@ struct options {
 const struct options *read_options(int count, char *words[]);
 
 /*
- * For options.c alone: option-values.c reads the values. A wrong one ends dsh with a message that
+ * For the option parser: option-values.c reads the values. A wrong one ends dsh with a message that
  * starts with `name`, that of the option or variable.
  */
 
@@ -90,9 +88,12 @@ __attribute__((format(printf, 1, 2))) _Noreturn void refuse(const char *format, 
 
 uint64_t read_count(const char *name, const char *text, uint64_t least, uint64_t most);
 uint64_t read_size(const char *name, const char *text);
+/* Returns false if `text` is not a duration. */
+bool parse_duration(const char *text, uint64_t *ms);
 /* In milliseconds. */
 uint64_t read_duration(const char *name, const char *text);
-enum coherence_wish read_coherence(const char *name, const char *text);
+/* Returns the index of `text` in `choices`, which end in NULL. */
+size_t read_choice(const char *name, const char *text, const char *const choices[]);
 /* An empty variable counts as unset: NULL. */
 const char *read_variable(const char *name);
 /* `--sh TEXT WORD...` is /bin/sh -c TEXT sh WORD... */

@@ -9,6 +9,7 @@
 
 #include "complain.h"
 #include "descriptors.h"
+#include "help.h"
 #include "installation.h"
 #include "runner.h"
 #include "tunnel.h"
@@ -80,6 +81,8 @@ int main(int count, char *words[])
 		return run_tunnel(strcmp(words[2], "own") == 0);
 	if (count == 2 && strcmp(words[1], "--version") == 0)
 		return puts("dshexec " DSH_VERSION) < 0 ? EXIT_NOT_STARTED : 0;
+	if (count == 2 && (strcmp(words[1], "--help") == 0 || strcmp(words[1], "-h") == 0))
+		return fputs(HELP_TEXT, stdout) < 0 ? EXIT_NOT_STARTED : 0;
 	complain("expected --serve or --version");
 	return EXIT_NOT_STARTED;
 }

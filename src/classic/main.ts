@@ -3,17 +3,15 @@
  * runs the command there (`remote-command.ts`).
  */
 import { writeSync } from 'node:fs';
+import { createDshClassic } from '../cli/programs/dsh-classic.ts';
 import { exitStatuses } from '../core/outcome.ts';
-import { parseOptions } from '../core/text/option-table.ts';
 import { chooseNode } from './node.ts';
-import { table, usage } from './options.ts';
 import { runOnNode } from './remote-command.ts';
 
 async function main(): Promise<number> {
-  const parsed = parseOptions('dsh-classic', table, process.argv.slice(2));
-  if (!parsed.ok) throw new Error(parsed.reason);
-  const { values, rest: command } = parsed;
-  if (values.help) return print(usage);
+  const program = createDshClassic().parse();
+  const values = program.opts();
+  const command = program.args;
   const node = await chooseNode(values.daemon, values.rank);
   if (command.length === 0) return print(`${node}\n`);
   if (values.verbose) say(node);

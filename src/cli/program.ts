@@ -1,18 +1,12 @@
 /** The command-line conventions that all programs share: help, version and usage errors. */
-import {
-  Command,
-  type CommandUnknownOpts,
-  type ErrorOptions,
-  Help,
-} from '@commander-js/extra-typings';
+import { Command, type CommandUnknownOpts, type ErrorOptions } from '@commander-js/extra-typings';
+import { helpLayout } from './help.ts';
 
 /** The build defines this. */
 declare const DSH_VERSION: string;
 
 /** The exit status after a usage error, unless a program passes through that of a command. */
 export const USAGE_STATUS = 2;
-
-const HELP_COLUMNS = 80;
 
 /**
  * Creates the root command of a program, with `-h`, `--help` and `--version`. Its subcommands
@@ -25,15 +19,7 @@ export function createProgram(name: string, usageStatus = USAGE_STATUS): Command
   return new DshCommand(name)
     .version(`${name} ${DSH_VERSION}`, '--version', 'print the version')
     .helpOption('-h, --help', 'print this help')
-    .configureHelp({
-      helpWidth: HELP_COLUMNS,
-      minWidthToWrap: 30,
-      optionDescription(option) {
-        const description = option.description.split('\n\n')[0]!;
-        const summary = Object.assign(Object.create(option) as typeof option, { description });
-        return Help.prototype.optionDescription.call(this, summary);
-      },
-    })
+    .configureHelp(helpLayout)
     .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : usageStatus));
 }
 

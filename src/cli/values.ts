@@ -2,6 +2,7 @@
  * Parsers for the values of options, to pass to commander. Each throws an InvalidArgumentError that
  * says what it expected. `native/client/option-values.c` accepts the same syntax.
  */
+import { resolve } from 'node:path';
 import { InvalidArgumentError } from '@commander-js/extra-typings';
 import { parseDurationMs, parseSizeBytes } from '../core/text/quantity.ts';
 
@@ -21,6 +22,16 @@ export function integer(min: number, max: number): (text: string) => number {
     const value = /^\d+$/.test(text) ? Number(text) : Number.NaN;
     return value >= min && value <= max ? value : reject(`an integer from ${min} to ${max}`);
   };
+}
+
+/** Rejects an empty value, which usually comes from an unset shell variable. */
+export function nonEmpty(text: string): string {
+  return text || reject('a value');
+}
+
+/** Resolves a non-empty path against the current directory. */
+export function absolutePath(text: string): string {
+  return resolve(nonEmpty(text));
 }
 
 function reject(expected: string): never {

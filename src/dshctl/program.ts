@@ -5,6 +5,7 @@
 import type { Command } from '@commander-js/extra-typings';
 import { createProgram, formatExamples } from '../cli/program.ts';
 import { defineDoctor, defineDown, defineUp } from './cli/cluster.ts';
+import { defineCompletion } from './cli/completion.ts';
 import { defineJobs, defineKill, defineLogs, defineRerun, defineWait } from './cli/jobs.ts';
 import { defineDrain, defineResume, defineStatus, defineTop } from './cli/nodes.ts';
 import { defineShims } from './cli/shims.ts';
@@ -35,7 +36,7 @@ const commandGroups = {
   'Cluster:': [defineUp, defineDown, defineDoctor],
   'Nodes:': [defineStatus, defineTop, defineDrain, defineResume],
   'Jobs:': [defineJobs, defineLogs, defineWait, defineKill, defineRerun],
-  'Shell integration:': [defineShims],
+  'Shell integration:': [defineShims, defineCompletion],
 };
 
 const EXIT_STATUS_HELP = `

@@ -1,41 +1,35 @@
 /** dshd: the daemon on every node. Reads the command line, and starts the daemon or prints an error. */
 import { accessSync, constants, mkdirSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { helpText } from '../core/text/option-table.ts';
+import { createDshd } from '../cli/programs/dshd.ts';
 import { daemonSocketPath } from '../node/control-client.ts';
 import { openOwnDirectory, ownPaths } from '../node/own-directory.ts';
 import { keepHeapSmall } from '../node/small-heap.ts';
 import { openReport, startInBackground } from './background.ts';
 import { generateKey } from './key-file.ts';
 import { describeError, openLog } from './log.ts';
-import { type DshdOptions, dshdOptions, readCommandLine } from './options.ts';
+import { applyConfigFile, type DshdOptions, readOptions } from './options.ts';
 import { runDaemon } from './run.ts';
 
-declare const DSH_VERSION: string;
+const exitStatuses = { setUpFailed: 1, failed: 3 } as const;
 
-const exitStatuses = { setUpFailed: 1, misuse: 2, failed: 3 } as const;
-
-async function main(words: readonly string[]): Promise<void> {
-  if (words[0] === 'keygen') {
-    printKey(words.slice(1));
-    return;
-  }
-  const report = openReport();
-  const line = readWords(words);
-  if (line.kind === 'help')
-    print(`Usage: dshd [OPTION]...\n       dshd keygen [FILE]\n\n${helpText(dshdOptions)}`);
-  else if (line.kind === 'version') print(`dshd ${DSH_VERSION}\n`);
-  else if (line.kind === 'error') fail(line.reason, exitStatuses.misuse);
-  else if (line.options.background && !report) await launch(line.options, words);
-  else await serve(line.options, report);
+async function main(): Promise<void> {
+  const { dshd, keygen } = createDshd();
+  keygen.action((file) => {
+    // `dshd --key FILE keygen` must not print the secret that was meant for FILE.
+    if (process.argv[2] !== 'keygen') keygen.error('keygen takes no options of the daemon');
+    printKey(file);
+  });
+  dshd.on('option:config', (path: string) => applyConfigFile(dshd, path));
+  dshd.action(async () => {
+    const options = readOptions(dshd);
+    const report = openReport();
+    await (options.background && !report ? launch(options) : serve(options, report));
+  });
+  await dshd.parseAsync();
 }
 
-function printKey(words: readonly string[]): void {
-  const [file] = words;
-  if (words.length > 1 || file === '' || file?.startsWith('-')) {
-    fail(`keygen '${words.join(' ')}': expected dshd keygen [FILE]`, exitStatuses.misuse);
-    return;
-  }
+function printKey(file: string | undefined): void {
   try {
     print(generateKey(file));
   } catch (error) {
@@ -43,16 +37,8 @@ function printKey(words: readonly string[]): void {
   }
 }
 
-function readWords(words: readonly string[]): ReturnType<typeof readCommandLine> {
-  try {
-    return readCommandLine(words);
-  } catch (error) {
-    return { kind: 'error', reason: (error as Error).message };
-  }
-}
-
-async function launch(options: DshdOptions, words: readonly string[]): Promise<void> {
-  const started = await startInBackground(words);
+async function launch(options: DshdOptions): Promise<void> {
+  const started = await startInBackground(process.argv.slice(2));
   if (!started.ok) fail(started.reason, exitStatuses.setUpFailed);
   else if (options.printPid) print(`${started.pid}\n`);
 }
@@ -114,4 +100,4 @@ function fail(reason: string, status: number): void {
   process.exitCode = status;
 }
 
-await main(process.argv.slice(2));
+await main();

@@ -1,6 +1,6 @@
 /** Reads options as Slurm's commands do. */
-import { type Option, parseMixedOptions, parseOptions } from '../core/text/option-table.ts';
 import { printLine } from '../node/print.ts';
+import { getopt, type OptionSpec, type ParsedArguments } from './getopt.ts';
 
 /** Each is a list with blanks. `J|job-name=` takes a value, `nice?` may take one, and `W|wait` is a switch. */
 export interface OptionLists {
@@ -11,6 +11,8 @@ export interface OptionLists {
   readonly refused?: Readonly<Record<string, string>>;
   /** Options end at the first other word. */
   readonly hasCommand?: boolean;
+  /** For the help: what the example does, and its command line. */
+  readonly example: readonly [purpose: string, commandLine: string];
 }
 
 export interface Given {
@@ -30,56 +32,61 @@ export interface Given {
 
 /** Throws one line. After --help, it prints that and ends the program. */
 export function readOptions(program: string, lists: OptionLists, words: readonly string[]): Given {
-  const { known, ignored, refused = {}, hasCommand } = lists;
-  const table = toTable([known, ignored, ...Object.values(refused), 'help'].join(' '));
-  const parsed = (hasCommand ? parseOptions : parseMixedOptions)(program, table, words);
-  if (!parsed.ok) throw new Error(parsed.reason);
-  const values = parsed.values as unknown as Readonly<Record<string, readonly string[] | number>>;
-  const all = (name: string): readonly string[] => {
-    const value = values[name] ?? 0;
-    return typeof value === 'number' ? Array<string>(value).fill('') : value;
-  };
+  const { refused = {} } = lists;
+  const { options, operands } = parse(program, lists, words);
+  const all = (name: string): readonly string[] =>
+    options.flatMap(([given, value]) => (given === name ? [value] : []));
   const has = (name: string): boolean => all(name).length > 0;
   if (has('help')) printHelp(program, lists);
   for (const [reason, list] of Object.entries(refused)) {
-    const found = toTable(list).find(({ name }) => has(name));
+    const found = toSpecs(list).find(({ name }) => has(name));
     if (found) throw new Error(`--${found.name}: ${reason}`);
   }
   return {
     has,
     get: (name) => all(name).at(-1),
     list: (name) => all(name).flatMap((text) => text.split(',').filter(Boolean)),
-    read(name, parse, example) {
+    read(name, parseValue, example) {
       const text = all(name).at(-1);
-      const value = text === undefined ? undefined : parse(text);
+      const value = text === undefined ? undefined : parseValue(text);
       if (text === undefined || value !== undefined) return value;
       throw new Error(`--${name}=${text}: expected ${example}`);
     },
-    rest: parsed.rest,
+    rest: operands,
   };
 }
 
-function toTable(list: string): readonly Option[] {
+function parse(program: string, lists: OptionLists, words: readonly string[]): ParsedArguments {
+  const { known, ignored, refused = {}, hasCommand = false } = lists;
+  // The first match wins, so -h keeps its other meaning in squeue and sinfo.
+  const specs = toSpecs([known, ignored, ...Object.values(refused), 'h|help'].join(' '));
+  try {
+    return getopt(specs, words, hasCommand);
+  } catch (error) {
+    throw new Error(`${(error as Error).message}; see ${program} --help`, { cause: error });
+  }
+}
+
+function toSpecs(list: string): readonly OptionSpec[] {
   return [...list.matchAll(/(?:(\w)\|)?([\w-]+)([=?])?/g)].map(([, short, name, sign]) => ({
     name: name!,
-    help: '',
-    repeatable: true,
-    mayBeShortened: true,
-    ...(short && { short }),
-    ...(sign && { value: sign === '?' ? '[=VALUE]' : 'VALUE' }),
+    short,
+    value: sign === '=' ? 'required' : sign === '?' ? 'optional' : 'none',
   }));
 }
 
-function printHelp(program: string, { known, ignored }: OptionLists): never {
-  const show = (list: string): string =>
-    toTable(list)
+function printHelp(program: string, { known, ignored, example }: OptionLists): never {
+  const format = (list: string): string =>
+    toSpecs(list)
       .map(({ name, short }) => `${short ? `-${short}|` : ''}--${name} `)
       .join('')
       .replace(/(.{1,77}) /g, '  $1\n');
-  printLine(
-    1,
-    `This ${program} belongs to dsh; see man dsh-slurm.\n\nAs in Slurm:\n${show(known)}`,
-  );
-  printLine(1, `Without effect:\n${show(ignored).trimEnd()}`);
+  const sections = [
+    `This ${program} is part of dsh and runs no Slurm; see man dsh-slurm.\n`,
+    `Options that work as in Slurm:\n${format(known)}`,
+    `Options that are accepted and ignored:\n${format(ignored)}`,
+    `Examples:\n  # ${example[0]}\n  ${example[1]}`,
+  ];
+  printLine(1, sections.join('\n'));
   process.exit(0);
 }

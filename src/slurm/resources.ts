@@ -16,7 +16,7 @@ export const resourcesSchema = v.object({
   gpus: v.number(),
   /** A part of the name of their model, or empty. */
   gpuModel: v.string(),
-  /** As --gpu-mem. */
+  /** As --min-gpu-mem if there are `gpus`, and as --gpu-mem otherwise. */
   gpuMebibytes: v.number(),
   only: v.array(v.string()),
   excluded: v.array(v.string()),
@@ -39,7 +39,7 @@ export const commonOptions = {
     'dsh cannot reserve that; leave it out': 'L|licenses= tmp=',
   },
   hasCommand: true,
-} satisfies OptionLists;
+} satisfies Omit<OptionLists, 'example'>;
 
 /** Throws one line for what dsh cannot do. */
 export function readResources(given: Given): Resources {
@@ -132,10 +132,11 @@ export async function listDshOptions(
   const only = gpuModel === '' ? resources.only : findModel(nodes, resources);
   return [
     '--wait',
-    `--cpus=${cpus}`,
+    // Busy CPUs must not keep a GPU idle.
+    gpus > 0 || gpuMebibytes > 0 ? `--load=${cpus}` : `--cpus=${cpus}`,
     ...(memoryMebibytes > 0 ? [`--mem=${memoryMebibytes}M`] : []),
     ...(gpus > 0 ? [`--gpus=${gpus}`] : []),
-    ...(gpuMebibytes > 0 ? [`--gpu-mem=${gpuMebibytes}M`] : []),
+    ...(gpuMebibytes > 0 ? [`--${gpus > 0 ? 'min-gpu-mem' : 'gpu-mem'}=${gpuMebibytes}M`] : []),
     ...only.map((node) => `--host=${node}`),
     // Scripts from elsewhere exclude nodes that this cluster does not have.
     ...nodes.filter(({ name }) => excluded.includes(name)).map(({ name }) => `--exclude=${name}`),

@@ -6,9 +6,10 @@ export function parseCount(text: string): number | undefined {
   return /^[1-9]\d{0,5}$/.test(text) ? Number(text) : undefined;
 }
 
-/** `4000`, `4G` or `4GB`, in mebibytes. */
+/** `4000`, `4G` or `4GB`, in mebibytes. Unlike Slurm, it also takes `1.5G` and `4GiB`, as dsh does. */
 export function parseMemory(text: string): number | undefined {
-  const [, digits, unit = 'M'] = /^(\d{1,12})(?:([KMGT])B?)?$/.exec(text.toUpperCase()) ?? [];
+  const [, digits, unit = 'M'] =
+    /^(\d{1,12}(?:\.\d+)?)(?:([KMGT])(?:I?B)?)?$/.exec(text.toUpperCase()) ?? [];
   return digits ? Math.ceil(Number(digits) * 1024 ** ('KMGT'.indexOf(unit) - 1)) : undefined;
 }
 

@@ -77,7 +77,7 @@ describe('without a daemon', () => {
   });
 
   test.each([
-    ['--require-cluster', { requireCluster: true }],
+    ['--fallback=fail', { requireCluster: true }],
     ['-H', { only: ['h2'] }],
     ['-x with our own name', { exclude: [hostname()] }],
   ])('%s fails', async (_option, wishes) => {

@@ -177,7 +177,7 @@ describe('in a sandbox', () => {
     expect((await run(agent, '-q', 'true')).stderr).toBe('');
   });
 
-  test.each([['-H', 'h2'], ['--wait'], ['--gpus', '1'], ['--require-cluster']])(
+  test.each([['-H', 'h2'], ['--wait'], ['--gpus', '1'], ['--fallback=fail']])(
     'a command with %s does not run',
     async (...options) => {
       const ended = await run(closed, ...options, 'echo', 'ran');

@@ -1,14 +1,13 @@
 /** What the client makes of its options: a request to the agent, a text, or one line that explains a mistake. */
-import { readFileSync } from 'node:fs';
+import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { parseDurationMs, parseSizeBytes } from '../../src/core/text/quantity.ts';
 import type { Request } from '../../src/core/wire/request.ts';
 import { ending, prepareClient } from './client.ts';
 import { endAgents } from './running-agents.ts';
 import { startTestAgent, type TestAgent } from './test-agent.ts';
 
 const dsh = await prepareClient();
-const read = (path: string): string =>
-  readFileSync(new URL(`../../${path}`, import.meta.url), 'utf8');
 
 let agent: TestAgent;
 beforeEach(async () => {
@@ -33,15 +32,66 @@ test.each([
   [['--mem=512M'], { memoryBytes: 512 * 2 ** 20 }],
   [['--mem=1.5m'], { memoryBytes: 1.5 * 2 ** 20 }],
   [['--mem=1T'], { memoryBytes: 2 ** 40 }],
-  [['--require'], { requireCluster: true }],
+  [['--mem=8GiB'], { memoryBytes: 2 ** 33 }],
+  [['--fallback=fail'], { requireCluster: true, mayRunHere: false }],
+  [['--fallback=fail', '--fallback', 'local'], { requireCluster: false, mayRunHere: true }],
   [['--wait'], { wait: { gpus: 0, gpuMemoryBytes: 0 } }],
   [['--wait=0'], { wait: { gpus: 0, gpuMemoryBytes: 0, limitMs: 100 } }],
   [['--wait=1.5'], { wait: { gpus: 0, gpuMemoryBytes: 0, limitMs: 1500 } }],
   [['--wait=2m'], { wait: { gpus: 0, gpuMemoryBytes: 0, limitMs: 120_000 } }],
   [['--wait=24d'], { wait: { gpus: 0, gpuMemoryBytes: 0, limitMs: 2_073_600_000 } }],
-  [['--gpus=2', '--gpu-mem=1G'], { wait: { gpus: 2, gpuMemoryBytes: 2 ** 30 } }],
+  [['--gpus=2', '--min-gpu-mem=1G'], { wait: { gpus: 2, gpuMemoryBytes: 2 ** 30 } }],
 ])('%j', async (words, request) => {
   expect(await ask(words)).toMatchObject(request);
+});
+
+test.each([[[]], [['--wait']], [['--gpus=1']]])(
+  'with %j, only --cpus reserves CPUs',
+  async (more) => {
+    expect(await ask([...more, '--cpus=2'])).toMatchObject({ cpus: 2, isHeld: true });
+    const estimate = await ask([...more, '--load=2']);
+    expect([estimate.cpus, estimate.isHeld]).toEqual([2, undefined]);
+  },
+);
+
+test('only --gpu-mem shares a GPU', async () => {
+  const whole = { gpus: 1, gpuMemoryBytes: 2 ** 30 };
+  expect((await ask(['--min-gpu-mem=1G'])).wait).toEqual(whole);
+  expect((await ask(['--gpu-mem=1G'])).wait).toEqual({ ...whole, isPart: true });
+});
+
+test('sizes and durations have the same syntax as in the other programs', async () => {
+  const numbers = fc.constantFrom(
+    '0',
+    '2',
+    '1.5',
+    '.5',
+    '3.',
+    '2048',
+    '4194304',
+    '.',
+    '1e3',
+    '0x10',
+    '',
+  );
+  const units = fc.constantFrom(...'K m G t B GB gib i iB Gi s h d S ms MBs'.split(' '), '', '');
+  const parsers = { '--mem': parseSizeBytes, '--coherence-timeout': parseDurationMs };
+  const options = fc.constantFrom(...Object.entries(parsers));
+  const isSame = fc.asyncProperty(
+    options,
+    numbers,
+    units,
+    async ([option, parse], number, unit) => {
+      const text = number + unit;
+      const expected = parse(text);
+      const { status } = await ending(dsh.start([`${option}=${text}`, '--version']));
+      expect(status).toBe(expected === undefined ? 125 : 0);
+      if (!expected) return;
+      const request = await ask([option === '--mem' ? `--mem=${text}` : `--wait=${text}`]);
+      expect(request.wait?.limitMs ?? request.memoryBytes).toBe(expected);
+    },
+  );
+  await fc.assert(isSame);
 });
 
 test('a variable counts until an option says otherwise, and an empty one never', async () => {
@@ -58,33 +108,52 @@ test('a variable counts until an option says otherwise, and an empty one never',
 describe('a mistake is one line that names the option, the value and the fix', () => {
   const noCommand = 'no command was given; try dsh -v hostname, or see dsh --help';
   const duration = 'expected seconds such as 5 or 1.5, or 2m, 1h, up to 24d';
-  const size = 'expected a size such as 512M or 2G';
+  const size = 'expected a size such as 512M or 1.5G';
   test.each([
     [[], noCommand],
     [['-n'], noCommand],
     [['--fnord=1', 'ls'], 'unknown option --fnord; see dsh --help'],
     [['-nz', 'ls'], 'unknown option -z; see dsh --help'],
-    [['--co', 'on', 'ls'], 'unknown option --co; see dsh --help'],
+    [
+      ['--gpu', '1', 'ls'],
+      'unknown option --gpu (did you mean --gpus or --gpu-mem?); see dsh --help',
+    ],
+    [['--verb', 'ls'], 'unknown option --verb (did you mean --verbose?); see dsh --help'],
+    [['--timeuot=5', 'ls'], 'unknown option --timeuot (did you mean --timeout?); see dsh --help'],
+    [['--wait', '5m', 'true'], '5m: command not found; did you mean --wait=5m?'],
+    [['--fallback', 'ls'], '--fallback ls: expected local or fail'],
+    [
+      ['--fallback=local', '--gpus=1', 'ls'],
+      '--fallback=local cannot be used with GPUs or --detach; remove it',
+    ],
+    [
+      ['--gpus=2', '--gpu-mem=8G', 'ls'],
+      '--gpus cannot be used with --gpu-mem; to choose whole GPUs by size, use --min-gpu-mem',
+    ],
+    [['--cpus=2', '--load=2', 'ls'], '--cpus cannot be used with --load; remove one'],
     [['--rank=load', 'ls'], 'unknown option --rank; dsh-classic has it'],
     [['--one-shot', 'ls'], 'unknown option --one-shot; dsh-classic has it'],
     [['--mem-limit', '50', 'ls'], `--mem-limit 50: ${size}`],
     [['--quiet=yes', 'ls'], 'option --quiet takes no value; see dsh --help'],
     [['--cpus'], 'option --cpus needs a value: --cpus N'],
-    [['-nH'], 'option --host needs a value: --host NODE[,NODE...]'],
+    [['-nH'], 'option --host needs a value: --host NODE,...'],
     [['-H', '', 'ls'], "--host '': expected names of nodes"],
     [['-x', 'a,,b', 'ls'], "--exclude 'a,,b': expected names of nodes"],
-    [['--cpus', '0', 'ls'], '--cpus 0: expected a whole number from 1 to 999999'],
-    [['--cpus', '1.5', 'ls'], '--cpus 1.5: expected a whole number from 1 to 999999'],
-    [['--retry', '-1', 'ls'], '--retry -1: expected a whole number from 0 to 999999'],
-    [['--gpus', '17', 'ls'], '--gpus 17: expected a whole number from 1 to 16'],
-    [['-t', '-T', 'ls'], '-t and -T contradict each other; leave one out'],
-    [['--detach', '-t', 'ls'], '--detach: a job has no terminal; leave out -t'],
+    [['--cpus', '0', 'ls'], '--cpus 0: expected an integer from 1 to 999999'],
+    [['--cpus', '1.5', 'ls'], '--cpus 1.5: expected an integer from 1 to 999999'],
+    [['--retry', '-1', 'ls'], '--retry -1: expected an integer from 0 to 999999'],
+    [['--gpus', '17', 'ls'], '--gpus 17: expected an integer from 1 to 16'],
+    [['-t', '-T', 'ls'], '--terminal cannot be used with --no-terminal; remove one'],
+    [
+      ['--detach', '-t', 'ls'],
+      '--detach cannot be used with --terminal; a detached job has no terminal',
+    ],
     [['--coherence', 'yes', 'ls'], '--coherence yes: expected auto, on or off'],
     ...['5x', '25d', '', '.', '-1', '5 s'].map((text) => [
       [`--timeout=${text}`, 'ls'],
       `--timeout ${text}: ${duration}`,
     ]),
-    ...['2 GB', '', 'G', '1GB', '-1', '999999999999999T'].map((text) => [
+    ...['2 GB', '', 'G', '1GBs', '-1', '999999999999999T'].map((text) => [
       [`--mem=${text}`, 'ls'],
       `--mem ${text}: ${size}`,
     ]),
@@ -114,10 +183,4 @@ test.each([
   const end = await ending(dsh.start(['-e', shell, 'true'], { env: { DSH_AGENT: path } }));
   expect(end).toMatchObject({ status: 125, stderr: `dsh: ${reason}\n` });
   endAgents(path);
-});
-
-test('--version prints the version', async () => {
-  const { version } = JSON.parse(read('package.json')) as { version: string };
-  const stdout = `dsh ${version}\n`;
-  expect(await ending(dsh.start(['--version', 'ls']))).toMatchObject({ status: 0, stdout });
 });

@@ -100,7 +100,7 @@ test('the wishes arrive, and the session of the caller', async () => {
     '1M',
     '--retry',
     '1',
-    '--require-cluster',
+    '--fallback=fail',
     '-e',
     'ssh -p "22"',
     'ls',

@@ -82,7 +82,7 @@ describe.each([['dash'], ['bash --posix']])('%s', (shell) => {
     'refuses %j %j %j',
     async (...words) => {
       const usage = 'LOCK MASK COMMAND [ARG...] with the whole path of LOCK';
-      const message = `dshexec: expected --serve, --version, or ${usage}\n`;
+      const message = `dshexec: expected --serve, --version, or ${usage}; see dshexec --help\n`;
       expect(await endOf(start(words))).toEqual([125, '', message]);
     },
   );

@@ -51,7 +51,7 @@ function testOn(node: string): void {
   }
 
   test.each([
-    ['dsh --or-here true', 'agent.cjs'],
+    ['dsh --fallback=local true', 'agent.cjs'],
     ['dshctl --version', 'dshctl.js'],
     ['dsh-classic --help', 'dsh-classic.js'],
     ['../lib/dsh/packaging/shims/dsh-slurm --run squeue', 'slurm.js'],

@@ -113,6 +113,12 @@ describe('dsh over ssh', { tags: ['openssh-server', 'openssh-client'] }, () => {
     ['dsh -H nowhere true', 125, /nowhere/],
     ['dsh -H "$UNSET" true', 125, /--host '': expected names of nodes/],
     ['dsh -H h2 no-such-program', 127, /h2: no-such-program: command not found/],
+    ['dsh -H h1 status', 127, /status: command not found; did you mean dshctl status\?/],
+    ['dsh -H h2 jobs', 127, /jobs: command not found; did you mean dshctl jobs\?/],
+    ['dsh -H h1 --timeout 60 h2 hostname', 127, /did you mean dsh -H h2 hostname\?/],
+    ['dsh h2 hostname', 127, /h2: command not found; did you mean dsh -H h2 hostname\?/],
+    ['dsh h9 hostname', 127, /h9: command not found\n$/],
+    ['dsh --detach h2 hostname', 125, /did you mean --detach=h2\?/],
     ['dsh -H h2 /etc/passwd', 126, /\/etc\/passwd/],
     ['dsh --cpus many true', 125, /--cpus.*many/],
     ['dsh --mem 1Z true', 125, /--mem.*1Z/],
@@ -127,7 +133,7 @@ describe('dsh over ssh', { tags: ['openssh-server', 'openssh-client'] }, () => {
   });
 
   test('without a daemon runs here and says so once, or fails if told to', async () => {
-    const text = 'dsh echo 1; dsh echo 2; dsh --require-cluster echo 3; echo $?';
+    const text = 'dsh echo 1; dsh echo 2; dsh --fallback=fail echo 3; echo $?';
     const result = await sh(text, {
       DSH_SOCKET: join(directory, 'nowhere.sock'),
       DSH_AGENT: join(directory, 'agent.sock'),

@@ -55,15 +55,15 @@ describe('bad input', () => {
   });
 
   const commandLines: [words: string[], status: number, complaint: RegExp][] = [
-    [['--colour'], 2, /unknown option --colour; see dshd --help/],
-    [['-t', 'http'], 2, /--status-port 'http': expected a number from 1 to 65535/],
-    [['-r', '70000'], 2, /--best-port '70000'/],
-    [['--http-port', '70000'], 2, /--http-port '70000': expected a number from 0 to 65535/],
-    [['-f'], 2, /-f needs a value/],
-    [['cluster'], 2, /'cluster': dshd takes options only/],
-    [['--listen', 'here'], 2, /--listen 'here': expected an IP address/],
+    [['--colour'], 2, /unknown option '--colour'.*; see dshd --help/],
+    [['-t', 'http'], 2, /--status-port.*'http'.*: expected an integer from 1 to 65535/],
+    [['-r', '70000'], 2, /--best-port.*'70000'/],
+    [['--http-port', '70000'], 2, /--http-port.*'70000'.*: expected an integer from 0 to 65535/],
+    [['-f'], 2, /--file <FILE>' argument missing/],
+    [['cluster'], 2, /too many arguments/],
+    [['--listen', 'here'], 2, /--listen.*'here'.*: expected an IP address/],
     [['--config', '/nonexistent'], 2, /cannot read configuration file \/nonexistent: no such file/],
-    [['--socket', ''], 2, /--socket '': expected a value/],
+    [['--socket', ''], 2, /--socket.*''.*: expected a value/],
     [['-f', '/dev/zero'], 1, /cannot read cluster file \/dev\/zero: longer than 16 MiB/],
     [['--config', '/dev/zero'], 2, /configuration file \/dev\/zero: longer than 16 MiB/],
     [['-f', '/nonexistent'], 1, /cannot read cluster file \/nonexistent: no such file/],
@@ -78,9 +78,9 @@ describe('bad input', () => {
       1,
       /key file \/dev\/null: other users have access \(mode 0666\): chmod 600/,
     ],
-    [['--auth', 'key'], 2, /--auth 'key': expected none; to use a key, give --key FILE/],
-    [['--auth', 'none', '--key', 'k'], 2, /--auth none and --key contradict each other/],
-    [['keygen'], 2, /'keygen': dshd takes options only/],
+    [['--auth', 'key'], 2, /--auth.*'key'.*: allowed choices are none/],
+    [['--auth', 'none', '--key', 'k'], 2, /--auth.* cannot be used with option '--key/],
+    [['keygen'], 2, /keygen takes no options of the daemon/],
     [['--pid-file', '/nonexistent/pid'], 1, /cannot write pid file/],
   ];
   test.each(commandLines)('dshd %j', async (words, status, complaint) => {
@@ -91,12 +91,20 @@ describe('bad input', () => {
     expect(readdirSync(directory)).toEqual([]);
   });
 
-  test('a configuration file with a bad line', async () => {
+  test.each([
+    ['status port 80', /line 4: 'status port 80': expected name = /],
+    ['udp-port = x', /line 4: 'udp-port = x': expected an integer/],
+    ['colour = red', /line 4: 'colour = red': unknown option/],
+    ['background = no', /line 4: 'background = no': expected no value/],
+    ['log', /line 4: 'log': expected a value/],
+    ['config = other', /line 4: 'config = other': expected on the command line only/],
+    ['auth = none', /--auth.* cannot be used with option '--key/],
+  ])('a configuration file with the line %s', async (line, complaint) => {
     const config = join(directory, 'dshd.conf');
-    writeFileSync(config, '# all\n\nmax-loops = 5\nstatus port 80\n');
+    writeFileSync(config, `# all\n\nkey = k\n${line}\n`);
     const result = await dshd('--config', config);
     expect(result.status).toBe(2);
-    expect(result.stderr).toMatch(/dshd.conf, line 4: 'status port 80': expected name = /);
+    expect(result.stderr).toMatch(complaint);
   });
 });
 

@@ -159,7 +159,7 @@ describe('dsh --gpus', { tags: ['root', 'iproute2', 'openssh-server', 'openssh-c
   test.each([
     ['dsh --gpu-mem 200G true', '200GiB of a GPU: more than any node has'],
     ['dsh --gpus 9 true', '9 GPUs: more than any node has'],
-    ['dsh --gpus 1 --gpu-mem 200G true', '1 GPU of 200GiB: more than any node has'],
+    ['dsh --gpus 1 --min-gpu-mem 200G true', '1 GPU of 200GiB: more than any node has'],
   ])('%s: %s', async (line, reason) => {
     const { status, stderr } = await sh(line);
     expect(stderr).toContain(reason);

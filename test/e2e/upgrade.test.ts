@@ -53,7 +53,7 @@ async function expectKeptUntil(release: () => unknown): Promise<void> {
 
 test('keeps the version of the agent', async () => {
   const socket = `${folder}/agent.sock`;
-  await run('dsh', ['--or-here', 'true'], { DSH_AGENT: socket });
+  await run('dsh', ['--fallback=local', 'true'], { DSH_AGENT: socket });
   // An agent without any connection exits soon.
   const connection = connect(socket);
   await once(connection, 'connect');
@@ -65,7 +65,9 @@ test('keeps the version of a client whose agent has another version', async () =
   const env = { ...lab.environment('h1'), DSH_AGENT: socket };
   async function start(dsh: string): Promise<ChildProcessWithoutNullStreams> {
     // The time limit makes the client stay as the command's parent.
-    const client = spawn(dsh, ['--or-here', '--timeout', '1h', 'sh', '-c', 'echo; cat'], { env });
+    const client = spawn(dsh, ['--fallback=local', '--timeout', '1h', 'sh', '-c', 'echo; cat'], {
+      env,
+    });
     onTestFinished(() => void client.stdin.end());
     await once(client.stdout, 'data');
     return client;

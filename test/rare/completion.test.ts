@@ -1,5 +1,5 @@
 /** Completion of dsh and dshctl at the prompt of real shells. */
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
@@ -59,12 +59,28 @@ describe('completion in', { tags: ['tmux', 'bash-completion', 'zsh', 'fish'] }, 
       ['dshctl drain node-o', 'dshctl drain node-one'],
       ['dshctl doctor node-one node-t', 'dshctl doctor node-one node-two'],
       ['dsh mkfi', 'dsh mkfifo'],
-      ['dsh -v -H node-o', 'dsh -v -H node-one'],
+      ['dsh -v -H node-o', 'dsh -v -H node-one,?'],
       ['dsh -v -H node-one mkfi', 'dsh -v -H node-one mkfifo'],
       ['dsh dshctl dra', 'dsh dshctl drain'],
+      ['dshctl shims slu', 'dshctl shims slurm'],
+      ['dshctl shims agents --me', 'dshctl shims agents --mem=?'],
+      ['dshctl completion z', 'dshctl completion zsh'],
+      ['dshctl jobs --node node-t', 'dshctl jobs --node node-two'],
+      ['dsh --until', 'dsh --until-eof'],
+      ['dsh --fallback=l', 'dsh --fallback=local'],
+      ['dsh --coherence a', 'dsh --coherence auto'],
+      ['dsh --detach=node-t', 'dsh --detach=node-two'],
+      ['dsh -x node-one,node-t', 'dsh -x node-one,node-two,?'],
+      ['dsh --wait=5m --cpus 2 --detach mkfi', 'dsh --wait=5m --cpus 2 --detach mkfifo'],
+      ['dsh --mem=1G dshctl status --js', 'dsh --mem=1G dshctl status --json'],
     ])('%s becomes %s', async (typed, completed) => {
       await screen.press(typed, 'Tab');
       await screen.shows(new RegExp(`here> +${completed} *$`, 'm'));
+    });
+
+    test('dshctl completion prints the installed script', async () => {
+      const { stdout } = await runCommand([`${projectDirectory}/bin/dshctl`, 'completion', shell]);
+      expect(stdout).toBe(readFileSync(`${scripts}/${shell}`, 'utf8'));
     });
 
     test('finds no fault in the script', async () => {

@@ -19,13 +19,7 @@ test.each([
 });
 
 test('sizes are mebibytes, unless they have a unit', () => {
-  expect(['7', '2gb', '1K', '1.5G', ''].map(parseMemory)).toEqual([
-    7,
-    2048,
-    1,
-    undefined,
-    undefined,
-  ]);
+  expect(['7', '2gb', '1K', '1.5G', ''].map(parseMemory)).toEqual([7, 2048, 1, 1536, undefined]);
 });
 
 test('indices are read as they are printed', () => {

@@ -17,7 +17,7 @@
 import type { Context } from '../daemon-state.ts';
 import { sendPacket } from '../gossip/send.ts';
 import { TICK_MS } from '../gossip/table.ts';
-import { cancelReservation, reserve } from '../load/ledger.ts';
+import { cancelReservation, reserve, shareOf } from '../load/ledger.ts';
 import { explainRefusal, placeJob, refuse } from './answer.ts';
 import { drawShortlist, findCheapest, judgeNodes, usableOf } from './candidates.ts';
 import { keepReport } from './explain.ts';
@@ -187,12 +187,12 @@ function reservePlace(context: Context, choice: Choice, slot: number): void {
   const job = state.lastJob;
   choice.place = { slot, job };
   if (slot === state.selfSlot) {
-    reserve(state.ledger, { origin: node, job, cpus, memoryBytes }, nowMs);
+    reserve(state.ledger, { origin: node, job, ...shareOf(question.wishes) }, nowMs);
     return;
   }
   waiting.add(slot);
   state.promises.set(nonce, { node, cpus, memoryBytes, untilMs: nowMs + TICK_MS });
-  sendPacket(context, node, { type: 'reserve', nonce, job, cpus, memoryBytes });
+  sendPacket(context, node, { type: 'reserve', nonce, job, ...shareOf(question.wishes) });
 }
 
 function cancelPlace(context: Context, { place, nonce }: Choice): void {

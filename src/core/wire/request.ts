@@ -29,10 +29,10 @@ export const requestTags = {
   callerPid: 46,
   /** -e as the user typed it. */
   remoteShell: 49,
-  /** The three of `--gpus`, `--gpu-mem` and `--wait`. The last one is there if the command waits. */
+  /** Memory with `gpus` is `--min-gpu-mem`; without, it is `--gpu-mem`. */
   gpus: 51,
   gpuMemoryBytes: 52,
-  /** 0: no limit. */
+  /** Present if the command queues. 0: no limit. */
   waitMs: 53,
   /** --detach=NODE. */
   isIndependent: 54,
@@ -44,9 +44,9 @@ export const requestTags = {
   /** --node-system. */
   usesNodeSystem: 57,
   isLine: 58,
-  /** --cpus with --wait. */
+  /** --cpus, as opposed to --load. */
   isHeld: 59,
-  /** --or-here. */
+  /** --fallback=local. */
   mayRunHere: 60,
   isUnderMake: 61,
 } as const;

@@ -52,7 +52,7 @@ function chooseDshOptions({ cpus, mem, anywhere }: AgentOptions, node: NodeView)
   }
   const half = Math.min(available, Math.max(2, Math.floor(available / 2)));
   return [
-    `--or-here --wait=10m --cpus ${cpus ?? half}`,
+    `--fallback=local --wait=10m --cpus ${cpus ?? half}`,
     ...(mem ? [`--mem ${Math.ceil(mem / 2 ** 20)}M`] : []),
     ...(anywhere ? [] : [`-H ${node.name}`]),
   ].join(' ');

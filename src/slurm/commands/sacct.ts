@@ -1,14 +1,15 @@
 /** sacct: all jobs, also those that have ended. It lists no steps. */
 import { describeRuns, type Facts, selectRuns } from '../listing.ts';
-import { readOptions } from '../options.ts';
+import { type OptionLists, readOptions } from '../options.ts';
 import { readCurrent } from '../requests.ts';
 import { parseMoment } from '../values.ts';
 
-const options = {
+const options: OptionLists = {
   known: `j|jobs= u|user= name= r|partition= s|states= N|nodelist= S|starttime= E|endtime= o|format= b|brief
     n|noheader p|parsable P|parsable2 delimiter=`,
   ignored:
     'X|allocations a|allusers A|accounts= M|clusters= L|allclusters D|duplicates array noconvert',
+  example: ['Show how job 12 exited', 'sacct -j 12 -o JobID,State,ExitCode'],
 };
 
 /** With a negative width, it is aligned to the left. */

@@ -8,7 +8,7 @@ import { withLogin } from '../../node/detached.ts';
 import { parseSignal } from '../../node/signals.ts';
 import { printLine } from '../../node/print.ts';
 import { hasEnded, type Run, type Submission } from '../job.ts';
-import { type Given, readOptions } from '../options.ts';
+import { type Given, type OptionLists, readOptions } from '../options.ts';
 import { ask, wakeScheduler } from '../requests.ts';
 import { commonOptions, NO_WHOLE_NODES, readResources } from '../resources.ts';
 import { parseDependency } from '../rules.ts';
@@ -16,12 +16,13 @@ import { readEnvironment, readJob, readOwnJob } from '../spool.ts';
 import { readStreams, variablesOfCall } from '../surroundings.ts';
 import { ARRAY_TASKS_MAX, parseIndices, parseLimit, parseMoment } from '../values.ts';
 
-const options = {
+const options: OptionLists = {
   ...commonOptions,
   known: `${commonOptions.known} wrap= parsable W|wait a|array= d|dependency= kill-on-invalid-dep= H|hold b|begin=
     signal= requeue no-requeue`,
   ignored: `${commonOptions.ignored} get-user-env? ignore-pbs wait-all-nodes=`,
   refused: { ...commonOptions.refused, [NO_WHOLE_NODES]: 'exclusive?' },
+  example: ['Run a script on four CPUs', 'sbatch -c 4 job.sh'],
 };
 
 const DAY_MS = 86_400_000;

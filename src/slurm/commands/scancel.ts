@@ -2,13 +2,14 @@
 import { parseSignal } from '../../node/signals.ts';
 import { hasEnded, isLive, numberOf } from '../job.ts';
 import { selectRuns } from '../listing.ts';
-import { readOptions } from '../options.ts';
+import { type OptionLists, readOptions } from '../options.ts';
 import { ask, isOnSubmitHost, readCurrent } from '../requests.ts';
 import { interruptRun } from '../runs.ts';
 
-const options = {
+const options: OptionLists = {
   known: 'u|user= me n|name= jobname= p|partition= t|states= w|nodelist= s|signal= b|batch f|full',
   ignored: 'M|clusters= Q|quiet v|verbose',
+  example: ['Cancel job 12', 'scancel 12'],
 };
 
 export async function scancel(words: readonly string[]): Promise<number> {

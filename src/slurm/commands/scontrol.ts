@@ -1,12 +1,16 @@
 /** scontrol: shows a job, puts it back into the queue, or holds it there. */
 import { numberOf } from '../job.ts';
 import { describeRuns, type Facts, selectRuns } from '../listing.ts';
-import { readOptions } from '../options.ts';
+import { type OptionLists, readOptions } from '../options.ts';
 import { ask, readCurrent } from '../requests.ts';
 import { ARRAY_TASKS_MAX, parseHosts } from '../values.ts';
 import { SHOWN_MS } from './squeue.ts';
 
-const options = { known: 'o|oneliner', ignored: 'd|details a|all M|clusters= Q|quiet' };
+const options: OptionLists = {
+  known: 'o|oneliner',
+  ignored: 'd|details a|all M|clusters= Q|quiet',
+  example: ['Show the details of job 12', 'scontrol show job 12'],
+};
 
 export async function scontrol(words: readonly string[]): Promise<number | readonly string[]> {
   const given = readOptions('scontrol', options, words);

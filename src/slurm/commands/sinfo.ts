@@ -2,13 +2,14 @@
 import { MEBIBYTE } from '../../core/gpus.ts';
 import type { NodeView } from '../../core/wire/control.ts';
 import { type Field, readFormat } from '../format.ts';
-import { readOptions } from '../options.ts';
+import { type OptionLists, readOptions } from '../options.ts';
 import { listNodes } from '../resources.ts';
 import { parseHosts } from '../values.ts';
 
-const options = {
+const options: OptionLists = {
   known: 'o|format= O|Format= h|noheader N|Node n|nodes= t|states=',
   ignored: 'p|partition= a|all e|exact l|long M|clusters= local noconvert',
+  example: ['List one node per line', 'sinfo -N'],
 };
 
 type Row = ReturnType<typeof describeNode> & ReturnType<typeof sumUp>;

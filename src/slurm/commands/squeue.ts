@@ -2,15 +2,16 @@
 import { type Field, readFormat } from '../format.ts';
 import { hasEnded } from '../job.ts';
 import { describeRuns, type Facts, selectRuns } from '../listing.ts';
-import { readOptions } from '../options.ts';
+import { type OptionLists, readOptions } from '../options.ts';
 import { readCurrent } from '../requests.ts';
 import type { Queue } from '../rules.ts';
 import { formatIndices } from '../values.ts';
 
-const options = {
+const options: OptionLists = {
   known:
     'j|jobs= u|user= n|name= p|partition= t|states= w|nodelist= o|format= O|Format= h|noheader r|array l|long',
   ignored: 'me a|all A|account= M|clusters= local noconvert',
+  example: ['List pending jobs', 'squeue -t pending'],
 };
 
 const fields: readonly Field<keyof Facts>[] = [

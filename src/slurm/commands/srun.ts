@@ -4,7 +4,7 @@ import { hostname } from 'node:os';
 import { findNativeProgram } from '../../node/native-programs.ts';
 import { findTree, readProcess } from '../../node/process-tree.ts';
 import { listRuns } from '../job.ts';
-import { type Given, readOptions } from '../options.ts';
+import { type Given, type OptionLists, readOptions } from '../options.ts';
 import { ask, isOnSubmitHost, ownProgram } from '../requests.ts';
 import { commonOptions, listDshOptions, NO_WHOLE_NODES, readResources } from '../resources.ts';
 import { readJob, readOwnJob } from '../spool.ts';
@@ -12,10 +12,11 @@ import { awaitStatus, passSignals, runStep } from '../step.ts';
 import { variablesOfCall, variablesOfRun } from '../surroundings.ts';
 import { readSubmission } from './sbatch.ts';
 
-const options = {
+const options: OptionLists = {
   ...commonOptions,
   known: `${commonOptions.known} l|label K|kill-on-bad-exit? pty overlap O|overcommit exclusive? mpi=`,
   ignored: `${commonOptions.ignored} u|unbuffered exact cpu-bind= cpu_bind= W|wait= E|preserve-env`,
+  example: ['Run a command on a GPU', 'srun --gres=gpu:1 nvidia-smi'],
 };
 
 export async function srun(words: readonly string[]): Promise<number> {

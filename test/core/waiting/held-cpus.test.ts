@@ -31,6 +31,25 @@ describe.each(['g1', 'g2'])('jobs from %s that hold CPUs', (from) => {
     expect(placedAfter(10)).toEqual([0, 1, 2, 3]);
   });
 
+  test.each([
+    ['did not queue', {}],
+    ['have a GPU', { wait: { gpus: 1, gpuMemoryBytes: 0, waitedMs: 0 } }],
+  ])('keep them if they %s', (_, more) => {
+    const lab = createGpuCluster([0, 1]);
+    const wishes = { ...anywhere, only: ['g2'], cpus: 4, isHeld: true } as const;
+    lab.tell(from, { op: 'place', id: 0, wishes: { ...wishes, ...more } });
+    lab.run(1000);
+    const { job } = lab.placed(0)!;
+    lab.tell(from, { op: 'started', job });
+    const wait = { gpus: 0, gpuMemoryBytes: 0, waitedMs: 0 };
+    lab.tell(from, { op: 'place', id: 1, wishes: { ...wishes, wait } });
+    lab.run(60_000);
+    expect(lab.placed(1)).toBeUndefined();
+    lab.tell(from, { op: 'ended', job });
+    lab.run(10_000);
+    expect(lab.placed(1)).toBeDefined();
+  });
+
   test('do not overtake a large one', () => {
     const { lab, placedAfter } = request([2, 4, 1]);
     expect(placedAfter(10_000)).toEqual([0]);

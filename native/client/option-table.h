@@ -1,0 +1,154 @@
+/* Generated from the command-line definitions by `npm run generate`. Do not edit. */
+/* clang-format off */
+#ifndef DSH_OPTION_TABLE_H
+#define DSH_OPTION_TABLE_H
+
+#include <getopt.h>
+#include <stddef.h>
+
+enum option_id {
+	OPTION_HOST,
+	OPTION_EXCLUDE,
+	OPTION_WAIT,
+	OPTION_FALLBACK,
+	OPTION_RSH,
+	OPTION_CPUS,
+	OPTION_LOAD,
+	OPTION_MEM,
+	OPTION_MEM_LIMIT,
+	OPTION_GPUS,
+	OPTION_MIN_GPU_MEM,
+	OPTION_GPU_MEM,
+	OPTION_SH,
+	OPTION_DETACH,
+	OPTION_TIMEOUT,
+	OPTION_RETRY,
+	OPTION_NO_STDIN,
+	OPTION_TERMINAL,
+	OPTION_NO_TERMINAL,
+	OPTION_UNTIL_EOF,
+	OPTION_VERBOSE,
+	OPTION_QUIET,
+	OPTION_NODE_DIR,
+	OPTION_NODE_SYSTEM,
+	OPTION_COHERENCE,
+	OPTION_COHERENCE_TIMEOUT,
+	OPTION_HELP,
+	OPTION_VERSION,
+};
+
+enum { OPTION_COUNT = 28 };
+
+static const struct option_spec {
+	/* 0 if there is only a long name. */
+	char letter;
+	const char *name;
+	int has_arg;
+	const char *placeholder;
+	/* Ends in NULL. NULL if the value is not an enumeration. */
+	const char *const *choices;
+} option_table[OPTION_COUNT] = {
+	[OPTION_HOST] = {'H', "--host", required_argument, "NODE,...", NULL},
+	[OPTION_EXCLUDE] = {'x', "--exclude", required_argument, "NODE,...", NULL},
+	[OPTION_WAIT] = {0, "--wait", optional_argument, "DURATION", NULL},
+	[OPTION_FALLBACK] = {0, "--fallback", required_argument, "MODE", (const char *const[]){"local", "fail", NULL}},
+	[OPTION_RSH] = {'e', "--rsh", required_argument, "SHELL", NULL},
+	[OPTION_CPUS] = {0, "--cpus", required_argument, "N", NULL},
+	[OPTION_LOAD] = {0, "--load", required_argument, "N", NULL},
+	[OPTION_MEM] = {0, "--mem", required_argument, "SIZE", NULL},
+	[OPTION_MEM_LIMIT] = {0, "--mem-limit", required_argument, "SIZE", NULL},
+	[OPTION_GPUS] = {0, "--gpus", required_argument, "N", NULL},
+	[OPTION_MIN_GPU_MEM] = {0, "--min-gpu-mem", required_argument, "SIZE", NULL},
+	[OPTION_GPU_MEM] = {0, "--gpu-mem", required_argument, "SIZE", NULL},
+	[OPTION_SH] = {0, "--sh", required_argument, "SCRIPT", NULL},
+	[OPTION_DETACH] = {0, "--detach", optional_argument, "NODE", NULL},
+	[OPTION_TIMEOUT] = {0, "--timeout", required_argument, "DURATION", NULL},
+	[OPTION_RETRY] = {0, "--retry", required_argument, "N", NULL},
+	[OPTION_NO_STDIN] = {'n', "--no-stdin", no_argument, NULL, NULL},
+	[OPTION_TERMINAL] = {'t', "--terminal", no_argument, NULL, NULL},
+	[OPTION_NO_TERMINAL] = {'T', "--no-terminal", no_argument, NULL, NULL},
+	[OPTION_UNTIL_EOF] = {0, "--until-eof", no_argument, NULL, NULL},
+	[OPTION_VERBOSE] = {'v', "--verbose", no_argument, NULL, NULL},
+	[OPTION_QUIET] = {'q', "--quiet", no_argument, NULL, NULL},
+	[OPTION_NODE_DIR] = {0, "--node-dir", required_argument, "DIR", NULL},
+	[OPTION_NODE_SYSTEM] = {0, "--node-system", no_argument, NULL, NULL},
+	[OPTION_COHERENCE] = {0, "--coherence", required_argument, "WHEN", (const char *const[]){"auto", "on", "off", NULL}},
+	[OPTION_COHERENCE_TIMEOUT] = {0, "--coherence-timeout", required_argument, "DURATION", NULL},
+	[OPTION_HELP] = {'h', "--help", no_argument, NULL, NULL},
+	[OPTION_VERSION] = {0, "--version", no_argument, NULL, NULL},
+};
+
+static const char *const dshctl_commands[] = {"up", "down", "doctor", "status", "top", "drain", "resume", "jobs", "logs", "wait", "kill", "rerun", "shims", "completion", NULL};
+
+#define HELP_TEXT \
+	"Usage: dsh [options] <COMMAND> [ARGUMENT...]\n" \
+	"\n" \
+	"Run COMMAND on the least busy node of the cluster, as if it ran locally. Options\n" \
+	"end at COMMAND. Use dshctl to create and inspect a cluster.\n" \
+	"\n" \
+	"Placement:\n" \
+	"  -H, --host <NODE,...>       use only these nodes\n" \
+	"  -x, --exclude <NODE,...>    never use these nodes\n" \
+	"      --wait[=DURATION]       queue until the resources are free, for at most\n" \
+	"                              DURATION\n" \
+	"      --fallback <MODE>       run locally or fail if the cluster cannot take the\n" \
+	"                              command (choices: \"local\", \"fail\")\n" \
+	"  -e, --rsh <SHELL>           connect with SHELL (default: $DSH_RSH, or ssh)\n" \
+	"\n" \
+	"Resources:\n" \
+	"      --cpus <N>              reserve N CPUs until the command exits\n" \
+	"      --load <N>              expect N busy CPUs at first, but reserve none\n" \
+	"                              (default: 1)\n" \
+	"      --mem <SIZE>            reserve SIZE of free memory, such as 512M or 1.5G\n" \
+	"      --mem-limit <SIZE>      reserve SIZE of memory, and kill the command if it\n" \
+	"                              uses more\n" \
+	"      --gpus <N>              queue for N whole GPUs on one node\n" \
+	"      --min-gpu-mem <SIZE>    queue for whole GPUs that have at least SIZE of\n" \
+	"                              memory\n" \
+	"      --gpu-mem <SIZE>        queue for SIZE of GPU memory, sharing the GPU with\n" \
+	"                              other jobs\n" \
+	"\n" \
+	"Execution:\n" \
+	"      --sh <SCRIPT>           run SCRIPT with /bin/sh; arguments become $1, $2\n" \
+	"                              and so on\n" \
+	"      --detach[=NODE]         run in the background and print the job ID\n" \
+	"      --timeout <DURATION>    kill the command after DURATION, such as 30, 1.5,\n" \
+	"                              2m or 1h\n" \
+	"      --retry <N>             retry up to N times if the connection is lost\n" \
+	"\n" \
+	"Input and output:\n" \
+	"  -n, --no-stdin              read standard input from /dev/null\n" \
+	"  -t, --terminal              always allocate a terminal\n" \
+	"  -T, --no-terminal           never allocate a terminal\n" \
+	"      --until-eof             exit only when all processes have closed the\n" \
+	"                              output\n" \
+	"  -v, --verbose               print the chosen node; -vv also prints why\n" \
+	"  -q, --quiet                 print errors, but no notices\n" \
+	"\n" \
+	"Files:\n" \
+	"      --node-dir <DIR>        use the node's own DIR, such as /scratch\n" \
+	"      --node-system           use the node's own programs and libraries\n" \
+	"      --coherence <WHEN>      wait until shared files match on both nodes\n" \
+	"                              (choices: \"auto\", \"on\", \"off\")\n" \
+	"      --coherence-timeout <DURATION>\n" \
+	"                              limit that wait (default: 60)\n" \
+	"\n" \
+	"Options:\n" \
+	"  -h, --help                  print this help\n" \
+	"      --version               print the version\n" \
+	"\n" \
+	"Exit status:\n" \
+	"  That of COMMAND, or 122 files out of date, 123 connection lost, 124 timeout,\n" \
+	"  125 not started, 126 not executable, 127 not found.\n" \
+	"\n" \
+	"Examples:\n" \
+	"  # Show which node runs a command\n" \
+	"  dsh -v hostname\n" \
+	"\n" \
+	"  # Run on a particular node\n" \
+	"  dsh -H h2 make -j8\n" \
+	"\n" \
+	"  # Queue for a GPU in the background\n" \
+	"  dsh --detach --gpus 1 python train.py\n"
+
+#endif

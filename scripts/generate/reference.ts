@@ -1,0 +1,49 @@
+/** Generates `docs/cli.md`, the reference of all commands and options. */
+import { type CommandSpec, flattenCommands } from '../../src/cli/describe.ts';
+import { descriptionOf, type Entry, examplesOf, groupEntries, NOTICE, usageOf } from './text.ts';
+
+const INTRODUCTION = `<!-- ${NOTICE} -->
+
+# CLI reference
+
+Every program prints its help with \`-h\` or \`--help\`, and its version with \`--version\`. \`dsh-make\`
+passes all options to make, and [Slurm's commands](slurm.md) keep Slurm's syntax.
+
+- A **SIZE** is a number with the unit K, M, G or T: \`512M\`, \`1.5G\`. Units are powers of 1024, are
+  case-insensitive, and may be followed by B or iB. A size is 0 or at least 1M.
+- A **DURATION** is a number of seconds, or a number with the unit s, m, h or d: \`30\`, \`1.5\`, \`2m\`.
+  The maximum is 24d.
+- An optional value needs its equals sign: \`--wait=5m\`. Long options cannot be abbreviated.
+- Output is colored only on a terminal, and never if \`NO_COLOR\` is set.
+- A usage error prints one line. The [exit status](exit-status.md) is then 2, or 125 for \`dsh\`,
+  \`dsh-classic\` and \`dshexec\`, which otherwise exit as their command does.`;
+
+/** Returns the whole page. */
+export function formatReference(programs: readonly CommandSpec[]): string {
+  const commands = programs.flatMap(flattenCommands);
+  const links = commands.map(({ path }) => `[${path}](#${path.replaceAll(' ', '-')})`);
+  return `${[INTRODUCTION, links.join(' ·\n'), ...commands.flatMap(formatCommand)].join('\n\n')}\n`;
+}
+
+function formatCommand(command: CommandSpec): string[] {
+  return [
+    `${command.path === command.name ? '##' : '###'} ${command.path}`,
+    `\`\`\`text\n${usageOf(command).join('\n')}\n\`\`\``,
+    ...descriptionOf(command).map(escape),
+    ...[...groupEntries(command)].flatMap(([heading, entries]) => [
+      `**${heading}**`,
+      ...entries.map(formatEntry),
+    ]),
+    '**Examples**',
+    `\`\`\`sh\n${examplesOf(command)}\`\`\``,
+  ];
+}
+
+function formatEntry({ term, paragraphs }: Entry): string {
+  return `- \`${term}\`: ${paragraphs.map(escape).join('\n\n  ')}`;
+}
+
+/** Escapes what Markdown would interpret, except in code spans. */
+function escape(text: string): string {
+  return text.replaceAll(/(`.*?`)|[*<$[]/g, (match, code?: string) => code ?? `\\${match}`);
+}

@@ -1,0 +1,93 @@
+/** Generates the completion script for fish. */
+import { type CommandSpec, flattenCommands, type OptionSpec, type ValueSpec } from '../describe.ts';
+import { kindOf, type ValueKind } from './values.ts';
+
+const candidates: Readonly<Record<Exclude<ValueKind, 'choices'>, string>> = {
+  nodes: '(dshctl __complete nodes 2>/dev/null)',
+  'node-list': '(__fish_complete_list , "dshctl __complete nodes" 2>/dev/null)',
+  jobs: '(dshctl __complete jobs 2>/dev/null)',
+  hosts: '(__fish_print_hostnames)',
+  users: '(__fish_complete_users)',
+  files: '(__fish_complete_path (commandline -ct))',
+  directories: '(__fish_complete_directories (commandline -ct))',
+  command: '(__dsh_delegate)',
+  none: '',
+};
+
+const HELPERS = `# Prints the typed words from the first operand on. The arguments are the options that take a value.
+function __dsh_operands
+    set -l words (commandline -opc)[2..]
+    while string match -q -- '-*' $words[1]
+        contains -- $words[1] $argv; and set -e words[1]
+        set -e words[1]
+    end
+    string escape -- $words
+end
+
+# Tests whether the typed operands start with the subcommand $argv, or with = whether they equal it.
+function __dsh_at
+    set -l operands (commandline -opc | string match -v -- '-*')
+    if test $argv[1] = '='
+        test "$operands[2..]" = "$argv[2..]"
+    else
+        string match -q -- "$argv *" "$operands[2..] "
+    end
+end
+`;
+
+/** Returns a script that completes the given programs. */
+export function completeFish(programs: readonly CommandSpec[]): string {
+  return [HELPERS, ...programs.flatMap(flattenCommands).map(formatCommand)].join('\n');
+}
+
+function formatCommand(command: CommandSpec): string {
+  if (kindOf(command.arguments[0]) === 'command') return formatWrapper(command);
+  const [program, ...words] = command.path.split(' ');
+  const condition = ['__dsh_at', ...(command.commands.length > 0 ? ['='] : []), ...words];
+  const rules = [
+    '-f',
+    ...command.commands.map(({ name, summary }) => `-a ${name} -d ${quote(summary)}`),
+    ...command.arguments.map((value) => `-a ${formatCandidates(value)}`),
+    ...command.options.map(formatOption),
+  ];
+  const prefix = `complete -c ${program} -n ${quote(condition.join(' '))}`;
+  return rules.map((rule) => `${prefix} ${rule}\n`).join('');
+}
+
+/** For dsh: completes its options, and then the command as if dsh were not there. */
+function formatWrapper({ name, options }: CommandSpec): string {
+  const withValue = options.filter(({ value }) => value && !value.isOptional);
+  const flags = withValue.flatMap(({ short, long }) => [short ?? [], long].flat()).join(' ');
+  const rules = options.map(
+    (option) => `complete -c ${name} -n 'not __dsh_command >/dev/null' ${formatOption(option)}\n`,
+  );
+  return `function __dsh_command
+    __dsh_operands ${flags}
+end
+
+function __dsh_delegate
+    set -l words (__dsh_command) (commandline -ct)
+    complete --do-complete="$words"
+end
+
+complete -c ${name} -fa ${quote(candidates.command)}
+${rules.join('')}`;
+}
+
+function formatOption({ short, long, value, summary }: OptionSpec): string {
+  return [
+    ...(short === undefined ? [] : [`-s ${short.slice(1)}`]),
+    `-l ${long.slice(2)}`,
+    ...(value ? [`${value.isOptional ? '-fa' : '-xa'} ${formatCandidates(value)}`] : []),
+    `-d ${quote(summary)}`,
+  ].join(' ');
+}
+
+function formatCandidates(value: ValueSpec): string {
+  const kind = kindOf(value);
+  return quote(kind === 'choices' ? value.choices.join(' ') : candidates[kind]);
+}
+
+function quote(text: string): string {
+  return `'${text.replaceAll(/['\\]/g, String.raw`\$&`)}'`;
+}

@@ -1,0 +1,80 @@
+/** Generates the completion script for zsh, as specifications for `_arguments`. */
+import { type CommandSpec, flattenCommands, type OptionSpec, type ValueSpec } from '../describe.ts';
+import { kindOf, type ValueKind } from './values.ts';
+
+const actions: Readonly<Record<Exclude<ValueKind, 'choices'>, string>> = {
+  nodes: '_dsh_nodes',
+  'node-list': '_sequence _dsh_nodes',
+  jobs: '_dsh_jobs',
+  hosts: '_hosts',
+  users: '_users',
+  files: '_files',
+  directories: '_files -/',
+  command: '_normal',
+  none: ' ',
+};
+
+/** Returns a script that completes the given programs, either from `fpath` or when sourced. */
+export function completeZsh(programs: readonly CommandSpec[]): string {
+  const names = programs.map(({ name }) => name).join(' ');
+  return `#compdef ${names}
+
+_dsh_nodes() { compadd "$@" -- \${(f)"$(dshctl __complete nodes 2>/dev/null)"} }
+_dsh_jobs() { compadd "$@" -- \${(f)"$(dshctl __complete jobs 2>/dev/null)"} }
+
+${programs.flatMap(flattenCommands).map(formatFunction).join('\n')}
+_dsh() { _dsh_complete_$service }
+
+if [[ $funcstack[1] == _dsh ]]; then _dsh; else compdef _dsh ${names}; fi
+`;
+}
+
+function formatFunction(command: CommandSpec): string {
+  const name = `_dsh_complete_${command.path.replaceAll(' ', '_')}`;
+  const isParent = command.commands.length > 0;
+  const subcommands = command.commands.map(
+    (each) => `${each.name}\\:"${escapeText(each.summary)}"`,
+  );
+  const operands = isParent
+    ? [`1:command:((${subcommands.join(' ')}))`, '*:: :->subcommand']
+    : command.arguments.map(formatArgument);
+  const specs = [...command.options.flatMap(formatOption), ...operands].map(quote);
+  // After the first operand, options belong to the subcommand or to the command that dsh runs.
+  const stops = isParent || kindOf(command.arguments[0]) === 'command';
+  const call = [`_arguments -s -S${stops ? " -A '-*'" : ''}`, ...specs].join(' \\\n    ');
+  if (!isParent) return `${name}() {\n  ${call}\n}\n`;
+  return `${name}() {
+  local context state state_descr line
+  local -A opt_args
+  ${call} && return
+  [[ $state == subcommand ]] && (( $+functions[${name}_$words[1]] )) && ${name}_$words[1]
+}
+`;
+}
+
+function formatOption({ short, long, value, summary }: OptionSpec): string[] {
+  const help = `[${escapeText(summary)}]`;
+  const suffix = value === undefined ? help : `${help}${formatValue(value)}`;
+  const longSign = value === undefined ? '' : value.isOptional ? '=-' : '=';
+  const forms = [short === undefined ? [] : `${short}${value ? '+' : ''}`, `${long}${longSign}`];
+  return forms.flat().map((form) => `*${form}${suffix}`);
+}
+
+function formatArgument(value: ValueSpec): string {
+  if (kindOf(value) === 'command') return '*::command:_normal';
+  return value.isVariadic ? `*${formatValue({ ...value, isOptional: false })}` : formatValue(value);
+}
+
+function formatValue(value: ValueSpec): string {
+  const kind = kindOf(value);
+  const action = kind === 'choices' ? `(${value.choices.join(' ')})` : actions[kind];
+  return `${value.isOptional ? '::' : ':'}${escapeText(value.placeholder)}:${action}`;
+}
+
+function escapeText(text: string): string {
+  return text.replaceAll(/[\\[\]:"$`]/g, String.raw`\$&`);
+}
+
+function quote(text: string): string {
+  return `'${text.replaceAll("'", String.raw`'\''`)}'`;
+}

@@ -1,0 +1,163 @@
+/** The command line of dshd. The short options are those of dsh 0.1.3. */
+import { isIP } from 'node:net';
+import {
+  type Command,
+  InvalidArgumentError,
+  Option,
+  type OptionValues,
+} from '@commander-js/extra-typings';
+import { createProgram, formatExamples } from '../program.ts';
+import { absolutePath, integer, nonEmpty } from '../values.ts';
+
+const port = integer(1, 65_535);
+
+/** Returns the definitions of dshd and of `dshd keygen`, without actions. */
+export function createDshd() {
+  const program = createProgram('dshd')
+    .usage('[options]\n       dshd keygen [FILE]')
+    .description(
+      'Measure the load of this node, exchange it with the other nodes, and choose nodes for dsh. dshctl up starts dshd for you.',
+    )
+    .enablePositionalOptions()
+    .helpCommand(false)
+    .addHelpText(
+      'after',
+      formatExamples(
+        ['Create a key, to be copied to all nodes', 'dshd keygen ~/dsh-key'],
+        ['Start a daemon in the background', 'dshd -b --file ~/cluster --key ~/dsh-key'],
+      ),
+    );
+  const keygen = program
+    .command('keygen')
+    .description('generate a cluster key')
+    .argument('[FILE]', 'a new file, created with mode 0600 (default: standard output)', nonEmpty)
+    .addHelpText(
+      'after',
+      formatExamples(['Create the key of the system service', 'dshd keygen /etc/dsh/key']),
+    );
+  return { dshd: addProcess(addNetwork(addPlacement(addCluster(program)))), keygen };
+}
+
+function addCluster(dshd: Command) {
+  return dshd
+    .optionsGroup('Cluster:')
+    .option(
+      '-f, --file <FILE>',
+      `read the list of nodes from FILE (default: /etc/dsh/cluster)
+
+If the default file is missing, the cluster has only this node.`,
+      absolutePath,
+    )
+    .option('--name <NODE>', "this node's name in that list (default: host name)", nonEmpty)
+    .option(
+      '--cluster-name <NAME>',
+      `ignore daemons with another cluster name
+
+They are ignored even if they have the same key.`,
+      nonEmpty,
+      'dsh',
+    )
+    .option(
+      '--key <FILE>',
+      `read the cluster's keys from FILE (default: /etc/dsh/key)
+
+FILE must belong to the daemon's user and have mode 0600. Without a key, dshd talks only to nodes on loopback addresses.`,
+      absolutePath,
+    )
+    .addOption(
+      new Option('--auth <MODE>', 'accept nodes without a key, on a trusted network')
+        .choices(['none'])
+        .conflicts('key'),
+    );
+}
+
+function addPlacement<Options extends OptionValues>(dshd: Command<[], Options>) {
+  return dshd
+    .optionsGroup('Placement:')
+    .option(
+      '--policy <NAME|FILE>',
+      `choose nodes by fresh, loadavg or a module
+
+A module exports a cost function. Its path must contain a dot or a slash.`,
+      nonEmpty,
+      'fresh',
+    )
+    .option(
+      '--max-loops <N>',
+      'consider a node down after N ticks of 1.5 s without a heartbeat',
+      integer(2, 10_000),
+      5,
+    )
+    .option('--path.procfs <DIR>', 'read procfs from DIR', absolutePath, '/proc')
+    .option('--path.sysfs <DIR>', 'read sysfs from DIR', absolutePath, '/sys');
+}
+
+function addNetwork<Options extends OptionValues>(dshd: Command<[], Options>) {
+  return dshd
+    .optionsGroup('Network:')
+    .option(
+      '--listen <ADDRESS>',
+      'listen on ADDRESS (default: loopback for TCP, all addresses for UDP)',
+      ipAddress,
+    )
+    .option('--udp-port <PORT>', 'gossip on this UDP port, the same on all nodes', port, 8181)
+    .option('-t, --status-port <PORT>', 'serve the state of all nodes on this TCP port', port, 8181)
+    .option(
+      '-r, --best-port <PORT>',
+      `serve the name of the best node on this TCP port
+
+The daemon then counts that node as one job busier for five seconds.`,
+      port,
+      8282,
+    )
+    .option(
+      '--http-port <PORT>',
+      'serve the web page, JSON and metrics on this loopback port; 0 disables them',
+      integer(0, 65_535),
+      8383,
+    )
+    .option(
+      '--socket <FILE>',
+      `serve local clients on this Unix socket (default: /run/dsh/dshd.sock)
+
+A second socket, \`FILE.admin\`, is open only to root and the daemon's user. A third, \`FILE.ssh\`, receives packets that are tunneled over ssh where UDP is blocked.`,
+      absolutePath,
+    );
+}
+
+function addProcess<Options extends OptionValues>(dshd: Command<[], Options>) {
+  return dshd
+    .optionsGroup('Process:')
+    .option(
+      '-b, --background',
+      `run in the background after a successful start
+
+If the start fails, dshd prints the reason and exits with status 1.`,
+    )
+    .option('-p, --print-pid', "with -b, print the daemon's process ID")
+    .option(
+      '--pid-file <FILE>',
+      'write the process ID to FILE, and remove it at exit',
+      absolutePath,
+    )
+    .option('--log <FILE>', 'log to FILE instead of standard error', absolutePath)
+    .option(
+      '--state-dir <DIR>',
+      `store the time of the last start in DIR (default: /var/lib/dsh)
+
+If the default is not writable, dshd uses the directory of its socket.`,
+      absolutePath,
+    )
+    .option(
+      '--config <FILE>',
+      `read options from FILE, as lines of name = value
+
+The command line overrides the file. See dsh.conf(5).`,
+      nonEmpty,
+    );
+}
+
+function ipAddress(text: string): string {
+  if (isIP(text) === 0) throw new InvalidArgumentError('expected an IP address');
+  return text;
+}
