@@ -58,5 +58,5 @@ export function groupEntries(command: CommandSpec): ReadonlyMap<string, readonly
 }
 
 function toSentence(text: string): string {
-  return text.replace(/^./, (first) => first.toUpperCase()).replace(/(?<![.:])$/, '.');
+  return text.replace(/^(?![sd]sh)./, (first) => first.toUpperCase()).replace(/(?<![.:])$/, '.');
 }

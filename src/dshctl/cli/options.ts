@@ -13,7 +13,7 @@ export function jsonOption(...shapes: readonly string[]) {
 
 export function rshOption() {
   return new Option(
-    '-e, --rsh <COMMAND>',
+    '-e, --rsh <SHELL>',
     'connect with this remote shell (default: $DSH_RSH, or ssh)',
   ).helpGroup(CONNECTION_GROUP);
 }
