@@ -29,9 +29,8 @@ describe('rc.dsh', { tags: ['root', 'dpkg'] }, () => {
     directory = mkdtempSync(join(tmpdir(), 'rc-dsh-'));
     // The daemon is nobody, who has to come through, and may not reach the folder of the sources.
     chmodSync(directory, 0o755);
-    const copy = ['cp', '-RL', 'bin', 'dist', 'package.json', directory];
-    expect(await runCommand(copy, { directory: projectDirectory })).toMatchObject({ status: 0 });
-    await runCommand(['chmod', '-R', 'a+rX', directory]);
+    const install = ['env', `PREFIX=${directory}`, `${projectDirectory}/packaging/install`];
+    expect(await runCommand(install)).toMatchObject({ status: 0 });
     const network = await claimNetwork(1);
     address = network.address(1);
     await network.release();
