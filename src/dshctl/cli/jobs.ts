@@ -161,7 +161,7 @@ export function defineRerun(program: Command): void {
       'after',
       formatExamples([
         'Retry the failed runs of a parameter sweep, and wait for them',
-        'dshctl wait $(dshctl rerun --failed)',
+        'dshctl rerun --failed | xargs -r dshctl wait',
       ]),
     )
     .action(async (jobs = [], options, command) => {

@@ -14,7 +14,8 @@ export function logs(ids: readonly JobId[], { follow = false }): Promise<number>
     const result = readResult(localNode, name);
     // A followed job is still running only if the reader has closed the pipe.
     if (!follow || result.status === null) return exitStatuses.done;
-    explainResults([result]);
+    // The log itself explains any other failure.
+    if (result.state === 'unknown') explainResults([result]);
     return result.status;
   });
 }

@@ -85,6 +85,8 @@ export function explainResults(results: readonly WaitResult[]): void {
     if (state === 'running') say(`timed out waiting for ${id}, which is still running`);
     else if (state === 'unknown') {
       say(`${id}: exit status unknown: the machine was restarted, or the supervisor was killed`);
-    } else if (status !== 0 && results.length > 1) say(`${id} failed with status ${status}`);
+    } else if (state === 'not-started') say(`${id} never started; see dshctl logs ${id}`);
+    else if (state === 'lost') say(`${id} was lost; see dshctl logs ${id}`);
+    else if (status !== 0 && results.length > 1) say(`${id} failed with status ${status}`);
   }
 }
