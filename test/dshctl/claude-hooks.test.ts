@@ -62,6 +62,8 @@ test.each([
   ['[]', 'expected a JSON object'],
   ['{"hooks": []}', '"hooks" is not an object'],
   ['{"hooks": {"SessionStart": {}}}', '"SessionStart" is not an array'],
+  ['{"hooks": {}, "hooks": {}}', 'duplicate key "hooks"'],
+  ['{"hooks": {"SessionStart": [], "SessionStart": []}}', 'duplicate key "SessionStart"'],
 ])('%j is refused', (text, reason) => {
   expect(() => add(text)).toThrow(reason);
 });

@@ -92,6 +92,18 @@ describe('the shims for coding agents', { tags: ['openssh-server', 'make'] }, ()
     expect(existsSync(`${home}/.local`)).toBe(false);
   });
 
+  test.each([
+    ['--cpus 3', '--cpus 3: this machine has only 2'],
+    ['--mem 9T', '--mem 9TiB: this machine has only 8GiB'],
+  ])('refuses %s, which no build could get', async (option, message) => {
+    writeFileSync(file, '{}');
+    expect(await run(`dshctl shims agents ${option}`)).toMatchObject({
+      status: 2,
+      stderr: `dshctl: ${message}\n`,
+    });
+    expect(existsSync(`${home}/.local`)).toBe(false);
+  });
+
   test('is installed once, beside other hooks', async () => {
     renameSync(file, `${home}/dotfile`);
     symlinkSync('../dotfile', file);

@@ -130,7 +130,7 @@ function defineList(shims: Command): void {
     .addHelpText('after', formatExamples(['List all shims', 'dshctl shims list']))
     .action(async (options) => {
       const { listShims } = await import('../shims/list.ts');
-      listShims(options);
+      process.exitCode = listShims(options);
     });
 }
 
@@ -157,7 +157,7 @@ function defineRemove(shims: Command): void {
         command.error('expected either KIND, --dir DIR or --all');
       }
       const { removeShims } = await import('../shims/remove.ts');
-      removeShims(kinds.length > 0 ? kinds : shimKinds, dir);
+      process.exitCode = removeShims(kinds.length > 0 ? kinds : shimKinds, dir);
     });
 }
 

@@ -1,5 +1,6 @@
 /** `dshctl shims agents`: makes the builds and tests of coding agents wait for free CPUs. */
 import { readFileSync } from 'node:fs';
+import { formatSize } from '../../core/text/quantity.ts';
 import { quoteForShell } from '../../core/text/shell-words.ts';
 import type { NodeView } from '../../core/wire/control.ts';
 import { openOwnDirectory, ownPaths } from '../../node/own-directory.ts';
@@ -49,6 +50,10 @@ function chooseDshOptions({ cpus, mem, anywhere }: AgentOptions, node: NodeView)
   const available = Math.ceil(node.cpus);
   if (cpus !== undefined && cpus > available && !anywhere) {
     throw failure(`--cpus ${cpus}: this machine has only ${available}`, exitStatuses.misuse);
+  }
+  if (mem !== undefined && mem > node.totalBytes && !anywhere) {
+    const message = `--mem ${formatSize(mem)}: this machine has only ${formatSize(node.totalBytes)}`;
+    throw failure(message, exitStatuses.misuse);
   }
   const half = Math.min(available, Math.max(2, Math.floor(available / 2)));
   return [

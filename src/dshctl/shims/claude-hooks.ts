@@ -50,10 +50,18 @@ function parseSettings(text: string): Node {
     throw new Error(`invalid JSON in line ${line} (${printParseErrorCode(errors[0].error)})`);
   }
   if (root?.type !== 'object') throw new Error('expected a JSON object');
-  const [hooks, groups] = [['hooks'], GROUPS_PATH].map((path) => findNodeAtLocation(root, path));
+  const hooks = findUniqueProperty(root, 'hooks');
   if (hooks && hooks.type !== 'object') throw new Error('"hooks" is not an object');
+  const groups = hooks && findUniqueProperty(hooks, 'SessionStart');
   if (groups && groups.type !== 'array') throw new Error('"SessionStart" is not an array');
   return root;
+}
+
+/** Refuses a duplicate key: jsonc-parser would edit the first one, but JSON.parse keeps the last. */
+function findUniqueProperty(object: Node, key: string): Node | undefined {
+  const matches = object.children!.filter(({ children }) => children![0]!.value === key);
+  if (matches.length > 1) throw new Error(`duplicate key "${key}"`);
+  return matches[0]?.children![1];
 }
 
 /** Formats only the inserted text: `modify` would also reformat the rest of the lines that it touches. */

@@ -1,5 +1,5 @@
 /** `dshctl shims compilers`: distributes a build that does not know dsh. */
-import { printLines } from '../output.ts';
+import { printLines, say } from '../output.ts';
 import { findManifest } from './manifest.ts';
 import { describeActivation, listPrograms } from './search-path.ts';
 import { installShims, listCommands, locateShims, stablePath } from './shim-set.ts';
@@ -20,8 +20,10 @@ export function createCompilerShims(names: readonly string[], dir: string | unde
     location,
     all.map((name) => ({ path: `${directory}/${name}`, target })),
   );
-  printLines([
-    `These programs now run on the best node: ${all.join(' ')}`,
-    describeActivation(directory),
-  ]);
+  const found = listPrograms(directory, (name) => all.includes(name));
+  for (const name of added.filter((each) => !found.includes(each))) {
+    say(`warning: ${name} is not in PATH; its shim fails until it is installed`);
+  }
+  if (found.length > 0) printLines([`These programs now run on the best node: ${found.join(' ')}`]);
+  printLines([describeActivation(directory)]);
 }

@@ -2,7 +2,8 @@
 import { formatTable, type TextColumn } from '../../core/text/text-table.ts';
 import { printJson, printLines } from '../output.ts';
 import { describeScreen } from '../screen.ts';
-import { readManifests, type ShimLocation } from './manifest.ts';
+import { shimKinds } from './kinds.ts';
+import { type ShimLocation, visitManifests } from './manifest.ts';
 import { listCommands } from './shim-set.ts';
 
 type Row = ShimLocation & { readonly commands: readonly string[] };
@@ -13,11 +14,14 @@ const columns: readonly TextColumn<Row>[] = [
   { title: 'commands', isNumber: false, text: ({ commands }) => commands.join(' ') || '-' },
 ];
 
-export function listShims({ json = false }): void {
-  const shims = readManifests().map((manifest) => {
+/** Lists the shims whose manifests can be read, and returns the exit status. */
+export function listShims({ json = false }): number {
+  const shims: Row[] = [];
+  const status = visitManifests(shimKinds, (manifest) => {
     const { kind, directory } = manifest;
-    return { kind, directory, commands: listCommands(manifest) };
+    shims.push({ kind, directory, commands: listCommands(manifest) });
   });
   if (json) printJson({ shims });
   else printLines(formatTable(columns, shims, describeScreen()));
+  return status;
 }

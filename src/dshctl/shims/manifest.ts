@@ -3,12 +3,14 @@
  * concurrent commands for different sets cannot lose each other's changes.
  */
 import { createHash } from 'node:crypto';
-import { readFileSync, rmSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import * as v from 'valibot';
 import { openOwnDirectory, ownPaths } from '../../node/own-directory.ts';
 import { listNames } from '../../node/read-files.ts';
-import { removeIfEmpty, replaceFile } from './files.ts';
-import { shimKinds } from './kinds.ts';
+import { exitStatuses } from '../command.ts';
+import { reportError } from '../output.ts';
+import { removeFile, removeIfEmpty, replaceFile } from './files.ts';
+import { type ShimKind, shimKinds } from './kinds.ts';
 
 const manifestSchema = v.object({
   kind: v.picklist(shimKinds),
@@ -25,18 +27,32 @@ export type Manifest = v.InferOutput<typeof manifestSchema>;
 /** Identifies a set of shims. */
 export type ShimLocation = Pick<Manifest, 'kind' | 'directory'>;
 
-/** Returns all manifests. Throws an Error of one line if one is corrupt or their directory is unsafe. */
-export function readManifests(): readonly Manifest[] {
+/**
+ * Calls `visit` with each manifest of these kinds. If one is corrupt or `visit` throws, reports that
+ * and goes on. Returns the exit status. Throws an Error of one line if their directory is unsafe.
+ */
+export function visitManifests(
+  kinds: readonly ShimKind[],
+  visit: (manifest: Manifest) => void,
+): number {
   const home = openOwnDirectory(ownPaths.shims());
-  if (home === undefined) return [];
-  return listNames(home)
-    .filter((name) => /^[a-z]+-[0-9a-f]{16}\.json$/.test(name))
-    .toSorted()
-    .map((name) => readManifest(`${home}/${name}`));
+  const pattern = new RegExp(`^(${kinds.join('|')})-[0-9a-f]{16}\\.json$`);
+  const names = home === undefined ? [] : listNames(home).filter((name) => pattern.test(name));
+  let status: number = exitStatuses.done;
+  for (const name of names.toSorted()) {
+    try {
+      visit(readManifest(`${home}/${name}`));
+    } catch (error) {
+      status = reportError(error);
+    }
+  }
+  return status;
 }
 
-export function findManifest({ kind, directory }: ShimLocation): Manifest | undefined {
-  return readManifests().find((each) => each.kind === kind && each.directory === directory);
+/** Throws an Error of one line if this manifest is corrupt or its directory is unsafe. */
+export function findManifest(location: ShimLocation): Manifest | undefined {
+  const path = manifestPath(location);
+  return openOwnDirectory(ownPaths.shims()) && existsSync(path) ? readManifest(path) : undefined;
 }
 
 export function writeManifest(manifest: Manifest): void {
@@ -45,7 +61,7 @@ export function writeManifest(manifest: Manifest): void {
 }
 
 export function deleteManifest(manifest: Manifest): void {
-  rmSync(manifestPath(manifest), { force: true });
+  removeFile(manifestPath(manifest));
   removeIfEmpty(ownPaths.shims());
 }
 

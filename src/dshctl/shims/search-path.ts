@@ -1,16 +1,22 @@
 /** PATH, in which shims and the programs behind them are found. */
 import { accessSync, constants } from 'node:fs';
-import { resolve } from 'node:path';
 import { quoteForShell } from '../../core/text/shell-words.ts';
 import { listNames } from '../../node/read-files.ts';
+import { resolveLinks } from './files.ts';
 
-/** Returns the sorted names of the wanted programs in PATH, ignoring the shims in `shimDirectory`. */
+/**
+ * Returns the sorted names of the wanted programs in PATH. It ignores `shimDirectory`, and the shims
+ * for compilers and Slurm in any other directory.
+ */
 export function listPrograms(shimDirectory: string, isWanted: (name: string) => boolean): string[] {
+  const ignored = resolveLinks(shimDirectory);
   const names = (process.env['PATH'] ?? '')
     .split(':')
-    .filter((directory) => resolve(directory) !== shimDirectory)
+    .filter((directory) => resolveLinks(directory) !== ignored)
     .flatMap((directory) =>
-      listNames(directory).filter((name) => isWanted(name) && isExecutable(`${directory}/${name}`)),
+      listNames(directory).filter(
+        (name) => isWanted(name) && isRealProgram(`${directory}/${name}`),
+      ),
     );
   return [...new Set(names)].toSorted();
 }
@@ -20,10 +26,10 @@ export function describeActivation(directory: string): string {
   return `To use them in this shell: export PATH=${quoteForShell(directory)}:$PATH`;
 }
 
-function isExecutable(path: string): boolean {
+function isRealProgram(path: string): boolean {
   try {
     accessSync(path, constants.X_OK);
-    return true;
+    return !/\/dsh-(compiler|slurm)$/.test(resolveLinks(path));
   } catch {
     return false;
   }

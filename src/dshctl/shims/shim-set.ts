@@ -1,10 +1,19 @@
 /** Installs and uninstalls a set of shims, without touching any file that dshctl did not create. */
 import { createHash } from 'node:crypto';
-import { existsSync, lstatSync, mkdirSync, readFileSync, readlinkSync, rmSync } from 'node:fs';
+import { lstatSync, readFileSync, readlinkSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
 import { openOwnDirectory, ownPaths } from '../../node/own-directory.ts';
 import { ownPrefix, ownRoot } from '../up/installation.ts';
-import { removeIfEmpty, replaceFile, replaceLink } from './files.ts';
+import {
+  fileError,
+  isAbsent,
+  listMissingDirectories,
+  makeDirectories,
+  removeFile,
+  removeIfEmpty,
+  replaceFile,
+  replaceLink,
+} from './files.ts';
 import type { ShimKind } from './kinds.ts';
 import {
   deleteManifest,
@@ -26,41 +35,39 @@ export type Entry =
 
 /**
  * Makes `entries` the contents of a set of shims, and removes its earlier entries. Throws an Error
- * of one line, before any change, if a foreign file is in the way.
+ * of one line if a foreign file is in the way or a write fails, and then leaves no new files.
  */
 export function installShims(location: ShimLocation, entries: readonly Entry[]): void {
   const previous = findManifest(location);
   const owned = listIntactEntries(previous);
-  const foreign = entries.filter((entry) => isForeign(entry, owned));
-  const conflict = foreign.find((entry) => !('isEditable' in entry && entry.isEditable));
-  if (conflict) {
-    throw new Error(
-      `${conflict.path} was not created by dshctl shims, or was modified; move it away`,
-    );
-  }
-  const wanted = entries.filter((entry) => !foreign.includes(entry));
+  const wanted = selectWritable(entries, owned);
   openOwnDirectory(ownPaths.shims(), { create: true });
+  const newDirectories = listMissingDirectories(location.directory);
+  const newEntries = wanted.filter(({ path }) => readFingerprint(path) === undefined);
   const manifest = {
     ...location,
     entries: wanted.map((entry) => ({ path: entry.path, fingerprint: fingerprintOf(entry) })),
-    createdDirectories: [
-      ...new Set([...makeDirectories(location.directory), ...(previous?.createdDirectories ?? [])]),
-    ],
+    createdDirectories: [...new Set([...newDirectories, ...(previous?.createdDirectories ?? [])])],
   };
-  // Record both versions first, so that an interrupted run leaves nothing that looks foreign.
-  writeManifest({ ...manifest, entries: [...owned, ...manifest.entries] });
-  for (const entry of wanted) {
-    if ('target' in entry) replaceLink(entry.path, entry.target);
-    else replaceFile(entry.path, entry.text, entry.mode);
+  try {
+    makeDirectories(location.directory);
+    // Record both versions first, so that an interrupted run leaves nothing that looks foreign.
+    writeManifest({ ...manifest, entries: [...owned, ...manifest.entries] });
+    for (const entry of wanted) writeEntry(entry);
+  } catch (error) {
+    for (const entry of newEntries)
+      if (readFingerprint(entry.path) === fingerprintOf(entry)) removeFile(entry.path);
+    for (const directory of newDirectories) removeIfEmpty(directory);
+    if (!previous) deleteManifest(manifest);
+    throw error;
   }
-  for (const { path } of owned)
-    if (!wanted.some((entry) => entry.path === path)) rmSync(path, { force: true });
+  for (const { path } of owned) if (!wanted.some((entry) => entry.path === path)) removeFile(path);
   writeManifest(manifest);
 }
 
 /** Removes a set of shims. Returns the paths that it kept because the user has modified them. */
 export function uninstallShims(manifest: Manifest): readonly string[] {
-  for (const { path } of listIntactEntries(manifest)) rmSync(path, { force: true });
+  for (const { path } of listIntactEntries(manifest)) removeFile(path);
   for (const directory of manifest.createdDirectories) removeIfEmpty(directory);
   deleteManifest(manifest);
   return manifest.entries.map(({ path }) => path).filter((path) => readFingerprint(path));
@@ -89,11 +96,26 @@ function listIntactEntries(manifest: Manifest | undefined): Manifest['entries'] 
   );
 }
 
+/** Omits the editable files that the user has changed. Throws if any other foreign file is in the way. */
+function selectWritable(entries: readonly Entry[], owned: Manifest['entries']): readonly Entry[] {
+  const foreign = entries.filter((entry) => isForeign(entry, owned));
+  const conflict = foreign.find((entry) => !('isEditable' in entry && entry.isEditable));
+  if (!conflict) return entries.filter((entry) => !foreign.includes(entry));
+  throw new Error(
+    `${conflict.path} was not created by dshctl shims, or was modified; move it away`,
+  );
+}
+
 /** A file that is exactly what would be created is adopted, so that a lost manifest does no harm. */
 function isForeign(entry: Entry, owned: Manifest['entries']): boolean {
   const actual = readFingerprint(entry.path);
   const isOwned = owned.some(({ path }) => path === entry.path);
   return actual !== undefined && actual !== fingerprintOf(entry) && !isOwned;
+}
+
+function writeEntry(entry: Entry): void {
+  if ('target' in entry) replaceLink(entry.path, entry.target);
+  else replaceFile(entry.path, entry.text, entry.mode);
 }
 
 function fingerprintOf(entry: Entry): string {
@@ -102,19 +124,16 @@ function fingerprintOf(entry: Entry): string {
 
 /** Returns undefined if nothing exists at the path. */
 function readFingerprint(path: string): string | undefined {
-  const stats = lstatSync(path, { throwIfNoEntry: false });
-  if (stats?.isSymbolicLink()) return `link:${readlinkSync(path)}`;
-  return stats?.isFile() ? hash(readFileSync(path)) : stats && 'other';
+  try {
+    const stats = lstatSync(path);
+    if (stats.isSymbolicLink()) return `link:${readlinkSync(path)}`;
+    return stats.isFile() ? hash(readFileSync(path)) : 'other';
+  } catch (error) {
+    if (isAbsent(error)) return undefined;
+    throw fileError('read', path, error);
+  }
 }
 
 function hash(contents: string | Buffer): string {
   return `sha256:${createHash('sha256').update(contents).digest('hex')}`;
-}
-
-/** Like `mkdir -p`. Returns the directories that it created, deepest first. */
-function makeDirectories(directory: string): readonly string[] {
-  const missing = [];
-  for (let path = directory; !existsSync(path); path = dirname(path)) missing.push(path);
-  mkdirSync(directory, { recursive: true });
-  return missing;
 }
