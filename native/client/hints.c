@@ -112,10 +112,16 @@ static bool is_node(const char *name)
 	return is_found;
 }
 
+/* Also true for a malformed one such as `5min`, but not for a program such as `7z` or `2to3`. */
+static bool looks_like_duration(const char *text)
+{
+	size_t digits = strspn(text, "0123456789.");
+	return digits > 0 && strchr("smhd", text[digits]) != NULL;
+}
+
 void refuse_separated_value(const char *option, const char *command)
 {
-	uint64_t ms;
-	bool is_duration = strcmp(option, "--wait") == 0 && parse_duration(command, &ms);
+	bool is_duration = strcmp(option, "--wait") == 0 && looks_like_duration(command);
 	if (!is_duration && strcmp(option, "--detach") != 0)
 		return;
 	if (!is_program(command) && (is_duration || is_node(command)))
@@ -131,9 +137,12 @@ void hint_at_missing_command(const struct options *options, struct outcome *outc
 	size_t length = strlen(outcome->message);
 	char *end = outcome->message + length;
 	size_t room = sizeof outcome->message - length;
-	if (is_listed(command[0], dshctl_commands))
+	if (strcmp(command[0], "help") == 0)
+		snprintf(end, room, "; did you mean dsh --help?");
+	else if (is_listed(command[0], dshctl_commands))
 		snprintf(end, room, "; did you mean dshctl %s?", command[0]);
 	/* Scripts probe for programs with `NAME --version`, and should not wait for dshctl. */
 	else if (command[1] != NULL && command[1][0] != '-' && is_node(command[0]))
-		snprintf(end, room, "; did you mean dsh -H %s %s?", command[0], command[1]);
+		snprintf(end, room, "; did you mean dsh -H %s %s%s?", command[0], command[1],
+		         command[2] != NULL ? " ..." : "");
 }

@@ -40,12 +40,17 @@ uint64_t read_count(const char *name, const char *text, uint64_t least, uint64_t
 	return count;
 }
 
+/* A suffix of a number, and what it multiplies by. A list ends with the empty suffix. */
+struct unit {
+	const char *suffix;
+	double factor;
+};
+
 /*
- * Parses a decimal number and an optional unit from `units`, rounding up. `factors` has the factor
- * without a unit, then one for each unit. Returns the text after the unit, or NULL for an error.
- * src/core/text/quantity.ts accepts the same syntax.
+ * Parses a decimal number and the first of `units` that follows it, rounding up. Returns the text
+ * after the unit, or NULL for an error. src/core/text/quantity.ts accepts the same syntax.
  */
-static const char *parse_quantity(const char *text, const char *units, const double factors[], uint64_t most,
+static const char *parse_quantity(const char *text, const struct unit *unit, uint64_t most,
                                   uint64_t *quantity)
 {
 	char *rest;
@@ -54,35 +59,47 @@ static const char *parse_quantity(const char *text, const char *units, const dou
 	double value = strtod(text, &rest);
 	if (end == text || rest != end)
 		return NULL;
-	const char *unit = *end == '\0' ? NULL : strchr(units, *end);
-	if (*end != '\0' && unit == NULL)
-		return NULL;
-	value *= factors[unit == NULL ? 0 : 1 + (unit - units)];
-	if (value > (double)most)
+	while (strncmp(end, unit->suffix, strlen(unit->suffix)) != 0)
+		unit += 1;
+	value *= unit->factor;
+	if (value > (double)most || (unit->suffix[0] == '\0' && *end != '\0'))
 		return NULL;
 	*quantity = (uint64_t)value;
 	*quantity += (double)*quantity < value ? 1 : 0;
-	return unit == NULL ? end : end + 1;
+	return end + strlen(unit->suffix);
 }
 
 uint64_t read_size(const char *name, const char *text)
 {
-	static const double factors[] = {1, 0x1p10, 0x1p20, 0x1p30, 0x1p40, 0x1p10, 0x1p20, 0x1p30, 0x1p40};
+	static const struct unit units[] = {{"K", 0x1p10}, {"M", 0x1p20}, {"G", 0x1p30},
+	                                    {"T", 0x1p40}, {"k", 0x1p10}, {"m", 0x1p20},
+	                                    {"g", 0x1p30}, {"t", 0x1p40}, {"", 1}};
 	uint64_t bytes;
-	const char *rest = parse_quantity(text, "KMGTkmgt", factors, size_max, &bytes);
+	const char *rest = parse_quantity(text, units, size_max, &bytes);
 	bool is_size =
 		rest != NULL && (*rest == '\0' || strcasecmp(rest, "B") == 0 || strcasecmp(rest, "iB") == 0);
 	/* No program needs less than 1 MiB, so `50` lacks its letter. */
 	if (!is_size || (bytes > 0 && bytes < 1 << 20))
-		refuse("%s %s: expected a size such as 512M or 1.5G", name, text);
+		refuse("%s %s: expected a size of at least 1M, such as 512M or 1.5G", name, text);
 	return bytes;
 }
 
-bool parse_duration(const char *text, uint64_t *ms)
+static bool parse_duration(const char *text, uint64_t *ms)
 {
-	static const double factors[] = {1000, 1000, 60000, 3600000, 86400000};
-	const char *rest = parse_quantity(text, "smhd", factors, duration_ms_max, ms);
-	return rest != NULL && *rest == '\0';
+	static const struct unit units[] = {{"ms", 1},   {"s", 1e3},   {"m", 6e4},
+	                                    {"h", 36e5}, {"d", 864e5}, {"", 1e3}};
+	const char *rest = text;
+	*ms = 0;
+	do {
+		uint64_t part;
+		bool is_first = rest == text;
+		rest = parse_quantity(rest, units, duration_ms_max, &part);
+		/* In `1h30`, the 30 could be minutes or seconds. */
+		if (rest == NULL || (!is_first && !isalpha((unsigned char)rest[-1])))
+			return false;
+		*ms += part;
+	} while (*rest != '\0');
+	return *ms <= duration_ms_max;
 }
 
 uint64_t read_duration(const char *name, const char *text)

@@ -46,7 +46,7 @@ static enum coherence_wish read_coherence(const char *name, const char *text)
 /* Returns 0 for no limit. */
 static uint64_t read_wait_ms(const char *name, const char *text)
 {
-	if (text == NULL || *text == '\0')
+	if (text == NULL)
 		return 0;
 	uint64_t ms = read_duration(name, text);
 	return ms < ANSWER_MS ? ANSWER_MS : ms;
@@ -132,6 +132,8 @@ static void combine_options(void)
 			refuse("%s cannot be used with %s; %s", option_table[conflict->first].name,
 			       option_table[conflict->second].name, conflict->fix);
 	}
+	if (is_given[OPTION_GPU_MEM] && given.gpu_memory_bytes == 0)
+		refuse("--gpu-mem 0: expected the size of the share, such as 8G");
 	if (is_given[OPTION_MIN_GPU_MEM] && given.gpus == 0)
 		given.gpus = 1;
 	if (given.may_run_here && (needs_gpu() || given.is_detached))

@@ -88,8 +88,6 @@ __attribute__((format(printf, 1, 2))) _Noreturn void refuse(const char *format, 
 
 uint64_t read_count(const char *name, const char *text, uint64_t least, uint64_t most);
 uint64_t read_size(const char *name, const char *text);
-/* Returns false if `text` is not a duration. */
-bool parse_duration(const char *text, uint64_t *ms);
 /* In milliseconds. */
 uint64_t read_duration(const char *name, const char *text);
 /* Returns the index of `text` in `choices`, which end in NULL. */

@@ -82,7 +82,7 @@ int main(int count, char *words[])
 	if (count == 2 && strcmp(words[1], "--version") == 0)
 		return puts("dshexec " DSH_VERSION) < 0 ? EXIT_NOT_STARTED : 0;
 	if (count == 2 && (strcmp(words[1], "--help") == 0 || strcmp(words[1], "-h") == 0))
-		return fputs(HELP_TEXT, stdout) < 0 ? EXIT_NOT_STARTED : 0;
+		return fputs(HELP_TEXT, stdout) < 0 || fflush(stdout) != 0 ? EXIT_NOT_STARTED : 0;
 	complain("expected --serve or --version");
 	return EXIT_NOT_STARTED;
 }

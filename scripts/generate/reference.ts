@@ -11,8 +11,8 @@ passes all options to make, and [Slurm's commands](slurm.md) keep Slurm's syntax
 
 - A **SIZE** is a number with the unit K, M, G or T: \`512M\`, \`1.5G\`. Units are powers of 1024, are
   case-insensitive, and may be followed by B or iB. A size is 0 or at least 1M.
-- A **DURATION** is a number of seconds, or a number with the unit s, m, h or d: \`30\`, \`1.5\`, \`2m\`.
-  The maximum is 24d.
+- A **DURATION** is a number of seconds, or numbers with the units ms, s, m, h or d: \`30\`, \`1.5\`, \`2m\`,
+  \`1h30m\`. The maximum is 24d.
 - An optional value needs its equals sign: \`--wait=5m\`. Long options cannot be abbreviated.
 - Output is colored only on a terminal, and never if \`NO_COLOR\` is set.
 - A usage error prints one line. The [exit status](exit-status.md) is then 2, or 125 for \`dsh\`,

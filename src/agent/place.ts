@@ -163,6 +163,7 @@ async function explain(link: DaemonLink, job: number): Promise<readonly string[]
   const reply = await link.explain(job).catch(() => undefined);
   if (reply?.op !== 'explained') return [];
   // Only `dsh -vv` needs the table library, so it must not slow down the agent's start.
-  const { explainChoice } = await import('../core/placement/choice-table.ts');
-  return explainChoice(reply.decision);
+  // A rebuild may have removed the chunk, which must not fail a command that already has its node.
+  const table = await import('../core/placement/choice-table.ts').catch(() => undefined);
+  return table?.explainChoice(reply.decision) ?? ['cannot explain the choice; reinstall dsh'];
 }

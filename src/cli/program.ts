@@ -1,5 +1,6 @@
 /** The command-line conventions that all programs share: help, version and usage errors. */
 import { Command, type CommandUnknownOpts, type ErrorOptions } from '@commander-js/extra-typings';
+import { printLine, writeAll } from '../node/print.ts';
 import { helpLayout } from './help.ts';
 
 /** The build defines this. */
@@ -20,6 +21,7 @@ export function createProgram(name: string, usageStatus = USAGE_STATUS): Command
     .version(`${name} ${DSH_VERSION}`, '--version', 'print the version')
     .helpOption('-h, --help', 'print this help')
     .configureHelp(helpLayout)
+    .configureOutput({ writeOut: (text) => printOrExit(name, text) })
     .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : usageStatus));
 }
 
@@ -34,6 +36,16 @@ export function formatExamples(
 /** Returns the words that invoke a command, such as `dshctl shims slurm`. */
 export function commandPath(command: CommandUnknownOpts): string {
   return command.parent ? `${commandPath(command.parent)} ${command.name()}` : command.name();
+}
+
+/** Writes to stdout. If that fails, as on a full disk, it prints one line and exits with status 1. */
+export function printOrExit(program: string, text: string): void {
+  try {
+    writeAll(1, Buffer.from(text));
+  } catch (error) {
+    printLine(2, `${program}: cannot write to standard output: ${(error as Error).message}`);
+    process.exit(1);
+  }
 }
 
 /** Reports a usage error in one line that names the program and the help to read. */

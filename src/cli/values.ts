@@ -13,7 +13,7 @@ export function durationMs(text: string): number {
 
 /** Parses a SIZE such as `512M` or `1.5G` into bytes. */
 export function sizeBytes(text: string): number {
-  return parseSizeBytes(text) ?? reject('a size such as 512M or 1.5G');
+  return parseSizeBytes(text) ?? reject('a size of at least 1M, such as 512M or 1.5G');
 }
 
 /** Returns a parser for decimal integers from `min` to `max`, inclusive. */

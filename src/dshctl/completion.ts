@@ -23,7 +23,9 @@ export async function printCandidates(kind: 'nodes' | 'jobs'): Promise<void> {
       import('./jobs/list.ts'),
       import('./jobs/table.ts'),
     ]);
-    printLines((await listJobs(daemon)).map(nameOf));
+    const ids = (await listJobs(daemon)).map(nameOf);
+    // A detached job has a short ID, too: `d3` for `newton:d3`.
+    printLines([...new Set(ids.flatMap((id) => [id, id.replace(/.*:/, '')]))]);
   } finally {
     daemon.close();
   }

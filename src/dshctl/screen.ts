@@ -14,7 +14,8 @@ export function describeScreen(
 ): Screen {
   const bar = hasUtf8(environment) ? blocks : letters;
   if (!isTTY) return { ...plainSheet, isTerminal: false, bar };
-  return { columns: columns || COLUMNS_DEFAULT, paint: styleText, isTerminal: true, bar };
+  const paint = environment['NO_COLOR'] ? plainSheet.paint : styleText;
+  return { columns: columns || COLUMNS_DEFAULT, paint, isTerminal: true, bar };
 }
 
 const COLUMNS_DEFAULT = 80;

@@ -1,6 +1,7 @@
 /** dshd: the daemon on every node. Reads the command line, and starts the daemon or prints an error. */
 import { accessSync, constants, mkdirSync } from 'node:fs';
 import { dirname } from 'node:path';
+import { printOrExit } from '../cli/program.ts';
 import { createDshd } from '../cli/programs/dshd.ts';
 import { daemonSocketPath } from '../node/control-client.ts';
 import { openOwnDirectory, ownPaths } from '../node/own-directory.ts';
@@ -31,7 +32,7 @@ async function main(): Promise<void> {
 
 function printKey(file: string | undefined): void {
   try {
-    print(generateKey(file));
+    printOrExit('dshd', generateKey(file));
   } catch (error) {
     fail((error as Error).message, exitStatuses.setUpFailed);
   }
@@ -40,7 +41,7 @@ function printKey(file: string | undefined): void {
 async function launch(options: DshdOptions): Promise<void> {
   const started = await startInBackground(process.argv.slice(2));
   if (!started.ok) fail(started.reason, exitStatuses.setUpFailed);
-  else if (options.printPid) print(`${started.pid}\n`);
+  else if (options.printPid) printOrExit('dshd', `${started.pid}\n`);
 }
 
 async function serve(options: DshdOptions, report: ReturnType<typeof openReport>): Promise<void> {
@@ -89,10 +90,6 @@ function isWritable(directory: string): boolean {
   } catch {
     return false;
   }
-}
-
-function print(text: string): void {
-  process.stdout.write(text);
 }
 
 function fail(reason: string, status: number): void {

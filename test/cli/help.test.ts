@@ -8,9 +8,12 @@ import { flattenCommands } from '../../src/cli/describe.ts';
 import { nativeClient } from '../native/program.ts';
 import { programs } from './programs.ts';
 
+function pathOf(name: string): string {
+  return name === 'dsh' ? nativeClient : `${projectDirectory}/bin/${name}`;
+}
+
 function run(name: string, ...args: string[]) {
-  const path = name === 'dsh' ? nativeClient : `${projectDirectory}/bin/${name}`;
-  return execa(path, args, { reject: false, stripFinalNewline: false });
+  return execa(pathOf(name), args, { reject: false, stripFinalNewline: false });
 }
 
 function expectHelpStyle(text: string): void {
@@ -47,6 +50,13 @@ describe.for(programs)('$name', (program) => {
   test('--version prints its name and version', async () => {
     const stdout = `${program.name} ${packageJson.version}\n`;
     expect(await run(program.name, '--version')).toMatchObject({ exitCode: 0, stdout });
+  });
+
+  test('a help that cannot be written is a failure', async () => {
+    const { exitCode } = await execa('sh', ['-c', '"$0" -h >/dev/full', pathOf(program.name)], {
+      reject: false,
+    });
+    expect([1, 125]).toContain(exitCode);
   });
 
   test('an unknown option is one line that points to the help', async () => {

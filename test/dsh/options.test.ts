@@ -39,6 +39,7 @@ test.each([
   [['--wait=0'], { wait: { gpus: 0, gpuMemoryBytes: 0, limitMs: 100 } }],
   [['--wait=1.5'], { wait: { gpus: 0, gpuMemoryBytes: 0, limitMs: 1500 } }],
   [['--wait=2m'], { wait: { gpus: 0, gpuMemoryBytes: 0, limitMs: 120_000 } }],
+  [['--wait=1h30m'], { wait: { gpus: 0, gpuMemoryBytes: 0, limitMs: 5_400_000 } }],
   [['--wait=24d'], { wait: { gpus: 0, gpuMemoryBytes: 0, limitMs: 2_073_600_000 } }],
   [['--gpus=2', '--min-gpu-mem=1G'], { wait: { gpus: 2, gpuMemoryBytes: 2 ** 30 } }],
 ])('%j', async (words, request) => {
@@ -74,7 +75,11 @@ test('sizes and durations have the same syntax as in the other programs', async 
     '0x10',
     '',
   );
-  const units = fc.constantFrom(...'K m G t B GB gib i iB Gi s h d S ms MBs'.split(' '), '', '');
+  const units = fc.constantFrom(
+    ...'K m G t B GB gib i iB Gi s h d S ms MBs h30m m5 m.5s d1.h s5ms m1..2s'.split(' '),
+    '',
+    '',
+  );
   const parsers = { '--mem': parseSizeBytes, '--coherence-timeout': parseDurationMs };
   const options = fc.constantFrom(...Object.entries(parsers));
   const isSame = fc.asyncProperty(
@@ -88,7 +93,7 @@ test('sizes and durations have the same syntax as in the other programs', async 
       expect(status).toBe(expected === undefined ? 125 : 0);
       if (!expected) return;
       const request = await ask([option === '--mem' ? `--mem=${text}` : `--wait=${text}`]);
-      expect(request.wait?.limitMs ?? request.memoryBytes).toBe(expected);
+      expect(request.wait?.limitMs ?? request.memoryBytes).toBe(Math.max(expected, 100));
     },
   );
   await fc.assert(isSame);
@@ -108,7 +113,7 @@ test('a variable counts until an option says otherwise, and an empty one never',
 describe('a mistake is one line that names the option, the value and the fix', () => {
   const noCommand = 'no command was given; try dsh -v hostname, or see dsh --help';
   const duration = 'expected seconds such as 5 or 1.5, or 2m, 1h, up to 24d';
-  const size = 'expected a size such as 512M or 1.5G';
+  const size = 'expected a size of at least 1M, such as 512M or 1.5G';
   test.each([
     [[], noCommand],
     [['-n'], noCommand],
@@ -121,6 +126,9 @@ describe('a mistake is one line that names the option, the value and the fix', (
     [['--verb', 'ls'], 'unknown option --verb (did you mean --verbose?); see dsh --help'],
     [['--timeuot=5', 'ls'], 'unknown option --timeuot (did you mean --timeout?); see dsh --help'],
     [['--wait', '5m', 'true'], '5m: command not found; did you mean --wait=5m?'],
+    [['--wait', '5min', 'true'], '5min: command not found; did you mean --wait=5min?'],
+    [['--wait=', 'ls'], `--wait : ${duration}`],
+    [['--gpu-mem=0', 'ls'], '--gpu-mem 0: expected the size of the share, such as 8G'],
     [['--fallback', 'ls'], '--fallback ls: expected local or fail'],
     [
       ['--fallback=local', '--gpus=1', 'ls'],

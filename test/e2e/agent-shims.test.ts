@@ -144,6 +144,13 @@ describe('the shims for coding agents', { tags: ['openssh-server', 'make'] }, ()
     expect(await first).toMatchObject({ status: 0 });
   });
 
+  test('queues behind the CPUs of a command that did not queue itself', async () => {
+    const { stdout } = await run(
+      `dsh --cpus 2 sh -c 'env -u DSH_HOLDS_CPUS dsh --wait=8 --cpus 2 true 2>&1'`,
+    );
+    expect(stdout).toMatch(/gave up after 8s/);
+  });
+
   test.each(['SIGKILL', 'SIGTERM'])(
     'holds nothing for an agent that gets %s, and what waited runs',
     async (signal) => {

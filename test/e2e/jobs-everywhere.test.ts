@@ -79,7 +79,7 @@ describe('a job that was started elsewhere', { tags: ['openssh-server', 'openssh
     ['dshctl kill h2:999999', 1, /^dshctl: job 999999: .*no such job/],
     ['dshctl kill h9:1', 125, /no node is called h9;/],
     ['dshctl kill zürich::1:17', 125, /no node is called zürich::1;/],
-    ['dshctl kill h2:', 2, /expected a job as in dshctl jobs/],
+    ['dshctl kill h2:', 2, /expected a job ID such as 17/],
   ])('%s fails by %i, and says why', async (text, status, message) => {
     const result = await sh(text);
     expect(result).toMatchObject({ status, stdout: '' });

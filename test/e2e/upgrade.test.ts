@@ -107,5 +107,5 @@ test('keeps the version of the Slurm scheduler, so that a pending job still star
   });
   expect(readdirSync(`${prefix}/lib`)).toHaveLength(2);
   // The shims have outlived the version that created them.
-  expect(await run('squeue', ['--help'], environment)).toContain('belongs to dsh');
+  expect(await run('squeue', ['--help'], environment)).toContain('is part of dsh');
 });

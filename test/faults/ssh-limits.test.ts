@@ -120,7 +120,7 @@ describe('under the default limits of sshd', {
       await waitUntil('a verdict', () => call.hasEnded(), SILENCE_MS_MAX + 30_000);
       const { status, stderr } = await call.end;
       expect(status).toBe(exitStatuses.lost);
-      expect(stderr).toMatch(/^dsh: h2: contact was lost: nothing came from it for 15 s.*\n$/);
+      expect(stderr).toMatch(/^dsh: h2: contact was lost: nothing came from it for 15s.*\n$/);
       await expectNewConnection();
     });
   });

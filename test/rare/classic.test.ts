@@ -51,7 +51,7 @@ line' '*' 'é'`;
 
   test.each([
     ['DSH_SOCKET=/none dsh-classic true', /no dshd answers on this machine/],
-    ['dsh-classic --colour true', /unknown option --colour/],
+    ['dsh-classic --colour true', /unknown option '--colour'/],
     ['dsh-classic -r "echo h3" true', /--rank printed 'h3': expected the name of a node/],
     ['dsh-classic -r false true', /--rank 'false' failed/],
     ['dsh-classic -d h1:x true', /--daemon h1:x: expected HOST or HOST:PORT/],

@@ -2,6 +2,7 @@
  * Several simulated daemons on a network of the test's own. Datagrams arrive after `delayMs`; `lose` decides
  * which do not.
  */
+import { decodeControlRequest } from '../../src/core/wire/control-request.ts';
 import { type ClusterNode, createRoster, plainNode } from '../../src/core/cluster/cluster.ts';
 import type { DaemonState, Measurement } from '../../src/core/daemon-state.ts';
 import type { DaemonEvent } from '../../src/core/daemon.ts';
@@ -100,7 +101,14 @@ export function createVirtualCluster(options: VirtualClusterOptions): VirtualClu
       if (!reply || replies.length < id) throw new Error(`${name} did not answer within 10 s`);
       return reply;
     },
-    tell: (name, request) => daemons.get(name)!.tell(AGENT, request),
+    tell(name, request) {
+      // Only the daemon's own TCP port asks for `best`.
+      if (request.op === 'best') return daemons.get(name)!.tell(AGENT, request);
+      // Through the wire format, so that a field that the decoder drops is missing here as well.
+      const decoded = decodeControlRequest(JSON.stringify(request));
+      if (!decoded.ok) throw new Error(decoded.reason);
+      daemons.get(name)!.tell(AGENT, decoded.request);
+    },
     measure(name, measurement) {
       cluster.feed(name, { type: 'measured', measurement: { ...idle, ...measurement } });
     },

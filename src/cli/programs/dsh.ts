@@ -69,13 +69,13 @@ function addResources(dsh: Command): void {
       '--cpus <N>',
       `reserve N CPUs until the command exits
 
-They count as busy even while the command is idle. One queued command that reserves no CPUs may still start beside it. A nested \`dsh --wait\` uses this reservation and starts at once.`,
+They count as busy even while the command is idle. Without \`--wait\`, the command starts at once, even if no node has that many free. One queued command that reserves no CPUs may still start beside it. A nested \`dsh --wait\` uses this reservation and starts at once.`,
     )
     .option(
       '--load <N>',
       `expect N busy CPUs at first, but reserve none (default: 1)
 
-The measured load replaces this estimate within seconds. It cannot be combined with \`--cpus\`.`,
+The measured load replaces this estimate within seconds. With \`--wait\`, the command queues until N CPUs are idle. It cannot be combined with \`--cpus\`.`,
     )
     .option('--mem <SIZE>', 'reserve SIZE of free memory, such as 512M or 1.5G')
     .option(
@@ -118,7 +118,7 @@ The job has no input and no terminal, and survives your logout. \`dshctl logs\`,
       '--timeout <DURATION>',
       `kill the command after DURATION, such as 30, 1.5, 2m or 1h
 
-The command gets SIGTERM, and SIGKILL two seconds later.`,
+The command gets SIGTERM, and SIGKILL two seconds later. 0 means no limit.`,
     )
     .option(
       '--retry <N>',

@@ -27,18 +27,22 @@ export function describeSkew(skewMs: number): string {
   return `${formatDuration(Math.abs(skewMs))} ${skewMs > 0 ? 'ahead of' : 'behind'}`;
 }
 
-const unitMs = { '': 1000, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 };
+const unitMs = { '': 1000, ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 };
 /** The longest time that a 32-bit timer can wait: 24.8 days. */
 const DURATION_MS_MAX = 2 ** 31 - 1;
 
 /**
- * `5`, `1.5`, `2m` or `1h`, as for timeout(1), in milliseconds; undefined if the text is no
- * duration.
+ * Parses a duration into milliseconds: `5`, `1.5`, `2m` or `1h` as for timeout(1), and `500ms` or
+ * `1h30m` as `formatDuration` prints them. Returns undefined for any other text.
  */
 export function parseDurationMs(text: string): number | undefined {
-  const match = /^([0-9]+\.?[0-9]*|\.[0-9]+)([smhd]?)$/.exec(text);
-  if (!match) return undefined;
-  const ms = Math.ceil(Number(match[1]) * unitMs[match[2] as 's']);
+  const parts = [...text.matchAll(/(\d+\.?\d*|\.\d+)(ms|[smhd]?)/gy)];
+  const isWhole = text !== '' && parts.map(([part]) => part).join('') === text;
+  if (!isWhole || (parts.length > 1 && parts.some(([, , unit]) => unit === ''))) return undefined;
+  const ms = parts.reduce(
+    (sum, [, count, unit]) => sum + Math.ceil(Number(count) * unitMs[unit as 's']),
+    0,
+  );
   return ms <= DURATION_MS_MAX ? ms : undefined;
 }
 

@@ -116,9 +116,8 @@ function displayText(charactersMax: number) {
   );
 }
 
-/** Only a job that waits for CPUs alone can hold them, and only a single GPU can be shared. */
+/** Only a single GPU can be shared. */
 function dropInapplicableFlags(wishes: v.InferOutput<typeof wishesSchema>): Wishes {
-  if (wishes.wait?.gpus !== 0) delete wishes.isHeld;
   if (wishes.wait?.gpus !== 1) delete wishes.wait?.isPart;
   return wishes;
 }

@@ -16,6 +16,7 @@ export function defineCompletion(program: Command): void {
       'after',
       formatExamples(
         ['Enable completion in this bash', 'source <(dshctl completion bash)'],
+        ['Enable completion in this zsh, after compinit', 'source <(dshctl completion zsh)'],
         ['Enable completion in this fish', 'dshctl completion fish | source'],
       ),
     )

@@ -112,8 +112,8 @@ describe('a request', () => {
 
   it.each([
     [0, { isHeld: true, isPart: undefined }],
-    [1, { isHeld: undefined, isPart: true }],
-    [2, { isHeld: undefined, isPart: undefined }],
+    [1, { isHeld: true, isPart: true }],
+    [2, { isHeld: true, isPart: undefined }],
   ])('for %i GPUs keeps only the flags that apply', (gpus, flags) => {
     const wait = { gpus, gpuMemoryBytes: 0, waitedMs: 0 };
     const wishes = { ...noWishes, isHeld: true, wait: { ...wait, isPart: true } };
