@@ -37,6 +37,9 @@ const build = 'test/e2e/build.test.ts';
 const classic = 'test/rare/classic.test.ts';
 const spec1998 = ['test/e2e/original.test.ts', classic, 'test/rare/rc-dsh.test.ts'];
 
+// They simulate hours of queueing, which takes a minute of CPU time on Node.js 20.
+const queues = ['test/core/waiting/parts.test.ts', 'test/core/waiting/waiting.test.ts'];
+
 const larger = ['browser', 'conformance', 'e2e', 'faults', 'long', 'minimal', 'nfs', 'rare'];
 
 // Continuous integration has just run `npm test`. It repeats only what now runs differently: the C
@@ -59,7 +62,10 @@ export default defineConfig({
     maxWorkers: 4,
     projects: [
       // All that is nowhere else, so that no test is forgotten.
-      project('unit', [unit], 5, { exclude: larger.map((folder) => `test/${folder}/**`) }),
+      project('unit', [unit], 5, {
+        exclude: [...queues, ...larger.map((folder) => `test/${folder}/**`)],
+      }),
+      project('queues', queues, 5),
       project('build', isCi ? [] : [build], 8),
       project('spec-1998', isCi ? [classic] : spec1998, 8),
       project('e2e', ['test/e2e/**/*.test.ts'], 8, { exclude: [build, ...spec1998] }),
