@@ -1,7 +1,7 @@
 /** An upgrade keeps each version that a process uses, and removes the others. */
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, readdirSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, renameSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { hostname } from 'node:os';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
@@ -80,6 +80,20 @@ test('keeps the version of a client whose agent has another version', async () =
 test('keeps the version of a daemon in the background', async () => {
   const pid = await run('dshd', ['-b', '-p', ...daemonArguments(lab.directory, lab.host('h1'))]);
   await expectKeptUntil(() => process.kill(Number(pid)));
+});
+
+test('dsh -vv still runs its command if the code for the explanation is gone', async () => {
+  const chunk = `${installation.rootOf(version)}/dist/chunks/choice-table.cjs`;
+  const socket = `${folder}/verbose-agent.sock`;
+  const pid = await run('dshd', ['-b', '-p', ...daemonArguments(lab.directory, lab.host('h1'))]);
+  renameSync(chunk, `${chunk}.old`);
+  const output = await run('dsh', ['-vv', '--fallback=fail', 'echo', 'ran'], { DSH_AGENT: socket });
+  renameSync(`${chunk}.old`, chunk);
+  await expectKeptUntil(() => {
+    endAgents(socket);
+    process.kill(Number(pid));
+  });
+  expect(output).toBe('ran\n');
 });
 
 test('keeps the version of a runner, which as root belongs to another user', async () => {

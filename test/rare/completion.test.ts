@@ -1,17 +1,18 @@
 /** Completion of dsh and dshctl at the prompt of real shells. */
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import type { Lab } from '../../lab/cluster.ts';
+import { readFileSync } from 'node:fs';
+import { describe, expect, test as baseTest } from 'vitest';
 import { runCommand } from '../../lab/command.ts';
 import { startEmbeddedLab } from '../../lab/loopback.ts';
 import { projectDirectory } from '../../lab/project.ts';
-import { openScreen, type Screen } from '../../lab/tmux.ts';
+import { openScreen } from '../../lab/tmux.ts';
+import { createTemporaryFolder } from '../support/temporary-folder.ts';
 
-let lab: Lab;
-let screen: Screen;
-let home: string;
+// oxlint-disable-next-line no-empty-pattern -- vitest reads a fixture's dependencies from this pattern.
+const labTest = baseTest.extend('lab', { scope: 'file' }, async ({}, { onCleanup }) => {
+  const lab = await startEmbeddedLab({ hosts: ['node-one', 'node-two'] });
+  onCleanup(() => lab.close());
+  return lab;
+});
 
 const scripts = `${projectDirectory}/packaging/completion`;
 
@@ -32,27 +33,23 @@ const shells = {
 } as const;
 
 describe('completion in', { tags: ['tmux', 'bash-completion', 'zsh', 'fish'] }, () => {
-  beforeAll(async () => {
-    lab = await startEmbeddedLab({ hosts: ['node-one', 'node-two'] });
-  });
-  afterAll(() => lab.close());
-
   describe.each(['bash', 'zsh', 'fish'] as const)('%s', (shell) => {
-    beforeEach(async () => {
-      home = mkdtempSync(join(tmpdir(), 'dsh-home-'));
-      const environment = { ...lab.environment('node-one'), HOME: home, LANG: 'C.UTF-8' };
-      screen = await openScreen(home, environment);
+    const test = labTest.extend('screen', async ({ lab }, { onCleanup }) => {
+      const home = createTemporaryFolder();
+      const screen = await openScreen(home, {
+        ...lab.environment('node-one'),
+        HOME: home,
+        LANG: 'C.UTF-8',
+      });
+      onCleanup(() => screen.close());
       const [start, load] = shells[shell];
       await screen.enter(start);
       await screen.enter(`${load}; clear; echo rea''dy`);
       await screen.shows(/ready(.*\n)*here>/);
-    });
-    afterEach(async () => {
-      await screen.close();
-      rmSync(home, { recursive: true });
+      return screen;
     });
 
-    test.each([
+    test.for([
       ['dshctl dra', 'dshctl drain'],
       ['dshctl status --js', 'dshctl status --json'],
       ['dshctl status --sort lo', 'dshctl status --sort load'],
@@ -73,7 +70,7 @@ describe('completion in', { tags: ['tmux', 'bash-completion', 'zsh', 'fish'] }, 
       ['dsh -x node-one,node-t', 'dsh -x node-one,node-two,?'],
       ['dsh --wait=5m --cpus 2 --detach mkfi', 'dsh --wait=5m --cpus 2 --detach mkfifo'],
       ['dsh --mem=1G dshctl status --js', 'dsh --mem=1G dshctl status --json'],
-    ])('%s becomes %s', async (typed, completed) => {
+    ] as const)('%s becomes %s', async ([typed, completed], { screen }) => {
       await screen.press(typed, 'Tab');
       await screen.shows(new RegExp(`here> +${completed} *$`, 'm'));
     });
