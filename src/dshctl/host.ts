@@ -47,6 +47,9 @@ export async function runOn(
     input,
     cancelSignal,
     killSignal: 'SIGKILL',
+    // Cleanup installs signal handlers, and removes them when the last child exits. Ctrl-C kills the
+    // child too, so dshctl could miss it and continue. All execa calls in dshctl disable it.
+    cleanup: false,
     maxBuffer: OUTPUT_MAX,
     stripFinalNewline: false,
     reject: false,

@@ -1,5 +1,5 @@
 /** dshctl's spinner on a terminal, and the libraries that quick commands do not load. */
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { execa } from 'execa';
 import { expect, test } from 'vitest';
 import { projectDirectory } from '../../lab/project.ts';
@@ -41,15 +41,25 @@ test.each([
 });
 
 test('Ctrl-C interrupts dshctl while the spinner runs', async () => {
-  writeFileSync(`${folder}/rsh`, '#!/bin/sh\necho connecting >/dev/tty\nexec sleep 1000\n', {
-    mode: 0o755,
-  });
+  writeFileSync(
+    `${folder}/rsh`,
+    '#!/bin/sh\necho "connecting $PPID." >/dev/tty\nexec sleep 1000\n',
+    {
+      mode: 0o755,
+    },
+  );
   const line = `stty cols 80; exec ${dshctl} up --dry-run -e ${folder}/rsh h2`;
   const terminal = execa({ env: { TERM: 'xterm' }, reject: false })`script -qec ${line} /dev/null`;
+  let status = '';
   terminal.stdout.on('data', (chunk: Buffer) => {
-    if (chunk.includes('connecting')) terminal.stdin.write('\x03');
+    const pid = /connecting (\d+)\./.exec(String(chunk))?.[1];
+    if (pid === undefined) return;
+    status = readFileSync(`/proc/${pid}/status`, 'utf8');
+    terminal.stdin.write('\x03');
   });
   expect((await terminal).exitCode).toBe(130);
+  // A library's exit handlers would lose the signal only sometimes. They also catch SIGHUP, the lowest bit.
+  expect(status).toMatch(/^SigCgt:.*[02468ace]$/m);
 });
 
 test.each(['status', 'jobs'])('dshctl %s loads neither execa nor ora', async (command) => {

@@ -111,6 +111,6 @@ function ownerOf({ pid }: TreeProcess): number | undefined {
 async function nameOf(owner: number | undefined): Promise<string | undefined> {
   if (owner === undefined) return undefined;
   const { execa } = await import('execa');
-  const { failed, stdout } = await execa({ reject: false })`id -nu ${owner}`;
+  const { failed, stdout } = await execa({ reject: false, cleanup: false })`id -nu ${owner}`;
   return failed ? String(owner) : cleanText(stdout, LABEL_USER_MAX);
 }

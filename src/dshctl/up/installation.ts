@@ -47,6 +47,7 @@ export async function packFor(machine: string, withRuntime: boolean): Promise<Ui
   const exclusions = excluded.map((pattern) => `--exclude=${pattern}`);
   const tar = await execa('tar', ['-I', 'gzip -1', '-cf', '-', ...exclusions, ...members], {
     encoding: 'buffer',
+    cleanup: false,
     maxBuffer: PACKED_BYTES_MAX,
     stripFinalNewline: false,
   });

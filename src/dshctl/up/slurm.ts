@@ -18,7 +18,7 @@ export async function findSlurmJob(environment: NodeJS.ProcessEnv): Promise<Slur
   const { SLURM_JOB_ID: id, SLURM_JOB_NODELIST: list } = environment;
   if (!id || !list || environment['DSH_SLURM_SPOOL'] || process.getuid!() === 0) return undefined;
   // Slurm abbreviates: `node[1-3,7]`.
-  const listing = await execa({ reject: false })`scontrol show hostnames ${list}`;
+  const listing = await execa({ reject: false, cleanup: false })`scontrol show hostnames ${list}`;
   const nodes = listing.failed ? [] : listing.stdout.split('\n').filter(Boolean);
   if (nodes.length === 0) {
     const reason = listing.stderr || listing.originalMessage;
