@@ -29,6 +29,8 @@ interface AgentOptions {
   readonly environment: NodeJS.ProcessEnv;
   /** From the start of ssh to its runner's HELLO. */
   readonly connectTimeoutMs?: number;
+  /** How long a filesystem may take to prove that a node shares it. */
+  readonly sharingTimeoutMs?: number;
 }
 
 export interface Agent {
@@ -61,7 +63,11 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
     placer: createPlacer(withoutCallVariables(environment)),
     lines: createLines(),
     channels: createChannels(connectTimeoutMs),
-    shared: createSharedDirectories(createMarkFiles(socketPath), createTurns()),
+    shared: createSharedDirectories(
+      createMarkFiles(socketPath),
+      createTurns(),
+      options.sharingTimeoutMs,
+    ),
     travelling: createTravellingFiles(connectTimeoutMs),
     refusals: createRefusals(),
     isFirst: createFirstTimes(),

@@ -52,7 +52,11 @@ export function isInMemory(path: string): boolean {
   return /^\/(?:run|dev\/shm)(?:\/|$)/.test(path);
 }
 
-export function createSharedDirectories(markFiles: MarkFiles, inTurn: InTurn): SharedDirectories {
+export function createSharedDirectories(
+  markFiles: MarkFiles,
+  inTurn: InTurn,
+  timeoutMs = PATIENCE_MS,
+): SharedDirectories {
   interface Comparison {
     readonly mounts: string;
     readonly result: Promise<Sharing>;
@@ -73,6 +77,7 @@ export function createSharedDirectories(markFiles: MarkFiles, inTurn: InTurn): S
       const result = compareMounts(channel, readMounts(mounts), proofs, {
         markFiles,
         inTurn,
+        timeoutMs,
         onLateAnswer: forget,
       });
       known.set(channel, { mounts, result });
@@ -85,6 +90,7 @@ export function createSharedDirectories(markFiles: MarkFiles, inTurn: InTurn): S
 interface Tools {
   readonly markFiles: MarkFiles;
   readonly inTurn: InTurn;
+  readonly timeoutMs: number;
   /** Of a file server, which shares something after all. */
   readonly onLateAnswer: () => void;
 }
@@ -107,7 +113,7 @@ async function compareMounts(
     [...paths].map(async (path) => {
       if (isOfPlace(path) && path !== '/run' && path !== '/dev/shm') return;
       const answer = isSame(path);
-      const found = await Promise.race([answer, pause(PATIENCE_MS, 'late', { ref: false })]);
+      const found = await Promise.race([answer, pause(tools.timeoutMs, 'late', { ref: false })]);
       if (found !== undefined) points.set(path, found === true);
       if (found === 'late')
         void answer.then(

@@ -84,7 +84,13 @@ export async function startScene(
   const daemonPath = join(programs.directory, `dshd-${lastScene}`);
   const socketPath = join(programs.directory, `agent-${lastScene}`);
   const daemon = await startDaemon(daemonPath, nodes);
-  const agent = await startAgent({ socketPath, environment: process.env, connectTimeoutMs });
+  const agent = await startAgent({
+    socketPath,
+    environment: process.env,
+    connectTimeoutMs,
+    // After a timeout the agent would forward files, which it cannot do inside a test worker.
+    sharingTimeoutMs: 60_000,
+  });
   const wishes = {
     remoteShell: programs.remoteShell,
     shellVariables: [
