@@ -39,8 +39,8 @@ static const struct conflict {
 static enum coherence_wish read_coherence(const char *name, const char *text)
 {
 	/* In the order of the choices. */
-	static const enum coherence_wish wishes[] = {COHERENCE_AUTO, COHERENCE_ON, COHERENCE_OFF};
-	return wishes[read_choice(name, text, option_table[OPTION_COHERENCE].choices)];
+	static const enum coherence_wish modes[] = {COHERENCE_AUTO, COHERENCE_ON, COHERENCE_OFF};
+	return modes[read_choice(name, text, option_table[OPTION_COHERENCE].choices)];
 }
 
 /* Returns 0 for no limit. */

@@ -55,7 +55,7 @@ export function isInMemory(path: string): boolean {
 export function createSharedDirectories(
   markFiles: MarkFiles,
   inTurn: InTurn,
-  timeoutMs = PATIENCE_MS,
+  timeoutMs = SHARING_TIMEOUT_MS,
 ): SharedDirectories {
   interface Comparison {
     readonly mounts: string;
@@ -96,7 +96,7 @@ interface Tools {
 }
 
 /** A file server that does not answer, here or there, shares nothing until it does. */
-const PATIENCE_MS = 1000;
+const SHARING_TIMEOUT_MS = 1000;
 
 async function compareMounts(
   channel: Channel,
