@@ -19,10 +19,10 @@ export DESTDIR
 # npm would read its settings there.
 unexport PREFIX
 
-ARCHIVE = node -r ./scripts/check-tools.cjs packaging/archive.mjs '$(NODE_DIST)'
+ARCHIVE = node -r ./tools/build/check-tools.cjs packaging/archive.mjs '$(NODE_DIST)'
 
 all:
-	@node scripts/check-tools.cjs
+	@node tools/build/check-tools.cjs
 	npm install --no-save
 	npm run build
 

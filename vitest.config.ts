@@ -1,6 +1,6 @@
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
-import { prepareEnvironment } from './test/support/environment.ts';
-import { defineRequirementTags } from './test/support/requirements.ts';
+import { prepareEnvironment } from './test/fixtures/environment.ts';
+import { defineRequirementTags } from './test/fixtures/requirements.ts';
 
 const isCi = Boolean(process.env['DSH_TEST_CI']);
 
@@ -23,33 +23,28 @@ function project(
       hookTimeout: deadline,
       // Modules keep no state that could pass from one file to the next. To load them all again takes long.
       isolate: false,
-      setupFiles: 'test/support/seed.ts',
+      setupFiles: 'test/fixtures/seed.ts',
       tags,
       ...more,
     },
   };
 }
 
-// The main job, which `npm test` shows as well.
-const build = 'test/e2e/build.test.ts';
+// dsh's main use, a distributed build. It is the one end-to-end test that `npm test` runs.
+const build = 'test/e2e/make/build.test.ts';
 
-// The acceptance tests of dsh 0.1.3, which `npm test` runs, too.
-const classic = 'test/rare/classic.test.ts';
-const spec1998 = ['test/e2e/original.test.ts', classic, 'test/rare/rc-dsh.test.ts'];
+// These simulate hours of queueing, which takes a minute of CPU time on Node.js 20.
+const queues = ['test/unit/core/waiting/parts.test.ts', 'test/unit/core/waiting/waiting.test.ts'];
 
-// They simulate hours of queueing, which takes a minute of CPU time on Node.js 20.
-const queues = ['test/core/waiting/parts.test.ts', 'test/core/waiting/waiting.test.ts'];
-
-const larger = ['browser', 'conformance', 'e2e', 'faults', 'long', 'minimal', 'nfs', 'rare'];
-
-// Continuous integration has just run `npm test`. It repeats only what now runs differently: the C
-// programs with sanitizers, and dsh-classic with rsh installed.
-const unit = isCi ? 'test/{agent,dsh,dshexec,native}/**/*.test.ts' : 'test/**/*.test.ts';
+// CI has just run `npm test`, so it repeats only what now runs differently: the C programs with
+// sanitizers, and dsh-classic and dshexec with rsh and more shells installed.
+const unit = isCi ? 'test/{unit/agent,native}/**/*.test.ts' : 'test/{unit,native}/**/*.test.ts';
+const spec1998 = isCi ? 'test/spec-1998/{classic,lock-file}.test.ts' : 'test/spec-1998/*.test.ts';
 
 export default defineConfig({
   test: {
-    globalSetup: 'test/support/environment.ts',
-    reporters: ['default', './test/support/skip-reporter.ts'],
+    globalSetup: 'test/fixtures/environment.ts',
+    reporters: ['default', './test/fixtures/skip-reporter.ts'],
     allowOnly: false,
     // V8 sees only the test workers. The programs run as child processes, so a figure for their
     // code would be far too low.
@@ -61,26 +56,21 @@ export default defineConfig({
     // More than a small machine has CPUs: many tests start real programs and wait for them.
     maxWorkers: 4,
     projects: [
-      // All that is nowhere else, so that no test is forgotten.
-      project('unit', [unit], 5, {
-        exclude: [...queues, ...larger.map((folder) => `test/${folder}/**`)],
-      }),
+      project('unit', [unit], 5, { exclude: queues }),
       project('queues', queues, 5),
       project('build', isCi ? [] : [build], 8),
-      project('spec-1998', isCi ? [classic] : spec1998, 8),
-      project('e2e', ['test/e2e/**/*.test.ts'], 8, { exclude: [build, ...spec1998] }),
-      // Tests of parts that seldom change.
-      project('rare', ['test/rare/**/*.test.ts'], 8, { exclude: spec1998 }),
-      // A minute or more each.
-      project('long', ['test/long/**/*.test.ts'], 4),
+      project('spec-1998', [spec1998], 8),
+      project('e2e', ['test/e2e/**/*.test.ts'], 8, {
+        exclude: [build, 'test/e2e/{faults,minimal,nfs,web}/**'],
+      }),
       project('conformance', ['test/conformance/**/*.test.ts'], 5),
-      project('faults', ['test/faults/**/*.test.ts'], 8),
+      project('faults', ['test/e2e/faults/**/*.test.ts'], 8),
       // The page of dshd in a real browser.
-      project('web', ['test/browser/**/*.test.ts'], 4),
+      project('web', ['test/e2e/web/**/*.test.ts'], 4),
       // Its four kernels with 768 MB each take both CPUs of a small machine: when all else has run.
-      project('nfs', ['test/nfs/**/*.test.ts'], 20, { sequence: { groupOrder: 1 } }),
+      project('nfs', ['test/e2e/nfs/**/*.test.ts'], 20, { sequence: { groupOrder: 1 } }),
       // Most of its tests are a whole `npm test`, so they run one at a time, after all others.
-      project('minimal', ['test/minimal/**/*.test.ts'], 30, {
+      project('minimal', ['test/e2e/minimal/**/*.test.ts'], 30, {
         sequence: { groupOrder: 2 },
         fileParallelism: false,
       }),

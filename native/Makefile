@@ -1,4 +1,4 @@
-# The native programs: the client (client/), the runner (runner/), the files that travel (files/) and the
+# The native programs: the client (client/), the runner (runner/), the remote filesystem (fs/) and the
 # launcher of Node.js (launcher/), with their shared code (common/).
 # They need only a C11 compiler and libc (glibc or musl).
 #
@@ -56,10 +56,10 @@ HAS_MUSL := $(if $(MUSL),$(shell echo 'int main(void) { return 0; }' | \
 endif
 
 COMMON := $(wildcard common/*.c)
-CLIENT := $(wildcard client/*.c) $(COMMON)
+CLIENT := $(filter-out client/musl/%,$(wildcard client/*.c client/*/*.c)) $(COMMON)
 RUNNER := $(wildcard runner/*.c) $(COMMON)
 FUZZED := runner/command.c $(COMMON)
-FILES := $(wildcard files/*.c files/*/*.c) $(COMMON)
+FILES := $(wildcard fs/*.c fs/*/*.c) $(COMMON)
 LAUNCHER := launcher/main.c common/installation.c common/complain.c common/memory.c
 PROGRAMS := $(OUTPUT)/dsh $(OUTPUT)/dshexec-serve $(OUTPUT)/dsh-files $(OUTPUT)/dsh-node
 
@@ -83,7 +83,8 @@ $(PROGRAMS):
 $(OUTPUT)/sh: $(OUTPUT)/dsh
 	ln -f $< $@
 
-$(OUTPUT)/files/%.o: OPTIONS += -iquote files
+$(OUTPUT)/fs/%.o: OPTIONS += -iquote fs
+$(OUTPUT)/client/%.o $(OUTPUT)/musl/client/%.o: OPTIONS += -iquote client
 
 define COMPILE
 	@mkdir -p $(@D)

@@ -42,9 +42,9 @@ wrap dsh "$dynamic/dsh"
 
 # The sanitizers find everything but the use of memory that was never written. So these are only the
 # tests that run most of the code.
-files='test/dshexec/job test/native/terminal test/dsh/dispatch test/dsh/request'
-more='test/dshexec/prepare test/dshexec/channel-end test/native/coherence test/dsh/coherence
-  test/dsh/known-files test/dsh/run-here test/dsh/terminal'
+files='test/native/runner/job test/native/runner/terminal test/native/client/dispatch test/native/client/request'
+more='test/native/runner/prepare test/native/runner/channel-end test/native/runner/coherence test/native/client/coherence
+  test/native/client/known-files test/native/client/run-here test/native/client/terminal'
 if [ -n "${DSH_TEST_CI-}" ]; then
   skipped 'too slow for CI; run npm run test:all' "$more"
   more=

@@ -19,7 +19,7 @@ import {
 import { availableParallelism, machine as readMachine } from 'node:os';
 import { resolve } from 'node:path';
 import { execa, ExecaError } from 'execa';
-import { installed, writeDigest } from '../scripts/digest.mjs';
+import { installed, writeDigest } from '../tools/build/digest.mjs';
 import { architectures } from './architectures.mjs';
 import { extractFile, findVerifiedTarball } from './node-tarballs.mjs';
 

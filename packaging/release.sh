@@ -21,7 +21,7 @@ npm install --no-save --loglevel=error
 npm run --silent check
 npm run --silent build >/dev/null
 # make would pass NODE_DIST on to the archives that the tests build.
-env -u NODE_DIST npx vitest run test/long/packages.test.ts test/e2e/up.test.ts test/e2e/runtime.test.ts
+env -u NODE_DIST npx vitest run test/e2e/install/packages.test.ts test/e2e/dshctl/up.test.ts test/e2e/install/runtime.test.ts
 archive=$(make -s archive NODE_DIST="$2")
 deb=$(make -s deb)
 npm=$(node packaging/npm.mjs "$archive")

@@ -11,7 +11,7 @@
  *     dismissed        dshctl has killed or rerun it, so it does not count as failed
  *
  * What has happened is in names and modes, since these can be changed even if the disk is full. If nobody
- * holds running-PID open, the keeper was killed or the machine restarted. src/node/detached.ts reads the folder.
+ * holds running-PID open, the keeper was killed or the machine restarted. src/system/detached.ts reads the folder.
  */
 #ifndef DSH_JOB_FOLDER_H
 #define DSH_JOB_FOLDER_H

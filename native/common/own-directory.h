@@ -1,6 +1,6 @@
 /*
  * The per-user directories. Their names are predictable and their parents world-writable, so another user may
- * have created them first. No other C file spells these paths; src/node/own-directory.ts is the counterpart.
+ * have created them first. No other C file spells these paths; src/system/own-directory.ts is the counterpart.
  */
 #ifndef DSH_OWN_DIRECTORY_H
 #define DSH_OWN_DIRECTORY_H

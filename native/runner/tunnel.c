@@ -15,7 +15,7 @@
 
 enum { PIECE_BYTES = 16384 };
 
-/* Searches as src/node/control-client.ts does: $DSH_SOCKET, the user's own daemon, the system's. */
+/* Searches as src/system/control-client.ts does: $DSH_SOCKET, the user's own daemon, the system's. */
 static void find_socket(bool prefers_own, char *path, size_t size)
 {
 	struct own_directory own;

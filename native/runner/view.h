@@ -1,6 +1,6 @@
 /*
  * The view of a caller's files that commands join if this node does not share them. `dsh-files mount` makes it
- * (native/files/mount/view.c), and it lasts as long as that process.
+ * (native/fs/mount/view.c), and it lasts as long as that process.
  */
 #ifndef DSH_VIEW_H
 #define DSH_VIEW_H

@@ -25,7 +25,7 @@ fi
 mv "$(readlink -f "$stage/usr/lib/dsh")" "$stage/usr/lib/dsh-cluster"
 rm "$stage/usr/lib/dsh"
 mkdir -p "$stage/usr/share/doc/dsh-cluster" "$stage/usr/lib/systemd/system" "$stage/etc/default"
-sed 's|^ExecStart=dshd|ExecStart=/usr/bin/dshd|' packaging/dshd.service \
+sed 's|^ExecStart=dshd|ExecStart=/usr/bin/dshd|' packaging/init/dshd.service \
   >"$stage/usr/lib/systemd/system/dshd.service"
 cp CHANGELOG.md packaging/deb/copyright "$stage/usr/share/doc/dsh-cluster"
 cp packaging/deb/default "$stage/etc/default/dsh"

@@ -12,7 +12,7 @@
 import { chmodSync, lstatSync, renameSync, unlinkSync } from 'node:fs';
 import { createServer, type Server, type Socket } from 'node:net';
 import { dirname, join } from 'node:path';
-import { checkSocketPath } from '../node/socket-path.ts';
+import { checkSocketPath } from '../system/socket-path.ts';
 import { createChannels } from './channel.ts';
 import { type Client, serveClient } from './client.ts';
 import type { Services } from './command.ts';

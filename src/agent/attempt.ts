@@ -6,7 +6,7 @@ import { formatGpuLock, gpuVariables } from '../core/gpus.ts';
 import { quoteForShell } from '../core/text/shell-words.ts';
 import { encodePlaced } from '../core/wire/placing.ts';
 import type { EndFrame, Frame } from '../core/wire/frame.ts';
-import { readUser } from '../node/user.ts';
+import { readUser } from '../system/user.ts';
 import type { Channel, Channels } from './channel.ts';
 import { explainClock } from './clocks.ts';
 import { describeEnd } from './dshd.ts';

@@ -8,7 +8,7 @@ import {
   daemonSocketPath,
   type PlaceReply,
   type RunningJob,
-} from '../node/control-client.ts';
+} from '../system/control-client.ts';
 
 export interface Dshd extends DshdLinks {
   /** For a job that dshd has placed. If dshd is restarted, the new one is told of the job. */

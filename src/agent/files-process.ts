@@ -1,10 +1,10 @@
 /**
  * `dsh-files serve`, which shows the files of this machine on one node. It takes orders and answers each with
- * a line, as native/files/serve/serve.c describes.
+ * a line, as native/fs/serve/serve.c describes.
  */
 import type { ChildProcessWithoutNullStreams } from 'node:child_process';
 import { formatDuration } from '../core/text/quantity.ts';
-import { createLineSplitter } from '../node/line-splitter.ts';
+import { createLineSplitter } from '../system/line-splitter.ts';
 import { keepLastLine, spawnShell } from './ssh.ts';
 
 interface FilesProcess {

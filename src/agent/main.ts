@@ -5,7 +5,7 @@
  */
 import { writeSync } from 'node:fs';
 import { exitStatuses } from '../core/outcome.ts';
-import { keepHeapSmall } from '../node/small-heap.ts';
+import { keepHeapSmall } from '../system/small-heap.ts';
 import { runAgent } from './agent.ts';
 
 function fail(message: string): never {

@@ -9,8 +9,8 @@
 import { readFileSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { setTimeout as pause } from 'node:timers/promises';
-import { isInPersistentDirectory } from '../node/own-directory.ts';
-import { readUser } from '../node/user.ts';
+import { isInPersistentDirectory } from '../system/own-directory.ts';
+import { readUser } from '../system/user.ts';
 import type { Channel } from './channel.ts';
 import { type DirectoryNumbers, lookThere, type PlaceThere, readPlaceThere } from './look-there.ts';
 import type { InTurn, MarkFiles } from './mark.ts';

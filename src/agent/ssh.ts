@@ -3,7 +3,7 @@ import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import type { Readable, Writable } from 'node:stream';
 import { dshexecCommand } from '../core/text/shell-words.ts';
 import { PREAMBLE_NOISE_BYTES_MAX, RUNNER_PREAMBLE } from '../core/wire/frame.ts';
-import { remoteWords } from '../node/remote-shell.ts';
+import { remoteWords } from '../system/remote-shell.ts';
 
 export interface SshTarget {
   /** The node's name or address for the remote shell. */

@@ -3,7 +3,7 @@
  * `dsh-files serve` runs here and `dsh-files mount` there, joined by a remote shell of their own.
  * `files-process.ts` speaks with the former.
  */
-import { findNativeProgram } from '../node/native-programs.ts';
+import { findNativeProgram } from '../system/native-programs.ts';
 import type { Channel } from './channel.ts';
 import { startFilesProcess } from './files-process.ts';
 import { isWithin } from './mounts.ts';

@@ -1,6 +1,6 @@
 /** While the agent talks to a daemon, it opens the tunnels that the daemon lacks. */
-import type { DaemonLink } from '../node/control-client.ts';
-import { openTunnels } from '../node/open-tunnels.ts';
+import type { DaemonLink } from '../system/control-client.ts';
+import { openTunnels } from '../system/open-tunnels.ts';
 import type { JobRequest } from './request.ts';
 
 const LOOK_MS = 5000;

@@ -5,7 +5,7 @@
 import { spawnSync } from 'node:child_process';
 import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
-import { connectDaemon } from '../node/control-client.ts';
+import { connectDaemon } from '../system/control-client.ts';
 
 interface Daemon {
   readonly host: string;

@@ -1,6 +1,6 @@
 /** The command-line conventions that all programs share: help, version and usage errors. */
 import { Command, type CommandUnknownOpts, type ErrorOptions } from '@commander-js/extra-typings';
-import { printLine, writeAll } from '../node/print.ts';
+import { printLine, writeAll } from '../system/print.ts';
 import { helpLayout } from './help.ts';
 
 /** The build defines this. */

@@ -1,7 +1,7 @@
 /** `dshctl completion`, and the names that its scripts ask for. */
 import type { CommandUnknownOpts } from '@commander-js/extra-typings';
 import { formatCompletion, type Shell } from '../cli/completion/script.ts';
-import { connectDaemon } from '../node/control-client.ts';
+import { connectDaemon } from '../system/control-client.ts';
 import { print, printLines } from './output.ts';
 
 /** A user is waiting at the prompt, so a stalled daemon must not block for long. */

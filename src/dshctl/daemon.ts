@@ -1,9 +1,9 @@
 /** Connects to this machine's daemon, which most subcommands ask. */
 import { explainUnknownNode } from '../core/cluster/cluster.ts';
 import type { NodeView } from '../core/wire/control.ts';
-import { connectDaemon, type DaemonLink, daemonSocketPath } from '../node/control-client.ts';
-import { openTunnels } from '../node/open-tunnels.ts';
-import { openOwnDirectory, ownPaths } from '../node/own-directory.ts';
+import { connectDaemon, type DaemonLink, daemonSocketPath } from '../system/control-client.ts';
+import { openTunnels } from '../system/open-tunnels.ts';
+import { openOwnDirectory, ownPaths } from '../system/own-directory.ts';
 import { exitStatuses, failure, splitShellCommand } from './command.ts';
 
 /** Closes the connection when `ask` is done. Throws if no daemon answers. */

@@ -6,8 +6,8 @@
  */
 import { hostname } from 'node:os';
 import { formatDuration } from '../core/text/quantity.ts';
-import { connectAdministrator, connectDaemon, type DaemonLink } from '../node/control-client.ts';
-import { drainFor, listDrainFiles } from '../node/drain-file.ts';
+import { connectAdministrator, connectDaemon, type DaemonLink } from '../system/control-client.ts';
+import { drainFor, listDrainFiles } from '../system/drain-file.ts';
 import { exitStatuses } from './command.ts';
 import { findNode, withDaemon } from './daemon.ts';
 import { runDshctlOn } from './host.ts';

@@ -9,9 +9,9 @@ import pMap from 'p-map';
 import { formatDuration, formatSize } from '../core/text/quantity.ts';
 import { ownProgramCommand, quoteForShell } from '../core/text/shell-words.ts';
 import { cleanText } from '../core/text/clean-text.ts';
-import { remoteWords } from '../node/remote-shell.ts';
-import { findNativeProgram } from '../node/native-programs.ts';
-import { readUser } from '../node/user.ts';
+import { remoteWords } from '../system/remote-shell.ts';
+import { findNativeProgram } from '../system/native-programs.ts';
+import { readUser } from '../system/user.ts';
 import type { RemoteShell } from './command.ts';
 import { startSpinner } from './progress.ts';
 

@@ -1,6 +1,6 @@
 /** Prints results to stdout, and dshctl's own messages to stderr, one line each. */
 import { cleanText } from '../core/text/clean-text.ts';
-import { writeAll } from '../node/print.ts';
+import { writeAll } from '../system/print.ts';
 import { exitStatuses, ReportedFailure } from './command.ts';
 import { clearSpinner } from './progress.ts';
 

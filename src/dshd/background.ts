@@ -7,8 +7,8 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { openSync, rmSync, writeFileSync } from 'node:fs';
 import { Socket } from 'node:net';
-import { replaceInheritedFiles } from '../node/inherited-files.ts';
-import { findNativeProgram } from '../node/native-programs.ts';
+import { replaceInheritedFiles } from '../system/inherited-files.ts';
+import { findNativeProgram } from '../system/native-programs.ts';
 import { describeError } from './log.ts';
 
 /** Set in the child: the file descriptor for its report. */

@@ -9,7 +9,7 @@ import {
 } from '../core/gpus.ts';
 import { watchNvidia } from './nvidia.ts';
 import type { DshdOptions } from './options.ts';
-import { listNames, readLink, readText } from '../node/read-files.ts';
+import { listNames, readLink, readText } from '../system/read-files.ts';
 
 export interface GpuWatcher {
   read(): readonly OwnGpu[];

@@ -18,8 +18,8 @@ import {
   decodeControlRequest,
   type DecodedRequest,
 } from '../core/wire/control-request.ts';
-import { createLineSplitter } from '../node/line-splitter.ts';
-import { checkSocketPath } from '../node/socket-path.ts';
+import { createLineSplitter } from '../system/line-splitter.ts';
+import { checkSocketPath } from '../system/socket-path.ts';
 import { bindError, describeError } from './log.ts';
 import type { About } from '../core/wire/control-report.ts';
 

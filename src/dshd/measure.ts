@@ -35,7 +35,7 @@ import {
   parseTaskStat,
   type TaskStat,
 } from '../core/proc/proc-files.ts';
-import { listNumbers, readLink, readText } from '../node/read-files.ts';
+import { listNumbers, readLink, readText } from '../system/read-files.ts';
 
 export interface Measurer {
   /** Cheap enough for five calls a second: it reads memory every second, and limits every ten. */

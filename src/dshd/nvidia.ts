@@ -4,8 +4,8 @@
  */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import type { GpuProcess, GpuReading } from '../core/gpus.ts';
-import { createLineSplitter } from '../node/line-splitter.ts';
-import { listNames, readText } from '../node/read-files.ts';
+import { createLineSplitter } from '../system/line-splitter.ts';
+import { listNames, readText } from '../system/read-files.ts';
 
 export interface Nvidia {
   readings(): readonly GpuReading[];

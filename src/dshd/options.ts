@@ -2,7 +2,7 @@
 import { resolve } from 'node:path';
 import type { CommandUnknownOpts, Option } from '@commander-js/extra-typings';
 import type { createDshd } from '../cli/programs/dshd.ts';
-import { readSettingsFile } from '../node/read-files.ts';
+import { readSettingsFile } from '../system/read-files.ts';
 import { describeError } from './log.ts';
 
 /** All paths are absolute, since the daemon leaves its start directory. */

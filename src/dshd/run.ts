@@ -4,7 +4,7 @@ import type { NodeView } from '../core/wire/control.ts';
 import { encodeVersion } from '../core/wire/packet.ts';
 import { formatStatusLine } from '../core/wire/status-line.ts';
 import { noWishes } from '../core/wire/wishes.ts';
-import { isDrained } from '../node/drain-file.ts';
+import { isDrained } from '../system/drain-file.ts';
 import { createAddressBook } from './addresses.ts';
 import { createPidFile } from './background.ts';
 import { openEpoch } from './clock.ts';

@@ -10,7 +10,7 @@ import { DEFAULT_KEY_FILE, type Key, readKeys } from './key-file.ts';
 import { createAuthenticator } from './authenticator.ts';
 import type { DshdOptions } from './options.ts';
 import { loadPolicy } from './policy-module.ts';
-import { readSettingsFile } from '../node/read-files.ts';
+import { readSettingsFile } from '../system/read-files.ts';
 import type { About } from '../core/wire/control-report.ts';
 
 /** The build defines this. */

@@ -16,7 +16,7 @@ import {
   TUNNEL_LINE_BYTES_MAX,
   TUNNEL_SUFFIX,
 } from '../core/wire/tunnel.ts';
-import { createLineSplitter } from '../node/line-splitter.ts';
+import { createLineSplitter } from '../system/line-splitter.ts';
 import { everybody, listen } from './local-socket.ts';
 
 export interface TunnelOptions {

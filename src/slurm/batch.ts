@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { readFileSync, writeSync } from 'node:fs';
 import { constants, hostname } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { findTree, signalProcess, type TreeProcess } from '../node/process-tree.ts';
+import { findTree, signalProcess, type TreeProcess } from '../system/process-tree.ts';
 import { findRuns, type JobRun, numberOf, type Signal } from './job.ts';
 import { GRACE_MS } from './rules.ts';
 import { readJob, readSignals, spool } from './spool.ts';

@@ -1,6 +1,6 @@
 /** Which runs a command is asked about, and what it can print of them. */
 import { resolve } from 'node:path';
-import { readUser } from '../node/user.ts';
+import { readUser } from '../system/user.ts';
 import {
   findRuns,
   hasEnded,

@@ -4,8 +4,8 @@
  *     sbatch ──▶ spool ◀──▶ scheduler ──▶ dsh --detach ══▶ batch ──▶ the script ──▶ srun ──▶ step
  *                  └──▶ squeue, sacct                      (on the node)
  */
-import { openOwnDirectory } from '../node/own-directory.ts';
-import { printLine } from '../node/print.ts';
+import { openOwnDirectory } from '../system/own-directory.ts';
+import { printLine } from '../system/print.ts';
 import { runBatch } from './batch.ts';
 import { sacct } from './commands/sacct.ts';
 import { sbatch } from './commands/sbatch.ts';

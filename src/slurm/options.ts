@@ -1,5 +1,5 @@
 /** Reads options as Slurm's commands do. */
-import { printLine } from '../node/print.ts';
+import { printLine } from '../system/print.ts';
 import { getopt, type OptionSpec, type ParsedArguments } from './getopt.ts';
 
 /** Each is a list with blanks. `J|job-name=` takes a value, `nice?` may take one, and `W|wait` is a switch. */

@@ -10,8 +10,8 @@ import { basename, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as v from 'valibot';
 import { type Infer, unsigned } from '../core/schema.ts';
-import { replaceInheritedFiles } from '../node/inherited-files.ts';
-import { printLine } from '../node/print.ts';
+import { replaceInheritedFiles } from '../system/inherited-files.ts';
+import { printLine } from '../system/print.ts';
 import { environmentSchema, signalSchema, submissionSchema } from './job.ts';
 import { makeSpool, readLines, readSpool, spool, type Spooled } from './spool.ts';
 

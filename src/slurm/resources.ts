@@ -1,7 +1,7 @@
 /** What sbatch and srun ask for, and how dsh is asked for the same. */
 import * as v from 'valibot';
 import type { Infer } from '../core/schema.ts';
-import { connectDaemon, daemonSocketPath } from '../node/control-client.ts';
+import { connectDaemon, daemonSocketPath } from '../system/control-client.ts';
 import type { NodeView } from '../core/wire/control.ts';
 import type { Given, OptionLists } from './options.ts';
 import { parseCount, parseHosts, parseMemory } from './values.ts';

@@ -1,5 +1,5 @@
 /** When a run may start, and what becomes of it. Nothing here has an effect. */
-import type { DetachedJob } from '../node/detached.ts';
+import type { DetachedJob } from '../system/detached.ts';
 import { findRuns, hasEnded, indexOf, type Job, type JobRun, type Run } from './job.ts';
 
 export interface Queue {

@@ -10,8 +10,8 @@ import {
   signalDetached,
   startDetached,
   watchEnd,
-} from '../node/detached.ts';
-import { killTree, readProcess, signalProcess, type TreeProcess } from '../node/process-tree.ts';
+} from '../system/detached.ts';
+import { killTree, readProcess, signalProcess, type TreeProcess } from '../system/process-tree.ts';
 import { hasEnded, isLive, type JobRun, nameOf, type Run, type State } from './job.ts';
 import { type Change, ownProgram } from './requests.ts';
 import { listDshOptions } from './resources.ts';

@@ -24,7 +24,7 @@ import {
 import { dirname } from 'node:path';
 import * as v from 'valibot';
 import { parseJson, unsigned, validate } from '../core/schema.ts';
-import { openOwnDirectory, ownPaths } from '../node/own-directory.ts';
+import { openOwnDirectory, ownPaths } from '../system/own-directory.ts';
 import {
   environmentSchema,
   hasEnded,

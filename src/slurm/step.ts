@@ -7,7 +7,7 @@ import { constants, hostname } from 'node:os';
 import { createInterface } from 'node:readline';
 import type { Writable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { printLine, writeAll } from '../node/print.ts';
+import { printLine, writeAll } from '../system/print.ts';
 import type { Given } from './options.ts';
 import { readResources } from './resources.ts';
 import { GRACE_MS } from './rules.ts';

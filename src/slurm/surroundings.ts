@@ -2,7 +2,7 @@
 import { mkdirSync, openSync, constants } from 'node:fs';
 import { hostname } from 'node:os';
 import { dirname } from 'node:path';
-import { readUser } from '../node/user.ts';
+import { readUser } from '../system/user.ts';
 import { indexOf, type JobRun, numberOf, type Streams } from './job.ts';
 import type { Given } from './options.ts';
 import type { Resources } from './resources.ts';

@@ -8,14 +8,14 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { Lab } from '../../lab/cluster.ts';
-import { shellQuote } from '../../lab/configuration.ts';
-import { startLoopbackLab } from '../../lab/loopback.ts';
-import { builtPrograms, projectDirectory } from '../../lab/project.ts';
+import type { Lab } from '../../tools/lab/cluster.ts';
+import { shellQuote } from '../../tools/lab/configuration.ts';
+import { startLoopbackLab } from '../../tools/lab/loopback.ts';
+import { builtPrograms, projectDirectory } from '../../tools/lab/project.ts';
 import type { Expectation, Path, Result, Row } from './row.ts';
 import { rows, themes } from './rows/index.ts';
 import { runSituation } from './situation.ts';
-import { createTemporaryFolder } from '../support/temporary-folder.ts';
+import { createTemporaryFolder } from '../fixtures/temporary-folder.ts';
 
 const ROWS_MIN = 120;
 

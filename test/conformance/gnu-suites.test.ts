@@ -13,11 +13,11 @@ import {
 } from 'node:fs';
 import { basename, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { Lab } from '../../lab/cluster.ts';
-import { runCommand } from '../../lab/command.ts';
-import { startLoopbackLab } from '../../lab/loopback.ts';
-import { builtPrograms, projectDirectory } from '../../lab/project.ts';
-import { unpackSource } from '../../bench/source-tree.ts';
+import type { Lab } from '../../tools/lab/cluster.ts';
+import { runCommand } from '../../tools/lab/command.ts';
+import { startLoopbackLab } from '../../tools/lab/loopback.ts';
+import { builtPrograms, projectDirectory } from '../../tools/lab/project.ts';
+import { unpackSource } from '../../tools/bench/source-tree.ts';
 import { type Exclusion, reportExclusions } from './exclusions.ts';
 
 const DEADLINE_MS = 1_200_000;

@@ -6,13 +6,13 @@
 import { chmodSync, cpSync, mkdirSync, writeFileSync } from 'node:fs';
 import { machine } from 'node:os';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { unpackSource } from '../../bench/source-tree.ts';
-import type { Lab } from '../../lab/cluster.ts';
-import { runCommand } from '../../lab/command.ts';
-import { startLoopbackLab } from '../../lab/loopback.ts';
-import { writeProcfs } from '../../lab/procfs.ts';
-import { builtPrograms, projectDirectory } from '../../lab/project.ts';
-import { createTemporaryFolder } from '../support/temporary-folder.ts';
+import { unpackSource } from '../../tools/bench/source-tree.ts';
+import type { Lab } from '../../tools/lab/cluster.ts';
+import { runCommand } from '../../tools/lab/command.ts';
+import { startLoopbackLab } from '../../tools/lab/loopback.ts';
+import { writeProcfs } from '../../tools/lab/procfs.ts';
+import { builtPrograms, projectDirectory } from '../../tools/lab/project.ts';
+import { createTemporaryFolder } from '../fixtures/temporary-folder.ts';
 
 const DEADLINE_MS = 1_200_000;
 

@@ -3,7 +3,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
-import { readProcess, endTrees } from '../../lab/process-table.ts';
+import { readProcess, endTrees } from '../../tools/lab/process-table.ts';
 import { listFiles } from './files.ts';
 import type { Result, Row } from './row.ts';
 

@@ -1,6 +1,6 @@
 /**
  * Defines the shell function `open_own temporary|persistent [create]`, the counterpart of
- * `src/node/own-directory.ts` for hosts where dsh may not be installed. No shell script spells these paths.
+ * `src/system/own-directory.ts` for hosts where dsh may not be installed. No shell script spells these paths.
  *
  * The function sets `$own` to the per-user directory. It returns 0 if that is a directory rather than a symbolic
  * link, belongs to this user and has mode 0700; 1 if it does not exist; and 2, after printing why, if it is unsafe.

@@ -2,7 +2,7 @@
 import { type Command, InvalidArgumentError, Option } from '@commander-js/extra-typings';
 import { formatExamples } from '../../cli/program.ts';
 import { durationMs, integer } from '../../cli/values.ts';
-import { parseSignal } from '../../node/signals.ts';
+import { parseSignal } from '../../system/signals.ts';
 import { type JobId, parseJobId } from '../jobs/job-id.ts';
 import { hostTimeoutOption, jsonOption, rshOption } from './options.ts';
 

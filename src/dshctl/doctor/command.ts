@@ -1,6 +1,6 @@
 /** `dshctl doctor`: finds problems in the cluster, and suggests fixes. */
 import { explainUnknownNode } from '../../core/cluster/cluster.ts';
-import { connectDaemon } from '../../node/control-client.ts';
+import { connectDaemon } from '../../system/control-client.ts';
 import { exitStatuses, failure, readShell, type ShellOptions } from '../command.ts';
 import type { Host } from '../host.ts';
 import { print, printJson } from '../output.ts';

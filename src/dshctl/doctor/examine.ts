@@ -4,8 +4,8 @@ import { accessSync, constants, mkdirSync, readFileSync, rmSync } from 'node:fs'
 import { homedir } from 'node:os';
 import { validate } from '../../core/schema.ts';
 import { dshexecCommand, quoteForShell } from '../../core/text/shell-words.ts';
-import { connectDaemon } from '../../node/control-client.ts';
-import { openTunnels } from '../../node/open-tunnels.ts';
+import { connectDaemon } from '../../system/control-client.ts';
+import { openTunnels } from '../../system/open-tunnels.ts';
 import { exitStatuses, failure, type RemoteShell } from '../command.ts';
 import { forAll, type Host, parseAnswer, runOn } from '../host.ts';
 import { countText } from '../../core/text/quantity.ts';

@@ -10,8 +10,8 @@ import { hostname } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { About } from '../../core/wire/control-report.ts';
 import type { ControlReply, NodeView } from '../../core/wire/control.ts';
-import { daemonSocketPath, isTrustedSocket } from '../../node/control-client.ts';
-import { readUser } from '../../node/user.ts';
+import { daemonSocketPath, isTrustedSocket } from '../../system/control-client.ts';
+import { readUser } from '../../system/user.ts';
 import {
   type DaemonFacts,
   FACTS_MARK,

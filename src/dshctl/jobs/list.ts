@@ -9,8 +9,8 @@ import { constants } from 'node:os';
 import * as v from 'valibot';
 import type { NodeView } from '../../core/wire/control.ts';
 import { type JobReport, jobReportSchema } from '../../core/wire/control-report.ts';
-import type { DaemonLink } from '../../node/control-client.ts';
-import { readUser } from '../../node/user.ts';
+import type { DaemonLink } from '../../system/control-client.ts';
+import { readUser } from '../../system/user.ts';
 import type { RemoteShell } from '../command.ts';
 import { findNode } from '../daemon.ts';
 import { dshctlCommand, forAll, parseAnswer, reasonOf, runOn } from '../host.ts';
@@ -21,7 +21,7 @@ import {
   type JobState,
   listDetachedJobs,
   readWords,
-} from '../../node/detached.ts';
+} from '../../system/detached.ts';
 
 export interface JobFrom extends JobReport {
   /** The node on which the job was started, if the list covers several nodes. */

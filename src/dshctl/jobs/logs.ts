@@ -1,6 +1,6 @@
 /** `dshctl logs`: prints the output of detached jobs. */
 import { closeSync, openSync, readSync, statSync, watch } from 'node:fs';
-import { type DetachedJob, watchEnd } from '../../node/detached.ts';
+import { type DetachedJob, watchEnd } from '../../system/detached.ts';
 import { exitStatuses } from '../command.ts';
 import { printBytes, say } from '../output.ts';
 import type { JobId } from './job-id.ts';

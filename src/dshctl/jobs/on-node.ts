@@ -2,7 +2,7 @@
 import { hostname } from 'node:os';
 import * as v from 'valibot';
 import { validate } from '../../core/schema.ts';
-import { connectDaemon } from '../../node/control-client.ts';
+import { connectDaemon } from '../../system/control-client.ts';
 import { ReportedFailure } from '../command.ts';
 import { parseAnswer, runDshctlOn } from '../host.ts';
 import type { JobId } from './job-id.ts';

@@ -11,7 +11,7 @@ import {
   startDetached,
   undoDismissal,
   withLogin,
-} from '../../node/detached.ts';
+} from '../../system/detached.ts';
 import { exitStatuses } from '../command.ts';
 import { printJson, printLines, reportError, say } from '../output.ts';
 import type { JobId } from './job-id.ts';

@@ -2,7 +2,12 @@
 import * as v from 'valibot';
 import { exitStatuses as dshStatuses } from '../../core/outcome.ts';
 import { type Infer, unsigned } from '../../core/schema.ts';
-import { type DetachedJob, type JobState, readDetachedJob, watchEnd } from '../../node/detached.ts';
+import {
+  type DetachedJob,
+  type JobState,
+  readDetachedJob,
+  watchEnd,
+} from '../../system/detached.ts';
 import { printJson, say } from '../output.ts';
 import type { JobId } from './job-id.ts';
 import { findLocalNodeName, queryJobsOn } from './on-node.ts';

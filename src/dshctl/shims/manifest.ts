@@ -5,8 +5,8 @@
 import { createHash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import * as v from 'valibot';
-import { openOwnDirectory, ownPaths } from '../../node/own-directory.ts';
-import { listNames } from '../../node/read-files.ts';
+import { openOwnDirectory, ownPaths } from '../../system/own-directory.ts';
+import { listNames } from '../../system/read-files.ts';
 import { exitStatuses } from '../command.ts';
 import { reportError } from '../output.ts';
 import { removeFile, removeIfEmpty, replaceFile } from './files.ts';

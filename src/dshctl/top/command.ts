@@ -1,5 +1,5 @@
 /** `dshctl top`: shows the cluster and refreshes it until the user quits. */
-import { readUser } from '../../node/user.ts';
+import { readUser } from '../../system/user.ts';
 import { exitStatuses, failure } from '../command.ts';
 import { withDaemon } from '../daemon.ts';
 import { openLiveTerminal } from './terminal.ts';

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import type { ClusterNode } from '../../core/cluster/cluster.ts';
 import { parseClusterFile } from '../../core/cluster/cluster-file.ts';
-import { openOwnDirectory, ownPaths } from '../../node/own-directory.ts';
+import { openOwnDirectory, ownPaths } from '../../system/own-directory.ts';
 import { exitStatuses, failure } from '../command.ts';
 import type { Host } from '../host.ts';
 

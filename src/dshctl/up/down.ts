@@ -1,6 +1,6 @@
 /** `dshctl down`: ends the cluster that `dshctl up` has made, or takes machines out of it. */
 import { explainUnknownNode } from '../../core/cluster/cluster.ts';
-import { listDetachedJobs } from '../../node/detached.ts';
+import { listDetachedJobs } from '../../system/detached.ts';
 import {
   exitStatuses,
   failure,

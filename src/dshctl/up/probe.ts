@@ -81,7 +81,7 @@ async function collectFacts(host: Host, shell: RemoteShell): Promise<Facts> {
 /** Returns the SHA-256 sums of this node's cluster file and key, and of the unit file as it is shipped. */
 function hashLocalFiles(): string {
   if (process.getuid!() !== 0) return '';
-  return ['/etc/dsh/cluster', '/etc/dsh/key', `${ownRoot()}/packaging/dshd.service`]
+  return ['/etc/dsh/cluster', '/etc/dsh/key', `${ownRoot()}/packaging/init/dshd.service`]
     .filter((path) => existsSync(path))
     .map((path) => createHash('sha256').update(readFileSync(path)).digest('hex'))
     .join(' ');

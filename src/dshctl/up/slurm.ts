@@ -2,7 +2,7 @@
 import { hostname } from 'node:os';
 import { execa } from 'execa';
 import { formatDuration } from '../../core/text/quantity.ts';
-import { remoteWords } from '../../node/remote-shell.ts';
+import { remoteWords } from '../../system/remote-shell.ts';
 import { exitStatuses, failure, type RemoteShell } from '../command.ts';
 import type { Host } from '../host.ts';
 import { RESPONSE_PREFIX } from './service/protocol.ts';

@@ -1,5 +1,5 @@
 /**
- * Describes the routes for hono-openapi. test/dshd/http/openapi.test.ts generates docs/openapi.json
+ * Describes the routes for hono-openapi. test/unit/dshd/http/openapi.test.ts generates docs/openapi.json
  * from these descriptions; the daemon does not serve the document.
  */
 import type { MiddlewareHandler } from 'hono';

@@ -1,5 +1,5 @@
 /** scancel: ends jobs, or sends them a signal. */
-import { parseSignal } from '../../node/signals.ts';
+import { parseSignal } from '../../system/signals.ts';
 import { hasEnded, isLive, numberOf } from '../job.ts';
 import { selectRuns } from '../listing.ts';
 import { type OptionLists, readOptions } from '../options.ts';

@@ -1,8 +1,8 @@
 /** srun: in a job it runs a step there. Elsewhere it is a dsh in the foreground, which runs the step on its node. */
 import { spawn } from 'node:child_process';
 import { hostname } from 'node:os';
-import { findNativeProgram } from '../../node/native-programs.ts';
-import { findTree, readProcess } from '../../node/process-tree.ts';
+import { findNativeProgram } from '../../system/native-programs.ts';
+import { findTree, readProcess } from '../../system/process-tree.ts';
 import { listRuns } from '../job.ts';
 import { type Given, type OptionLists, readOptions } from '../options.ts';
 import { ask, isOnSubmitHost, ownProgram } from '../requests.ts';

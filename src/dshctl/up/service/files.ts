@@ -1,6 +1,6 @@
 /** Writes the configuration of dshd. */
 import { chmodSync, renameSync, writeFileSync } from 'node:fs';
-import { readText } from '../../../node/read-files.ts';
+import { readText } from '../../../system/read-files.ts';
 import type { StartRequest } from './protocol.ts';
 
 /** Writes the cluster file and the key. Returns a prefix for the summary, such as `wrote key; `. */

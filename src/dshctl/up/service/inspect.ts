@@ -1,6 +1,6 @@
 /** Reports what stopping dsh on this host would affect. */
-import { openOwnDirectory, ownPaths } from '../../../node/own-directory.ts';
-import { readText } from '../../../node/read-files.ts';
+import { openOwnDirectory, ownPaths } from '../../../system/own-directory.ts';
+import { readText } from '../../../system/read-files.ts';
 import { listRunningJobs } from './jobs.ts';
 import type { InspectRequest, ServiceResponse } from './protocol.ts';
 

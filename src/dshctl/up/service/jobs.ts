@@ -1,7 +1,7 @@
 /** The user's detached jobs and file cache on this host. */
 import { readdirSync, rmdirSync, rmSync } from 'node:fs';
-import { listDetachedJobs } from '../../../node/detached.ts';
-import { openOwnDirectory, ownPaths } from '../../../node/own-directory.ts';
+import { listDetachedJobs } from '../../../system/detached.ts';
+import { openOwnDirectory, ownPaths } from '../../../system/own-directory.ts';
 
 /** Returns the name and the process group of each running detached job. */
 export function listRunningJobs(): readonly { readonly name: string; readonly group: number }[] {

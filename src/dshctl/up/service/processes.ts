@@ -4,7 +4,7 @@
  */
 import { spawnSync, type SpawnSyncOptions } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { listNumbers, readLink, readText } from '../../../node/read-files.ts';
+import { listNumbers, readLink, readText } from '../../../system/read-files.ts';
 
 export interface HostProcess {
   readonly pid: number;

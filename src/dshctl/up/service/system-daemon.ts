@@ -1,7 +1,7 @@
 /** Starts and stops the system-wide dshd, through systemd if the host has it, and otherwise rc.dsh. */
 import { createHash } from 'node:crypto';
 import { appendFileSync, existsSync, mkdirSync, readFileSync, realpathSync } from 'node:fs';
-import { readText } from '../../../node/read-files.ts';
+import { readText } from '../../../system/read-files.ts';
 import { updateFile, writeClusterFiles } from './files.ts';
 import { findListeners, findVersionRoot, run, terminate } from './processes.ts';
 import type { StartRequest } from './protocol.ts';
@@ -41,7 +41,7 @@ function hasSystemd(): boolean {
 }
 
 function startBySystemd(prefix: string, isCurrent: boolean): string {
-  const template = readFileSync(`${prefix}/lib/dsh/packaging/dshd.service`, 'utf8');
+  const template = readFileSync(`${prefix}/lib/dsh/packaging/init/dshd.service`, 'utf8');
   const unit = template.replace(/^ExecStart=dshd/m, () => `ExecStart=${prefix}/bin/dshd`);
   const isUnitChanged = updateFile(UNIT, unit, 0o644);
   recordChecksum(UNIT);
@@ -62,7 +62,7 @@ function startBySystemd(prefix: string, isCurrent: boolean): string {
 }
 
 function startByRc(prefix: string, isCurrent: boolean): string {
-  const rc = `${prefix}/lib/dsh/packaging/rc.dsh`;
+  const rc = `${prefix}/lib/dsh/packaging/init/rc.dsh`;
   run(rc, [isCurrent ? 'reload' : 'restart']);
   if (isCurrent) return 'dshd runs';
   return `dshd was started; to start it at boot without systemd, install ${rc}`;

@@ -1,8 +1,8 @@
 /** Starts and stops this host's part of a single-user cluster, which lives in the user's temporary directory. */
 import { spawn } from 'node:child_process';
 import { closeSync, openSync, realpathSync, rmSync } from 'node:fs';
-import { openOwnDirectory, ownPaths } from '../../../node/own-directory.ts';
-import { readLink, readText } from '../../../node/read-files.ts';
+import { openOwnDirectory, ownPaths } from '../../../system/own-directory.ts';
+import { readLink, readText } from '../../../system/read-files.ts';
 import { writeClusterFiles } from './files.ts';
 import { listRunningJobs, removeFileCache } from './jobs.ts';
 import {

@@ -1,0 +1,88 @@
+/** Completion of dsh and dshctl at the prompt of real shells. */
+import { readFileSync } from 'node:fs';
+import { describe, expect, test as baseTest } from 'vitest';
+import { runCommand } from '../../../tools/lab/command.ts';
+import { startEmbeddedLab } from '../../../tools/lab/loopback.ts';
+import { projectDirectory } from '../../../tools/lab/project.ts';
+import { openScreen } from '../../../tools/lab/tmux.ts';
+import { createTemporaryFolder } from '../../fixtures/temporary-folder.ts';
+
+// oxlint-disable-next-line no-empty-pattern -- vitest reads a fixture's dependencies from this pattern.
+const labTest = baseTest.extend('lab', { scope: 'file' }, async ({}, { onCleanup }) => {
+  const lab = await startEmbeddedLab({ hosts: ['node-one', 'node-two'] });
+  onCleanup(() => lab.close());
+  return lab;
+});
+
+const scripts = `${projectDirectory}/packaging/completion`;
+
+/** How a shell without any configuration of its own is started, and finds the script. */
+const shells = {
+  bash: [
+    'PS1="here> " exec bash --norc --noprofile',
+    `. /usr/share/bash-completion/bash_completion; . ${scripts}/bash`,
+  ],
+  zsh: [
+    'PS1="here> " exec zsh -f',
+    `fpath=(~ $fpath); ln -s ${scripts}/zsh ~/_dsh; autoload -U compinit; compinit -u -D`,
+  ],
+  fish: [
+    'exec fish --no-config',
+    `. ${scripts}/fish; functions -e fish_prompt; function fish_prompt; echo "here> "; end`,
+  ],
+} as const;
+
+describe('completion in', { tags: ['tmux', 'bash-completion', 'zsh', 'fish'] }, () => {
+  describe.each(['bash', 'zsh', 'fish'] as const)('%s', (shell) => {
+    const test = labTest.extend('screen', async ({ lab }, { onCleanup }) => {
+      const home = createTemporaryFolder();
+      const screen = await openScreen(home, {
+        ...lab.environment('node-one'),
+        HOME: home,
+        LANG: 'C.UTF-8',
+      });
+      onCleanup(() => screen.close());
+      const [start, load] = shells[shell];
+      await screen.enter(start);
+      await screen.enter(`${load}; clear; echo rea''dy`);
+      await screen.shows(/ready(.*\n)*here>/);
+      return screen;
+    });
+
+    test.for([
+      ['dshctl dra', 'dshctl drain'],
+      ['dshctl status --js', 'dshctl status --json'],
+      ['dshctl status --sort lo', 'dshctl status --sort load'],
+      ['dshctl drain node-o', 'dshctl drain node-one'],
+      ['dshctl doctor node-one node-t', 'dshctl doctor node-one node-two'],
+      ['dsh mkfi', 'dsh mkfifo'],
+      ['dsh -v -H node-o', 'dsh -v -H node-one,?'],
+      ['dsh -v -H node-one mkfi', 'dsh -v -H node-one mkfifo'],
+      ['dsh dshctl dra', 'dsh dshctl drain'],
+      ['dshctl shims slu', 'dshctl shims slurm'],
+      ['dshctl shims agents --me', 'dshctl shims agents --mem=?'],
+      ['dshctl completion z', 'dshctl completion zsh'],
+      ['dshctl jobs --node node-t', 'dshctl jobs --node node-two'],
+      ['dsh --until', 'dsh --until-eof'],
+      ['dsh --fallback=l', 'dsh --fallback=local'],
+      ['dsh --coherence a', 'dsh --coherence auto'],
+      ['dsh --detach=node-t', 'dsh --detach=node-two'],
+      ['dsh -x node-one,node-t', 'dsh -x node-one,node-two,?'],
+      ['dsh --wait=5m --cpus 2 --detach mkfi', 'dsh --wait=5m --cpus 2 --detach mkfifo'],
+      ['dsh --mem=1G dshctl status --js', 'dsh --mem=1G dshctl status --json'],
+    ] as const)('%s becomes %s', async ([typed, completed], { screen }) => {
+      await screen.press(typed, 'Tab');
+      await screen.shows(new RegExp(`here> +${completed} *$`, 'm'));
+    });
+
+    test('dshctl completion prints the installed script', async () => {
+      const { stdout } = await runCommand([`${projectDirectory}/bin/dshctl`, 'completion', shell]);
+      expect(stdout).toBe(readFileSync(`${scripts}/${shell}`, 'utf8'));
+    });
+
+    test('finds no fault in the script', async () => {
+      const check = await runCommand([shell, '-n', `${scripts}/${shell}`]);
+      expect(check).toMatchObject({ status: 0, stdout: '', stderr: '' });
+    });
+  });
+});

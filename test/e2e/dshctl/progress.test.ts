@@ -1,0 +1,70 @@
+/** dshctl's spinner on a terminal, and the libraries that quick commands do not load. */
+import { readFileSync, writeFileSync } from 'node:fs';
+import { execa } from 'execa';
+import { expect, test } from 'vitest';
+import { projectDirectory } from '../../../tools/lab/project.ts';
+import { createTemporaryFolder } from '../../fixtures/temporary-folder.ts';
+
+const folder = createTemporaryFolder();
+const dshctl = `${projectDirectory}/bin/dshctl`;
+const probe = `${dshctl} up --dry-run -e false h2`;
+const CYAN = '\x1b[36m';
+
+/** Runs a shell line on a terminal, with `input` already typed, and returns what the terminal showed. */
+async function onTerminal(line: string, input = ''): Promise<string> {
+  const env = { TERM: 'xterm', SHELL: '/bin/sh', CI: undefined };
+  const script = `stty cols 80; ${line}`;
+  return (await execa({ env, input, reject: false })`script -qec ${script} /dev/null`).stdout;
+}
+
+test('the spinner shows progress, and leaves typed input for the next command', async () => {
+  const screen = await onTerminal(`${probe}; read -r line; echo "got $line"`, 'typed\n');
+  expect(screen).toContain('probing hosts: 0 of 2 done');
+  expect(screen).toContain(CYAN);
+  expect(screen).toContain('got typed');
+});
+
+test('NO_COLOR removes its colour', async () => {
+  const screen = await onTerminal(`NO_COLOR=1 ${probe}`);
+  expect(screen).toContain('probing hosts');
+  expect(screen).not.toContain(CYAN);
+});
+
+test.each([
+  ['a dumb terminal', `TERM=dumb ${probe}`],
+  ['a terminal without a width', `stty cols 0; ${probe}`],
+  ['a pipe', `${probe} 2>&1 | cat`],
+])('%s gets no spinner', async (_, line) => {
+  const screen = await onTerminal(line);
+  expect(screen).toMatch(/h2 +FAILED/);
+  expect(screen).not.toContain('probing hosts');
+});
+
+test('Ctrl-C interrupts dshctl while the spinner runs', async () => {
+  writeFileSync(
+    `${folder}/rsh`,
+    '#!/bin/sh\necho "connecting $PPID." >/dev/tty\nexec sleep 1000\n',
+    {
+      mode: 0o755,
+    },
+  );
+  const line = `stty cols 80; exec ${dshctl} up --dry-run -e ${folder}/rsh h2`;
+  const terminal = execa({ env: { TERM: 'xterm' }, reject: false })`script -qec ${line} /dev/null`;
+  let status = '';
+  terminal.stdout.on('data', (chunk: Buffer) => {
+    const pid = /connecting (\d+)\./.exec(String(chunk))?.[1];
+    if (pid === undefined) return;
+    status = readFileSync(`/proc/${pid}/status`, 'utf8');
+    terminal.stdin.write('\x03');
+  });
+  expect((await terminal).exitCode).toBe(130);
+  // A library's exit handlers would lose the signal only sometimes. They also catch SIGHUP, the lowest bit.
+  expect(status).toMatch(/^SigCgt:.*[02468ace]$/m);
+});
+
+test.each(['status', 'jobs'])('dshctl %s loads neither execa nor ora', async (command) => {
+  const env = { NODE_DEBUG: 'esm', DSH_SOCKET: `${folder}/none` };
+  const { stderr } = await execa({ env, reject: false })`${dshctl} ${command}`;
+  expect(stderr).toContain('/chunks/');
+  expect(stderr).not.toMatch(/chunks\/(?:execa|ora)/);
+});

@@ -1,0 +1,132 @@
+/** Real work on a node that has none of the caller's files: what it makes is what it makes here. */
+import { writeFileSync } from 'node:fs';
+import { describe, expect, test } from 'vitest';
+import { unpackSource } from '../../../tools/bench/source-tree.ts';
+import { prepareTravelling, travellingNeeds } from '../../fixtures/travelling.ts';
+
+describe('on files that travel', { tags: ['full-suite', ...travellingNeeds] }, () => {
+  const { lab, run: runLine } = prepareTravelling();
+
+  async function run(script: string): Promise<string> {
+    const { status, stdout, stderr } = await runLine(`set -e; ${script}`);
+    expect(status, stderr + stdout).toBe(0);
+    return stdout;
+  }
+
+  describe('zlib', { tags: ['source:zlib', 'dpkg-dev', 'gcc', 'libc6-dev', 'make'] }, () => {
+    test('builds the same objects, and passes its own tests', async () => {
+      const source = await unpackSource('zlib', `${lab().directory}/zlib`);
+      const printed = await run(`cp -r ${source} zlib; cd zlib; ./configure >/dev/null
+        make -s; md5sum *.o *.lo *.so.* *.a >../sums; make -s clean
+        make -s -j8 CC='dsh gcc'; md5sum --quiet -c ../sums; make -q CC='dsh gcc'
+        dsh -H h2 make test`);
+      expect(printed).toMatch(/\*\*\* zlib test OK \*\*\*/);
+    });
+  });
+
+  describe('a virtual environment of Python', { tags: ['python3-pytest', 'python3'] }, () => {
+    test('runs a test suite, whose caches come here', async () => {
+      const printed = await run(`mkdir suite; cd suite; unset PYTHONDONTWRITEBYTECODE
+        dsh -H h2 python3 -m venv --without-pip --system-site-packages venv
+        echo 'def twice(n): return 2 * n' >$(echo venv/lib/python3*/site-packages)/own.py
+        echo 'from own import twice
+def test_twice(tmp_path):
+    (tmp_path / "a").write_text("a")
+    assert twice(2) == 4' >test_own.py
+        dsh -H h2 venv/bin/python -m pytest -q
+        dsh -H h3 venv/bin/python -m pytest -q --last-failed
+        ls -d .pytest_cache __pycache__`);
+      expect(printed.match(/1 passed/g)).toHaveLength(2);
+      expect(printed).toMatch(/\.pytest_cache\n__pycache__\n$/);
+    });
+  });
+
+  describe('CTest', { tags: ['cmake', 'gcc', 'libc6-dev', 'make'] }, () => {
+    test('runs what another node has built', async () => {
+      const lists = `cmake_minimum_required(VERSION 3.13)
+project(p C)
+enable_testing()
+add_executable(p p.c)
+add_test(NAME p COMMAND p)`;
+      const printed = await run(`mkdir ctest; cd ctest; echo '${lists}' >CMakeLists.txt
+        echo 'int main(void) { return 0; }' >p.c
+        dsh -H h2 cmake -B build; dsh -H h3 cmake --build build; cd build; dsh -H h2 ctest
+        ls Testing/Temporary/LastTest.log`);
+      expect(printed).toContain('100% tests passed');
+    });
+  });
+
+  describe('stress-ng', { tags: ['stress-ng'] }, () => {
+    test('finds nothing wrong with the file system', async () => {
+      // Nothing about files, and extended attributes, which are not there.
+      const leftOut = 'binderfs,dup,eventfd,ioprio,procfs,xattr';
+      const printed = await run(`mkdir stress; cd stress
+        dsh -H h2 stress-ng --class filesystem -x ${leftOut} --sequential 1 -t 1 --verify \\
+          --temp-path . 2>&1; cd ..; rmdir stress`);
+      expect(printed).not.toMatch(/fail:/);
+      expect(printed).toContain('successful run completed');
+    });
+  });
+
+  describe('a database', { tags: ['python3'] }, () => {
+    test('counts right from several nodes at once', async () => {
+      writeFileSync(`${lab().directory}/count.py`, countInDatabase);
+      const count = `python3 ${lab().directory}/count.py`;
+      const printed = await run(`${count} 0
+        ${count} 50 & dsh -H h2 ${count} 50 & dsh -H h3 ${count} 50; wait; ${count} 0`);
+      expect(printed).toMatch(/^150 ok\n$/m);
+    });
+  });
+
+  describe('one file', { tags: ['python3'] }, () => {
+    test.each([1, 2, 3, 4, 5])('has what was written, cut and mapped (seed %i)', async (seed) => {
+      writeFileSync(`${lab().directory}/any-access.py`, anyAccess);
+      const printed = await run(`dsh -H h2 python3 ${lab().directory}/any-access.py ${seed}
+        md5sum <file; rm file`);
+      const [there, here] = printed.split('\n');
+      expect(here).toBe(`${there}  -`);
+    });
+  });
+});
+
+/** Compares each access with a copy in memory. */
+const anyAccess = `import hashlib, mmap, os, random, sys
+random.seed(int(sys.argv[1]))
+file = os.open('file', os.O_RDWR | os.O_CREAT)
+copy = bytearray()
+for step in range(2000):
+    start, length = random.randrange(200000), random.randrange(1, 20000)
+    data = random.randbytes(length)
+    kind = random.choice(['read', 'write', 'cut', 'map', 'open'])
+    if kind == 'write':
+        os.pwrite(file, data, start)
+        copy.extend(bytes(max(0, start - len(copy))))
+        copy[start:start + length] = data
+    elif kind == 'cut':
+        os.ftruncate(file, start)
+        copy.extend(bytes(max(0, start - len(copy))))
+        del copy[start:]
+    elif kind == 'map' and start + length <= len(copy):
+        with mmap.mmap(file, len(copy)) as mapped:
+            mapped[start:start + length] = data
+        copy[start:start + length] = data
+    elif kind == 'open':
+        os.close(file)
+        file = os.open('file', os.O_RDWR)
+    assert os.pread(file, length, start) == copy[start:start + length], (step, kind, start, length)
+    assert os.fstat(file).st_size == len(copy), (step, kind)
+os.close(file)
+print(hashlib.md5(copy).hexdigest())
+`;
+
+const countInDatabase = `import sqlite3, sys
+database = sqlite3.connect('database', timeout=100, isolation_level=None)
+database.execute('create table if not exists counter as select 0 as number')
+for _ in range(int(sys.argv[1])):
+    database.execute('begin immediate')
+    number, = database.execute('select number from counter').fetchone()
+    database.execute('update counter set number = ?', (number + 1,))
+    database.execute('commit')
+print(database.execute('select number from counter').fetchone()[0],
+      database.execute('pragma integrity_check').fetchone()[0])
+`;

@@ -1,0 +1,209 @@
+/** Each way to install dsh, as users do it: the installed programs work, and can be removed again. */
+import {
+  copyFileSync,
+  existsSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
+import { machine } from 'node:os';
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { type CommandResult, runCommand } from '../../../tools/lab/command.ts';
+import type { Lab } from '../../../tools/lab/cluster.ts';
+import { startLoopbackLab } from '../../../tools/lab/loopback.ts';
+import { projectDirectory } from '../../../tools/lab/project.ts';
+import { type FreshHosts, makeArchive, startFreshHosts } from '../../fixtures/fresh-hosts.ts';
+import { expectFullRelro, expectLicenses, nativePrograms } from '../../fixtures/shipped.ts';
+import { createTemporaryFolder } from '../../fixtures/temporary-folder.ts';
+
+const folder = createTemporaryFolder();
+const { version } = JSON.parse(readFileSync(`${projectDirectory}/package.json`, 'utf8')) as {
+  version: string;
+};
+const programs = ['dsh', 'dsh-classic', 'dsh-make', 'dshctl', 'dshd', 'dshexec'];
+
+// Packages are large, and a busy machine needs minutes for one.
+vi.setConfig({ testTimeout: 600_000 });
+
+/** Runs a command in the project. If it fails, the test fails with its output. */
+async function run(...words: string[]): Promise<string> {
+  const { status, stdout, stderr } = await runCommand(words, {
+    directory: projectDirectory,
+    deadlineMs: 600_000,
+  });
+  expect(status, `${words.join(' ')}: ${stderr}`).toBe(0);
+  return stdout;
+}
+
+describe('an installation', { tags: ['openssh-server'] }, () => {
+  let lab: Lab;
+  beforeAll(async () => {
+    lab = await startLoopbackLab({ hosts: 2, dshexec: 'dshexec' });
+  });
+  afterAll(async () => lab.close());
+
+  /** From h1 to h2, with nothing of this tree: all programs are those of `bin`. */
+  function runFromInstalled(bin: string, words: readonly string[]): Promise<CommandResult> {
+    return lab.runFrom('h1', words, {
+      environment: {
+        PATH: `${bin}:${process.env.PATH}`,
+        DSH_AGENT: `${lab.directory}/h1/${bin.length}.sock`,
+        DSH_EXEC: `${bin}/dshexec`,
+      },
+    });
+  }
+
+  async function expectToWork(bin: string): Promise<void> {
+    for (const program of ['dsh', 'dshctl', 'dshd']) {
+      expect(await run(`${bin}/${program}`, '--version')).toBe(`${program} ${version}\n`);
+    }
+    const dispatched = await runFromInstalled(bin, ['dsh', '-vH', 'h2', 'sh', '-c', 'exit 7']);
+    expect(dispatched).toMatchObject({ status: 7, stderr: 'dsh: h2\n' });
+  }
+
+  test('by make install works, and make uninstall leaves no file', async () => {
+    const prefix = `${folder}/prefix`;
+    await run('make', '-s', 'install', `PREFIX=${prefix}`);
+    expect(readdirSync(`${prefix}/bin`).toSorted()).toEqual(programs);
+    await expectToWork(`${prefix}/bin`);
+    const strange = `${prefix}/lib/dsh-data`;
+    writeFileSync(strange, '');
+    await run('make', '-s', 'uninstall', `PREFIX=${prefix}`);
+    expect(await run('find', prefix, '-not', '-type', 'd')).toBe(`${strange}\n`);
+  });
+
+  test('from the archive has the licences and hardened programs', async () => {
+    await run('tar', '-xf', await makeArchive(), '-C', folder);
+    const dist = `${folder}/dsh-${version}/dist`;
+    expectLicenses(`${dist}/licenses`);
+    for (const name of nativePrograms) expectFullRelro(`${dist}/${machine()}/${name}`);
+  });
+
+  test('by npm works without scripts, on the Node.js that installed it', async () => {
+    const packed = (await run('node', 'packaging/npm.mjs', await makeArchive())).trim();
+    const options = ['--ignore-scripts', '--prefer-offline', '--prefix', `${folder}/npm`];
+    await run('npm', 'install', '--silent', '--global', ...options, `./${packed}`);
+    expect(readdirSync(`${folder}/npm/bin`).toSorted()).toEqual(programs);
+    await expectToWork(`${folder}/npm/bin`);
+    const root = `${folder}/npm/lib/node_modules/dsh-cluster`;
+    expectLicenses(`${root}/dist/licenses`);
+    expect(existsSync(`${root}/node_modules`), 'the libraries are bundled').toBe(false);
+    // As with nvm, which keeps Node.js in npm's prefix.
+    writeFileSync(`${folder}/npm/bin/node`, '#!/bin/sh\necho beside npm\n', { mode: 0o755 });
+    expect(await run(`${folder}/npm/bin/dshctl`)).toBe('beside npm\n');
+    rmSync(`${folder}/npm/bin/node`);
+    await run('npm', 'uninstall', '--silent', '--global', ...options, 'dsh-cluster');
+    expect(await run('find', `${folder}/npm`, '-not', '-type', 'd')).toBe('');
+  });
+});
+
+describe('on a fresh host', {
+  tags: ['namespaces', 'openssh-server', 'iproute2', 'debian-root'],
+}, () => {
+  let fresh: FreshHosts;
+  beforeAll(async () => {
+    fresh = await startFreshHosts(['h1', 'h2'], 'h1');
+  });
+  afterAll(async () => fresh.close());
+
+  /** Everything that is no directory, without what dpkg and ldconfig write. */
+  const listFiles = `find /etc /opt /root /usr /var -xdev -not -type d | grep -vE '/var/(lib/dpkg|cache|log)/|ld.so.cache' | sort`;
+  const useAll = 'for name in dsh dshctl dshd dshexec; do $name --version; done';
+  const versions = ['dsh', 'dshctl', 'dshd', 'dshexec']
+    .map((name) => `${name} ${version}\n`)
+    .join('');
+
+  test('the archive installs, upgrades and removes itself', async () => {
+    const before = await fresh.run('h1', listFiles);
+    await fresh.install('h1');
+    expect(await fresh.run('h1', useAll)).toMatchObject({ status: 0, stdout: versions });
+    await fresh.install('h1');
+    // AppArmor 4 forbids the namespaces in which files travel, unless a profile allows them.
+    const parse = 'apparmor_parser --skip-kernel-load --skip-cache /etc/apparmor.d/dsh-files';
+    const allowed = await fresh.run('h1', `[ ! -e /etc/apparmor.d/abi/4.0 ] || ${parse}`);
+    expect(allowed.status).toBe(0);
+    const removed = await fresh.run('h1', '/usr/local/lib/dsh/packaging/install --remove');
+    expect(removed).toMatchObject({ status: 0, stdout: '', stderr: '' });
+    expect((await fresh.run('h1', listFiles)).stdout).toBe(before.stdout);
+  });
+
+  test('the installer leaves a foreign AppArmor profile alone', async () => {
+    const profile = '/etc/apparmor.d/dsh-files';
+    await fresh.run(
+      'h1',
+      `mkdir -p /etc/apparmor.d/abi; touch /etc/apparmor.d/abi/4.0; echo mine >${profile}`,
+    );
+    await fresh.install('h1');
+    const removed = await fresh.run(
+      'h1',
+      `/usr/local/lib/dsh/packaging/install --remove; cat ${profile}`,
+    );
+    expect(removed.stdout).toBe('mine\n');
+  });
+
+  test('the Debian package installs, upgrades, and leaves nothing after its purge', async () => {
+    const file = (await run('make', '-s', 'deb')).trim();
+    copyFileSync(`${projectDirectory}/${file}`, `${fresh.shared}/dsh.deb`);
+    const before = await fresh.run('h2', listFiles);
+    const install = `dpkg -i ${fresh.shared}/dsh.deb >/dev/null`;
+    const { stdout, stderr } = await fresh.run(
+      'h2',
+      `${install}; ${install}; dpkg -L dsh-cluster | grep ^/usr/bin/; ${useAll}
+      dpkg -L dsh-cluster | while read -r file; do [ -e "$file" ] || echo missing: "$file"; done
+      dshd keygen /etc/dsh/key; echo "$(hostname)" >/etc/dsh/cluster
+      dpkg -r dsh-cluster >/dev/null; ls /etc/dsh; dpkg -P dsh-cluster >/dev/null`,
+    );
+    expect(stderr).toBe('');
+    const installed = programs.map((name) => `/usr/bin/${name}\n`).join('');
+    expect(stdout).toBe(`${installed}${versions}cluster\nkey\n`);
+    expect((await fresh.run('h2', listFiles)).stdout).toBe(before.stdout);
+  });
+
+  test('the Debian package has the licences, and its upgrade keeps a version that is in use', async () => {
+    const { stdout, stderr } = await fresh.run(
+      'h2',
+      `set -e; dpkg-deb -R ${fresh.shared}/dsh.deb next
+      printf bbbbbbbbbbbb >next/usr/lib/dsh-cluster/dist/digest
+      dpkg-deb -Znone --build next next.deb >/dev/null
+      dpkg -i ${fresh.shared}/dsh.deb >/dev/null; old=$(readlink -f /usr/lib/dsh)
+      ls /usr/share/doc/dsh-cluster/licenses/ | grep -c ^LICENSE
+      coproc runner { exec setpriv --reuid=anna dshexec --serve; }; read -rn1 <&\${runner[0]}
+      dpkg -i next.deb >/dev/null; readlink /usr/lib/dsh; $old/bin/dshctl --version
+      kill $runner_PID; wait
+      dpkg -i next.deb >/dev/null; [ -e $old ] || echo removed
+      dpkg -P dsh-cluster >/dev/null; rm -r next next.deb`,
+    );
+    const licenses = readdirSync(`${projectDirectory}/dist/licenses`).filter((name) =>
+      name.startsWith('LICENSE'),
+    );
+    expect({ stdout, stderr }).toEqual({
+      stdout: `${licenses.length}\ndsh-bbbbbbbbbbbb\ndshctl ${version}\nremoved\n`,
+      stderr: '',
+    });
+  });
+
+  test('the Debian package does not replace the dsh of Debian, which has the same command', async () => {
+    const { status, stderr } = await fresh.run(
+      'h2',
+      `mkdir -p /tmp/other/DEBIAN
+      printf '%s\\n' 'Package: dsh' 'Version: 0.25.10' 'Architecture: all' 'Maintainer: x <x@y>' \
+        'Description: dancer shell' >/tmp/other/DEBIAN/control
+      dpkg-deb --build /tmp/other /tmp/other.deb >/dev/null
+      dpkg -i /tmp/other.deb >/dev/null; dpkg -i ${fresh.shared}/dsh.deb`,
+    );
+    expect(status).toBe(1);
+    expect(stderr).toContain('dsh-cluster conflicts with dsh');
+  });
+});
+
+test('a Debian package of a shared-library Node.js depends on nodejs', {
+  tags: ['conda-node', 'dpkg'],
+}, async () => {
+  const node = `${process.env['DSH_TEST_CONDA_NODE']}/bin/node`;
+  const file = (await run('make', '-s', 'deb', `DSH_NODEJS=${node}`)).trim();
+  expect(await run('dpkg-deb', '--field', file, 'Depends')).toBe(
+    'openssh-client, nodejs (>= 20.19)\n',
+  );
+  expect(await run('dpkg-deb', '--contents', file)).toContain('/node -> /usr/bin/node\n');
+});

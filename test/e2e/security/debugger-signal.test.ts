@@ -1,0 +1,86 @@
+/** SIGUSR1 neither opens the debugger of a Node.js process of dsh nor terminates it, even during start-up. */
+import { readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { machine } from 'node:os';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import type { Lab } from '../../../tools/lab/cluster.ts';
+import { daemonArguments } from '../../../tools/lab/configuration.ts';
+import { startEmbeddedLab } from '../../../tools/lab/loopback.ts';
+import { builtPrograms } from '../../../tools/lab/project.ts';
+import { prepareInstallation } from '../../fixtures/installation.ts';
+
+const installation = prepareInstallation();
+const { folder, prefix } = installation;
+const report = `${folder}/report`;
+
+/** Runs before any code of dsh. A debugger that stays closed gives no event, so the wait has a limit. */
+const preload = `
+  const { url } = require('node:inspector');
+  process.kill(process.pid, 'SIGUSR1');
+  for (const end = Date.now() + 200; !url() && Date.now() < end; );
+  const script = require('node:path').basename(process.argv[1]);
+  require('node:fs').appendFileSync(${JSON.stringify(report)}, script + ' ' + (url() ?? 'closed') + '\\n');`;
+
+beforeAll(async () => {
+  await installation.install();
+  writeFileSync(`${folder}/preload.cjs`, preload);
+});
+
+const condaNode = `${process.env['DSH_TEST_CONDA_NODE']}/bin/node`;
+
+describe('on the Node.js of the build', () => testOn(realpathSync(`${builtPrograms}/node`)));
+describe("on conda's Node.js", { tags: ['conda-node'] }, () => testOn(condaNode));
+
+function testOn(node: string): void {
+  let lab: Lab;
+  beforeAll(async () => {
+    const runtime = `${prefix}/lib/dsh/dist/${machine()}/node`;
+    rmSync(runtime);
+    // With the default port, one open debugger would hide all others.
+    const wrapper = `#!/bin/sh\nexec '${node}' --inspect-port=0 --require '${folder}/preload.cjs' "$@"\n`;
+    writeFileSync(runtime, wrapper, { mode: 0o755 });
+    lab = await startEmbeddedLab({ hosts: 1, daemons: false });
+  });
+  afterAll(() => lab.close());
+
+  async function run([program, ...words]: readonly string[]): Promise<[string, string]> {
+    writeFileSync(report, '');
+    const environment = { DSH_SLURM_SPOOL: `${folder}/spool` };
+    const result = await lab.runFrom('h1', [`${prefix}/bin/${program}`, ...words], { environment });
+    expect(result, result.stderr).toMatchObject({ status: 0 });
+    return [readFileSync(report, 'utf8'), result.stdout];
+  }
+
+  test.each([
+    ['dsh --fallback=local true', 'agent.cjs'],
+    ['dshctl --version', 'dshctl.js'],
+    ['dsh-classic --help', 'dsh-classic.js'],
+    ['../lib/dsh/packaging/shims/dsh-slurm --run squeue', 'slurm.js'],
+    ['dshexec --probe', '-'],
+  ])('%s keeps its debugger closed', async (line, script) => {
+    expect((await run(line.split(' ')))[0]).toBe(`${script} closed\n`);
+  });
+
+  test('NODE_OPTIONS cannot open it', async () => {
+    const environment = { NODE_OPTIONS: '--inspect=127.0.0.1:0' };
+    const { stderr } = await lab.runFrom('h1', [`${prefix}/bin/dshctl`, '--version'], {
+      environment,
+    });
+    expect(stderr).toMatch(/^Starting inspector on ff02::1:0 failed/);
+  });
+
+  test('dshd and its background child keep it closed, and the daemon survives the signal', async () => {
+    const [seen, pid] = await run([
+      'dshd',
+      '-b',
+      '-p',
+      ...daemonArguments(lab.directory, lab.host('h1')),
+    ]);
+    try {
+      process.kill(Number(pid), 'SIGUSR1');
+      expect((await run(['dshctl', 'status']))[1]).toContain('h1');
+      expect(seen).toBe('dshd.js closed\ndshd.js closed\n');
+    } finally {
+      process.kill(Number(pid));
+    }
+  });
+}

@@ -1,0 +1,102 @@
+/** Another local user has prepared a per-user directory. Every program that reads or writes there refuses it. */
+import { spawnSync } from 'node:child_process';
+import {
+  chmodSync,
+  chownSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { hostname } from 'node:os';
+import { dirname } from 'node:path';
+import { afterEach, beforeAll, describe, expect, test } from 'vitest';
+import { prepareInstallation } from '../../fixtures/installation.ts';
+
+/** Neither exists on this machine. */
+const victim = 54_323;
+const attacker = 54_324;
+const temporary = `/tmp/dsh-${victim}`;
+const persistent = `/var/tmp/dsh-${victim}`;
+
+describe('a per-user directory', { tags: ['root'] }, () => {
+  const installation = prepareInstallation();
+  const home = `${installation.folder}/home`;
+  const decoy = `${installation.folder}/decoy`;
+
+  beforeAll(() => installation.install());
+  afterEach(() => {
+    for (const path of [temporary, persistent, home, decoy])
+      rmSync(path, { recursive: true, force: true });
+  });
+
+  function make(path: string, owner: number, mode: number): void {
+    mkdirSync(path, { recursive: true });
+    chownSync(path, owner, owner);
+    chmodSync(path, mode);
+  }
+
+  function run(line: string): { status: number | null; output: string } {
+    make(home, victim, 0o700);
+    const { prefix } = installation;
+    const env = {
+      PATH: `${prefix}/bin:${prefix}/lib/dsh/packaging/shims:/usr/bin:/bin`,
+      HOME: home,
+    };
+    const options = { uid: victim, gid: victim, cwd: '/', env, timeout: 60_000 };
+    const { status, stdout } = spawnSync('sh', ['-c', `exec ${line} 2>&1`], options);
+    return { status, output: stdout.toString() };
+  }
+
+  const attacks = {
+    'belongs to another user': (path: string) => make(path, attacker, 0o777),
+    'is writable by others': (path: string) => make(path, victim, 0o777),
+    'is readable by the group': (path: string) => make(path, victim, 0o750),
+    'is a symbolic link': (path: string) => {
+      make(decoy, victim, 0o700);
+      mkdirSync(dirname(path), { recursive: true });
+      symlinkSync(decoy, path);
+    },
+  };
+
+  describe.each(Object.entries(attacks))('that %s', (_, attack) => {
+    test.each([
+      ['dshctl up --dry-run', temporary],
+      ['dshctl down', temporary],
+      ['dsh true', temporary],
+      ['dsh --detach true', persistent],
+      ['dshctl rerun --failed', persistent],
+      ['dshctl logs d1', persistent],
+      ['dshctl kill d1', persistent],
+      ['dsh-slurm --run squeue', `${home}/.local/state/dsh/slurm/${hostname()}`],
+      ['dshctl shims remove --all', `${home}/.local/share/dsh-shims`],
+      ['dshctl shims slurm', `${home}/.local/share/dsh-shims`],
+    ])('is refused by %s', (line, path) => {
+      attack(path);
+      const { status, output } = run(line);
+      expect(output.split('\n')).toEqual([expect.stringContaining(`${path} `), '']);
+      expect(status).toBeGreaterThan(0);
+      expect(readdirSync(path)).toEqual([]);
+    });
+  });
+
+  test('of another user cannot make dshctl rerun run a planted command', () => {
+    const job = `${persistent}/jobs/d1`;
+    make(job, attacker, 0o777);
+    make(persistent, attacker, 0o777);
+    const files = {
+      command: 'train\0',
+      call: `touch\0${home}/ran\0`,
+      directory: '/\0',
+      'exited-1': '',
+    };
+    for (const [name, text] of Object.entries(files)) writeFileSync(`${job}/${name}`, text);
+    expect(run('dshctl rerun --failed')).toEqual({
+      status: 1,
+      output: `dshctl: ${persistent} belongs to user ${attacker}, not to you (${victim}); remove it\n`,
+    });
+    expect(existsSync(`${home}/ran`)).toBe(false);
+  });
+});

@@ -1,0 +1,136 @@
+/** The commands of `dshctl shims slurm` print what those of a real Slurm on the same hosts print. */
+import { beforeAll, describe, test } from 'vitest';
+import { startSlurm } from '../../../tools/lab/slurm.ts';
+import { batchNeeds, useBatchLab } from '../../fixtures/batch-lab.ts';
+
+const variables = `env | grep -E "^SLURM_(NTASKS|NPROCS|NNODES|JOB_NUM_NODES|JOB_NODELIST|CPUS_PER_TASK|TASKS_PER_NODE|PROCID|LOCALID|NODEID|JOB_NAME|ARRAY_TASK_.*|STEP_ID)=" | sort`;
+
+const scripts = {
+  'directives, arguments and files': `printf '%s\\n' '#!/bin/sh' '#SBATCH -J "a b" # c' '##SBATCH -N9' '' '#SBATCH --out=%x-%3t.o -e no' \\
+      'echo "$2"; echo e >&2; umask; exit 3' '#SBATCH -N9' >job
+    umask 027; sbatch -W -e %u.e job 1 '-2  3' | tr -s 0-9 N; echo \${PIPESTATUS[0]}; head *.[oe]`,
+  variables: `sbatch -QW -w h2 -n2 -c2 -a 3-7:2 -o %a --wrap '${variables}; srun -n1 ${variables}'; cat 5`,
+  '--export': `export A=1 B=2; for e in ALL,C=3 A,C=4; do sbatch -QW --export=$e -o o --wrap 'echo $A/$B/$C'; cat o; done`,
+  'the ends of jobs': `for j in $(for end in true 'exit 7' 'kill -9 $$'; do submit --wrap "$end"; done); do outcome $j; done`,
+  dependencies: `a=$(submit -H --wrap false); for kind in ok notok any; do all=$all\${all:+,}$(submit -J $kind -d after$kind:$a -o $kind --wrap true); done
+    squeue -hj $a -o '%t %r'; scontrol release $a
+    await '[ "$(squeue -hj $all -o "%j %r")" = "ok DependencyNeverSatisfied" ]'; ls [a-o]*; scancel -n ok; outcome \${all%%,*}`,
+  'an array with a limit': `j=$(submit -a 0-3%1 --wrap 'mkdir one && echo $SLURM_ARRAY_TASK_ID >>order && sleep 0.3 && rmdir one')
+    ended $j; cat order; ls | sed s/-$j/-J/`,
+  'the formats of squeue': `j=$(submit -H -p all -J a-long-name -t 1-2 -c2 -a 1-4,9%2 --wrap true); scancel \${j}_2
+    { squeue -j $j; squeue -j $j -o 'x%.5j|%12T|%l|%C|%K'; squeue -j $j -O name,state:.9; squeue -hrj $j -o %i; } | sed "s/ *\${j}_/J_/"; scancel $j`,
+  sinfo: `sinfo | head -n 1; sinfo -o '%n %a %l'; scontrol show hostnames 'a[08-10,3],b'`,
+  signals: `echo 'trap "echo $1 >>got" USR1; touch $1; until [ -e over ]; do sleep 0.1; done' >catch
+    j=$(submit --wrap 'srun sh catch step & set script; . ./catch'); await '[ -e step -a -e script ]'
+    scancel -s USR1 $j; await '[ -s got ]'; scancel -b -s USR1 $j; await 'grep -q script got'; cat got; scancel $j; outcome $j | cut -d' ' -f1`,
+  srun: `echo in | srun -Q -l -n2 -w h3 sh -c 'cat; hostname; exit $((4 + SLURM_PROCID))' 2>/dev/null | sort; echo \${PIPESTATUS[1]}`,
+  'srun as a job': `srun -Q -J front -w h2 sh -c 'sbatch -QW -o o --wrap "echo inner"; touch runs; exec sleep 200' 2>/dev/null &
+    await '[ -e runs ]'; cat o; squeue -hn front -o '%t %N'; scancel -n front; wait $! || echo ended`,
+  'exported functions': `export name=1 self=2; module() { echo loaded $name $self; }; export -f module; printf '#!/bin/bash\\nmodule; srun bash -c module\\n' | sbatch -QW -o o; cat o`,
+  'steps that take turns': `sbatch -QW -n1 -o o --wrap 'for i in 1 2 3; do srun -Q --exclusive -n1 sh -c "mkdir one && sleep 0.3 && rmdir one && echo alone" & done; wait'; grep -c alone o`,
+};
+
+describe('as in a real Slurm:', { tags: [...batchNeeds, 'slurm-wlm'] }, () => {
+  const { lab, sh } = useBatchLab();
+  let real: Record<string, string>;
+  beforeAll(async () => {
+    real = { SLURM_CONF: await startSlurm(lab(), ['h1', 'h2', 'h3']) };
+  });
+
+  test('the links leave their names to the real one', async ({ expect }) => {
+    expect((await sh('sinfo -ho %P', real)).stdout).toBe('all*\n');
+    expect((await sh('sinfo -ho %P')).stdout).toBe('dsh*\n');
+    expect(await sh('touch srun; dshctl shims slurm --dir .; echo $?; ls')).toMatchObject({
+      stdout: '1\nsrun\n',
+    });
+  });
+
+  test.concurrent.for(Object.entries(scripts))('%s', async ([, script], { expect }) => {
+    const [ours, theirs] = await Promise.all([sh(script), sh(script, real)]);
+    expect(theirs.stdout, theirs.stderr).not.toBe('');
+    expect(ours).toMatchObject({ status: theirs.status, stdout: theirs.stdout, stderr: '' });
+  });
+});
+
+describe('batch jobs', { tags: batchNeeds }, () => {
+  const { lab, sh } = useBatchLab();
+
+  test.for([
+    ['-N2', '--nodes=2: expected 1, since a job of dsh has one node'],
+    ['-c99', '99 CPUs: more than any node has'],
+    ['--gres=gpu:h20:1', 'no node has only GPUs of the model h20'],
+    ['-C fast', 'nodes have no features here'],
+    ['-d afterok:77', 'there is no job 77'],
+    ['-D /none', 'the directory /none does not exist'],
+  ])('sbatch refuses %s in one line', async ([options, reason], { expect }) => {
+    const { stdout, stderr } = await sh(`sbatch ${options} --wrap true; echo $?; sacct -n`);
+    expect(stderr).toMatch(new RegExp(`^sbatch: error: .*${reason}.*\n$`));
+    expect(stdout).toBe('1\n');
+  });
+
+  test('give each task its own GPU', async ({ expect }) => {
+    const { stdout } = await sh(
+      `sbatch -QW -n2 --gpus-per-task=h200:1 -o o --wrap 'srun -l printenv CUDA_VISIBLE_DEVICES'; sort o`,
+    );
+    expect(stdout).toBe('0: 0\n1: 1\n');
+  });
+
+  test('requeue themselves, and leave no process behind', async ({ expect }) => {
+    const job =
+      'echo run $SLURM_RESTART_COUNT; setsid sleep 7777 & [ "$SLURM_RESTART_COUNT" ] || scontrol requeue $SLURM_JOB_ID';
+    const { stdout } = await sh(
+      `sbatch -QW -w h1 -o o --wrap '${job}'; echo $?; grep run o; pgrep -fx 'sleep 7777'`,
+    );
+    expect(stdout).toBe('0\nrun\nrun 1\n');
+  });
+
+  test.for([
+    [
+      'a task that reads nothing',
+      `seq 300000 | srun -n2 sh -c '[ $SLURM_PROCID = 1 ] || wc -l'`,
+      '300000',
+    ],
+    ['a reader that leaves', 'srun -w h1 -l yes | head -n 1', '0: y'],
+    [
+      'a scheduler that a holder of GPUs starts',
+      `exec 100>lock; flock 100; sbatch -Qb now+1hour --wrap true; exec 100>&-; flock lock scancel 1; echo free`,
+      'free',
+    ],
+    [
+      'a killed scheduler',
+      `sbatch -Qw h1 --wrap 'until [ -e go ]; do sleep 0.1; done'; sbatch -Qd afterok:1 -o o --wrap 'echo next'
+      kill -9 $(pgrep -nf 'slurm[.]js scheduler$'); touch go; await '[ -s o ]'; cat o`,
+      'next',
+    ],
+    [
+      'a killed parent of the script',
+      `sbatch -QW -w h1 --wrap 'exec 3>lock; flock 3; until [ $(pgrep -cP $PPID) = 2 ]; do :; done; kill -9 $PPID; sleep 999'; flock lock echo gone`,
+      'gone',
+    ],
+    [
+      'a full home',
+      `mkdir small; mount -t tmpfs -o size=200k none small; HOME=$PWD/small
+      sbatch -Qw h1 --wrap 'exec 3>lock; flock 3; sleep 999'; await '[ -e lock ]'; yes >small/fill
+      scancel 1 && flock lock rm small/fill && outcome 1; umount -l small`,
+      'JobState=CANCELLED ExitCode=0:15',
+    ],
+    ['an exported function', scripts['exported functions'], 'loaded 1 2\nloaded 1 2'],
+  ])('cope with %s', async ([, script, line], { expect }) => {
+    const { stdout, stderr } = await sh(script!);
+    expect(stdout, stderr).toBe(`${line}\n`);
+  });
+
+  test('after a crash of this machine, those that ran have failed and those that waited run', async ({
+    expect,
+  }) => {
+    const before = await sh(`sbatch -Q -w h2 -G2 --wrap 'touch runs; sleep 200'; await '[ -e runs ]'
+      sbatch -Q -w h2 -G1 --wrap true; sbatch -Q -d afternotok:1 --wrap true; printf %s $HOME`);
+    await lab().host('h1').kill('all');
+    await lab().host('h1').start();
+    await lab().host('h1').kill('dshd');
+    await sh(`HOME=${before.stdout}; await 'squeue | grep "PD .*no dshd answers"'`);
+    await lab().host('h1').startDaemon();
+    const { stdout } = await sh(`HOME=${before.stdout}; ended 2,3; sacct -nP -j 1,2,3 -o state`);
+    expect(stdout).toBe('NODE_FAIL\nCOMPLETED\nCOMPLETED\n');
+  });
+});

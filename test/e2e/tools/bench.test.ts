@@ -1,0 +1,72 @@
+/** Checks that the benchmarks run. No test checks how fast anything is. */
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import type { RecordedRow } from '../../../tools/bench/row.ts';
+import { type CommandResult, runCommand } from '../../../tools/lab/command.ts';
+import { findByArguments } from '../../../tools/lab/process-table.ts';
+import { projectDirectory } from '../../../tools/lab/project.ts';
+
+let directory: string;
+
+beforeEach(() => {
+  directory = mkdtempSync(join(tmpdir(), 'dsh-bench-test-'));
+});
+
+afterEach(() => rmSync(directory, { recursive: true }));
+
+/** Its own temporary folder, to detect any file that is left behind. */
+function bench(words: readonly string[]): Promise<CommandResult> {
+  return runCommand([process.execPath, `${projectDirectory}/build/tools/bench.js`, ...words], {
+    environment: { ...process.env, TMPDIR: directory },
+  });
+}
+
+/** Only the rows are left, and no process. */
+function expectNothingElse(): void {
+  expect(readdirSync(directory)).toEqual(['rows.json']);
+  expect(
+    findByArguments((words) => words.some((word) => word.startsWith(`${directory}/`))),
+  ).toEqual([]);
+}
+
+describe('npm run bench', {
+  tags: ['openssh-server', 'openssh-client', 'gcc', 'libc6-dev'],
+}, () => {
+  test('dispatch --quick gives rows, and leaves nothing behind', async () => {
+    const file = join(directory, 'rows.json');
+    const result = await bench(['dispatch', '--quick', '--json', file]);
+    expect(result).toMatchObject({ status: 0 });
+    const rows = JSON.parse(readFileSync(file, 'utf8')) as readonly RecordedRow[];
+    const row = {
+      bench: 'dispatch',
+      name: expect.any(String),
+      value: expect.any(Number),
+      unit: 'ms',
+      goal: expect.stringMatching(/^<= \d/),
+      met: expect.any(Boolean),
+      samples: 10,
+      peers: {
+        'ssh, ControlMaster': expect.any(Number),
+        ssh: expect.any(Number),
+        'no dispatch': expect.any(Number),
+      },
+      spread: expect.toSatisfy((spread) => spread === null || spread.length === 2),
+      peerSpreads: expect.any(Object),
+      run: expect.stringContaining('npm run bench -- dispatch --quick'),
+    };
+    const careless = { ...row, peers: { '--coherence off': expect.any(Number) } };
+    const here = { ...row, peers: { 'no dispatch': expect.any(Number) } };
+    expect(rows).toEqual([row, row, careless, here]);
+    expect(result.stdout).toContain(rows[0]!.name);
+    expectNothingElse();
+  });
+
+  test('an unknown name is answered by those that there are', async () => {
+    const result = await bench(['speed']);
+    expect(result).toMatchObject({ status: 2, stdout: '' });
+    expect(result.stderr).toContain("'speed' is invalid");
+    expect(result.stderr).toContain('dispatch');
+  });
+});

@@ -1,0 +1,149 @@
+/** `dsh-classic` as its users see it: choice of a node, lock file, failures, and Debian's rsh. */
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
+import type { Lab } from '../../tools/lab/cluster.ts';
+import type { CommandResult } from '../../tools/lab/command.ts';
+import { findByArguments } from '../../tools/lab/process-table.ts';
+import { waitUntil } from '../../tools/lab/wait.ts';
+import { readRecipe } from '../fixtures/recipe.ts';
+import { startLab, transport } from '../fixtures/ssh-lab.ts';
+import { createTemporaryFolder } from '../fixtures/temporary-folder.ts';
+
+const folder = createTemporaryFolder();
+const directory = join(folder, "it's here");
+let lab: Lab;
+
+beforeAll(async () => {
+  mkdirSync(directory);
+  lab = await startLab({ hosts: 2 });
+});
+afterAll(() => lab.close());
+afterEach(() => expect(readdirSync(directory)).toEqual([]));
+
+function sh(text: string, environment: NodeJS.ProcessEnv = {}): Promise<CommandResult> {
+  return lab.runFrom('h1', ['sh', '-c', text], { directory, environment });
+}
+
+describe(`dsh-classic ${transport}`, () => {
+  const words = String.raw`'a  b' "it's" '$HOME' '' '\' 'new
+line' '*' 'é'`;
+
+  test.each([
+    [`echo in | dsh-classic sh -c 'cat; exit 9'`, { status: 9, stdout: 'in\n', stderr: '' }],
+    [
+      `dsh-classic printf '<%s>' ${words}`,
+      { status: 0, stdout: "<a  b><it's><$HOME><><\\><new\nline><*><é>" },
+    ],
+    [`umask 27; dsh-classic sh -c 'pwd; umask'`, { stdout: `${directory}\n0027\n` }],
+    [`dsh-classic sh -c 'kill -KILL $$'`, { status: 137, stderr: '' }],
+    [`dsh-classic no-such-program`, { status: 127 }],
+    [`dsh-classic`, { status: 0, stdout: expect.stringMatching(/^h[12]\n$/) }],
+    [`dsh-classic -v true`, { status: 0, stderr: expect.stringMatching(/^dsh-classic: h[12]\n$/) }],
+    [`dsh-classic -r 'sort -r | cut -d" " -f1 | head -n 1'`, { status: 0, stdout: 'h2\n' }],
+    [`dsh-classic -d $H2`, { status: 0, stdout: expect.stringMatching(/^h[12]\n$/) }],
+    [`dsh-classic --help`, { status: 0, stdout: expect.stringMatching(/^Usage: dsh-classic /) }],
+  ])('%s', async (text, expected) => {
+    expect(await sh(text, { H2: lab.host('h2').address })).toMatchObject(expected);
+  });
+
+  test.each([
+    ['DSH_SOCKET=/none dsh-classic true', /no dshd answers on this machine/],
+    ['dsh-classic --colour true', /unknown option '--colour'/],
+    ['dsh-classic -r "echo h3" true', /--rank printed 'h3': expected the name of a node/],
+    ['dsh-classic -r false true', /--rank 'false' failed/],
+    ['dsh-classic -d h1:x true', /--daemon h1:x: expected HOST or HOST:PORT/],
+    ['dsh-classic -d 127.0.0.1:1 true', /no dshd answers at 127.0.0.1, port 1: ECONNREFUSED/],
+    [`dsh-classic -e "ssh '" true`, /-e ssh ': the quote ' is not closed/],
+    ['dsh-classic -e /no/such true', /\/no\/such/],
+    ['cd /proc; dsh-classic true', /\/proc\/\.dsh-/],
+  ])('%s', async (text, message) => {
+    const { status, stderr } = await sh(text);
+    expect(status).toBe(125);
+    expect(stderr).toMatch(/^dsh-classic: [^\n]+\n$/);
+    expect(stderr).toMatch(message);
+  });
+
+  test('chooses by the rule of docs/recipes.md', async () => {
+    const [block] = readRecipe('Your own rule for the best machine').blocks;
+    expect(await sh(block!.replace('./simulate', 'echo ran'))).toMatchObject({ stdout: 'ran\n' });
+  });
+
+  test('does not wait for the lock of a remote shell that has failed', async () => {
+    const { status, stderr } = await sh('dsh-classic true', { DSH_EXEC: 'no-dshexec' });
+    expect(status).toBe(127);
+    expect(stderr).toMatch(/no-dshexec: .*not found/);
+  });
+
+  test('says that nobody knows the end if the lock stays', async () => {
+    const { status, stderr } = await sh('dsh-classic -e true true');
+    expect(status).toBe(123);
+    expect(stderr).toMatch(/^dsh-classic: .*\/\.dsh-\S+ is still there: nobody knows/);
+  });
+
+  test('ends the command after a signal', () => expectToEnd('dsh-classic'));
+});
+
+async function expectToEnd(dsh: string): Promise<void> {
+  const marker = `marker-${dsh.length}-${process.pid}`;
+  const endless = `trap "" TERM; echo up >../up; while :; do sleep 0.1; done`;
+  const text = `${dsh} sh -c '${endless}' ${marker} &
+    until [ -e ../up ]; do sleep 0.1; done; rm ../up; kill $!; wait $!; echo $?`;
+  expect((await sh(text)).stdout).toBe('143\n');
+  await waitUntil(
+    'the command to be gone',
+    () => findByArguments((each) => each.includes(marker)).length === 0,
+  );
+}
+
+describe('with rsh', {
+  tags: ['root', 'namespaces', 'rsh-redone-server', 'rsh-redone-client'],
+}, () => {
+  let server: ChildProcess;
+
+  beforeAll(async () => {
+    // Allows every login, but only in the mount namespace of the test's own server.
+    const pam = ['auth', 'account', 'session'].map((kind) => `${kind} required pam_permit.so\n`);
+    writeFileSync(`${folder}/pam`, pam.join(''));
+    const start = 'mount --bind pam /etc/pam.d/rsh && exec "$@"';
+    const node = [process.execPath, '--input-type=module', '-e', inetd, lab.host('h2').address];
+    server = spawn('unshare', ['--mount', 'sh', '-c', start, 'sh', ...node], {
+      cwd: folder,
+      stdio: ['ignore', 'pipe', 'inherit'],
+    });
+    await once(server.stdout!, 'data');
+  });
+  afterAll(() => server.kill());
+
+  /** rsh knows no names of a lab, so the node's address comes before them. */
+  const rsh = (): string => {
+    writeFileSync(`${folder}/rsh`, `#!/bin/sh\nshift\nexec rsh ${lab.host('h2').address} "$@"\n`, {
+      mode: 0o755,
+    });
+    return `dsh-classic -e ${folder}/rsh`;
+  };
+
+  test('a command has its words, streams and status', async () => {
+    const text = `echo in | ${rsh()} sh -c 'cat; pwd; echo "$1"; exit 9' sh "it's  so"`;
+    const expected = { status: 9, stdout: `in\n${directory}\nit's  so\n`, stderr: '' };
+    expect(await sh(text)).toMatchObject(expected);
+  });
+
+  test('a signal ends the command', () => expectToEnd(rsh()));
+
+  test('a node that cannot be reached is an error of rsh', async () => {
+    expect((await sh('dsh-classic -e "rsh 127.0.0.1" true')).status).toBe(1);
+  });
+});
+
+/** Replaces inetd: each connection to rsh's port gets a server on its descriptors. */
+const inetd = `
+  import { createServer } from 'node:net';
+  import { spawn } from 'node:child_process';
+  createServer({ pauseOnConnect: true }, (socket) => {
+    const server = spawn('/usr/sbin/in.rshd', [], { stdio: [socket, socket, socket] });
+    server.on('exit', () => socket.destroy());
+  }).listen(514, process.argv[1], () => console.log('ready'));
+`;

@@ -1,0 +1,68 @@
+/** The conventions that all built programs share, and a snapshot of every help text. */
+import { execa } from 'execa';
+import { describe, expect, test } from 'vitest';
+import { projectDirectory } from '../../../tools/lab/project.ts';
+import packageJson from '../../../package.json' with { type: 'json' };
+import { renderHelp } from '../../../tools/generate/text.ts';
+import { flattenCommands } from '../../../src/cli/describe.ts';
+import { nativeClient } from '../../native/program.ts';
+import { programs } from './programs.ts';
+
+function pathOf(name: string): string {
+  return name === 'dsh' ? nativeClient : `${projectDirectory}/bin/${name}`;
+}
+
+function run(name: string, ...args: string[]) {
+  return execa(pathOf(name), args, { reject: false, stripFinalNewline: false });
+}
+
+function expectHelpStyle(text: string): void {
+  expect(text.split('\n').filter((line) => line.length > 80)).toEqual([]);
+  expect(text).toMatch(/\nExamples:\n(( {2}.*)?\n)+$/);
+}
+
+const commands = programs.flatMap(flattenCommands);
+
+test.for(commands)(
+  '$path has a help that fits 80 columns and ends with examples',
+  async (command) => {
+    const text = renderHelp(command);
+    expectHelpStyle(text);
+    await expect(text).toMatchFileSnapshot(`help/${command.path.replaceAll(' ', '-')}.txt`);
+  },
+);
+
+test.for(['sbatch', 'srun', 'squeue', 'scancel', 'sacct', 'sinfo', 'scontrol'])(
+  '%s has such a help, too',
+  async (name) => {
+    const { stdout } = await execa('node', [`${projectDirectory}/dist/slurm.js`, name, '--help']);
+    expectHelpStyle(`${stdout}\n`);
+    await expect(`${stdout}\n`).toMatchFileSnapshot(`help/${name}.txt`);
+  },
+);
+
+describe.for(programs)('$name', (program) => {
+  test.for(['-h', '--help'])('%s prints its help', async (flag) => {
+    const expected = { exitCode: 0, stdout: renderHelp(program), stderr: '' };
+    expect(await run(program.name, flag)).toMatchObject(expected);
+  });
+
+  test('--version prints its name and version', async () => {
+    const stdout = `${program.name} ${packageJson.version}\n`;
+    expect(await run(program.name, '--version')).toMatchObject({ exitCode: 0, stdout });
+  });
+
+  test('a help that cannot be written is a failure', async () => {
+    const { exitCode } = await execa('sh', ['-c', '"$0" -h >/dev/full', pathOf(program.name)], {
+      reject: false,
+    });
+    expect([1, 125]).toContain(exitCode);
+  });
+
+  test('an unknown option is one line that points to the help', async () => {
+    const { exitCode, stdout, stderr } = await run(program.name, '--fnord\nx');
+    const status = ['dshctl', 'dshd'].includes(program.name) ? 2 : 125;
+    expect({ exitCode, stdout }).toEqual({ exitCode: status, stdout: '' });
+    expect(stderr).toMatch(new RegExp(`^${program.name}: .*; see ${program.name} --help\n$`));
+  });
+});

@@ -1,0 +1,106 @@
+/** Clusters too large for every node to send to every other: relays, new daemons, wrong clocks. */
+import { describe, expect, it } from 'vitest';
+import { nodeId } from '../../../../src/core/cluster/cluster.ts';
+import { knownNodes } from '../../../../src/core/daemon.ts';
+import { ageOf } from '../../../../src/core/gossip/table.ts';
+import { createVirtualCluster, type VirtualCluster } from '../../../fixtures/virtual-cluster.ts';
+
+const TICK_MS = 1500;
+
+function names(count: number): { name: string }[] {
+  return Array.from({ length: count }, (_, index) => ({ name: `n${index + 1}` }));
+}
+
+function knownTo(cluster: VirtualCluster, name: string): number {
+  return knownNodes(cluster.states.get(name)!, cluster.nowMs()).length;
+}
+
+describe('a cluster of 120', () => {
+  it('knows everybody within a few ticks, and keeps knowing', () => {
+    const cluster = createVirtualCluster({ nodes: names(120) });
+    cluster.run(4 * TICK_MS);
+    for (const name of cluster.states.keys()) expect(knownTo(cluster, name)).toBe(120);
+  });
+
+  it('sends no node more than 32 packets a tick, and none larger than a datagram', () => {
+    const cluster = createVirtualCluster({ nodes: names(120) });
+    cluster.run(4 * TICK_MS);
+    const before = cluster.states.get('n1')!.counters.packetsSent;
+    const sizes: number[] = [];
+    cluster.lose = (_from, _to, bytes) => {
+      sizes.push(bytes.length);
+      return false;
+    };
+    cluster.run(4 * TICK_MS);
+    const sent = cluster.states.get('n1')!.counters.packetsSent - before;
+    expect(sent).toBeLessThanOrEqual(6 * 32);
+    expect(Math.max(...sizes)).toBeLessThanOrEqual(1353);
+  });
+
+  it('forgets a dead node everywhere, and has it back when it starts anew', () => {
+    const cluster = createVirtualCluster({ nodes: names(40) });
+    cluster.run(4 * TICK_MS);
+    cluster.kill('n2');
+    cluster.run(60_000);
+    expect(knownTo(cluster, 'n1')).toBe(39);
+    cluster.start('n2');
+    cluster.run(3 * TICK_MS);
+    expect(knownTo(cluster, 'n1')).toBe(40);
+  });
+
+  it('never takes a node for younger than it is', () => {
+    const cluster = createVirtualCluster({ nodes: names(60) });
+    cluster.run(4 * TICK_MS);
+    const diedMs = cluster.nowMs();
+    cluster.kill('n2');
+    cluster.run(3 * TICK_MS);
+    for (const state of cluster.states.values()) {
+      const slot = state.roster.slotOfId.get(nodeId('n2'))!;
+      const ageMs = ageOf(state.table, slot, cluster.nowMs());
+      expect(cluster.nowMs() - ageMs).toBeLessThanOrEqual(diedMs + 1);
+    }
+  });
+});
+
+describe('a new daemon', () => {
+  it('has the whole table before its second tick', () => {
+    const cluster = createVirtualCluster({ nodes: names(150) });
+    cluster.run(5 * TICK_MS);
+    cluster.kill('n7');
+    cluster.run(TICK_MS);
+    cluster.start('n7');
+    cluster.run(50);
+    expect(knownTo(cluster, 'n7')).toBe(150);
+  });
+
+  it.each([-3_600_000, 3_600_000])('is believed although its clock is wrong by %i ms', (offMs) => {
+    const cluster = createVirtualCluster({ nodes: names(3) });
+    const state = cluster.states.get('n1')!;
+    cluster.feed('n1', {
+      type: 'measured',
+      measurement: state.measurement,
+      clockMs: state.epoch + offMs,
+    });
+    cluster.kill('n2');
+    cluster.start('n2');
+    cluster.run(2 * TICK_MS);
+    expect(knownTo(cluster, 'n1')).toBe(3);
+    expect(state.counters.refused['unproven-epoch']).toBeGreaterThan(0);
+  });
+});
+
+describe('neighbours that are not mutual', () => {
+  it('are shown as unknown by the one, and heard by nobody', () => {
+    const cluster = createVirtualCluster({ nodes: names(2) });
+    const n2 = cluster.states.get('n2')!;
+    cluster.feed('n2', {
+      type: 'configured',
+      cluster: { self: n2.cluster.self, peers: [] },
+      policy: n2.policy,
+    });
+    cluster.run(10 * TICK_MS);
+    expect(knownTo(cluster, 'n1')).toBe(1);
+    expect(knownTo(cluster, 'n2')).toBe(1);
+    expect(n2.counters.refused['wrong-source']).toBeGreaterThan(0);
+  });
+});

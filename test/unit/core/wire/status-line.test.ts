@@ -1,0 +1,32 @@
+import { expect, test } from 'vitest';
+import type { NodeView } from '../../../../src/core/wire/control.ts';
+import { formatStatusLine } from '../../../../src/core/wire/status-line.ts';
+
+const MEBIBYTE = 1024 * 1024;
+const line = 'h1 ok 1.25 4 0.5 2048 4096 1 2.5 3 0.3 0.3125 user@h1.example';
+const view: NodeView = {
+  name: 'h1',
+  state: 'ok',
+  load: 1.25,
+  cpus: 4,
+  loadavg: 0.5,
+  freeBytes: 2048 * MEBIBYTE,
+  totalBytes: 4096 * MEBIBYTE,
+  loadWeight: 1,
+  memoryWeight: 2.5,
+  jobs: 3,
+  ageSeconds: 0.3,
+  cost: 0.3125,
+  destination: 'user@h1.example',
+  self: false,
+  note: '',
+};
+
+test('a node as a line', () => {
+  expect(formatStatusLine(view)).toBe(line);
+});
+
+test('a node that cannot be chosen has no cost', () => {
+  const silent = { ...view, state: 'silent', cost: null } as const;
+  expect(formatStatusLine(silent)).toBe(line.replace('ok', 'silent').replace('0.3125', '-'));
+});

@@ -1,0 +1,18 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { loadPolicy } from '../../../src/dshd/policy-module.ts';
+import { createTemporaryFolder } from '../../fixtures/temporary-folder.ts';
+
+const directory = createTemporaryFolder();
+
+test.each([
+  ['none', 'export const cost = () => 1', 'missing'],
+  ['number', 'export default 7', 'expected a function cost(candidate, wishes)'],
+  ['no-cost', "export default { name: 'a' }", 'cost: missing'],
+  ['terms', 'export default { cost: () => 1, terms: {} }', 'terms: Invalid type'],
+])('a policy module with an invalid export is rejected: %s', async (name, text, reason) => {
+  const path = join(directory, `${name}.mjs`);
+  writeFileSync(path, text);
+  await expect(loadPolicy(path, () => {})).rejects.toThrow(`default export: ${reason}`);
+});

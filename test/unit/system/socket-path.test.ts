@@ -1,0 +1,11 @@
+import { expect, test } from 'vitest';
+import { checkSocketPath } from '../../../src/system/socket-path.ts';
+
+test('a socket path must fit into the kernel’s address', () => {
+  expect(checkSocketPath('x'.repeat(107)).ok).toBe(true);
+  expect(checkSocketPath('x'.repeat(108))).toMatchObject({
+    ok: false,
+    reason: expect.stringContaining('has 108 bytes; at most 107'),
+  });
+  expect(checkSocketPath('ä'.repeat(54)).ok).toBe(false);
+});

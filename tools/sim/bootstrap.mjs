@@ -1,0 +1,10 @@
+/** `npm run sim -- …`: builds if something has changed, then runs `tools/sim/main.ts`. */
+import { ensureBuild, runTool } from '../build/build.mjs';
+import { exitWith } from '../build/run.mjs';
+
+try {
+  ensureBuild();
+} catch (error) {
+  exitWith('sim', error);
+}
+await runTool('sim');
