@@ -34,7 +34,10 @@ function project(
 const build = 'test/e2e/make/build.test.ts';
 
 // These simulate hours of queueing, which takes a minute of CPU time on Node.js 20.
-const queues = ['test/unit/core/waiting/parts.test.ts', 'test/unit/core/waiting/waiting.test.ts'];
+const queues = [
+  'test/unit/core/queue/gpu-sharing.test.ts',
+  'test/unit/core/queue/scheduler.test.ts',
+];
 
 // CI has just run `npm test`, so it repeats only what now runs differently: the C programs with
 // sanitizers, and dsh-classic and dshexec with rsh and more shells installed.

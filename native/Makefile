@@ -98,7 +98,7 @@ $(OUTPUT)/musl/%.o: %.c Makefile
 	$(COMPILE)
 
 # They have the version.
-$(OUTPUT)/client/options.o $(OUTPUT)/musl/client/options.o $(OUTPUT)/runner/main.o: ../package.json
+$(OUTPUT)/client/options/options.o $(OUTPUT)/musl/client/options/options.o $(OUTPUT)/runner/main.o: ../package.json
 
 # Builds them next to the normal programs, so that tests need no second folder.
 sanitized:

@@ -11,7 +11,7 @@
 
 #include "bytes.h"
 #include "command.h"
-#include "complain.h"
+#include "diagnostic.h"
 #include "frame.h"
 #include "memory.h"
 

@@ -1,7 +1,7 @@
 # shellcheck shell=sh disable=SC2154
 # Prints what `dshctl up` must know about a host that may have neither dsh nor Node.js, and changes nothing. Each
 # line is `dsh-NAME VALUE`, because the login shell may print other lines. It runs through `sh -s`, after the
-# function `open_own` (src/core/text/own-directory-shell.ts) and these variables:
+# function `open_own` (src/core/text/private-directory-shell.ts) and these variables:
 #
 #   prefix       where dsh is installed on this host, if that is known
 #   digest       the version to install

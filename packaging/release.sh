@@ -1,6 +1,6 @@
 #!/bin/sh
 # release.sh KEY NODE_DIST: builds all packages of a release from a clean tree, checks them, and signs their
-# checksums with an ssh key. Users check them with `ssh-keygen -Y verify`; docs/install.md says how.
+# checksums with an ssh key. Users check them with `ssh-keygen -Y verify`; docs/guide/install.md says how.
 set -eu
 cd "$(dirname "$0")/.."
 version=$(sed -n 's/^ *"version": "\(.*\)",$/\1/p' package.json)

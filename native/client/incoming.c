@@ -1,11 +1,11 @@
-#include "relay.h"
+#include "remote/relay.h"
 
 #include <string.h>
 #include <unistd.h>
 
 #include "bytes.h"
-#include "complain.h"
-#include "detached.h"
+#include "diagnostic.h"
+#include "detach/detach.h"
 #include "memory.h"
 
 void lose_agent(struct relay *relay, struct outcome *outcome, const char *reason)

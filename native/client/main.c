@@ -7,19 +7,19 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "agent.h"
-#include "coherence.h"
-#include "complain.h"
+#include "agent/connect.h"
+#include "remote/coherence.h"
+#include "diagnostic.h"
 #include "descriptors.h"
-#include "detached.h"
-#include "hints.h"
+#include "detach/detach.h"
+#include "options/hints.h"
 #include "host-variables.h"
 #include "installation.h"
-#include "options.h"
+#include "options/options.h"
 #include "outcome.h"
-#include "recipe.h"
-#include "relay.h"
-#include "request.h"
+#include "recipe/recipe-shell.h"
+#include "remote/relay.h"
+#include "request/request.h"
 
 const char program_name[] = "dsh";
 

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "complain.h"
+#include "diagnostic.h"
 #include "signals.h"
 
 void outcome_not_started(struct outcome *outcome, const char *format, ...)

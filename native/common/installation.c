@@ -10,7 +10,7 @@
 #include <sys/file.h>
 #include <unistd.h>
 
-#include "complain.h"
+#include "diagnostic.h"
 #include "memory.h"
 
 /* The highest descriptor for which the kernel need not enlarge its table. */

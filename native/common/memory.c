@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "complain.h"
+#include "diagnostic.h"
 
 int out_of_memory_status = EXIT_NOT_STARTED;
 

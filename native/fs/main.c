@@ -7,9 +7,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "complain.h"
+#include "diagnostic.h"
 #include "installation.h"
-#include "mount/node.h"
+#include "mount/mount.h"
 #include "serve/server.h"
 
 const char program_name[] = "dsh-files";

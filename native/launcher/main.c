@@ -1,5 +1,5 @@
 /* dsh-node ARGUMENT...: runs this installation's Node.js. Scripts start it only this way (installation.h). */
-#include "complain.h"
+#include "diagnostic.h"
 #include "installation.h"
 
 const char program_name[] = "dsh";

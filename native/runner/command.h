@@ -35,7 +35,7 @@ struct command {
 	mode_t umask;
 	bool has_nice;
 	int nice;
-	/* guest.h; -1: the cluster file does not say. */
+	/* priority.h; -1: the cluster file does not say. */
 	int guest_nice;
 	/* Indexed by resource, such as RLIMIT_CPU. */
 	struct limit limits[RLIM_NLIMITS];

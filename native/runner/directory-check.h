@@ -2,7 +2,7 @@
  * Whether directories of this node are the caller's own, and not others of the same name.
  *
  * The agent proves that once for each connection: it makes a file with a random name, and asks for it here
- * (src/agent/sharing.ts). Each command names the proof on which it relies.
+ * (src/agent/filesystem/shared-filesystems.ts). Each command names the proof on which it relies.
  */
 #ifndef DSH_DIRECTORY_CHECK_H
 #define DSH_DIRECTORY_CHECK_H

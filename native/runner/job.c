@@ -12,7 +12,7 @@
 #include "clock.h"
 #include "descendants.h"
 #include "descriptors.h"
-#include "lease.h"
+#include "supervisor-socket.h"
 #include "endpoints.h"
 
 static void tell(const struct job *job, enum lease_word word, int value, pid_t target)

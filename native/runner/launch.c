@@ -9,12 +9,12 @@
 #include <unistd.h>
 
 #include "directory-check.h"
-#include "guest.h"
+#include "priority.h"
 #include "host-variables.h"
-#include "lease.h"
+#include "supervisor-socket.h"
 #include "memory.h"
 #include "program.h"
-#include "view.h"
+#include "join-namespace.h"
 
 /* Starts a process group, so that signals reach the command and its children, but not the supervisor. */
 static void lead_process_group(const struct endpoints *ends)

@@ -7,9 +7,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "complain.h"
+#include "diagnostic.h"
 #include "descriptors.h"
-#include "help.h"
+#include "help.generated.h"
 #include "installation.h"
 #include "runner.h"
 #include "tunnel.h"

@@ -9,9 +9,9 @@
 #include "bytes.h"
 #include "clock.h"
 #include "command.h"
-#include "complain.h"
+#include "diagnostic.h"
 #include "directory-check.h"
-#include "guest.h"
+#include "priority.h"
 #include "job.h"
 #include "link.h"
 #include "memory.h"
@@ -26,7 +26,7 @@ struct runner {
 	/* The job that is handled first. It changes each turn, so that no job has an advantage. */
 	size_t first;
 	struct watch_list list;
-	/* The agent has said that it sends PINGs while commands run. src/agent/heartbeat.ts says why. */
+	/* The agent has said that it sends PINGs while commands run. src/agent/transport/heartbeat.ts says why. */
 	bool has_heartbeats;
 	unsigned missed_beats;
 	int64_t next_beat_ms;

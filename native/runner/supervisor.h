@@ -1,6 +1,6 @@
 /*
- * The supervisor: the process between the runner and a command. supervise.c runs it, report.c tells
- * the runner, ending.c ends its job, and gpus.c holds the GPUs.
+ * The supervisor: the process between the runner and a command. supervisor.c runs it, supervisor-reports.c tells
+ * the runner, termination.c ends its job, and gpu-locks.c holds the GPUs.
  */
 #ifndef DSH_SUPERVISOR_H
 #define DSH_SUPERVISOR_H
@@ -10,8 +10,8 @@
 #include <sys/types.h>
 
 #include "endpoints.h"
-#include "file-check.h"
-#include "lease.h"
+#include "coherence-check.h"
+#include "supervisor-socket.h"
 
 struct supervisor {
 	const struct command *started;
@@ -27,7 +27,7 @@ struct supervisor {
 	 * this one, that would end its output.
 	 */
 	int terminal;
-	/* Its session has the priority that its commands should have (guest.h). */
+	/* Its session has the priority that its commands should have (priority.h). */
 	bool is_lowered;
 	bool has_failed;
 	bool is_reaped;
@@ -51,7 +51,7 @@ struct supervisor {
 
 /*
  * Call it in a process that was forked for it. Starts the command, reports over `lease` what
- * happens to it, and obeys the runner's messages (lease.h). Then it takes the next command if it is free, and
+ * happens to it, and obeys the runner's messages (supervisor-socket.h). Then it takes the next command if it is free, and
  * exits otherwise.
  */
 _Noreturn void supervise(const struct command *command, struct endpoints *ends, int lease);

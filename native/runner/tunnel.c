@@ -9,9 +9,9 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "complain.h"
+#include "diagnostic.h"
 #include "installation.h"
-#include "own-directory.h"
+#include "private-directory.h"
 
 enum { PIECE_BYTES = 16384 };
 

@@ -13,16 +13,21 @@ import { chmodSync, lstatSync, renameSync, unlinkSync } from 'node:fs';
 import { createServer, type Server, type Socket } from 'node:net';
 import { dirname, join } from 'node:path';
 import { checkSocketPath } from '../system/socket-path.ts';
-import { createChannels } from './channel.ts';
-import { type Client, serveClient } from './client.ts';
+import { createChannels } from './transport/channel.ts';
+import { type Client, serveClient } from './client-connection.ts';
 import type { Services } from './command.ts';
-import { createLines } from './lines.ts';
-import { createMarkFiles, createTurns, randomName, removeLeftMarks } from './mark.ts';
-import { createPlacer } from './place.ts';
-import { createRefusals } from './refusals.ts';
+import { createLines } from './recipes/build-throttle.ts';
+import {
+  createMarkFiles,
+  createTurns,
+  randomName,
+  removeLeftMarks,
+} from './filesystem/sentinel-files.ts';
+import { createPlacer } from './placement/request-node.ts';
+import { createRefusals } from './placement/unusable-nodes.ts';
 import { withoutCallVariables } from './request.ts';
-import { createSharedDirectories } from './sharing.ts';
-import { createTravellingFiles } from './travelling.ts';
+import { createSharedDirectories } from './filesystem/shared-filesystems.ts';
+import { createTravellingFiles } from './filesystem/file-forwarding.ts';
 
 interface AgentOptions {
   readonly socketPath: string;

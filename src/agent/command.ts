@@ -8,14 +8,14 @@
  */
 import { hostname } from 'node:os';
 import type { EndFrame, Frame } from '../core/wire/frame.ts';
-import { type Call, type FailedAttempt, type NodeServices, tryNode } from './attempt.ts';
-import { describeEnd, type Reservation } from './dshd.ts';
-import type { Line, Lines } from './lines.ts';
-import type { NodePlace, Placer } from './place.ts';
+import { type Call, type FailedAttempt, type NodeServices, tryNode } from './run-on-node.ts';
+import { describeEnd, type Reservation } from './placement/daemon-connection.ts';
+import type { Line, Lines } from './recipes/build-throttle.ts';
+import type { NodePlace, Placer } from './placement/request-node.ts';
 import { createRelay } from './relay.ts';
 import type { JobRequest } from './request.ts';
-import { isInMemory } from './sharing.ts';
-import { createWaitingNotice } from './waiting-notice.ts';
+import { isInMemory } from './filesystem/shared-filesystems.ts';
+import { createWaitingNotice } from './placement/pending-notice.ts';
 
 export interface Command {
   /** A frame from the client for its command; the bytes are valid during the call only. */

@@ -6,7 +6,7 @@
  * Until then the client's frames are kept, and sent to the next run as well.
  */
 import { setTimeout as pause } from 'node:timers/promises';
-import type { Placing } from '../core/wire/placing.ts';
+import type { Placing } from '../core/wire/launch-parameters.ts';
 import { readStampMs } from '../core/wire/file-report.ts';
 import {
   type EndFrame,
@@ -15,7 +15,7 @@ import {
   isEndFrame,
   STREAM_WINDOW_BYTES,
 } from '../core/wire/frame.ts';
-import type { Channel, RemoteJob } from './channel.ts';
+import type { Channel, RemoteJob } from './transport/channel.ts';
 
 /** How a command uses the caller's files on its node. */
 export interface CommandFiles {

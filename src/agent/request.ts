@@ -1,7 +1,7 @@
 /** What a client asks for: the fields of REQUEST, with those that only the agent understands. */
 import { basename } from 'node:path';
 import type { Result } from '../core/result.ts';
-import { splitWords } from '../core/text/shell-words.ts';
+import { splitWords } from '../core/text/shell-command.ts';
 import { decodeRequest, type Request } from '../core/wire/request.ts';
 
 export interface JobRequest extends Omit<Request, 'remoteShell' | 'shellVariables'> {
@@ -9,7 +9,7 @@ export interface JobRequest extends Omit<Request, 'remoteShell' | 'shellVariable
   readonly remoteShell: readonly string[];
   /**
    * What a remote shell needs, such as ssh's agent and PATH, where the daemon is, and what may be
-   * shown (`put_shell_variables` in native/client/request.c).
+   * shown (`put_shell_variables` in native/client/request/request.c).
    */
   readonly variables: NodeJS.ProcessEnv;
 }
@@ -36,7 +36,7 @@ const callVariable =
   /^(?:(?:SSH_|KRB5|AWS_).*|DISPLAY|XAUTHORITY|PATH|XDG_RUNTIME_DIR|SLURM_CONF|DSH_EXEC|DSH_SHOW|DSH_SOCKET)$/;
 
 /**
- * The agent keeps some variables of the call that started it (`native/client/start-agent.c`). Later
+ * The agent keeps some variables of the call that started it (`native/client/agent/start-agent.c`). Later
  * calls must not inherit these from there.
  */
 export function withoutCallVariables(environment: NodeJS.ProcessEnv): NodeJS.ProcessEnv {

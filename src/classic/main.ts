@@ -1,11 +1,11 @@
 /**
- * dsh as it was in 1998, with little in between: a daemon names a node (`node.ts`), and rsh or ssh
+ * dsh as it was in 1998, with little in between: a daemon names a node (`query-daemon.ts`), and rsh or ssh
  * runs the command there (`remote-command.ts`).
  */
 import { writeSync } from 'node:fs';
 import { createDshClassic } from '../cli/programs/dsh-classic.ts';
 import { exitStatuses } from '../core/outcome.ts';
-import { chooseNode } from './node.ts';
+import { chooseNode } from './query-daemon.ts';
 import { runOnNode } from './remote-command.ts';
 
 async function main(): Promise<number> {

@@ -10,7 +10,7 @@ import { readdir } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { basename, dirname } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { dshexecCommand, splitWords } from '../core/text/shell-words.ts';
+import { dshexecCommand, splitWords } from '../core/text/shell-command.ts';
 import { exitStatuses } from '../core/outcome.ts';
 
 /** Returns the exit status. If this process gets a signal, it ends the command and dies of that signal. */

@@ -1,7 +1,7 @@
 /** The whole state of a daemon, and the context that its parts share. */
 import { type Cluster, type Roster, rosterOf } from './cluster/cluster.ts';
-import { createFreshness, type Freshness } from './gossip/freshness.ts';
-import { createJobRegister, type JobRegister } from './jobs/job-register.ts';
+import { createFreshness, type Freshness } from './gossip/replay-protection.ts';
+import { createJobRegister, type JobRegister } from './jobs/job-registry.ts';
 import {
   createLedger,
   foldSample,
@@ -10,12 +10,12 @@ import {
   LOADAVG_TAU_MS,
   type LoadEstimate,
   type Share,
-} from './load/ledger.ts';
+} from './load/reservation-table.ts';
 import type { Policy } from './placement/cost.ts';
 import type { Choice, KeptReport, Promised, Question } from './placement/placement-state.ts';
 import type { Gpu, OwnGpu } from './gpus.ts';
 import { createTable, type Table } from './gossip/table.ts';
-import { createQueue, type Queue, type WaitingRequest } from './waiting/waiting-state.ts';
+import { createQueue, type Queue, type WaitingRequest } from './queue/queue-state.ts';
 import { type Authenticator, refusalKinds, type VersionNumber, withoutKey } from './wire/packet.ts';
 import type { ControlReply, Route } from './wire/control.ts';
 import type { Counters } from './wire/control-report.ts';

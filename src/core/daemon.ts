@@ -21,29 +21,29 @@ import {
   type Effect,
   type Measurement,
 } from './daemon-state.ts';
-import { listNodes, nameBest, refuse } from './placement/answer.ts';
+import { listNodes, nameBest, refuse } from './placement/responses.ts';
 import {
   beginChoice,
   cancelChoices,
   expireChoices,
   nextChoiceDeadline,
-} from './placement/choose.ts';
+} from './placement/choose-node.ts';
 import { findReport } from './placement/explain.ts';
 import { disseminate, greetNode, watchLoad } from './gossip/dissemination.ts';
-import { moveFreshness } from './gossip/freshness.ts';
-import { listJobs } from './jobs/job-register.ts';
-import { endOrigin, foldLedger, foldSample } from './load/ledger.ts';
+import { moveFreshness } from './gossip/replay-protection.ts';
+import { listJobs } from './jobs/job-registry.ts';
+import { endOrigin, foldLedger, foldSample } from './load/reservation-table.ts';
 import type { Policy } from './placement/cost.ts';
 import { receive } from './gossip/receive.ts';
 import { createTable } from './gossip/table.ts';
-import { forgetOffers } from './waiting/offers.ts';
-import { forgetOrigin } from './waiting/queue.ts';
-import { beginRequest, mustQueue, restateRequests } from './waiting/request.ts';
-import { nextWaitingDeadline, serveWaiting } from './waiting/serve.ts';
+import { forgetOffers } from './queue/offers.ts';
+import { forgetOrigin } from './queue/node-queue.ts';
+import { beginRequest, mustQueue, restateRequests } from './queue/pending-jobs.ts';
+import { nextWaitingDeadline, serveWaiting } from './queue/scheduler.ts';
 import type { Authenticator } from './wire/packet.ts';
 import type { NodeView } from './wire/control.ts';
 import type { ControlRequest } from './wire/control-request.ts';
-import { noWishes } from './wire/wishes.ts';
+import { noWishes } from './wire/constraints.ts';
 
 export type DaemonEvent =
   | { readonly type: 'wakeup' }

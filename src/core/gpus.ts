@@ -137,7 +137,7 @@ export function spareBytes({ state, totalBytes, partBytes, outsideBytes }: Gpu):
 }
 
 /**
- * A job has a GPU, or a part of one. The runner takes the lock (`native/runner/gpus.c`), and the kernel frees it
+ * A job has a GPU, or a part of one. The runner takes the lock (`native/runner/gpu-locks.c`), and the kernel frees it
  * when the job has ended. So nothing is given twice and nothing stays taken, whatever happens to daemons,
  * agents and connections.
  */

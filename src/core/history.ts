@@ -8,7 +8,7 @@
 import type { Roster } from './cluster/cluster.ts';
 import type { DaemonState } from './daemon-state.ts';
 import { ageOf, TICK_MS } from './gossip/table.ts';
-import { ownRecord } from './load/own-load.ts';
+import { ownRecord } from './load/local-load.ts';
 import { usableMs } from './gossip/peers.ts';
 import type { HistoryAnswer } from './wire/web-api.ts';
 import {
@@ -17,7 +17,7 @@ import {
   recordFreeBytes,
   recordLoad,
   recordTotalBytes,
-} from './wire/record.ts';
+} from './wire/load-report.ts';
 
 /** An hour. */
 const TICKS_MAX = 2400;

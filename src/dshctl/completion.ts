@@ -21,7 +21,7 @@ export async function printCandidates(kind: 'nodes' | 'jobs'): Promise<void> {
     if (kind === 'nodes') return printLines((await daemon.nodes()).map(({ name }) => name));
     const [{ listJobs }, { nameOf }] = await Promise.all([
       import('./jobs/list.ts'),
-      import('./jobs/table.ts'),
+      import('./jobs/columns.ts'),
     ]);
     const ids = (await listJobs(daemon)).map(nameOf);
     // A detached job has a short ID, too: `d3` for `newton:d3`.

@@ -8,9 +8,9 @@ import { hostname } from 'node:os';
 import { formatDuration } from '../core/text/quantity.ts';
 import { connectAdministrator, connectDaemon, type DaemonLink } from '../system/control-client.ts';
 import { drainFor, listDrainFiles } from '../system/drain-file.ts';
-import { exitStatuses } from './command.ts';
-import { findNode, withDaemon } from './daemon.ts';
-import { runDshctlOn } from './host.ts';
+import { exitStatuses } from './exit-status.ts';
+import { findNode, withDaemon } from './daemon-client.ts';
+import { runDshctlOn } from './remote-command.ts';
 import { print } from './output.ts';
 
 const DEFAULT_MS = 4 * 3_600_000;

@@ -1,7 +1,7 @@
 /** Prints results to stdout, and dshctl's own messages to stderr, one line each. */
 import { cleanText } from '../core/text/clean-text.ts';
 import { writeAll } from '../system/print.ts';
-import { exitStatuses, ReportedFailure } from './command.ts';
+import { exitStatuses, ReportedFailure } from './exit-status.ts';
 import { clearSpinner } from './progress.ts';
 
 export function print(text: string): void {

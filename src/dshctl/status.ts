@@ -1,6 +1,6 @@
 /** `dshctl status`: lists all nodes of the cluster. */
 import type { NodeView } from '../core/wire/control.ts';
-import { withDaemon } from './daemon.ts';
+import { withDaemon } from './daemon-client.ts';
 import { compareBy, type SortField } from './node-order.ts';
 import { formatGpus, formatNodes, summarize } from './node-table.ts';
 import { printJson, printLines } from './output.ts';

@@ -9,7 +9,7 @@ import { type DaemonEvent, knownNodes, nextWakeup, step } from '../core/daemon.t
 import { createHistory, type History, noteHistory, tellHistory } from '../core/history.ts';
 import type { ControlReply, NodeView } from '../core/wire/control.ts';
 import type { HistoryAnswer } from '../core/wire/web-api.ts';
-import type { Wishes } from '../core/wire/wishes.ts';
+import type { Wishes } from '../core/wire/constraints.ts';
 import { createClock } from './clock.ts';
 
 /** What the TCP ports ask. The core answers within the same step. */

@@ -4,13 +4,13 @@ import { dirname } from 'node:path';
 import { printOrExit } from '../cli/program.ts';
 import { createDshd } from '../cli/programs/dshd.ts';
 import { daemonSocketPath } from '../system/control-client.ts';
-import { openOwnDirectory, ownPaths } from '../system/own-directory.ts';
+import { openOwnDirectory, ownPaths } from '../system/private-directory.ts';
 import { keepHeapSmall } from '../system/small-heap.ts';
-import { openReport, startInBackground } from './background.ts';
+import { openReport, startInBackground } from './daemonize.ts';
 import { generateKey } from './key-file.ts';
 import { describeError, openLog } from './log.ts';
 import { applyConfigFile, type DshdOptions, readOptions } from './options.ts';
-import { runDaemon } from './run.ts';
+import { runDaemon } from './daemon.ts';
 
 const exitStatuses = { setUpFailed: 1, failed: 3 } as const;
 

@@ -17,7 +17,7 @@ import {
   TUNNEL_SUFFIX,
 } from '../core/wire/tunnel.ts';
 import { createLineSplitter } from '../system/line-splitter.ts';
-import { everybody, listen } from './local-socket.ts';
+import { everybody, listen } from './control-socket.ts';
 
 export interface TunnelOptions {
   /** Of the daemon's usual socket. */

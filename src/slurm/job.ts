@@ -3,7 +3,7 @@ import { constants } from 'node:os';
 import * as v from 'valibot';
 import { type Infer, unsigned } from '../core/schema.ts';
 import { resourcesSchema } from './resources.ts';
-import { parseIndices } from './values.ts';
+import { parseIndices } from './value-formats.ts';
 
 export type Submission = Infer<typeof submissionSchema>;
 export type Streams = Submission['streams'];

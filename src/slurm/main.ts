@@ -4,9 +4,9 @@
  *     sbatch ──▶ spool ◀──▶ scheduler ──▶ dsh --detach ══▶ batch ──▶ the script ──▶ srun ──▶ step
  *                  └──▶ squeue, sacct                      (on the node)
  */
-import { openOwnDirectory } from '../system/own-directory.ts';
+import { openOwnDirectory } from '../system/private-directory.ts';
 import { printLine } from '../system/print.ts';
-import { runBatch } from './batch.ts';
+import { runBatch } from './batch-script.ts';
 import { sacct } from './commands/sacct.ts';
 import { sbatch } from './commands/sbatch.ts';
 import { scancel } from './commands/scancel.ts';

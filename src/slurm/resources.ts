@@ -4,7 +4,7 @@ import type { Infer } from '../core/schema.ts';
 import { connectDaemon, daemonSocketPath } from '../system/control-client.ts';
 import type { NodeView } from '../core/wire/control.ts';
 import type { Given, OptionLists } from './options.ts';
-import { parseCount, parseHosts, parseMemory } from './values.ts';
+import { parseCount, parseHosts, parseMemory } from './value-formats.ts';
 
 /** All on one node. */
 export type Resources = Infer<typeof resourcesSchema>;

@@ -4,9 +4,9 @@
  */
 import { existsSync, watch } from 'node:fs';
 import { findRuns, hasEnded, isLive, type Job, type JobRun, listRuns } from './job.ts';
-import { answerAll, type Request, requestFolder } from './requests.ts';
-import { findObstacles, isPostponed, parseDependency, type Queue } from './rules.ts';
-import { changeRun, lookAfter, startRun } from './runs.ts';
+import { answerAll, type Request, requestFolder } from './scheduler-requests.ts';
+import { findObstacles, isPostponed, parseDependency, type Queue } from './scheduling-rules.ts';
+import { changeRun, lookAfter, startRun } from './run-control.ts';
 import { addJob, readSpool, removeJob, removeOld, saveRun, toQueue } from './spool.ts';
 
 /** For clocks, and for what no event tells, such as a request over NFS. */

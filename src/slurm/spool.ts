@@ -6,7 +6,7 @@
  *     ID/script, ID/environment
  *     ID/runs          a line for each change of a run; the last one counts
  *     ID/signals-...   a line for each signal that a run is to get
- *     requests/        to the scheduler, which alone writes the files above (requests.ts)
+ *     requests/        to the scheduler, which alone writes the files above (scheduler-requests.ts)
  *     ../next/NUMBER   the next id
  */
 import {
@@ -24,7 +24,7 @@ import {
 import { dirname } from 'node:path';
 import * as v from 'valibot';
 import { parseJson, unsigned, validate } from '../core/schema.ts';
-import { openOwnDirectory, ownPaths } from '../system/own-directory.ts';
+import { openOwnDirectory, ownPaths } from '../system/private-directory.ts';
 import {
   environmentSchema,
   hasEnded,
@@ -37,7 +37,7 @@ import {
   type Submission,
   submissionSchema,
 } from './job.ts';
-import { parseDependency, type Queue } from './rules.ts';
+import { parseDependency, type Queue } from './scheduling-rules.ts';
 
 const KEPT_MS = 30 * 86_400_000;
 

@@ -10,7 +10,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { printLine, writeAll } from '../system/print.ts';
 import type { Given } from './options.ts';
 import { readResources } from './resources.ts';
-import { GRACE_MS } from './rules.ts';
+import { GRACE_MS } from './scheduling-rules.ts';
 import { spool } from './spool.ts';
 import {
   exportVariables,
@@ -18,8 +18,8 @@ import {
   readStreams,
   variablesOfTask,
   withPrefix,
-} from './surroundings.ts';
-import { parseLimit } from './values.ts';
+} from './environment.ts';
+import { parseLimit } from './value-formats.ts';
 
 const LOOK_MS = 200;
 const TIMER_MS_MAX = 2 ** 31 - 1;

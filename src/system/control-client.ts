@@ -12,9 +12,9 @@ import {
   type NodeView,
 } from '../core/wire/control.ts';
 import type { ControlRequest, JobLabel } from '../core/wire/control-request.ts';
-import type { Wishes } from '../core/wire/wishes.ts';
+import type { Wishes } from '../core/wire/constraints.ts';
 import { createLineSplitter } from './line-splitter.ts';
-import { openOwnDirectory, ownPaths } from './own-directory.ts';
+import { openOwnDirectory, ownPaths } from './private-directory.ts';
 
 type WaitingReply = Extract<ControlReply, { op: 'waiting' }>;
 type RefusedReply = Extract<ControlReply, { op: 'refused' }>;

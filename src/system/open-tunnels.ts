@@ -4,7 +4,7 @@
  */
 import { spawn } from 'node:child_process';
 import { connect } from 'node:net';
-import { dshexecCommand } from '../core/text/shell-words.ts';
+import { dshexecCommand } from '../core/text/shell-command.ts';
 import {
   decodeTunnelLine,
   encodeTunnelLine,

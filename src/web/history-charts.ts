@@ -2,7 +2,7 @@
 import uPlot from 'uplot';
 import { formatDuration } from '../core/text/quantity.ts';
 import type { HistoryAnswer } from '../core/wire/web-api.ts';
-import { fetchHistory } from './daemon.ts';
+import { fetchHistory } from './api-client.ts';
 import { h, setText } from './dom.ts';
 import { formatCpus, formatLoad, formatShare } from './format.ts';
 

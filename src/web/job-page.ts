@@ -2,11 +2,11 @@
 import { comparedColumns, describeChoice } from '../core/placement/explain.ts';
 import type { DecisionReport } from '../core/wire/control-report.ts';
 import { formatDuration } from '../core/text/quantity.ts';
-import { fetchExplanation } from './daemon.ts';
+import { fetchExplanation } from './api-client.ts';
 import { h, section, setAttribute, setText, type View } from './dom.ts';
 import type { Model } from './model.ts';
 import { nodeLink } from './route.ts';
-import { createTable } from './table.ts';
+import { createTable } from './sortable-table.ts';
 import { describeOutcome, jobDurationMs } from './tables.ts';
 
 export function createJobPage(model: () => Model, number: number): View {

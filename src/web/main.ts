@@ -1,5 +1,5 @@
 /** The web page of dshd: reads the event stream, and shows one of three views. */
-import { listenToNews } from './daemon.ts';
+import { listenToNews } from './api-client.ts';
 import { h, setAttribute, setText, type View } from './dom.ts';
 import { createJobPage } from './job-page.ts';
 import { changeModel, createModel, describeChange, type Model } from './model.ts';

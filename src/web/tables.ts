@@ -5,7 +5,7 @@ import { h, section, setAttribute } from './dom.ts';
 import { formatBytes, formatCpus, formatLoad, formatShare } from './format.ts';
 import { compareNames, type JobRow, type NodeRow } from './model.ts';
 import { jobLink, nodeLink } from './route.ts';
-import { type Column, createTable, type Table } from './table.ts';
+import { type Column, createTable, type Table } from './sortable-table.ts';
 
 export function createNodeTable(): Table<NodeRow> {
   return createTable({

@@ -16,9 +16,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Lab } from '../../tools/lab/cluster.ts';
-import { runCommand } from '../../tools/lab/command.ts';
+import { runCommand } from '../../tools/lab/run-command.ts';
 import { startLoopbackLab } from '../../tools/lab/loopback.ts';
-import { builtPrograms } from '../../tools/lab/project.ts';
+import { builtPrograms } from '../../tools/lab/project-paths.ts';
 import { unpackSource } from '../../tools/bench/source-tree.ts';
 import { type Exclusion, reportExclusions } from './exclusions.ts';
 

@@ -11,11 +11,11 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Lab } from '../../tools/lab/cluster.ts';
 import { shellQuote } from '../../tools/lab/configuration.ts';
 import { startLoopbackLab } from '../../tools/lab/loopback.ts';
-import { builtPrograms, projectDirectory } from '../../tools/lab/project.ts';
-import type { Expectation, Path, Result, Row } from './row.ts';
-import { rows, themes } from './rows/index.ts';
-import { runSituation } from './situation.ts';
-import { createTemporaryFolder } from '../fixtures/temporary-folder.ts';
+import { builtPrograms, projectDirectory } from '../../tools/lab/project-paths.ts';
+import type { Expectation, Path, Result, Row } from './case.ts';
+import { rows, themes } from './cases/index.ts';
+import { runSituation } from './run-case.ts';
+import { createTemporaryFolder } from '../fixtures/temporary-directory.ts';
 
 const ROWS_MIN = 120;
 

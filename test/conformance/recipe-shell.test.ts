@@ -8,11 +8,11 @@ import { machine } from 'node:os';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { unpackSource } from '../../tools/bench/source-tree.ts';
 import type { Lab } from '../../tools/lab/cluster.ts';
-import { runCommand } from '../../tools/lab/command.ts';
+import { runCommand } from '../../tools/lab/run-command.ts';
 import { startLoopbackLab } from '../../tools/lab/loopback.ts';
 import { writeProcfs } from '../../tools/lab/procfs.ts';
-import { builtPrograms, projectDirectory } from '../../tools/lab/project.ts';
-import { createTemporaryFolder } from '../fixtures/temporary-folder.ts';
+import { builtPrograms, projectDirectory } from '../../tools/lab/project-paths.ts';
+import { createTemporaryFolder } from '../fixtures/temporary-directory.ts';
 
 const DEADLINE_MS = 1_200_000;
 

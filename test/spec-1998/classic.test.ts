@@ -5,12 +5,12 @@ import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import type { Lab } from '../../tools/lab/cluster.ts';
-import type { CommandResult } from '../../tools/lab/command.ts';
+import type { CommandResult } from '../../tools/lab/run-command.ts';
 import { findByArguments } from '../../tools/lab/process-table.ts';
 import { waitUntil } from '../../tools/lab/wait.ts';
-import { readRecipe } from '../fixtures/recipe.ts';
+import { readRecipe } from '../fixtures/doc-section.ts';
 import { startLab, transport } from '../fixtures/ssh-lab.ts';
-import { createTemporaryFolder } from '../fixtures/temporary-folder.ts';
+import { createTemporaryFolder } from '../fixtures/temporary-directory.ts';
 
 const folder = createTemporaryFolder();
 const directory = join(folder, "it's here");
@@ -66,7 +66,7 @@ line' '*' 'é'`;
     expect(stderr).toMatch(message);
   });
 
-  test('chooses by the rule of docs/recipes.md', async () => {
+  test('chooses by the rule of docs/guide/builds.md', async () => {
     const [block] = readRecipe('Your own rule for the best machine').blocks;
     expect(await sh(block!.replace('./simulate', 'echo ran'))).toMatchObject({ stdout: 'ran\n' });
   });

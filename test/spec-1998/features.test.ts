@@ -6,16 +6,16 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import type { Lab } from '../../tools/lab/cluster.ts';
-import { type CommandResult, runCommand } from '../../tools/lab/command.ts';
+import { type CommandResult, runCommand } from '../../tools/lab/run-command.ts';
 import { writeProgram } from '../../tools/lab/demo-program.ts';
 import { namesInTable } from '../../tools/lab/dshd.ts';
 import { startEmbeddedLab } from '../../tools/lab/loopback.ts';
 import { claimNetwork, readPort } from '../../tools/lab/network.ts';
 import { writeProcfs } from '../../tools/lab/procfs.ts';
-import { projectDirectory } from '../../tools/lab/project.ts';
+import { projectDirectory } from '../../tools/lab/project-paths.ts';
 import { waitUntil } from '../../tools/lab/wait.ts';
 import { startLab, transport } from '../fixtures/ssh-lab.ts';
-import { createTemporaryFolder } from '../fixtures/temporary-folder.ts';
+import { createTemporaryFolder } from '../fixtures/temporary-directory.ts';
 
 const folder = createTemporaryFolder();
 const work = `${folder}/work`;

@@ -5,8 +5,8 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { describe, expect, test } from 'vitest';
-import { createLifeline } from '../fixtures/lifeline.ts';
-import { createTemporaryFolder } from '../fixtures/temporary-folder.ts';
+import { createLifeline } from '../fixtures/liveness-pipe.ts';
+import { createTemporaryFolder } from '../fixtures/temporary-directory.ts';
 
 const folder = createTemporaryFolder();
 

@@ -12,10 +12,10 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
-import { type CommandResult, runCommand } from '../../tools/lab/command.ts';
+import { type CommandResult, runCommand } from '../../tools/lab/run-command.ts';
 import { claimNetwork, ports, readPort } from '../../tools/lab/network.ts';
 import { readProcess } from '../../tools/lab/process-table.ts';
-import { projectDirectory } from '../../tools/lab/project.ts';
+import { projectDirectory } from '../../tools/lab/project-paths.ts';
 import { waitUntil } from '../../tools/lab/wait.ts';
 
 /** The same on every Linux. */

@@ -2,13 +2,13 @@
 import { appendFileSync } from 'node:fs';
 import { execaSync } from 'execa';
 import type { Lab, LabOptions } from '../lab/cluster.ts';
-import type { CommandOptions } from '../lab/command.ts';
+import type { CommandOptions } from '../lab/run-command.ts';
 import type { HostPlace } from '../lab/configuration.ts';
-import { endLab } from '../lab/end.ts';
+import { endLab } from '../lab/teardown.ts';
 import { startEmbeddedLab, startLoopbackLab } from '../lab/loopback.ts';
 import { startNetnsLab } from '../lab/netns.ts';
 import { endTrees, findByArguments, type ProcessIdentity } from '../lab/process-table.ts';
-import type { Setting } from './setting.ts';
+import type { Setting } from './context.ts';
 import { buildHelper } from './timing.ts';
 
 export interface BenchLabOptions extends LabOptions {

@@ -12,7 +12,7 @@ import {
 } from '../provision/debian-packages.mjs';
 import { ensureDebianRoots } from '../provision/debian-root.mjs';
 import { ensureDebianSources } from '../provision/debian-sources.mjs';
-import { exitWith, say } from '../build/run.mjs';
+import { exitWith, say } from '../build/process.mjs';
 
 const compilers = [
   { name: 'distcc', program: 'distccd' },

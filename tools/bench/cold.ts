@@ -2,10 +2,10 @@
 import type { Lab } from '../lab/cluster.ts';
 import { endTrees } from '../lab/process-table.ts';
 import { findAgents, startBenchLab } from './bench-lab.ts';
-import { type Figure, median, scale } from './figure.ts';
-import { plainSsh } from './peers/ssh.ts';
-import { makeRow, type Row } from './row.ts';
-import type { Setting } from './setting.ts';
+import { type Figure, median, scale } from './statistics.ts';
+import { plainSsh } from './baselines/ssh.ts';
+import { makeRow, type Row } from './result-row.ts';
+import type { Setting } from './context.ts';
 import { timeInTurn } from './timing.ts';
 
 const OVERHEAD_MS = 100;

@@ -7,13 +7,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Lab } from '../lab/cluster.ts';
 import { writeProcfs } from '../lab/procfs.ts';
 import { waitUntil } from '../lab/wait.ts';
-import { noWishes } from '../../src/core/wire/wishes.ts';
+import { noWishes } from '../../src/core/wire/constraints.ts';
 import { connectDaemon, type DaemonLink } from '../../src/system/control-client.ts';
 import { startBenchLab } from './bench-lab.ts';
-import { single } from './figure.ts';
-import { makeRow, type Row } from './row.ts';
-import type { Setting } from './setting.ts';
-import { readResidentMebibytes } from './usage.ts';
+import { single } from './statistics.ts';
+import { makeRow, type Row } from './result-row.ts';
+import type { Setting } from './context.ts';
+import { readResidentMebibytes } from './process-usage.ts';
 
 const HOSTS = 33;
 const PLACEMENTS_PER_SECOND = 100;

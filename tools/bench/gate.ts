@@ -1,10 +1,10 @@
 /** Eight builds at once on one machine with 2 CPUs and 4 GiB. Each waits for a download first, and then needs 1 GiB. */
 import { cpSync, existsSync, mkdirSync, rmdirSync, writeFileSync } from 'node:fs';
 import { runOn, startBenchLab } from './bench-lab.ts';
-import { single } from './figure.ts';
-import { observe, type Observed } from './observe.ts';
-import { type Goal, makeRow, type Row } from './row.ts';
-import type { Setting } from './setting.ts';
+import { single } from './statistics.ts';
+import { observe, type Observed } from './host-usage.ts';
+import { type Goal, makeRow, type Row } from './result-row.ts';
+import type { Setting } from './context.ts';
 import { unpackLua } from './source-tree.ts';
 
 const BUILDS = 8;

@@ -7,11 +7,11 @@ import { writeFileSync } from 'node:fs';
 import type { Lab } from '../lab/cluster.ts';
 import { procfsFiles, writeProcfs } from '../lab/procfs.ts';
 import { startBenchLab, warmUp } from './bench-lab.ts';
-import { DSH_MAKE } from './builds.ts';
-import { single } from './figure.ts';
-import { observe } from './observe.ts';
-import { makeRow, type Row } from './row.ts';
-import type { Setting } from './setting.ts';
+import { DSH_MAKE } from './build-comparison.ts';
+import { single } from './statistics.ts';
+import { observe } from './host-usage.ts';
+import { makeRow, type Row } from './result-row.ts';
+import type { Setting } from './context.ts';
 import { timeInTurn } from './timing.ts';
 
 const NODES = [2, 4, 8, 16, 32];

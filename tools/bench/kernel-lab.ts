@@ -4,9 +4,9 @@ import { availableParallelism } from 'node:os';
 import { execa } from 'execa';
 import type { Lab } from '../lab/cluster.ts';
 import { endTrees } from '../lab/process-table.ts';
-import { projectDirectory } from '../lab/project.ts';
+import { projectDirectory } from '../lab/project-paths.ts';
 import { findAgents, hideOn, runOn, startBenchLab, warmUp } from './bench-lab.ts';
-import type { Setting } from './setting.ts';
+import type { Setting } from './context.ts';
 import { makeWords, type SourceTree } from './source-tree.ts';
 
 /** For `Setting.has`. */

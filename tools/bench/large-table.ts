@@ -4,10 +4,10 @@ import type { Lab } from '../lab/cluster.ts';
 import { keyFile } from '../lab/configuration.ts';
 import { waitUntil } from '../lab/wait.ts';
 import { startBenchLab, warmUp } from './bench-lab.ts';
-import { median } from './figure.ts';
-import { inventNodes, startNodes } from './made-up-nodes.ts';
-import { makeRow, type Row } from './row.ts';
-import type { Setting } from './setting.ts';
+import { median } from './statistics.ts';
+import { inventNodes, startNodes } from '../../test/fixtures/simulated-nodes.ts';
+import { makeRow, type Row } from './result-row.ts';
+import type { Setting } from './context.ts';
 import { timeInTurn } from './timing.ts';
 
 const REAL = 4;

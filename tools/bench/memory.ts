@@ -13,10 +13,10 @@ import {
   readArguments,
 } from '../lab/process-table.ts';
 import { findAgents, startBenchLab } from './bench-lab.ts';
-import { median } from './figure.ts';
-import { makeRow, type Row } from './row.ts';
-import type { Setting } from './setting.ts';
-import { readProportionalMebibytes, readResidentMebibytes } from './usage.ts';
+import { median } from './statistics.ts';
+import { makeRow, type Row } from './result-row.ts';
+import type { Setting } from './context.ts';
+import { readProportionalMebibytes, readResidentMebibytes } from './process-usage.ts';
 
 const goals = { agent: 80, runner: 60, client: 2 };
 const CHANNELS = 32;

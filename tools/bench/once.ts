@@ -4,9 +4,9 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import type { Lab } from '../lab/cluster.ts';
 import { endTrees } from '../lab/process-table.ts';
 import { findAgents, hideOn, runOn, startBenchLab, warmUp } from './bench-lab.ts';
-import { single } from './figure.ts';
-import { makeRow, type Row } from './row.ts';
-import type { Setting } from './setting.ts';
+import { single } from './statistics.ts';
+import { makeRow, type Row } from './result-row.ts';
+import type { Setting } from './context.ts';
 
 const COMPILE_MB = 1;
 const SECOND_DAY_PERCENT = 1;

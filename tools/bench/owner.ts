@@ -1,9 +1,9 @@
 /** What the owner of a machine notices while commands of others want all its CPUs. */
 import { availableParallelism } from 'node:os';
 import { runOn, startBenchLab, warmUp } from './bench-lab.ts';
-import { type Figure, median, percentile } from './figure.ts';
-import { makeRow, type Row } from './row.ts';
-import type { Setting } from './setting.ts';
+import { type Figure, median, percentile } from './statistics.ts';
+import { makeRow, type Row } from './result-row.ts';
+import type { Setting } from './context.ts';
 import { unpackLua } from './source-tree.ts';
 import { buildHelper } from './timing.ts';
 

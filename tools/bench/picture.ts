@@ -1,5 +1,5 @@
 /** Draws the figures of `npm run bench -- growth`: how many CPUs work for one caller. Follows the reader's light or dark theme. */
-import type { Row } from './row.ts';
+import type { Row } from './result-row.ts';
 
 interface Series {
   readonly name: string;

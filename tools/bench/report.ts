@@ -11,10 +11,10 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { execa } from 'execa';
-import { projectDirectory } from '../lab/project.ts';
-import type { Figure } from './figure.ts';
+import { projectDirectory } from '../lab/project-paths.ts';
+import type { Figure } from './statistics.ts';
 import { drawGrowth } from './picture.ts';
-import type { RecordedRow } from './row.ts';
+import type { RecordedRow } from './result-row.ts';
 
 const marks = /(<!-- figures: (\w+) -->\n)[\s\S]*?(<!-- end of figures -->)/g;
 

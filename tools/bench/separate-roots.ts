@@ -2,13 +2,13 @@
 import { mkdirSync } from 'node:fs';
 import { execa } from 'execa';
 import type { Lab } from '../lab/cluster.ts';
-import { runCommand } from '../lab/command.ts';
+import { runCommand } from '../lab/run-command.ts';
 import { LAB_VARIABLE } from '../lab/configuration.ts';
-import { endLab } from '../lab/end.ts';
+import { endLab } from '../lab/teardown.ts';
 import { startNetnsLab } from '../lab/netns.ts';
-import { projectDirectory } from '../lab/project.ts';
+import { projectDirectory } from '../lab/project-paths.ts';
 import { runOn } from './bench-lab.ts';
-import type { Setting } from './setting.ts';
+import type { Setting } from './context.ts';
 import type { SourceTree } from './source-tree.ts';
 
 const PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';

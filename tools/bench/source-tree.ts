@@ -1,7 +1,7 @@
 /** Programs that benchmarks and tests build, from Debian's source packages. */
 import { readdirSync, rmSync } from 'node:fs';
 import { execa } from 'execa';
-import { projectDirectory } from '../lab/project.ts';
+import { projectDirectory } from '../lab/project-paths.ts';
 
 export interface SourceTree {
   /** Where make is called. */

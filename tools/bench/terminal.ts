@@ -1,9 +1,9 @@
 /** How soon a key that ends or stops a command gives the prompt back, without dsh and with it. */
 import { startBenchLab } from './bench-lab.ts';
-import { median } from './figure.ts';
-import { makeRow, type Row } from './row.ts';
-import type { Setting } from './setting.ts';
-import { see, situations } from './terminal-situations.ts';
+import { median } from './statistics.ts';
+import { makeRow, type Row } from './result-row.ts';
+import type { Setting } from './context.ts';
+import { see, situations } from '../../test/fixtures/terminal-scenarios.ts';
 
 const OVERHEAD_MS = 100;
 

@@ -2,8 +2,8 @@
 import { existsSync } from 'node:fs';
 import { execa } from 'execa';
 import type { Lab } from '../lab/cluster.ts';
-import { projectDirectory } from '../lab/project.ts';
-import type { Setting } from './setting.ts';
+import { projectDirectory } from '../lab/project-paths.ts';
+import type { Setting } from './context.ts';
 import { DEADLINE_MS } from './source-tree.ts';
 
 export interface Timed {

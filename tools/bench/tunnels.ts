@@ -2,9 +2,9 @@
 import { type NetnsLab, onlySsh } from '../lab/netns.ts';
 import { waitUntil } from '../lab/wait.ts';
 import { runOn, startBenchLab, warmUp } from './bench-lab.ts';
-import { median } from './figure.ts';
-import { makeRow, type Row } from './row.ts';
-import type { Setting } from './setting.ts';
+import { median } from './statistics.ts';
+import { makeRow, type Row } from './result-row.ts';
+import type { Setting } from './context.ts';
 import { timeInTurn } from './timing.ts';
 
 const NODES = 8;

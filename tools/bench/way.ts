@@ -1,11 +1,11 @@
 /** How many functions and files of the agent one warm command runs: what a reader must follow. */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
-import { projectDirectory } from '../lab/project.ts';
+import { projectDirectory } from '../lab/project-paths.ts';
 import { waitUntil } from '../lab/wait.ts';
 import { findAgents, startBenchLab, warmUp } from './bench-lab.ts';
-import { single } from './figure.ts';
-import { makeRow, type Row } from './row.ts';
-import type { Setting } from './setting.ts';
+import { single } from './statistics.ts';
+import { makeRow, type Row } from './result-row.ts';
+import type { Setting } from './context.ts';
 
 /** At each SIGUSR2, the agent writes which functions have run since the last one. */
 const recorder = `

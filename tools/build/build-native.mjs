@@ -8,7 +8,7 @@ import { availableParallelism, machine } from 'node:os';
 import { execa } from 'execa';
 import { writeDigest } from './digest.mjs';
 import { copyLicenses } from './licenses.mjs';
-import { projectDirectory } from './run.mjs';
+import { projectDirectory } from './process.mjs';
 
 // A make that has called this script may have chosen the number of jobs.
 const jobs = process.env.MAKEFLAGS?.includes('-j') ? [] : [`-j${availableParallelism()}`];

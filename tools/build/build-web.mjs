@@ -7,11 +7,11 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { build } from 'rolldown';
 import { bundledLicenses } from './licenses.mjs';
-import { projectDirectory } from './run.mjs';
+import { projectDirectory } from './process.mjs';
 
 const source = join(projectDirectory, 'src/web');
 const target = join(projectDirectory, 'dist/web');
-const styles = ['theme', 'page', 'parts'].map((name) => join(source, `style/${name}.css`));
+const styles = ['theme', 'page', 'components'].map((name) => join(source, `style/${name}.css`));
 const chartStyle = join(projectDirectory, 'node_modules/uplot/dist/uPlot.min.css');
 
 rmSync(target, { recursive: true, force: true });

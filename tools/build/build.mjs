@@ -2,7 +2,7 @@
 import { existsSync, readdirSync, realpathSync, statSync } from 'node:fs';
 import { machine } from 'node:os';
 import { join } from 'node:path';
-import { projectDirectory, run, say } from './run.mjs';
+import { projectDirectory, run, say } from './process.mjs';
 
 /**
  * Installs the development packages if they are missing or older than package-lock.json.

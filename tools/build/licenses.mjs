@@ -1,7 +1,7 @@
 /** Collects the licences of dsh and of everything that it bundles in `dist/licenses`, which every package ships. */
 import { copyFileSync, cpSync, existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { projectDirectory } from './run.mjs';
+import { projectDirectory } from './process.mjs';
 
 /** Adds the licences of dsh, of the C libraries, and of the Node.js that runs the build. */
 export function copyLicenses() {

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { bundledLicenses } from './licenses.mjs';
-import { projectDirectory } from './run.mjs';
+import { projectDirectory } from './process.mjs';
 
 const { version } = JSON.parse(readFileSync(`${projectDirectory}/package.json`, 'utf8'));
 const noConverters = `${projectDirectory}/src/dshd/http/no-converters.ts`;
@@ -51,7 +51,7 @@ const daemon = bundle('dist', { dshd: 'src/dshd/main.ts' });
 
 // ssh sends these to other hosts, so they have no chunks.
 const probe = bundle('dist', { 'doctor-probe': 'src/dshctl/doctor/probe.ts' });
-const service = bundle('dist', { 'up-service': 'src/dshctl/up/service/main.ts' });
+const service = bundle('dist', { 'up-service': 'src/dshctl/up/setup/main.ts' });
 
 // For work on dsh; they are not installed.
 const tools = bundle('build/tools', {
@@ -77,7 +77,7 @@ const agent = {
 // The installer runs it on a Node.js of any age.
 const inspectNode = {
   ...agent,
-  input: { 'inspect-node': 'src/dshctl/up/inspect-node.ts' },
+  input: { 'inspect-node': 'src/dshctl/up/inspect-nodejs.ts' },
 };
 
 export default [programs, daemon, tools, agent, probe, service, inspectNode];

@@ -5,7 +5,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { execa } from 'execa';
 import { explainMissing, isOnPath } from '../provision/debian-packages.mjs';
-import { say } from '../build/run.mjs';
+import { say } from '../build/process.mjs';
 
 /** @type {Record<string, (path: string) => boolean>} */
 const selectors = {

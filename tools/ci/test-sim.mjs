@@ -3,7 +3,7 @@
  * seeds are fixed, and a failed trial prints the command that replays it.
  */
 import { execaNode } from 'execa';
-import { say } from '../build/run.mjs';
+import { say } from '../build/process.mjs';
 
 const isCi = Boolean(process.env.DSH_TEST_CI);
 const suites = [

@@ -10,7 +10,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { ensureBuild, ensureNpmPackages } from '../build/build.mjs';
 import { ensureOpenSsh } from '../provision/openssh.mjs';
-import { exitWith, run, say } from '../build/run.mjs';
+import { exitWith, run, say } from '../build/process.mjs';
 
 // A single vitest run lets tests that wait run beside tests that compute.
 const fullSuite = ['check:c', 'check:shell', 'test:together', 'test:valgrind', 'test:sim'];

@@ -1,8 +1,8 @@
 /** Generates the C headers with the options and help texts of the native programs. */
-import type { CommandSpec, OptionSpec } from '../../src/cli/describe.ts';
-import { NOTICE, renderHelp } from './text.ts';
+import type { CommandSpec, OptionSpec } from '../../src/cli/command-spec.ts';
+import { NOTICE, renderHelp } from './help-text.ts';
 
-/** Returns `native/client/option-table.h`. */
+/** Returns `native/client/options/option-table.generated.h`. */
 export function formatOptionTable(dsh: CommandSpec, dshctl: CommandSpec): string {
   return formatHeader(
     'DSH_OPTION_TABLE_H',
@@ -31,7 +31,7 @@ ${defineHelp(dsh)}`,
   );
 }
 
-/** Returns `native/runner/help.h`. */
+/** Returns `native/runner/help.generated.h`. */
 export function formatHelpHeader(dshexec: CommandSpec): string {
   return formatHeader('DSH_HELP_H', defineHelp(dshexec));
 }

@@ -1,6 +1,6 @@
 /** Generates the lists of options and commands in the manual pages, which are written in mdoc(7). */
-import { type CommandSpec, flattenCommands } from '../../src/cli/describe.ts';
-import { descriptionOf, type Entry, groupEntries, NOTICE, usageOf } from './text.ts';
+import { type CommandSpec, flattenCommands } from '../../src/cli/command-spec.ts';
+import { descriptionOf, type Entry, groupEntries, NOTICE, usageOf } from './help-text.ts';
 
 /** Returns `page` with its section OPTIONS or, for dshctl, COMMANDS replaced. Throws if it has none. */
 export function updateManual(page: string, program: CommandSpec): string {

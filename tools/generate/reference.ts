@@ -1,6 +1,13 @@
-/** Generates `docs/cli.md`, the reference of all commands and options. */
-import { type CommandSpec, flattenCommands } from '../../src/cli/describe.ts';
-import { descriptionOf, type Entry, examplesOf, groupEntries, NOTICE, usageOf } from './text.ts';
+/** Generates `docs/reference/cli.md`, the reference of all commands and options. */
+import { type CommandSpec, flattenCommands } from '../../src/cli/command-spec.ts';
+import {
+  descriptionOf,
+  type Entry,
+  examplesOf,
+  groupEntries,
+  NOTICE,
+  usageOf,
+} from './help-text.ts';
 
 const INTRODUCTION = `<!-- ${NOTICE} -->
 

@@ -3,7 +3,7 @@ import { ensureBuild, runTool } from '../build/build.mjs';
 import { explainMissing, hostPackages, listMissing } from '../provision/debian-packages.mjs';
 import { ensureDebianRoots } from '../provision/debian-root.mjs';
 import { addOpenSshToPath, ensureOpenSsh } from '../provision/openssh.mjs';
-import { exitWith } from '../build/run.mjs';
+import { exitWith } from '../build/process.mjs';
 
 try {
   ensureBuild();

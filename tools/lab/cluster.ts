@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { mkdirSync, mkdtempSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type CommandOptions, type CommandResult, runCommand } from './command.ts';
+import { type CommandOptions, type CommandResult, runCommand } from './run-command.ts';
 import {
   clusterFile,
   type HostPlace,
@@ -12,12 +12,12 @@ import {
   LAB_VARIABLE,
 } from './configuration.ts';
 import { type DaemonOptions, daemonProgram, listsNodes } from './dshd.ts';
-import { endLab } from './end.ts';
+import { endLab } from './teardown.ts';
 import { createHost, type HostPrograms, type Journal, type LabHost } from './host.ts';
-import type { Machine } from './machine.ts';
+import type { Machine } from './host-backend.ts';
 import { HOSTS_MAX, type Network } from './network.ts';
-import { builtPrograms, projectDirectory } from './project.ts';
-import { type RecordedProcess, writeRecord } from './record.ts';
+import { builtPrograms, projectDirectory } from './project-paths.ts';
+import { type RecordedProcess, writeRecord } from './state-file.ts';
 import { settleAll, waitUntil } from './wait.ts';
 
 export interface LabOptions extends DaemonOptions {

@@ -9,9 +9,9 @@ import { execa } from 'execa';
 import type { Lab } from './cluster.ts';
 import { writeProgram } from './demo-program.ts';
 import { startEmbeddedLab } from './loopback.ts';
-import { endLab } from './end.ts';
+import { endLab } from './teardown.ts';
 import { writeProcfs } from './procfs.ts';
-import { type CleanUp, cleanUpOnSignal } from './signals.ts';
+import { type CleanUp, cleanUpOnSignal } from './signal-cleanup.ts';
 
 /** With so many functions, each file takes a noticeable part of a second to compile. */
 const FUNCTIONS = 150;
@@ -50,7 +50,7 @@ removes everything afterwards. It needs neither root nor ssh. We are on alpha, w
 
 const farewell = `
 The simulated nodes share this machine's CPUs and files, so the demo shows placement, not a speed-up.
-Everything is stopped and removed. To set up a cluster of your own machines (docs/install.md):
+Everything is stopped and removed. To set up a cluster of your own machines (docs/guide/install.md):
 
   make install PREFIX=~/.local
   ~/.local/bin/dshctl up HOST...`;

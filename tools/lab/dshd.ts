@@ -1,9 +1,9 @@
 /** The daemon of each host of a lab. */
 import { daemonArguments, type HostPlace, LAB_VARIABLE } from './configuration.ts';
-import type { Machine } from './machine.ts';
+import type { Machine } from './host-backend.ts';
 import { ports } from './network.ts';
-import type { Program } from './program.ts';
-import { builtDaemon } from './project.ts';
+import type { Program } from './background-program.ts';
+import { builtDaemon } from './project-paths.ts';
 
 export interface DaemonOptions {
   /** More options for a host's dshd. */

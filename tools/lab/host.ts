@@ -1,7 +1,7 @@
 /** One host of a lab: its programs can be killed and started while the other hosts go on. */
 import { readFileSync } from 'node:fs';
 import type { HostPlace } from './configuration.ts';
-import type { Machine } from './machine.ts';
+import type { Machine } from './host-backend.ts';
 import { ports } from './network.ts';
 import {
   descendantsOf,
@@ -11,8 +11,8 @@ import {
   signalProcess,
   waitUntilGone,
 } from './process-table.ts';
-import { type Program, waitUntilReady } from './program.ts';
-import type { ProgramName, RecordedProcess } from './record.ts';
+import { type Program, waitUntilReady } from './background-program.ts';
+import type { ProgramName, RecordedProcess } from './state-file.ts';
 import { settleAll } from './wait.ts';
 
 export type ServerName = Extract<ProgramName, 'sshd' | 'dshd'>;

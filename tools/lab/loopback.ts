@@ -1,9 +1,9 @@
 /** Labs of which each host is an address of 127.0.0.0/8 on this machine, with a dshd of its own. They need no root. */
 import { type Lab, type LabOptions, startCluster, type Tier } from './cluster.ts';
 import { shellQuote } from './configuration.ts';
-import { createLocalMachine } from './machine.ts';
+import { createLocalMachine } from './host-backend.ts';
 import { claimNetwork } from './network.ts';
-import { projectDirectory } from './project.ts';
+import { projectDirectory } from './project-paths.ts';
 import { prepareSshd } from './sshd.ts';
 
 /** The loopback tier: each host has a real sshd. Needs OpenSSH's server and client. */

@@ -7,13 +7,13 @@ import { execa } from 'execa';
 import { type Lab, type LabOptions, startCluster, type Tier } from './cluster.ts';
 import { LAB_VARIABLE } from './configuration.ts';
 import type { Journal, LabHost } from './host.ts';
-import { createNetnsMachine, startInit, writeEntrance } from './netns-machine.ts';
-import { connectHost, cutCableFor, netnsNetwork, setCable, startWire } from './netns-wire.ts';
+import { createNetnsMachine, startInit, writeEntrance } from './netns-host.ts';
+import { connectHost, cutCableFor, netnsNetwork, setCable, startWire } from './netns-bridge.ts';
 import { ports } from './network.ts';
 import type { ProcessIdentity } from './process-table.ts';
-import { createQuotas } from './quota.ts';
-import { projectDirectory } from './project.ts';
-import type { LabRecord } from './record.ts';
+import { createQuotas } from './cpu-quota.ts';
+import { projectDirectory } from './project-paths.ts';
+import type { LabRecord } from './state-file.ts';
 import { prepareSshd } from './sshd.ts';
 
 export interface NetnsOptions extends LabOptions {

@@ -1,6 +1,6 @@
 /** Connects to ports from inside a network namespace, which Node.js itself cannot enter. */
 import { execa } from 'execa';
-import type { Machine } from './machine.ts';
+import type { Machine } from './host-backend.ts';
 
 /** Returns probes for the ports of `address`, as seen from the network of process `pid`. */
 export function createPortProbes(

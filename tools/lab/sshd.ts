@@ -2,10 +2,10 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { execa } from 'execa';
 import { type HostPlace, knownHost, sshConfiguration, sshdConfiguration } from './configuration.ts';
-import type { Machine } from './machine.ts';
+import type { Machine } from './host-backend.ts';
 import { ports } from './network.ts';
-import type { Program } from './program.ts';
-import { projectDirectory } from './project.ts';
+import type { Program } from './background-program.ts';
+import { projectDirectory } from './project-paths.ts';
 
 /**
  * Writes keys and configurations; returns a function that says how to start a host's sshd.

@@ -6,12 +6,12 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { type HostPlace, LAB_VARIABLE, shellQuote } from './configuration.ts';
-import type { Machine } from './machine.ts';
+import type { Machine } from './host-backend.ts';
 import { ports } from './network.ts';
 import { createPortProbes } from './port-probe.ts';
 import { childrenOf, type ProcessIdentity, signalProcess } from './process-table.ts';
-import { type Program, startProgram, waitUntilReady } from './program.ts';
-import { projectDirectory } from './project.ts';
+import { type Program, startProgram, waitUntilReady } from './background-program.ts';
+import { projectDirectory } from './project-paths.ts';
 
 interface KernelOptions {
   readonly role: 'server' | 'client';

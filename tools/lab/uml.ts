@@ -8,13 +8,13 @@ import { spawn } from 'node:child_process';
 import { existsSync, mkdirSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { type Lab, type LabOptions, startCluster, type Tier } from './cluster.ts';
-import { type CommandResult, runCommand } from './command.ts';
+import { type CommandResult, runCommand } from './run-command.ts';
 import { type HostPlace, LAB_VARIABLE } from './configuration.ts';
 import type { Journal } from './host.ts';
 import { WIRE_HOST } from './netns.ts';
-import { joinWire, makeTap, netnsNetwork, startWire } from './netns-wire.ts';
+import { joinWire, makeTap, netnsNetwork, startWire } from './netns-bridge.ts';
 import type { ProcessIdentity } from './process-table.ts';
-import type { LabRecord } from './record.ts';
+import type { LabRecord } from './state-file.ts';
 import { prepareSshd } from './sshd.ts';
 import {
   createUmlMachine,

@@ -4,7 +4,7 @@
  */
 import { accessSync, constants, existsSync, mkdirSync, readFileSync, rmdirSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { projectDirectory, read } from '../build/run.mjs';
+import { projectDirectory, read } from '../build/process.mjs';
 
 /** A probe for each ability. None of them leaves a trace. */
 export const abilities = {

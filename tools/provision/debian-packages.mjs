@@ -1,6 +1,6 @@
 /** The Debian packages that tests and benchmarks use. `provision.mjs` installs them. */
 import { existsSync } from 'node:fs';
-import { read } from '../build/run.mjs';
+import { read } from '../build/process.mjs';
 
 /**
  * A package, and optionally a program or file whose presence shows that it is installed.

@@ -7,12 +7,12 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { extname } from 'node:path';
-import { projectDirectory, read, say } from '../build/run.mjs';
+import { projectDirectory, read, say } from '../build/process.mjs';
 
 const packages = ['openssh-server', 'iproute2', 'uidmap'];
 // systemd-tmpfiles cleans up /tmp on most machines.
 const more = ['gcc', 'libc6-dev', 'make', 'systemd-standalone-tmpfiles'];
-// What developers use (`test/fixtures/ordinary-lines.txt`).
+// What developers use (`test/fixtures/everyday-commands.txt`).
 const tools = 'ed g++ git python3-venv rsync sqlite3 unzip vim-tiny xz-utils zip'.split(' ');
 
 const MADE = '.packages';

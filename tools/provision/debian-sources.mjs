@@ -1,7 +1,7 @@
 /** Debian source packages that a test builds, kept in `build/sources`; fetched without root. */
 import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { preparePrivateApt } from './private-apt.mjs';
-import { projectDirectory, read, run, say } from '../build/run.mjs';
+import { projectDirectory, read, run, say } from '../build/process.mjs';
 
 /** Names of source packages, which may differ from the program's name: make is `make-dfsg`. */
 export const sourceNames = ['bash', 'gawk', 'lua5.4', 'make-dfsg', 'sed', 'zlib'];

@@ -10,7 +10,7 @@ import {
 } from 'node:fs';
 import { isOnPath } from './debian-packages.mjs';
 import { preparePrivateApt } from './private-apt.mjs';
-import { projectDirectory, read, run, say } from '../build/run.mjs';
+import { projectDirectory, read, run, say } from '../build/process.mjs';
 
 const target = `${projectDirectory}/build/openssh`;
 const programs = { sshd: 'usr/sbin', ssh: 'usr/bin', 'ssh-keygen': 'usr/bin' };

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { listMissing, packagesOfTests } from './debian-packages.mjs';
 import { ensureDebianRoots } from './debian-root.mjs';
 import { ensureDebianSources } from './debian-sources.mjs';
-import { read, run, say } from '../build/run.mjs';
+import { read, run, say } from '../build/process.mjs';
 
 if (process.getuid?.() !== 0 || !read(['apt-get', '--version'])) {
   say('provision: this installs Debian packages: run it as root on a machine with apt-get');

@@ -1,6 +1,6 @@
 /** `npm run sim -- …`: builds if something has changed, then runs `tools/sim/main.ts`. */
 import { ensureBuild, runTool } from '../build/build.mjs';
-import { exitWith } from '../build/run.mjs';
+import { exitWith } from '../build/process.mjs';
 
 try {
   ensureBuild();

@@ -9,7 +9,7 @@ import { type Authenticator, encodeVersion } from '../../src/core/wire/packet.ts
 import type { Policy } from '../../src/core/placement/cost.ts';
 import type { ControlReply } from '../../src/core/wire/control.ts';
 import type { ControlRequest } from '../../src/core/wire/control-request.ts';
-import type { Agenda } from './agenda.ts';
+import type { Agenda } from './clock.ts';
 import type * as shippedCore from './core.ts';
 import type { Random } from './random.ts';
 

@@ -5,8 +5,8 @@
 import { writeFileSync } from 'node:fs';
 import { InvalidArgumentError } from '@commander-js/extra-typings';
 import { createProgram, formatExamples } from '../../src/cli/program.ts';
-import { integer } from '../../src/cli/values.ts';
-import { runBuilds } from './build.ts';
+import { integer } from '../../src/cli/option-values.ts';
+import { runBuilds } from './build-throttle.ts';
 import { runDissemination } from './dissemination.ts';
 import { faultClassNames } from './faults/fault-classes.ts';
 import { runMutations } from './faults/mutations.ts';
@@ -14,7 +14,7 @@ import { runAsWorker, runFaults, WORKER_COMMAND } from './faults/suite.ts';
 import { chooseWorkloads, runPlacement } from './placement/suite.ts';
 import { workloads } from './placement/workloads.ts';
 import { formatRows, type Row } from './report.ts';
-import { runWaiting } from './waiting.ts';
+import { runWaiting } from './gpu-queue.ts';
 
 const count = integer(1, 999_999_999);
 const workloadNames = workloads.map(({ name }) => name);

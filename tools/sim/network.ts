@@ -3,7 +3,7 @@
  * packets can overtake each other. Links can be cut in one direction or both.
  */
 import { type Authenticator, MAC_BYTES, packetOffsets } from '../../src/core/wire/packet.ts';
-import type { Agenda } from './agenda.ts';
+import type { Agenda } from './clock.ts';
 import { exponential, type Random } from './random.ts';
 
 export interface NetworkRules {

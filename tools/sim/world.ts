@@ -2,7 +2,7 @@
 import { type ClusterNode, createRoster, plainNode } from '../../src/core/cluster/cluster.ts';
 import type { Measurement } from '../../src/core/daemon-state.ts';
 import type { OwnGpu } from '../../src/core/gpus.ts';
-import { type Agenda, createAgenda } from './agenda.ts';
+import { type Agenda, createAgenda } from './clock.ts';
 import * as shippedCore from './core.ts';
 import { type Core, createDaemon, type Daemon, type StepObserver } from './daemon.ts';
 import {
@@ -13,13 +13,7 @@ import {
   type Network,
   type NetworkRules,
 } from './network.ts';
-import {
-  createKernel,
-  createMachine,
-  type Machine,
-  type MachineSpec,
-  SAMPLE_MS,
-} from './machine.ts';
+import { createKernel, createMachine, type Machine, type MachineSpec, SAMPLE_MS } from './host.ts';
 import { createRandom, type Random } from './random.ts';
 
 export interface NodeSpec extends MachineSpec {

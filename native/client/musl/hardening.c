@@ -5,7 +5,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "complain.h"
+#include "diagnostic.h"
 
 _Noreturn void fortify_fail(void)
 {

@@ -8,9 +8,9 @@
 #include <unistd.h>
 
 #include "clock.h"
-#include "complain.h"
+#include "diagnostic.h"
 #include "descriptors.h"
-#include "node.h"
+#include "mount.h"
 
 static void on_invalidate(struct node *node, const struct fuse_out_header *head, size_t length)
 {

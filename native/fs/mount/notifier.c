@@ -4,7 +4,7 @@
 #include <unistd.h>
 
 #include "memory.h"
-#include "node.h"
+#include "mount.h"
 
 static struct notification *take_first(struct notifier *notifier)
 {

@@ -15,7 +15,7 @@
 #include <unistd.h>
 
 #include "descriptors.h"
-#include "node.h"
+#include "mount.h"
 
 static void fail_request(int device)
 {

@@ -1,6 +1,6 @@
 /*
  * Known files stay open, so that they survive a rename or removal. When descriptors run short, the least recently
- * used files are closed. Their names lead to them again (opening.c).
+ * used files are closed. Their names lead to them again (open-inode.c).
  */
 #include <limits.h>
 #include <sys/resource.h>
@@ -24,7 +24,7 @@ int raise_descriptor_limit(void)
 static bool is_over_budget(const struct server *server)
 {
 	size_t used = server->known.descriptor_count + server->locks.holder_count + server->sync_count;
-	/* The eighth is for the sockets of children (mounts.c). */
+	/* The eighth is for the sockets of children (mount-workers.c). */
 	size_t limit = (size_t)server->descriptors_max;
 	return used + DESCRIPTORS_RESERVED + limit / 8 > limit;
 }

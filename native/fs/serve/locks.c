@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "memory.h"
-#include "network-mount.h"
+#include "mount-kind.h"
 #include "request.h"
 
 enum { RETRY_MS = 10 };

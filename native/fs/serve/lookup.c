@@ -8,7 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "mounts.h"
+#include "mount-workers.h"
 #include "request.h"
 
 /* Files of a directory that were sent and not opened, since a program may only look at names. */

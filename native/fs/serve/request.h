@@ -27,15 +27,15 @@ typedef int request_handler(struct server *server, struct request *request);
 
 /* lookup.c */
 request_handler do_lookup;
-/* names.c */
+/* directory-operations.c */
 request_handler do_read_link, do_make, do_remove, do_rename;
-/* listing.c */
+/* readdir.c */
 request_handler do_list;
 /* attributes.c */
 request_handler do_get_attributes, do_set_attributes, do_file_system;
-/* contents.c */
+/* file-write.c */
 request_handler do_create, do_read, do_seek, do_write, do_flush, do_allocate;
-/* syncs.c */
+/* fsync.c */
 request_handler do_sync;
 /* locks.c */
 request_handler do_lock, do_find_lock, do_release;
@@ -56,22 +56,22 @@ int look_up(struct server *server, struct file *directory, const char *name, str
 /* The file was read, since its content was not prefetched. */
 void note_read(struct file *file);
 
-/* places.c: a place of that name, or NULL. `has_directory`: the caller has a directory there. */
+/* mount-points.c: a place of that name, or NULL. `has_directory`: the caller has a directory there. */
 struct place *place_at(const struct server *server, const struct file *directory, const char *name,
                        bool has_directory);
 void look_up_place(struct server *server, struct place *place, struct fuse_entry_out *out);
 /* Handles all requests about places. */
 request_handler use_place;
 
-/* owners.c: the attributes for the node. */
+/* ownership.c: the attributes for the node. */
 void put_attributes(const struct server *server, const struct statx *status, struct fuse_attr *attributes);
 /* Root's commands may become other users. `name`: of the new file in that directory; if empty, that file itself. */
 void give_to_maker(const struct request *request, int descriptor, const char *name);
 
-/* read-ahead.c: after the answer to a READ. `is_there`: the node had that content already. */
+/* readahead.c: after the answer to a READ. `is_there`: the node had that content already. */
 void read_ahead(struct server *server, const struct request *request, bool is_there);
 
-/* own-changes.c: sends the cached ones ahead of the question for them. */
+/* remote-changes.c: sends the cached ones ahead of the question for them. */
 void send_attributes(struct server *server, struct file *file);
 
 /* locks.c: the process has closed the file. */

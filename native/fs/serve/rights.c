@@ -9,7 +9,7 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
-#include "shown.h"
+#include "export-policy.h"
 #include "system-directories.h"
 
 enum area {

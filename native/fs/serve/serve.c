@@ -28,10 +28,10 @@
 #include <unistd.h>
 
 #include "clock.h"
-#include "complain.h"
+#include "diagnostic.h"
 #include "descriptors.h"
 #include "memory.h"
-#include "mounts.h"
+#include "mount-workers.h"
 #include "server.h"
 
 enum { LINE_BYTES_MAX = PATH_MAX + 64 };

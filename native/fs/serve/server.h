@@ -8,8 +8,8 @@
 #include <linux/fuse.h>
 #include <stdbool.h>
 
-#include "known.h"
-#include "shown.h"
+#include "inode-table.h"
+#include "export-policy.h"
 #include "wire.h"
 
 /* Locks that commands at the node take. The kernel here holds them, so they also keep out everybody else. */
@@ -47,12 +47,12 @@ struct server {
 	size_t names_max;
 	/* poll(2) reports when something is mounted or unmounted. */
 	int mount_table;
-	/* mounts.c */
+	/* mount-workers.c */
 	struct mount *mounts;
 	uint64_t last_mount;
 	bool is_child;
 	bool is_automounter;
-	/* A pipe, which can be read when a file is on the disk (syncs.c). */
+	/* A pipe, which can be read when a file is on the disk (fsync.c). */
 	int synced[2];
 	unsigned sync_count;
 	int descriptors_max;
@@ -65,12 +65,12 @@ struct server {
 /* serve.c. `words`: the home directory, and the remote shell with the command that starts the other end. */
 int serve(char *const words[]);
 
-/* shell.c. Returns the socket that is the remote shell's input and output, or -1 and errno. */
+/* remote-shell.c. Returns the socket that is the remote shell's input and output, or -1 and errno. */
 int start_shell(char *const words[]);
 /* The other end begins after its preamble. False: something else has come, and too much of it. */
 bool skip_preamble(struct wire *wire, bool *is_found);
 
-/* places.c: the node is to mount its own directory or file there. */
+/* mount-points.c: the node is to mount its own directory or file there. */
 void add_place(struct server *server, const char *path, bool is_directory);
 /* The kernel may know what was there before. */
 void forget_path(struct server *server, const char *path);
@@ -79,10 +79,10 @@ void add_places_of_kernel(struct server *server);
 /* The system directories that the caller lacks. */
 void add_places_of_system(struct server *server);
 
-/* handlers.c: carries a request out and answers. False: it breaks the protocol. */
+/* dispatch.c: carries a request out and answers. False: it breaks the protocol. */
 bool on_request(struct server *server, const uint8_t *bytes, size_t length);
 
-/* cache.c: what the node's kernel has cached. Both tell it to forget that. */
+/* invalidation.c: what the node's kernel has cached. Both tell it to forget that. */
 void invalidate_name(struct server *server, const struct file *directory, const char *name);
 void invalidate_file(struct server *server, struct file *file);
 /* Tells the node that paths may still lead to this file there, or to what is in it. */
@@ -96,7 +96,7 @@ void limit_names(struct server *server);
 /* False: the node has ignored evictions, and gets no new names. */
 bool has_room_for_name(const struct server *server);
 /*
- * own-changes.c: the node's kernel has changed this file itself. `note_own_change`: the answer has the new attributes.
+ * remote-changes.c: the node's kernel has changed this file itself. `note_own_change`: the answer has the new attributes.
  * `refresh`: the kernel has dropped its own, and will ask. `refresh_written`: the same, and more will be written.
  * `compare_own`: it keeps them, except for the ctime and the names that it has removed, and must hear if anything
  * else differs.
@@ -106,7 +106,7 @@ void refresh(struct server *server, struct file *file);
 void refresh_written(struct server *server, struct file *file);
 void compare_own(struct server *server, struct file *file, uint32_t removed_names);
 
-/* changes.c: handles all changes of files until now. Linux reports each before the call that made it returns. */
+/* local-changes.c: handles all changes of files until now. Linux reports each before the call that made it returns. */
 void handle_changes(struct server *server);
 /* The same, but many changes at a time. Call it in each turn, after a wait of at most changes_wait_ms. */
 void handle_changes_soon(struct server *server, bool have_come);
@@ -131,7 +131,7 @@ bool needs_own_watch(const struct statx *status);
 /* Whether all changes of the file are reported, by a watch of it or of its directory. */
 bool is_reported(const struct file *file, const struct statx *status);
 
-/* opening.c. All known files are below that path. Returns false and errno if it fails. */
+/* open-inode.c. All known files are below that path. Returns false and errno if it fails. */
 bool open_root(struct server *server, const char *path);
 /*
  * Opens a known file (O_PATH), if it is still what it was. Returns 0 or the error. This may close files that were not
@@ -169,7 +169,7 @@ void switch_writer(struct server *server, struct file *file, uint64_t handle);
 /* lookup.c: a file was opened at the node, and its content was there. */
 void note_opened(struct file *file);
 
-/* syncs.c: reports that a file is on the disk. */
+/* fsync.c: reports that a file is on the disk. */
 void answer_synced(struct server *server);
 
 /* locks.c: nobody tells when a lock is free again, so this tries again for all who wait. */

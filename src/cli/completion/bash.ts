@@ -1,6 +1,6 @@
 /** Generates the completion script for bash, which needs the bash-completion package. */
-import { type CommandSpec, flattenCommands, type ValueSpec } from '../describe.ts';
-import { kindOf } from './values.ts';
+import { type CommandSpec, flattenCommands, type ValueSpec } from '../command-spec.ts';
+import { kindOf } from './value-kinds.ts';
 
 /** Walks the typed words through the table `_dsh_spec`, then completes the last one. */
 const ENGINE = String.raw`_dsh() {

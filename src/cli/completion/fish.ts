@@ -1,6 +1,11 @@
 /** Generates the completion script for fish. */
-import { type CommandSpec, flattenCommands, type OptionSpec, type ValueSpec } from '../describe.ts';
-import { kindOf, type ValueKind } from './values.ts';
+import {
+  type CommandSpec,
+  flattenCommands,
+  type OptionSpec,
+  type ValueSpec,
+} from '../command-spec.ts';
+import { kindOf, type ValueKind } from './value-kinds.ts';
 
 const candidates: Readonly<Record<Exclude<ValueKind, 'choices'>, string>> = {
   nodes: '(dshctl __complete nodes 2>/dev/null)',

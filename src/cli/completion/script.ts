@@ -1,6 +1,6 @@
 /** Generates shell completion for dsh and dshctl from their definitions. */
 import type { CommandUnknownOpts } from '@commander-js/extra-typings';
-import { describeCommand } from '../describe.ts';
+import { describeCommand } from '../command-spec.ts';
 import { createDsh } from '../programs/dsh.ts';
 import { completeBash } from './bash.ts';
 import { completeFish } from './fish.ts';

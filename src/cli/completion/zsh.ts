@@ -1,6 +1,11 @@
 /** Generates the completion script for zsh, as specifications for `_arguments`. */
-import { type CommandSpec, flattenCommands, type OptionSpec, type ValueSpec } from '../describe.ts';
-import { kindOf, type ValueKind } from './values.ts';
+import {
+  type CommandSpec,
+  flattenCommands,
+  type OptionSpec,
+  type ValueSpec,
+} from '../command-spec.ts';
+import { kindOf, type ValueKind } from './value-kinds.ts';
 
 const actions: Readonly<Record<Exclude<ValueKind, 'choices'>, string>> = {
   nodes: '_dsh_nodes',

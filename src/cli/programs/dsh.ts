@@ -1,6 +1,6 @@
 /**
  * The command line of dsh. The client is written in C, so commander never parses it: `npm run
- * generate` turns this definition into `native/client/option-table.h`.
+ * generate` turns this definition into `native/client/options/option-table.generated.h`.
  */
 import { type Command, Option } from '@commander-js/extra-typings';
 import { createProgram, formatExamples } from '../program.ts';

@@ -7,7 +7,7 @@ import {
   type OptionValues,
 } from '@commander-js/extra-typings';
 import { createProgram, formatExamples } from '../program.ts';
-import { absolutePath, integer, nonEmpty } from '../values.ts';
+import { absolutePath, integer, nonEmpty } from '../option-values.ts';
 
 const port = integer(1, 65_535);
 

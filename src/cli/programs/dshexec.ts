@@ -1,6 +1,6 @@
 /**
  * The command line of dshexec. `bin/dshexec` parses it, since dsh-classic may need it on a node
- * that has only a shell. `npm run generate` writes the help into `native/runner/help.h`.
+ * that has only a shell. `npm run generate` writes the help into `native/runner/help.generated.h`.
  */
 import { type Command, Option } from '@commander-js/extra-typings';
 import { createProgram, formatExamples } from '../program.ts';

@@ -8,15 +8,15 @@ import { listStatements } from '../jobs/client-jobs.ts';
 import { type Context, isInUse } from '../daemon-state.ts';
 import { copyRecords, dropOld, mergeRecord, mergeRelayed, TICK_MS } from './table.ts';
 import { seekTable } from './hello.ts';
-import { endOrigin } from '../load/ledger.ts';
-import { nextSequence, ownLoad, ownRecord } from '../load/own-load.ts';
+import { endOrigin } from '../load/reservation-table.ts';
+import { nextSequence, ownLoad, ownRecord } from '../load/local-load.ts';
 import { noJobs, reconcile } from '../load/reconcile.ts';
 import { drawPeers, fanOut, memberMs, noteLateness, pickRelays, relayCount } from './peers.ts';
 import { sendPacket } from './send.ts';
-import { ownGpus } from '../waiting/room.ts';
+import { ownGpus } from '../queue/free-resources.ts';
 import { encodeGpus } from '../wire/gpu-list.ts';
 import type { StateBody } from '../wire/packet.ts';
-import { encodeRecord, RECORD_BYTES, recordId } from '../wire/record.ts';
+import { encodeRecord, RECORD_BYTES, recordId } from '../wire/load-report.ts';
 
 /** Ticks vary by this share, so that the nodes do not all send at once. */
 const JITTER = 0.1;

@@ -7,7 +7,7 @@ import { ageOf, copyRecords, mergeRelayed, TICK_MS } from './table.ts';
 import { drawPeers, memberMs } from './peers.ts';
 import { sendPacket } from './send.ts';
 import { type PacketBody, WELCOME_RECORDS } from '../wire/packet.ts';
-import { AGE_MS_MAX, RECORD_BYTES } from '../wire/record.ts';
+import { AGE_MS_MAX, RECORD_BYTES } from '../wire/load-report.ts';
 
 type Hello = Extract<PacketBody, { type: 'hello' }>;
 type Welcome = Extract<PacketBody, { type: 'welcome' }>;

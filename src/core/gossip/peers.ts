@@ -8,7 +8,7 @@
 import type { DaemonState, Round } from '../daemon-state.ts';
 import { ageOf, type Table, TICK_MS } from './table.ts';
 import { RELAYED_MAX } from '../wire/packet.ts';
-import { AGE_MS_MAX } from '../wire/record.ts';
+import { AGE_MS_MAX } from '../wire/load-report.ts';
 
 /** How many peers each tick is sent to. */
 export const FAN_OUT_MAX = 32;

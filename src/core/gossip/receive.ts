@@ -4,9 +4,14 @@
  * counted by reason. Only a node that may have restarted gets an answer: the question for a proof.
  */
 import { type Context, type DaemonState, wallClockMs } from '../daemon-state.ts';
-import { receiveAnswer } from '../placement/choose.ts';
+import { receiveAnswer } from '../placement/choose-node.ts';
 import { receiveState, tellGpus } from './dissemination.ts';
-import { adoptEpoch, judgeEpoch, noteRequestCounter, noteStateCounter } from './freshness.ts';
+import {
+  adoptEpoch,
+  judgeEpoch,
+  noteRequestCounter,
+  noteStateCounter,
+} from './replay-protection.ts';
 import { answerHello, challenge, proves, receiveWelcome } from './hello.ts';
 import {
   cancelReservation,
@@ -15,17 +20,17 @@ import {
   markStarted,
   reserve,
   shareOf,
-} from '../load/ledger.ts';
-import { nextSequence, ownRecord } from '../load/own-load.ts';
+} from '../load/reservation-table.ts';
+import { nextSequence, ownRecord } from '../load/local-load.ts';
 import { sendPacket } from './send.ts';
 import { forgetRecord, mergeRecord } from './table.ts';
 import type { Packet, RefusalKind, ReserveBody } from '../wire/packet.ts';
 import { decodePacket, findFault } from '../wire/packet-codec.ts';
-import { closeOffer, forgetOrigin, receiveTickets } from '../waiting/queue.ts';
-import { receiveOffer } from '../waiting/request.ts';
+import { closeOffer, forgetOrigin, receiveTickets } from '../queue/node-queue.ts';
+import { receiveOffer } from '../queue/pending-jobs.ts';
 import { decodeGpus } from '../wire/gpu-list.ts';
-import { encodeRecord } from '../wire/record.ts';
-import { decodeGrant, decodeTickets } from '../wire/waiting-lists.ts';
+import { encodeRecord } from '../wire/load-report.ts';
+import { decodeGrant, decodeTickets } from '../wire/queue-packets.ts';
 
 /**
  * Packets that one node may send in a tick: 20,000 a second, more than a daemon can send. This

@@ -17,7 +17,7 @@ import {
   recordId,
   recordSequence,
   writeAge,
-} from '../wire/record.ts';
+} from '../wire/load-report.ts';
 import { NO_VERSION } from '../wire/packet.ts';
 
 export interface Table {

@@ -1,13 +1,13 @@
 /** What clients of the local socket report about their jobs. */
 import type { Backoff, Client, Context, PlacedJob } from '../daemon-state.ts';
 import { sendPacket } from '../gossip/send.ts';
-import { markEnded, markStarted, reserve, shareOf } from '../load/ledger.ts';
+import { markEnded, markStarted, reserve, shareOf } from '../load/reservation-table.ts';
 import { hashJob, noJobs, type Statement } from '../load/reconcile.ts';
-import { placeJob } from '../placement/answer.ts';
-import { withdraw } from '../waiting/request.ts';
+import { placeJob } from '../placement/responses.ts';
+import { withdraw } from '../queue/pending-jobs.ts';
 import type { ControlRequest } from '../wire/control-request.ts';
-import { noWishes } from '../wire/wishes.ts';
-import { registerEnd, registerStart } from './job-register.ts';
+import { noWishes } from '../wire/constraints.ts';
+import { registerEnd, registerStart } from './job-registry.ts';
 
 export function openClient({ state }: Context, client: number): void {
   state.clients.set(client, { jobs: new Set(), turns: [], unreachable: new Map() });

@@ -9,7 +9,7 @@ import {
   markStarted,
   promiseMemory,
   reserve,
-} from './ledger.ts';
+} from './reservation-table.ts';
 
 /** How many jobs, a 16-bit sum that identifies them, and the memory that they were promised. */
 export interface Statement {

@@ -1,5 +1,5 @@
 /** Which nodes a choice looks at, and which of them it asks. */
-import { type Judge, judgeNode } from './judge.ts';
+import { type Judge, judgeNode } from './evaluate.ts';
 import type { Judgement } from './placement-state.ts';
 
 /**
@@ -38,7 +38,7 @@ export function usableOf(judged: readonly Judgement[]): readonly Judgement[] {
 
 /**
  * The nodes to ask. If all daemons asked the few cheapest nodes, they would all ask the same ones. Random nodes alone
- * would miss the large idle ones (docs/internals/decisions/0002-fresh-answers.md).
+ * would miss the large idle ones (docs/internals/decisions/0002-probe-and-reserve.md).
  */
 export function drawShortlist(usable: readonly Judgement[], random: () => number): Judgement[] {
   const left = [...usable];

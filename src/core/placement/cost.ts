@@ -2,7 +2,7 @@
  * What one more job costs on a node. The lowest cost wins, and ties are broken at random. A policy says
  * how it is computed: `fresh`, or a module of the user (`dshd --policy FILE`).
  */
-import type { Wishes } from '../wire/wishes.ts';
+import type { Wishes } from '../wire/constraints.ts';
 
 /** A node as a policy sees it. */
 export interface Candidate {

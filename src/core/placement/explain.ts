@@ -1,9 +1,9 @@
 /** Why a job got its node: the daemon keeps reports of its last choices, and `describeChoice` puts one into words. */
 import prettyMilliseconds from 'pretty-ms';
-import { describeKind } from '../waiting/capacity.ts';
-import { listHolders } from '../waiting/reasons.ts';
-import { needOf } from '../waiting/ticket.ts';
-import type { WaitingRequest } from '../waiting/waiting-state.ts';
+import { describeKind } from '../queue/capacity.ts';
+import { listHolders } from '../queue/pending-reasons.ts';
+import { needOf } from '../queue/resource-request.ts';
+import type { WaitingRequest } from '../queue/queue-state.ts';
 import type { Context, DaemonState } from '../daemon-state.ts';
 import { formatSize } from '../text/quantity.ts';
 import type { TextColumn } from '../text/text-table.ts';
@@ -17,7 +17,7 @@ import {
   type Judge,
   judgeNode,
   summarizeObstacle,
-} from './judge.ts';
+} from './evaluate.ts';
 import type { Choice, Judgement, KeptReport, Question } from './placement-state.ts';
 
 /** So many choices are kept. */

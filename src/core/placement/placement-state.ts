@@ -1,6 +1,6 @@
 /** What the daemon remembers of its choices, and how it judges nodes. */
 import type { DecisionReport } from '../wire/control-report.ts';
-import type { Wishes } from '../wire/wishes.ts';
+import type { Wishes } from '../wire/constraints.ts';
 import type { JobLabel } from '../wire/control-request.ts';
 import type { Candidate, Needs } from './cost.ts';
 

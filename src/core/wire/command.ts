@@ -37,7 +37,7 @@ export const commandTags = {
   knownFile: 16,
   /** Inode of the directory, as the client sees it. */
   directoryInode: 17,
-  /** Grows whenever the agent compares the node's directories again (`src/agent/sharing.ts`). */
+  /** Grows whenever the agent compares the node's directories again (`src/agent/filesystem/shared-filesystems.ts`). */
   proof: 19,
   /** As coherenceMs, but only if the directory is on a network file system at the node. */
   coherenceOnNetworkMs: 20,
@@ -53,7 +53,7 @@ export const commandTags = {
   /** The caller's further groups, 4 bytes each. They count only where the caller's files travel. */
   groups: 27,
   oneOutput: 28,
-  /** 0 to 19 (`native/runner/guest.h`). If absent, the node decides. */
+  /** 0 to 19 (`native/runner/priority.h`). If absent, the node decides. */
   guestNice: 29,
 } as const;
 

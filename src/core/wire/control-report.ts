@@ -3,7 +3,7 @@ import * as v from 'valibot';
 import { type Infer, nonNegative, unsigned } from '../schema.ts';
 import { costSchema, costTermsSchema } from './control.ts';
 import { refusalKinds } from './packet.ts';
-import { wishesSchema } from './wishes.ts';
+import { wishesSchema } from './constraints.ts';
 
 export type JobReport = Infer<typeof jobReportSchema>;
 export type DecisionReport = Infer<typeof decisionSchema>;

@@ -9,7 +9,7 @@ import {
   LABEL_USER_MAX,
   type Wishes,
   wishesSchema,
-} from './wishes.ts';
+} from './constraints.ts';
 
 export type DecodedRequest =
   | { readonly ok: true; readonly request: ControlRequest }

@@ -16,7 +16,7 @@
 import { type Gpu, gpuStates } from '../gpus.ts';
 import { cleanText } from '../text/clean-text.ts';
 import { createReader, createWriter } from './bytes.ts';
-import { decodeMemory, encodeMemory } from './record.ts';
+import { decodeMemory, encodeMemory } from './load-report.ts';
 
 /** So many fit into a packet. */
 export const GPUS_MAX = 16;

@@ -20,7 +20,13 @@ import {
   RELAYED_MAX,
   WELCOME_RECORDS,
 } from './packet.ts';
-import { decodeMemory, decodeRecord, encodeMemory, encodeRecord, RECORD_BYTES } from './record.ts';
+import {
+  decodeMemory,
+  decodeRecord,
+  encodeMemory,
+  encodeRecord,
+  RECORD_BYTES,
+} from './load-report.ts';
 
 export function encodePacket({ sender, epoch, counter, body }: Packet): Uint8Array {
   const bytes = new Uint8Array(PACKET_HEADER_BYTES + bodyLength(body));

@@ -23,8 +23,8 @@
  *     HELLO    nonce 4, page 2; asks for a page of the receiver's table and for proof of its epoch
  *     WELCOME  nonce 4, page 2, pages 2, up to 64 records; the nonce is that of the HELLO
  *     GPUS     the sender's GPUs: gpu-list.ts
- *     WANT     the sender's requests that wait for something of the receiver: waiting-lists.ts
- *     OFFER    what the sender has reserved for a request of the receiver: waiting-lists.ts
+ *     WANT     the sender's requests that wait for something of the receiver: queue-packets.ts
+ *     OFFER    what the sender has reserved for a request of the receiver: queue-packets.ts
  *
  * STATE's `live jobs` is the number of the sender's jobs that run on the receiver, and `hash`
  * identifies them. Both are absolute, so that errors from lost packets are corrected within a
@@ -33,7 +33,7 @@
  * `record.ts` describes a record. A STATE with one record is 65 bytes, or 93 with IPv4 and UDP
  * headers (113 with IPv6). One with 65 records is 1281 bytes.
  */
-import type { NodeRecord } from './record.ts';
+import type { NodeRecord } from './load-report.ts';
 
 /**
  * Daemons refuse packets of other versions, so a new one splits the cluster until all nodes have it. To accept

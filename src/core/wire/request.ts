@@ -6,7 +6,7 @@
  * New tags are appended and never get a new meaning. 35, 41, 43, 45, 47, 48 and 50 are no longer used.
  */
 import type { Result } from '../result.ts';
-import type { WaitWishes } from './wishes.ts';
+import type { WaitWishes } from './constraints.ts';
 import { readFields } from './field-list.ts';
 
 export const requestTags = {

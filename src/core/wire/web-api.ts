@@ -1,6 +1,6 @@
 /**
  * The JSON bodies that dshd serves under /api/v1. `src/dshd/http/routes.ts` maps paths to them, and
- * docs/openapi.json is generated from both. Fields may be added, but never change their meaning.
+ * docs/reference/openapi.json is generated from both. Fields may be added, but never change their meaning.
  */
 import * as v from 'valibot';
 import { type Infer, nonNegative } from '../schema.ts';

@@ -1,7 +1,7 @@
 /** Definitions of the commands that list and control jobs. */
 import { type Command, InvalidArgumentError, Option } from '@commander-js/extra-typings';
 import { formatExamples } from '../../cli/program.ts';
-import { durationMs, integer } from '../../cli/values.ts';
+import { durationMs, integer } from '../../cli/option-values.ts';
 import { parseSignal } from '../../system/signals.ts';
 import { type JobId, parseJobId } from '../jobs/job-id.ts';
 import { hostTimeoutOption, jsonOption, rshOption } from './options.ts';

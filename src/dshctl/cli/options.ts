@@ -1,6 +1,6 @@
 /** Options and value parsers that several commands of dshctl share. */
 import { InvalidArgumentError, Option } from '@commander-js/extra-typings';
-import { durationMs } from '../../cli/values.ts';
+import { durationMs } from '../../cli/option-values.ts';
 import { parseDurationMs } from '../../core/text/quantity.ts';
 
 export function jsonOption(...shapes: readonly string[]) {

@@ -1,8 +1,8 @@
 /** Definitions of `dshctl shims` and its subcommands. */
 import { Argument, type Command, InvalidArgumentError, Option } from '@commander-js/extra-typings';
 import { formatExamples } from '../../cli/program.ts';
-import { integer, sizeBytes } from '../../cli/values.ts';
-import { CPUS_MAX } from '../../core/wire/wishes.ts';
+import { integer, sizeBytes } from '../../cli/option-values.ts';
+import { CPUS_MAX } from '../../core/wire/constraints.ts';
 import { shimKinds } from '../shims/kinds.ts';
 import { jsonOption } from './options.ts';
 

@@ -1,7 +1,7 @@
 /** What the doctor makes of the facts: one finding, with its fix, for each problem of a node. */
 import { describeSkew } from '../../core/text/quantity.ts';
 import type { About } from '../../core/wire/control-report.ts';
-import type { Host } from '../host.ts';
+import type { Host } from '../remote-command.ts';
 import type { NodeFacts } from './facts.ts';
 
 /** In the order in which to fix what they find. The text describes the state without a problem. */

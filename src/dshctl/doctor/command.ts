@@ -1,12 +1,12 @@
 /** `dshctl doctor`: finds problems in the cluster, and suggests fixes. */
 import { explainUnknownNode } from '../../core/cluster/cluster.ts';
 import { connectDaemon } from '../../system/control-client.ts';
-import { exitStatuses, failure, readShell, type ShellOptions } from '../command.ts';
-import type { Host } from '../host.ts';
+import { exitStatuses, failure, readShell, type ShellOptions } from '../exit-status.ts';
+import type { Host } from '../remote-command.ts';
 import { print, printJson } from '../output.ts';
-import { findOwnName, listMembers, readIfThere, readOwnCluster } from '../up/cluster.ts';
+import { findOwnName, listMembers, readIfThere, readOwnCluster } from '../up/cluster-files.ts';
 import { checks } from './checks.ts';
-import { describeFindings, examine } from './examine.ts';
+import { describeFindings, examine } from './diagnose.ts';
 
 interface DoctorOptions extends ShellOptions {
   readonly directory?: string;

@@ -1,16 +1,23 @@
 /** `dshctl jobs`: lists running jobs or the last that ended, or explains one. */
-import { explainChoice } from '../../core/placement/choice-table.ts';
-import { quoteForShell } from '../../core/text/shell-words.ts';
+import { explainChoice } from '../../core/placement/decision-table.ts';
+import { quoteForShell } from '../../core/text/shell-command.ts';
 import { formatTable } from '../../core/text/text-table.ts';
 import type { JobReport } from '../../core/wire/control-report.ts';
-import { exitStatuses, readShell, type ShellOptions } from '../command.ts';
-import { findNode, withDaemon } from '../daemon.ts';
+import { exitStatuses, readShell, type ShellOptions } from '../exit-status.ts';
+import { findNode, withDaemon } from '../daemon-client.ts';
 import { printJson, printLines } from '../output.ts';
 import { describeScreen } from '../screen.ts';
 import { isDetached, type JobId } from './job-id.ts';
 import { gatherJobs, listJobs } from './list.ts';
-import { onNodesOf } from './on-node.ts';
-import { endedColumns, fromColumn, isFailure, isRunning, nameOf, runningColumns } from './table.ts';
+import { onNodesOf } from './submitting-node.ts';
+import {
+  endedColumns,
+  fromColumn,
+  isFailure,
+  isRunning,
+  nameOf,
+  runningColumns,
+} from './columns.ts';
 
 interface JobsOptions extends ShellOptions {
   readonly ended?: boolean;

@@ -15,16 +15,16 @@
  */
 import { readFileSync, statSync } from 'node:fs';
 import { cleanText } from '../../core/text/clean-text.ts';
-import { LABEL_USER_MAX } from '../../core/wire/wishes.ts';
+import { LABEL_USER_MAX } from '../../core/wire/constraints.ts';
 import type { JobReport } from '../../core/wire/control-report.ts';
 import { findTree, signalProcess, type TreeProcess } from '../../system/process-tree.ts';
-import { exitStatuses } from '../command.ts';
-import { withDaemon } from '../daemon.ts';
+import { exitStatuses } from '../exit-status.ts';
+import { withDaemon } from '../daemon-client.ts';
 import { say } from '../output.ts';
-import { dismiss, readDetachedJob, signalDetached } from '../../system/detached.ts';
+import { dismiss, readDetachedJob, signalDetached } from '../../system/detached-jobs.ts';
 import { isDetached, type JobId } from './job-id.ts';
-import { onNodesOf } from './on-node.ts';
-import { isRunning } from './table.ts';
+import { onNodesOf } from './submitting-node.ts';
+import { isRunning } from './columns.ts';
 
 export function kill(ids: readonly JobId[], signal: NodeJS.Signals): Promise<number> {
   return onNodesOf(ids, ['kill', '-s', signal], async (job, localNode) => {

@@ -11,9 +11,9 @@ import type { NodeView } from '../../core/wire/control.ts';
 import { type JobReport, jobReportSchema } from '../../core/wire/control-report.ts';
 import type { DaemonLink } from '../../system/control-client.ts';
 import { readUser } from '../../system/user.ts';
-import type { RemoteShell } from '../command.ts';
-import { findNode } from '../daemon.ts';
-import { dshctlCommand, forAll, parseAnswer, reasonOf, runOn } from '../host.ts';
+import type { RemoteShell } from '../exit-status.ts';
+import { findNode } from '../daemon-client.ts';
+import { dshctlCommand, forAll, parseAnswer, reasonOf, runOn } from '../remote-command.ts';
 import { compareNames } from '../node-order.ts';
 import { say } from '../output.ts';
 import {
@@ -21,7 +21,7 @@ import {
   type JobState,
   listDetachedJobs,
   readWords,
-} from '../../system/detached.ts';
+} from '../../system/detached-jobs.ts';
 
 export interface JobFrom extends JobReport {
   /** The node on which the job was started, if the list covers several nodes. */

@@ -1,10 +1,10 @@
 /** `dshctl logs`: prints the output of detached jobs. */
 import { closeSync, openSync, readSync, statSync, watch } from 'node:fs';
-import { type DetachedJob, watchEnd } from '../../system/detached.ts';
-import { exitStatuses } from '../command.ts';
+import { type DetachedJob, watchEnd } from '../../system/detached-jobs.ts';
+import { exitStatuses } from '../exit-status.ts';
 import { printBytes, say } from '../output.ts';
 import type { JobId } from './job-id.ts';
-import { onNodesOf } from './on-node.ts';
+import { onNodesOf } from './submitting-node.ts';
 import { explainResults, findDetachedJob, readResult } from './wait.ts';
 
 /** With `follow`, returns the status of the first job that failed. */

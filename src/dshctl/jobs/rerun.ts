@@ -11,11 +11,11 @@ import {
   startDetached,
   undoDismissal,
   withLogin,
-} from '../../system/detached.ts';
-import { exitStatuses } from '../command.ts';
+} from '../../system/detached-jobs.ts';
+import { exitStatuses } from '../exit-status.ts';
 import { printJson, printLines, reportError, say } from '../output.ts';
 import type { JobId } from './job-id.ts';
-import { findLocalNodeName, queryJobsOn } from './on-node.ts';
+import { findLocalNodeName, queryJobsOn } from './submitting-node.ts';
 
 /** One entry of the JSON output. */
 type Rerun = v.InferOutput<typeof rerunSchema>;

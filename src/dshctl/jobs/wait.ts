@@ -7,10 +7,10 @@ import {
   type JobState,
   readDetachedJob,
   watchEnd,
-} from '../../system/detached.ts';
+} from '../../system/detached-jobs.ts';
 import { printJson, say } from '../output.ts';
 import type { JobId } from './job-id.ts';
-import { findLocalNodeName, queryJobsOn } from './on-node.ts';
+import { findLocalNodeName, queryJobsOn } from './submitting-node.ts';
 
 interface WaitOptions {
   /** In milliseconds. */

@@ -13,7 +13,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { homedir } from 'node:os';
-import { quoteForShell } from '../../core/text/shell-words.ts';
+import { quoteForShell } from '../../core/text/shell-command.ts';
 import { setSessionHook } from './claude-hooks.ts';
 import { replaceFile } from './files.ts';
 

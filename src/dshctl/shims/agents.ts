@@ -1,12 +1,12 @@
 /** `dshctl shims agents`: makes the builds and tests of coding agents wait for free CPUs. */
 import { readFileSync } from 'node:fs';
 import { formatSize } from '../../core/text/quantity.ts';
-import { quoteForShell } from '../../core/text/shell-words.ts';
+import { quoteForShell } from '../../core/text/shell-command.ts';
 import type { NodeView } from '../../core/wire/control.ts';
-import { openOwnDirectory, ownPaths } from '../../system/own-directory.ts';
+import { openOwnDirectory, ownPaths } from '../../system/private-directory.ts';
 import { readText } from '../../system/read-files.ts';
-import { exitStatuses, failure } from '../command.ts';
-import { findNode, withDaemon } from '../daemon.ts';
+import { exitStatuses, failure } from '../exit-status.ts';
+import { findNode, withDaemon } from '../daemon-client.ts';
 import { printLines } from '../output.ts';
 import { planAgentSettings } from './agent-settings.ts';
 import { listPrograms } from './search-path.ts';

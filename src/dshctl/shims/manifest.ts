@@ -5,9 +5,9 @@
 import { createHash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import * as v from 'valibot';
-import { openOwnDirectory, ownPaths } from '../../system/own-directory.ts';
+import { openOwnDirectory, ownPaths } from '../../system/private-directory.ts';
 import { listNames } from '../../system/read-files.ts';
-import { exitStatuses } from '../command.ts';
+import { exitStatuses } from '../exit-status.ts';
 import { reportError } from '../output.ts';
 import { removeFile, removeIfEmpty, replaceFile } from './files.ts';
 import { type ShimKind, shimKinds } from './kinds.ts';

@@ -1,5 +1,5 @@
 /** `dshctl shims remove`. */
-import { exitStatuses } from '../command.ts';
+import { exitStatuses } from '../exit-status.ts';
 import { printLines, reportError } from '../output.ts';
 import { planAgentSettings } from './agent-settings.ts';
 import { resolveLinks } from './files.ts';

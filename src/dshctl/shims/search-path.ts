@@ -1,6 +1,6 @@
 /** PATH, in which shims and the programs behind them are found. */
 import { accessSync, constants } from 'node:fs';
-import { quoteForShell } from '../../core/text/shell-words.ts';
+import { quoteForShell } from '../../core/text/shell-command.ts';
 import { listNames } from '../../system/read-files.ts';
 import { resolveLinks } from './files.ts';
 

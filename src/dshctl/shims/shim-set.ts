@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { lstatSync, readFileSync, readlinkSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
-import { openOwnDirectory, ownPaths } from '../../system/own-directory.ts';
+import { openOwnDirectory, ownPaths } from '../../system/private-directory.ts';
 import { ownPrefix, ownRoot } from '../up/installation.ts';
 import {
   fileError,

@@ -1,7 +1,7 @@
 /** `dshctl top`: shows the cluster and refreshes it until the user quits. */
 import { readUser } from '../../system/user.ts';
-import { exitStatuses, failure } from '../command.ts';
-import { withDaemon } from '../daemon.ts';
+import { exitStatuses, failure } from '../exit-status.ts';
+import { withDaemon } from '../daemon-client.ts';
 import { openLiveTerminal } from './terminal.ts';
 import type { SortField } from '../node-order.ts';
 import { describeScreen } from '../screen.ts';

@@ -1,7 +1,7 @@
 /** The state of `dshctl top` and the effect of its keys, without a terminal or a clock. */
 import type { NodeView } from '../../core/wire/control.ts';
 import type { JobReport } from '../../core/wire/control-report.ts';
-import { isRunning } from '../jobs/table.ts';
+import { isRunning } from '../jobs/columns.ts';
 import { compareBy, loadShare, type SortField, sortFields } from '../node-order.ts';
 
 export interface TopState {

@@ -1,7 +1,7 @@
 /** Renders `dshctl top` as lines. */
 import { formatTable, type TextColumn, cutText } from '../../core/text/text-table.ts';
 import type { NodeView } from '../../core/wire/control.ts';
-import { runningColumns } from '../jobs/table.ts';
+import { runningColumns } from '../jobs/columns.ts';
 import { formatGpus, formatNodes, summarize } from '../node-table.ts';
 import { countText } from '../../core/text/quantity.ts';
 import type { Screen } from '../screen.ts';

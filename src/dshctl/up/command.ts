@@ -1,9 +1,9 @@
 /** `dshctl up`: makes a cluster of this machine and others, or adds others to it. */
 import { randomBytes, randomInt } from 'node:crypto';
-import { exitStatuses, readShell, type ShellOptions } from '../command.ts';
-import { describeFindings, examine } from '../doctor/examine.ts';
+import { exitStatuses, readShell, type ShellOptions } from '../exit-status.ts';
+import { describeFindings, examine } from '../doctor/diagnose.ts';
 import { print, printJson } from '../output.ts';
-import { findOwnName, listMembers, readOwnCluster } from './cluster.ts';
+import { findOwnName, listMembers, readOwnCluster } from './cluster-files.ts';
 import { findSlurmJob } from './slurm.ts';
 import { bringUp, describeResults } from './steps.ts';
 

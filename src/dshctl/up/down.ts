@@ -1,19 +1,19 @@
 /** `dshctl down`: ends the cluster that `dshctl up` has made, or takes machines out of it. */
 import { explainUnknownNode } from '../../core/cluster/cluster.ts';
-import { listDetachedJobs } from '../../system/detached.ts';
+import { listDetachedJobs } from '../../system/detached-jobs.ts';
 import {
   exitStatuses,
   failure,
   readShell,
   type RemoteShell,
   type ShellOptions,
-} from '../command.ts';
-import { forAll, type Host } from '../host.ts';
+} from '../exit-status.ts';
+import { forAll, type Host } from '../remote-command.ts';
 import { countText } from '../../core/text/quantity.ts';
 import { print } from '../output.ts';
-import { findOwnName, listMembers, readOwnCluster, removeNodes } from './cluster.ts';
-import { requestShutdown } from './service-client.ts';
-import type { InspectRequest, ServiceResponse } from './service/protocol.ts';
+import { findOwnName, listMembers, readOwnCluster, removeNodes } from './cluster-files.ts';
+import { requestShutdown } from './run-setup.ts';
+import type { InspectRequest, ServiceResponse } from './setup/protocol.ts';
 import { bringUp, describeResults } from './steps.ts';
 
 interface DownOptions extends ShellOptions {

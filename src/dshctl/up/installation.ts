@@ -3,7 +3,7 @@ import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import { machine as readMachine } from 'node:os';
 import { basename, dirname } from 'node:path';
 import { execa } from 'execa';
-import { isSelfContained } from '../../core/runtime.ts';
+import { isSelfContained } from '../../core/nodejs-version.ts';
 
 /** The directory that has `dist`, where dshctl is. */
 export function ownRoot(): string {

@@ -1,5 +1,5 @@
 /** Decides which Node.js a host gets: the local one, or one that it already has. */
-import { isVersionAtLeast, NODE_VERSION_MIN } from '../../core/runtime.ts';
+import { isVersionAtLeast, NODE_VERSION_MIN } from '../../core/nodejs-version.ts';
 
 /** A Node.js that the probe found on a host. */
 export interface HostNode {

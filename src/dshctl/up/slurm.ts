@@ -3,9 +3,9 @@ import { hostname } from 'node:os';
 import { execa } from 'execa';
 import { formatDuration } from '../../core/text/quantity.ts';
 import { remoteWords } from '../../system/remote-shell.ts';
-import { exitStatuses, failure, type RemoteShell } from '../command.ts';
-import type { Host } from '../host.ts';
-import { RESPONSE_PREFIX } from './service/protocol.ts';
+import { exitStatuses, failure, type RemoteShell } from '../exit-status.ts';
+import type { Host } from '../remote-command.ts';
+import { RESPONSE_PREFIX } from './setup/protocol.ts';
 
 interface SlurmJob {
   /** This node's name. */

@@ -4,15 +4,15 @@
  * it does not get into the cluster file, unless it was there before. A second call does only what is
  * left to do.
  */
-import { OPEN_OWN_FUNCTION } from '../../core/text/own-directory-shell.ts';
-import { quoteForShell } from '../../core/text/shell-words.ts';
+import { OPEN_OWN_FUNCTION } from '../../core/text/private-directory-shell.ts';
+import { quoteForShell } from '../../core/text/shell-command.ts';
 import { cleanText } from '../../core/text/clean-text.ts';
-import type { RemoteShell } from '../command.ts';
-import { expectSuccess, forAll, type Host, runOn } from '../host.ts';
-import { addNodes, type NewNode, ownPort } from './cluster.ts';
+import type { RemoteShell } from '../exit-status.ts';
+import { expectSuccess, forAll, type Host, runOn } from '../remote-command.ts';
+import { addNodes, type NewNode, ownPort } from './cluster-files.ts';
 import { packFor } from './installation.ts';
-import { type ProbedHost, probeHost } from './probe.ts';
-import { startDaemon } from './service-client.ts';
+import { type ProbedHost, probeHost } from './preflight.ts';
+import { startDaemon } from './run-setup.ts';
 
 interface Plan {
   /** The first one is this host. */

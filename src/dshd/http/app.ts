@@ -4,7 +4,7 @@ import { getRequestListener, RequestError } from '@hono/node-server';
 import { Hono } from 'hono';
 import { HTTPException } from 'hono/http-exception';
 import { describeError, type Log } from '../log.ts';
-import { createPage } from './page.ts';
+import { createPage } from './static-files.ts';
 import { errorResponse } from './responses.ts';
 import { createRoutes, type Sources } from './routes.ts';
 

@@ -10,7 +10,7 @@
  * HTTP requests cannot change anything; only the administrator's Unix socket can.
  */
 import type { IncomingMessage } from 'node:http';
-import { isLoopback } from '../addresses.ts';
+import { isLoopback } from '../address-resolver.ts';
 
 export interface Refusal {
   readonly status: number;

@@ -1,5 +1,5 @@
 /**
- * Describes the routes for hono-openapi. test/unit/dshd/http/openapi.test.ts generates docs/openapi.json
+ * Describes the routes for hono-openapi. test/unit/dshd/http/openapi.test.ts generates docs/reference/openapi.json
  * from these descriptions; the daemon does not serve the document.
  */
 import type { MiddlewareHandler } from 'hono';
@@ -42,7 +42,7 @@ export const documentation: GenerateSpecOptions['documentation'] = {
     title: 'dshd',
     summary: 'The read-only API of the dsh daemon.',
     description:
-      'Served only on loopback. The Host header must be localhost or a loopback address. See docs/http.md.',
+      'Served only on loopback. The Host header must be localhost or a loopback address. See docs/reference/http.md.',
     version: '1',
     license: { name: 'GPL-2.0-or-later', identifier: 'GPL-2.0-or-later' },
   },

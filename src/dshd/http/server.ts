@@ -6,7 +6,7 @@ import { createServer, type RequestListener, type Server, type ServerResponse } 
 import { join } from 'node:path';
 import { TICK_MS } from '../../core/gossip/table.ts';
 import type { RefusedAnswer } from '../../core/wire/web-api.ts';
-import { isLoopback } from '../addresses.ts';
+import { isLoopback } from '../address-resolver.ts';
 import type { Engine } from '../engine.ts';
 import { describeError, type Log } from '../log.ts';
 import type { DshdOptions } from '../options.ts';

@@ -1,8 +1,8 @@
 /** sacct: all jobs, also those that have ended. It lists no steps. */
-import { describeRuns, type Facts, selectRuns } from '../listing.ts';
+import { describeRuns, type Facts, selectRuns } from '../job-listing.ts';
 import { type OptionLists, readOptions } from '../options.ts';
-import { readCurrent } from '../requests.ts';
-import { parseMoment } from '../values.ts';
+import { readCurrent } from '../scheduler-requests.ts';
+import { parseMoment } from '../value-formats.ts';
 
 const options: OptionLists = {
   known: `j|jobs= u|user= name= r|partition= s|states= N|nodelist= S|starttime= E|endtime= o|format= b|brief

@@ -3,18 +3,18 @@ import { existsSync, readFileSync } from 'node:fs';
 import { basename, resolve } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { splitWords } from '../../core/text/shell-words.ts';
-import { withLogin } from '../../system/detached.ts';
+import { splitWords } from '../../core/text/shell-command.ts';
+import { withLogin } from '../../system/detached-jobs.ts';
 import { parseSignal } from '../../system/signals.ts';
 import { printLine } from '../../system/print.ts';
 import { hasEnded, type Run, type Submission } from '../job.ts';
 import { type Given, type OptionLists, readOptions } from '../options.ts';
-import { ask, wakeScheduler } from '../requests.ts';
+import { ask, wakeScheduler } from '../scheduler-requests.ts';
 import { commonOptions, NO_WHOLE_NODES, readResources } from '../resources.ts';
-import { parseDependency } from '../rules.ts';
+import { parseDependency } from '../scheduling-rules.ts';
 import { readEnvironment, readJob, readOwnJob } from '../spool.ts';
-import { readStreams, variablesOfCall } from '../surroundings.ts';
-import { ARRAY_TASKS_MAX, parseIndices, parseLimit, parseMoment } from '../values.ts';
+import { readStreams, variablesOfCall } from '../environment.ts';
+import { ARRAY_TASKS_MAX, parseIndices, parseLimit, parseMoment } from '../value-formats.ts';
 
 const options: OptionLists = {
   ...commonOptions,

@@ -1,10 +1,10 @@
 /** scancel: ends jobs, or sends them a signal. */
 import { parseSignal } from '../../system/signals.ts';
 import { hasEnded, isLive, numberOf } from '../job.ts';
-import { selectRuns } from '../listing.ts';
+import { selectRuns } from '../job-listing.ts';
 import { type OptionLists, readOptions } from '../options.ts';
-import { ask, isOnSubmitHost, readCurrent } from '../requests.ts';
-import { interruptRun } from '../runs.ts';
+import { ask, isOnSubmitHost, readCurrent } from '../scheduler-requests.ts';
+import { interruptRun } from '../run-control.ts';
 
 const options: OptionLists = {
   known: 'u|user= me n|name= jobname= p|partition= t|states= w|nodelist= s|signal= b|batch f|full',

@@ -1,9 +1,9 @@
 /** scontrol: shows a job, puts it back into the queue, or holds it there. */
 import { numberOf } from '../job.ts';
-import { describeRuns, type Facts, selectRuns } from '../listing.ts';
+import { describeRuns, type Facts, selectRuns } from '../job-listing.ts';
 import { type OptionLists, readOptions } from '../options.ts';
-import { ask, readCurrent } from '../requests.ts';
-import { ARRAY_TASKS_MAX, parseHosts } from '../values.ts';
+import { ask, readCurrent } from '../scheduler-requests.ts';
+import { ARRAY_TASKS_MAX, parseHosts } from '../value-formats.ts';
 import { SHOWN_MS } from './squeue.ts';
 
 const options: OptionLists = {

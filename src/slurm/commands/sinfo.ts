@@ -1,10 +1,10 @@
 /** sinfo: the nodes, as one partition. */
 import { MEBIBYTE } from '../../core/gpus.ts';
 import type { NodeView } from '../../core/wire/control.ts';
-import { type Field, readFormat } from '../format.ts';
+import { type Field, readFormat } from '../output-format.ts';
 import { type OptionLists, readOptions } from '../options.ts';
 import { listNodes } from '../resources.ts';
-import { parseHosts } from '../values.ts';
+import { parseHosts } from '../value-formats.ts';
 
 const options: OptionLists = {
   known: 'o|format= O|Format= h|noheader N|Node n|nodes= t|states=',

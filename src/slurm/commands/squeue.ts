@@ -1,11 +1,11 @@
 /** squeue: the jobs that wait or run. */
-import { type Field, readFormat } from '../format.ts';
+import { type Field, readFormat } from '../output-format.ts';
 import { hasEnded } from '../job.ts';
-import { describeRuns, type Facts, selectRuns } from '../listing.ts';
+import { describeRuns, type Facts, selectRuns } from '../job-listing.ts';
 import { type OptionLists, readOptions } from '../options.ts';
-import { readCurrent } from '../requests.ts';
-import type { Queue } from '../rules.ts';
-import { formatIndices } from '../values.ts';
+import { readCurrent } from '../scheduler-requests.ts';
+import type { Queue } from '../scheduling-rules.ts';
+import { formatIndices } from '../value-formats.ts';
 
 const options: OptionLists = {
   known:

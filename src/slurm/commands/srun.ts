@@ -5,11 +5,11 @@ import { findNativeProgram } from '../../system/native-programs.ts';
 import { findTree, readProcess } from '../../system/process-tree.ts';
 import { listRuns } from '../job.ts';
 import { type Given, type OptionLists, readOptions } from '../options.ts';
-import { ask, isOnSubmitHost, ownProgram } from '../requests.ts';
+import { ask, isOnSubmitHost, ownProgram } from '../scheduler-requests.ts';
 import { commonOptions, listDshOptions, NO_WHOLE_NODES, readResources } from '../resources.ts';
 import { readJob, readOwnJob } from '../spool.ts';
 import { awaitStatus, passSignals, runStep } from '../step.ts';
-import { variablesOfCall, variablesOfRun } from '../surroundings.ts';
+import { variablesOfCall, variablesOfRun } from '../environment.ts';
 import { readSubmission } from './sbatch.ts';
 
 const options: OptionLists = {

@@ -4,11 +4,11 @@ import { dirname } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { unpackSource } from '../../../tools/bench/source-tree.ts';
-import { runCommand } from '../../../tools/lab/command.ts';
-import { builtPrograms, projectDirectory } from '../../../tools/lab/project.ts';
+import { runCommand } from '../../../tools/lab/run-command.ts';
+import { builtPrograms, projectDirectory } from '../../../tools/lab/project-paths.ts';
 import { waitUntil } from '../../../tools/lab/wait.ts';
 import { type FreshHosts, startFreshHosts } from '../../fixtures/fresh-hosts.ts';
-import { readRecipe } from '../../fixtures/recipe.ts';
+import { readRecipe } from '../../fixtures/doc-section.ts';
 
 const hosts = ['newton', 'kepler', 'curie'];
 const CLONE = '/home/anna/my dsh';

@@ -1,7 +1,7 @@
 /** docs/tutorial.md as a new user follows it: every line, on two hosts that share nothing. */
 import { copyFileSync, readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { projectDirectory } from '../../../tools/lab/project.ts';
+import { projectDirectory } from '../../../tools/lab/project-paths.ts';
 import { checks } from '../../../src/dshctl/doctor/checks.ts';
 import { type FreshHosts, makeArchive, startFreshHosts } from '../../fixtures/fresh-hosts.ts';
 

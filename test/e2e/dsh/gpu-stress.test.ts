@@ -2,12 +2,12 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { CommandResult } from '../../../tools/lab/command.ts';
+import type { CommandResult } from '../../../tools/lab/run-command.ts';
 import { type NetnsHost, type NetnsLab, startNetnsLab } from '../../../tools/lab/netns.ts';
 import { waitUntil } from '../../../tools/lab/wait.ts';
 import { createRandom } from '../../../tools/sim/random.ts';
 import { gpuId, writeGpus } from '../../fixtures/scripted-gpus.ts';
-import { createTemporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { createTemporaryFolder } from '../../fixtures/temporary-directory.ts';
 
 const JOBS = 200;
 /** So many clients are killed early. Their jobs need not finish. */

@@ -2,11 +2,11 @@
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Lab } from '../../../tools/lab/cluster.ts';
-import type { CommandResult } from '../../../tools/lab/command.ts';
+import type { CommandResult } from '../../../tools/lab/run-command.ts';
 import { startNetnsLab } from '../../../tools/lab/netns.ts';
 import { waitUntil } from '../../../tools/lab/wait.ts';
 import { gpuId, idleGpu, writeGpus, writeIdleGpus } from '../../fixtures/scripted-gpus.ts';
-import { createTemporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { createTemporaryFolder } from '../../fixtures/temporary-directory.ts';
 
 const counts: Readonly<Record<string, number>> = { h1: 1, h2: 2, h3: 4 };
 

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
 import type { Lab, LabOptions } from '../../../tools/lab/cluster.ts';
-import { runCommand } from '../../../tools/lab/command.ts';
+import { runCommand } from '../../../tools/lab/run-command.ts';
 import { namesInTable } from '../../../tools/lab/dshd.ts';
 import { startEmbeddedLab } from '../../../tools/lab/loopback.ts';
 import { type ProcfsFigures, writeProcfs } from '../../../tools/lab/procfs.ts';

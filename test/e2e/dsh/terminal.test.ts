@@ -6,7 +6,7 @@ import type { Lab } from '../../../tools/lab/cluster.ts';
 import { startLoopbackLab } from '../../../tools/lab/loopback.ts';
 import { waitUntil } from '../../../tools/lab/wait.ts';
 import { isAlive, parentOf } from '../../native/processes.ts';
-import { createTemporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { createTemporaryFolder } from '../../fixtures/temporary-directory.ts';
 import { openScreen, type Screen } from '../../../tools/lab/tmux.ts';
 
 const directory = createTemporaryFolder();

@@ -16,7 +16,7 @@ import type { Lab } from '../../../tools/lab/cluster.ts';
 import { startLoopbackLab } from '../../../tools/lab/loopback.ts';
 import { writeProcfs } from '../../../tools/lab/procfs.ts';
 import { waitUntil } from '../../../tools/lab/wait.ts';
-import { createTemporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { createTemporaryFolder } from '../../fixtures/temporary-directory.ts';
 
 const settings = {
   model: 'x',

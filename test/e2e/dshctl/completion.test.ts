@@ -1,11 +1,11 @@
 /** Completion of dsh and dshctl at the prompt of real shells. */
 import { readFileSync } from 'node:fs';
 import { describe, expect, test as baseTest } from 'vitest';
-import { runCommand } from '../../../tools/lab/command.ts';
+import { runCommand } from '../../../tools/lab/run-command.ts';
 import { startEmbeddedLab } from '../../../tools/lab/loopback.ts';
-import { projectDirectory } from '../../../tools/lab/project.ts';
+import { projectDirectory } from '../../../tools/lab/project-paths.ts';
 import { openScreen } from '../../../tools/lab/tmux.ts';
-import { createTemporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { createTemporaryFolder } from '../../fixtures/temporary-directory.ts';
 
 // oxlint-disable-next-line no-empty-pattern -- vitest reads a fixture's dependencies from this pattern.
 const labTest = baseTest.extend('lab', { scope: 'file' }, async ({}, { onCleanup }) => {

@@ -2,8 +2,8 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { execa } from 'execa';
 import { expect, test } from 'vitest';
-import { projectDirectory } from '../../../tools/lab/project.ts';
-import { createTemporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { projectDirectory } from '../../../tools/lab/project-paths.ts';
+import { createTemporaryFolder } from '../../fixtures/temporary-directory.ts';
 
 const folder = createTemporaryFolder();
 const dshctl = `${projectDirectory}/bin/dshctl`;

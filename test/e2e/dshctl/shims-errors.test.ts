@@ -1,9 +1,9 @@
 /** `dshctl shims` with bad arguments and damaged files. No daemon is needed. */
 import { existsSync, mkdirSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { beforeEach, expect, test } from 'vitest';
-import { runCommand } from '../../../tools/lab/command.ts';
-import { projectDirectory } from '../../../tools/lab/project.ts';
-import { createTemporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { runCommand } from '../../../tools/lab/run-command.ts';
+import { projectDirectory } from '../../../tools/lab/project-paths.ts';
+import { createTemporaryFolder } from '../../fixtures/temporary-directory.ts';
 
 let home: string;
 

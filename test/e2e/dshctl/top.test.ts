@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { appendFileSync, readFileSync } from 'node:fs';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { inventNodes, startNodes } from '../../../tools/bench/made-up-nodes.ts';
+import { inventNodes, startNodes } from '../../fixtures/simulated-nodes.ts';
 import type { Lab } from '../../../tools/lab/cluster.ts';
 import { keyFile } from '../../../tools/lab/configuration.ts';
 import { startEmbeddedLab } from '../../../tools/lab/loopback.ts';

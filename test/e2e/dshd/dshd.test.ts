@@ -7,11 +7,11 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { Lab } from '../../../tools/lab/cluster.ts';
-import { type CommandResult, runCommand } from '../../../tools/lab/command.ts';
+import { type CommandResult, runCommand } from '../../../tools/lab/run-command.ts';
 import { startEmbeddedLab } from '../../../tools/lab/loopback.ts';
 import { claimNetwork, type Network, ports } from '../../../tools/lab/network.ts';
 import { isAlive, readProcess } from '../../../tools/lab/process-table.ts';
-import { projectDirectory } from '../../../tools/lab/project.ts';
+import { projectDirectory } from '../../../tools/lab/project-paths.ts';
 import { waitUntil } from '../../../tools/lab/wait.ts';
 
 const program = join(projectDirectory, 'dist/dshd.js');

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type NetnsLab, startNetnsLab } from '../../../tools/lab/netns.ts';
 import { waitUntil } from '../../../tools/lab/wait.ts';
 import type { NodeView } from '../../../src/core/wire/control.ts';
-import { createTemporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { createTemporaryFolder } from '../../fixtures/temporary-directory.ts';
 
 describe('a firewall', {
   tags: ['full-suite', 'namespaces', 'iproute2', 'openssh-server', 'nftables'],

@@ -1,9 +1,9 @@
 /** `dshctl doctor` and faults of a login on a node: each is planted, found, and reported with its fix. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { projectDirectory } from '../../../tools/lab/project.ts';
-import { type Clinic, finding, openClinic } from '../../fixtures/clinic.ts';
-import { createTemporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { projectDirectory } from '../../../tools/lab/project-paths.ts';
+import { type Clinic, finding, openClinic } from '../../fixtures/doctor-fixture.ts';
+import { createTemporaryFolder } from '../../fixtures/temporary-directory.ts';
 
 const folder = createTemporaryFolder();
 const COMMAND = 'exec sh -c "$SSH_ORIGINAL_COMMAND"';

@@ -1,8 +1,8 @@
 /** `dshctl doctor` with planted faults: it reports each with its fix, and nothing else. */
 import { appendFileSync, chmodSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { type Clinic, finding, openClinic } from '../../fixtures/clinic.ts';
-import { createTemporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { type Clinic, finding, openClinic } from '../../fixtures/doctor-fixture.ts';
+import { createTemporaryFolder } from '../../fixtures/temporary-directory.ts';
 
 const folder = createTemporaryFolder();
 

@@ -2,13 +2,13 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { runCommand } from '../../../tools/lab/command.ts';
+import { runCommand } from '../../../tools/lab/run-command.ts';
 import { type NetnsLab, startNetnsLab } from '../../../tools/lab/netns.ts';
-import { builtDaemon } from '../../../tools/lab/project.ts';
+import { builtDaemon } from '../../../tools/lab/project-paths.ts';
 import { keyFile } from '../../../tools/lab/configuration.ts';
 import { waitUntil } from '../../../tools/lab/wait.ts';
-import { noWishes } from '../../../src/core/wire/wishes.ts';
-import { askControl } from '../../fixtures/control.ts';
+import { noWishes } from '../../../src/core/wire/constraints.ts';
+import { askControl } from '../../fixtures/control-socket.ts';
 
 const names = ['h1', 'h2', 'h3'];
 const first = { h1: 'fd77::11', h2: 'fd77::12', h3: 'fd77::13' } as const;

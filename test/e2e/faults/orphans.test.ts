@@ -22,7 +22,7 @@ import {
   SILENCE_MS_MAX,
   startTwoHosts,
   warmUp,
-} from './support/two-hosts.ts';
+} from './fixtures/two-hosts.ts';
 
 /** What docs promise from the moment when the node can know. Printed beside what was seen. */
 const GONE_GOAL_MS = 2000;

@@ -14,7 +14,7 @@ import {
 } from '../../../tools/lab/process-table.ts';
 import { waitUntil } from '../../../tools/lab/wait.ts';
 import { exitStatuses } from '../../../src/core/outcome.ts';
-import { type Call, callDsh, findParty, type Party, SILENCE_MS_MAX } from './support/two-hosts.ts';
+import { type Call, callDsh, findParty, type Party, SILENCE_MS_MAX } from './fixtures/two-hosts.ts';
 
 /** sshd_config(5), OpenSSH 9.2. */
 const defaultLimits = ['MaxSessions 10', 'MaxStartups 10:30:100'];

@@ -2,8 +2,8 @@
 import { chmodSync, copyFileSync, cpSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { runCommand } from '../../../tools/lab/command.ts';
-import { createTemporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { runCommand } from '../../../tools/lab/run-command.ts';
+import { createTemporaryFolder } from '../../fixtures/temporary-directory.ts';
 
 const support = new URL('../../fixtures/', import.meta.url).pathname;
 const project = new URL('../../../', import.meta.url).pathname;

@@ -1,6 +1,6 @@
 /** What a node has already of the caller's files does not cross the network again. */
 import { beforeAll, describe, expect, test } from 'vitest';
-import { prepareTravelling, travellingNeeds } from '../../fixtures/travelling.ts';
+import { prepareTravelling, travellingNeeds } from '../../fixtures/forwarding-lab.ts';
 
 const MB = 1_000_000;
 

@@ -1,7 +1,7 @@
 /** Disks, mounts and processes that fail while a command on another host uses the caller's files. */
 import { describe, expect, test } from 'vitest';
-import { runCommand } from '../../../tools/lab/command.ts';
-import { prepareTravelling, travellingNeeds } from '../../fixtures/travelling.ts';
+import { runCommand } from '../../../tools/lab/run-command.ts';
+import { prepareTravelling, travellingNeeds } from '../../fixtures/forwarding-lab.ts';
 
 describe('files travel', { tags: travellingNeeds }, () => {
   const { lab, place, run, read } = prepareTravelling();

@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { createRandom } from '../../../tools/sim/random.ts';
 import { testSeed } from '../../fixtures/seed.ts';
-import { prepareTravelling, travellingNeeds } from '../../fixtures/travelling.ts';
+import { prepareTravelling, travellingNeeds } from '../../fixtures/forwarding-lab.ts';
 
 const LOCKS = Number(process.env['DSH_FILES_LOCKS'] ?? 100);
 /** For what went wrong in one of a hundred. */

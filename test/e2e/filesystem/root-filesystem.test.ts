@@ -5,10 +5,10 @@
 import { copyFileSync, readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { createRandom } from '../../../tools/sim/random.ts';
-import { compareMachines, summarize } from '../../fixtures/compare-machines.ts';
+import { compareMachines, summarize } from '../../fixtures/compare-hosts.ts';
 import type { FreshHosts } from '../../fixtures/fresh-hosts.ts';
 import { testSeed } from '../../fixtures/seed.ts';
-import { startUnlikeHosts, unlikeNeeds } from '../../fixtures/unlike-hosts.ts';
+import { startUnlikeHosts, unlikeNeeds } from '../../fixtures/heterogeneous-hosts.ts';
 
 type User = 'root' | 'anna';
 
@@ -145,7 +145,7 @@ const situations: readonly Situation[] = [
   },
 ];
 
-/** All that may differ, and why. Whatever else `look-around.py` finds fails the test. */
+/** All that may differ, and why. Whatever else `describe-host.py` finds fails the test. */
 const differences: readonly (readonly [string, RegExp])[] = [
   ['the name and the network', /^(?:name|uname|address of|file \/etc\/(?:host|resolv))/],
   [
@@ -176,7 +176,7 @@ describe('on a node that is unlike its machine,', { tags: unlikeNeeds }, () => {
   let fresh: FreshHosts;
   beforeAll(async () => {
     fresh = await startUnlikeHosts();
-    for (const name of ['look-around.py', 'compare-lines.sh']) {
+    for (const name of ['describe-host.py', 'compare-commands.sh']) {
       copyFileSync(`test/fixtures/${name}`, `${fresh.shared}/${name}`);
     }
   });
@@ -217,7 +217,7 @@ describe('on a node that is unlike its machine,', { tags: unlikeNeeds }, () => {
   test('ordinary command lines do what they do here', async () => {
     const random = createRandom(testSeed, 'lines');
     const pick = <T>(list: readonly T[]): T => list[Math.floor(random() * list.length)]!;
-    const lines = readFileSync('test/fixtures/ordinary-lines.txt', 'utf8').trimEnd().split('\n');
+    const lines = readFileSync('test/fixtures/everyday-commands.txt', 'utf8').trimEnd().split('\n');
     const drawn = lines
       .map((line) => ({
         line,

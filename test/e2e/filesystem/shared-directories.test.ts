@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import type { CommandResult } from '../../../tools/lab/command.ts';
+import type { CommandResult } from '../../../tools/lab/run-command.ts';
 import { type NetnsLab, startNetnsLab } from '../../../tools/lab/netns.ts';
 
 const requirements = [

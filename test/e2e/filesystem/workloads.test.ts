@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { unpackSource } from '../../../tools/bench/source-tree.ts';
-import { prepareTravelling, travellingNeeds } from '../../fixtures/travelling.ts';
+import { prepareTravelling, travellingNeeds } from '../../fixtures/forwarding-lab.ts';
 
 describe('on files that travel', { tags: ['full-suite', ...travellingNeeds] }, () => {
   const { lab, run: runLine } = prepareTravelling();

@@ -9,13 +9,13 @@ import {
 } from 'node:fs';
 import { machine } from 'node:os';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
-import { type CommandResult, runCommand } from '../../../tools/lab/command.ts';
+import { type CommandResult, runCommand } from '../../../tools/lab/run-command.ts';
 import type { Lab } from '../../../tools/lab/cluster.ts';
 import { startLoopbackLab } from '../../../tools/lab/loopback.ts';
-import { projectDirectory } from '../../../tools/lab/project.ts';
+import { projectDirectory } from '../../../tools/lab/project-paths.ts';
 import { type FreshHosts, makeArchive, startFreshHosts } from '../../fixtures/fresh-hosts.ts';
-import { expectFullRelro, expectLicenses, nativePrograms } from '../../fixtures/shipped.ts';
-import { createTemporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { expectFullRelro, expectLicenses, nativePrograms } from '../../fixtures/release-checks.ts';
+import { createTemporaryFolder } from '../../fixtures/temporary-directory.ts';
 
 const folder = createTemporaryFolder();
 const { version } = JSON.parse(readFileSync(`${projectDirectory}/package.json`, 'utf8')) as {

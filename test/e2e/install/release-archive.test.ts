@@ -15,15 +15,15 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Lab } from '../../../tools/lab/cluster.ts';
 import { daemonArguments } from '../../../tools/lab/configuration.ts';
 import { startLoopbackLab } from '../../../tools/lab/loopback.ts';
-import { projectDirectory } from '../../../tools/lab/project.ts';
+import { projectDirectory } from '../../../tools/lab/project-paths.ts';
 import { waitUntil } from '../../../tools/lab/wait.ts';
 import {
   expectFullRelro,
   expectHardenedObject,
   expectLicenses,
   nativePrograms,
-} from '../../fixtures/shipped.ts';
-import { createTemporaryFolder } from '../../fixtures/temporary-folder.ts';
+} from '../../fixtures/release-checks.ts';
+import { createTemporaryFolder } from '../../fixtures/temporary-directory.ts';
 
 const folder = createTemporaryFolder();
 const inProject = execa({ cwd: projectDirectory });

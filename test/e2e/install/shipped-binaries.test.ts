@@ -1,16 +1,16 @@
 /** What a build ships: hardened C programs, and the licences. `test/e2e/install/packages.test.ts` checks the packages. */
 import { writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { type CommandResult, runCommand } from '../../../tools/lab/command.ts';
-import { builtPrograms, projectDirectory } from '../../../tools/lab/project.ts';
+import { type CommandResult, runCommand } from '../../../tools/lab/run-command.ts';
+import { builtPrograms, projectDirectory } from '../../../tools/lab/project-paths.ts';
 import { prepareInstallation } from '../../fixtures/installation.ts';
 import {
   expectFullRelro,
   expectHardenedObject,
   expectLicenses,
   nativePrograms,
-} from '../../fixtures/shipped.ts';
-import { createTemporaryFolder } from '../../fixtures/temporary-folder.ts';
+} from '../../fixtures/release-checks.ts';
+import { createTemporaryFolder } from '../../fixtures/temporary-directory.ts';
 
 const object = 'common/complain.o';
 

@@ -9,11 +9,11 @@ import type { Lab } from '../../../tools/lab/cluster.ts';
 import { daemonArguments } from '../../../tools/lab/configuration.ts';
 import { startEmbeddedLab } from '../../../tools/lab/loopback.ts';
 import { writeProcfs } from '../../../tools/lab/procfs.ts';
-import { builtPrograms, projectDirectory } from '../../../tools/lab/project.ts';
+import { builtPrograms, projectDirectory } from '../../../tools/lab/project-paths.ts';
 import { waitUntil } from '../../../tools/lab/wait.ts';
 import { endAgents } from '../../native/client/running-agents.ts';
 import { prepareInstallation } from '../../fixtures/installation.ts';
-import { unprivileged } from '../../fixtures/temporary-folder.ts';
+import { unprivileged } from '../../fixtures/temporary-directory.ts';
 
 const installation = prepareInstallation();
 const { folder, prefix } = installation;

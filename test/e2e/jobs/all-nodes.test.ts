@@ -3,7 +3,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import type { Lab } from '../../../tools/lab/cluster.ts';
-import type { CommandResult } from '../../../tools/lab/command.ts';
+import type { CommandResult } from '../../../tools/lab/run-command.ts';
 import { startLoopbackLab } from '../../../tools/lab/loopback.ts';
 import { waitUntil } from '../../../tools/lab/wait.ts';
 

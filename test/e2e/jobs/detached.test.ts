@@ -1,10 +1,10 @@
 /** `dsh --detach`: jobs that go on in the background, on hosts that share their files. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { CommandResult } from '../../../tools/lab/command.ts';
+import type { CommandResult } from '../../../tools/lab/run-command.ts';
 import { type NetnsLab, startNetnsLab } from '../../../tools/lab/netns.ts';
 import { waitUntil } from '../../../tools/lab/wait.ts';
 import { writeIdleGpus } from '../../fixtures/scripted-gpus.ts';
-import { createTemporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { createTemporaryFolder } from '../../fixtures/temporary-directory.ts';
 
 describe('dsh --detach', { tags: ['root', 'iproute2', 'openssh-server', 'openssh-client'] }, () => {
   const directory = createTemporaryFolder();

@@ -9,11 +9,11 @@ import {
 } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { writeProgram } from '../../../tools/lab/demo-program.ts';
-import { type CommandResult } from '../../../tools/lab/command.ts';
+import { type CommandResult } from '../../../tools/lab/run-command.ts';
 import type { Lab } from '../../../tools/lab/cluster.ts';
 import { startLoopbackLab } from '../../../tools/lab/loopback.ts';
-import { builtPrograms } from '../../../tools/lab/project.ts';
-import { createTemporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { builtPrograms } from '../../../tools/lab/project-paths.ts';
+import { createTemporaryFolder } from '../../fixtures/temporary-directory.ts';
 
 describe('compiler shims', { tags: ['openssh-server', 'gcc', 'libc6-dev', 'make'] }, () => {
   const folder = createTemporaryFolder();

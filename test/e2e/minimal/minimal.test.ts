@@ -4,8 +4,8 @@
  */
 import { stripVTControlCharacters } from 'node:util';
 import { describe, expect, test } from 'vitest';
-import { projectDirectory } from '../../../tools/lab/project.ts';
-import { runOnMinimalDebian, type Variant } from './machine.ts';
+import { projectDirectory } from '../../../tools/lab/project-paths.ts';
+import { runOnMinimalDebian, type Variant } from './minimal-debian.ts';
 
 const variants: Readonly<Record<string, Variant>> = {
   'root-plain': { user: 'root' },

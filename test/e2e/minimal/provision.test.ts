@@ -1,6 +1,6 @@
 /** `npm run provision` on a throwaway machine. */
 import { describe, expect, test } from 'vitest';
-import { runOnMinimalDebian } from './machine.ts';
+import { runOnMinimalDebian } from './minimal-debian.ts';
 
 const provision = 'npm run provision -- openssh-server';
 

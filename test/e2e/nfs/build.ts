@@ -2,10 +2,10 @@
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { runCommand } from '../../../tools/lab/command.ts';
+import { runCommand } from '../../../tools/lab/run-command.ts';
 import { waitUntil } from '../../../tools/lab/wait.ts';
 import { unpackSource } from '../../../tools/bench/source-tree.ts';
-import type { Hosts } from './support/hosts.ts';
+import type { Hosts } from './fixtures/hosts.ts';
 
 /** DSH_NFS_BUILDS=2: fewer; each takes half a minute, and a minute and a half on a slow day. */
 const builds = Number(process.env['DSH_NFS_BUILDS'] || 20);

@@ -1,6 +1,6 @@
 /** dsh-classic on the file system for which its lock file was made. */
 import { expect, test } from 'vitest';
-import type { Hosts } from './support/hosts.ts';
+import type { Hosts } from './fixtures/hosts.ts';
 
 export function testClassic({ read }: Hosts): void {
   test('each command finds what the one before it has written on another node', async () => {

@@ -1,8 +1,8 @@
 /** Clocks that differ mislead make: on NFS the file server's clock matters, elsewhere those of the nodes. */
 import { expect, test } from 'vitest';
-import type { CommandResult } from '../../../tools/lab/command.ts';
+import type { CommandResult } from '../../../tools/lab/run-command.ts';
 import { waitUntil } from '../../../tools/lab/wait.ts';
-import type { Hosts } from './support/hosts.ts';
+import type { Hosts } from './fixtures/hosts.ts';
 
 export function testClocks({ lab }: Hosts): void {
   const run = (line: string): Promise<CommandResult> => lab().runFrom('h1', ['sh', '-c', line]);

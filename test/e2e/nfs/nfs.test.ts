@@ -3,10 +3,10 @@ import { describe } from 'vitest';
 import { testBuilds } from './build.ts';
 import { testClassic } from './classic.ts';
 import { testClocks } from './clock.ts';
-import { testFiles } from './files.ts';
+import { testFiles } from './coherence.ts';
 import { testSteps } from './steps.ts';
-import { prepareHosts } from './support/hosts.ts';
-import { testTrouble } from './trouble.ts';
+import { prepareHosts } from './fixtures/hosts.ts';
+import { testTrouble } from './failures.ts';
 
 const packages = ['user-mode-linux', 'nfs-kernel-server', 'nfs-common', 'kmod'];
 

@@ -1,9 +1,9 @@
 /** A thousand steps on two nodes in turn, each of which needs what the one before it has written. */
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { runCommand } from '../../../tools/lab/command.ts';
-import { projectDirectory } from '../../../tools/lab/project.ts';
-import type { Hosts } from './support/hosts.ts';
+import { runCommand } from '../../../tools/lab/run-command.ts';
+import { projectDirectory } from '../../../tools/lab/project-paths.ts';
+import type { Hosts } from './fixtures/hosts.ts';
 
 /** DSH_NFS_STEPS=20: for a look at it. */
 const steps = Number(process.env['DSH_NFS_STEPS'] || 1000);

@@ -6,12 +6,12 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { runCommand } from '../../../tools/lab/command.ts';
+import { runCommand } from '../../../tools/lab/run-command.ts';
 import { claimNetwork, type Network, ports, readPort } from '../../../tools/lab/network.ts';
-import { projectDirectory } from '../../../tools/lab/project.ts';
+import { projectDirectory } from '../../../tools/lab/project-paths.ts';
 import { waitUntil } from '../../../tools/lab/wait.ts';
 import type { RefusalKind } from '../../../src/core/wire/packet.ts';
-import { askControl } from '../../fixtures/control.ts';
+import { askControl } from '../../fixtures/control-socket.ts';
 import { openRawPeer, type RawPeer } from '../../fixtures/raw-peer.ts';
 
 const program = join(projectDirectory, 'dist/dshd.js');

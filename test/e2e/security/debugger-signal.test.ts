@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Lab } from '../../../tools/lab/cluster.ts';
 import { daemonArguments } from '../../../tools/lab/configuration.ts';
 import { startEmbeddedLab } from '../../../tools/lab/loopback.ts';
-import { builtPrograms } from '../../../tools/lab/project.ts';
+import { builtPrograms } from '../../../tools/lab/project-paths.ts';
 import { prepareInstallation } from '../../fixtures/installation.ts';
 
 const installation = prepareInstallation();

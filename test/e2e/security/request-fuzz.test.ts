@@ -13,14 +13,14 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { Lab } from '../../../tools/lab/cluster.ts';
 import { startEmbeddedLab } from '../../../tools/lab/loopback.ts';
 import type { ControlReply } from '../../../src/core/wire/control.ts';
-import { noWishes } from '../../../src/core/wire/wishes.ts';
+import { noWishes } from '../../../src/core/wire/constraints.ts';
 import { createLineSplitter } from '../../../src/system/line-splitter.ts';
-import { createOddRequests } from '../../../tools/sim/faults/odd-requests.ts';
-import { askControl } from '../../fixtures/control.ts';
+import { createOddRequests } from '../../../tools/sim/faults/request-fuzzer.ts';
+import { askControl } from '../../fixtures/control-socket.ts';
 import { createRandom } from '../../../tools/sim/random.ts';
 import { writeIdleGpus } from '../../fixtures/scripted-gpus.ts';
 import { testSeed } from '../../fixtures/seed.ts';
-import { createTemporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { createTemporaryFolder } from '../../fixtures/temporary-directory.ts';
 
 const SECONDS = Number(process.env['DSH_REQUESTS_SECONDS'] || 20);
 /** An idle daemon takes a quarter of it. */

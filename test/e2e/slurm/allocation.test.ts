@@ -1,7 +1,7 @@
 /** A cluster for as long as a job of Slurm lasts, on nodes that no ssh reaches. */
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { type CommandResult, runCommand } from '../../../tools/lab/command.ts';
+import { type CommandResult, runCommand } from '../../../tools/lab/run-command.ts';
 import { type NetnsLab, startNetnsLab } from '../../../tools/lab/netns.ts';
 import { startSlurm } from '../../../tools/lab/slurm.ts';
 import { waitUntil } from '../../../tools/lab/wait.ts';

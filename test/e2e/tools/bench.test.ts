@@ -3,10 +3,10 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import type { RecordedRow } from '../../../tools/bench/row.ts';
-import { type CommandResult, runCommand } from '../../../tools/lab/command.ts';
+import type { RecordedRow } from '../../../tools/bench/result-row.ts';
+import { type CommandResult, runCommand } from '../../../tools/lab/run-command.ts';
 import { findByArguments } from '../../../tools/lab/process-table.ts';
-import { projectDirectory } from '../../../tools/lab/project.ts';
+import { projectDirectory } from '../../../tools/lab/project-paths.ts';
 
 let directory: string;
 

@@ -1,9 +1,9 @@
 /** `npm run demo` distributes a build with dsh-make, shows which node compiled what, and claims no speed-up. */
 import { cpSync, mkdirSync, readdirSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
-import { runCommand } from '../../../tools/lab/command.ts';
-import { projectDirectory } from '../../../tools/lab/project.ts';
-import { createTemporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { runCommand } from '../../../tools/lab/run-command.ts';
+import { projectDirectory } from '../../../tools/lab/project-paths.ts';
+import { createTemporaryFolder } from '../../fixtures/temporary-directory.ts';
 
 describe('npm run demo', { tags: ['gcc', 'libc6-dev', 'make'] }, () => {
   test('shows which node compiled what, from a path with a space and with umask 077', async () => {

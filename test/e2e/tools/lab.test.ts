@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import * as fc from 'fast-check';
 import { afterEach, describe, expect, test } from 'vitest';
 import type { Lab, LabOptions } from '../../../tools/lab/cluster.ts';
-import { type CommandResult, runCommand } from '../../../tools/lab/command.ts';
+import { type CommandResult, runCommand } from '../../../tools/lab/run-command.ts';
 import { exportLines, LAB_VARIABLE } from '../../../tools/lab/configuration.ts';
 import { namesInTable } from '../../../tools/lab/dshd.ts';
 import { startLoopbackLab } from '../../../tools/lab/loopback.ts';
@@ -15,7 +15,7 @@ import {
   findByVariable,
   type ProcessIdentity,
 } from '../../../tools/lab/process-table.ts';
-import { projectDirectory } from '../../../tools/lab/project.ts';
+import { projectDirectory } from '../../../tools/lab/project-paths.ts';
 
 const labs: Lab[] = [];
 

@@ -4,13 +4,13 @@ import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import type { Lab } from '../../../tools/lab/cluster.ts';
-import type { CommandResult } from '../../../tools/lab/command.ts';
+import type { CommandResult } from '../../../tools/lab/run-command.ts';
 import { startEmbeddedLab } from '../../../tools/lab/loopback.ts';
 import { ports } from '../../../tools/lab/network.ts';
 import { type ProcfsFigures, writeProcfs } from '../../../tools/lab/procfs.ts';
-import { createTemporaryFolder } from '../../fixtures/temporary-folder.ts';
-import { findBarriers } from './support/axe.ts';
-import { openPage, type PageOptions, startBrowser } from './support/browser.ts';
+import { createTemporaryFolder } from '../../fixtures/temporary-directory.ts';
+import { findBarriers } from './fixtures/axe.ts';
+import { openPage, type PageOptions, startBrowser } from './fixtures/browser.ts';
 
 const FIRST_PAINT_BYTES_MAX = 100 * 1024;
 const GIBIBYTE = 2 ** 30;

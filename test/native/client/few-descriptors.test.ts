@@ -3,7 +3,7 @@ import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { ending, prepareClient } from './client.ts';
-import { startTestAgent, type TestAgent } from './test-agent.ts';
+import { startTestAgent, type TestAgent } from './fake-agent.ts';
 import { makeNative } from '../program.ts';
 
 const input = 'some input\n';

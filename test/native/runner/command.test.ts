@@ -8,7 +8,7 @@ import { shellQuote } from '../../../tools/lab/configuration.ts';
 import type { Command } from '../../../src/core/wire/command.ts';
 import { arbitraryCommand, expectedReport } from '../../fixtures/arbitrary-command.ts';
 import { startRunner, type TestRunner, toBytes } from '../../fixtures/runner.ts';
-import { createTemporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { createTemporaryFolder } from '../../fixtures/temporary-directory.ts';
 import { nativeProgram } from '../program.ts';
 
 const folder = createTemporaryFolder();

@@ -8,9 +8,9 @@ import { childrenOf } from '../processes.ts';
 import { nativeProgram } from '../program.ts';
 import { STREAM_WINDOW_BYTES } from '../../../src/core/wire/frame.ts';
 import { isHostVariable } from '../../fixtures/host-variables.ts';
-import { createLifeline } from '../../fixtures/lifeline.ts';
+import { createLifeline } from '../../fixtures/liveness-pipe.ts';
 import { startRunner, type TestJob, type TestRunner, toBytes } from '../../fixtures/runner.ts';
-import { createTemporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { createTemporaryFolder } from '../../fixtures/temporary-directory.ts';
 
 const folder = createTemporaryFolder();
 let runner: TestRunner;

@@ -6,7 +6,7 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import { type Command, MODES_BYTES } from '../../../src/core/wire/command.ts';
 import type { Frame } from '../../../src/core/wire/frame.ts';
 import { startRunner, type TestJob, type TestRunner, toBytes } from '../../fixtures/runner.ts';
-import { createTemporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { createTemporaryFolder } from '../../fixtures/temporary-directory.ts';
 import { copyRunner, nativeProgram } from '../program.ts';
 
 const [ECHO, ICANON, EXTPROC] = [0o10, 0o2, 0o200000];

@@ -6,7 +6,7 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import { RUNNER_PREAMBLE } from '../../../src/core/wire/frame.ts';
 import { copyRunner, nativeProgram } from '../program.ts';
 import { startRunner, toBytes } from '../../fixtures/runner.ts';
-import { createTemporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { createTemporaryFolder } from '../../fixtures/temporary-directory.ts';
 
 const folder = createTemporaryFolder();
 const script = join(folder, 'links/dshexec');

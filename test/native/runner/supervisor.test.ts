@@ -6,9 +6,9 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import { waitUntil } from '../../../tools/lab/wait.ts';
 import type { Command } from '../../../src/core/wire/command.ts';
 import { STREAM_WINDOW_BYTES } from '../../../src/core/wire/frame.ts';
-import { createLifeline } from '../../fixtures/lifeline.ts';
+import { createLifeline } from '../../fixtures/liveness-pipe.ts';
 import { startRunner, type TestJob, type TestRunner, toBytes } from '../../fixtures/runner.ts';
-import { createTemporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { createTemporaryFolder } from '../../fixtures/temporary-directory.ts';
 import { isAlive, parentOf } from '../processes.ts';
 import { nativeProgram } from '../program.ts';
 

@@ -1,9 +1,9 @@
 /** Commands on a terminal of the native runner. */
 import { constants } from 'node:os';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { createTemporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { createTemporaryFolder } from '../../fixtures/temporary-directory.ts';
 import { type Command, MODES_BYTES } from '../../../src/core/wire/command.ts';
-import { createLifeline } from '../../fixtures/lifeline.ts';
+import { createLifeline } from '../../fixtures/liveness-pipe.ts';
 import { startRunner, type TestJob, type TestRunner, toBytes } from '../../fixtures/runner.ts';
 import { nativeProgram } from '../program.ts';
 

@@ -4,9 +4,9 @@ import { existsSync, lstatSync, readdirSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { startAgent } from '../../../src/agent/agent.ts';
-import { bundleProgram } from './scene/bundle.ts';
-import { connectClient, requestShell } from './scene/client.ts';
-import { makePrograms, type Programs, type Scene, startScene } from './scene/scene.ts';
+import { bundleProgram } from './fixtures/bundle.ts';
+import { connectClient, requestShell } from './fixtures/client.ts';
+import { makePrograms, type Programs, type Scene, startScene } from './fixtures/harness.ts';
 import { eventually } from '../../fixtures/eventually.ts';
 
 let programs: Programs;
@@ -123,7 +123,10 @@ describe('an agent ends', () => {
 
 test('an agent that is killed leaves nothing that hinders the next one', async () => {
   const scene = await startTestScene(['h2']);
-  const program = await bundleProgram('test/unit/agent/scene/agent-process.ts', programs.directory);
+  const program = await bundleProgram(
+    'test/unit/agent/fixtures/agent-process.ts',
+    programs.directory,
+  );
   const socketPath = join(programs.directory, 'killed');
   const spawnAgent = async (): Promise<ReturnType<typeof spawn>> => {
     const agent = spawn(process.execPath, [program, socketPath], { stdio: 'inherit' });

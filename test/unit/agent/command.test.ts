@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
-import { makePrograms, type Programs, type Scene, startScene } from './scene/scene.ts';
+import { makePrograms, type Programs, type Scene, startScene } from './fixtures/harness.ts';
 import { eventually } from '../../fixtures/eventually.ts';
 
 let programs: Programs;

@@ -1,7 +1,7 @@
 /** Fails if a file that is generated from the definitions is stale. `npm run generate` updates them. */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { projectDirectory } from '../../../tools/lab/project.ts';
+import { projectDirectory } from '../../../tools/lab/project-paths.ts';
 import { formatHelpHeader, formatOptionTable } from '../../../tools/generate/c-headers.ts';
 import { updateManual } from '../../../tools/generate/manual.ts';
 import { formatReference } from '../../../tools/generate/reference.ts';
@@ -9,14 +9,14 @@ import { formatCompletion } from '../../../src/cli/completion/script.ts';
 import { dsh, dshClassic, dshctl, dshd, dshexec, programs } from './programs.ts';
 
 const generators: Readonly<Record<string, (current: string) => string>> = {
-  'native/client/option-table.h': () => formatOptionTable(dsh, dshctl),
-  'native/runner/help.h': () => formatHelpHeader(dshexec),
+  'native/client/options/option-table.generated.h': () => formatOptionTable(dsh, dshctl),
+  'native/runner/help.generated.h': () => formatHelpHeader(dshexec),
   'man/dsh.1': (page) => updateManual(page, dsh),
   'man/dshctl.1': (page) => updateManual(page, dshctl),
   'man/dshd.8': (page) => updateManual(page, dshd),
   'man/dsh-classic.1': (page) => updateManual(page, dshClassic),
   'man/dshexec.1': (page) => updateManual(page, dshexec),
-  'docs/cli.md': () => formatReference(programs),
+  'docs/reference/cli.md': () => formatReference(programs),
   'packaging/completion/bash': () => formatCompletion('bash', dshctl.definition),
   'packaging/completion/zsh': () => formatCompletion('zsh', dshctl.definition),
   'packaging/completion/fish': () => formatCompletion('fish', dshctl.definition),

@@ -1,10 +1,10 @@
 /** The conventions that all built programs share, and a snapshot of every help text. */
 import { execa } from 'execa';
 import { describe, expect, test } from 'vitest';
-import { projectDirectory } from '../../../tools/lab/project.ts';
+import { projectDirectory } from '../../../tools/lab/project-paths.ts';
 import packageJson from '../../../package.json' with { type: 'json' };
-import { renderHelp } from '../../../tools/generate/text.ts';
-import { flattenCommands } from '../../../src/cli/describe.ts';
+import { renderHelp } from '../../../tools/generate/help-text.ts';
+import { flattenCommands } from '../../../src/cli/command-spec.ts';
 import { nativeClient } from '../../native/program.ts';
 import { programs } from './programs.ts';
 

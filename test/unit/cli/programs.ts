@@ -1,6 +1,6 @@
 /** The definitions of all programs that have their own command line. */
 import { vi } from 'vitest';
-import { describeCommand } from '../../../src/cli/describe.ts';
+import { describeCommand } from '../../../src/cli/command-spec.ts';
 import { createDshClassic } from '../../../src/cli/programs/dsh-classic.ts';
 import { createDsh } from '../../../src/cli/programs/dsh.ts';
 import { createDshd } from '../../../src/cli/programs/dshd.ts';

@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { nodeId } from '../../../src/core/cluster/cluster.ts';
 import { knownNodes } from '../../../src/core/daemon.ts';
 import { recordOf, type Table } from '../../../src/core/gossip/table.ts';
-import { listNodes } from '../../../src/core/placement/answer.ts';
-import { countLive } from '../../../src/core/load/ledger.ts';
+import { listNodes } from '../../../src/core/placement/responses.ts';
+import { countLive } from '../../../src/core/load/reservation-table.ts';
 import {
   anywhere,
   countChoices,

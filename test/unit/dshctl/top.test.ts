@@ -9,7 +9,7 @@ import {
   type TopState,
 } from '../../../src/dshctl/top/state.ts';
 import { countNodeRows, drawTop, type TopFrame } from '../../../src/dshctl/top/view.ts';
-import { makeJob, makeNode } from './made-up.ts';
+import { makeJob, makeNode } from './fixtures.ts';
 
 function frameOf(columns: number, rows: number): TopFrame {
   const screen = describeScreen({ LANG: 'C.UTF-8' }, { isTTY: true, columns });

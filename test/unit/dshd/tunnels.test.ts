@@ -6,7 +6,7 @@ import { plainNode } from '../../../src/core/cluster/cluster.ts';
 import { createRoutes, isTunnelAwaited, planTunnels } from '../../../src/core/gossip/routes.ts';
 import { acceptTunnels } from '../../../src/dshd/tunnels.ts';
 import { eventually } from '../../fixtures/eventually.ts';
-import { createTemporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { createTemporaryFolder } from '../../fixtures/temporary-directory.ts';
 
 const folder = createTemporaryFolder();
 const peer = plainNode('h2');

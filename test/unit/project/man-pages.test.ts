@@ -41,8 +41,8 @@ function rowsOf(path: string, heading: string): readonly (readonly string[])[] {
 describe('dsh(1)', () => {
   const endings = listOf('dsh.1', 'EXIT STATUS').map(({ tag, text }) => [tag, text]);
 
-  it('has the table of endings, as docs/exit-status.md', () => {
-    const rows = rowsOf('docs/exit-status.md', 'How a command can end');
+  it('has the table of endings, as docs/reference/exit-status.md', () => {
+    const rows = rowsOf('docs/reference/exit-status.md', 'How a command can end');
     const plain = rows.map(([status, meaning]) => [status, meaning!.replaceAll('`', '')]);
     expect(plain).toEqual(endings);
   });

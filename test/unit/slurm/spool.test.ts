@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { environmentSchema, runSchema } from '../../../src/slurm/job.ts';
 import { readLines } from '../../../src/slurm/spool.ts';
-import { createTemporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { createTemporaryFolder } from '../../fixtures/temporary-directory.ts';
 
 const directory = createTemporaryFolder();
 const run = { at: 0, state: 'RUNNING', restarts: 0 };

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { CONTROL_REPLY_BYTES_MAX, type ControlReply } from '../../../src/core/wire/control.ts';
-import type { Wishes } from '../../../src/core/wire/wishes.ts';
+import type { Wishes } from '../../../src/core/wire/constraints.ts';
 import {
   connectDaemon,
   type DaemonLink,

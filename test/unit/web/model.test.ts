@@ -8,7 +8,7 @@ import {
   type Model,
   sumNodes,
 } from '../../../src/web/model.ts';
-import { madeUpJob, madeUpNode } from '../../fixtures/made-up-views.ts';
+import { madeUpJob, madeUpNode } from '../../fixtures/fake-reports.ts';
 
 function news(nodes: readonly NodeView[], jobs: readonly JobReport[] = []) {
   return { self: 'n1', nodes, jobs };

@@ -4,7 +4,7 @@
 import { ensureBuild, runTool } from '../../build/build.mjs';
 import { explainMissing, hostPackages, listMissing } from '../../provision/debian-packages.mjs';
 import { ensureDebianSources } from '../../provision/debian-sources.mjs';
-import { exitWith } from '../../build/run.mjs';
+import { exitWith } from '../../build/process.mjs';
 
 const packages = [
   ...hostPackages,

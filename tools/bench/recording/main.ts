@@ -1,10 +1,10 @@
 /** `npm run record`: writes docs/recording.svg, which shows the README's readers a session. */
 import { writeFileSync } from 'node:fs';
-import { projectDirectory } from '../../lab/project.ts';
-import { cleanUpOnSignal } from '../../lab/signals.ts';
+import { projectDirectory } from '../../lab/project-paths.ts';
+import { cleanUpOnSignal } from '../../lab/signal-cleanup.ts';
 import { createProgram, formatExamples } from '../../../src/cli/program.ts';
-import { openSetting } from '../setting.ts';
-import { drawFilm } from './film.ts';
+import { openSetting } from '../context.ts';
+import { drawFilm } from './svg-animation.ts';
 import { recordSession } from './session.ts';
 
 const TITLE = 'The same build on one simulated node and on five, sped up';

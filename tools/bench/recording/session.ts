@@ -4,13 +4,13 @@
  */
 import type { Lab } from '../../lab/cluster.ts';
 import { startNetnsLab } from '../../lab/netns.ts';
-import { endLab } from '../../lab/end.ts';
+import { endLab } from '../../lab/teardown.ts';
 import { openScreen, type Screen } from '../../lab/tmux.ts';
 import { unpackLua } from '../source-tree.ts';
-import type { Setting } from '../setting.ts';
+import type { Setting } from '../context.ts';
 import { warmUp } from '../bench-lab.ts';
-import { type Camera, createCamera } from './camera.ts';
-import type { Frame } from './film.ts';
+import { type Camera, createCamera } from './recorder.ts';
+import type { Frame } from './svg-animation.ts';
 
 const names = ['newton', 'kepler', 'galileo', 'curie', 'hopper'];
 /** Together they need less than two CPUs, so that the hosts do not wait for each other. */

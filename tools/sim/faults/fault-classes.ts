@@ -3,7 +3,7 @@ import { packetOffsets, packetTypes } from '../../../src/core/wire/packet.ts';
 import { START_OF_2026_MS } from '../daemon.ts';
 import type { Datagram } from '../network.ts';
 import { exponential, pick, type Random } from '../random.ts';
-import { inviteGuests } from './odd-requests.ts';
+import { inviteGuests } from './request-fuzzer.ts';
 import type { Trial } from './scenario.ts';
 
 interface FaultClass {

@@ -3,7 +3,7 @@
  * their agent does. Locks keep a GPU for one command, as the kernel does on real machines.
  */
 import { nodeId } from '../../../src/core/cluster/cluster.ts';
-import { noWishes } from '../../../src/core/wire/wishes.ts';
+import { noWishes } from '../../../src/core/wire/constraints.ts';
 import { exponential, pick, type Random } from '../random.ts';
 import type { World } from '../world.ts';
 import type { ControlReply } from '../../../src/core/wire/control.ts';

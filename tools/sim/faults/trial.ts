@@ -14,8 +14,8 @@ import {
   checkForgeries,
   checkWaiting,
 } from './behavior-checks.ts';
-import { checkBirths, checkEqualViews, checkLoads, checkReservations } from './knowledge-checks.ts';
-import { createCrowd } from './crowd.ts';
+import { checkBirths, checkEqualViews, checkLoads, checkReservations } from './state-checks.ts';
+import { createCrowd } from './cpu-users.ts';
 import { faultClasses, faultClassNames } from './fault-classes.ts';
 import { createGpuUsers } from './gpu-users.ts';
 import { type Check, drawScenario, type Scenario, type Trial, type Violation } from './scenario.ts';

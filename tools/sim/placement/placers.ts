@@ -4,9 +4,9 @@
  */
 import { nodeId } from '../../../src/core/cluster/cluster.ts';
 import { drawWeighted } from '../../../src/core/placement/candidates.ts';
-import { noWishes } from '../../../src/core/wire/wishes.ts';
+import { noWishes } from '../../../src/core/wire/constraints.ts';
 import { AGENT } from '../daemon.ts';
-import type { JobSpec } from '../machine.ts';
+import type { JobSpec } from '../host.ts';
 import type { Random } from '../random.ts';
 import type { World, WorldNode } from '../world.ts';
 

@@ -1,5 +1,5 @@
 /** One run: a workload, a rule and a seed. With the same seed, every rule gets the same jobs. */
-import type { JobSpec } from '../machine.ts';
+import type { JobSpec } from '../host.ts';
 import { createRandom } from '../random.ts';
 import { meanOf, quantileOf } from '../report.ts';
 import { createWorld, type World } from '../world.ts';

@@ -2,7 +2,7 @@
  * The workloads by name: which nodes there are, and which jobs arrive where and when. Loads are
  * shares of all CPUs. The number of jobs is limited, so that a run is short.
  */
-import type { JobSpec } from '../machine.ts';
+import type { JobSpec } from '../host.ts';
 import type { NetworkRules } from '../network.ts';
 import { boundedPareto, exponential, type Random } from '../random.ts';
 import type { NodeSpec, World } from '../world.ts';

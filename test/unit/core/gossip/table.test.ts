@@ -10,7 +10,7 @@ import {
   lastAgeOf,
   type Table,
 } from '../../../../src/core/gossip/table.ts';
-import { encodeRecord } from '../../../../src/core/wire/record.ts';
+import { encodeRecord } from '../../../../src/core/wire/load-report.ts';
 
 const roster = createRoster(['h1', 'h2', 'h3'].map(plainNode));
 

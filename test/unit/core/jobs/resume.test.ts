@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { countLive } from '../../../../src/core/load/ledger.ts';
+import { countLive } from '../../../../src/core/load/reservation-table.ts';
 import { createVirtualCluster } from '../../../fixtures/virtual-cluster.ts';
 
 const GIB = 2 ** 30;

@@ -1,9 +1,9 @@
 /** What an explained choice contains, and the text that users read. */
 import { describe, expect, test } from 'vitest';
-import { explainChoice } from '../../../../src/core/placement/choice-table.ts';
+import { explainChoice } from '../../../../src/core/placement/decision-table.ts';
 import type { ControlReply } from '../../../../src/core/wire/control.ts';
 import type { DecisionReport, ShortlistedNode } from '../../../../src/core/wire/control-report.ts';
-import { noWishes, type Wishes } from '../../../../src/core/wire/wishes.ts';
+import { noWishes, type Wishes } from '../../../../src/core/wire/constraints.ts';
 import {
   anywhere,
   createVirtualCluster,

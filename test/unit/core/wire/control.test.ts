@@ -6,7 +6,7 @@ import {
   type NodeView,
 } from '../../../../src/core/wire/control.ts';
 import { decodeControlRequest } from '../../../../src/core/wire/control-request.ts';
-import { noWishes } from '../../../../src/core/wire/wishes.ts';
+import { noWishes } from '../../../../src/core/wire/constraints.ts';
 
 const view: NodeView = {
   name: 'h1',

@@ -9,7 +9,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { waitUntil } from '../../../../tools/lab/wait.ts';
 import type { NewsAnswer } from '../../../../src/core/wire/web-api.ts';
 import { createEventStreams, type EventStreams } from '../../../../src/dshd/http/events.ts';
-import { madeUpJob, madeUpNode } from '../../../fixtures/made-up-views.ts';
+import { madeUpJob, madeUpNode } from '../../../fixtures/fake-reports.ts';
 
 let news: NewsAnswer;
 let streams: EventStreams;

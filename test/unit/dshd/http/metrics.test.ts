@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { madeUpMetrics } from '../../../fixtures/made-up-metrics.ts';
+import { madeUpMetrics } from '../../../fixtures/fake-metrics.ts';
 
 it('tells what the daemon knows', async () => {
   const lines = (await madeUpMetrics(['n1', 'n2'])).split('\n');

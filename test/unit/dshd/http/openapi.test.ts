@@ -3,9 +3,9 @@ import { expect, test } from 'vitest';
 import { documentation } from '../../../../src/dshd/http/openapi.ts';
 import { createRoutes, type Sources } from '../../../../src/dshd/http/routes.ts';
 
-test('docs/openapi.json is up to date (npm run generate)', async () => {
+test('docs/reference/openapi.json is up to date (npm run generate)', async () => {
   // No handler runs, so the routes need no data.
   const document = await generateSpecs(createRoutes({} as Sources), { documentation });
   const text = `${JSON.stringify(document, undefined, 2)}\n`;
-  await expect(text).toMatchFileSnapshot('../../../../docs/openapi.json');
+  await expect(text).toMatchFileSnapshot('../../../../docs/reference/openapi.json');
 });

@@ -5,8 +5,8 @@ import { expect, it } from 'vitest';
 import { describeRuns } from '../../../../tools/bench/growth.ts';
 import { drawGrowth } from '../../../../tools/bench/picture.ts';
 import { writeReport } from '../../../../tools/bench/report.ts';
-import { projectDirectory } from '../../../../tools/lab/project.ts';
-import { createTemporaryFolder } from '../../../fixtures/temporary-folder.ts';
+import { projectDirectory } from '../../../../tools/lab/project-paths.ts';
+import { createTemporaryFolder } from '../../../fixtures/temporary-directory.ts';
 
 const directory = createTemporaryFolder();
 

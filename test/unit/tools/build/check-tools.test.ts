@@ -2,9 +2,9 @@
 import { cpSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { expect, test } from 'vitest';
-import { runCommand } from '../../../../tools/lab/command.ts';
-import { projectDirectory } from '../../../../tools/lab/project.ts';
-import { createTemporaryFolder } from '../../../fixtures/temporary-folder.ts';
+import { runCommand } from '../../../../tools/lab/run-command.ts';
+import { projectDirectory } from '../../../../tools/lab/project-paths.ts';
+import { createTemporaryFolder } from '../../../fixtures/temporary-directory.ts';
 
 const { explainNode } = createRequire(import.meta.url)(
   '../../../../tools/build/check-tools.cjs',

@@ -10,7 +10,7 @@ import {
 } from '../../../../tools/lab/configuration.ts';
 import { namesInTable } from '../../../../tools/lab/dshd.ts';
 import { procfsFiles } from '../../../../tools/lab/procfs.ts';
-import { quotaFiles } from '../../../../tools/lab/quota.ts';
+import { quotaFiles } from '../../../../tools/lab/cpu-quota.ts';
 import { parseAffinity, parseLoadavg, parseMeminfo } from '../../../../src/core/proc/proc-files.ts';
 
 const h1 = { name: 'h1', address: '127.9.0.11', directory: '/tmp/lab/h1' };

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { createAgenda } from '../../../../tools/sim/agenda.ts';
+import { createAgenda } from '../../../../tools/sim/clock.ts';
 import { calmNetwork, createNetwork, type NetworkRules } from '../../../../tools/sim/network.ts';
 import { createRandom } from '../../../../tools/sim/random.ts';
 

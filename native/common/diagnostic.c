@@ -1,0 +1,22 @@
+#include "diagnostic.h"
+
+#include <errno.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+void complain(const char *format, ...)
+{
+	char text[COMPLAINT_BYTES_MAX];
+	va_list values;
+	size_t length = (size_t)snprintf(text, sizeof text, "%s: ", program_name);
+	va_start(values, format);
+	vsnprintf(text + length, sizeof text - length, format, values);
+	va_end(values);
+	length = strlen(text);
+	text[length++] = '\n';
+	/* In one write, because other processes share this stderr. musl's dprintf(3) takes several. */
+	while (write(STDERR_FILENO, text, length) < 0 && errno == EINTR)
+		continue;
+}

@@ -1,0 +1,21 @@
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/openat2.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include "mount.h"
+
+/* Kernels before 5.6 follow absolute links to other places. */
+int open_below(const char *root, const char *path)
+{
+	struct open_how how = {.flags = O_PATH | O_CLOEXEC, .resolve = RESOLVE_IN_ROOT};
+	int directory = open(root, O_PATH | O_DIRECTORY | O_CLOEXEC);
+	int found = (int)syscall(SYS_openat2, directory, path, &how, sizeof how);
+	if (found < 0 && errno == ENOSYS)
+		found = openat(directory, path + 1, O_PATH | O_CLOEXEC);
+	int error = errno;
+	close(directory);
+	errno = error;
+	return found;
+}

@@ -1,0 +1,39 @@
+/**
+ * Parsers for the values of options, to pass to commander. Each throws an InvalidArgumentError that
+ * says what it expected. `native/client/options/option-values.c` accepts the same syntax.
+ */
+import { resolve } from 'node:path';
+import { InvalidArgumentError } from '@commander-js/extra-typings';
+import { parseDurationMs, parseSizeBytes } from '../core/text/quantity.ts';
+
+/** Parses a DURATION such as `30`, `1.5` or `2m` into milliseconds. */
+export function durationMs(text: string): number {
+  return parseDurationMs(text) ?? reject('seconds such as 5 or 1.5, or 2m, 1h, up to 24d');
+}
+
+/** Parses a SIZE such as `512M` or `1.5G` into bytes. */
+export function sizeBytes(text: string): number {
+  return parseSizeBytes(text) ?? reject('a size of at least 1M, such as 512M or 1.5G');
+}
+
+/** Returns a parser for decimal integers from `min` to `max`, inclusive. */
+export function integer(min: number, max: number): (text: string) => number {
+  return (text) => {
+    const value = /^\d+$/.test(text) ? Number(text) : Number.NaN;
+    return value >= min && value <= max ? value : reject(`an integer from ${min} to ${max}`);
+  };
+}
+
+/** Rejects an empty value, which usually comes from an unset shell variable. */
+export function nonEmpty(text: string): string {
+  return text || reject('a value');
+}
+
+/** Resolves a non-empty path against the current directory. */
+export function absolutePath(text: string): string {
+  return resolve(nonEmpty(text));
+}
+
+function reject(expected: string): never {
+  throw new InvalidArgumentError(`expected ${expected}`);
+}

@@ -1,0 +1,153 @@
+/** A throwaway Debian with only Node.js, npm, git, gcc and make, and a clone of this project's HEAD. */
+import { execFileSync } from 'node:child_process';
+import { cpSync, existsSync, mkdirSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { type CommandResult, runCommand } from '../../../tools/lab/run-command.ts';
+import { shellQuote } from '../../../tools/lab/configuration.ts';
+import { projectDirectory } from '../../../tools/lab/project-paths.ts';
+import { ensureDebianRoot } from '../../../tools/provision/debian-root.mjs';
+import { createTemporaryFolder } from '../../fixtures/temporary-directory.ts';
+
+export interface Variant {
+  readonly user: 'root' | 'anna';
+  /** The clone is below a directory of mode 700 with a space in its name, and the umask is 077. */
+  readonly isPrivate?: boolean;
+  /** Debian 13 if this machine has 12, and the reverse. */
+  readonly isOtherRelease?: boolean;
+  /** Without CAP_SYS_ADMIN, as in a container. */
+  readonly isConfined?: boolean;
+  /** apt has no archives, so that OpenSSH cannot be had. */
+  readonly isWithoutArchives?: boolean;
+}
+
+export interface Outcome extends CommandResult {
+  /** Every file outside the clone that was created, changed or removed. */
+  readonly changes: readonly string[];
+}
+
+const UID = 1000;
+const DEADLINE_SECONDS = 1500;
+
+/** Runs a shell line in the clone. Its stderr is merged into its stdout, and copied to `log`. Needs root. */
+export async function runOnMinimalDebian(
+  variant: Variant,
+  line: string,
+  log = '/dev/null',
+): Promise<Outcome> {
+  const image = await ensureImage(variant);
+  const directory = createTemporaryFolder();
+  const extra = `${directory}/extra`;
+  addNode(extra);
+  addNetworkSettings(extra, variant);
+  const clone = addClone(extra, image, variant);
+  const script = `umask ${umaskOf(variant)}; cd ${shellQuote(clone)} && exec 2>&1 && ${line}`;
+  const unshare = [
+    'timeout',
+    '--foreground',
+    '-sKILL',
+    `${DEADLINE_SECONDS}`,
+    'unshare',
+    '--mount',
+    '--pid',
+    '--fork',
+    '--kill-child',
+  ];
+  const enter = [`${projectDirectory}/test/e2e/minimal/enter`, image, directory];
+  const tee = ['bash', '-o', 'pipefail', '-c', '"$@" | tee "$0"', log];
+  const result = await runCommand(
+    [...tee, ...unshare, ...enter, ...login(variant), 'sh', '-c', script],
+    {
+      deadlineMs: (DEADLINE_SECONDS + 60) * 1000,
+    },
+  );
+  const changed = read('find', `${directory}/changes`, '-mindepth', '1', '-printf', '/%P\n');
+  const changes = changed
+    .split('\n')
+    .filter((path) => !path.startsWith(`${clone}/`) && !`${clone}/`.startsWith(`${path}/`));
+  return { ...result, changes };
+}
+
+async function ensureImage({ isOtherRelease = false }: Variant): Promise<string> {
+  const name = isOtherRelease ? 'debian-minimal-other' : 'debian-minimal';
+  if (!(await ensureDebianRoot(name, ['git', 'gcc', 'libc6-dev', 'make'], { isOtherRelease }))) {
+    throw new Error(`cannot make build/${name}`);
+  }
+  return `${projectDirectory}/build/${name}`;
+}
+
+/** Copies this machine's npm, and the Node.js that runs it, which must be a self-contained build. */
+function addNode(extra: string): void {
+  const npm = realpathSync(read('sh', '-c', 'command -v npm'));
+  const bin = `${extra}/usr/local/bin`;
+  cpSync(process.env['npm_node_execpath'] ?? process.execPath, `${bin}/node`);
+  cpSync(dirname(dirname(npm)), `${extra}/usr/local/lib/node_modules/npm`, { recursive: true });
+  for (const name of ['npm', 'npx']) {
+    symlinkSync(`../lib/node_modules/npm/bin/${name}-cli.js`, `${bin}/${name}`);
+  }
+}
+
+/** Lets npm and apt reach the registries in the way that this machine does. */
+function addNetworkSettings(extra: string, { isWithoutArchives }: Variant): void {
+  const settings = ['registry', 'proxy', 'https-proxy', 'cafile']
+    .map((name) => [name, read('npm', 'config', 'get', name)] as const)
+    .filter(([, value]) => value !== 'null');
+  write(`${extra}/usr/local/etc/npmrc`, settings.map((pair) => `${pair.join('=')}\n`).join(''));
+  const certificates = settings.find(([name]) => name === 'cafile')?.[1];
+  for (const file of [
+    '/etc/resolv.conf',
+    '/etc/hosts',
+    '/etc/ssl/certs/ca-certificates.crt',
+    certificates,
+  ]) {
+    if (file && existsSync(file)) cpSync(file, `${extra}${file}`, { dereference: true });
+  }
+  const apt = isWithoutArchives
+    ? 'Dir::Etc::sourcelist "/dev/null"; Dir::Etc::sourceparts "/dev/null";'
+    : read('apt-config', 'dump', 'Acquire::http', 'Acquire::https');
+  write(`${extra}/etc/apt/apt.conf.d/99network`, `${apt}\n`);
+}
+
+/** Adds the ordinary account as well. Returns the path of the clone inside the machine. */
+function addClone(extra: string, image: string, variant: Variant): string {
+  const accounts = read('cat', `${image}/etc/passwd`);
+  write(`${extra}/etc/passwd`, `${accounts}\nanna:x:${UID}:${UID}::/home/anna:/bin/bash\n`);
+  const home = homeOf(variant);
+  const clone = variant.isPrivate ? `${home}/my projects/dsh` : `${home}/dsh`;
+  mkdirSync(`${extra}${home}`, { recursive: true });
+  const script = `umask ${umaskOf(variant)}; git clone -q --no-hardlinks "$0" "$1"`;
+  read('sh', '-c', script, projectDirectory, `${extra}${clone}`);
+  if (variant.user !== 'root') read('chown', '-R', `${UID}:${UID}`, `${extra}${home}`);
+  return clone;
+}
+
+function login(variant: Variant): readonly string[] {
+  const isRoot = variant.user === 'root';
+  const path = `/usr/local/bin:/usr/bin:/bin${isRoot ? ':/usr/sbin:/sbin' : ''}`;
+  return [
+    'setpriv',
+    ...(isRoot ? [] : [`--reuid=${UID}`, `--regid=${UID}`, '--clear-groups']),
+    ...(variant.isConfined ? ['--bounding-set=-sys_admin'] : []),
+    'env',
+    '-i',
+    `PATH=${path}`,
+    `HOME=${homeOf(variant)}`,
+    `USER=${variant.user}`,
+  ];
+}
+
+function homeOf({ user }: Variant): string {
+  return user === 'root' ? '/root' : `/home/${user}`;
+}
+
+function umaskOf({ isPrivate }: Variant): string {
+  return isPrivate ? '077' : '022';
+}
+
+function write(file: string, text: string): void {
+  mkdirSync(dirname(file), { recursive: true });
+  writeFileSync(file, text);
+}
+
+function read(program: string, ...words: readonly string[]): string {
+  return execFileSync(program, words, { encoding: 'utf8', maxBuffer: 2 ** 28 }).trimEnd();
+}

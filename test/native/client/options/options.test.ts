@@ -1,0 +1,194 @@
+/** What the client makes of its options: a request to the agent, a text, or one line that explains a mistake. */
+import fc from 'fast-check';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { parseDurationMs, parseSizeBytes } from '../../../../src/core/text/quantity.ts';
+import type { Request } from '../../../../src/core/wire/request.ts';
+import { ending, prepareClient } from '../client.ts';
+import { endAgents } from '../running-agents.ts';
+import { startTestAgent, type TestAgent } from '../fake-agent.ts';
+
+const dsh = await prepareClient();
+
+let agent: TestAgent;
+beforeEach(async () => {
+  agent = await startTestAgent(dsh.environment['DSH_AGENT']!);
+});
+afterEach(() => agent.close());
+
+/** The request of `dsh WORDS... ls`. */
+async function ask(words: readonly string[], env: NodeJS.ProcessEnv = {}): Promise<Request> {
+  const child = dsh.start([...words, 'ls'], { env });
+  const { request, send } = await agent.accept();
+  send({ type: 'exited', status: 0 });
+  expect(await ending(child)).toMatchObject({ status: 0, stderr: '' });
+  return request;
+}
+
+test.each([
+  [[], { cpus: 1, memoryBytes: 0, retries: 0, verbosity: 0, remoteShell: 'ssh', only: [] }],
+  [['-vvqHa,b', '-H', 'c', '-xd'], { verbosity: 2, only: ['a', 'b', 'c'], exclude: ['d'] }],
+  [['--cpus', '2', '--cpus=3'], { cpus: 3 }],
+  [['--retry', '0', '--mem', '4194304', '--'], { retries: 0, memoryBytes: 4 * 2 ** 20 }],
+  [['--mem=512M'], { memoryBytes: 512 * 2 ** 20 }],
+  [['--mem=1.5m'], { memoryBytes: 1.5 * 2 ** 20 }],
+  [['--mem=1T'], { memoryBytes: 2 ** 40 }],
+  [['--mem=8GiB'], { memoryBytes: 2 ** 33 }],
+  [['--fallback=fail'], { requireCluster: true, mayRunHere: false }],
+  [['--fallback=fail', '--fallback', 'local'], { requireCluster: false, mayRunHere: true }],
+  [['--wait'], { wait: { gpus: 0, gpuMemoryBytes: 0 } }],
+  [['--wait=0'], { wait: { gpus: 0, gpuMemoryBytes: 0, limitMs: 100 } }],
+  [['--wait=1.5'], { wait: { gpus: 0, gpuMemoryBytes: 0, limitMs: 1500 } }],
+  [['--wait=2m'], { wait: { gpus: 0, gpuMemoryBytes: 0, limitMs: 120_000 } }],
+  [['--wait=1h30m'], { wait: { gpus: 0, gpuMemoryBytes: 0, limitMs: 5_400_000 } }],
+  [['--wait=24d'], { wait: { gpus: 0, gpuMemoryBytes: 0, limitMs: 2_073_600_000 } }],
+  [['--gpus=2', '--min-gpu-mem=1G'], { wait: { gpus: 2, gpuMemoryBytes: 2 ** 30 } }],
+])('%j', async (words, request) => {
+  expect(await ask(words)).toMatchObject(request);
+});
+
+test.each([[[]], [['--wait']], [['--gpus=1']]])(
+  'with %j, only --cpus reserves CPUs',
+  async (more) => {
+    expect(await ask([...more, '--cpus=2'])).toMatchObject({ cpus: 2, isHeld: true });
+    const estimate = await ask([...more, '--load=2']);
+    expect([estimate.cpus, estimate.isHeld]).toEqual([2, undefined]);
+  },
+);
+
+test('only --gpu-mem shares a GPU', async () => {
+  const whole = { gpus: 1, gpuMemoryBytes: 2 ** 30 };
+  expect((await ask(['--min-gpu-mem=1G'])).wait).toEqual(whole);
+  expect((await ask(['--gpu-mem=1G'])).wait).toEqual({ ...whole, isPart: true });
+});
+
+test('sizes and durations have the same syntax as in the other programs', async () => {
+  const numbers = fc.constantFrom(
+    '0',
+    '2',
+    '1.5',
+    '.5',
+    '3.',
+    '2048',
+    '4194304',
+    '.',
+    '1e3',
+    '0x10',
+    '',
+  );
+  const units = fc.constantFrom(
+    ...'K m G t B GB gib i iB Gi s h d S ms MBs h30m m5 m.5s d1.h s5ms m1..2s'.split(' '),
+    '',
+    '',
+  );
+  const parsers = { '--mem': parseSizeBytes, '--coherence-timeout': parseDurationMs };
+  const options = fc.constantFrom(...Object.entries(parsers));
+  const isSame = fc.asyncProperty(
+    options,
+    numbers,
+    units,
+    async ([option, parse], number, unit) => {
+      const text = number + unit;
+      const expected = parse(text);
+      const { status } = await ending(dsh.start([`${option}=${text}`, '--version']));
+      expect(status).toBe(expected === undefined ? 125 : 0);
+      if (!expected) return;
+      const request = await ask([option === '--mem' ? `--mem=${text}` : `--wait=${text}`]);
+      expect(request.wait?.limitMs ?? request.memoryBytes).toBe(Math.max(expected, 100));
+    },
+  );
+  await fc.assert(isSame);
+});
+
+test('a variable counts until an option says otherwise, and an empty one never', async () => {
+  const env = { DSH_RSH: 'ssh -p 22', DSH_COHERENCE: 'on', DSH_COHERENCE_TIMEOUT: '5' };
+  expect(await ask([], env)).toMatchObject({ remoteShell: 'ssh -p 22' });
+  expect(await ask(['-e', 'ssh'], env)).toMatchObject({ remoteShell: 'ssh' });
+  const empty = { DSH_RSH: '', DSH_COHERENCE: '', DSH_COHERENCE_TIMEOUT: '' };
+  expect(await ask([], empty)).toMatchObject({ remoteShell: 'ssh' });
+  const wrong = { DSH_COHERENCE: 'yes', DSH_COHERENCE_TIMEOUT: 'long' };
+  await ask(['--coherence=on', '--coherence-timeout=5'], wrong);
+  expect(await ending(dsh.start(['--version'], { env: wrong }))).toMatchObject({ status: 0 });
+});
+
+describe('a mistake is one line that names the option, the value and the fix', () => {
+  const noCommand = 'no command was given; try dsh -v hostname, or see dsh --help';
+  const duration = 'expected seconds such as 5 or 1.5, or 2m, 1h, up to 24d';
+  const size = 'expected a size of at least 1M, such as 512M or 1.5G';
+  test.each([
+    [[], noCommand],
+    [['-n'], noCommand],
+    [['--fnord=1', 'ls'], 'unknown option --fnord; see dsh --help'],
+    [['-nz', 'ls'], 'unknown option -z; see dsh --help'],
+    [
+      ['--gpu', '1', 'ls'],
+      'unknown option --gpu (did you mean --gpus or --gpu-mem?); see dsh --help',
+    ],
+    [['--verb', 'ls'], 'unknown option --verb (did you mean --verbose?); see dsh --help'],
+    [['--timeuot=5', 'ls'], 'unknown option --timeuot (did you mean --timeout?); see dsh --help'],
+    [['--wait', '5m', 'true'], '5m: command not found; did you mean --wait=5m?'],
+    [['--wait', '5min', 'true'], '5min: command not found; did you mean --wait=5min?'],
+    [['--wait=', 'ls'], `--wait : ${duration}`],
+    [['--gpu-mem=0', 'ls'], '--gpu-mem 0: expected the size of the share, such as 8G'],
+    [['--fallback', 'ls'], '--fallback ls: expected local or fail'],
+    [
+      ['--fallback=local', '--gpus=1', 'ls'],
+      '--fallback=local cannot be used with GPUs or --detach; remove it',
+    ],
+    [
+      ['--gpus=2', '--gpu-mem=8G', 'ls'],
+      '--gpus cannot be used with --gpu-mem; to choose whole GPUs by size, use --min-gpu-mem',
+    ],
+    [['--cpus=2', '--load=2', 'ls'], '--cpus cannot be used with --load; remove one'],
+    [['--rank=load', 'ls'], 'unknown option --rank; dsh-classic has it'],
+    [['--one-shot', 'ls'], 'unknown option --one-shot; dsh-classic has it'],
+    [['--mem-limit', '50', 'ls'], `--mem-limit 50: ${size}`],
+    [['--quiet=yes', 'ls'], 'option --quiet takes no value; see dsh --help'],
+    [['--cpus'], 'option --cpus needs a value: --cpus N'],
+    [['-nH'], 'option --host needs a value: --host NODE,...'],
+    [['-H', '', 'ls'], "--host '': expected names of nodes"],
+    [['-x', 'a,,b', 'ls'], "--exclude 'a,,b': expected names of nodes"],
+    [['--cpus', '0', 'ls'], '--cpus 0: expected an integer from 1 to 999999'],
+    [['--cpus', '1.5', 'ls'], '--cpus 1.5: expected an integer from 1 to 999999'],
+    [['--retry', '-1', 'ls'], '--retry -1: expected an integer from 0 to 999999'],
+    [['--gpus', '17', 'ls'], '--gpus 17: expected an integer from 1 to 16'],
+    [['-t', '-T', 'ls'], '--terminal cannot be used with --no-terminal; remove one'],
+    [
+      ['--detach', '-t', 'ls'],
+      '--detach cannot be used with --terminal; a detached job has no terminal',
+    ],
+    [['--coherence', 'yes', 'ls'], '--coherence yes: expected auto, on or off'],
+    ...['5x', '25d', '', '.', '-1', '5 s'].map((text) => [
+      [`--timeout=${text}`, 'ls'],
+      `--timeout ${text}: ${duration}`,
+    ]),
+    ...['2 GB', '', 'G', '1GBs', '-1', '999999999999999T'].map((text) => [
+      [`--mem=${text}`, 'ls'],
+      `--mem ${text}: ${size}`,
+    ]),
+  ] as [string[], string][])('%j', async (words, reason) => {
+    const stderr = `dsh: ${reason}\n`;
+    expect(await ending(dsh.start(words))).toEqual({
+      status: 125,
+      signal: null,
+      stdout: '',
+      stderr,
+    });
+  });
+
+  test('in a variable as well', async () => {
+    const child = dsh.start(['ls'], { env: { DSH_COHERENCE: 'yes' } });
+    const stderr = 'dsh: DSH_COHERENCE yes: expected auto, on or off\n';
+    expect(await ending(child)).toMatchObject({ status: 125, stderr });
+  });
+});
+
+test.each([
+  ["ssh '", "-e ssh ': the quote ' is not closed"],
+  ['', '-e : expected a command such as ssh'],
+  ['/usr/bin/rsh -l me', '-e rsh: dsh needs ssh; dsh-classic runs a command over rsh'],
+])('the agent explains -e %j', async (shell, reason) => {
+  const path = `${dsh.directory}/real-agent.sock`;
+  const end = await ending(dsh.start(['-e', shell, 'true'], { env: { DSH_AGENT: path } }));
+  expect(end).toMatchObject({ status: 125, stderr: `dsh: ${reason}\n` });
+  endAgents(path);
+});

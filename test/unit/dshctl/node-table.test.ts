@@ -1,0 +1,137 @@
+import { stripVTControlCharacters } from 'node:util';
+import fc from 'fast-check';
+import stringWidth from 'string-width';
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import {
+  formatTable,
+  plainSheet,
+  type TextColumn,
+  cutText,
+} from '../../../src/core/text/text-table.ts';
+import type { NodeView } from '../../../src/core/wire/control.ts';
+import { formatNodes, summarize } from '../../../src/dshctl/node-table.ts';
+import { compareBy, type SortField, sortFields } from '../../../src/dshctl/node-order.ts';
+import { describeScreen, type Screen } from '../../../src/dshctl/screen.ts';
+import { makeNode } from './fixtures.ts';
+
+const nodes: readonly NodeView[] = [
+  makeNode({ name: 'h10', load: 4, cpus: 2, note: 'a note that is long enough to be cut' }),
+  makeNode({ name: 'h2', self: true, load: 0.5 }),
+  makeNode({ name: 'h1', state: 'silent', cost: null, note: 'silent for 5.0 s' }),
+  makeNode({ name: 'h3', state: 'unknown', cost: null, note: 'nothing heard from it' }),
+];
+
+function terminal(columns: number, environment: NodeJS.ProcessEnv = {}): Screen {
+  return describeScreen({ LANG: 'C.UTF-8', ...environment }, { isTTY: true, columns });
+}
+
+describe('the table of nodes', () => {
+  beforeAll(() => void vi.stubEnv('FORCE_COLOR', '1'));
+  afterAll(() => void vi.unstubAllEnvs());
+
+  test.each([20, 30, 40, 60, 80, 100, 200])('fits into %i columns', (columns) => {
+    const lines = formatNodes(nodes, terminal(columns)).map((line) =>
+      stripVTControlCharacters(line),
+    );
+    // Below 40 there is no room for the required columns.
+    const most = Math.max(columns, 40);
+    expect(lines.filter((line) => stringWidth(line) > most)).toEqual([]);
+    expect(lines).toHaveLength(5);
+  });
+
+  test('has fewer columns where there is less room, and the first ones longest', () => {
+    const titles = (columns: number): string[] =>
+      stripVTControlCharacters(formatNodes(nodes, terminal(columns))[0]!).split(/ +/);
+    expect(titles(200)).toEqual(
+      'node load state load cpus free jobs age cost via version note'.split(' '),
+    );
+    expect(titles(62)).toEqual('node load state load cpus free jobs note'.split(' '));
+    expect(titles(40)).toEqual('node state load free jobs'.split(' '));
+  });
+
+  test('shows bars and colours on a terminal alone', () => {
+    const rich = formatNodes(nodes, terminal(120)).join('\n');
+    expect(rich).toContain('\u001b[31m██████████\u001b[39m');
+    expect(rich).toContain('\u001b[1mh2*');
+    const plain = formatNodes(nodes, describeScreen({}, {})).join('\n');
+    expect(plain).toMatch(/^[\x20-\x7e\n]*$/);
+    expect(formatNodes(nodes, terminal(120, { LC_ALL: 'C' })).join()).toContain('##########');
+  });
+
+  test('has no figures of a node that was never heard', () => {
+    const lines = formatNodes(nodes, describeScreen({}, {}));
+    expect(lines[4]).toMatch(/^h3 +unknown( +-){8} +nothing heard from it$/);
+    expect(lines[2]).toContain('-');
+    expect(lines[2]!.split(/ +/)).toContain('h2*');
+  });
+
+  test('is summed up over the nodes that can be used', () => {
+    expect(summarize(nodes)).toBe('2 of 4 nodes usable, load 4.5 on 6 cpus, 4GiB free, 0 jobs');
+  });
+});
+
+test('nodes stand in every order that has a name, and alike ones in that of their names', () => {
+  const names = (field: SortField): string[] =>
+    nodes.toSorted(compareBy(field)).map(({ name }) => name);
+  expect(names('name')).toEqual(['h1', 'h2', 'h3', 'h10']);
+  expect(names('load')[0]).toBe('h10');
+  expect(names('jobs')).toEqual(['h1', 'h2', 'h3', 'h10']);
+  expect(names('cost').slice(2)).toEqual(['h1', 'h3']);
+  expect(sortFields.map((field) => names(field).length)).toEqual(sortFields.map(() => 4));
+});
+
+describe('a table', () => {
+  const columns: TextColumn<string>[] = [
+    { title: 'a', isNumber: false, text: (row) => row },
+    { title: 'b', isNumber: true, text: (row) => String(row.length) },
+    { title: 'c', isNumber: false, text: (row) => row },
+  ];
+
+  test('is aligned by what a terminal shows', () => {
+    expect(formatTable(columns, ['x', '日本', 'e\u0301'])).toEqual([
+      'a     b  c',
+      'x     1  x',
+      '日本  2  日本',
+      'e\u0301     2  e\u0301',
+    ]);
+  });
+
+  test('cuts its last column alone', () => {
+    const sheet = { ...plainSheet, columns: 24 };
+    expect(formatTable(columns, ['1234567890'], sheet)[1]).toBe('1234567890  10  1234567…');
+  });
+
+  test('replaces control characters', () => {
+    expect(formatTable(columns, ['\u001b[2J\n\t'])[1]).toBe('?[2J??  6  ?[2J??');
+  });
+
+  test('keeps leading spaces, and has one line per row whatever the characters', () => {
+    expect(formatTable(columns, ['  x', 'four'])[1]).toBe('  x   3    x');
+    fc.assert(
+      fc.property(fc.array(fc.string({ unit: 'grapheme' })), fc.nat(60), (rows, width) => {
+        const ends: TextColumn<string>[] = [...columns, { ...columns[0]!, text: () => '|' }];
+        expect(
+          formatTable(ends, rows)
+            .slice(1)
+            .map((line) => line.at(-1)),
+        ).toEqual(rows.map(() => '|'));
+        expect(() => formatTable(columns, rows, { ...plainSheet, columns: width })).not.toThrow();
+      }),
+    );
+  });
+
+  test('without rows is nothing', () => {
+    expect(formatTable(columns, [])).toEqual([]);
+  });
+});
+
+test.each([
+  ['abc', 3, 'abc'],
+  ['abcd', 3, 'ab…'],
+  ['日本語', 5, '日本…'],
+  ['日本語', 4, '日…'],
+  ['abc', 1, '…'],
+  ['abc', 0, ''],
+])('%s is cut to %i columns: %s', (text, columns, cut) => {
+  expect(cutText(text, columns)).toBe(cut);
+});

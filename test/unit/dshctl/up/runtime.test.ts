@@ -1,0 +1,66 @@
+/** Which Node.js a host gets. */
+import { readFileSync } from 'node:fs';
+import { expect, test } from 'vitest';
+import { projectDirectory } from '../../../../tools/lab/project-paths.ts';
+import {
+  isSelfContained,
+  isVersionAtLeast,
+  NODE_VERSION_MIN,
+} from '../../../../src/core/nodejs-version.ts';
+import { chooseRuntime, type RuntimeFacts } from '../../../../src/dshctl/up/runtime.ts';
+
+const old = { path: '/usr/bin/node', version: 'v18.20.4' };
+const same = { path: '/opt/same/node', version: 'v22.12.0' };
+const newer = { path: '/opt/newer/node', version: 'v24.1.0' };
+const usual = { nodes: [], libc: 'glibc 2.36', canSend: true, localVersion: same.version };
+
+test.each<[string, Partial<RuntimeFacts>, string | undefined]>([
+  ['no Node.js gets the local one', {}, undefined],
+  ['another version gets the local one', { nodes: [old, newer] }, undefined],
+  ['the same version keeps it', { nodes: [newer, same] }, same.path],
+  ['musl keeps its own', { nodes: [newer], libc: '' }, newer.path],
+  ['an old glibc keeps its own', { nodes: [newer], libc: 'glibc 2.17' }, newer.path],
+  ['a linked caller uses a recent one', { nodes: [old, newer], canSend: false }, newer.path],
+])('a host with %s', (_, facts, path) => {
+  expect(chooseRuntime({ ...usual, ...facts })).toBe(path);
+});
+
+test.each<[Partial<RuntimeFacts>, RegExp]>([
+  [{ libc: '' }, /^it has no glibc; .* install Node\.js 20\.19 or later there$/],
+  [{ canSend: false }, /^Node\.js is not on the PATH .* set DSH_NODEJS /],
+  [
+    { canSend: false, nodes: [old] },
+    /^\/usr\/bin\/node is Node\.js v18\.20\.4, which is too old; /,
+  ],
+])('%j is refused', (facts, message) => {
+  expect(() => chooseRuntime({ ...usual, ...facts })).toThrow(message);
+});
+
+test.each([
+  ['v20.18.3', false],
+  ['v20.19.0', true],
+  ['v20.100.0', true],
+  ['v22.0.0', true],
+  ['v8.20.0', false],
+  ['', false],
+])('Node.js %j is supported: %s', (version, isSupported) => {
+  expect(isVersionAtLeast(version, NODE_VERSION_MIN)).toBe(isSupported);
+});
+
+test.each([
+  [{ node_shared: false, node_shared_zlib: false, v8_enable_shared_ro_heap: true }, true],
+  [{ node_shared: true }, false],
+  [{ node_shared: false, node_shared_openssl: true }, false],
+])('%j is self-contained: %s', (variables, expected) => {
+  expect(isSelfContained(variables)).toBe(expected);
+});
+
+test.each(['package.json', 'packaging/install', 'packaging/deb/build.sh'])(
+  '%s names the same minimum',
+  (file) => {
+    const text = readFileSync(`${projectDirectory}/${file}`, 'utf8');
+    expect(/(?:"node": "\^|Node\.js |nodejs \(>= )(\d+\.\d+)/.exec(text)?.[1]).toBe(
+      NODE_VERSION_MIN,
+    );
+  },
+);

@@ -1,0 +1,29 @@
+/** Each language has one file that knows the per-user directories, so that no code can skip the check there. */
+import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+
+const root = join(import.meta.dirname, '../../..');
+const spelling =
+  /tmp\\?\/dsh-|XDG_RUNTIME_DIR['"\]}]*\/|getenv\("XDG_RUNTIME_DIR|state\/dsh|}\/dsh-shims/;
+
+function readCode(path: string): string {
+  return readFileSync(join(root, path), 'utf8')
+    .replaceAll(/^\s*\/\*[\s\S]*?\*\//gm, '')
+    .replaceAll(/^\s*(?:\/\/|# ).*$/gm, '');
+}
+
+test('only one file in each language spells the per-user directories', () => {
+  const sources = ['bin', 'native', 'packaging', 'src']
+    .flatMap((top) =>
+      readdirSync(join(root, top), { recursive: true, encoding: 'utf8' }).map((name) =>
+        join(top, name),
+      ),
+    )
+    .filter((path) => statSync(join(root, path)).isFile());
+  expect(sources.filter((path) => spelling.test(readCode(path))).toSorted()).toEqual([
+    'native/common/private-directory.c',
+    'src/core/text/private-directory-shell.ts',
+    'src/system/private-directory.ts',
+  ]);
+});

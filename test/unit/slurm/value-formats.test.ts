@@ -1,0 +1,36 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import {
+  formatDuration,
+  formatIndices,
+  parseIndices,
+  parseLimit,
+  parseMemory,
+} from '../../../src/slurm/value-formats.ts';
+
+test.each([
+  ['90', '01:30:00'],
+  ['1:01', '00:02:00'],
+  ['48:0:00', '2-00:00:00'],
+  ['1-2', '1-02:00:00'],
+  ['0-8:59', '08:59:00'],
+])('--time=%s is %s', (text, shown) => {
+  expect(formatDuration(parseLimit(text)!)).toBe(shown);
+});
+
+test('sizes are mebibytes, unless they have a unit', () => {
+  expect(['7', '2gb', '1K', '1.5G', ''].map(parseMemory)).toEqual([7, 2048, 1, 1536, undefined]);
+});
+
+test('indices are read as they are printed', () => {
+  fc.assert(
+    fc.property(fc.uniqueArray(fc.nat(20), { minLength: 1 }), (drawn) => {
+      const indices = drawn.toSorted((a, b) => a - b);
+      expect(parseIndices(formatIndices(indices))).toEqual(indices);
+    }),
+  );
+});
+
+test.each(['', '3-1', '1-9:0', '0-999999999', '1,'])('"%s" are no indices', (text) => {
+  expect(parseIndices(text)).toBeUndefined();
+});
