@@ -1,22 +1,22 @@
-# Builds, installs and packages dsh. All other tasks use npm (HACKING.md).
+# Builds, installs and packages dsh. All other tasks use npm; see CONTRIBUTING.md.
 #
-#   make                            npm install and npm run build
-#   make install                    for root under /usr/local, for others under ~/.local
-#   make install PREFIX=DIR         under DIR; PREFIX/bin must be on the PATH
-#   make uninstall                  removes what install has made; give the same PREFIX
-#   make archive                    an archive for this architecture, in build/
-#   make archive NODE_DIST=DIR      the release archive for x86_64 and aarch64; DIR holds the official
-#                                   Node.js tarballs and their SHASUMS256.txt
-#   make deb                        a Debian package for machines like this one, in build/
-#   make npm                        a package for npm, in build/
+#   make                            run npm install and npm run build
+#   make install                    install under /usr/local as root, and under ~/.local otherwise
+#   make install PREFIX=DIR         install under DIR; DIR/bin must be in PATH
+#   make uninstall                  remove an installation; pass the same PREFIX
+#   make archive                    build an archive for the current architecture, in build/
+#   make archive NODE_DIST=DIR      build the release archive for x86_64 and aarch64; DIR holds the
+#                                   official Node.js tarballs and their SHASUMS256.txt
+#   make deb                        build a Debian package for the current platform, in build/
+#   make npm                        build an npm package, in build/
 #   make release KEY=FILE NODE_DIST=DIR
-#                                   all of them, checked and signed by an ssh key
+#                                   build and test all packages, and sign them with an ssh key
 #
-# install, archive, deb and npm build first if nothing is built. Packagers also set DESTDIR: everything
-# is installed below that directory instead of the root.
+# install, archive, deb and npm build dsh first if no build exists. Packagers can set DESTDIR to
+# install into a staging directory.
 
 export DESTDIR
-# npm would read its settings there.
+# If PREFIX were exported, npm would look for its global configuration under it.
 unexport PREFIX
 
 ARCHIVE = node -r ./tools/build/check-tools.cjs packaging/archive.mjs '$(NODE_DIST)'

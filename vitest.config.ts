@@ -1,3 +1,4 @@
+/** Defines the vitest projects, and the tags that skip tests whose requirements are not met. */
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
 import { prepareEnvironment } from './test/fixtures/environment.ts';
 import { defineRequirementTags } from './test/fixtures/requirements.ts';
@@ -7,72 +8,83 @@ const isCi = Boolean(process.env['DSH_TEST_CI']);
 prepareEnvironment();
 const tags = await defineRequirementTags(isCi);
 
-/** @param minutes a deadline for each test and hook, not an expectation: the machine may be busy. */
+/**
+ * Defines a vitest project.
+ *
+ * @param minutes The timeout for each test and hook. It is generous because the host may be busy.
+ */
 function project(
   name: string,
   include: readonly string[],
   minutes: number,
-  more: TestProjectInlineConfiguration['test'] = {},
+  overrides: TestProjectInlineConfiguration['test'] = {},
 ): TestProjectInlineConfiguration {
-  const deadline = minutes * 60_000;
+  const timeoutMs = minutes * 60_000;
   return {
     test: {
       name,
       include: [...include],
-      testTimeout: deadline,
-      hookTimeout: deadline,
-      // Modules keep no state that could pass from one file to the next. To load them all again takes long.
+      testTimeout: timeoutMs,
+      hookTimeout: timeoutMs,
+      // No module has state that could leak between test files, and reloading all modules is slow.
       isolate: false,
       setupFiles: 'test/fixtures/seed.ts',
       tags,
-      ...more,
+      ...overrides,
     },
   };
 }
 
-// dsh's main use, a distributed build. It is the one end-to-end test that `npm test` runs.
-const build = 'test/e2e/make/build.test.ts';
+// A distributed build is dsh's main use case, and the only end-to-end test that `npm test` runs.
+const buildTest = 'test/e2e/make/build.test.ts';
 
-// These simulate hours of queueing, which takes a minute of CPU time on Node.js 20.
-const queues = [
+// These tests simulate hours of queueing, which takes a minute of CPU time on Node.js 20, so they
+// have a project of their own.
+const queueTests = [
   'test/unit/core/queue/gpu-sharing.test.ts',
   'test/unit/core/queue/scheduler.test.ts',
 ];
 
-// CI has just run `npm test`, so it repeats only what now runs differently: the C programs with
-// sanitizers, and dsh-classic and dshexec with rsh and more shells installed.
-const unit = isCi ? 'test/{unit/agent,native}/**/*.test.ts' : 'test/{unit,native}/**/*.test.ts';
-const spec1998 = isCi ? 'test/spec-1998/{classic,lock-file}.test.ts' : 'test/spec-1998/*.test.ts';
+// CI has just run `npm test`, so it repeats only the tests that now run differently: the C programs
+// with sanitizers, and dsh-classic and dshexec with rsh and more shells installed.
+const unitTests = isCi
+  ? 'test/{unit/agent,native}/**/*.test.ts'
+  : 'test/{unit,native}/**/*.test.ts';
+const spec1998Tests = isCi
+  ? 'test/spec-1998/{classic,lock-file}.test.ts'
+  : 'test/spec-1998/*.test.ts';
 
 export default defineConfig({
   test: {
     globalSetup: 'test/fixtures/environment.ts',
     reporters: ['default', './test/fixtures/skip-reporter.ts'],
     allowOnly: false,
-    // V8 sees only the test workers. The programs run as child processes, so a figure for their
-    // code would be far too low.
+    // V8 instruments only the test workers. The programs run as child processes, so their coverage
+    // would be greatly underreported.
     coverage: {
       include: ['src/core/**/*.ts'],
       reporter: ['text-summary', 'html'],
       reportsDirectory: 'build/coverage',
     },
-    // More than a small machine has CPUs: many tests start real programs and wait for them.
+    // Four workers are more than a small host has CPUs, but many tests mostly wait for child
+    // processes.
     maxWorkers: 4,
     projects: [
-      project('unit', [unit], 5, { exclude: queues }),
-      project('queues', queues, 5),
-      project('build', isCi ? [] : [build], 8),
-      project('spec-1998', [spec1998], 8),
+      project('unit', [unitTests], 5, { exclude: queueTests }),
+      project('queues', queueTests, 5),
+      project('build', isCi ? [] : [buildTest], 8),
+      project('spec-1998', [spec1998Tests], 8),
       project('e2e', ['test/e2e/**/*.test.ts'], 8, {
-        exclude: [build, 'test/e2e/{faults,minimal,nfs,web}/**'],
+        exclude: [buildTest, 'test/e2e/{faults,minimal,nfs,web}/**'],
       }),
       project('conformance', ['test/conformance/**/*.test.ts'], 5),
       project('faults', ['test/e2e/faults/**/*.test.ts'], 8),
-      // The page of dshd in a real browser.
+      // Tests dshd's web page in a real browser.
       project('web', ['test/e2e/web/**/*.test.ts'], 4),
-      // Its four kernels with 768 MB each take both CPUs of a small machine: when all else has run.
+      // Runs after the projects above, because it boots four User-Mode Linux kernels (768 MB each),
+      // which saturate a two-CPU host.
       project('nfs', ['test/e2e/nfs/**/*.test.ts'], 20, { sequence: { groupOrder: 1 } }),
-      // Most of its tests are a whole `npm test`, so they run one at a time, after all others.
+      // Most of these tests run a complete `npm test`, so they run last, one at a time.
       project('minimal', ['test/e2e/minimal/**/*.test.ts'], 30, {
         sequence: { groupOrder: 2 },
         fileParallelism: false,

@@ -1,13 +1,13 @@
-# The native programs: the client (client/), the runner (runner/), the remote filesystem (fs/) and the
-# launcher of Node.js (launcher/), with their shared code (common/).
+# Builds the native programs: the client (client/), the runner (runner/), the remote filesystem (fs/) and the
+# Node.js launcher (launcher/), with their shared code (common/).
 # They need only a C11 compiler and libc (glibc or musl).
 #
-#   make -C native                  the programs, in build/native
-#   make -C native STATIC=          linked with this machine's shared C library
-#   make -C native MUSL=            the client with the same C library as the others
-#   make -C native SAN=1            the same with AddressSanitizer and UBSan, in build/native/san
-#   make -C native DSH_WERROR=1     warnings are errors, as in continuous integration
-#   make -C native fuzz             build/native/fuzz-frames, always with both sanitizers
+#   make -C native                  build the programs in build/native
+#   make -C native STATIC=          link dynamically against the system's C library
+#   make -C native MUSL=            link the client against the same C library as the other programs
+#   make -C native SAN=1            build with AddressSanitizer and UBSan, in build/native/san
+#   make -C native DSH_WERROR=1     treat warnings as errors, as CI does
+#   make -C native fuzz             build build/native/fuzz-frames, always with both sanitizers
 #
 # `npm run test:native` tests the programs with sanitizers and under valgrind.
 
@@ -21,14 +21,15 @@ CFLAGS ?= -g
 WARNINGS := -Wall -Wextra -Wshadow -Wconversion $(if $(filter 1,$(DSH_WERROR)),-Werror)
 OPTIONS := -O2 -std=c11 -pthread -iquote common -D_GNU_SOURCE -D_FILE_OFFSET_BITS=64 -DDSH_VERSION='"$(VERSION)"' $(WARNINGS)
 
-# _FORTIFY_SOURCE needs optimization, and a level that the compiler or the user has chosen stays.
+# _FORTIFY_SOURCE needs optimization. A level that the compiler or the user has set is left
+# unchanged.
 MACROS := $(shell $(CC) -O2 $(CPPFLAGS) $(CFLAGS) -dM -E -x c /dev/null | grep -owE '_FORTIFY_SOURCE|__OPTIMIZE__')
 FORTIFY := $(if $(filter-out __OPTIMIZE__,$(MACROS)),,$(if $(MACROS),-D_FORTIFY_SOURCE=2))
 HARDENING = -fstack-protector-strong $(FORTIFY)
 RELRO := -Wl,-z,relro,-z,now
 
-# Without a dynamic linker, a start takes 0.2 ms less (2 x AMD EPYC, glibc 2.36, 2026-11-25). STATIC is
-# empty if libc has no static version.
+# Static linking saves 0.2 ms per start (2 x AMD EPYC, glibc 2.36, 2026-11-25). STATIC holds the
+# linker flag, and is empty if there is no static libc.
 STATIC ?= $(shell echo 'int main(void) { return 0; }' | \
 	$(CC) -fPIE -static-pie -x c -o /dev/null - 2>/dev/null && echo -static-pie)
 
@@ -37,19 +38,22 @@ ifeq ($(SAN),1)
 OUTPUT := $(BUILD)/san
 override CFLAGS += $(SANITIZE)
 override LDFLAGS += $(SANITIZE)
-# AddressSanitizer does not see into the fortified functions.
+# AddressSanitizer cannot check the fortified functions.
 FORTIFY :=
 else ifneq ($(STATIC),)
 OPTIONS += -fPIE
 LINKING := $(STATIC)
 
-# The client starts for each command, and as `sh` for each line of a recipe. glibc needs 0.7 ms of the 1.5 ms
-# before main, musl 0.1 ms (a virtual machine with shadow page tables, 2026-12-22). So the client gets musl if it
-# is installed for this kind of machine; Debian has it in musl-tools. MUSL is the folder of its libraries.
+# Startup time matters for the client, which starts once per command, and as `sh` once per recipe
+# command. Of the 1.5 ms before main, glibc's initialization takes 0.7 ms, whereas musl's takes 0.1
+# ms (measured on a virtual machine with shadow page tables, 2026-12-22). So the client uses musl
+# if it is installed for this architecture (musl-tools on Debian). MUSL is the directory of musl's
+# libraries.
 MUSL ?= $(shell sed -n 's|.* "\(.*\)/musl-gcc.specs".*|\1|p' "$$(command -v musl-gcc)" /dev/null 2>/dev/null)
-# Kernel headers, which musl lacks, come last.
+# musl lacks the kernel headers, so the system's include directories are searched last.
 WITH_MUSL := -specs=$(MUSL)/musl-gcc.specs -idirafter /usr/include -idirafter /usr/include/$(shell $(CC) -dumpmachine)
-# The specs know no -static-pie. Threads get as much stack as with glibc.
+# musl's specs file does not support -static-pie, so these flags spell it out. They also give
+# threads the same stack size as glibc does.
 MUSL_START := -static -nostartfiles -Wl,-pie,--no-dynamic-linker,-z,text,-z,stack-size=8388608 $(MUSL)/rcrt1.o $(MUSL)/crti.o $(MUSL)/crtn.o
 HAS_MUSL := $(if $(MUSL),$(shell echo 'int main(void) { return 0; }' | \
 	$(CC) $(WITH_MUSL) -fPIE -x c -o /dev/null - -x none $(MUSL_START) 2>/dev/null && echo yes))
@@ -59,8 +63,8 @@ COMMON := $(wildcard common/*.c)
 CLIENT := $(filter-out client/musl/%,$(wildcard client/*.c client/*/*.c)) $(COMMON)
 RUNNER := $(wildcard runner/*.c) $(COMMON)
 FUZZED := runner/command.c $(COMMON)
-FILES := $(wildcard fs/*.c fs/*/*.c) $(COMMON)
-LAUNCHER := launcher/main.c common/installation.c common/complain.c common/memory.c
+REMOTE_FS := $(wildcard fs/*.c fs/*/*.c) $(COMMON)
+LAUNCHER := launcher/main.c common/installation.c common/diagnostic.c common/memory.c
 PROGRAMS := $(OUTPUT)/dsh $(OUTPUT)/dshexec-serve $(OUTPUT)/dsh-files $(OUTPUT)/dsh-node
 
 all: $(PROGRAMS) $(OUTPUT)/sh
@@ -73,13 +77,13 @@ else
 $(OUTPUT)/dsh: $(CLIENT:%.c=$(OUTPUT)/%.o)
 endif
 $(OUTPUT)/dshexec-serve: $(RUNNER:%.c=$(OUTPUT)/%.o)
-$(OUTPUT)/dsh-files: $(FILES:%.c=$(OUTPUT)/%.o)
+$(OUTPUT)/dsh-files: $(REMOTE_FS:%.c=$(OUTPUT)/%.o)
 $(OUTPUT)/dsh-node: $(LAUNCHER:%.c=$(OUTPUT)/%.o)
 
 $(PROGRAMS):
 	$(CC) -pthread $(LINKING) $(RELRO) $(LDFLAGS) -o $@ $^
 
-# The recipe shell is the client under another name (client/recipe.h).
+# The recipe shell is the client under another name (client/recipe/recipe-shell.h).
 $(OUTPUT)/sh: $(OUTPUT)/dsh
 	ln -f $< $@
 
@@ -97,10 +101,10 @@ $(OUTPUT)/%.o: %.c Makefile
 $(OUTPUT)/musl/%.o: %.c Makefile
 	$(COMPILE)
 
-# They have the version.
+# These objects embed the version.
 $(OUTPUT)/client/options/options.o $(OUTPUT)/musl/client/options/options.o $(OUTPUT)/runner/main.o: ../package.json
 
-# Builds them next to the normal programs, so that tests need no second folder.
+# Builds the sanitized programs in $(BUILD)/san, so that tests need only one build directory.
 sanitized:
 	@$(MAKE) --no-print-directory SAN=1 all
 

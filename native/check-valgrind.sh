@@ -1,11 +1,11 @@
 #!/bin/sh
-# Runs tests of the native programs, with each of their processes under valgrind. Its reports are
-# kept in build/native/valgrind, one file per process. Any invalid access or leak fails the check.
+# Runs tests of the native programs with every process under valgrind. The reports are saved in
+# build/native/valgrind, one file per process. Any invalid access or leak fails the check.
 set -eu
 cd "$(dirname "$0")/.."
 build=$PWD/build/native
 
-# Usage: skipped REASON WHAT.
+# Reports skipped tests. Usage: skipped REASON TESTS
 skipped() {
   printf 'check-valgrind: skipped %s: %s\n' "$2" "$1" >&2
 }
@@ -20,9 +20,11 @@ mkdir -p "$logs"
 # Some tests run the programs as another user.
 chmod 1777 "$logs"
 
-# Creates $build/NAME-valgrind, which runs a program under valgrind. It shows only what is certainly lost:
-# tsearch(3) keeps a mark in its pointers, and valgrind no longer takes them for such. Nor does libc free its
-# own memory before, since it forgets the environment then.
+# Creates $build/NAME-valgrind, which runs PROGRAM under valgrind. Usage: wrap NAME PROGRAM
+#
+# Only definite leaks are shown, because tsearch(3) stores a flag inside its pointers, which makes
+# valgrind report its memory as possibly lost. --run-libc-freeres=no disables libc's cleanup at
+# exit, which would drop the pointer to the environment and so make the environment look leaked.
 wrap() {
   cat >"$build/$1-valgrind" <<END
 #!/bin/sh
@@ -31,39 +33,39 @@ exec valgrind -q --leak-check=full --show-leak-kinds=definite \\
 END
   chmod 755 "$build/$1-valgrind"
 }
-# valgrind replaces malloc only in a program that is linked dynamically.
+# valgrind can replace malloc only in a dynamically linked program.
 dynamic=$build/dynamic/$(uname -m)
 make --no-print-directory -s -j "$(nproc)" -C native STATIC= BUILD="$dynamic"
-# An installation has the runtime beside the client, and the scripts above.
+# Mimic an installation, with Node.js next to the client and the scripts one level up.
 ln -sf "$PWD/dist/$(uname -m)/node" "$dynamic"
 ln -sf "$PWD/dist/agent.cjs" "$build/dynamic"
 wrap dshexec-serve "$dynamic/dshexec-serve"
 wrap dsh "$dynamic/dsh"
 
-# The sanitizers find everything but the use of memory that was never written. So these are only the
-# tests that run most of the code.
-files='test/native/runner/job test/native/runner/terminal test/native/client/dispatch test/native/client/request'
-more='test/native/runner/prepare test/native/runner/channel-end test/native/runner/coherence test/native/client/coherence
-  test/native/client/known-files test/native/client/run-here test/native/client/terminal'
+# The sanitizers find everything except reads of uninitialized memory, so valgrind runs only the
+# tests that cover the most code.
+files='test/native/runner/job test/native/runner/terminal test/native/client/remote/relay test/native/client/request/request'
+slow_files='test/native/runner/launch test/native/runner/channel-close test/native/runner/coherence-check test/native/client/remote/coherence
+  test/native/client/request/argument-files test/native/client/local/run-local test/native/client/remote/terminal'
 if [ -n "${DSH_TEST_CI-}" ]; then
-  skipped 'too slow for CI; run npm run test:all' "$more"
-  more=
+  skipped 'too slow for CI; run npm run test:all' "$slow_files"
+  slow_files=
 fi
 set --
-for file in $files $more; do set -- "$@" "$file.test.ts"; done
+for file in $files $slow_files; do set -- "$@" "$file.test.ts"; done
 
-# Left out are tests of what valgrind itself cannot do: an exec that fails halfway, closed descriptors,
-# limits of open files, a shell without a directory, a command without the descriptor of valgrind's own
-# log.
+# Skip the tests that need something that is impossible under valgrind: an exec that fails halfway,
+# closed descriptors, open file limits, a shell without a working directory, and a command that
+# inherits no extra descriptor (valgrind leaves its log open).
 skipped 'valgrind cannot run them' 'the tests that -t excludes below'
 DSH_TEST_NATIVE=$build/dshexec-serve-valgrind DSH_TEST_NATIVE_CLIENT=$build/dsh-valgrind \
   npx vitest run --project unit --testTimeout=300000 --hookTimeout=300000 \
-  -t '^(?!.*(without its interpreter|than the system takes|<&-|runs here has it|leave nothing open|that was removed))' \
+  -t '^(?!.*(without its interpreter|argument list that is too long|<&-|gets any bytes in its|leak no descriptors|that was removed))' \
   "$@"
 
 # With -q, valgrind writes only errors.
 if find "$logs" -type f -size +0 | grep .; then
-  echo 'check-valgrind: errors, in the files named above' >&2
+  echo 'check-valgrind: valgrind found errors; see the files listed above' >&2
   exit 1
 fi
-echo "check-valgrind: no error in $(find "$logs" -type f | wc -l) processes"
+echo "check-valgrind: no errors in $(find "$logs" -type f | wc -l) processes"

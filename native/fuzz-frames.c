@@ -1,7 +1,7 @@
 /*
- * Feeds malformed input to the decoders. Each argument is a file with one input. Without arguments,
- * stdin has many inputs, each after its length (4 bytes, big endian). The program is built with
- * sanitizers, so an access out of bounds ends it.
+ * A fuzzing harness for the frame and command decoders. Each argument is a file with one input. Without
+ * arguments, stdin carries many inputs, each preceded by its length (4 bytes, big-endian). The program is built
+ * with sanitizers, so an out-of-bounds access aborts it.
  */
 #include <stdint.h>
 #include <stdio.h>
@@ -29,13 +29,13 @@ static void decode_command(const uint8_t *bytes, size_t length)
 static void decode_frames(const uint8_t *bytes, size_t length)
 {
 	struct frame frame;
-	size_t wanted;
+	size_t frame_bytes;
 	char reason[FRAME_REASON_BYTES];
-	while (frame_read(bytes, length, &frame, &wanted, reason) == FRAME_WHOLE) {
+	while (frame_read(bytes, length, &frame, &frame_bytes, reason) == FRAME_COMPLETE) {
 		if (frame.type == FRAME_START)
 			decode_command(frame.payload, frame.length);
-		bytes += wanted;
-		length -= wanted;
+		bytes += frame_bytes;
+		length -= frame_bytes;
 	}
 }
 
@@ -80,12 +80,12 @@ static int decode_file(const char *path)
 	return 0;
 }
 
-int main(int count, char *words[])
+int main(int argc, char *argv[])
 {
-	if (count == 1)
+	if (argc == 1)
 		return decode_stream();
-	for (int i = 1; i < count; i += 1)
-		if (decode_file(words[i]) != 0)
+	for (int i = 1; i < argc; i += 1)
+		if (decode_file(argv[i]) != 0)
 			return 1;
 	return 0;
 }

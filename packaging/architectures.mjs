@@ -1,14 +1,16 @@
+/** Lists the CPU architectures for which dsh is released. */
+
 /**
  * @typedef {object} Architecture
- * @property {string} machine the name in `uname -m` and in `dist/`.
- * @property {string} arch the name in Node.js and npm.
+ * @property {string} unameName The name that `uname -m` prints and `dist/` uses.
+ * @property {string} nodejsName The name that Node.js and npm use.
  */
 
 /**
- * The architectures of a release.
+ * The architectures that a release archive contains.
  * @type {readonly Architecture[]}
  */
 export const architectures = [
-  { machine: 'x86_64', arch: 'x64' },
-  { machine: 'aarch64', arch: 'arm64' },
+  { unameName: 'x86_64', nodejsName: 'x64' },
+  { unameName: 'aarch64', nodejsName: 'arm64' },
 ];

@@ -1,10 +1,10 @@
 /**
- * `make archive`: packs the current build, and prints the path of the archive.
+ * Implements `make archive`, which packs the current build and prints the path of the archive.
  *
- *     node packaging/archive.mjs        build/dsh-VERSION-linux-MACHINE.tar, for this architecture
+ *     node packaging/archive.mjs        build/dsh-VERSION-linux-ARCH.tar, for this architecture
  *     node packaging/archive.mjs DIR    build/dsh-VERSION-linux.tar, for all architectures
  *
- * DIR holds official Node.js tarballs and their SHASUMS256.txt. That form needs a cross compiler.
+ * DIR holds official Node.js tarballs and their SHASUMS256.txt. Requires a cross compiler.
  */
 import {
   copyFileSync,
@@ -16,10 +16,10 @@ import {
   rmSync,
   symlinkSync,
 } from 'node:fs';
-import { availableParallelism, machine as readMachine } from 'node:os';
+import { availableParallelism, machine as localArchitecture } from 'node:os';
 import { resolve } from 'node:path';
 import { execa, ExecaError } from 'execa';
-import { installed, writeDigest } from '../tools/build/digest.mjs';
+import { installedPaths, writeDigest } from '../tools/build/digest.mjs';
 import { architectures } from './architectures.mjs';
 import { extractFile, findVerifiedTarball } from './node-tarballs.mjs';
 
@@ -45,7 +45,7 @@ async function buildArchive(tarballDirectory) {
   copyPortableFiles();
   await (tarballDirectory ? addAllArchitectures(tarballDirectory) : addCurrentBuild());
   writeDigest(tree);
-  const archive = `build/${name}-linux${tarballDirectory ? '' : `-${readMachine()}`}.tar`;
+  const archive = `build/${name}-linux${tarballDirectory ? '' : `-${localArchitecture()}`}.tar`;
   const reproducible = ['--owner=0', '--group=0', '--numeric-owner', '--sort=name'];
   await execa`tar -C ${stage} ${reproducible} -cf ${stage}/archive ${name}`;
   renameSync(`${stage}/archive`, archive);
@@ -53,19 +53,23 @@ async function buildArchive(tarballDirectory) {
 }
 
 function copyPortableFiles() {
-  for (const file of [...installed, 'LICENSE', 'CHANGELOG.md']) {
+  for (const file of [...installedPaths, 'LICENSE', 'CHANGELOG.md']) {
     cpSync(file, `${tree}/${file}`, {
       recursive: true,
       verbatimSymlinks: true,
-      filter: (path) => path !== `dist/${readMachine()}`,
+      filter: (path) => path !== `dist/${localArchitecture()}`,
     });
   }
   symlinkSync('packaging/install', `${tree}/install`);
 }
 
-/** A shared-library Node.js cannot be shipped, so the installer will then look for one on the host. */
+/**
+ * Adds the native programs and the Node.js of the current build. A Node.js that depends on shared
+ * libraries is omitted because it would not run elsewhere; the installer then searches the target
+ * host for a Node.js.
+ */
 async function addCurrentBuild() {
-  const built = `dist/${readMachine()}`;
+  const built = `dist/${localArchitecture()}`;
   await addPrograms(built, `${tree}/${built}`, 'strip');
   const { stdout } = await execa`${built}/node dist/inspect-node.cjs`;
   if (stdout.startsWith('shared ')) return;
@@ -75,35 +79,35 @@ async function addCurrentBuild() {
 
 /** @param {string} tarballDirectory */
 async function addAllArchitectures(tarballDirectory) {
-  const targets = architectures.map(({ machine, arch }) => ({
-    machine,
-    tarball: findVerifiedTarball(tarballDirectory, arch),
+  const targets = architectures.map(({ unameName, nodejsName }) => ({
+    architecture: unameName,
+    tarball: findVerifiedTarball(tarballDirectory, nodejsName),
   }));
-  for (const { machine } of targets) await checkCompiler(machine);
-  for (const { machine, tarball } of targets) {
-    const target = `${tree}/dist/${machine}`;
-    await addPrograms(await compile(machine), target, `${machine}-linux-gnu-strip`);
+  for (const { architecture } of targets) await checkCompiler(architecture);
+  for (const { architecture, tarball } of targets) {
+    const target = `${tree}/dist/${architecture}`;
+    await addPrograms(await compile(architecture), target, `${architecture}-linux-gnu-strip`);
     await extractFile(tarball, 'LICENSE', `${tree}/dist/licenses/LICENSE.node`);
     await extractFile(tarball, 'bin/node', `${target}/node`);
     await execa`gzip -n ${target}/node`;
   }
 }
 
-/** @param {string} machine */
-async function checkCompiler(machine) {
-  const compiler = `${machine}-linux-gnu-gcc`;
+/** @param {string} architecture */
+async function checkCompiler(architecture) {
+  const compiler = `${architecture}-linux-gnu-gcc`;
   if (!(await execa({ reject: false })`${compiler} --version`).failed) return;
-  const debianPackage = `gcc-${machine.replace('_', '-')}-linux-gnu`;
+  const debianPackage = `gcc-${architecture.replace('_', '-')}-linux-gnu`;
   throw new Error(`cannot run ${compiler}; on Debian, as root: apt-get install ${debianPackage}`);
 }
 
 /**
  * Compiles the native programs, and returns their directory.
- * @param {string} machine
+ * @param {string} architecture
  */
-async function compile(machine) {
-  const directory = resolve(`build/${machine}`);
-  const settings = [`CC=${machine}-linux-gnu-gcc`, 'STATIC=-static-pie', `BUILD=${directory}`];
+async function compile(architecture) {
+  const directory = resolve(`build/${architecture}`);
+  const settings = [`CC=${architecture}-linux-gnu-gcc`, 'STATIC=-static-pie', `BUILD=${directory}`];
   await execa`make -s -j${availableParallelism()} -C native ${settings}`;
   return directory;
 }
@@ -111,7 +115,7 @@ async function compile(machine) {
 /**
  * @param {string} source
  * @param {string} target
- * @param {string} strip the `strip` program for that architecture.
+ * @param {string} strip The `strip` program for the target architecture.
  */
 async function addPrograms(source, target, strip) {
   mkdirSync(target);

@@ -1,15 +1,15 @@
-/** Reads official Node.js tarballs, as they are published at https://nodejs.org/dist/. */
+/** Verifies and unpacks official Node.js tarballs, as published at https://nodejs.org/dist/. */
 import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { execa } from 'execa';
 
 /**
- * Returns the path of the tarball for `arch` in `directory`, after checking it against the
- * SHASUMS256.txt beside it. Throws an Error of one line.
+ * Returns the path of the tarball for `arch` in `directory`, after verifying it against the
+ * SHASUMS256.txt in the same directory. Throws if the tarball is missing, ambiguous or corrupt.
  *
  * @param {string} directory
- * @param {string} arch
+ * @param {string} arch The architecture as Node.js names it, such as `x64`.
  */
 export function findVerifiedTarball(directory, arch) {
   const sums = join(directory, 'SHASUMS256.txt');

@@ -1,6 +1,6 @@
 /**
- * `make npm`: converts the archive that is named on the command line into an npm package, and prints
- * the package's path. The package has no runtime; it uses the Node.js that installs it.
+ * Implements `make npm`, which converts the archive named on the command line into an npm package
+ * and prints its path. The package contains no runtime; it uses the Node.js that installs it.
  */
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { execa } from 'execa';
@@ -16,12 +16,14 @@ await execa`tar -xf ${archive} -C ${unpacked} --strip-components=1 --exclude=nod
 // npm drops symbolic links.
 cpSync(unpacked, tree, { recursive: true, dereference: true });
 
-const included = architectures.filter(({ machine }) => existsSync(`${tree}/dist/${machine}`));
-for (const { machine } of included) cpSync('packaging/npm-node', `${tree}/dist/${machine}/node`);
+const included = architectures.filter(({ unameName }) => existsSync(`${tree}/dist/${unameName}`));
+for (const { unameName } of included) {
+  cpSync('packaging/npm-node', `${tree}/dist/${unameName}/node`);
+}
 
 const manifest = JSON.parse(readFileSync('package.json', 'utf8'));
-manifest.cpu = included.map(({ arch }) => arch);
-// The libraries are bundled.
+manifest.cpu = included.map(({ nodejsName }) => nodejsName);
+// The dependencies are already bundled into dist/.
 for (const key of ['dependencies', 'devDependencies', 'scripts']) delete manifest[key];
 writeFileSync(`${tree}/package.json`, `${JSON.stringify(manifest, null, 2)}\n`);
 

@@ -1,6 +1,8 @@
 #!/bin/sh
-# release.sh KEY NODE_DIST: builds all packages of a release from a clean tree, checks them, and signs their
-# checksums with an ssh key. Users check them with `ssh-keygen -Y verify`; docs/guide/install.md says how.
+# Usage: release.sh KEY NODE_DIST
+#
+# Builds all release packages from a clean tree, tests them, and signs their checksums with an ssh
+# key. Users verify the signature with `ssh-keygen -Y verify`.
 set -eu
 cd "$(dirname "$0")/.."
 version=$(sed -n 's/^ *"version": "\(.*\)",$/\1/p' package.json)
@@ -10,17 +12,17 @@ fail() {
   exit 1
 }
 
-[ -f "${1-}" ] || fail "'${1-}': expected the file of an ssh key: make release KEY=~/.ssh/id_ed25519"
+[ -f "${1-}" ] || fail "'${1-}': expected an ssh key file: make release KEY=~/.ssh/id_ed25519"
 [ -d "${2-}" ] || fail "'${2-}': expected a directory with the official Node.js tarballs: make release NODE_DIST=DIR"
-[ -z "$(git status --porcelain)" ] || fail 'there are changes that are not committed'
+[ -z "$(git status --porcelain)" ] || fail 'the working tree has uncommitted changes'
 grep -q "^## $version " CHANGELOG.md || fail "CHANGELOG.md has no section for $version"
-# Who finds a hole must know whom to tell.
-grep -q '@' SECURITY.md || fail 'SECURITY.md names no address for reports: add one'
+# A release must tell people where to report vulnerabilities.
+grep -q '@' SECURITY.md || fail 'SECURITY.md has no address for vulnerability reports: add one'
 
 npm install --no-save --loglevel=error
 npm run --silent check
 npm run --silent build >/dev/null
-# make would pass NODE_DIST on to the archives that the tests build.
+# Unset NODE_DIST, which make exports, so that the tests build single-architecture archives.
 env -u NODE_DIST npx vitest run test/e2e/install/packages.test.ts test/e2e/dshctl/up.test.ts test/e2e/install/runtime.test.ts
 archive=$(make -s archive NODE_DIST="$2")
 deb=$(make -s deb)

@@ -1,54 +1,62 @@
 /**
- * The interface of a policy module for `dshd --policy FILE`. Its default export is a `Policy`, or
- * just its `cost`:
+ * The interface of a policy module for `dshd --policy FILE`. The module's default export is a
+ * `Policy`, or just its `cost` function:
  *
  *     // @ts-check
- *     // The least loaded node, but those tagged gpu only when nothing else is free.
+ *     // Prefer the least loaded node, and use nodes tagged gpu only when nothing else is free.
  *     /** @type {import('dsh-cluster/types/policy.d.ts').Cost} *\/
  *     export default ({ load, cpus, tags }) => load / cpus + (tags.includes('gpu') ? 10 : 0);
  *
- * It is called for several hundred nodes at each choice, so it must be quick and never block.
+ * The function is called for up to several hundred nodes per placement, so it must be fast and
+ * never block.
  */
 
-/** A node that could be chosen. */
+/** A node that could run the job. */
 export interface Candidate {
   readonly name: string;
-  /** `tags=` of the cluster file. */
+  /** The node's `tags=` attribute in the cluster file. */
   readonly tags: readonly string[];
-  /** Runnable processes averaged over a second, jobs on their way here included. */
+  /** Runnable processes, averaged over a second, including jobs that are about to start. */
   readonly load: number;
-  /** The kernel's one-minute load average, with reservations. */
+  /** The kernel's one-minute load average, including reservations. */
   readonly loadavg: number;
-  /** CPUs that jobs may use; a fraction under a quota. */
+  /** CPUs that jobs may use. Fractional under a cgroup quota. */
   readonly cpus: number;
-  /** Speed of one CPU relative to other nodes: `speed=` of the cluster file, else 1. */
+  /** Speed of one CPU relative to other nodes: `speed=` in the cluster file, or 1. */
   readonly speed: number;
   readonly freeBytes: number;
   readonly totalBytes: number;
-  /** Live jobs of dsh on it. */
+  /** The number of dsh jobs on the node. */
   readonly jobs: number;
-  /** The weights of the cluster file. */
+  /** The node's load and memory weights in the cluster file. Both default to 1. */
   readonly loadWeight: number;
   readonly memoryWeight: number;
   /** Time since the metrics were measured. */
   readonly ageMs: number;
-  /** Whether this is the node whose daemon makes the choice. */
+  /** True for the local node, whose daemon is placing the job. */
   readonly self: boolean;
 }
 
-/** What the job needs: `dsh --cpus` and `--mem`. */
-export interface Needs {
+/** The resources that the job requests with `dsh --cpus` and `--mem`. */
+export interface JobResources {
   readonly cpus: number;
   readonly memoryBytes: number;
 }
 
-/** The least cost wins; ties are broken at random. NaN or Infinity excludes the node. */
-export type Cost = (candidate: Candidate, needs: Needs) => number;
+/**
+ * Returns the cost of running the job on a node. The lowest cost wins, and ties are broken at
+ * random. NaN or Infinity excludes the node.
+ */
+export type Cost = (candidate: Candidate, resources: JobResources) => number;
 
+/** A cost function with an optional name and breakdown. */
 export interface Policy {
   /** Shown in messages and explanations. Default: the file name. */
   readonly name?: string;
   readonly cost: Cost;
-  /** The parts of the cost, for explanations. */
-  readonly terms?: (candidate: Candidate, needs: Needs) => { readonly [name: string]: number };
+  /** Returns the named terms of the cost, to explain a decision. */
+  readonly terms?: (
+    candidate: Candidate,
+    resources: JobResources,
+  ) => { readonly [name: string]: number };
 }

@@ -1,6 +1,4 @@
-/*
- * dsh: runs a command on the best machine of the cluster as if it ran here.
- */
+/* The dsh client: runs a command on the best node of the cluster as if it ran locally. */
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>
@@ -8,127 +6,135 @@
 #include <unistd.h>
 
 #include "agent/connect.h"
-#include "remote/coherence.h"
-#include "diagnostic.h"
 #include "descriptors.h"
 #include "detach/detach.h"
-#include "options/hints.h"
+#include "diagnostic.h"
 #include "host-variables.h"
 #include "installation.h"
+#include "local/run-local.h"
+#include "options/hints.h"
 #include "options/options.h"
 #include "outcome.h"
 #include "recipe/recipe-shell.h"
+#include "remote/coherence.h"
 #include "remote/relay.h"
 #include "request/request.h"
 
 const char program_name[] = "dsh";
 
 /*
- * Call it if there is no agent; errno says why. In a sandbox that forbids what an agent needs, the command
- * runs here, as without a daemon. Options that ask for a cluster prevent that.
+ * Decides, based on errno, what to do if no agent can be reached or started. If a sandbox denies access to the
+ * agent's socket or files, the command runs locally unless an option requires the cluster. With
+ * --fallback=local, it runs locally after any error. Returns RELAY_NO_HELLO if dsh must fail instead.
  */
-static enum relay_end do_without_agent(const struct options *options, struct outcome *outcome)
+static enum relay_result handle_missing_agent(const struct options *options, struct outcome *outcome)
 {
 	bool is_forbidden = errno == EPERM || errno == EACCES || errno == EROFS;
-	bool needs_cluster = options->requires_cluster || options->waits || options->is_detached ||
-	                     options->only.count > 0;
-	if (!options->may_run_here && (!is_forbidden || needs_cluster)) {
+	bool needs_cluster = options->requires_cluster || options->should_queue || options->is_detached ||
+	                     options->allowed_nodes.count > 0;
+	if (!options->allows_local_fallback && (!is_forbidden || needs_cluster)) {
 		size_t length = strlen(outcome->message);
 		if (is_forbidden)
 			snprintf(outcome->message + length, sizeof outcome->message - length,
 			         "; in a sandbox, allow Unix sockets");
-		return RELAY_NOT_GREETED;
+		return RELAY_NO_HELLO;
 	}
-	return fall_back(options, outcome);
+	return fall_back_to_local(options, outcome);
 }
 
-/* Returns when the command has ended, or when it must run here. */
-static enum relay_end run_by_agent(struct relay *relay, const struct request *request,
-                                   struct outcome *outcome)
+/* Submits the command to the agent. Returns when the command has finished or must run locally. */
+static enum relay_result run_via_agent(struct relay *relay, const struct request *request,
+                                       struct outcome *outcome)
 {
-	static struct agent agent;
-	bool is_found = agent_find(&agent, outcome);
-	enum relay_end end = RELAY_NOT_GREETED;
-	while (end == RELAY_NOT_GREETED) {
-		int socket = is_found ? agent_connect(&agent, outcome) : -1;
+	static struct agent_connector connector;
+	bool has_socket_path = agent_connector_init(&connector, outcome);
+	enum relay_result result = RELAY_NO_HELLO;
+	while (result == RELAY_NO_HELLO) {
+		int socket = has_socket_path ? agent_connect(&connector, outcome) : -1;
 		relay->link = (struct link){.input = socket, .output = socket};
-		relay->agent = &agent;
+		relay->connector = &connector;
 		if (socket < 0) {
-			end = do_without_agent(request->options, outcome);
+			result = handle_missing_agent(request->options, outcome);
 			break;
 		}
 		buffer_append(&relay->link.queued, buffer_front(&request->frames),
 		              buffer_length(&request->frames));
-		end = relay_command(relay, outcome);
-		if (end == RELAY_NOT_GREETED)
-			agent_leave(&agent, socket);
+		result = relay_command(relay, outcome);
+		if (result == RELAY_NO_HELLO)
+			agent_disconnect_and_back_off(&connector, socket);
 	}
-	agent_settle(&agent);
-	return end;
+	agent_release_startup_lock(&connector);
+	return result;
 }
 
-static void run(const struct options *options, const char *job, struct outcome *outcome)
+static void run(const struct options *options, const char *job_id, struct outcome *outcome)
 {
 	static struct request request;
 	static struct relay relay;
-	static struct standard standard;
+	static struct stdio_setup stdio;
 	static struct terminal terminal;
 	static struct signals signals;
-	standard_examine(&standard, options);
-	/* No file that is opened later may get the number of a closed standard descriptor. */
-	if (!fill_standard_descriptors()) {
+	stdio_inspect(&stdio, options);
+	/* Ensure that no file opened later gets descriptor 0, 1 or 2. */
+	if (!open_missing_standard_descriptors()) {
 		outcome_not_started(outcome, "cannot open /dev/null: %s", strerror(errno));
 		return;
 	}
-	terminal_plan(&terminal, &standard, options->terminal);
+	terminal_init(&terminal, &stdio, options->terminal);
 	request = (struct request){
 		.options = options,
-		.job = job,
-		.standard = &standard,
+		.job_id = job_id,
+		.stdio = &stdio,
 		.terminal = &terminal,
 		.signals = &signals,
 		.outcome = outcome,
 	};
-	if (!options->is_measured && !make_request(&request))
+	if (!options->should_measure_locally && !build_request(&request))
 		return;
-	/* Until now, a signal has ended or stopped dsh itself. */
-	if (!signals_hold(&signals)) {
+	/* Up to this point, a signal terminates or stops dsh itself. */
+	if (!signals_block(&signals)) {
 		outcome_not_started(outcome, "cannot wait for signals: %s", strerror(errno));
 		return;
 	}
 	relay = (struct relay){
 		.link = {.input = -1, .output = -1},
 		.options = options,
-		.standard = &standard,
+		.stdio = &stdio,
 		.terminal = &terminal,
 		.signals = &signals,
 	};
-	enum relay_end end = options->is_measured ? RELAY_RUN_HERE : run_by_agent(&relay, &request, outcome);
-	if (end == RELAY_RUN_HERE)
-		run_here(&relay, outcome);
-	if (end != RELAY_ENDED)
+	enum relay_result result =
+		options->should_measure_locally ? RELAY_RUN_LOCAL : run_via_agent(&relay, &request, outcome);
+	if (result == RELAY_RUN_LOCAL)
+		run_local(&relay, outcome);
+	if (result != RELAY_FINISHED)
 		return;
-	/* The check of the files needs a descriptor, so free one. */
+	/* Close the agent's socket, so that a descriptor is free for the coherence barrier. */
 	close(relay.link.input);
-	if (relay.process != 0 && request.is_coherent)
-		coherence_settle(options, relay.node, &relay.changes, outcome);
+	if (relay.remote_pid != 0 && request.needs_barrier_after_command)
+		wait_for_coherence(options, relay.node, &relay.changes, outcome);
 }
 
-int main(int count, char *words[])
+int main(int argc, char *argv[])
 {
-	static struct outcome own;
-	struct outcome *outcome = &own;
+	static struct outcome foreground_outcome;
+	struct outcome *outcome = &foreground_outcome;
 	const struct options *options =
-		is_recipe_shell(words[0]) ? read_line(count, words) : read_options(count, words);
-	/* Short recipe commands never get here, so they do not pay for it. */
-	hold_installation();
-	const char *job = options->is_detached ? detach(options, words, &outcome) : NULL;
-	run(options, job, outcome);
-	/* What may have run must not look like a refusal. */
-	if (outcome->verdict == VERDICT_LOST)
-		detached_accepted((const uint8_t *)host_name(), strlen(host_name()));
-	if (options->is_line)
-		finish_line(outcome);
-	hint_at_missing_command(options, outcome);
-	outcome_finish(outcome);
+		is_recipe_shell(argv[0]) ? prepare_or_exec_recipe(argc, argv) : read_options(argc, argv);
+	if (options->detach_node != NULL)
+		options = build_remote_detach_options(options, argv);
+	/*
+	 * Take the lock only now, so that short recipe commands avoid its cost. For those,
+	 * prepare_or_exec_recipe does not return.
+	 */
+	lock_installation();
+	const char *job_id = options->is_detached ? detach(options, argv, &outcome) : NULL;
+	run(options, job_id, outcome);
+	/* If the connection was lost, a detached job may have run, so it must not be reported as rejected. */
+	if (outcome->kind == OUTCOME_LOST)
+		detach_notify_accepted((const uint8_t *)host_name(), strlen(host_name()));
+	if (options->is_recipe)
+		finish_recipe(outcome);
+	add_not_found_hint(options->command, outcome);
+	outcome_exit(outcome);
 }

@@ -1,3 +1,4 @@
+/* Records a command's outcome and maps it to dsh's exit status. */
 #include "outcome.h"
 
 #include <errno.h>
@@ -12,7 +13,7 @@ void outcome_not_started(struct outcome *outcome, const char *format, ...)
 {
 	int error = errno;
 	va_list values;
-	outcome->verdict = VERDICT_NOT_STARTED;
+	outcome->kind = OUTCOME_NOT_STARTED;
 	outcome->value = FAILURE_NO_NODE;
 	va_start(values, format);
 	vsnprintf(outcome->message, sizeof outcome->message, format, values);
@@ -20,7 +21,7 @@ void outcome_not_started(struct outcome *outcome, const char *format, ...)
 	errno = error;
 }
 
-void outcome_failed(struct outcome *outcome, const struct failure *failure)
+void outcome_exec_failed(struct outcome *outcome, const struct failure *failure)
 {
 	outcome_not_started(outcome, "%s", failure->message);
 	outcome->value = (int)failure->reason;
@@ -29,19 +30,19 @@ void outcome_failed(struct outcome *outcome, const struct failure *failure)
 void outcome_lost(struct outcome *outcome, const char *format, ...)
 {
 	va_list values;
-	outcome->verdict = VERDICT_LOST;
+	outcome->kind = OUTCOME_LOST;
 	va_start(values, format);
 	vsnprintf(outcome->message, sizeof outcome->message, format, values);
 	va_end(values);
 }
 
-void outcome_deny_success(struct outcome *outcome, int status)
+void outcome_override_success(struct outcome *outcome, int status)
 {
-	if (outcome->verdict == VERDICT_EXITED && outcome->value == 0)
+	if (outcome->kind == OUTCOME_EXITED && outcome->value == 0)
 		outcome->value = status;
 }
 
-static int failure_status(int reason)
+static int exit_status_for_failure(int reason)
 {
 	switch (reason) {
 	case FAILURE_NOT_FOUND:
@@ -55,20 +56,20 @@ static int failure_status(int reason)
 	}
 }
 
-_Noreturn void outcome_finish(const struct outcome *outcome)
+_Noreturn void outcome_exit(const struct outcome *outcome)
 {
-	switch (outcome->verdict) {
-	case VERDICT_EXITED:
+	switch (outcome->kind) {
+	case OUTCOME_EXITED:
 		_exit(outcome->value);
-	case VERDICT_SIGNALLED:
+	case OUTCOME_SIGNALED:
 		die_by_signal(outcome->value);
-	case VERDICT_NOT_STARTED:
-		complain("%s", outcome->message);
-		_exit(failure_status(outcome->value));
-	case VERDICT_TIMED_OUT:
+	case OUTCOME_NOT_STARTED:
+		print_diagnostic("%s", outcome->message);
+		_exit(exit_status_for_failure(outcome->value));
+	case OUTCOME_TIMED_OUT:
 		_exit(EXIT_TIMEOUT);
-	case VERDICT_LOST:
-		complain("%s", outcome->message);
+	case OUTCOME_LOST:
+		print_diagnostic("%s", outcome->message);
 		_exit(EXIT_LOST);
 	}
 	_exit(EXIT_NOT_STARTED);

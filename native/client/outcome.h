@@ -1,4 +1,7 @@
-/* How a command can end; src/core/outcome.ts has the table. */
+/*
+ * The outcome of a command, and how that outcome becomes dsh's exit status. src/core/outcome.ts has the table
+ * of statuses.
+ */
 #ifndef DSH_OUTCOME_H
 #define DSH_OUTCOME_H
 
@@ -7,35 +10,44 @@
 
 #include "frame.h"
 
-enum verdict {
-	VERDICT_EXITED,
-	VERDICT_SIGNALLED,
-	VERDICT_NOT_STARTED,
-	VERDICT_TIMED_OUT,
-	VERDICT_LOST,
+/* The ways in which a command can finish. */
+enum outcome_kind {
+	OUTCOME_EXITED,
+	OUTCOME_SIGNALED,
+	OUTCOME_NOT_STARTED,
+	OUTCOME_TIMED_OUT,
+	OUTCOME_LOST,
 };
 
+/* The result of running a command. A zeroed struct means that it exited with status 0. */
 struct outcome {
-	enum verdict verdict;
-	/* The status, the signal, or the failure_reason. */
+	enum outcome_kind kind;
+	/* The exit status, the signal number or the failure_reason, depending on `kind`. */
 	int value;
-	/* The CPU time of the command, if it has ended. */
+	/* The CPU time that the command used. */
 	uint32_t cpu_ms;
-	/* Something that it has started here still runs. */
-	bool has_left_processes;
-	/* For NOT_STARTED and LOST only. */
+	/* True if processes that a local command started are still running. */
+	bool has_background_processes;
+	/* The error message, for OUTCOME_NOT_STARTED and OUTCOME_LOST only. */
 	char message[2 * MESSAGE_BYTES_MAX];
 };
 
-/* Leaves errno as it is. */
+/* Records that the command was not started, with a message. Preserves errno. */
 __attribute__((format(printf, 2, 3))) void outcome_not_started(struct outcome *outcome, const char *format,
                                                                ...);
-/* The program could not be started here. */
-void outcome_failed(struct outcome *outcome, const struct failure *failure);
+/* Records that the program could not be executed locally. */
+void outcome_exec_failed(struct outcome *outcome, const struct failure *failure);
+/* Records that the connection was lost, so it is unknown whether the command ran. */
 __attribute__((format(printf, 2, 3))) void outcome_lost(struct outcome *outcome, const char *format, ...);
-/* The command itself could not notice a failure, and must not seem to have succeeded: ends with `status`. */
-void outcome_deny_success(struct outcome *outcome, int status);
-/* Ends this process as the command ended. */
-_Noreturn void outcome_finish(const struct outcome *outcome);
+/*
+ * Replaces exit status 0 with `status`. Use this function for a failure that the command itself could not
+ * detect.
+ */
+void outcome_override_success(struct outcome *outcome, int status);
+/*
+ * Prints the error message, if any. Then exits with the command's status, or raises the signal that killed the
+ * command.
+ */
+_Noreturn void outcome_exit(const struct outcome *outcome);
 
 #endif

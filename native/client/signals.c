@@ -1,3 +1,4 @@
+/* Blocks, reads and re-raises signals. */
 #include "signals.h"
 
 #include <stddef.h>
@@ -6,7 +7,7 @@
 #include <time.h>
 #include <unistd.h>
 
-static const int watched[] = {
+static const int watched_signals[] = {
 	SIGHUP,  SIGINT,  SIGQUIT, SIGTRAP,   SIGABRT, SIGUSR1,  SIGUSR2, SIGALRM, SIGTERM, SIGTSTP,
 	SIGCONT, SIGXCPU, SIGXFSZ, SIGVTALRM, SIGPROF, SIGWINCH, SIGIO,   SIGPWR,  SIGSYS,  SIGSTKFLT,
 };
@@ -17,16 +18,16 @@ static bool is_ignored(int number)
 	return sigaction(number, NULL, &action) == 0 && action.sa_handler == SIG_IGN;
 }
 
-bool signals_hold(struct signals *signals)
+bool signals_block(struct signals *signals)
 {
-	sigset_t held;
+	sigset_t blocked;
 	sigemptyset(&signals->watched);
-	for (size_t i = 0; i < sizeof watched / sizeof watched[0]; i += 1)
-		if (!is_ignored(watched[i]))
-			sigaddset(&signals->watched, watched[i]);
-	held = signals->watched;
-	sigaddset(&held, SIGPIPE);
-	sigprocmask(SIG_BLOCK, &held, &signals->mask_before);
+	for (size_t i = 0; i < sizeof watched_signals / sizeof watched_signals[0]; i += 1)
+		if (!is_ignored(watched_signals[i]))
+			sigaddset(&signals->watched, watched_signals[i]);
+	blocked = signals->watched;
+	sigaddset(&blocked, SIGPIPE);
+	sigprocmask(SIG_BLOCK, &blocked, &signals->original_mask);
 	signals->descriptor = signalfd(-1, &signals->watched, SFD_CLOEXEC | SFD_NONBLOCK);
 	return signals->descriptor >= 0;
 }
@@ -37,8 +38,8 @@ int signals_next(const struct signals *signals)
 	return read(signals->descriptor, &info, sizeof info) == sizeof info ? (int)info.ssi_signo : 0;
 }
 
-/* Removes a pending signal. Returns whether there was one. */
-static bool drop_waiting(int number)
+/* Discards a pending signal, and returns whether there was one. */
+static bool discard_pending(int number)
 {
 	sigset_t set;
 	sigemptyset(&set);
@@ -46,42 +47,45 @@ static bool drop_waiting(int number)
 	return sigtimedwait(&set, NULL, &(struct timespec){0}) == number;
 }
 
-void signals_release(struct signals *signals)
+void signals_unblock(struct signals *signals)
 {
 	if (signals->descriptor < 0)
 		return;
-	/* A failed write has sent SIGPIPE. Its error was handled already. */
-	drop_waiting(SIGPIPE);
+	/* A failed write may have raised SIGPIPE, and its error has already been handled. */
+	discard_pending(SIGPIPE);
 	close(signals->descriptor);
 	signals->descriptor = -1;
-	sigprocmask(SIG_SETMASK, &signals->mask_before, NULL);
+	sigprocmask(SIG_SETMASK, &signals->original_mask, NULL);
 }
 
-bool stop_by_signal(int number, bool is_whole_job)
+bool stop_by_signal(int number, bool stops_whole_group)
 {
-	sigset_t stop, before;
-	bool is_stop = number == SIGTSTP || number == SIGTTIN || number == SIGTTOU;
-	if (!is_stop)
+	sigset_t stop_set, previous_mask;
+	bool is_terminal_stop_signal = number == SIGTSTP || number == SIGTTIN || number == SIGTTOU;
+	if (!is_terminal_stop_signal)
 		number = SIGSTOP;
-	sigemptyset(&stop);
-	sigaddset(&stop, number);
-	sigprocmask(SIG_UNBLOCK, &stop, &before);
-	kill(is_whole_job && number == SIGTSTP ? 0 : getpid(), number);
-	sigprocmask(SIG_SETMASK, &before, NULL);
-	/* We have noticed this SIGCONT, so it must not come again through the descriptor. */
-	return drop_waiting(SIGCONT);
+	sigemptyset(&stop_set);
+	sigaddset(&stop_set, number);
+	sigprocmask(SIG_UNBLOCK, &stop_set, &previous_mask);
+	kill(stops_whole_group && number == SIGTSTP ? 0 : getpid(), number);
+	sigprocmask(SIG_SETMASK, &previous_mask, NULL);
+	/* Consume the SIGCONT, so that it is not delivered again through the signalfd. */
+	return discard_pending(SIGCONT);
 }
 
 _Noreturn void die_by_signal(int number)
 {
-	sigset_t deadly;
-	/* A core limit of 0 would not be enough: a handler in core_pattern still gets the core. */
+	sigset_t fatal_set;
+	/*
+	 * Suppress the core dump. A core size limit of 0 would not be enough, because a pipe handler in
+	 * core_pattern still gets the dump.
+	 */
 	prctl(PR_SET_DUMPABLE, 0);
 	signal(number, SIG_DFL);
-	sigemptyset(&deadly);
-	sigaddset(&deadly, number);
-	sigprocmask(SIG_UNBLOCK, &deadly, NULL);
+	sigemptyset(&fatal_set);
+	sigaddset(&fatal_set, number);
+	sigprocmask(SIG_UNBLOCK, &fatal_set, NULL);
 	kill(getpid(), number);
-	/* Reached only if the signal does not end a process. */
+	/* Reached only if the signal's default action does not terminate the process. */
 	_exit(128 + number);
 }

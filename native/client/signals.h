@@ -1,6 +1,6 @@
 /*
- * Handles the signals to dsh: holds them back, reads them one by one, and finally dies of one like
- * the command.
+ * The client's signal handling. It blocks signals and reads them from a signalfd, so that they can be forwarded
+ * to the command. If a signal stops or kills the command, the client raises the same signal on itself.
  */
 #ifndef DSH_SIGNALS_H
 #define DSH_SIGNALS_H
@@ -8,39 +8,45 @@
 #include <signal.h>
 #include <stdbool.h>
 
+/* The signals that dsh has blocked in order to forward them. */
 struct signals {
-	/* Readable while a signal waits. */
+	/* A signalfd, which is readable while a signal is pending. */
 	int descriptor;
+	/* The signals that the signalfd delivers. */
 	sigset_t watched;
-	sigset_t mask_before;
+	sigset_t original_mask;
 };
 
 /*
- * Holds back the signals that a command should get. Signals that the caller ignores stay ignored.
+ * Blocks the signals that should be forwarded to the command. Signals that the caller ignores stay ignored.
  *
- * These are left alone:
- * - SIGCHLD and SIGURG, which a command ignores unless it asks for them;
- * - SIGSEGV, SIGBUS, SIGFPE and SIGILL, because a handler would hide a bug of our own;
+ * These signals are not touched:
+ * - SIGCHLD and SIGURG, which a command ignores by default;
+ * - SIGSEGV, SIGBUS, SIGFPE and SIGILL, because handling them would hide a bug in dsh;
  * - SIGTTIN and SIGTTOU, which stop this process like any other.
  *
- * SIGPIPE is blocked but not watched, so writes fail instead. Returns false if signals cannot be
- * read; see errno.
+ * SIGPIPE is blocked but not watched, so writes fail with EPIPE instead. Returns false and sets errno if the
+ * signalfd cannot be created.
  */
-bool signals_hold(struct signals *signals);
-/* Reads the next pending signal. Returns 0 if there is none. */
+bool signals_block(struct signals *signals);
+/* Dequeues and returns the next pending signal, or 0 if there is none. */
 int signals_next(const struct signals *signals);
-/* Restores the caller's mask. Pending signals take effect now, except SIGPIPE. */
-void signals_release(struct signals *signals);
+/* Restores the caller's signal mask. Pending signals take effect now, except SIGPIPE. */
+void signals_unblock(struct signals *signals);
 
 /*
- * Stops this process, or with `is_whole_job` its process group, as the terminal's ^Z does. Returns
- * true when the process is continued.
+ * Stops this process. The signal is `number` if that is SIGTSTP, SIGTTIN or SIGTTOU, and SIGSTOP otherwise. If
+ * `stops_whole_group` is set, SIGTSTP goes to the whole process group, as it does after ^Z. Returns true once
+ * this process is continued.
  *
- * The terminal's stop signals do not stop a process group that no shell could continue
- * (`xterm -e dsh vim`). Then this returns false at once.
+ * The kernel discards SIGTSTP, SIGTTIN and SIGTTOU in an orphaned process group (as in `xterm -e dsh vim`),
+ * because no shell could continue the group. In that case the function returns false at once.
  */
-bool stop_by_signal(int number, bool is_whole_job);
-/* Ends this process by a signal, without a core file: that would be of dsh, not of the command. */
+bool stop_by_signal(int number, bool stops_whole_group);
+/*
+ * Terminates this process with the signal `number`. No core is dumped, because the dump would show dsh's memory
+ * rather than the command's.
+ */
 _Noreturn void die_by_signal(int number);
 
 #endif

@@ -1,6 +1,6 @@
-/* Finds out what the descriptors 0, 1 and 2 are here, so that the command gets the same elsewhere. */
-#ifndef DSH_STANDARD_H
-#define DSH_STANDARD_H
+/* Inspects stdin, stdout and stderr, so that a remote command gets an equivalent setup. */
+#ifndef DSH_STDIO_SETUP_H
+#define DSH_STDIO_SETUP_H
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -8,30 +8,33 @@
 #include "options/options.h"
 #include "stream.h"
 
-/* Masks of the descriptors 0, 1 and 2. */
-struct standard {
-	/* The ones that are on the command's terminal. */
+/* What the standard descriptors refer to. In each mask, bit N stands for descriptor N. */
+struct stdio_setup {
+	/* The descriptors to connect to a pseudoterminal on the remote node. */
 	uint8_t terminals;
+	/* The descriptors that the caller left closed. */
 	uint8_t closed;
-	/* The ones that are /dev/null, which need no stream. */
+	/* The descriptors that refer to /dev/null. No data is forwarded for them. */
 	uint8_t null_devices;
-	/* 1 and 2 are the same file, so what is written to them must stay in order. */
-	bool has_one_output;
-	/* The first that is a terminal here, or -1. */
-	int own_terminal;
+	/* True if stdout and stderr are the same file, so that writes to them must stay in order. */
+	bool has_merged_output;
+	/* The first descriptor that is connected to a local terminal, or -1. */
+	int local_terminal;
 };
 
-bool standard_has(uint8_t mask, int descriptor);
-void standard_examine(struct standard *standard, const struct options *options);
+/* Returns whether `descriptor` is in `mask`. */
+bool descriptor_mask_has(uint8_t mask, int descriptor);
+/* Fills in `stdio` from the standard descriptors and the options -n, -t and -T. */
+void stdio_inspect(struct stdio_setup *stdio, const struct options *options);
 
 /*
- * Returns a non-blocking descriptor for the same file. Setting O_NONBLOCK on the original would
- * affect all processes that share it. Then `make`, or another dsh that it started, would fail with
- * EAGAIN ("make: write error").
+ * Returns a descriptor that refers to the same file as `descriptor` and can be used without blocking. Sets
+ * `*kind`, which tells how to access the returned descriptor.
  *
- * So pipes and terminals are opened again. If that fails, the original descriptor is returned: the
- * command is already running, and its output must go somewhere.
+ * Setting O_NONBLOCK on the original would affect every process that shares it. For example, `make` would fail
+ * with EAGAIN ("make: write error"). Pipes and terminals are therefore reopened. If reopening fails, this
+ * returns the original descriptor, because the command is already running and its output must go somewhere.
  */
-int standard_open(int descriptor, enum descriptor_kind *kind);
+int stdio_reopen(int descriptor, enum descriptor_kind *kind);
 
 #endif

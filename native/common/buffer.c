@@ -1,3 +1,4 @@
+/* Grows and compacts the FIFO byte buffer. */
 #include "buffer.h"
 
 #include <stdlib.h>
@@ -5,8 +6,8 @@
 
 #include "memory.h"
 
-/* An empty buffer that is larger than this frees its memory. */
-enum { KEPT_BYTES_MAX = 256 * 1024 };
+/* A buffer whose capacity exceeds this limit frees its memory when it becomes empty. */
+enum { RETAINED_BYTES_MAX = 256 * 1024 };
 
 size_t buffer_length(const struct buffer *buffer)
 {
@@ -55,7 +56,7 @@ void buffer_consume(struct buffer *buffer, size_t length)
 	if (buffer->start < buffer->end)
 		return;
 	buffer->start = buffer->end = 0;
-	if (buffer->capacity > KEPT_BYTES_MAX)
+	if (buffer->capacity > RETAINED_BYTES_MAX)
 		buffer_free(buffer);
 }
 

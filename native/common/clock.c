@@ -1,3 +1,4 @@
+/* Reads the system clocks and converts deadlines to timeouts. */
 #include "clock.h"
 
 #include <time.h>
@@ -23,13 +24,13 @@ int ms_until(int64_t deadline_ms)
 {
 	if (deadline_ms == NEVER)
 		return -1;
-	int64_t left = deadline_ms - now_ms();
-	if (left < 0)
+	int64_t remaining_ms = deadline_ms - now_ms();
+	if (remaining_ms < 0)
 		return 0;
-	return left > INT32_MAX ? INT32_MAX : (int)left;
+	return remaining_ms > INT32_MAX ? INT32_MAX : (int)remaining_ms;
 }
 
-int shorter_wait_ms(int one, int other)
+int min_timeout_ms(int one, int other)
 {
 	if (one < 0 || other < 0)
 		return one < 0 ? other : one;

@@ -1,20 +1,22 @@
-/* Deadlines, in milliseconds of the monotonic clock; and the time of day. */
+/* Clocks, deadlines and poll(2) timeouts, all in milliseconds. */
 #ifndef DSH_CLOCK_H
 #define DSH_CLOCK_H
 
 #include <stdint.h>
 #include <sys/resource.h>
 
+/* A deadline that never expires. */
 #define NEVER INT64_MAX
 
+/* Returns the time on CLOCK_MONOTONIC. All deadlines use this clock. */
 int64_t now_ms(void);
-/* Milliseconds since 1970, by the clock that people set. */
+/* Returns the time since the Unix epoch, on CLOCK_REALTIME. */
 int64_t wall_clock_ms(void);
-/* The time left, as a timeout for poll(2). */
+/* Returns the time left until a deadline as a poll(2) timeout: 0 if it has passed, and -1 for NEVER. */
 int ms_until(int64_t deadline_ms);
-/* The shorter of two such timeouts, where -1 means no limit. */
-int shorter_wait_ms(int one, int other);
-/* The CPU time of a process, or of several. */
+/* Returns the shorter of two poll(2) timeouts, where -1 means no limit. */
+int min_timeout_ms(int one, int other);
+/* Returns the sum of the user and system CPU time in `usage`. */
 uint32_t cpu_ms(const struct rusage *usage);
 
 #endif

@@ -1,3 +1,4 @@
+/* Revalidates an NFS client's cached attributes, and retries until a file reaches an expected state. */
 #include "coherence-barrier.h"
 
 #include <dirent.h>
@@ -16,7 +17,11 @@
 enum {
 	PAUSE_MS_MIN = 1,
 	PAUSE_MS_MAX = 100,
-	/* Several ticks of a server's clock, so that a touch makes a new version. */
+	/*
+	 * How long barrier_wait waits before it calls touch_parent_directory. The delay is several times the
+	 * resolution of an NFS server's timestamps, so that the touch gives the directory a different
+	 * timestamp.
+	 */
 	TOUCH_AFTER_MS = 40,
 };
 
@@ -38,7 +43,10 @@ static void fill_report(struct file_report *report, const char *path, const stru
 	};
 }
 
-/* The parent directory's ctime dates an absence: a file with a later ctime is new. */
+/*
+ * Fills in `report` for a missing file. The report gets the parent directory's ctime. If another node finds a
+ * file at this path with a later ctime, it knows that the file was created after the report.
+ */
 static void report_absence(struct file_report *report, const char *path)
 {
 	char parent[REPORT_PATH_BYTES_MAX + 1];
@@ -48,46 +56,46 @@ static void report_absence(struct file_report *report, const char *path)
 		report->ctime_ns = nanoseconds(&status.stx_ctime);
 }
 
-static void look(const char *path, int flags, struct file_report *report)
+static void stat_into_report(const char *path, int flags, struct file_report *report)
 {
 	struct statx status;
 	if (statx(AT_FDCWD, path, flags, STATX_BASIC_STATS, &status) == 0)
 		fill_report(report, path, &status);
 	else if (errno == EACCES || errno == EPERM || errno == ELOOP)
-		/* A file that this user may not look at cannot mislead the command. */
+		/* The command cannot access the file either, so a stale version does no harm. */
 		*report = (struct file_report){.kind = REPORT_UNKNOWN, .path = path};
 	else
-		/* Also for ESTALE: the file that had this name was replaced or removed. */
+		/* This includes ESTALE, which means that the file was replaced or removed. */
 		report_absence(report, path);
 }
 
-void barrier_ask(struct barrier *barrier, const char *path, struct file_report *report)
+void barrier_revalidate(struct barrier *barrier, const char *path, struct file_report *report)
 {
-	barrier->awaited = path;
-	look(path, AT_STATX_FORCE_SYNC | AT_SYMLINK_NOFOLLOW, report);
+	barrier->current_path = path;
+	stat_into_report(path, AT_STATX_FORCE_SYNC | AT_SYMLINK_NOFOLLOW, report);
 }
 
-void barrier_ask_directory(struct barrier *barrier, const char *path, struct file_report *report)
+void barrier_revalidate_target(struct barrier *barrier, const char *path, struct file_report *report)
 {
-	barrier->awaited = path;
-	look(path, AT_STATX_FORCE_SYNC, report);
+	barrier->current_path = path;
+	stat_into_report(path, AT_STATX_FORCE_SYNC, report);
 }
 
-void barrier_ask_all(struct barrier *barrier, const char *path, struct file_report *report)
+void barrier_revalidate_from_root(struct barrier *barrier, const char *path, struct file_report *report)
 {
 	char prefix[REPORT_PATH_BYTES_MAX + 1];
 	size_t length = strlen(path);
 	struct file_report directory;
 	if (path[0] != '/')
-		look(".", AT_STATX_FORCE_SYNC, &directory);
+		stat_into_report(".", AT_STATX_FORCE_SYNC, &directory);
 	for (size_t end = 1; end < length && length < sizeof prefix; end += 1) {
 		if (path[end] != '/')
 			continue;
 		memcpy(prefix, path, end);
 		prefix[end] = '\0';
-		look(prefix, AT_STATX_FORCE_SYNC, &directory);
+		stat_into_report(prefix, AT_STATX_FORCE_SYNC, &directory);
 	}
-	barrier_ask(barrier, path, report);
+	barrier_revalidate(barrier, path, report);
 }
 
 bool parent_directory(const char *path, char parent[REPORT_PATH_BYTES_MAX + 1])
@@ -101,8 +109,11 @@ bool parent_directory(const char *path, char parent[REPORT_PATH_BYTES_MAX + 1])
 	return true;
 }
 
-/* The server stamps ctime at every change, and nobody can set it back. */
-static bool is_settled(const struct file_report *expected, const struct file_report *seen)
+/*
+ * Returns whether `seen` is the expected state or a later one. It relies on ctime, which the NFS server sets at
+ * every change and no program can set back.
+ */
+static bool is_up_to_date(const struct file_report *expected, const struct file_report *seen)
 {
 	if (seen->kind == REPORT_UNKNOWN)
 		return true;
@@ -117,21 +128,23 @@ static bool is_settled(const struct file_report *expected, const struct file_rep
 }
 
 /*
- * For a state that was seen without asking the server. A change of permissions or links keeps size
- * and mtime, but not ctime. Some file systems make up ctime, so an older one is accepted after the
- * server was asked.
+ * A stricter version of is_up_to_date, for attributes that may come from the NFS client's cache. This function
+ * treats a ctime that is older than expected as stale, because a change of permissions or links alters only
+ * ctime. In contrast, is_up_to_date checks attributes that are fresh from the server, and tolerates an older
+ * ctime because some filesystems synthesize ctime.
  */
-static bool is_settled_unasked(const struct file_report *expected, const struct file_report *seen)
+static bool is_cache_up_to_date(const struct file_report *expected, const struct file_report *seen)
 {
 	bool is_older = seen->kind == REPORT_FILE && seen->ctime_ns < expected->ctime_ns;
-	return !is_older && is_settled(expected, seen);
+	return !is_older && is_up_to_date(expected, seen);
 }
 
 /*
- * Touches the directory of a path, or its nearest existing ancestor, which gives it a new version.
- * Returns false if that is not allowed, or is of no use because the file system is not NFS.
+ * Touches the parent directory of `path`, or its nearest existing ancestor, so that the NFS client discards its
+ * cached lookups in that directory. Returns false if the touch is not permitted. Also returns false, without
+ * touching anything, if the filesystem is not NFS.
  */
-static bool touch_directory(const char *path)
+static bool touch_parent_directory(const char *path)
 {
 	char directory[REPORT_PATH_BYTES_MAX + 1];
 	struct statfs status;
@@ -146,51 +159,51 @@ static bool touch_directory(const char *path)
 	return status.f_type == NFS_SUPER_MAGIC && utimensat(AT_FDCWD, directory, NULL, 0) == 0;
 }
 
-/* Asks about the directory and the file only, which is usually enough. */
-static void ask_nearby(const char *path, struct file_report *seen)
+/* Revalidates only the file and its parent directory, which is usually enough. */
+static void revalidate_with_parent(const char *path, struct file_report *seen)
 {
 	char parent[REPORT_PATH_BYTES_MAX + 1];
 	struct file_report directory;
 	if (parent_directory(path, parent))
-		look(parent, AT_STATX_FORCE_SYNC, &directory);
-	look(path, AT_STATX_FORCE_SYNC | AT_SYMLINK_NOFOLLOW, seen);
+		stat_into_report(parent, AT_STATX_FORCE_SYNC, &directory);
+	stat_into_report(path, AT_STATX_FORCE_SYNC | AT_SYMLINK_NOFOLLOW, seen);
 }
 
-bool barrier_await(struct barrier *barrier, const struct file_report *expected, struct file_report *seen)
+bool barrier_wait(struct barrier *barrier, const struct file_report *expected, struct file_report *seen)
 {
-	int64_t touch_ms = now_ms() + TOUCH_AFTER_MS;
+	int64_t earliest_touch_ms = now_ms() + TOUCH_AFTER_MS;
 	int pause_ms = PAUSE_MS_MIN;
-	barrier->awaited = expected->path;
-	/* A directory may be named by a symbolic link: a shell's $PWD can be one. */
-	look(expected->path, expected->kind == REPORT_DIRECTORY ? 0 : AT_SYMLINK_NOFOLLOW, seen);
-	if (is_settled_unasked(expected, seen))
+	barrier->current_path = expected->path;
+	/* A directory may be named through a symbolic link, as in a shell's $PWD. */
+	stat_into_report(expected->path, expected->kind == REPORT_DIRECTORY ? 0 : AT_SYMLINK_NOFOLLOW, seen);
+	if (is_cache_up_to_date(expected, seen))
 		return true;
-	ask_nearby(expected->path, seen);
-	while (!is_settled(expected, seen)) {
-		barrier_ask_all(barrier, expected->path, seen);
-		if (is_settled(expected, seen))
+	revalidate_with_parent(expected->path, seen);
+	while (!is_up_to_date(expected, seen)) {
+		barrier_revalidate_from_root(barrier, expected->path, seen);
+		if (is_up_to_date(expected, seen))
 			break;
 		if (now_ms() >= barrier->deadline_ms)
 			return false;
-		poll(NULL, 0, shorter_wait_ms(pause_ms, ms_until(barrier->deadline_ms)));
+		poll(NULL, 0, min_timeout_ms(pause_ms, ms_until(barrier->deadline_ms)));
 		pause_ms = pause_ms * 2 < PAUSE_MS_MAX ? pause_ms * 2 : PAUSE_MS_MAX;
-		if (now_ms() < touch_ms || !touch_directory(expected->path))
+		if (now_ms() < earliest_touch_ms || !touch_parent_directory(expected->path))
 			continue;
 		/*
-		 * After the touch, this node sees the server's state. If it still differs, somebody
-		 * changed the file after the report.
+		 * After the touch, this node sees the NFS server's state. If that state still differs, the file
+		 * was changed again after the report, so there is nothing left to wait for.
 		 */
-		barrier_ask_all(barrier, expected->path, seen);
+		barrier_revalidate_from_root(barrier, expected->path, seen);
 		break;
 	}
 	return true;
 }
 
-void barrier_ask_within(struct barrier *barrier, const char *directory)
+void barrier_revalidate_entries(struct barrier *barrier, const char *directory)
 {
 	struct file_report report;
 	struct dirent *entry;
-	barrier_ask_all(barrier, directory, &report);
+	barrier_revalidate_from_root(barrier, directory, &report);
 	DIR *listing = opendir(directory);
 	if (listing == NULL)
 		return;

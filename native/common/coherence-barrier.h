@@ -1,49 +1,58 @@
 /*
- * Makes this node see changes that another node made to shared files.
+ * The coherence barrier, which makes this node see changes that another node made to a shared filesystem.
  *
- * An NFS client trusts its cache for a while. It believes for 30 s that a name does not exist, and
- * for 3 to 60 s in a file's size and times. Asking the server about the directory and then about
- * the file ends that at once. statx(2) with AT_STATX_FORCE_SYNC is one GETATTR, whatever the size
- * of the directory. If the directory has changed, the client then looks up its names anew.
+ * An NFS client trusts its cache for a while: negative lookups for 30 s, and a file's size and times for 3 to
+ * 60 s. Revalidating the directory and then the file refreshes both caches immediately. To revalidate, the
+ * barrier calls statx(2) with AT_STATX_FORCE_SYNC, which costs one GETATTR request, whatever the size of the
+ * directory. If the directory has changed, the NFS client then repeats its lookups.
  *
- * This much is always done. Then size and mtime are compared. If they differ, the server is asked
- * again until a deadline.
+ * After revalidating, the barrier compares the file's size and mtime with the values that the other node
+ * reported. While they differ, it queries the NFS server again, until a deadline.
  *
- * In one case asking does not help. A server without a change counter tells versions of a directory
- * apart by the time of the last change. That may have a resolution of 10 ms. So after a while the
- * directory is touched, which certainly gives it a new version. What the NFS client reports after
- * that is the state on the server.
+ * Revalidation is not enough in one case. An NFS server without a change counter distinguishes versions of a
+ * directory by the time of the last change. That time may have a resolution of 10 ms, so two quick changes can
+ * look like one. After a short wait, the barrier therefore touches the directory, which forces a new version.
+ * From then on, the NFS client reports the NFS server's state.
+ *
+ * See nfs(5), "Data and metadata coherence".
  */
-#ifndef DSH_BARRIER_H
-#define DSH_BARRIER_H
+#ifndef DSH_COHERENCE_BARRIER_H
+#define DSH_COHERENCE_BARRIER_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
 #include "file-report.h"
 
+/* The state of one barrier. */
 struct barrier {
-	/* NEVER: no deadline. */
+	/* When barrier_wait gives up, on the clock of now_ms. NEVER for no deadline. */
 	int64_t deadline_ms;
-	/* The path that the file system is being asked about. Another thread shows it to the user. */
-	const char *_Atomic awaited;
+	/* The path that is being revalidated. Another thread reads it to tell the user about a long wait. */
+	const char *_Atomic current_path;
 };
 
-/* Asks the server about a path and fills in `report`. A symbolic link is reported as a file. */
-void barrier_ask(struct barrier *barrier, const char *path, struct file_report *report);
-/* The same, but follows a symbolic link. */
-void barrier_ask_directory(struct barrier *barrier, const char *path, struct file_report *report);
-/* Asks about each directory on the path, from the root down, and then about the path itself. */
-void barrier_ask_all(struct barrier *barrier, const char *path, struct file_report *report);
 /*
- * Waits until this node sees `expected`, whose path ends in NUL, or a later state. Returns false if
- * the deadline has passed; `seen` is then what is there instead.
+ * Fetches the attributes of `path` into `report`, bypassing the NFS client's cache. A symbolic link is reported
+ * as a file.
  */
-bool barrier_await(struct barrier *barrier, const struct file_report *expected, struct file_report *seen);
-/* Asks about each entry of a directory, because any of them may have changed. */
-void barrier_ask_within(struct barrier *barrier, const char *directory);
+void barrier_revalidate(struct barrier *barrier, const char *path, struct file_report *report);
+/* Like barrier_revalidate, but follows a symbolic link. */
+void barrier_revalidate_target(struct barrier *barrier, const char *path, struct file_report *report);
+/* Revalidates each directory in `path`, starting with the first component, and then `path` itself. */
+void barrier_revalidate_from_root(struct barrier *barrier, const char *path, struct file_report *report);
+/*
+ * Waits until this node sees the state `expected` or a later one. `expected->path` must be NUL-terminated.
+ * Returns false if the deadline passes first; `seen` then holds the state that was found instead.
+ */
+bool barrier_wait(struct barrier *barrier, const struct file_report *expected, struct file_report *seen);
+/* Revalidates every entry of a directory. Use it when any of them may have changed. */
+void barrier_revalidate_entries(struct barrier *barrier, const char *directory);
 
-/* The directory that contains a path, "." if the path has no slash. False if it is too long. */
+/*
+ * Writes the directory that contains `path` to `parent`, or "." if `path` has no slash. Returns false if the
+ * result is too long.
+ */
 bool parent_directory(const char *path, char parent[REPORT_PATH_BYTES_MAX + 1]);
 
 #endif

@@ -1,3 +1,4 @@
+/* Walks the process tree in /proc. */
 #include "descendants.h"
 
 #include <dirent.h>
@@ -12,75 +13,81 @@
 
 enum {
 	PATH_BYTES = 64,
-	PIECE_BYTES = 1024,
-	FIRST_CAPACITY = 64,
+	CHUNK_BYTES = 1024,
+	INITIAL_CAPACITY = 64,
 };
 
-/* The next entry of /proc that is a process, or of its folder of threads. 0: there is none. */
-static pid_t next_process(DIR *folder)
+/*
+ * Returns the next numeric entry of /proc or of a /proc/PID/task directory. After the last entry, closes the
+ * directory and returns 0.
+ */
+static pid_t next_pid(DIR *directory)
 {
 	struct dirent *entry;
-	while (folder != NULL && (entry = readdir(folder)) != NULL)
+	while (directory != NULL && (entry = readdir(directory)) != NULL)
 		if (entry->d_name[0] >= '1' && entry->d_name[0] <= '9')
 			return atoi(entry->d_name);
-	if (folder != NULL)
-		closedir(folder);
+	if (directory != NULL)
+		closedir(directory);
 	return 0;
 }
 
-static void add(struct descendants *list, pid_t pid, bool stops)
+static void add_pid(struct descendants *list, pid_t pid, bool sends_sigstop)
 {
 	if (list->count == list->capacity) {
-		list->capacity = list->capacity > 0 ? list->capacity * 2 : FIRST_CAPACITY;
+		list->capacity = list->capacity > 0 ? list->capacity * 2 : INITIAL_CAPACITY;
 		list->pids = reallocate(list->pids, list->capacity, sizeof list->pids[0]);
 	}
 	list->pids[list->count] = pid;
 	list->count += 1;
-	if (stops)
+	if (sends_sigstop)
 		kill(pid, SIGSTOP);
 }
 
-/* Reads pids, each followed by a blank. */
-static void add_all(struct descendants *list, int file, bool stops)
+/* Adds the process IDs in `file`, each of which is followed by a space. */
+static void add_listed_pids(struct descendants *list, int file, bool sends_sigstop)
 {
-	char piece[PIECE_BYTES];
+	char chunk[CHUNK_BYTES];
 	pid_t pid = 0;
 	ssize_t length;
-	while ((length = read(file, piece, sizeof piece)) > 0) {
+	while ((length = read(file, chunk, sizeof chunk)) > 0) {
 		for (ssize_t i = 0; i < length; i += 1) {
-			if (piece[i] >= '0' && piece[i] <= '9') {
-				pid = pid * 10 + (piece[i] - '0');
+			if (chunk[i] >= '0' && chunk[i] <= '9') {
+				pid = pid * 10 + (chunk[i] - '0');
 			} else if (pid > 0) {
-				add(list, pid, stops);
+				add_pid(list, pid, sends_sigstop);
 				pid = 0;
 			}
 		}
 	}
 }
 
-/* Each thread has its own list of children. Returns false if the kernel keeps no such lists. */
-static bool add_children(struct descendants *list, pid_t parent, bool stops)
+/*
+ * Adds the children of every thread of `parent`. Returns false if a thread has no `children` file in /proc, as
+ * on a kernel without CONFIG_PROC_CHILDREN.
+ */
+static bool add_children(struct descendants *list, pid_t parent, bool sends_sigstop)
 {
 	char path[PATH_BYTES];
-	bool is_told = true;
+	bool kernel_lists_children = true;
 	snprintf(path, sizeof path, "/proc/%d/task", parent);
 	DIR *threads = opendir(path);
-	for (pid_t thread; (thread = next_process(threads)) != 0;) {
+	for (pid_t thread; (thread = next_pid(threads)) != 0;) {
 		snprintf(path, sizeof path, "/proc/%d/task/%d/children", parent, thread);
 		int file = open(path, O_RDONLY | O_CLOEXEC);
-		is_told = is_told && file >= 0;
+		kernel_lists_children = kernel_lists_children && file >= 0;
 		if (file < 0)
 			continue;
-		add_all(list, file, stops);
+		add_listed_pids(list, file, sends_sigstop);
 		close(file);
 	}
-	return is_told;
+	return kernel_lists_children;
 }
 
-/* Returns 0 if the process has just ended. */
+/* Returns the parent of `pid`, or 0 if the process has just exited. */
 static pid_t parent_of(pid_t pid)
 {
-	char text[PIECE_BYTES];
+	char text[CHUNK_BYTES];
 	pid_t parent = 0;
 	snprintf(text, sizeof text, "/proc/%d/stat", pid);
 	int file = open(text, O_RDONLY | O_CLOEXEC);
@@ -89,12 +96,12 @@ static pid_t parent_of(pid_t pid)
 	ssize_t length = read(file, text, sizeof text - 1);
 	close(file);
 	text[length > 0 ? length : 0] = '\0';
-	/* The process's name comes before it, and may contain anything, even parentheses. */
+	/* The parent's PID follows the process name, which may contain anything, even parentheses. */
 	const char *rest = strrchr(text, ')');
 	return rest != NULL && sscanf(rest, ") %*c %d", &parent) == 1 ? parent : 0;
 }
 
-static bool has(const struct descendants *list, pid_t pid)
+static bool contains(const struct descendants *list, pid_t pid)
 {
 	for (size_t i = 0; i < list->count; i += 1)
 		if (list->pids[i] == pid)
@@ -102,37 +109,37 @@ static bool has(const struct descendants *list, pid_t pid)
 	return false;
 }
 
-/* Adds the processes whose parent is `root` or in the list. Returns false if there was none. */
-static bool add_by_parent(struct descendants *list, pid_t root, bool stops)
+/* Adds the processes whose parent is `root` or is in the list. Returns false if there were none. */
+static bool add_children_by_scanning(struct descendants *list, pid_t root, bool sends_sigstop)
 {
 	size_t before = list->count;
-	DIR *all = opendir("/proc");
-	for (pid_t pid; (pid = next_process(all)) != 0;) {
+	DIR *proc_directory = opendir("/proc");
+	for (pid_t pid; (pid = next_pid(proc_directory)) != 0;) {
 		pid_t parent = parent_of(pid);
-		if ((parent == root || has(list, parent)) && !has(list, pid))
-			add(list, pid, stops);
+		if ((parent == root || contains(list, parent)) && !contains(list, pid))
+			add_pid(list, pid, sends_sigstop);
 	}
 	return list->count > before;
 }
 
-void descendants_list(struct descendants *list, pid_t root, bool stops)
+void list_descendants(struct descendants *list, pid_t root, bool sends_sigstop)
 {
 	*list = (struct descendants){0};
 	/*
-	 * Only the root certainly still exists, so only its result shows whether the kernel keeps
-	 * the lists.
+	 * Test only `root` to find out whether the kernel lists children. The `children` file of any other
+	 * process may be missing merely because that process has exited.
 	 */
-	bool is_told = add_children(list, root, stops);
-	for (size_t i = 0; is_told && i < list->count; i += 1)
-		add_children(list, list->pids[i], stops);
-	while (!is_told && add_by_parent(list, root, stops))
+	bool kernel_lists_children = add_children(list, root, sends_sigstop);
+	for (size_t i = 0; kernel_lists_children && i < list->count; i += 1)
+		add_children(list, list->pids[i], sends_sigstop);
+	while (!kernel_lists_children && add_children_by_scanning(list, root, sends_sigstop))
 		continue;
 }
 
-void signal_session(pid_t session, int signal, pid_t excepted)
+void signal_session(pid_t session, int signal, pid_t excluded)
 {
-	DIR *all = opendir("/proc");
-	for (pid_t pid; (pid = next_process(all)) != 0;)
-		if (pid != excepted && getsid(pid) == session)
+	DIR *proc_directory = opendir("/proc");
+	for (pid_t pid; (pid = next_pid(proc_directory)) != 0;)
+		if (pid != excluded && getsid(pid) == session)
 			kill(pid, signal);
 }

@@ -1,9 +1,11 @@
 /*
- * Finds the processes below one, and those of a session.
+ * Finds the descendants of a process, and the processes of a session.
  *
- * The kernel may keep lists of children (CONFIG_PROC_CHILDREN). Otherwise, the parent of every process of
- * this machine is read, which takes milliseconds if a thousand run. Some programs fork again and again,
- * and each process lives for only one or two milliseconds. So processes can be stopped as they are found.
+ * If the kernel has CONFIG_PROC_CHILDREN, /proc lists each process's children. Without that option,
+ * list_descendants must read the parent PID of every process on the node, which takes milliseconds for a
+ * thousand processes. A program that forks repeatedly, with each process living only one or two milliseconds,
+ * could escape such a scan. To counter that, list_descendants can send SIGSTOP to each process as soon as it is
+ * found.
  */
 #ifndef DSH_DESCENDANTS_H
 #define DSH_DESCENDANTS_H
@@ -12,6 +14,7 @@
 #include <stddef.h>
 #include <sys/types.h>
 
+/* A growable list of process IDs. */
 struct descendants {
 	pid_t *pids;
 	size_t count;
@@ -19,11 +22,11 @@ struct descendants {
 };
 
 /*
- * Lists all processes below `root`. If `stops`, stops each one as soon as it is found, so that it
- * cannot start more children. The caller frees `pids`.
+ * Fills `list` with all descendants of `root`. If `sends_sigstop` is true, stops each one as soon as it is
+ * found, so that it cannot fork again. The caller frees `list->pids`.
  */
-void descendants_list(struct descendants *list, pid_t root, bool stops);
-/* Sends a signal to every process of a session except one; 0: none. */
-void signal_session(pid_t session, int signal, pid_t excepted);
+void list_descendants(struct descendants *list, pid_t root, bool sends_sigstop);
+/* Sends a signal to every process of a session except `excluded`, which may be 0. */
+void signal_session(pid_t session, int signal, pid_t excluded);
 
 #endif

@@ -1,3 +1,4 @@
+/* Opens missing standard descriptors, closes descriptors in bulk, and sets O_NONBLOCK. */
 #include "descriptors.h"
 
 #include <fcntl.h>
@@ -6,17 +7,21 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-/* Older headers lack it. The number is the same on all architectures. */
+/* Older headers lack this number, which is the same on all architectures. */
 #ifndef SYS_close_range
 #define SYS_close_range 436
 #endif
 
 enum {
-	/* The kernel gives out the lowest free number, so none exceeds how many were open at once. */
+	/*
+	 * The fallback loop of close_descriptor_range closes only descriptors below this limit. The kernel
+	 * assigns the lowest free number, so a process has a higher descriptor only if it has had this many
+	 * open at once.
+	 */
 	OPEN_DESCRIPTORS_MAX = 65536,
 };
 
-bool fill_standard_descriptors(void)
+bool open_missing_standard_descriptors(void)
 {
 	/* open(2) returns the lowest free number. */
 	for (int each = 0; each <= STDERR_FILENO; each += 1)
@@ -25,11 +30,11 @@ bool fill_standard_descriptors(void)
 	return true;
 }
 
-static void close_range_of(int first, int last)
+static void close_descriptor_range(int first, int last)
 {
 	if (first > last || syscall(SYS_close_range, (unsigned)first, (unsigned)last, 0U) == 0)
 		return;
-	/* For Linux before 5.9. */
+	/* Fall back to a loop on Linux before 5.9. */
 	for (int each = first; each <= last && each < OPEN_DESCRIPTORS_MAX; each += 1)
 		close(each);
 }
@@ -39,17 +44,17 @@ static int compare_numbers(const void *left, const void *right)
 	return *(const int *)left - *(const int *)right;
 }
 
-void close_descriptors_except(int *kept, size_t count)
+void close_descriptors_except(int *retained, size_t count)
 {
-	qsort(kept, count, sizeof kept[0], compare_numbers);
+	qsort(retained, count, sizeof retained[0], compare_numbers);
 	int first = 0;
 	for (size_t i = 0; i < count; i += 1) {
-		if (kept[i] < first)
+		if (retained[i] < first)
 			continue;
-		close_range_of(first, kept[i] - 1);
-		first = kept[i] + 1;
+		close_descriptor_range(first, retained[i] - 1);
+		first = retained[i] + 1;
 	}
-	close_range_of(first, INT_MAX);
+	close_descriptor_range(first, INT_MAX);
 }
 
 void close_descriptor(int *descriptor)

@@ -1,4 +1,4 @@
-/* Helpers that keep descriptors from being inherited by mistake. */
+/* File descriptor helpers, mostly to prevent descriptors from being inherited or reused by mistake. */
 #ifndef DSH_DESCRIPTORS_H
 #define DSH_DESCRIPTORS_H
 
@@ -6,14 +6,18 @@
 #include <stddef.h>
 
 /*
- * Opens /dev/null as each of 0, 1 and 2 that is closed, so that no other file gets that number.
- * Returns false if /dev/null cannot be opened; see errno.
+ * If descriptor 0, 1 or 2 is closed, opens /dev/null in its place, so that no other file gets that number.
+ * Returns false and sets errno if /dev/null cannot be opened.
  */
-bool fill_standard_descriptors(void);
-/* Closes all but those in `kept`, which it sorts. */
-void close_descriptors_except(int *kept, size_t count);
-/* Closes a descriptor and sets it to -1. Leaves 0, 1 and 2 open, or another file would get that number. */
+bool open_missing_standard_descriptors(void);
+/* Closes every descriptor that is not in `retained`. Sorts `retained`, and ignores negative entries. */
+void close_descriptors_except(int *retained, size_t count);
+/*
+ * Closes `*descriptor` and sets it to -1. Never closes 0, 1 or 2, because the next file to be opened would get
+ * that number.
+ */
 void close_descriptor(int *descriptor);
+/* Sets O_NONBLOCK, which affects every process that shares the open file description. */
 void set_nonblocking(int descriptor);
 
 #endif

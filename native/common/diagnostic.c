@@ -1,3 +1,4 @@
+/* Formats a message and writes it to stderr. */
 #include "diagnostic.h"
 
 #include <errno.h>
@@ -6,9 +7,9 @@
 #include <string.h>
 #include <unistd.h>
 
-void complain(const char *format, ...)
+void print_diagnostic(const char *format, ...)
 {
-	char text[COMPLAINT_BYTES_MAX];
+	char text[DIAGNOSTIC_BYTES_MAX];
 	va_list values;
 	size_t length = (size_t)snprintf(text, sizeof text, "%s: ", program_name);
 	va_start(values, format);
@@ -16,7 +17,7 @@ void complain(const char *format, ...)
 	va_end(values);
 	length = strlen(text);
 	text[length++] = '\n';
-	/* In one write, because other processes share this stderr. musl's dprintf(3) takes several. */
+	/* Use a single write, because other processes share this stderr. musl's dprintf(3) uses several. */
 	while (write(STDERR_FILENO, text, length) < 0 && errno == EINTR)
 		continue;
 }

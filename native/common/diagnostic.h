@@ -1,22 +1,24 @@
-/* The program's own messages: one line each on stderr. */
-#ifndef DSH_COMPLAIN_H
-#define DSH_COMPLAIN_H
+/* dsh's own exit statuses, and its one-line messages on stderr. */
+#ifndef DSH_DIAGNOSTIC_H
+#define DSH_DIAGNOSTIC_H
 
+/* The exit statuses that dsh itself produces. src/core/outcome.ts defines their meanings. */
 enum {
-	/* src/core/outcome.ts has the table of statuses. */
 	EXIT_INCOHERENT = 122,
 	EXIT_LOST = 123,
 	EXIT_TIMEOUT = 124,
 	EXIT_NOT_STARTED = 125,
 	EXIT_NOT_EXECUTABLE = 126,
 	EXIT_NOT_FOUND = 127,
-	COMPLAINT_BYTES_MAX = 8192,
 };
 
-/* Each program has its own. */
+/* The maximum length of a message, including the prefix and the newline. */
+enum { DIAGNOSTIC_BYTES_MAX = 8192 };
+
+/* The prefix of every message. Each program defines it. */
 extern const char program_name[];
 
-/* Prints the program's name and the text, which is cut if it is too long. */
-__attribute__((format(printf, 1, 2))) void complain(const char *format, ...);
+/* Prints "PROGRAM: MESSAGE" and a newline to stderr. A message that is too long is truncated. */
+__attribute__((format(printf, 1, 2))) void print_diagnostic(const char *format, ...);
 
 #endif

@@ -1,6 +1,6 @@
 /*
- * What one node tells another about a file, so that the other can check that it sees the same. The
- * specification is src/core/wire/file-report.ts.
+ * A file report is a snapshot of a file's attributes, such as its size and times. One node sends it to another,
+ * which checks that it sees the file in the same state. src/core/wire/file-report.ts specifies the encoding.
  */
 #ifndef DSH_FILE_REPORT_H
 #define DSH_FILE_REPORT_H
@@ -11,45 +11,64 @@
 
 #include "buffer.h"
 
+/* Sizes of an encoded report. */
 enum {
-	REPORT_HEAD_BYTES = 27,
-	/* A report with its head fits into one message of the lease. */
+	REPORT_HEADER_BYTES = 27,
+	/*
+	 * Chosen so that a whole report fits into one message on the socket between the runner and a command's
+	 * supervisor.
+	 */
 	REPORT_PATH_BYTES_MAX = 4000,
-	REPORT_BYTES_MAX = REPORT_HEAD_BYTES + REPORT_PATH_BYTES_MAX,
-	DESCRIPTION_BYTES = 96,
+	REPORT_BYTES_MAX = REPORT_HEADER_BYTES + REPORT_PATH_BYTES_MAX,
+	/* The buffer size for describe_report. */
+	REPORT_DESCRIPTION_BYTES = 96,
 };
 
+/* What a report says about its path. */
 enum report_kind {
-	/* No such file; `ctime_ns` is that of the directory in which it was not found. */
+	/* The file does not exist. `ctime_ns` is the ctime of its parent directory. */
 	REPORT_ABSENT = 0,
+	/* The file exists, with the given size and times. */
 	REPORT_FILE = 1,
-	/* The directory exists. Its entries have reports of their own. */
+	/* The directory exists. Its entries are reported separately. */
 	REPORT_DIRECTORY = 2,
-	/* Anything in this directory may have changed. */
-	REPORT_ALL_WITHIN = 3,
-	/* What has changed is not known. */
+	/*
+	 * Too many files in this directory have changed to be reported one by one. The receiver must assume
+	 * that any entry may have changed.
+	 */
+	REPORT_SUBTREE_CHANGED = 3,
+	/* The state of the path, or the changes below it, could not be determined. */
 	REPORT_UNKNOWN = 4,
-	/* Not about one file: `ctime_ns` is the newest one that the command certainly caused. */
-	REPORT_STAMP = 5,
-	REPORT_KINDS,
+	/*
+	 * A reading of the NFS server's clock, from which the agent detects clock skew. It describes no
+	 * particular file: `ctime_ns` is the newest ctime that the command is known to have caused.
+	 */
+	REPORT_NEWEST_CTIME = 5,
+	REPORT_KIND_COUNT,
 };
 
+/* A decoded report. It does not own `path`. */
 struct file_report {
 	enum report_kind kind;
+	/* The size of the file. */
 	uint64_t bytes;
-	/* Both come from the server's clock, but a program can set mtime to anything. */
+	/* On NFS, both times come from the NFS server's clock, but a program can set mtime to any value. */
 	uint64_t mtime_ns;
 	uint64_t ctime_ns;
-	/* Not sent, so it is 0 in a report from another node. */
+	/* Not transmitted, so it is 0 in a report from another node. */
 	uint64_t inode;
 	size_t path_length;
 	const char *path;
 };
 
+/* Appends the encoding of `report` to `buffer`. */
 void write_report(struct buffer *buffer, const struct file_report *report);
-/* Returns the length of the report, or 0 if the bytes are not a report. The path does not end in NUL. */
+/*
+ * Decodes the report at the start of `bytes` and returns its encoded length, or 0 if it is malformed.
+ * `report->path` points into `bytes` and is not NUL-terminated.
+ */
 size_t read_report(const uint8_t *bytes, size_t length, struct file_report *report);
-/* "no such file", or the file's size and time, for a message. */
-void describe_report(const struct file_report *report, char text[DESCRIPTION_BYTES]);
+/* Describes a report for a message: "no such file", "a directory", or the size and mtime. */
+void describe_report(const struct file_report *report, char text[REPORT_DESCRIPTION_BYTES]);
 
 #endif

@@ -1,3 +1,4 @@
+/* Validates and decodes frames, and encodes frame headers and terminal modes. */
 #include "frame.h"
 
 #include <stdarg.h>
@@ -7,7 +8,7 @@
 
 #include "bytes.h"
 
-/* The rule for payloads of one type: their sizes, and whether they begin with a stream number. */
+/* The valid payloads of one frame type: their size range, and whether they begin with a stream number. */
 struct payload_rule {
 	const char *name;
 	size_t bytes_min;
@@ -20,11 +21,11 @@ static const struct payload_rule rules[] = {
 	[FRAME_REQUEST] = {"request", 0, FRAME_PAYLOAD_BYTES_MAX, false},
 	[FRAME_START] = {"start", 0, FRAME_PAYLOAD_BYTES_MAX, false},
 	[FRAME_PLACED] = {"placed", 0, MESSAGE_BYTES_MAX, false},
-	[FRAME_RUN_HERE] = {"run-here", 0, MESSAGE_BYTES_MAX, false},
+	[FRAME_RUN_LOCAL] = {"run-local", 0, MESSAGE_BYTES_MAX, false},
 	[FRAME_STARTED] = {"started", 4, 4, false},
 	[FRAME_FAILED] = {"failed", 1, 1 + MESSAGE_BYTES_MAX, false},
 	[FRAME_EXITED] = {"exited", 1, 1, false},
-	[FRAME_SIGNALLED] = {"signalled", 1, 1, false},
+	[FRAME_SIGNALED] = {"signaled", 1, 1, false},
 	[FRAME_LOST] = {"lost", 4, 4 + MESSAGE_BYTES_MAX, false},
 	[FRAME_DATA] = {"data", 1, 1 + DATA_BYTES_MAX, true},
 	[FRAME_EOF] = {"eof", 1, 1, true},
@@ -38,7 +39,7 @@ static const struct payload_rule rules[] = {
 	[FRAME_PONG] = {"pong", 0, 0, false},
 	[FRAME_STOPPED] = {"stopped", 1, 1, false},
 	[FRAME_TIMED_OUT] = {"timed-out", 0, 0, false},
-	[FRAME_ENDING] = {"ending", 1, 2, false},
+	[FRAME_EXIT_PENDING] = {"exit-pending", 1, 2, false},
 	[FRAME_CHANGED] = {"changed", 0, FRAME_PAYLOAD_BYTES_MAX, false},
 	[FRAME_KEYS] = {"keys", 0, 0, false},
 	[FRAME_CLOCK] = {"clock", 8, 8, false},
@@ -48,7 +49,7 @@ static const struct payload_rule rules[] = {
 	[FRAME_BACKGROUND] = {"background", 0, 0, false},
 };
 
-static bool is_known(uint8_t type)
+static bool is_known_type(uint8_t type)
 {
 	return type < sizeof rules / sizeof rules[0] && rules[type].name != NULL;
 }
@@ -63,10 +64,10 @@ static bool is_well_formed(const struct frame *frame)
 	return !rule->has_stream || frame->payload[0] <= KEYBOARD_STREAM;
 }
 
-enum frame_state frame_read(const uint8_t *bytes, size_t length, struct frame *frame, size_t *wanted,
-                            char *reason)
+enum frame_read_result frame_read(const uint8_t *bytes, size_t length, struct frame *frame,
+                                  size_t *frame_bytes, char *reason)
 {
-	*wanted = FRAME_HEADER_BYTES;
+	*frame_bytes = FRAME_HEADER_BYTES;
 	if (length < FRAME_HEADER_BYTES)
 		return FRAME_PARTIAL;
 	uint32_t payload_bytes = read_u32(bytes);
@@ -75,8 +76,8 @@ enum frame_state frame_read(const uint8_t *bytes, size_t length, struct frame *f
 		         payload_bytes, FRAME_PAYLOAD_BYTES_MAX);
 		return FRAME_INVALID;
 	}
-	*wanted += payload_bytes;
-	if (length < *wanted)
+	*frame_bytes += payload_bytes;
+	if (length < *frame_bytes)
 		return FRAME_PARTIAL;
 	*frame = (struct frame){
 		.job = read_u32(bytes + 4),
@@ -84,8 +85,8 @@ enum frame_state frame_read(const uint8_t *bytes, size_t length, struct frame *f
 		.payload = bytes + FRAME_HEADER_BYTES,
 		.length = payload_bytes,
 	};
-	if (!is_known(frame->type) || is_well_formed(frame))
-		return FRAME_WHOLE;
+	if (!is_known_type(frame->type) || is_well_formed(frame))
+		return FRAME_COMPLETE;
 	snprintf(reason, FRAME_REASON_BYTES, "malformed %s frame of %u bytes", rules[frame->type].name,
 	         payload_bytes);
 	return FRAME_INVALID;
@@ -108,9 +109,9 @@ void failure_set(struct failure *failure, enum failure_reason reason, const char
 	failure->length = strlen(failure->message);
 }
 
-/* The payload: four 32-bit flags, the line discipline and the control characters. */
+/* The layout of terminal modes: four 32-bit flag words, the line discipline and the control characters. */
 enum {
-	LINE_OFFSET = 16,
+	LINE_DISCIPLINE_OFFSET = 16,
 	CONTROLS_OFFSET = 17,
 	CONTROLS_COUNT = TERMINAL_MODES_BYTES - CONTROLS_OFFSET,
 };
@@ -121,7 +122,7 @@ void terminal_modes_write(const struct termios *modes, uint8_t *bytes)
 	write_u32(bytes + 4, modes->c_oflag);
 	write_u32(bytes + 8, modes->c_cflag);
 	write_u32(bytes + 12, modes->c_lflag);
-	bytes[LINE_OFFSET] = modes->c_line;
+	bytes[LINE_DISCIPLINE_OFFSET] = modes->c_line;
 	for (int i = 0; i < CONTROLS_COUNT; i += 1)
 		bytes[CONTROLS_OFFSET + i] = i < NCCS ? modes->c_cc[i] : 0;
 }
@@ -132,7 +133,7 @@ void terminal_modes_read(const uint8_t *bytes, struct termios *modes)
 	modes->c_oflag = read_u32(bytes + 4);
 	modes->c_cflag = read_u32(bytes + 8);
 	modes->c_lflag = read_u32(bytes + 12);
-	modes->c_line = bytes[LINE_OFFSET];
+	modes->c_line = bytes[LINE_DISCIPLINE_OFFSET];
 	for (int i = 0; i < CONTROLS_COUNT && i < NCCS; i += 1)
 		modes->c_cc[i] = bytes[CONTROLS_OFFSET + i];
 }

@@ -1,6 +1,7 @@
 /*
- * The frames between client, agent and runner. The specification is src/core/wire/frame.ts, and for START
- * src/core/wire/command.ts. Numbers, bounds and error texts are the same here.
+ * The framed protocol between client, agent and runner. src/core/wire/frame.ts specifies it, and
+ * src/core/wire/command.ts specifies START, the frame that tells the runner to start a command. Numbers, limits
+ * and error messages must match those files.
  */
 #ifndef DSH_FRAME_H
 #define DSH_FRAME_H
@@ -9,33 +10,42 @@
 #include <stdint.h>
 #include <termios.h>
 
+/* The protocol's version and limits. */
 enum {
 	PROTOCOL_VERSION = 2,
-	/* A client's connection with its agent carries one command, under this number. */
+	/*
+	 * The job number (see `struct frame`) that a client and the agent use in their frames. It is constant
+	 * because their connection carries only one command.
+	 */
 	CLIENT_JOB = 1,
 	FRAME_HEADER_BYTES = 9,
 	FRAME_PAYLOAD_BYTES_MAX = 8 * 1024 * 1024,
+	/* The buffer size for frame_read's explanation of an invalid frame. */
 	FRAME_REASON_BYTES = 128,
 	DATA_BYTES_MAX = 65536,
+	/* The flow control window: how many bytes of a stream may be sent before a CREDIT is needed. */
 	STREAM_WINDOW_BYTES = 1048576,
+	/* The longest text in a frame, such as an error message or a node name. */
 	MESSAGE_BYTES_MAX = 4096,
+	/* stdin, stdout and stderr, which are streams 0 to 2. */
 	STREAM_COUNT = 3,
-	/* What is typed at the client's terminal. */
+	/* The stream for input typed at the client's terminal. */
 	KEYBOARD_STREAM = 3,
 	HEARTBEAT_MS = 5000,
 	HEARTBEATS_MISSED_MAX = 2,
 };
 
+/* The type byte of a frame header. `frameTypes` in src/core/wire/frame.ts describes the types. */
 enum frame_type {
 	FRAME_HELLO = 1,
 	FRAME_REQUEST = 2,
 	FRAME_START = 3,
 	FRAME_PLACED = 4,
-	FRAME_RUN_HERE = 5,
+	FRAME_RUN_LOCAL = 5,
 	FRAME_STARTED = 6,
 	FRAME_FAILED = 7,
 	FRAME_EXITED = 8,
-	FRAME_SIGNALLED = 9,
+	FRAME_SIGNALED = 9,
 	FRAME_LOST = 10,
 	FRAME_DATA = 11,
 	FRAME_EOF = 12,
@@ -49,9 +59,13 @@ enum frame_type {
 	FRAME_PONG = 20,
 	FRAME_STOPPED = 21,
 	FRAME_TIMED_OUT = 22,
-	FRAME_ENDING = 23,
+	FRAME_EXIT_PENDING = 23,
 	FRAME_CHANGED = 24,
-	/* To the runner: something was typed. To the client: a process waits for that. */
+	/*
+	 * A two-step handshake about typed input, without a payload. First the client sends KEYS to mean "input
+	 * is available". The runner then responds with KEYS to mean "a process is waiting to read it", and the
+	 * client sends the input as DATA on KEYBOARD_STREAM.
+	 */
 	FRAME_KEYS = 25,
 	FRAME_CLOCK = 26,
 	FRAME_MODES = 27,
@@ -60,10 +74,10 @@ enum frame_type {
 	FRAME_BACKGROUND = 30,
 };
 
-/* The fields of START, which describe a command. */
+/* The field tags of START, which describes a command. src/core/wire/command.ts describes the fields. */
 enum command_tag {
 	TAG_ARGUMENT = 1,
-	TAG_VARIABLE = 2,
+	TAG_ENVIRONMENT = 2,
 	TAG_DIRECTORY = 3,
 	TAG_UMASK = 4,
 	TAG_NICE = 5,
@@ -73,38 +87,54 @@ enum command_tag {
 	TAG_WINDOW = 9,
 	TAG_MODES = 10,
 	TAG_TIMEOUT_MS = 11,
-	TAG_KEEP_OUTPUT = 12,
+	TAG_WAIT_FOR_EOF = 12,
 	TAG_DEV_NULL = 13,
 	TAG_IGNORED_SIGNALS = 14,
+	/* The timeout of the coherence barrier. */
 	TAG_COHERENCE_MS = 15,
-	TAG_KNOWN_FILE = 16,
+	/* A file report (file-report.h) for a file that the command's arguments name. */
+	TAG_ARGUMENT_FILE = 16,
 	TAG_DIRECTORY_INODE = 17,
-	TAG_PROOF = 19,
+	TAG_MOUNT_GENERATION = 19,
+	/*
+	 * Like TAG_COHERENCE_MS, but the remote node runs the barrier only if it finds the working directory on
+	 * a network filesystem.
+	 */
 	TAG_COHERENCE_ON_NETWORK_MS = 20,
-	TAG_VIEW = 21,
+	TAG_NAMESPACE_PID = 21,
 	TAG_GPU = 22,
-	TAG_OWN_VARIABLE = 23,
+	TAG_ENVIRONMENT_OVERRIDE = 23,
 	TAG_MEMORY_LIMIT = 25,
-	TAG_SEARCH = 26,
+	TAG_DIRECTORY_CHECK = 26,
 	TAG_GROUPS = 27,
-	TAG_ONE_OUTPUT = 28,
-	TAG_GUEST_NICE = 29,
+	TAG_MERGED_OUTPUT = 28,
+	TAG_MIN_NICE = 29,
 	TAG_COUNT,
 };
 
+/* Sizes and limits of START's fields. */
 enum {
-	NICE_ORIGIN = 20,
+	/* Added to a nice value so that it is not negative. */
+	NICE_OFFSET = 20,
+	/* The size of one resource limit (TAG_LIMIT). */
 	LIMIT_BYTES = 18,
-	WINDOW_BYTES = 8,
-	/* Some users have hundreds of groups, and NFS knows 16 of them. */
+	/* The size of the terminal's window dimensions (TAG_WINDOW). */
+	WINDOW_SIZE_BYTES = 8,
+	/*
+	 * The maximum number of groups in TAG_GROUPS. Some users belong to hundreds of groups, although NFS
+	 * passes only 16 to its server.
+	 */
 	GROUPS_MAX = 1024,
 	GROUP_BYTES = 4,
 	TERMINAL_MODES_BYTES = 49,
-	/* The standard signals only: real-time signals have no fixed meaning. */
-	SIGNALS_MAX = 31,
+	/*
+	 * The highest signal in TAG_IGNORED_SIGNALS. Real-time signals are omitted, because they have no fixed
+	 * meaning.
+	 */
+	SIGNAL_NUMBER_MAX = 31,
 };
 
-/* Why a command did not start. */
+/* The reason why a command did not start: the first byte of FAILED. */
 enum failure_reason {
 	FAILURE_NO_NODE = 1,
 	FAILURE_NO_DIRECTORY = 2,
@@ -115,53 +145,57 @@ enum failure_reason {
 	FAILURE_INCOHERENT = 7,
 };
 
+/* A failure to start a command, with a message of `length` bytes for the user. */
 struct failure {
 	enum failure_reason reason;
 	size_t length;
 	char message[MESSAGE_BYTES_MAX];
 };
 
-/* A message that is too long is cut. */
+/* Fills in `failure`. A message that is too long is truncated. */
 __attribute__((format(printf, 3, 4))) void failure_set(struct failure *failure, enum failure_reason reason,
                                                        const char *format, ...);
 
-/* Bits of HELLO's capabilities. */
+/* The capability bits of HELLO. */
 enum capability {
 	/* Set by an agent that sends PING every HEARTBEAT_MS while commands run. */
-	CAPABLE_OF_HEARTBEATS = 32,
+	CAPABILITY_HEARTBEATS = 32,
 };
 
+/* A decoded frame. It does not own `payload`. */
 struct frame {
+	/* The job number, which tells apart the commands that share a connection. */
 	uint32_t job;
 	uint8_t type;
 	const uint8_t *payload;
 	size_t length;
 };
 
-enum frame_state {
-	FRAME_WHOLE,
+/* The result of frame_read. */
+enum frame_read_result {
+	FRAME_COMPLETE,
 	FRAME_PARTIAL,
 	FRAME_INVALID,
 };
 
 /*
- * Reads the frame at the start of `bytes`.
+ * Decodes the frame at the start of `bytes`.
  *
- * A whole frame is checked: its payload has the right size for its type, and a valid stream number
- * if it needs one. The payload stays in `bytes`. A frame of an unknown type is not checked.
+ * A complete frame is validated: its payload must have the right size for its type, and a valid stream number
+ * if the type has one. A frame of an unknown type is not validated. `frame->payload` points into `bytes`.
  *
- * For a partial frame, `*wanted` is its full length, as far as that is known yet. For an invalid
- * one, `reason` (FRAME_REASON_BYTES) says what is wrong.
+ * `*frame_bytes` receives the full length of the frame, or FRAME_HEADER_BYTES if there is no valid header yet.
+ * For an invalid frame, `reason` (FRAME_REASON_BYTES long) receives an explanation.
  */
-enum frame_state frame_read(const uint8_t *bytes, size_t length, struct frame *frame, size_t *wanted,
-                            char *reason);
+enum frame_read_result frame_read(const uint8_t *bytes, size_t length, struct frame *frame,
+                                  size_t *frame_bytes, char *reason);
 
-/* Writes FRAME_HEADER_BYTES. */
+/* Writes a frame header of FRAME_HEADER_BYTES to `at`. */
 void frame_write_header(uint8_t *at, uint32_t job, uint8_t type, size_t payload_bytes);
 
-/* The modes of a terminal, as MODES and START carry them: TERMINAL_MODES_BYTES. */
+/* Encodes terminal modes for the MODES and START frames. Writes TERMINAL_MODES_BYTES bytes to `bytes`. */
 void terminal_modes_write(const struct termios *modes, uint8_t *bytes);
-/* Leaves what does not travel, such as the speeds, as it is in `modes`. */
+/* Decodes terminal modes. Members of `modes` that are not transmitted, such as the speeds, stay unchanged. */
 void terminal_modes_read(const uint8_t *bytes, struct termios *modes);
 
 #endif

@@ -1,3 +1,4 @@
+/* The list of host-specific environment variables. test/fixtures/host-variables.ts parses this file. */
 #include "host-variables.h"
 
 #include <string.h>
@@ -19,7 +20,7 @@ static const char *const names[] = {
 	"DBUS_SESSION_BUS_PID",
 	"DBUS_STARTER_ADDRESS",
 	"DBUS_STARTER_BUS_TYPE",
-	/* The login and its keys. */
+	/* The login session and its credentials. */
 	"SSH_AUTH_SOCK",
 	"SSH_AGENT_PID",
 	"SSH_CLIENT",
@@ -51,22 +52,22 @@ static const char *const names[] = {
 	"SYSTEMD_EXEC_PID",
 	"WATCHDOG_PID",
 	"WATCHDOG_USEC",
-	/* The shell's name of the machine, and dsh's own sockets and interpreter. */
+	/* The shell's host name variables, and dsh's own sockets. */
 	"HOST",
 	"HOSTNAME",
 	"DSH_AGENT",
 	"DSH_SOCKET",
 };
 
-/* Prefixes of names, because new names with them keep appearing. */
-static const char *const families[] = {"SSH_", "XDG_SESSION_", "GNOME_KEYRING_"};
+/* Prefixes that cover whole families of environment variables, to which new members keep being added. */
+static const char *const prefixes[] = {"SSH_", "XDG_SESSION_", "GNOME_KEYRING_"};
 
 static size_t name_length(const char *variable)
 {
 	return strcspn(variable, "=");
 }
 
-bool has_same_name(const char *variable, const char *other)
+bool has_same_variable_name(const char *variable, const char *other)
 {
 	size_t length = name_length(variable);
 	return length == name_length(other) && memcmp(variable, other, length) == 0;
@@ -75,10 +76,10 @@ bool has_same_name(const char *variable, const char *other)
 bool is_host_variable(const char *variable)
 {
 	for (size_t i = 0; i < sizeof names / sizeof names[0]; i += 1)
-		if (has_same_name(variable, names[i]))
+		if (has_same_variable_name(variable, names[i]))
 			return true;
-	for (size_t i = 0; i < sizeof families / sizeof families[0]; i += 1)
-		if (strncmp(variable, families[i], strlen(families[i])) == 0)
+	for (size_t i = 0; i < sizeof prefixes / sizeof prefixes[0]; i += 1)
+		if (strncmp(variable, prefixes[i], strlen(prefixes[i])) == 0)
 			return true;
 	return false;
 }

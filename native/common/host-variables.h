@@ -1,18 +1,19 @@
 /*
- * Variables that belong to a host or to a login on it, not to the command: a display, a socket, a session.
- * dsh does not send them, and the node adds its own. Everything else is sent, including PATH, so that the
- * command finds the same programs as here.
+ * Identifies environment variables that belong to a host or a login session rather than to the command, such as
+ * DISPLAY and socket paths. The client does not send these variables, and the command gets the remote node's
+ * values instead. All other variables are sent, including PATH, so that the command finds the same programs as
+ * on the local node.
  */
 #ifndef DSH_HOST_VARIABLES_H
 #define DSH_HOST_VARIABLES_H
 
 #include <stdbool.h>
 
-/* `variable` is NAME or NAME=value. */
+/* Returns whether `variable`, given as NAME or NAME=value, belongs to the host. */
 bool is_host_variable(const char *variable);
-/* Whether two variables, with or without their values, have the same name. */
-bool has_same_name(const char *variable, const char *other);
-/* The name of this host, for messages. */
+/* Returns whether two environment variables, each given as NAME or NAME=value, have the same name. */
+bool has_same_variable_name(const char *variable, const char *other);
+/* Returns the host name in a static buffer, for use in messages. */
 const char *host_name(void);
 
 #endif

@@ -1,3 +1,4 @@
+/* Finds the files of the installation relative to /proc/self/exe, and executes its Node.js. */
 #include "installation.h"
 
 #include <errno.h>
@@ -13,68 +14,82 @@
 #include "diagnostic.h"
 #include "memory.h"
 
-/* The highest descriptor for which the kernel need not enlarge its table. */
+/*
+ * The lowest descriptor number to which lock_installation moves the lock. 63 is the highest number that fits
+ * into the kernel's initial descriptor table.
+ */
 enum { LOCK_DESCRIPTOR_MIN = 63 };
 
 /*
- * On SIGUSR1, Node.js opens a debugger port through which every local user can run code. --disable-sigusr1 does
- * not exist in Node.js 20, and a JavaScript handler is installed too late. So the debugger gets a multicast
- * address, to which Linux never binds a TCP socket.
+ * On SIGUSR1, Node.js opens a debugger port through which every local user can run code. To make opening the
+ * port fail, dsh passes --inspect-port with a multicast address, to which Linux never binds a TCP socket.
+ *
+ * The obvious remedies do not work: --disable-sigusr1 does not exist in Node.js 20, and a signal handler in
+ * JavaScript would be installed too late.
  */
-static char no_debugger[] = "--inspect-port=[ff02::1]:0";
+static char disable_debugger_option[] = "--inspect-port=[ff02::1]:0";
 
-/* Finds NAME in dist/MACHINE (`levels` 1) or in dist (2). Symbolic links to this program do not matter. */
-static bool find_file(int levels, const char *name, char path[PATH_MAX])
+/*
+ * Builds the path of the installed file `name`, starting from this program's real path (not from a symbolic
+ * link to it). `levels_up` is the number of path components to remove: 1 for a file in dist/ARCHITECTURE, and 2
+ * for a file in dist. Does not check that the file exists.
+ */
+static bool build_installed_path(int levels_up, const char *name, char path[PATH_MAX])
 {
 	ssize_t length = readlink("/proc/self/exe", path, PATH_MAX - 1);
 	if (length < 0)
 		return false;
-	for (; length > 0 && levels > 0; length -= 1)
-		levels -= path[length - 1] == '/';
+	for (; length > 0 && levels_up > 0; length -= 1)
+		levels_up -= path[length - 1] == '/';
 	snprintf(path + length, (size_t)(PATH_MAX - length), "/%s", name);
 	return true;
 }
 
-static int lock_installation(void)
+static int open_installation_lock(void)
 {
 	char path[PATH_MAX];
-	int file = find_file(2, "digest", path) ? open(path, O_RDONLY | O_CLOEXEC) : -1;
+	int file = build_installed_path(2, "digest", path) ? open(path, O_RDONLY | O_CLOEXEC) : -1;
 	if (file >= 0)
 		flock(file, LOCK_SH | LOCK_NB);
 	return file;
 }
 
-void hold_installation(void)
+void lock_installation(void)
 {
-	int file = lock_installation();
+	int file = open_installation_lock();
 	if (file < 0)
 		return;
 	/*
-	 * A low number could be mistaken for a descriptor of the caller, such as make's jobserver. A process that is
-	 * limited to fewer descriptors needs them all, and goes without the lock.
+	 * Move the lock to a high descriptor, because a low one could be mistaken for an inherited descriptor,
+	 * such as the pipe of make's jobserver. If the open file limit does not allow such a high number, the
+	 * process has no descriptor to spare, so it runs without the lock.
 	 */
 	fcntl(file, F_DUPFD_CLOEXEC, LOCK_DESCRIPTOR_MIN);
 	close(file);
 }
 
-/* Like find_file, but prints why it failed. */
-static bool require_file(int levels, const char *name, char path[PATH_MAX])
+/* Like build_installed_path, but prints why it failed. */
+static bool build_installed_path_or_report(int levels_up, const char *name, char path[PATH_MAX])
 {
-	if (find_file(levels, name, path))
+	if (build_installed_path(levels_up, name, path))
 		return true;
-	complain("/proc/self/exe does not say where dsh is: %s", strerror(errno));
+	print_diagnostic("cannot locate the dsh installation: /proc/self/exe: %s", strerror(errno));
 	return false;
 }
 
-/* A shared-library Node.js is only linked, so it may have been removed since dsh was installed. */
-static void complain_about_node(const char *node)
+/*
+ * Prints why Node.js could not be executed. If Node.js is dynamically linked, the installation contains only a
+ * symbolic link to it. The link's target may have been removed after dsh was installed.
+ */
+static void print_exec_error(const char *nodejs)
 {
 	const char *reason = strerror(errno);
 	char target[PATH_MAX] = "";
-	if (readlink(node, target, sizeof target - 1) < 0)
-		complain("cannot run %s: %s; reinstall dsh", node, reason);
+	if (readlink(nodejs, target, sizeof target - 1) < 0)
+		print_diagnostic("cannot run %s: %s; reinstall dsh", nodejs, reason);
 	else
-		complain("cannot run Node.js at %s: %s; restore it, or reinstall dsh", target, reason);
+		print_diagnostic("cannot run Node.js at %s: %s; restore it, or reinstall dsh", target,
+		                 reason);
 }
 
 static char **prepend(char *first, char *const rest[])
@@ -88,30 +103,35 @@ static char **prepend(char *first, char *const rest[])
 	return all;
 }
 
-void become_node(char *const arguments[])
+void exec_nodejs(char *const arguments[])
 {
-	char node[PATH_MAX];
-	/* Until Node.js handles this signal, it would terminate the process. */
+	char nodejs[PATH_MAX];
+	/*
+	 * Ignore SIGUSR1, which would terminate the process if it arrived before Node.js installs its handler.
+	 */
 	signal(SIGUSR1, SIG_IGN);
-	if (!require_file(1, "node", node))
+	if (!build_installed_path_or_report(1, "node", nodejs))
 		return;
-	/* The lock must survive the exec. Node.js then marks it close-on-exec, so its children do not inherit it. */
-	int lock = lock_installation();
+	/*
+	 * The lock's descriptor must survive the exec. Node.js then marks it close-on-exec, so child processes
+	 * do not inherit the lock.
+	 */
+	int lock = open_installation_lock();
 	if (lock > STDERR_FILENO)
 		fcntl(lock, F_SETFD, 0);
 	else if (lock >= 0)
 		fcntl(lock, F_DUPFD, STDERR_FILENO + 1);
-	execv(node, prepend(node, prepend(no_debugger, arguments)));
-	complain_about_node(node);
+	execv(nodejs, prepend(nodejs, prepend(disable_debugger_option, arguments)));
+	print_exec_error(nodejs);
 }
 
-void become_script(const char *name, char *const arguments[])
+void exec_script(const char *name, char *const arguments[])
 {
 	char script[PATH_MAX];
-	if (!require_file(2, name, script))
+	if (!build_installed_path_or_report(2, name, script))
 		return;
 	if (access(script, R_OK) < 0)
-		complain("cannot run %s: %s; reinstall dsh", script, strerror(errno));
+		print_diagnostic("cannot run %s: %s; reinstall dsh", script, strerror(errno));
 	else
-		become_node(prepend(script, arguments));
+		exec_nodejs(prepend(script, arguments));
 }

@@ -1,24 +1,26 @@
 /*
- * The installation that this program belongs to: ROOT/dist/MACHINE has the native programs and Node.js, and
- * ROOT/dist has the scripts.
+ * Locates and locks the installation that this program belongs to. Within the installation directory,
+ * dist/ARCHITECTURE holds the native programs and Node.js, and dist holds the scripts.
  */
 #ifndef DSH_INSTALLATION_H
 #define DSH_INSTALLATION_H
 
 /*
- * Marks this version as in use, so that an upgrade does not remove it. The mark is a shared flock(2) on
- * dist/digest, which packaging/install tests. It therefore also works across users, containers and NFS clients.
- * It lasts until exit, exec or close_descriptors_except. Failure is ignored: the file system may lack locks.
+ * Marks this installation as in use, so that an upgrade does not remove it. The mark is a shared flock(2) on
+ * the file dist/digest. packaging/install checks for that lock, which is visible across users, containers and
+ * NFS clients. The lock lasts until exit, exec or close_descriptors_except. Failure is ignored, because the
+ * filesystem may not support locks.
  */
-void hold_installation(void);
+void lock_installation(void);
 
 /*
- * Executes this installation's Node.js with `arguments`, which end in NULL. Every Node.js process of dsh starts
- * here: it holds the installation, and SIGUSR1 cannot open its debugger. Returns only after printing why it failed.
+ * Executes this installation's Node.js with the NULL-terminated `arguments`. Every Node.js process of dsh
+ * starts through this function, which ensures that the process holds the installation lock and that SIGUSR1
+ * cannot open the Node.js debugger. Returns only on failure, after printing the reason.
  */
-void become_node(char *const arguments[]);
+void exec_nodejs(char *const arguments[]);
 
-/* Like become_node, for the script dist/NAME. */
-void become_script(const char *name, char *const arguments[]);
+/* Like exec_nodejs, but runs the script dist/NAME. */
+void exec_script(const char *name, char *const arguments[]);
 
 #endif

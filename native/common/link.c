@@ -1,3 +1,4 @@
+/* Queues, sends and receives frames, and maintains the watch list (the descriptors to pass to poll(2)). */
 #include "link.h"
 
 #include <errno.h>
@@ -8,11 +9,14 @@
 #include "memory.h"
 
 enum {
-	/* At 100 Mbit/s, a frame behind this much reaches the agent within 20 ms. */
+	/*
+	 * The length of the send queue above which the link accepts no more stream data. At 100 Mbit/s, a frame
+	 * queued behind this many bytes reaches the agent within 20 ms.
+	 */
 	CONGESTED_BYTES = 256 * 1024,
-	CHOKED_BYTES = 1024 * 1024,
+	FULL_BYTES = 1024 * 1024,
 	READ_BYTES = 64 * 1024,
-	FIRST_WATCHED = 64,
+	INITIAL_WATCH_CAPACITY = 64,
 };
 
 void link_send(struct link *link, uint32_t job, uint8_t type, const void *payload, size_t length)
@@ -48,9 +52,9 @@ bool link_is_congested(const struct link *link)
 	return buffer_length(&link->queued) > CONGESTED_BYTES;
 }
 
-bool link_is_choked(const struct link *link)
+bool link_is_full(const struct link *link)
 {
-	return buffer_length(&link->queued) > CHOKED_BYTES;
+	return buffer_length(&link->queued) > FULL_BYTES;
 }
 
 enum link_state link_flush(struct link *link)
@@ -68,7 +72,7 @@ enum link_state link_flush(struct link *link)
 	return LINK_OPEN;
 }
 
-enum link_state link_fill(struct link *link)
+enum link_state link_receive(struct link *link)
 {
 	ssize_t length = read(link->input, buffer_reserve(&link->received, READ_BYTES), READ_BYTES);
 	if (length < 0)
@@ -77,14 +81,14 @@ enum link_state link_fill(struct link *link)
 	return length > 0 ? LINK_OPEN : LINK_CLOSED;
 }
 
-enum frame_state link_next(const struct link *link, struct frame *frame, char *reason)
+enum frame_read_result link_peek_frame(const struct link *link, struct frame *frame, char *reason)
 {
-	size_t wanted;
-	return frame_read(buffer_front(&link->received), buffer_length(&link->received), frame, &wanted,
+	size_t frame_bytes;
+	return frame_read(buffer_front(&link->received), buffer_length(&link->received), frame, &frame_bytes,
 	                  reason);
 }
 
-void link_drop(struct link *link, const struct frame *frame)
+void link_consume_frame(struct link *link, const struct frame *frame)
 {
 	buffer_consume(&link->received, FRAME_HEADER_BYTES + frame->length);
 }
@@ -92,7 +96,7 @@ void link_drop(struct link *link, const struct frame *frame)
 int watch_add(struct watch_list *list, int descriptor, short events)
 {
 	if (list->count == list->capacity) {
-		list->capacity = list->capacity > 0 ? list->capacity * 2 : FIRST_WATCHED;
+		list->capacity = list->capacity > 0 ? list->capacity * 2 : INITIAL_WATCH_CAPACITY;
 		list->entries = reallocate(list->entries, list->capacity, sizeof list->entries[0]);
 	}
 	list->entries[list->count] = (struct pollfd){.fd = descriptor, .events = events};
@@ -100,7 +104,7 @@ int watch_add(struct watch_list *list, int descriptor, short events)
 	return (int)list->count - 1;
 }
 
-bool watch_has(const struct watch_list *list, int place)
+bool watch_is_ready(const struct watch_list *list, int index)
 {
-	return place >= 0 && list->entries[place].revents != 0;
+	return index >= 0 && list->entries[index].revents != 0;
 }

@@ -1,6 +1,7 @@
 /*
- * The connection to the agent, and the loop around it. Frames travel over two descriptors, which may
- * be one socket.
+ * A link is a buffered, non-blocking connection that carries frames between the agent and a client or runner.
+ * This file also defines the watch list, which holds the descriptors that the client's or runner's event loop
+ * passes to poll(2).
  */
 #ifndef DSH_LINK_H
 #define DSH_LINK_H
@@ -13,6 +14,7 @@
 #include "buffer.h"
 #include "frame.h"
 
+/* A connection to the agent. `input` and `output` are descriptors, and may be the same socket. */
 struct link {
 	int input;
 	int output;
@@ -20,48 +22,59 @@ struct link {
 	struct buffer queued;
 };
 
+/* The state of a link after reading or writing. */
 enum link_state {
 	LINK_OPEN,
 	LINK_CLOSED,
+	/* The peer has violated the protocol. */
 	LINK_INVALID,
 };
 
-/* Queues a frame; link_flush sends all frames of a turn in one write. */
+/* Queues a frame. link_flush later sends all queued frames together. */
 void link_send(struct link *link, uint32_t job, uint8_t type, const void *payload, size_t length);
-/* The common payloads: a byte, and a byte and a number. */
+/* Queues a frame whose payload is one byte. */
 void link_send_byte(struct link *link, uint32_t job, uint8_t type, uint8_t value);
+/* Queues a CREDIT frame, which allows the peer to send an additional `bytes` bytes on `stream`. */
 void link_send_credit(struct link *link, uint32_t job, uint8_t stream, size_t bytes);
-/* FAILED; the message is at most MESSAGE_BYTES_MAX long. */
+/*
+ * Queues a FAILED frame, which tells why a command did not start. `length` must not exceed MESSAGE_BYTES_MAX.
+ */
 void link_send_failure(struct link *link, uint32_t job, uint8_t reason, const char *message, size_t length);
 
-/* So much is queued for the agent that no command's output may be added. */
+/* Returns whether the send queue is too long to accept more stream data. */
 bool link_is_congested(const struct link *link);
-/* So much is queued that not even requests that need an answer may be read. */
-bool link_is_choked(const struct link *link);
+/*
+ * Returns whether the send queue is so long that no more frames should be read. The responses to those frames
+ * would make the queue even longer.
+ */
+bool link_is_full(const struct link *link);
 
-/* Writes as much of the queue as the agent takes. */
+/* Writes as much of the send queue as possible without blocking. */
 enum link_state link_flush(struct link *link);
-/* Reads once from the agent. */
-enum link_state link_fill(struct link *link);
-/* Reads the next frame of what was received. Result and `reason` are as in frame_read. */
-enum frame_state link_next(const struct link *link, struct frame *frame, char *reason);
-/* Drops the frame that link_next returned. */
-void link_drop(struct link *link, const struct frame *frame);
+/* Reads once into the receive buffer. Returns LINK_CLOSED at end of file or on an error. */
+enum link_state link_receive(struct link *link);
+/* Decodes the next received frame without consuming it. The result and `reason` are as for frame_read. */
+enum frame_read_result link_peek_frame(const struct link *link, struct frame *frame, char *reason);
+/* Discards `frame`, which link_peek_frame has returned, from the receive buffer. */
+void link_consume_frame(struct link *link, const struct frame *frame);
 
-/* What one turn of the loop waits for. It is rebuilt each turn, so that it cannot be out of date. */
+/*
+ * The descriptors that one iteration of an event loop polls. The list is rebuilt in each iteration, so it
+ * cannot become stale.
+ */
 struct watch_list {
 	struct pollfd *entries;
 	size_t count;
 	size_t capacity;
-	/* There is something to do even if no event comes. */
-	bool is_urgent;
-	/* How long to wait for an event, as a timeout for poll(2). */
+	/* True if there is work to do even without an event, so that poll(2) must not block. */
+	bool has_immediate_work;
+	/* The poll(2) timeout. */
 	int wait_ms;
 };
 
-/* Returns the place of the new entry. */
+/* Adds a descriptor with its poll(2) events, and returns the index of the new entry. */
 int watch_add(struct watch_list *list, int descriptor, short events);
-/* Whether an event came at a place; -1 is no place. */
-bool watch_has(const struct watch_list *list, int place);
+/* Returns whether poll(2) reported an event for the entry at `index`. Returns false for index -1. */
+bool watch_is_ready(const struct watch_list *list, int index);
 
 #endif

@@ -1,3 +1,4 @@
+/* Wraps the C allocator so that a failed allocation exits with a message. */
 #include "memory.h"
 
 #include <stdint.h>
@@ -8,10 +9,10 @@
 
 int out_of_memory_status = EXIT_NOT_STARTED;
 
-static void *insist(void *memory)
+static void *check_allocation(void *memory)
 {
 	if (memory == NULL) {
-		complain("out of memory");
+		print_diagnostic("out of memory");
 		_Exit(out_of_memory_status);
 	}
 	return memory;
@@ -19,17 +20,17 @@ static void *insist(void *memory)
 
 void *allocate(size_t count, size_t bytes)
 {
-	return insist(calloc(count > 0 ? count : 1, bytes));
+	return check_allocation(calloc(count > 0 ? count : 1, bytes));
 }
 
 void *reallocate(void *memory, size_t count, size_t bytes)
 {
 	if (count > SIZE_MAX / bytes)
-		return insist(NULL);
-	return insist(realloc(memory, count > 0 ? count * bytes : bytes));
+		return check_allocation(NULL);
+	return check_allocation(realloc(memory, count > 0 ? count * bytes : bytes));
 }
 
-char *copy_text(const char *text)
+char *copy_string(const char *text)
 {
-	return insist(strdup(text));
+	return check_allocation(strdup(text));
 }

@@ -1,18 +1,24 @@
 /*
- * Allocates memory or ends the program. What the runner holds is bounded, so a failure means that
- * the machine has no memory left. The leases of the runner's jobs end with it.
+ * Allocation functions that exit instead of returning NULL. The runner's memory use is bounded, so a failure
+ * means that the node is out of memory. Exiting is safe: each supervisor sees its socket to the runner close,
+ * and terminates its command.
  */
 #ifndef DSH_MEMORY_H
 #define DSH_MEMORY_H
 
 #include <stddef.h>
 
-/* The program's exit status in that case. The client changes it once the command may have run. */
+/*
+ * The exit status after a failed allocation: EXIT_NOT_STARTED at first. The client changes it to EXIT_LOST once
+ * the command may have run.
+ */
 extern int out_of_memory_status;
 
-/* Zeroed. */
+/* Returns a zeroed array of `count` elements of `bytes` each. The caller frees it. */
 void *allocate(size_t count, size_t bytes);
+/* Resizes `memory` to `count` elements of `bytes` each, like reallocarray(3). New space is not zeroed. */
 void *reallocate(void *memory, size_t count, size_t bytes);
-char *copy_text(const char *text);
+/* Returns a copy of `text`. The caller frees it. */
+char *copy_string(const char *text);
 
 #endif

@@ -1,25 +1,34 @@
-/* The kind of a file system, by its device number from stat(2). */
-#ifndef DSH_NETWORK_MOUNT_H
-#define DSH_NETWORK_MOUNT_H
+/* Classifies a filesystem as local, networked or forwarded. */
+#ifndef DSH_MOUNT_KIND_H
+#define DSH_MOUNT_KIND_H
 
 #include <sys/types.h>
 
+/* The kind of a mounted filesystem. */
 enum mount_kind {
 	MOUNT_LOCAL,
-	/* Several machines may use it. */
+	/* A network filesystem other than NFS, which several nodes may mount. */
 	MOUNT_NETWORK,
-	/* The same, and a file has one inode number on all of them. */
+	/* NFS, on which a file has the same inode number on every node. */
 	MOUNT_NFS,
-	/* Files of another machine, which dsh itself shows here. */
-	MOUNT_TRAVELLING,
+	/* dsh's own remote filesystem, which serves the files of another node. */
+	MOUNT_FORWARDED,
 };
 
-/* This does not ask the file server, which might hang. */
-enum mount_kind mount_kind(dev_t device);
-/* The same for the file system of a path. */
-enum mount_kind mount_kind_of(const char *path);
+/*
+ * Returns the kind of the filesystem whose st_dev is `device`. This function never contacts the server of a
+ * network filesystem, because that server might hang. Exits if the mount table exists but cannot be read.
+ */
+enum mount_kind mount_kind_of_device(dev_t device);
+/*
+ * Like mount_kind_of_device, for the filesystem that contains `path`. Returns MOUNT_LOCAL if statx(2) fails.
+ */
+enum mount_kind mount_kind_of_path(const char *path);
 
-/* The same by a line of the mount table: `ID PARENT MAJOR:MINOR ROOT POINT OPTIONS [FIELD...] - TYPE ...` (proc(5)). */
-enum mount_kind mount_kind_in(const char *line);
+/*
+ * Returns the kind of the filesystem in a line of /proc/self/mountinfo, which has the format `ID PARENT
+ * MAJOR:MINOR ROOT POINT OPTIONS [FIELD...] - TYPE ...`. See proc(5).
+ */
+enum mount_kind mount_kind_of_entry(const char *line);
 
 #endif

@@ -1,44 +1,58 @@
 /*
- * The per-user directories. Their names are predictable and their parents world-writable, so another user may
- * have created them first. No other C file spells these paths; src/system/private-directory.ts is the counterpart.
+ * Opens the per-user private directories safely. Their names are predictable and their parents are
+ * world-writable, so each one is checked in case another user created it first. No other C file contains these
+ * paths. src/system/private-directory.ts is the TypeScript counterpart.
  */
-#ifndef DSH_OWN_DIRECTORY_H
-#define DSH_OWN_DIRECTORY_H
+#ifndef DSH_PRIVATE_DIRECTORY_H
+#define DSH_PRIVATE_DIRECTORY_H
 
 #include <limits.h>
 #include <stdbool.h>
 #include <sys/types.h>
 
-enum own_kind {
-	/* /tmp/dsh-UID: a single-user cluster with its key, socket and programs. */
-	OWN_TEMPORARY,
+/* Selects one of the user's private directories. */
+enum private_directory_kind {
+	/*
+	 * /tmp/dsh-UID. For a single-user cluster, it holds the secret key, the daemon's socket and the
+	 * programs.
+	 */
+	PRIVATE_TEMPORARY,
 	/* /var/tmp/dsh-UID: detached jobs, and the cache of file contents. */
-	OWN_PERSISTENT,
-	/* The agent's socket: $XDG_RUNTIME_DIR/dsh if $XDG_RUNTIME_DIR is private, otherwise OWN_TEMPORARY. */
-	OWN_RUNTIME,
+	PRIVATE_PERSISTENT,
+	/*
+	 * The directory of the agent's socket: $XDG_RUNTIME_DIR/dsh if only this user can access
+	 * $XDG_RUNTIME_DIR, otherwise /tmp/dsh-UID.
+	 */
+	PRIVATE_RUNTIME,
 };
 
-enum own_access { OWN_EXISTING, OWN_CREATE };
+/* Whether a missing directory is an error or is created. */
+enum missing_directory_action { PRIVATE_MUST_EXIST, PRIVATE_CREATE };
 
-struct own_directory {
+/* The result of open_private_directory. */
+struct private_directory {
 	char path[PATH_MAX];
-	/* After a failure: one line for the user. */
+	/* A one-line error message for the user, set on failure. */
 	char problem[2 * PATH_MAX + 128];
 };
 
 /*
- * Opens a per-user directory, or its `subdirectory` unless that is NULL. Each must be a directory rather than a
- * symbolic link, belong to this user and have mode 0700. Returns an O_PATH descriptor, or -1 with errno set.
- * After a success, no other user can replace `own->path`.
+ * Opens a private directory. If `subdirectory` is not NULL, opens that subdirectory of it instead. Both must be
+ * directories rather than symbolic links, belong to this user and have mode 0700. Returns an O_PATH descriptor,
+ * which must be closed, or -1 with errno set. After a success, no other user can replace `result->path`.
  */
-int open_own_directory(struct own_directory *own, enum own_kind kind, const char *subdirectory,
-                       enum own_access access);
+int open_private_directory(struct private_directory *result, enum private_directory_kind kind,
+                           const char *subdirectory, enum missing_directory_action if_missing);
 
-enum { OWN_NAME_BYTES = 32 };
+/* The buffer size for format_private_temporary_path. */
+enum { PRIVATE_TEMPORARY_PATH_BYTES = 32 };
 
-/* Returns the path of OWN_TEMPORARY for `user`, unchecked. Use it only to name a mount point. */
-const char *name_temporary_directory(uid_t user, char path[OWN_NAME_BYTES]);
-/* Returns whether `path` is the OWN_TEMPORARY of any user. */
-bool is_temporary_directory(const char *path);
+/*
+ * Writes the PRIVATE_TEMPORARY path of `user` to `path` and returns it. The directory is not checked, so use it
+ * only to name a mount point.
+ */
+const char *format_private_temporary_path(uid_t user, char path[PRIVATE_TEMPORARY_PATH_BYTES]);
+/* Returns whether `path` is /tmp/dsh-UID for any UID. */
+bool is_private_temporary_path(const char *path);
 
 #endif

@@ -1,3 +1,4 @@
+/* Applies the memory limit, executes a program, and translates exec errors into failures. */
 #include "program.h"
 
 #include <errno.h>
@@ -20,12 +21,15 @@
 enum {
 	TEXT_BYTES = 4096,
 	NAME_BYTES = 64,
-	/* systemd moves the process a moment after its answer. */
-	MOVE_MS = 2000,
-	LOOK_AGAIN_NS = 2000000,
+	/*
+	 * How long to wait for systemd to move this process into its new scope (a cgroup). systemd does so
+	 * shortly after the D-Bus call returns.
+	 */
+	SCOPE_TIMEOUT_MS = 2000,
+	POLL_INTERVAL_NS = 2000000,
 };
 
-static bool is_in(const char *scope)
+static bool is_in_systemd_scope(const char *scope)
 {
 	char text[TEXT_BYTES];
 	int file = open("/proc/self/cgroup", O_RDONLY | O_CLOEXEC);
@@ -37,42 +41,45 @@ static bool is_in(const char *scope)
 	return strstr(text, scope) != NULL;
 }
 
-/* Asks systemd for a scope: a cgroup with a limit, which it removes with the last process. */
-static bool enter_scope(uint64_t bytes)
+/*
+ * Moves this process into a new systemd scope, which is a cgroup with a memory limit. systemd removes the scope
+ * when its last process exits.
+ */
+static bool enter_memory_limited_scope(uint64_t bytes)
 {
-	char scope[NAME_BYTES], call[TEXT_BYTES];
+	char scope[NAME_BYTES], command[TEXT_BYTES];
 	snprintf(scope, sizeof scope, "dsh-%d-%" PRId64 ".scope", getpid(), now_ms());
-	snprintf(call, sizeof call,
+	snprintf(command, sizeof command,
 	         "busctl --%s call org.freedesktop.systemd1 /org/freedesktop/systemd1 "
 	         "org.freedesktop.systemd1.Manager StartTransientUnit 'ssa(sv)a(sa(sv))' %s fail "
 	         "4 PIDs au 1 %d MemoryMax t %" PRIu64 " MemorySwapMax t 0 "
 	         "CollectMode s inactive-or-failed 0 </dev/null >/dev/null 2>&1",
 	         getuid() == 0 ? "system" : "user", scope, getpid(), bytes);
-	/* If the caller ignores SIGCHLD, nobody would learn how the child ended. */
-	void (*before)(int) = signal(SIGCHLD, SIG_DFL);
-	int status = system(call);
-	signal(SIGCHLD, before);
-	int64_t deadline_ms = now_ms() + MOVE_MS;
-	while (status == 0 && !is_in(scope) && now_ms() < deadline_ms)
-		nanosleep(&(struct timespec){.tv_nsec = LOOK_AGAIN_NS}, NULL);
-	return status == 0 && is_in(scope);
+	/* system(3) cannot get the child's exit status while SIGCHLD is ignored. */
+	void (*old_handler)(int) = signal(SIGCHLD, SIG_DFL);
+	int status = system(command);
+	signal(SIGCHLD, old_handler);
+	int64_t deadline_ms = now_ms() + SCOPE_TIMEOUT_MS;
+	while (status == 0 && !is_in_systemd_scope(scope) && now_ms() < deadline_ms)
+		nanosleep(&(struct timespec){.tv_nsec = POLL_INTERVAL_NS}, NULL);
+	return status == 0 && is_in_systemd_scope(scope);
 }
 
 void limit_memory(uint64_t bytes)
 {
 	if (bytes == 0)
 		return;
-	int score = open("/proc/self/oom_score_adj", O_WRONLY | O_CLOEXEC);
-	if (score >= 0) {
-		dprintf(score, "1000");
-		close(score);
+	int oom_score_file = open("/proc/self/oom_score_adj", O_WRONLY | O_CLOEXEC);
+	if (oom_score_file >= 0) {
+		dprintf(oom_score_file, "1000");
+		close(oom_score_file);
 	}
-	/* Not the address space: programs for GPUs reserve much more than they use. */
-	if (!enter_scope(bytes))
+	/* RLIMIT_AS would not work, because GPU programs reserve far more address space than they use. */
+	if (!enter_memory_limited_scope(bytes))
 		setrlimit(RLIMIT_DATA, &(struct rlimit){bytes, bytes});
 }
 
-bool is_program(const char *name)
+bool program_exists(const char *name)
 {
 	char path[PATH_MAX];
 	struct stat status;
@@ -82,7 +89,7 @@ bool is_program(const char *name)
 	while (name[0] != '\0' && element != NULL) {
 		int length = (int)strcspn(element, ":");
 		snprintf(path, sizeof path, "%.*s%s%s", length, element, length > 0 ? "/" : "", name);
-		/* `.` names a directory in each element. */
+		/* access(2) also succeeds for a directory, for example if `name` is `.`, so check the type. */
 		if (access(path, X_OK) == 0 && stat(path, &status) == 0 && S_ISREG(status.st_mode))
 			return true;
 		element = element[length] == ':' ? element + length + 1 : NULL;
@@ -90,11 +97,14 @@ bool is_program(const char *name)
 	return false;
 }
 
-void explain_missing(const char *name, struct failure *failure)
+void describe_missing_program(const char *name, struct failure *failure)
 {
 	const char *reason = "command not found";
-	/* Then what is missing is its interpreter. */
-	if (is_program(name))
+	/*
+	 * If exec reports a missing file although the program exists, the missing file is the program's
+	 * interpreter.
+	 */
+	if (program_exists(name))
 		reason = "cannot execute: required file not found";
 	else if (strpbrk(name, " =;|&<>") != NULL)
 		reason = "command not found; for shell syntax, use --sh before it";
@@ -103,8 +113,11 @@ void explain_missing(const char *name, struct failure *failure)
 	failure_set(failure, FAILURE_NOT_FOUND, "%s: %s", name, reason);
 }
 
-/* Whether the program itself is at fault, or this node: then it may run on another one. */
-static enum failure_reason error_reason(int error)
+/*
+ * Decides whether an exec error is caused by the program (FAILURE_NOT_EXECUTABLE) or by this node
+ * (FAILURE_SPAWN_FAILED). In the latter case, the command may still succeed on another node.
+ */
+static enum failure_reason classify_exec_error(int error)
 {
 	switch (error) {
 	case E2BIG:
@@ -122,42 +135,49 @@ static enum failure_reason error_reason(int error)
 	}
 }
 
-/* The last element of PATH is no directory, or its file server does not answer. execvp(3) goes on after these. */
-static bool is_of_path(int error)
+/*
+ * Returns whether an error of execvp(3) concerns an element of PATH rather than the program: the element is not
+ * a directory, or its NFS server does not respond. execvp skips such elements, but leaves the error in errno if
+ * the element is the last one.
+ */
+static bool is_path_element_error(int error)
 {
 	return error == ENOTDIR || error == ESTALE || error == ENODEV || error == ETIMEDOUT;
 }
 
-/* A script without `#!`. glibc's execvp(3) runs it, musl's does not. */
-static void run_by_shell(char *const arguments[])
+/*
+ * Uses /bin/sh to execute a script that has no `#!` line. glibc's execvp(3) does this itself, but musl's does
+ * not.
+ */
+static void exec_with_shell(char *const arguments[])
 {
-	static char *const start[] = {"sh", "-c", "exec \"$0\" \"$@\""};
-	enum { START_WORDS = sizeof start / sizeof start[0] };
+	static char *const prefix[] = {"sh", "-c", "exec \"$0\" \"$@\""};
+	enum { PREFIX_COUNT = sizeof prefix / sizeof prefix[0] };
 	size_t count = 0;
 	while (arguments[count] != NULL)
 		count += 1;
-	char **words = allocate(START_WORDS + count + 1, sizeof(char *));
-	memcpy(words, start, sizeof start);
-	memcpy(words + START_WORDS, arguments, count * sizeof(char *));
-	execv("/bin/sh", words);
-	free(words);
+	char **argv = allocate(PREFIX_COUNT + count + 1, sizeof(char *));
+	memcpy(argv, prefix, sizeof prefix);
+	memcpy(argv + PREFIX_COUNT, arguments, count * sizeof(char *));
+	execv("/bin/sh", argv);
+	free(argv);
 	errno = ENOEXEC;
 }
 
-void become_program(char *const arguments[], struct failure *failure)
+void exec_program(char *const arguments[], struct failure *failure)
 {
 	const char *name = arguments[0];
 	struct stat status;
 	execvp(name, arguments);
 	if (errno == ENOEXEC)
-		run_by_shell(arguments);
+		exec_with_shell(arguments);
 	int error = errno;
-	if (error == ENOENT || (strchr(name, '/') == NULL && is_of_path(error))) {
-		explain_missing(name, failure);
+	if (error == ENOENT || (strchr(name, '/') == NULL && is_path_element_error(error))) {
+		describe_missing_program(name, failure);
 		return;
 	}
 	if (error == EACCES && strchr(name, '/') != NULL && stat(name, &status) == 0 &&
 	    S_ISDIR(status.st_mode))
 		error = EISDIR;
-	failure_set(failure, error_reason(error), "%s: %s", name, strerror(error));
+	failure_set(failure, classify_exec_error(error), "%s: %s", name, strerror(error));
 }

@@ -1,4 +1,6 @@
-/* Starts a command's program, in the same way here and on other nodes. */
+/*
+ * Executes a command's program. Client and runner share this code, so local and remote commands start alike.
+ */
 #ifndef DSH_PROGRAM_H
 #define DSH_PROGRAM_H
 
@@ -8,22 +10,22 @@
 #include "frame.h"
 
 /*
- * Holds this process, and what it starts from now on, to so many bytes. 0: no limit.
+ * Limits the memory of this process and its future children to `bytes`. 0 means no limit.
  *
- * Where systemd runs, all of them together get a cgroup. Elsewhere, each process has the limit for
- * itself. In both cases the kernel ends these processes first if the machine has no memory left.
+ * With systemd, the processes share the limit in one cgroup. Otherwise each gets its own RLIMIT_DATA. In both
+ * cases the OOM killer picks these processes first if the node runs out of memory.
  */
 void limit_memory(uint64_t bytes);
 
-/* Whether there is such a program, by its path or in PATH. */
-bool is_program(const char *name);
-/* Says why there is none, as a shell would. */
-void explain_missing(const char *name, struct failure *failure);
+/* Returns whether `name` is an existing path or, if it has no slash, an executable file in PATH. */
+bool program_exists(const char *name);
+/* Sets `failure` to FAILURE_NOT_FOUND, with the message that a shell would print for `name`. */
+void describe_missing_program(const char *name, struct failure *failure);
 
 /*
- * Becomes the program as execvp(3) does. Returns only if that fails; `failure` then says why, as a shell
- * would.
+ * Executes a program as execvp(3) does. Returns only on failure, after setting `failure` to the message that a
+ * shell would print.
  */
-void become_program(char *const arguments[], struct failure *failure);
+void exec_program(char *const arguments[], struct failure *failure);
 
 #endif

@@ -1,4 +1,4 @@
-/* statx(2), which musl has only since 1.2.5. */
+/* Provides statx(2) for musl before 1.2.5, which lacks it. */
 #ifndef DSH_STATX_H
 #define DSH_STATX_H
 
@@ -10,6 +10,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+/* Calls statx(2) directly. Returns 0, or -1 with errno set. */
 static inline int statx(int directory, const char *path, int flags, unsigned wanted, struct statx *status)
 {
 	return (int)syscall(SYS_statx, directory, path, flags, wanted, status);

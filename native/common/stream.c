@@ -1,3 +1,4 @@
+/* Moves stream data between descriptors and DATA frames. */
 #include "stream.h"
 
 #include <errno.h>
@@ -9,13 +10,15 @@
 #include "descriptors.h"
 
 enum {
-	/* More than the kernel buffers of a terminal's output (64 KiB and a line). */
+	/*
+	 * An upper bound on the output that the kernel buffers for a terminal, which is 64 KiB plus one line.
+	 */
 	TERMINAL_BYTES_MAX = 128 * 1024,
-	/* Instead of a length: the terminal has reported something, and printed nothing. */
-	REPORTED = -2,
+	/* The result of read_packet if the terminal delivered only a status byte and no output. */
+	STATUS_ONLY = -2,
 };
 
-static size_t smaller(size_t one, size_t other)
+static size_t min_size(size_t one, size_t other)
 {
 	return one < other ? one : other;
 }
@@ -26,31 +29,31 @@ void source_init(struct source *source, int descriptor, uint32_t job, uint8_t st
 		.descriptor = descriptor,
 		.job = job,
 		.stream = stream,
-		.window = STREAM_WINDOW_BYTES,
+		.credit_bytes = STREAM_WINDOW_BYTES,
 	};
 }
 
-bool source_is_waiting(const struct source *source)
+bool source_should_poll(const struct source *source)
 {
-	return source->descriptor >= 0 && source->window > 0;
+	return source->descriptor >= 0 && source->credit_bytes > 0;
 }
 
-bool source_is_urgent(const struct source *source)
+bool source_needs_read_without_event(const struct source *source)
 {
-	return source->is_limited && source->is_terminal;
+	return source->is_reading_final_bytes && source->is_terminal;
 }
 
 static void source_finish(struct source *source, struct link *link)
 {
-	if (source->end_key == 0 && !source->is_output)
+	if (source->eof_char == 0 && !source->is_output)
 		link_send_byte(link, source->job, FRAME_EOF, source->stream);
-	else if (source->end_key != 0) {
+	else if (source->eof_char != 0) {
 		/*
-		 * In the middle of a line the key only ends the line, so it takes a second one to
-		 * end the input.
+		 * In the middle of a line, the EOF character only flushes the line, so a second one is needed
+		 * to end the input.
 		 */
-		const uint8_t keys[] = {source->stream, source->end_key, source->end_key};
-		link_send(link, source->job, FRAME_DATA, keys, source->is_in_line ? 3 : 2);
+		const uint8_t payload[] = {source->stream, source->eof_char, source->eof_char};
+		link_send(link, source->job, FRAME_DATA, payload, source->is_mid_line ? 3 : 2);
 	}
 	source_close(source);
 }
@@ -63,61 +66,63 @@ static ssize_t read_some(const struct source *source, uint8_t *bytes, size_t len
 }
 
 /*
- * A terminal that reports puts a byte before its output, where the stream's number will be. Reports
- * come alone, and before any output that was printed after them.
+ * Reads from a terminal in packet mode, in which every read starts with a status byte. That byte lands in
+ * bytes[-1], which source_read later overwrites with the stream number. A status change arrives in its own
+ * packet, before any output that was printed after the change. See TIOCPKT in ioctl_tty(2).
  */
-static ssize_t read_reporting(struct source *source, uint8_t *bytes, size_t length)
+static ssize_t read_packet(struct source *source, uint8_t *bytes, size_t length)
 {
 	ssize_t count = read(source->descriptor, bytes - 1, length + 1);
 	if (count <= 0)
 		return count;
 	source->has_new_modes = source->has_new_modes || (bytes[-1] & TIOCPKT_IOCTL) != 0;
-	return count > 1 ? count - 1 : REPORTED;
+	return count > 1 ? count - 1 : STATUS_ONLY;
 }
 
 void source_read(struct source *source, struct link *link)
 {
-	size_t wanted = smaller(DATA_BYTES_MAX, source->window);
-	if (source->is_limited)
-		wanted = smaller(wanted, source->left);
-	/* The payload of DATA begins with the stream. */
+	size_t wanted = min_size(DATA_BYTES_MAX, source->credit_bytes);
+	if (source->is_reading_final_bytes)
+		wanted = min_size(wanted, source->remaining_bytes);
+	/* The payload of DATA begins with the stream number. */
 	static uint8_t payload[1 + DATA_BYTES_MAX];
 	uint8_t *bytes = payload + 1;
-	ssize_t length = source->has_reports ? read_reporting(source, bytes, wanted)
-	                                     : read_some(source, bytes, wanted);
-	if (length == REPORTED)
+	ssize_t length = source->is_packet_mode ? read_packet(source, bytes, wanted)
+	                                        : read_some(source, bytes, wanted);
+	if (length == STATUS_ONLY)
 		return;
 	if (length > 0) {
-		source->is_in_line = bytes[length - 1] != '\n';
+		source->is_mid_line = bytes[length - 1] != '\n';
 		payload[0] = source->stream;
 		link_send(link, source->job, FRAME_DATA, payload, 1 + (size_t)length);
-		source->window -= (size_t)length;
-		source->left -= source->is_limited ? (size_t)length : 0;
+		source->credit_bytes -= (size_t)length;
+		source->remaining_bytes -= source->is_reading_final_bytes ? (size_t)length : 0;
 	} else if (length == 0 || (errno != EAGAIN && errno != EINTR)) {
-		/* Reading a terminal that no process has open any more fails with EIO. */
+		/* Reading a terminal fails with EIO once no process has it open. */
 		source->error = length < 0 && !source->is_terminal ? errno : 0;
 		source_finish(source, link);
-	} else if (source->is_limited && errno == EAGAIN) {
-		source->left = 0;
+	} else if (source->is_reading_final_bytes && errno == EAGAIN) {
+		source->remaining_bytes = 0;
 	}
-	if (source->is_limited && source->left == 0)
+	if (source->is_reading_final_bytes && source->remaining_bytes == 0)
 		source_close(source);
 }
 
-void source_limit(struct source *source)
+void source_limit_to_buffered(struct source *source)
 {
 	int available = 0;
 	if (source->descriptor < 0)
 		return;
 	/*
-	 * A terminal cannot say how much output it holds: some is still on its way inside the
-	 * kernel. A read fetches that, so a read that finds nothing has reached the end.
+	 * A terminal cannot report how much output it holds, because some is still in transit inside the
+	 * kernel. Reading from the terminal makes the kernel deliver that output, so a read that returns
+	 * nothing has reached the end.
 	 */
-	source->is_limited = true;
-	source->left = TERMINAL_BYTES_MAX;
+	source->is_reading_final_bytes = true;
+	source->remaining_bytes = TERMINAL_BYTES_MAX;
 	if (!source->is_terminal && ioctl(source->descriptor, FIONREAD, &available) == 0)
-		source->left = (size_t)available;
-	if (source->left == 0)
+		source->remaining_bytes = (size_t)available;
+	if (source->remaining_bytes == 0)
 		source_close(source);
 }
 
@@ -138,7 +143,7 @@ int sink_watch(const struct sink *sink, struct watch_list *list)
 	return watch_add(list, sink->descriptor, POLLOUT);
 }
 
-static void sink_break(struct sink *sink, struct link *link, int error)
+static void sink_mark_broken(struct sink *sink, struct link *link, int error)
 {
 	sink_close(sink);
 	if (!sink->is_broken)
@@ -153,14 +158,17 @@ static ssize_t write_once(const struct sink *sink, const uint8_t *bytes, size_t 
 	case DESCRIPTOR_SOCKET:
 		return send(sink->descriptor, bytes, length, MSG_DONTWAIT | MSG_NOSIGNAL);
 	case DESCRIPTOR_BLOCKING:
-		return write(sink->descriptor, bytes, smaller(length, PIPE_BUF));
+		return write(sink->descriptor, bytes, min_size(length, PIPE_BUF));
 	case DESCRIPTOR_PLAIN:
 		break;
 	}
 	return write(sink->descriptor, bytes, length);
 }
 
-/* Returns how many bytes were written. */
+/*
+ * Writes as much as possible with one system call, and returns the number of bytes written. Sends the peer a
+ * CREDIT frame for those bytes.
+ */
 static size_t write_some(struct sink *sink, struct link *link, const uint8_t *bytes, size_t length)
 {
 	ssize_t written;
@@ -172,17 +180,17 @@ static size_t write_some(struct sink *sink, struct link *link, const uint8_t *by
 		return (size_t)written;
 	}
 	if (written < 0 && errno != EAGAIN)
-		sink_break(sink, link, errno);
+		sink_mark_broken(sink, link, errno);
 	return 0;
 }
 
-bool sink_data(struct sink *sink, struct link *link, const uint8_t *bytes, size_t length)
+bool sink_handle_data(struct sink *sink, struct link *link, const uint8_t *bytes, size_t length)
 {
 	size_t written = 0;
 	if (sink->has_eof || length == 0)
 		return true;
 	if (sink->descriptor < 0) {
-		sink_break(sink, link, sink->error);
+		sink_mark_broken(sink, link, sink->error);
 		return true;
 	}
 	if (buffer_length(&sink->pending) == 0 && sink->kind != DESCRIPTOR_BLOCKING)
@@ -196,9 +204,9 @@ bool sink_data(struct sink *sink, struct link *link, const uint8_t *bytes, size_
 	return true;
 }
 
-void sink_eof(struct sink *sink)
+void sink_handle_eof(struct sink *sink)
 {
-	/* The client sends a terminal's end of input as a key. */
+	/* On a terminal, the client signals the end of input with the EOF character instead. */
 	if (sink->is_terminal)
 		return;
 	sink->has_eof = true;

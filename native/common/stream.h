@@ -1,7 +1,9 @@
 /*
- * The ends of a command's streams, at the runner and at the client. A source reads a descriptor and
- * sends DATA frames, as far as its credit allows. A sink writes DATA frames to a descriptor and
- * returns the credit. Neither holds more than a window.
+ * The endpoints of a command's streams in the runner and the client. A source reads a descriptor and sends DATA
+ * frames. A sink writes the payload of DATA frames to a descriptor.
+ *
+ * Flow control is based on credit, the number of bytes that a source may still send. A sink sends CREDIT frames
+ * for the bytes that it has written. Neither end buffers more than STREAM_WINDOW_BYTES.
  */
 #ifndef DSH_STREAM_H
 #define DSH_STREAM_H
@@ -13,71 +15,106 @@
 #include "buffer.h"
 #include "link.h"
 
+/* Determines how to access a descriptor without blocking. */
 enum descriptor_kind {
-	/* It does not block, or is a regular file, which is always ready. */
+	/* A non-blocking descriptor, or a regular file, which is always ready. */
 	DESCRIPTOR_PLAIN,
-	/* A socket that other processes share and expect to block. So each call asks not to block. */
+	/*
+	 * A socket that is shared with other processes, which expect it to block. Each call passes MSG_DONTWAIT
+	 * instead of setting O_NONBLOCK.
+	 */
 	DESCRIPTOR_SOCKET,
-	/* Also shared, but not a socket. When it is writable, it takes PIPE_BUF bytes without blocking. */
+	/*
+	 * Any other shared, blocking descriptor. When it is writable, it accepts PIPE_BUF bytes without
+	 * blocking.
+	 */
 	DESCRIPTOR_BLOCKING,
 };
 
+/* The sending end of a stream. */
 struct source {
-	/* -1 once it has ended. */
+	/* -1 once the source is closed. */
 	int descriptor;
 	enum descriptor_kind kind;
 	uint32_t job;
 	uint8_t stream;
-	/* Its end is not sent: the command's own end says it. */
+	/*
+	 * True for a command's stdout or stderr. These streams need no EOF frame, because the command's exit
+	 * implies that they have ended.
+	 */
 	bool is_output;
 	bool is_terminal;
-	/* A terminal that also reports changes of its modes (TIOCPKT), and whether it has done so. */
-	bool has_reports;
+	/* True for a terminal in packet mode (TIOCPKT), which reports changes of its modes. */
+	bool is_packet_mode;
+	/* True if the terminal has reported a change of its modes. */
 	bool has_new_modes;
-	/* The key that ends the input, if the other end is a terminal. 0: it is not. */
-	uint8_t end_key;
-	bool is_in_line;
-	/* How many bytes the peer will still take. */
-	uint64_t window;
-	/* The errno if reading failed, else 0. */
+	/* If the receiving end is a terminal, the character that ends its input (usually ^D). Otherwise 0. */
+	uint8_t eof_char;
+	/* True if the last byte sent was not a newline. */
+	bool is_mid_line;
+	/* The flow control credit: how many more bytes the peer accepts. */
+	uint64_t credit_bytes;
+	/* The errno of a failed read, or 0. */
 	int error;
-	/* The command has ended, and only `left` bytes are still to be sent. */
-	bool is_limited;
-	size_t left;
+	/*
+	 * True after source_limit_to_buffered: the command has exited, and at most `remaining_bytes` are still
+	 * to be sent.
+	 */
+	bool is_reading_final_bytes;
+	size_t remaining_bytes;
 };
 
+/* The receiving end of a stream. */
 struct sink {
-	/* -1 once it has ended. A terminal stays open until the job ends. */
+	/* -1 once the sink is closed. A terminal stays open until the job exits. */
 	int descriptor;
 	enum descriptor_kind kind;
 	uint32_t job;
 	uint8_t stream;
 	bool is_terminal;
+	/* True once an EOF frame has arrived. */
 	bool has_eof;
+	/* True once the sink has sent BROKEN, which tells the peer that the stream has no reader. */
 	bool is_broken;
-	/* The errno of the write that failed. */
+	/* The errno of a failed write, or 0. */
 	int error;
+	/* Data that was received but not written yet. */
 	struct buffer pending;
 };
 
+/* Initializes a source with STREAM_WINDOW_BYTES of credit. The source takes ownership of `descriptor`. */
 void source_init(struct source *source, int descriptor, uint32_t job, uint8_t stream);
-/* Whether to poll its descriptor. */
-bool source_is_waiting(const struct source *source);
-/* Whether to read it even if poll(2) reports nothing: finding nothing means that it has ended. */
-bool source_is_urgent(const struct source *source);
-/* Reads once and sends at most one frame. At the end of an input, sends EOF or the key that means it. */
+/* Returns whether the source is open and has credit, so that its descriptor should be polled. */
+bool source_should_poll(const struct source *source);
+/*
+ * Returns whether to read the source even if poll(2) reports nothing. That is necessary for the terminal of a
+ * command that has exited, because only an empty read shows that all output was read.
+ */
+bool source_needs_read_without_event(const struct source *source);
+/* Reads once and sends at most one frame. At the end of an input stream, sends EOF or the EOF character. */
 void source_read(struct source *source, struct link *link);
-/* The command has ended: only what it has already written is still sent. */
-void source_limit(struct source *source);
+/*
+ * Makes the source send only the data that the kernel has already buffered, and then close. Call it when the
+ * command has exited.
+ */
+void source_limit_to_buffered(struct source *source);
+/* Closes the descriptor without notifying the peer. */
 void source_close(struct source *source);
 
+/* Initializes an empty sink, which takes ownership of `descriptor`. */
 void sink_init(struct sink *sink, int descriptor, uint32_t job, uint8_t stream);
-/* Adds its descriptor if something is to be written. Returns its place, or -1. */
+/* Adds the descriptor to `list` if data is pending. Returns its index in the list, or -1. */
 int sink_watch(const struct sink *sink, struct watch_list *list);
-/* False: the peer has sent more than its window. */
-bool sink_data(struct sink *sink, struct link *link, const uint8_t *bytes, size_t length);
-void sink_eof(struct sink *sink);
+/*
+ * Writes the payload of a DATA frame, and buffers the part that would block. Returns false if the peer has sent
+ * more than its credit allows.
+ */
+bool sink_handle_data(struct sink *sink, struct link *link, const uint8_t *bytes, size_t length);
+/* Handles an EOF frame: the sink closes once its pending data is written. A terminal ignores EOF. */
+void sink_handle_eof(struct sink *sink);
+/* Writes pending data and sends CREDIT for it. After a write error, closes the sink and sends BROKEN. */
 void sink_write(struct sink *sink, struct link *link);
+/* Closes the descriptor and discards pending data. */
 void sink_close(struct sink *sink);
 
 #endif

@@ -1,3 +1,4 @@
+/* Starts a worker thread and tracks its deadlines. */
 #include "worker.h"
 
 #include <errno.h>
@@ -10,16 +11,20 @@
 
 enum {
 	NOTICE_AFTER_MS = 3000,
-	/* The work checks its time limit itself, unless it hangs. */
-	HANG_SLACK_MS = 500,
+	/*
+	 * Extra time that is added to the worker's timeout. The work function enforces the same timeout itself,
+	 * and the extra time lets it report its own error first. The extended deadline expires only if the
+	 * function hangs.
+	 */
+	GRACE_MS = 500,
 };
 
-static void *run(void *argument)
+static void *thread_main(void *argument)
 {
 	static const uint64_t one = 1;
 	struct worker *worker = argument;
 	worker->work(worker->argument);
-	while (write(worker->done, &one, sizeof one) < 0 && errno == EINTR)
+	while (write(worker->done_eventfd, &one, sizeof one) < 0 && errno == EINTR)
 		continue;
 	return NULL;
 }
@@ -27,45 +32,45 @@ static void *run(void *argument)
 bool worker_start(struct worker *worker, void (*work)(void *argument), void *argument)
 {
 	*worker = (struct worker){
-		.done = eventfd(0, EFD_CLOEXEC),
+		.done_eventfd = eventfd(0, EFD_CLOEXEC),
 		.work = work,
 		.argument = argument,
-		.notice_ms = NEVER,
-		.give_up_ms = NEVER,
+		.notice_at_ms = NEVER,
+		.deadline_ms = NEVER,
 	};
-	if (worker->done < 0)
+	if (worker->done_eventfd < 0)
 		return false;
-	int error = pthread_create(&worker->thread, NULL, run, worker);
+	int error = pthread_create(&worker->thread, NULL, thread_main, worker);
 	if (error == 0)
 		return true;
-	close_descriptor(&worker->done);
+	close_descriptor(&worker->done_eventfd);
 	errno = error;
 	return false;
 }
 
-void worker_await(struct worker *worker, uint64_t limit_ms)
+void worker_set_timeout(struct worker *worker, uint64_t timeout_ms)
 {
-	worker->notice_ms = now_ms() + NOTICE_AFTER_MS;
-	worker->give_up_ms = limit_ms == 0 ? NEVER : now_ms() + (int64_t)limit_ms + HANG_SLACK_MS;
+	worker->notice_at_ms = now_ms() + NOTICE_AFTER_MS;
+	worker->deadline_ms = timeout_ms == 0 ? NEVER : now_ms() + (int64_t)timeout_ms + GRACE_MS;
 }
 
 int64_t worker_due_ms(const struct worker *worker)
 {
-	return worker->notice_ms < worker->give_up_ms ? worker->notice_ms : worker->give_up_ms;
+	return worker->notice_at_ms < worker->deadline_ms ? worker->notice_at_ms : worker->deadline_ms;
 }
 
-enum worker_state worker_look(struct worker *worker)
+enum worker_state worker_poll(struct worker *worker)
 {
-	struct pollfd done = {.fd = worker->done, .events = POLLIN};
-	if (poll(&done, 1, 0) > 0) {
+	struct pollfd done_eventfd = {.fd = worker->done_eventfd, .events = POLLIN};
+	if (poll(&done_eventfd, 1, 0) > 0) {
 		pthread_join(worker->thread, NULL);
-		close_descriptor(&worker->done);
-		return WORK_IS_DONE;
+		close_descriptor(&worker->done_eventfd);
+		return WORKER_DONE;
 	}
-	if (now_ms() >= worker->give_up_ms)
-		return WORK_HANGS;
-	if (now_ms() < worker->notice_ms)
-		return WORK_GOES_ON;
-	worker->notice_ms = NEVER;
-	return WORK_IS_SLOW;
+	if (now_ms() >= worker->deadline_ms)
+		return WORKER_TIMED_OUT;
+	if (now_ms() < worker->notice_at_ms)
+		return WORKER_RUNNING;
+	worker->notice_at_ms = NEVER;
+	return WORKER_SLOW;
 }

@@ -1,6 +1,6 @@
 /*
- * Work in a thread of its own, because it may never end: a file server that hangs blocks every caller.
- * Meanwhile the main thread watches the time.
+ * Runs a function in a worker thread while the main thread enforces a timeout. File access needs this, because
+ * a system call blocks indefinitely if the NFS server hangs.
  */
 #ifndef DSH_WORKER_H
 #define DSH_WORKER_H
@@ -9,32 +9,45 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+/* A worker thread and its deadlines. */
 struct worker {
-	/* Readable when the work is done; -1: there is no work. */
-	int done;
+	/* An eventfd that becomes readable when the function returns, or -1 if no function is running. */
+	int done_eventfd;
 	pthread_t thread;
 	void (*work)(void *argument);
 	void *argument;
-	/* When to tell the user what the wait is for, and when to give up. */
-	int64_t notice_ms;
-	int64_t give_up_ms;
+	/* When to tell the user that the work is slow, and when to give up, on the clock of now_ms. */
+	int64_t notice_at_ms;
+	int64_t deadline_ms;
 };
 
+/* The result of worker_poll. */
 enum worker_state {
-	WORK_GOES_ON,
-	WORK_IS_DONE,
-	/* Reported once, after three seconds: the user should hear of it. */
-	WORK_IS_SLOW,
-	/* The time limit has passed. The thread ends with the process. */
-	WORK_HANGS,
+	WORKER_RUNNING,
+	WORKER_DONE,
+	/* Still running after three seconds, so the user should be notified. Returned only once. */
+	WORKER_SLOW,
+	/* The timeout has expired. The thread keeps running until the process exits. */
+	WORKER_TIMED_OUT,
 };
 
-/* Returns false if it fails; see errno. */
+/*
+ * Calls `work(argument)` in a new thread, initially without a timeout. Returns false and sets errno on failure.
+ */
 bool worker_start(struct worker *worker, void (*work)(void *argument), void *argument);
-/* Somebody waits for the end of the work from now on; 0: without a limit. */
-void worker_await(struct worker *worker, uint64_t limit_ms);
-/* When to call worker_look, unless `done` becomes readable before. */
+/*
+ * Starts the timers after which worker_poll returns WORKER_SLOW and WORKER_TIMED_OUT. A `timeout_ms` of 0 means
+ * that the worker never times out.
+ */
+void worker_set_timeout(struct worker *worker, uint64_t timeout_ms);
+/*
+ * Returns the time at which worker_poll must next be called, unless `done_eventfd` becomes readable earlier.
+ */
 int64_t worker_due_ms(const struct worker *worker);
-enum worker_state worker_look(struct worker *worker);
+/*
+ * Returns the worker's state without blocking. If the function has returned, joins the thread and closes
+ * `done_eventfd`.
+ */
+enum worker_state worker_poll(struct worker *worker);
 
 #endif

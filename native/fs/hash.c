@@ -1,3 +1,4 @@
+/* Implements unkeyed BLAKE2b-256 (RFC 7693) for little-endian CPUs. */
 #include "hash.h"
 
 #include <stdbool.h>
@@ -5,13 +6,13 @@
 
 enum { BLOCK_BYTES = 128, ROUNDS = 12 };
 
-static const uint64_t start[8] = {
+static const uint64_t iv[8] = {
 	0x6a09e667f3bcc908, 0xbb67ae8584caa73b, 0x3c6ef372fe94f82b, 0xa54ff53a5f1d36f1,
 	0x510e527fade682d1, 0x9b05688c2b3e6c1f, 0x1f83d9abfb41bd6b, 0x5be0cd19137e2179,
 };
 
-/* In which order each round takes the words of a block. Two more rounds repeat the first two. */
-static const uint8_t orders[10][16] = {
+/* The order in which each round reads the words of a block. Rounds 10 and 11 reuse rows 0 and 1. */
+static const uint8_t sigma[10][16] = {
 	{0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15},
 	{14, 10, 4, 8, 9, 15, 13, 6, 1, 12, 0, 2, 11, 7, 5, 3},
 	{11, 8, 12, 0, 5, 2, 15, 13, 10, 14, 3, 6, 7, 1, 9, 4},
@@ -24,34 +25,34 @@ static const uint8_t orders[10][16] = {
 	{10, 2, 8, 4, 7, 6, 1, 5, 15, 11, 9, 14, 3, 12, 13, 0},
 };
 
-static inline uint64_t rotate(uint64_t word, unsigned bits)
+static inline uint64_t rotate_right(uint64_t word, unsigned bits)
 {
 	return word >> bits | word << (64 - bits);
 }
 
-/* Mixes two words of a block into four of the state. */
+/* The mixing function G: mixes two words of the block into four words of the state. */
 #define MIX(a, b, c, d, at) \
 	a += b + words[order[at]]; \
-	d = rotate(d ^ a, 32); \
+	d = rotate_right(d ^ a, 32); \
 	c += d; \
-	b = rotate(b ^ c, 24); \
+	b = rotate_right(b ^ c, 24); \
 	a += b + words[order[at + 1]]; \
-	d = rotate(d ^ a, 16); \
+	d = rotate_right(d ^ a, 16); \
 	c += d; \
-	b = rotate(b ^ c, 63)
+	b = rotate_right(b ^ c, 63)
 
-static void add_block(uint64_t state[8], const uint8_t *block, uint64_t length_until_now, bool is_last)
+static void compress(uint64_t state[8], const uint8_t *block, uint64_t total_length, bool is_last)
 {
 	uint64_t v[16], words[16];
 	memcpy(words, block, sizeof words);
-	memcpy(v, state, sizeof start);
-	memcpy(v + 8, start, sizeof start);
-	v[12] ^= length_until_now;
+	memcpy(v, state, sizeof iv);
+	memcpy(v + 8, iv, sizeof iv);
+	v[12] ^= total_length;
 	v[14] ^= is_last ? UINT64_MAX : 0;
-	/* 1.2 GB/s instead of 0.7 (AMD EPYC, gcc 12, 2026-12-22). */
+	/* Unrolling raises throughput from 0.7 to 1.2 GB/s (AMD EPYC, gcc 12, 2026-12-22). */
 #pragma GCC unroll 12
 	for (int round = 0; round < ROUNDS; round += 1) {
-		const uint8_t *order = orders[round % 10];
+		const uint8_t *order = sigma[round % 10];
 		MIX(v[0], v[4], v[8], v[12], 0);
 		MIX(v[1], v[5], v[9], v[13], 2);
 		MIX(v[2], v[6], v[10], v[14], 4);
@@ -70,11 +71,11 @@ void hash_bytes(const void *bytes, size_t length, uint8_t hash[HASH_BYTES])
 	uint64_t state[8];
 	uint8_t last[BLOCK_BYTES] = {0};
 	size_t at = 0;
-	memcpy(state, start, sizeof state);
+	memcpy(state, iv, sizeof state);
 	state[0] ^= 0x01010000 ^ HASH_BYTES;
 	for (; length - at > BLOCK_BYTES; at += BLOCK_BYTES)
-		add_block(state, (const uint8_t *)bytes + at, at + BLOCK_BYTES, false);
+		compress(state, (const uint8_t *)bytes + at, at + BLOCK_BYTES, false);
 	memcpy(last, (const uint8_t *)bytes + at, length - at);
-	add_block(state, last, length, true);
+	compress(state, last, length, true);
 	memcpy(hash, state, HASH_BYTES);
 }

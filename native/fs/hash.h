@@ -1,12 +1,14 @@
-/* BLAKE2b with 32 bytes (RFC 7693): nobody can make two contents with the same one. */
+/* A collision-resistant content hash, used to validate a remote node's disk cache. */
 #ifndef DSH_HASH_H
 #define DSH_HASH_H
 
 #include <stddef.h>
 #include <stdint.h>
 
+/* The length of a digest. */
 enum { HASH_BYTES = 32 };
 
+/* Computes the 32-byte BLAKE2b digest of `bytes` (RFC 7693). */
 void hash_bytes(const void *bytes, size_t length, uint8_t hash[HASH_BYTES]);
 
 #endif

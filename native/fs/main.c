@@ -1,8 +1,11 @@
 /*
- * dsh-files: lets commands on other machines use the caller's files.
+ * dsh-files: forwards the caller's files to commands on a remote node. The program has two modes:
  *
- *   dsh-files serve HOME SHELL...   on the caller's machine; the agent starts it for each node
- *   dsh-files mount USER GROUP      on the node, by `dshexec --files`; the numbers are the caller's
+ *   dsh-files serve HOME_DIRECTORY SSH_COMMAND...
+ *       The file server, on the local node. The agent starts one per remote node. HOME_DIRECTORY is the
+ *       caller's home. SSH_COMMAND is the command line that runs `dshexec --files` on the remote node.
+ *   dsh-files mount UID GID
+ *       The remote filesystem. `dshexec --files` starts it with the user's IDs on the remote node.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -14,13 +17,13 @@
 
 const char program_name[] = "dsh-files";
 
-int main(int count, char *words[])
+int main(int argc, char *argv[])
 {
-	hold_installation();
-	if (count > 3 && strcmp(words[1], "serve") == 0)
-		return serve(words + 2);
-	if (count == 4 && strcmp(words[1], "mount") == 0)
-		return mount_files((uid_t)strtoul(words[2], NULL, 10), (gid_t)strtoul(words[3], NULL, 10));
-	complain("expected serve HOME SHELL... or mount USER GROUP");
+	lock_installation();
+	if (argc > 3 && strcmp(argv[1], "serve") == 0)
+		return run_server(argv + 2);
+	if (argc == 4 && strcmp(argv[1], "mount") == 0)
+		return run_mount((uid_t)strtoul(argv[2], NULL, 10), (gid_t)strtoul(argv[3], NULL, 10));
+	print_diagnostic("expected 'serve HOME_DIRECTORY SSH_COMMAND...' or 'mount UID GID'");
 	return EXIT_NOT_STARTED;
 }

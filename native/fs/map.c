@@ -1,51 +1,53 @@
+/* Implements the hash table with open addressing and linear probing. The load factor is at most 1/2. */
 #include "map.h"
 
 #include <stdlib.h>
 
 #include "memory.h"
 
-static size_t place_of(const struct map *map, uint64_t key)
+/* Returns the index of the first slot to probe for `key`. */
+static size_t home_index(const struct map *map, uint64_t key)
 {
-	/* Fibonacci hashing spreads consecutive numbers. */
+	/* Fibonacci hashing spreads consecutive keys. */
 	return (size_t)((key * UINT64_C(0x9e3779b97f4a7c15)) >> 20) & (map->capacity - 1);
 }
 
-/* The slot of the key, or the free one where it would go. */
-static size_t find(const struct map *map, uint64_t key)
+/* Returns the index of the key's slot, or of the empty slot where the key would be inserted. */
+static size_t find_index(const struct map *map, uint64_t key)
 {
-	size_t at = place_of(map, key);
-	while (map->slots[at].value != NULL && map->slots[at].key != key)
-		at = (at + 1) & (map->capacity - 1);
-	return at;
+	size_t index = home_index(map, key);
+	while (map->slots[index].value != NULL && map->slots[index].key != key)
+		index = (index + 1) & (map->capacity - 1);
+	return index;
 }
 
 void *map_get(const struct map *map, uint64_t key)
 {
-	return map->capacity == 0 ? NULL : map->slots[find(map, key)].value;
+	return map->capacity == 0 ? NULL : map->slots[find_index(map, key)].value;
 }
 
 static void grow(struct map *map)
 {
-	struct map before = *map;
-	map->capacity = before.capacity == 0 ? 1024 : before.capacity * 2;
+	struct map old = *map;
+	map->capacity = old.capacity == 0 ? 1024 : old.capacity * 2;
 	map->slots = allocate(map->capacity, sizeof *map->slots);
-	for (size_t i = 0; i < before.capacity; i += 1)
-		if (before.slots[i].value != NULL)
-			map->slots[find(map, before.slots[i].key)] = before.slots[i];
-	free(before.slots);
+	for (size_t i = 0; i < old.capacity; i += 1)
+		if (old.slots[i].value != NULL)
+			map->slots[find_index(map, old.slots[i].key)] = old.slots[i];
+	free(old.slots);
 }
 
-/* Moves the slots behind the free one up, so that no search ends too early. */
+/* Backward-shift deletion: moves later entries into the gap, so that no probe sequence stops early. */
 static void close_gap(struct map *map, size_t gap)
 {
-	for (size_t at = (gap + 1) & (map->capacity - 1); map->slots[at].value != NULL;
-	     at = (at + 1) & (map->capacity - 1)) {
-		size_t wanted = place_of(map, map->slots[at].key);
-		if (((at - wanted) & (map->capacity - 1)) < ((at - gap) & (map->capacity - 1)))
+	for (size_t index = (gap + 1) & (map->capacity - 1); map->slots[index].value != NULL;
+	     index = (index + 1) & (map->capacity - 1)) {
+		size_t home = home_index(map, map->slots[index].key);
+		if (((index - home) & (map->capacity - 1)) < ((index - gap) & (map->capacity - 1)))
 			continue;
-		map->slots[gap] = map->slots[at];
-		map->slots[at].value = NULL;
-		gap = at;
+		map->slots[gap] = map->slots[index];
+		map->slots[index].value = NULL;
+		gap = index;
 	}
 }
 
@@ -55,7 +57,7 @@ void map_put(struct map *map, uint64_t key, void *value)
 		grow(map);
 	if (map->capacity == 0)
 		return;
-	struct map_slot *slot = &map->slots[find(map, key)];
+	struct map_slot *slot = &map->slots[find_index(map, key)];
 	if (slot->value == NULL && value != NULL)
 		map->count += 1;
 	if (slot->value != NULL && value == NULL) {
@@ -67,10 +69,10 @@ void map_put(struct map *map, uint64_t key, void *value)
 	*slot = (struct map_slot){key, value};
 }
 
-void *map_each(const struct map *map, size_t *place)
+void *map_next(const struct map *map, size_t *cursor)
 {
-	while (*place < map->capacity) {
-		void *value = map->slots[(*place)++].value;
+	while (*cursor < map->capacity) {
+		void *value = map->slots[(*cursor)++].value;
 		if (value != NULL)
 			return value;
 	}

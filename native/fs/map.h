@@ -1,26 +1,31 @@
-/* A hash table from numbers to pointers. */
+/* A hash table from 64-bit keys to non-NULL pointers. */
 #ifndef DSH_MAP_H
 #define DSH_MAP_H
 
 #include <stddef.h>
 #include <stdint.h>
 
+/* A key with its value. The slot is empty if `value` is NULL. */
 struct map_slot {
 	uint64_t key;
 	void *value;
 };
 
+/* A hash table. A zeroed struct is an empty table. The table does not own its values. */
 struct map {
 	struct map_slot *slots;
 	size_t capacity;
 	size_t count;
 };
 
-/* NULL: there is none. */
+/* Returns the value for `key`, or NULL if the key is absent. */
 void *map_get(const struct map *map, uint64_t key);
-/* NULL removes the key. */
+/* Inserts or replaces the value for `key`. A NULL value removes the key. */
 void map_put(struct map *map, uint64_t key, void *value);
-/* Goes through all values. Begin with `*place` 0; NULL is the end. Change nothing meanwhile. */
-void *map_each(const struct map *map, size_t *place);
+/*
+ * Returns the next value of an iteration, or NULL after the last one. Start with `*cursor` set to 0, and do not
+ * modify the table while iterating.
+ */
+void *map_next(const struct map *map, size_t *cursor);
 
 #endif

@@ -1,3 +1,4 @@
+/* Frames, buffers and transfers the messages of the file forwarding protocol. */
 #include "wire.h"
 
 #include <errno.h>
@@ -5,22 +6,22 @@
 
 enum { READ_BYTES = 256 * 1024 };
 
-static size_t padded(size_t length)
+static size_t padded_length(size_t length)
 {
 	return (length + 7) & ~(size_t)7;
 }
 
-void wire_send(struct wire *wire, enum message_type type, const void *head, size_t head_length,
+void wire_send(struct wire *wire, enum message_type type, const void *header, size_t header_length,
                const void *rest, size_t rest_length)
 {
-	struct message message = {(uint32_t)(head_length + rest_length), type};
+	struct message message = {(uint32_t)(header_length + rest_length), type};
 	buffer_append(&wire->queued, &message, sizeof message);
-	buffer_append(&wire->queued, head, head_length);
+	buffer_append(&wire->queued, header, header_length);
 	buffer_append(&wire->queued, rest, rest_length);
-	buffer_append(&wire->queued, &(uint64_t){0}, padded(message.length) - message.length);
+	buffer_append(&wire->queued, &(uint64_t){0}, padded_length(message.length) - message.length);
 }
 
-bool wire_is_choked(const struct wire *wire)
+bool wire_is_congested(const struct wire *wire)
 {
 	return buffer_length(&wire->queued) > 8 * DATA_BYTES_MAX;
 }
@@ -45,7 +46,7 @@ bool wire_fill(struct wire *wire)
 	return length > 0 || (length < 0 && (errno == EAGAIN || errno == EINTR));
 }
 
-bool wire_handle(struct wire *wire, message_handler *handle, void *receiver)
+bool wire_dispatch(struct wire *wire, message_handler *handle, void *receiver)
 {
 	for (;;) {
 		size_t length = buffer_length(&wire->received);
@@ -54,11 +55,11 @@ bool wire_handle(struct wire *wire, message_handler *handle, void *receiver)
 			return true;
 		if (message->length > MESSAGE_BYTES_LIMIT)
 			return false;
-		size_t whole = sizeof *message + padded(message->length);
-		if (length < whole)
+		size_t total_length = sizeof *message + padded_length(message->length);
+		if (length < total_length)
 			return true;
 		if (!handle(receiver, message, message + 1))
 			return false;
-		buffer_consume(&wire->received, whole);
+		buffer_consume(&wire->received, total_length);
 	}
 }

@@ -1,8 +1,12 @@
 /*
- * What the two programs of travelling files tell each other: `dsh-files serve` on the caller's machine,
- * and `dsh-files mount` on the node. The node's kernel sends requests in the form of <linux/fuse.h>, and
- * gets answers and notifications in that form. A message is its header, its body, and zeros up to a
- * multiple of 8 bytes. All numbers are little endian, as on x86-64 and ARM64.
+ * The file forwarding protocol, between the file server (`dsh-files serve`) on the local node and the remote
+ * filesystem (`dsh-files mount`) on a remote node.
+ *
+ * Requests, responses and notifications pass through in the format of <linux/fuse.h>. A message consists of a
+ * header, a body, and zero padding to a multiple of 8 bytes. All numbers are little-endian, as on x86-64 and
+ * ARM64.
+ *
+ * A "nodeid" is FUSE's ID for an inode. Data is "pushed" if the file server sends it before it is requested.
  */
 #ifndef DSH_WIRE_H
 #define DSH_WIRE_H
@@ -14,125 +18,174 @@
 
 #include "buffer.h"
 
+/* The message types. Each comment describes the body. */
 enum message_type {
-	/* The first message of the node: struct greeting. */
-	MESSAGE_GREETING = 1,
-	/* From the node's kernel. An ordinary WRITE gets no answer: the FLUSH that follows reports errors. */
+	/* The remote node's first message: struct hello. */
+	MESSAGE_HELLO = 1,
+	/*
+	 * A FUSE request from the remote kernel, optionally followed by the hash of the remote node's cached
+	 * copy of the content. A WRITE gets a response only if it is a write-back from the page cache. For any
+	 * other WRITE, the response to the next FLUSH reports errors.
+	 */
 	MESSAGE_REQUEST,
-	MESSAGE_ANSWER,
-	/* Tells the node's kernel what to forget. */
+	/* A FUSE response. */
+	MESSAGE_RESPONSE,
+	/* A FUSE notification that invalidates a dentry or an inode in the remote kernel. */
 	MESSAGE_INVALIDATE,
 	/*
-	 * The number of an order, and what the node is to show, such as `node /data` (serve/serve.c). When its kernel
-	 * has taken all notifications until now, struct result comes back. With an empty text, nothing else happens.
-	 * `prune` evicts all names that no process uses. `unused` fails with EBUSY while a process uses the view.
+	 * A control command for the remote node: a 32-bit ID and a string. The node responds with
+	 * MESSAGE_CONTROL_RESULT once its kernel has processed all earlier notifications. The strings are:
+	 *
+	 * - `node /data` and the like: the arguments of a `mount` command (serve/serve.c).
+	 * - The empty string: only waits for the earlier notifications.
+	 * - `prune`: evicts all dentries that no process uses.
+	 * - `unused`: fails with EBUSY while a process uses the mount namespace.
 	 */
-	MESSAGE_SHOW,
-	/* With number 0, it comes once and unasked: the view of the files is ready. */
-	MESSAGE_SHOWN,
-	/* Nothing new: the other end is alive. */
-	MESSAGE_BEAT,
+	MESSAGE_CONTROL,
 	/*
-	 * An answer that may tell a command to read what has changed, such as that it has a lock, or that a file is
-	 * there. It may not overtake notifications about contents.
+	 * struct control_result. The result with ID 0 is sent once, unsolicited, when the mount namespace is
+	 * ready.
 	 */
-	MESSAGE_ANSWER_IN_ORDER,
+	MESSAGE_CONTROL_RESULT,
+	/* Shows that the sender is alive. The body is empty. */
+	MESSAGE_HEARTBEAT,
 	/*
-	 * FUSE_NOTIFY_STORE with the whole content of a file that no program there has opened yet. It has the number of
-	 * the LOOKUP whose answer follows.
+	 * A FUSE response that may prompt a command to read changed data, for example because it grants a lock
+	 * or reveals a file. Before the remote node passes this response to its kernel, it must deliver all
+	 * earlier invalidations of file content.
+	 */
+	MESSAGE_ORDERED_RESPONSE,
+	/*
+	 * A FUSE_NOTIFY_STORE with the whole content of a file that no remote process has opened yet. It
+	 * carries the request ID of the LOOKUP whose response follows.
 	 */
 	MESSAGE_PREFETCHED,
-	/* The nodeid of a file whose content was prefetched, and which is open now. */
-	MESSAGE_OPENED,
-	/* The nodeid of a file that has no name any more. */
+	/* The nodeid of a prefetched file that a remote process has now opened. */
+	MESSAGE_PREFETCH_OPENED,
+	/*
+	 * The nodeid of a file that has been removed or replaced. The remote kernel may have cached names for
+	 * the file, but none of them refers to the file any more.
+	 */
 	MESSAGE_REPLACED,
-	/* What the node's kernel will ask next, since a request has changed it: struct known_attributes. */
+	/*
+	 * struct pushed_attributes. A request has changed the attributes, so the remote kernel will need them
+	 * next.
+	 */
 	MESSAGE_ATTRIBUTES,
 	/*
-	 * MESSAGE_ANSWER to a READ, or MESSAGE_PREFETCHED to a LOOKUP, without the content: the node has it, for it has
-	 * sent the hash behind the request.
+	 * Replaces the MESSAGE_RESPONSE to a READ, or the MESSAGE_PREFETCHED for a LOOKUP, if the content
+	 * matches the hash that came with the request. The body is the same, minus the content.
 	 */
-	MESSAGE_SAME,
-	/* The nodeid of a directory, and the name that the node has just removed there. Its kernel may ask for it. */
+	MESSAGE_NOT_MODIFIED,
+	/*
+	 * The nodeid of a directory, and the name that the remote node has just removed from it. The remote
+	 * kernel may look that name up next.
+	 */
 	MESSAGE_REMOVED,
-	/* The whole content of a file that the node knows: struct known_content, and the bytes. */
+	/*
+	 * Readahead of a file that has already been looked up: struct pushed_content, followed by the whole
+	 * content.
+	 */
 	MESSAGE_CONTENT,
-	/* The same with the hash instead of the bytes, since the node has probably kept them. */
+	/*
+	 * Like MESSAGE_CONTENT, but with the hash instead of the content, which is probably in the node's disk
+	 * cache.
+	 */
 	MESSAGE_CONTENT_HASH,
-	/* The answer that follows is the end of a list. The kernel will ask for more: struct list_end. */
-	MESSAGE_LIST_END,
+	/*
+	 * struct readdir_end. The next response reaches the end of a directory. The kernel will send one more
+	 * READDIR, which the remote node can then complete without a round trip.
+	 */
+	MESSAGE_READDIR_END,
 };
 
+/* The header of a message. `length` is the size of the body in bytes, without padding. */
 struct message {
 	uint32_t length;
 	uint32_t type;
 };
 
-struct greeting {
+/* The body of MESSAGE_HELLO. */
+struct hello {
 	uint32_t version;
-	/* Commands join its view. */
-	uint32_t process;
-	/* 1: the node's kernel knows all users of the caller's machine; 0: only the caller. */
-	uint32_t knows_everybody;
+	/* The PID of `dsh-files mount`, whose namespaces commands join. */
+	uint32_t pid;
+	/*
+	 * 1 if the user namespace maps all user IDs of the local node, 0 if it maps only the user who invoked
+	 * dsh.
+	 */
+	uint32_t maps_all_ids;
 };
 
-struct result {
-	uint32_t number;
-	/* Of errno, or 0. */
+/* The body of MESSAGE_CONTROL_RESULT. */
+struct control_result {
+	uint32_t id;
+	/* An errno value, or 0 on success. */
 	uint32_t error;
 };
 
-struct known_attributes {
+/* The body of MESSAGE_ATTRIBUTES. */
+struct pushed_attributes {
 	uint64_t nodeid;
-	/* How many requests had come until then. The node may have written the file since. */
+	/*
+	 * How many requests the file server had received when it read the attributes. The attributes are stale
+	 * if the remote node has sent a later write to the file.
+	 */
 	uint64_t request_count;
-	/* They count for no time if nobody would report a change of them. */
+	/* `attr_valid` is 0 if no inotify watch covers the file. */
 	struct fuse_attr_out attributes;
 };
 
-struct list_end {
+/* The body of MESSAGE_READDIR_END: a directory's nodeid and the offset of its end. */
+struct readdir_end {
 	uint64_t directory;
 	uint64_t offset;
-	/* The number of the request whose answer follows. */
+	/* The ID of the request whose response follows. */
 	uint64_t request;
 };
 
-struct known_content {
+/* The start of MESSAGE_CONTENT and MESSAGE_CONTENT_HASH. */
+struct pushed_content {
 	uint64_t nodeid;
-	/* As above. */
+	/* As in struct pushed_attributes. */
 	uint64_t request_count;
 };
 
+/* The protocol's version, size limits and timeouts. */
 enum {
 	FILES_VERSION = 4,
-	/* What one read(2) or write(2) moves. The kernel allows no more. */
+	/* The largest READ or WRITE, which is the kernel's limit. */
 	DATA_BYTES_MAX = 1024 * 1024,
+	/* The largest message body: the data of a READ or WRITE, plus its headers. */
 	MESSAGE_BYTES_LIMIT = DATA_BYTES_MAX + 8192,
 	/* Files up to this size are prefetched. */
-	SMALL_BYTES_MAX = 256 * 1024,
-	BEAT_MS = 1000,
-	/* The node gives up the caller's machine after this silence. */
-	SILENCE_MS = 10000,
-	/* The kernel keeps what it is told until it is told to forget it. */
+	PREFETCH_BYTES_MAX = 256 * 1024,
+	HEARTBEAT_INTERVAL_MS = 1000,
+	/* The remote node disconnects after receiving nothing from the file server for this long. */
+	PEER_TIMEOUT_MS = 10000,
+	/* A cache timeout that never expires in practice. The file server invalidates entries explicitly. */
 	FOREVER_SECONDS = 1000000000,
 };
 
 /*
- * The handle of an open file is the number of the request that has opened it, with this bit if that request
- * has made the file.
+ * A file handle is the ID of the request that opened the file. This bit is set in the handle if that request
+ * also created the file.
  */
-#define MADE_HANDLE (UINT64_C(1) << 63)
+#define CREATED_HANDLE_BIT (UINT64_C(1) << 63)
 
-/* The number of a MESSAGE_SHOW whose result nobody waits for. */
-#define UNANSWERED_ORDER UINT32_MAX
+/* The ID of a MESSAGE_CONTROL whose result is ignored. */
+#define CONTROL_ID_IGNORED UINT32_MAX
 
-/* Marks the numbers of requests that come from the mount of system directories. */
-#define OF_SYSTEM (UINT64_C(1) << 62)
+/*
+ * Set in the ID of each request that comes from the remote node's second, read-only mount, which forwards
+ * system directories such as /usr.
+ */
+#define SYSTEM_MOUNT_BIT (UINT64_C(1) << 62)
 
-/* Start-up files of a login shell may print something before it. */
+/* Marks the start of the protocol, because a login shell's startup files may print text before it. */
 #define FILES_PREAMBLE "\0dsh-files-1\n"
 
-/* A pair of descriptors that never block. */
+/* A buffered connection over a pair of non-blocking descriptors. */
 struct wire {
 	int input;
 	int output;
@@ -140,19 +193,27 @@ struct wire {
 	struct buffer queued;
 };
 
-/* Returns false if the message breaks the protocol. */
+/* Handles one received message. Returns false on a protocol violation. */
 typedef bool message_handler(void *receiver, const struct message *message, const void *body);
 
-/* Queues a message of two parts, of which either may be empty. */
-void wire_send(struct wire *wire, enum message_type type, const void *head, size_t head_length,
+/*
+ * Queues a message whose body consists of two parts, `header` and `rest`. Either part may be empty. `header` is
+ * the start of the body, such as a FUSE header; this function adds the struct message itself.
+ */
+void wire_send(struct wire *wire, enum message_type type, const void *header, size_t header_length,
                const void *rest, size_t rest_length);
-/* So much is queued that nothing may be read that adds to it. */
-bool wire_is_choked(const struct wire *wire);
-/* Writes what is queued, as far as possible. False: the other end is gone. */
+/*
+ * Returns true if the send queue is too long. Until the queue has drained, stop reading any input that would
+ * add to it.
+ */
+bool wire_is_congested(const struct wire *wire);
+/*
+ * Writes as much of the send queue as possible without blocking. Returns false if the peer has disconnected.
+ */
 bool wire_flush(struct wire *wire);
-/* Reads what has come. False: the other end is gone. */
+/* Reads available input into the receive buffer. Returns false if the peer has disconnected. */
 bool wire_fill(struct wire *wire);
-/* Handles all messages that are complete. False: one of them breaks the protocol. */
-bool wire_handle(struct wire *wire, message_handler *handle, void *receiver);
+/* Passes each complete received message to `handle`. Returns false on a protocol violation. */
+bool wire_dispatch(struct wire *wire, message_handler *handle, void *receiver);
 
 #endif

@@ -1,12 +1,15 @@
-/* dsh-node ARGUMENT...: runs this installation's Node.js. Scripts start it only this way (installation.h). */
+/*
+ * dsh-node ARGUMENT...: runs this installation's Node.js. dsh's own scripts must start Node.js this way;
+ * exec_nodejs in installation.h explains why.
+ */
 #include "diagnostic.h"
 #include "installation.h"
 
 const char program_name[] = "dsh";
 
-int main(int count, char *words[])
+int main(int argc, char *argv[])
 {
-	if (count > 0)
-		become_node(words + 1);
+	if (argc > 0)
+		exec_nodejs(argv + 1);
 	return EXIT_NOT_FOUND;
 }

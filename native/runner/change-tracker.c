@@ -1,3 +1,7 @@
+/*
+ * Collects changed paths from inotify events. After the command, writes a file report (a snapshot of the file's
+ * attributes) for each path.
+ */
 #include "change-tracker.h"
 
 #include <dirent.h>
@@ -16,55 +20,55 @@
 #include "memory.h"
 
 enum {
-	EVENT_BYTES = 65536,
-	OBSERVED = IN_CREATE | IN_DELETE | IN_MOVED_FROM | IN_MOVED_TO | IN_MODIFY | IN_CLOSE_WRITE |
-	           IN_ATTRIB | IN_ONLYDIR,
+	EVENT_BUFFER_BYTES = 65536,
+	WATCH_MASK = IN_CREATE | IN_DELETE | IN_MOVED_FROM | IN_MOVED_TO | IN_MODIFY | IN_CLOSE_WRITE |
+	             IN_ATTRIB | IN_ONLYDIR,
 };
 
-/* An NFS client renames an open file that is removed to such a name. */
-static const char silly_prefix[] = ".nfs";
+/* An NFS client gives this prefix to a file that is removed while open (a "silly rename"). */
+static const char silly_rename_prefix[] = ".nfs";
 
-bool observer_open(struct observer *observer)
+bool change_tracker_open(struct change_tracker *tracker)
 {
-	observer->stop = -1;
-	observer->events = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
-	if (observer->events < 0)
+	tracker->stop_eventfd = -1;
+	tracker->inotify = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
+	if (tracker->inotify < 0)
 		return false;
-	observer->stop = eventfd(0, EFD_CLOEXEC);
-	return observer->stop >= 0;
+	tracker->stop_eventfd = eventfd(0, EFD_CLOEXEC);
+	return tracker->stop_eventfd >= 0;
 }
 
-static struct observed_directory *find_directory(struct observer *observer, int watch)
+static struct watched_directory *find_directory(struct change_tracker *tracker, int watch)
 {
-	for (size_t i = 0; i < observer->directory_count; i += 1)
-		if (observer->directories[i].watch == watch)
-			return &observer->directories[i];
+	for (size_t i = 0; i < tracker->directory_count; i += 1)
+		if (tracker->directories[i].watch == watch)
+			return &tracker->directories[i];
 	return NULL;
 }
 
-void observer_add(struct observer *observer, const char *directory)
+void change_tracker_watch(struct change_tracker *tracker, const char *directory)
 {
-	if (observer->directory_count == OBSERVED_DIRECTORIES_MAX) {
-		observer->is_incomplete = true;
+	if (tracker->directory_count == WATCHED_DIRECTORIES_MAX) {
+		tracker->has_unwatched_directories = true;
 		return;
 	}
-	int watch = inotify_add_watch(observer->events, directory, OBSERVED);
+	int watch = inotify_add_watch(tracker->inotify, directory, WATCH_MASK);
 	if (watch < 0) {
 		/*
-		 * ENOSPC: the user has no watches left. After any other error, the directory is
-		 * gone and needs none.
+		 * ENOSPC means that the user has no watches left. After any other error, the directory no
+		 * longer exists and needs no watch.
 		 */
-		observer->is_incomplete = observer->is_incomplete || errno == ENOSPC;
+		tracker->has_unwatched_directories = tracker->has_unwatched_directories || errno == ENOSPC;
 		return;
 	}
-	struct observed_directory *known = find_directory(observer, watch);
-	if (known == NULL) {
-		known = &observer->directories[observer->directory_count++];
-		known->watch = watch;
+	struct watched_directory *entry = find_directory(tracker, watch);
+	if (entry == NULL) {
+		entry = &tracker->directories[tracker->directory_count++];
+		entry->watch = watch;
 	}
-	/* The directory may have been renamed, so the newer name counts. */
-	free(known->path);
-	known->path = copy_text(directory);
+	/* Use the newer path, because the directory may have been renamed. */
+	free(entry->path);
+	entry->path = copy_string(directory);
 }
 
 static int compare_paths(const void *left, const void *right)
@@ -72,53 +76,53 @@ static int compare_paths(const void *left, const void *right)
 	return strcmp(left, right);
 }
 
-/* Returns the copy that is kept; NULL: there is no memory. */
-static const char *add_changed(struct observer *observer, const char *path)
+/* Adds a path to the set of changes. Returns the stored copy, or NULL if memory is exhausted. */
+static const char *add_changed_path(struct change_tracker *tracker, const char *path)
 {
-	char *copy = copy_text(path);
-	const char *const *kept = tsearch(copy, &observer->changed_tree, compare_paths);
-	if (kept == NULL || *kept != copy)
+	char *copy = copy_string(path);
+	const char *const *stored = tsearch(copy, &tracker->changed_tree, compare_paths);
+	if (stored == NULL || *stored != copy)
 		free(copy);
 	else
-		observer->changed[observer->changed_count++] = copy;
-	return kept == NULL ? NULL : *kept;
+		tracker->changed[tracker->changed_count++] = copy;
+	return stored == NULL ? NULL : *stored;
 }
 
-static void add_below(struct observer *observer, const char *directory);
+static void watch_new_directory(struct change_tracker *tracker, const char *directory);
 
-/* Records a changed path. Returns it, or NULL if it was not recorded. */
-static const char *note_change(struct observer *observer, struct observed_directory *directory,
-                               const char *name, bool is_new_directory)
+/* Records a changed path. Returns the stored copy, or NULL if it was not recorded. */
+static const char *record_change(struct change_tracker *tracker, struct watched_directory *directory,
+                                 const char *name, bool is_new_directory)
 {
-	/* Not on the stack, since this calls itself for each directory in a new one. musl's threads have 128 KiB. */
+	/*
+	 * The buffer is static, because this function recurses into new directories and musl's threads have
+	 * only 128 KiB of stack.
+	 */
 	static char path[REPORT_PATH_BYTES_MAX + 1];
-	bool is_here = strcmp(directory->path, ".") == 0;
-	int length = snprintf(path, sizeof path, "%s%s%s", is_here ? "" : directory->path, is_here ? "" : "/",
-	                      name);
-	if (strncmp(name, silly_prefix, sizeof silly_prefix - 1) == 0)
+	bool is_working_directory = strcmp(directory->path, ".") == 0;
+	int length = snprintf(path, sizeof path, "%s%s%s", is_working_directory ? "" : directory->path,
+	                      is_working_directory ? "" : "/", name);
+	if (strncmp(name, silly_rename_prefix, sizeof silly_rename_prefix - 1) == 0)
 		return NULL;
-	bool has_room = length < (int)sizeof path && observer->changed_count < CHANGED_PATHS_MAX;
-	const char *kept = has_room ? add_changed(observer, path) : NULL;
-	if (kept == NULL)
-		directory->is_all_changed = true;
+	bool fits = length < (int)sizeof path && tracker->changed_count < CHANGED_PATHS_MAX;
+	const char *stored = fits ? add_changed_path(tracker, path) : NULL;
+	if (stored == NULL)
+		directory->has_unlisted_changes = true;
 	else if (is_new_directory)
-		add_below(observer, kept);
-	return kept;
+		watch_new_directory(tracker, stored);
+	return stored;
 }
 
-/*
- * Observes a new directory, and records what was created in it before. Does the same for
- * directories in it.
- */
-static void add_below(struct observer *observer, const char *directory)
+/* Recursively watches a new directory, and records what was created in it before the watch was added. */
+static void watch_new_directory(struct change_tracker *tracker, const char *directory)
 {
-	size_t count = observer->directory_count;
+	size_t new_index = tracker->directory_count;
 	struct dirent *entry;
-	observer_add(observer, directory);
+	change_tracker_watch(tracker, directory);
 	DIR *listing = opendir(directory);
 	if (listing == NULL)
 		return;
-	struct observed_directory outer = {.path = copy_text(directory)};
+	struct watched_directory new_directory = {.path = copy_string(directory)};
 	while ((entry = readdir(listing)) != NULL) {
 		struct stat status;
 		if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0)
@@ -126,88 +130,93 @@ static void add_below(struct observer *observer, const char *directory)
 		bool is_directory =
 			fstatat(dirfd(listing), entry->d_name, &status, AT_SYMLINK_NOFOLLOW) == 0 &&
 			S_ISDIR(status.st_mode);
-		note_change(observer, &outer, entry->d_name, is_directory);
+		record_change(tracker, &new_directory, entry->d_name, is_directory);
 	}
-	if (outer.is_all_changed && count < observer->directory_count)
-		observer->directories[count].is_all_changed = true;
-	observer->is_incomplete = observer->is_incomplete || outer.is_all_changed;
-	free(outer.path);
+	if (new_directory.has_unlisted_changes && new_index < tracker->directory_count)
+		tracker->directories[new_index].has_unlisted_changes = true;
+	tracker->has_unwatched_directories =
+		tracker->has_unwatched_directories || new_directory.has_unlisted_changes;
+	free(new_directory.path);
 	closedir(listing);
 }
 
-static void on_event(struct observer *observer, const struct inotify_event *event)
+static void on_event(struct change_tracker *tracker, const struct inotify_event *event)
 {
-	static const uint32_t is_new = IN_CREATE | IN_MOVED_TO;
+	static const uint32_t creation_mask = IN_CREATE | IN_MOVED_TO;
 	if (event->mask & IN_Q_OVERFLOW) {
-		for (size_t i = 0; i < observer->directory_count; i += 1)
-			observer->directories[i].is_all_changed = true;
+		for (size_t i = 0; i < tracker->directory_count; i += 1)
+			tracker->directories[i].has_unlisted_changes = true;
 		return;
 	}
-	struct observed_directory *directory = find_directory(observer, event->wd);
+	struct watched_directory *directory = find_directory(tracker, event->wd);
 	if (directory == NULL || event->len == 0)
 		return;
-	const char *path = note_change(observer, directory, event->name,
-	                               (event->mask & IN_ISDIR) != 0 && (event->mask & is_new) != 0);
-	/* A file that was only opened for writing keeps its times. */
+	const char *path = record_change(tracker, directory, event->name,
+	                                 (event->mask & IN_ISDIR) != 0 && (event->mask & creation_mask) != 0);
+	/*
+	 * IN_CLOSE_WRITE does not count as a write, because a file that was merely opened for writing retains
+	 * its timestamps.
+	 */
 	if (path != NULL && (event->mask & (IN_CREATE | IN_MODIFY)) != 0)
-		observer->stamped = path;
+		tracker->last_written = path;
 }
 
-static void read_events(struct observer *observer)
+static void read_events(struct change_tracker *tracker)
 {
-	_Alignas(struct inotify_event) static char bytes[EVENT_BYTES];
+	_Alignas(struct inotify_event) static char bytes[EVENT_BUFFER_BYTES];
 	ssize_t length;
-	while ((length = read(observer->events, bytes, sizeof bytes)) > 0) {
+	while ((length = read(tracker->inotify, bytes, sizeof bytes)) > 0) {
 		const struct inotify_event *event;
 		for (char *at = bytes; at < bytes + length; at += sizeof *event + event->len) {
 			event = (const struct inotify_event *)(const void *)at;
-			on_event(observer, event);
+			on_event(tracker, event);
 		}
 	}
 }
 
-void observer_run(struct observer *observer)
+void change_tracker_run(struct change_tracker *tracker)
 {
 	struct pollfd watched[] = {
-		{.fd = observer->events, .events = POLLIN},
-		{.fd = observer->stop, .events = POLLIN},
+		{.fd = tracker->inotify, .events = POLLIN},
+		{.fd = tracker->stop_eventfd, .events = POLLIN},
 	};
 	while (!watched[1].revents) {
 		if (poll(watched, 2, -1) < 0 && errno != EINTR)
 			return;
-		read_events(observer);
+		read_events(tracker);
 	}
 }
 
-/* Writes a report of a path. Returns its ctime, or 0 if the path is missing or not accessible. */
+/* Writes a report for one path. Returns its ctime, or 0 if the path is missing or inaccessible. */
 static uint64_t report_path(const char *path, struct barrier *barrier, struct buffer *reports)
 {
 	struct file_report report;
-	barrier_ask(barrier, path, &report);
+	barrier_revalidate(barrier, path, &report);
 	if (report.kind == REPORT_UNKNOWN)
 		return 0;
 	write_report(reports, &report);
 	return report.kind == REPORT_ABSENT ? 0 : report.ctime_ns;
 }
 
-uint64_t observer_report(const struct observer *observer, struct barrier *barrier, struct buffer *reports)
+uint64_t change_tracker_report(const struct change_tracker *tracker, struct barrier *barrier,
+                               struct buffer *reports)
 {
-	uint64_t stamp_ns = 0;
-	for (size_t i = 0; i < observer->changed_count; i += 1) {
-		const char *path = observer->changed[i];
+	uint64_t newest_ctime_ns = 0;
+	for (size_t i = 0; i < tracker->changed_count; i += 1) {
+		const char *path = tracker->changed[i];
 		uint64_t ctime_ns = report_path(path, barrier, reports);
-		if (path == observer->stamped)
-			stamp_ns = ctime_ns;
+		if (path == tracker->last_written)
+			newest_ctime_ns = ctime_ns;
 	}
-	for (size_t i = 0; i < observer->directory_count; i += 1) {
-		const struct observed_directory *directory = &observer->directories[i];
+	for (size_t i = 0; i < tracker->directory_count; i += 1) {
+		const struct watched_directory *directory = &tracker->directories[i];
 		struct file_report report = {
-			.kind = REPORT_ALL_WITHIN,
+			.kind = REPORT_SUBTREE_CHANGED,
 			.path = directory->path,
 			.path_length = strlen(directory->path),
 		};
-		if (directory->is_all_changed || (observer->is_incomplete && i == 0))
+		if (directory->has_unlisted_changes || (tracker->has_unwatched_directories && i == 0))
 			write_report(reports, &report);
 	}
-	return stamp_ns;
+	return newest_ctime_ns;
 }

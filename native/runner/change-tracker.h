@@ -1,12 +1,12 @@
 /*
- * Observes which files a command changes, with inotify(7): in its current directory, in those that
- * its arguments name, and in new ones below these.
+ * Tracks which files a command changes, with inotify(7). The tracker watches the working directory, the
+ * directories that the command's arguments name, and new directories below those.
  *
- * It sees all changes made on this node, by any process, but none made on another node. It misses a
- * file that is changed under a name in another directory.
+ * The tracker sees changes by any process on this node, but none by other nodes. It misses a file that is
+ * changed through a hard link in an unwatched directory.
  */
-#ifndef DSH_OBSERVER_H
-#define DSH_OBSERVER_H
+#ifndef DSH_CHANGE_TRACKER_H
+#define DSH_CHANGE_TRACKER_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -15,44 +15,56 @@
 #include "coherence-barrier.h"
 #include "buffer.h"
 
+/*
+ * The limits of a tracker. Once a limit is reached, the tracker reports that a whole directory may have
+ * changed, instead of reporting each path.
+ */
 enum {
-	OBSERVED_DIRECTORIES_MAX = 512,
+	WATCHED_DIRECTORIES_MAX = 512,
 	CHANGED_PATHS_MAX = 16384,
 };
 
-struct observed_directory {
+/* A directory with its inotify watch descriptor. */
+struct watched_directory {
 	int watch;
 	char *path;
-	/* Too much has changed in it to report each path. */
-	bool is_all_changed;
+	/* True if too much has changed in the directory to report each path. */
+	bool has_unlisted_changes;
 };
 
-struct observer {
-	int events;
-	/* Readable when observing should stop. */
-	int stop;
-	struct observed_directory directories[OBSERVED_DIRECTORIES_MAX];
+/* The watched directories and the paths that have changed in them. */
+struct change_tracker {
+	/* The inotify(7) descriptor. */
+	int inotify;
+	/* An eventfd that becomes readable when tracking should stop. */
+	int stop_eventfd;
+	struct watched_directory directories[WATCHED_DIRECTORIES_MAX];
 	size_t directory_count;
-	/* In the order in which they were changed first, and the same as a tree of tsearch(3). */
+	/* The changed paths in order of first change, and the same paths as a tsearch(3) tree. */
 	const char *changed[CHANGED_PATHS_MAX];
 	size_t changed_count;
 	void *changed_tree;
-	/* The one of these that was created or written last. It has the newest ctime of the server. */
-	const char *stamped;
-	/* Some directories could not be observed. */
-	bool is_incomplete;
+	/*
+	 * The path that was created or written last. Its ctime is therefore the newest that the NFS server has
+	 * set.
+	 */
+	const char *last_written;
+	/* True if some directories could not be watched. */
+	bool has_unwatched_directories;
 };
 
-/* `observer` must be zero. False: see errno. */
-bool observer_open(struct observer *observer);
-/* Observes a directory. Adding one twice does no harm. */
-void observer_add(struct observer *observer, const char *directory);
-/* Reads events until `stop` is readable, and then the remaining ones. */
-void observer_run(struct observer *observer);
+/* Initializes a zeroed tracker. Returns false and sets errno on failure. */
+bool change_tracker_open(struct change_tracker *tracker);
+/* Watches a directory. Adding one twice is harmless. */
+void change_tracker_watch(struct change_tracker *tracker, const char *directory);
+/* Reads events until `stop_eventfd` becomes readable, and then drains the queue. */
+void change_tracker_run(struct change_tracker *tracker);
 /*
- * Writes a report of each changed path, with its current state on the server. Returns the newest
- * ctime that the server has set for a change, in ns since 1970; 0: not known.
+ * For each changed path, appends a file report to `reports`. A file report (file-report.h) is a snapshot of the
+ * path's current attributes on the NFS server. Returns the newest ctime that the NFS server set for a change,
+ * in nanoseconds since 1970, or 0 if unknown.
  */
-uint64_t observer_report(const struct observer *observer, struct barrier *barrier, struct buffer *reports);
+uint64_t change_tracker_report(const struct change_tracker *tracker, struct barrier *barrier,
+                               struct buffer *reports);
 
 #endif

@@ -1,3 +1,10 @@
+/*
+ * Runs the coherence barrier and the change tracker for one command, in a worker thread.
+ *
+ * A "file report" (file-report.h) is a snapshot of a file's attributes, such as its size and timestamps. The
+ * barrier compares the client's report of a file with the report that this node produces. To "revalidate" a
+ * path is to fetch its attributes from the NFS server, bypassing this node's cache.
+ */
 #include "coherence-check.h"
 
 #include <errno.h>
@@ -7,128 +14,142 @@
 
 #include "clock.h"
 
-/* A missing directory is perhaps not shared at all, so report it soon. */
-enum { DIRECTORY_MS = 200 };
+/*
+ * How long to wait for a missing working directory to appear. The wait is short, because the directory may not
+ * be on a shared filesystem at all.
+ */
+enum { DIRECTORY_TIMEOUT_MS = 200 };
 
-static void fail(struct file_check *check, const struct file_report *expected, const struct file_report *seen)
+static void set_mismatch_failure(struct coherence_check *check, const struct file_report *expected,
+                                 const struct file_report *seen)
 {
-	char wanted[DESCRIPTION_BYTES], found[DESCRIPTION_BYTES];
-	describe_report(expected, wanted);
-	describe_report(seen, found);
+	char expected_text[REPORT_DESCRIPTION_BYTES], seen_text[REPORT_DESCRIPTION_BYTES];
+	describe_report(expected, expected_text);
+	describe_report(seen, seen_text);
 	failure_set(&check->failure, FAILURE_INCOHERENT,
-	            "%s is not the same there as here: expected %s, found %s, after %.1f s "
+	            "%s differs between the local and the remote node: expected %s, found %s, after %.1f s "
 	            "(--coherence-timeout)",
-	            expected->path, wanted, found, (double)check->command->coherence_ms / 1000);
+	            expected->path, expected_text, seen_text,
+	            (double)check->command->coherence_timeout_ms / 1000);
 }
 
-static bool is_right_directory(const struct command *command, const struct file_report *seen)
+static bool is_expected_directory(const struct command *command, const struct file_report *seen)
 {
 	return seen->kind == REPORT_DIRECTORY &&
 	       (command->directory_inode == 0 || seen->inode == command->directory_inode);
 }
 
 /*
- * Makes this node see the command's directory, which may be new, or may have replaced another one
- * of the same name. If it stays missing or different, the launch refuses it.
+ * Revalidates the working directory, which may be new or may have replaced a directory of the same name. If the
+ * directory remains missing or different, the supervisor reports an error later, when it launches the command.
  */
-static void refresh_directory(struct file_check *check)
+static void revalidate_working_directory(struct coherence_check *check)
 {
 	const struct command *command = check->command;
 	struct file_report seen;
-	barrier_ask_directory(&check->barrier, command->directory, &seen);
-	if (is_right_directory(command, &seen))
+	barrier_revalidate_target(&check->barrier, command->directory, &seen);
+	if (is_expected_directory(command, &seen))
 		return;
-	struct barrier brief = {.deadline_ms = now_ms() + DIRECTORY_MS};
+	struct barrier short_barrier = {.deadline_ms = now_ms() + DIRECTORY_TIMEOUT_MS};
 	struct file_report expected = {.kind = REPORT_DIRECTORY, .path = command->directory};
-	barrier_ask_all(&check->barrier, command->directory, &seen);
-	barrier_await(&brief, &expected, &seen);
+	barrier_revalidate_from_root(&check->barrier, command->directory, &seen);
+	barrier_wait(&short_barrier, &expected, &seen);
 }
 
-static void observe(struct file_check *check, const char *directory)
+static void watch_directory(struct coherence_check *check, const char *directory)
 {
 	struct file_report seen;
-	barrier_ask_directory(&check->barrier, directory, &seen);
+	barrier_revalidate_target(&check->barrier, directory, &seen);
 	if (seen.kind == REPORT_ABSENT)
-		barrier_ask_all(&check->barrier, directory, &seen);
-	observer_add(&check->observer, directory);
+		barrier_revalidate_from_root(&check->barrier, directory, &seen);
+	change_tracker_watch(&check->tracker, directory);
 }
 
 /*
- * Waits for a file, and observes its directory. Most files are in the current directory or in that
- * of the previous file, which are observed already.
+ * Waits until this node sees the same version of `file` as the client does, and watches the file's directory.
+ * Returns false and sets `check->failure` on a timeout.
+ *
+ * `last_watched` holds the directory that was watched last. Remembering that directory saves work, because most
+ * files are in it or in the working directory, and so need no new watch.
  */
-static bool settle_file(struct file_check *check, const struct file_report *file,
-                        char directory[REPORT_PATH_BYTES_MAX + 1])
+static bool wait_for_file(struct coherence_check *check, const struct file_report *file,
+                          char last_watched[REPORT_PATH_BYTES_MAX + 1])
 {
 	char parent[REPORT_PATH_BYTES_MAX + 1];
 	struct file_report seen;
-	if (parent_directory(file->path, parent) && strcmp(parent, directory) != 0 &&
+	if (parent_directory(file->path, parent) && strcmp(parent, last_watched) != 0 &&
 	    strcmp(parent, ".") != 0) {
-		observe(check, parent);
-		strcpy(directory, parent);
+		watch_directory(check, parent);
+		strcpy(last_watched, parent);
 	}
-	return barrier_await(&check->barrier, file, &seen) || (fail(check, file, &seen), false);
+	if (barrier_wait(&check->barrier, file, &seen))
+		return true;
+	set_mismatch_failure(check, file, &seen);
+	return false;
 }
 
-static void settle(void *argument)
+static void run_barrier(void *argument)
 {
-	struct file_check *check = argument;
+	struct coherence_check *check = argument;
 	const struct command *command = check->command;
-	char directory[REPORT_PATH_BYTES_MAX + 1] = "";
-	refresh_directory(check);
-	/* Paths are relative to the directory. If it is missing, the launch reports that. */
+	char last_watched[REPORT_PATH_BYTES_MAX + 1] = "";
+	revalidate_working_directory(check);
+	/*
+	 * Paths are relative to the working directory. If that directory is missing, the supervisor reports the
+	 * error when it launches the command.
+	 */
 	if (chdir(command->directory) < 0) {
-		check->is_settled = true;
+		check->has_passed = true;
 		return;
 	}
-	observe(check, ".");
-	for (size_t i = 0; i < command->known_file_count; i += 1) {
-		const struct file_report *file = &command->known_files[i];
+	watch_directory(check, ".");
+	for (size_t i = 0; i < command->argument_file_count; i += 1) {
+		const struct file_report *file = &command->argument_files[i];
 		if (file->kind != REPORT_FILE)
-			observe(check, file->path);
-		else if (!settle_file(check, file, directory))
+			watch_directory(check, file->path);
+		else if (!wait_for_file(check, file, last_watched))
 			return;
 	}
-	check->is_settled = true;
+	check->has_passed = true;
 }
 
-static void begin_barrier(struct file_check *check)
+static void restart_barrier_deadline(struct coherence_check *check)
 {
-	uint64_t limit_ms = check->command->coherence_ms;
+	uint64_t limit_ms = check->command->coherence_timeout_ms;
 	check->barrier.deadline_ms = limit_ms == 0 ? NEVER : now_ms() + (int64_t)limit_ms;
-	check->barrier.awaited = check->command->directory;
+	check->barrier.current_path = check->command->directory;
 }
 
-bool file_check_open(struct file_check *check, const struct command *command)
+bool coherence_check_start(struct coherence_check *check, const struct command *command)
 {
 	check->command = command;
-	begin_barrier(check);
-	if (!observer_open(&check->observer) || !worker_start(&check->worker, settle, check))
+	restart_barrier_deadline(check);
+	if (!change_tracker_open(&check->tracker) || !worker_start(&check->worker, run_barrier, check))
 		return false;
-	worker_await(&check->worker, command->coherence_ms);
+	worker_set_timeout(&check->worker, command->coherence_timeout_ms);
 	return true;
 }
 
-static void look_at_files(void *argument)
+static void track_changes(void *argument)
 {
-	struct file_check *check = argument;
-	observer_run(&check->observer);
-	check->stamp_ns = observer_report(&check->observer, &check->barrier, &check->reports);
+	struct coherence_check *check = argument;
+	change_tracker_run(&check->tracker);
+	check->newest_ctime_ns = change_tracker_report(&check->tracker, &check->barrier, &check->reports);
 }
 
-void file_check_observe(struct file_check *check)
+void coherence_check_start_tracking(struct coherence_check *check)
 {
-	worker_start(&check->worker, look_at_files, check);
+	worker_start(&check->worker, track_changes, check);
 }
 
-bool file_check_collect(struct file_check *check)
+bool coherence_check_stop_tracking(struct coherence_check *check)
 {
 	static const uint64_t one = 1;
-	if (check->worker.done < 0)
+	if (check->worker.done_eventfd < 0)
 		return false;
-	begin_barrier(check);
-	worker_await(&check->worker, check->command->coherence_ms);
-	while (write(check->observer.stop, &one, sizeof one) < 0 && errno == EINTR)
+	restart_barrier_deadline(check);
+	worker_set_timeout(&check->worker, check->command->coherence_timeout_ms);
+	while (write(check->tracker.stop_eventfd, &one, sizeof one) < 0 && errno == EINTR)
 		continue;
 	return true;
 }

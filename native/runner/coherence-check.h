@@ -1,10 +1,10 @@
 /*
- * How the supervisor checks a command's files. Before the command, they must be as the client sees
- * them. After it, the client is told which have changed. All calls to a file system run in a
- * thread, because one that hangs must not block the supervisor.
+ * The supervisor's side of the coherence barrier. Before the command, the supervisor waits until this node sees
+ * the same file versions as the client. After the command, the supervisor tells the client which files have
+ * changed. All filesystem calls run in a thread, so that a hung filesystem cannot block the supervisor.
  */
-#ifndef DSH_FILE_CHECK_H
-#define DSH_FILE_CHECK_H
+#ifndef DSH_COHERENCE_CHECK_H
+#define DSH_COHERENCE_CHECK_H
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -16,28 +16,33 @@
 #include "change-tracker.h"
 #include "worker.h"
 
-struct file_check {
+/* The state of the coherence barrier and of change tracking, for one command. */
+struct coherence_check {
 	const struct command *command;
 	struct barrier barrier;
-	struct observer observer;
+	struct change_tracker tracker;
 	struct worker worker;
-	/* The result of the check before the command. */
-	bool is_settled;
+	/* The result of the barrier that precedes the command: whether it passed, and if not, why. */
+	bool has_passed;
 	struct failure failure;
-	/* The result of the check after it. */
+	/* One encoded snapshot of attributes (file-report.h) for each file that the command changed. */
 	struct buffer reports;
-	/* The newest ctime that the file server has set (change-tracker.h); 0: not known. */
-	uint64_t stamp_ns;
+	/* The newest ctime that the NFS server has set (change-tracker.h), or 0 if unknown. */
+	uint64_t newest_ctime_ns;
 };
 
 /*
- * Starts to wait until the files are as the client sees them. `check` must be zero: it has room for many files, and
- * each page that is written costs time. Returns false if that fails; see errno.
+ * Starts the barrier that precedes the command. Returns false and sets errno on failure. `check` must already
+ * be zeroed. This function does not clear it, because the structure is large and writing to all of its pages
+ * would be slow.
  */
-bool file_check_open(struct file_check *check, const struct command *command);
-/* Call it when the command was started: observes its changes to files from now on. */
-void file_check_observe(struct file_check *check);
-/* Call it when the command has ended: starts to collect its changes. False: they were not observed. */
-bool file_check_collect(struct file_check *check);
+bool coherence_check_start(struct coherence_check *check, const struct command *command);
+/* Starts tracking file changes. Call it once the command has started. */
+void coherence_check_start_tracking(struct coherence_check *check);
+/*
+ * Tells the thread to stop tracking and to write its reports to `check->reports`. Does not wait for the thread.
+ * Call this function when the command has exited. Returns false if changes were not being tracked.
+ */
+bool coherence_check_stop_tracking(struct coherence_check *check);
 
 #endif

@@ -1,6 +1,6 @@
 /*
- * A command, as decoded from START. The specification is src/core/wire/command.ts. Texts are plain
- * bytes. Only a NUL is refused, because no argument can contain one.
+ * A command, as decoded from a START frame. The specification is src/core/wire/command.ts. Strings are raw
+ * bytes; only NUL is rejected, because no argument can contain one.
  */
 #ifndef DSH_COMMAND_H
 #define DSH_COMMAND_H
@@ -15,73 +15,102 @@
 #include "frame.h"
 #include "file-report.h"
 
-#define NO_PROOF UINT64_MAX
+/* The `mount_generation` of a command that does not rely on a shared filesystem check (directory-check.h). */
+#define NO_MOUNT_GENERATION UINT64_MAX
 
-/* UINT64_MAX is unlimited. */
+/* A resource limit for setrlimit(2). UINT64_MAX means unlimited. */
 struct limit {
 	bool is_given;
 	uint64_t soft;
 	uint64_t hard;
 };
 
+/* A program with its arguments, environment and process attributes. */
 struct command {
-	/* Runs no program, but describe_directory with the arguments. */
-	bool is_search;
-	/* Both end in NULL, as execve(2) wants them. */
+	/*
+	 * True if this is a directory check (directory-check.h). No program runs; the arguments are passed to
+	 * describe_directory instead.
+	 */
+	bool is_directory_check;
+	/* Both arrays are NULL-terminated, as execve(2) requires. */
 	char **arguments;
-	char **variables;
-	size_t variable_count;
+	char **environment;
+	size_t environment_count;
 	char *directory;
 	mode_t umask;
 	bool has_nice;
 	int nice;
-	/* priority.h; -1: the cluster file does not say. */
-	int guest_nice;
+	/* The minimum nice level (priority.h), or -1 if the cluster's configuration file sets none. */
+	int min_nice;
 	/* Indexed by resource, such as RLIMIT_CPU. */
 	struct limit limits[RLIM_NLIMITS];
-	/* Masks of the descriptors 0, 1 and 2; the others are pipes. */
+	/*
+	 * Bit masks over descriptors 0, 1 and 2: which are a terminal, closed, or /dev/null. A descriptor that
+	 * is in none of the masks is a pipe.
+	 */
 	uint8_t terminals;
 	uint8_t closed;
 	uint8_t null_devices;
-	/* 2 is the same file as 1. */
-	bool has_one_output;
+	/* Standard error is the same open file as standard output. */
+	bool has_merged_output;
+	/* The window size and the termios(3) modes of the caller's terminal, if the frame includes them. */
 	bool has_window;
 	struct winsize window;
 	bool has_modes;
 	uint8_t modes[TERMINAL_MODES_BYTES];
-	/* 0: no limit. */
+	/* Limits in bytes and milliseconds. 0 means no limit. */
 	uint64_t memory_limit;
 	uint64_t timeout_ms;
-	bool keeps_output;
-	/* The signals that the caller ignores, as bits from signal 1 on. */
+	/*
+	 * True if the job finishes only when its output reaches end of file. If a background process holds the
+	 * output open, the job may therefore finish long after the command has exited.
+	 */
+	bool waits_for_eof;
+	/* The signals that the caller ignores, as a bit mask in which bit 0 is signal 1. */
 	uint64_t ignored_signals;
-	/* The files must be the same here as at the client, before and after the command. */
-	bool is_coherent;
-	/* Likewise, but only if the directory is on a network file system here. */
-	bool is_coherent_on_network;
-	/* How long that may take; 0: no limit. */
-	uint64_t coherence_ms;
-	/* The directory's inode, as the client sees it; 0: not given. */
+	/* Run the coherence barrier before and after the command. */
+	bool needs_barrier;
+	/* Run the barrier only if the working directory is on a network filesystem on this node. */
+	bool needs_barrier_if_network_mount;
+	/* The barrier's timeout, or 0 for none. */
+	uint64_t coherence_timeout_ms;
+	/*
+	 * The inode number that the client sees for the working directory if that directory is on NFS, and 0
+	 * otherwise.
+	 */
 	uint64_t directory_inode;
-	/* What the client sees of files that the arguments name; each path ends in NUL. */
-	struct file_report *known_files;
-	size_t known_file_count;
-	/* The number of the agent's proof (directory-check.h), or NO_PROOF. The greatest is the newest. */
-	uint64_t proof;
-	/* The ids of the GPUs that are for this command alone. */
+	/*
+	 * The files that the command's arguments name, each with the attributes that the client sees
+	 * (file-report.h). Each path is NUL-terminated.
+	 */
+	struct file_report *argument_files;
+	size_t argument_file_count;
+	/*
+	 * The serial number of the shared filesystem check that the command relies on (directory-check.h), or
+	 * NO_MOUNT_GENERATION.
+	 */
+	uint64_t mount_generation;
+	/* The GPUs, whole or fractional, that are reserved for this command (gpu-locks.c). */
 	const char **gpus;
 	size_t gpu_count;
-	/* The process of `dsh-files mount` whose view of the files the command joins; 0: none. */
-	uint64_t view;
-	/* The caller's further groups, which count in a view. */
+	/*
+	 * With file forwarding, the PID of the `dsh-files mount` process, whose user and mount namespaces the
+	 * command joins (join-namespace.h). Otherwise 0.
+	 */
+	uint64_t namespace_pid;
+	/* The caller's supplementary groups, which apply in those namespaces. */
 	gid_t *groups;
 	size_t group_count;
-	/* Holds the texts. */
-	char *memory;
+	/* The storage for all strings. */
+	char *string_storage;
 };
 
-/* Returns NULL, or why the fields are not a valid command. Then there is nothing to free. */
+/*
+ * Decodes the payload of a START frame. Returns NULL on success; free the command with command_free afterward.
+ * Otherwise returns a static error message, and there is nothing to free.
+ */
 const char *command_decode(const uint8_t *bytes, size_t length, struct command *command);
+/* Frees the memory that command_decode allocated. */
 void command_free(struct command *command);
 
 #endif

@@ -1,3 +1,7 @@
+/*
+ * Implements the directory check, and detects mounts and unmounts, which invalidate the results of earlier
+ * checks.
+ */
 #include "directory-check.h"
 
 #include <errno.h>
@@ -8,7 +12,7 @@
 #include <sys/utsname.h>
 #include <unistd.h>
 
-static bool print_file(const char *path)
+static bool print_file_contents(const char *path)
 {
 	char bytes[65536];
 	ssize_t length = 0;
@@ -19,53 +23,62 @@ static bool print_file(const char *path)
 	return file >= 0 && length == 0;
 }
 
-static bool print_place(void)
+static bool print_node_info(void)
 {
 	struct utsname kernel;
 	if (uname(&kernel) < 0)
 		return false;
 	puts(kernel.machine);
-	bool is_known = print_file("/proc/sys/kernel/random/boot_id");
-	/* The sockets by which programs ask sssd for users, who may be in a directory service. */
+	bool has_boot_id = print_file_contents("/proc/sys/kernel/random/boot_id");
+	/*
+	 * Report sssd's directory as a node-local path, because programs resolve user names through the sockets
+	 * in it.
+	 */
 	if (access("/var/lib/sss/pipes", F_OK) == 0)
 		puts("/var/lib/sss");
-	/* Each line is a path, such as that of local scratch. Most nodes name none. */
-	if (print_file("/etc/dsh/directories"))
+	/*
+	 * Each line of /etc/dsh/directories names a node-local path, such as a scratch directory. Most nodes do
+	 * not have that file.
+	 */
+	if (print_file_contents("/etc/dsh/directories"))
 		puts("");
-	return is_known && print_file("/proc/self/mountinfo");
+	return has_boot_id && print_file_contents("/proc/self/mountinfo");
 }
 
 int describe_directory(char *const arguments[])
 {
 	struct stat found;
-	const char *path = arguments[0], *mark = arguments[1];
-	/* chdir(2) mounts what is mounted on demand; stat(2) does not. Single files can be mounted as well. */
-	bool is_there =
-		chdir(path) == 0 ? stat(".", &found) == 0 : errno == ENOTDIR && stat(path, &found) == 0;
-	if (!is_there || (mark != NULL && mark[0] != '\0' && unlink(mark) != 0))
+	const char *path = arguments[0], *sentinel = arguments[1];
+	/* chdir(2) triggers an automount, which stat(2) does not. A single file can be a mount point too. */
+	bool exists = chdir(path) == 0 ? stat(".", &found) == 0 : errno == ENOTDIR && stat(path, &found) == 0;
+	if (!exists || (sentinel != NULL && sentinel[0] != '\0' && unlink(sentinel) != 0))
 		return 1;
 	printf("%ju %ju\n", (uintmax_t)found.st_dev, (uintmax_t)found.st_ino);
-	bool is_told = mark == NULL || mark[0] != '\0' || print_place();
-	return is_told && fflush(stdout) == 0 ? 0 : 1;
+	bool is_printed = sentinel == NULL || sentinel[0] != '\0' || print_node_info();
+	return is_printed && fflush(stdout) == 0 ? 0 : 1;
 }
 
-void proofs_open(struct proofs *proofs)
+void mount_tracker_open(struct mount_tracker *mount_tracker)
 {
-	*proofs = (struct proofs){.mounts = open("/proc/self/mountinfo", O_RDONLY | O_CLOEXEC)};
+	*mount_tracker =
+		(struct mount_tracker){.mountinfo = open("/proc/self/mountinfo", O_RDONLY | O_CLOEXEC)};
 }
 
-/* The kernel reports each change once: proc(5). */
-static bool have_mounts_changed(int mounts)
+/*
+ * Returns true if the mount table has changed since the previous call. The kernel reports each change once; see
+ * proc(5).
+ */
+static bool have_mounts_changed(int mountinfo)
 {
-	struct pollfd watched = {.fd = mounts, .events = POLLPRI};
+	struct pollfd watched = {.fd = mountinfo, .events = POLLPRI};
 	return poll(&watched, 1, 0) > 0;
 }
 
-bool is_proof_valid(struct proofs *proofs, uint64_t proof)
+bool record_and_check_generation(struct mount_tracker *mount_tracker, uint64_t mount_generation)
 {
-	if (have_mounts_changed(proofs->mounts))
-		proofs->least = proofs->newest + 1;
-	if (proof > proofs->newest)
-		proofs->newest = proof;
-	return proof >= proofs->least;
+	if (have_mounts_changed(mount_tracker->mountinfo))
+		mount_tracker->oldest_valid_generation = mount_tracker->newest_generation + 1;
+	if (mount_generation > mount_tracker->newest_generation)
+		mount_tracker->newest_generation = mount_generation;
+	return mount_generation >= mount_tracker->oldest_valid_generation;
 }

@@ -1,8 +1,13 @@
 /*
- * Whether directories of this node are the caller's own, and not others of the same name.
+ * The directory check: a special command with which the agent examines one directory on this node.
  *
- * The agent proves that once for each connection: it makes a file with a random name, and asks for it here
- * (src/agent/filesystem/shared-filesystems.ts). Each command names the proof on which it relies.
+ * The agent must know whether a directory on this node is the caller's directory, or a different one with the
+ * same path. So once per channel it compares the two nodes' filesystems
+ * (src/agent/filesystem/shared-filesystems.ts). This shared filesystem check consists of several directory
+ * checks. In one of them, for example, the runner looks for a sentinel file that the agent has created.
+ *
+ * The agent numbers its shared filesystem checks in increasing order, and that number is called the mount
+ * generation. Each command carries the mount generation that it relies on.
  */
 #ifndef DSH_DIRECTORY_CHECK_H
 #define DSH_DIRECTORY_CHECK_H
@@ -11,26 +16,34 @@
 #include <stdint.h>
 
 /*
- * Prints the device and inode of the directory `arguments[0]`. With the name of a file in it, that file must be
- * there. It is removed, so that a command that starts then does not see it.
+ * Runs a directory check: prints the device and inode numbers of the directory `arguments[0]`, and returns an
+ * exit status.
  *
- * If that name is empty, also prints the machine's kind, the boot id, the directories of which commands use the
- * node's own, and the mounts. Returns an exit status.
+ * If `arguments[1]` names a sentinel file, the check fails unless that file exists. The check removes the file,
+ * so that no command sees it. If `arguments[1]` is the empty string, the check also prints the architecture,
+ * the boot ID, the node-local paths and the mount table.
  */
 int describe_directory(char *const arguments[]);
 
 /*
- * Proofs are numbered. After a mount or unmount here, a path may lead to another file system, so older proofs
- * are no longer valid.
+ * Tracks which mount generations are still valid. After a mount or unmount on this node, a path may lead to a
+ * different filesystem, so all earlier generations expire.
  */
-struct proofs {
-	int mounts;
-	uint64_t newest;
-	/* Proofs with a lower number are out of date. */
-	uint64_t least;
+struct mount_tracker {
+	/* A descriptor for /proc/self/mountinfo, on which poll(2) reports mounts and unmounts. */
+	int mountinfo;
+	/* The newest generation that any command has carried. */
+	uint64_t newest_generation;
+	/* The oldest generation that is still valid. */
+	uint64_t oldest_valid_generation;
 };
 
-void proofs_open(struct proofs *proofs);
-bool is_proof_valid(struct proofs *proofs, uint64_t proof);
+/* Starts watching the mount table. */
+void mount_tracker_open(struct mount_tracker *mount_tracker);
+/*
+ * Records that a command carries `mount_generation`, and returns whether that generation is still valid. A
+ * mount or unmount invalidates the newest generation recorded so far, and all older ones.
+ */
+bool record_and_check_generation(struct mount_tracker *mount_tracker, uint64_t mount_generation);
 
 #endif

@@ -1,3 +1,4 @@
+/* Creates the pipes and the pseudoterminal for a command's standard streams. */
 #include "endpoints.h"
 
 #include <errno.h>
@@ -10,24 +11,24 @@
 
 enum { SLAVE_NAME_BYTES = 64 };
 
-static int duplicate(int descriptor)
+static int duplicate_descriptor(int descriptor)
 {
 	return fcntl(descriptor, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
 }
 
 static bool open_pipe(struct endpoints *ends, int descriptor)
 {
-	int ours = descriptor == STDIN_FILENO ? 1 : 0;
+	int runner_end = descriptor == STDIN_FILENO ? 1 : 0;
 	int pipe_ends[2];
 	if (pipe2(pipe_ends, O_CLOEXEC) < 0)
 		return false;
-	/* This does not affect the command's end, which still blocks. */
-	set_nonblocking(pipe_ends[ours]);
-	ends->command[descriptor] = pipe_ends[1 - ours];
+	/* The command's end of the pipe is unaffected, and still blocks. */
+	set_nonblocking(pipe_ends[runner_end]);
+	ends->command[descriptor] = pipe_ends[1 - runner_end];
 	if (descriptor == STDIN_FILENO)
-		ends->input = pipe_ends[ours];
+		ends->input = pipe_ends[runner_end];
 	else
-		ends->outputs[descriptor] = pipe_ends[ours];
+		ends->outputs[descriptor] = pipe_ends[runner_end];
 	return true;
 }
 
@@ -51,8 +52,8 @@ int terminal_open_slave(int terminal)
 	return open(name, O_RDWR | O_NOCTTY | O_CLOEXEC);
 }
 
-/* `*slave` is the command's side. -1: see errno. */
-static int open_pair(const struct command *command, int *slave)
+/* Opens a pseudoterminal. Returns the master and sets `*slave`, or returns -1 with errno set. */
+static int open_pty(const struct command *command, int *slave)
 {
 	int master = posix_openpt(O_RDWR | O_NOCTTY | O_CLOEXEC | O_NONBLOCK);
 	if (master < 0)
@@ -66,12 +67,12 @@ static int open_pair(const struct command *command, int *slave)
 		apply_modes(*slave, command->modes);
 	if (command->has_window)
 		ioctl(master, TIOCSWINSZ, &command->window);
-	if (terminal_has_client(command))
+	if (client_does_line_editing(command))
 		ioctl(master, TIOCPKT, &(int){1});
 	return master;
 }
 
-bool terminal_has_client(const struct command *command)
+bool client_does_line_editing(const struct command *command)
 {
 	struct termios modes = {0};
 	if (command->has_modes)
@@ -79,7 +80,8 @@ bool terminal_has_client(const struct command *command)
 	return (modes.c_lflag & EXTPROC) != 0;
 }
 
-static int terminal_stream(uint8_t terminals)
+/* Returns the number of the stream that carries the terminal's output; see `outputs` in struct endpoints. */
+static int terminal_output_stream(uint8_t terminals)
 {
 	for (int stream = STDOUT_FILENO; stream <= STDERR_FILENO; stream += 1)
 		if (terminals & (1 << stream))
@@ -89,21 +91,21 @@ static int terminal_stream(uint8_t terminals)
 
 static bool open_terminal(struct endpoints *ends, const struct command *command)
 {
-	int stream = terminal_stream(command->terminals);
-	ends->terminal = open_pair(command, &ends->slave);
+	int stream = terminal_output_stream(command->terminals);
+	ends->terminal = open_pty(command, &ends->slave);
 	if (ends->terminal < 0)
 		return false;
-	ends->outputs[stream] = duplicate(ends->terminal);
+	ends->outputs[stream] = duplicate_descriptor(ends->terminal);
 	if (ends->outputs[stream] < 0)
 		return false;
 	if (command->terminals & (1 << STDIN_FILENO)) {
-		ends->input = duplicate(ends->terminal);
+		ends->input = duplicate_descriptor(ends->terminal);
 		return ends->input >= 0;
 	}
 	return true;
 }
 
-static bool open_each(struct endpoints *ends, const struct command *command)
+static bool open_streams(struct endpoints *ends, const struct command *command)
 {
 	if (command->terminals != 0 && !open_terminal(ends, command))
 		return false;
@@ -113,8 +115,8 @@ static bool open_each(struct endpoints *ends, const struct command *command)
 			continue;
 		if (command->terminals & bit)
 			ends->command[descriptor] = ends->slave;
-		else if (descriptor == STDERR_FILENO && command->has_one_output)
-			ends->command[descriptor] = duplicate(ends->command[STDOUT_FILENO]);
+		else if (descriptor == STDERR_FILENO && command->has_merged_output)
+			ends->command[descriptor] = duplicate_descriptor(ends->command[STDOUT_FILENO]);
 		else if (!open_pipe(ends, descriptor))
 			return false;
 	}
@@ -130,13 +132,13 @@ bool endpoints_open(struct endpoints *ends, const struct command *command)
 		.terminal = -1,
 		.slave = -1,
 	};
-	if (open_each(ends, command))
+	if (open_streams(ends, command))
 		return true;
 	endpoints_close(ends);
 	return false;
 }
 
-void endpoints_close_command(struct endpoints *ends)
+void endpoints_close_command_side(struct endpoints *ends)
 {
 	for (int descriptor = 0; descriptor < STREAM_COUNT; descriptor += 1) {
 		if (ends->command[descriptor] == ends->slave)
@@ -148,7 +150,7 @@ void endpoints_close_command(struct endpoints *ends)
 
 void endpoints_close(struct endpoints *ends)
 {
-	endpoints_close_command(ends);
+	endpoints_close_command_side(ends);
 	close_descriptor(&ends->input);
 	for (int stream = 0; stream < STREAM_COUNT; stream += 1)
 		close_descriptor(&ends->outputs[stream]);
@@ -157,13 +159,16 @@ void endpoints_close(struct endpoints *ends)
 
 void terminal_resize(int terminal, uint16_t rows, uint16_t columns)
 {
-	/* RESIZE has no pixels: those of the old size would be wrong, and 0 means unknown. */
+	/*
+	 * The RESIZE frame carries no size in pixels. The previous pixel size would now be wrong, so use 0,
+	 * which means unknown.
+	 */
 	struct winsize window = {.ws_row = rows, .ws_col = columns};
 	ioctl(terminal, TIOCSWINSZ, &window);
 }
 
-pid_t terminal_target(int terminal, int signal)
+pid_t signal_target_group(int terminal, int signal)
 {
-	bool has_key = signal == SIGINT || signal == SIGQUIT || signal == SIGTSTP;
-	return terminal >= 0 && (has_key || signal == SIGWINCH) ? tcgetpgrp(terminal) : 0;
+	bool is_keyboard_signal = signal == SIGINT || signal == SIGQUIT || signal == SIGTSTP;
+	return terminal >= 0 && (is_keyboard_signal || signal == SIGWINCH) ? tcgetpgrp(terminal) : 0;
 }

@@ -1,4 +1,4 @@
-/* The two ends of a command's descriptors 0, 1 and 2: pipes, one terminal, or nothing. */
+/* Connects a command's descriptors 0, 1 and 2 to the runner, through pipes or a pseudoterminal. */
 #ifndef DSH_ENDPOINTS_H
 #define DSH_ENDPOINTS_H
 
@@ -9,42 +9,57 @@
 #include "command.h"
 #include "frame.h"
 
+/* Both ends of a command's standard streams. */
 struct endpoints {
-	/* The command's ends; -1: closed or /dev/null. Those on the terminal are the same descriptor. */
+	/*
+	 * The command's ends, or -1 for a closed stream or /dev/null. All streams that are connected to the
+	 * terminal share one descriptor.
+	 */
 	int command[STREAM_COUNT];
-	/* Our end of the command's input, or -1. */
+	/* The runner's end of standard input, or -1. */
 	int input;
 	/*
-	 * Our ends of the command's outputs, by stream. The terminal's output is the first of the
-	 * streams 1 and 2 that is on the terminal, or else stream 0.
+	 * The runner's ends of the outputs, indexed by stream. A terminal has only one output. It is stored at
+	 * index 1 if standard output is the terminal, at index 2 if standard error is the terminal but standard
+	 * output is not, and at index 0 if only standard input is the terminal.
 	 */
 	int outputs[STREAM_COUNT];
-	/* Our side of the terminal, or -1; `input` and `outputs` have descriptors of their own. */
+	/* The terminal's master, or -1. `input` and `outputs` hold separate duplicates of it. */
 	int terminal;
-	/* The command's side, or -1. */
+	/* The terminal's slave, or -1. */
 	int slave;
 };
 
 /*
- * Opens both ends of each, with close-on-exec; ours do not block. False: see errno; nothing is open
- * then.
+ * Opens both ends of each stream with close-on-exec; the runner's ends are non-blocking. On failure, returns
+ * false with errno set and leaves nothing open.
  */
 bool endpoints_open(struct endpoints *ends, const struct command *command);
-/* Closes the command's ends in this process. Once the command runs, only it may have them. */
-void endpoints_close_command(struct endpoints *ends);
-/* Closes both ends of each. */
+/*
+ * Closes this process's copies of the command's ends. Once the command runs, only the command may hold those
+ * ends open, or the runner would never see end of file.
+ */
+void endpoints_close_command_side(struct endpoints *ends);
+/* Closes both ends of each stream. */
 void endpoints_close(struct endpoints *ends);
 
-/* Opens the command's side once more. -1: see errno. */
+/*
+ * Opens the slave side of the pseudoterminal whose master is `terminal`. Returns the new descriptor, or -1 with
+ * errno set.
+ */
 int terminal_open_slave(int terminal);
 /*
- * Whether the client's terminal edits and echoes what is typed, and acts on ^C. Then this one has the
- * same modes, but does none of that (EXTPROC), and reports when a program changes them (TIOCPKT).
+ * Returns true if the client's terminal does the line editing, echoing and ^C handling. The command's
+ * pseudoterminal then has the same modes as the client's terminal, but skips that processing (EXTPROC). It also
+ * reports mode changes to the runner (TIOCPKT).
  */
-bool terminal_has_client(const struct command *command);
-/* Without a terminal, -1, it does nothing. */
+bool client_does_line_editing(const struct command *command);
+/* Sets the window size. Does nothing if `terminal` is -1. */
 void terminal_resize(int terminal, uint16_t rows, uint16_t columns);
-/* The foreground group, for a signal that a terminal itself sends; else 0. */
-pid_t terminal_target(int terminal, int signal);
+/*
+ * Returns the process group that should receive `signal`: the foreground group of `terminal` if a terminal can
+ * generate the signal (^C, ^\, ^Z or a resize). Otherwise returns 0, which stands for the command's own group.
+ */
+pid_t signal_target_group(int terminal, int signal);
 
 #endif

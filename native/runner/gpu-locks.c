@@ -1,9 +1,12 @@
 /*
- * The GPUs of a command, and its parts of GPUs. The kernel keeps the books, so they hold between all users and clusters.
+ * Locks the GPUs that are reserved for a command. A job gets either a whole GPU or a share (a fractional GPU),
+ * which is part of the GPU's memory. The locks are ordinary file locks, so they apply across users and
+ * clusters.
  *
- * Each GPU is a range of bytes in a file that everybody may lock, one byte for each mebibyte. A job locks the whole
- * range, or as many bytes as its part has. The name of a socket tells the daemon of it (src/core/gpus.ts). The command
- * inherits both, so they last until its last process has ended.
+ * Each GPU is represented by a byte range in a file that any user may lock, with one byte per MiB of GPU
+ * memory. A job locks the whole range, or one byte for each MiB of its share. The job also binds an abstract
+ * socket, whose name advertises the lock to the daemon (src/core/gpus.ts). The command inherits the descriptors
+ * of the file and of the socket, so the lock lasts until the command's last process exits.
  */
 #include "supervisor.h"
 
@@ -17,27 +20,33 @@
 #include <time.h>
 #include <unistd.h>
 
-/* Every machine has it, nobody can remove it, and no other program has a reason to lock it. */
+/* This file exists on every node, users cannot remove it, and no other program has a reason to lock it. */
 #define LOCK_FILE "/dev/full"
 
 enum {
-	/* Out of the way of scripts, which use descriptors of up to two digits. */
-	LOCK_DESCRIPTOR = 100,
-	/* 4 TiB. */
+	/*
+	 * The lowest descriptor number to use for a lock. It is high enough not to collide with the descriptors
+	 * that shell scripts redirect, which have at most two digits.
+	 */
+	LOCK_DESCRIPTOR_MIN = 100,
+	/* The size of each GPU's byte range. It is enough for 4 TiB of GPU memory. */
 	RANGE_BYTES = 1 << 22,
 };
 
-static int move_away(int descriptor)
+static int move_to_high_descriptor(int descriptor)
 {
-	int moved = descriptor < 0 ? -1 : fcntl(descriptor, F_DUPFD, LOCK_DESCRIPTOR);
+	int moved = descriptor < 0 ? -1 : fcntl(descriptor, F_DUPFD, LOCK_DESCRIPTOR_MIN);
 	if (moved < 0)
 		return descriptor;
 	close(descriptor);
 	return moved;
 }
 
-/* 40 bits of the FNV-1a hash of its id choose the range of a GPU. */
-static off_t find_range(const char *id)
+/*
+ * Returns the offset at which a GPU's range starts. The offset is derived from 40 bits of the FNV-1a hash of
+ * the GPU's ID.
+ */
+static off_t range_start(const char *id)
 {
 	uint64_t hash = UINT64_C(0xcbf29ce484222325);
 	for (; *id != '\0'; id += 1)
@@ -45,7 +54,9 @@ static off_t find_range(const char *id)
 	return (off_t)(hash % (UINT64_C(1) << 40)) * RANGE_BYTES;
 }
 
-/* Locks up to `wanted` bytes between `from` and `to`, around the locks of others. Returns how many. */
+/*
+ * Locks up to `wanted` bytes between `from` and `to`, skipping other jobs' locks. Returns the number locked.
+ */
 static off_t lock_bytes(int file, off_t from, off_t to, off_t wanted)
 {
 	off_t length = to - from < wanted ? to - from : wanted;
@@ -56,46 +67,55 @@ static off_t lock_bytes(int file, off_t from, off_t to, off_t wanted)
 		return length;
 	if (errno != EAGAIN || fcntl(file, F_OFD_GETLK, &lock) < 0 || lock.l_len == 0)
 		return 0;
-	off_t before = lock_bytes(file, from, lock.l_start, wanted);
-	return before + lock_bytes(file, lock.l_start + lock.l_len, to, wanted - before);
+	off_t locked_before_conflict = lock_bytes(file, from, lock.l_start, wanted);
+	return locked_before_conflict +
+	       lock_bytes(file, lock.l_start + lock.l_len, to, wanted - locked_before_conflict);
 }
 
-static bool announce_lock(const char *id, unsigned part)
+static bool advertise_lock(const char *id, unsigned share_mib)
 {
-	/* An abstract name begins with NUL, and has none at its end. */
+	/* An abstract socket name begins with NUL, and is not NUL-terminated. */
 	struct sockaddr_un name = {.sun_family = AF_UNIX};
 	struct timespec now;
 	clock_gettime(CLOCK_BOOTTIME, &now);
-	size_t room = sizeof name.sun_path - 1;
-	size_t length = (size_t)snprintf(name.sun_path + 1, room, "dsh-gpu/%s/%u/%u/%d/%ld", id, part,
-	                                 getuid(), getpid(), (long)now.tv_sec);
+	size_t capacity = sizeof name.sun_path - 1;
+	size_t length = (size_t)snprintf(name.sun_path + 1, capacity, "dsh-gpu/%s/%u/%u/%d/%ld", id,
+	                                 share_mib, getuid(), getpid(), (long)now.tv_sec);
 	errno = ENAMETOOLONG;
-	int bound = length < room ? move_away(socket(AF_UNIX, SOCK_DGRAM, 0)) : -1;
+	int abstract_socket =
+		length < capacity ? move_to_high_descriptor(socket(AF_UNIX, SOCK_DGRAM, 0)) : -1;
 	length += offsetof(struct sockaddr_un, sun_path) + 1;
-	return bound >= 0 && bind(bound, (const struct sockaddr *)&name, (socklen_t)length) == 0;
+	return abstract_socket >= 0 &&
+	       bind(abstract_socket, (const struct sockaddr *)&name, (socklen_t)length) == 0;
 }
 
-/* `gpu` is ID/PART/ALL, in mebibytes; a part of 0 is the whole. EAGAIN: other jobs have too much of it. */
-static bool hold_gpu(const char *gpu)
+/*
+ * Locks one GPU or GPU share. `gpu` has the form ID/SHARE/TOTAL, where SHARE and TOTAL are amounts of GPU
+ * memory in MiB, and a SHARE of 0 means the whole GPU. Returns false with errno set to EAGAIN if other jobs
+ * have locked too much of the GPU.
+ */
+static bool lock_gpu(const char *gpu)
 {
 	char id[65];
-	unsigned part, all;
+	unsigned share_mib, total_mib;
 	errno = EINVAL;
-	if (sscanf(gpu, "%64[^/]/%7u/%7u", id, &part, &all) != 3 || part > all || all > RANGE_BYTES)
+	if (sscanf(gpu, "%64[^/]/%7u/%7u", id, &share_mib, &total_mib) != 3 || share_mib > total_mib ||
+	    total_mib > RANGE_BYTES)
 		return false;
-	int file = move_away(open(LOCK_FILE, O_WRONLY));
-	off_t from = find_range(id), wanted = part > 0 ? part : RANGE_BYTES;
-	return file >= 0 && lock_bytes(file, from, from + (part > 0 ? all : wanted), wanted) == wanted &&
-	       announce_lock(id, part);
+	int file = move_to_high_descriptor(open(LOCK_FILE, O_WRONLY));
+	off_t from = range_start(id), wanted = share_mib > 0 ? share_mib : RANGE_BYTES;
+	return file >= 0 &&
+	       lock_bytes(file, from, from + (share_mib > 0 ? total_mib : wanted), wanted) == wanted &&
+	       advertise_lock(id, share_mib);
 }
 
-bool hold_gpus(const struct command *command, struct failure *failure)
+bool lock_gpus(const struct command *command, struct failure *failure)
 {
 	for (size_t i = 0; i < command->gpu_count; i += 1) {
-		if (hold_gpu(command->gpus[i]))
+		if (lock_gpu(command->gpus[i]))
 			continue;
 		failure_set(failure, errno == EAGAIN ? FAILURE_NO_NODE : FAILURE_SPAWN_FAILED,
-		            "cannot take %s: %s", command->gpus[i], strerror(errno));
+		            "cannot lock GPU %s: %s", command->gpus[i], strerror(errno));
 		return false;
 	}
 	return true;

@@ -7,17 +7,20 @@
 	"Usage: dshexec <option>\n" \
 	"       dshexec <LOCK> <MASK> <COMMAND> [ARGUMENT...]\n" \
 	"\n" \
-	"The remote side of dsh, which starts it over ssh. The second form runs one\n" \
-	"command for dsh-classic, in the directory of the file LOCK and with umask MASK.\n" \
+	"The remote helper that dsh starts over ssh. The second form runs one command for\n" \
+	"dsh-classic, in the directory of the file LOCK and with umask MASK.\n" \
 	"\n" \
-	"Services on standard input and output:\n" \
-	"      --serve              run commands for the caller's agent\n" \
-	"      --files <UID> <GID>  mount the filesystem of the caller, who has these IDs\n" \
-	"                           locally\n" \
-	"      --tunnel <DAEMON>    relay gossip to a dshd where UDP is blocked (choices:\n" \
-	"                           \"own\", \"system\")\n" \
-	"      --probe              run the JavaScript program that dshctl sends to check\n" \
-	"                           the node, or to start or stop its daemon\n" \
+	"Modes, which communicate over standard input and output:\n" \
+	"      --serve              run the commands that dsh sends from another node\n" \
+	"      --files <UID> <GID>  mount the files that dsh forwards from another node;\n" \
+	"                           UID and GID are the user's IDs on that node\n" \
+	"      --tunnel <DAEMON>    relay gossip to a dshd when UDP is blocked; DAEMON\n" \
+	"                           selects your single-user cluster (own) or the\n" \
+	"                           system-wide cluster (system) (choices: \"own\",\n" \
+	"                           \"system\")\n" \
+	"      --probe              run any JavaScript program from standard input;\n" \
+	"                           dshctl uses this to check the node, and to start or\n" \
+	"                           stop its daemon\n" \
 	"\n" \
 	"Options:\n" \
 	"  -h, --help               print this help\n" \

@@ -1,4 +1,4 @@
-/* Starts a job, up to the fork of its supervisor, and tells the client that it runs. */
+/* Starts a job by forking or reusing a supervisor, and notifies the client once the command is running. */
 #include "job.h"
 
 #include <errno.h>
@@ -14,142 +14,152 @@
 #include "memory.h"
 #include "supervisor.h"
 
-enum { ANNOUNCE_MS = 10 };
+enum { STARTED_DELAY_MS = 10 };
 
-static struct job *create(uint32_t number, const struct command *command, const struct endpoints *ends)
+static struct job *create_job(uint32_t number, const struct command *command, const struct endpoints *ends)
 {
 	struct job *job = allocate(1, sizeof *job);
 	job->number = number;
 	job->terminal = ends->terminal;
-	job->announce_by_ms = NEVER;
-	job->view = command->view;
-	job->guest_nice = command->guest_nice;
-	job->keeps_output = command->keeps_output;
+	job->started_due_ms = NEVER;
+	job->namespace_pid = command->namespace_pid;
+	job->min_nice = command->min_nice;
+	job->waits_for_eof = command->waits_for_eof;
 	sink_init(&job->input, ends->input, number, 0);
 	job->input.is_terminal = (command->terminals & 1) != 0;
 	for (uint8_t stream = 0; stream < STREAM_COUNT; stream += 1) {
 		source_init(&job->outputs[stream], ends->outputs[stream], number, stream);
 		job->outputs[stream].is_output = true;
+		/* Output 0 is used only for a terminal; see `outputs` in struct endpoints. */
 		job->outputs[stream].is_terminal = stream == 0 || (command->terminals & (1 << stream)) != 0;
-		job->outputs[stream].has_reports =
-			job->outputs[stream].is_terminal && terminal_has_client(command);
+		job->outputs[stream].is_packet_mode =
+			job->outputs[stream].is_terminal && client_does_line_editing(command);
 	}
 	keyboard_init(job, command);
-	job->watched_lease = job->watched_input = -1;
-	memset(job->watched_outputs, -1, sizeof job->watched_outputs);
+	job->socket_watch_index = job->input_watch_index = -1;
+	memset(job->output_watch_indexes, -1, sizeof job->output_watch_indexes);
 	return job;
 }
 
-/* Forks the supervisor. False: see errno. */
+/* Forks a new supervisor. Returns false and sets errno on failure. */
 static bool fork_supervisor(struct job *job, const struct command *command, struct endpoints *ends)
 {
-	int lease[2];
-	if (!lease_open(lease))
+	int supervisor_socket[2];
+	if (!supervisor_socket_open(supervisor_socket))
 		return false;
 	job->supervisor = fork();
 	if (job->supervisor == 0)
-		supervise(command, ends, lease[1]);
-	close(lease[1]);
+		supervise(command, ends, supervisor_socket[1]);
+	close(supervisor_socket[1]);
 	if (job->supervisor < 0)
-		close(lease[0]);
+		close(supervisor_socket[0]);
 	else
-		job->lease = lease[0];
+		job->supervisor_socket = supervisor_socket[0];
 	return job->supervisor > 0;
 }
 
 /*
- * Hands the command to a free supervisor. One that is in a view cannot leave it. One that is to have a terminal or
- * GPUs must be new.
+ * Sends the command to a suitable idle supervisor. Returns false if there is none. A supervisor cannot leave a
+ * namespace that it has joined, so it then suits only commands that use the same namespace. A command with a
+ * terminal or GPUs always needs a new supervisor.
  */
-static bool use_spare(struct job *job, const struct frame *start, const struct command *command,
-                      const struct endpoints *ends, struct spares *spares)
+static bool reuse_supervisor(struct job *job, const struct frame *start_frame, const struct command *command,
+                             const struct endpoints *ends, struct supervisor_pool *pool)
 {
-	bool is_possible =
-		command->terminals == 0 && command->gpu_count == 0 && start->length <= HANDED_BYTES_MAX;
-	for (size_t i = spares->count; is_possible && i-- > 0;) {
-		struct spare spare = spares->list[i];
-		if ((spare.view != 0 && spare.view != command->view) ||
-		    spare.guest_nice != command->guest_nice)
+	bool can_reuse = command->terminals == 0 && command->gpu_count == 0 &&
+	                 start_frame->length <= MESSAGE_START_BYTES_MAX;
+	for (size_t i = pool->count; can_reuse && i-- > 0;) {
+		struct idle_supervisor idle = pool->list[i];
+		if ((idle.namespace_pid != 0 && idle.namespace_pid != command->namespace_pid) ||
+		    idle.min_nice != command->min_nice)
 			continue;
-		spares->count -= 1;
-		spares->list[i] = spares->list[spares->count];
-		job->lease = spare.lease;
-		job->supervisor = spare.supervisor;
-		if (lease_hand_over(spare.lease, start->payload, start->length, ends->command))
+		pool->count -= 1;
+		pool->list[i] = pool->list[pool->count];
+		job->supervisor_socket = idle.supervisor_socket;
+		job->supervisor = idle.supervisor;
+		if (supervisor_socket_send_command(idle.supervisor_socket, start_frame->payload,
+		                                   start_frame->length, ends->command))
 			return true;
-		close(spare.lease);
+		close(idle.supervisor_socket);
 	}
 	return false;
 }
 
-void release_supervisor(struct job *job, struct spares *spares)
+void release_supervisor(struct job *job, struct supervisor_pool *pool)
 {
-	struct lease_message release = {.word = LEASE_RELEASE};
-	if (job->lease < 0)
+	struct supervisor_message release = {.type = MESSAGE_RELEASE};
+	if (job->supervisor_socket < 0)
 		return;
-	if (!job->has_free_supervisor) {
-		/* Without RELEASE, the supervisor would kill everything. */
-		lease_send(job->lease, &release);
-		close(job->lease);
+	if (!job->has_reusable_supervisor) {
+		/*
+		 * If the socket closed without MESSAGE_RELEASE, the supervisor would kill all remaining
+		 * processes.
+		 */
+		supervisor_socket_send(job->supervisor_socket, &release);
+		close(job->supervisor_socket);
 		return;
 	}
-	/* The oldest may be in a view that is gone. */
-	if (spares->count == SPARES_MAX) {
-		close(spares->list[0].lease);
-		spares->count -= 1;
-		memmove(spares->list, spares->list + 1, spares->count * sizeof spares->list[0]);
+	/*
+	 * Drop the oldest idle supervisor, which is the most likely to be in a namespace that is no longer
+	 * used.
+	 */
+	if (pool->count == IDLE_SUPERVISORS_MAX) {
+		close(pool->list[0].supervisor_socket);
+		pool->count -= 1;
+		memmove(pool->list, pool->list + 1, pool->count * sizeof pool->list[0]);
 	}
-	spares->list[spares->count++] =
-		(struct spare){job->lease, job->supervisor, job->view, job->guest_nice};
+	pool->list[pool->count++] = (struct idle_supervisor){job->supervisor_socket, job->supervisor,
+	                                                     job->namespace_pid, job->min_nice};
 }
 
-struct job *job_start(const struct frame *start, const struct command *command, struct spares *spares,
-                      struct link *link)
+struct job *job_start(const struct frame *start_frame, const struct command *command,
+                      struct supervisor_pool *pool, struct link *link)
 {
-	uint32_t number = start->job;
+	uint32_t number = start_frame->job;
 	struct failure failure = {0};
 	struct endpoints ends;
 	struct job *job = NULL;
 	bool is_started = endpoints_open(&ends, command);
 	if (is_started) {
-		job = create(number, command, &ends);
-		is_started =
-			use_spare(job, start, command, &ends, spares) || fork_supervisor(job, command, &ends);
+		job = create_job(number, command, &ends);
+		is_started = reuse_supervisor(job, start_frame, command, &ends, pool) ||
+		             fork_supervisor(job, command, &ends);
 	}
 	if (is_started) {
-		endpoints_close_command(&ends);
+		endpoints_close_command_side(&ends);
 		return job;
 	}
 	failure_set(&failure, FAILURE_SPAWN_FAILED, "%s: %s", command->arguments[0], strerror(errno));
 	link_send_failure(link, number, (uint8_t)failure.reason, failure.message, failure.length);
 	if (job != NULL) {
 		endpoints_close(&ends);
-		sink_close(&job->keyboard.keys);
+		sink_close(&job->keyboard.keystroke_sink);
 		free(job);
 	}
 	return NULL;
 }
 
 /*
- * A client with input to send waits for STARTED, so it gets it at once. Any other client needs it only
- * before the next frame, and then it travels with the first output or the end. For a short command, that
- * saves a packet and a wake-up of each of the five processes on the way. But STARTED also says that the
- * command is no longer safe to run again, so the delay is only as long as a trivial command takes.
+ * If the command has input, the client waits for STARTED before sending that input, so STARTED is sent
+ * immediately. For any other command, STARTED is delayed so that it can be sent together with the first output
+ * or the exit status. For a short command, that saves a packet, and a wakeup in each process between the runner
+ * and the client. The delay is only as long as a trivial command takes, because STARTED tells the client that
+ * the command is no longer safe to retry.
  */
-void announce_soon(struct job *job)
+void schedule_started_frame(struct job *job)
 {
-	job->announce_by_ms = now_ms() + (job->input.descriptor < 0 ? ANNOUNCE_MS : 0);
+	job->started_due_ms = now_ms() + (job->input.descriptor < 0 ? STARTED_DELAY_MS : 0);
 }
 
-void announce(struct job *job, struct link *link)
+void send_started_frame(struct job *job, struct link *link)
 {
 	uint8_t clock[8];
 	uint8_t pid[4];
-	if (job->announce_by_ms == NEVER)
+	if (job->started_due_ms == NEVER)
 		return;
 	write_u64(clock, (uint64_t)wall_clock_ms());
-	write_u32(pid, (uint32_t)job->command);
+	write_u32(pid, (uint32_t)job->command_pid);
 	link_send(link, job->number, FRAME_CLOCK, clock, sizeof clock);
 	link_send(link, job->number, FRAME_STARTED, pid, sizeof pid);
-	job->announce_by_ms = NEVER;
+	job->started_due_ms = NEVER;
 }

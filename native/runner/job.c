@@ -1,3 +1,4 @@
+/* Relays a running job's streams and signals, handles its supervisor's messages, and sends its final frame. */
 #include "job.h"
 
 #include <signal.h>
@@ -15,58 +16,61 @@
 #include "supervisor-socket.h"
 #include "endpoints.h"
 
-static void tell(const struct job *job, enum lease_word word, int value, pid_t target)
+static void send_to_supervisor(const struct job *job, enum supervisor_message_type type, int value,
+                               pid_t target)
 {
-	struct lease_message message = {.word = word, .value = value, .target = target};
-	if (job->lease < 0)
+	struct supervisor_message message = {.type = type, .value = value, .target = target};
+	if (job->supervisor_socket < 0)
 		return;
 	/*
-	 * A supervisor that takes no more messages loses its lease. That kills more than ABANDON
-	 * would, but no later. A lost signal is accepted.
+	 * If the message cannot be sent, shut down the socket, which makes the supervisor kill all of the job's
+	 * processes at once. The exception is MESSAGE_SIGNAL: an undelivered signal does not justify killing
+	 * the job, so it is simply dropped.
 	 */
-	if (!lease_send(job->lease, &message) && word != LEASE_SIGNAL)
-		shutdown(job->lease, SHUT_WR);
+	if (!supervisor_socket_send(job->supervisor_socket, &message) && type != MESSAGE_SIGNAL)
+		shutdown(job->supervisor_socket, SHUT_WR);
 }
 
 static void close_streams(struct job *job)
 {
 	sink_close(&job->input);
-	sink_close(&job->keyboard.keys);
+	sink_close(&job->keyboard.keystroke_sink);
 	for (int stream = 0; stream < STREAM_COUNT; stream += 1)
 		source_close(&job->outputs[stream]);
 }
 
-/* Call it after the end frame. */
+/* Closes the job's descriptors. Call it after sending the final frame. */
 static void close_job(struct job *job)
 {
 	close_streams(job);
 	close_descriptor(&job->terminal);
-	job->has_ended = true;
+	job->is_finished = true;
 }
 
 static void send_lost(const struct job *job, struct link *link)
 {
 	uint8_t payload[4 + MESSAGE_BYTES_MAX];
-	write_u32(payload, (uint32_t)job->command);
+	write_u32(payload, (uint32_t)job->command_pid);
 	char *text = (char *)payload + 4;
-	int length = job->command > 0
-	                     ? snprintf(text, MESSAGE_BYTES_MAX,
-	                                "the supervisor of process %d was killed, and the process with it",
-	                                job->command)
-	                     : snprintf(text, MESSAGE_BYTES_MAX,
-	                                "the supervisor of the command was killed; the command may have run");
+	int length =
+		job->command_pid > 0
+			? snprintf(text, MESSAGE_BYTES_MAX,
+	                           "the supervisor of process %d was killed, which also killed that process",
+	                           job->command_pid)
+			: snprintf(text, MESSAGE_BYTES_MAX,
+	                           "the supervisor of the command was killed; the command may have run");
 	link_send(link, job->number, FRAME_LOST, payload, 4 + (size_t)length);
 }
 
-static void end(struct job *job, struct link *link)
+static void send_final_frame(struct job *job, struct link *link)
 {
-	const struct verdict *verdict = &job->verdict;
-	if (verdict->type == FRAME_LOST)
+	const struct job_outcome *outcome = &job->outcome;
+	if (outcome->type == FRAME_LOST)
 		send_lost(job, link);
-	else if (verdict->type == FRAME_TIMED_OUT)
+	else if (outcome->type == FRAME_TIMED_OUT)
 		link_send(link, job->number, FRAME_TIMED_OUT, NULL, 0);
 	else
-		link_send_byte(link, job->number, verdict->type, verdict->value);
+		link_send_byte(link, job->number, outcome->type, outcome->value);
 	close_job(job);
 }
 
@@ -78,219 +82,241 @@ static bool has_open_output(const struct job *job)
 	return false;
 }
 
-/* An abandoned job ends with its supervisor. Nobody reads its output or gives credit for it. */
-static void end_if_complete(struct job *job, struct link *link)
+/*
+ * Sends the final frame once the outcome is known and all output has been relayed. An abandoned job finishes as
+ * soon as its supervisor exits, because the client no longer reads the output or grants flow control credit for
+ * it.
+ */
+static void finish_if_complete(struct job *job, struct link *link)
 {
-	if (job->has_ended || !job->verdict.is_known)
+	if (job->is_finished || !job->outcome.is_known)
 		return;
-	if (job->is_abandoned ? job->lease < 0 : !has_open_output(job))
-		end(job, link);
+	if (job->is_abandoned ? job->supervisor_socket < 0 : !has_open_output(job))
+		send_final_frame(job, link);
 }
 
-/* Whether some output must wait for credit, and so the end frame, too. */
-static bool is_held_up(const struct job *job)
+/* Returns true if some output is waiting for flow control credit, which also delays the final frame. */
+static bool is_waiting_for_credit(const struct job *job)
 {
 	for (int stream = 0; stream < STREAM_COUNT; stream += 1) {
 		const struct source *output = &job->outputs[stream];
-		if (output->descriptor >= 0 && output->is_limited && output->window < output->left)
+		if (output->descriptor >= 0 && output->is_reading_final_bytes &&
+		    output->credit_bytes < output->remaining_bytes)
 			return true;
 	}
 	return false;
 }
 
-/* Only the first outcome counts, because an abandoned job may report two. */
-static void decide(struct job *job, uint8_t type, int value, struct link *link)
+/*
+ * Records the job's outcome. Only the first call has any effect; the supervisor of an abandoned job may report
+ * a second outcome.
+ */
+static void set_outcome(struct job *job, uint8_t type, int value, struct link *link)
 {
-	uint8_t ending[] = {type, (uint8_t)value};
-	if (job->verdict.is_known)
+	uint8_t payload[] = {type, (uint8_t)value};
+	if (job->outcome.is_known)
 		return;
-	job->verdict = (struct verdict){true, type, (uint8_t)value};
-	if (job->keeps_output)
+	job->outcome = (struct job_outcome){true, type, (uint8_t)value};
+	if (job->waits_for_eof)
 		return;
 	for (int stream = 0; stream < STREAM_COUNT; stream += 1)
-		source_limit(&job->outputs[stream]);
-	if (is_held_up(job) && type != FRAME_LOST)
-		link_send(link, job->number, FRAME_ENDING, ending,
-		          type == FRAME_TIMED_OUT ? 1 : sizeof ending);
+		source_limit_to_buffered(&job->outputs[stream]);
+	if (is_waiting_for_credit(job) && type != FRAME_LOST)
+		link_send(link, job->number, FRAME_EXIT_PENDING, payload,
+		          type == FRAME_TIMED_OUT ? 1 : sizeof payload);
 }
 
-/* The supervisor was killed. It may have started the command without reporting that yet. */
-static void lose_supervisor(struct job *job, struct link *link)
+/*
+ * Handles a supervisor that was killed. The supervisor may have started the command without having sent
+ * MESSAGE_STARTED yet.
+ */
+static void on_supervisor_lost(struct job *job, struct link *link)
 {
-	close_descriptor(&job->lease);
-	if (job->verdict.is_known)
+	close_descriptor(&job->supervisor_socket);
+	if (job->outcome.is_known)
 		return;
-	announce(job, link);
+	send_started_frame(job, link);
 	signal_session(job->supervisor, SIGKILL, 0);
-	/* No frame of a stream may come before STARTED. */
-	if (job->command == 0)
+	/* No frame about a stream, such as DATA or EOF, may precede STARTED. */
+	if (job->command_pid == 0)
 		close_streams(job);
-	decide(job, FRAME_LOST, 0, link);
+	set_outcome(job, FRAME_LOST, 0, link);
 }
 
-static void hear(struct job *job, const struct lease_message *message, struct link *link)
+static void on_supervisor_message(struct job *job, const struct supervisor_message *message,
+                                  struct link *link)
 {
 	int value = message->value;
 	uint8_t usage[4];
-	if (message->word != LEASE_STARTED)
-		announce(job, link);
-	switch (message->word) {
-	case LEASE_STARTED:
-		job->command = value;
-		announce_soon(job);
+	if (message->type != MESSAGE_STARTED)
+		send_started_frame(job, link);
+	switch (message->type) {
+	case MESSAGE_STARTED:
+		job->command_pid = value;
+		schedule_started_frame(job);
 		break;
-	case LEASE_FAILED:
+	case MESSAGE_FAILED:
 		link_send_failure(link, job->number, (uint8_t)value, message->text, message->text_length);
 		close_job(job);
 		break;
-	case LEASE_STOPPED:
-		keyboard_catch_up(job, link);
+	case MESSAGE_STOPPED:
+		drain_output_and_modes(job, link);
 		link_send_byte(link, job->number, FRAME_STOPPED, (uint8_t)value);
 		break;
-	case LEASE_ENDED:
-		job->has_free_supervisor = message->is_free;
+	case MESSAGE_EXITED:
+		job->has_reusable_supervisor = message->is_reusable;
 		write_u32(usage, message->cpu_ms);
 		link_send(link, job->number, FRAME_USAGE, usage, sizeof usage);
 		if (WIFSIGNALED(value))
-			decide(job, FRAME_SIGNALLED, WTERMSIG(value), link);
+			set_outcome(job, FRAME_SIGNALED, WTERMSIG(value), link);
 		else
-			decide(job, FRAME_EXITED, WEXITSTATUS(value), link);
+			set_outcome(job, FRAME_EXITED, WEXITSTATUS(value), link);
 		break;
-	case LEASE_CHANGED:
-	case LEASE_NOTICE:
-		link_send(link, job->number, message->word == LEASE_CHANGED ? FRAME_CHANGED : FRAME_NOTICE,
+	case MESSAGE_CHANGED:
+	case MESSAGE_NOTICE:
+		link_send(link, job->number, message->type == MESSAGE_CHANGED ? FRAME_CHANGED : FRAME_NOTICE,
 		          message->text, message->text_length);
 		break;
-	case LEASE_BACKGROUND:
+	case MESSAGE_BACKGROUND:
 		link_send(link, job->number, FRAME_BACKGROUND, NULL, 0);
 		break;
-	case LEASE_TIMED_OUT:
-		decide(job, FRAME_TIMED_OUT, 0, link);
+	case MESSAGE_TIMED_OUT:
+		set_outcome(job, FRAME_TIMED_OUT, 0, link);
 		break;
 	}
 }
 
-static void hear_all(struct job *job, struct link *link)
+static void read_supervisor_messages(struct job *job, struct link *link)
 {
-	struct lease_message message;
-	while (!job->has_ended && job->lease >= 0) {
-		enum lease_state state = lease_receive(job->lease, &message);
-		if (state == LEASE_SILENT)
+	struct supervisor_message message;
+	while (!job->is_finished && job->supervisor_socket >= 0) {
+		enum receive_result state = supervisor_socket_receive(job->supervisor_socket, &message);
+		if (state == RECEIVED_NOTHING)
 			return;
-		if (state == LEASE_GONE)
-			lose_supervisor(job, link);
+		if (state == RECEIVED_EOF)
+			on_supervisor_lost(job, link);
 		else
-			hear(job, &message, link);
+			on_supervisor_message(job, &message, link);
 	}
 }
 
-static void break_output(struct job *job, int stream)
+/*
+ * Handles a BROKEN frame, which means that the client can no longer write this output to its destination.
+ * Closes the runner's end, so that the command's writes fail too.
+ */
+static void close_broken_output(struct job *job, int stream)
 {
 	struct source *output = &job->outputs[stream];
-	/* Hang up the terminal. For that, all our descriptors of it must be closed. */
+	/* Hang up the terminal, which requires closing all descriptors for its master. */
 	if (output->descriptor >= 0 && output->is_terminal) {
 		close_descriptor(&job->terminal);
-		sink_close(&job->keyboard.keys);
+		sink_close(&job->keyboard.keystroke_sink);
 		if (job->input.is_terminal)
 			sink_close(&job->input);
 	}
 	source_close(output);
 }
 
-bool job_receive(struct job *job, const struct frame *frame, struct link *link)
+bool job_handle_frame(struct job *job, const struct frame *frame, struct link *link)
 {
 	const uint8_t *payload = frame->payload;
 	switch (frame->type) {
 	case FRAME_DATA:
 		if (payload[0] == KEYBOARD_STREAM)
-			return keyboard_type(job, link, payload + 1, frame->length - 1);
+			return keyboard_write(job, link, payload + 1, frame->length - 1);
 		return payload[0] != STDIN_FILENO ||
-		       sink_data(&job->input, link, payload + 1, frame->length - 1);
+		       sink_handle_data(&job->input, link, payload + 1, frame->length - 1);
 	case FRAME_KEYS:
-		keyboard_ask(&job->keyboard);
+		keyboard_handle_input_available(&job->keyboard);
 		break;
 	case FRAME_EOF:
 		if (payload[0] == 0)
-			sink_eof(&job->input);
+			sink_handle_eof(&job->input);
 		break;
 	case FRAME_CREDIT:
 		if (payload[0] < STREAM_COUNT)
-			job->outputs[payload[0]].window += read_u32(payload + 1);
+			job->outputs[payload[0]].credit_bytes += read_u32(payload + 1);
 		break;
 	case FRAME_BROKEN:
 		if (payload[0] < STREAM_COUNT)
-			break_output(job, payload[0]);
+			close_broken_output(job, payload[0]);
 		break;
 	case FRAME_SIGNAL:
-		keyboard_signal(&job->keyboard, payload[0]);
-		tell(job, LEASE_SIGNAL, payload[0], terminal_target(job->terminal, payload[0]));
+		keyboard_handle_signal(&job->keyboard, payload[0]);
+		send_to_supervisor(job, MESSAGE_SIGNAL, payload[0],
+		                   signal_target_group(job->terminal, payload[0]));
 		break;
 	case FRAME_RESIZE:
 		terminal_resize(job->terminal, read_u16(payload), read_u16(payload + 2));
 		break;
 	case FRAME_ABANDON:
 		job->is_abandoned = true;
-		tell(job, LEASE_ABANDON, 0, 0);
+		send_to_supervisor(job, MESSAGE_TERMINATE, 0, 0);
 		break;
 	default:
 		break;
 	}
-	end_if_complete(job, link);
+	finish_if_complete(job, link);
 	return true;
 }
 
 static int watch_output(const struct source *output, struct watch_list *list)
 {
-	if (!source_is_waiting(output))
+	if (!source_should_poll(output))
 		return -1;
-	list->is_urgent = list->is_urgent || source_is_urgent(output);
+	list->has_immediate_work = list->has_immediate_work || source_needs_read_without_event(output);
 	return watch_add(list, output->descriptor, POLLIN);
 }
 
 void job_watch(struct job *job, struct watch_list *list, const struct link *link)
 {
-	list->wait_ms = shorter_wait_ms(list->wait_ms, ms_until(job->announce_by_ms));
-	/* No frame of a stream may come before STARTED, nor with FAILED. */
-	bool is_held = job->command == 0 || link_is_congested(link);
-	job->watched_lease =
-		job->lease >= 0 && !link_is_choked(link) ? watch_add(list, job->lease, POLLIN) : -1;
-	job->watched_input = sink_watch(&job->input, list);
+	list->wait_ms = min_timeout_ms(list->wait_ms, ms_until(job->started_due_ms));
+	/*
+	 * Relay no output until the command has started, because no frame about a stream (such as DATA or EOF)
+	 * may precede STARTED or accompany FAILED.
+	 */
+	bool is_paused = job->command_pid == 0 || link_is_congested(link);
+	job->socket_watch_index = job->supervisor_socket >= 0 && !link_is_full(link)
+	                                  ? watch_add(list, job->supervisor_socket, POLLIN)
+	                                  : -1;
+	job->input_watch_index = sink_watch(&job->input, list);
 	keyboard_watch(job, list);
 	for (int stream = 0; stream < STREAM_COUNT; stream += 1)
-		job->watched_outputs[stream] = is_held ? -1 : watch_output(&job->outputs[stream], list);
+		job->output_watch_indexes[stream] =
+			is_paused ? -1 : watch_output(&job->outputs[stream], list);
 }
 
 static void handle_output(struct job *job, int stream, const struct watch_list *list, struct link *link)
 {
 	struct source *output = &job->outputs[stream];
-	int place = job->watched_outputs[stream];
-	if (place < 0 || link_is_congested(link))
+	int index = job->output_watch_indexes[stream];
+	if (index < 0 || link_is_congested(link))
 		return;
-	if (!watch_has(list, place) && !source_is_urgent(output))
+	if (!watch_is_ready(list, index) && !source_needs_read_without_event(output))
 		return;
-	/* A pipe that has only ended leaves nothing to send. */
-	if (output->is_terminal || list->entries[place].revents != POLLHUP)
-		announce(job, link);
-	keyboard_read_output(job, output, link);
+	/* A pipe that has merely reached end of file produces no frame, so STARTED need not be sent yet. */
+	if (output->is_terminal || list->entries[index].revents != POLLHUP)
+		send_started_frame(job, link);
+	relay_output_and_modes(job, output, link);
 }
 
-void job_handle(struct job *job, const struct watch_list *list, struct link *link)
+void job_handle_events(struct job *job, const struct watch_list *list, struct link *link)
 {
-	if (watch_has(list, job->watched_input))
+	if (watch_is_ready(list, job->input_watch_index))
 		sink_write(&job->input, link);
-	keyboard_handle(job, list, link);
+	keyboard_handle_events(job, list, link);
 	for (int stream = 0; stream < STREAM_COUNT; stream += 1)
 		handle_output(job, stream, list, link);
-	if (watch_has(list, job->watched_lease))
-		hear_all(job, link);
-	if (job->announce_by_ms <= now_ms())
-		announce(job, link);
-	end_if_complete(job, link);
+	if (watch_is_ready(list, job->socket_watch_index))
+		read_supervisor_messages(job, link);
+	if (job->started_due_ms <= now_ms())
+		send_started_frame(job, link);
+	finish_if_complete(job, link);
 }
 
 void job_free(struct job *job)
 {
 	buffer_free(&job->input.pending);
-	buffer_free(&job->keyboard.keys.pending);
+	buffer_free(&job->keyboard.keystroke_sink.pending);
 	free(job);
 }

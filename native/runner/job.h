@@ -1,4 +1,7 @@
-/* One command, as the runner sees it: its lease, its streams, its outcome. */
+/*
+ * A job in the runner: the socket to its supervisor, its streams and its outcome. In all functions, `link` is
+ * the runner's connection to the agent, which relays frames to and from the client.
+ */
 #ifndef DSH_JOB_H
 #define DSH_JOB_H
 
@@ -13,73 +16,102 @@
 #include "link.h"
 #include "stream.h"
 
-/* More commands than this seldom end before others start. */
-enum { SPARES_MAX = 16 };
+/*
+ * The maximum number of idle supervisors. More are rarely useful, because new commands usually start before
+ * this many supervisors have become idle.
+ */
+enum { IDLE_SUPERVISORS_MAX = 16 };
 
-/* How the command ended. The client is told after all output was relayed. */
-struct verdict {
+/* How the command exited. The outcome is sent to the client after all output has been relayed. */
+struct job_outcome {
 	bool is_known;
+	/* The type of the final frame: FRAME_EXITED, FRAME_SIGNALED, FRAME_TIMED_OUT or FRAME_LOST. */
 	uint8_t type;
-	/* An exit status, a signal or 0, depending on the type. */
+	/* An exit status, a signal number or 0, depending on the frame type. */
 	uint8_t value;
 };
 
+/* The runner's state for one command. */
 struct job {
+	/* The number that identifies the job in the channel's frames. */
 	uint32_t number;
-	/* -1 once the supervisor is gone. */
-	int lease;
+	/*
+	 * The runner's end of the supervisor socket (supervisor-socket.h), or -1 once the supervisor has
+	 * exited.
+	 */
+	int supervisor_socket;
 	pid_t supervisor;
-	/* The supervisor can take the next command. */
-	bool has_free_supervisor;
-	/* The view that the supervisor has joined; 0: none. */
-	uint64_t view;
-	/* The priority of the supervisor's session. */
-	int guest_nice;
-	/* 0 until it runs. */
-	pid_t command;
-	/* When to send STARTED; NEVER: it was sent, or the command does not run yet. */
-	int64_t announce_by_ms;
-	/* The command's terminal, or -1. */
+	/* True if the supervisor can be reused for another command. */
+	bool has_reusable_supervisor;
+	/* The PID of the process whose namespaces the supervisor has joined (join-namespace.h), or 0. */
+	uint64_t namespace_pid;
+	/* The minimum nice level (priority.h), which applies to the supervisor's whole session. */
+	int min_nice;
+	/* The command's PID, or 0 until it has started. */
+	pid_t command_pid;
+	/*
+	 * When to send the STARTED frame. NEVER if the frame has already been sent, or if the command has not
+	 * started yet.
+	 */
+	int64_t started_due_ms;
+	/* The master of the command's terminal, or -1. */
 	int terminal;
-	bool keeps_output;
+	/* See `waits_for_eof` in struct command. */
+	bool waits_for_eof;
+	/*
+	 * True once an ABANDON frame has arrived: the client no longer wants the command's output or result.
+	 */
 	bool is_abandoned;
-	/* The end frame was sent, and nothing may follow it. */
-	bool has_ended;
-	struct verdict verdict;
+	/*
+	 * True once the job's final frame has been sent. That frame reports the outcome or a failure to start,
+	 * and the runner must send no further frames for the job.
+	 */
+	bool is_finished;
+	struct job_outcome outcome;
 	struct sink input;
 	struct source outputs[STREAM_COUNT];
 	struct keyboard keyboard;
-	/* Where in this turn's watch list each descriptor is, or -1. */
-	int watched_lease;
-	int watched_input;
-	int watched_outputs[STREAM_COUNT];
+	/* The index of each descriptor in the current watch list (the array passed to poll(2)), or -1. */
+	int socket_watch_index;
+	int input_watch_index;
+	int output_watch_indexes[STREAM_COUNT];
 };
 
-/* Free supervisors, which take the next commands: creating a process costs more than all else that we do for one. */
-struct spares {
-	struct spare {
-		int lease;
+/*
+ * Idle supervisors. They are reused because creating a process is the most expensive part of starting a
+ * command.
+ */
+struct supervisor_pool {
+	struct idle_supervisor {
+		int supervisor_socket;
 		pid_t supervisor;
-		uint64_t view;
-		int guest_nice;
-	} list[SPARES_MAX];
+		uint64_t namespace_pid;
+		int min_nice;
+	} list[IDLE_SUPERVISORS_MAX];
 	size_t count;
 };
 
-/* Starts a command, which `start` describes. Returns NULL if that fails, after sending FAILED. */
-struct job *job_start(const struct frame *start, const struct command *command, struct spares *spares,
-                      struct link *link);
-/* Call it when the job has ended. Keeps the supervisor if it is free. */
-void release_supervisor(struct job *job, struct spares *spares);
-/* Call it when the command runs. */
-void announce_soon(struct job *job);
-/* Sends STARTED if that is not done yet. Call it before sending any other frame of the job. */
-void announce(struct job *job, struct link *link);
-/* False: the frame breaks the protocol. */
-bool job_receive(struct job *job, const struct frame *frame, struct link *link);
-/* job_watch adds what the job waits for to the list; job_handle handles the events. */
+/*
+ * Starts the command that was decoded from `start_frame`. Returns a job to free with job_free, or NULL after
+ * sending FAILED.
+ */
+struct job *job_start(const struct frame *start_frame, const struct command *command,
+                      struct supervisor_pool *pool, struct link *link);
+/*
+ * Returns a finished job's supervisor to the pool if the supervisor is reusable, and otherwise lets it exit.
+ */
+void release_supervisor(struct job *job, struct supervisor_pool *pool);
+/* Schedules the STARTED frame. Call it when the command has started. */
+void schedule_started_frame(struct job *job);
+/* Sends STARTED if it is scheduled. Call it before sending any other frame for the job. */
+void send_started_frame(struct job *job, struct link *link);
+/* Handles a frame from the agent. Returns false on a protocol violation. */
+bool job_handle_frame(struct job *job, const struct frame *frame, struct link *link);
+/* Adds the job's descriptors and deadlines to the watch list. */
 void job_watch(struct job *job, struct watch_list *list, const struct link *link);
-void job_handle(struct job *job, const struct watch_list *list, struct link *link);
+/* Handles the events that poll(2) reported for the job's entries in the watch list. */
+void job_handle_events(struct job *job, const struct watch_list *list, struct link *link);
+/* Frees the job's memory. Does not close its descriptors. */
 void job_free(struct job *job);
 
 #endif

@@ -1,3 +1,7 @@
+/*
+ * Joins the namespaces of `dsh-files mount` with setns(2), and adjusts the paths in environment variables so
+ * that they are valid in the new mount namespace.
+ */
 #include "join-namespace.h"
 
 #include <errno.h>
@@ -13,115 +17,124 @@
 #include "host-variables.h"
 #include "memory.h"
 
-/* Where a view has the node's own root directory, and the libraries of its GPU drivers. */
+/* The paths at which this node's own root directory and its GPU drivers appear inside the mount namespace. */
 static const char node_root[] = "/.dsh/node";
-static const char drivers[] = "/.dsh/gpu";
+static const char gpu_driver_directory[] = "/.dsh/gpu";
 
-/* The number may be that of another process by now. */
-static bool is_view(uint64_t process)
+/* Returns true if `pid` still belongs to dsh-files. The kernel may have given the PID to another process. */
+static bool is_dsh_files_process(uint64_t pid)
 {
 	char path[64], program[PATH_MAX];
-	snprintf(path, sizeof path, "/proc/%ju/exe", (uintmax_t)process);
+	snprintf(path, sizeof path, "/proc/%ju/exe", (uintmax_t)pid);
 	ssize_t length = readlink(path, program, sizeof program - 1);
 	program[length > 0 ? length : 0] = '\0';
 	const char *name = strrchr(program, '/');
 	return name != NULL && strncmp(name, "/dsh-files", 10) == 0;
 }
 
-bool has_files(const struct command *command)
+bool is_remote_filesystem_alive(const struct command *command)
 {
-	return command->view == 0 || is_view(command->view);
+	return command->namespace_pid == 0 || is_dsh_files_process(command->namespace_pid);
 }
 
-/* Being in it already is no error: root needs no namespace of users. */
-static bool join(uint64_t process, const char *kind, int type)
+/*
+ * Joins one namespace of process `pid`. It is not an error if this process is already in that namespace: when
+ * the user is root, `dsh-files mount` creates no separate user namespace.
+ */
+static bool join_one_namespace(uint64_t pid, const char *proc_name, int clone_flag)
 {
-	char path[64], own[64];
-	struct stat there, here;
-	snprintf(path, sizeof path, "/proc/%ju/ns/%s", (uintmax_t)process, kind);
-	snprintf(own, sizeof own, "/proc/self/ns/%s", kind);
+	char path[64], current_path[64];
+	struct stat target, current;
+	snprintf(path, sizeof path, "/proc/%ju/ns/%s", (uintmax_t)pid, proc_name);
+	snprintf(current_path, sizeof current_path, "/proc/self/ns/%s", proc_name);
 	int namespace = open(path, O_RDONLY | O_CLOEXEC);
 	if (namespace < 0)
 		return false;
-	bool is_there = fstat(namespace, &there) == 0 && stat(own, &here) == 0 && there.st_ino == here.st_ino;
-	bool is_joined = is_there || setns(namespace, type) == 0;
+	bool is_member = fstat(namespace, &target) == 0 && stat(current_path, &current) == 0 &&
+	                 target.st_ino == current.st_ino;
+	bool is_joined = is_member || setns(namespace, clone_flag) == 0;
 	close(namespace);
 	return is_joined;
 }
 
-/* These are the node's in a view, too. */
-static bool is_of_place(const char *path)
+/* Returns true for paths that are the same inside and outside the mount namespace. */
+static bool is_node_local_path(const char *path)
 {
-	static const char *const places[] = {"/run/", "/dev/", "/proc/", "/sys/"};
-	for (size_t i = 0; i < sizeof places / sizeof places[0]; i += 1)
-		if (strncmp(path, places[i], strlen(places[i])) == 0)
+	static const char *const prefixes[] = {"/run/", "/dev/", "/proc/", "/sys/"};
+	for (size_t i = 0; i < sizeof prefixes / sizeof prefixes[0]; i += 1)
+		if (strncmp(path, prefixes[i], strlen(prefixes[i])) == 0)
 			return true;
 	return false;
 }
 
-/* This node's value of a host variable, as it must be in a view: the node's own files have other paths there. */
-static char *variable_in_view(char *variable)
+/*
+ * Prefixes the path in a host-specific environment variable (host-variables.h) with /.dsh/node, because the
+ * node's own files appear under that directory in the mount namespace. Returns the new NAME=VALUE string, or
+ * `variable` itself if it needs no change.
+ */
+static char *prefix_path_with_node_root(char *variable)
 {
-	/* Such as SSH_AUTH_SOCK=/tmp/ssh-x/agent.1, and KRB5CCNAME=FILE:/tmp/krb5cc_1000. */
+	/* For example, SSH_AUTH_SOCK=/tmp/ssh-x/agent.1 or KRB5CCNAME=FILE:/tmp/krb5cc_1000. */
 	char *path = strchr(variable, '/');
-	if (path == NULL || (path[-1] != '=' && path[-1] != ':') || is_of_place(path))
+	if (path == NULL || (path[-1] != '=' && path[-1] != ':') || is_node_local_path(path))
 		return variable;
-	size_t before = (size_t)(path - variable);
+	size_t prefix_length = (size_t)(path - variable);
 	char *changed = allocate(1, strlen(variable) + sizeof node_root);
-	sprintf(changed, "%.*s%s%s", (int)before, variable, node_root, path);
+	sprintf(changed, "%.*s%s%s", (int)prefix_length, variable, node_root, path);
 	return changed;
 }
 
-static bool enter(uint64_t process)
+static bool join_user_and_mount_namespaces(uint64_t pid)
 {
-	/* The supervisor may be in it since an earlier command. */
-	static uint64_t entered;
-	if (entered == process)
+	/* A reused supervisor may already have joined these namespaces for an earlier command. */
+	static uint64_t joined_pid;
+	if (joined_pid == pid)
 		return true;
-	if (!join(process, "user", CLONE_NEWUSER) || !join(process, "mnt", CLONE_NEWNS))
+	if (!join_one_namespace(pid, "user", CLONE_NEWUSER) || !join_one_namespace(pid, "mnt", CLONE_NEWNS))
 		return false;
 	for (char **each = environ; *each != NULL; each += 1)
 		if (is_host_variable(*each))
-			*each = variable_in_view(*each);
-	entered = process;
+			*each = prefix_path_with_node_root(*each);
+	joined_pid = pid;
 	return true;
 }
 
-bool join_view(const struct command *command, struct failure *failure)
+bool join_namespace(const struct command *command, struct failure *failure)
 {
-	uint64_t process = command->view;
+	uint64_t pid = command->namespace_pid;
 	errno = ESRCH;
-	if (process == 0)
+	if (pid == 0)
 		return true;
-	if (is_view(process) && enter(process)) {
-		/* It fails where the node knows only the caller's number. */
+	if (is_dsh_files_process(pid) && join_user_and_mount_namespaces(pid)) {
+		/* This fails harmlessly if the user namespace maps only the caller's IDs. */
 		if (setgroups(command->group_count, command->groups) < 0)
 			errno = 0;
 		return true;
 	}
-	failure_set(failure, FAILURE_NO_DIRECTORY, "cannot join the view of your files there: %s",
-	            strerror(errno));
+	failure_set(failure, FAILURE_NO_DIRECTORY,
+	            "cannot join the mount namespace of the remote filesystem: %s", strerror(errno));
 	return false;
 }
 
-size_t add_drivers(char **variables, size_t count)
+size_t add_gpu_driver_paths(char **environment, size_t count)
 {
-	static char path[] = "LD_LIBRARY_PATH=/.dsh/gpu";
-	bool is_added = false;
-	if (access(drivers, F_OK) < 0)
+	static char library_path_variable[] = "LD_LIBRARY_PATH=/.dsh/gpu";
+	bool has_library_path = false;
+	if (access(gpu_driver_directory, F_OK) < 0)
 		return count;
 	for (size_t i = 0; i < count; i += 1) {
-		char *variable = variables[i];
-		bool is_of_libraries = has_same_name(variable, path);
-		if (!is_of_libraries && !has_same_name(variable, "PATH"))
+		char *variable = environment[i];
+		bool is_library_path = has_same_variable_name(variable, library_path_variable);
+		if (!is_library_path && !has_same_variable_name(variable, "PATH"))
 			continue;
 		size_t length = strlen(variable);
-		variables[i] = allocate(1, length + sizeof drivers + 1);
-		/* An empty part would mean the current directory. */
-		sprintf(variables[i], "%s%s%s", variable, variable[length - 1] == '=' ? "" : ":", drivers);
-		is_added = is_added || is_of_libraries;
+		environment[i] = allocate(1, length + sizeof gpu_driver_directory + 1);
+		/* Avoid an empty element, which would mean the current directory. */
+		sprintf(environment[i], "%s%s%s", variable, variable[length - 1] == '=' ? "" : ":",
+		        gpu_driver_directory);
+		has_library_path = has_library_path || is_library_path;
 	}
-	if (!is_added)
-		variables[count++] = path;
+	if (!has_library_path)
+		environment[count++] = library_path_variable;
 	return count;
 }

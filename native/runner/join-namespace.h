@@ -1,30 +1,31 @@
 /*
- * The view of a caller's files that commands join if this node does not share them. `dsh-files mount` makes it
- * (native/fs/mount/mount-namespace.c), and it lasts as long as that process.
+ * Moves a command into the mount namespace that holds the caller's forwarded files. `dsh-files mount` creates
+ * the namespace (native/fs/mount/mount-namespace.c), and the files are accessible as long as that process runs.
  */
-#ifndef DSH_VIEW_H
-#define DSH_VIEW_H
+#ifndef DSH_JOIN_NAMESPACE_H
+#define DSH_JOIN_NAMESPACE_H
 
 #include <stdbool.h>
 
 #include "command.h"
 
 /*
- * Moves this process into the command's view, if it has one. Its user then has the caller's number. Returns false
- * if the view is gone; `failure` says so.
+ * Moves this process into the command's user and mount namespaces, if the command has any. In them, the process
+ * has the caller's user ID. Returns false and sets `failure` if the namespaces no longer exist.
  */
-bool join_view(const struct command *command, struct failure *failure);
+bool join_namespace(const struct command *command, struct failure *failure);
 
 /*
- * Whether the view is still there. If not, the command's status means nothing: the caller's side notices as
- * well, and reports the command as lost.
+ * Returns false if the command uses a remote filesystem whose `dsh-files mount` process has exited. The
+ * command's exit status is then meaningless. The agent also notices that the process has exited, and reports
+ * the command as lost.
  */
-bool has_files(const struct command *command);
+bool is_remote_filesystem_alive(const struct command *command);
 
 /*
- * Adds the node's GPU drivers to PATH and LD_LIBRARY_PATH. `variables` has room for one more than `count`. Returns the
- * new count.
+ * Appends the node's GPU driver directory to PATH and LD_LIBRARY_PATH, replacing those entries with allocated
+ * copies. `environment` must have space for `count` + 1 entries. Returns the new count.
  */
-size_t add_drivers(char **variables, size_t count);
+size_t add_gpu_driver_paths(char **environment, size_t count);
 
 #endif

@@ -1,3 +1,4 @@
+/* Forwards keystrokes to a command's terminal on demand, and reports terminal mode changes to the client. */
 #include "keyboard.h"
 
 #include <fcntl.h>
@@ -12,75 +13,92 @@
 #include "endpoints.h"
 
 enum {
-	FIRST_PAUSE_MS = 1,
-	/* Each look reads a few files in /proc for each process of the command. */
-	LONGEST_PAUSE_MS = 256,
-	/* For a key after one that was read by a process that we cannot see. */
-	UNSEEN_PAUSE_MS = 16,
-	/* stty reads the modes back, and complains if they are not those that it has set. */
-	RECLAIM_MS = 100,
+	POLL_INTERVAL_MIN_MS = 1,
+	/* Polling backs off to this interval, because each poll reads several files in /proc per process. */
+	POLL_INTERVAL_MAX_MS = 256,
+	/*
+	 * The value of `reader_wait_ms` after the runner has responded to a KEYS request without seeing any
+	 * process read the terminal. The input then probably goes to a process that polling cannot detect, so
+	 * it is not worth polling for long before responding to the next request.
+	 */
+	HIDDEN_READER_WAIT_MS = 16,
+	/*
+	 * The delay before EXTPROC is restored. The delay is needed because stty reads the modes back, and
+	 * fails if they differ from the modes that it set.
+	 */
+	EXTPROC_RESTORE_MS = 100,
 };
 
 void keyboard_init(struct job *job, const struct command *command)
 {
 	struct keyboard *keyboard = &job->keyboard;
-	int keys = job->terminal < 0 ? -1 : fcntl(job->terminal, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
-	sink_init(&keyboard->keys, keys, job->number, KEYBOARD_STREAM);
-	keyboard->watched_keys = -1;
-	keyboard->look_at_ms = keyboard->reclaim_at_ms = NEVER;
-	keyboard->patience_ms = LONGEST_PAUSE_MS;
+	int descriptor = job->terminal < 0 ? -1 : fcntl(job->terminal, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
+	sink_init(&keyboard->keystroke_sink, descriptor, job->number, KEYBOARD_STREAM);
+	keyboard->sink_watch_index = -1;
+	keyboard->next_poll_ms = keyboard->restore_extproc_at_ms = NEVER;
+	keyboard->reader_wait_ms = POLL_INTERVAL_MAX_MS;
 	memcpy(keyboard->modes, command->modes, sizeof keyboard->modes);
 }
 
-static void look_soon(struct keyboard *keyboard, int pause_ms)
+/* Schedules the next poll for a terminal reader after `delay_ms`, and resets the backoff. */
+static void restart_polling(struct keyboard *keyboard, int delay_ms)
 {
-	keyboard->pause_ms = FIRST_PAUSE_MS;
-	keyboard->look_at_ms = now_ms() + pause_ms;
+	keyboard->poll_interval_ms = POLL_INTERVAL_MIN_MS;
+	keyboard->next_poll_ms = now_ms() + delay_ms;
 }
 
-void keyboard_ask(struct keyboard *keyboard)
+void keyboard_handle_input_available(struct keyboard *keyboard)
 {
-	keyboard->is_asked = true;
-	look_soon(keyboard, 0);
+	keyboard->has_keys_request = true;
+	restart_polling(keyboard, 0);
 }
 
-/* A program reads single keys, so the terminal does not edit lines. */
+/* Returns true if the terminal is in noncanonical mode, in which programs read single keys. */
 static bool is_raw(const struct job *job)
 {
 	struct termios modes;
 	return tcgetattr(job->terminal, &modes) == 0 && (modes.c_lflag & ICANON) == 0;
 }
 
-bool keyboard_type(struct job *job, struct link *link, const uint8_t *keys, size_t length)
+bool keyboard_write(struct job *job, struct link *link, const uint8_t *keystrokes, size_t length)
 {
 	struct keyboard *keyboard = &job->keyboard;
-	/* Answer before the client asks, so that the next key arrives without a question. */
+	/*
+	 * Start polling without waiting for the client's next request, so that the next keystroke can be sent
+	 * without a round trip.
+	 */
 	if (job->terminal >= 0 && is_raw(job)) {
-		keyboard->is_asked = true;
-		look_soon(keyboard, FIRST_PAUSE_MS);
+		keyboard->has_keys_request = true;
+		restart_polling(keyboard, POLL_INTERVAL_MIN_MS);
 	}
-	return sink_data(&keyboard->keys, link, keys, length);
+	return sink_handle_data(&keyboard->keystroke_sink, link, keystrokes, length);
 }
 
-/* The terminal reports this like any change, and with it what it could not report before. */
-static void reclaim(struct job *job)
+/*
+ * Sets EXTPROC again. The terminal reports this as a mode change, so the runner also learns of any changes that
+ * went unreported while the flag was clear.
+ */
+static void restore_extproc(struct job *job)
 {
 	struct termios modes;
-	job->keyboard.reclaim_at_ms = NEVER;
+	job->keyboard.restore_extproc_at_ms = NEVER;
 	if (job->terminal < 0 || tcgetattr(job->terminal, &modes) < 0)
 		return;
 	modes.c_lflag |= EXTPROC;
 	tcsetattr(job->terminal, TCSANOW, &modes);
 }
 
-void keyboard_signal(struct keyboard *keyboard, int number)
+void keyboard_handle_signal(struct keyboard *keyboard, int number)
 {
-	/* While the command was stopped, the shell has set its own modes. So tell the next ones in any case. */
+	/*
+	 * While the command was stopped, the local shell set its own modes on the client's terminal. Clear the
+	 * recorded modes, so that the command's modes are sent again even if they have not changed.
+	 */
 	if (number == SIGCONT)
 		memset(keyboard->modes, 0, sizeof keyboard->modes);
 }
 
-static void tell_modes(struct job *job, struct link *link)
+static void send_modes(struct job *job, struct link *link)
 {
 	struct keyboard *keyboard = &job->keyboard;
 	uint8_t bytes[TERMINAL_MODES_BYTES];
@@ -88,92 +106,97 @@ static void tell_modes(struct job *job, struct link *link)
 	if (job->terminal < 0 || tcgetattr(job->terminal, &modes) < 0)
 		return;
 	if ((modes.c_lflag & EXTPROC) == 0)
-		keyboard->reclaim_at_ms = now_ms() + RECLAIM_MS;
+		keyboard->restore_extproc_at_ms = now_ms() + EXTPROC_RESTORE_MS;
 	modes.c_lflag |= EXTPROC;
 	terminal_modes_write(&modes, bytes);
 	if (memcmp(bytes, keyboard->modes, sizeof bytes) == 0)
 		return;
 	memcpy(keyboard->modes, bytes, sizeof bytes);
 	link_send(link, job->number, FRAME_MODES, bytes, sizeof bytes);
-	/* The client forgets its question, too. */
-	keyboard->is_asked = false;
+	/*
+	 * When the client receives MODES, it considers its KEYS request canceled, so the runner does the same.
+	 */
+	keyboard->has_keys_request = false;
 }
 
-void keyboard_read_output(struct job *job, struct source *output, struct link *link)
+void relay_output_and_modes(struct job *job, struct source *output, struct link *link)
 {
 	struct keyboard *keyboard = &job->keyboard;
-	bool is_unclaimed = keyboard->reclaim_at_ms != NEVER;
-	uint64_t window = output->window;
+	bool lacks_extproc = keyboard->restore_extproc_at_ms != NEVER;
+	/* Relaying output uses up flow control credit, so unchanged credit means that there was no output. */
+	uint64_t previous_credit_bytes = output->credit_bytes;
 	do {
 		output->has_new_modes = false;
 		source_read(output, link);
 		if (output->has_new_modes)
-			tell_modes(job, link);
+			send_modes(job, link);
 	} while (output->has_new_modes);
-	if (!output->is_terminal || output->window == window)
+	if (!output->is_terminal || output->credit_bytes == previous_credit_bytes)
 		return;
-	if (is_unclaimed)
-		reclaim(job);
-	/* A question is often shown just before a process waits for the answer. */
-	if (keyboard->is_asked)
-		look_soon(keyboard, FIRST_PAUSE_MS);
+	if (lacks_extproc)
+		restore_extproc(job);
+	/* A prompt is often printed just before a process waits for input. */
+	if (keyboard->has_keys_request)
+		restart_polling(keyboard, POLL_INTERVAL_MIN_MS);
 }
 
-void keyboard_catch_up(struct job *job, struct link *link)
+void drain_output_and_modes(struct job *job, struct link *link)
 {
 	for (int stream = 0; stream < STREAM_COUNT; stream += 1) {
 		struct source *output = &job->outputs[stream];
-		uint64_t window = 0;
-		/* Until a read finds nothing. */
-		while (output->is_terminal && source_is_waiting(output) && output->window != window) {
-			window = output->window;
-			keyboard_read_output(job, output, link);
+		uint64_t previous_credit_bytes = 0;
+		/* Read until no more output is available. */
+		while (output->is_terminal && source_should_poll(output) &&
+		       output->credit_bytes != previous_credit_bytes) {
+			previous_credit_bytes = output->credit_bytes;
+			relay_output_and_modes(job, output, link);
 		}
 	}
 }
 
-static bool is_looking(const struct job *job)
+static bool is_polling(const struct job *job)
 {
-	return job->keyboard.is_asked && job->terminal >= 0 && !job->verdict.is_known;
+	return job->keyboard.has_keys_request && job->terminal >= 0 && !job->outcome.is_known;
 }
 
 void keyboard_watch(struct job *job, struct watch_list *list)
 {
 	struct keyboard *keyboard = &job->keyboard;
-	if (is_looking(job))
-		list->wait_ms = shorter_wait_ms(list->wait_ms, ms_until(keyboard->look_at_ms));
-	list->wait_ms = shorter_wait_ms(list->wait_ms, ms_until(keyboard->reclaim_at_ms));
-	keyboard->watched_keys = sink_watch(&keyboard->keys, list);
+	if (is_polling(job))
+		list->wait_ms = min_timeout_ms(list->wait_ms, ms_until(keyboard->next_poll_ms));
+	list->wait_ms = min_timeout_ms(list->wait_ms, ms_until(keyboard->restore_extproc_at_ms));
+	keyboard->sink_watch_index = sink_watch(&keyboard->keystroke_sink, list);
 }
 
-static void look(struct job *job, struct link *link)
+static void poll_for_reader(struct job *job, struct link *link)
 {
 	struct keyboard *keyboard = &job->keyboard;
 	bool has_reader = has_terminal_reader(job->supervisor, job->terminal);
 	/*
-	 * A busy game never waits for a key. `screen -r` leaves the reading to a process that is not the
-	 * command's.
+	 * In noncanonical mode, eventually respond to the KEYS request even if no process is seen reading: a
+	 * busy game never blocks on input, and `screen -r` leaves the reading to a process outside the
+	 * command's process tree.
 	 */
-	if (has_reader || (keyboard->pause_ms >= keyboard->patience_ms && is_raw(job))) {
-		keyboard->patience_ms = has_reader ? LONGEST_PAUSE_MS : UNSEEN_PAUSE_MS;
-		keyboard->is_asked = false;
-		if (keyboard->reclaim_at_ms != NEVER)
-			reclaim(job);
+	if (has_reader || (keyboard->poll_interval_ms >= keyboard->reader_wait_ms && is_raw(job))) {
+		keyboard->reader_wait_ms = has_reader ? POLL_INTERVAL_MAX_MS : HIDDEN_READER_WAIT_MS;
+		keyboard->has_keys_request = false;
+		if (keyboard->restore_extproc_at_ms != NEVER)
+			restore_extproc(job);
 		link_send(link, job->number, FRAME_KEYS, NULL, 0);
 		return;
 	}
-	keyboard->look_at_ms = now_ms() + keyboard->pause_ms;
-	if (keyboard->pause_ms < LONGEST_PAUSE_MS)
-		keyboard->pause_ms *= 2;
+	keyboard->next_poll_ms = now_ms() + keyboard->poll_interval_ms;
+	if (keyboard->poll_interval_ms < POLL_INTERVAL_MAX_MS)
+		keyboard->poll_interval_ms *= 2;
 }
 
-void keyboard_handle(struct job *job, const struct watch_list *list, struct link *link)
+void keyboard_handle_events(struct job *job, const struct watch_list *list, struct link *link)
 {
 	struct keyboard *keyboard = &job->keyboard;
-	if (watch_has(list, keyboard->watched_keys))
-		sink_write(&keyboard->keys, link);
-	if (is_looking(job) && keyboard->look_at_ms <= now_ms())
-		look(job, link);
-	if (keyboard->reclaim_at_ms <= now_ms())
-		reclaim(job);
+	if (watch_is_ready(list, keyboard->sink_watch_index))
+		sink_write(&keyboard->keystroke_sink, link);
+	if (is_polling(job) && keyboard->next_poll_ms <= now_ms())
+		poll_for_reader(job, link);
+	if (keyboard->restore_extproc_at_ms <= now_ms())
+		restore_extproc(job);
 }

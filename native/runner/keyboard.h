@@ -1,12 +1,16 @@
 /*
- * The keys for a command whose terminal stands for one at the client.
+ * Keyboard input for a command whose pseudoterminal mirrors the client's terminal.
  *
- * The terminal there keeps its modes, edits and echoes lines, and acts on ^C. So what nobody here reads
- * stays for the shell there. This side says what the client cannot see:
+ * Unlike ssh, the client does not put its own terminal into raw mode. That terminal still edits and echoes
+ * lines, and handles ^C. The command's pseudoterminal has the EXTPROC flag, so that it does not repeat that
+ * processing. Keystrokes are forwarded only when a remote process reads them, so any other typeahead remains
+ * available to the local shell. The runner reports remote events to the client with two types of frame:
  *
- * - MODES: a program here has changed the modes of its terminal. The client sets the same ones.
- * - KEYS: a process here waits for a key. The client asks for this when something was typed, and
- *   passes on what it can read at once. It asks only once, so this side has to look again.
+ * MODES means that a program has changed its terminal modes. The client applies the same modes.
+ *
+ * KEYS means that a process is waiting for input. When the user has typed something, the client sends a KEYS
+ * frame as a request. The runner polls until a process reads the terminal, and responds with its own KEYS
+ * frame. The client then forwards the input that it can read without blocking.
  */
 #ifndef DSH_KEYBOARD_H
 #define DSH_KEYBOARD_H
@@ -19,42 +23,62 @@
 #include "link.h"
 #include "stream.h"
 
+/* Defined in job.h, which includes this header. */
 struct job;
 
+/* The keyboard state of one job. */
 struct keyboard {
-	/* The command's terminal, or none. */
-	struct sink keys;
-	int watched_keys;
-	/* The client waits for KEYS. */
-	bool is_asked;
-	/* When to look for a process that waits for a key, and how long after that to look again. */
-	int64_t look_at_ms;
-	int pause_ms;
-	/* After a pause this long, a program that reads single keys gets one even if none waits. */
-	int patience_ms;
-	/* As the client knows them. */
+	/*
+	 * Buffers the client's keystrokes and writes them to the command's terminal. Closed if there is no
+	 * terminal.
+	 */
+	struct sink keystroke_sink;
+	/* The index of the sink's descriptor in the current watch list, or -1. */
+	int sink_watch_index;
+	/* True from the client's KEYS request until the runner responds to it. */
+	bool has_keys_request;
+	/* When to poll next for a process that reads the terminal, and the current backoff interval. */
+	int64_t next_poll_ms;
+	int poll_interval_ms;
+	/*
+	 * Once `poll_interval_ms` reaches this value, the runner responds to the KEYS request even if it has
+	 * seen no process read the terminal. This applies only in noncanonical mode.
+	 */
+	int reader_wait_ms;
+	/* The terminal modes that were last exchanged with the client, in the START frame or a MODES frame. */
 	uint8_t modes[TERMINAL_MODES_BYTES];
-	/* When to set EXTPROC again, which `stty sane` has cleared. */
-	int64_t reclaim_at_ms;
+	/*
+	 * When to set the terminal's EXTPROC flag again, or NEVER if no restore is pending. A program such as
+	 * `stty sane` may clear the flag.
+	 */
+	int64_t restore_extproc_at_ms;
 };
 
+/* Initializes the job's keyboard state. `job->terminal` must already be set. */
 void keyboard_init(struct job *job, const struct command *command);
-/* KEYS from the client: something was typed. */
-void keyboard_ask(struct keyboard *keyboard);
-/* False: the client has sent more than a window. */
-bool keyboard_type(struct job *job, struct link *link, const uint8_t *keys, size_t length);
-/* The command gets a signal. */
-void keyboard_signal(struct keyboard *keyboard, int number);
-/* Relays output, with the changes of the terminal's modes between. */
-void keyboard_read_output(struct job *job, struct source *output, struct link *link);
 /*
- * The command has stopped: relays what it has printed before. An editor leaves the screen then, and
- * the shell must not print first.
+ * Handles the client's KEYS request, which means that the user has typed something: starts polling for a
+ * process that reads the terminal.
  */
-void keyboard_catch_up(struct job *job, struct link *link);
+void keyboard_handle_input_available(struct keyboard *keyboard);
+/* Writes keystrokes to the terminal. Returns false if the client has exceeded its flow control window. */
+bool keyboard_write(struct job *job, struct link *link, const uint8_t *keystrokes, size_t length);
+/* Updates the keyboard state for a signal that is about to be sent to the command. */
+void keyboard_handle_signal(struct keyboard *keyboard, int number);
+/* Reads from `output` and sends the data to the client, interleaved with any changes to the terminal modes. */
+void relay_output_and_modes(struct job *job, struct source *output, struct link *link);
+/*
+ * Relays all buffered terminal output. Call it when the command is stopped (^Z), because an editor restores the
+ * screen at that point, and that output must arrive before the local shell prints its prompt.
+ */
+void drain_output_and_modes(struct job *job, struct link *link);
 
-/* Parts of job_watch and job_handle. */
+/*
+ * Adds the terminal to the watch list if keystrokes are waiting to be written. Also shortens the list's
+ * timeout, so that poll(2) returns when the keyboard's next timer is due.
+ */
 void keyboard_watch(struct job *job, struct watch_list *list);
-void keyboard_handle(struct job *job, const struct watch_list *list, struct link *link);
+/* Writes pending keystrokes if the terminal is ready for them, and runs the keyboard's timers that are due. */
+void keyboard_handle_events(struct job *job, const struct watch_list *list, struct link *link);
 
 #endif

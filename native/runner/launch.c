@@ -1,3 +1,6 @@
+/*
+ * Applies a command's descriptors, directory, umask, priority, limits and signal dispositions, then execs it.
+ */
 #include "launch.h"
 
 #include <errno.h>
@@ -17,14 +20,17 @@
 #include "join-namespace.h"
 
 /* Starts a process group, so that signals reach the command and its children, but not the supervisor. */
-static void lead_process_group(const struct endpoints *ends)
+static void become_process_group_leader(const struct endpoints *ends)
 {
 	setpgid(0, 0);
 	if (ends->slave >= 0)
 		tcsetpgrp(ends->slave, getpid());
 }
 
-/* Sets up 0, 1 and 2. A descriptor without an end stays /dev/null, as inherited from the supervisor. */
+/*
+ * Sets up descriptors 0, 1 and 2. A descriptor without an endpoint remains /dev/null, inherited from the
+ * supervisor.
+ */
 static bool set_descriptors(const struct command *command, const struct endpoints *ends)
 {
 	for (int descriptor = 0; descriptor < STREAM_COUNT; descriptor += 1) {
@@ -37,86 +43,90 @@ static bool set_descriptors(const struct command *command, const struct endpoint
 	return true;
 }
 
-/* Ignores the signals that the caller of dsh ignores. The supervisor ignores none. */
+/*
+ * Ignores the signals that the caller of dsh ignores, and unblocks all signals. The other signals already have
+ * their default disposition, inherited from the supervisor.
+ */
 static void set_signals(const struct command *command)
 {
 	sigset_t none;
 	sigemptyset(&none);
-	for (int number = 1; number <= SIGNALS_MAX; number += 1)
+	for (int number = 1; number <= SIGNAL_NUMBER_MAX; number += 1)
 		if ((command->ignored_signals >> (number - 1) & 1) != 0)
 			signal(number, SIG_IGN);
 	sigprocmask(SIG_SETMASK, &none, NULL);
 }
 
-static rlim_t lower(uint64_t wanted, rlim_t bound)
+static rlim_t clamp_limit(uint64_t wanted, rlim_t bound)
 {
 	rlim_t value = wanted == UINT64_MAX ? RLIM_INFINITY : (rlim_t)wanted;
 	return value < bound ? value : bound;
 }
 
-/*
- * A limit above this node's own hard limit is lowered to that. Limits that the client did not send stay
- * unchanged.
- */
+/* Applies the caller's resource limits, capped at this node's hard limits. Other limits remain unchanged. */
 static void apply_limits(const struct command *command)
 {
 	for (int resource = 0; resource < RLIM_NLIMITS; resource += 1) {
 		const struct limit *limit = &command->limits[resource];
-		struct rlimit own;
-		if (!limit->is_given || getrlimit(resource, &own) < 0)
+		struct rlimit current;
+		if (!limit->is_given || getrlimit(resource, &current) < 0)
 			continue;
 		/* RLIM_INFINITY is the greatest value of its type, so it needs no special case. */
-		rlim_t hard = lower(limit->hard, own.rlim_max);
-		own = (struct rlimit){.rlim_cur = lower(limit->soft, hard), .rlim_max = hard};
-		setrlimit(resource, &own);
+		rlim_t hard = clamp_limit(limit->hard, current.rlim_max);
+		current = (struct rlimit){.rlim_cur = clamp_limit(limit->soft, hard), .rlim_max = hard};
+		setrlimit(resource, &current);
 	}
 }
 
 char **make_environment(const struct command *command)
 {
-	size_t count = command->variable_count, own = 0;
-	while (environ[own] != NULL)
-		own += 1;
-	char **variables = allocate(count + own + 2, sizeof(char *));
-	memcpy(variables, command->variables, count * sizeof(char *));
+	size_t count = command->environment_count, node_variable_count = 0;
+	while (environ[node_variable_count] != NULL)
+		node_variable_count += 1;
+	char **environment = allocate(count + node_variable_count + 2, sizeof(char *));
+	memcpy(environment, command->environment, count * sizeof(char *));
 	for (char **each = environ; *each != NULL; each += 1) {
 		bool is_wanted = is_host_variable(*each);
-		for (size_t i = 0; is_wanted && i < command->variable_count; i += 1)
-			is_wanted = !has_same_name(command->variables[i], *each);
+		for (size_t i = 0; is_wanted && i < command->environment_count; i += 1)
+			is_wanted = !has_same_variable_name(command->environment[i], *each);
 		if (is_wanted)
-			variables[count++] = *each;
+			environment[count++] = *each;
 	}
-	if (command->view != 0)
-		add_drivers(variables, count);
-	return variables;
+	if (command->namespace_pid != 0)
+		add_gpu_driver_paths(environment, count);
+	return environment;
 }
 
-void free_environment(char **variables, const struct command *command)
+void free_environment(char **environment, const struct command *command)
 {
-	/* Those that were changed (add_drivers) are copies. */
-	for (size_t i = 0; i < command->variable_count; i += 1)
-		if (variables[i] != command->variables[i])
-			free(variables[i]);
-	free(variables);
+	/* Free the entries that add_gpu_driver_paths has replaced with allocated copies. */
+	for (size_t i = 0; i < command->environment_count; i += 1)
+		if (environment[i] != command->environment[i])
+			free(environment[i]);
+	free(environment);
 }
 
-/* On NFS, another directory may have taken the name. */
+/*
+ * Changes to the working directory and checks its inode number, because on NFS the same path may lead to a
+ * different directory on this node.
+ */
 static bool enter_directory(const struct command *command, struct failure *failure)
 {
 	struct stat status;
 	bool is_entered = chdir(command->directory) == 0 && stat(".", &status) == 0;
 	if (is_entered && (command->directory_inode == 0 || status.st_ino == command->directory_inode))
 		return true;
-	const char *reason = is_entered ? "it is another directory there" : strerror(errno);
+	const char *reason =
+		is_entered ? "that path is a different directory on the remote node" : strerror(errno);
 	failure_set(failure, FAILURE_NO_DIRECTORY, "cannot enter %s on %s: %s; share that directory",
 	            command->directory, host_name(), reason);
 	return false;
 }
 
-static void run(const struct command *command, const struct endpoints *ends, int lease,
-                struct failure *failure)
+static void set_up_and_exec(const struct command *command, const struct endpoints *ends,
+                            int supervisor_socket, struct failure *failure)
 {
-	lead_process_group(ends);
+	become_process_group_leader(ends);
 	if (!set_descriptors(command, ends)) {
 		failure_set(failure, FAILURE_SPAWN_FAILED, "%s: %s", command->arguments[0], strerror(errno));
 		return;
@@ -125,18 +135,18 @@ static void run(const struct command *command, const struct endpoints *ends, int
 	if (!enter_directory(command, failure))
 		return;
 	umask(command->umask);
-	/* It stays unchanged if this user may not have it here. */
+	/* This fails harmlessly if the user may not have that priority on this node. */
 	if (command->has_nice)
 		setpriority(PRIO_PROCESS, 0, command->nice);
-	lower_process(command->guest_nice);
+	lower_process_priority(command->min_nice);
 	apply_limits(command);
 	set_signals(command);
-	/* A directory may have taken long to answer. */
-	if (!lease_holds(lease))
+	/* Check for cancellation last, because entering the directory may have taken a long time. */
+	if (!may_start_command(supervisor_socket))
 		kill(getpid(), SIGKILL);
-	if (command->is_search)
+	if (command->is_directory_check)
 		_exit(describe_directory(command->arguments));
-	become_program(command->arguments, failure);
+	exec_program(command->arguments, failure);
 }
 
 static void die_with_parent(pid_t parent)
@@ -146,14 +156,14 @@ static void die_with_parent(pid_t parent)
 		_exit(0);
 }
 
-_Noreturn void launch(const struct command *command, const struct endpoints *ends, int lease, int report,
-                      pid_t supervisor)
+_Noreturn void launch(const struct command *command, const struct endpoints *ends, int supervisor_socket,
+                      int exec_pipe, pid_t supervisor)
 {
 	struct failure failure = {0};
-	/* This comes first, so that this process dies even if the supervisor is killed early. */
+	/* Do this first, so that this process dies even if the supervisor is killed early. */
 	die_with_parent(supervisor);
-	run(command, ends, lease, &failure);
-	if (write(report, &failure, sizeof failure) < 0)
+	set_up_and_exec(command, ends, supervisor_socket, &failure);
+	if (write(exec_pipe, &failure, sizeof failure) < 0)
 		_exit(1);
 	_exit(0);
 }

@@ -1,4 +1,4 @@
-/* What happens in the command's process between fork(2) and its program. */
+/* Sets up the command's process between fork(2) and execve(2). */
 #ifndef DSH_LAUNCH_H
 #define DSH_LAUNCH_H
 
@@ -8,16 +8,20 @@
 #include "endpoints.h"
 #include "command.h"
 
-/* The command's variables, and those host variables of this node that it lacks. */
+/*
+ * Returns the command's environment, extended with this node's host-specific variables (host-variables.h). If
+ * the command sets one of those variables itself, its value wins. Free the result with free_environment.
+ */
 char **make_environment(const struct command *command);
-void free_environment(char **variables, const struct command *command);
+/* Frees the result of make_environment for the same command. */
+void free_environment(char **environment, const struct command *command);
 
 /*
- * Sets the command's attributes and becomes its program, with `environ`. A successful exec closes `report`; after a
- * failure, a `struct failure` is written to it. Never returns. This process may share its memory with the supervisor,
- * which sleeps meanwhile.
+ * Applies the command's attributes and execs its program with `environ`. A successful exec closes `exec_pipe`;
+ * on failure, a `struct failure` is written to that pipe and the process exits. May be called after vfork(2),
+ * while sharing the supervisor's memory.
  */
-_Noreturn void launch(const struct command *command, const struct endpoints *ends, int lease, int report,
-                      pid_t supervisor);
+_Noreturn void launch(const struct command *command, const struct endpoints *ends, int supervisor_socket,
+                      int exec_pipe, pid_t supervisor);
 
 #endif

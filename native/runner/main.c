@@ -1,4 +1,6 @@
-/* dshexec-serve: the resident runner at the far end of a channel. `bin/dshexec --serve` starts it. */
+/*
+ * The entry point of dshexec-serve, the runner at the remote end of a channel. `bin/dshexec --serve` starts it.
+ */
 #include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
@@ -16,8 +18,8 @@
 
 const char program_name[] = "dshexec";
 
-/* When this process ends, the leases of all jobs close, and their supervisors kill the commands. */
-static void leave(int signal_number)
+/* Exiting closes the supervisor sockets of all jobs, so the supervisors kill their commands. */
+static void exit_on_signal(int signal_number)
 {
 	(void)signal_number;
 	_exit(0);
@@ -25,20 +27,23 @@ static void leave(int signal_number)
 
 static void set_signals(void)
 {
-	static const int ends[] = {SIGHUP, SIGINT, SIGTERM};
+	static const int exit_signals[] = {SIGHUP, SIGINT, SIGTERM};
 	sigset_t none;
-	for (size_t i = 0; i < sizeof ends / sizeof ends[0]; i += 1)
-		signal(ends[i], leave);
+	for (size_t i = 0; i < sizeof exit_signals / sizeof exit_signals[0]; i += 1)
+		signal(exit_signals[i], exit_on_signal);
 	signal(SIGPIPE, SIG_IGN);
-	/* Supervisors are reaped by the kernel: their leases tell when they end. */
+	/*
+	 * Let the kernel reap supervisors. The runner learns that a supervisor has exited when its socket
+	 * closes.
+	 */
 	signal(SIGCHLD, SIG_IGN);
 	sigemptyset(&none);
 	sigprocmask(SIG_SETMASK, &none, NULL);
 }
 
 /*
- * Each job takes five descriptors; the usual limit of 1024 is too little for 300. Commands come with limits
- * of their own.
+ * Raises the limit on open files. Each job needs five descriptors, so the usual limit of 1024 would allow only
+ * about 200 jobs. Commands get their caller's limits, not the raised one.
  */
 static void raise_file_limit(void)
 {
@@ -48,8 +53,11 @@ static void raise_file_limit(void)
 	setrlimit(RLIMIT_NOFILE, &files);
 }
 
-/* Only for pipes and sockets: a terminal or a file may be shared with processes that expect it to block. */
-static void unblock(int descriptor)
+/*
+ * Makes a descriptor non-blocking if it is a pipe or a socket. A terminal or a file is left alone, because it
+ * may be shared with processes that expect it to block.
+ */
+static void set_nonblocking_if_pipe_or_socket(int descriptor)
 {
 	struct stat status;
 	if (fstat(descriptor, &status) == 0 && (S_ISFIFO(status.st_mode) || S_ISSOCK(status.st_mode)))
@@ -58,31 +66,31 @@ static void unblock(int descriptor)
 
 static int serve(void)
 {
-	int kept[] = {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO};
-	/* Commands must not inherit what the remote shell has left open. */
-	close_descriptors_except(kept, sizeof kept / sizeof kept[0]);
-	if (!fill_standard_descriptors()) {
-		complain("cannot open /dev/null");
+	int retained[] = {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO};
+	/* Commands must not inherit descriptors that the remote shell left open. */
+	close_descriptors_except(retained, sizeof retained / sizeof retained[0]);
+	if (!open_missing_standard_descriptors()) {
+		print_diagnostic("cannot open /dev/null");
 		return EXIT_NOT_STARTED;
 	}
-	hold_installation();
+	lock_installation();
 	set_signals();
 	raise_file_limit();
-	unblock(STDIN_FILENO);
-	unblock(STDOUT_FILENO);
+	set_nonblocking_if_pipe_or_socket(STDIN_FILENO);
+	set_nonblocking_if_pipe_or_socket(STDOUT_FILENO);
 	return serve_agent(STDIN_FILENO, STDOUT_FILENO) ? 0 : EXIT_NOT_STARTED;
 }
 
-int main(int count, char *words[])
+int main(int argc, char *argv[])
 {
-	if (count == 2 && strcmp(words[1], "--serve") == 0)
+	if (argc == 2 && strcmp(argv[1], "--serve") == 0)
 		return serve();
-	if (count == 3 && strcmp(words[1], "--tunnel") == 0)
-		return run_tunnel(strcmp(words[2], "own") == 0);
-	if (count == 2 && strcmp(words[1], "--version") == 0)
+	if (argc == 3 && strcmp(argv[1], "--tunnel") == 0)
+		return run_tunnel(strcmp(argv[2], "own") == 0);
+	if (argc == 2 && strcmp(argv[1], "--version") == 0)
 		return puts("dshexec " DSH_VERSION) < 0 ? EXIT_NOT_STARTED : 0;
-	if (count == 2 && (strcmp(words[1], "--help") == 0 || strcmp(words[1], "-h") == 0))
+	if (argc == 2 && (strcmp(argv[1], "--help") == 0 || strcmp(argv[1], "-h") == 0))
 		return fputs(HELP_TEXT, stdout) < 0 || fflush(stdout) != 0 ? EXIT_NOT_STARTED : 0;
-	complain("expected --serve or --version");
+	print_diagnostic("expected --serve or --version");
 	return EXIT_NOT_STARTED;
 }

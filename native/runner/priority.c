@@ -1,3 +1,4 @@
+/* Lowers CPU and I/O priority with nice levels, SCHED_IDLE, the idle I/O class and autogroups. */
 #include "priority.h"
 
 #include <errno.h>
@@ -13,15 +14,18 @@
 
 enum {
 	NICE_MAX = 19,
-	/* ioprio_set(2) */
-	OF_PROCESS = 1,
-	DISK_IDLE = 3 << 13,
-	/* The least that Linux 6.12 takes; older ones ignore it. A program of another session may have to wait so long. */
+	/* IOPRIO_WHO_PROCESS and IOPRIO_CLASS_IDLE of ioprio_set(2). */
+	WHO_PROCESS = 1,
+	IO_PRIORITY_IDLE = 3 << 13,
+	/*
+	 * The shortest time slice that Linux 6.12 accepts; older kernels ignore the setting. A short slice
+	 * matters because a process in another session may have to wait for the slice to run out.
+	 */
 	SLICE_NS = 100000,
 };
 
 /* The argument of sched_setattr(2), which few C libraries declare. */
-struct scheduling {
+struct scheduling_attributes {
 	uint32_t size, policy;
 	uint64_t flags;
 	int32_t nice;
@@ -29,40 +33,45 @@ struct scheduling {
 	uint64_t runtime_ns, deadline_ns, period_ns;
 };
 
-/* A login screen counts, too: a priority cannot be changed when the owner comes in the morning. */
-int usual_guest_nice(void)
+/*
+ * A console that shows a login screen counts as in use by another user. The command's priority is chosen only
+ * once, at its start, and someone may log in at that console while the command runs.
+ */
+int default_min_nice(void)
 {
-	static const char key[] = "\nACTIVE_UID=";
+	static const char prefix[] = "\nACTIVE_UID=";
 	char text[1024] = "\n";
 	int seat = open("/run/systemd/seats/seat0", O_RDONLY | O_CLOEXEC);
 	if (seat < 0)
 		return 0;
-	const char *line = read(seat, text + 1, sizeof text - 2) > 0 ? strstr(text, key) : NULL;
+	const char *line = read(seat, text + 1, sizeof text - 2) > 0 ? strstr(text, prefix) : NULL;
 	close(seat);
-	return line != NULL && strtoul(line + strlen(key), NULL, 10) != getuid() ? NICE_MAX : 0;
+	return line != NULL && strtoul(line + strlen(prefix), NULL, 10) != getuid() ? NICE_MAX : 0;
 }
 
-void lower_process(int nice)
+void lower_process_priority(int nice)
 {
-	/* The kernel derives the priority for disks from it. */
+	/* The kernel derives the I/O priority from the nice level. */
 	if (nice > 0 && nice > getpriority(PRIO_PROCESS, 0))
 		setpriority(PRIO_PROCESS, 0, nice);
 	if (nice < NICE_MAX)
 		return;
-	/* SCHED_IDLE keeps a slice, but does not take one. */
-	struct scheduling brief = {.size = sizeof brief, .nice = nice, .runtime_ns = SLICE_NS};
-	syscall(SYS_sched_setattr, 0, &brief, 0);
+	/* Set the slice first: SCHED_IDLE retains an existing slice, but does not accept a new one. */
+	struct scheduling_attributes short_slice = {
+		.size = sizeof short_slice, .nice = nice, .runtime_ns = SLICE_NS};
+	syscall(SYS_sched_setattr, 0, &short_slice, 0);
 	syscall(SYS_sched_setscheduler, 0, SCHED_IDLE, &(struct sched_param){0});
-	syscall(SYS_ioprio_set, OF_PROCESS, 0, DISK_IDLE);
+	syscall(SYS_ioprio_set, WHO_PROCESS, 0, IO_PRIORITY_IDLE);
 }
 
-bool lower_session(int nice)
+bool lower_session_priority(int nice)
 {
 	char text[16];
-	int group = nice > 0 ? open("/proc/self/autogroup", O_WRONLY | O_CLOEXEC) : -1;
-	if (group < 0)
+	int autogroup = nice > 0 ? open("/proc/self/autogroup", O_WRONLY | O_CLOEXEC) : -1;
+	if (autogroup < 0)
 		return true;
-	bool is_early = write(group, text, (size_t)sprintf(text, "%d", nice)) < 0 && errno == EAGAIN;
-	close(group);
-	return !is_early;
+	bool is_rate_limited =
+		write(autogroup, text, (size_t)sprintf(text, "%d", nice)) < 0 && errno == EAGAIN;
+	close(autogroup);
+	return !is_rate_limited;
 }

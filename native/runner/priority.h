@@ -1,23 +1,28 @@
 /*
- * The owner of a machine comes before commands from other machines. They get at least a certain nice value: that of the
- * cluster file, or 19 where somebody else sits. With 19, they use only what the CPUs and disks have left.
+ * Gives a node's interactive user precedence over remote commands, by imposing a minimum nice level on those
+ * commands. The level comes from the cluster's configuration file. By default, it is 19 if another user is
+ * logged in at the node's console, and 0 otherwise. At 19, commands use only otherwise idle CPU and disk time.
  */
-#ifndef DSH_GUEST_H
-#define DSH_GUEST_H
+#ifndef DSH_PRIORITY_H
+#define DSH_PRIORITY_H
 
 #include <stdbool.h>
 
-/* How often the kernel lets ordinary users change the priority of a session, all of them together. */
-enum { LOWER_SESSION_MS = 100 };
-
-/* The value for a command that starts now, if the cluster file has none. */
-int usual_guest_nice(void);
-/* For this process and all that it starts. */
-void lower_process(int nice);
 /*
- * Many kernels share the CPUs between sessions first, so a nice value counts only inside of one (sched(7),
- * autogroup). Returns false if it must be tried again after LOWER_SESSION_MS.
+ * Unprivileged users may change the nice level of an autogroup (the kernel's scheduling group for a setsid(2)
+ * session) only once in this interval. The rate limit is system-wide, not per user.
  */
-bool lower_session(int nice);
+enum { AUTOGROUP_RETRY_MS = 100 };
+
+/* Returns the minimum nice level for a command that starts now, if the configuration file sets none. */
+int default_min_nice(void);
+/* Raises the nice level of this process and its future children to at least `nice`. */
+void lower_process_priority(int nice);
+/*
+ * Sets the nice level of this session's autogroup. Many kernels divide CPU time between sessions first, so a
+ * process's nice level counts only within its session; see sched(7). Returns false if the call must be retried
+ * after AUTOGROUP_RETRY_MS.
+ */
+bool lower_session_priority(int nice);
 
 #endif

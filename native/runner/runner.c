@@ -1,3 +1,4 @@
+/* The runner's event loop: handles the agent's frames, polls all jobs, and monitors the agent's heartbeats. */
 #include "runner.h"
 
 #include <errno.h>
@@ -16,25 +17,29 @@
 #include "link.h"
 #include "memory.h"
 
+/* Precedes the first frame, so that the agent can skip any output from the remote shell's startup files. */
 static const char preamble[] = "\0dsh-runner-1\n";
 
 struct runner {
 	struct link link;
 	struct job **jobs;
-	size_t count;
-	size_t capacity;
-	/* The job that is handled first. It changes each turn, so that no job has an advantage. */
-	size_t first;
+	size_t job_count;
+	size_t job_capacity;
+	/* The index of the job that is handled first. It rotates in each iteration, for fairness. */
+	size_t first_job_index;
 	struct watch_list list;
-	/* The agent has said that it sends PINGs while commands run. src/agent/transport/heartbeat.ts says why. */
-	bool has_heartbeats;
-	unsigned missed_beats;
-	int64_t next_beat_ms;
-	struct proofs proofs;
-	struct spares spares;
+	/*
+	 * True if the agent sends heartbeats (PING frames) while commands run; see
+	 * src/agent/transport/heartbeat.ts.
+	 */
+	bool agent_sends_heartbeats;
+	unsigned missed_heartbeats;
+	int64_t next_heartbeat_ms;
+	struct mount_tracker mount_tracker;
+	struct supervisor_pool pool;
 };
 
-static void greet(struct link *link)
+static void send_hello(struct link *link)
 {
 	uint8_t hello[8];
 	buffer_append(&link->queued, preamble, sizeof preamble - 1);
@@ -45,49 +50,51 @@ static void greet(struct link *link)
 
 static struct job *find_job(const struct runner *runner, uint32_t number)
 {
-	for (size_t i = 0; i < runner->count; i += 1)
-		if (runner->jobs[i]->number == number && !runner->jobs[i]->has_ended)
+	for (size_t i = 0; i < runner->job_count; i += 1)
+		if (runner->jobs[i]->number == number && !runner->jobs[i]->is_finished)
 			return runner->jobs[i];
 	return NULL;
 }
 
 static void add_job(struct runner *runner, struct job *job)
 {
-	if (runner->count == runner->capacity) {
-		runner->capacity = runner->capacity * 2 + 16;
-		runner->jobs = reallocate(runner->jobs, runner->capacity, sizeof(struct job *));
+	if (runner->job_count == runner->job_capacity) {
+		runner->job_capacity = runner->job_capacity * 2 + 16;
+		runner->jobs = reallocate(runner->jobs, runner->job_capacity, sizeof(struct job *));
 	}
-	runner->jobs[runner->count] = job;
-	runner->count += 1;
+	runner->jobs[runner->job_count] = job;
+	runner->job_count += 1;
 }
 
-static void refuse(struct runner *runner, uint32_t job, enum failure_reason reason, const char *text)
+static void reject_job(struct runner *runner, uint32_t job_number, enum failure_reason reason,
+                       const char *text)
 {
-	link_send_failure(&runner->link, job, (uint8_t)reason, text, strlen(text));
+	link_send_failure(&runner->link, job_number, (uint8_t)reason, text, strlen(text));
 }
 
 static void on_start(struct runner *runner, const struct frame *frame)
 {
 	struct command command;
 	struct job *job = NULL;
-	const char *fault = command_decode(frame->payload, frame->length, &command);
-	if (fault != NULL) {
-		refuse(runner, frame->job, FAILURE_BAD_REQUEST, fault);
+	const char *error = command_decode(frame->payload, frame->length, &command);
+	if (error != NULL) {
+		reject_job(runner, frame->job, FAILURE_BAD_REQUEST, error);
 		return;
 	}
-	if (command.guest_nice < 0)
-		command.guest_nice = command.is_search ? 0 : usual_guest_nice();
-	if (command.proof != NO_PROOF && !is_proof_valid(&runner->proofs, command.proof))
-		refuse(runner, frame->job, FAILURE_NO_DIRECTORY,
-		       "file systems were mounted there just now; try again");
+	if (command.min_nice < 0)
+		command.min_nice = command.is_directory_check ? 0 : default_min_nice();
+	if (command.mount_generation != NO_MOUNT_GENERATION &&
+	    !record_and_check_generation(&runner->mount_tracker, command.mount_generation))
+		reject_job(runner, frame->job, FAILURE_NO_DIRECTORY,
+		           "the mounts on the remote node have just changed; try again");
 	else
-		job = job_start(frame, &command, &runner->spares, &runner->link);
+		job = job_start(frame, &command, &runner->pool, &runner->link);
 	if (job != NULL)
 		add_job(runner, job);
 	command_free(&command);
 }
 
-/* False: the frame breaks the protocol. */
+/* Handles one frame from the agent. Returns false on a protocol violation. */
 static bool on_frame(struct runner *runner, const struct frame *frame)
 {
 	struct job *job = find_job(runner, frame->job);
@@ -95,11 +102,11 @@ static bool on_frame(struct runner *runner, const struct frame *frame)
 	switch (frame->type) {
 	case FRAME_HELLO:
 		version = read_u32(frame->payload);
-		runner->has_heartbeats = (read_u32(frame->payload + 4) & CAPABLE_OF_HEARTBEATS) != 0;
+		runner->agent_sends_heartbeats = (read_u32(frame->payload + 4) & CAPABILITY_HEARTBEATS) != 0;
 		if (version == PROTOCOL_VERSION)
 			return true;
-		complain("protocol error: the agent speaks version %u, expected %d", version,
-		         PROTOCOL_VERSION);
+		print_diagnostic("protocol error: the agent speaks version %u, expected %d", version,
+		                 PROTOCOL_VERSION);
 		return false;
 	case FRAME_PING:
 		link_send(&runner->link, frame->job, FRAME_PONG, NULL, 0);
@@ -109,108 +116,122 @@ static bool on_frame(struct runner *runner, const struct frame *frame)
 			on_start(runner, frame);
 			return true;
 		}
-		complain("protocol error: job %u was started twice", frame->job);
+		print_diagnostic("protocol error: job %u was started twice", frame->job);
 		return false;
 	default:
-		/* An unknown job has just ended: its last frame crossed with this one. */
-		if (job == NULL || job_receive(job, frame, &runner->link))
+		/*
+		 * A frame for an unknown job is harmless: the job has just finished, and the agent sent this
+		 * frame before it received the job's final frame.
+		 */
+		if (job == NULL || job_handle_frame(job, frame, &runner->link))
 			return true;
-		complain("protocol error: job %u was sent more than a window of %d bytes", frame->job,
-		         STREAM_WINDOW_BYTES);
+		print_diagnostic("protocol error: job %u was sent more than a window of %d bytes", frame->job,
+		                 STREAM_WINDOW_BYTES);
 		return false;
 	}
 }
 
-static enum link_state receive_all(struct runner *runner)
+static enum link_state receive_frames(struct runner *runner)
 {
 	struct frame frame;
-	enum frame_state state;
+	enum frame_read_result state;
 	char reason[FRAME_REASON_BYTES];
-	enum link_state link_state = link_fill(&runner->link);
-	runner->missed_beats = 0;
-	while ((state = link_next(&runner->link, &frame, reason)) == FRAME_WHOLE) {
+	enum link_state link_state = link_receive(&runner->link);
+	runner->missed_heartbeats = 0;
+	while ((state = link_peek_frame(&runner->link, &frame, reason)) == FRAME_COMPLETE) {
 		if (!on_frame(runner, &frame))
 			return LINK_INVALID;
-		link_drop(&runner->link, &frame);
+		link_consume_frame(&runner->link, &frame);
 	}
 	if (state != FRAME_INVALID)
 		return link_state;
-	complain("protocol error: %s", reason);
+	print_diagnostic("protocol error: %s", reason);
 	return LINK_INVALID;
 }
 
-static void forget_ended(struct runner *runner)
+static void remove_finished_jobs(struct runner *runner)
 {
-	size_t kept = 0;
-	for (size_t i = 0; i < runner->count; i += 1) {
+	size_t remaining = 0;
+	for (size_t i = 0; i < runner->job_count; i += 1) {
 		struct job *job = runner->jobs[i];
-		if (job->has_ended) {
-			release_supervisor(job, &runner->spares);
+		if (job->is_finished) {
+			release_supervisor(job, &runner->pool);
 			job_free(job);
 		} else
-			runner->jobs[kept++] = job;
+			runner->jobs[remaining++] = job;
 	}
-	runner->count = kept;
+	runner->job_count = remaining;
 }
 
-static bool awaits_beats(const struct runner *runner)
+static bool expects_heartbeats(const struct runner *runner)
 {
-	return runner->has_heartbeats && runner->count > 0;
+	return runner->agent_sends_heartbeats && runner->job_count > 0;
 }
 
-/* Without heartbeats, a cable that was cut would go unnoticed. */
-static bool is_agent_alive(struct runner *runner)
+/*
+ * Counts the agent's missed heartbeats, and returns false if there are too many. Without heartbeats, a network
+ * failure would go unnoticed.
+ */
+static bool check_heartbeats(struct runner *runner)
 {
-	if (!awaits_beats(runner))
-		runner->missed_beats = 0;
-	else if (now_ms() >= runner->next_beat_ms) {
-		runner->missed_beats += 1;
-		runner->next_beat_ms = now_ms() + HEARTBEAT_MS;
+	if (!expects_heartbeats(runner))
+		runner->missed_heartbeats = 0;
+	else if (now_ms() >= runner->next_heartbeat_ms) {
+		runner->missed_heartbeats += 1;
+		runner->next_heartbeat_ms = now_ms() + HEARTBEAT_MS;
 	}
-	return runner->missed_beats <= HEARTBEATS_MISSED_MAX;
+	return runner->missed_heartbeats <= HEARTBEATS_MISSED_MAX;
 }
 
-/* Waits for something to do. Returns the place of the link's input, or -1. */
-static int watch_all(struct runner *runner)
+/* Waits for events. Returns the watch list index of the link's input, or -1. */
+static int wait_for_events(struct runner *runner)
 {
 	struct watch_list *list = &runner->list;
 	struct link *link = &runner->link;
 	list->count = 0;
-	list->is_urgent = false;
-	list->wait_ms = awaits_beats(runner) ? ms_until(runner->next_beat_ms) : -1;
-	/* Always in place 0, even if there is nothing to write: poll(2) still reports if it was closed. */
+	list->has_immediate_work = false;
+	list->wait_ms = expects_heartbeats(runner) ? ms_until(runner->next_heartbeat_ms) : -1;
+	/*
+	 * The link's output is always at index 0, even with nothing to write, so that poll(2) reports when the
+	 * agent closes it.
+	 */
 	watch_add(list, link->output, buffer_length(&link->queued) > 0 ? POLLOUT : 0);
-	int input = link_is_choked(link) ? -1 : watch_add(list, link->input, POLLIN);
-	for (size_t i = 0; i < runner->count; i += 1)
+	int input_watch_index = link_is_full(link) ? -1 : watch_add(list, link->input, POLLIN);
+	for (size_t i = 0; i < runner->job_count; i += 1)
 		job_watch(runner->jobs[i], list, link);
-	while (poll(list->entries, list->count, list->is_urgent ? 0 : list->wait_ms) < 0 && errno == EINTR)
+	while (poll(list->entries, list->count, list->has_immediate_work ? 0 : list->wait_ms) < 0 &&
+	       errno == EINTR)
 		continue;
-	return input;
+	return input_watch_index;
 }
 
-static enum link_state take_turn(struct runner *runner)
+static enum link_state poll_once(struct runner *runner)
 {
 	enum link_state state = LINK_OPEN;
-	int input = watch_all(runner);
+	int input_watch_index = wait_for_events(runner);
 	if (runner->list.entries[0].revents & (POLLERR | POLLHUP | POLLNVAL))
 		return LINK_CLOSED;
-	size_t count = runner->count;
+	size_t count = runner->job_count;
 	for (size_t i = 0; i < count; i += 1)
-		job_handle(runner->jobs[(runner->first + i) % count], &runner->list, &runner->link);
-	runner->first = count > 0 ? (runner->first + 1) % count : 0;
-	if (watch_has(&runner->list, input))
-		state = receive_all(runner);
-	forget_ended(runner);
-	/* Treat a silent agent like a closed link: all commands end with their leases. */
-	if (!is_agent_alive(runner))
+		job_handle_events(runner->jobs[(runner->first_job_index + i) % count], &runner->list,
+		                  &runner->link);
+	runner->first_job_index = count > 0 ? (runner->first_job_index + 1) % count : 0;
+	if (watch_is_ready(&runner->list, input_watch_index))
+		state = receive_frames(runner);
+	remove_finished_jobs(runner);
+	/*
+	 * Treat an unresponsive agent as a closed link. The runner then exits, and the supervisors kill their
+	 * commands.
+	 */
+	if (!check_heartbeats(runner))
 		return LINK_CLOSED;
 	return state == LINK_OPEN ? link_flush(&runner->link) : state;
 }
 
-/* Frees only memory. The descriptors close with the process, and the jobs end with their leases. */
-static void free_all(struct runner *runner)
+/* Frees memory only. The descriptors close when the process exits, which terminates the jobs. */
+static void free_runner(struct runner *runner)
 {
-	for (size_t i = 0; i < runner->count; i += 1)
+	for (size_t i = 0; i < runner->job_count; i += 1)
 		job_free(runner->jobs[i]);
 	free(runner->jobs);
 	free(runner->list.entries);
@@ -222,11 +243,11 @@ bool serve_agent(int input, int output)
 {
 	struct runner runner = {.link = {.input = input, .output = output}};
 	enum link_state state;
-	proofs_open(&runner.proofs);
-	greet(&runner.link);
+	mount_tracker_open(&runner.mount_tracker);
+	send_hello(&runner.link);
 	state = link_flush(&runner.link);
 	while (state == LINK_OPEN)
-		state = take_turn(&runner);
-	free_all(&runner);
+		state = poll_once(&runner);
+	free_runner(&runner);
 	return state == LINK_CLOSED;
 }

@@ -1,10 +1,13 @@
-/* Serves the commands of one channel, as many at once as the agent starts. */
+/* The runner: runs the commands that arrive on one channel. It does not limit how many run at once. */
 #ifndef DSH_RUNNER_H
 #define DSH_RUNNER_H
 
 #include <stdbool.h>
 
-/* Returns true when the agent is gone, or false if it broke the protocol, after a complaint. */
+/*
+ * Serves an agent over two descriptors. Returns true when the agent disconnects, or false after printing an
+ * error if the agent violates the protocol.
+ */
 bool serve_agent(int input, int output);
 
 #endif

@@ -1,4 +1,7 @@
-/* What the supervisor tells the runner, and when. */
+/*
+ * Sends the supervisor's reports to the runner: first that the command has started, then which files the
+ * command has changed, and finally that the command has exited.
+ */
 #include "supervisor.h"
 
 #include <errno.h>
@@ -11,191 +14,199 @@
 #include "descriptors.h"
 #include "host-variables.h"
 
-/* A time limit longer than this, 35 years, counts as none. */
+/* A longer time limit than this (35 years) is treated as none. */
 #define TIMEOUT_MS_MAX (UINT64_C(1) << 40)
 
-static void tell_all(const struct supervisor *self, enum lease_word word, int value, const void *text,
-                     size_t length)
+static void send_message(const struct supervisor *self, enum supervisor_message_type type, int value,
+                         const void *text, size_t length)
 {
-	struct lease_message message = {
-		.word = word,
+	struct supervisor_message message = {
+		.type = type,
 		.value = value,
 		.cpu_ms = self->cpu_ms,
-		.is_free = self->is_free,
+		.is_reusable = self->is_reusable,
 		.text_length = (uint32_t)length,
 	};
 	memcpy(message.text, text, length);
-	lease_send(self->lease, &message);
+	supervisor_socket_send(self->supervisor_socket, &message);
 }
 
-void tell(const struct supervisor *self, enum lease_word word, int value)
+void send_to_runner(const struct supervisor *self, enum supervisor_message_type type, int value)
 {
-	tell_all(self, word, value, "", 0);
+	send_message(self, type, value, "", 0);
 }
 
-void tell_failure(struct supervisor *self, const struct failure *failure)
+void report_failure(struct supervisor *self, const struct failure *failure)
 {
-	self->has_failed = true;
-	tell_all(self, LEASE_FAILED, (int)failure->reason, failure->message, failure->length);
+	self->has_failed_to_start = true;
+	send_message(self, MESSAGE_FAILED, (int)failure->reason, failure->message, failure->length);
 }
 
-/* Whether the command's process has reported a failure. A successful exec closes the pipe without one. */
-static bool read_failure(int report, struct failure *failure)
+/*
+ * Reads the exec pipe. Returns true if the command's process has written a failure to the pipe. A successful
+ * exec closes the pipe without writing.
+ */
+static bool read_failure(int exec_pipe, struct failure *failure)
 {
 	size_t length = 0;
-	ssize_t got;
-	while ((got = read(report, (char *)failure + length, sizeof *failure - length)) > 0)
-		length += (size_t)got;
+	ssize_t count;
+	while ((count = read(exec_pipe, (char *)failure + length, sizeof *failure - length)) > 0)
+		length += (size_t)count;
 	return length == sizeof *failure;
 }
 
-void settle_start(struct supervisor *self)
+void report_start(struct supervisor *self)
 {
 	struct failure failure = {0};
-	if (self->report < 0)
+	if (self->exec_pipe < 0)
 		return;
-	bool has_failed = read_failure(self->report, &failure);
-	close_descriptor(&self->report);
-	if (has_failed) {
-		tell_failure(self, &failure);
+	bool has_failed_to_start = read_failure(self->exec_pipe, &failure);
+	close_descriptor(&self->exec_pipe);
+	if (has_failed_to_start) {
+		report_failure(self, &failure);
 		return;
 	}
-	tell(self, LEASE_STARTED, self->command);
-	if (self->timeout_ms > 0 && self->timeout_ms < TIMEOUT_MS_MAX && !self->is_ending)
+	send_to_runner(self, MESSAGE_STARTED, self->command_pid);
+	if (self->timeout_ms > 0 && self->timeout_ms < TIMEOUT_MS_MAX && !self->is_terminating)
 		self->deadline_ms = now_ms() + (int64_t)self->timeout_ms;
 }
 
-static const char *awaited_path(const struct file_check *files)
+/* Returns the path that the coherence barrier is currently waiting for. */
+static const char *awaited_path(const struct coherence_check *coherence)
 {
-	const char *path = files->barrier.awaited;
-	return strcmp(path, ".") == 0 ? files->command->directory : path;
+	const char *path = coherence->barrier.current_path;
+	return strcmp(path, ".") == 0 ? coherence->command->directory : path;
 }
 
-static void tell_notice(const struct supervisor *self)
+static void send_wait_notice(const struct supervisor *self)
 {
 	char text[MESSAGE_BYTES_MAX];
-	snprintf(text, sizeof text, "waiting for %s on %s", awaited_path(self->files), host_name());
-	tell_all(self, LEASE_NOTICE, 0, text, strlen(text));
+	snprintf(text, sizeof text, "waiting for %s on %s", awaited_path(self->coherence), host_name());
+	send_message(self, MESSAGE_NOTICE, 0, text, strlen(text));
 }
 
-/* Waits for the check before the command starts. Returns false if it is not done in time. */
-static bool await_check(struct supervisor *self)
+/* Waits for the thread that runs the coherence barrier before the command. Returns false on a timeout. */
+static bool wait_for_barrier_thread(struct supervisor *self)
 {
-	struct worker *worker = &self->files->worker;
-	struct lease_message message;
+	struct worker *worker = &self->coherence->worker;
+	struct supervisor_message message;
 	for (;;) {
 		struct pollfd watched[] = {
-			{.fd = worker->done, .events = POLLIN},
-			{.fd = self->lease, .events = POLLIN},
+			{.fd = worker->done_eventfd, .events = POLLIN},
+			{.fd = self->supervisor_socket, .events = POLLIN},
 		};
 		poll(watched, 2, ms_until(worker_due_ms(worker)));
-		enum worker_state state = worker_look(worker);
-		if (state == WORK_IS_DONE || state == WORK_HANGS)
-			return state == WORK_IS_DONE;
-		/* Before the start, the runner sends only messages that end the job. */
-		if (lease_receive(self->lease, &message) != LEASE_SILENT)
+		enum worker_state state = worker_poll(worker);
+		if (state == WORKER_DONE || state == WORKER_TIMED_OUT)
+			return state == WORKER_DONE;
+		/* Before the command starts, the runner sends only messages that cancel the job. */
+		if (supervisor_socket_receive(self->supervisor_socket, &message) != RECEIVED_NOTHING)
 			_exit(0);
-		if (state == WORK_IS_SLOW)
-			tell_notice(self);
+		if (state == WORKER_SLOW)
+			send_wait_notice(self);
 	}
 }
 
-bool await_files(struct supervisor *self, struct failure *failure)
+bool wait_for_coherence(struct supervisor *self, struct failure *failure)
 {
-	static struct file_check files;
-	if (!file_check_open(&files, self->started)) {
-		failure_set(failure, FAILURE_INCOHERENT, "cannot check the files: %s", strerror(errno));
+	static struct coherence_check coherence;
+	if (!coherence_check_start(&coherence, self->command)) {
+		failure_set(failure, FAILURE_INCOHERENT, "cannot run the coherence barrier: %s",
+		            strerror(errno));
 		return false;
 	}
-	self->files = &files;
-	if (await_check(self)) {
-		*failure = files.failure;
-		return files.is_settled;
+	self->coherence = &coherence;
+	if (wait_for_barrier_thread(self)) {
+		*failure = coherence.failure;
+		return coherence.has_passed;
 	}
 	failure_set(failure, FAILURE_INCOHERENT,
-	            "the file system of %s did not answer within %.1f s (--coherence-timeout)",
-	            awaited_path(&files), (double)self->started->coherence_ms / 1000);
+	            "the filesystem of %s did not respond within %.1f s (--coherence-timeout)",
+	            awaited_path(&coherence), (double)self->command->coherence_timeout_ms / 1000);
 	return false;
 }
 
-/* Sends the reports, as many whole ones in each message as fit. */
-static void tell_reports(const struct supervisor *self, struct buffer *reports)
+/* Sends encoded file reports (file-report.h), packing as many whole reports into each message as fit. */
+static void send_file_reports(const struct supervisor *self, struct buffer *reports)
 {
 	struct file_report report;
 	while (buffer_length(reports) > 0) {
-		size_t length = 0, next;
-		while ((next = read_report(buffer_front(reports) + length, buffer_length(reports) - length,
-		                           &report)) > 0 &&
-		       length + next <= MESSAGE_BYTES_MAX)
-			length += next;
+		size_t length = 0, report_length;
+		while ((report_length = read_report(buffer_front(reports) + length,
+		                                    buffer_length(reports) - length, &report)) > 0 &&
+		       length + report_length <= MESSAGE_BYTES_MAX)
+			length += report_length;
 		if (length == 0)
 			return;
-		tell_all(self, LEASE_CHANGED, 0, buffer_front(reports), length);
+		send_message(self, MESSAGE_CHANGED, 0, buffer_front(reports), length);
 		buffer_consume(reports, length);
 	}
 }
 
-/* Sends one report in a message of its own. */
-static void tell_report(const struct supervisor *self, struct file_report report)
+/* Sends one file report in a message of its own. */
+static void send_one_file_report(const struct supervisor *self, struct file_report report)
 {
 	struct buffer reports = {0};
 	report.path_length = strlen(report.path);
 	write_report(&reports, &report);
-	tell_reports(self, &reports);
+	send_file_reports(self, &reports);
 	buffer_free(&reports);
 }
 
-/* Tells the client that the command's changes are not known. */
-static void tell_ignorance(const struct supervisor *self)
+/* Tells the client that the supervisor could not find out which files the command changed. */
+static void send_changes_unknown(const struct supervisor *self)
 {
-	tell_report(self, (struct file_report){
-				  .kind = REPORT_UNKNOWN,
-				  .path = awaited_path(self->files),
-			  });
+	send_one_file_report(self, (struct file_report){
+					   .kind = REPORT_UNKNOWN,
+					   .path = awaited_path(self->coherence),
+				   });
 }
 
-static void tell_changes(const struct supervisor *self)
+static void send_changes(const struct supervisor *self)
 {
-	struct file_check *files = self->files;
-	tell_reports(self, &files->reports);
-	/* Only for NFS, where the server's clock counts, not this node's. */
-	if (files->stamp_ns == 0 || self->started->directory_inode == 0)
+	struct coherence_check *coherence = self->coherence;
+	send_file_reports(self, &coherence->reports);
+	/*
+	 * Send the newest ctime only for NFS, where timestamps come from the NFS server's clock rather than
+	 * this node's.
+	 */
+	if (coherence->newest_ctime_ns == 0 || self->command->directory_inode == 0)
 		return;
-	tell_report(self, (struct file_report){
-				  .kind = REPORT_STAMP,
-				  .ctime_ns = files->stamp_ns,
-				  .path = ".",
-			  });
+	send_one_file_report(self, (struct file_report){
+					   .kind = REPORT_NEWEST_CTIME,
+					   .ctime_ns = coherence->newest_ctime_ns,
+					   .path = ".",
+				   });
 }
 
-void tell_end(struct supervisor *self, enum lease_word word)
+void report_exit(struct supervisor *self, enum supervisor_message_type type)
 {
-	/* Nobody waits for the files of an abandoned command. */
-	bool is_checked = self->files != NULL && !self->is_abandoned;
-	if (is_checked && file_check_collect(self->files)) {
-		self->end_word = word;
+	/* Skip the file changes of an abandoned command, because no client is waiting for them. */
+	bool should_report_changes = self->coherence != NULL && !self->is_abandoned;
+	if (should_report_changes && coherence_check_stop_tracking(self->coherence)) {
+		self->pending_exit_type = type;
 		return;
 	}
-	if (is_checked)
-		tell_ignorance(self);
-	tell(self, word, self->status);
+	if (should_report_changes)
+		send_changes_unknown(self);
+	send_to_runner(self, type, self->status);
 }
 
-void tell_files(struct supervisor *self)
+void poll_pending_exit(struct supervisor *self)
 {
-	switch (worker_look(&self->files->worker)) {
-	case WORK_GOES_ON:
+	switch (worker_poll(&self->coherence->worker)) {
+	case WORKER_RUNNING:
 		return;
-	case WORK_IS_SLOW:
-		tell_notice(self);
+	case WORKER_SLOW:
+		send_wait_notice(self);
 		return;
-	case WORK_IS_DONE:
-		tell_changes(self);
+	case WORKER_DONE:
+		send_changes(self);
 		break;
-	case WORK_HANGS:
-		tell_ignorance(self);
+	case WORKER_TIMED_OUT:
+		send_changes_unknown(self);
 		break;
 	}
-	tell(self, self->end_word, self->status);
-	self->end_word = 0;
+	send_to_runner(self, self->pending_exit_type, self->status);
+	self->pending_exit_type = 0;
 }

@@ -1,3 +1,7 @@
+/*
+ * Sends and receives messages over the supervisor socket (SOCK_SEQPACKET), and passes descriptors with
+ * SCM_RIGHTS.
+ */
 #include "supervisor-socket.h"
 
 #include <errno.h>
@@ -5,9 +9,9 @@
 #include <string.h>
 #include <sys/socket.h>
 
-enum { HEAD_BYTES = offsetof(struct lease_message, text) };
+enum { HEADER_BYTES = offsetof(struct supervisor_message, text) };
 
-bool lease_open(int ends[2])
+bool supervisor_socket_open(int ends[2])
 {
 	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) < 0)
 		return false;
@@ -15,50 +19,51 @@ bool lease_open(int ends[2])
 	return true;
 }
 
-bool lease_send(int lease, const struct lease_message *message)
+bool supervisor_socket_send(int socket, const struct supervisor_message *message)
 {
-	size_t length = HEAD_BYTES + message->text_length;
+	size_t length = HEADER_BYTES + message->text_length;
 	ssize_t sent;
 	do
-		sent = send(lease, message, length, MSG_NOSIGNAL);
+		sent = send(socket, message, length, MSG_NOSIGNAL);
 	while (sent < 0 && errno == EINTR);
 	return sent >= 0;
 }
 
-enum lease_state lease_receive(int lease, struct lease_message *message)
+enum receive_result supervisor_socket_receive(int socket, struct supervisor_message *message)
 {
 	ssize_t length;
 	do
-		length = recv(lease, message, sizeof *message, MSG_DONTWAIT);
+		length = recv(socket, message, sizeof *message, MSG_DONTWAIT);
 	/*
-	 * ECONNRESET: the other end closed without reading all messages. The error comes once,
-	 * before the messages that it had sent.
+	 * ECONNRESET means that the peer closed its end without reading all messages. That error is reported
+	 * once, ahead of any messages that the peer had sent, so call recv again to get those messages.
 	 */
 	while (length < 0 && (errno == EINTR || errno == ECONNRESET));
 	if (length < 0 && errno == EAGAIN)
-		return LEASE_SILENT;
-	if (length < HEAD_BYTES || (size_t)length != HEAD_BYTES + message->text_length)
-		return LEASE_GONE;
-	return LEASE_MESSAGE;
+		return RECEIVED_NOTHING;
+	if (length < HEADER_BYTES || (size_t)length != HEADER_BYTES + message->text_length)
+		return RECEIVED_EOF;
+	return RECEIVED_MESSAGE;
 }
 
-bool lease_holds(int lease)
+bool may_start_command(int socket)
 {
-	int32_t word;
-	ssize_t length = recv(lease, &word, sizeof word, MSG_DONTWAIT | MSG_PEEK);
-	return length < 0 ? errno == EAGAIN : length > 0 && word == LEASE_SIGNAL;
+	int32_t type;
+	ssize_t length = recv(socket, &type, sizeof type, MSG_DONTWAIT | MSG_PEEK);
+	return length < 0 ? errno == EAGAIN : length > 0 && type == MESSAGE_SIGNAL;
 }
 
-/* Room for the descriptors of a command. */
+/* Ancillary data with space for a command's descriptors. */
 union control {
 	struct cmsghdr header;
 	char bytes[CMSG_SPACE(STREAM_COUNT * sizeof(int))];
 };
 
-bool lease_hand_over(int lease, const uint8_t *start, size_t length, const int streams[STREAM_COUNT])
+bool supervisor_socket_send_command(int socket, const uint8_t *start_payload, size_t length,
+                                    const int streams[STREAM_COUNT])
 {
-	struct lease_message head = {.word = LEASE_START};
-	struct iovec parts[] = {{&head, HEAD_BYTES}, {(void *)(uintptr_t)start, length}};
+	struct supervisor_message fixed_part = {.type = MESSAGE_START};
+	struct iovec parts[] = {{&fixed_part, HEADER_BYTES}, {(void *)(uintptr_t)start_payload, length}};
 	union control control = {0};
 	struct msghdr message = {.msg_iov = parts, .msg_iovlen = 2};
 	size_t count = 0;
@@ -75,13 +80,14 @@ bool lease_hand_over(int lease, const uint8_t *start, size_t length, const int s
 		message.msg_control = &control;
 		message.msg_controllen = CMSG_SPACE(count * sizeof(int));
 	}
-	return sendmsg(lease, &message, MSG_NOSIGNAL) >= 0;
+	return sendmsg(socket, &message, MSG_NOSIGNAL) >= 0;
 }
 
-size_t lease_take_over(int lease, uint8_t start[HANDED_BYTES_MAX], int streams[STREAM_COUNT])
+size_t supervisor_socket_receive_command(int socket, uint8_t start_payload[MESSAGE_START_BYTES_MAX],
+                                         int streams[STREAM_COUNT])
 {
-	struct lease_message head;
-	struct iovec parts[] = {{&head, HEAD_BYTES}, {start, HANDED_BYTES_MAX}};
+	struct supervisor_message fixed_part;
+	struct iovec parts[] = {{&fixed_part, HEADER_BYTES}, {start_payload, MESSAGE_START_BYTES_MAX}};
 	union control control;
 	struct msghdr message;
 	ssize_t length;
@@ -92,13 +98,13 @@ size_t lease_take_over(int lease, uint8_t start[HANDED_BYTES_MAX], int streams[S
 			.msg_control = &control,
 			.msg_controllen = sizeof control,
 		};
-		length = recvmsg(lease, &message, MSG_CMSG_CLOEXEC);
-		/* A signal for the last command came too late. */
-	} while (length >= HEAD_BYTES && head.word == LEASE_SIGNAL);
-	if (length <= HEAD_BYTES || head.word != LEASE_START)
+		length = recvmsg(socket, &message, MSG_CMSG_CLOEXEC);
+		/* Skip signals that arrived too late for the previous command. */
+	} while (length >= HEADER_BYTES && fixed_part.type == MESSAGE_SIGNAL);
+	if (length <= HEADER_BYTES || fixed_part.type != MESSAGE_START)
 		return 0;
 	memset(streams, -1, STREAM_COUNT * sizeof(int));
 	if (message.msg_controllen > 0)
 		memcpy(streams, CMSG_DATA(&control.header), control.header.cmsg_len - CMSG_LEN(0));
-	return (size_t)length - HEAD_BYTES;
+	return (size_t)length - HEADER_BYTES;
 }

@@ -1,10 +1,12 @@
 /*
- * The messages between runner and supervisor, over a socket pair that keeps them whole. The socket
- * is also the lease: if the runner's end closes without LEASE_RELEASE, all processes below the
- * supervisor are killed.
+ * The supervisor socket, which connects the runner to one supervisor, and the messages that they exchange on
+ * it. It is a SOCK_SEQPACKET socket pair, so message boundaries are preserved.
+ *
+ * The socket also ties the job's lifetime to the runner's: if the runner's end closes without MESSAGE_RELEASE,
+ * the supervisor kills all of the job's processes.
  */
-#ifndef DSH_LEASE_H
-#define DSH_LEASE_H
+#ifndef DSH_SUPERVISOR_SOCKET_H
+#define DSH_SUPERVISOR_SOCKET_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -12,76 +14,108 @@
 
 #include "frame.h"
 
-/* The longest START that can be handed over. */
-enum { HANDED_BYTES_MAX = 65536 };
+/* The largest START payload that can be sent to an idle supervisor. */
+enum { MESSAGE_START_BYTES_MAX = 65536 };
 
-enum lease_word {
-	/* From the supervisor. STARTED: value is the command's pid. */
-	LEASE_STARTED = 1,
-	/* The command could not be started: value is a failure_reason, text says more. */
-	LEASE_FAILED,
-	/* The command was stopped: value is the signal. */
-	LEASE_STOPPED,
-	/* The command has ended, by itself or by ABANDON: value is what wait(2) says, and cpu_ms counts. */
-	LEASE_ENDED,
-	/* The command has reached its time limit, and all its processes have ended. */
-	LEASE_TIMED_OUT,
-	/* text has reports of files that the command has changed. Comes before ENDED or TIMED_OUT. */
-	LEASE_CHANGED,
-	/* text is a message for the user. */
-	LEASE_NOTICE,
-	/* The command has left processes running, which may use its view. Comes before ENDED. */
-	LEASE_BACKGROUND,
+/* The message types: first those from the supervisor, then those from the runner. */
+enum supervisor_message_type {
+	/* The command has started. `value` is its PID. */
+	MESSAGE_STARTED = 1,
+	/* The command could not be started. `value` is a failure_reason, and `text` is the error message. */
+	MESSAGE_FAILED,
+	/* The command has been stopped, for example by ^Z. `value` is the signal. */
+	MESSAGE_STOPPED,
+	/*
+	 * The command has exited, on its own or after MESSAGE_TERMINATE. `value` is its wait(2) status, and
+	 * `cpu_ms` is set.
+	 */
+	MESSAGE_EXITED,
+	/* The command has reached its time limit, and all of its processes have exited. */
+	MESSAGE_TIMED_OUT,
+	/*
+	 * `text` holds file reports (file-report.h) for the files that the command changed. Precedes EXITED or
+	 * TIMED_OUT.
+	 */
+	MESSAGE_CHANGED,
+	/* `text` is a message for the user. */
+	MESSAGE_NOTICE,
+	/*
+	 * The command has left processes running, and they may still need the command's mount namespace.
+	 * Precedes EXITED.
+	 */
+	MESSAGE_BACKGROUND,
 
 	/*
-	 * From the runner. SIGNAL: value is the signal, target a process group, or 0 for the
-	 * command's own.
+	 * Send the signal `value` to the process group `target`, or to the command's own group if `target` is
+	 * 0.
 	 */
-	LEASE_SIGNAL,
-	/* End the command and all processes below it, with time to clean up; then exit. */
-	LEASE_ABANDON,
-	/* The job is over. Daemons that the command has started go on. */
-	LEASE_RELEASE,
-	/* The next command, only for a supervisor that is free: lease_hand_over. */
-	LEASE_START,
+	MESSAGE_SIGNAL,
+	/*
+	 * The client has abandoned the job (an ABANDON frame). The supervisor sends SIGTERM to all of the job's
+	 * processes and SIGKILL after a grace period, and then exits.
+	 */
+	MESSAGE_TERMINATE,
+	/*
+	 * The job has finished. The supervisor terminates the processes that remain in its session, and exits.
+	 * Processes that have daemonized keep running.
+	 */
+	MESSAGE_RELEASE,
+	/* The next command for an idle supervisor; see supervisor_socket_send_command. */
+	MESSAGE_START,
 };
 
-struct lease_message {
-	int32_t word;
+/* One message. Only the first `text_length` bytes of `text` are transmitted. */
+struct supervisor_message {
+	int32_t type;
 	int32_t value;
 	int32_t target;
 	/* The CPU time of the command and of the children that it has waited for. */
 	uint32_t cpu_ms;
-	/* With ENDED: the command has left nothing behind, and the supervisor can take another one. */
-	uint32_t is_free;
+	/*
+	 * With MESSAGE_EXITED: the command has left no process or state behind, so the supervisor can run
+	 * another command.
+	 */
+	uint32_t is_reusable;
 	uint32_t text_length;
 	char text[MESSAGE_BYTES_MAX];
 };
 
-enum lease_state {
-	LEASE_MESSAGE,
-	LEASE_SILENT,
-	LEASE_GONE,
+/*
+ * The result of supervisor_socket_receive: a message has arrived, no message is pending, or the peer has closed
+ * the socket.
+ */
+enum receive_result {
+	RECEIVED_MESSAGE,
+	RECEIVED_NOTHING,
+	RECEIVED_EOF,
 };
 
-/* Opens both ends, with close-on-exec. The first is the runner's and never blocks. */
-bool lease_open(int ends[2]);
-/* Returns false if the other end is gone, or, at the runner's end, if the socket is full. */
-bool lease_send(int lease, const struct lease_message *message);
-/* Receives one message, without waiting for it. */
-enum lease_state lease_receive(int lease, struct lease_message *message);
-/* Looks at the next message and leaves it there. False: it ends the job, or the lease is lost. */
-bool lease_holds(int lease);
+/*
+ * Creates the socket pair with close-on-exec. `ends[0]` is the runner's, and is non-blocking. Returns false and
+ * sets errno on failure.
+ */
+bool supervisor_socket_open(int ends[2]);
+/* Sends a message. Returns false if the peer has exited or, at the runner's end, if the socket is full. */
+bool supervisor_socket_send(int socket, const struct supervisor_message *message);
+/* Receives one message without blocking. */
+enum receive_result supervisor_socket_receive(int socket, struct supervisor_message *message);
+/*
+ * Returns true if the command may still be started. Peeks at the next message, and returns false if that
+ * message terminates the job or if the runner has closed the socket.
+ */
+bool may_start_command(int socket);
 
 /*
- * Hands a command to a free supervisor: its START, and the ends of its streams, of which those that are -1 are left
- * out. False: the supervisor is gone.
+ * Sends a command to an idle supervisor: the payload of the START frame, and the descriptors in `streams` that
+ * are not -1. Returns false if the supervisor has exited.
  */
-bool lease_hand_over(int lease, const uint8_t *start, size_t length, const int streams[STREAM_COUNT]);
+bool supervisor_socket_send_command(int socket, const uint8_t *start_payload, size_t length,
+                                    const int streams[STREAM_COUNT]);
 /*
- * Waits for that. Returns the length of the START in `start`, or 0 if no command will come. The streams come in the
- * same order, followed by -1.
+ * Waits for a command from supervisor_socket_send_command. Returns the length of `start_payload`, or 0 if no
+ * command will arrive. `streams` receives the descriptors in order, padded with -1.
  */
-size_t lease_take_over(int lease, uint8_t start[HANDED_BYTES_MAX], int streams[STREAM_COUNT]);
+size_t supervisor_socket_receive_command(int socket, uint8_t start_payload[MESSAGE_START_BYTES_MAX],
+                                         int streams[STREAM_COUNT]);
 
 #endif

@@ -1,25 +1,23 @@
 /*
- * The supervisor makes sure that no process of a job outlives its lease. The rules:
+ * The supervisor's main loop, which ensures that no process of a job keeps running after the runner is lost.
+ * The rules are:
  *
- * - The command leads a process group in the supervisor's session, but not the session itself. As
- *   the session's leader it would have no parent in the session. The kernel would then call its
- *   group orphaned, and ^Z could not stop it. Only a shell's jobs stop, and the supervisor is the
- *   shell here.
- * - While the job is live, all processes that it started are below the supervisor, their subreaper.
- *   That includes daemons with a session of their own.
- * - If the lease is lost, all of them get SIGKILL at once, because another node may already run the
- *   same command again. A compiler with time to clean up would remove the output file of that
- *   second run. ABANDON and the time limit send SIGTERM first, and SIGKILL after a grace period.
- * - A command that has ended may have left processes behind. The job is live until its output has
- *   been relayed; the outcome waits for nothing else. Then the processes left in the supervisor's
- *   session get SIGTERM, and SIGKILL a second later. On the user's own machine, the user would see
- *   them; on another machine, nobody knows of them.
- * - A daemon has created a session of its own, and goes on after the job. setsid(1) creates one for
- *   any command.
- * - If the command has left nothing behind, not even a daemon, the supervisor takes the next one. That saves
- *   creating a process, which costs more than all else on the way of a short command.
- * - If the supervisor itself is killed, the command dies with it (PR_SET_PDEATHSIG), and the runner
- *   kills the rest of the session. Only a process in another session escapes that.
+ * - The command leads a process group in the supervisor's session, but not the session itself. A session leader
+ *   has no parent in its session, so the kernel would consider its group orphaned, and ^Z could not stop it.
+ *   The supervisor plays the role of a job control shell.
+ * - The supervisor is a subreaper (PR_SET_CHILD_SUBREAPER). So while the job is active, all of its processes
+ *   remain descendants of the supervisor, even those that have daemonized by creating their own session.
+ * - If the supervisor socket closes unexpectedly, all descendants get SIGKILL immediately, because another node
+ *   may already be rerunning the command. A compiler given time to clean up would remove the output file of
+ *   that second run. MESSAGE_TERMINATE and the time limit send SIGTERM first, and SIGKILL after a grace period.
+ * - A command that has exited may have left processes behind. The job finishes once its output has been
+ *   relayed, without waiting for those processes. Any that are still in the supervisor's session then get
+ *   SIGTERM, and SIGKILL a second later, because they would run unnoticed on a remote node.
+ * - A process that has daemonized keeps running after the job. A user can daemonize any command with setsid(1).
+ * - If the command has left no process behind, not even a daemonized one, the supervisor runs the next command.
+ *   That avoids creating a process, which is the largest cost in starting a short command.
+ * - If the supervisor itself is killed, the command dies with it (PR_SET_PDEATHSIG), and the runner kills the
+ *   rest of the session. Only a process in another session escapes.
  */
 #include "supervisor.h"
 
@@ -41,62 +39,65 @@
 #include "mount-kind.h"
 #include "join-namespace.h"
 
-enum { ABANDON_GRACE_MS = 1000 };
+enum { TERMINATE_GRACE_MS = 1000 };
 
-/* What it waits for. */
-enum { REPORT, LEASE, SIGNALS, FILES, WATCHED };
+/* Indexes into the poll(2) array. */
+enum { EXEC_PIPE, SUPERVISOR_SOCKET, SIGNALS, COHERENCE, WATCHED_COUNT };
 
 static void on_signals(struct supervisor *self)
 {
 	struct signalfd_siginfo information;
 	while (read(self->signals, &information, sizeof information) == sizeof information) {
-		/* The terminal is gone. The kernel tells only the session's leader, so pass it on. */
+		/*
+		 * The terminal has hung up. The kernel signals only the session leader, so forward the signal.
+		 */
 		if (information.ssi_signo == SIGHUP && !self->is_reaped) {
-			kill(-self->command, SIGHUP);
-			kill(-self->command, SIGCONT);
+			kill(-self->command_pid, SIGHUP);
+			kill(-self->command_pid, SIGCONT);
 		}
 	}
-	note_children(self);
+	handle_child_events(self);
 }
 
 static void send_signal(const struct supervisor *self, int signal, pid_t group)
 {
 	if (!self->is_reaped)
-		kill(group > 1 ? -group : -self->command, signal);
+		kill(group > 1 ? -group : -self->command_pid, signal);
 }
 
-static void on_lease(struct supervisor *self)
+static void on_runner_message(struct supervisor *self)
 {
-	struct lease_message message;
-	switch (lease_receive(self->lease, &message)) {
-	case LEASE_SILENT:
+	struct supervisor_message message;
+	switch (supervisor_socket_receive(self->supervisor_socket, &message)) {
+	case RECEIVED_NOTHING:
 		return;
-	case LEASE_GONE:
-		kill_everything(self);
+	case RECEIVED_EOF:
+		kill_descendants(self);
 		_exit(0);
-	case LEASE_MESSAGE:
+	case RECEIVED_MESSAGE:
 		break;
 	}
-	if (message.word == LEASE_SIGNAL) {
+	if (message.type == MESSAGE_SIGNAL) {
 		send_signal(self, message.value, message.target);
-	} else if (message.word == LEASE_ABANDON) {
+	} else if (message.type == MESSAGE_TERMINATE) {
 		self->is_abandoned = true;
-		begin_ending(self, ABANDON_GRACE_MS);
-	} else if (message.word == LEASE_RELEASE) {
-		end_leftovers(self);
+		begin_termination(self, TERMINATE_GRACE_MS);
+	} else if (message.type == MESSAGE_RELEASE) {
+		terminate_leftovers(self);
 		_exit(0);
 	}
 }
 
-static bool open_signals(struct supervisor *self)
+static bool open_signalfd(struct supervisor *self)
 {
 	sigset_t all;
 	sigset_t wanted;
 	sigfillset(&all);
 	sigprocmask(SIG_SETMASK, &all, NULL);
 	/*
-	 * The runner ignores SIGCHLD, so that the kernel reaps its supervisors. Here, that would
-	 * hide how a command ended. And a command must not inherit what the runner ignores.
+	 * Reset all dispositions. The runner ignores SIGCHLD so that the kernel reaps its supervisors, but in
+	 * the supervisor that would discard the command's exit status. Commands must not inherit ignored
+	 * signals either.
 	 */
 	for (int number = 1; number <= SIGRTMAX; number += 1)
 		signal(number, SIG_DFL);
@@ -107,7 +108,7 @@ static bool open_signals(struct supervisor *self)
 	return self->signals >= 0;
 }
 
-static bool lead_session(struct supervisor *self, const struct endpoints *ends)
+static bool become_session_leader(struct supervisor *self, const struct endpoints *ends)
 {
 	setsid();
 	if (ends->slave < 0)
@@ -117,129 +118,144 @@ static bool lead_session(struct supervisor *self, const struct endpoints *ends)
 }
 
 /*
- * An emulator of another kind of machine (qemu-user) refuses it. Then a daemon that the command starts
- * may outlive a lost lease.
+ * Becomes a subreaper. An emulator for another architecture (qemu-user) rejects the prctl(2) call, which is
+ * tolerated. A process that has daemonized may then survive the loss of the runner.
  */
-static bool adopt_orphans(void)
+static bool become_subreaper(void)
 {
 	return prctl(PR_SET_CHILD_SUBREAPER, 1) == 0 || errno == EINVAL;
 }
 
-/* Keeps only its own descriptors. The others are streams and leases of other jobs. */
+/*
+ * Turns the newly forked process into a supervisor. First closes the descriptors that the process has inherited
+ * from the runner, such as the streams and supervisor sockets of other jobs.
+ */
 static bool become_supervisor(struct supervisor *self, const struct endpoints *ends)
 {
 	const int *streams = ends->command;
-	int kept[] = {self->lease, ends->slave, streams[0], streams[1], streams[2]};
-	close_descriptors_except(kept, sizeof kept / sizeof kept[0]);
-	return fill_standard_descriptors() && open_signals(self) && lead_session(self, ends) &&
-	       adopt_orphans();
+	int retained[] = {self->supervisor_socket, ends->slave, streams[0], streams[1], streams[2]};
+	close_descriptors_except(retained, sizeof retained / sizeof retained[0]);
+	return open_missing_standard_descriptors() && open_signalfd(self) &&
+	       become_session_leader(self, ends) && become_subreaper();
 }
 
 /*
- * Creates the command's process by vfork(2), which copies no memory: the supervisor sleeps until that process has
- * become the program. So that process looks itself whether the lease still holds (launch.c). If execve(2) hangs after
- * that, on a file server, and the lease is lost meanwhile, the program may run for a moment before it is killed. Only
- * a search goes on in that process, and may print more than a pipe holds.
+ * Creates the command's process with vfork(2), which copies no memory but suspends the supervisor until the
+ * exec. The supervisor cannot read its socket meanwhile, so the child checks whether the job has been canceled
+ * (launch.c). If the runner is lost while execve(2) hangs on a network filesystem, the program may run briefly
+ * before it is killed.
+ *
+ * A directory check (directory-check.h) uses fork(2) instead, because the check never execs and may print more
+ * than a pipe holds.
  */
-static bool create_command(struct supervisor *self, struct endpoints *ends)
+static bool spawn_command(struct supervisor *self, struct endpoints *ends)
 {
-	const struct command *command = self->started;
+	const struct command *command = self->command;
 	pid_t supervisor = getpid();
-	char **own = environ;
-	int report[2];
-	if (pipe2(report, O_CLOEXEC) < 0)
+	char **saved_environment = environ;
+	int exec_pipe[2];
+	if (pipe2(exec_pipe, O_CLOEXEC) < 0)
 		return false;
 	environ = make_environment(command);
-	self->command = command->is_search ? fork() : vfork();
-	if (self->command == 0)
-		launch(command, ends, self->lease, report[1], supervisor);
+	self->command_pid = command->is_directory_check ? fork() : vfork();
+	if (self->command_pid == 0)
+		launch(command, ends, self->supervisor_socket, exec_pipe[1], supervisor);
 	free_environment(environ, command);
-	environ = own;
-	if (self->command < 0)
+	environ = saved_environment;
+	if (self->command_pid < 0)
 		return false;
-	if (self->files != NULL)
-		file_check_observe(self->files);
-	/* Parent and child both do this, because either may be the first to need it. */
-	setpgid(self->command, self->command);
-	self->report = report[0];
-	close(report[1]);
-	endpoints_close_command(ends);
+	if (self->coherence != NULL)
+		coherence_check_start_tracking(self->coherence);
+	/*
+	 * The child calls setpgid too, because the group must exist whether the parent or the child runs first.
+	 */
+	setpgid(self->command_pid, self->command_pid);
+	self->exec_pipe = exec_pipe[0];
+	close(exec_pipe[1]);
+	endpoints_close_command_side(ends);
 	return true;
 }
 
-_Noreturn static void give_up(struct supervisor *self, const struct command *command)
+_Noreturn static void fail_to_spawn(struct supervisor *self, const struct command *command)
 {
 	struct failure failure;
 	failure_set(&failure, FAILURE_SPAWN_FAILED, "%s: %s", command->arguments[0], strerror(errno));
-	tell_failure(self, &failure);
+	report_failure(self, &failure);
 	_exit(0);
 }
 
 static int64_t next_deadline_ms(const struct supervisor *self)
 {
-	int64_t due_ms = self->end_word != 0 ? worker_due_ms(&self->files->worker) : NEVER;
-	if (!self->is_lowered)
-		due_ms = now_ms() + LOWER_SESSION_MS;
+	int64_t due_ms = self->pending_exit_type != 0 ? worker_due_ms(&self->coherence->worker) : NEVER;
+	if (!self->is_session_priority_set)
+		due_ms = now_ms() + AUTOGROUP_RETRY_MS;
 	return due_ms < self->deadline_ms ? due_ms : self->deadline_ms;
 }
 
-/* Where files travel, the caller's machine says when they change. */
-static bool has_shared_files(const struct command *command)
+/*
+ * Returns true if the coherence barrier applies. Forwarded files need no barrier, because the file server
+ * invalidates stale cache entries.
+ */
+static bool should_run_coherence_barrier(const struct command *command)
 {
-	if (!command->is_coherent && !command->is_coherent_on_network)
+	if (!command->needs_barrier && !command->needs_barrier_if_network_mount)
 		return false;
-	enum mount_kind mount = mount_kind_of(command->directory);
-	return mount != MOUNT_TRAVELLING && (command->is_coherent || mount != MOUNT_LOCAL);
+	enum mount_kind mount = mount_kind_of_path(command->directory);
+	return mount != MOUNT_FORWARDED && (command->needs_barrier || mount != MOUNT_LOCAL);
 }
 
-/* Returns when the supervisor is free. */
-static void run(struct supervisor *self, struct endpoints *ends)
+/* Runs one command. Returns only if the supervisor can be reused. */
+static void run_command(struct supervisor *self, struct endpoints *ends)
 {
-	const struct command *command = self->started;
+	const struct command *command = self->command;
 	struct failure failure;
-	if (!hold_gpus(command, &failure) || !join_view(command, &failure) ||
-	    (has_shared_files(command) && !await_files(self, &failure))) {
-		tell_failure(self, &failure);
+	if (!lock_gpus(command, &failure) || !join_namespace(command, &failure) ||
+	    (should_run_coherence_barrier(command) && !wait_for_coherence(self, &failure))) {
+		report_failure(self, &failure);
 		_exit(0);
 	}
-	if (!create_command(self, ends))
-		give_up(self, command);
-	while (!self->is_free) {
+	if (!spawn_command(self, ends))
+		fail_to_spawn(self, command);
+	while (!self->is_reusable) {
 		struct pollfd watched[] = {
-			[REPORT] = {.fd = self->report, .events = POLLIN},
-			[LEASE] = {.fd = self->lease, .events = POLLIN},
+			[EXEC_PIPE] = {.fd = self->exec_pipe, .events = POLLIN},
+			[SUPERVISOR_SOCKET] = {.fd = self->supervisor_socket, .events = POLLIN},
 			[SIGNALS] = {.fd = self->signals, .events = POLLIN},
-			[FILES] = {.fd = self->end_word != 0 ? self->files->worker.done : -1,
-		                   .events = POLLIN},
+			[COHERENCE] = {.fd = self->pending_exit_type != 0
+		                                     ? self->coherence->worker.done_eventfd
+		                                     : -1,
+		                       .events = POLLIN},
 		};
-		self->is_lowered = self->is_lowered || lower_session(command->guest_nice);
-		if (poll(watched, WATCHED, ms_until(next_deadline_ms(self))) < 0)
+		self->is_session_priority_set =
+			self->is_session_priority_set || lower_session_priority(command->min_nice);
+		if (poll(watched, WATCHED_COUNT, ms_until(next_deadline_ms(self))) < 0)
 			continue;
-		if (watched[REPORT].revents)
-			settle_start(self);
+		if (watched[EXEC_PIPE].revents)
+			report_start(self);
 		/*
-		 * Read the lease before the signals. If the runner is gone, the terminal hangs up
-		 * as well, and that SIGHUP must not let the command clean up.
+		 * Read the supervisor socket before the signals. If the runner has exited, the terminal hangs
+		 * up too, and that SIGHUP must not give the command a chance to clean up.
 		 */
-		if (watched[LEASE].revents)
-			on_lease(self);
+		if (watched[SUPERVISOR_SOCKET].revents)
+			on_runner_message(self);
 		if (watched[SIGNALS].revents)
 			on_signals(self);
-		if (self->end_word != 0)
-			tell_files(self);
+		if (self->pending_exit_type != 0)
+			poll_pending_exit(self);
 		if (self->deadline_ms != NEVER && now_ms() >= self->deadline_ms)
-			pass_deadline(self);
+			handle_deadline(self);
 	}
 }
 
-/* Waits for the next command. */
-static void take_over(const struct supervisor *self, struct command *command, struct endpoints *ends)
+/* Waits for the next command, and exits if none arrives. */
+static void receive_next_command(const struct supervisor *self, struct command *command,
+                                 struct endpoints *ends)
 {
-	static uint8_t start[HANDED_BYTES_MAX];
+	static uint8_t start_payload[MESSAGE_START_BYTES_MAX];
 	int streams[STREAM_COUNT];
-	size_t length = lease_take_over(self->lease, start, streams);
-	/* The runner has read the same START. */
-	if (length == 0 || command_decode(start, length, command) != NULL)
+	size_t length = supervisor_socket_receive_command(self->supervisor_socket, start_payload, streams);
+	/* Decoding should succeed, because the runner has already decoded the same START. */
+	if (length == 0 || command_decode(start_payload, length, command) != NULL)
 		_exit(0);
 	*ends = (struct endpoints){.command = {-1, -1, -1}, .slave = -1};
 	for (int stream = 0, next = 0; stream < STREAM_COUNT; stream += 1)
@@ -247,28 +263,31 @@ static void take_over(const struct supervisor *self, struct command *command, st
 			ends->command[stream] = streams[next++];
 }
 
-_Noreturn void supervise(const struct command *command, struct endpoints *ends, int lease)
+_Noreturn void supervise(const struct command *command, struct endpoints *ends, int supervisor_socket)
 {
-	struct supervisor self = {.lease = lease, .terminal = -1};
-	struct command own = *command;
+	struct supervisor self = {.supervisor_socket = supervisor_socket, .terminal = -1};
+	struct command current = *command;
 	if (!become_supervisor(&self, ends))
-		give_up(&self, command);
+		fail_to_spawn(&self, command);
 	for (;;) {
 		self = (struct supervisor){
-			.started = &own,
-			.lease = lease,
-			.report = -1,
+			.command = &current,
+			.supervisor_socket = supervisor_socket,
+			.exec_pipe = -1,
 			.signals = self.signals,
 			.terminal = self.terminal,
-			.is_lowered = self.is_lowered,
-			.timeout_ms = own.timeout_ms,
+			.is_session_priority_set = self.is_session_priority_set,
+			.timeout_ms = current.timeout_ms,
 			.deadline_ms = NEVER,
-			/* This is reported if the command cannot even be killed and so never returns a status. */
+			/*
+			 * This wait status is reported if the command survives SIGKILL, in which case wait(2)
+			 * never returns its real status.
+			 */
 			.status = SIGKILL,
 		};
-		run(&self, ends);
-		command_free(&own);
-		take_over(&self, &own, ends);
-		own.guest_nice = command->guest_nice;
+		run_command(&self, ends);
+		command_free(&current);
+		receive_next_command(&self, &current, ends);
+		current.min_nice = command->min_nice;
 	}
 }

@@ -1,6 +1,6 @@
 /*
- * The supervisor: the process between the runner and a command. supervisor.c runs it, supervisor-reports.c tells
- * the runner, termination.c ends its job, and gpu-locks.c holds the GPUs.
+ * The supervisor: the parent process of a command. It watches the command, enforces the time limit and reports
+ * the exit status to the runner. This header declares what the supervisor's source files share.
  */
 #ifndef DSH_SUPERVISOR_H
 #define DSH_SUPERVISOR_H
@@ -13,79 +13,119 @@
 #include "coherence-check.h"
 #include "supervisor-socket.h"
 
+/* The supervisor's state for its current command. */
 struct supervisor {
-	const struct command *started;
-	int lease;
-	/* Closed by a successful exec of the command, or has its failure. -1 once that is known. */
-	int report;
-	int signals;
-	/* The command's pid, and also its process group. */
-	pid_t command;
+	const struct command *command;
+	/* The supervisor's end of the socket to the runner (supervisor-socket.h). */
+	int supervisor_socket;
 	/*
-	 * The command's side of its terminal, or -1. Kept open while the command runs, because the
-	 * command may close all its descriptors of the terminal and then open it again. Without
-	 * this one, that would end its output.
+	 * A pipe from the command's process. A successful exec closes it, and a failed one writes a `struct
+	 * failure` to it. -1 once the result is known.
+	 */
+	int exec_pipe;
+	/* A signalfd(2) descriptor for SIGCHLD and SIGHUP. */
+	int signals;
+	/* The command's PID, which is also its process group ID. */
+	pid_t command_pid;
+	/*
+	 * The slave of the command's terminal, or -1. The supervisor holds the slave open while the command
+	 * runs, because the command may close all of its own descriptors for the terminal and later reopen it.
+	 * If no process had the slave open in between, the runner would stop relaying the command's output.
 	 */
 	int terminal;
-	/* Its session has the priority that its commands should have (priority.h). */
-	bool is_lowered;
-	bool has_failed;
+	/* True once the session has the nice level that its commands should have (priority.h). */
+	bool is_session_priority_set;
+	/* True if the command could not be started. */
+	bool has_failed_to_start;
+	/* True once wait(2) has returned the command's exit status. */
 	bool is_reaped;
-	/* The command has ended and left nothing behind, neither here nor below: it can take the next one. */
-	bool is_free;
-	/* The command's status from wait(2), and its CPU time. */
+	/*
+	 * True if the command has exited and left no state or descendants behind, so that this supervisor can
+	 * run another command.
+	 */
+	bool is_reusable;
+	/* The command's wait(2) status and CPU time. */
 	int status;
 	uint32_t cpu_ms;
-	/* The process tree was asked to end, by ABANDON or the time limit. */
-	bool is_ending;
+	/*
+	 * True while the process tree is being terminated. The next two fields give the reason: the client has
+	 * abandoned the job (MESSAGE_TERMINATE), or the time limit has expired.
+	 */
+	bool is_terminating;
 	bool is_abandoned;
 	bool is_timed_out;
-	/* NULL: the command's files are not checked. */
-	struct file_check *files;
-	/* How the command ended, to be reported after its changes to files; 0: there is nothing to wait for. */
-	enum lease_word end_word;
+	/* The state of the coherence barrier, or NULL if the command needs no barrier. */
+	struct coherence_check *coherence;
+	/*
+	 * The type of the exit message (MESSAGE_EXITED or MESSAGE_TIMED_OUT) to send once the list of changed
+	 * files has been collected, or 0 if no such message is pending.
+	 */
+	enum supervisor_message_type pending_exit_type;
+	/* The command's time limit, or 0 for none. */
 	uint64_t timeout_ms;
-	/* When the time limit or the grace period ends. */
+	/* When the time limit or the grace period expires. */
 	int64_t deadline_ms;
 };
 
-/*
- * Call it in a process that was forked for it. Starts the command, reports over `lease` what
- * happens to it, and obeys the runner's messages (supervisor-socket.h). Then it takes the next command if it is free, and
- * exits otherwise.
- */
-_Noreturn void supervise(const struct command *command, struct endpoints *ends, int lease);
-
-/* These send a message to the runner. If it is gone, that is noticed when the lease is read. */
-void tell(const struct supervisor *self, enum lease_word word, int value);
-void tell_failure(struct supervisor *self, const struct failure *failure);
-/* Reports whether the exec worked. Call it when `report` is readable or the command has ended. */
-void settle_start(struct supervisor *self);
-/*
- * Before the command starts: waits until its files are as the client sees them. Returns false if
- * they are not; `failure` says which.
- */
-bool await_files(struct supervisor *self, struct failure *failure);
-/* Reports the end, as soon as the command's changes to files are known. */
-void tell_end(struct supervisor *self, enum lease_word word);
-/* Goes on with that: reports the changes, that they are unknown, or what the wait is for. */
-void tell_files(struct supervisor *self);
+/* supervisor.c */
 
 /*
- * Takes the locks of the command's GPUs, which the command inherits. Returns false if another job has
- * one of them. The caller must end then. src/core/gpus.ts describes the locks.
+ * Runs the supervisor in a newly forked process. Starts the command, reports its state over
+ * `supervisor_socket`, and follows the runner's messages (supervisor-socket.h). Afterward the supervisor waits
+ * for another command if it can be reused, and exits otherwise.
  */
-bool hold_gpus(const struct command *command, struct failure *failure);
+_Noreturn void supervise(const struct command *command, struct endpoints *ends, int supervisor_socket);
 
-/* Handles children that have ended or stopped, and completes the end of the job if that was requested. */
-void note_children(struct supervisor *self);
-/* Asks all processes below to end. Those that are left after the grace period are killed. */
-void begin_ending(struct supervisor *self, int grace_ms);
-/* Ends what the command has left behind in the supervisor's session. */
-void end_leftovers(struct supervisor *self);
-/* Call it when the time limit or the grace period is over. */
-void pass_deadline(struct supervisor *self);
-/* Sends SIGKILL to all processes below, until none is left. */
-void kill_everything(struct supervisor *self);
+/* supervisor-reports.c */
+
+/*
+ * Sends a message to the runner. Errors are ignored, because the next read of the socket detects a lost runner.
+ */
+void send_to_runner(const struct supervisor *self, enum supervisor_message_type type, int value);
+/* Reports that the command could not be started. */
+void report_failure(struct supervisor *self, const struct failure *failure);
+/*
+ * Reports whether the exec succeeded, and starts the timer for the time limit. Call it when `exec_pipe` is
+ * readable or the command has exited.
+ */
+void report_start(struct supervisor *self);
+/*
+ * Runs the coherence barrier before the command starts. Returns false and sets `failure` if this node does not
+ * see the client's file versions in time.
+ */
+bool wait_for_coherence(struct supervisor *self, struct failure *failure);
+/* Reports the command's exit, or defers the report until its file changes have been collected. */
+void report_exit(struct supervisor *self, enum supervisor_message_type type);
+/*
+ * Continues a deferred report_exit. Once the file changes have been collected or the wait has timed out, sends
+ * the changes (or a report that they are unknown) and then the exit. If the wait is merely slow, sends a notice
+ * for the user.
+ */
+void poll_pending_exit(struct supervisor *self);
+
+/* gpu-locks.c */
+
+/*
+ * Acquires the locks for the command's GPUs; the command inherits the locks. Returns false and sets `failure`
+ * if another job has locked one of the GPUs. The supervisor must then exit, to release any locks that it has
+ * already acquired.
+ */
+bool lock_gpus(const struct command *command, struct failure *failure);
+
+/* termination.c */
+
+/*
+ * Handles children that have exited or stopped. If a termination is in progress and no child remains, completes
+ * the termination.
+ */
+void handle_child_events(struct supervisor *self);
+/* Sends SIGTERM to all descendants, and schedules SIGKILL for those that outlast the grace period. */
+void begin_termination(struct supervisor *self, int grace_ms);
+/* Terminates the processes that the command has left in the supervisor's session. */
+void terminate_leftovers(struct supervisor *self);
+/* Begins termination when the time limit expires, or kills all descendants when the grace period expires. */
+void handle_deadline(struct supervisor *self);
+/* Sends SIGKILL to all descendants, repeatedly, until none remains or two seconds have passed. */
+void kill_descendants(struct supervisor *self);
 
 #endif

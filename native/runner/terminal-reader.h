@@ -1,9 +1,10 @@
 /*
- * Finds out whether a process waits for a key from its terminal.
+ * Detects whether a process is waiting for input from its terminal.
  *
- * /proc/PID/syscall shows the system call in which a process sleeps. Job control would be exact as well,
- * because a command in the background is stopped when it reads. But the command could notice that it
- * is in the background. Then pv and rsync, for example, show no progress.
+ * The method is to read /proc/PID/syscall, which shows the system call in which a process is blocked. An
+ * alternative would be to run the command as a background job, which the kernel stops when it reads the
+ * terminal. But the command could detect that it is in the background, and programs such as pv and rsync would
+ * then show no progress.
  */
 #ifndef DSH_TERMINAL_READER_H
 #define DSH_TERMINAL_READER_H
@@ -12,12 +13,12 @@
 #include <sys/types.h>
 
 /*
- * Whether a process below `root` waits for a key from the terminal, and none is left that it has not
- * read yet. `terminal` is our side of it.
+ * Returns true if a descendant of `ancestor` is waiting for input from the terminal and no earlier input is
+ * unread. `terminal` is the master.
  *
- * A process that we may not look into (sudo, for an ordinary user) counts as waiting: it is worse to
- * keep an answer from it than to take what was typed for the shell.
+ * A process that cannot be inspected, such as sudo for an ordinary user, counts as waiting, because withholding
+ * input from it is worse than consuming typeahead that was meant for the shell.
  */
-bool has_terminal_reader(pid_t root, int terminal);
+bool has_terminal_reader(pid_t ancestor, int terminal);
 
 #endif

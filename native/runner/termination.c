@@ -1,4 +1,4 @@
-/* Ends a job: reaps the command, asks its process tree to end, then kills that. */
+/* Terminates a job: reaps the command, sends SIGTERM to its process tree, and SIGKILL after a grace period. */
 #include "supervisor.h"
 
 #include <errno.h>
@@ -17,52 +17,69 @@
 
 enum {
 	TIMEOUT_GRACE_MS = 2000,
-	/* In daemon(3), the parent exits before the child has a session of its own. So wait a moment. */
-	LEFTOVERS_SETTLE_MS = 100,
+	/*
+	 * How long to wait before terminating leftover processes (those that outlive the command). The wait
+	 * gives a daemonizing process time to create its own session: in daemon(3), the parent exits before the
+	 * child has done so.
+	 */
+	DAEMONIZE_WAIT_MS = 100,
 	LEFTOVERS_GRACE_MS = 1000,
-	/* A process that dies of a signal is gone within this time, even on a busy machine. */
-	GROUP_DEATH_MS = 100,
-	TREE_DEATH_MS = 250,
-	/* After two seconds, give up: processes of another user cannot be killed. */
-	KILLS_MAX = 8,
-	/* How often to look at a tree that keeps growing, before killing what was found so far. */
-	LOOKS_MAX = 30,
+	/*
+	 * After sending a fatal signal, how long to wait for the process group to exit, and how long for the
+	 * whole process tree. These times are enough even on a busy node.
+	 */
+	GROUP_EXIT_MS = 100,
+	TREE_EXIT_MS = 250,
+	/*
+	 * Give up killing after this many rounds of TREE_EXIT_MS (two seconds in total), because the tree may
+	 * contain another user's processes, which cannot be killed.
+	 */
+	KILL_ROUNDS_MAX = 8,
+	/*
+	 * The maximum number of scans of a process tree that keeps growing. After that, the processes found so
+	 * far are killed.
+	 */
+	SCANS_MAX = 30,
 };
 
-static void note_end(struct supervisor *self, bool is_childless)
+static void on_command_exit(struct supervisor *self, bool is_childless)
 {
 	bool has_terminal = self->terminal >= 0;
-	settle_start(self);
+	report_start(self);
 	/*
-	 * Take back the foreground, as a shell does when a job has ended. Otherwise, if the
-	 * terminal hangs up, the kernel would send SIGHUP to what the command left behind.
+	 * Reclaim the foreground, as a shell does when a job exits. Otherwise a terminal hangup would make the
+	 * kernel send SIGHUP to the command's leftover processes.
 	 */
 	if (self->terminal >= 0)
 		tcsetpgrp(self->terminal, getpgrp());
 	close_descriptor(&self->terminal);
-	/* The time limit is for the command, not for what it leaves behind. */
-	if (!self->is_ending)
+	/* The time limit applies to the command, not to its leftover processes. */
+	if (!self->is_terminating)
 		self->deadline_ms = NEVER;
-	if (self->is_ending || self->has_failed || !has_files(self->started))
+	if (self->is_terminating || self->has_failed_to_start || !is_remote_filesystem_alive(self->command))
 		return;
-	self->is_free = is_childless && !has_terminal && self->files == NULL && self->started->gpu_count == 0;
-	if (!is_childless && self->started->view != 0)
-		tell(self, LEASE_BACKGROUND, 0);
-	tell_end(self, LEASE_ENDED);
+	self->is_reusable =
+		is_childless && !has_terminal && self->coherence == NULL && self->command->gpu_count == 0;
+	if (!is_childless && self->command->namespace_pid != 0)
+		send_to_runner(self, MESSAGE_BACKGROUND, 0);
+	report_exit(self, MESSAGE_EXITED);
 }
 
-/* Reaps ended children, and reports if the command has stopped. Returns true if no child is left. */
-static bool reap(struct supervisor *self)
+/*
+ * Reaps exited children, and notifies the runner if the command has stopped or exited. Returns true if no child
+ * remains.
+ */
+static bool reap_children(struct supervisor *self)
 {
 	int status;
 	pid_t pid;
 	struct rusage usage;
 	bool was_reaped = self->is_reaped;
 	while ((pid = wait4(-1, &status, WNOHANG | WUNTRACED, &usage)) > 0) {
-		if (pid != self->command)
+		if (pid != self->command_pid)
 			continue;
 		if (WIFSTOPPED(status)) {
-			tell(self, LEASE_STOPPED, WSTOPSIG(status));
+			send_to_runner(self, MESSAGE_STOPPED, WSTOPSIG(status));
 			continue;
 		}
 		self->is_reaped = true;
@@ -71,33 +88,35 @@ static bool reap(struct supervisor *self)
 	}
 	bool is_childless = pid < 0 && errno == ECHILD;
 	if (self->is_reaped && !was_reaped)
-		note_end(self, is_childless);
+		on_command_exit(self, is_childless);
 	return is_childless;
 }
 
-/* Call it when the whole tree has ended. The outcome is reported only now, so it covers all processes. */
-static void finish_ending(struct supervisor *self)
+/*
+ * Reports the outcome once the whole tree has exited, so that the outcome covers all of the job's processes.
+ */
+static void finish_termination(struct supervisor *self)
 {
-	self->is_ending = false;
+	self->is_terminating = false;
 	self->deadline_ms = NEVER;
-	if (!self->has_failed)
-		tell_end(self, self->is_timed_out ? LEASE_TIMED_OUT : LEASE_ENDED);
+	if (!self->has_failed_to_start)
+		report_exit(self, self->is_timed_out ? MESSAGE_TIMED_OUT : MESSAGE_EXITED);
 	if (self->is_abandoned)
 		_exit(0);
 }
 
-void note_children(struct supervisor *self)
+void handle_child_events(struct supervisor *self)
 {
-	if (reap(self) && self->is_ending)
-		finish_ending(self);
+	if (reap_children(self) && self->is_terminating)
+		finish_termination(self);
 }
 
-static bool await_childless(struct supervisor *self, int patience_ms)
+static bool wait_until_childless(struct supervisor *self, int timeout_ms)
 {
 	struct signalfd_siginfo information;
-	int64_t deadline_ms = now_ms() + patience_ms;
+	int64_t deadline_ms = now_ms() + timeout_ms;
 	for (;;) {
-		if (reap(self))
+		if (reap_children(self))
 			return true;
 		struct pollfd watched = {.fd = self->signals, .events = POLLIN};
 		if (poll(&watched, 1, ms_until(deadline_ms)) == 0)
@@ -108,60 +127,66 @@ static bool await_childless(struct supervisor *self, int patience_ms)
 }
 
 /*
- * Stops all processes below, so that none can fork and escape, and then sends SIGKILL to them.
+ * Stops all descendants, so that none can fork and escape, and then sends them SIGKILL.
  *
- * Looks until two looks find the same number of processes: all of them were stopped before the second. A
- * process that is about to stop can no longer fork, because the kernel restarts a fork when a signal is
- * pending.
+ * Each scan of /proc sends SIGSTOP to the processes that it finds. Scanning continues until two consecutive
+ * scans find the same number of processes, which means that all were stopped before the second scan. A process
+ * that is about to stop cannot fork, because the kernel restarts a fork if a signal is pending.
  */
 static void freeze_and_kill(void)
 {
-	size_t before = 0;
-	for (int look = 1;; look += 1) {
+	size_t previous_count = 0;
+	for (int scan = 1;; scan += 1) {
 		struct descendants list;
-		descendants_list(&list, getpid(), true);
-		bool is_whole = list.count == before || look == LOOKS_MAX;
-		before = list.count;
-		for (size_t i = 0; is_whole && i < list.count; i += 1)
+		list_descendants(&list, getpid(), true);
+		bool is_complete = list.count == previous_count || scan == SCANS_MAX;
+		previous_count = list.count;
+		for (size_t i = 0; is_complete && i < list.count; i += 1)
 			kill(list.pids[i], SIGKILL);
 		free(list.pids);
-		if (is_whole)
+		if (is_complete)
 			return;
-	}
-}
-
-/* Tries the cheapest way first: /proc is slow to read, and many supervisors may read it at once. */
-void kill_everything(struct supervisor *self)
-{
-	/* After the command was reaped, its pid may belong to another process group. */
-	if (!self->is_reaped)
-		kill(-self->command, SIGKILL);
-	bool is_over = await_childless(self, GROUP_DEATH_MS);
-	for (int round = 0; round < KILLS_MAX && !is_over; round += 1) {
-		freeze_and_kill();
-		is_over = await_childless(self, TREE_DEATH_MS);
 	}
 }
 
 /*
- * Asks the command's process group first. Most commands then end within moments, which saves
- * reading /proc.
+ * Kills the command's process group before scanning for other descendants, because /proc is slow to read and
+ * many supervisors may be reading it at once.
  */
-static void ask_to_end(struct supervisor *self)
+void kill_descendants(struct supervisor *self)
 {
-	pid_t told = 0;
+	/*
+	 * Once the command has been reaped, the kernel may reuse its PID as the ID of an unrelated process
+	 * group.
+	 */
+	if (!self->is_reaped)
+		kill(-self->command_pid, SIGKILL);
+	bool is_childless = wait_until_childless(self, GROUP_EXIT_MS);
+	for (int round = 0; round < KILL_ROUNDS_MAX && !is_childless; round += 1) {
+		freeze_and_kill();
+		is_childless = wait_until_childless(self, TREE_EXIT_MS);
+	}
+}
+
+/*
+ * Sends SIGTERM to all descendants, starting with the command's process group. Most commands then exit
+ * promptly, which avoids a scan of /proc.
+ */
+static void send_sigterm(struct supervisor *self)
+{
+	pid_t signaled_group = 0;
 	if (!self->is_reaped) {
-		told = self->command;
-		kill(-told, SIGTERM);
+		signaled_group = self->command_pid;
+		kill(-signaled_group, SIGTERM);
 		/* A stopped process handles SIGTERM only after it is continued. */
-		kill(-told, SIGCONT);
-		if (await_childless(self, GROUP_DEATH_MS))
+		kill(-signaled_group, SIGCONT);
+		if (wait_until_childless(self, GROUP_EXIT_MS))
 			return;
 	}
 	struct descendants list;
-	descendants_list(&list, getpid(), false);
+	list_descendants(&list, getpid(), false);
 	for (size_t i = 0; i < list.count; i += 1) {
-		if (getpgid(list.pids[i]) == told)
+		if (getpgid(list.pids[i]) == signaled_group)
 			continue;
 		kill(list.pids[i], SIGTERM);
 		kill(list.pids[i], SIGCONT);
@@ -170,39 +195,39 @@ static void ask_to_end(struct supervisor *self)
 }
 
 /*
- * Ends the processes that are left in the session, because nobody would know of them. A daemon has
- * a session of its own, so it goes on.
+ * Leftover processes are terminated because they would run unnoticed on a remote node. A process that has
+ * daemonized has its own session, so it keeps running.
  */
-void end_leftovers(struct supervisor *self)
+void terminate_leftovers(struct supervisor *self)
 {
 	pid_t session = getpid();
-	if (await_childless(self, LEFTOVERS_SETTLE_MS))
+	if (wait_until_childless(self, DAEMONIZE_WAIT_MS))
 		return;
 	signal_session(session, SIGTERM, session);
 	signal_session(session, SIGCONT, session);
-	if (!await_childless(self, LEFTOVERS_GRACE_MS))
+	if (!wait_until_childless(self, LEFTOVERS_GRACE_MS))
 		signal_session(session, SIGKILL, session);
 }
 
-void begin_ending(struct supervisor *self, int grace_ms)
+void begin_termination(struct supervisor *self, int grace_ms)
 {
 	int64_t deadline_ms = now_ms() + grace_ms;
-	if (!self->is_ending || deadline_ms < self->deadline_ms)
+	if (!self->is_terminating || deadline_ms < self->deadline_ms)
 		self->deadline_ms = deadline_ms;
-	if (!self->is_ending) {
-		self->is_ending = true;
-		ask_to_end(self);
+	if (!self->is_terminating) {
+		self->is_terminating = true;
+		send_sigterm(self);
 	}
-	note_children(self);
+	handle_child_events(self);
 }
 
-void pass_deadline(struct supervisor *self)
+void handle_deadline(struct supervisor *self)
 {
-	if (self->is_ending) {
-		kill_everything(self);
-		finish_ending(self);
+	if (self->is_terminating) {
+		kill_descendants(self);
+		finish_termination(self);
 	} else {
 		self->is_timed_out = true;
-		begin_ending(self, TIMEOUT_GRACE_MS);
+		begin_termination(self, TIMEOUT_GRACE_MS);
 	}
 }

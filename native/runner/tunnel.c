@@ -1,3 +1,4 @@
+/* Implements `dshexec --tunnel`, which relays bytes between ssh and the daemon's tunnel socket. */
 #include "tunnel.h"
 
 #include <poll.h>
@@ -13,53 +14,59 @@
 #include "installation.h"
 #include "private-directory.h"
 
-enum { PIECE_BYTES = 16384 };
+enum { CHUNK_BYTES = 16384 };
 
-/* Searches as src/system/control-client.ts does: $DSH_SOCKET, the user's own daemon, the system's. */
-static void find_socket(bool prefers_own, char *path, size_t size)
+/*
+ * Finds the daemon's tunnel socket. Tries the same daemons in the same order as src/system/control-client.ts:
+ * the one at $DSH_SOCKET, the user's own (in a single-user cluster), and the system-wide one.
+ */
+static void find_socket(bool prefers_user_daemon, char *path, size_t size)
 {
-	struct own_directory own;
-	const char *named = getenv("DSH_SOCKET");
-	int directory = prefers_own ? open_own_directory(&own, OWN_TEMPORARY, NULL, OWN_EXISTING) : -1;
-	if (named != NULL && named[0] != '\0')
-		snprintf(path, size, "%s.ssh", named);
+	struct private_directory private_directory;
+	const char *configured = getenv("DSH_SOCKET");
+	int directory = prefers_user_daemon ? open_private_directory(&private_directory, PRIVATE_TEMPORARY,
+	                                                             NULL, PRIVATE_MUST_EXIST)
+	                                    : -1;
+	if (configured != NULL && configured[0] != '\0')
+		snprintf(path, size, "%s.ssh", configured);
 	else if (directory >= 0 && faccessat(directory, "dshd.sock", F_OK, 0) == 0)
-		snprintf(path, size, "%s/dshd.sock.ssh", own.path);
+		snprintf(path, size, "%s/dshd.sock.ssh", private_directory.path);
 	else
 		snprintf(path, size, "/run/dsh/dshd.sock.ssh");
 	if (directory >= 0)
 		close(directory);
 }
 
-static bool connect_to(int daemon, const char *path)
+static bool connect_to(int daemon_socket, const char *path)
 {
 	struct sockaddr_un address = {.sun_family = AF_UNIX};
 	memcpy(address.sun_path, path, strnlen(path, sizeof address.sun_path - 1));
-	return connect(daemon, (struct sockaddr *)&address, sizeof address) == 0;
+	return connect(daemon_socket, (struct sockaddr *)&address, sizeof address) == 0;
 }
 
-/* It may block, since daemons always read. */
-static bool copy_piece(int from, int to)
+/* Copies one chunk. A blocking write is safe, because the daemons at both ends never stop reading. */
+static bool copy_chunk(int from, int to)
 {
-	char piece[PIECE_BYTES];
-	ssize_t length = read(from, piece, sizeof piece);
-	return length > 0 && write(to, piece, (size_t)length) == length;
+	char chunk[CHUNK_BYTES];
+	ssize_t length = read(from, chunk, sizeof chunk);
+	return length > 0 && write(to, chunk, (size_t)length) == length;
 }
 
-int run_tunnel(bool prefers_own)
+int run_tunnel(bool prefers_user_daemon)
 {
 	char path[PATH_MAX + 16];
-	hold_installation();
-	find_socket(prefers_own, path, sizeof path);
-	int daemon = socket(AF_UNIX, SOCK_STREAM, 0);
-	if (!connect_to(daemon, path)) {
-		complain("no dshd answers at %s", path);
+	lock_installation();
+	find_socket(prefers_user_daemon, path, sizeof path);
+	int daemon_socket = socket(AF_UNIX, SOCK_STREAM, 0);
+	if (!connect_to(daemon_socket, path)) {
+		print_diagnostic("cannot connect to dshd at %s", path);
 		return EXIT_NOT_STARTED;
 	}
-	struct pollfd ends[] = {{.fd = STDIN_FILENO, .events = POLLIN}, {.fd = daemon, .events = POLLIN}};
+	struct pollfd ends[] = {{.fd = STDIN_FILENO, .events = POLLIN},
+	                        {.fd = daemon_socket, .events = POLLIN}};
 	bool is_open = true;
 	while (is_open && poll(ends, 2, -1) > 0)
-		is_open = (ends[0].revents == 0 || copy_piece(STDIN_FILENO, daemon)) &&
-		          (ends[1].revents == 0 || copy_piece(daemon, STDOUT_FILENO));
+		is_open = (ends[0].revents == 0 || copy_chunk(STDIN_FILENO, daemon_socket)) &&
+		          (ends[1].revents == 0 || copy_chunk(daemon_socket, STDOUT_FILENO));
 	return 0;
 }

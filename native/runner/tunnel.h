@@ -1,13 +1,14 @@
-/* The far end of a tunnel between two daemons (src/core/wire/tunnel.ts). */
+/* The remote end of a tunnel between two daemons (src/core/wire/tunnel.ts). */
 #ifndef DSH_TUNNEL_H
 #define DSH_TUNNEL_H
 
 #include <stdbool.h>
 
 /*
- * Copies between standard input and output and the daemon's socket, until one side ends. With `prefers_own`, a
- * single-user daemon takes precedence over the system's. Returns the exit status.
+ * Copies standard input to the daemon's tunnel socket, and the socket to standard output, until either side
+ * closes. With `prefers_user_daemon` (`--tunnel own`), the daemon of a single-user cluster takes precedence
+ * over that of the system-wide cluster. Returns the exit status.
  */
-int run_tunnel(bool prefers_own);
+int run_tunnel(bool prefers_user_daemon);
 
 #endif

@@ -20,8 +20,8 @@ if [ -h "$programs/node" ]; then
   ln -sfn /usr/bin/node "$programs/node"
   runtime='nodejs (>= 20.19)'
 fi
-# dpkg deletes the files of the old package during an upgrade, even if they are in use. So it owns only this copy, from
-# which postinst installs the version that runs.
+# During an upgrade, dpkg deletes the old package's files even if they are in use. The package
+# therefore owns only this copy, from which postinst installs the version that actually runs.
 mv "$(readlink -f "$stage/usr/lib/dsh")" "$stage/usr/lib/dsh-cluster"
 rm "$stage/usr/lib/dsh"
 mkdir -p "$stage/usr/share/doc/dsh-cluster" "$stage/usr/lib/systemd/system" "$stage/etc/default"

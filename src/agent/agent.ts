@@ -1,227 +1,167 @@
 /**
- * The per-user agent: serves `dsh` on a Unix socket, asks dshd where commands run, and keeps one
- * warm ssh to each node in use. This file connects its parts.
+ * Assembles the per-user agent from its components and controls its lifetime. The agent serves
+ * `dsh` clients on a Unix socket, requests a node for each command from dshd, and keeps one ssh
+ * connection open to each node in use.
  *
- * The agent binds its socket under a temporary name and renames it into place. So the socket accepts
- * connections as soon as clients can find it, and replaces a dead one without a gap.
- *
- * If two agents start at once, the later rename wins. The other agent notices that the path is no
- * longer its own, stops accepting, and ends after its last client. So no lock or pid file is
- * needed, and leftovers of a killed agent do not hinder the next one.
+ * A command passes through `client-connection.ts`, `command.ts`, `run-on-node.ts` and `relay.ts`.
  */
-import { chmodSync, lstatSync, renameSync, unlinkSync } from 'node:fs';
-import { createServer, type Server, type Socket } from 'node:net';
-import { dirname, join } from 'node:path';
-import { checkSocketPath } from '../system/socket-path.ts';
-import { createChannels } from './transport/channel.ts';
+import { createChannelPool } from './transport/channel.ts';
 import { type Client, serveClient } from './client-connection.ts';
 import type { Services } from './command.ts';
-import { createLines } from './recipes/build-throttle.ts';
+import { createBuildThrottle } from './recipes/build-throttle.ts';
 import {
-  createMarkFiles,
-  createTurns,
-  randomName,
-  removeLeftMarks,
+  createSentinelFiles,
+  createDeviceMutex,
+  removeStaleSentinels,
 } from './filesystem/sentinel-files.ts';
 import { createPlacer } from './placement/request-node.ts';
-import { createRefusals } from './placement/unusable-nodes.ts';
-import { withoutCallVariables } from './request.ts';
-import { createSharedDirectories } from './filesystem/shared-filesystems.ts';
-import { createTravellingFiles } from './filesystem/file-forwarding.ts';
+import { createUnusableNodes } from './placement/unusable-nodes.ts';
+import { withoutRequestVariables } from './request.ts';
+import { createSharingDetector } from './filesystem/shared-filesystems.ts';
+import { createFileForwarding } from './filesystem/file-forwarding.ts';
+import { listenAt } from './transport/listener.ts';
 
 interface AgentOptions {
   readonly socketPath: string;
   readonly environment: NodeJS.ProcessEnv;
-  /** From the start of ssh to its runner's HELLO. */
+  /** The longest time from starting ssh to receiving the runner's HELLO. */
   readonly connectTimeoutMs?: number;
-  /** How long a filesystem may take to prove that a node shares it. */
+  /**
+   * How long to wait for a filesystem to respond when checking whether a remote node shares that
+   * filesystem.
+   */
   readonly sharingTimeoutMs?: number;
 }
 
+/** A running agent. */
 export interface Agent {
-  /** Counts for tests: all are 0 when no client is served. */
+  /** Returns counts for leak checks in tests. All are 0 when no client is being served. */
   counts(): { readonly clients: number; readonly channels: number; readonly jobs: number };
-  /** Ends at once. Its commands are lost, and their runners end them. */
-  end(): void;
+  /**
+   * Stops immediately. Running commands are reported to their clients as lost, and the runners
+   * terminate those commands.
+   */
+  stop(): void;
   /** Resolves when all clients and channels are closed. */
-  readonly ended: Promise<void>;
+  readonly stopped: Promise<void>;
 }
 
 const CONNECT_TIMEOUT_MS = 15_000;
-const IDLE_SECONDS = 600;
-/** Without a connection to a node. */
-const ALONE_SECONDS = 5;
+const IDLE_TIMEOUT_SECONDS = 600;
+/** The idle timeout of an agent that has no open channel. */
+const IDLE_TIMEOUT_WITHOUT_CHANNELS_SECONDS = 5;
 
-/** Runs until it has been idle for DSH_AGENT_IDLE seconds, or is told to end by a signal. */
+/**
+ * Runs an agent until it has been idle for DSH_AGENT_IDLE seconds or receives a terminating signal.
+ */
 export async function runAgent(options: AgentOptions): Promise<void> {
   const agent = await startAgent(options);
-  for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP'] as const) process.on(signal, agent.end);
-  await agent.ended;
+  for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP'] as const) process.on(signal, agent.stop);
+  await agent.stopped;
 }
 
-/** Rejects with one line when the socket cannot be made. */
+/**
+ * Starts an agent and resolves once it accepts clients.
+ *
+ * @throws A one-line error if the socket cannot be created.
+ */
 export async function startAgent(options: AgentOptions): Promise<Agent> {
   const { socketPath, connectTimeoutMs = CONNECT_TIMEOUT_MS } = options;
-  // A plain object, since each access to process.env calls getenv(3), and a command needs many.
+  // Copy into a plain object, because each access to process.env calls getenv(3), and starting a
+  // command takes many accesses.
   const environment = { ...options.environment };
   const services: Services = {
-    placer: createPlacer(withoutCallVariables(environment)),
-    lines: createLines(),
-    channels: createChannels(connectTimeoutMs),
-    shared: createSharedDirectories(
-      createMarkFiles(socketPath),
-      createTurns(),
+    placer: createPlacer(withoutRequestVariables(environment)),
+    buildThrottle: createBuildThrottle(),
+    channels: createChannelPool(connectTimeoutMs),
+    sharingDetector: createSharingDetector(
+      createSentinelFiles(socketPath),
+      createDeviceMutex(),
       options.sharingTimeoutMs,
     ),
-    travelling: createTravellingFiles(connectTimeoutMs),
-    refusals: createRefusals(),
-    isFirst: createFirstTimes(),
-    environment: withoutCallVariables(environment),
+    forwarding: createFileForwarding(connectTimeoutMs),
+    unusableNodes: createUnusableNodes(),
+    isFirstTime: createFirstTimeCheck(),
+    environment: withoutRequestVariables(environment),
   };
-  const { placer, channels, travelling } = services;
+  const { placer, channels, forwarding } = services;
   const clients = new Set<Client>();
-  let usedMs = performance.now();
+  let lastUsedMs = performance.now();
   let isListening = true;
-  let markEnded: () => void;
-  const ended = new Promise<void>((resolve) => {
-    markEnded = resolve;
+  let resolveStopped: () => void;
+  const stopped = new Promise<void>((resolve) => {
+    resolveStopped = resolve;
   });
 
-  const server = await listenAt(socketPath, {
+  const listener = await listenAt(socketPath, {
     onConnection(socket) {
       const client = serveClient(socket, services, () => {
         clients.delete(client);
-        usedMs = performance.now();
-        if (!isListening) endIfUnused();
+        lastUsedMs = performance.now();
+        if (!isListening) finishStoppingIfNoClients();
       });
       clients.add(client);
     },
     isIdle() {
-      if (travelling.hasBackgroundProcesses()) usedMs = performance.now();
-      // Without a connection there is nothing to keep warm. In a sandbox with a /tmp of its own, each
-      // command starts an agent.
-      const usual = channels.counts().channels > 0 ? IDLE_SECONDS : ALONE_SECONDS;
-      const wanted = Number(environment['DSH_AGENT_IDLE'] || usual);
-      const idleMs = performance.now() - usedMs;
-      return clients.size === 0 && idleMs >= (wanted >= 0 ? wanted : usual) * 1000;
+      if (forwarding.hasBackgroundProcesses()) lastUsedMs = performance.now();
+      // Without a channel there is no ssh connection worth keeping open, so exit soon. This matters
+      // in a sandbox with a private /tmp, where every command starts a new agent.
+      const defaultSeconds =
+        channels.counts().channels > 0
+          ? IDLE_TIMEOUT_SECONDS
+          : IDLE_TIMEOUT_WITHOUT_CHANNELS_SECONDS;
+      const configuredSeconds = Number(environment['DSH_AGENT_IDLE'] || defaultSeconds);
+      const idleMs = performance.now() - lastUsedMs;
+      return (
+        clients.size === 0 &&
+        idleMs >= (configuredSeconds >= 0 ? configuredSeconds : defaultSeconds) * 1000
+      );
     },
     onClose() {
       isListening = false;
-      endIfUnused();
+      finishStoppingIfNoClients();
     },
   });
 
-  void removeLeftMarks(socketPath);
+  void removeStaleSentinels(socketPath);
 
-  /** After the agent stops listening, it still serves its last clients. */
-  function endIfUnused(): void {
+  /**
+   * Finishes stopping once no client remains. An agent that no longer listens still serves its
+   * existing clients.
+   */
+  function finishStoppingIfNoClients(): void {
     if (clients.size > 0) return;
     placer.close();
-    void channels.close().then(markEnded);
+    void channels.close().then(resolveStopped);
   }
 
   return {
     counts: () => ({ clients: clients.size, ...channels.counts() }),
-    end() {
-      server.close();
-      for (const client of clients) client.end();
-      travelling.close();
+    stop() {
+      listener.close();
+      for (const client of clients) client.stop();
+      forwarding.close();
       void channels.close();
     },
-    ended,
+    stopped,
   };
 }
 
-const TEXTS_REMEMBERED_MAX = 1000;
+const SEEN_KEYS_MAX = 1000;
 
-/** True for a text that it has not seen among the last ones. */
-function createFirstTimes(): (text: string) => boolean {
-  const texts = new Set<string>();
-  return (text) => {
-    if (texts.has(text)) return false;
-    for (const oldest of texts) {
-      if (texts.size < TEXTS_REMEMBERED_MAX) break;
-      texts.delete(oldest);
+/**
+ * Creates a function that returns true the first time it sees a key. It remembers only the most
+ * recent keys.
+ */
+function createFirstTimeCheck(): (key: string) => boolean {
+  const seen = new Set<string>();
+  return (key) => {
+    if (seen.has(key)) return false;
+    for (const oldest of seen) {
+      if (seen.size < SEEN_KEYS_MAX) break;
+      seen.delete(oldest);
     }
-    texts.add(text);
+    seen.add(key);
     return true;
   };
-}
-
-interface AgentServer {
-  /** Stops accepting, and removes the socket if the path is still its own. */
-  close(): void;
-}
-
-interface AgentServerHandlers {
-  onConnection(socket: Socket): void;
-  /** Whether nobody needs this server any more. */
-  isIdle(): boolean;
-  /** Called once, when clients can no longer reach this server. */
-  onClose(): void;
-}
-
-const LOOK_MS = 3000;
-
-/** Rejects with one line when the socket cannot be made. */
-export async function listenAt(path: string, handlers: AgentServerHandlers): Promise<AgentServer> {
-  const temporary = join(dirname(path), `.${randomName(3)}`);
-  // If the path is too long, the kernel cuts it and binds the socket under the shorter name.
-  const checked = checkSocketPath(temporary);
-  if (!checked.ok) throw new Error(checked.reason);
-  const server = createServer(handlers.onConnection);
-  await listen(server, temporary, path);
-  chmodSync(temporary, 0o600);
-  const identity = readIdentity(temporary);
-  moveInto(path, temporary);
-
-  let isClosing = false;
-  const timer = setInterval(() => {
-    if (readIdentity(path) !== identity || handlers.isIdle()) close();
-  }, LOOK_MS);
-
-  function close(): void {
-    if (isClosing) return;
-    isClosing = true;
-    clearInterval(timer);
-    if (readIdentity(path) === identity) unlinkSync(path);
-    // Clients that connected while the path was ours are in the queue now; closing would reject
-    // them. One turn of the event loop accepts the whole queue.
-    setImmediate(() => {
-      server.close();
-      handlers.onClose();
-    });
-  }
-
-  return { close };
-}
-
-/** Replaces only a socket, so that a wrong DSH_AGENT never deletes a user's file. */
-function moveInto(path: string, temporary: string): void {
-  try {
-    const found = lstatSync(path, { throwIfNoEntry: false });
-    if (found && !found.isSocket()) throw new Error('it is not a socket');
-    renameSync(temporary, path);
-  } catch (error) {
-    unlinkSync(temporary);
-    throw cannotListen(path, error as Error);
-  }
-}
-
-function cannotListen(path: string, { message }: Error): Error {
-  return new Error(`cannot listen at ${path}: ${message}; set DSH_AGENT to another path`);
-}
-
-function listen(server: Server, temporary: string, path: string): Promise<void> {
-  return new Promise((resolve, reject) => {
-    server.once('error', (error) => reject(cannotListen(path, error)));
-    server.listen(temporary, resolve);
-  });
-}
-
-/** Identifies this socket among all that were or will be at its path; empty if there is none. */
-function readIdentity(path: string): string {
-  const stats = lstatSync(path, { bigint: true, throwIfNoEntry: false });
-  // The file system soon reuses a freed inode number, but not together with the same time.
-  return stats ? `${stats.dev} ${stats.ino} ${stats.mtimeNs}` : '';
 }

@@ -1,101 +1,118 @@
-/** The agent's side of one client: its HELLO, its one request, and then its command. */
+/**
+ * Serves one client connection: the HELLO handshake, the single request, and then the command's
+ * frames.
+ */
 import type { Socket } from 'node:net';
-import { type Frame, isEndFrame, PROTOCOL_VERSION } from '../core/wire/frame.ts';
+import { type Frame, isFinalFrame, PROTOCOL_VERSION } from '../core/wire/frame.ts';
 import { type Command, type Services, startCommand } from './command.ts';
 import { createFrameLink } from './transport/frame-link.ts';
-import { readRequest } from './request.ts';
+import { parseRequest } from './request.ts';
 
+/** A connected `dsh` client. */
 export interface Client {
-  /** The agent ends: tells the client what became of its command. */
-  end(): void;
+  /** Reports the command's outcome to the client and disconnects. Called when the agent stops. */
+  stop(): void;
 }
 
-/** A client runs one command, under this job number. */
+/** The job number in a client's frames. Each client runs exactly one command. */
 const CLIENT_JOB = 1;
-/** A client that has sent no request by then is dropped. */
-const REQUEST_DEADLINE_MS = 10_000;
-/** Much less than the client's own deadline for the agent's HELLO. */
-const GREETING_MS = 1000;
+/** A client that has sent no request within this time is disconnected. */
+const REQUEST_TIMEOUT_MS = 10_000;
+/**
+ * The agent delays its HELLO frame until its first reply, but by no more than this time. The
+ * client's timeout for HELLO is much longer.
+ */
+const HELLO_DELAY_MS_MAX = 1000;
 
-/** @param onEnd is called once, when the client's socket is closed. */
-export function serveClient(socket: Socket, services: Services, onEnd: () => void): Client {
-  let phase: 'hello' | 'request' | 'command' | 'over' = 'hello';
-  let isGreeted = false;
+/**
+ * Serves a newly accepted client.
+ *
+ * @param onDisconnect Called once, when the client's socket has closed.
+ */
+export function serveClient(socket: Socket, services: Services, onDisconnect: () => void): Client {
+  // In the 'done' phase, the agent sends no more frames. The client may still be running the
+  // command locally.
+  let phase: 'hello' | 'request' | 'command' | 'done' = 'hello';
+  let isHelloSent = false;
   let command: Command | undefined;
   const link = createFrameLink(socket, socket, { onFrame, onClose });
-  let timer = setTimeout(link.destroy, REQUEST_DEADLINE_MS);
+  let timer = setTimeout(link.destroy, REQUEST_TIMEOUT_MS);
 
-  function greet(): void {
-    if (!isGreeted) link.send(0, { type: 'hello', version: PROTOCOL_VERSION, capabilities: 0 });
-    isGreeted = true;
+  function sendHello(): void {
+    if (!isHelloSent) link.send(0, { type: 'hello', version: PROTOCOL_VERSION, capabilities: 0 });
+    isHelloSent = true;
   }
 
   function reply(frame: Frame): void {
-    if (phase === 'over') return;
-    greet();
+    if (phase === 'done') return;
+    sendHello();
     link.send(CLIENT_JOB, frame);
-    if (isEndFrame(frame)) close();
-    // After RUN_HERE the socket stays open, and shows how long the client runs the command itself.
-    else if (frame.type === 'run-here') phase = 'over';
+    if (isFinalFrame(frame)) close();
+    // After RUN_LOCAL, the client runs the command itself. The socket stays open until that command
+    // exits.
+    else if (frame.type === 'run-local') phase = 'done';
   }
 
   function close(): void {
-    phase = 'over';
+    phase = 'done';
     clearTimeout(timer);
-    // Closes our direction only. The client may still send credit for what it reads, and if that
-    // write failed, it would drop the rest. It closes its side when it has read the end.
+    // Half-close only. The client may still send flow control credit for the output that it reads.
+    // If the socket were fully closed, that write would fail, and the client would drop the
+    // remaining output. The client closes its side after reading EOF.
     link.end();
   }
 
-  function refuse(message: string): void {
+  function rejectRequest(message: string): void {
     reply({ type: 'failed', reason: 'bad-request', message });
   }
 
-  function onFrame(number: number, frame: Frame): void {
+  function onFrame(job: number, frame: Frame): void {
     if (phase === 'hello') onHello(frame);
-    else if (phase === 'request') onRequest(number, frame);
+    else if (phase === 'request') onRequest(job, frame);
     else if (phase === 'command') {
       if (frame.type === 'abandon') link.destroy();
-      else if (frame.type === 'ping') link.send(number, { type: 'pong' });
+      else if (frame.type === 'ping') link.send(job, { type: 'pong' });
       else command?.onFrame(frame);
-    } else if (isEndFrame(frame)) command?.onEndHere(frame);
+    } else if (isFinalFrame(frame)) command?.onLocalExit(frame);
   }
 
   function onHello(frame: Frame): void {
     if (frame.type !== 'hello' || frame.version !== PROTOCOL_VERSION) {
-      return refuse(`expected HELLO of protocol ${PROTOCOL_VERSION}`);
+      return rejectRequest(`expected HELLO of protocol ${PROTOCOL_VERSION}`);
     }
     phase = 'request';
-    // If nothing more comes in this turn, the client waits for our HELLO.
-    setImmediate(() => phase === 'request' && greet());
+    // If no request follows in this event loop iteration, the client is waiting for the agent's
+    // HELLO.
+    setImmediate(() => phase === 'request' && sendHello());
   }
 
-  function onRequest(number: number, frame: Frame): void {
-    if (frame.type !== 'request' || number !== CLIENT_JOB) {
-      return refuse(`expected REQUEST for job ${CLIENT_JOB}, not ${frame.type} for ${number}`);
+  function onRequest(job: number, frame: Frame): void {
+    if (frame.type !== 'request' || job !== CLIENT_JOB) {
+      return rejectRequest(`expected REQUEST for job ${CLIENT_JOB}, not ${frame.type} for ${job}`);
     }
-    const request = readRequest(frame.fields.slice());
-    if (!request.ok) return refuse(request.reason);
+    const request = parseRequest(frame.fields.slice());
+    if (!request.ok) return rejectRequest(request.reason);
     clearTimeout(timer);
-    // HELLO can wait for the first reply, so that the client wakes up only once. If that takes long,
-    // HELLO tells the client that the agent is alive.
-    timer = setTimeout(greet, GREETING_MS);
+    // Delay HELLO until the first reply, so that the client wakes up only once. If that reply is
+    // slow, the timer sends HELLO by itself to show that the agent is alive.
+    timer = setTimeout(sendHello, HELLO_DELAY_MS_MAX);
     phase = 'command';
     command = startCommand(request.value, reply, services);
   }
 
   function onClose(): void {
-    phase = 'over';
+    phase = 'done';
     clearTimeout(timer);
     command?.abandon();
-    onEnd();
+    onDisconnect();
   }
 
   return {
-    end() {
-      // Nothing has run for a client that was not greeted, so it turns to the next agent.
-      if (!isGreeted) return link.destroy();
-      command?.end('the dsh agent was stopped');
+    stop() {
+      // If the client has not received HELLO, its command has not run. Just disconnect, and the
+      // client retries with the next agent.
+      if (!isHelloSent) return link.destroy();
+      command?.stop('the dsh agent was stopped');
       close();
       socket.destroySoon();
     },

@@ -1,208 +1,260 @@
 /**
- * One command: placed, tried on one node after the other until one accepts it, and relayed to its
- * end.
+ * The life cycle of one command: requests a node, tries nodes in order until one accepts the
+ * command, and reports the outcome.
  *
- * Until START is sent, the command has not started, so it can always be placed again. If the
- * channel is cut after START, the outcome is unknown. The command is then lost, unless the request
- * allows another run and neither side has received anything.
+ * Until the START frame is sent to a runner, the command has not run, so it can always be placed
+ * again. If the channel is lost after START, the outcome is unknown. The command is then reported
+ * as lost, unless the request allows a retry and the command has exchanged no input or output with
+ * the client.
  */
 import { hostname } from 'node:os';
-import type { EndFrame, Frame } from '../core/wire/frame.ts';
-import { type Call, type FailedAttempt, type NodeServices, tryNode } from './run-on-node.ts';
-import { describeEnd, type Reservation } from './placement/daemon-connection.ts';
-import type { Line, Lines } from './recipes/build-throttle.ts';
-import type { NodePlace, Placer } from './placement/request-node.ts';
+import type { FinalFrame, Frame } from '../core/wire/frame.ts';
+import {
+  type Invocation,
+  type FailedAttempt,
+  type NodeServices,
+  runOnNode,
+} from './run-on-node.ts';
+import { formatOutcome, type Reservation } from './placement/daemon-connection.ts';
+import type { RecipeSlot, BuildThrottle } from './recipes/build-throttle.ts';
+import type { RunnerPlacement, Placer } from './placement/request-node.ts';
 import { createRelay } from './relay.ts';
 import type { JobRequest } from './request.ts';
-import { isInMemory } from './filesystem/shared-filesystems.ts';
-import { createWaitingNotice } from './placement/pending-notice.ts';
+import { isInRunOrDevShm } from './filesystem/shared-filesystems.ts';
+import { createPendingNotifier } from './placement/pending-notice.ts';
 
+/** A command in progress, as its client connection controls it. */
 export interface Command {
-  /** A frame from the client for its command; the bytes are valid during the call only. */
+  /** Handles a frame from the client. The frame's bytes are valid only during the call. */
   onFrame(frame: Frame): void;
-  /** The client has run the command itself. */
-  onEndHere(frame: EndFrame): void;
-  /** The client is gone: ends the command, wherever it is. */
+  /** Records the outcome of a command that the client ran itself. */
+  onLocalExit(frame: FinalFrame): void;
+  /** Terminates the command, wherever it runs, because the client has disconnected. */
   abandon(): void;
-  /** The agent ends: tells the client, and does not wait for the command. */
-  end(message: string): void;
+  /** Reports to the client that the agent is stopping, without waiting for the command. */
+  stop(message: string): void;
 }
 
+/** The agent-wide services that all commands share. */
 export interface Services extends NodeServices {
   readonly placer: Placer;
-  readonly lines: Lines;
-  /** True once for each text. */
-  isFirst(text: string): boolean;
+  readonly buildThrottle: BuildThrottle;
+  /** Returns true the first time it sees a key. Used to suppress repeated notices. */
+  isFirstTime(key: string): boolean;
 }
 
-interface PlacedCall extends Call {
-  /** Of a line of a Makefile. */
-  readonly line: Line | undefined;
+interface CommandState extends Invocation {
+  /** The slot in the build throttle, if dsh-make submitted this command. */
+  readonly slot: RecipeSlot | undefined;
   readonly services: Services;
   reservation: Reservation | undefined;
-  /** The client gets this message when no other node is left. */
-  failure: EndFrame | undefined;
-  /** With -v: why the last node was not used; shown when the next one is tried. */
-  notice: string | undefined;
+  /** The final frame that the client receives if no other node is left. */
+  failure: FinalFrame | undefined;
+  /**
+   * With -v, a notice that says why the previous node failed. The notice is shown when the next
+   * node is tried.
+   */
+  previousFailureNotice: string | undefined;
   retriesLeft: number;
 }
 
-/** @param reply takes the frames for the client; an end frame or RUN_HERE is the last. */
+/**
+ * Starts placing and running a command.
+ *
+ * @param reply Sends a frame to the client. It must not be called again after it has sent RUN_LOCAL
+ *   or a final frame (one that reports the outcome).
+ */
 export function startCommand(
   request: JobRequest,
   reply: (frame: Frame) => void,
   services: Services,
 ): Command {
-  const { lines, placer, refusals } = services;
+  const { buildThrottle, placer, unusableNodes } = services;
   const relay = createRelay(reply);
-  const call: PlacedCall = {
-    line: request.isLine
-      ? lines.take(() => placer.listNodes(request, refusals.find(request)?.nodes))
+  const invocation: CommandState = {
+    slot: request.isRecipe
+      ? buildThrottle.acquire(() =>
+          placer.listNodes(request, unusableNodes.getNodesToSkip(request)?.nodes),
+        )
       : undefined,
     request,
     relay,
     reply,
     notifyOnce(topic, message) {
-      if (message && services.isFirst(`${request.session} ${topic}`)) notify(call, message);
+      if (message && services.isFirstTime(`${request.session} ${topic}`))
+        notify(invocation, message);
     },
     services,
     node: '',
     reservation: undefined,
     failure: undefined,
-    notice: undefined,
+    previousFailureNotice: undefined,
     retriesLeft: request.retries,
-    isGone: false,
+    isAbandoned: false,
   };
 
+  /**
+   * Terminates the command, and releases its slot and reservation. Returns whether the command was
+   * running on a runner.
+   */
   function abandon(): boolean {
-    if (!call.isGone) call.line?.leave();
-    call.isGone = true;
+    if (!invocation.isAbandoned) invocation.slot?.release();
+    invocation.isAbandoned = true;
     const wasRunning = relay.abandon();
-    // If the client runs its command itself, the client's end is also the command's end.
-    call.reservation?.ended(wasRunning ? 'cancelled' : undefined);
+    // For a command that the client runs itself, a disconnect is a normal exit, so it is not
+    // recorded as canceled.
+    invocation.reservation?.release(wasRunning ? 'canceled' : undefined);
     return wasRunning;
   }
 
-  // An error in one command must not end the agent and with it all other commands.
-  placeAndRun(call).catch((error: Error) => {
+  // An error in one command must not crash the agent, because all other commands would be lost too.
+  placeAndRun(invocation).catch((error: Error) => {
     abandon();
     reply({ type: 'lost', pid: relay.pid, message: `the agent failed: ${error.message}` });
   });
   return {
     abandon,
-    onEndHere: (frame) => call.reservation?.ended(describeEnd(frame)),
-    end(message) {
-      const isLost = abandon() || call.failure?.type === 'lost';
-      if (isLost) reply(explainLoss(relay.pid, `${call.node}: ${message}`));
+    onLocalExit: (frame) => invocation.reservation?.release(formatOutcome(frame)),
+    stop(message) {
+      const isLost = abandon() || invocation.failure?.type === 'lost';
+      if (isLost) reply(createLostFrame(relay.pid, `${invocation.node}: ${message}`));
       else reply({ type: 'failed', reason: 'no-node', message });
     },
     onFrame(frame) {
-      if (relay.fromClient(frame)) return;
+      if (relay.handleClientFrame(frame)) return;
       abandon();
-      const message = 'the client sent too much before the command started';
+      const message = 'the client sent too much data before the command started';
       reply({ type: 'failed', reason: 'bad-request', message });
     },
   };
 }
 
-async function placeAndRun(call: PlacedCall): Promise<void> {
-  const { request, relay, services } = call;
-  const { placer, refusals } = services;
-  await call.line?.turn;
+async function placeAndRun(invocation: CommandState): Promise<void> {
+  const { request, relay, services } = invocation;
+  const { placer, unusableNodes } = services;
+  await invocation.slot?.granted;
   if (request.detached !== undefined) {
-    const node = await placer.findOwnName(request);
-    call.accept = () => call.reply({ type: 'accepted', node });
+    const node = await placer.getLocalNodeName(request);
+    invocation.sendAccepted = () => invocation.reply({ type: 'accepted', node });
   }
-  const waiting = request.wait && createWaitingNotice(call);
-  const lack = refusals.find(request);
-  if (lack) call.failure = { type: 'failed', reason: 'no-directory', message: lack.message };
-  let lacking = lack?.nodes.filter((node) => !request.exclude.includes(node)) ?? [];
-  const tried = new Set([...request.exclude, ...lacking]);
-  while (!call.isGone) {
-    const isOnlyHere =
-      isInMemory(request.directory) || (refusals.find(request)?.isEverywhere ?? false);
-    const place = await placer.place(request, tried, isOnlyHere, waiting);
-    if (place.kind === 'refused') {
-      if (lacking.length === 0) return refuse(call, place.reason);
-      // What the agent remembers of these nodes may be out of date, so it asks them last.
-      for (const node of lacking) tried.delete(node);
-      lacking = [];
+  const pendingNotifier = request.wait && createPendingNotifier(invocation);
+  // A node counts as unusable if it recently could not access the caller's files, or if it has a
+  // different architecture.
+  const unusable = unusableNodes.getNodesToSkip(request);
+  if (unusable)
+    invocation.failure = { type: 'failed', reason: 'no-directory', message: unusable.message };
+  let skippedUnusableNodes =
+    unusable?.nodes.filter((node) => !request.exclude.includes(node)) ?? [];
+  const excludedNodes = new Set([...request.exclude, ...skippedUnusableNodes]);
+  while (!invocation.isAbandoned) {
+    const isLocalOnly =
+      isInRunOrDevShm(request.directory) ||
+      (unusableNodes.getNodesToSkip(request)?.isClusterWideFailure ?? false);
+    const placement = await placer.requestNode(
+      request,
+      excludedNodes,
+      isLocalOnly,
+      pendingNotifier,
+    );
+    if (placement.kind === 'refused') {
+      if (skippedUnusableNodes.length === 0) return failOrRunLocally(invocation, placement.reason);
+      // The cached failures of these nodes may be stale, so try them as a last resort.
+      for (const node of skippedUnusableNodes) excludedNodes.delete(node);
+      skippedUnusableNodes = [];
       continue;
     }
-    const { node, reservation } = place;
-    call.reservation = reservation;
-    if (call.isGone) return reservation.ended();
-    waiting?.end(place);
-    for (const line of place.explanation ?? []) notify(call, line);
-    if (tried.has(node)) {
-      // The daemon would name it again each time.
-      reservation.ended();
-      return refuse(call, `${node} is excluded, and no other node was found`);
+    const { node, reservation } = placement;
+    invocation.reservation = reservation;
+    if (invocation.isAbandoned) return reservation.release();
+    pendingNotifier?.onPlaced(placement);
+    for (const line of placement.explanation ?? []) notify(invocation, line);
+    if (excludedNodes.has(node)) {
+      // Give up, because the daemon would keep choosing this node.
+      reservation.release();
+      return failOrRunLocally(invocation, `${node} is excluded, and no other node was found`);
     }
-    tried.add(node);
-    if (call.notice) notify(call, call.notice);
-    call.notifyOnce('dshd', place.notice);
-    call.notifyOnce('directories', refusals.find(request)?.message);
-    if (place.kind === 'node') {
-      const end = await tryNode(call, place, services);
-      if (end.kind === 'ended') return;
-      // Nothing is wrong with the node, so the wait goes on.
-      if (end.kind === 'taken') tried.delete(node);
-      if (!leaveNode(call, place, end)) return call.reply(call.failure!);
+    excludedNodes.add(node);
+    if (invocation.previousFailureNotice) notify(invocation, invocation.previousFailureNotice);
+    invocation.notifyOnce('dshd', placement.notice);
+    invocation.notifyOnce('directories', unusableNodes.getNodesToSkip(request)?.message);
+    if (placement.kind === 'runner') {
+      const result = await runOnNode(invocation, placement, services);
+      if (result.kind === 'finished') return;
+      // Nothing is wrong with the node, so it stays eligible while the job queues again.
+      if (result.kind === 'gpu-conflict') excludedNodes.delete(node);
+      if (!handleFailedAttempt(invocation, placement, result))
+        return invocation.reply(invocation.failure!);
     } else if (relay.hasStarted) {
-      // The client reads its input already, so a command that it runs itself would miss that.
-      reservation.ended();
+      // The placement is on the local node, but the client cannot run the command itself, because
+      // an earlier attempt has consumed some input.
+      reservation.release();
     } else {
-      reservation.started();
-      call.accept?.();
-      return call.reply({ type: 'run-here', node });
+      reservation.reportStarted();
+      invocation.sendAccepted?.();
+      return invocation.reply({ type: 'run-local', node });
     }
   }
 }
 
-function notify({ reply }: Call, message: string): void {
+function notify({ reply }: Invocation, message: string): void {
   reply({ type: 'notice', message });
 }
 
-function refuse(call: PlacedCall, message: string): void {
-  const { reply, request, relay, failure = { type: 'failed', reason: 'no-node', message } } = call;
-  if (!request.mayRunHere || relay.hasStarted || failure.type !== 'failed') return reply(failure);
-  const notice = `${failure.message}; running here`;
-  if (request.isLine) call.notifyOnce('line', notice);
-  else notify(call, notice);
-  reply({ type: 'run-here', node: hostname() });
+/**
+ * Handles the case in which no node is left to try: falls back to the local node if the request
+ * allows a fallback, and fails otherwise.
+ */
+function failOrRunLocally(invocation: CommandState, message: string): void {
+  const {
+    reply,
+    request,
+    relay,
+    failure = { type: 'failed', reason: 'no-node', message },
+  } = invocation;
+  if (!request.allowsLocalFallback || relay.hasStarted || failure.type !== 'failed')
+    return reply(failure);
+  const notice = `${failure.message}; running locally`;
+  if (request.isRecipe) invocation.notifyOnce('recipe', notice);
+  else notify(invocation, notice);
+  reply({ type: 'run-local', node: hostname() });
 }
 
-/** Returns whether the command may run on another node. If not, or if there is none, `failure` is its end. */
-function leaveNode(
-  call: PlacedCall,
-  { node, reservation }: NodePlace,
+/**
+ * Releases the reservation and records the failure. Returns whether another node may be tried. If
+ * no further attempt is made, `invocation.failure` is the command's outcome.
+ */
+function handleFailedAttempt(
+  invocation: CommandState,
+  { node, reservation }: RunnerPlacement,
   { kind, reason }: FailedAttempt,
 ): boolean {
-  const { relay, request } = call;
-  if (kind === 'cut') {
-    reservation.ended('lost');
-    const message = `${node}: contact was lost: ${reason}`;
-    call.failure = explainLoss(relay.pid, message);
-    if (call.retriesLeft === 0 || !relay.isRepeatable) return false;
-    call.retriesLeft -= 1;
-    notify(call, `${message}; running it again`);
+  const { relay, request } = invocation;
+  if (kind === 'disconnected') {
+    reservation.release('lost');
+    const message = `${node}: connection lost: ${reason}`;
+    invocation.failure = createLostFrame(relay.pid, message);
+    if (invocation.retriesLeft === 0 || !relay.isRetryable) return false;
+    invocation.retriesLeft -= 1;
+    notify(invocation, `${message}; retrying the command`);
     return true;
   }
-  if (kind === 'unreachable') reservation.unreachable();
-  else reservation.ended('not started');
-  if (kind === 'taken') return true;
+  if (kind === 'unreachable') reservation.reportUnreachable();
+  else reservation.release('not started');
+  if (kind === 'gpu-conflict') return true;
   const message = `${node}: ${reason}`;
-  // If an earlier run was cut, the outcome stays unknown.
-  if (call.failure?.type !== 'lost') {
-    const why = kind === 'unreachable' ? 'no-node' : 'no-directory';
-    call.failure = { type: 'failed', reason: why, message };
+  // If an earlier attempt was disconnected, the outcome stays unknown.
+  if (invocation.failure?.type !== 'lost') {
+    const failureReason = kind === 'unreachable' ? 'no-node' : 'no-directory';
+    invocation.failure = { type: 'failed', reason: failureReason, message };
   }
-  if (request.verbosity > 0) call.notice = `${message}; trying another node`;
-  return kind === 'unreachable' || relay.isRepeatable;
+  if (request.verbosity > 0) invocation.previousFailureNotice = `${message}; trying another node`;
+  return kind === 'unreachable' || relay.isRetryable;
 }
 
-function explainLoss(pid: number, message: string): EndFrame {
-  const what = pid === 0 ? 'the command may have run' : `process ${pid} may still have run`;
-  return { type: 'lost', pid, message: `${message}; ${what}` };
+function createLostFrame(pid: number, message: string): FinalFrame {
+  const consequence =
+    pid === 0
+      ? 'the command may have run'
+      : `process ${pid} had started, and its outcome is unknown`;
+  return { type: 'lost', pid, message: `${message}; ${consequence}` };
 }

@@ -1,132 +1,168 @@
 /**
- * Relays frames between a client and its command, across all runs of that command.
+ * Relays frames between a client and its command, across all attempts to run that command.
  *
- * A run that was cut can be repeated as long as neither side has received anything. Output that
- * reached the client would appear twice, and input or signals that reached the command are gone.
- * Until then the client's frames are kept, and sent to the next run as well.
+ * If the channel is lost during an attempt, the command can be retried as long as it has exchanged
+ * no data with the client. Once data has been exchanged, a retry would deliver output twice, and
+ * would lose the input and signals that the first attempt received. While a retry is possible, the
+ * client's frames are buffered so that they can be replayed to the next attempt.
  */
-import { setTimeout as pause } from 'node:timers/promises';
-import type { Placing } from '../core/wire/launch-parameters.ts';
-import { readStampMs } from '../core/wire/file-report.ts';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { LaunchParameters } from '../core/wire/launch-parameters.ts';
+import { readNewestCtimeMs } from '../core/wire/file-report.ts';
 import {
-  type EndFrame,
+  type FinalFrame,
   type Frame,
   type FrameType,
-  isEndFrame,
+  isFinalFrame,
   STREAM_WINDOW_BYTES,
 } from '../core/wire/frame.ts';
 import type { Channel, RemoteJob } from './transport/channel.ts';
 
-/** How a command uses the caller's files on its node. */
+/**
+ * How a command accesses the caller's files on its node. The optional members are present only with
+ * file forwarding (`filesystem/file-forwarding.ts`).
+ */
 export interface CommandFiles {
-  /** What the runner must know of them. */
-  readonly placing: Placing;
-  /** If files travel: resolves when the node knows of all changes here until now. */
-  settle?(): Promise<void>;
-  /** If files travel: this machine stamps those in the current directory, so the node's clock does not matter. */
-  readonly stampsHere?: boolean;
-  /** With file forwarding: the command has left processes running, which still need its files. */
-  keep?(): void;
-  /** If files travel: the command is over, or was given up. Call it at least once. */
-  leave?(): void;
+  /** What the runner must know about the files. */
+  readonly launchParameters: LaunchParameters;
+  /** Resolves when the remote node has been notified of all local changes so far. */
+  flushInvalidations?(): Promise<void>;
   /**
-   * If files travel: call this when the command has ended. Resolves to what it wrote but could not be
-   * kept here; '' if nothing is lost.
+   * Whether the local node sets the timestamps of files in the working directory. If so, skew of
+   * the remote clock does not matter.
    */
-  finish?(): Promise<string>;
+  readonly hasLocalTimestamps?: boolean;
+  /** Records that the command has left processes running, which still need its files. */
+  retain?(): void;
+  /** Releases the files after the command has exited or was abandoned. Call it at least once. */
+  release?(): void;
+  /**
+   * Releases the files after the command has exited. Resolves with an error message if a forwarded
+   * write failed on the local node while the command ran, and otherwise with an empty string.
+   */
+  releaseAndCheckWrites?(): Promise<string>;
 }
 
+/** The relay of one command. */
 export interface Relay {
-  /** As long as the command may run again. */
-  readonly isRepeatable: boolean;
-  /** The client has seen STARTED, of any run. */
+  /** Whether the command may still be run again. */
+  readonly isRetryable: boolean;
+  /** Whether the client has received STARTED from any attempt. */
   readonly hasStarted: boolean;
-  /** The command's process id on its node; 0 until this run has sent STARTED. */
+  /** The command's process ID on its node, or 0 until the current attempt has sent STARTED. */
   readonly pid: number;
   /**
-   * Takes a frame of the client; its bytes are valid during the call only. Returns false if the
-   * client has sent more than it may before its command starts.
+   * Handles a frame from the client. The frame's bytes are valid only during the call. Returns
+   * false if the command has not started and the client has overflowed the replay buffer.
    */
-  fromClient(frame: Frame): boolean;
-  /** Runs the command on a channel and relays frames until it ends. */
+  handleClientFrame(frame: Frame): boolean;
+  /** Starts the command on a channel and relays frames until it exits. */
   run(
     channel: Channel,
     command: Uint8Array,
     files: CommandFiles,
     handlers: RunHandlers,
-  ): Promise<RunEnd>;
-  /** Ends the command. Returns false if it was not running: START was not sent, or the end has come. */
+  ): Promise<RunResult>;
+  /**
+   * Terminates the command. Returns false if the command was not running: either START has not been
+   * sent, or the final frame, which reports the command's outcome, has already arrived.
+   */
   abandon(): boolean;
 }
 
 interface RunHandlers {
   onStarted(pid: number): void;
-  /** The node's clock, in ms since 1970. */
-  onClock(timeMs: number): void;
-  /** The newest time stamp that the file server set on the command's files, in ms since 1970. */
-  onStamp(stampMs: number): void;
-  /** The end frame, not yet passed on. */
-  onEnd(frame: EndFrame): void;
+  /** Receives the remote node's clock, in milliseconds since the epoch. */
+  onNodeClock(timeMs: number): void;
+  /**
+   * Receives the newest timestamp that the NFS server set on the command's files, in milliseconds
+   * since the epoch.
+   */
+  onNfsTimestamp(timestampMs: number): void;
+  /**
+   * Receives the final frame, which reports the command's outcome. The relay does not forward this
+   * frame to the client.
+   */
+  onFinalFrame(frame: FinalFrame): void;
 }
 
-/** `cut`: the channel was lost after START; `not-sent`: before it. */
-type RunEnd =
-  | { readonly kind: 'ended'; readonly frame: EndFrame }
-  | { readonly kind: 'cut'; readonly reason: string }
+/**
+ * The result of one attempt. `disconnected` means that the channel was lost after START was sent.
+ * `not-sent` means that it was lost before START was sent.
+ */
+type RunResult =
+  | { readonly kind: 'finished'; readonly frame: FinalFrame }
+  | { readonly kind: 'disconnected'; readonly reason: string }
   | { readonly kind: 'not-sent' };
 
-const streamFrames: ReadonlySet<FrameType> = new Set(['data', 'eof', 'broken', 'credit', 'modes']);
-const otherFrames: ReadonlySet<FrameType> = new Set([
+/**
+ * The frames that carry or control the command's input and output. Relaying one to the client rules
+ * out a retry.
+ */
+const streamFrameTypes: ReadonlySet<FrameType> = new Set([
+  'data',
+  'eof',
+  'broken',
+  'credit',
+  'modes',
+]);
+/** The informational frames, which are relayed to the client without ruling out a retry. */
+const passThroughFrameTypes: ReadonlySet<FrameType> = new Set([
   'notice',
   'stopped',
-  'ending',
+  'exit-pending',
   'keys',
   'usage',
 ]);
-const KEPT_FRAMES_MAX = 1000;
+const REPLAY_FRAMES_MAX = 1000;
 
-/** @param reply takes the frames for the client. */
+/**
+ * Creates the relay for one command.
+ *
+ * @param reply Sends a frame to the client.
+ */
 export function createRelay(reply: (frame: Frame) => void): Relay {
-  let remote: RemoteJob | undefined;
-  let leave: (() => void) | undefined;
-  let kept: KeptFrames = { frames: [], bytes: 0 };
-  const relay = { isRepeatable: true, hasStarted: false, pid: 0, fromClient, run, abandon };
+  let remoteJob: RemoteJob | undefined;
+  let releaseFiles: (() => void) | undefined;
+  let replay: ReplayBuffer = { frames: [], bytes: 0 };
+  const relay = { isRetryable: true, hasStarted: false, pid: 0, handleClientFrame, run, abandon };
 
-  function goThrough(): void {
-    relay.isRepeatable = false;
-    kept = { frames: [], bytes: 0 };
+  function disableRetry(): void {
+    relay.isRetryable = false;
+    replay = { frames: [], bytes: 0 };
   }
 
-  function fromClient(frame: Frame): boolean {
-    // Keep the frame first, since `toCommand` may drop what is kept.
-    const isKept = !relay.isRepeatable || frame.type === 'credit' || keep(kept, frame);
-    if (remote) toCommand(remote, frame);
-    // A client that sends a lot to a running command only loses the chance of a repeated run.
-    if (!isKept && remote) goThrough();
-    return isKept || remote !== undefined;
+  function handleClientFrame(frame: Frame): boolean {
+    // Buffer the frame first, because `sendToCommand` may discard the buffer.
+    const isBuffered = !relay.isRetryable || frame.type === 'credit' || bufferFrame(replay, frame);
+    if (remoteJob) sendToCommand(remoteJob, frame);
+    // If the command is already running, an overflow only means that it can no longer be retried.
+    if (!isBuffered && remoteJob) disableRetry();
+    return isBuffered || remoteJob !== undefined;
   }
 
-  function toCommand(job: RemoteJob, frame: Frame): void {
+  function sendToCommand(job: RemoteJob, frame: Frame): void {
     job.send(frame);
-    if (frame.type === 'data' || frame.type === 'signal') goThrough();
+    if (frame.type === 'data' || frame.type === 'signal') disableRetry();
   }
 
-  function fromRunner(frame: Frame, handlers: RunHandlers): void {
+  function handleRunnerFrame(frame: Frame, handlers: RunHandlers): void {
     if (frame.type === 'started') {
-      // The client gets STARTED only once, since it then begins to read its input.
+      // Forward only the first STARTED, because this frame makes the client start reading its
+      // input.
       if (!relay.hasStarted) reply(frame);
       relay.hasStarted = true;
       relay.pid = frame.pid;
       handlers.onStarted(frame.pid);
-    } else if (streamFrames.has(frame.type)) {
-      goThrough();
+    } else if (streamFrameTypes.has(frame.type)) {
+      disableRetry();
       reply(frame);
     } else if (frame.type === 'changed') {
-      const stampMs = readStampMs(frame.fields);
-      if (stampMs === undefined) reply(frame);
-      else handlers.onStamp(stampMs);
-    } else if (frame.type === 'clock') handlers.onClock(frame.timeMs);
-    else if (otherFrames.has(frame.type)) reply(frame);
+      const timestampMs = readNewestCtimeMs(frame.fields);
+      if (timestampMs === undefined) reply(frame);
+      else handlers.onNfsTimestamp(timestampMs);
+    } else if (frame.type === 'clock') handlers.onNodeClock(frame.timeMs);
+    else if (passThroughFrameTypes.has(frame.type)) reply(frame);
   }
 
   function run(
@@ -134,80 +170,95 @@ export function createRelay(reply: (frame: Frame) => void): Relay {
     command: Uint8Array,
     files: CommandFiles,
     handlers: RunHandlers,
-  ): Promise<RunEnd> {
-    leave = files.leave;
+  ): Promise<RunResult> {
+    releaseFiles = files.release;
     return new Promise((resolve) => {
       const job = channel.start(command, {
         onFrame(frame) {
-          if (frame.type === 'background') return files.keep?.();
-          if (!isEndFrame(frame)) return fromRunner(frame, handlers);
-          remote = undefined;
-          handlers.onEnd(frame);
-          resolve({ kind: 'ended', frame });
+          if (frame.type === 'background') return files.retain?.();
+          if (!isFinalFrame(frame)) return handleRunnerFrame(frame, handlers);
+          remoteJob = undefined;
+          handlers.onFinalFrame(frame);
+          resolve({ kind: 'finished', frame });
         },
-        onCut(reason) {
-          remote = undefined;
-          resolve({ kind: 'cut', reason });
+        onDisconnect(reason) {
+          remoteJob = undefined;
+          resolve({ kind: 'disconnected', reason });
         },
       });
       if (!job) return resolve({ kind: 'not-sent' });
-      remote = files.settle ? sendAfterNews(job, files.settle) : job;
+      const flush = files.flushInvalidations;
+      remoteJob = flush ? orderAfterInvalidations(job, flush) : job;
       relay.pid = 0;
-      for (const frame of kept.frames) toCommand(remote, frame);
+      for (const frame of replay.frames) sendToCommand(remoteJob, frame);
     });
   }
 
   function abandon(): boolean {
-    remote?.abandon();
-    leave?.();
-    return remote !== undefined;
+    remoteJob?.abandon();
+    releaseFiles?.();
+    return remoteJob !== undefined;
   }
 
   return relay;
 }
 
-/** What the client has sent, for another run. */
-interface KeptFrames {
+/** The frames that the client has sent, buffered for a retry. */
+interface ReplayBuffer {
   frames: Frame[];
-  /** Of its input. */
+  /** The total size of the buffered input data. */
   bytes: number;
 }
 
-/** Returns false if there is too much. */
-function keep(kept: KeptFrames, frame: Frame): boolean {
-  // Only the last window size matters, and a user may resize the window for hours.
-  if (frame.type === 'resize') kept.frames = kept.frames.filter(({ type }) => type !== 'resize');
-  if (frame.type === 'data') kept.bytes += frame.bytes.length;
-  if (kept.frames.length === KEPT_FRAMES_MAX || kept.bytes > STREAM_WINDOW_BYTES) return false;
-  kept.frames.push(copyFrame(frame));
+/** Appends a frame to the buffer. Returns false if the buffer is full. */
+function bufferFrame(replay: ReplayBuffer, frame: Frame): boolean {
+  // Only the latest window size matters, and a user may keep resizing the window for hours.
+  if (frame.type === 'resize')
+    replay.frames = replay.frames.filter(({ type }) => type !== 'resize');
+  if (frame.type === 'data') replay.bytes += frame.bytes.length;
+  if (replay.frames.length === REPLAY_FRAMES_MAX || replay.bytes > STREAM_WINDOW_BYTES)
+    return false;
+  replay.frames.push(copyFrame(frame));
   return true;
 }
 
-const NEWS_MS_MAX = 1000;
+/** The longest time that a signal waits for earlier frames and cache invalidations. */
+const SIGNAL_DELAY_MS_MAX = 1000;
 
 /**
- * Where files travel, input and signals take another way to the command than news of changed files.
- * They may be the sign for the command to read such a file, so they must not come first.
+ * Wraps a job so that each frame is sent only after the remote node has processed all earlier cache
+ * invalidations.
+ *
+ * With file forwarding, input and signals travel over one ssh connection, and invalidations over
+ * another. Input or a signal may prompt the command to read a changed file, so neither may overtake
+ * the invalidation of that file.
  */
-function sendAfterNews(job: RemoteJob, settle: () => Promise<void>): RemoteJob {
-  let sent = Promise.resolve();
+function orderAfterInvalidations(
+  job: RemoteJob,
+  flushInvalidations: () => Promise<void>,
+): RemoteJob {
+  let previousFrameSent = Promise.resolve();
   return {
     abandon: job.abandon,
     send(frame) {
       if (frame.type === 'credit') return job.send(frame);
       const copy = copyFrame(frame);
-      const news: Promise<unknown>[] = [Promise.all([sent, settle()])];
-      // If a file server here hangs, ^C must still end the command.
-      if (frame.type === 'signal') news.push(pause(NEWS_MS_MAX, undefined, { ref: false }));
-      const passed = Promise.race(news).then(() => job.send(copy));
-      // The files are gone, so the channel ends, too.
-      passed.catch(() => {});
-      if (frame.type !== 'signal') sent = passed;
+      const barriers: Promise<unknown>[] = [Promise.all([previousFrameSent, flushInvalidations()])];
+      // If a local filesystem hangs, ^C must still interrupt the command.
+      if (frame.type === 'signal')
+        barriers.push(sleep(SIGNAL_DELAY_MS_MAX, undefined, { ref: false }));
+      const forwarded = Promise.race(barriers).then(() => job.send(copy));
+      // This rejects only if file forwarding has failed, which closes the channel anyway.
+      forwarded.catch(() => {});
+      if (frame.type !== 'signal') previousFrameSent = forwarded;
     },
   };
 }
 
-/** For use after the call that brought the frame, since its bytes are valid only until then. */
+/**
+ * Copies a frame so that it can be stored. The bytes of a received frame are valid only during the
+ * handler call that delivers it.
+ */
 function copyFrame(frame: Frame): Frame {
   return frame.type === 'data' ? { ...frame, bytes: new Uint8Array(frame.bytes) } : frame;
 }

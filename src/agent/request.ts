@@ -1,46 +1,56 @@
-/** What a client asks for: the fields of REQUEST, with those that only the agent understands. */
+/** Parses a client's REQUEST frame, including the fields that only the agent interprets. */
 import { basename } from 'node:path';
 import type { Result } from '../core/result.ts';
-import { splitWords } from '../core/text/shell-command.ts';
+import { splitArguments } from '../core/text/shell-command.ts';
 import { decodeRequest, type Request } from '../core/wire/request.ts';
 
-export interface JobRequest extends Omit<Request, 'remoteShell' | 'shellVariables'> {
-  /** The remote shell's program and its arguments. */
+/** A client's request to run a command. */
+export interface JobRequest extends Omit<Request, 'remoteShell' | 'remoteShellEnvironment'> {
+  /** The remote shell program and its arguments. */
   readonly remoteShell: readonly string[];
   /**
-   * What a remote shell needs, such as ssh's agent and PATH, where the daemon is, and what may be
-   * shown (`put_shell_variables` in native/client/request/request.c).
+   * The caller's environment variables that the agent needs, parsed from the request's
+   * `remoteShellEnvironment`. These are DSH_SOCKET, DSH_SHOW, and the variables for the remote shell,
+   * such as PATH and the ssh-agent socket. The command's own environment is part of `command`.
+   *
+   * @see `put_remote_shell_environment` in native/client/request/request.c
    */
-  readonly variables: NodeJS.ProcessEnv;
+  readonly environment: NodeJS.ProcessEnv;
 }
 
-/** Copy `fields` before this call: the agent reads the request again at each attempt. */
-export function readRequest(fields: Uint8Array): Result<JobRequest> {
+/**
+ * Decodes and validates the payload of a REQUEST frame. The result points into `fields` without
+ * copying, and every attempt to run the command reads those bytes again. So pass a buffer that
+ * nothing will overwrite.
+ */
+export function parseRequest(fields: Uint8Array): Result<JobRequest> {
   const request = decodeRequest(fields);
   if (!request.ok) return { ok: false, reason: `malformed request: ${request.reason}` };
-  const { shellVariables, remoteShell, ...others } = request.value;
-  const words = splitWords(remoteShell);
-  if (!words.ok) return { ok: false, reason: `-e ${remoteShell}: ${words.reason}` };
-  if (basename(words.value[0]!) === 'rsh') {
+  const { remoteShellEnvironment, remoteShell, ...others } = request.value;
+  const argv = splitArguments(remoteShell);
+  if (!argv.ok) return { ok: false, reason: `-e ${remoteShell}: ${argv.reason}` };
+  if (basename(argv.value[0]!) === 'rsh') {
     return { ok: false, reason: '-e rsh: dsh needs ssh; dsh-classic runs a command over rsh' };
   }
-  const variables: NodeJS.ProcessEnv = {};
-  for (const entry of shellVariables) {
-    const at = entry.indexOf('=');
-    variables[entry.slice(0, at)] = entry.slice(at + 1);
+  const environment: NodeJS.ProcessEnv = {};
+  for (const entry of remoteShellEnvironment) {
+    const separator = entry.indexOf('=');
+    environment[entry.slice(0, separator)] = entry.slice(separator + 1);
   }
-  return { ok: true, value: { ...others, remoteShell: words.value, variables } };
+  return { ok: true, value: { ...others, remoteShell: argv.value, environment } };
 }
 
-const callVariable =
+const requestVariablePattern =
   /^(?:(?:SSH_|KRB5|AWS_).*|DISPLAY|XAUTHORITY|PATH|XDG_RUNTIME_DIR|SLURM_CONF|DSH_EXEC|DSH_SHOW|DSH_SOCKET)$/;
 
 /**
- * The agent keeps some variables of the call that started it (`native/client/agent/start-agent.c`). Later
- * calls must not inherit these from there.
+ * Returns `environment` without the variables that clients send with every request
+ * (`JobRequest.environment`). The agent inherits some of these variables from the first client,
+ * which starts the agent (`native/client/agent/start-agent.c`). That client's values must not leak
+ * into other clients' requests.
  */
-export function withoutCallVariables(environment: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
+export function withoutRequestVariables(environment: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   return Object.fromEntries(
-    Object.entries(environment).filter(([name]) => !callVariable.test(name)),
+    Object.entries(environment).filter(([name]) => !requestVariablePattern.test(name)),
   );
 }

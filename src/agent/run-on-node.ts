@@ -1,251 +1,316 @@
-/** One attempt to run a command on a node, which sees the caller's files there. */
+/**
+ * Makes one attempt to run a command on a chosen node: opens the channel, makes the caller's files
+ * available on the node, and relays the command until it exits.
+ */
 import { existsSync, realpathSync } from 'node:fs';
 import { machine } from 'node:os';
 import { dirname, join } from 'node:path';
-import { formatGpuLock, gpuVariables } from '../core/gpus.ts';
+import { formatGpuLock, gpuEnvironment } from '../core/gpus.ts';
 import { quoteForShell } from '../core/text/shell-command.ts';
-import { encodePlaced } from '../core/wire/launch-parameters.ts';
-import type { EndFrame, Frame } from '../core/wire/frame.ts';
+import { appendLaunchParameters } from '../core/wire/launch-parameters.ts';
+import type { FinalFrame, Frame } from '../core/wire/frame.ts';
 import { readUser } from '../system/user.ts';
-import type { Channel, Channels } from './transport/channel.ts';
-import { explainClock } from './filesystem/clock-skew.ts';
-import { describeEnd } from './placement/daemon-connection.ts';
-import type { NodePlace } from './placement/request-node.ts';
-import type { Refusals } from './placement/unusable-nodes.ts';
+import type { Channel, ChannelPool } from './transport/channel.ts';
+import { checkClockSkew } from './filesystem/clock-skew.ts';
+import { formatOutcome } from './placement/daemon-connection.ts';
+import type { RunnerPlacement } from './placement/request-node.ts';
+import type { UnusableNodes } from './placement/unusable-nodes.ts';
 import type { CommandFiles, Relay } from './relay.ts';
 import type { JobRequest } from './request.ts';
 import {
-  isInMemory,
+  isInRunOrDevShm,
   isShared,
-  type SharedDirectories,
-  type Sharing,
+  type SharingDetector,
+  type FilesystemSharing,
 } from './filesystem/shared-filesystems.ts';
 import type { SshTarget } from './transport/ssh.ts';
-import type { TravellingFiles } from './filesystem/file-forwarding.ts';
-import { needsView } from './filesystem/mount-plan.ts';
+import type { FileForwarding } from './filesystem/file-forwarding.ts';
+import { needsForwarding } from './filesystem/mount-plan.ts';
 
-/** A command that a client waits for. */
-export interface Call {
+/** One invocation of `dsh`: a command that a client is waiting for. */
+export interface Invocation {
   readonly request: JobRequest;
   readonly relay: Relay;
+  /** Sends a frame to the client. */
   reply(frame: Frame): void;
-  /** Shows a message, if there is one, once in a session for each topic. */
+  /**
+   * Shows `message` to the user, at most once per topic and terminal session. Does nothing if
+   * `message` is undefined.
+   */
   notifyOnce(topic: string, message: string | undefined): void;
-  /** Tells a detached job that it runs or waits, so that its caller can go on. */
-  accept?: (() => void) | undefined;
+  /**
+   * Notifies a detached job's client that the job is running or pending, so that `dsh --detach` can
+   * return. Undefined for other jobs.
+   */
+  sendAccepted?: (() => void) | undefined;
   /** The node that the command was last sent to. */
   node: string;
-  isGone: boolean;
+  /** Whether the client has disconnected, or the agent has given up on the command. */
+  isAbandoned: boolean;
 }
 
+/** The agent-wide services that running a command on a node requires. */
 export interface NodeServices {
-  readonly channels: Channels;
-  readonly shared: SharedDirectories;
-  readonly travelling: TravellingFiles;
-  readonly refusals: Refusals;
-  /** The agent's environment for a new ssh; the request's variables override it. */
+  readonly channels: ChannelPool;
+  readonly sharingDetector: SharingDetector;
+  readonly forwarding: FileForwarding;
+  readonly unusableNodes: UnusableNodes;
+  /** The base environment for a new ssh. The request's environment overrides it. */
   readonly environment: NodeJS.ProcessEnv;
 }
 
-/** `ended`: the client knows how. Otherwise nothing has run, unless the connection was `cut`. */
-type AttemptEnd = { readonly kind: 'ended' } | FailedAttempt;
+/** `finished` means that the client has received the command's outcome. */
+type AttemptResult = { readonly kind: 'finished' } | FailedAttempt;
 
+/**
+ * An attempt that produced no outcome. The command has not run, unless `kind` is `disconnected`.
+ */
 export interface FailedAttempt {
   /**
-   * `lacking`: the node cannot show the caller's files. `taken`: another job has one of the GPUs, which the
-   * node's daemon did not know.
+   * - `unreachable`: no channel to the node could be opened.
+   * - `files-unavailable`: the node cannot access the caller's files.
+   * - `gpu-conflict`: another job has locked one of the GPUs without the daemon's knowledge.
+   * - `disconnected`: the channel was lost after the command was sent.
    */
-  readonly kind: 'unreachable' | 'lacking' | 'taken' | 'cut';
+  readonly kind: 'unreachable' | 'files-unavailable' | 'gpu-conflict' | 'disconnected';
   readonly reason: string;
 }
 
-/** Ignores the destination, and runs the line here. */
+/**
+ * A replacement for ssh that ignores the destination and runs the command locally. The destination
+ * and the command are appended as $0 and $1.
+ */
 const localShell = ['sh', '-c', 'exec sh -c "$1"'];
 
-/** The one that is installed with this agent. PATH may lack it, as in a cron job that names dsh by its path. */
-function ownDshexec(): string {
+/**
+ * Returns the quoted path of the dshexec that was installed with this agent. PATH may lack it, as
+ * in a cron job that invokes dsh by its full path.
+ */
+function getInstalledDshexec(): string {
   return quoteForShell(join(dirname(process.argv[1]!), '..', 'bin', 'dshexec'));
 }
 
-export async function tryNode(
-  call: Call,
-  place: NodePlace,
+/**
+ * Tries to run the command through the runner on the chosen node, and resolves when the command has
+ * exited or the attempt has failed.
+ */
+export async function runOnNode(
+  invocation: Invocation,
+  placement: RunnerPlacement,
   services: NodeServices,
-): Promise<AttemptEnd> {
-  const { request } = call;
+): Promise<AttemptResult> {
+  const { request } = invocation;
   const target = {
-    destination: place.destination,
-    remoteShell: place.isHere ? localShell : request.remoteShell,
+    destination: placement.destination,
+    remoteShell: placement.isLocal ? localShell : request.remoteShell,
     environment: {
-      ...(place.isHere && { DSH_EXEC: ownDshexec() }),
+      ...(placement.isLocal && { DSH_EXEC: getInstalledDshexec() }),
       ...services.environment,
-      ...request.variables,
+      ...request.environment,
     },
   };
-  const channel = await services.channels.open(target).catch(asValue);
-  if (channel instanceof Error) return unreachable(channel);
-  if (place.isHere) return relayTo(call, place, channel, { placing: {} });
-  let refused: Sharing | undefined;
+  const channel = await services.channels.open(target).catch(returnError);
+  if (channel instanceof Error) return toUnreachableAttempt(channel);
+  if (placement.isLocal)
+    return relayCommand(invocation, placement, channel, { launchParameters: {} });
+  let staleSharing: FilesystemSharing | undefined;
   for (;;) {
-    const sharing = await services.shared.compare(channel, refused).catch(asValue);
-    if (sharing instanceof Error) return unreachable(sharing);
-    const files = await findFiles(call, place, { channel, target, sharing }, services).catch(
-      asValue,
+    const sharing = await services.sharingDetector
+      .compare(channel, staleSharing)
+      .catch(returnError);
+    if (sharing instanceof Error) return toUnreachableAttempt(sharing);
+    const files = await prepareFiles(
+      invocation,
+      placement,
+      { channel, target, sharing },
+      services,
+    ).catch(returnError);
+    if (files instanceof Error) return { kind: 'files-unavailable', reason: files.message };
+    const result = await relayCommand(invocation, placement, channel, files).finally(() =>
+      files.release?.(),
     );
-    if (files instanceof Error) return { kind: 'lacking', reason: files.message };
-    const end = await relayTo(call, place, channel, files).finally(() => files.leave?.());
-    // Something may have been mounted there since the comparison, so the agent looks again, once.
-    if (end.kind !== 'lacking' || refused) return end;
-    refused = sharing;
+    // The node's mounts may have changed since `sharingDetector` compared them with the local
+    // mounts. So compare them again and retry, but only once.
+    if (result.kind !== 'files-unavailable' || staleSharing) return result;
+    staleSharing = sharing;
   }
 }
 
-interface Node {
+interface ConnectedNode {
   readonly channel: Channel;
   readonly target: SshTarget;
-  readonly sharing: Sharing;
+  readonly sharing: FilesystemSharing;
 }
 
 const home = findHome();
 
-/** Not $HOME: that of the first call would decide for all, and secrets are below this one. */
+/**
+ * Returns the home directory from the user database. Ignores $HOME for two reasons. The agent knows
+ * only the $HOME of the first client, which started the agent. Also, the user's secrets are below
+ * the real home directory.
+ */
 function findHome(): string {
   const path = readUser().home;
   return existsSync(path) ? realpathSync(path) : path;
 }
 
-/** Rejects with the reason if the node cannot show the caller's files. */
-async function findFiles(
-  { request }: Call,
-  { node }: NodePlace,
-  { channel, target, sharing }: Node,
-  { travelling, refusals }: NodeServices,
+/**
+ * Makes the caller's files available on the node. This uses file forwarding, unless the files are
+ * all on shared filesystems. Rejects with the reason if the files cannot be made available.
+ */
+async function prepareFiles(
+  { request }: Invocation,
+  { node }: RunnerPlacement,
+  { channel, target, sharing }: ConnectedNode,
+  { forwarding, unusableNodes }: NodeServices,
 ): Promise<CommandFiles> {
-  const { directory, nodeDirectories, isIndependent, only } = request;
-  const isOtherKind = sharing.machine !== machine();
-  if (isOtherKind && only.length === 0) {
-    const reason = `its processor is of another kind, ${sharing.machine}; use -H ${node} to run the command there`;
-    refusals.add(node, reason);
+  const { directory, nodeDirectories, handsOverDetachedJob, only } = request;
+  const isOtherArchitecture = sharing.architecture !== machine();
+  if (isOtherArchitecture && only.length === 0) {
+    const reason = `the node has a different architecture, ${sharing.architecture}; use -H ${node} to run the command on it anyway`;
+    unusableNodes.recordFailure(node, reason);
     throw new Error(reason);
   }
-  const isEqual = [...sharing.named, ...nodeDirectories].includes('/');
-  // A job that the node keeps must not need this machine, so it uses the node's system and home directory. And no program of this
-  // machine runs on another kind.
-  const usesNodeSystem = request.usesNodeSystem || isEqual || isIndependent || isOtherKind;
-  const wishes = {
+  const isRootNodeLocal = [...sharing.nodeDirectories, ...nodeDirectories].includes('/');
+  // `handsOverDetachedJob` means --detach=NODE. Such a job must not depend on the local node, so it
+  // uses the remote node's system and home directories. A node of another architecture also uses
+  // its own system directories, because it cannot run the local node's programs.
+  const usesNodeSystem =
+    request.usesNodeSystem || isRootNodeLocal || handsOverDetachedJob || isOtherArchitecture;
+  const mountOptions = {
     directory,
-    home: isIndependent ? directory : home,
+    home: handsOverDetachedJob ? directory : home,
     nodeDirectories,
     usesNodeSystem,
   };
-  if (!needsView(sharing, wishes)) {
-    refusals.remove(node);
-    return { placing: { proof: sharing.proof } };
+  if (!needsForwarding(sharing, mountOptions)) {
+    unusableNodes.recordSuccess(node);
+    return { launchParameters: { mountGeneration: sharing.mountGeneration } };
   }
-  if (isIndependent) {
+  if (handsOverDetachedJob) {
     throw new Error(
-      'it does not share your directory, so it cannot keep the job; use --detach without a node',
+      'the node does not share your working directory, so the job cannot be detached on it; use --detach without a node',
     );
   }
-  // It would end the order for `dsh-files serve`, and the rest would be another one.
-  if (directory.includes('\n')) throw new Error('your directory has a line break in its name');
-  if (isInMemory(directory) && !isShared(sharing, directory)) {
-    throw new Error(`each machine has a ${directory} of its own; change to another directory`);
+  // The file server reads one control command per line, so a newline in the path would inject a
+  // second command.
+  if (directory.includes('\n'))
+    throw new Error('the path of your working directory contains a newline');
+  if (isInRunOrDevShm(directory) && !isShared(sharing, directory)) {
+    throw new Error(
+      `${directory} is node-local and cannot be forwarded; change to another directory`,
+    );
   }
   try {
-    const files = await travelling.show(sharing, wishes, channel, target);
-    refusals.remove(node);
+    const files = await forwarding.forward(sharing, mountOptions, channel, target);
+    unusableNodes.recordSuccess(node);
     return files;
   } catch (error) {
-    const isEnough = needsView(sharing, { ...wishes, usesNodeSystem: true });
-    const hint = isEnough ? '' : '; it shares your directories, so --node-system works there';
+    const needsForwardingWithNodeSystem = needsForwarding(sharing, {
+      ...mountOptions,
+      usesNodeSystem: true,
+    });
+    const hint = needsForwardingWithNodeSystem
+      ? ''
+      : '; the node shares your directories, so --node-system would work';
     const reason = `${(error as Error).message}${hint}`;
-    refusals.add(node, reason);
+    unusableNodes.recordFailure(node, reason);
     throw new Error(reason, { cause: error });
   }
 }
 
-function asValue(error: Error): Error {
+function returnError(error: Error): Error {
   return error;
 }
 
-function unreachable({ message }: Error): FailedAttempt {
+function toUnreachableAttempt({ message }: Error): FailedAttempt {
   return { kind: 'unreachable', reason: message };
 }
 
-/** Sends the command, and relays it to its end. */
-async function relayTo(
-  call: Call,
-  { node, gpus, nice, isHere, reservation }: NodePlace,
+/** Sends the command to the runner and relays its frames until it exits. */
+async function relayCommand(
+  invocation: Invocation,
+  { node, gpus, nice, isLocal, reservation }: RunnerPlacement,
   channel: Channel,
   files: CommandFiles,
-): Promise<AttemptEnd> {
-  const { request, relay } = call;
-  if (call.node !== node) {
-    call.node = node;
-    call.reply({ type: 'placed', node });
-    // Frames are written at the end of each turn, so PLACED leaves before START. If a client never
-    // got PLACED, nothing was started for it, even if this agent is killed now.
+): Promise<AttemptResult> {
+  const { request, relay } = invocation;
+  if (invocation.node !== node) {
+    invocation.node = node;
+    invocation.reply({ type: 'placed', node });
+    // Queued frames are flushed by process.nextTick, so yielding here sends PLACED to the client
+    // before START goes to the runner. So if the agent is killed and the client has not received
+    // PLACED, the client can be sure that nothing was started.
     await new Promise(process.nextTick);
   }
-  if (call.isGone) return { kind: 'ended' };
-  const command = encodePlaced(request.command, {
-    ...files.placing,
-    ...(gpus && { gpus: gpus.map(formatGpuLock), ownVariables: gpuVariables(gpus) }),
-    guestNice: isHere ? 0 : nice,
+  if (invocation.isAbandoned) return { kind: 'finished' };
+  const command = appendLaunchParameters(request.command, {
+    ...files.launchParameters,
+    ...(gpus && { gpus: gpus.map(formatGpuLock), environmentOverrides: gpuEnvironment(gpus) }),
+    minNice: isLocal ? 0 : nice,
   });
-  const sentMs = Date.now();
+  const startSentMs = Date.now();
 
-  function pass(frame: EndFrame): void {
+  function reportOutcome(frame: FinalFrame): void {
     const hasReason = frame.type === 'failed' || frame.type === 'lost';
-    call.reply(hasReason ? { ...frame, message: `${node}: ${frame.message}` } : frame);
-    reservation.ended(describeEnd(frame));
+    invocation.reply(hasReason ? { ...frame, message: `${node}: ${frame.message}` } : frame);
+    reservation.release(formatOutcome(frame));
   }
 
-  const end = await relay.run(channel, command, files, {
+  const result = await relay.run(channel, command, files, {
     onStarted(pid) {
-      call.accept?.();
-      reservation.started(pid);
+      invocation.sendAccepted?.();
+      reservation.reportStarted(pid);
     },
-    onClock(timeMs) {
-      if (files.stampsHere) return;
-      call.notifyOnce('clock', explainClock(request.command, node, timeMs, sentMs));
+    onNodeClock(timeMs) {
+      if (files.hasLocalTimestamps) return;
+      invocation.notifyOnce('clock', checkClockSkew(request.command, node, timeMs, startSentMs));
     },
-    onStamp(stampMs) {
-      call.notifyOnce('clock', explainClock(request.command, undefined, stampMs, sentMs));
+    onNfsTimestamp(timestampMs) {
+      invocation.notifyOnce(
+        'clock',
+        checkClockSkew(request.command, undefined, timestampMs, startSentMs),
+      );
     },
-    onEnd(frame) {
-      // At once, so that it reaches the client together with the last output.
-      if (!files.finish && frame.type !== 'failed') pass(frame);
+    onFinalFrame(frame) {
+      // Report the outcome immediately, so that it reaches the client together with the last
+      // output.
+      if (!files.releaseAndCheckWrites && frame.type !== 'failed') reportOutcome(frame);
     },
   });
-  if (end.kind === 'cut') return end;
-  if (end.kind === 'not-sent') return unreachable(new Error('the connection was lost'));
-  const { frame } = end;
+  if (result.kind === 'disconnected') return result;
+  if (result.kind === 'not-sent') return toUnreachableAttempt(new Error('the connection was lost'));
+  const { frame } = result;
   if (frame.type === 'failed' && frame.reason === 'no-directory') {
-    return { kind: 'lacking', reason: frame.message };
+    return { kind: 'files-unavailable', reason: frame.message };
   }
+  // The runner sends `no-node` if it could not lock one of the GPUs.
   if (frame.type === 'failed' && frame.reason === 'no-node') {
-    return { kind: 'taken', reason: frame.message };
+    return { kind: 'gpu-conflict', reason: frame.message };
   }
-  if (files.finish) pass(await denySuccess(frame, call, files.finish));
-  else if (frame.type === 'failed') pass(frame);
-  return { kind: 'ended' };
+  if (files.releaseAndCheckWrites)
+    reportOutcome(await applyWriteErrors(frame, invocation, files.releaseAndCheckWrites));
+  else if (frame.type === 'failed') reportOutcome(frame);
+  return { kind: 'finished' };
 }
 
-/** A command whose output could not be kept here must not seem to have succeeded. */
-async function denySuccess(
-  frame: EndFrame,
-  { relay, reply }: Call,
-  finish: () => Promise<string>,
-): Promise<EndFrame> {
+/**
+ * Waits until the command's writes to forwarded files have completed, and returns the final frame
+ * to report. If a write failed on the local node, exit status 0 becomes 1, so that the command does
+ * not appear to have succeeded.
+ */
+async function applyWriteErrors(
+  frame: FinalFrame,
+  { relay, reply }: Invocation,
+  releaseAndCheckWrites: () => Promise<string>,
+): Promise<FinalFrame> {
   try {
-    const loss = await finish();
-    if (loss === '') return frame;
-    reply({ type: 'notice', message: loss });
+    const writeError = await releaseAndCheckWrites();
+    if (writeError === '') return frame;
+    reply({ type: 'notice', message: writeError });
     return frame.type === 'exited' && frame.status === 0 ? { ...frame, status: 1 } : frame;
   } catch (error) {
-    const message = `your files were lost: ${(error as Error).message}`;
+    const message = `file forwarding failed: ${(error as Error).message}`;
     return { type: 'lost', pid: relay.pid, message };
   }
 }

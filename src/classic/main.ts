@@ -1,6 +1,6 @@
 /**
- * dsh as it was in 1998, with little in between: a daemon names a node (`query-daemon.ts`), and rsh or ssh
- * runs the command there (`remote-command.ts`).
+ * The entry point of `dsh-classic`, which works as dsh did in 1998: a daemon chooses a node
+ * (`query-daemon.ts`), and rsh or ssh runs the command on it (`remote-command.ts`).
  */
 import { writeSync } from 'node:fs';
 import { createDshClassic } from '../cli/programs/dsh-classic.ts';
@@ -10,20 +10,18 @@ import { runOnNode } from './remote-command.ts';
 
 async function main(): Promise<number> {
   const program = createDshClassic().parse();
-  const values = program.opts();
+  const options = program.opts();
   const command = program.args;
-  const node = await chooseNode(values.daemon, values.rank);
-  if (command.length === 0) return print(`${node}\n`);
-  if (values.verbose) say(node);
-  return runOnNode(node, command, values.rsh);
+  const destination = await chooseNode(options.daemon, options.rank);
+  if (command.length === 0) {
+    writeSync(1, `${destination}\n`);
+    return 0;
+  }
+  if (options.verbose) printDiagnostic(destination);
+  return runOnNode(destination, command, options.rsh);
 }
 
-function print(text: string): number {
-  writeSync(1, text);
-  return 0;
-}
-
-function say(message: string): void {
+function printDiagnostic(message: string): void {
   writeSync(2, `dsh-classic: ${message}\n`);
 }
 
@@ -31,6 +29,6 @@ try {
   process.exitCode = await main();
 } catch (error) {
   const { message, status = exitStatuses.notStarted } = error as Error & { status?: number };
-  say(message);
+  printDiagnostic(message);
   process.exitCode = status;
 }

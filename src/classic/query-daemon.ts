@@ -1,80 +1,89 @@
 /**
- * Asks a daemon for a node. Its two ports print a line for each node, as
- * `core/wire/status-line.ts` describes.
+ * Requests a node from a daemon over one of its two plain-text TCP ports. On either port, the
+ * daemon writes one line per node, in the format of `core/wire/status-line.ts`.
  */
 import { spawnSync } from 'node:child_process';
 import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { connectDaemon } from '../system/control-client.ts';
 
-interface Daemon {
+interface DaemonAddress {
   readonly host: string;
-  /** Prints all nodes. */
+  /** The port on which the daemon lists all nodes. */
   readonly statusPort: number;
-  /** Prints the best node, and counts it as busier for some seconds. */
+  /**
+   * The port on which the daemon reports only the best node. The daemon then counts one more job on
+   * that node for a few seconds, so that concurrent requests get different nodes.
+   */
   readonly bestPort: number;
 }
 
 /**
- * Returns how the remote shell calls the node. The message of each error has one line.
+ * Chooses a node and returns its destination for the remote shell.
  *
- * @param address of the daemon. Without it, the daemon of this machine is asked.
- * @param evaluation a shell command that chooses instead of the daemon.
+ * @param address The daemon's `HOST[:PORT]`. Defaults to the local daemon.
+ * @param rankCommand A shell command that chooses the node in place of the daemon. The command
+ *   reads the node list on stdin and prints a node's name.
+ * @throws A one-line error if the daemon is unreachable or no node is chosen.
  */
-export async function chooseNode(address?: string, evaluation?: string): Promise<string> {
-  const daemon = address === undefined ? await findDaemon() : readAddress(address);
-  const port = evaluation === undefined ? daemon.bestPort : daemon.statusPort;
-  const list = await ask(daemon.host, port);
-  const nodes = list.split('\n').filter(Boolean).map(readLine);
-  const name = evaluation === undefined ? nodes[0]?.name : evaluate(evaluation, list);
-  if (name === undefined) throw new Error(`the dshd at ${daemon.host} finds no usable node`);
+export async function chooseNode(address?: string, rankCommand?: string): Promise<string> {
+  const daemon = address === undefined ? await findLocalDaemon() : parseAddress(address);
+  const port = rankCommand === undefined ? daemon.bestPort : daemon.statusPort;
+  const statusText = await readFromPort(daemon.host, port);
+  const nodes = statusText.split('\n').filter(Boolean).map(parseStatusLine);
+  const name = rankCommand === undefined ? nodes[0]?.name : runRankCommand(rankCommand, statusText);
+  if (name === undefined) throw new Error(`the dshd at ${daemon.host} found no usable node`);
   const chosen = nodes.find((node) => node.name === name);
   if (chosen) return chosen.destination;
   throw new Error(`--rank printed '${name}': expected the name of a node from its input`);
 }
 
-/** A daemon that a user has started has other ports than that of the machine. */
-async function findDaemon(): Promise<Daemon> {
+/**
+ * Queries the local daemon for its ports, because a single-user cluster does not use the default
+ * ports.
+ */
+async function findLocalDaemon(): Promise<DaemonAddress> {
   const link = await connectDaemon();
-  if (!link) throw new Error('no dshd answers on this machine: start it, or name a host with -d');
+  if (!link)
+    throw new Error('dshd is not running on the local node; start it, or name a host with -d');
   const { listen, statusPort, bestPort } = await link.about();
   link.close();
   return { host: listen ?? '127.0.0.1', statusPort, bestPort };
 }
 
-/** Reads `HOST`, `HOST:PORT` or `[ADDRESS]:PORT`. */
-function readAddress(address: string): Daemon {
+/** Parses `HOST`, `HOST:PORT` or `[ADDRESS]:PORT`. */
+function parseAddress(address: string): DaemonAddress {
   const [, bracketed, plain, port] = /^(?:\[(.+)\]|([^:]+))(?::([0-9]{1,5}))?$/.exec(address) ?? [];
   const host = bracketed ?? plain;
   if (host === undefined) throw new Error(`--daemon ${address}: expected HOST or HOST:PORT`);
   return { host, statusPort: Number(port ?? 8181), bestPort: Number(port ?? 8282) };
 }
 
-const ANSWER_DEADLINE_MS = 5000;
+const RESPONSE_TIMEOUT_MS = 5000;
 
-async function ask(host: string, port: number): Promise<string> {
+async function readFromPort(host: string, port: number): Promise<string> {
   try {
     const socket = connect(port, host);
-    socket.setTimeout(ANSWER_DEADLINE_MS, () => socket.destroy(new Error('no answer')));
+    socket.setTimeout(RESPONSE_TIMEOUT_MS, () => socket.destroy(new Error('no response')));
     return await text(socket);
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
-    const reason = `no dshd answers at ${host}, port ${port}: ${code ?? message}`;
+    const reason = `cannot reach dshd at ${host}, port ${port}: ${code ?? message}`;
     throw new Error(reason, { cause: error });
   }
 }
 
-function readLine(line: string): { readonly name: string; readonly destination: string } {
+function parseStatusLine(line: string): { readonly name: string; readonly destination: string } {
   const columns = line.trim().split(/\s+/);
   const [name, destination] = [columns[0]!, columns[12]];
-  // ssh would take a name that starts with a dash for an option.
+  // ssh would parse a destination that starts with a dash as an option.
   if (destination && !destination.startsWith('-')) return { name, destination };
-  throw new Error(`expected lines of a dshd, but got '${line.trim().slice(0, 80)}'`);
+  throw new Error(`expected a dshd status line, but got '${line.trim().slice(0, 80)}'`);
 }
 
-function evaluate(command: string, list: string): string {
+function runRankCommand(command: string, statusText: string): string {
   const { status, stdout } = spawnSync('/bin/sh', ['-c', command], {
-    input: list,
+    input: statusText,
     encoding: 'utf8',
     stdio: ['pipe', 'pipe', 'inherit'],
   });

@@ -1,7 +1,10 @@
 /**
- * Runs a command on a node, in this directory, which the node shares. dsh-classic makes a lock file
- * here. dshexec on the node waits until it sees the lock, runs the command and removes the lock.
- * Once the lock is gone here, this machine sees all files that the command wrote.
+ * Runs a command on a node that shares the current directory, using a lock file as a coherence
+ * barrier.
+ *
+ * dsh-classic creates the lock file. On the remote node, dshexec waits until the lock file is
+ * visible, runs the command and removes the lock file. Once the lock file has disappeared on the
+ * local node, all files that the command wrote are visible there too.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -10,95 +13,118 @@ import { readdir } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { basename, dirname } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { dshexecCommand, splitWords } from '../core/text/shell-command.ts';
+import { dshexecCommand, splitArguments } from '../core/text/shell-command.ts';
 import { exitStatuses } from '../core/outcome.ts';
 
-/** Returns the exit status. If this process gets a signal, it ends the command and dies of that signal. */
+/**
+ * Runs `command` on `node` and returns its exit status. If this process receives a signal, it
+ * terminates the command and then dies of the same signal.
+ *
+ * @param remoteShell The remote shell program and its options, as one string.
+ */
 export async function runOnNode(
   node: string,
   command: readonly string[],
-  shell = process.env['DSH_RSH'] || 'ssh',
+  remoteShell = process.env['DSH_RSH'] || 'ssh',
 ): Promise<number> {
-  const words = splitWords(shell);
-  if (!words.ok) throw new Error(`-e ${shell}: ${words.reason}`);
-  const [program, ...options] = words.value;
+  const shellArgv = splitArguments(remoteShell);
+  if (!shellArgv.ok) throw new Error(`-e ${remoteShell}: ${shellArgv.reason}`);
+  const [program, ...options] = shellArgv.value;
   const isRsh = basename(program!) === 'rsh';
-  const lock = `${readDirectory()}/.dsh-${hostname()}-${process.pid}`;
+  const lockPath = `${getCurrentDirectory()}/.dsh-${hostname()}-${process.pid}`;
   // rsh does not return the exit status, so a shell on the node writes it to this file.
-  const statusFile = `${lock}.status`;
+  const statusFile = `${lockPath}.status`;
   const wrapper = isRsh ? ['sh', '-c', '(exec "$@"); echo $? >"$0"', statusFile] : [];
-  const line = remoteLine([lock, process.umask().toString(8), ...wrapper, ...command]);
-  writeFileSync(lock, '', { flag: 'wx' });
+  const remoteCommand = formatRemoteCommand([
+    lockPath,
+    process.umask().toString(8),
+    ...wrapper,
+    ...command,
+  ]);
+  writeFileSync(lockPath, '', { flag: 'wx' });
   try {
-    const child = spawn(program!, [...options, node, line], { stdio: 'inherit' });
-    const status = await awaitEnd(child, lock);
-    const hasFailed = isRsh ? status !== 0 : shellFailures.includes(status);
-    if (hasFailed) return status;
-    await awaitRemoval(lock);
+    const child = spawn(program!, [...options, node, remoteCommand], { stdio: 'inherit' });
+    const status = await waitForExit(child, lockPath);
+    const hasLaunchFailed = isRsh ? status !== 0 : launchFailureStatuses.includes(status);
+    if (hasLaunchFailed) return status;
+    await waitForRemoval(lockPath);
     return isRsh ? Number(readFileSync(statusFile, 'utf8')) : status;
   } finally {
-    rmSync(lock, { force: true });
+    rmSync(lockPath, { force: true });
     rmSync(statusFile, { force: true });
   }
 }
 
-/** With these, ssh, the login shell or dshexec may have failed and said why. Then the lock stays. */
-const shellFailures: readonly number[] = [exitStatuses.notStarted, exitStatuses.notFound, 255];
+/**
+ * Exit statuses that may come from ssh, the login shell or dshexec instead of the command. In that
+ * case, the failed program has already printed the reason, and dshexec will not remove the lock
+ * file.
+ */
+const launchFailureStatuses: readonly number[] = [
+  exitStatuses.notStarted,
+  exitStatuses.notFound,
+  255,
+];
 
-/** $PWD, if it is right: the kernel may have another name for a directory that was mounted on demand. */
-function readDirectory(): string {
+/**
+ * Returns the current directory. Prefers $PWD if it is valid, because for an automounted directory,
+ * getcwd(3) may return a different path than the one that the user entered.
+ */
+function getCurrentDirectory(): string {
   const directory = process.cwd();
-  const named = process.env['PWD'] ?? '';
-  return existsSync(named) && realpathSync(named) === directory ? named : directory;
+  const pwd = process.env['PWD'] ?? '';
+  return existsSync(pwd) && realpathSync(pwd) === directory ? pwd : directory;
 }
 
 /**
- * The login shell on the node reads this text. It may be sh, csh or fish: in all of them, a backslash
- * makes a character literal unless that is a letter or a digit.
+ * Returns the dshexec command line, quoted for the remote login shell. That shell may be sh, csh or
+ * fish, so the quoting uses backslashes, which escape punctuation and spaces in all three.
  */
-function remoteLine(words: readonly string[]): string {
-  // Node.js puts this character where bytes are not UTF-8.
-  if (words.some((word) => word.includes('\ufffd'))) throw new Error('expected arguments in UTF-8');
-  const quoted = words.map(
-    (word) =>
-      word.replace(/[^\w/.,:@%+=\-\n\u0080-\uffff]/g, '\\$&').replace(/\n/g, "'\n'") || "''",
+function formatRemoteCommand(args: readonly string[]): string {
+  // Node.js substitutes this character for bytes that are not valid UTF-8.
+  if (args.some((arg) => arg.includes('\ufffd'))) throw new Error('expected arguments in UTF-8');
+  const quoted = args.map(
+    (arg) => arg.replace(/[^\w/.,:@%+=\-\n\u0080-\uffff]/g, '\\$&').replace(/\n/g, "'\n'") || "''",
   );
   return `${dshexecCommand(process.env['DSH_EXEC'])} ${quoted.join(' ')}`;
 }
 
-/** Returns the exit status of the remote shell. */
-async function awaitEnd(shell: ChildProcess, lock: string): Promise<number> {
-  let received: NodeJS.Signals | undefined;
+/** Waits for the remote shell, forwarding signals to it, and returns its exit status. */
+async function waitForExit(shell: ChildProcess, lockPath: string): Promise<number> {
+  let receivedSignal: NodeJS.Signals | undefined;
   for (const signal of ['SIGHUP', 'SIGINT', 'SIGQUIT', 'SIGTERM'] as const) {
     process.once(signal, () => {
-      received = signal;
-      // dshexec notices this, and ends the command.
-      rmSync(lock, { force: true });
+      receivedSignal = signal;
+      // dshexec notices the removal and terminates the command.
+      rmSync(lockPath, { force: true });
       shell.kill(signal);
     });
   }
   const [status] = (await once(shell, 'exit')) as [number | null];
-  // ^C also ends ssh, and sometimes we hear of that first.
-  if (status === null || status === 255) await delay(POLL_MS);
-  if (received) process.kill(process.pid, received);
+  // ^C also kills ssh, whose exit is sometimes reported before this process handles its own SIGINT.
+  if (status === null || status === 255) await delay(POLL_INTERVAL_MS);
+  if (receivedSignal) process.kill(process.pid, receivedSignal);
   return status ?? 255;
 }
 
-const LOCK_DEADLINE_MS = 30_000;
-const POLL_MS = 100;
+const LOCK_TIMEOUT_MS = 30_000;
+const POLL_INTERVAL_MS = 100;
 
-async function awaitRemoval(lock: string): Promise<void> {
-  const deadlineMs = performance.now() + LOCK_DEADLINE_MS;
-  while (await isListed(lock)) {
+async function waitForRemoval(lockPath: string): Promise<void> {
+  const deadlineMs = performance.now() + LOCK_TIMEOUT_MS;
+  while (await isListed(lockPath)) {
     if (performance.now() > deadlineMs) {
-      const message = `${lock} is still there: nobody knows whether the command has ended`;
+      const message = `${lockPath} was not removed: the command's outcome is unknown`;
       throw Object.assign(new Error(message), { status: exitStatuses.lost });
     }
-    await delay(POLL_MS);
+    await delay(POLL_INTERVAL_MS);
   }
 }
 
-/** An NFS client asks the server when it reads a directory, but not when it looks up a name. */
+/**
+ * Returns whether a file exists, by listing its directory. To list a directory, an NFS client
+ * queries the server. To look up a single name, the client would use its cache.
+ */
 async function isListed(path: string): Promise<boolean> {
   // The command may have removed the directory.
   const names = await readdir(dirname(path)).catch((): string[] => []);

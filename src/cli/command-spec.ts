@@ -1,39 +1,50 @@
-/** Reads a commander definition into plain data, from which completion and documents are made. */
+/**
+ * Converts a command-line definition, written with the commander library, into plain data for the
+ * generators of completion scripts and documentation.
+ */
 import type { Argument, CommandUnknownOpts, Option } from '@commander-js/extra-typings';
 import { commandPath } from './program.ts';
 
+/** A program or subcommand, with its options, arguments and subcommands. */
 export interface CommandSpec {
   readonly name: string;
-  /** With the names of its parents: `dshctl shims slurm`. */
+  /** The command's name, preceded by the names of its parent commands: `dshctl shims slurm`. */
   readonly path: string;
   readonly summary: string;
   readonly options: readonly OptionSpec[];
   readonly arguments: readonly ValueSpec[];
   readonly commands: readonly CommandSpec[];
+  /** The commander object that this spec was derived from. */
   readonly definition: CommandUnknownOpts;
 }
 
+/** A command-line option. */
 export interface OptionSpec {
-  /** With their dashes. */
+  /** The short name, including its dash. */
   readonly short: string | undefined;
+  /** The long name, including its dashes. */
   readonly long: string;
-  /** Undefined for a flag. */
+  /** The option's value, or undefined for a flag. */
   readonly value: ValueSpec | undefined;
   readonly summary: string;
+  /** The commander object that this spec was derived from. */
   readonly definition: Option;
 }
 
 /** The value of an option, or a positional argument. */
 export interface ValueSpec {
-  /** Without brackets: `NODE,...`. */
+  /** The name shown in the help, without brackets: `NODE,...`. */
   readonly placeholder: string;
-  /** An option's optional value must be attached with `=`. */
+  /** Whether the value may be omitted. An option's optional value must be attached with `=`. */
   readonly isOptional: boolean;
   readonly isVariadic: boolean;
   readonly choices: readonly string[];
 }
 
-/** Describes a command with its visible options and subcommands, except commander's `help`. */
+/**
+ * Returns the spec of a command, with its visible options and subcommands. Omits the `help`
+ * subcommand that commander adds.
+ */
 export function describeCommand(command: CommandUnknownOpts): CommandSpec {
   const help = command.createHelp();
   const commands = help.visibleCommands(command).filter((each) => each.name() !== 'help');

@@ -1,22 +1,26 @@
-/** The layout of all help texts, as overrides of commander's Help. */
+/** Defines the layout of all help texts by overriding methods of commander's Help class. */
 import { Help, type HelpConfiguration, type Option } from '@commander-js/extra-typings';
 
-/** A longer term gets a line of its own, so that it does not squeeze all descriptions. */
+/**
+ * Maximum width of the left column, which holds the option and command names (commander calls them
+ * terms). A longer name gets its own line, so that it does not narrow every description.
+ */
 const TERM_COLUMNS_MAX = 26;
 
-const base = Help.prototype;
+const defaultHelp = Help.prototype;
 
+/** The help configuration of every program: 80 columns, with `--help` and `--version` last. */
 export const helpLayout: HelpConfiguration = {
   helpWidth: 80,
 
   visibleOptions(command) {
     const rank = ({ long = '' }: Option) => ['--help', '--version'].indexOf(long);
-    return base.visibleOptions.call(this, command).toSorted((a, b) => rank(a) - rank(b));
+    return defaultHelp.visibleOptions.call(this, command).toSorted((a, b) => rank(a) - rank(b));
   },
 
-  /** Moves the group with `--help` to the end. */
+  /** Moves the group of general options, which contains `--help`, to the end. */
   groupItems(all, visible, getHeading) {
-    const groups = base.groupItems(all, visible, getHeading);
+    const groups = defaultHelp.groupItems(all, visible, getHeading);
     const general = groups.get('Options:');
     if (general && groups.delete('Options:')) groups.set('Options:', general);
     return groups;
@@ -25,16 +29,20 @@ export const helpLayout: HelpConfiguration = {
   /** Aligns the long names, and shows the `=` that an optional value needs. */
   optionTerm: ({ flags, short }) => `${short ? '' : '    '}${flags.replace(' [', '[=')}`,
 
-  /** Shows only the first paragraph. The manual and the CLI reference have the others. */
+  /**
+   * Shows only the first paragraph. The remaining paragraphs appear in the manual and the CLI
+   * reference.
+   */
   optionDescription(option) {
     const description = option.description.split('\n\n')[0]!;
     const summary = Object.assign(Object.create(option) as Option, { description });
-    return base.optionDescription.call(this, summary);
+    return defaultHelp.optionDescription.call(this, summary);
   },
 
   formatItem(term, termWidth, description, helper) {
     const width = Math.min(termWidth, TERM_COLUMNS_MAX);
-    if (term.length <= width) return base.formatItem.call(this, term, width, description, helper);
-    return `  ${term}\n${base.formatItem.call(this, '', width, description, helper)}`;
+    if (term.length <= width)
+      return defaultHelp.formatItem.call(this, term, width, description, helper);
+    return `  ${term}\n${defaultHelp.formatItem.call(this, '', width, description, helper)}`;
   },
 };

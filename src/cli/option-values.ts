@@ -1,6 +1,6 @@
 /**
- * Parsers for the values of options, to pass to commander. Each throws an InvalidArgumentError that
- * says what it expected. `native/client/options/option-values.c` accepts the same syntax.
+ * Parsers for option values, for use with commander. Each throws an InvalidArgumentError that
+ * states the expected format. `native/client/options/option-values.c` accepts the same syntax.
  */
 import { resolve } from 'node:path';
 import { InvalidArgumentError } from '@commander-js/extra-typings';

@@ -1,12 +1,18 @@
-/** The command-line conventions that all programs share: help, version and usage errors. */
+/**
+ * Implements the command-line conventions that all programs share: help, version and usage errors.
+ */
 import { Command, type CommandUnknownOpts, type ErrorOptions } from '@commander-js/extra-typings';
 import { printLine, writeAll } from '../system/print.ts';
 import { helpLayout } from './help.ts';
 
-/** The build defines this. */
+/** The package version, substituted by the bundler. */
 declare const DSH_VERSION: string;
 
-/** The exit status after a usage error, unless a program passes through that of a command. */
+/**
+ * The default exit status for a usage error. Programs that pass on the exit status of the user's
+ * command override this default, so that a usage error is not mistaken for a failure of that
+ * command.
+ */
 export const USAGE_STATUS = 2;
 
 /**
@@ -33,12 +39,15 @@ export function formatExamples(
   return `\nExamples:\n${entries.join('\n\n')}`;
 }
 
-/** Returns the words that invoke a command, such as `dshctl shims slurm`. */
+/** Returns the full name of a command, such as `dshctl shims slurm`. */
 export function commandPath(command: CommandUnknownOpts): string {
   return command.parent ? `${commandPath(command.parent)} ${command.name()}` : command.name();
 }
 
-/** Writes to stdout. If that fails, as on a full disk, it prints one line and exits with status 1. */
+/**
+ * Writes to stdout. If the write fails, for example on a full disk, prints an error and exits with
+ * status 1.
+ */
 export function printOrExit(program: string, text: string): void {
   try {
     writeAll(1, Buffer.from(text));
@@ -48,7 +57,9 @@ export function printOrExit(program: string, text: string): void {
   }
 }
 
-/** Reports a usage error in one line that names the program and the help to read. */
+/**
+ * A Command that reports usage errors on one line, with the program name and a pointer to `--help`.
+ */
 class DshCommand extends Command {
   override createCommand(name?: string): Command {
     return new DshCommand(name);

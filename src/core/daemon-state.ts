@@ -1,144 +1,212 @@
-/** The whole state of a daemon, and the context that its parts share. */
+/**
+ * The complete state of a daemon, and the context that its modules share during a step, which is
+ * the handling of one event (`daemon.ts`).
+ *
+ * A daemon has two roles. As a dispatcher, it places the jobs of its local clients. As the daemon
+ * of a node that runs jobs, it stores the reservations that any dispatcher makes on that node.
+ */
 import { type Cluster, type Roster, rosterOf } from './cluster/cluster.ts';
-import { createFreshness, type Freshness } from './gossip/replay-protection.ts';
-import { createJobRegister, type JobRegister } from './jobs/job-registry.ts';
+import { createReplayState, type ReplayState } from './gossip/replay-protection.ts';
+import { createJobRegistry, type JobRegistry } from './jobs/job-registry.ts';
 import {
-  createLedger,
-  foldSample,
-  type Ledger,
+  createReservationTable,
+  updateLoadEstimate,
+  type ReservationTable,
   LOAD_TAU_MS,
   LOADAVG_TAU_MS,
   type LoadEstimate,
-  type Share,
+  type Allocation,
 } from './load/reservation-table.ts';
 import type { Policy } from './placement/cost.ts';
-import type { Choice, KeptReport, Promised, Question } from './placement/placement-state.ts';
-import type { Gpu, OwnGpu } from './gpus.ts';
+import type {
+  NodeSelection,
+  StoredDecision,
+  VirtualLoad,
+  PlacementRequest,
+} from './placement/placement-state.ts';
+import type { Gpu, LocalGpu } from './gpus.ts';
 import { createTable, type Table } from './gossip/table.ts';
-import { createQueue, type Queue, type WaitingRequest } from './queue/queue-state.ts';
-import { type Authenticator, refusalKinds, type VersionNumber, withoutKey } from './wire/packet.ts';
+import { createQueue, type Queue, type PendingJob } from './queue/queue-state.ts';
+import {
+  type Authenticator,
+  refusalKinds,
+  type VersionNumber,
+  nullAuthenticator,
+} from './wire/packet.ts';
 import type { ControlReply, Route } from './wire/control.ts';
 import type { Counters } from './wire/control-report.ts';
 
-/** One reading of the node's own /proc and cgroups. */
+/** One sample of the local node's /proc files and cgroups. */
 export interface Measurement {
-  /** Runnable processes now, without the daemon itself. */
+  /** Currently runnable processes, excluding the daemon itself. */
   readonly runnable: number;
-  /** The kernel's load average over one minute. */
+  /** The kernel's one-minute load average. */
   readonly loadavg: number;
-  /** CPUs that jobs may use; a fraction under a quota. */
+  /** CPUs that jobs may use. Fractional under a cgroup quota. */
   readonly cpus: number;
   readonly freeBytes: number;
   readonly totalBytes: number;
-  /** Share of the time in which all processes waited for memory, 0 to 1. */
+  /** Fraction of time, from 0 to 1, in which all processes were stalled on memory (PSI `full`). */
   readonly memoryPressure: number;
-  /** A user of this machine wants to be left alone for now. */
+  /**
+   * A local user has drained the node temporarily, with a drain file (`../system/drain-file.ts`).
+   */
   readonly isDrained?: boolean;
-  /** Absent: the node has none. */
-  readonly gpus?: readonly OwnGpu[];
+  /** Absent if the node has no GPUs. */
+  readonly gpus?: readonly LocalGpu[];
 }
 
-/** A job that this daemon placed for a client of its own. */
-export interface PlacedJob extends Share {
+/** A job that this daemon placed for one of its local clients. */
+export interface PlacedJob extends Allocation {
+  /** The ID of the client's connection (see `Client`). */
   readonly client: number;
+  /** The ID of the node that runs the job. */
   readonly node: number;
-  /** Undefined: its client did not wait for it. */
-  readonly waitingSinceMs: number | undefined;
+  /** When the job entered the queue. Undefined if it was placed without queueing. */
+  readonly queuedMs: number | undefined;
 }
 
 /**
- * A node that a client could not reach by its remote shell. It looks idle, since no job ever starts there, and
- * would attract every job. Each client has its own list: a user without a key on a node must not block it for others.
+ * The exponential backoff for a node that a client could not reach over ssh.
+ *
+ * Such a node looks idle because no job ever starts on it, so it would attract every job. Backoffs
+ * are per client, so that a user who has no ssh key for a node does not block that node for other
+ * users.
  */
 export interface Backoff {
   readonly failures: number;
   readonly untilMs: number;
 }
 
-/** One connection of the local socket; its jobs end with it. */
+/**
+ * One connection to the control socket, the daemon's Unix socket for local programs. Closing the
+ * connection releases the client's jobs.
+ */
 export interface Client {
-  /** Also those that wait. */
+  /** IDs of the client's placed and pending jobs. */
   readonly jobs: Set<number>;
-  /** Since when it waited for jobs that then were not started. */
-  readonly turns: number[];
+  /**
+   * When a queued job is placed but fails to start, the time at which it entered the queue is saved
+   * here. The client's retry inherits that time, and so keeps its position in the queue.
+   */
+  readonly retainedQueueTimes: number[];
+  /** The backoffs for the nodes that this client could not reach, by node ID. */
   readonly unreachable: Map<number, Backoff>;
 }
 
+/** Everything that a daemon remembers between two steps. */
 export interface DaemonState {
+  /** The daemon's start time, in milliseconds since 1970. Peers use it to detect restarts. */
   readonly epoch: number;
-  /** The time of `epoch` on the monotonic clock. */
+  /** The daemon's start time on the monotonic clock. */
   readonly startedMs: number;
-  readonly maxLoops: number;
+  /** A node's load report is dropped after this many ticks without a newer one (`--max-loops`). */
+  readonly dropAfterTicks: number;
   readonly version: VersionNumber;
   cluster: Cluster;
   roster: Roster;
-  /** This node's own slot in the roster. */
-  selfSlot: number;
+  /** The local node's index in the roster. */
+  selfIndex: number;
   policy: Policy;
   authenticator: Authenticator;
   readonly routeOf?: DaemonOptions['routeOf'];
+  /** Whether a `drain` request has drained the local node. See also `Measurement.isDrained`. */
   draining: boolean;
   measurement: Measurement;
+  /** The local node's load, estimated from the measured numbers of runnable processes. */
   estimate: LoadEstimate;
   /** Wall clock minus monotonic clock. */
   wallOffsetMs: number;
-  readonly ledger: Ledger;
+  /** The reservations on the local node. */
+  readonly reservations: ReservationTable;
+  /** The newest load report of every node. */
   table: Table;
-  freshness: Freshness;
-  /** By slot: the nonce that a node was asked to echo. */
+  replayState: ReplayState;
+  /** Outstanding HELLO packets by node index, each with the nonce that the peer must echo. */
   readonly hellos: Map<number, { readonly nonce: number; readonly sentMs: number }>;
-  helloAttempts: number;
-  /** A peer has sent its table. */
-  isWelcome: boolean;
-  /** Slots of nodes that left a question unanswered and have sent nothing since. */
-  readonly unanswered: Set<number>;
-  /** By node id: when a dispatcher last stated how many of its jobs run here. */
-  readonly statedMs: Map<number, number>;
+  /** How many times this daemon has asked peers for a copy of their `table` since it started. */
+  tableRequestAttempts: number;
+  /** True once a peer has sent its report table. */
+  hasPeerTable: boolean;
+  /**
+   * Indexes of the nodes that did not reply to a PROBE packet in time and have sent nothing since.
+   */
+  readonly unresponsive: Set<number>;
+  /** When each dispatcher, by node ID, last confirmed that it has jobs on the local node. */
+  readonly jobsConfirmedMs: Map<number, number>;
   readonly clients: Map<number, Client>;
   readonly jobs: Map<number, PlacedJob>;
-  /** The running jobs and those that ended recently, for display only. */
-  readonly register: JobRegister;
-  /** By the nonce that the answers of the nodes contain. */
-  readonly choices: Map<number, Choice>;
-  /** Questions that wait from now on, since no free CPU was found in this step. */
-  readonly full: Question[];
-  /** By node id: the GPUs of other nodes. A node that has ended may come back with them. */
+  /** Running, pending and recently finished jobs, for display only. */
+  readonly registry: JobRegistry;
+  /**
+   * Placements in progress. Each is keyed by a nonce, which the candidate nodes echo in their
+   * replies.
+   */
+  readonly selections: Map<number, NodeSelection>;
+  /**
+   * Requests that found no free CPU in this step. `runScheduler` enqueues them before the step
+   * ends.
+   */
+  readonly requestsToEnqueue: PlacementRequest[];
+  /**
+   * The GPUs of other nodes, by node ID. Retained while a node is down, because it may come back.
+   */
   readonly gpus: Map<number, readonly Gpu[]>;
-  /** Who waits for this node. */
+  /** The jobs, from any dispatcher, that are waiting for the local node's resources. */
   readonly queue: Queue;
-  /** By job: what clients of this daemon wait for. */
-  readonly requests: Map<number, WaitingRequest>;
-  /** The ids of the nodes that know of such requests. */
-  readonly toldOfRequests: Set<number>;
-  /** By the nonce of the choice. */
-  readonly promises: Map<number, Promised>;
-  /** The last choices, oldest first. */
-  readonly reports: KeptReport[];
+  /** The pending jobs of local clients, by job ID. */
+  readonly pendingJobs: Map<number, PendingJob>;
+  /** IDs of the nodes in whose queues at least one job of `pendingJobs` is waiting. */
+  readonly nodesWithPendingRequests: Set<number>;
+  /**
+   * Load that this daemon temporarily adds to a node that it chose, because the node's reports do
+   * not include the new job yet. The key is the nonce of the placement.
+   */
+  readonly virtualLoads: Map<number, VirtualLoad>;
+  /** The most recent placement decisions, oldest first. */
+  readonly decisions: StoredDecision[];
   readonly counters: Counters;
-  lastJob: number;
+  lastJobId: number;
+  /** The counter in the header of the last packet sent. */
   packetCounter: number;
+  /** The sequence number of the last load report sent. */
   sequence: number;
   nextTickMs: number;
-  /** When the next push is due; undefined: none is planned. */
+  /** When the next push (a load report between ticks) is due. Undefined if none is scheduled. */
   nextPushMs: number | undefined;
+  /** When the local load report was last gossiped. */
   lastSentMs: number;
   lastSentLoad: number;
-  /** CPUs of this node that were reserved when its record was last sent. */
-  lastSentCpus: number;
-  /** When a client or a node last asked for this node's state, or for a node to run on. */
-  lastAskedMs: number;
-  round: Round;
-  /** The slot whose record was last relayed in turn. */
-  relayTurn: number;
-  /** 0: this daemon's ticks are on time. Up to 7: they are late, so it waits longer for others. */
-  health: number;
+  /** CPUs that were reserved on the local node when its load report was last sent. */
+  lastSentReservedCpus: number;
+  /**
+   * When a client last requested a placement, or a peer last sent a probe, a reservation or a
+   * pending request.
+   */
+  lastRequestMs: number;
+  /** The order in which peers get this daemon's gossip. */
+  rotation: PeerRotation;
+  /**
+   * Some of the reports that are relayed to peers are picked round-robin. This is the index of the
+   * node that was picked last.
+   */
+  relayCursor: number;
+  /**
+   * A score for how late this daemon's recent ticks were, from 0 (on time) to 7. Peer timeouts are
+   * multiplied by `1 + lateness`, so that an overloaded daemon does not mistake its peers for down.
+   */
+  lateness: number;
 }
 
+/**
+ * I/O that dshd or the simulator must perform after a step: sending a packet to the node whose ID
+ * is `to`, or sending a reply to a client.
+ */
 export type Effect =
   | { readonly type: 'send'; readonly to: number; readonly bytes: Uint8Array }
   | { readonly type: 'reply'; readonly client: number; readonly reply: ControlReply };
 
-/** What every part of a step receives. */
+/** The inputs of one step, and the effects that it has produced so far. */
 export interface Context {
   readonly state: DaemonState;
   readonly nowMs: number;
@@ -146,92 +214,119 @@ export interface Context {
   readonly effects: Effect[];
 }
 
+/** The initial configuration of a daemon. */
 export interface DaemonOptions {
-  /** Milliseconds since 1970; must be higher than at every earlier start. */
+  /**
+   * The daemon's start time, in milliseconds since 1970. Must be higher than at every earlier
+   * start, because peers use it to detect restarts.
+   */
   readonly epoch: number;
-  /** The wall clock. Default: the epoch, which is ahead of the clock if that was set back. */
+  /**
+   * The wall clock, in milliseconds since 1970. Defaults to `epoch`. The two differ if the clock
+   * was set back since the previous start, because the epoch must increase even then.
+   */
   readonly clockMs?: number;
   readonly cluster: Cluster;
   readonly policy: Policy;
-  /** A node silent for this many ticks is dropped from the table. */
-  readonly maxLoops: number;
+  /** A node's load report is dropped after this many ticks without a newer one (`--max-loops`). */
+  readonly dropAfterTicks: number;
   readonly measurement: Measurement;
   readonly version: VersionNumber;
   /** Default: packets are not authenticated. */
   readonly authenticator?: Authenticator;
-  /** For display: how the shell sends packets to the node with this id. */
+  /**
+   * Returns whether dshd reaches a node, given by its ID, over UDP, over ssh or not at all. For
+   * display only.
+   */
   readonly routeOf?: (node: number) => Route | undefined;
 }
 
+/** Returns the state of a daemon that starts at `nowMs` on the monotonic clock. */
 export function createDaemonState(options: DaemonOptions, nowMs: number): DaemonState {
   const roster = rosterOf(options.cluster);
   const count = roster.nodes.length;
   return {
-    authenticator: withoutKey,
+    authenticator: nullAuthenticator,
     ...options,
     startedMs: nowMs,
     roster,
-    selfSlot: roster.slotOfId.get(options.cluster.self.id)!,
+    selfIndex: roster.indexById.get(options.cluster.self.id)!,
     draining: false,
-    estimate: foldSample(undefined, options.measurement.runnable, nowMs),
+    estimate: updateLoadEstimate(undefined, options.measurement.runnable, nowMs),
     wallOffsetMs: (options.clockMs ?? options.epoch) - nowMs,
-    ledger: createLedger(LOAD_TAU_MS, LOADAVG_TAU_MS),
+    reservations: createReservationTable(LOAD_TAU_MS, LOADAVG_TAU_MS),
     table: createTable(roster),
-    freshness: createFreshness(count),
+    replayState: createReplayState(count),
     hellos: new Map(),
-    helloAttempts: 0,
-    isWelcome: false,
-    unanswered: new Set(),
-    statedMs: new Map(),
+    tableRequestAttempts: 0,
+    hasPeerTable: false,
+    unresponsive: new Set(),
+    jobsConfirmedMs: new Map(),
     clients: new Map(),
     jobs: new Map(),
-    register: createJobRegister(),
-    choices: new Map(),
-    full: [],
+    registry: createJobRegistry(),
+    selections: new Map(),
+    requestsToEnqueue: [],
     gpus: new Map(),
     queue: createQueue(),
-    requests: new Map(),
-    toldOfRequests: new Set(),
-    promises: new Map(),
-    reports: [],
+    pendingJobs: new Map(),
+    nodesWithPendingRequests: new Set(),
+    virtualLoads: new Map(),
+    decisions: [],
     counters: createCounters(),
-    lastJob: 0,
+    lastJobId: 0,
     packetCounter: 0,
     sequence: 0,
-    // The first tick comes at once, so that others see a restarted daemon within a tick.
+    // The first tick is due immediately, so that peers notice a restarted daemon within one tick.
     nextTickMs: nowMs,
     nextPushMs: undefined,
     lastSentMs: nowMs,
     lastSentLoad: 0,
-    lastSentCpus: 0,
-    lastAskedMs: -Infinity,
-    round: createRound(count),
-    relayTurn: 0,
-    health: 0,
+    lastSentReservedCpus: 0,
+    lastRequestMs: -Infinity,
+    rotation: createPeerRotation(count),
+    relayCursor: 0,
+    lateness: 0,
   };
 }
 
-/** All nodes in shuffled order, so that each one is told in turn. */
-export interface Round {
-  /** Drawn slots move behind the first `left` ones. */
-  readonly slots: Uint16Array;
-  left: number;
+/**
+ * An incremental Fisher-Yates shuffle of all nodes, so that gossip reaches every peer once per
+ * rotation.
+ */
+export interface PeerRotation {
+  /** The first `remaining` entries have not been drawn in this rotation. */
+  readonly nodeIndexes: Uint16Array;
+  remaining: number;
 }
 
-export function createRound(count: number): Round {
-  return { slots: Uint16Array.from({ length: count }, (_, slot) => slot), left: 0 };
+/** Returns a rotation over `count` nodes. The first draw starts it. */
+export function createPeerRotation(count: number): PeerRotation {
+  return {
+    nodeIndexes: Uint16Array.from({ length: count }, (_, nodeIndex) => nodeIndex),
+    remaining: 0,
+  };
 }
 
+/** Returns the step's wall-clock time, in milliseconds since 1970. */
 export function wallClockMs({ state, nowMs }: Context): number {
   return nowMs + state.wallOffsetMs;
 }
 
-/** Whether a client or a node asked for a node recently, or a job of dsh runs. */
-export function isInUse({ ledger, jobs, lastAskedMs }: DaemonState, nowMs: number): boolean {
-  return ledger.live > 0 || jobs.size > 0 || nowMs - lastAskedMs < IN_USE_MS;
+/**
+ * Returns whether this daemon has unfinished jobs or has received a placement-related request
+ * recently.
+ */
+export function isInUse(
+  { reservations, jobs, lastRequestMs }: DaemonState,
+  nowMs: number,
+): boolean {
+  return (
+    reservations.liveJobCount > 0 || jobs.size > 0 || nowMs - lastRequestMs < RECENT_REQUEST_MS
+  );
 }
 
-const IN_USE_MS = 10_000;
+const RECENT_REQUEST_MS = 10_000;
 
 function createCounters(): Counters {
   return {

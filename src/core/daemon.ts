@@ -1,61 +1,70 @@
 /**
- * The daemon as a state machine without a clock, network or files. `step` takes one event and
- * returns what the shell must do. `nextWakeup` says when the next `wakeup` is due at the latest.
- * dshd, the tests and the simulator run this same code.
+ * The daemon as a deterministic state machine, without access to clocks, the network or files.
+ * dshd, the tests and the simulator all run this same code.
  */
 import {
   closeClient,
-  endJob,
-  failJob,
-  findExcess,
+  finishJob,
+  finishUnreachableJob,
+  checkJobLimit,
   openClient,
-  renewHolds,
+  renewDedicatedReservations,
   resumeJob,
-  startJob,
+  markJobStarted,
 } from './jobs/client-jobs.ts';
 import { type Cluster, explainUnknownNode, rosterOf } from './cluster/cluster.ts';
 import {
   type Context,
-  createRound,
+  createPeerRotation,
   type DaemonState,
   type Effect,
   type Measurement,
 } from './daemon-state.ts';
-import { listNodes, nameBest, refuse } from './placement/responses.ts';
+import { listNodes, respondWithBestNode, refuse } from './placement/responses.ts';
 import {
-  beginChoice,
-  cancelChoices,
-  expireChoices,
-  nextChoiceDeadline,
+  beginSelection,
+  cancelSelections,
+  handleSelectionTimeouts,
+  nextSelectionDeadline,
 } from './placement/choose-node.ts';
-import { findReport } from './placement/explain.ts';
-import { disseminate, greetNode, watchLoad } from './gossip/dissemination.ts';
-import { moveFreshness } from './gossip/replay-protection.ts';
+import { explainJob } from './placement/explain.ts';
+import { disseminate, sendStateTo, schedulePush } from './gossip/dissemination.ts';
+import { remapReplayState } from './gossip/replay-protection.ts';
 import { listJobs } from './jobs/job-registry.ts';
-import { endOrigin, foldLedger, foldSample } from './load/reservation-table.ts';
+import {
+  releaseDispatcherReservations,
+  decayReservations,
+  updateLoadEstimate,
+} from './load/reservation-table.ts';
 import type { Policy } from './placement/cost.ts';
 import { receive } from './gossip/receive.ts';
 import { createTable } from './gossip/table.ts';
-import { forgetOffers } from './queue/offers.ts';
-import { forgetOrigin } from './queue/node-queue.ts';
-import { beginRequest, mustQueue, restateRequests } from './queue/pending-jobs.ts';
-import { nextWaitingDeadline, serveWaiting } from './queue/scheduler.ts';
+import { clearOffers } from './queue/offers.ts';
+import { removeDispatcherFromQueue } from './queue/node-queue.ts';
+import { enqueueJob, mustQueue, refreshPendingJobs } from './queue/pending-jobs.ts';
+import { nextSchedulerDeadline, runScheduler } from './queue/scheduler.ts';
 import type { Authenticator } from './wire/packet.ts';
-import type { NodeView } from './wire/control.ts';
+import type { NodeStatus } from './wire/control.ts';
 import type { ControlRequest } from './wire/control-request.ts';
-import { noWishes } from './wire/constraints.ts';
+import { defaultConstraints } from './wire/constraints.ts';
 
+/** An input to `step`. */
 export type DaemonEvent =
   | { readonly type: 'wakeup' }
   | {
       readonly type: 'measured';
       readonly measurement: Measurement;
-      /** The wall clock, milliseconds since 1970. Default: it continues from the epoch. */
+      /**
+       * The wall clock, in milliseconds since 1970. If absent, the wall clock is assumed to advance
+       * with the monotonic clock.
+       */
       readonly clockMs?: number;
     }
-  /** `from` is the node that owns the sender's address; undefined: no node does. */
+  /**
+   * `from` is the ID of the node that owns the source address, or undefined for an unknown address.
+   */
   | { readonly type: 'datagram'; readonly from: number | undefined; readonly bytes: Uint8Array }
-  /** Packets reach a node that they did not reach before. */
+  /** A node that was unreachable can now receive packets. */
   | { readonly type: 'route-opened'; readonly node: number }
   | { readonly type: 'client-opened'; readonly client: number }
   | { readonly type: 'client-closed'; readonly client: number }
@@ -68,6 +77,13 @@ export type DaemonEvent =
       readonly authenticator?: Authenticator;
     };
 
+/**
+ * Applies one event to `state`, runs any periodic work that is due, and returns the effects (I/O)
+ * that dshd or the simulator must perform.
+ *
+ * @param nowMs The time on a monotonic clock.
+ * @param random Returns uniformly distributed numbers in [0, 1).
+ */
 export function step(
   state: DaemonState,
   event: DaemonEvent,
@@ -77,33 +93,38 @@ export function step(
   const context: Context = { state, nowMs, random, effects: [] };
   const isTick = nowMs >= state.nextTickMs;
   handleEvent(context, event);
-  // A daemon that was held up finds many answers at once, so it reads all of them before it gives up.
-  if (event.type === 'wakeup') expireChoices(context);
+  // After the daemon has stalled, many replies arrive at once. Placements time out only on a
+  // `wakeup` event, so that all those replies are read first.
+  if (event.type === 'wakeup') handleSelectionTimeouts(context);
   if (isTick) {
-    // In this order, so that a node that was cut off does not offer what is held.
-    renewHolds(context);
-    restateRequests(context);
+    // Renew reservations first, so that a node recovering from a network partition does not offer
+    // CPUs that are dedicated to a running job.
+    renewDedicatedReservations(context);
+    refreshPendingJobs(context);
   }
-  serveWaiting(context);
+  runScheduler(context);
   disseminate(context);
-  watchLoad(context);
+  schedulePush(context);
   return context.effects;
 }
 
-/** When `step` must be called next, even if no event comes before. */
+/** Returns the time, on the monotonic clock, by which `step` must get a `wakeup` event. */
 export function nextWakeup(state: DaemonState): number {
   return Math.min(
     state.nextTickMs,
     state.nextPushMs ?? Infinity,
-    nextChoiceDeadline(state.choices),
-    nextWaitingDeadline(state),
+    nextSelectionDeadline(state.selections),
+    nextSchedulerDeadline(state),
   );
 }
 
-/** All known nodes, best first, as the status port and `nodes` show them. */
-export function knownNodes(state: DaemonState, nowMs: number): NodeView[] {
-  return listNodes(state, { client: 0, wishes: noWishes }, nowMs).filter(
-    (view) => view.state !== 'unknown',
+/**
+ * Returns the nodes for which this daemon holds a load report, best first, as `dshd --status-port`
+ * lists them.
+ */
+export function knownNodes(state: DaemonState, nowMs: number): NodeStatus[] {
+  return listNodes(state, { client: 0, constraints: defaultConstraints }, nowMs).filter(
+    (node) => node.state !== 'unknown',
   );
 }
 
@@ -114,15 +135,15 @@ function handleEvent(context: Context, event: DaemonEvent): void {
       return;
     case 'measured':
       state.measurement = event.measurement;
-      state.estimate = foldSample(state.estimate, event.measurement.runnable, nowMs);
-      foldLedger(state.ledger, nowMs);
+      state.estimate = updateLoadEstimate(state.estimate, event.measurement.runnable, nowMs);
+      decayReservations(state.reservations, nowMs);
       if (event.clockMs !== undefined) state.wallOffsetMs = event.clockMs - nowMs;
       return;
     case 'datagram':
       receive(context, event.from, event.bytes);
       return;
     case 'route-opened':
-      greetNode(context, event.node);
+      sendStateTo(context, event.node);
       return;
     case 'client-opened':
       openClient(context, event.client);
@@ -142,38 +163,38 @@ function handleEvent(context: Context, event: DaemonEvent): void {
 function handleRequest(context: Context, client: number, request: ControlRequest): void {
   const { state, nowMs, effects } = context;
   if (request.op === 'place' || request.op === 'best') {
-    state.lastAskedMs = nowMs;
-    const { slotOfName } = state.roster;
-    const unknown = request.wishes.only.find((name) => !slotOfName.has(name));
-    if (unknown !== undefined) {
-      const reason = explainUnknownNode(unknown, slotOfName.keys());
+    state.lastRequestMs = nowMs;
+    const { indexByName } = state.roster;
+    const unknownName = request.constraints.only.find((name) => !indexByName.has(name));
+    if (unknownName !== undefined) {
+      const reason = explainUnknownNode(unknownName, indexByName.keys());
       return refuse(context, { client, id: request.id }, reason);
     }
   }
   if (request.op === 'place' || request.op === 'resume') {
-    // A job needs a client that can end it.
+    // Only a connected client can release a job.
     if (!state.clients.has(client)) return;
-    const excess = findExcess(context, client);
-    if (excess !== undefined) return refuse(context, { client, id: request.id }, excess);
+    const limitReason = checkJobLimit(context, client);
+    if (limitReason !== undefined) return refuse(context, { client, id: request.id }, limitReason);
   }
   switch (request.op) {
     case 'place':
-      if (mustQueue(state, request.wishes)) beginRequest(context, { ...request, client });
-      else beginChoice(context, { ...request, client });
+      if (mustQueue(state, request.constraints)) enqueueJob(context, { ...request, client });
+      else beginSelection(context, { ...request, client });
       return;
     case 'best':
-      nameBest(context, { ...request, client });
+      respondWithBestNode(context, { ...request, client });
       return;
     case 'nodes': {
-      const nodes = listNodes(state, { client, wishes: noWishes }, nowMs);
+      const nodes = listNodes(state, { client, constraints: defaultConstraints }, nowMs);
       effects.push({ type: 'reply', client, reply: { op: 'nodes', id: request.id, nodes } });
       return;
     }
     case 'explain':
-      effects.push({ type: 'reply', client, reply: findReport(context, request) });
+      effects.push({ type: 'reply', client, reply: explainJob(context, request) });
       return;
     case 'jobs': {
-      const jobs = listJobs(state.register, nowMs);
+      const jobs = listJobs(state.registry, nowMs);
       effects.push({ type: 'reply', client, reply: { op: 'jobs', id: request.id, jobs } });
       return;
     }
@@ -183,58 +204,63 @@ function handleRequest(context: Context, client: number, request: ControlRequest
       return;
     }
     case 'about':
-      // The shell answers this request, since the core does not know how the daemon was set up.
+      // dshd handles this request outside the state machine, which does not know the daemon's
+      // settings.
       return;
     case 'drain':
     case 'undrain':
       state.draining = request.op === 'drain';
-      // Tell the others at once, as after a change of load.
+      // Notify the peers immediately, as after a change in load.
       state.nextPushMs = nowMs;
       effects.push({ type: 'reply', client, reply: { op: 'done', id: request.id } });
       return;
     case 'started':
-      startJob(context, client, request.job, request.pid);
+      markJobStarted(context, client, request.job, request.pid);
       return;
-    case 'ended':
-      endJob(context, client, request.job, request.outcome, request.pid);
+    case 'finished':
+      finishJob(context, client, request.job, request.outcome, request.pid);
       return;
     case 'resume':
       resumeJob(context, client, request);
       return;
     case 'unreachable':
-      failJob(context, client, request.job);
+      finishUnreachableJob(context, client, request.job);
       return;
   }
 }
 
-/** Takes a new cluster file or new keys. What is known of the remaining nodes is kept. */
+/**
+ * Applies a new cluster file, policy or cluster keys. Preserves the state of the nodes that remain
+ * in the cluster.
+ */
 function configure(
   context: Context,
   { cluster, policy, authenticator }: Extract<DaemonEvent, { type: 'configured' }>,
 ): void {
   const { state, nowMs } = context;
-  const questions = cancelChoices(context);
-  const previous = state.table;
+  const canceledRequests = cancelSelections(context);
+  const previousTable = state.table;
   const roster = rosterOf(cluster);
-  const oldSlotOf = (slot: number): number | undefined =>
-    previous.roster.slotOfId.get(roster.nodes[slot]!.id);
+  const previousIndexOf = (nodeIndex: number): number | undefined =>
+    previousTable.roster.indexById.get(roster.nodes[nodeIndex]!.id);
   state.cluster = cluster;
   state.roster = roster;
-  state.selfSlot = roster.slotOfId.get(cluster.self.id)!;
+  state.selfIndex = roster.indexById.get(cluster.self.id)!;
   state.policy = policy;
   state.authenticator = authenticator ?? state.authenticator;
-  state.table = createTable(roster, previous);
-  state.freshness = moveFreshness(state.freshness, roster.nodes.length, oldSlotOf);
-  state.round = createRound(roster.nodes.length);
-  state.relayTurn = 0;
-  // These are kept by slot, and the slots change. Asking again is cheap.
+  state.table = createTable(roster, previousTable);
+  state.replayState = remapReplayState(state.replayState, roster.nodes.length, previousIndexOf);
+  state.rotation = createPeerRotation(roster.nodes.length);
+  state.relayCursor = 0;
+  // These two collections are keyed by node index, and the indexes have changed. Both are cheap to
+  // rebuild.
   state.hellos.clear();
-  state.unanswered.clear();
-  for (const { id } of previous.roster.nodes) {
-    if (roster.slotOfId.has(id)) continue;
-    endOrigin(state.ledger, id, nowMs);
-    forgetOrigin(state.queue, id);
+  state.unresponsive.clear();
+  for (const { id } of previousTable.roster.nodes) {
+    if (roster.indexById.has(id)) continue;
+    releaseDispatcherReservations(state.reservations, id, nowMs);
+    removeDispatcherFromQueue(state.queue, id);
   }
-  forgetOffers(state);
-  for (const question of questions) beginChoice(context, question);
+  clearOffers(state);
+  for (const request of canceledRequests) beginSelection(context, request);
 }

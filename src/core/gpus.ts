@@ -1,41 +1,56 @@
-/** The GPUs of a node, and whether a job may have them. */
+/**
+ * The GPU model: classifies a node's GPUs from the driver's readings and the locks that jobs hold
+ * on them (`GpuLock`), and builds a job's GPU environment variables.
+ */
 import * as v from 'valibot';
 import { type Infer, nonNegative, unsigned } from './schema.ts';
 
+/** The state of a GPU on any node. */
 export type Gpu = Infer<typeof gpuSchema>;
-/** A GPU of the local node. */
-export type OwnGpu = Gpu & { readonly id: string };
-/** What a job must know about its GPU. */
+/** A GPU of the local node. Only these have an `id`, which is a UUID or a PCI address. */
+export type LocalGpu = Gpu & { readonly id: string };
+/** A GPU, or a share of one, that is assigned to a job. */
 export type GrantedGpu = Infer<typeof grantedGpuSchema>;
 type GpuKind = Gpu['kind'];
 
-export const gpuStates = ['free', 'taken', 'used', 'unusable', 'silent', 'shared'] as const;
+/** The states of a GPU. The order is part of the wire format (`wire/gpu-list.ts`). */
+export const gpuStates = [
+  'free',
+  'allocated',
+  'used',
+  'unusable',
+  'unresponsive',
+  'shared',
+] as const;
 const gpuKind = v.picklist(['nvidia', 'amd']);
 
+/** The JSON representation of a GPU. */
 export const gpuSchema = v.pipe(
   v.object({
-    index: v.pipe(unsigned, v.description('Its number, in the order of PCI addresses.')),
+    index: v.pipe(unsigned, v.description('GPU index, in PCI bus order.')),
     kind: gpuKind,
     model: v.string(),
-    totalBytes: v.pipe(v.number(), v.description('Its memory; 0 if it uses that of the node.')),
+    totalBytes: v.pipe(v.number(), v.description('Total memory; 0 for unified memory.')),
     usedBytes: v.number(),
-    partBytes: v.pipe(
+    reservedBytes: v.pipe(
       v.number(),
-      v.description('Memory reserved by the jobs that share it, or used by them if that is more.'),
+      v.description(
+        'Memory reserved by the jobs that share the GPU, or their usage if that is higher.',
+      ),
     ),
-    outsideBytes: v.pipe(v.number(), v.description('Memory used by programs outside dsh.')),
-    busyShare: v.exactOptional(
+    externalBytes: v.pipe(v.number(), v.description('Memory used by programs outside dsh.')),
+    utilization: v.exactOptional(
       v.pipe(nonNegative, v.description('Utilization in the last second, from 0 to 1, if known.')),
     ),
     state: v.pipe(
       v.picklist(gpuStates),
       v.description(
-        'taken: by one dsh job. shared: by dsh jobs. used: by another program. unusable: it is ' +
-          'partitioned (MIG) or needs a reset. silent: its driver does not respond.',
+        'allocated: to one dsh job. shared: by dsh jobs. used: by another program. unusable: ' +
+          'partitioned (MIG) or needs a reset. unresponsive: the driver does not respond.',
       ),
     ),
-    user: v.pipe(v.string(), v.description('Its users, separated by commas; may be empty.')),
-    heldSeconds: v.pipe(v.number(), v.description('How long its oldest job has had it.')),
+    user: v.pipe(v.string(), v.description('Comma-separated user names; may be empty.')),
+    heldSeconds: v.pipe(v.number(), v.description('Time since the oldest job locked the GPU.')),
     id: v.exactOptional(
       v.pipe(v.string(), v.description("UUID or PCI address; only for the daemon's own node.")),
     ),
@@ -44,17 +59,22 @@ export const gpuSchema = v.pipe(
   v.metadata({ ref: 'Gpu' }),
 );
 
+/** The JSON representation of a `GrantedGpu`. */
 export const grantedGpuSchema = v.object({
   index: unsigned,
   kind: gpuKind,
   id: v.string(),
-  /** Both are whole mebibytes. Absent: the job gets the whole GPU. */
-  part: v.exactOptional(v.object({ bytes: nonNegative, ofBytes: nonNegative })),
+  /**
+   * The job's share and the GPU's total memory, both multiples of 1 MiB. Absent if the job gets the
+   * whole GPU.
+   */
+  share: v.exactOptional(v.object({ bytes: nonNegative, capacityBytes: nonNegative })),
 });
 
+/** Bytes per MiB, the granularity of GPU shares. */
 export const MEBIBYTE = 2 ** 20;
 
-/** What the driver says of a GPU. An absent value is one that it does not give. */
+/** What the driver reports about a GPU. Values that it does not provide are absent. */
 export interface GpuReading {
   readonly index: number;
   readonly id: string;
@@ -62,61 +82,73 @@ export interface GpuReading {
   readonly model: string;
   readonly totalBytes?: number;
   readonly usedBytes?: number;
-  readonly busyShare?: number;
+  readonly utilization?: number;
   readonly isUnusable: boolean;
-  /** The driver gave these values some time ago, or none at all, and does not answer now. */
-  readonly isSilent?: boolean;
+  /** The driver has stopped responding, so the values are stale or absent. */
+  readonly isUnresponsive?: boolean;
 }
 
+/** A process that uses a GPU, according to the driver. `gpu` is the ID of that GPU. */
 export interface GpuProcess {
   readonly gpu: string;
   readonly pid: number;
   readonly usedBytes?: number;
 }
 
-/** An idle GPU has some memory in use: by its driver, and on a desktop by the screen. */
-const IDLE_BYTES = 2 * 2 ** 30;
-/** A desktop's programs use less. */
-const PROCESS_BYTES = 100 * 2 ** 20;
+/**
+ * A GPU whose memory use is below this counts as idle, because the driver and a desktop's display
+ * always use some memory.
+ */
+const IDLE_GPU_BYTES = 2 * 2 ** 30;
+/** A GPU counts as used if one process uses more than this. Desktop programs use less. */
+const LARGE_PROCESS_BYTES = 100 * 2 ** 20;
 
-/** What the node knows besides the driver's readings. */
+/** What the node knows about GPU use, in addition to the driver's readings. */
 export interface GpuUsage {
   readonly locks: readonly GpuLock[];
   readonly processes: readonly GpuProcess[];
   readonly uptimeSeconds: number;
-  nameUser(uid: number): string;
-  userOf(pid: number): string;
-  isBelow(pid: number, ancestor: number): boolean;
+  getUserName(uid: number): string;
+  getProcessOwner(pid: number): string;
+  isDescendant(pid: number, ancestor: number): boolean;
 }
 
 /**
- * What a job may have of this GPU. The share of time in which it computes says nothing: some idle GPUs
- * report 100 %. Memory of which the driver names no process counts as used without dsh.
+ * Derives a GPU's state and memory accounting from the driver's reading and the node's locks.
+ *
+ * Utilization is ignored, because some idle GPUs report 100%. Memory that the driver attributes to
+ * no process counts as used outside dsh.
  */
-export function judgeGpu(reading: GpuReading, usage: GpuUsage): OwnGpu {
-  const { isUnusable, isSilent = false, totalBytes = 0, usedBytes = 0, ...others } = reading;
+export function classifyGpu(reading: GpuReading, usage: GpuUsage): LocalGpu {
+  const { isUnusable, isUnresponsive = false, totalBytes = 0, usedBytes = 0, ...others } = reading;
   const locks = usage.locks.filter(({ gpu }) => gpu === reading.id);
   const processes = usage.processes.filter(({ gpu }) => gpu === reading.id);
-  const bytesOfJobs = locks.map((lock) =>
-    sum(processes.map((each) => (usage.isBelow(each.pid, lock.pid) ? (each.usedBytes ?? 0) : 0))),
+  const bytesPerJob = locks.map((lock) =>
+    sum(
+      processes.map((each) => (usage.isDescendant(each.pid, lock.pid) ? (each.usedBytes ?? 0) : 0)),
+    ),
   );
-  const large = processes.find(({ usedBytes: bytes = Infinity }) => bytes > PROCESS_BYTES);
-  const states = [
-    ['taken', locks.some(({ partBytes }) => partBytes === 0)],
-    ['silent', isSilent],
+  const largeProcess = processes.find(
+    ({ usedBytes: bytes = Infinity }) => bytes > LARGE_PROCESS_BYTES,
+  );
+  const stateConditions = [
+    ['allocated', locks.some(({ shareBytes }) => shareBytes === 0)],
+    ['unresponsive', isUnresponsive],
     ['unusable', isUnusable],
     ['shared', locks.length > 0],
-    ['used', large !== undefined || usedBytes >= IDLE_BYTES],
+    ['used', largeProcess !== undefined || usedBytes >= IDLE_GPU_BYTES],
   ] as const;
-  const holders = new Set(locks.map(({ uid }) => usage.nameUser(uid)));
+  const holders = new Set(locks.map(({ uid }) => usage.getUserName(uid)));
   return {
     ...others,
     totalBytes,
     usedBytes,
-    partBytes: sum(locks.map(({ partBytes }, at) => Math.max(partBytes, bytesOfJobs[at]!))),
-    outsideBytes: Math.max(0, usedBytes - sum(bytesOfJobs)),
-    state: states.find(([, isSo]) => isSo)?.[0] ?? 'free',
-    user: [...holders].toSorted().join(',') || (large ? usage.userOf(large.pid) : ''),
+    reservedBytes: sum(locks.map(({ shareBytes }, at) => Math.max(shareBytes, bytesPerJob[at]!))),
+    externalBytes: Math.max(0, usedBytes - sum(bytesPerJob)),
+    state: stateConditions.find(([, applies]) => applies)?.[0] ?? 'free',
+    user:
+      [...holders].toSorted().join(',') ||
+      (largeProcess ? usage.getProcessOwner(largeProcess.pid) : ''),
     heldSeconds: Math.max(0, ...locks.map((lock) => usage.uptimeSeconds - lock.sinceSeconds)),
   };
 }
@@ -125,58 +157,64 @@ function sum(numbers: readonly number[]): number {
   return numbers.reduce((all, each) => all + each, 0);
 }
 
-/** Whether the GPU would be free if its jobs ended. */
-export function hasOnlyJobs({ outsideBytes }: Gpu): boolean {
-  return outsideBytes < IDLE_BYTES;
+/**
+ * Returns whether programs outside dsh use almost none of the GPU's memory, so that the GPU would
+ * be free if its dsh jobs finished.
+ */
+export function hasNoExternalUse({ externalBytes }: Gpu): boolean {
+  return externalBytes < IDLE_GPU_BYTES;
 }
 
-/** The largest part that a job can get now. */
-export function spareBytes({ state, totalBytes, partBytes, outsideBytes }: Gpu): number {
-  const isOpen = state === 'free' || state === 'shared' || state === 'used';
-  return isOpen ? Math.max(0, totalBytes - partBytes - outsideBytes) : 0;
+/** Returns the largest GPU share that a job could reserve now. */
+export function shareableBytes({ state, totalBytes, reservedBytes, externalBytes }: Gpu): number {
+  const isShareable = state === 'free' || state === 'shared' || state === 'used';
+  return isShareable ? Math.max(0, totalBytes - reservedBytes - externalBytes) : 0;
 }
 
 /**
- * A job has a GPU, or a part of one. The runner takes the lock (`native/runner/gpu-locks.c`), and the kernel frees it
- * when the job has ended. So nothing is given twice and nothing stays taken, whatever happens to daemons,
- * agents and connections.
+ * A job's lock on a whole or fractional GPU.
+ *
+ * The runner acquires the lock (`native/runner/gpu-locks.c`), and the kernel releases it when the job
+ * exits. A GPU is therefore never allocated twice or leaked, whatever happens to daemons, agents
+ * and connections.
  */
 export interface GpuLock {
   readonly gpu: string;
-  /** 0: the whole GPU. */
-  readonly partBytes: number;
+  /** The reserved memory, or 0 for the whole GPU. */
+  readonly shareBytes: number;
   readonly uid: number;
-  /** The job's processes are below this one. */
+  /** The job's processes are descendants of this process. */
   readonly pid: number;
-  /** Counted from the boot of the machine. */
+  /** When the lock was acquired, in seconds since boot. */
   readonly sinceSeconds: number;
 }
 
-/** What the runner is to lock: `ID/PART/ALL`, in mebibytes. */
-export function formatGpuLock({ id, part = { bytes: 0, ofBytes: 0 } }: GrantedGpu): string {
-  return `${id}/${part.bytes / MEBIBYTE}/${part.ofBytes / MEBIBYTE}`;
+/** Formats the lock that the runner must acquire as `ID/SHARE/CAPACITY`, with sizes in MiB. */
+export function formatGpuLock({ id, share = { bytes: 0, capacityBytes: 0 } }: GrantedGpu): string {
+  return `${id}/${share.bytes / MEBIBYTE}/${share.capacityBytes / MEBIBYTE}`;
 }
 
-/** Reads /proc/net/unix, where each lock shows as the name of a socket. */
+/** Parses the GPU locks in /proc/net/unix, where each appears as an abstract socket name. */
 export function parseGpuLocks(text: string): GpuLock[] {
   const names = text.match(/@dsh-gpu\/[^/\n]+(\/\d{1,10}){4}$/gm) ?? [];
-  // The list may change while it is read, and then a line may come twice.
+  // The file may change while it is read, in which case a line can appear twice.
   return [...new Set(names)].map((name) => {
     const [, gpu = '', ...numbers] = name.split('/');
-    const [part = 0, uid = 0, pid = 0, sinceSeconds = 0] = numbers.map(Number);
-    return { gpu, partBytes: part * MEBIBYTE, uid, pid, sinceSeconds };
+    const [share = 0, uid = 0, pid = 0, sinceSeconds = 0] = numbers.map(Number);
+    return { gpu, shareBytes: share * MEBIBYTE, uid, pid, sinceSeconds };
   });
 }
 
 /**
- * The variables by which programs and containers see only their GPUs. Programs get numbers and not ids, since some
- * read them as numbers.
+ * Returns the `NAME=value` environment variables that restrict programs and containers to the
+ * granted GPUs. Programs get indexes rather than UUIDs, because some programs parse the values as
+ * numbers.
  */
-export function gpuVariables(granted: readonly GrantedGpu[]): string[] {
+export function gpuEnvironment(granted: readonly GrantedGpu[]): string[] {
   const gpus = granted.toSorted((a, b) => a.index - b.index);
   const indices = gpus.map(({ index }) => index).join(',');
-  // Without these, JAX and TensorFlow take most of the memory at their start.
-  const modest = gpus[0]?.part
+  // By default, JAX and TensorFlow allocate most of the GPU's memory at startup.
+  const noPreallocation = gpus[0]?.share
     ? ['XLA_PYTHON_CLIENT_PREALLOCATE=false', 'TF_FORCE_GPU_ALLOW_GROWTH=true']
     : [];
   if (gpus[0]?.kind !== 'amd') {
@@ -184,16 +222,17 @@ export function gpuVariables(granted: readonly GrantedGpu[]): string[] {
       'CUDA_DEVICE_ORDER=PCI_BUS_ID',
       `CUDA_VISIBLE_DEVICES=${indices}`,
       `NVIDIA_VISIBLE_DEVICES=${gpus.map(({ id }) => id).join(',')}`,
-      ...modest,
+      ...noPreallocation,
     ];
   }
-  // HIP filters a second time, and counts only the GPUs that are left.
-  const all = gpus.map((_, position) => position).join(',');
+  // HIP filters the GPUs after ROCR has done so. HIP's indexes therefore refer to positions in the
+  // list that ROCR leaves visible.
+  const positions = gpus.map((_, position) => position).join(',');
   return [
     `ROCR_VISIBLE_DEVICES=${indices}`,
-    `HIP_VISIBLE_DEVICES=${all}`,
-    `CUDA_VISIBLE_DEVICES=${all}`,
+    `HIP_VISIBLE_DEVICES=${positions}`,
+    `CUDA_VISIBLE_DEVICES=${positions}`,
     `AMD_VISIBLE_DEVICES=${indices}`,
-    ...modest,
+    ...noPreallocation,
   ];
 }

@@ -1,47 +1,51 @@
 /**
- * Load and memory of every node over the last hour, taken from the cluster table.
+ * Time series of every node's load and memory use over the last hour, sampled from the nodes' load
+ * reports.
  *
- * A point is the mean over several ticks and takes six bytes per node. Large clusters have fewer
- * points, with more ticks in each. So the history takes 80 kB with 33 nodes, and less than 4 MB
- * with ten thousand.
+ * A point is the mean of several ticks and takes six bytes per node. Large clusters get fewer
+ * points with more ticks each, so the history takes 80 kB for 33 nodes and under 4 MB for 10,000.
  */
 import type { Roster } from './cluster/cluster.ts';
 import type { DaemonState } from './daemon-state.ts';
 import { ageOf, TICK_MS } from './gossip/table.ts';
-import { ownRecord } from './load/local-load.ts';
-import { usableMs } from './gossip/peers.ts';
-import type { HistoryAnswer } from './wire/web-api.ts';
+import { localReport } from './load/local-load.ts';
+import { usableAgeMs } from './gossip/peers.ts';
+import type { HistoryResponse } from './wire/web-api.ts';
 import {
-  RECORD_BYTES,
-  recordCpus,
-  recordFreeBytes,
-  recordLoad,
-  recordTotalBytes,
+  LOAD_REPORT_BYTES,
+  readCpus,
+  readFreeBytes,
+  readLoad,
+  readTotalBytes,
 } from './wire/load-report.ts';
 
-/** An hour. */
-const TICKS_MAX = 2400;
+/** The length of the history: one hour. */
+const HISTORY_TICKS = 2400;
 const POINTS_MAX = 400;
 const POINTS_MIN = 60;
-/** Points of all nodes together, at most. */
-const ROWS_MAX = 400_000;
+/** The limit on the total number of points, across all nodes. */
+const TOTAL_POINTS_MAX = 400_000;
 
+/** Ring buffers of `pointsPerNode` points. Each point is the mean of `ticksPerPoint` ticks. */
 export interface History {
   readonly roster: Roster;
-  readonly points: number;
-  readonly stepTicks: number;
-  /** For each point a row of all nodes; NO_VALUE if a node was not heard. Units: LOAD_UNIT. */
+  readonly pointsPerNode: number;
+  readonly ticksPerPoint: number;
+  /**
+   * The load, multiplied by LOAD_SCALE, or NO_VALUE if the node was down. The array has one row per
+   * point and one column per node.
+   */
   readonly load: Uint16Array;
   readonly cpus: Uint16Array;
-  /** Share of the memory in use, in 1/SHARE_UNIT. */
+  /** The fraction of memory in use, multiplied by MEMORY_SCALE. */
   readonly memory: Uint16Array;
-  /** The whole cluster. It always has a value, since this node is part of it. */
-  readonly all: Series;
-  /** Sums over the ticks of the present, unfinished step. */
+  /** Cluster totals. They have no gaps, because the local node always contributes. */
+  readonly cluster: Series;
+  /** Running sums for the point in progress. */
   readonly sums: Sums;
-  /** How many points were taken since the start. */
-  taken: number;
-  takenMs: number;
+  /** Points completed since the start. */
+  pointCount: number;
+  lastPointMs: number;
 }
 
 interface Series {
@@ -52,82 +56,102 @@ interface Series {
 
 interface Sums {
   ticks: number;
-  readonly heard: Uint16Array;
+  readonly samples: Uint16Array;
   readonly load: Float32Array;
   readonly cpus: Float32Array;
   readonly memory: Float32Array;
-  allUsedBytes: number;
-  allTotalBytes: number;
+  clusterUsedBytes: number;
+  clusterTotalBytes: number;
 }
 
 const NO_VALUE = 0xffff;
-const LOAD_UNIT = 64;
-const CPU_UNIT = 8;
-const SHARE_UNIT = 60_000;
+const LOAD_SCALE = 64;
+const CPU_SCALE = 8;
+const MEMORY_SCALE = 60_000;
 
-/** Keeps the rows of nodes that `previous` knows, unless the length of a step has changed. */
+/**
+ * Returns a history for `roster`. It inherits the data of `previous`, unless the number of ticks
+ * per point has changed.
+ */
 export function createHistory(roster: Roster, nowMs: number, previous?: History): History {
   const count = roster.nodes.length;
-  const wanted = Math.min(POINTS_MAX, Math.max(POINTS_MIN, Math.floor(ROWS_MAX / count)));
-  const stepTicks = Math.ceil(TICKS_MAX / wanted);
-  const points = Math.floor(TICKS_MAX / stepTicks);
-  const isKept = previous?.points === points;
+  const targetPoints = Math.min(
+    POINTS_MAX,
+    Math.max(POINTS_MIN, Math.floor(TOTAL_POINTS_MAX / count)),
+  );
+  const ticksPerPoint = Math.ceil(HISTORY_TICKS / targetPoints);
+  const pointsPerNode = Math.floor(HISTORY_TICKS / ticksPerPoint);
+  const canReuse = previous?.pointsPerNode === pointsPerNode;
   const history: History = {
     roster,
-    points,
-    stepTicks,
-    load: new Uint16Array(points * count).fill(NO_VALUE),
-    cpus: new Uint16Array(points * count).fill(NO_VALUE),
-    memory: new Uint16Array(points * count).fill(NO_VALUE),
-    all: isKept ? previous.all : createSeries(points),
-    sums: { ticks: 0, heard: new Uint16Array(count), ...createSeries(count), ...noBytes },
-    taken: isKept ? previous.taken : 0,
-    takenMs: isKept ? previous.takenMs : nowMs,
+    pointsPerNode,
+    ticksPerPoint,
+    load: new Uint16Array(pointsPerNode * count).fill(NO_VALUE),
+    cpus: new Uint16Array(pointsPerNode * count).fill(NO_VALUE),
+    memory: new Uint16Array(pointsPerNode * count).fill(NO_VALUE),
+    cluster: canReuse ? previous.cluster : createSeries(pointsPerNode),
+    sums: {
+      ticks: 0,
+      samples: new Uint16Array(count),
+      ...createSeries(count),
+      ...zeroClusterBytes,
+    },
+    pointCount: canReuse ? previous.pointCount : 0,
+    lastPointMs: canReuse ? previous.lastPointMs : nowMs,
   };
-  if (isKept) keepRows(history, previous);
+  if (canReuse) copyNodeHistories(history, previous);
   return history;
 }
 
-/** Call this once a tick. */
-export function noteHistory(history: History, state: DaemonState, nowMs: number): void {
+/** Adds the current report of every node to the history. Call this on every tick. */
+export function sampleHistory(history: History, state: DaemonState, nowMs: number): void {
   const { sums, roster } = history;
-  const { records } = state.table;
-  for (let slot = 0; slot < roster.nodes.length; slot += 1) {
-    if (slot === state.selfSlot || ageOf(state.table, slot, nowMs) > usableMs(state)) continue;
-    const at = slot * RECORD_BYTES;
-    const cpus = roster.nodes[slot]!.cpus ?? recordCpus(records, at);
-    const total = recordTotalBytes(records, at);
-    addSample(sums, slot, recordLoad(records, at), cpus, recordFreeBytes(records, at), total);
+  const { reports } = state.table;
+  for (let nodeIndex = 0; nodeIndex < roster.nodes.length; nodeIndex += 1) {
+    if (nodeIndex === state.selfIndex || ageOf(state.table, nodeIndex, nowMs) > usableAgeMs(state))
+      continue;
+    const at = nodeIndex * LOAD_REPORT_BYTES;
+    const cpus = roster.nodes[nodeIndex]!.cpus ?? readCpus(reports, at);
+    const total = readTotalBytes(reports, at);
+    addSample(sums, nodeIndex, readLoad(reports, at), cpus, readFreeBytes(reports, at), total);
   }
-  const own = ownRecord(state, nowMs);
-  addSample(sums, state.selfSlot, own.load, own.cpus, own.freeBytes, own.totalBytes);
+  const local = localReport(state, nowMs);
+  addSample(sums, state.selfIndex, local.load, local.cpus, local.freeBytes, local.totalBytes);
   sums.ticks += 1;
-  if (sums.ticks === history.stepTicks) addPoint(history, nowMs);
+  if (sums.ticks === history.ticksPerPoint) addPoint(history, nowMs);
 }
 
-/** The history of a node, or of the whole cluster without a name. Undefined: no such node. */
-export function tellHistory(
+/**
+ * Returns the history of a node, or of the whole cluster if `name` is undefined. Returns undefined
+ * for an unknown node.
+ */
+export function getHistory(
   history: History,
   name: string | undefined,
   nowMs: number,
-): HistoryAnswer | undefined {
-  const slot = name === undefined ? undefined : history.roster.slotOfName.get(name);
-  if (name !== undefined && slot === undefined) return undefined;
-  const known = Math.min(history.taken, history.points);
-  const order = Array.from({ length: known }, (_, index) => history.taken - known + index);
-  const tell = (kind: keyof Series, unit: number): (number | null)[] =>
-    order.map((point) => tellPoint(history, kind, unit, point % history.points, slot));
+): HistoryResponse | undefined {
+  const nodeIndex = name === undefined ? undefined : history.roster.indexByName.get(name);
+  if (name !== undefined && nodeIndex === undefined) return undefined;
+  const available = Math.min(history.pointCount, history.pointsPerNode);
+  const pointNumbers = Array.from(
+    { length: available },
+    (_, index) => history.pointCount - available + index,
+  );
+  const readSeries = (kind: keyof Series, scale: number): (number | null)[] =>
+    pointNumbers.map((point) =>
+      readPoint(history, kind, scale, point % history.pointsPerNode, nodeIndex),
+    );
   return {
     node: name ?? null,
-    stepSeconds: (history.stepTicks * TICK_MS) / 1000,
-    ageSeconds: (nowMs - history.takenMs) / 1000,
-    load: tell('load', LOAD_UNIT),
-    cpus: tell('cpus', CPU_UNIT),
-    memory: tell('memory', SHARE_UNIT),
+    stepSeconds: (history.ticksPerPoint * TICK_MS) / 1000,
+    ageSeconds: (nowMs - history.lastPointMs) / 1000,
+    load: readSeries('load', LOAD_SCALE),
+    cpus: readSeries('cpus', CPU_SCALE),
+    memory: readSeries('memory', MEMORY_SCALE),
   };
 }
 
-const noBytes = { allUsedBytes: 0, allTotalBytes: 0 };
+const zeroClusterBytes = { clusterUsedBytes: 0, clusterTotalBytes: 0 };
 
 function createSeries(length: number): Series {
   return {
@@ -137,14 +161,14 @@ function createSeries(length: number): Series {
   };
 }
 
-function keepRows(history: History, previous: History): void {
+function copyNodeHistories(history: History, previous: History): void {
   const [width, oldWidth] = [history.roster.nodes.length, previous.roster.nodes.length];
-  for (const [slot, { name }] of history.roster.nodes.entries()) {
-    const old = previous.roster.slotOfName.get(name);
+  for (const [nodeIndex, { name }] of history.roster.nodes.entries()) {
+    const old = previous.roster.indexByName.get(name);
     if (old === undefined) continue;
-    for (let point = 0; point < history.points; point += 1) {
+    for (let point = 0; point < history.pointsPerNode; point += 1) {
       for (const kind of ['load', 'cpus', 'memory'] as const) {
-        history[kind][point * width + slot] = previous[kind][point * oldWidth + old]!;
+        history[kind][point * width + nodeIndex] = previous[kind][point * oldWidth + old]!;
       }
     }
   }
@@ -152,58 +176,59 @@ function keepRows(history: History, previous: History): void {
 
 function addSample(
   sums: Sums,
-  slot: number,
+  nodeIndex: number,
   load: number,
   cpus: number,
   freeBytes: number,
   totalBytes: number,
 ): void {
   const usedBytes = totalBytes - freeBytes;
-  sums.heard[slot]! += 1;
-  sums.load[slot]! += load;
-  sums.cpus[slot]! += cpus;
-  sums.memory[slot]! += totalBytes > 0 ? usedBytes / totalBytes : 0;
-  sums.allUsedBytes += usedBytes;
-  sums.allTotalBytes += totalBytes;
+  sums.samples[nodeIndex]! += 1;
+  sums.load[nodeIndex]! += load;
+  sums.cpus[nodeIndex]! += cpus;
+  sums.memory[nodeIndex]! += totalBytes > 0 ? usedBytes / totalBytes : 0;
+  sums.clusterUsedBytes += usedBytes;
+  sums.clusterTotalBytes += totalBytes;
 }
 
 function addPoint(history: History, nowMs: number): void {
-  const { sums, all, roster, stepTicks } = history;
-  const point = history.taken % history.points;
+  const { sums, cluster, roster, ticksPerPoint } = history;
+  const point = history.pointCount % history.pointsPerNode;
   const row = point * roster.nodes.length;
   const total = { load: 0, cpus: 0 };
-  for (let slot = 0; slot < roster.nodes.length; slot += 1) {
-    const heard = sums.heard[slot]!;
-    history.load[row + slot] = meanOf(sums.load[slot]!, heard, LOAD_UNIT);
-    history.cpus[row + slot] = meanOf(sums.cpus[slot]!, heard, CPU_UNIT);
-    history.memory[row + slot] = meanOf(sums.memory[slot]!, heard, SHARE_UNIT);
-    // A node that was heard in half of the ticks counts half, since it was usable only then.
-    total.load += sums.load[slot]! / stepTicks;
-    total.cpus += sums.cpus[slot]! / stepTicks;
+  for (let nodeIndex = 0; nodeIndex < roster.nodes.length; nodeIndex += 1) {
+    const samples = sums.samples[nodeIndex]!;
+    history.load[row + nodeIndex] = encodeMean(sums.load[nodeIndex]!, samples, LOAD_SCALE);
+    history.cpus[row + nodeIndex] = encodeMean(sums.cpus[nodeIndex]!, samples, CPU_SCALE);
+    history.memory[row + nodeIndex] = encodeMean(sums.memory[nodeIndex]!, samples, MEMORY_SCALE);
+    // A node that was up for only half of the ticks contributes half of its load and CPUs.
+    total.load += sums.load[nodeIndex]! / ticksPerPoint;
+    total.cpus += sums.cpus[nodeIndex]! / ticksPerPoint;
   }
-  all.load[point] = total.load;
-  all.cpus[point] = total.cpus;
-  all.memory[point] = sums.allTotalBytes > 0 ? sums.allUsedBytes / sums.allTotalBytes : 0;
-  for (const part of [sums.heard, sums.load, sums.cpus, sums.memory]) part.fill(0);
-  Object.assign(sums, { ticks: 0, ...noBytes });
-  history.taken += 1;
-  history.takenMs = nowMs;
+  cluster.load[point] = total.load;
+  cluster.cpus[point] = total.cpus;
+  cluster.memory[point] =
+    sums.clusterTotalBytes > 0 ? sums.clusterUsedBytes / sums.clusterTotalBytes : 0;
+  for (const column of [sums.samples, sums.load, sums.cpus, sums.memory]) column.fill(0);
+  Object.assign(sums, { ticks: 0, ...zeroClusterBytes });
+  history.pointCount += 1;
+  history.lastPointMs = nowMs;
 }
 
-function meanOf(sum: number, heard: number, unit: number): number {
-  return heard === 0 ? NO_VALUE : Math.min(NO_VALUE - 1, Math.round((sum / heard) * unit));
+function encodeMean(sum: number, samples: number, scale: number): number {
+  return samples === 0 ? NO_VALUE : Math.min(NO_VALUE - 1, Math.round((sum / samples) * scale));
 }
 
-function tellPoint(
+function readPoint(
   history: History,
   kind: keyof Series,
-  unit: number,
+  scale: number,
   point: number,
-  slot: number | undefined,
+  nodeIndex: number | undefined,
 ): number | null {
-  if (slot === undefined) return round(history.all[kind][point]!);
-  const value = history[kind][point * history.roster.nodes.length + slot]!;
-  return value === NO_VALUE ? null : round(value / unit);
+  if (nodeIndex === undefined) return round(history.cluster[kind][point]!);
+  const value = history[kind][point * history.roster.nodes.length + nodeIndex]!;
+  return value === NO_VALUE ? null : round(value / scale);
 }
 
 function round(value: number): number {

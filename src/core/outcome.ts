@@ -1,26 +1,29 @@
+/** The exit statuses of dsh itself, and the reasons why a command can fail to start. */
+
 /**
- * The exit statuses of dsh itself, which dsh(1) lists, and why a command did not start.
+ * The exit statuses that dsh(1) documents.
  *
- * The statuses follow env(1), nohup(1) and timeout(1): 124 to 127 mean that the wrapper failed.
- * dsh adds 122 and 123. A shell shows 128+S for a death by signal S; dsh does not return that
- * status but dies of the same signal.
+ * They follow env(1), nohup(1) and timeout(1), where 124 to 127 mean that the wrapper failed. dsh
+ * adds 122 and 123. If the command is killed by signal S, dsh kills itself with the same signal
+ * rather than returning 128+S.
  */
 export const exitStatuses = {
   /**
-   * Files differ between the nodes. Either an input file did not match on the node, and the
-   * command did not start. Or its output did not appear here, though the command ended with 0.
+   * The nodes see different file versions. Either an input file did not match on the remote node
+   * and the command did not start, or the command exited with 0 but its output did not become
+   * visible on the local node.
    */
   incoherent: 122,
-  /** The connection was lost after the start: nobody knows whether and how the command ended. */
+  /** The connection was lost after the command started, so its outcome is unknown. */
   lost: 123,
   timeout: 124,
-  /** The command did not start, so a retry is safe. Also for wrong options of dsh itself. */
+  /** The command did not start, so a retry is safe. Also used for invalid dsh options. */
   notStarted: 125,
   notExecutable: 126,
   notFound: 127,
 } as const;
 
-/** Why a command did not start, with the number on the wire. */
+/** The reasons why a command can fail to start, with their numbers on the wire. */
 export const failureReasons = {
   'no-node': 1,
   'no-directory': 2,
@@ -28,7 +31,8 @@ export const failureReasons = {
   'not-executable': 4,
   'bad-request': 5,
   'spawn-failed': 6,
-  /** Files that the command uses do not match those at the client. */
+  /** The remote node and the client see different versions of the command's files. */
   incoherent: 7,
 } as const;
+/** Why a command did not start. */
 export type FailureReason = keyof typeof failureReasons;

@@ -1,4 +1,6 @@
-/** The result of a function that reports failures by a reason and never throws. */
+/** Error handling for functions that parse untrusted input and must not throw. */
+
+/** A value, or a one-line reason for the failure. */
 export type Result<T> =
   | { readonly ok: true; readonly value: T }
   | { readonly ok: false; readonly reason: string };

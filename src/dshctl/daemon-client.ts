@@ -1,37 +1,49 @@
-/** Connects to this machine's daemon, which most subcommands ask. */
+/** Connects dshctl to the local daemon. */
 import { explainUnknownNode } from '../core/cluster/cluster.ts';
-import type { NodeView } from '../core/wire/control.ts';
-import { connectDaemon, type DaemonLink, daemonSocketPath } from '../system/control-client.ts';
+import type { NodeStatus } from '../core/wire/control.ts';
+import { connectDaemon, type DaemonLink, daemonSocketPaths } from '../system/control-client.ts';
 import { openTunnels } from '../system/open-tunnels.ts';
-import { openOwnDirectory, ownPaths } from '../system/private-directory.ts';
-import { exitStatuses, failure, splitShellCommand } from './exit-status.ts';
+import { verifyPrivateDirectory, privatePaths } from '../system/private-directory.ts';
+import { exitError, exitStatuses } from './exit-status.ts';
+import { splitRemoteShellCommand } from './remote-shell.ts';
 
-/** Closes the connection when `ask` is done. Throws if no daemon answers. */
-export async function withDaemon<Answer>(
-  ask: (daemon: DaemonLink) => Promise<Answer>,
-): Promise<Answer> {
-  const paths = daemonSocketPath(process.env);
+/**
+ * Calls `use` with a connection to the local daemon, and closes the connection afterward.
+ *
+ * @throws If no daemon is running. dshctl then exits with status 3.
+ */
+export async function withDaemon<Value>(
+  use: (daemon: DaemonLink) => Promise<Value>,
+): Promise<Value> {
+  const paths = daemonSocketPaths(process.env);
   const daemon = await connectDaemon(paths);
   if (!daemon) {
-    // An unsafe directory was skipped, and is the likelier cause.
-    if (paths.length > 1) openOwnDirectory(ownPaths.temporary());
-    const where = paths.join(' or ');
-    const fix = 'start it (systemctl start dshd, or dshd -b), or make a cluster: dshctl up HOST...';
-    throw failure(`no dshd answers at ${where}; ${fix}`, exitStatuses.noDaemon);
+    // `connectDaemon` ignores a socket in the user's private directory (/tmp/dsh-UID) if that
+    // directory has the wrong owner or mode. In that case, the next line throws a more helpful
+    // error.
+    if (paths.length > 1) verifyPrivateDirectory(privatePaths.temporary());
+    const locations = paths.join(' or ');
+    const fix =
+      'start it (systemctl start dshd, or dshd -b), or create a cluster: dshctl up HOST...';
+    throw exitError(`dshd is not running at ${locations}; ${fix}`, exitStatuses.noDaemon);
   }
   try {
-    await openTunnels(daemon.path, { shell: splitShellCommand(), environment: process.env });
-    return await ask(daemon);
+    await openTunnels(daemon.path, { shell: splitRemoteShellCommand(), environment: process.env });
+    return await use(daemon);
   } finally {
     daemon.close();
   }
 }
 
-/** Finds the node with that name, or this machine if there is no name. Throws if the node does not exist. */
-export async function findNode(daemon: DaemonLink, name: string | undefined): Promise<NodeView> {
+/**
+ * Returns the named node, or the local node if `name` is undefined.
+ *
+ * @throws A usage error if there is no such node.
+ */
+export async function findNode(daemon: DaemonLink, name: string | undefined): Promise<NodeStatus> {
   const nodes = await daemon.nodes();
   const found = nodes.find((node) => (name === undefined ? node.self : node.name === name));
   if (found) return found;
   const names = nodes.map((node) => node.name);
-  throw failure(explainUnknownNode(name!, names), exitStatuses.misuse);
+  throw exitError(explainUnknownNode(name!, names), exitStatuses.usage);
 }

@@ -1,44 +1,59 @@
 /**
- * `dshctl drain` and `resume`: stop placing jobs on a node while others are usable, and start again.
+ * Implements `dshctl drain` and `dshctl resume`. A draining node gets no new jobs as long as
+ * another node can take them.
  *
- * Any user of a machine may do that for a while. Without an end, a daemon accepts it only from its own administrator, over
- * a socket that no other user can open. Packets from other nodes cannot request it. So to drain another node, dshctl runs there.
+ * Any user of a node may drain it for a limited time. A daemon accepts an indefinite drain only
+ * from its administrator (root, or the user who runs the daemon), over a socket that no other user
+ * can open. Gossip cannot request a drain, so to drain a remote node, dshctl runs `dshctl drain` on
+ * that node.
  */
 import { hostname } from 'node:os';
 import { formatDuration } from '../core/text/quantity.ts';
-import { connectAdministrator, connectDaemon, type DaemonLink } from '../system/control-client.ts';
-import { drainFor, listDrainFiles } from '../system/drain-file.ts';
+import { connectAdminSocket, connectDaemon, type DaemonLink } from '../system/control-client.ts';
+import { drainFor, listActiveDrainFiles } from '../system/drain-file.ts';
 import { exitStatuses } from './exit-status.ts';
 import { findNode, withDaemon } from './daemon-client.ts';
 import { runDshctlOn } from './remote-command.ts';
 import { print } from './output.ts';
 
-const DEFAULT_MS = 4 * 3_600_000;
+const DEFAULT_DRAIN_MS = 4 * 3_600_000;
 
-/** Drains a node, or this machine. Without `forMs`, the duration depends on the user's privileges. */
-export async function drain(node: string | undefined, forMs: number | undefined): Promise<number> {
-  // The owner of a workstation wants to keep all clusters off it, not only a private one.
-  const isOwner = node === undefined && process.getuid!() !== 0;
-  const args = forMs === undefined ? ['drain'] : ['drain', '--for', String(forMs / 1000)];
-  return applyOn(node, args, (daemon) =>
-    drainLocal(daemon, forMs ?? (isOwner ? DEFAULT_MS : undefined)),
+/**
+ * Drains a node, by default the local one, for `durationMs`. If no duration is given, the drain
+ * lasts four hours, with two exceptions in which it is indefinite: the user is root, or the user is
+ * the daemon's administrator and names the node explicitly.
+ */
+export async function drain(
+  node: string | undefined,
+  durationMs: number | undefined,
+): Promise<number> {
+  // A user who omits NODE is probably at a workstation, and wants no jobs on it at all. The node
+  // may belong to several clusters. A temporary drain applies to all of them, whereas an indefinite
+  // drain applies to only one daemon.
+  const isWorkstationUser = node === undefined && process.getuid!() !== 0;
+  const args = durationMs === undefined ? ['drain'] : ['drain', '--for', String(durationMs / 1000)];
+  return applyToNode(node, args, (daemon) =>
+    drainLocal(daemon, durationMs ?? (isWorkstationUser ? DEFAULT_DRAIN_MS : undefined)),
   );
 }
 
-/** Ends the drain of a node, or of this machine. */
+/** Resumes a drained node, by default the local one. */
 export function resume(node: string | undefined): Promise<number> {
-  return applyOn(node, ['resume'], resumeLocal);
+  return applyToNode(node, ['resume'], resumeLocal);
 }
 
-/** Runs `dshctl ARGS NODE` on a remote node. For the local one, prints the result of `applyLocal`. */
-async function applyOn(
+/**
+ * Runs `dshctl ARGS NODE` on the named node if it is remote. If it is the local node, or no node is
+ * named, calls `applyLocal` and prints the message that it returns.
+ */
+async function applyToNode(
   name: string | undefined,
   args: readonly string[],
   applyLocal: (daemon: DaemonLink | undefined) => Promise<string>,
 ): Promise<number> {
   const node = name === undefined ? undefined : await withDaemon((link) => findNode(link, name));
   if (node && !node.self) return runDshctlOn(node.name, [...args, node.name]);
-  // The owner of a machine may be in no cluster.
+  // There may be no daemon, because a workstation's user may not belong to any cluster.
   const daemon = await connectDaemon();
   try {
     const localNode = (await daemon?.about())?.node ?? hostname();
@@ -46,31 +61,46 @@ async function applyOn(
   } finally {
     daemon?.close();
   }
-  return exitStatuses.done;
+  return exitStatuses.success;
 }
 
-async function drainLocal(daemon: DaemonLink | undefined, ms: number | undefined): Promise<string> {
-  const isLasting = ms === undefined && (await administer(daemon, true));
-  if (!isLasting) drainFor(ms ?? DEFAULT_MS);
-  const span = isLasting
+/**
+ * Drains the local node, and returns the message to print. The drain is indefinite if no duration
+ * is given and the user can open the administrator's socket.
+ */
+async function drainLocal(
+  daemon: DaemonLink | undefined,
+  durationMs: number | undefined,
+): Promise<string> {
+  const isIndefinite = durationMs === undefined && (await setDrainingAsAdmin(daemon, true));
+  if (!isIndefinite) drainFor(durationMs ?? DEFAULT_DRAIN_MS);
+  const durationText = isIndefinite
     ? ''
-    : ` for ${formatDuration(ms ?? DEFAULT_MS)}, or until you log out there`;
-  return `draining${span}: new jobs go elsewhere, running jobs continue`;
+    : ` for ${formatDuration(durationMs ?? DEFAULT_DRAIN_MS)}, or until you log out of that node`;
+  return `draining${durationText}: new jobs go elsewhere, running jobs continue`;
 }
 
 async function resumeLocal(daemon: DaemonLink | undefined): Promise<string> {
-  const isAdministrator = await administer(daemon, false);
+  const isAdministrator = await setDrainingAsAdmin(daemon, false);
+  // A duration of 0 cancels this user's temporary drain.
   drainFor(0);
-  const [other] = listDrainFiles();
-  if (other !== undefined)
-    throw new Error(`${other} still drains this machine; its owner or root can remove it`);
-  return isAdministrator ? 'in use again' : 'no longer drained by you';
+  const [otherDrainFile] = listActiveDrainFiles();
+  if (otherDrainFile !== undefined)
+    throw new Error(
+      `${otherDrainFile} still drains this node; its owner or root can remove that file`,
+    );
+  return isAdministrator ? 'resumed' : 'no longer drained by you';
 }
 
-/** Returns false if this user is not the administrator of a daemon here. */
-async function administer(daemon: DaemonLink | undefined, isDraining: boolean): Promise<boolean> {
-  const administrator = daemon && (await connectAdministrator(daemon.path));
-  const reply = await administrator?.setDraining(isDraining).finally(administrator.close);
+/**
+ * Drains or resumes through the administrator's socket. Returns false if this user has no access.
+ */
+async function setDrainingAsAdmin(
+  daemon: DaemonLink | undefined,
+  isDraining: boolean,
+): Promise<boolean> {
+  const adminLink = daemon && (await connectAdminSocket(daemon.path));
+  const reply = await adminLink?.setDraining(isDraining).finally(adminLink.close);
   if (reply?.op === 'refused') throw new Error(reply.reason);
   return reply !== undefined;
 }

@@ -1,23 +1,30 @@
-/** What the commands of dshctl share: exit statuses, and the remote shell. */
-import { splitWords } from '../core/text/shell-command.ts';
+/** The exit statuses of dshctl, and the errors that carry them. */
 
+/** The exit statuses that all commands share. */
 export const exitStatuses = {
-  done: 0,
-  /** The answer is no, or the request failed; stderr says why. */
-  failed: 1,
-  misuse: 2,
-  /** No daemon answers on this machine. */
+  success: 0,
+  /** The request failed or a check found a problem. */
+  failure: 1,
+  usage: 2,
+  /** No daemon is running on the local node. */
   noDaemon: 3,
 } as const;
 
+/** One of the values of `exitStatuses`. */
 export type ExitStatus = (typeof exitStatuses)[keyof typeof exitStatuses];
 
-/** An Error of one line that ends dshctl with `status`. Any other Error ends it with `failed`. */
-export function failure(message: string, status: ExitStatus): Error & { status: ExitStatus } {
+/**
+ * Returns an error that makes dshctl print the one-line `message` and exit with `status`. After any
+ * other error, dshctl exits with status 1.
+ */
+export function exitError(message: string, status: ExitStatus): Error & { status: ExitStatus } {
   return Object.assign(new Error(message), { status });
 }
 
-/** Ends dshctl with the status of a child process that has already printed the reason. */
+/**
+ * Signals that a child process has failed and has already printed the reason. dshctl exits with the
+ * child's status and prints nothing more.
+ */
 export class ReportedFailure extends Error {
   readonly status: number;
 
@@ -25,30 +32,4 @@ export class ReportedFailure extends Error {
     super(`a child process exited with status ${status}`);
     this.status = status;
   }
-}
-
-/** How to reach other nodes. */
-export interface RemoteShell {
-  /** The program with its own options. */
-  readonly words: readonly string[];
-  /** The time limit for each node. */
-  readonly deadlineMs: number;
-}
-
-/** The values of `--rsh` and `--timeout`. */
-export interface ShellOptions {
-  readonly rsh?: string;
-  /** In milliseconds. */
-  readonly timeout: number;
-}
-
-export function readShell({ rsh, timeout }: ShellOptions): RemoteShell {
-  return { words: splitShellCommand(rsh), deadlineMs: timeout };
-}
-
-/** Splits the remote shell command into arguments. Throws a usage error if its quoting is invalid. */
-export function splitShellCommand(command = process.env['DSH_RSH'] || 'ssh'): readonly string[] {
-  const words = splitWords(command);
-  if (words.ok) return words.value;
-  throw failure(`invalid remote shell '${command}': ${words.reason}`, exitStatuses.misuse);
 }

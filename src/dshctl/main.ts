@@ -1,4 +1,4 @@
-/** dshctl: sets up, monitors and manages a cluster. */
+/** The entry point of dshctl, which sets up, monitors and manages a cluster. */
 import { reportError } from './output.ts';
 import { createDshctl } from './program.ts';
 

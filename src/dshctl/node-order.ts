@@ -1,28 +1,33 @@
-/** The orders in which `status` and `top` list nodes. */
-import type { NodeView } from '../core/wire/control.ts';
+/** The sort orders for nodes in `dshctl status` and `dshctl top`. */
+import type { NodeStatus } from '../core/wire/control.ts';
 
+/** The values of `--sort`, in the order in which `top` cycles through them. */
 export const sortFields = ['name', 'load', 'free', 'jobs', 'age', 'cost'] as const;
 
+/** A field by which nodes can be sorted. */
 export type SortField = (typeof sortFields)[number];
 
-type Comparator = (a: NodeView, b: NodeView) => number;
+type Comparator = (a: NodeStatus, b: NodeStatus) => number;
 
 /** Returns a comparator that sorts by `field`, and then by name. */
 export function compareBy(field: SortField): Comparator {
   return (a, b) => comparators[field](a, b) || compareNames(a, b);
 }
 
-/** The nodes of most interest come first: highest load, least free memory, most jobs. */
+/** The most interesting nodes come first: highest load, least free memory, most jobs. */
 const comparators: Readonly<Record<SortField, Comparator>> = {
   name: compareNames,
-  load: (a, b) => loadShare(b) - loadShare(a),
+  load: (a, b) => loadPerCpu(b) - loadPerCpu(a),
   free: (a, b) => a.freeBytes - b.freeBytes,
   jobs: (a, b) => b.jobs - a.jobs,
   age: (a, b) => b.ageSeconds - a.ageSeconds,
   cost: (a, b) => (a.cost ?? Infinity) - (b.cost ?? Infinity),
 };
 
-/** Puts `h2` before `h10`. Creating an `Intl.Collator` would take a tenth of the run time of `status`. */
+/**
+ * Compares names in natural order, so that `h2` precedes `h10`. This avoids `Intl.Collator`,
+ * because creating one would take a tenth of the run time of `dshctl status`.
+ */
 export function compareNames(a: { readonly name: string }, b: { readonly name: string }): number {
   const [first, second] = [sortKey(a.name), sortKey(b.name)];
   return first < second ? -1 : Number(first > second);
@@ -33,6 +38,6 @@ function sortKey(name: string): string {
 }
 
 /** Returns the node's load per CPU, or 0 if that is unknown. */
-export function loadShare({ load, cpus }: NodeView): number {
+export function loadPerCpu({ load, cpus }: NodeStatus): number {
   return cpus > 0 ? load / cpus : 0;
 }

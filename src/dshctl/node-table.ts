@@ -1,126 +1,137 @@
-/** The tables of nodes and GPUs that `status` prints and `top` redraws. */
-import { type Gpu, spareBytes } from '../core/gpus.ts';
+/** Formats the node and GPU tables of `dshctl status` and `dshctl top`. */
+import { type Gpu, shareableBytes } from '../core/gpus.ts';
 import { type Color, formatTable, type TextColumn } from '../core/text/text-table.ts';
-import type { NodeView } from '../core/wire/control.ts';
-import { countText, formatCpus, formatDuration, formatSize } from '../core/text/quantity.ts';
-import { compareNames, loadShare } from './node-order.ts';
+import type { NodeStatus } from '../core/wire/control.ts';
+import { formatCount, formatCpus, formatDuration, formatSize } from '../core/text/quantity.ts';
+import { compareNames, loadPerCpu } from './node-order.ts';
 import type { Screen } from './screen.ts';
 
-/** Extra columns between jobs and age; `top` shows the load history there. */
-type MoreColumns = readonly TextColumn<NodeView>[];
+/** Columns to insert between the `jobs` and `age` columns. `top` uses them for the load history. */
+type ExtraColumns = readonly TextColumn<NodeStatus>[];
 
+/** Formats the node table, one string per line. On a terminal, the table includes a load bar. */
 export function formatNodes(
-  nodes: readonly NodeView[],
+  nodes: readonly NodeStatus[],
   screen: Screen,
-  more: MoreColumns = [],
+  extraColumns: ExtraColumns = [],
 ): string[] {
   const columns = screen.isTerminal ? [nameColumn, barColumn(screen)] : [nameColumn];
-  return formatTable([...columns, ...figureColumns, ...more, ...lastColumns], nodes, screen);
+  return formatTable(
+    [...columns, ...metricColumns, ...extraColumns, ...trailingColumns],
+    nodes,
+    screen,
+  );
 }
 
-/** One line: how many nodes there are, how many are usable, and their totals. */
-export function summarize(nodes: readonly NodeView[]): string {
-  const usable = nodes.filter(({ cost }) => cost !== null);
-  const sum = (read: (node: NodeView) => number): number =>
-    usable.reduce((total, node) => total + read(node), 0);
+/**
+ * Returns one line with the number of nodes that are eligible for jobs, and the total load, CPUs,
+ * free memory and jobs of those nodes.
+ */
+export function summarizeNodes(nodes: readonly NodeStatus[]): string {
+  const eligible = nodes.filter(({ cost }) => cost !== null);
+  const sum = (read: (node: NodeStatus) => number): number =>
+    eligible.reduce((total, node) => total + read(node), 0);
   const load = sum((node) => node.load).toFixed(1);
   const free = formatSize(sum(({ freeBytes }) => freeBytes));
   const cpus = formatCpus(sum((node) => node.cpus));
   const jobs = sum((node) => node.jobs);
-  return `${usable.length} of ${nodes.length} nodes usable, load ${load} on ${cpus} cpus, ${free} free, ${countText(jobs, 'job')}`;
+  return `${eligible.length} of ${nodes.length} nodes usable, load ${load} on ${cpus} cpus, ${free} free, ${formatCount(jobs, 'job')}`;
 }
 
 const BAR_WIDTH = 10;
 
-const nodeColors: { readonly [S in NodeView['state']]: Color } = {
+const nodeColors: { readonly [S in NodeStatus['state']]: Color } = {
   ok: 'green',
   'low-memory': 'yellow',
   draining: 'yellow',
-  silent: 'red',
+  down: 'red',
   unknown: 'dim',
   unreachable: 'red',
 };
 
-const nameColumn: TextColumn<NodeView> = {
+const nameColumn: TextColumn<NodeStatus> = {
   title: 'node',
   isNumber: false,
   text: ({ name, self }) => (self ? `${name}*` : name),
   color: ({ self }) => (self ? 'bold' : undefined),
 };
 
-function barColumn({ bar }: Screen): TextColumn<NodeView> {
+function barColumn({ bar }: Screen): TextColumn<NodeStatus> {
   return {
     title: 'load',
     isNumber: false,
-    rank: 3,
+    dropPriority: 3,
     text(node) {
-      if (!isHeard(node)) return '';
-      const full = Math.round(Math.min(1, loadShare(node)) * BAR_WIDTH);
-      return bar.full.repeat(full) + bar.empty.repeat(BAR_WIDTH - full);
+      if (!hasMetrics(node)) return '';
+      const filledWidth = Math.round(Math.min(1, loadPerCpu(node)) * BAR_WIDTH);
+      return bar.full.repeat(filledWidth) + bar.empty.repeat(BAR_WIDTH - filledWidth);
     },
     color: loadColor,
   };
 }
 
-const figureColumns: readonly TextColumn<NodeView>[] = [
+const metricColumns: readonly TextColumn<NodeStatus>[] = [
   {
     title: 'state',
     isNumber: false,
     text: ({ state }) => state,
     color: (node) => nodeColors[node.state],
   },
-  figure('load', (node) => node.load.toFixed(2), undefined, loadColor),
-  figure('cpus', ({ cpus }) => formatCpus(cpus), 4),
-  figure(
+  metricColumn('load', (node) => node.load.toFixed(2), undefined, loadColor),
+  metricColumn('cpus', ({ cpus }) => formatCpus(cpus), 4),
+  metricColumn(
     'free',
     ({ freeBytes }) => formatSize(freeBytes),
     undefined,
-    (node) => (isHeard(node) && node.freeBytes < node.totalBytes / 20 ? 'red' : undefined),
+    (node) => (hasMetrics(node) && node.freeBytes < node.totalBytes / 20 ? 'red' : undefined),
   ),
-  figure('jobs', ({ jobs }) => String(jobs)),
+  metricColumn('jobs', ({ jobs }) => String(jobs)),
 ];
 
-const lastColumns: readonly TextColumn<NodeView>[] = [
-  figure('age', ({ ageSeconds }) => formatDuration(ageSeconds * 1000), 6),
-  figure('cost', ({ cost }) => cost?.toFixed(2) ?? '-', 8),
+const trailingColumns: readonly TextColumn<NodeStatus>[] = [
+  metricColumn('age', ({ ageSeconds }) => formatDuration(ageSeconds * 1000), 6),
+  metricColumn('cost', ({ cost }) => cost?.toFixed(2) ?? '-', 8),
   {
     title: 'via',
     isNumber: false,
-    rank: 5,
+    dropPriority: 5,
     text: ({ route = 'none' }) => (route === 'none' ? '-' : route),
   },
-  { title: 'version', isNumber: false, rank: 9, text: ({ version }) => version ?? '-' },
-  { title: 'note', isNumber: false, rank: 2, text: ({ note }) => note },
+  { title: 'version', isNumber: false, dropPriority: 9, text: ({ version }) => version ?? '-' },
+  { title: 'note', isNumber: false, dropPriority: 2, text: ({ note }) => note },
 ];
 
-function figure(
+function metricColumn(
   title: string,
-  text: (node: NodeView) => string,
-  rank?: number,
-  color?: (node: NodeView) => Color | undefined,
-): TextColumn<NodeView> {
+  text: (node: NodeStatus) => string,
+  dropPriority?: number,
+  color?: (node: NodeStatus) => Color | undefined,
+): TextColumn<NodeStatus> {
   return {
     title,
     isNumber: true,
-    text: (node) => (isHeard(node) ? text(node) : '-'),
-    ...(rank !== undefined && { rank }),
+    text: (node) => (hasMetrics(node) ? text(node) : '-'),
+    ...(dropPriority !== undefined && { dropPriority }),
     ...(color && { color }),
   };
 }
 
-/** If nothing is known of a node, its metrics are meaningless zeros. */
-function isHeard({ state }: NodeView): boolean {
+/**
+ * Returns whether a node has ever sent a load report. Until then, its metrics are placeholder
+ * zeros.
+ */
+function hasMetrics({ state }: NodeStatus): boolean {
   return state !== 'unknown';
 }
 
-function loadColor(node: NodeView): Color | undefined {
-  if (!isHeard(node)) return undefined;
-  const share = loadShare(node);
-  return share > 1 ? 'red' : share > 0.7 ? 'yellow' : 'green';
+function loadColor(node: NodeStatus): Color | undefined {
+  if (!hasMetrics(node)) return undefined;
+  const loadRatio = loadPerCpu(node);
+  return loadRatio > 1 ? 'red' : loadRatio > 0.7 ? 'yellow' : 'green';
 }
 
-/** No lines if no node has a GPU. */
-export function formatGpus(nodes: readonly NodeView[], screen: Screen): string[] {
+/** Formats the GPU table. Returns no lines if no node has a GPU. */
+export function formatGpus(nodes: readonly NodeStatus[], screen: Screen): string[] {
   const rows = nodes
     .toSorted(compareNames)
     .flatMap(({ name, gpus = [] }) => gpus.map((gpu) => ({ node: name, ...gpu })));
@@ -131,11 +142,11 @@ type GpuRow = Gpu & { readonly node: string };
 
 const gpuColors: { readonly [S in Gpu['state']]: Color } = {
   free: 'green',
-  taken: 'cyan',
+  allocated: 'cyan',
   shared: 'cyan',
   used: 'yellow',
   unusable: 'red',
-  silent: 'red',
+  unresponsive: 'red',
 };
 
 const gpuColumns: readonly TextColumn<GpuRow>[] = [
@@ -146,22 +157,24 @@ const gpuColumns: readonly TextColumn<GpuRow>[] = [
     text: ({ state }) => state,
     color: ({ state }) => gpuColors[state],
   },
-  { title: 'memory', isNumber: true, text: ({ totalBytes }) => formatMemory(totalBytes) },
+  { title: 'memory', isNumber: true, text: ({ totalBytes }) => formatGpuMemory(totalBytes) },
   { title: 'used', isNumber: true, text: ({ usedBytes }) => formatSize(usedBytes) },
   {
-    title: 'left',
+    title: 'available',
     isNumber: true,
-    text: (gpu) => (gpu.totalBytes === 0 ? '-' : formatSize(spareBytes(gpu))),
+    text: (gpu) => (gpu.totalBytes === 0 ? '-' : formatSize(shareableBytes(gpu))),
   },
   {
     title: 'busy',
     isNumber: true,
-    text: ({ busyShare }) => (busyShare === undefined ? '-' : `${Math.round(100 * busyShare)}%`),
+    text: ({ utilization }) =>
+      utilization === undefined ? '-' : `${Math.round(100 * utilization)}%`,
   },
   { title: 'user', isNumber: false, text: ({ user }) => user || '-' },
   { title: 'model', isNumber: false, text: ({ model }) => model },
 ];
 
-function formatMemory(bytes: number): string {
+/** Formats a GPU's memory size. A size of 0 means that the GPU uses the host's main memory. */
+function formatGpuMemory(bytes: number): string {
   return bytes === 0 ? "host's" : formatSize(bytes);
 }

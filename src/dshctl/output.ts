@@ -4,10 +4,12 @@ import { writeAll } from '../system/print.ts';
 import { exitStatuses, ReportedFailure } from './exit-status.ts';
 import { clearSpinner } from './progress.ts';
 
+/** Writes text to stdout synchronously. */
 export function print(text: string): void {
   writeAll(1, Buffer.from(text));
 }
 
+/** Writes each string to stdout, followed by a newline. */
 export function printLines(lines: readonly string[]): void {
   print(lines.map((line) => `${line}\n`).join(''));
 }
@@ -17,25 +19,28 @@ export function printJson(value: unknown): void {
   print(`${JSON.stringify(value)}\n`);
 }
 
-/** The message may quote what another machine has said, so it is cleaned for the terminal. */
-export function say(message: string): void {
+/**
+ * Prints `dshctl: MESSAGE` to stderr. The message is sanitized, because it may quote another host's
+ * output.
+ */
+export function printDiagnostic(message: string): void {
   clearSpinner();
   writeAll(2, Buffer.from(`dshctl: ${cleanText(message.trimEnd(), Infinity)}\n`));
 }
 
-/** Prints an error, unless that has been done, and returns the exit status for it. */
+/** Prints an error unless it was already reported, and returns its exit status. */
 export function reportError(error: unknown): number {
-  const { message, status = exitStatuses.failed } = error as Error & { status?: number };
-  if (!(error instanceof ReportedFailure)) say(message);
+  const { message, status = exitStatuses.failure } = error as Error & { status?: number };
+  if (!(error instanceof ReportedFailure)) printDiagnostic(message);
   return status;
 }
 
-/** Returns false if nobody reads stdout any more. */
+/** Writes bytes to stdout. Returns false if the reader has closed the pipe. */
 export function printBytes(bytes: Buffer): boolean {
   return writeAll(1, bytes);
 }
 
-/** The local time of day: `14:03:59`. */
-export function formatClock(wallMs: number): string {
+/** Formats a timestamp as the local time of day, such as `14:03:59`. */
+export function formatTimeOfDay(wallMs: number): string {
   return new Date(wallMs).toTimeString().slice(0, 8);
 }

@@ -1,6 +1,7 @@
 /**
- * The command line of dshctl. Help, the manual, the CLI reference and shell completion are generated
- * from this tree, so it only has definitions: each action imports its implementation when it runs.
+ * The command tree of dshctl. Help, the man page, the CLI reference and shell completion are
+ * generated from this tree, so it holds only definitions. Each action handler imports its
+ * implementation only when the command runs.
  */
 import type { Command } from '@commander-js/extra-typings';
 import { createProgram, formatExamples } from '../cli/program.ts';
@@ -10,7 +11,7 @@ import { defineJobs, defineKill, defineLogs, defineRerun, defineWait } from './c
 import { defineDrain, defineResume, defineStatus, defineTop } from './cli/nodes.ts';
 import { defineShims } from './cli/shims.ts';
 
-/** Returns the root command. Its actions set `process.exitCode`, or throw an Error of one line. */
+/** Returns the root command. Its actions set `process.exitCode`, or throw a one-line error. */
 export function createDshctl(): Command {
   const program = createProgram('dshctl')
     .description('Set up, monitor and manage a dsh cluster.')
@@ -18,7 +19,7 @@ export function createDshctl(): Command {
     .addHelpText(
       'after',
       formatExamples(
-        ['Create a cluster of this machine and two others', 'dshctl up newton kepler'],
+        ['Create a cluster of the local host and two others', 'dshctl up kepler curie'],
         ['Watch its nodes and jobs', 'dshctl top'],
         ['Show the options of a command', 'dshctl jobs --help'],
       ),

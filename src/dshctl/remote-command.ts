@@ -1,106 +1,116 @@
 /**
- * Runs commands on the hosts of the cluster: through the remote shell, or directly on this one. execa is
- * imported on first use, because `dshctl jobs` and others load this module but seldom start a process.
+ * Runs commands on hosts: through the remote shell, or directly on the local host.
+ *
+ * execa is imported on first use, because `dshctl jobs` and other commands load this module but
+ * seldom start a process.
  */
 import { existsSync, realpathSync } from 'node:fs';
 import { constants } from 'node:os';
 import type { Result as ExecaResult } from 'execa';
 import pMap from 'p-map';
 import { formatDuration, formatSize } from '../core/text/quantity.ts';
-import { ownProgramCommand, quoteForShell } from '../core/text/shell-command.ts';
+import { remoteProgramCommand, quoteForShell } from '../core/text/shell-command.ts';
 import { cleanText } from '../core/text/clean-text.ts';
-import { remoteWords } from '../system/remote-shell.ts';
+import { remoteArgv } from '../system/remote-shell.ts';
 import { findNativeProgram } from '../system/native-programs.ts';
 import { readUser } from '../system/user.ts';
-import type { RemoteShell } from './exit-status.ts';
+import type { RemoteShell } from './remote-shell.ts';
 import { startSpinner } from './progress.ts';
 
+/** A host on which dshctl can run commands. */
 export interface Host {
   readonly name: string;
-  /** The name or address for ssh. */
+  /** The ssh destination. */
   readonly destination: string;
-  /** It is this machine, which needs no remote shell. */
-  readonly isHere: boolean;
+  /** Whether this is the local host, which needs no remote shell. */
+  readonly isLocal: boolean;
 }
 
-export interface Result {
+/** The output and exit status of a command. */
+export interface CommandResult {
   readonly stdout: string;
-  /** If the command was killed or could not be started, this says why. */
+  /** Holds the reason if the command was killed or could not be started. */
   readonly stderr: string;
   /** `null` if the command was killed or could not be started. */
   readonly status: number | null;
 }
 
-/** Runs `sh -c TEXT` on the host, with `input` as its whole standard input. */
-export async function runOn(
-  { isHere, destination }: Host,
-  { words, deadlineMs }: RemoteShell,
-  text: string,
+/** Runs `sh -c SCRIPT` on a host with `input` as its stdin. Failures are returned, not thrown. */
+export async function runOnHost(
+  { isLocal, destination }: Host,
+  { argv, timeoutMs }: RemoteShell,
+  script: string,
   input: string | Uint8Array = '',
-): Promise<Result> {
-  const [program, ...rest] = isHere
-    ? ['sh', '-c', text]
-    : remoteWords(words, destination, `exec sh -c ${quoteForShell(text)}`);
+): Promise<CommandResult> {
+  const [program, ...rest] = isLocal
+    ? ['sh', '-c', script]
+    : remoteArgv(argv, destination, `exec sh -c ${quoteForShell(script)}`);
   const { execa } = await import('execa');
-  const cancelSignal = AbortSignal.timeout(deadlineMs);
+  const cancelSignal = AbortSignal.timeout(timeoutMs);
   const child = execa(program, rest, {
     input,
     cancelSignal,
     killSignal: 'SIGKILL',
-    // Cleanup installs signal handlers, and removes them when the last child exits. Ctrl-C kills the
-    // child too, so dshctl could miss it and continue. All execa calls in dshctl disable it.
+    // execa's `cleanup` option installs signal handlers, and removes them when the last child
+    // exits. Ctrl-C also kills the child, so the handlers could be removed before they run, and
+    // dshctl would miss the SIGINT and continue. All execa calls in dshctl therefore disable the
+    // option.
     cleanup: false,
-    maxBuffer: OUTPUT_MAX,
+    maxBuffer: OUTPUT_BYTES_MAX,
     stripFinalNewline: false,
     reject: false,
   });
-  // execa waits for the end of the output, which a descendant of the killed shell may hold open.
+  // execa waits for end of file, and a descendant of the killed shell may hold the pipes open.
   cancelSignal.addEventListener('abort', () => {
     child.stdout.destroy();
     child.stderr.destroy();
   });
   const result = await child;
-  const abnormal = describeAbnormalExit(result, deadlineMs);
-  // There is no output at all if spawning has thrown, as with ENOTDIR.
-  if (abnormal) return { stdout: result.stdout ?? '', stderr: abnormal, status: null };
+  const abnormalExitReason = describeAbnormalExit(result, timeoutMs);
+  // There is no output at all if spawn threw, as it does for ENOTDIR.
+  if (abnormalExitReason)
+    return { stdout: result.stdout ?? '', stderr: abnormalExitReason, status: null };
   return { stdout: result.stdout, stderr: result.stderr, status: result.exitCode! };
 }
 
 /**
- * More than any answer. Start-up files of a login shell may print without end, and this process must
- * not store all of that.
+ * The limit on a command's output, which exceeds any valid response. A login shell's startup files
+ * may print endlessly, and dshctl must not buffer all of that.
  */
-const OUTPUT_MAX = 8 * 2 ** 20;
+const OUTPUT_BYTES_MAX = 8 * 2 ** 20;
 
-/** Returns undefined if the command has exited by itself, with any status. */
+/**
+ * Returns why a command was killed or not started. Returns undefined if the command exited by
+ * itself, even with a nonzero status.
+ */
 function describeAbnormalExit(
   result: Pick<
     ExecaResult,
     'isMaxBuffer' | 'isCanceled' | 'signal' | 'exitCode' | 'originalMessage'
   >,
-  deadlineMs: number,
+  timeoutMs: number,
 ): string | undefined {
-  if (result.isMaxBuffer) return `it printed more than ${formatSize(OUTPUT_MAX)}`;
-  if (result.isCanceled) return `no answer within ${formatDuration(deadlineMs)}`;
-  if (result.signal) return `it was ended by ${result.signal}`;
+  if (result.isMaxBuffer) return `output exceeded ${formatSize(OUTPUT_BYTES_MAX)}`;
+  if (result.isCanceled) return `no response within ${formatDuration(timeoutMs)}`;
+  if (result.signal) return `killed by ${result.signal}`;
   return result.exitCode === undefined ? result.originalMessage : undefined;
 }
 
 /**
- * Why a command failed: its last line. It comes from another machine, so it is cleaned for the
- * terminal.
+ * Returns why a command failed: the last line of its stderr. That text comes from another host, so
+ * it is sanitized for the terminal.
  */
-export function reasonOf({ stderr, status }: Result): string {
+export function failureReason({ stderr, status }: CommandResult): string {
   const last = stderr.trim().split(/\r?\n/).at(-1);
-  return cleanText(last || `it ended with status ${status}`, REASON_MAX);
+  return cleanText(last || `exited with status ${status}`, TEXT_LENGTH_MAX);
 }
 
-const REASON_MAX = 300;
+const TEXT_LENGTH_MAX = 300;
 
-/** Reads JSON that a command has printed, and cleans its texts for the terminal. Undefined: it is no JSON. */
-export function parseAnswer(text: string): unknown {
+/** Parses JSON from another host and sanitizes its strings. Returns undefined if it is invalid. */
+export function parseRemoteJson(text: string): unknown {
   const clean = (_key: string, value: unknown): unknown =>
-    typeof value === 'string' ? cleanText(value, REASON_MAX) : value;
+    typeof value === 'string' ? cleanText(value, TEXT_LENGTH_MAX) : value;
   try {
     return JSON.parse(text, clean);
   } catch {
@@ -108,40 +118,49 @@ export function parseAnswer(text: string): unknown {
   }
 }
 
-/** Returns what the command has printed. Throws one line if it failed. */
-export function expectSuccess(result: Result): string {
+/**
+ * Returns the stdout of a command.
+ *
+ * @throws With its `failureReason`, unless it exited with status 0.
+ */
+export function expectSuccess(result: CommandResult): string {
   if (result.status === 0) return result.stdout;
-  throw new Error(reasonOf(result));
+  throw new Error(failureReason(result));
 }
 
-/** The text that runs dshctl in a shell on another host. */
-export function dshctlCommand(words: readonly string[]): string {
-  return [ownProgramCommand('dshctl'), ...words].join(' ');
+/** Returns the shell command that runs dshctl on another host. `args` must already be quoted. */
+export function dshctlCommand(args: readonly string[]): string {
+  return [remoteProgramCommand('dshctl'), ...args].join(' ');
 }
 
-const passedOn = ['SIGTERM', 'SIGHUP'] as const;
+const forwardedSignals = ['SIGTERM', 'SIGHUP'] as const;
 
 /**
- * Runs `dshctl WORDS` on another node by dsh, so that output, signals and exit status come back as they
- * are. With `onOutput`, standard output goes there instead.
+ * Runs `dshctl ARGS` on a remote node through dsh, which relays output, signals and the exit
+ * status. If `onOutput` is given, the command's stdout is passed to it instead of being printed.
  */
 export async function runDshctlOn(
   node: string,
-  words: readonly string[],
+  args: readonly string[],
   onOutput?: (text: string) => void,
 ): Promise<number> {
-  // The node's own files have the jobs.
+  // `nodeLocalOptions` make the command see the remote node's own files instead of forwarded local
+  // ones, because the remote node records its detached jobs in its own filesystem.
   const { home } = readUser();
-  const ofNode = ['--node-system', '--node-dir', existsSync(home) ? realpathSync(home) : home];
+  const nodeLocalOptions = [
+    '--node-system',
+    '--node-dir',
+    existsSync(home) ? realpathSync(home) : home,
+  ];
   const { execa } = await import('execa');
   const child = execa(
     findNativeProgram('dsh'),
-    [...ofNode, '-H', node, '--sh', dshctlCommand(words)],
+    [...nodeLocalOptions, '-H', node, '--sh', dshctlCommand(args)],
     {
       stdio: ['inherit', onOutput ? 'pipe' : 'inherit', 'inherit'],
-      // Every node has this directory.
+      // Use `/` as the working directory, because it exists on every node.
       cwd: '/',
-      // It is no job of the user's.
+      // This is an internal command, so hide its command line in job lists.
       env: { DSH_SHOW: 'nothing' },
       buffer: false,
       reject: false,
@@ -151,24 +170,24 @@ export async function runDshctlOn(
     },
   );
   if (onOutput) child.stdout?.setEncoding('utf8').on('data', onOutput);
-  for (const signal of passedOn) process.on(signal, () => child.kill(signal));
-  // The terminal sends this to both.
+  for (const signal of forwardedSignals) process.on(signal, () => child.kill(signal));
+  // The terminal already sends SIGINT to both processes.
   process.on('SIGINT', () => {});
   const { exitCode, signal, originalMessage } = await child;
-  for (const each of [...passedOn, 'SIGINT'] as const) process.removeAllListeners(each);
+  for (const each of [...forwardedSignals, 'SIGINT'] as const) process.removeAllListeners(each);
   if (signal) return 128 + constants.signals[signal];
   if (exitCode === undefined) throw new Error(originalMessage);
   return exitCode;
 }
 
-/** The most connections open at a time, so as not to overload sshd or this machine. */
+/** The limit on concurrent connections, which protects both sshd and the local host. */
 const CONNECTIONS_MAX = 32;
 
 /**
- * Does the work for all items, and returns the results in their order. Meanwhile it shows `TITLE: 3 of
- * 8 done`.
+ * Maps items concurrently, and returns the results in input order. Meanwhile, a spinner shows
+ * `TITLE: 3 of 8 done`.
  */
-export async function forAll<Item, Out>(
+export async function mapWithProgress<Item, Out>(
   title: string,
   items: readonly Item[],
   work: (item: Item) => Promise<Out>,

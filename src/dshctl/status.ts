@@ -1,10 +1,10 @@
-/** `dshctl status`: lists all nodes of the cluster. */
-import type { NodeView } from '../core/wire/control.ts';
+/** Implements `dshctl status`, which lists all nodes of the cluster. */
+import type { NodeStatus } from '../core/wire/control.ts';
 import { withDaemon } from './daemon-client.ts';
 import { compareBy, type SortField } from './node-order.ts';
-import { formatGpus, formatNodes, summarize } from './node-table.ts';
+import { formatGpus, formatNodes, summarizeNodes } from './node-table.ts';
 import { printJson, printLines } from './output.ts';
-import { describeScreen } from './screen.ts';
+import { detectScreen } from './screen.ts';
 
 interface StatusOptions {
   readonly sort: SortField;
@@ -12,24 +12,26 @@ interface StatusOptions {
   readonly json?: boolean;
 }
 
+/** Prints the nodes as a table, as ssh destinations or as JSON. */
 export async function status({ sort, names, json }: StatusOptions): Promise<void> {
   const nodes = (await withDaemon((daemon) => daemon.nodes())).toSorted(compareBy(sort));
   if (json) printJson({ nodes });
-  else printLines(names ? listUsableDestinations(nodes) : formatStatus(nodes));
+  else printLines(names ? listActiveDestinations(nodes) : formatStatus(nodes));
 }
 
-function listUsableDestinations(nodes: readonly NodeView[]): string[] {
-  const usable = nodes.filter(({ state }) => state === 'ok' || state === 'low-memory');
-  if (usable.length === 0) throw new Error('no node is usable now; see dshctl status');
-  return usable.map(({ destination }) => destination);
+/** Returns the ssh destinations of the nodes that are up and not draining. */
+function listActiveDestinations(nodes: readonly NodeStatus[]): string[] {
+  const active = nodes.filter(({ state }) => state === 'ok' || state === 'low-memory');
+  if (active.length === 0) throw new Error('no node is currently usable; see dshctl status');
+  return active.map(({ destination }) => destination);
 }
 
-function formatStatus(nodes: readonly NodeView[]): string[] {
-  const screen = describeScreen();
+function formatStatus(nodes: readonly NodeStatus[]): string[] {
+  const screen = detectScreen();
   const gpus = formatGpus(nodes, screen);
   return [
     ...formatNodes(nodes, screen),
-    screen.paint('dim', summarize(nodes)),
+    screen.paint('dim', summarizeNodes(nodes)),
     ...(gpus.length > 0 ? ['', ...gpus] : []),
   ];
 }

@@ -1,120 +1,136 @@
 /**
- * Finds the IP addresses of the nodes in the cluster file, and retries those that fail.
+ * Resolves the nodes in the cluster file to IP addresses, and retries failed lookups.
  *
- * Without a key, the daemon talks only to nodes on loopback addresses, unless the administrator
- * allows more. Otherwise anyone on the network could pretend to be another node.
+ * Without a cluster key, anyone on the network could impersonate a node. A daemon that has no key
+ * therefore talks only to nodes on loopback addresses, unless the administrator declares the
+ * network trusted.
  */
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import { addressesOf, type ClusterNode } from '../core/cluster/cluster.ts';
 
 const RETRY_MS = 10_000;
-/** Names rarely change their addresses, but a daemon runs for months. */
+/** Addresses rarely change, but a daemon runs for months. */
 const REFRESH_MS = 300_000;
-const LOOKUPS_AT_ONCE = 16;
+const CONCURRENT_LOOKUPS = 16;
 
-interface AddressBook {
-  /** If `isOpen` is false, nodes that are not on loopback addresses are left out. */
-  setNodes(nodes: readonly ClusterNode[], isOpen: boolean): void;
+interface AddressResolver {
+  /** Replaces the nodes to resolve. Skips non-loopback addresses unless `allowsNonLoopback` is set. */
+  setNodes(nodes: readonly ClusterNode[], allowsNonLoopback: boolean): void;
   close(): void;
 }
 
-interface AddressBookOptions {
-  /** Returns all addresses of a name, and throws if there are none now. Default: the system's resolver. */
+interface AddressResolverOptions {
+  /**
+   * Returns all addresses of a name, or throws if the lookup fails. Default: the system resolver.
+   */
   resolve?(name: string): Promise<readonly string[]>;
-  /** Called with all addresses of a node when they have changed, preferred ones first. */
+  /**
+   * Called when the addresses of a node change. Receives the node's ID and all of its addresses,
+   * preferred ones first.
+   */
   onChange(node: number, addresses: readonly string[]): void;
+  /** Called with a name whose lookup has failed. Each name is reported only once. */
   onUnresolved(name: string): void;
-  /** Called with the nodes that were left out because there is no key. */
+  /**
+   * Called with the nodes that were skipped because they have no loopback address and
+   * `allowsNonLoopback` is false.
+   */
   onUntrusted(names: readonly string[]): void;
 }
 
-export function createAddressBook(options: AddressBookOptions): AddressBook {
-  const { resolve = lookUp, ...handlers } = options;
-  let round = 0;
+/** Creates a resolver that looks up nodes in the background and refreshes them periodically. */
+export function createAddressResolver(options: AddressResolverOptions): AddressResolver {
+  const { resolve = lookupAddresses, ...handlers } = options;
+  let generation = 0;
   let timer: NodeJS.Timeout | undefined;
-  const known = new Map<number, readonly string[]>();
-  const reported = new Set<string>();
+  const addressesByNode = new Map<number, readonly string[]>();
+  const reportedNames = new Set<string>();
 
-  function learn(node: number, addresses: readonly string[]): void {
-    if (String(addresses) === String(known.get(node) ?? [])) return;
-    known.set(node, addresses);
+  function updateAddresses(node: number, addresses: readonly string[]): void {
+    if (String(addresses) === String(addressesByNode.get(node) ?? [])) return;
+    addressesByNode.set(node, addresses);
     handlers.onChange(node, addresses);
   }
 
   async function resolveAll(
     nodes: readonly ClusterNode[],
-    ownRound: number,
-    isOpen: boolean,
+    startGeneration: number,
+    allowsNonLoopback: boolean,
   ): Promise<void> {
-    const waiting = [...nodes];
+    const queue = [...nodes];
     const failed: string[] = [];
     const untrusted: string[] = [];
-    async function work(): Promise<void> {
-      for (let node = waiting.shift(); node; node = waiting.shift()) {
+    async function resolveQueued(): Promise<void> {
+      for (let node = queue.shift(); node; node = queue.shift()) {
         const all = await resolveNode(node, resolve);
-        // A newer cluster file was read in the meantime.
-        if (ownRound !== round) return;
-        const taken = all.filter((address) => isOpen || isLoopback(address));
-        // Each name counts at once, since another one may take seconds.
-        if (taken.length > 0) learn(node.id, taken);
+        // Discard the result if the cluster file was reloaded during the lookup.
+        if (startGeneration !== generation) return;
+        const allowed = all.filter((address) => allowsNonLoopback || isLoopback(address));
+        // Publish each result immediately, because another lookup may take seconds.
+        if (allowed.length > 0) updateAddresses(node.id, allowed);
         else if (all.length > 0) untrusted.push(node.name);
         else failed.push(node.name);
       }
     }
-    await Promise.all(Array.from({ length: LOOKUPS_AT_ONCE }, work));
-    if (ownRound !== round) return;
+    await Promise.all(Array.from({ length: CONCURRENT_LOOKUPS }, resolveQueued));
+    if (startGeneration !== generation) return;
     for (const name of failed) {
-      if (!reported.has(name)) handlers.onUnresolved(name);
-      reported.add(name);
+      if (!reportedNames.has(name)) handlers.onUnresolved(name);
+      reportedNames.add(name);
     }
-    const isNews = untrusted.some((name) => !reported.has(name));
-    if (isNews) handlers.onUntrusted(untrusted);
-    for (const name of untrusted) reported.add(name);
-    const waitMs = failed.length > 0 ? RETRY_MS : REFRESH_MS;
-    timer = setTimeout(() => void resolveAll(nodes, ownRound, isOpen), waitMs);
+    const hasUnreported = untrusted.some((name) => !reportedNames.has(name));
+    if (hasUnreported) handlers.onUntrusted(untrusted);
+    for (const name of untrusted) reportedNames.add(name);
+    const delayMs = failed.length > 0 ? RETRY_MS : REFRESH_MS;
+    timer = setTimeout(() => void resolveAll(nodes, startGeneration, allowsNonLoopback), delayMs);
   }
 
   return {
-    setNodes(nodes, isOpen) {
-      round += 1;
+    setNodes(nodes, allowsNonLoopback) {
+      generation += 1;
       clearTimeout(timer);
       const ids = new Set(nodes.map(({ id }) => id));
-      for (const id of known.keys()) if (!ids.has(id)) learn(id, []);
+      for (const id of addressesByNode.keys()) if (!ids.has(id)) updateAddresses(id, []);
       for (const node of nodes) {
-        // IP addresses need no lookup, so the daemon's first tick already reaches these peers. A name keeps
-        // what was found for it until the lookup ends.
-        const literals = literalsOf(node);
-        const addresses = literals.length > 0 ? literals : (known.get(node.id) ?? []);
-        learn(
+        // Literal addresses need no lookup, so set them now, in time for the daemon's first tick. A
+        // node that is known only by host name keeps its previous addresses until the new lookup
+        // completes.
+        const literals = literalAddresses(node);
+        const addresses = literals.length > 0 ? literals : (addressesByNode.get(node.id) ?? []);
+        updateAddresses(
           node.id,
-          addresses.filter((address) => isOpen || isLoopback(address)),
+          addresses.filter((address) => allowsNonLoopback || isLoopback(address)),
         );
       }
-      void resolveAll(nodes, round, isOpen);
+      void resolveAll(nodes, generation, allowsNonLoopback);
     },
     close() {
-      round += 1;
+      generation += 1;
       clearTimeout(timer);
     },
   };
 }
 
+/** Returns true for `::1` and for 127.0.0.0/8, including its IPv4-mapped IPv6 form. */
 export function isLoopback(address: string): boolean {
   return address === '::1' || (isIP(address) !== 0 && /^(::ffff:)?127\./.test(address));
 }
 
-function literalsOf(node: ClusterNode): readonly string[] {
-  const given = addressesOf(node);
-  return given.length === 0 && isIP(node.name) !== 0 ? [node.name] : given;
+function literalAddresses(node: ClusterNode): readonly string[] {
+  const configured = addressesOf(node);
+  return configured.length === 0 && isIP(node.name) !== 0 ? [node.name] : configured;
 }
 
-/** Empty if no address is found at present. A node with several interfaces may send from any of them. */
+/**
+ * Returns all addresses of a node, because a multihomed node may send from any of them. The result
+ * is empty if the lookup fails.
+ */
 async function resolveNode(
   node: ClusterNode,
   resolve: (name: string) => Promise<readonly string[]>,
 ): Promise<readonly string[]> {
-  const literals = literalsOf(node);
+  const literals = literalAddresses(node);
   if (literals.length > 0) return literals;
   try {
     return await resolve(node.name);
@@ -123,7 +139,7 @@ async function resolveNode(
   }
 }
 
-async function lookUp(name: string): Promise<readonly string[]> {
+async function lookupAddresses(name: string): Promise<readonly string[]> {
   const found = await lookup(name, { all: true });
   return found.map(({ address }) => address);
 }

@@ -1,4 +1,4 @@
-/** Authenticates packets with the cluster's keys; `core/wire/packet.ts` says which bytes count. */
+/** Authenticates gossip packets with the cluster keys, using HMAC-SHA256 (RFC 2104). */
 import {
   createHmac,
   createSecretKey,
@@ -6,35 +6,47 @@ import {
   type KeyObject,
   timingSafeEqual,
 } from 'node:crypto';
-import { type Authenticator, MAC_BYTES, packetOffsets, withoutKey } from '../core/wire/packet.ts';
+import {
+  type Authenticator,
+  MAC_BYTES,
+  packetOffsets,
+  nullAuthenticator,
+} from '../core/wire/packet.ts';
 import { writeU32 } from '../core/wire/bytes.ts';
 import type { Key } from './key-file.ts';
 
-/** The first key authenticates outgoing packets. Without a key, packets are not authenticated. */
+/**
+ * Creates an authenticator that signs with the first key and accepts packets signed with any key.
+ * If `keys` is empty, packets are not authenticated.
+ */
 export function createAuthenticator(keys: readonly Key[], clusterName: string): Authenticator {
-  const derived = new Map(keys.map(({ id, secret }) => [id, deriveKey(secret, clusterName)]));
-  const [first] = derived;
-  if (!first) return withoutKey;
-  const [sealingId, sealingKey] = first;
+  const macKeysById = new Map(keys.map(({ id, secret }) => [id, deriveKey(secret, clusterName)]));
+  const [first] = macKeysById;
+  if (!first) return nullAuthenticator;
+  const [signingKeyId, signingKey] = first;
   return {
     seal(packet, receiver) {
-      packet[packetOffsets.keyId] = sealingId;
-      packet.set(computeMac(sealingKey, packet, receiver), packetOffsets.mac);
+      packet[packetOffsets.keyId] = signingKeyId;
+      packet.set(computeMac(signingKey, packet, receiver), packetOffsets.mac);
     },
     open(packet, receiver) {
-      const key = derived.get(packet[packetOffsets.keyId]!);
+      const key = macKeysById.get(packet[packetOffsets.keyId]!);
       if (!key) return 'unknown-key';
-      const stated = packet.subarray(packetOffsets.mac, packetOffsets.mac + MAC_BYTES);
-      return timingSafeEqual(stated, computeMac(key, packet, receiver)) ? undefined : 'forged';
+      const receivedMac = packet.subarray(packetOffsets.mac, packetOffsets.mac + MAC_BYTES);
+      return timingSafeEqual(receivedMac, computeMac(key, packet, receiver)) ? undefined : 'forged';
     },
   };
 }
 
+/** Derives the MAC key from the secret and the cluster name with HKDF (RFC 5869). */
 function deriveKey(secret: Uint8Array, clusterName: string): KeyObject {
   return createSecretKey(new Uint8Array(hkdfSync('sha256', secret, '', `dsh2|${clusterName}`, 32)));
 }
 
-/** Computes the truncated HMAC-SHA256 of the receiver's ID and the packet without its MAC field. */
+/**
+ * Computes the truncated HMAC-SHA256 over the receiver's node ID, followed by all of the packet
+ * except its MAC field.
+ */
 function computeMac(key: KeyObject, packet: Uint8Array, receiver: number): Uint8Array {
   const receiverId = new Uint8Array(4);
   writeU32(receiverId, 0, receiver);

@@ -1,75 +1,90 @@
 /**
- * A clock that never goes back, and that goes on while the machine is suspended. Node.js has only one that
- * stands still then. So a laptop that woke up would take records from hours ago for new ones, and tell others
- * of nodes that have died meanwhile.
+ * The daemon's time sources: a monotonic clock that includes system suspend, and the epoch (the
+ * daemon's start time, not the Unix epoch).
+ *
+ * The monotonic clock of Node.js stops during suspend. With that clock, a laptop that resumes would
+ * treat hours-old load reports as fresh, and gossip about nodes that have since gone down.
  */
 import { accessSync, constants, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { uptime } from 'node:os';
 import { join } from 'node:path';
 import { describeError, type Log } from './log.ts';
 
+/** The system clocks from which `createClock` derives its time. */
 interface ClockSources {
-  /** Stands still during a suspension. */
-  readonly monotonicMs: () => number;
-  /** Somebody may set it. */
-  readonly wallMs: () => number;
-  /** Goes on during a suspension, but is read from a file. */
-  readonly uptimeMs: () => number;
+  /** Stops while the system is suspended. */
+  readonly readMonotonicMs: () => number;
+  /** Can be stepped in either direction. */
+  readonly readWallMs: () => number;
+  /** Advances during suspend, but requires reading a file. */
+  readonly readUptimeMs: () => number;
 }
 
-/** More than the error of `uptimeMs`, and less than a daemon is silent for. */
-const JUMP_MS = 1000;
+/**
+ * If the wall clock jumps by more than this, `createClock` checks whether the system was suspended.
+ * The value exceeds the measurement error of the uptime, and is shorter than the timeout after
+ * which a node counts as down.
+ */
+const JUMP_MS_MIN = 1000;
 
-const system: ClockSources = {
-  monotonicMs: () => performance.now(),
-  wallMs: () => Date.now(),
-  uptimeMs: () => 1000 * uptime(),
+const systemClocks: ClockSources = {
+  readMonotonicMs: () => performance.now(),
+  readWallMs: () => Date.now(),
+  readUptimeMs: () => 1000 * uptime(),
 };
 
+/** Returns a monotonic clock in milliseconds that also advances during suspend. */
 export function createClock({
-  monotonicMs,
-  wallMs,
-  uptimeMs,
-}: ClockSources = system): () => number {
-  const bootMs = uptimeMs() - monotonicMs();
-  let apartMs = wallMs() - monotonicMs();
+  readMonotonicMs,
+  readWallMs,
+  readUptimeMs,
+}: ClockSources = systemClocks): () => number {
+  const uptimeOffsetMs = readUptimeMs() - readMonotonicMs();
+  let wallOffsetMs = readWallMs() - readMonotonicMs();
   let suspendedMs = 0;
   return () => {
-    const nowMs = monotonicMs();
-    // Only if the wall clock has jumped, the machine may have been suspended.
-    if (Math.abs(wallMs() - nowMs - apartMs) > JUMP_MS) {
-      apartMs = wallMs() - nowMs;
-      const missedMs = uptimeMs() - nowMs - bootMs;
-      if (missedMs - suspendedMs > JUMP_MS / 2) suspendedMs = missedMs;
+    const nowMs = readMonotonicMs();
+    // A suspend makes the wall clock jump ahead of the monotonic clock, so uptime is read only
+    // after such a jump.
+    if (Math.abs(readWallMs() - nowMs - wallOffsetMs) > JUMP_MS_MIN) {
+      wallOffsetMs = readWallMs() - nowMs;
+      const missedMs = readUptimeMs() - nowMs - uptimeOffsetMs;
+      if (missedMs - suspendedMs > JUMP_MS_MIN / 2) suspendedMs = missedMs;
     }
     return nowMs + suspendedMs;
   };
 }
 
 /**
- * The start time by which peers know this run of the daemon. It must grow with every start, or
- * peers would treat new packets as old ones. So the last time used is kept in a file, in case the
- * clock is set back.
+ * The daemon's epoch, and the file in which it is saved. The epoch is the start time by which peers
+ * tell this run of the daemon from earlier runs. It must increase with every start, or peers would
+ * reject new packets as stale. The file lets the next run choose a later epoch even if the wall
+ * clock was set back.
  */
 interface EpochFile {
   readonly epoch: number;
   /**
-   * Writes the file; call this once everything else is set up. `close` writes the time of the last
-   * packet.
+   * Saves the epoch; call this when the rest of startup has succeeded. At shutdown, `close` saves
+   * the epoch plus the daemon's running time, so that the next epoch is later than every packet of
+   * this run.
    */
-  keep(): { close(): void };
+  persist(): { close(): void };
 }
 
-interface EpochPlace {
-  /** From `--state-dir`. */
+interface EpochLocation {
+  /** The value of `--state-dir`. */
   readonly stateDirectory: string | undefined;
   readonly socketPath: string;
   readonly nodeName: string;
 }
 
-/** If the file cannot be written, logs that and relies on the clock alone. */
-export function openEpoch(place: EpochPlace, log: Log): EpochFile {
-  const path = epochPath(place);
+/**
+ * Reads the previous run's epoch from the epoch file, and picks a later epoch for this run,
+ * normally the current time. If the file cannot be written, `persist` logs the error, and the next
+ * run relies on the wall clock alone.
+ */
+export function loadEpochFile(location: EpochLocation, log: Log): EpochFile {
+  const path = epochPath(location);
   const startedMs = performance.now();
   const epoch = Math.max(Date.now(), (readEpoch(path) ?? 0) + 1);
   const save = (value: number): void => {
@@ -85,7 +100,7 @@ export function openEpoch(place: EpochPlace, log: Log): EpochFile {
   };
   return {
     epoch,
-    keep() {
+    persist() {
       save(epoch);
       return { close: () => save(Math.ceil(epoch + performance.now() - startedMs)) };
     },
@@ -94,13 +109,17 @@ export function openEpoch(place: EpochPlace, log: Log): EpochFile {
 
 const SYSTEM_DIRECTORY = '/var/lib/dsh';
 
-/** Beside the socket only if there is no better place, since that directory may vanish at a reboot. */
-function epochPath({ stateDirectory, socketPath, nodeName }: EpochPlace): string {
-  const given = stateDirectory ?? [process.env['STATE_DIRECTORY'], SYSTEM_DIRECTORY].find(isUsable);
-  return given === undefined ? `${socketPath}.epoch` : join(given, `epoch-${nodeName}`);
+/**
+ * Returns the path of the epoch file. The file is put next to the control socket only as a last
+ * resort, because a reboot may empty that directory.
+ */
+function epochPath({ stateDirectory, socketPath, nodeName }: EpochLocation): string {
+  const directory =
+    stateDirectory ?? [process.env['STATE_DIRECTORY'], SYSTEM_DIRECTORY].find(isWritableDirectory);
+  return directory === undefined ? `${socketPath}.epoch` : join(directory, `epoch-${nodeName}`);
 }
 
-function isUsable(directory: string | undefined): boolean {
+function isWritableDirectory(directory: string | undefined): boolean {
   try {
     accessSync(directory ?? '', constants.W_OK | constants.X_OK);
     return true;

@@ -1,7 +1,8 @@
 /**
- * The Unix sockets for clients on this host; `core/wire/control.ts` is the protocol. Node.js cannot
- * tell which user has connected. So requests that only root and the daemon's own user may make have
- * a separate socket, which no other user can open.
+ * Serves the control protocol (`core/wire/control.ts`) to local clients over Unix sockets.
+ *
+ * Node.js cannot read a peer's credentials. Requests that are restricted to root and the daemon's
+ * own user therefore use a second socket, which no other user can open.
  */
 import { once } from 'node:events';
 import { chmodSync, existsSync, lstatSync, mkdirSync, unlinkSync } from 'node:fs';
@@ -21,48 +22,70 @@ import {
 import { createLineSplitter } from '../system/line-splitter.ts';
 import { checkSocketPath } from '../system/socket-path.ts';
 import { bindError, describeError } from './log.ts';
-import type { About } from '../core/wire/control-report.ts';
+import type { DaemonInfo } from '../core/wire/control-report.ts';
 
+/**
+ * The most response data that may wait for a client to read it. Above this limit, the daemon stops
+ * handling that client's requests.
+ */
 const BACKLOG_BYTES_MAX = 1024 * 1024;
 const CLIENTS_MAX = 4096;
-/** Other daemons wait 20 ms for an answer. */
-const TURN_MS = 2;
+/**
+ * How long one client may occupy the event loop. The time is short, because a peer that asks this
+ * daemon for a fresh load report waits only 20 ms.
+ */
+const TIME_SLICE_MS = 2;
 
-interface LocalSocketHandlers {
+interface ControlSocketHandlers {
   onOpen(client: number): void;
   onRequest(client: number, request: ControlRequest): void;
   onClose(client: number): void;
-  /** Answers `about`, since the core does not know how the daemon was set up. */
-  describe(): About;
+  /**
+   * Handles the `about` request. The daemon's state machine (`core/daemon.ts`) cannot handle this
+   * request, because the state machine does not know how the daemon was configured.
+   */
+  describe(): DaemonInfo;
 }
 
-export interface LocalSocket {
+/** The daemon's public and administrator sockets, with their connected clients. */
+export interface ControlSocket {
   reply(client: number, reply: ControlReply): void;
   close(): void;
 }
 
-export const everybody = 0o666;
-const owner = 0o600;
+/** The mode of a socket to which every user may connect. */
+export const PUBLIC_SOCKET_MODE = 0o666;
+const PRIVATE_SOCKET_MODE = 0o600;
 
-/** Throws an Error of one line if a socket is not available. Client numbers start at 1. */
-export async function openLocalSocket(
+/**
+ * Listens on the public socket at `path` and on the administrator's socket. Client IDs start at 1.
+ *
+ * @throws If either socket cannot be bound.
+ */
+export async function openControlSocket(
   path: string,
-  handlers: LocalSocketHandlers,
-): Promise<LocalSocket> {
+  handlers: ControlSocketHandlers,
+): Promise<ControlSocket> {
   const checked = checkSocketPath(`${path}${ADMIN_SUFFIX}`);
   if (!checked.ok) throw new Error(`${checked.reason}: choose another with --socket`);
-  const clients = new Map<number, Attended>();
-  let lastClient = 0;
-  const admit = (socket: Socket, mayAdminister: boolean): void => {
-    lastClient += 1;
-    const client = lastClient;
-    const forget = (): void => void clients.delete(client);
-    clients.set(client, attend(socket, { client, mayAdminister, handlers, forget }));
+  const clients = new Map<number, Connection>();
+  let lastClientId = 0;
+  const accept = (socket: Socket, isAdmin: boolean): void => {
+    lastClientId += 1;
+    const client = lastClientId;
+    const unregister = (): void => void clients.delete(client);
+    clients.set(client, serveConnection(socket, { client, isAdmin, handlers, unregister }));
   };
-  // Every user on this host may ask where to run a command; ssh decides who may run it there.
-  const servers = [await listen(path, everybody, (socket) => admit(socket, false))];
+  // Every local user may request a placement; ssh decides who may run a command on the chosen node.
+  const servers = [
+    await listenOnUnixSocket(path, PUBLIC_SOCKET_MODE, (socket) => accept(socket, false)),
+  ];
   try {
-    servers.push(await listen(`${path}${ADMIN_SUFFIX}`, owner, (socket) => admit(socket, true)));
+    servers.push(
+      await listenOnUnixSocket(`${path}${ADMIN_SUFFIX}`, PRIVATE_SOCKET_MODE, (socket) =>
+        accept(socket, true),
+      ),
+    );
   } catch (error) {
     servers[0]!.close();
     throw error;
@@ -73,21 +96,25 @@ export async function openLocalSocket(
       clients.get(client)?.reply(reply);
     },
     close() {
-      // Closing the servers removes the paths.
+      // Closing the servers removes the socket files.
       for (const server of servers) server.close();
       for (const { socket } of clients.values()) socket.destroy();
     },
   };
 }
 
-/** Throws an Error of one line. */
-export async function listen(
+/**
+ * Listens on a Unix socket with the given mode, replacing a stale socket file.
+ *
+ * @throws If the socket cannot be bound, or another daemon is listening on it.
+ */
+export async function listenOnUnixSocket(
   path: string,
   mode: number,
-  admit: (socket: Socket) => void,
+  accept: (socket: Socket) => void,
 ): Promise<Server> {
-  await makeRoom(path);
-  const server = createServer({ allowHalfOpen: true }, admit);
+  await prepareSocketPath(path);
+  const server = createServer({ allowHalfOpen: true }, accept);
   server.maxConnections = CLIENTS_MAX;
   // Keeps other users out until the socket has its final mode.
   const umask = process.umask(0o177);
@@ -106,43 +133,48 @@ export async function listen(
 
 type ErrorReply = { op: 'error'; id: number | undefined; reason: string };
 
-interface Attended {
+interface Connection {
   readonly socket: Socket;
   reply(reply: ControlReply): void;
 }
 
-interface Attendance {
+interface ConnectionOptions {
   readonly client: number;
-  readonly mayAdminister: boolean;
-  readonly handlers: LocalSocketHandlers;
-  forget(): void;
+  readonly isAdmin: boolean;
+  readonly handlers: ControlSocketHandlers;
+  unregister(): void;
 }
 
-function attend(socket: Socket, { client, mayAdminister, handlers, forget }: Attendance): Attended {
+function serveConnection(
+  socket: Socket,
+  { client, isAdmin, handlers, unregister }: ConnectionOptions,
+): Connection {
   const splitter = createLineSplitter(CONTROL_REQUEST_BYTES_MAX);
-  let lines: string[] = [];
-  const unanswered = new Set<number | undefined>();
-  let hasEnded = false;
+  let bufferedLines: string[] = [];
+  const idsAwaitingResponse = new Set<number | undefined>();
+  let isInputClosed = false;
 
-  function reply(line: ControlReply): void {
-    unanswered.delete(line.id);
-    socket.write(`${JSON.stringify(line)}\n`);
-    endIfDone();
+  function reply(response: ControlReply): void {
+    idsAwaitingResponse.delete(response.id);
+    socket.write(`${JSON.stringify(response)}\n`);
+    closeIfDone();
   }
 
   /**
-   * A client that has finished sending may still read answers, as `echo ... | nc -U` does. But it may as well have been
-   * killed, so it gets only the first to each request. Otherwise its jobs would last as long as one of them waits.
+   * Closes the connection once a half-closed client has received the first response to each
+   * request. Such a client may still be reading, as `echo ... | nc -U` does, but it may also have
+   * been killed. Some requests get several responses, but the connection is not kept open for the
+   * later ones. Otherwise, one pending job would keep all jobs of a dead client registered.
    */
-  function endIfDone(): void {
-    if (hasEnded && unanswered.size === 0 && lines.length === 0) socket.end();
+  function closeIfDone(): void {
+    if (isInputClosed && idsAwaitingResponse.size === 0 && bufferedLines.length === 0) socket.end();
   }
 
   function handle(line: string): void {
-    const decoded = permit(decodeControlRequest(line), mayAdminister);
+    const decoded = authorize(decodeControlRequest(line), isAdmin);
     if (decoded.ok) {
       const { request } = decoded;
-      if ('id' in request) unanswered.add(request.id);
+      if ('id' in request) idsAwaitingResponse.add(request.id);
       if (request.op !== 'about') handlers.onRequest(client, request);
       else reply({ op: 'about', id: request.id, about: handlers.describe() });
       return;
@@ -152,67 +184,73 @@ function attend(socket: Socket, { client, mayAdminister, handlers, forget }: Att
   }
 
   /**
-   * Stops answering a client that does not read, since answers are long in a large cluster. A client that
-   * asks much takes turns with the others.
+   * Handles buffered requests. Pauses while the client is not reading its responses, which are long
+   * in a large cluster. Yields after a time slice, so that a busy client cannot starve the others.
    */
   function handleLines(): void {
     if (socket.destroyed) return;
-    const untilMs = performance.now() + TURN_MS;
-    const isReader = (): boolean => socket.writableLength <= BACKLOG_BYTES_MAX;
-    let taken = 0;
-    while (taken < lines.length && isReader() && performance.now() < untilMs) {
-      taken += 1;
-      handle(lines[taken - 1]!);
+    const deadlineMs = performance.now() + TIME_SLICE_MS;
+    const isClientKeepingUp = (): boolean => socket.writableLength <= BACKLOG_BYTES_MAX;
+    let handled = 0;
+    while (
+      handled < bufferedLines.length &&
+      isClientKeepingUp() &&
+      performance.now() < deadlineMs
+    ) {
+      handled += 1;
+      handle(bufferedLines[handled - 1]!);
     }
-    lines = lines.slice(taken);
+    bufferedLines = bufferedLines.slice(handled);
     if (splitter.error !== undefined) socket.destroy();
-    else if (lines.length === 0) socket.resume();
+    else if (bufferedLines.length === 0) socket.resume();
     else {
       socket.pause();
-      if (isReader()) setImmediate(handleLines);
+      if (isClientKeepingUp()) setImmediate(handleLines);
     }
-    endIfDone();
+    closeIfDone();
   }
 
   handlers.onOpen(client);
   socket.on('data', (bytes) => {
-    lines.push(...splitter.push(bytes));
+    bufferedLines.push(...splitter.push(bytes));
     handleLines();
   });
   socket.on('drain', handleLines);
   socket.on('end', () => {
-    hasEnded = true;
-    endIfDone();
+    isInputClosed = true;
+    closeIfDone();
   });
   socket.on('error', () => socket.destroy());
   socket.on('close', () => {
-    forget();
+    unregister();
     handlers.onClose(client);
   });
   return { socket, reply };
 }
 
-function permit(decoded: DecodedRequest, mayAdminister: boolean): DecodedRequest {
-  if (mayAdminister || !decoded.ok || !administratorOps.includes(decoded.request.op))
-    return decoded;
+function authorize(decoded: DecodedRequest, isAdmin: boolean): DecodedRequest {
+  if (isAdmin || !decoded.ok || !administratorOps.includes(decoded.request.op)) return decoded;
   const { op } = decoded.request;
-  const reason = `${op}: expected on the administrator's socket, whose name ends with ${ADMIN_SUFFIX}`;
+  const reason = `${op}: allowed only on the administrator's socket, whose name ends with ${ADMIN_SUFFIX}`;
   return 'id' in decoded.request ? { ok: false, reason, id: decoded.request.id } : decoded;
 }
 
-/** All users may reach root's socket; a user's own directory is private. */
-function makeDirectory(path: string): void {
+/**
+ * Creates the socket's directory. If the daemon runs as root, all users can access the directory;
+ * otherwise only the daemon's user can.
+ */
+function createSocketDirectory(path: string): void {
   mkdirSync(path);
   chmodSync(path, process.getuid?.() === 0 ? 0o755 : 0o700);
 }
 
-/** Makes the directory, and removes the socket of a daemon that has ended. */
-async function makeRoom(path: string): Promise<void> {
+/** Creates the socket's directory, and removes a stale socket left by a daemon that has exited. */
+async function prepareSocketPath(path: string): Promise<void> {
   try {
-    if (!existsSync(dirname(path))) makeDirectory(dirname(path));
+    if (!existsSync(dirname(path))) createSocketDirectory(dirname(path));
   } catch (error) {
     throw new Error(
-      `cannot make ${dirname(path)}: ${describeError(error)}: choose another with --socket`,
+      `cannot create ${dirname(path)}: ${describeError(error)}: choose another with --socket`,
       { cause: error },
     );
   }
@@ -222,8 +260,8 @@ async function makeRoom(path: string): Promise<void> {
   try {
     await once(probe, 'connect');
   } catch (error) {
-    // Only ECONNREFUSED means that no daemon listens. EAGAIN comes from one that is too busy to
-    // accept.
+    // Only ECONNREFUSED means that no daemon is listening. EAGAIN comes from a daemon that is too
+    // busy to accept connections.
     if ((error as NodeJS.ErrnoException).code !== 'ECONNREFUSED') {
       throw bindError(`socket ${path}`, '--socket', error);
     }
@@ -232,5 +270,7 @@ async function makeRoom(path: string): Promise<void> {
   } finally {
     probe.destroy();
   }
-  throw new Error(`socket ${path}: another dshd answers there: stop it, or choose --socket PATH`);
+  throw new Error(
+    `socket ${path}: another dshd is listening on it: stop that daemon, or use --socket PATH`,
+  );
 }

@@ -1,17 +1,17 @@
-/** Assembles the daemon: which parts it opens, in which order, and how they are connected. */
+/** Assembles the daemon: opens its components in order, and connects them. */
 import type { Effect } from '../core/daemon-state.ts';
-import type { NodeView } from '../core/wire/control.ts';
+import type { NodeStatus } from '../core/wire/control.ts';
 import { encodeVersion } from '../core/wire/packet.ts';
 import { formatStatusLine } from '../core/wire/status-line.ts';
-import { noWishes } from '../core/wire/constraints.ts';
-import { isDrained } from '../system/drain-file.ts';
-import { createAddressBook } from './address-resolver.ts';
+import { defaultConstraints } from '../core/wire/constraints.ts';
+import { hasActiveDrainFile } from '../system/drain-file.ts';
+import { createAddressResolver } from './address-resolver.ts';
 import { createPidFile } from './daemonize.ts';
-import { openEpoch } from './clock.ts';
+import { loadEpochFile } from './clock.ts';
 import { createEngine, type Engine } from './engine.ts';
-import { type GpuWatcher, watchGpus } from './gpu-monitor.ts';
+import { type GpuMonitor, startGpuMonitor } from './gpu-monitor.ts';
 import { startHttp } from './http/server.ts';
-import { type LocalSocket, openLocalSocket } from './control-socket.ts';
+import { type ControlSocket, openControlSocket } from './control-socket.ts';
 import type { Log } from './log.ts';
 import { createMeasurer, type Measurer } from './measure.ts';
 import { type Network, openNetwork } from './network.ts';
@@ -19,7 +19,7 @@ import type { DshdOptions } from './options.ts';
 import {
   describeDaemon,
   describeSettings,
-  describeUntrusted,
+  formatMissingKeyWarning,
   readSettings,
   type Settings,
 } from './settings.ts';
@@ -27,30 +27,35 @@ import { openTcpPort } from './tcp-ports.ts';
 
 declare const DSH_VERSION: string;
 
+/** A running daemon. */
 export interface Daemon {
-  /** Reads the cluster file and the keys again. If they are invalid, logs that and keeps the old ones. */
+  /** Reloads the cluster file and the keys. If they are invalid, logs that and changes nothing. */
   reload(): Promise<void>;
   close(): void;
 }
 
-interface Part {
+interface Component {
   close(): void;
 }
 
-/** Starts everything. If a part fails, closes the others and throws an Error of one line. */
-export async function runDaemon(
+/**
+ * Starts all components of the daemon.
+ *
+ * @throws If a component fails to start. The components already started are closed first.
+ */
+export async function startDaemon(
   options: DshdOptions,
   socketPath: string,
   log: Log,
 ): Promise<Daemon> {
-  const parts: Part[] = [];
+  const components: Component[] = [];
   const close = (): void => {
-    for (const part of parts.splice(0).toReversed()) part.close();
+    for (const component of components.splice(0).toReversed()) component.close();
   };
   try {
-    const reload = await assemble(options, socketPath, log, (part) => {
-      parts.push(part);
-      return part;
+    const reload = await assemble(options, socketPath, log, (component) => {
+      components.push(component);
+      return component;
     });
     return { reload, close };
   } catch (error) {
@@ -59,138 +64,161 @@ export async function runDaemon(
   }
 }
 
+/**
+ * Opens and connects the components, and passes each to `register` so that it is closed later.
+ * Returns the function that reloads the settings.
+ */
 async function assemble(
   options: DshdOptions,
   socketPath: string,
   log: Log,
-  keep: <P extends Part>(part: P) => P,
+  register: <P extends Component>(component: P) => P,
 ): Promise<Daemon['reload']> {
   const { listen, maxLoops, stateDirectory } = options;
   let settings = await readSettings(options, log);
   const { cluster, policy, authenticator } = settings;
-  const self = cluster.self.name;
-  // What is kept first is closed last.
-  const pidFile = keep(createPidFile(options.pidFile));
+  const nodeName = cluster.self.name;
+  // Components are closed in reverse order of registration.
+  const pidFile = register(createPidFile(options.pidFile));
   const measurer = createMeasurer(options);
-  const gpus = keep(watchGpus(options));
-  const epochFile = openEpoch({ stateDirectory, socketPath, nodeName: self }, log);
+  const gpuMonitor = register(startGpuMonitor(options));
+  // The epoch is the start time by which peers tell this run of the daemon from earlier ones.
+  const epochFile = loadEpochFile({ stateDirectory, socketPath, nodeName }, log);
 
-  const engine = keep(
+  const engine = register(
     createEngine({
       cluster,
       policy,
       authenticator,
-      maxLoops,
+      dropAfterTicks: maxLoops,
       version: encodeVersion(DSH_VERSION),
       epoch: epochFile.epoch,
       clockMs: Date.now(),
       measurement: measurer.sample(),
       perform: (effect) => perform(effect),
       routeOf: (node) => network.routeOf(node),
-      onUse: () => sampling.hurry(),
+      onIdleEnd: () => sampler.sampleSoon(),
     }),
   );
-  const sampling = keep(createSampling(engine, measurer, gpus));
+  const sampler = register(createSampler(engine, measurer, gpuMonitor));
   const perform = (effect: Effect): void => {
     if (effect.type === 'send') network.send(effect.to, effect.bytes);
-    else localSocket.reply(effect.client, effect.reply);
+    else controlSocket.reply(effect.client, effect.reply);
   };
 
-  const onOpen = (node: number): void => engine.feed({ type: 'route-opened', node });
-  const ends = { port: options.udpPort, listen, socketPath, self: cluster.self.id };
-  const network: Network = keep(await openNetwork({ ...ends, onPacket: engine.receive, onOpen }));
-  const localSocket: LocalSocket = keep(
-    await openLocalSocket(socketPath, {
-      onOpen: (client) => engine.feed({ type: 'client-opened', client }),
-      onRequest: (client, request) => engine.feed({ type: 'request', client, request }),
-      onClose: (client) => engine.feed({ type: 'client-closed', client }),
+  const onOpen = (node: number): void => engine.dispatch({ type: 'route-opened', node });
+  const endpoints = { port: options.udpPort, listen, socketPath, self: cluster.self.id };
+  const network: Network = register(
+    await openNetwork({ ...endpoints, onPacket: engine.receive, onOpen }),
+  );
+  const controlSocket: ControlSocket = register(
+    await openControlSocket(socketPath, {
+      onOpen: (client) => engine.dispatch({ type: 'client-opened', client }),
+      onRequest: (client, request) => engine.dispatch({ type: 'request', client, request }),
+      onClose: (client) => engine.dispatch({ type: 'client-closed', client }),
       describe: () => describeDaemon(options, settings),
     }),
   );
-  const peers = keep(followPeers(network, log));
+  const peers = register(trackPeers(network, log));
   peers.set(settings);
-  // The first event triggers the first tick, which must reach all peers, so addresses are set
-  // before it.
-  engine.feed({ type: 'wakeup' });
-  keep(await openStatusPort(options, engine));
-  keep(await openBestPort(options, engine));
-  keep(await startHttp({ options, engine, self, version: DSH_VERSION }, log));
+  // The first event triggers the first tick, which must reach all peers. That is why the peers'
+  // addresses are set first.
+  engine.dispatch({ type: 'wakeup' });
+  register(await openStatusPort(options, engine));
+  register(await openBestPort(options, engine));
+  register(await startHttp({ options, engine, self: nodeName, version: DSH_VERSION }, log));
 
-  sampling.hurry();
+  sampler.sampleSoon();
   pidFile.write();
-  keep(epochFile.keep());
+  register(epochFile.persist());
   log(`started: ${describeSettings(options, settings)}`);
 
   return async () => {
-    const read = await readSettings(options, log).catch((error: Error) => error);
-    if (read instanceof Error) return log(`${read.message}; keeping the old cluster and keys`);
-    settings = read;
-    engine.feed({ type: 'configured', ...settings });
+    const reloaded = await readSettings(options, log).catch((error: Error) => error);
+    if (reloaded instanceof Error)
+      return log(`${reloaded.message}; keeping the old cluster and keys`);
+    settings = reloaded;
+    engine.dispatch({ type: 'configured', ...settings });
     peers.set(settings);
-    log(`cluster file and keys read again: ${describeSettings(options, settings)}`);
+    log(`reloaded the cluster file and keys: ${describeSettings(options, settings)}`);
   };
 }
 
-/** Tells the network who the peers are, and where. */
-function followPeers(network: Network, log: Log): Part & { set(settings: Settings): void } {
-  const addresses = createAddressBook({
+/** Keeps the network's peer list and addresses in sync with the settings. */
+function trackPeers(network: Network, log: Log): Component & { set(settings: Settings): void } {
+  const resolver = createAddressResolver({
     onChange: network.setAddresses,
-    onUnresolved: (name) => log(`cannot resolve the name of node '${name}'; trying again`),
-    onUntrusted: (names) => log(describeUntrusted(names)),
+    onUnresolved: (name) => log(`cannot resolve the name of node '${name}'; retrying`),
+    onUntrusted: (names) => log(formatMissingKeyWarning(names)),
   });
   return {
-    set({ cluster, keys, isOpen }) {
-      // Without a key, any user of this machine could speak for a node through a tunnel.
+    set({ cluster, keys, allowsNonLoopback }) {
+      // Without a key, any local user could impersonate a node through a tunnel. So in that case,
+      // no peer may use a tunnel.
       network.setPeers(keys.length > 0 ? cluster.peers : []);
-      addresses.setNodes(cluster.peers, isOpen);
+      resolver.setNodes(cluster.peers, allowsNonLoopback);
     },
-    close: addresses.close,
+    close: resolver.close,
   };
 }
 
-/** How often to read the run queue; the average of a second consists of five samples. */
-const SAMPLE_MS = 200;
-/** The interval while no client asks. Sampling is most of what an idle daemon does. */
-const SAMPLE_IDLE_MS = 1000;
+/** How often to sample the kernel's run queue. A one-second average consists of five samples. */
+const SAMPLE_INTERVAL_MS = 200;
+/**
+ * The sampling interval while the daemon is idle: it has no unfinished jobs and no recent placement
+ * requests.
+ */
+const IDLE_SAMPLE_INTERVAL_MS = 1000;
 
-interface Sampling {
-  /** Takes the next sample soon: at the start, or at the first request after a long pause. */
-  hurry(): void;
+interface Sampler {
+  /** Schedules the next sample after the short interval. Called at startup, and when an idle period ends. */
+  sampleSoon(): void;
   close(): void;
 }
 
-/** Uses a timer that fires only when needed, since wakeups are most of an idle daemon's work. */
-function createSampling(engine: Engine, measurer: Measurer, gpus: GpuWatcher): Sampling {
+/**
+ * Samples the local node's load periodically. Samples are less frequent while the daemon is idle,
+ * because sampling accounts for most of an idle daemon's CPU use.
+ */
+function createSampler(engine: Engine, measurer: Measurer, gpuMonitor: GpuMonitor): Sampler {
   let timer: NodeJS.Timeout | undefined;
 
-  function plan(ms: number): void {
+  function schedule(ms: number): void {
     clearTimeout(timer);
     timer = setTimeout(sample, ms);
   }
 
   function sample(): void {
-    const measurement = { ...measurer.sample(), gpus: gpus.read(), isDrained: isDrained() };
-    engine.feed({ type: 'measured', measurement, clockMs: Date.now() });
-    plan(engine.isInUse() ? SAMPLE_MS : SAMPLE_IDLE_MS);
+    const measurement = {
+      ...measurer.sample(),
+      gpus: gpuMonitor.read(),
+      isDrained: hasActiveDrainFile(),
+    };
+    engine.dispatch({ type: 'measured', measurement, clockMs: Date.now() });
+    schedule(engine.isInUse() ? SAMPLE_INTERVAL_MS : IDLE_SAMPLE_INTERVAL_MS);
   }
 
-  return { hurry: () => plan(SAMPLE_MS), close: () => clearTimeout(timer) };
+  return { sampleSoon: () => schedule(SAMPLE_INTERVAL_MS), close: () => clearTimeout(timer) };
 }
 
-function openStatusPort({ statusPort: port, listen }: DshdOptions, engine: Engine): Promise<Part> {
+/** Opens the status port, which responds with one status line per node. */
+function openStatusPort(
+  { statusPort: port, listen }: DshdOptions,
+  engine: Engine,
+): Promise<Component> {
   const text = (): string => engine.knownNodes().map(statusLine).join('');
   return openTcpPort({ port, listen, option: '--status-port', text });
 }
 
-/** The answer is empty if no node can be chosen. */
-function openBestPort({ bestPort: port, listen }: DshdOptions, engine: Engine): Promise<Part> {
+/** Opens the port that reports the best node. The response is empty if no node is eligible. */
+function openBestPort({ bestPort: port, listen }: DshdOptions, engine: Engine): Promise<Component> {
   const text = (): string => {
-    const reply = engine.ask({ op: 'best', wishes: noWishes });
+    const reply = engine.request({ op: 'best', constraints: defaultConstraints });
     return reply.op === 'best' ? statusLine(reply.node) : '';
   };
   return openTcpPort({ port, listen, option: '--best-port', text });
 }
 
-function statusLine(node: NodeView): string {
+function statusLine(node: NodeStatus): string {
   return `${formatStatusLine(node)}\n`;
 }

@@ -1,76 +1,89 @@
 /**
- * `dshd -b`: starts the daemon as a child in its own session. The parent ends when the child
- * reports that it is ready, or why it failed. So a script that starts dshd knows the result at
- * once.
+ * Daemonizes dshd (`dshd -b`) and manages its pid file.
+ *
+ * The daemon starts as a child process in a new session. The parent exits only when the child has
+ * reported readiness or a startup error, so that a script can rely on the exit status.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { openSync, rmSync, writeFileSync } from 'node:fs';
 import { Socket } from 'node:net';
-import { replaceInheritedFiles } from '../system/inherited-descriptors.ts';
+import { stdioWithoutInheritedDescriptors } from '../system/inherited-descriptors.ts';
 import { findNativeProgram } from '../system/native-programs.ts';
 import { describeError } from './log.ts';
 
-/** Set in the child: the file descriptor for its report. */
-const REPORT_VARIABLE = 'DSHD_REPORT_FD';
+/** The environment variable that tells the child on which file descriptor to report readiness. */
+const REPORT_FD_VARIABLE = 'DSHD_REPORT_FD';
 const REPORT_FD = 3;
 const READY = 'ready';
 
-type StartReport =
+type StartResult =
   | { readonly ok: true; readonly pid: number }
   | { readonly ok: false; readonly reason: string };
 
-/** Starts this program again with `words` in the background and waits for its report. */
-export async function startInBackground(words: readonly string[]): Promise<StartReport> {
-  const nowhere = openSync('/dev/null', 'r');
-  const child = spawn(findNativeProgram('dsh-node'), [process.argv[1]!, ...words], {
+/** Re-executes this program with `args` in the background, and waits until it is ready or fails. */
+export async function startInBackground(args: readonly string[]): Promise<StartResult> {
+  const devNull = openSync('/dev/null', 'r');
+  const child = spawn(findNativeProgram('dsh-node'), [process.argv[1]!, ...args], {
     detached: true,
-    env: { ...process.env, [REPORT_VARIABLE]: String(REPORT_FD) },
-    stdio: ['ignore', 'ignore', 'ignore', 'pipe', ...replaceInheritedFiles(REPORT_FD + 1, nowhere)],
+    env: { ...process.env, [REPORT_FD_VARIABLE]: String(REPORT_FD) },
+    stdio: [
+      'ignore',
+      'ignore',
+      'ignore',
+      'pipe',
+      ...stdioWithoutInheritedDescriptors(REPORT_FD + 1, devNull),
+    ],
   });
-  const failed = once(child, 'error').then(([error]) => String(error));
-  const ended = new Promise<string>((resolve) => {
-    child.once('exit', (status, signal) => resolve(describeEnd(status, signal)));
+  const spawnError = once(child, 'error').then(([error]) => String(error));
+  const exitDescription = new Promise<string>((resolve) => {
+    child.once('exit', (status, signal) => resolve(describeExit(status, signal)));
   });
-  const report = await Promise.race([readAll(child.stdio[REPORT_FD] as Socket), failed]);
-  if (report !== READY) return { ok: false, reason: report || (await ended) };
+  const report = await Promise.race([readAll(child.stdio[REPORT_FD] as Socket), spawnError]);
+  if (report !== READY) return { ok: false, reason: report || (await exitDescription) };
   child.unref();
   return { ok: true, pid: child.pid! };
 }
 
-/** For a child that could not say itself why it ended. */
-function describeEnd(status: number | null, signal: NodeJS.Signals | null): string {
-  return `dshd ended before it was ready, with ${signal ?? `status ${status}`}`;
-}
-
-/** In the child: returns a function that reports the result to the parent. In the foreground: undefined. */
-export function openReport(): ((failure?: string) => void) | undefined {
-  const descriptor = process.env[REPORT_VARIABLE];
-  if (descriptor === undefined) return undefined;
-  delete process.env[REPORT_VARIABLE];
-  const socket = new Socket({ fd: Number(descriptor), readable: false, writable: true });
-  socket.on('error', () => {});
-  return (failure = READY) => socket.end(failure);
-}
-
-async function readAll(stream: Socket): Promise<string> {
-  const pieces: Buffer[] = [];
-  stream.on('data', (piece: Buffer) => pieces.push(piece));
-  await once(stream, 'close');
-  return Buffer.concat(pieces).toString('utf8');
+/** Describes the exit of a child that did not report an error itself. */
+function describeExit(status: number | null, signal: NodeJS.Signals | null): string {
+  return `dshd exited during startup with ${signal ?? `status ${status}`}`;
 }
 
 /**
- * The pid file: written once everything is set up, and removed at the end, when the ports are free
- * again. Scripts that restart the daemon wait for that.
+ * Returns a function that reports readiness, or the given startup error, to the parent process.
+ * Returns undefined unless this process was started by `startInBackground`.
+ */
+export function openReadinessPipe(): ((failure?: string) => void) | undefined {
+  const descriptor = process.env[REPORT_FD_VARIABLE];
+  if (descriptor === undefined) return undefined;
+  delete process.env[REPORT_FD_VARIABLE];
+  const socket = new Socket({ fd: Number(descriptor), readable: false, writable: true });
+  socket.on('error', () => {});
+  return (report = READY) => socket.end(report);
+}
+
+async function readAll(stream: Socket): Promise<string> {
+  const chunks: Buffer[] = [];
+  stream.on('data', (chunk: Buffer) => chunks.push(chunk));
+  await once(stream, 'close');
+  return Buffer.concat(chunks).toString('utf8');
+}
+
+/**
+ * The daemon's pid file. It is written when startup is complete. It is removed only after the ports
+ * have been released, because restart scripts start the next daemon as soon as the file disappears.
  */
 export interface PidFile {
-  /** Throws an Error of one line. */
+  /** Writes the current PID, or throws if the file is not writable. */
   write(): void;
   close(): void;
 }
 
-/** @param path undefined: none is wanted. */
+/**
+ * Returns a handle for the pid file, without writing the file yet. If `path` is undefined, the
+ * handle does nothing.
+ */
 export function createPidFile(path: string | undefined): PidFile {
   let isWritten = false;
   return {

@@ -1,4 +1,7 @@
-/** Runs the core: feeds it one event at a time, performs the effects at once, and keeps one timer. */
+/**
+ * Drives the daemon's state machine (`core/daemon.ts`, "the core"): feeds it one event at a time,
+ * performs the resulting effects immediately, and maintains its single wakeup timer.
+ */
 import {
   createDaemonState,
   type DaemonOptions,
@@ -6,109 +9,127 @@ import {
   isInUse,
 } from '../core/daemon-state.ts';
 import { type DaemonEvent, knownNodes, nextWakeup, step } from '../core/daemon.ts';
-import { createHistory, type History, noteHistory, tellHistory } from '../core/history.ts';
-import type { ControlReply, NodeView } from '../core/wire/control.ts';
-import type { HistoryAnswer } from '../core/wire/web-api.ts';
-import type { Wishes } from '../core/wire/constraints.ts';
+import { createHistory, type History, sampleHistory, getHistory } from '../core/history.ts';
+import type { ControlReply, NodeStatus } from '../core/wire/control.ts';
+import type { HistoryResponse } from '../core/wire/web-api.ts';
+import type { JobConstraints } from '../core/wire/constraints.ts';
 import { createClock } from './clock.ts';
 
-/** What the TCP ports ask. The core answers within the same step. */
+/**
+ * A request from one of the daemon's TCP ports: --status-port, --best-port or --http-port. The core
+ * responds synchronously.
+ */
 type PortRequest =
   | { readonly op: 'nodes' | 'jobs' | 'counters' }
-  | { readonly op: 'best'; readonly wishes: Wishes }
+  | { readonly op: 'best'; readonly constraints: JobConstraints }
   | { readonly op: 'explain'; readonly job: number };
 
+/** The interface through which sockets, timers and the HTTP server reach the core. */
 export interface Engine {
-  feed(event: DaemonEvent): void;
-  /** Returns whether the packet was valid and new. */
+  dispatch(event: DaemonEvent): void;
+  /** Processes a gossip packet, and returns whether it was valid and new. */
   receive(from: number | undefined, bytes: Uint8Array): boolean;
-  ask(request: PortRequest): ControlReply;
-  knownNodes(): NodeView[];
-  /** Whether a job runs, or a client here or elsewhere has recently asked for a node. */
+  /** Handles a request synchronously and returns the response. */
+  request(request: PortRequest): ControlReply;
+  knownNodes(): NodeStatus[];
+  /**
+   * Returns whether the daemon has unfinished jobs, or has recently received a placement-related
+   * request.
+   */
   isInUse(): boolean;
-  /** Adds a tick to the history, which begins with the first call. */
-  noteHistory(): void;
-  /** The history of a node or of the whole cluster; undefined if the node does not exist. */
-  tellHistory(node: string | undefined): HistoryAnswer | undefined;
+  /** Records one tick of load history. The history starts with the first call. */
+  recordHistory(): void;
+  /** Returns the history of a node or of the whole cluster, or undefined for an unknown node. */
+  getHistory(node: string | undefined): HistoryResponse | undefined;
   close(): void;
 }
 
 interface EngineOptions extends DaemonOptions {
   perform(effect: Effect): void;
-  /** Called for the first request after a time without any. */
-  onUse(): void;
+  /** Called when an idle period ends, that is, when `isInUse` changes from false to true. */
+  onIdleEnd(): void;
 }
 
-/** The client number of all TCP ports; connections to the local socket start at 1. */
+/** The client ID for every `PortRequest`. IDs of control socket connections start at 1. */
 const PORT_CLIENT = 0;
 
-export function createEngine({ perform, onUse, ...options }: EngineOptions): Engine {
+/** Creates the core's initial state and an engine that runs it in real time. */
+export function createEngine({ perform, onIdleEnd, ...options }: EngineOptions): Engine {
   const clock = createClock();
   const state = createDaemonState(options, clock());
   let wasInUse = false;
   let timer: NodeJS.Timeout | undefined;
-  let dueMs = Infinity;
-  let closed = false;
-  let past: History | undefined;
+  let timerDueMs = Infinity;
+  let isClosed = false;
+  let currentHistory: History | undefined;
 
-  function feed(event: DaemonEvent): ControlReply | undefined {
-    if (closed) return undefined;
+  function dispatch(event: DaemonEvent): ControlReply | undefined {
+    if (isClosed) return undefined;
     const nowMs = clock();
     const effects = step(state, event, nowMs, Math.random);
-    let answer: ControlReply | undefined;
-    // Answer the client first: sending a datagram takes as long as the whole step of the core.
+    let response: ControlReply | undefined;
+    // Respond to clients before sending datagrams, because sending a single datagram takes as long
+    // as the whole `step` call.
     for (const effect of effects) {
       if (effect.type !== 'reply') continue;
-      if (effect.client === PORT_CLIENT) answer = effect.reply;
+      if (effect.client === PORT_CLIENT) response = effect.reply;
       else perform(effect);
     }
     for (const effect of effects) if (effect.type !== 'reply') perform(effect);
-    const isUsed = isInUse(state, nowMs);
-    if (isUsed && !wasInUse) onUse();
-    wasInUse = isUsed;
-    planWakeup();
-    return answer;
+    const isInUseNow = isInUse(state, nowMs);
+    if (isInUseNow && !wasInUse) onIdleEnd();
+    wasInUse = isInUseNow;
+    scheduleWakeup();
+    return response;
   }
 
-  /** An early wakeup does no harm, and costs less than a new timer for each choice. */
-  function planWakeup(): void {
+  /**
+   * Schedules the next wakeup. It only ever moves the timer earlier, because a spurious wakeup is
+   * cheaper than creating a new timer for each placement.
+   */
+  function scheduleWakeup(): void {
     const wakeupMs = nextWakeup(state);
-    if (wakeupMs >= dueMs) return;
-    dueMs = wakeupMs;
+    if (wakeupMs >= timerDueMs) return;
+    timerDueMs = wakeupMs;
     clearTimeout(timer);
     const wake = (): void => {
-      dueMs = Infinity;
-      feed({ type: 'wakeup' });
+      timerDueMs = Infinity;
+      dispatch({ type: 'wakeup' });
     };
-    // A timer may fire a millisecond early, and then the wakeup would have to be repeated. If this process was held
-    // up, the timer is late, and the answers of other nodes are there: they are read before an immediate runs.
-    timer = setTimeout(() => setImmediate(wake), Math.max(0, dueMs - clock()) + 1);
+    // Add 1 ms, because a timer may fire that much early and the wakeup would have to be repeated.
+    // If this process was stalled, the timer fires late, and responses from other nodes are already
+    // queued. setImmediate lets the daemon read those responses before the wakeup.
+    timer = setTimeout(() => setImmediate(wake), Math.max(0, timerDueMs - clock()) + 1);
   }
 
-  /** Starts a new history when the cluster file changes, based on the old one. */
-  function history(): History {
-    if (past?.roster !== state.roster) past = createHistory(state.roster, clock(), past);
-    return past;
+  /**
+   * Returns the load history. If the cluster file has changed, first rebuilds the history for the
+   * new list of nodes (`roster`).
+   */
+  function ensureHistory(): History {
+    if (currentHistory?.roster !== state.roster)
+      currentHistory = createHistory(state.roster, clock(), currentHistory);
+    return currentHistory;
   }
 
   return {
-    feed: (event) => void feed(event),
+    dispatch: (event) => void dispatch(event),
     receive(from, bytes) {
       const { packetsRefused } = state.counters;
-      feed({ type: 'datagram', from, bytes });
+      dispatch({ type: 'datagram', from, bytes });
       return state.counters.packetsRefused === packetsRefused;
     },
-    ask: (request) =>
-      feed({ type: 'request', client: PORT_CLIENT, request: { ...request, id: 0 } }) ?? {
+    request: (request) =>
+      dispatch({ type: 'request', client: PORT_CLIENT, request: { ...request, id: 0 } }) ?? {
         op: 'error',
         reason: 'dshd is shutting down',
       },
     isInUse: () => isInUse(state, clock()),
     knownNodes: () => knownNodes(state, clock()),
-    noteHistory: () => noteHistory(history(), state, clock()),
-    tellHistory: (node) => tellHistory(history(), node, clock()),
+    recordHistory: () => sampleHistory(ensureHistory(), state, clock()),
+    getHistory: (node) => getHistory(ensureHistory(), node, clock()),
     close() {
-      closed = true;
+      isClosed = true;
       clearTimeout(timer);
     },
   };

@@ -1,26 +1,31 @@
-/** The GPUs of this node: what their drivers say, who has locked one, and who uses one without that. */
+/**
+ * Monitors the local node's GPUs: driver readings, the locks with which dsh jobs claim their GPUs,
+ * and processes that use a GPU without a lock.
+ */
 import { uptime } from 'node:os';
 import {
   type GpuReading,
   type GpuUsage,
-  judgeGpu,
-  type OwnGpu,
+  classifyGpu,
+  type LocalGpu,
   parseGpuLocks,
 } from '../core/gpus.ts';
-import { watchNvidia } from './nvidia.ts';
+import { startNvidiaMonitor } from './nvidia.ts';
 import type { DshdOptions } from './options.ts';
 import { listNames, readLink, readText } from '../system/read-files.ts';
 
-export interface GpuWatcher {
-  read(): readonly OwnGpu[];
+/** A source of the current state of all local GPUs. */
+export interface GpuMonitor {
+  read(): readonly LocalGpu[];
   close(): void;
 }
 
-export function watchGpus(options: Pick<DshdOptions, 'procfs' | 'sysfs'>): GpuWatcher {
+/** Starts monitoring NVIDIA GPUs through nvidia-smi, and AMD GPUs through sysfs. */
+export function startGpuMonitor(options: Pick<DshdOptions, 'procfs' | 'sysfs'>): GpuMonitor {
   const { procfs, sysfs } = options;
-  const nvidia = watchNvidia(process.env, sysfs);
-  const readAmd = watchAmd(sysfs);
-  const users = createUserNames(procfs);
+  const nvidia = startNvidiaMonitor(process.env, sysfs);
+  const readAmd = createAmdReader(sysfs);
+  const users = createUserNameLookup(procfs);
   return {
     read() {
       const readings = [...nvidia.readings(), ...readAmd()];
@@ -29,81 +34,91 @@ export function watchGpus(options: Pick<DshdOptions, 'procfs' | 'sysfs'>): GpuWa
         locks: parseGpuLocks(readText(`${procfs}/net/unix`) ?? ''),
         processes: nvidia.processes(),
         uptimeSeconds: Math.floor(uptime()),
-        nameUser: users.ofUser,
-        userOf: users.ofProcess,
-        isBelow: createAncestry(procfs),
+        getUserName: users.byUid,
+        getProcessOwner: users.byPid,
+        isDescendant: createAncestryTest(procfs),
       };
-      return readings.map((reading) => judgeGpu(reading, usage));
+      return readings.map((reading) => classifyGpu(reading, usage));
     },
     close: nvidia.close,
   };
 }
 
-/** For one moment: it reads each process once. */
-function createAncestry(procfs: string): GpuUsage['isBelow'] {
-  const lines = new Map<number, readonly number[]>([[0, []]]);
+/**
+ * Returns a function that tests whether a process descends from another. The function caches each
+ * process's parent forever, so create a new one for each sample.
+ */
+function createAncestryTest(procfs: string): GpuUsage['isDescendant'] {
+  const ancestorsByPid = new Map<number, readonly number[]>([[0, []]]);
   function listAncestors(pid: number): readonly number[] {
-    if (!lines.has(pid)) {
+    if (!ancestorsByPid.has(pid)) {
       const parent = /^PPid:\s+(\d+)/m.exec(readText(`${procfs}/${pid}/status`) ?? '')?.[1];
-      lines.set(pid, [pid, ...listAncestors(Number(parent ?? 0))]);
+      ancestorsByPid.set(pid, [pid, ...listAncestors(Number(parent ?? 0))]);
     }
-    return lines.get(pid)!;
+    return ancestorsByPid.get(pid)!;
   }
   return (pid, ancestor) => listAncestors(pid).includes(ancestor);
 }
 
-interface UserNames {
-  ofUser(uid: number): string;
-  ofProcess(pid: number): string;
+interface UserNameLookup {
+  byUid(uid: number): string;
+  byPid(pid: number): string;
 }
 
-/** New users appear after this time. */
-const KEEP_MS = 60_000;
+/** How long /etc/passwd is cached. */
+const USER_CACHE_MS = 60_000;
 
-/** Names users for display. Users that only a directory server knows appear with their numbers. */
-function createUserNames(procfs: string): UserNames {
+/**
+ * Returns functions that look up user names for display. They read only /etc/passwd, so a user who
+ * exists only in a directory service such as LDAP is shown by ID.
+ */
+function createUserNameLookup(procfs: string): UserNameLookup {
   let names = new Map<number, string>();
-  let readMs = -Infinity;
+  let lastReadMs = -Infinity;
 
-  function ofUser(uid: number): string {
-    if (performance.now() - readMs > KEEP_MS) {
-      names = readNames();
-      readMs = performance.now();
+  function byUid(uid: number): string {
+    if (performance.now() - lastReadMs > USER_CACHE_MS) {
+      names = readPasswd();
+      lastReadMs = performance.now();
     }
     return names.get(uid) ?? String(uid);
   }
 
   return {
-    ofUser,
-    ofProcess(pid) {
+    byUid,
+    byPid(pid) {
       const uid = /^Uid:\s+(\d+)/m.exec(readText(`${procfs}/${pid}/status`) ?? '')?.[1];
-      return uid === undefined ? '' : ofUser(Number(uid));
+      return uid === undefined ? '' : byUid(Number(uid));
     },
   };
 }
 
-function readNames(): Map<number, string> {
+function readPasswd(): Map<number, string> {
   const rows = (readText('/etc/passwd') ?? '').split('\n').map((row) => row.split(':'));
   return new Map(rows.map(([name = '', , uid]) => [Number(uid), name]));
 }
 
 const AMD_VENDOR = '0x1002';
-/** The GPU inside a processor has less memory of its own. */
-const BYTES_MIN = 2 ** 31;
+/** A card with less dedicated memory than this is taken to be an integrated GPU, and is ignored. */
+const VRAM_BYTES_MIN = 2 ** 31;
 
-/** AMD's GPUs need no tool: sysfs has all. None is added to a running machine, so this looks for them once. */
-function watchAmd(sysfs: string): () => readonly GpuReading[] {
-  const cards = listCards(`${sysfs}/class/drm`);
-  return () => cards.map(readCard);
+/**
+ * Returns a function that reads the AMD GPUs from sysfs. The cards are enumerated only once,
+ * because GPUs are not hot-plugged.
+ */
+function createAmdReader(sysfs: string): () => readonly GpuReading[] {
+  const cards = listAmdCards(`${sysfs}/class/drm`);
+  return () => cards.map(readAmdCard);
 }
 
-interface Card {
+interface AmdCard {
+  /** The path of the card's device directory in sysfs. */
   readonly device: string;
-  /** The PCI address, such as 0000:62:00.0; it gives the order in which programs count. */
+  /** The PCI address, such as 0000:62:00.0. Programs number GPUs in order of this address. */
   readonly address: string;
 }
 
-function listCards(drm: string): readonly Card[] {
+function listAmdCards(drm: string): readonly AmdCard[] {
   return listNames(drm)
     .filter((name) => /^card\d+$/.test(name))
     .map((name) => {
@@ -111,11 +126,11 @@ function listCards(drm: string): readonly Card[] {
       return { device, address: readLink(device)?.split('/').at(-1) ?? name };
     })
     .filter(({ device }) => readText(`${device}/vendor`)?.trim() === AMD_VENDOR)
-    .filter(({ device }) => Number(readText(`${device}/mem_info_vram_total`)) >= BYTES_MIN)
+    .filter(({ device }) => Number(readText(`${device}/mem_info_vram_total`)) >= VRAM_BYTES_MIN)
     .toSorted((a, b) => (a.address < b.address ? -1 : 1));
 }
 
-function readCard({ device, address }: Card, index: number): GpuReading {
+function readAmdCard({ device, address }: AmdCard, index: number): GpuReading {
   const busyPercent = readText(`${device}/gpu_busy_percent`);
   return {
     index,
@@ -124,7 +139,7 @@ function readCard({ device, address }: Card, index: number): GpuReading {
     model: readText(`${device}/product_name`)?.trim() || 'AMD GPU',
     totalBytes: Number(readText(`${device}/mem_info_vram_total`)),
     usedBytes: Number(readText(`${device}/mem_info_vram_used`)),
-    ...(busyPercent !== undefined && { busyShare: Number(busyPercent) / 100 }),
+    ...(busyPercent !== undefined && { utilization: Number(busyPercent) / 100 }),
     isUnusable: false,
   };
 }

@@ -1,10 +1,16 @@
-/** The daemon's messages, one line each, and the errors that keep it from starting. */
+/** Writes the daemon's log, and formats the system errors that prevent it from starting. */
 import { appendFileSync } from 'node:fs';
 import { getSystemErrorMap } from 'node:util';
 
+/** Writes one line to the log. */
 export type Log = (message: string) => void;
 
-/** Writes at once, so that the last messages before the end are not lost. Throws if it cannot write. */
+/**
+ * Opens the log file, or logs to stderr if `path` is undefined. Writes are synchronous, so that the
+ * last messages before an exit are not lost.
+ *
+ * @throws If the file is not writable.
+ */
 export function openLog(path: string | undefined): Log {
   if (path === undefined) return (message) => void process.stderr.write(`dshd: ${message}\n`);
   try {
@@ -17,25 +23,28 @@ export function openLog(path: string | undefined): Log {
     try {
       appendFileSync(path, `${new Date().toISOString()} dshd[${process.pid}]: ${message}\n`);
     } catch {
-      // A full disk must not end the daemon, and there is no other place to report it.
+      // A full disk must not stop the daemon, and there is nowhere else to report it.
     }
   };
 }
 
-/** The system's own reason, such as `permission denied`, without Node's error code and system call. */
+/**
+ * Returns the text of a system error, such as `permission denied`, without the error code or the
+ * name of the system call.
+ */
 export function describeError(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   const { errno = 0 } = error as NodeJS.ErrnoException;
   return getSystemErrorMap().get(errno)?.[1] ?? error.message;
 }
 
-/** Says what cannot be bound, and how to fix that. */
-export function bindError(what: string, option: string, error: unknown): Error {
+/** Returns an error that says why `target` cannot be bound, and suggests `option` as the fix. */
+export function bindError(target: string, option: string, error: unknown): Error {
   const { code } = error as NodeJS.ErrnoException;
   const fixes: Record<string, string> = {
-    EADDRINUSE: `another dshd or program uses it; stop that one, or choose another with ${option}`,
+    EADDRINUSE: `another dshd or program uses it; stop that program, or choose another with ${option}`,
     EADDRNOTAVAIL: 'choose another with --listen',
   };
   const fix = fixes[code ?? ''] ?? `choose another with ${option}`;
-  return new Error(`cannot use ${what}: ${describeError(error)}: ${fix}`, { cause: error });
+  return new Error(`cannot use ${target}: ${describeError(error)}: ${fix}`, { cause: error });
 }

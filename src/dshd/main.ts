@@ -1,88 +1,98 @@
-/** dshd: the daemon on every node. Reads the command line, and starts the daemon or prints an error. */
+/** The entry point of dshd. Parses the command line, then starts the daemon or generates a key. */
 import { accessSync, constants, mkdirSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { printOrExit } from '../cli/program.ts';
 import { createDshd } from '../cli/programs/dshd.ts';
-import { daemonSocketPath } from '../system/control-client.ts';
-import { openOwnDirectory, ownPaths } from '../system/private-directory.ts';
+import { daemonSocketPaths } from '../system/control-client.ts';
+import { verifyPrivateDirectory, privatePaths } from '../system/private-directory.ts';
 import { keepHeapSmall } from '../system/small-heap.ts';
-import { openReport, startInBackground } from './daemonize.ts';
+import { openReadinessPipe, startInBackground } from './daemonize.ts';
 import { generateKey } from './key-file.ts';
 import { describeError, openLog } from './log.ts';
 import { applyConfigFile, type DshdOptions, readOptions } from './options.ts';
-import { runDaemon } from './daemon.ts';
+import { startDaemon } from './daemon.ts';
 
-const exitStatuses = { setUpFailed: 1, failed: 3 } as const;
+const exitStatuses = { startupFailed: 1, crashed: 3 } as const;
 
 async function main(): Promise<void> {
   const { dshd, keygen } = createDshd();
   keygen.action((file) => {
-    // `dshd --key FILE keygen` must not print the secret that was meant for FILE.
-    if (process.argv[2] !== 'keygen') keygen.error('keygen takes no options of the daemon');
-    printKey(file);
+    // Reject daemon options before `keygen`. Otherwise, `dshd --key FILE keygen` would print a
+    // secret that the user meant to write to FILE.
+    if (process.argv[2] !== 'keygen') keygen.error('keygen does not accept daemon options');
+    runKeygen(file);
   });
   dshd.on('option:config', (path: string) => applyConfigFile(dshd, path));
   dshd.action(async () => {
     const options = readOptions(dshd);
-    const report = openReport();
-    await (options.background && !report ? launch(options) : serve(options, report));
+    const reportReadiness = openReadinessPipe();
+    await (options.background && !reportReadiness
+      ? launchInBackground(options)
+      : runDaemon(options, reportReadiness));
   });
   await dshd.parseAsync();
 }
 
-function printKey(file: string | undefined): void {
+function runKeygen(file: string | undefined): void {
   try {
     printOrExit('dshd', generateKey(file));
   } catch (error) {
-    fail((error as Error).message, exitStatuses.setUpFailed);
+    reportFailure((error as Error).message, exitStatuses.startupFailed);
   }
 }
 
-async function launch(options: DshdOptions): Promise<void> {
+async function launchInBackground(options: DshdOptions): Promise<void> {
   const started = await startInBackground(process.argv.slice(2));
-  if (!started.ok) fail(started.reason, exitStatuses.setUpFailed);
+  if (!started.ok) reportFailure(started.reason, exitStatuses.startupFailed);
   else if (options.printPid) printOrExit('dshd', `${started.pid}\n`);
 }
 
-async function serve(options: DshdOptions, report: ReturnType<typeof openReport>): Promise<void> {
+async function runDaemon(
+  options: DshdOptions,
+  reportReadiness: ReturnType<typeof openReadinessPipe>,
+): Promise<void> {
   keepHeapSmall();
   try {
     const log = openLog(options.log);
-    const daemon = await runDaemon(options, socketPathOf(options), log);
-    const end = (): void => {
+    const daemon = await startDaemon(options, chooseSocketPath(options), log);
+    const shutDown = (): void => {
       daemon.close();
       process.exit(0);
     };
-    // After an error, a part of the daemon may be dead while the others go on. A new one is whole, and the
-    // agents tell it of their jobs.
+    // An uncaught error may have broken one component while the others continue, so exit. A restart
+    // restores a consistent state, because each user's agent reports its jobs to the new daemon.
     process.on('uncaughtException', (error) => {
-      log(`ends after an unexpected error: ${error.stack ?? error.message}`);
-      process.exit(exitStatuses.failed);
+      log(`exiting after an unexpected error: ${error.stack ?? error.message}`);
+      process.exit(exitStatuses.crashed);
     });
-    process.on('SIGTERM', end);
-    process.on('SIGINT', end);
+    process.on('SIGTERM', shutDown);
+    process.on('SIGINT', shutDown);
     process.on('SIGHUP', () => void daemon.reload());
     process.chdir('/');
-    report?.();
+    reportReadiness?.();
   } catch (error) {
     const reason = describeError(error);
-    if (report) report(reason);
-    else fail(reason, exitStatuses.setUpFailed);
-    process.exitCode = exitStatuses.setUpFailed;
+    if (reportReadiness) reportReadiness(reason);
+    else reportFailure(reason, exitStatuses.startupFailed);
+    process.exitCode = exitStatuses.startupFailed;
   }
 }
 
-/** The socket for all users, or this user's own if /run/dsh is not writable. */
-function socketPathOf({ socket }: DshdOptions): string {
+/**
+ * Returns the path of the control socket. Without --socket, this is the system-wide path or, if
+ * /run/dsh is not writable, a path in the user's private directory, /tmp/dsh-UID.
+ */
+function chooseSocketPath({ socket }: DshdOptions): string {
   if (socket !== undefined) return socket;
-  const paths = daemonSocketPath(process.env);
-  const system = paths.at(-1)!;
-  if (isWritable(dirname(system)) || paths.length === 1) return system;
-  openOwnDirectory(ownPaths.temporary(), { create: true });
+  const paths = daemonSocketPaths(process.env);
+  const systemPath = paths.at(-1)!;
+  if (ensureWritableDirectory(dirname(systemPath)) || paths.length === 1) return systemPath;
+  verifyPrivateDirectory(privatePaths.temporary(), { create: true });
   return paths[0]!;
 }
 
-function isWritable(directory: string): boolean {
+/** Creates a directory if it is missing, and returns whether it is writable. */
+function ensureWritableDirectory(directory: string): boolean {
   try {
     mkdirSync(directory, { recursive: true });
     accessSync(directory, constants.W_OK);
@@ -92,7 +102,7 @@ function isWritable(directory: string): boolean {
   }
 }
 
-function fail(reason: string, status: number): void {
+function reportFailure(reason: string, status: number): void {
   process.stderr.write(`dshd: ${reason}\n`);
   process.exitCode = status;
 }

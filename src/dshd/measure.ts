@@ -1,97 +1,110 @@
 /**
- * What this node has and how busy it is, from /proc and the cgroups.
+ * Measures the local node's capacity and load from /proc and the cgroup filesystem.
  *
- * If a file lacks a value, a fallback is used, so that a sample is always complete:
+ * If a file is missing or malformed, these fallbacks keep the sample complete:
  *
- *     loadavg            its last values; an error if there were none at the start
- *     meminfo            its last values; at first those of node:os
+ *     loadavg            the previous values; an error if there were none at startup
+ *     meminfo            the previous values; initially those of node:os
  *     self/status        the CPUs that the system grants this process
- *     self/cgroup, self/mountinfo, files of a cgroup      no limit
+ *     self/cgroup, self/mountinfo, cgroup files           no limit
  *     pressure/memory    no pressure (a kernel without PSI, or with psi=0)
  *
- * The limits are those of the daemon's own process. So it must run in the same container as the
- * jobs, and without limits of its own (CPUQuota=, MemoryMax=).
+ * CPU and memory limits are read for the daemon's own process. The daemon must therefore run in the
+ * same container as the jobs, and without limits of its own (CPUQuota=, MemoryMax=).
  */
 import { readFileSync } from 'node:fs';
 import { availableParallelism, freemem, totalmem } from 'node:os';
 import { performance } from 'node:perf_hooks';
 import type { Measurement } from '../core/daemon-state.ts';
 import {
-  combineCpus,
-  combineMemory,
+  effectiveCpus,
+  effectiveMemory,
   findMemoryGroups,
   type MemoryGroup,
-  placeCgroups,
+  locateCgroups,
   readMemoryUsage,
-  readQuota,
+  readCpuQuota,
 } from '../core/proc/cgroups.ts';
 import {
   type HostMemory,
   type LoadAverage,
-  parseAffinity,
+  parseAffinityCount,
   parseLoadavg,
   parseMeminfo,
   parsePressure,
   parseTaskStat,
   type TaskStat,
 } from '../core/proc/proc-files.ts';
-import { listNumbers, readLink, readText } from '../system/read-files.ts';
+import { listNumericNames, readLink, readText } from '../system/read-files.ts';
 
+/** A source of load and memory samples. */
 export interface Measurer {
-  /** Cheap enough for five calls a second: it reads memory every second, and limits every ten. */
+  /**
+   * Returns the current load and capacity. This is cheap enough to call five times a second,
+   * because memory figures are cached for 1 s, and CPU and memory limits for 10 s.
+   */
   sample(): Measurement;
 }
 
 interface MeasurerOptions {
-  /** Where proc is mounted, usually /proc. */
+  /** The mount point of procfs, usually /proc. */
   readonly procfs: string;
-  /** Replaces /sys in the mount points of the cgroups; usually /sys itself. */
+  /**
+   * The mount point of sysfs, usually /sys. It replaces the leading /sys in the paths of cgroup
+   * mount points.
+   */
   readonly sysfs: string;
-  /** A clock that never goes back; default: the system's. */
-  readonly nowMs?: () => number;
+  /** A monotonic clock. Default: `performance.now`. */
+  readonly readClockMs?: () => number;
 }
 
-/** Throws an `Error` of one line if `procfs` is not a proc file system. */
+/**
+ * Creates a measurer for the local node.
+ *
+ * @throws If `procfs` has no valid loadavg file.
+ */
 export function createMeasurer(options: MeasurerOptions): Measurer {
-  const { procfs, sysfs, nowMs = () => performance.now() } = options;
-  let load = readFirstLoad(procfs);
-  let host: HostMemory = { totalBytes: totalmem(), availableBytes: freemem() };
+  const { procfs, sysfs, readClockMs = () => performance.now() } = options;
+  let load = readInitialLoad(procfs);
+  let hostMemory: HostMemory = { totalBytes: totalmem(), availableBytes: freemem() };
 
   function readHostMemory(): HostMemory {
-    host = parseMeminfo(readText(`${procfs}/meminfo`) ?? '') ?? host;
-    return host;
+    hostMemory = parseMeminfo(readText(`${procfs}/meminfo`) ?? '') ?? hostMemory;
+    return hostMemory;
   }
 
-  const limits = keepFor(LIMITS_MS, nowMs, () =>
+  const getLimits = cacheFor(LIMITS_TTL_MS, readClockMs, () =>
     readLimits(procfs, sysfs, readHostMemory().totalBytes),
   );
-  const memory = keepFor(MEMORY_MS, nowMs, () =>
-    combineMemory(
+  const getMemory = cacheFor(MEMORY_TTL_MS, readClockMs, () =>
+    effectiveMemory(
       readHostMemory(),
       parsePressure(readText(`${procfs}/pressure/memory`) ?? '') ?? 0,
-      limits().memoryGroups.map((group) => readMemoryUsage(readText, group)),
+      getLimits().memoryGroups.map((group) => readMemoryUsage(readText, group)),
     ),
   );
-  const countRunnable = isOwnPidNamespace(procfs) ? createTaskCounter(procfs, nowMs) : undefined;
+  const countRunnable = isNestedPidNamespace(procfs)
+    ? createRunnableCounter(procfs, readClockMs)
+    : undefined;
 
   return {
     sample() {
       load = parseLoadavg(readText(`${procfs}/loadavg`) ?? '') ?? load;
       return {
-        // loadavg also counts this process, since it runs while it reads the file.
+        // loadavg includes this process, which is running while it reads the file.
         runnable: countRunnable ? countRunnable() : Math.max(0, load.runnable - 1),
         loadavg: load.oneMinute,
-        cpus: limits().cpus,
-        ...memory(),
+        cpus: getLimits().cpus,
+        ...getMemory(),
       };
     },
   };
 }
 
-const MEMORY_MS = 1000;
-const LIMITS_MS = 10_000;
+const MEMORY_TTL_MS = 1000;
+const LIMITS_TTL_MS = 10_000;
 
-function readFirstLoad(procfs: string): LoadAverage {
+function readInitialLoad(procfs: string): LoadAverage {
   const path = `${procfs}/loadavg`;
   let text: string;
   try {
@@ -114,106 +127,106 @@ interface Limits {
 }
 
 function readLimits(procfs: string, sysfs: string, totalBytes: number): Limits {
-  const places = placeCgroups(
+  const cgroups = locateCgroups(
     readText(`${procfs}/self/cgroup`) ?? '',
     readText(`${procfs}/self/mountinfo`) ?? '',
     sysfs,
   );
-  const affinity = parseAffinity(readText(`${procfs}/self/status`) ?? '');
+  const affinity = parseAffinityCount(readText(`${procfs}/self/status`) ?? '');
   return {
-    cpus: combineCpus(affinity ?? availableParallelism(), readQuota(readText, places)),
-    memoryGroups: findMemoryGroups(readText, places, totalBytes),
+    cpus: effectiveCpus(affinity ?? availableParallelism(), readCpuQuota(readText, cgroups)),
+    memoryGroups: findMemoryGroups(readText, cgroups, totalBytes),
   };
 }
 
-/** Computes a value on demand, and keeps it for `keepMs`. */
-function keepFor<T>(keepMs: number, nowMs: () => number, compute: () => T): () => T {
+/** Returns a function that computes a value on demand and caches it for `ttlMs`. */
+function cacheFor<T>(ttlMs: number, readClockMs: () => number, compute: () => T): () => T {
   let value: T;
-  let dueMs = -Infinity;
+  let expiresMs = -Infinity;
   return () => {
-    const now = nowMs();
-    if (now >= dueMs) {
-      dueMs = now + keepMs;
+    const now = readClockMs();
+    if (now >= expiresMs) {
+      expiresMs = now + ttlMs;
       value = compute();
     }
     return value;
   };
 }
 
-/** Whether procfs shows a pid namespace other than the machine's initial one. */
-function isOwnPidNamespace(procfs: string): boolean {
+/** Returns whether procfs belongs to a PID namespace other than the initial one. */
+function isNestedPidNamespace(procfs: string): boolean {
   const namespace = readLink(`${procfs}/self/ns/pid`);
-  return namespace !== undefined && namespace !== FIRST_PID_NAMESPACE;
+  return namespace !== undefined && namespace !== INITIAL_PID_NAMESPACE;
 }
 
 /**
- * Counts runnable threads in a pid namespace. There /proc/loadavg still counts those of the whole
- * machine, so this counts the threads in procfs one by one.
+ * Returns a function that counts the runnable threads in a PID namespace, except the daemon's own.
+ * It scans procfs, because /proc/loadavg counts the threads of all namespaces.
  *
  * Only state R counts, as in field 4 of loadavg, which is the kernel's nr_running(). The load
- * averages also include uninterruptible (D) threads. Those wait for a disk or an NFS server, not
- * for a CPU, and a server that is down would make every node look busy.
- *
- * Returns a function that does not count the daemon's own threads.
+ * averages also include uninterruptible (D) threads. Such threads wait for a disk or an NFS server,
+ * not for a CPU, so counting them would make every node seem busy while an NFS server is down.
  */
-function createTaskCounter(procfs: string, nowMs: () => number): () => number {
+function createRunnableCounter(procfs: string, readClockMs: () => number): () => number {
   let runnable = 0;
-  let dueMs = -Infinity;
+  let nextScanMs = -Infinity;
   return () => {
-    if (nowMs() < dueMs) return runnable;
-    const count = countTasks(procfs);
-    dueMs = nowMs() + count.tasks * PAUSE_MS_PER_TASK;
+    if (readClockMs() < nextScanMs) return runnable;
+    const count = countThreads(procfs);
+    nextScanMs = readClockMs() + count.threads * PAUSE_MS_PER_THREAD;
     runnable = count.runnable;
     return runnable;
   };
 }
 
-/** PROC_PID_INIT_INO in the kernel's include/linux/proc_ns.h, which is part of its interface. */
-const FIRST_PID_NAMESPACE = 'pid:[4026531836]';
+/** PROC_PID_INIT_INO from the kernel's include/linux/proc_ns.h, a stable interface. */
+const INITIAL_PID_NAMESPACE = 'pid:[4026531836]';
 
 /**
- * Limits a scan to about 8 ms, since a peer waits at most 20 ms for the answer to its probe. The
- * scan starts with the newest processes, since the jobs are among them.
+ * The most threads that one scan reads. This limits a scan to about 8 ms, which matters because a
+ * peer that requests a fresh load report waits at most 20 ms. The scan starts with the newest
+ * processes, which include the jobs.
  */
-const TASKS_MAX = 500;
+const SCANNED_THREADS_MAX = 500;
 
 /**
- * Reading a thread takes about 15 us (Node 20, Linux 6.18, 2026), so this pause keeps the scans
- * below 0.5 % of a core. It depends on the count, not on the time of the scan. On a busy machine a
- * scan can take very long, just when the result matters.
+ * After a scan, the next one is delayed by this much for each thread that was read. Reading a
+ * thread takes about 15 us (Node 20, Linux 6.18, 2026), so this pause keeps the scans below 0.5 %
+ * of a core. The pause depends on the thread count, not on the measured duration of the scan. A
+ * scan can take very long on a busy node, which is just when fresh counts matter most.
  */
-const PAUSE_MS_PER_TASK = 3;
+const PAUSE_MS_PER_THREAD = 3;
 
-function countTasks(procfs: string): { tasks: number; runnable: number } {
-  let tasks = 0;
+function countThreads(procfs: string): { threads: number; runnable: number } {
+  let threads = 0;
   let runnable = 0;
-  for (const { state } of readTasks(procfs)) {
-    tasks += 1;
+  for (const { state } of readThreads(procfs)) {
+    threads += 1;
     if (state === 'R') runnable += 1;
-    if (tasks === TASKS_MAX) break;
+    if (threads === SCANNED_THREADS_MAX) break;
   }
-  return { tasks, runnable };
+  return { threads, runnable };
 }
 
-function* readTasks(procfs: string): Generator<TaskStat> {
-  // Not process.pid, since the procfs may show another pid namespace, where this process has
-  // another id.
+function* readThreads(procfs: string): Generator<TaskStat> {
+  // Not process.pid, because procfs may belong to another PID namespace, in which this process has
+  // a different PID.
   const self = readLink(`${procfs}/self`);
-  for (const pid of listNumbers(procfs).reverse()) {
-    const leader = pid === self ? undefined : readTask(`${procfs}/${pid}`);
+  for (const pid of listNumericNames(procfs).reverse()) {
+    const leader = pid === self ? undefined : readThread(`${procfs}/${pid}`);
     if (!leader) continue;
     yield leader;
-    if (leader.threads > 1) yield* readThreads(procfs, pid);
+    if (leader.threads > 1) yield* readOtherThreads(procfs, pid);
   }
 }
 
-function* readThreads(procfs: string, pid: string): Generator<TaskStat> {
-  for (const thread of listNumbers(`${procfs}/${pid}/task`)) {
-    const task = thread === pid ? undefined : readTask(`${procfs}/${pid}/task/${thread}`);
-    if (task) yield task;
+function* readOtherThreads(procfs: string, pid: string): Generator<TaskStat> {
+  for (const thread of listNumericNames(`${procfs}/${pid}/task`)) {
+    const stat = thread === pid ? undefined : readThread(`${procfs}/${pid}/task/${thread}`);
+    if (stat) yield stat;
   }
 }
 
-function readTask(directory: string): TaskStat | undefined {
+function readThread(directory: string): TaskStat | undefined {
   return parseTaskStat(readText(`${directory}/stat`) ?? '');
 }

@@ -1,107 +1,121 @@
 /**
- * Keeps nvidia-smi(1) running. Each new call would first have to initialise the GPUs, which takes
- * seconds on some machines. It may hang when a GPU has failed, and the daemon must not notice that.
+ * Reads the state of NVIDIA GPUs from a long-running nvidia-smi(1). Invoking the program for each
+ * reading would initialize the GPUs each time, which takes seconds on some systems. nvidia-smi may
+ * hang when a GPU has failed, and that must not block the daemon.
  */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import type { GpuProcess, GpuReading } from '../core/gpus.ts';
 import { createLineSplitter } from '../system/line-splitter.ts';
 import { listNames, readText } from '../system/read-files.ts';
 
-export interface Nvidia {
+/** A source of the latest readings from nvidia-smi. Its methods never block. */
+export interface NvidiaMonitor {
   readings(): readonly GpuReading[];
   processes(): readonly GpuProcess[];
   close(): void;
 }
 
 const PROGRAM = 'nvidia-smi';
-const VENDOR = '0x10de';
-/** VGA and 3D controllers. */
-const CLASSES = /^0x030[02]/;
+const PCI_VENDOR = '0x10de';
+/** The PCI classes of VGA and 3D controllers. */
+const PCI_CLASSES = /^0x030[02]/;
 const FORMAT = '--format=csv,noheader,nounits';
-/** Readings come each second. Older ones say nothing about a GPU. */
-const SILENT_MS = 10_000;
-/** How long to wait before another try: twice as long each time, since the driver may be loaded later. */
-const PAUSE_MS = { least: 1000, most: 60_000 } as const;
-const PROCESSES_MS = 5000;
+/** Readings arrive every second. A GPU whose last reading is older than this is unresponsive. */
+const STALE_MS = 10_000;
+/**
+ * The bounds of the exponential backoff between restarts of nvidia-smi. The monitor never gives up,
+ * because the driver may be loaded later.
+ */
+const BACKOFF_MS = { min: 1000, max: 60_000 } as const;
+const PROCESS_POLL_INTERVAL_MS = 5000;
 const LINE_BYTES_MAX = 4096;
 
-/** @param sysfs lists the GPUs that the machine has, whether their driver answers or not. */
-export function watchNvidia(environment: NodeJS.ProcessEnv, sysfs: string): Nvidia {
-  const present = listPresent(sysfs);
+/**
+ * Starts nvidia-smi, and restarts it whenever it exits.
+ *
+ * @param sysfs The mount point of sysfs, which lists the GPUs even if their driver does not respond.
+ */
+export function startNvidiaMonitor(environment: NodeJS.ProcessEnv, sysfs: string): NvidiaMonitor {
+  const placeholderReadings = listPlaceholderReadings(sysfs);
   const readings = new Map<string, { readonly reading: GpuReading; readonly atMs: number }>();
   let processes: readonly GpuProcess[] = [];
   let child: ChildProcess | undefined;
-  let timer: NodeJS.Timeout | undefined;
-  let processTimer: NodeJS.Timeout | undefined;
+  let restartTimer: NodeJS.Timeout | undefined;
+  let processPollTimer: NodeJS.Timeout | undefined;
   let isClosed = false;
-  let hasTool = true;
-  let pauseMs: number = PAUSE_MS.least;
+  let hasNvidiaSmi = true;
+  let backoffMs: number = BACKOFF_MS.min;
 
   function start(): void {
     const splitter = createLineSplitter(LINE_BYTES_MAX);
-    const started = spawn(PROGRAM, [`--query-gpu=${gpuFields}`, FORMAT, '--loop=1'], {
+    const spawned = spawn(PROGRAM, [`--query-gpu=${gpuFields}`, FORMAT, '--loop=1'], {
       env: environment,
       stdio: ['ignore', 'pipe', 'ignore'],
     });
-    child = started;
-    hasTool = true;
-    started.on('error', () => {
-      hasTool = false;
-      plan();
+    child = spawned;
+    hasNvidiaSmi = true;
+    spawned.on('error', () => {
+      hasNvidiaSmi = false;
+      scheduleRestart();
     });
-    started.on('close', () => plan());
-    started.stdout.on('data', (piece: Buffer) => {
-      for (const line of splitter.push(piece)) note(parseGpuRow(line));
+    spawned.on('close', () => scheduleRestart());
+    spawned.stdout.on('data', (chunk: Buffer) => {
+      for (const line of splitter.push(chunk)) recordReading(parseGpuRow(line));
     });
   }
 
-  function note(reading: GpuReading | undefined): void {
+  function recordReading(reading: GpuReading | undefined): void {
     if (!reading) return;
-    pauseMs = PAUSE_MS.least;
+    backoffMs = BACKOFF_MS.min;
     readings.set(reading.id, { reading, atMs: performance.now() });
-    processTimer ??= setTimeout(readProcesses, 0);
+    processPollTimer ??= setTimeout(readProcesses, 0);
   }
 
   function readProcesses(): void {
-    const words = [`--query-compute-apps=${processFields}`, FORMAT];
-    execFile(PROGRAM, words, { env: environment, timeout: SILENT_MS }, (error, stdout) => {
+    const args = [`--query-compute-apps=${processFields}`, FORMAT];
+    execFile(PROGRAM, args, { env: environment, timeout: STALE_MS }, (error, stdout) => {
       if (!error) processes = parseGpuProcesses(stdout);
-      if (!isClosed) processTimer = setTimeout(readProcesses, PROCESSES_MS);
+      if (!isClosed) processPollTimer = setTimeout(readProcesses, PROCESS_POLL_INTERVAL_MS);
     });
   }
 
-  function plan(): void {
-    clearTimeout(timer);
+  function scheduleRestart(): void {
+    clearTimeout(restartTimer);
     if (isClosed) return;
-    timer = setTimeout(start, pauseMs);
-    pauseMs = Math.min(PAUSE_MS.most, 2 * pauseMs);
+    restartTimer = setTimeout(start, backoffMs);
+    backoffMs = Math.min(BACKOFF_MS.max, 2 * backoffMs);
   }
 
   start();
   return {
     readings() {
-      if (readings.size === 0) return hasTool ? present : [];
-      const oldestMs = performance.now() - SILENT_MS;
+      if (readings.size === 0) return hasNvidiaSmi ? placeholderReadings : [];
+      const staleBeforeMs = performance.now() - STALE_MS;
       return [...readings.values()].map(({ reading, atMs }) =>
-        atMs < oldestMs ? { ...reading, isSilent: true } : reading,
+        atMs < staleBeforeMs ? { ...reading, isUnresponsive: true } : reading,
       );
     },
     processes: () => processes,
     close() {
       isClosed = true;
-      clearTimeout(timer);
-      clearTimeout(processTimer);
-      // In the turn in which a start fails, Node.js would send the signal to a random process, or to all of this group.
+      clearTimeout(restartTimer);
+      clearTimeout(processPollTimer);
+      // Do not kill a child that failed to spawn. Node.js would send the signal to an arbitrary
+      // process, or to the whole process group.
       if (child?.pid !== undefined) child.kill('SIGKILL');
     },
   };
 }
 
-function listPresent(sysfs: string): readonly GpuReading[] {
+/**
+ * Lists the NVIDIA GPUs on the PCI bus, marked as unresponsive. These placeholders are reported
+ * until nvidia-smi delivers its first reading.
+ */
+function listPlaceholderReadings(sysfs: string): readonly GpuReading[] {
   const bus = `${sysfs}/bus/pci/devices`;
   return listNames(bus)
-    .filter((address) => readText(`${bus}/${address}/vendor`)?.trim() === VENDOR)
-    .filter((address) => CLASSES.test(readText(`${bus}/${address}/class`) ?? ''))
+    .filter((address) => readText(`${bus}/${address}/vendor`)?.trim() === PCI_VENDOR)
+    .filter((address) => PCI_CLASSES.test(readText(`${bus}/${address}/class`) ?? ''))
     .toSorted()
     .map((id, index) => ({
       index,
@@ -109,22 +123,22 @@ function listPresent(sysfs: string): readonly GpuReading[] {
       kind: 'nvidia',
       model: 'NVIDIA GPU',
       isUnusable: false,
-      isSilent: true,
+      isUnresponsive: true,
     }));
 }
 
-/** What nvidia-smi is asked for, in the order in which the functions below read it. */
+/** The fields queried from nvidia-smi, in the order in which the parsers below expect them. */
 const gpuFields = 'index,uuid,name,memory.total,memory.used,utilization.gpu';
 const processFields = 'gpu_uuid,pid,used_memory';
 
-/** Undefined: the line is a message, such as one about an error of the driver. */
+/** Parses one line of `--query-gpu` output. Returns undefined for other lines, such as errors. */
 export function parseGpuRow(line: string): GpuReading | undefined {
   const fields = line.split(', ');
   const [index = '', id = '', model = '', total = '', used = '', busy = ''] = fields;
   if (fields.length !== 6 || !/^\d{1,3}$/.test(index) || !id.startsWith('GPU-')) return undefined;
-  const totalBytes = readMebibytes(total);
-  const usedBytes = readMebibytes(used);
-  const busyPercent = readNumber(busy);
+  const totalBytes = parseMebibytes(total);
+  const usedBytes = parseMebibytes(used);
+  const busyPercent = parseInteger(busy);
   return {
     index: Number(index),
     id,
@@ -132,26 +146,27 @@ export function parseGpuRow(line: string): GpuReading | undefined {
     model: model.replace(/^NVIDIA /, ''),
     ...(totalBytes !== undefined && { totalBytes }),
     ...(usedBytes !== undefined && { usedBytes }),
-    ...(busyPercent !== undefined && { busyShare: busyPercent / 100 }),
-    // A GPU that needs a reset, or is divided (MIG), gives no load.
+    ...(busyPercent !== undefined && { utilization: busyPercent / 100 }),
+    // A GPU that needs a reset, or is partitioned (MIG), reports no utilization.
     isUnusable: busyPercent === undefined,
   };
 }
 
+/** Parses `--query-compute-apps` output, skipping malformed lines. */
 export function parseGpuProcesses(text: string): GpuProcess[] {
   return text.split('\n').flatMap((line) => {
     const [gpu = '', pid = '', used = ''] = line.split(', ');
-    const usedBytes = readMebibytes(used);
+    const usedBytes = parseMebibytes(used);
     if (!gpu.startsWith('GPU-') || !/^\d+$/.test(pid)) return [];
     return { gpu, pid: Number(pid), ...(usedBytes !== undefined && { usedBytes }) };
   });
 }
 
-function readMebibytes(text: string): number | undefined {
-  const mebibytes = readNumber(text);
+function parseMebibytes(text: string): number | undefined {
+  const mebibytes = parseInteger(text);
   return mebibytes === undefined ? undefined : mebibytes * 2 ** 20;
 }
 
-function readNumber(text: string): number | undefined {
+function parseInteger(text: string): number | undefined {
   return /^\d+$/.test(text) ? Number(text) : undefined;
 }

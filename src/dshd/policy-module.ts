@@ -1,4 +1,4 @@
-/** Finds a policy by its name, or loads the user's own from a file with an absolute path. */
+/** Loads the placement policy: a built-in one by name, or a user's JavaScript module by path. */
 import { isAbsolute } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import * as v from 'valibot';
@@ -6,7 +6,12 @@ import { builtinPolicies, type Policy } from '../core/placement/cost.ts';
 import { validate } from '../core/schema.ts';
 import { describeError, type Log } from './log.ts';
 
-/** Throws an Error of one line. */
+/**
+ * Returns the built-in policy that `nameOrPath` names. If `nameOrPath` is an absolute path, loads
+ * the policy from that module instead.
+ *
+ * @throws If the name is unknown, or the module fails to load or has an invalid default export.
+ */
 export async function loadPolicy(nameOrPath: string, log: Log): Promise<Policy> {
   const builtin = Object.hasOwn(builtinPolicies, nameOrPath) && builtinPolicies[nameOrPath];
   if (builtin) return builtin;
@@ -28,7 +33,7 @@ export async function loadPolicy(nameOrPath: string, log: Log): Promise<Policy> 
 
 const policySchema = v.object(
   { name: v.optional(v.string()), cost: v.function(), terms: v.optional(v.function()) },
-  'expected a function cost(candidate, wishes), or an object that has one',
+  'expected a function cost(candidate, constraints), or an object that has one',
 );
 
 type PolicyFunction = v.InferOutput<typeof policySchema>['cost'];
@@ -38,16 +43,24 @@ function toPolicy(exported: unknown, path: string, log: Log): Policy {
   const result = validate(policySchema, input);
   if (!result.ok) throw new Error(`--policy '${path}': default export: ${result.reason}`);
   const { name = path, cost, terms } = result.value;
-  const complain = (what: string): void => log(`policy ${path}: ${what}; the node is not used`);
-  return { name, cost: guard(cost, complain), ...(terms && { terms: guardTerms(terms) }) };
+  const logError = (message: string): void => log(`policy ${path}: ${message}; skipping the node`);
+  return {
+    name,
+    cost: wrapCostFunction(cost, logError),
+    ...(terms && { terms: wrapTermsFunction(terms) }),
+  };
 }
 
-/** Terms are only displayed, so if they fail, none are shown. */
-function guardTerms(terms: PolicyFunction): NonNullable<Policy['terms']> {
-  return (candidate, wishes) => {
+/**
+ * Wraps a policy's `terms` function, which breaks a cost down into named components. The components
+ * are used only for display, so if `terms` throws, the wrapper returns no components.
+ */
+function wrapTermsFunction(terms: PolicyFunction): NonNullable<Policy['terms']> {
+  return (candidate, constraints) => {
     try {
-      const found = terms({ ...candidate }, { ...wishes });
-      const entries = typeof found === 'object' && found !== null ? Object.entries(found) : [];
+      const components = terms({ ...candidate }, { ...constraints });
+      const entries =
+        typeof components === 'object' && components !== null ? Object.entries(components) : [];
       return Object.fromEntries(entries.filter(([, value]) => Number.isFinite(value)));
     } catch {
       return {};
@@ -55,22 +68,28 @@ function guardTerms(terms: PolicyFunction): NonNullable<Policy['terms']> {
   };
 }
 
-/** If a policy throws or returns no number, the node is not used; the daemon keeps running. */
-function guard(cost: PolicyFunction, complain: (what: string) => void): Policy['cost'] {
-  let lastFault = '';
-  return (candidate, wishes) => {
-    let fault: string;
+/**
+ * Wraps a policy's `cost` function. If `cost` throws or returns a non-number, the wrapper returns
+ * NaN, so that the node is skipped and the daemon keeps running.
+ */
+function wrapCostFunction(
+  cost: PolicyFunction,
+  logError: (message: string) => void,
+): Policy['cost'] {
+  let lastProblem = '';
+  return (candidate, constraints) => {
+    let problem: string;
     try {
       // Pass copies, so that a policy cannot change the daemon's own data.
-      const value = cost({ ...candidate }, { ...wishes });
+      const value = cost({ ...candidate }, { ...constraints });
       if (typeof value === 'number') return value;
-      fault = `it returned ${typeof value} for ${candidate.name}, expected a number`;
+      problem = `it returned ${typeof value} for ${candidate.name}, expected a number`;
     } catch (error) {
-      fault = `it threw for ${candidate.name}: ${describeError(error)}`;
+      problem = `it threw for ${candidate.name}: ${describeError(error)}`;
     }
-    // The policy runs for every node at every choice, so report a repeated fault only once.
-    if (fault !== lastFault) complain(fault);
-    lastFault = fault;
+    // The policy runs for every node in every placement, so log a repeated error only once.
+    if (problem !== lastProblem) logError(problem);
+    lastProblem = problem;
     return Number.NaN;
   };
 }

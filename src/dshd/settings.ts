@@ -1,7 +1,15 @@
-/** What can be read again while the daemon runs: the cluster, which node of it this one is, the policy and the keys. */
+/**
+ * Loads the settings that can be reloaded while the daemon runs: the cluster, the local node's
+ * identity in it, the placement policy and the keys.
+ */
 import { createHash } from 'node:crypto';
 import { hostname, networkInterfaces } from 'node:os';
-import { addressesOf, type Cluster, type ClusterNode, plainNode } from '../core/cluster/cluster.ts';
+import {
+  addressesOf,
+  type Cluster,
+  type ClusterNode,
+  defaultNode,
+} from '../core/cluster/cluster.ts';
 import { parseClusterFile } from '../core/cluster/cluster-file.ts';
 import { describeError, type Log } from './log.ts';
 import type { Policy } from '../core/placement/cost.ts';
@@ -10,56 +18,63 @@ import { DEFAULT_KEY_FILE, type Key, readKeys } from './key-file.ts';
 import { createAuthenticator } from './authenticator.ts';
 import type { DshdOptions } from './options.ts';
 import { loadPolicy } from './policy-module.ts';
-import { readSettingsFile } from '../system/read-files.ts';
-import type { About } from '../core/wire/control-report.ts';
+import { readConfigurationFile } from '../system/read-files.ts';
+import type { DaemonInfo } from '../core/wire/control-report.ts';
 
-/** The build defines this. */
+/** Defined by the build. */
 declare const DSH_VERSION: string;
 
 const DEFAULT_CLUSTER_FILE = '/etc/dsh/cluster';
 
+/** The daemon's reloadable settings. */
 export interface Settings {
   readonly cluster: Cluster;
   readonly policy: Policy;
   readonly authenticator: Authenticator;
-  /** Accept nodes that are not on loopback addresses. */
-  readonly isOpen: boolean;
+  /** Whether to accept peers on non-loopback addresses. */
+  readonly allowsNonLoopback: boolean;
   readonly keys: readonly Key[];
 }
 
-/** Throws an Error of one line. */
+/**
+ * Reads the key file and the cluster file, and loads the policy.
+ *
+ * @throws If any of them is unreadable or invalid.
+ */
 export async function readSettings(options: DshdOptions, log: Log): Promise<Settings> {
   const keys = options.trustsNetwork ? [] : readKeys(options.keyFile);
   return {
     cluster: readCluster(options),
     policy: await loadPolicy(options.policy, log),
     authenticator: createAuthenticator(keys, options.clusterName),
-    isOpen: options.trustsNetwork || keys.length > 0,
+    allowsNonLoopback: options.trustsNetwork || keys.length > 0,
     keys,
   };
 }
 
-/** One line for the log. */
+/** Summarizes the settings in one line for the log. */
 export function describeSettings({ clusterFile }: DshdOptions, settings: Settings): string {
-  const { cluster, policy, isOpen, keys } = settings;
+  const { cluster, policy, allowsNonLoopback, keys } = settings;
   const { self, peers } = cluster;
   const file = clusterFile ?? DEFAULT_CLUSTER_FILE;
-  const place =
+  const membership =
     peers.length === 0
-      ? `node ${self.name}, alone: ${file} names no other`
-      : `node ${self.name}, one of ${peers.length + 1} of ${file}`;
-  const count = `${keys.length} key${keys.length > 1 ? 's' : ''}`;
-  const trust = keys.length > 0 ? count : isOpen ? 'no key' : 'no key, loopback only';
-  return `${place}, policy ${policy.name}, ${trust}`;
+      ? `node ${self.name}, the only one in ${file}`
+      : `node ${self.name}, one of ${peers.length + 1} in ${file}`;
+  const keyCountText = `${keys.length} key${keys.length > 1 ? 's' : ''}`;
+  const trust =
+    keys.length > 0 ? keyCountText : allowsNonLoopback ? 'no key' : 'no key, loopback only';
+  return `${membership}, policy ${policy.name}, ${trust}`;
 }
 
-export function describeUntrusted(names: readonly string[]): string {
-  const named = names.slice(0, 4).join(', ') + (names.length > 4 ? ', ...' : '');
-  return `without a key this dshd ignores ${named}: run dshd keygen ${DEFAULT_KEY_FILE} and copy that file to all nodes, or use --auth none on a network that you trust`;
+/** Returns the warning that the daemon ignores the named nodes because it has no cluster key. */
+export function formatMissingKeyWarning(names: readonly string[]): string {
+  const shownNames = names.slice(0, 4).join(', ') + (names.length > 4 ? ', ...' : '');
+  return `without a key this dshd ignores ${shownNames}: run dshd keygen ${DEFAULT_KEY_FILE} and copy that file to all nodes, or use --auth none on a network that you trust`;
 }
 
-/** What this daemon tells its clients about itself. */
-export function describeDaemon(options: DshdOptions, { cluster, keys }: Settings): About {
+/** Returns the daemon's response to an `about` request. */
+export function describeDaemon(options: DshdOptions, { cluster, keys }: Settings): DaemonInfo {
   const { udpPort, statusPort, bestPort, clusterName, trustsNetwork } = options;
   return {
     version: DSH_VERSION,
@@ -68,7 +83,7 @@ export function describeDaemon(options: DshdOptions, { cluster, keys }: Settings
     uid: process.getuid!(),
     clusterFile: options.clusterFile ?? DEFAULT_CLUSTER_FILE,
     keyFile: options.keyFile ?? DEFAULT_KEY_FILE,
-    keys: keys.map(({ id, secret }) => ({ id, print: printSecret(secret) })),
+    keys: keys.map(({ id, secret }) => ({ id, fingerprint: fingerprintSecret(secret) })),
     trust: keys.length > 0 ? 'key' : trustsNetwork ? 'none' : 'loopback',
     clusterName,
     udpPort,
@@ -78,16 +93,19 @@ export function describeDaemon(options: DshdOptions, { cluster, keys }: Settings
   };
 }
 
-/** A secret has 256 random bits, so 32 bits of its hash reveal nothing useful. */
-function printSecret(secret: Uint8Array): string {
+/**
+ * Returns the first 32 bits of the secret's SHA-256 hash. That is enough to compare keys, and
+ * reveals nothing useful about a 256-bit random secret.
+ */
+function fingerprintSecret(secret: Uint8Array): string {
   return createHash('sha256').update(secret).digest('hex').slice(0, 8);
 }
 
-/** If the default cluster file is missing, the cluster is this node alone. */
+/** Reads the cluster file. If the default file is missing, the cluster has only the local node. */
 function readCluster({ clusterFile, name, listen }: DshdOptions): Cluster {
   const nodes = readNodes(clusterFile);
-  const self = findSelf(nodes, name, listen) ?? plainNode(name ?? hostname());
-  checkAddress(self, listen);
+  const self = findLocalNode(nodes, name, listen) ?? defaultNode(name ?? hostname());
+  checkListenAddress(self, listen);
   return { self, peers: nodes.filter(({ id }) => id !== self.id) };
 }
 
@@ -95,7 +113,7 @@ function readNodes(clusterFile: string | undefined): readonly ClusterNode[] {
   const path = clusterFile ?? DEFAULT_CLUSTER_FILE;
   let text: string;
   try {
-    text = readSettingsFile(path);
+    text = readConfigurationFile(path);
   } catch (error) {
     const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT';
     if (isMissing && clusterFile === undefined) return [];
@@ -107,10 +125,11 @@ function readNodes(clusterFile: string | undefined): readonly ClusterNode[] {
 }
 
 /**
- * Finds this node by --name, else by its host name, else by address, else by its short host name. A
- * daemon that is not in the file still exchanges packets with the nodes that are.
+ * Finds the local node in the cluster file by --name, or else by host name, address or short host
+ * name, in that order. Returns undefined if the file does not list the local node; the daemon then
+ * still exchanges packets with the listed nodes.
  */
-function findSelf(
+function findLocalNode(
   nodes: readonly ClusterNode[],
   name: string | undefined,
   listen: string | undefined,
@@ -118,33 +137,38 @@ function findSelf(
   if (name !== undefined) {
     const named = nodes.find((node) => node.name === name);
     if (named || nodes.length === 0) return named;
-    const known = nodes.map((node) => node.name).slice(0, 8);
-    const more = nodes.length > known.length ? ', ...' : '';
+    const shownNames = nodes.map((node) => node.name).slice(0, 8);
+    const more = nodes.length > shownNames.length ? ', ...' : '';
     throw new Error(
-      `--name '${name}': expected a node of the cluster file: ${known.join(', ')}${more}`,
+      `--name '${name}': expected a node of the cluster file: ${shownNames.join(', ')}${more}`,
     );
   }
   const host = hostname();
-  const short = (text: string): string => text.split('.')[0]!;
-  const own = new Set(listen === undefined ? ownAddresses() : [listen]);
+  const shortName = (text: string): string => text.split('.')[0]!;
+  const localAddresses = new Set(listen === undefined ? listInterfaceAddresses() : [listen]);
   return (
     nodes.find((node) => node.name === host) ??
-    nodes.find((node) => [node.name, ...addressesOf(node)].some((each) => own.has(each))) ??
-    nodes.find((node) => short(node.name) === short(host))
+    nodes.find((node) =>
+      [node.name, ...addressesOf(node)].some((each) => localAddresses.has(each)),
+    ) ??
+    nodes.find((node) => shortName(node.name) === shortName(host))
   );
 }
 
-/** Peers accept a node's packets only from the address in the cluster file. */
-function checkAddress(node: ClusterNode, listen: string | undefined): void {
+/**
+ * Checks that `--listen` matches the local node's address in the cluster file, because peers accept
+ * packets only from that address.
+ */
+function checkListenAddress(node: ClusterNode, listen: string | undefined): void {
   const addresses = addressesOf(node);
   if (addresses.length === 0 || listen === undefined || addresses.includes(listen)) return;
-  const given = addresses.join(', ');
+  const configured = addresses.join(', ');
   throw new Error(
-    `--listen ${listen}: the cluster file gives ${node.name} the address ${given}: make them the same`,
+    `--listen ${listen}: the cluster file gives ${node.name} the address ${configured}: make them the same`,
   );
 }
 
-function ownAddresses(): string[] {
+function listInterfaceAddresses(): string[] {
   return Object.values(networkInterfaces())
     .flatMap((addresses) => addresses ?? [])
     .filter(({ internal }) => !internal)

@@ -1,30 +1,37 @@
 /**
- * The two TCP ports of the original dsh. A client that connects gets its lines and is disconnected.
- * The daemon never reads what a client sends, and drops clients that do not read. So a client costs
- * one socket for a few seconds at most.
+ * Serves the two TCP ports inherited from the original dsh of 1998. One port reports all nodes, and
+ * the other reports the best node for a new job. A client that connects receives status lines and
+ * is disconnected. The daemon never parses what a client sends, and drops clients that do not read,
+ * so a client costs one socket for a few seconds at most.
  */
 import { createServer, type Server, type Socket } from 'node:net';
 import { once } from 'node:events';
 import { bindError } from './log.ts';
 
 const CONNECTIONS_MAX = 4096;
-const CLIENT_MS_MAX = 5000;
+const CLIENT_TIMEOUT_MS = 5000;
 
 interface TcpPortOptions {
   readonly port: number;
+  /** The address to listen on, from --listen. Undefined selects loopback. */
   readonly listen: string | undefined;
-  /** The option that sets another port. */
+  /** The name of the command-line option that sets this port. Error messages suggest it. */
   readonly option: string;
+  /** Returns the text to send to a client that has just connected. */
   text(): string;
 }
 
-/** Throws an Error of one line if the port is not available. */
+/**
+ * Listens on a TCP port, and sends `options.text()` to each client.
+ *
+ * @throws If the port cannot be bound.
+ */
 export async function openTcpPort(options: TcpPortOptions): Promise<{ close(): void }> {
   const clients = new Set<Socket>();
   const server = createServer({ pauseOnConnect: true, allowHalfOpen: true }, (client) => {
     clients.add(client);
     client.on('close', () => clients.delete(client));
-    serve(client, options.text);
+    sendResponse(client, options.text);
   });
   server.maxConnections = CONNECTIONS_MAX;
   await listenOn(server, options.port, `${options.option} or --listen`, options.listen);
@@ -36,28 +43,34 @@ export async function openTcpPort(options: TcpPortOptions): Promise<{ close(): v
   };
 }
 
-function serve(client: Socket, text: () => string): void {
-  const timer = setTimeout(() => client.destroy(), CLIENT_MS_MAX);
+function sendResponse(client: Socket, getResponse: () => string): void {
+  const timer = setTimeout(() => client.destroy(), CLIENT_TIMEOUT_MS);
   client.on('close', () => clearTimeout(timer));
   client.on('error', () => client.destroy());
-  client.end(text());
+  client.end(getResponse());
   // Discard what the client has sent. Closing with unread bytes would reset the connection, and the
-  // reset could overtake the answer.
+  // reset could overtake the response.
   client.on('finish', () => client.resume());
 }
 
-/** Throws an Error of one line if the port is not available. */
+/**
+ * Binds a TCP server, by default to loopback.
+ *
+ * @param optionName The name of the command-line option that sets this port. The error message
+ *   suggests it.
+ * @throws If the port cannot be bound.
+ */
 export async function listenOn(
   server: Server,
   port: number,
-  option: string,
+  optionName: string,
   host = '127.0.0.1',
 ): Promise<void> {
   server.listen({ port, host, backlog: 1024, exclusive: true });
   try {
     await once(server, 'listening');
   } catch (error) {
-    throw bindError(`TCP port ${port} of ${host}`, option, error);
+    throw bindError(`TCP port ${port} of ${host}`, optionName, error);
   }
   // Accepting fails if file descriptors run out; a later client may succeed.
   server.on('error', () => {});

@@ -1,12 +1,14 @@
 /**
- * The daemon's ends of tunnels (`core/wire/tunnel.ts`). Any user may connect and name any node. So a tunnel counts only
- * while valid packets of that node come through it.
+ * The daemon's side of ssh tunnels. The daemon does not run ssh itself. A _relay_, which is a
+ * user's process, runs ssh and copies lines of text between ssh and the daemon's tunnel socket
+ * (`core/wire/tunnel.ts` defines the lines). Any local user may connect and claim to have a tunnel
+ * to any node, so a tunnel is trusted only while it delivers valid packets from that node.
  */
 import type { Socket } from 'node:net';
 import {
   chooseRoute,
   isTunnelAwaited,
-  noteTunnelPacket,
+  recordTunnelPacket,
   planTunnels,
   type Routes,
 } from '../core/gossip/routes.ts';
@@ -17,158 +19,205 @@ import {
   TUNNEL_SUFFIX,
 } from '../core/wire/tunnel.ts';
 import { createLineSplitter } from '../system/line-splitter.ts';
-import { everybody, listen } from './control-socket.ts';
+import { PUBLIC_SOCKET_MODE, listenOnUnixSocket } from './control-socket.ts';
 
+/** The configuration and callbacks of the tunnel server. */
 export interface TunnelOptions {
-  /** Of the daemon's usual socket. */
+  /** The path of the daemon's control socket. */
   readonly socketPath: string;
-  /** This node's id. */
+  /** The local node's ID. */
   readonly self: number;
+  /**
+   * Returns the route to each peer. A route records whether the peer is reachable over UDP or
+   * through a tunnel.
+   */
   routes(): Routes;
-  /** Returns whether the packet is valid and new. */
+  /** Processes a gossip packet, and returns whether it was valid and new. */
   onPacket(from: number | undefined, bytes: Uint8Array): boolean;
-  /** A tunnel may lead to a node that was not reached. */
+  /** Called when a tunnel claims to lead to a node that neither UDP nor a tunnel reaches yet. */
   onOpen(node: number): void;
 }
 
 interface Tunnels {
   send(to: number, bytes: Uint8Array): void;
-  /** Closes what is not needed. Call this once a tick. */
-  tidy(): void;
+  /** Closes the tunnels that are no longer needed. Call this once per tick. */
+  closeUnused(): void;
   close(): void;
 }
 
 interface Tunnel {
   readonly socket: Socket;
-  /** The node that its present ssh says it leads to. */
-  named: number | undefined;
-  /** The node from which a valid packet came. The user's side goes on connecting there, also while the node is off. */
-  proven: number | undefined;
-  usedMs: number;
-  /** Lines since the last valid packet. */
-  refused: number;
+  /**
+   * The node ID that the other end of the tunnel has announced since ssh last connected. The
+   * announcement is only a claim, which has not been verified.
+   */
+  claimedNode: number | undefined;
+  /**
+   * The node from which a valid packet has arrived through this tunnel. This field stays set when
+   * ssh exits, because the relay keeps reconnecting, even while the node is down.
+   */
+  verifiedNode: number | undefined;
+  lastActiveMs: number;
+  /** The number of lines since the last valid packet. */
+  linesSinceValidPacket: number;
 }
 
-interface Ends extends TunnelOptions {
-  readonly all: Set<Tunnel>;
-  /** By node id: through which its last valid packet came. */
-  readonly current: Map<number, Tunnel>;
-  /** Callers who wait for their tunnels. */
-  readonly callers: Set<Socket>;
+interface TunnelState extends TunnelOptions {
+  readonly openTunnels: Set<Tunnel>;
+  /** Maps a node ID to the tunnel that delivered the node's last valid packet. */
+  readonly tunnelByNode: Map<number, Tunnel>;
+  /**
+   * Connections on which a process has asked the daemon which tunnels to open, and now waits for
+   * those tunnels to come up. The daemon closes the connection to tell the process to stop waiting.
+   */
+  readonly waitingClients: Set<Socket>;
 }
 
-/** Longer than a slow login. */
-const UNUSED_MS = 20_000;
-/** More than a login prints. */
-const REFUSED_MAX = 500;
+/** An unused tunnel is closed after this time, which is long enough for a slow ssh login. */
+const IDLE_TIMEOUT_MS = 20_000;
+/**
+ * A tunnel is closed after this many lines without a valid packet. The limit allows for a
+ * login banner.
+ */
+const LINES_WITHOUT_PACKET_MAX = 500;
 
-/** Throws an Error of one line if the socket is not available. */
+/**
+ * Listens for tunnels on a Unix socket next to the control socket.
+ *
+ * @throws If the socket cannot be bound.
+ */
 export async function acceptTunnels(options: TunnelOptions): Promise<Tunnels> {
-  const ends: Ends = { ...options, all: new Set(), current: new Map(), callers: new Set() };
+  const state: TunnelState = {
+    ...options,
+    openTunnels: new Set(),
+    tunnelByNode: new Map(),
+    waitingClients: new Set(),
+  };
   const path = `${options.socketPath}${TUNNEL_SUFFIX}`;
-  const server = await listen(path, everybody, (socket) => admit(ends, socket));
+  const server = await listenOnUnixSocket(path, PUBLIC_SOCKET_MODE, (socket) =>
+    acceptConnection(state, socket),
+  );
   return {
-    send: (to, bytes) => send(ends, to, bytes),
-    tidy() {
-      releaseCallers(ends);
-      for (const tunnel of ends.all) if (!isNeeded(ends, tunnel)) tunnel.socket.destroy();
+    send: (to, bytes) => send(state, to, bytes),
+    closeUnused() {
+      releaseWaitingClients(state);
+      for (const tunnel of state.openTunnels) if (!isNeeded(state, tunnel)) tunnel.socket.destroy();
     },
     close() {
       server.close();
-      for (const { socket } of ends.all) socket.destroy();
+      for (const { socket } of state.openTunnels) socket.destroy();
     },
   };
 }
 
-function admit(ends: Ends, socket: Socket): void {
+function acceptConnection(state: TunnelState, socket: Socket): void {
   const tunnel: Tunnel = {
     socket,
-    named: undefined,
-    proven: undefined,
-    usedMs: performance.now(),
-    refused: 0,
+    claimedNode: undefined,
+    verifiedNode: undefined,
+    lastActiveMs: performance.now(),
+    linesSinceValidPacket: 0,
   };
   const splitter = createLineSplitter(TUNNEL_LINE_BYTES_MAX);
-  ends.all.add(tunnel);
-  write(socket, encodeTunnelLine('node', ends.self));
-  socket.on('data', (piece) => {
-    for (const line of splitter.push(piece)) if (!socket.destroyed) readLine(ends, tunnel, line);
+  state.openTunnels.add(tunnel);
+  writeOrDrop(socket, encodeTunnelLine('node', state.self));
+  socket.on('data', (chunk) => {
+    for (const line of splitter.push(chunk)) if (!socket.destroyed) handleLine(state, tunnel, line);
     if (splitter.error !== undefined) socket.destroy();
   });
   for (const event of ['end', 'error']) socket.on(event, () => socket.destroy());
   socket.on('close', () => {
-    interrupt(ends, tunnel);
-    ends.all.delete(tunnel);
-    ends.callers.delete(socket);
+    handleDisconnect(state, tunnel);
+    state.openTunnels.delete(tunnel);
+    state.waitingClients.delete(socket);
   });
 }
 
-function readLine(ends: Ends, tunnel: Tunnel, line: string): void {
-  const [word, value = ''] = decodeTunnelLine(line) ?? [];
+function handleLine(state: TunnelState, tunnel: Tunnel, line: string): void {
+  const [keyword, value = ''] = decodeTunnelLine(line) ?? [];
   const { socket } = tunnel;
-  tunnel.refused += 1;
-  if (tunnel.refused > REFUSED_MAX) socket.destroy();
-  else if (word === 'packet') receive(ends, tunnel, Buffer.from(value, 'base64'));
-  else if (word === 'again') interrupt(ends, tunnel);
-  else if (word === 'node' && tunnel.named === undefined) {
-    tunnel.named = Number(value);
-    write(socket, encodeTunnelLine('node', ends.self));
-    const route = ends.routes().get(tunnel.named);
-    if (route && chooseRoute(route, performance.now()) === 'none') ends.onOpen(tunnel.named);
-  } else if (word === 'ask') {
-    const destinations = planTunnels(ends.routes(), value, performance.now());
-    write(socket, destinations.map((each) => encodeTunnelLine('open', each)).join(''));
-    ends.callers.add(socket);
-    releaseCallers(ends);
+  tunnel.linesSinceValidPacket += 1;
+  if (tunnel.linesSinceValidPacket > LINES_WITHOUT_PACKET_MAX) socket.destroy();
+  else if (keyword === 'packet') receivePacket(state, tunnel, Buffer.from(value, 'base64'));
+  else if (keyword === 'again') handleDisconnect(state, tunnel);
+  else if (keyword === 'node' && tunnel.claimedNode === undefined) {
+    tunnel.claimedNode = Number(value);
+    writeOrDrop(socket, encodeTunnelLine('node', state.self));
+    const route = state.routes().get(tunnel.claimedNode);
+    if (route && chooseRoute(route, performance.now()) === 'none') state.onOpen(tunnel.claimedNode);
+  } else if (keyword === 'query') {
+    const destinations = planTunnels(state.routes(), value, performance.now());
+    writeOrDrop(socket, destinations.map((each) => encodeTunnelLine('open', each)).join(''));
+    state.waitingClients.add(socket);
+    releaseWaitingClients(state);
   }
 }
 
-function receive(ends: Ends, tunnel: Tunnel, bytes: Uint8Array): void {
-  const { named = 0 } = tunnel;
-  const route = ends.routes().get(named);
+function receivePacket(state: TunnelState, tunnel: Tunnel, bytes: Uint8Array): void {
+  const { claimedNode = 0 } = tunnel;
+  const route = state.routes().get(claimedNode);
   const nowMs = performance.now();
-  // Where UDP works, no user gets the chance to use up the share of packets that a node may send.
+  // Ignore the tunnel while UDP reaches the node. Otherwise a local user could send forged packets
+  // that use up the node's rate limit.
   if (!route || chooseRoute(route, nowMs) === 'udp') return;
-  if (!ends.onPacket(named, new Uint8Array(bytes))) return;
-  Object.assign(tunnel, { proven: named, usedMs: nowMs, refused: 0 });
-  ends.current.set(named, tunnel);
-  noteTunnelPacket(route, nowMs);
-  releaseCallers(ends);
+  if (!state.onPacket(claimedNode, new Uint8Array(bytes))) return;
+  Object.assign(tunnel, {
+    verifiedNode: claimedNode,
+    lastActiveMs: nowMs,
+    linesSinceValidPacket: 0,
+  });
+  state.tunnelByNode.set(claimedNode, tunnel);
+  recordTunnelPacket(route, nowMs);
+  releaseWaitingClients(state);
 }
 
-/** Its ssh has ended. One that has never worked gets no second try. */
-function interrupt({ routes, current }: Ends, tunnel: Tunnel): void {
-  const { proven, socket } = tunnel;
-  tunnel.named = undefined;
-  tunnel.refused = 0;
-  if (proven === undefined) return void socket.destroy();
-  const route = routes().get(proven);
-  if (route && current.get(proven) === tunnel) route.tunnelMs = -Infinity;
+/**
+ * Handles the exit of a tunnel's ssh process. If the tunnel has never delivered a valid packet, its
+ * socket is closed, so that the relay does not start ssh again.
+ */
+function handleDisconnect({ routes, tunnelByNode }: TunnelState, tunnel: Tunnel): void {
+  const { verifiedNode, socket } = tunnel;
+  tunnel.claimedNode = undefined;
+  tunnel.linesSinceValidPacket = 0;
+  if (verifiedNode === undefined) return void socket.destroy();
+  const route = routes().get(verifiedNode);
+  if (route && tunnelByNode.get(verifiedNode) === tunnel) route.lastTunnelMs = -Infinity;
 }
 
-function releaseCallers({ callers, routes }: Ends): void {
-  if (callers.size === 0 || isTunnelAwaited(routes(), performance.now())) return;
-  for (const socket of callers) socket.end();
-  callers.clear();
+function releaseWaitingClients({ waitingClients, routes }: TunnelState): void {
+  if (waitingClients.size === 0 || isTunnelAwaited(routes(), performance.now())) return;
+  for (const socket of waitingClients) socket.end();
+  waitingClients.clear();
 }
 
-function send({ routes, current, all }: Ends, to: number, bytes: Uint8Array): void {
-  const isWorking = chooseRoute(routes().get(to)!, performance.now()) === 'ssh';
-  const tunnels = isWorking ? [current.get(to)!] : [...all].filter(({ named }) => named === to);
+/**
+ * Sends a packet through the node's working tunnel. If the node has no working tunnel, sends the
+ * packet through every tunnel that claims to lead to the node.
+ */
+function send(
+  { routes, tunnelByNode, openTunnels }: TunnelState,
+  to: number,
+  bytes: Uint8Array,
+): void {
+  const hasWorkingTunnel = chooseRoute(routes().get(to)!, performance.now()) === 'ssh';
+  const tunnels = hasWorkingTunnel
+    ? [tunnelByNode.get(to)!]
+    : [...openTunnels].filter(({ claimedNode }) => claimedNode === to);
   for (const { socket } of tunnels) {
-    write(socket, encodeTunnelLine('packet', Buffer.from(bytes).toString('base64')));
+    writeOrDrop(socket, encodeTunnelLine('packet', Buffer.from(bytes).toString('base64')));
   }
 }
 
-/** Drops what the socket cannot take, as a network does. */
-function write(socket: Socket, text: string): void {
+/** Writes to a tunnel, or drops the text if the socket is congested, as UDP would. */
+function writeOrDrop(socket: Socket, text: string): void {
   if (socket.writable && !socket.writableNeedDrain) socket.write(text);
 }
 
-function isNeeded({ routes }: Ends, { proven = 0, usedMs }: Tunnel): boolean {
-  const route = routes().get(proven);
+function isNeeded({ routes }: TunnelState, { verifiedNode = 0, lastActiveMs }: Tunnel): boolean {
+  const route = routes().get(verifiedNode);
   const nowMs = performance.now();
   return (
-    nowMs - usedMs < UNUSED_MS || (route !== undefined && chooseRoute(route, nowMs) === 'none')
+    nowMs - lastActiveMs < IDLE_TIMEOUT_MS ||
+    (route !== undefined && chooseRoute(route, nowMs) === 'none')
   );
 }

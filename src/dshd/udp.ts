@@ -1,4 +1,6 @@
-/** Datagrams between daemons. Maps between network addresses and the node ids that the core uses. */
+/**
+ * The daemon's UDP socket. Maps between network addresses and the node IDs that `src/core` uses.
+ */
 import { createSocket, type RemoteInfo, type Socket, type SocketOptions } from 'node:dgram';
 import { once } from 'node:events';
 import { isIPv6 } from 'node:net';
@@ -13,72 +15,90 @@ interface DatagramPort {
 
 interface DatagramPortOptions {
   readonly port: number;
+  /** The address to listen on, from --listen. Undefined selects all addresses. */
   readonly listen: string | undefined;
-  /** `from` is undefined if no node has the sender's address. */
+  /**
+   * Handles a received datagram. `from` is the sender's node ID, or undefined if no node has the
+   * sender's address.
+   */
   onDatagram(from: number | undefined, bytes: Uint8Array): void;
 }
 
 interface Peer {
   readonly addresses: readonly string[];
-  /** Where to send to; undefined: this socket cannot reach any of them. */
-  readonly target: string | undefined;
+  /** The destination address, or undefined if this socket cannot reach any of the addresses. */
+  readonly destination: string | undefined;
 }
 
-/** Throws an Error of one line if the port is not available. */
+/**
+ * Binds the UDP port, which has the same number on all nodes.
+ *
+ * @throws If the port cannot be bound.
+ */
 export async function openDatagramPort(options: DatagramPortOptions): Promise<DatagramPort> {
   const { port, listen, onDatagram } = options;
   const socket = await bind(listen, port);
   const isIpv6Socket = isIPv6(socket.address().address);
   const peers = new Map<number, Peer>();
-  const nodeAt = new Map<string, number>();
+  const nodeByAddress = new Map<string, number>();
 
   socket.on('message', (bytes: Uint8Array, remote: RemoteInfo) => {
-    const from = remote.port === port ? nodeAt.get(plainAddress(remote.address)) : undefined;
-    // Pass a Uint8Array, since slices of a Buffer take several times as long.
+    const from = remote.port === port ? nodeByAddress.get(unmapAddress(remote.address)) : undefined;
+    // Pass a plain Uint8Array, because slicing a Buffer takes several times as long.
     onDatagram(from, new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength));
   });
-  // An unreachable peer is not an error here: the core notices that it is silent.
+  // Ignore send errors. A peer is considered down once its load reports stop arriving.
   socket.on('error', () => {});
 
   return {
     send(to, bytes) {
-      const target = peers.get(to)?.target;
-      // Without a callback, since Node would queue one for each packet. A packet that cannot be
-      // sent is lost.
-      if (target !== undefined) socket.send(bytes, port, target);
+      const destination = peers.get(to)?.destination;
+      // Pass no callback, because Node.js would queue one for each packet. A packet that cannot be
+      // sent is dropped.
+      if (destination !== undefined) socket.send(bytes, port, destination);
     },
     setAddresses(node, addresses) {
       for (const address of peers.get(node)?.addresses ?? []) {
-        if (nodeAt.get(address) === node) nodeAt.delete(address);
+        if (nodeByAddress.get(address) === node) nodeByAddress.delete(address);
       }
-      for (const address of addresses) nodeAt.set(address, node);
-      peers.set(node, { addresses, target: chooseTarget(addresses, isIpv6Socket) });
+      for (const address of addresses) nodeByAddress.set(address, node);
+      peers.set(node, { addresses, destination: chooseDestination(addresses, isIpv6Socket) });
     },
     close: () => void socket.close(),
   };
 }
 
-/** A socket of one family cannot send to addresses of the other. */
-function chooseTarget(addresses: readonly string[], isIpv6Socket: boolean): string | undefined {
+/**
+ * Returns the first address that the socket can send to. For an IPv6 socket, an IPv4 address is
+ * returned in IPv4-mapped form.
+ */
+function chooseDestination(
+  addresses: readonly string[],
+  isIpv6Socket: boolean,
+): string | undefined {
   const address = addresses.find((each) => isIpv6Socket || !isIPv6(each));
   return address !== undefined && isIpv6Socket && !isIPv6(address) ? `::ffff:${address}` : address;
 }
 
-/** All addresses are literal, so skip Node's lookup, which takes a turn of the event loop for each packet. */
-function asItIs(family: 4 | 6): NonNullable<SocketOptions['lookup']> {
+/**
+ * Returns a lookup function that passes addresses through unchanged. Node.js's default DNS lookup
+ * would cost an event loop iteration for each packet, although all addresses are already numeric.
+ */
+function createNoOpLookup(family: 4 | 6): NonNullable<SocketOptions['lookup']> {
   return (address, _options, callback) => callback(null, address, family);
 }
 
-/** Without --listen, the socket serves both families if the host has IPv6. */
+/** Binds a socket. Without --listen, it is dual-stack if the node supports IPv6. */
 async function bind(listen: string | undefined, port: number): Promise<Socket> {
   const addresses = listen === undefined ? ['::', '0.0.0.0'] : [listen];
   let failure: unknown;
   for (const address of addresses) {
     const family = isIPv6(address) ? 6 : 4;
-    const lookup = asItIs(family);
+    const lookup = createNoOpLookup(family);
     const socket = createSocket({ type: `udp${family}`, lookup });
     try {
-      // Register before bind, since the socket listens at once if the lookup is synchronous.
+      // Register the listener before calling bind. The lookup is synchronous, so bind emits
+      // 'listening' immediately.
       const listening = once(socket, 'listening');
       socket.bind({ address, port, exclusive: true });
       await listening;
@@ -89,10 +109,12 @@ async function bind(listen: string | undefined, port: number): Promise<Socket> {
       if ((error as NodeJS.ErrnoException).code === 'EADDRINUSE') break;
     }
   }
-  const place = listen === undefined ? `UDP port ${port}` : `UDP port ${port} of ${listen}`;
-  throw bindError(place, '--udp-port or --listen', failure);
+  const portDescription =
+    listen === undefined ? `UDP port ${port}` : `UDP port ${port} of ${listen}`;
+  throw bindError(portDescription, '--udp-port or --listen', failure);
 }
 
-function plainAddress(address: string): string {
+/** Converts an IPv4-mapped IPv6 address to plain IPv4. Other addresses are returned unchanged. */
+function unmapAddress(address: string): string {
   return address.startsWith('::ffff:') ? address.slice('::ffff:'.length) : address;
 }

@@ -1,96 +1,122 @@
-/** On the node: runs the script of a batch job, and sends each signal to the processes that are to get it. */
+/**
+ * Runs a batch job's script on its node, and delivers signals to the script, to its steps or to
+ * both.
+ *
+ * A _run_ is one execution of the script; a job array has one per index. The _scheduler_ is the
+ * background process on the submitting node that starts the runs (`scheduler.ts`). The _spool_ is
+ * the directory of job records (`spool.ts`).
+ */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync, writeSync } from 'node:fs';
 import { constants, hostname } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { findTree, signalProcess, type TreeProcess } from '../system/process-tree.ts';
-import { findRuns, type JobRun, numberOf, type Signal } from './job.ts';
-import { GRACE_MS } from './scheduling-rules.ts';
-import { readJob, readSignals, spool } from './spool.ts';
-import { exportVariables, openStreams, variablesOfRun, variablesOfTask } from './environment.ts';
-import { formatMoment } from './value-formats.ts';
+import { listProcessTree, signalProcess, type ProcessIdentity } from '../system/process-tree.ts';
+import { findRuns, type JobRun, rawJobId, type Signal } from './job.ts';
+import { KILL_GRACE_MS } from './scheduling-rules.ts';
+import { readJob, readSignals, spoolDirectory } from './spool.ts';
+import {
+  applyExport,
+  openStreams,
+  jobIdentityEnvironment,
+  taskEnvironment,
+} from './environment.ts';
+import { formatTimestamp } from './value-formats.ts';
 
-const LEFTOVERS_MS = 2000;
-const LOOK_MS = 100;
+const LEFTOVER_GRACE_MS = 2000;
+const POLL_INTERVAL_MS = 100;
 
-export async function runBatch([name = '']: readonly string[]): Promise<number> {
-  const [each] = findRuns(name, readJob);
-  if (!each) throw new Error(`there is no job ${name} in ${spool}`);
-  // Below any other parent, the end of the job would end processes of others.
-  if (!readFileSync(`/proc/${parent}/comm`, 'latin1').startsWith('dsh'))
-    throw new Error('only dsh starts this');
-  const { job, run } = each;
+/**
+ * Executes the batch script for a run ID such as `17` or `17_3`, and returns the script's exit
+ * status. The scheduler starts this internal command through `dsh --detach`.
+ */
+export async function runBatchScript([runId = '']: readonly string[]): Promise<number> {
+  const [jobRun] = findRuns(runId, readJob);
+  if (!jobRun) throw new Error(`no such job ${runId} in ${spoolDirectory}`);
+  // Cleaning up after the job kills all descendants of this process's parent. If the parent were
+  // not dsh, those descendants would include unrelated processes.
+  if (!readFileSync(`/proc/${parentPid}/comm`, 'latin1').startsWith('dsh'))
+    throw new Error('this internal command must be started by dsh');
+  const { job, run } = jobRun;
   const env = {
-    ...exportVariables(process.env, job.exported),
-    ...variablesOfRun(each),
-    ...variablesOfTask(0),
+    ...applyExport(process.env, job.exported),
+    ...jobIdentityEnvironment(jobRun),
+    ...taskEnvironment(0),
   };
   process.umask(job.umask);
   const stdio = openStreams(
     { ...job.streams, isAppended: job.streams.isAppended || run.restarts > 0 },
     env,
   );
-  let isEnding = false;
-  let sent = 0;
+  let isTerminating = false;
+  let deliveredSignalCount = 0;
   process.on('SIGTERM', () => {
-    isEnding = true;
-    send({ signal: 'SIGTERM', target: 'all' }, script.pid);
-    setTimeout(() => send({ signal: 'SIGKILL', target: 'all' }, undefined), GRACE_MS).unref();
+    isTerminating = true;
+    deliverSignal({ signal: 'SIGTERM', target: 'all' }, script.pid);
+    setTimeout(
+      () => deliverSignal({ signal: 'SIGKILL', target: 'all' }, undefined),
+      KILL_GRACE_MS,
+    ).unref();
     try {
-      writeSync(stdio[2], describeEnding(each));
+      writeSync(stdio[2], formatCancellationNotice(jobRun));
     } catch {
-      // A full disk must not cut short the time for a checkpoint.
+      // Ignore the error. A crash caused by a full disk would cut short the grace period in which
+      // the script may write a checkpoint.
     }
   });
-  // The scheduler sends this when it has added a signal. It does no harm to a process that is still starting.
+  // SIGCONT means that the scheduler has queued a signal in the spool, for this process to deliver.
+  // The scheduler uses SIGCONT because that signal is harmless even if this process has not
+  // installed its handlers yet.
   process.on('SIGCONT', () => {
-    const signals = readSignals(each);
-    for (const signal of signals.slice(sent)) send(signal, script.pid);
-    sent = signals.length;
+    const signals = readSignals(jobRun);
+    for (const signal of signals.slice(deliveredSignalCount)) deliverSignal(signal, script.pid);
+    deliveredSignalCount = signals.length;
   });
-  // In a session of its own, it gets no signal that is meant for this process.
-  const script = spawn(`${spool}/${job.id}/script`, job.command.slice(1), {
+  // The script gets its own session, so that it receives no signal meant for this process.
+  const script = spawn(`${spoolDirectory}/${job.id}/script`, job.command.slice(1), {
     env,
     stdio,
     detached: true,
   });
-  // If this process is killed, the guard's input ends.
-  guard = spawn('/bin/sh', ['-c', `read _; kill -KILL -${script.pid}`], {
+  // If this process is killed, the guard shell reads EOF and kills the script's process group.
+  guardShell = spawn('/bin/sh', ['-c', `read _; kill -KILL -${script.pid}`], {
     stdio: ['pipe', 'ignore', 'ignore'],
     detached: true,
   });
   const [status, signal] = (await once(script, 'exit').catch(({ code }: NodeJS.ErrnoException) => {
-    writeSync(stdio[2], `dsh: cannot run the script: ${code}; check its first line\n`);
+    writeSync(stdio[2], `dsh: cannot run the script: ${code}; check its #! line\n`);
     return [1, null];
   })) as [number | null, NodeJS.Signals | null];
-  await endLeftovers(isEnding);
-  guard.kill('SIGKILL');
+  await terminateLeftovers(isTerminating);
+  guardShell.kill('SIGKILL');
   process.removeAllListeners('SIGTERM');
-  // Others would start the debugger of Node.js, or leave its core.
+  // If a signal killed the script, die of the same signal. Only the signals listed below are safe
+  // to raise: others would start the Node.js debugger or dump core.
   if (signal && /KILL|TERM|INT|HUP|USR2/.test(signal)) process.kill(process.pid, signal);
   return status ?? 128 + constants.signals[signal!];
 }
 
-function send({ signal, target }: Signal, script: number | undefined): void {
-  for (const each of listProcesses()) {
-    const isMeant =
-      target === 'all' || (target === 'script' ? each.pid === script : isOfStep(each));
-    if (isMeant) signalProcess(each, signal);
+function deliverSignal({ signal, target }: Signal, scriptPid: number | undefined): void {
+  for (const candidate of listJobProcesses()) {
+    const isTarget =
+      target === 'all' ||
+      (target === 'script' ? candidate.pid === scriptPid : belongsToStep(candidate));
+    if (isTarget) signalProcess(candidate, signal);
   }
 }
 
-/** Our parent, a process of dsh, adopts the orphans of this job. */
-const parent = process.ppid;
-let guard: ChildProcess | undefined;
+/** The PID of this process's parent, a dsh process that adopts the job's orphaned processes. */
+const parentPid = process.ppid;
+/** A shell that kills the script if this process is killed. */
+let guardShell: ChildProcess | undefined;
 
-function listProcesses(): readonly TreeProcess[] {
-  return findTree(process.ppid === parent ? parent : process.pid).filter(
-    ({ pid }) => ![parent, process.pid, guard?.pid].includes(pid),
+function listJobProcesses(): readonly ProcessIdentity[] {
+  return listProcessTree(process.ppid === parentPid ? parentPid : process.pid).filter(
+    ({ pid }) => ![parentPid, process.pid, guardShell?.pid].includes(pid),
   );
 }
 
-function isOfStep({ pid }: TreeProcess): boolean {
+function belongsToStep({ pid }: ProcessIdentity): boolean {
   try {
     return readFileSync(`/proc/${pid}/environ`).includes('SLURM_STEP_ID=');
   } catch {
@@ -98,22 +124,27 @@ function isOfStep({ pid }: TreeProcess): boolean {
   }
 }
 
-function describeEnding(each: JobRun): string {
-  const state = readJob(each.job.id)?.runs[each.run.at]?.ending?.state;
+function formatCancellationNotice(jobRun: JobRun): string {
+  const state = readJob(jobRun.job.id)?.runs[jobRun.run.position]?.termination?.state;
   const cause =
     state === 'TIMEOUT' ? ' DUE TO TIME LIMIT' : state === 'PENDING' ? ' DUE TO JOB REQUEUE' : '';
-  return `dsh: *** JOB ${numberOf(each)} ON ${hostname()} CANCELLED AT ${formatMoment(Date.now())}${cause} ***\n`;
+  return `dsh: *** JOB ${rawJobId(jobRun)} ON ${hostname()} CANCELLED AT ${formatTimestamp(Date.now())}${cause} ***\n`;
 }
 
-/** @param isEnding they have got SIGTERM, and may be writing a checkpoint. */
-async function endLeftovers(isEnding: boolean): Promise<void> {
-  if (!isEnding) send({ signal: 'SIGTERM', target: 'all' }, undefined);
+/**
+ * Terminates the processes that remain after the script has exited.
+ *
+ * @param isTerminating Whether those processes have already received SIGTERM and may be writing a
+ *   checkpoint.
+ */
+async function terminateLeftovers(isTerminating: boolean): Promise<void> {
+  if (!isTerminating) deliverSignal({ signal: 'SIGTERM', target: 'all' }, undefined);
   for (
-    let leftMs = isEnding ? GRACE_MS : LEFTOVERS_MS;
-    listProcesses().length > 0;
-    leftMs -= LOOK_MS
+    let remainingMs = isTerminating ? KILL_GRACE_MS : LEFTOVER_GRACE_MS;
+    listJobProcesses().length > 0;
+    remainingMs -= POLL_INTERVAL_MS
   ) {
-    if (leftMs <= 0) return send({ signal: 'SIGKILL', target: 'all' }, undefined);
-    await sleep(LOOK_MS);
+    if (remainingMs <= 0) return deliverSignal({ signal: 'SIGKILL', target: 'all' }, undefined);
+    await sleep(POLL_INTERVAL_MS);
   }
 }

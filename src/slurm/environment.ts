@@ -1,25 +1,30 @@
-/** The variables and files that a script or a step starts with. */
+/** Builds the environment and opens the standard streams of a batch script or job step. */
 import { mkdirSync, openSync, constants } from 'node:fs';
 import { hostname } from 'node:os';
 import { dirname } from 'node:path';
 import { readUser } from '../system/user.ts';
-import { indexOf, type JobRun, numberOf, type Streams } from './job.ts';
-import type { Given } from './options.ts';
+import { arrayIndex, type JobRun, rawJobId, type Streams } from './job.ts';
+import type { ParsedOptions } from './options.ts';
 import type { Resources } from './resources.ts';
-import { spool } from './spool.ts';
+import { spoolDirectory } from './spool.ts';
 
-type Variables = NodeJS.ProcessEnv;
+type Environment = NodeJS.ProcessEnv;
 
-/** The caller's variables for a new job. Those of a job around the caller are left out. */
-export function variablesOfCall(name: string, resources: Resources): Variables {
-  const ofJob = process.env['DSH_SLURM_SPOOL']
+/**
+ * Returns the environment for a new job, based on the current one. If sbatch or srun runs inside a
+ * job, the variables that describe that outer job are omitted.
+ */
+export function submissionEnvironment(name: string, resources: Resources): Environment {
+  const outerJobVariablePattern = process.env['DSH_SLURM_SPOOL']
     ? /^SLURMD?_|_VISIBLE_DEVICES$|^DSH_HOLDS_CPUS$/
     : /^SLURM_JOB_?ID$/;
   return {
-    ...Object.fromEntries(Object.entries(process.env).filter(([each]) => !ofJob.test(each))),
-    ...resources.variables,
+    ...Object.fromEntries(
+      Object.entries(process.env).filter(([each]) => !outerJobVariablePattern.test(each)),
+    ),
+    ...resources.allocationEnvironment,
     DSH_SLURM: '1',
-    DSH_SLURM_SPOOL: spool,
+    DSH_SLURM_SPOOL: spoolDirectory,
     SLURM_CLUSTER_NAME: 'dsh',
     SLURM_JOB_NAME: name,
     SLURM_JOB_USER: readUser().name,
@@ -28,18 +33,22 @@ export function variablesOfCall(name: string, resources: Resources): Variables {
   };
 }
 
-export function variablesOfRun(each: JobRun): Variables {
-  const { id, array, name, partition } = each.job;
+/**
+ * Returns the SLURM_* environment variables that identify a job and, in a job array, the index that
+ * is being run.
+ */
+export function jobIdentityEnvironment(jobRun: JobRun): Environment {
+  const { id, array, name, partition } = jobRun.job;
   const [first = 0, second = first + 1] = array?.indices ?? [];
-  return withPrefix({
-    JOB_ID: numberOf(each),
-    JOBID: numberOf(each),
+  return withSlurmPrefix({
+    JOB_ID: rawJobId(jobRun),
+    JOBID: rawJobId(jobRun),
     JOB_NAME: name,
     JOB_PARTITION: partition,
-    ...(each.run.restarts > 0 && { RESTART_COUNT: each.run.restarts }),
+    ...(jobRun.run.restarts > 0 && { RESTART_COUNT: jobRun.run.restarts }),
     ...(array && {
       ARRAY_JOB_ID: id,
-      ARRAY_TASK_ID: indexOf(each)!,
+      ARRAY_TASK_ID: arrayIndex(jobRun)!,
       ARRAY_TASK_COUNT: array.indices.length,
       ARRAY_TASK_MIN: first,
       ARRAY_TASK_MAX: array.indices.at(-1)!,
@@ -48,42 +57,59 @@ export function variablesOfRun(each: JobRun): Variables {
   });
 }
 
-/** Call it on the node. */
-export function variablesOfTask(rank: number): Variables {
+/**
+ * Returns the SLURM_* environment variables of one task. Call it on the node that runs the task.
+ */
+export function taskEnvironment(rank: number): Environment {
   const node = hostname();
-  const ofNode = { NODELIST: node, JOB_NODELIST: node, NNODES: 1, JOB_NUM_NODES: 1, NODEID: 0 };
-  return { ...withPrefix({ ...ofNode, PROCID: rank, LOCALID: rank }), SLURMD_NODENAME: node };
+  const nodeVariables = {
+    NODELIST: node,
+    JOB_NODELIST: node,
+    NNODES: 1,
+    JOB_NUM_NODES: 1,
+    NODEID: 0,
+  };
+  return {
+    ...withSlurmPrefix({ ...nodeVariables, PROCID: rank, LOCALID: rank }),
+    SLURMD_NODENAME: node,
+  };
 }
 
-export function withPrefix(values: Readonly<Record<string, string | number>>): Variables {
+/** Converts `values` to environment variables whose names start with `SLURM_`. */
+export function withSlurmPrefix(values: Readonly<Record<string, string | number>>): Environment {
   return Object.fromEntries(
     Object.entries(values).map(([name, value]) => [`SLURM_${name}`, String(value)]),
   );
 }
 
-/** What --export leaves of the variables, and adds. Those of a login, of the job and of its GPUs always stay. */
-export function exportVariables(variables: Variables, exported: string): Variables {
-  const lasting =
+/**
+ * Applies the value of --export (`exportOption`) to an environment: keeps the variables that the
+ * option selects, and adds those that it defines. Login variables such as PATH and HOME, and the
+ * Slurm, dsh and GPU variables, are always kept.
+ */
+export function applyExport(environment: Environment, exportOption: string): Environment {
+  const alwaysExportedPattern =
     /^(SLURM|DSH_|(PATH|HOME|USER|LOGNAME|SHELL|CUDA_DEVICE_ORDER)$)|_VISIBLE_DEVICES$/;
-  const items = [...exported.matchAll(/([^,=]+)(?:=(?:"([^"]*)"|'([^']*)'|([^,]*)))?/g)].map(
+  const items = [...exportOption.matchAll(/([^,=]+)(?:=(?:"([^"]*)"|'([^']*)'|([^,]*)))?/g)].map(
     ([, name, ...values]) =>
-      [name!, values.find((each) => each !== undefined) ?? variables[name!]] as const,
+      [name!, values.find((each) => each !== undefined) ?? environment[name!]] as const,
   );
   const isAll = items.some(([name]) => name.toUpperCase() === 'ALL');
   return Object.fromEntries([
-    ...Object.entries(variables).filter(([name]) => isAll || lasting.test(name)),
+    ...Object.entries(environment).filter(([name]) => isAll || alwaysExportedPattern.test(name)),
     ...items,
   ]);
 }
 
-export function readStreams(given: Given): Streams {
-  const mode = given.read(
+/** Returns the files that --input, --output, --error and --open-mode specify. */
+export function parseStreams(options: ParsedOptions): Streams {
+  const mode = options.read(
     'open-mode',
     (text) => /^(append|truncate)$/.exec(text)?.[0],
     'append or truncate',
   );
   const path = (name: string): string | undefined =>
-    given.get(name)?.replace(/^none$/i, '/dev/null');
+    options.get(name)?.replace(/^none$/i, '/dev/null');
   return {
     input: path('input'),
     output: path('output'),
@@ -92,42 +118,51 @@ export function readStreams(given: Given): Streams {
   };
 }
 
-/** Returns the three descriptors; those of this process where no file is named. Errors go where the output goes. */
+/**
+ * Opens stdin, stdout and stderr and returns their descriptors. If no file is specified for a
+ * stream, this process's own stream is used. The exception is stderr, which goes to stdout's file
+ * if there is one.
+ */
 export function openStreams(
   { input, output, error, isAppended }: Streams,
-  variables: Variables,
+  environment: Environment,
 ): [number, number, number] {
   const { O_WRONLY, O_CREAT, O_APPEND, O_TRUNC } = constants;
-  function create(pattern: string): number {
-    const path = fillPattern(pattern, variables);
+  function openOutputFile(pattern: string): number {
+    const path = expandFilenamePattern(pattern, environment);
     mkdirSync(dirname(path), { recursive: true });
     // Several tasks may write to one file.
     return openSync(path, O_WRONLY | O_CREAT | O_APPEND | (isAppended ? 0 : O_TRUNC));
   }
-  const named = output ? create(output) : undefined;
+  const outputDescriptor = output ? openOutputFile(output) : undefined;
   return [
-    input ? openSync(fillPattern(input, variables), 'r') : 0,
-    named ?? 1,
-    error ? create(error) : (named ?? 2),
+    input ? openSync(expandFilenamePattern(input, environment), 'r') : 0,
+    outputDescriptor ?? 1,
+    error ? openOutputFile(error) : (outputDescriptor ?? 2),
   ];
 }
 
-/** `slurm-%A_%3a.out`. A backslash turns all patterns off. */
-export function fillPattern(pattern: string, variables: Variables): string {
+/**
+ * Expands a filename pattern such as `slurm-%A_%3a.out`. A backslash anywhere disables all
+ * substitution.
+ *
+ * @see sbatch(1), "filename pattern"
+ */
+export function expandFilenamePattern(pattern: string, environment: Environment): string {
   if (pattern.includes('\\')) return pattern.replace(/\\(.?)/gs, '$1');
-  const { SLURM_JOB_ID: id, SLURM_STEP_ID: step } = variables;
-  const values: Variables = {
+  const { SLURM_JOB_ID: id, SLURM_STEP_ID: step } = environment;
+  const values: Environment = {
     '%': '%',
-    A: variables['SLURM_ARRAY_JOB_ID'] ?? id,
-    a: variables['SLURM_ARRAY_TASK_ID'] ?? String(2 ** 32 - 2),
+    A: environment['SLURM_ARRAY_JOB_ID'] ?? id,
+    a: environment['SLURM_ARRAY_TASK_ID'] ?? String(2 ** 32 - 2),
     J: step === undefined ? id : `${id}.${step}`,
     j: id,
-    N: variables['SLURMD_NODENAME'],
+    N: environment['SLURMD_NODENAME'],
     n: '0',
     s: step ?? 'batch',
-    t: variables['SLURM_PROCID'],
+    t: environment['SLURM_PROCID'],
     u: readUser().name,
-    x: variables['SLURM_JOB_NAME'],
+    x: environment['SLURM_JOB_NAME'],
   };
   return pattern.replace(/%(\d{0,2})(.)/g, (whole, width: string, letter: string) => {
     const value = values[letter] ?? whole;

@@ -1,121 +1,136 @@
-/** Which runs a command is asked about, and what it can print of them. */
+/**
+ * Selects the runs that match a Slurm command's filter options, and computes each run's printable
+ * fields. A _run_ is an ordinary job or one index of a job array (`job.ts`).
+ */
 import { resolve } from 'node:path';
 import { readUser } from '../system/user.ts';
 import {
   findRuns,
-  hasEnded,
-  indexOf,
-  isLive,
+  isFinished,
+  arrayIndex,
+  isDispatched,
   type Job,
   type JobRun,
   listRuns,
-  nameOf,
-  numberOf,
+  formatRunId,
+  rawJobId,
   stateCodes,
 } from './job.ts';
-import type { Given } from './options.ts';
-import { findObstacles, type Queue } from './scheduling-rules.ts';
-import type { Spooled } from './spool.ts';
-import { fillPattern, variablesOfRun } from './environment.ts';
-import { formatDuration, formatMoment, parseHosts, splitList } from './value-formats.ts';
+import type { ParsedOptions } from './options.ts';
+import { createPendingReasonLookup, type Queue } from './scheduling-rules.ts';
+import type { SpoolContents } from './spool.ts';
+import { expandFilenamePattern, jobIdentityEnvironment } from './environment.ts';
+import { formatDuration, formatTimestamp, parseHosts, splitHostList } from './value-formats.ts';
 
 const user = readUser().name;
 
-/** The runs of these jobs, or of all if there are none, that match the options --user, --name, --states and the like. */
+/**
+ * Returns the runs that match filters such as --user, --name and --states. If `ids` is not empty,
+ * only those jobs are considered.
+ */
 export function selectRuns(
-  { all, findJob }: Spooled,
+  { allJobs, findJob }: SpoolContents,
   ids: readonly string[],
-  given: Given,
+  options: ParsedOptions,
 ): readonly JobRun[] {
-  const named = splitList(ids.join(',')).flatMap((id) => findRuns(id, findJob));
+  const runsMatchingIds = splitHostList(ids.join(',')).flatMap((id) => findRuns(id, findJob));
   const runs =
-    ids.length === 0 ? listRuns(all) : [...new Map(named.map((each) => [each.run, each])).values()];
-  const states = given.list('states').map((state) => state.toUpperCase());
-  const nodes = given.read('nodelist', parseHosts, 'nodes such as a,b[1-3]') ?? [];
-  const has = (wanted: readonly string[], ...values: readonly string[]): boolean =>
+    ids.length === 0
+      ? listRuns(allJobs)
+      : [...new Map(runsMatchingIds.map((jobRun) => [jobRun.run, jobRun])).values()];
+  const states = options.list('states').map((state) => state.toUpperCase());
+  const nodes = options.read('nodelist', parseHosts, 'nodes such as a,b[1-3]') ?? [];
+  const matches = (wanted: readonly string[], ...values: readonly string[]): boolean =>
     wanted.length === 0 || values.some((value) => wanted.includes(value));
   return runs.filter(
     ({ job, run }) =>
-      has(given.list('user'), user, String(process.getuid!())) &&
-      has([...given.list('name'), ...given.list('jobname')], job.name) &&
-      has(given.list('partition'), ...job.partition.split(',')) &&
-      has(states, run.state, stateCodes[run.state], 'ALL') &&
-      has(nodes, run.node ?? ''),
+      matches(options.list('user'), user, String(process.getuid!())) &&
+      matches([...options.list('name'), ...options.list('jobname')], job.name) &&
+      matches(options.list('partition'), ...job.partition.split(',')) &&
+      matches(states, run.state, stateCodes[run.state], 'ALL') &&
+      matches(nodes, run.node ?? ''),
   );
 }
 
-export type Facts = ReturnType<typeof describeRun>;
+/** The printable fields of one run, formatted as Slurm formats them. */
+export type RunFields = ReturnType<typeof describeRun>;
 
-export function describeRuns(runs: readonly JobRun[], queue: Queue): readonly Facts[] {
-  const reasons = new Map(
-    [...new Set(runs.map(({ job }) => job))].map((job) => [job, findReasons(job, queue)]),
+/** Returns the printable fields of each run, including its pending reason. */
+export function describeRuns(runs: readonly JobRun[], queue: Queue): readonly RunFields[] {
+  const reasonLookups = new Map(
+    [...new Set(runs.map(({ job }) => job))].map((job) => [job, createReasonLookup(job, queue)]),
   );
-  return runs.map((each) => describeRun(each, reasons.get(each.job)!(each)));
+  return runs.map((jobRun) => describeRun(jobRun, reasonLookups.get(jobRun.job)!(jobRun)));
 }
 
-function findReasons(job: Job, queue: Queue): (each: JobRun) => string {
-  const obstacleOf = findObstacles(job, queue, Date.now());
-  const isFull = job.runs.filter(isLive).length >= (job.array?.most || Infinity);
+function createReasonLookup(job: Job, queue: Queue): (jobRun: JobRun) => string {
+  const pendingReasonOf = createPendingReasonLookup(job, queue, Date.now());
+  const isAtConcurrencyLimit =
+    job.runs.filter(isDispatched).length >= (job.array?.concurrencyLimit || Infinity);
   return ({ run }) => {
     if (run.reason !== undefined) return run.reason;
     if (run.state === 'FAILED') return 'NonZeroExitCode';
     if (run.state !== 'PENDING') return run.state === 'TIMEOUT' ? 'TimeLimit' : 'None';
-    return isLive(run)
+    return isDispatched(run)
       ? 'Resources'
-      : (obstacleOf(run) ?? (isFull ? 'JobArrayTaskLimit' : 'Priority'));
+      : (pendingReasonOf(run) ?? (isAtConcurrencyLimit ? 'JobArrayTaskLimit' : 'Priority'));
   };
 }
 
-function describeRun(each: JobRun, reason: string) {
-  const { job, run } = each;
+function describeRun(jobRun: JobRun, reason: string) {
+  const { job, run } = jobRun;
   const { resources, streams, limitSeconds } = job;
   const { memoryMebibytes: memory, gpus, cpus } = resources;
-  const endMs = hasEnded(run) ? run.endedMs! : Date.now();
+  const endMs = isFinished(run) ? run.finishedMs! : Date.now();
   const seconds = Math.max(0, Math.floor((endMs - (run.startedMs ?? endMs)) / 1000));
-  const variables = { ...variablesOfRun(each), SLURMD_NODENAME: run.node, SLURM_PROCID: '0' };
-  const path = (pattern = '/dev/null'): string =>
-    resolve(job.directory, fillPattern(pattern, variables));
-  const size = memory === 0 ? '0' : memory % 1024 === 0 ? `${memory / 1024}G` : `${memory}M`;
+  const environment = {
+    ...jobIdentityEnvironment(jobRun),
+    SLURMD_NODENAME: run.node,
+    SLURM_PROCID: '0',
+  };
+  const resolveFilenamePattern = (pattern = '/dev/null'): string =>
+    resolve(job.directory, expandFilenamePattern(pattern, environment));
+  const memoryText = memory === 0 ? '0' : memory % 1024 === 0 ? `${memory / 1024}G` : `${memory}M`;
   return {
-    id: nameOf(each),
-    number: String(numberOf(each)),
+    id: formatRunId(jobRun),
+    rawId: String(rawJobId(jobRun)),
     arrayId: String(job.id),
-    index: String(indexOf(each) ?? 'N/A'),
+    arrayIndex: String(arrayIndex(jobRun) ?? 'N/A'),
     name: job.name,
     user,
     partition: job.partition,
     comment: job.comment,
     state: run.state,
-    code: stateCodes[run.state],
+    stateCode: stateCodes[run.state],
     reason,
     exitCode: run.exitCode ?? '0:0',
     restarts: String(run.restarts),
     dependency: job.dependency || '(null)',
     node: run.node ?? '',
-    place: run.node ?? `(${reason})`,
-    nodes: '1',
+    nodeOrReason: run.node ?? `(${reason})`,
+    nodeCount: '1',
     priority: run.isHeld ? '0' : '1',
-    detached: run.detached?.name ?? '(null)',
+    detachedJobId: run.detached?.id ?? '(null)',
     tasks: String(resources.tasks),
     cpus: String(cpus),
-    memory: size,
+    memory: memoryText,
     gres: gpus > 0 ? `gres:gpu:${gpus}` : 'N/A',
-    tres: `cpu=${cpus},${gpus > 0 ? `gres/gpu=${gpus},` : ''}mem=${size},node=1`,
-    submit: formatMoment(job.submittedMs),
-    start: formatMoment(run.startedMs),
-    end: formatMoment(run.endedMs),
-    seconds: String(seconds),
+    tres: `cpu=${cpus},${gpus > 0 ? `gres/gpu=${gpus},` : ''}mem=${memoryText},node=1`,
+    submit: formatTimestamp(job.submittedMs),
+    start: formatTimestamp(run.startedMs),
+    end: formatTimestamp(run.finishedMs),
+    elapsedSeconds: String(seconds),
     elapsed: formatDuration(seconds),
     cpuTime: formatDuration(seconds * cpus),
-    limit: limitSeconds > 0 ? formatDuration(limitSeconds) : 'UNLIMITED',
-    left: limitSeconds > 0 ? formatDuration(Math.max(0, limitSeconds - seconds)) : 'UNLIMITED',
+    timeLimit: limitSeconds > 0 ? formatDuration(limitSeconds) : 'UNLIMITED',
+    timeLeft: limitSeconds > 0 ? formatDuration(Math.max(0, limitSeconds - seconds)) : 'UNLIMITED',
     command: job.command[0] ?? '(null)',
     directory: job.directory,
-    input: path(streams.input),
-    output: path(streams.output),
-    error: path(streams.error ?? streams.output),
-    /** For what dsh neither keeps nor measures. */
-    none: '',
-    null: '(null)',
+    input: resolveFilenamePattern(streams.input),
+    output: resolveFilenamePattern(streams.output),
+    error: resolveFilenamePattern(streams.error ?? streams.output),
+    /** Placeholders for the fields that dsh neither records nor measures. */
+    emptyPlaceholder: '',
+    nullPlaceholder: '(null)',
   };
 }

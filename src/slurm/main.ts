@@ -1,12 +1,17 @@
 /**
- * The commands of Slurm, on top of `dsh --detach` (docs/internals/decisions/0025-slurm-commands.md).
+ * The entry point of the Slurm-compatible commands, which are built on `dsh --detach`
+ * (docs/internals/decisions/0025-slurm-commands.md).
  *
  *     sbatch ──▶ spool ◀──▶ scheduler ──▶ dsh --detach ══▶ batch ──▶ the script ──▶ srun ──▶ step
  *                  └──▶ squeue, sacct                      (on the node)
+ *
+ * The spool is the directory that stores the jobs (`spool.ts`). `scheduler` and `batch` are
+ * internal commands of this program. `scheduler` is a background process that decides when a job
+ * is passed to dsh. `batch` runs the job's script on the node that dsh has chosen.
  */
-import { openOwnDirectory } from '../system/private-directory.ts';
+import { verifyPrivateDirectory } from '../system/private-directory.ts';
 import { printLine } from '../system/print.ts';
-import { runBatch } from './batch-script.ts';
+import { runBatchScript } from './batch-script.ts';
 import { sacct } from './commands/sacct.ts';
 import { sbatch } from './commands/sbatch.ts';
 import { scancel } from './commands/scancel.ts';
@@ -15,10 +20,13 @@ import { sinfo } from './commands/sinfo.ts';
 import { squeue } from './commands/squeue.ts';
 import { srun } from './commands/srun.ts';
 import { runScheduler } from './scheduler.ts';
-import { spool } from './spool.ts';
+import { spoolDirectory } from './spool.ts';
 
-/** Returns the exit status, or the lines to print. A thrown Error is one line for the user. */
-type Program = (words: readonly string[]) => Promise<number | readonly string[]>;
+/**
+ * A Slurm command, which returns its exit status or the lines to print. The message of a thrown
+ * error is shown to the user.
+ */
+type Program = (args: readonly string[]) => Promise<number | readonly string[]>;
 
 const programs: Readonly<Record<string, Program>> = {
   sbatch,
@@ -29,34 +37,40 @@ const programs: Readonly<Record<string, Program>> = {
   sinfo,
   scontrol,
   scheduler: runScheduler,
-  batch: runBatch,
+  batch: runBatchScript,
 };
 
-/** Tools choose their options by it. The tests compare with this release. */
+/**
+ * The output of --version. It names the Slurm release that dsh's tests compare against. Workflow
+ * tools read the version to decide which options to use.
+ */
 const VERSION = 'slurm 22.05.8';
 
-function main(name: string, words: readonly string[]): ReturnType<Program> {
-  if (!Object.hasOwn(programs, name)) throw new Error('dsh has no such command of Slurm');
-  if (words[0] === '--version' || words[0] === '-V') return Promise.resolve([VERSION]);
-  if (name === 'sbatch' || name === 'srun') expectText(words);
-  openOwnDirectory(spool);
-  return programs[name]!(words);
+function main(name: string, args: readonly string[]): ReturnType<Program> {
+  if (!Object.hasOwn(programs, name)) throw new Error('dsh does not provide this Slurm command');
+  if (args[0] === '--version' || args[0] === '-V') return Promise.resolve([VERSION]);
+  if (name === 'sbatch' || name === 'srun') checkUtf8(args);
+  verifyPrivateDirectory(spoolDirectory);
+  return programs[name]!(args);
 }
 
-/** Node.js has replaced other bytes, so the job would get something else. */
-function expectText(words: readonly string[]): void {
-  const isChanged = (text = ''): boolean => text.includes('\uFFFD');
+/**
+ * Rejects arguments and environment variables that are not valid UTF-8. Node.js has already
+ * replaced the invalid bytes with U+FFFD, so the job would receive altered values.
+ */
+function checkUtf8(args: readonly string[]): void {
+  const isAltered = (text = ''): boolean => text.includes('\uFFFD');
   const found =
-    words.find((word) => isChanged(word)) ??
-    Object.keys(process.env).find((each) => isChanged(process.env[each]));
-  if (found) throw new Error(`${found}: expected UTF-8 in arguments and variables`);
+    args.find((arg) => isAltered(arg)) ??
+    Object.keys(process.env).find((each) => isAltered(process.env[each]));
+  if (found) throw new Error(`${found}: expected UTF-8 in arguments and environment variables`);
 }
 
-const [name = '', ...words] = process.argv.slice(2);
+const [name = '', ...args] = process.argv.slice(2);
 process.on('uncaughtException', ({ message }) => {
   printLine(2, `${name}: error: ${message}`);
   process.exit(1);
 });
-const result = await main(name, words);
+const result = await main(name, args);
 if (typeof result === 'number') process.exitCode = result;
 else if (result.length > 0) printLine(1, result.join('\n'));

@@ -1,89 +1,116 @@
-/** Reads options as Slurm's commands do. */
+/** Parses the options of a Slurm-compatible command from a compact table, and prints its help. */
 import { printLine } from '../system/print.ts';
 import { getopt, type OptionSpec, type ParsedArguments } from './getopt.ts';
 
-/** Each is a list with blanks. `J|job-name=` takes a value, `nice?` may take one, and `W|wait` is a switch. */
-export interface OptionLists {
-  readonly known: string;
-  /** They change nothing in a cluster of dsh. */
+/**
+ * A command's options, as space-separated lists. `J|job-name=` takes a value, `nice?` takes an
+ * optional one, and `W|wait` is a flag.
+ */
+export interface OptionTable {
+  readonly supported: string;
+  /** Options that are accepted but have no effect in a dsh cluster. */
   readonly ignored: string;
-  /** By the reason. */
-  readonly refused?: Readonly<Record<string, string>>;
-  /** Options end at the first other word. */
-  readonly hasCommand?: boolean;
+  /**
+   * Unsupported options. Each key is an error message, and its value lists the options that get
+   * that message.
+   */
+  readonly unsupported?: Readonly<Record<string, string>>;
+  /**
+   * Whether option parsing stops at the first operand, because that operand starts a command line
+   * to run.
+   */
+  readonly stopsAtOperand?: boolean;
   /** For the help: what the example does, and its command line. */
   readonly example: readonly [purpose: string, commandLine: string];
 }
 
-export interface Given {
-  /** The last value; empty for a switch. */
+/** A parsed command line. Options are looked up by their long names. */
+export interface ParsedOptions {
+  /** Returns the option's last value, which is empty for a flag. */
   get(name: string): string | undefined;
   has(name: string): boolean;
-  /** All its values, split at commas. */
+  /** Returns all of the option's values, split at commas. */
   list(name: string): readonly string[];
-  /** Throws one line if `parse` returns undefined. */
+  /**
+   * Parses the option's last value, or returns undefined if the option was not given.
+   *
+   * @param expected Describes a valid value for the error message, such as `a number`.
+   * @throws A one-line error if `parse` returns undefined.
+   */
   read<Value>(
     name: string,
     parse: (text: string) => Value | undefined,
-    example: string,
+    expected: string,
   ): Value | undefined;
-  readonly rest: readonly string[];
+  readonly operands: readonly string[];
 }
 
-/** Throws one line. After --help, it prints that and ends the program. */
-export function readOptions(program: string, lists: OptionLists, words: readonly string[]): Given {
-  const { refused = {} } = lists;
-  const { options, operands } = parse(program, lists, words);
-  const all = (name: string): readonly string[] =>
-    options.flatMap(([given, value]) => (given === name ? [value] : []));
-  const has = (name: string): boolean => all(name).length > 0;
-  if (has('help')) printHelp(program, lists);
-  for (const [reason, list] of Object.entries(refused)) {
+/**
+ * Parses a command line. With --help, prints the help and exits.
+ *
+ * @throws A one-line error for an unknown or unsupported option.
+ */
+export function parseOptions(
+  program: string,
+  table: OptionTable,
+  args: readonly string[],
+): ParsedOptions {
+  const { unsupported = {} } = table;
+  const { options, operands } = splitOptionsAndOperands(program, table, args);
+  const valuesOf = (name: string): readonly string[] =>
+    options.flatMap(([key, value]) => (key === name ? [value] : []));
+  const has = (name: string): boolean => valuesOf(name).length > 0;
+  if (has('help')) printHelp(program, table);
+  for (const [reason, list] of Object.entries(unsupported)) {
     const found = toSpecs(list).find(({ name }) => has(name));
     if (found) throw new Error(`--${found.name}: ${reason}`);
   }
   return {
     has,
-    get: (name) => all(name).at(-1),
-    list: (name) => all(name).flatMap((text) => text.split(',').filter(Boolean)),
-    read(name, parseValue, example) {
-      const text = all(name).at(-1);
+    get: (name) => valuesOf(name).at(-1),
+    list: (name) => valuesOf(name).flatMap((text) => text.split(',').filter(Boolean)),
+    read(name, parseValue, expected) {
+      const text = valuesOf(name).at(-1);
       const value = text === undefined ? undefined : parseValue(text);
       if (text === undefined || value !== undefined) return value;
-      throw new Error(`--${name}=${text}: expected ${example}`);
+      throw new Error(`--${name}=${text}: expected ${expected}`);
     },
-    rest: operands,
+    operands,
   };
 }
 
-function parse(program: string, lists: OptionLists, words: readonly string[]): ParsedArguments {
-  const { known, ignored, refused = {}, hasCommand = false } = lists;
-  // The first match wins, so -h keeps its other meaning in squeue and sinfo.
-  const specs = toSpecs([known, ignored, ...Object.values(refused), 'h|help'].join(' '));
+function splitOptionsAndOperands(
+  program: string,
+  table: OptionTable,
+  args: readonly string[],
+): ParsedArguments {
+  const { supported, ignored, unsupported = {}, stopsAtOperand = false } = table;
+  // The first definition of a letter wins, so -h means --noheader in squeue and sinfo, not --help.
+  const specs = toSpecs([supported, ignored, ...Object.values(unsupported), 'h|help'].join(' '));
   try {
-    return getopt(specs, words, hasCommand);
+    return getopt(specs, args, stopsAtOperand);
   } catch (error) {
     throw new Error(`${(error as Error).message}; see ${program} --help`, { cause: error });
   }
 }
 
 function toSpecs(list: string): readonly OptionSpec[] {
-  return [...list.matchAll(/(?:(\w)\|)?([\w-]+)([=?])?/g)].map(([, short, name, sign]) => ({
+  return [...list.matchAll(/(?:(\w)\|)?([\w-]+)([=?])?/g)].map(([, short, name, suffix]) => ({
     name: name!,
     short,
-    value: sign === '=' ? 'required' : sign === '?' ? 'optional' : 'none',
+    value: suffix === '=' ? 'required' : suffix === '?' ? 'optional' : 'none',
   }));
 }
 
-function printHelp(program: string, { known, ignored, example }: OptionLists): never {
+function printHelp(program: string, { supported, ignored, example }: OptionTable): never {
   const format = (list: string): string =>
     toSpecs(list)
       .map(({ name, short }) => `${short ? `-${short}|` : ''}--${name} `)
       .join('')
       .replace(/(.{1,77}) /g, '  $1\n');
   const sections = [
-    `This ${program} is part of dsh and runs no Slurm; see man dsh-slurm.\n`,
-    `Options that work as in Slurm:\n${format(known)}`,
+    `This ${program} is part of dsh and does not use Slurm; see man dsh-slurm.\n`,
+    `Options that work as in Slurm:\n${format(supported)}`,
     `Options that are accepted and ignored:\n${format(ignored)}`,
     `Examples:\n  # ${example[0]}\n  ${example[1]}`,
   ];

@@ -1,4 +1,9 @@
-/** What the scheduler does with one run: it starts, follows, signals and ends it. */
+/**
+ * The operations that the scheduler (`scheduler.ts`) performs on a single _run_, which is an
+ * ordinary job or one index of a job array. The scheduler _dispatches_ a run by passing it to `dsh
+ * --detach`, and later polls, signals or terminates the run. Each state change is saved in the
+ * _spool_, the directory of job records (`spool.ts`).
+ */
 import { randomUUID } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 import {
@@ -6,152 +11,204 @@ import {
   dismiss,
   listDetachedJobs,
   readDetachedJob,
-  readWords,
+  readJobStrings,
   signalDetached,
   startDetached,
-  watchEnd,
+  watchExit,
 } from '../system/detached-jobs.ts';
-import { killTree, readProcess, signalProcess, type TreeProcess } from '../system/process-tree.ts';
-import { hasEnded, isLive, type JobRun, nameOf, type Run, type State } from './job.ts';
-import { type Change, ownProgram } from './scheduler-requests.ts';
-import { listDshOptions } from './resources.ts';
-import { findDue, followRun, GRACE_MS, requeue } from './scheduling-rules.ts';
+import {
+  killTree,
+  readProcess,
+  signalProcess,
+  type ProcessIdentity,
+} from '../system/process-tree.ts';
+import { isFinished, isDispatched, type JobRun, formatRunId, type Run, type State } from './job.ts';
+import { type Change, selfArgv } from './scheduler-requests.ts';
+import { toDshOptions } from './resources.ts';
+import { findDueAction, nextRunState, KILL_GRACE_MS, resetToPending } from './scheduling-rules.ts';
 import { addSignal, readEnvironment, saveRun } from './spool.ts';
 
-const RETRY_MS = 30_000;
+const RETRY_DELAY_MS = 30_000;
 
-/** What dsh refuses stays in the queue. The reason may pass, as when no dshd runs yet after a restart. */
-export async function startRun({ job, run: before }: JobRun, onEnd: () => void): Promise<void> {
-  const run = { ...requeue(before), token: `${job.id}-${randomUUID()}` };
-  // If this process is killed from here on, the next one finds the job of dsh by the token.
+/**
+ * Dispatches a run to dsh. A run that dsh rejects stays pending and is retried, because the cause
+ * may be temporary, such as dshd not running yet after a reboot.
+ *
+ * @param onExit Called when the run's detached job exits.
+ */
+export async function dispatchRun(
+  { job, run: previous }: JobRun,
+  onExit: () => void,
+): Promise<void> {
+  const run = { ...resetToPending(previous), token: `${job.id}-${randomUUID()}` };
+  // Save the token, which identifies this attempt, before starting the job. If this process is then
+  // killed, the next scheduler can find the detached job by looking for the token in the job's
+  // environment.
   saveRun(job, run);
-  if (job.caller) return;
-  const started = await callDsh({ job, run }).catch((error: Error) => error);
+  if (job.foregroundSrun) return;
+  const started = await startDetachedJob({ job, run }).catch((error: Error) => error);
   if (started instanceof Error) {
     return saveRun(job, {
-      ...requeue(run),
+      ...resetToPending(run),
       reason: started.message,
-      retryMs: Date.now() + RETRY_MS,
+      retryMs: Date.now() + RETRY_DELAY_MS,
     });
   }
-  saveRun(job, withDetached(run, started));
-  watchEnd(started, onEnd);
+  saveRun(job, withDetachedJob(run, started));
+  watchExit(started, onExit);
 }
 
-async function callDsh(each: JobRun): Promise<DetachedJob> {
-  const { resources, directory, name } = each.job;
-  const environment = { ...readEnvironment(each.job), DSH_SLURM_RUN: each.run.token };
-  const options = await listDshOptions(resources, environment);
-  // The last word is for those who read `dshctl jobs`.
-  const words = ['--detach', ...options, ...ownProgram, 'batch', nameOf(each), name];
-  const started = startDetached(words, directory, environment);
+async function startDetachedJob(jobRun: JobRun): Promise<DetachedJob> {
+  const { resources, directory, name } = jobRun.job;
+  const environment = { ...readEnvironment(jobRun.job), DSH_SLURM_RUN: jobRun.run.token };
+  const options = await toDshOptions(resources, environment);
+  // The last argument only labels the job in `dshctl jobs`.
+  const args = ['--detach', ...options, ...selfArgv, 'batch', formatRunId(jobRun), name];
+  const started = startDetached(args, directory, environment);
   if (!started.ok) throw new Error(started.reason);
   return readDetachedJob(started.value.split(':').at(-1)!)!;
 }
 
-function withDetached(run: Run, { name, calledMs }: DetachedJob): Run {
-  return { ...run, detached: { name, calledMs } };
+function withDetachedJob(run: Run, { id, submittedMs }: DetachedJob): Run {
+  return { ...run, detached: { id, submittedMs } };
 }
 
-/** Notes what has become of a live run, and does what its time limit demands. */
-export function lookAfter({ job, run: before }: JobRun): void {
-  if (!job.caller) followDetached({ job, run: before });
-  else if (!isAlive(job.caller))
-    saveRun(job, { ...before, state: before.ending?.state ?? 'CANCELLED', endedMs: Date.now() });
-  const run = job.runs[before.at]!;
-  const due = isLive(run) && findDue({ job, run }, Date.now());
-  if (due === 'kill') signalRun({ job, run }, 'SIGKILL');
-  if (due === 'time-out') endRun({ job, run }, 'TIMEOUT');
-  if (due === 'warn') {
+/** Updates the state of a dispatched run, and enforces its time limit. */
+export function pollRun({ job, run: previous }: JobRun): void {
+  if (!job.foregroundSrun) pollDetachedJob({ job, run: previous });
+  else if (!isAlive(job.foregroundSrun))
+    saveRun(job, {
+      ...previous,
+      state: previous.termination?.state ?? 'CANCELLED',
+      finishedMs: Date.now(),
+    });
+  const run = job.runs[previous.position]!;
+  const dueAction = isDispatched(run) && findDueAction({ job, run }, Date.now());
+  if (dueAction === 'kill') signalRun({ job, run }, 'SIGKILL');
+  if (dueAction === 'time-out') terminateRun({ job, run }, 'TIMEOUT');
+  if (dueAction === 'warn') {
     saveRun(job, { ...run, isWarned: true });
     changeRun({ job, run }, job.warning!);
   }
 }
 
-function isAlive({ pid, startTicks }: TreeProcess): boolean {
+function isAlive({ pid, startTicks }: ProcessIdentity): boolean {
   return readProcess(String(pid))[0]?.startTicks === startTicks;
 }
 
-function followDetached({ job, run: before }: JobRun): void {
-  const detached = findDetached(before);
-  if (!before.detached && detached) return saveRun(job, withDetached(before, detached));
-  const run = followRun({ job, run: before }, detached, detached?.endedMs ?? Date.now());
-  if (run === before) return;
-  // The processes of a lost run may need this long to end.
-  const pause = run.restarts > before.restarts &&
-    !before.ending && { retryMs: Date.now() + GRACE_MS };
-  saveRun(job, { ...run, ...pause, ...(detached && hasEnded(run) && findReason(detached)) });
-  // `dshctl rerun --failed` would run it without the scheduler.
-  if (detached && !isLive(run)) dismiss(detached);
+function pollDetachedJob({ job, run: previous }: JobRun): void {
+  const detached = findDetachedJob(previous);
+  if (!previous.detached && detached) return saveRun(job, withDetachedJob(previous, detached));
+  const run = nextRunState({ job, run: previous }, detached, detached?.finishedMs ?? Date.now());
+  if (run === previous) return;
+  // If the run was requeued because its node was lost, delay the retry. The run's old processes may
+  // need the whole grace period to exit.
+  const backoff = run.restarts > previous.restarts &&
+    !previous.termination && { retryMs: Date.now() + KILL_GRACE_MS };
+  saveRun(job, {
+    ...run,
+    ...backoff,
+    ...(detached && isFinished(run) && findFailureReason(detached)),
+  });
+  // Mark the detached job as dismissed, which makes `dshctl rerun --failed` skip it. That command
+  // would otherwise rerun the job without the scheduler's knowledge.
+  if (detached && !isDispatched(run)) dismiss(detached);
 }
 
-function findDetached({ detached, token }: Run): DetachedJob | undefined {
+function findDetachedJob({ detached, token }: Run): DetachedJob | undefined {
   if (!detached)
     return listDetachedJobs().find((job) =>
-      readWords(job, 'environment').includes(`DSH_SLURM_RUN=${token}`),
+      readJobStrings(job, 'environment').includes(`DSH_SLURM_RUN=${token}`),
     );
-  const found = readDetachedJob(detached.name);
-  return found?.calledMs === detached.calledMs ? found : undefined;
+  const found = readDetachedJob(detached.id);
+  return found?.submittedMs === detached.submittedMs ? found : undefined;
 }
 
-/** The script has files of its own, so this output has only messages of dsh. Those from before its start do not count. */
-function findReason({ folder, state, startedMs = 0 }: DetachedJob): Pick<Run, 'reason'> {
-  const path = `${folder}/output`;
+/**
+ * Returns dsh's last error message for a failed run. The script writes to its own files, so the
+ * detached job's output holds only dsh's messages. Messages from before the run started are
+ * ignored.
+ */
+function findFailureReason({ directory, state, startedMs = 0 }: DetachedJob): Pick<Run, 'reason'> {
+  const path = `${directory}/output`;
   const { mtimeMs = 0 } = statSync(path, { throwIfNoEntry: false }) ?? {};
   if (!('status' in state) || state.status === 0 || mtimeMs <= startedMs) return {};
   const reason = readFileSync(path, 'utf8').trim().split('\n').at(-1);
   return reason ? { reason } : {};
 }
 
-export function changeRun({ job, run }: JobRun, wanted: Change): void {
-  if (job.caller && (wanted === 'requeue' || wanted === 'hold')) {
-    throw new Error(`cannot ${wanted} job ${job.id}, which is no batch job`);
+/**
+ * Cancels, requeues, holds, releases or signals a run.
+ *
+ * @throws If a foreground job (one submitted by srun) is to be requeued or held.
+ */
+export function changeRun({ job, run }: JobRun, change: Change): void {
+  if (job.foregroundSrun && (change === 'requeue' || change === 'hold')) {
+    throw new Error(`cannot ${change} job ${job.id}: it is not a batch job`);
   }
-  if (wanted === 'requeue' && hasEnded(run)) saveRun(job, requeue(run));
-  if (hasEnded(run)) return;
-  switch (wanted) {
+  if (change === 'requeue' && isFinished(run)) saveRun(job, resetToPending(run));
+  if (isFinished(run)) return;
+  switch (change) {
     case 'cancel':
-      return endRun({ job, run }, 'CANCELLED');
+      return terminateRun({ job, run }, 'CANCELLED');
     case 'requeue':
-      // A script may ask for this when it gets SIGTERM. That must not undo scancel.
-      return endRun({ job, run }, run.ending?.state === 'CANCELLED' ? 'CANCELLED' : 'PENDING');
+      // A script may requeue itself when it receives SIGTERM, but a canceled job must stay
+      // canceled.
+      return terminateRun(
+        { job, run },
+        run.termination?.state === 'CANCELLED' ? 'CANCELLED' : 'PENDING',
+      );
     case 'hold':
-      if (isLive(run) && findDetached(run)?.node) return;
-      return endRun({ job, run: { ...run, isHeld: true } }, run.ending?.state ?? 'PENDING');
+      if (isDispatched(run) && findDetachedJob(run)?.node) return;
+      return terminateRun(
+        { job, run: { ...run, isHeld: true } },
+        run.termination?.state ?? 'PENDING',
+      );
     case 'release':
       return saveRun(job, { ...run, isHeld: false });
     default:
-      if (job.caller) return signalRun({ job, run }, wanted.signal);
-      if (!isLive(run) || !findDetached(run)?.node) return;
-      addSignal({ job, run }, wanted);
+      if (job.foregroundSrun) return signalRun({ job, run }, change.signal);
+      if (!isDispatched(run) || !findDetachedJob(run)?.node) return;
+      addSignal({ job, run }, change);
       signalRun({ job, run }, 'SIGCONT');
   }
 }
 
-function endRun({ job, run }: JobRun, state: State): void {
-  if (!isLive(run))
-    return saveRun(job, state === 'PENDING' ? run : { ...run, state, endedMs: Date.now() });
+/** Stops a run, which then enters `nextState`. A `nextState` of PENDING requeues it. */
+function terminateRun({ job, run }: JobRun, nextState: State): void {
+  if (!isDispatched(run))
+    return saveRun(
+      job,
+      nextState === 'PENDING' ? run : { ...run, state: nextState, finishedMs: Date.now() },
+    );
   try {
-    saveRun(job, { ...run, ending: { sinceMs: Date.now(), ...run.ending, state } });
+    saveRun(job, {
+      ...run,
+      termination: { sinceMs: Date.now(), ...run.termination, state: nextState },
+    });
   } finally {
-    if (!run.ending) interruptRun({ job, run });
+    if (!run.termination) sendSigtermToRun({ job, run });
   }
 }
 
-/** Ends a live run, also if the spool's disk is full. Unless the spool says otherwise, it then counts as cancelled. */
-export function interruptRun(each: JobRun): void {
-  const detached = each.run.detached && findDetached(each.run);
+/**
+ * Sends SIGTERM to a dispatched run. This does not write to the spool, so it works even if the
+ * spool's disk is full. The run then counts as canceled, unless `Run.termination` specifies another
+ * state.
+ */
+export function sendSigtermToRun(jobRun: JobRun): void {
+  const detached = jobRun.run.detached && findDetachedJob(jobRun.run);
   try {
     if (detached) dismiss(detached);
   } finally {
-    signalRun(each, 'SIGTERM');
+    signalRun(jobRun, 'SIGTERM');
   }
 }
 
-function signalRun({ job: { caller }, run }: JobRun, signal: NodeJS.Signals): void {
-  if (!caller) {
-    const detached = findDetached(run);
+function signalRun({ job: { foregroundSrun }, run }: JobRun, signal: NodeJS.Signals): void {
+  if (!foregroundSrun) {
+    const detached = findDetachedJob(run);
     if (detached) signalDetached(detached, signal);
-  } else if (signal !== 'SIGKILL') signalProcess(caller, signal);
-  else if (isAlive(caller)) killTree(caller.pid);
+  } else if (signal !== 'SIGKILL') signalProcess(foregroundSrun, signal);
+  else if (isAlive(foregroundSrun)) killTree(foregroundSrun.pid);
 }

@@ -1,6 +1,11 @@
 /**
- * How commands ask the scheduler: by files, since only those reach from a node to this machine. A request is `NAME.asked`,
- * then `NAME.taken`, and then `NAME.answered` with the answer in it.
+ * The request protocol between the Slurm commands and the scheduler, the background process that
+ * passes batch jobs to dsh (`scheduler.ts`). The protocol uses files in the spool (the directory of
+ * job records, `spool.ts`), because files are the only way for a job on another node to reach the
+ * submitting node.
+ *
+ * A request is created as `NAME.request`. The scheduler renames it to `NAME.claimed`, overwrites it
+ * with the response, and renames it to `NAME.response`.
  */
 import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
@@ -10,12 +15,20 @@ import { basename, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as v from 'valibot';
 import { type Infer, unsigned } from '../core/schema.ts';
-import { replaceInheritedFiles } from '../system/inherited-descriptors.ts';
+import { stdioWithoutInheritedDescriptors } from '../system/inherited-descriptors.ts';
 import { printLine } from '../system/print.ts';
 import { environmentSchema, signalSchema, submissionSchema } from './job.ts';
-import { makeSpool, readLines, readSpool, spool, type Spooled } from './spool.ts';
+import {
+  createSpool,
+  readJsonLines,
+  readSpool,
+  spoolDirectory,
+  type SpoolContents,
+} from './spool.ts';
 
+/** A request to the scheduler. */
 export type Request = Infer<typeof requestSchema>;
+/** An action on a run (an ordinary job or one index of a job array), or a signal to send to it. */
 export type Change = Infer<typeof changeSchema>;
 
 const changeSchema = v.union([v.picklist(['cancel', 'requeue', 'hold', 'release']), signalSchema]);
@@ -27,118 +40,148 @@ const requestSchema = v.variant('type', [
     script: v.string(),
     environment: environmentSchema,
   }),
+  // `numbers` holds the SLURM_JOB_ID of each run to change.
   v.object({ type: v.literal('change'), change: changeSchema, numbers: v.array(unsigned) }),
-  /** From the srun of a job in the foreground. */
+  // srun sends `started` and `exited` for a job that it has submitted itself.
   v.object({ type: v.literal('started'), id: unsigned, node: v.string() }),
-  v.object({ type: v.literal('ended'), id: unsigned, status: v.number() }),
-  v.object({ type: v.literal('look') }),
+  v.object({ type: v.literal('exited'), id: unsigned, status: v.number() }),
+  // Makes the scheduler bring the spool up to date.
+  v.object({ type: v.literal('poll') }),
 ]);
 
-/** If the scheduler was killed while serving a request, the file still holds that request. */
-const answerSchema = v.fallback(
+/**
+ * Validates a response. If the scheduler was killed while handling the request, the file still
+ * holds the request instead of a response. Validation then falls back to `schedulerKilledResponse`.
+ */
+const responseSchema = v.fallback(
   v.variant('ok', [
     v.object({ ok: v.literal(true), value: v.number() }),
     v.object({ ok: v.literal(false), reason: v.string() }),
   ]),
-  () => unanswered,
+  () => schedulerKilledResponse,
 );
 
-const unanswered = {
+const schedulerKilledResponse = {
   ok: false,
-  reason: 'the scheduler was killed before it answered; see squeue',
+  reason: 'the scheduler was killed before it responded; check the result with squeue',
 } as const;
 
-export const requestFolder = `${spool}/requests`;
-const PAUSE_MS = { least: 5, most: 500 };
-const WAKE_MS = 1000;
-const DEADLINE_MS = 120_000;
+/** The directory that holds requests and responses. */
+export const requestDirectory = `${spoolDirectory}/requests`;
+const POLL_INTERVAL_MS = { min: 5, max: 500 };
+const SCHEDULER_CHECK_INTERVAL_MS = 1000;
+const TIMEOUT_MS = 120_000;
 
-/** Returns the id of a new job. Throws one line if the request is refused. */
-export async function ask(request: Request): Promise<number> {
-  makeSpool();
+/**
+ * Sends a request, starting the scheduler if necessary. Returns the new job's ID for a submission,
+ * and otherwise 0.
+ *
+ * @throws A one-line error if the request is rejected or times out.
+ */
+export async function sendRequest(request: Request): Promise<number> {
+  createSpool();
   const name = `${Date.now()}-${randomUUID()}`;
-  const path = `${requestFolder}/${name}`;
-  function withdraw(signal?: NodeJS.Signals): void {
-    for (const end of ['new', 'asked', 'answered']) rmSync(`${path}.${end}`, { force: true });
-    process.off('SIGINT', withdraw).off('SIGTERM', withdraw);
+  const path = `${requestDirectory}/${name}`;
+  function removeRequestFiles(signal?: NodeJS.Signals): void {
+    for (const suffix of ['new', 'request', 'response'])
+      rmSync(`${path}.${suffix}`, { force: true });
+    process.off('SIGINT', removeRequestFiles).off('SIGTERM', removeRequestFiles);
     if (signal) process.kill(process.pid, signal);
   }
-  if (request.type === 'submit') process.on('SIGINT', withdraw).on('SIGTERM', withdraw);
+  if (request.type === 'submit')
+    process.on('SIGINT', removeRequestFiles).on('SIGTERM', removeRequestFiles);
   try {
     writeFileSync(`${path}.new`, JSON.stringify(request));
-    renameSync(`${path}.new`, `${path}.asked`);
-    await awaitAnswer(name);
-    const [answer = unanswered] = readLines(`${path}.answered`, answerSchema);
-    if (answer.ok) return answer.value;
-    throw new Error(answer.reason);
+    renameSync(`${path}.new`, `${path}.request`);
+    await waitForResponse(name);
+    const [response = schedulerKilledResponse] = readJsonLines(`${path}.response`, responseSchema);
+    if (response.ok) return response.value;
+    throw new Error(response.reason);
   } finally {
-    withdraw();
+    removeRequestFiles();
   }
 }
 
-async function awaitAnswer(name: string): Promise<void> {
-  let wokenMs = -Infinity;
-  // NFS would remember that a single name is missing, but it lists a folder anew.
-  for (let waitedMs = 0; !readdirSync(requestFolder).includes(`${name}.answered`); ) {
-    if (waitedMs > DEADLINE_MS) throw new Error(`the scheduler does not answer; see ${spool}/log`);
-    if (waitedMs > wokenMs + WAKE_MS) {
-      wakeScheduler();
-      wokenMs = waitedMs;
+async function waitForResponse(name: string): Promise<void> {
+  let lastCheckMs = -Infinity;
+  // List the directory instead of checking for the file by name, because NFS would cache the failed
+  // lookup.
+  for (let waitedMs = 0; !readdirSync(requestDirectory).includes(`${name}.response`); ) {
+    if (waitedMs > TIMEOUT_MS)
+      throw new Error(`the scheduler is not responding; see ${spoolDirectory}/log`);
+    if (waitedMs > lastCheckMs + SCHEDULER_CHECK_INTERVAL_MS) {
+      ensureSchedulerIsRunning();
+      lastCheckMs = waitedMs;
     }
-    const pauseMs = Math.min(PAUSE_MS.most, PAUSE_MS.least + waitedMs / 10);
+    const pauseMs = Math.min(POLL_INTERVAL_MS.max, POLL_INTERVAL_MS.min + waitedMs / 10);
     await sleep(pauseMs);
     waitedMs += pauseMs;
   }
 }
 
-/** Starts one, unless one runs. It belongs on the machine where the jobs were submitted. */
-export function wakeScheduler(): void {
-  if (!isOnSubmitHost) return;
-  // The shell replaces a scheduler that was killed.
-  const line =
+/**
+ * Starts the scheduler unless it is already running. Does nothing on any node other than the
+ * submitting node.
+ */
+export function ensureSchedulerIsRunning(): void {
+  if (!isOnSubmittingNode) return;
+  // The lock ensures that only one scheduler runs. The `until` loop restarts a scheduler that was
+  // killed.
+  const script =
     'exec 2>>log 9>>lock; flock -n 9 && until "$@"; do sleep 1; [ -e lock -a -e "$1" ] || exit; done';
-  const nothing = openSync('/dev/null', 'r');
-  spawn('/bin/sh', ['-c', line, 'sh', ...ownProgram, 'scheduler'], {
-    cwd: spool,
-    env: { PATH: `${process.env['PATH']}:/usr/bin:/bin`, DSH_SLURM_SPOOL: spool },
+  const devNull = openSync('/dev/null', 'r');
+  spawn('/bin/sh', ['-c', script, 'sh', ...selfArgv, 'scheduler'], {
+    cwd: spoolDirectory,
+    env: { PATH: `${process.env['PATH']}:/usr/bin:/bin`, DSH_SLURM_SPOOL: spoolDirectory },
     detached: true,
-    stdio: ['ignore', 'ignore', 'ignore', ...replaceInheritedFiles(3, nothing)],
+    stdio: ['ignore', 'ignore', 'ignore', ...stdioWithoutInheritedDescriptors(3, devNull)],
   }).unref();
-  closeSync(nothing);
+  closeSync(devNull);
 }
 
-export const isOnSubmitHost = basename(spool) === hostname();
-export const ownProgram = [
+/** Whether this process runs on the node that the spool's jobs were submitted from. */
+export const isOnSubmittingNode = basename(spoolDirectory) === hostname();
+/** The argv prefix that invokes this program. Append a command name, such as `srun`. */
+export const selfArgv = [
   join(process.argv[1]!, '../../packaging/shims/dsh-slurm'),
   '--run',
 ] as const;
 
-/** The jobs as they are now. After a restart of this machine, that takes a new scheduler. */
-export async function readCurrent(): Promise<Spooled> {
-  const spooled = readSpool();
-  if (spooled.jobs.length === 0) return spooled;
-  // With a full disk, the last known state is better than none.
-  await ask({ type: 'look' }).catch(({ message }: Error) => printLine(2, message));
+/**
+ * Returns the current state of all jobs. If any job is unfinished, this function first asks the
+ * scheduler to update the spool, which may be stale after a reboot.
+ */
+export async function readCurrentSpool(): Promise<SpoolContents> {
+  const contents = readSpool();
+  if (contents.unfinishedJobs.length === 0) return contents;
+  // If the update fails, as on a full disk, the last known state is better than none.
+  await sendRequest({ type: 'poll' }).catch(({ message }: Error) => printLine(2, message));
   return readSpool();
 }
 
-/** For the scheduler. Returns whether there was a request. */
-export async function answerAll(serve: (request: Request) => Promise<number>): Promise<boolean> {
+/**
+ * Passes each outstanding request to `serve`, oldest first, and writes the responses. Returns
+ * whether there were any requests.
+ */
+export async function serveRequests(
+  serve: (request: Request) => Promise<number>,
+): Promise<boolean> {
   const serveFile = async (path: string): Promise<number> =>
-    serve(readLines(path, requestSchema)[0]!);
-  const files = readdirSync(requestFolder).filter((file) => /\.(asked|taken)$/.test(file));
+    serve(readJsonLines(path, requestSchema)[0]!);
+  const files = readdirSync(requestDirectory).filter((file) => /\.(request|claimed)$/.test(file));
   for (const file of files.toSorted()) {
-    const path = `${requestFolder}/${file.split('.')[0]}`;
-    // What an earlier scheduler has taken is not done twice.
-    if (file.endsWith('.asked')) {
-      renameSync(`${path}.asked`, `${path}.taken`);
-      const answer = await serveFile(`${path}.taken`).then(
+    const path = `${requestDirectory}/${file.split('.')[0]}`;
+    // Execute only unclaimed requests. A claimed one is left over from an earlier scheduler, which
+    // may already have executed it.
+    if (file.endsWith('.request')) {
+      renameSync(`${path}.request`, `${path}.claimed`);
+      const response = await serveFile(`${path}.claimed`).then(
         (value) => ({ ok: true, value }),
         ({ message }: Error) => ({ ok: false, reason: message }),
       );
-      writeFileSync(`${path}.taken`, JSON.stringify(answer));
+      writeFileSync(`${path}.claimed`, JSON.stringify(response));
     }
-    renameSync(`${path}.taken`, `${path}.answered`);
+    renameSync(`${path}.claimed`, `${path}.response`);
   }
   return files.length > 0;
 }

@@ -1,139 +1,193 @@
-/** When a run may start, and what becomes of it. Nothing here has an effect. */
+/**
+ * The scheduling rules, as pure functions: when a run may be dispatched (passed to dsh), and which
+ * state it enters next. A _run_ is an ordinary job or one index of a job array (`job.ts`).
+ */
 import type { DetachedJob } from '../system/detached-jobs.ts';
-import { findRuns, hasEnded, indexOf, type Job, type JobRun, type Run } from './job.ts';
+import { findRuns, isFinished, arrayIndex, type Job, type JobRun, type Run } from './job.ts';
 
+/** A read-only snapshot of the submitted batch jobs. This is not dsh's own queue. */
 export interface Queue {
-  /** The jobs that have not ended, the oldest first. */
-  readonly jobs: readonly Job[];
-  /** Also finds those that have ended. */
-  findJob(number: number): Job | undefined;
+  /** The unfinished jobs, oldest first. */
+  readonly unfinishedJobs: readonly Job[];
+  /**
+   * Returns the job, finished or not, with the highest ID that does not exceed `id`. The runs of a
+   * job array are numbered right after the array's own ID, so passing the SLURM_JOB_ID of such a
+   * run returns its array.
+   */
+  findJob(id: number): Job | undefined;
 }
 
-/** In Slurm's words. */
-export type Obstacle = 'JobHeldUser' | 'BeginTime' | 'Dependency' | 'DependencyNeverSatisfied';
+/** Why a run cannot be dispatched yet. The names are Slurm's. */
+export type PendingReason = 'JobHeldUser' | 'BeginTime' | 'Dependency' | 'DependencyNeverSatisfied';
 
-/** Returns what keeps each run of the job from waiting for a node. */
-export function findObstacles(
+/**
+ * Returns a function that gives the pending reason of one of the job's runs. That function returns
+ * undefined for a run that may be dispatched.
+ */
+export function createPendingReasonLookup(
   job: Job,
   queue: Queue,
   nowMs: number,
-): (run: Run) => Obstacle | undefined {
-  const conditions = parseDependency(job.dependency)!.map((each) => createCheck(each, job, queue));
+): (run: Run) => PendingReason | undefined {
+  const checks = parseDependency(job.dependency)!.map((each) =>
+    createDependencyCheck(each, job, queue),
+  );
   return (run) => {
     if (run.isHeld) return 'JobHeldUser';
     if (job.beginMs > nowMs) return 'BeginTime';
-    const answers = conditions.map((check) => check(run));
-    const answer = job.dependency.includes('?') ? anyOf(answers) : allOf(answers);
+    const results = checks.map((check) => check(run));
+    const result = job.dependency.includes('?') ? anyOf(results) : allOf(results);
     return ({ yes: undefined, later: 'Dependency', never: 'DependencyNeverSatisfied' } as const)[
-      answer
+      result
     ];
   };
 }
 
-/** Whether the job waits for a certain time. */
+/** Returns whether the job is waiting for its begin time or for a retry. */
 export function isPostponed({ beginMs, runs }: Job, nowMs: number): boolean {
   return beginMs > nowMs || runs.some(({ retryMs = 0 }) => retryMs > nowMs);
 }
 
-interface Condition {
+interface DependencyCondition {
+  /** The dependency type, such as `afterok` or `singleton`. */
   readonly kind: string;
-  /** Empty for `singleton`. */
-  readonly job: string;
+  /** The ID of the prerequisite job. Empty for `singleton`. */
+  readonly jobId: string;
 }
 
-/** `afterok:1:2,singleton`, or with `?` if one is enough. Undefined: the text is something else. */
-export function parseDependency(text: string): readonly Condition[] | undefined {
-  const conditions: Condition[] = [];
+/**
+ * Parses a --dependency value such as `afterok:1:2,singleton`. With `?` as the separator, any one
+ * condition suffices. Returns undefined if the text is invalid.
+ */
+export function parseDependency(text: string): readonly DependencyCondition[] | undefined {
+  const conditions: DependencyCondition[] = [];
   for (const part of text.split(text.includes('?') ? '?' : ',').filter(Boolean)) {
-    const whole = /^\d/.test(part) ? `${conditions.at(-1)?.kind ?? 'afterany'}:${part}` : part;
-    if (!/^(singleton|after(any|ok|notok|corr)?(:\d+(_\d+|_\*)?)+)$/.test(whole)) return undefined;
-    const [kind = '', first = '', ...others] = whole.split(':');
-    conditions.push(...[first, ...others].map((job) => ({ kind, job })));
+    const partWithKind = /^\d/.test(part)
+      ? `${conditions.at(-1)?.kind ?? 'afterany'}:${part}`
+      : part;
+    if (!/^(singleton|after(any|ok|notok|corr)?(:\d+(_\d+|_\*)?)+)$/.test(partWithKind))
+      return undefined;
+    const [kind = '', first = '', ...others] = partWithKind.split(':');
+    conditions.push(...[first, ...others].map((jobId) => ({ kind, jobId })));
   }
   return conditions;
 }
 
-type Answer = 'yes' | 'later' | 'never';
+/** Whether a condition holds now, may hold later, or can never hold. */
+type Satisfaction = 'yes' | 'later' | 'never';
 
-function createCheck({ kind, job: name }: Condition, job: Job, queue: Queue): (run: Run) => Answer {
+function createDependencyCheck(
+  { kind, jobId }: DependencyCondition,
+  job: Job,
+  queue: Queue,
+): (run: Run) => Satisfaction {
   if (kind === 'singleton') {
-    const isFirst = (queue.jobs.find((each) => each.name === job.name)?.id ?? job.id) >= job.id;
+    const isFirst =
+      (queue.unfinishedJobs.find((each) => each.name === job.name)?.id ?? job.id) >= job.id;
     return () => (isFirst ? 'yes' : 'later');
   }
-  const others = findRuns(name, queue.findJob);
-  const ofAll = judge(kind, others);
-  if (kind !== 'aftercorr') return () => ofAll;
-  const byIndex = new Map(others.map((other) => [indexOf(other), judge(kind, [other])]));
-  return (run) => byIndex.get(indexOf({ job, run })) ?? ofAll;
+  const prerequisites = findRuns(jobId, queue.findJob);
+  const overall = evaluateCondition(kind, prerequisites);
+  if (kind !== 'aftercorr') return () => overall;
+  const byIndex = new Map(
+    prerequisites.map((prerequisite) => [
+      arrayIndex(prerequisite),
+      evaluateCondition(kind, [prerequisite]),
+    ]),
+  );
+  return (run) => byIndex.get(arrayIndex({ job, run })) ?? overall;
 }
 
-function judge(kind: string, others: readonly JobRun[]): Answer {
-  const runs = others.map(({ run }) => run);
+function evaluateCondition(kind: string, prerequisites: readonly JobRun[]): Satisfaction {
+  const runs = prerequisites.map(({ run }) => run);
   if (runs.length === 0) return 'never';
   if (kind === 'after') return runs.some(({ state }) => state === 'PENDING') ? 'later' : 'yes';
-  if (!runs.every(hasEnded)) return 'later';
+  if (!runs.every(isFinished)) return 'later';
   const isOk = runs.every(({ state }) => state === 'COMPLETED');
   return kind === 'afterany' || isOk !== (kind === 'afternotok') ? 'yes' : 'never';
 }
 
-function allOf(answers: readonly Answer[]): Answer {
-  return (['never', 'later'] as const).find((each) => answers.includes(each)) ?? 'yes';
+function allOf(results: readonly Satisfaction[]): Satisfaction {
+  return (['never', 'later'] as const).find((each) => results.includes(each)) ?? 'yes';
 }
 
-function anyOf(answers: readonly Answer[]): Answer {
-  return (['yes', 'later'] as const).find((each) => answers.includes(each)) ?? 'never';
+function anyOf(results: readonly Satisfaction[]): Satisfaction {
+  return (['yes', 'later'] as const).find((each) => results.includes(each)) ?? 'never';
 }
 
-/** As Slurm's MaxBatchRequeue. */
-const LOSSES_MAX = 5;
+/** A run that loses its node is requeued at most this many times, like Slurm's MaxBatchRequeue. */
+const REQUEUES_MAX = 5;
 
-type Seen = Pick<DetachedJob, 'state' | 'node' | 'startedMs' | 'isDismissed'>;
+type ObservedJob = Pick<DetachedJob, 'state' | 'node' | 'startedMs' | 'isDismissed'>;
 
-/** A live run, after a look at its job of dsh; undefined: that is gone. Returns the same object if nothing has changed. */
-export function followRun({ job, run }: JobRun, seen: Seen | undefined, endedMs: number): Run {
-  const isNew = seen?.startedMs !== undefined && run.state === 'PENDING';
-  const now: Run = isNew
-    ? { ...run, state: 'RUNNING', node: seen.node, startedMs: seen.startedMs }
+/**
+ * Returns a dispatched run with its state updated, or the same object if nothing has changed.
+ *
+ * @param observed The `dsh --detach` job that executes the run, or undefined if that job no longer
+ *   exists.
+ */
+export function nextRunState(
+  { job, run }: JobRun,
+  observed: ObservedJob | undefined,
+  finishedMs: number,
+): Run {
+  const hasJustStarted = observed?.startedMs !== undefined && run.state === 'PENDING';
+  const current: Run = hasJustStarted
+    ? { ...run, state: 'RUNNING', node: observed.node, startedMs: observed.startedMs }
     : run;
-  const end = seen?.state ?? { kind: 'unknown' };
-  if (end.kind === 'running') return now;
+  const outcome = observed?.state ?? { kind: 'unknown' };
+  if (outcome.kind === 'running') return current;
   const exitCode =
-    end.kind === 'killed' ? `0:${end.signal}` : `${'status' in end ? end.status : 1}:0`;
-  const wanted = run.ending?.state ?? (seen?.isDismissed ? 'CANCELLED' : undefined);
-  if (wanted === 'PENDING') return requeue(now);
-  if (wanted) return { ...now, state: wanted, endedMs, exitCode: now.node ? exitCode : '0:0' };
-  // This machine was restarted while the run waited.
-  if (seen?.node === '' && (end.kind === 'unknown' || end.kind === 'killed')) return requeue(now);
-  const isLost = end.kind === 'lost' || end.kind === 'unknown';
-  if (isLost && job.isRequeuedIfLost && run.restarts < LOSSES_MAX) return requeue(now);
+    outcome.kind === 'killed'
+      ? `0:${outcome.signal}`
+      : `${'status' in outcome ? outcome.status : 1}:0`;
+  const requestedState =
+    run.termination?.state ?? (observed?.isDismissed ? 'CANCELLED' : undefined);
+  if (requestedState === 'PENDING') return resetToPending(current);
+  if (requestedState)
+    return {
+      ...current,
+      state: requestedState,
+      finishedMs,
+      exitCode: current.node ? exitCode : '0:0',
+    };
+  // The run was still pending when its dsh client died, as in a reboot of the submitting node.
+  if (observed?.node === '' && (outcome.kind === 'unknown' || outcome.kind === 'killed'))
+    return resetToPending(current);
+  const isLost = outcome.kind === 'lost' || outcome.kind === 'unknown';
+  if (isLost && job.isRequeuedIfLost && run.restarts < REQUEUES_MAX) return resetToPending(current);
   return {
-    ...now,
+    ...current,
     state: isLost ? 'NODE_FAIL' : exitCode === '0:0' ? 'COMPLETED' : 'FAILED',
-    endedMs,
+    finishedMs,
     exitCode,
   };
 }
 
-export function requeue({ at, restarts, node, isHeld = false }: Run): Run {
-  return { at, state: 'PENDING', restarts: restarts + (node ? 1 : 0), isHeld };
+/** Resets a run to pending. This counts as a restart only if the run had started. */
+export function resetToPending({ position, restarts, node, isHeld = false }: Run): Run {
+  return { position, state: 'PENDING', restarts: restarts + (node ? 1 : 0), isHeld };
 }
 
-/** Between SIGTERM and SIGKILL, as Slurm's KillWait. */
-export const GRACE_MS = 30_000;
-/** For a warning that is due from the start. A program needs time to set up its handler. */
-const FIRST_WARNING_SECONDS = 30;
+/** The time between SIGTERM and SIGKILL, like Slurm's KillWait. */
+export const KILL_GRACE_MS = 30_000;
+/**
+ * If the --signal warning would be due as soon as a run starts, the warning is delayed by this
+ * long, because a program needs time to install its signal handler.
+ */
+const WARNING_DELAY_SECONDS = 30;
 
-/** What the clock demands of a live run. */
-export function findDue(
+/** Returns the action that a dispatched run's time limit or grace period now requires, if any. */
+export function findDueAction(
   { job, run }: JobRun,
   nowMs: number,
 ): 'warn' | 'time-out' | 'kill' | undefined {
   const { limitSeconds, warning } = job;
-  if (run.ending) return nowMs > run.ending.sinceMs + GRACE_MS ? 'kill' : undefined;
+  if (run.termination) return nowMs > run.termination.sinceMs + KILL_GRACE_MS ? 'kill' : undefined;
   if (run.startedMs === undefined || limitSeconds === 0) return undefined;
   const seconds = (nowMs - run.startedMs) / 1000;
-  const isNear =
-    warning && seconds >= (Math.max(0, limitSeconds - warning.seconds) || FIRST_WARNING_SECONDS);
-  if (isNear && !run.isWarned) return 'warn';
+  const isWarningDue =
+    warning && seconds >= (Math.max(0, limitSeconds - warning.seconds) || WARNING_DELAY_SECONDS);
+  if (isWarningDue && !run.isWarned) return 'warn';
   return seconds >= limitSeconds ? 'time-out' : undefined;
 }

@@ -1,13 +1,19 @@
 /**
- * The batch jobs of one user from one machine, in ~/.local/state/dsh/slurm/HOST. Jobs see these files on every node, so
- * all commands work there too.
+ * Reads and writes the spool: the directory ~/.local/state/dsh/slurm/HOST, which holds the batch
+ * jobs that one user has submitted from the node HOST. A job can access these files from any node,
+ * so the Slurm commands also work inside a job.
  *
- *     ID/job           as it was submitted
- *     ID/script, ID/environment
- *     ID/runs          a line for each change of a run; the last one counts
- *     ID/signals-...   a line for each signal that a run is to get
- *     requests/        to the scheduler, which alone writes the files above (scheduler-requests.ts)
- *     ../next/NUMBER   the next id
+ *     ID/job           the job as it was submitted
+ *     ID/script        the batch script
+ *     ID/environment   the environment that the job was submitted with
+ *     ID/runs          one line per state change of a run; a run's last line is its current state
+ *     ID/signals-...   one line per signal to deliver to a run
+ *     requests/        requests to the scheduler
+ *     ../next/NUMBER   an empty file whose name is the next job ID
+ *
+ * A _run_ is an ordinary job or one index of a job array (`job.ts`). The _scheduler_ is the
+ * background process that passes runs to dsh (`scheduler.ts`). Only the scheduler writes the ID/
+ * files listed above.
  */
 import {
   appendFileSync,
@@ -24,10 +30,10 @@ import {
 import { dirname } from 'node:path';
 import * as v from 'valibot';
 import { parseJson, unsigned, validate } from '../core/schema.ts';
-import { openOwnDirectory, ownPaths } from '../system/private-directory.ts';
+import { verifyPrivateDirectory, privatePaths } from '../system/private-directory.ts';
 import {
   environmentSchema,
-  hasEnded,
+  isFinished,
   type Job,
   type JobRun,
   type Run,
@@ -39,145 +45,182 @@ import {
 } from './job.ts';
 import { parseDependency, type Queue } from './scheduling-rules.ts';
 
-const KEPT_MS = 30 * 86_400_000;
+const RETENTION_MS = 30 * 86_400_000;
 
-/** `main.ts` checks this directory before any command reads it. */
-export const spool = ownPaths.slurm();
+/** The spool directory. `main.ts` checks that it is private before any command reads it. */
+export const spoolDirectory = privatePaths.slurm();
 
-export function makeSpool(): void {
-  openOwnDirectory(spool, { create: true });
-  mkdirSync(`${spool}/requests`, { recursive: true, mode: 0o700 });
+/** Creates the spool and its request directory if they are missing. */
+export function createSpool(): void {
+  verifyPrivateDirectory(spoolDirectory, { create: true });
+  mkdirSync(`${spoolDirectory}/requests`, { recursive: true, mode: 0o700 });
 }
 
-/** Returns the first of so many numbers. Machines with one home count together, or their jobs would write the same files. */
-function takeNumbers(count: number): number {
-  const counter = `${dirname(spool)}/next`;
+/**
+ * Allocates `count` consecutive job IDs and returns the first. Submitting nodes that share a home
+ * directory also share the counter, because two jobs with the same ID would write to the same
+ * output file.
+ */
+function allocateJobIds(count: number): number {
+  const counter = `${dirname(spoolDirectory)}/next`;
   for (;;) {
-    const [first] = listNumbers(counter);
+    const [first] = listNumericFileNames(counter);
     try {
-      if (first === undefined) makeCounter(counter);
+      if (first === undefined) createCounter(counter);
       else {
         renameSync(`${counter}/${first}`, `${counter}/${first + count}`);
         return first;
       }
     } catch (error) {
-      // Otherwise another process was faster.
-      if (listNumbers(counter)[0] === first) throw error;
+      // If the counter has changed, another process won the race, so retry.
+      if (listNumericFileNames(counter)[0] === first) throw error;
     }
   }
 }
 
-function makeCounter(path: string): void {
-  makeSpool();
-  const made = mkdtempSync(`${path}-`);
+function createCounter(path: string): void {
+  createSpool();
+  const temporary = mkdtempSync(`${path}-`);
   try {
-    writeFileSync(`${made}/1`, '');
-    renameSync(made, path);
+    writeFileSync(`${temporary}/1`, '');
+    renameSync(temporary, path);
   } finally {
-    rmSync(made, { recursive: true, force: true });
+    rmSync(temporary, { recursive: true, force: true });
   }
 }
 
-/** @param script has a character for each byte. */
+/**
+ * Adds a job to the spool atomically, under a new ID.
+ *
+ * @param script The script's bytes, as a latin1 string.
+ */
 export function addJob(
   submission: Submission,
   script: string,
   environment: NodeJS.ProcessEnv,
 ): Job {
-  const id = takeNumbers(1 + (submission.array?.indices.length ?? 0));
-  const made = `${spool}/new`;
-  mkdirSync(made, { recursive: true });
-  writeFileSync(`${made}/script`, script, { encoding: 'latin1', mode: 0o700 });
-  writeFileSync(`${made}/environment`, JSON.stringify(environment));
-  writeFileSync(`${made}/runs`, '');
-  writeFileSync(`${made}/job`, JSON.stringify({ ...submission, id, submittedMs: Date.now() }));
-  renameSync(made, `${spool}/${id}`);
+  const id = allocateJobIds(1 + (submission.array?.indices.length ?? 0));
+  const temporary = `${spoolDirectory}/new`;
+  mkdirSync(temporary, { recursive: true });
+  writeFileSync(`${temporary}/script`, script, { encoding: 'latin1', mode: 0o700 });
+  writeFileSync(`${temporary}/environment`, JSON.stringify(environment));
+  writeFileSync(`${temporary}/runs`, '');
+  writeFileSync(`${temporary}/job`, JSON.stringify({ ...submission, id, submittedMs: Date.now() }));
+  renameSync(temporary, `${spoolDirectory}/${id}`);
   return readJob(id)!;
 }
 
+/** Deletes a job and all its files from the spool. */
 export function removeJob({ id }: Job): void {
-  rmSync(`${spool}/${id}`, { recursive: true, force: true });
+  rmSync(`${spoolDirectory}/${id}`, { recursive: true, force: true });
 }
 
-/** Removes the jobs that ended long ago, unless another depends on them. */
-export function removeOld({ jobs, all, findJob }: Spooled): void {
-  const conditions = jobs.flatMap(({ dependency }) => parseDependency(dependency)!);
+/**
+ * Removes each job that finished more than RETENTION_MS ago, unless an unfinished job depends on
+ * it.
+ */
+export function removeExpiredJobs({ unfinishedJobs, allJobs, findJob }: SpoolContents): void {
+  const conditions = unfinishedJobs.flatMap(({ dependency }) => parseDependency(dependency)!);
   const needed = new Set([
-    ...jobs,
-    ...conditions.map(({ job }) => findJob(Number.parseInt(job, 10))),
+    ...unfinishedJobs,
+    ...conditions.map(({ jobId }) => findJob(Number.parseInt(jobId, 10))),
   ]);
-  for (const job of all) {
-    if (!needed.has(job) && statSync(`${spool}/${job.id}/runs`).mtimeMs < Date.now() - KEPT_MS)
+  for (const job of allJobs) {
+    if (
+      !needed.has(job) &&
+      statSync(`${spoolDirectory}/${job.id}/runs`).mtimeMs < Date.now() - RETENTION_MS
+    )
       removeJob(job);
   }
 }
 
-export interface Spooled extends Queue {
-  /** Also those that have ended. */
-  readonly all: Job[];
+/** The contents of the spool. */
+export interface SpoolContents extends Queue {
+  /** All jobs, including finished ones. */
+  readonly allJobs: Job[];
 }
 
-export function readSpool(): Spooled {
-  return toQueue(listNumbers(spool).flatMap((id) => readJob(id) ?? []));
+/** Reads all jobs from the spool, as the scheduler last wrote them. */
+export function readSpool(): SpoolContents {
+  return toSpoolContents(listNumericFileNames(spoolDirectory).flatMap((id) => readJob(id) ?? []));
 }
 
-export function toQueue(all: Job[]): Spooled {
-  const jobs = all.filter(({ runs }) => !runs.every(hasEnded));
-  return { all, jobs, findJob: (number) => all.findLast(({ id }) => id <= number) };
+/** Builds the spool's contents from a list of all jobs, sorted by ID. */
+export function toSpoolContents(allJobs: Job[]): SpoolContents {
+  const unfinishedJobs = allJobs.filter(({ runs }) => !runs.every(isFinished));
+  return {
+    allJobs,
+    unfinishedJobs,
+    findJob: (wantedId) => allJobs.findLast(({ id }) => id <= wantedId),
+  };
 }
 
 const jobSchema = v.object({ ...submissionSchema.entries, id: unsigned, submittedMs: v.number() });
 
+/** Reads a job and the latest state of its runs. Returns undefined if it does not exist. */
 export function readJob(id: number): Job | undefined {
-  const [job] = readLines(`${spool}/${id}/job`, jobSchema);
+  const [job] = readJsonLines(`${spoolDirectory}/${id}/job`, jobSchema);
   if (!job) return undefined;
   const { array, isHeld } = job;
   const runs = (array?.indices ?? [0]).map(
-    (_, at): Run => ({ at, state: 'PENDING', restarts: 0, isHeld }),
+    (_, position): Run => ({ position, state: 'PENDING', restarts: 0, isHeld }),
   );
-  for (const run of readLines(`${spool}/${id}/runs`, runSchema)) runs[run.at] = run;
+  for (const run of readJsonLines(`${spoolDirectory}/${id}/runs`, runSchema))
+    runs[run.position] = run;
   return { ...job, runs };
 }
 
-/** The job in which this process runs. */
-export function readOwnJob(): Job | undefined {
+/** Returns the job that this process runs in, if any. */
+export function readEnclosingJob(): Job | undefined {
   const token = process.env['DSH_SLURM_RUN'];
   return token ? readJob(Number.parseInt(token, 10)) : undefined;
 }
 
+/** Returns the environment that a job was submitted with. */
 export function readEnvironment({ id }: Job): NodeJS.ProcessEnv {
-  const path = `${spool}/${id}/environment`;
+  const path = `${spoolDirectory}/${id}/environment`;
   return parseRecord(path, environmentSchema, parseJson(readFileSync(path, 'utf8')));
 }
 
-/** Also changes the job, unless it throws. */
+/** Appends a run's new state to the spool, and then updates `job` in memory. */
 export function saveRun(job: Job, run: Run): void {
-  appendLine(`${spool}/${job.id}/runs`, run);
-  job.runs[run.at] = run;
+  appendLine(`${spoolDirectory}/${job.id}/runs`, run);
+  job.runs[run.position] = run;
 }
 
-export function addSignal(each: JobRun, signal: Signal): void {
-  appendLine(signalsOf(each), signal);
+/** Queues a signal for a run. Each restart of the run has its own queue. */
+export function addSignal(jobRun: JobRun, signal: Signal): void {
+  appendLine(signalsPath(jobRun), signal);
 }
 
-export function readSignals(each: JobRun): readonly Signal[] {
-  return readLines(signalsOf(each), signalSchema);
+/** Returns all signals that were queued for a run since its last restart, oldest first. */
+export function readSignals(jobRun: JobRun): readonly Signal[] {
+  return readJsonLines(signalsPath(jobRun), signalSchema);
 }
 
-function signalsOf({ job, run }: JobRun): string {
-  return `${spool}/${job.id}/signals-${run.at}-${run.restarts}`;
+function signalsPath({ job, run }: JobRun): string {
+  return `${spoolDirectory}/${job.id}/signals-${run.position}-${run.restarts}`;
 }
 
-/** The break comes first, since a full disk may have cut the line before. */
+/**
+ * Appends a JSON line. The newline goes before the JSON, because a full disk may have left the
+ * previous line incomplete.
+ */
 function appendLine(path: string, value: unknown): void {
   appendFileSync(path, `\n${JSON.stringify(value)}`);
 }
 
 /**
- * Reads a file of JSON lines, and skips those that a full disk has cut. A missing file has none.
- * Throws for a complete line that is invalid, since skipping it could run a finished job again.
+ * Reads a file of JSON lines, skipping lines that a full disk has truncated. A missing file has no
+ * lines.
+ *
+ * @throws An `InvalidRecordError` if a complete line is invalid, because skipping that line could
+ *   run a finished job again.
  */
-export function readLines<Value>(path: string, schema: v.GenericSchema<Value>): readonly Value[] {
+export function readJsonLines<Value>(
+  path: string,
+  schema: v.GenericSchema<Value>,
+): readonly Value[] {
   const lines = existsSync(path) ? readFileSync(path, 'utf8').split('\n') : [];
   const records = lines.filter(Boolean).map(parseJson);
   return records
@@ -185,14 +228,22 @@ export function readLines<Value>(path: string, schema: v.GenericSchema<Value>): 
     .map((each) => parseRecord(path, schema, each));
 }
 
+/**
+ * Thrown if a record in the spool does not match its schema. Reading the record again cannot help.
+ */
+export class InvalidRecordError extends Error {}
+
 function parseRecord<Value>(path: string, schema: v.GenericSchema<Value>, record: unknown): Value {
   const result = validate(schema, record);
-  if (!result.ok) throw new Error(`${path} is damaged: ${result.reason}`);
-  return result.value;
+  if (result.ok) return result.value;
+  throw new InvalidRecordError(
+    `${path} is damaged or was written by another version of dsh (${result.reason}); ` +
+      `wait for running batch jobs to finish, then remove ${spoolDirectory}`,
+  );
 }
 
-function listNumbers(folder: string): readonly number[] {
-  const names = existsSync(folder) ? readdirSync(folder) : [];
+function listNumericFileNames(directory: string): readonly number[] {
+  const names = existsSync(directory) ? readdirSync(directory) : [];
   return names
     .filter((name) => /^\d+$/.test(name))
     .map(Number)

@@ -1,4 +1,7 @@
-/** On the node: runs the tasks of one srun with what the job has. */
+/**
+ * Runs a job step on the job's node. A step consists of the tasks that one srun starts, and uses
+ * the job's allocation.
+ */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, readdirSync, readlinkSync } from 'node:fs';
@@ -8,51 +11,51 @@ import { createInterface } from 'node:readline';
 import type { Writable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { printLine, writeAll } from '../system/print.ts';
-import type { Given } from './options.ts';
-import { readResources } from './resources.ts';
-import { GRACE_MS } from './scheduling-rules.ts';
-import { spool } from './spool.ts';
+import type { ParsedOptions } from './options.ts';
+import { parseResources } from './resources.ts';
+import { KILL_GRACE_MS } from './scheduling-rules.ts';
+import { spoolDirectory } from './spool.ts';
 import {
-  exportVariables,
+  applyExport,
   openStreams,
-  readStreams,
-  variablesOfTask,
-  withPrefix,
+  parseStreams,
+  taskEnvironment,
+  withSlurmPrefix,
 } from './environment.ts';
-import { parseLimit } from './value-formats.ts';
+import { parseTimeLimit } from './value-formats.ts';
 
-const LOOK_MS = 200;
+const POLL_INTERVAL_MS = 200;
 const TIMER_MS_MAX = 2 ** 31 - 1;
 
-/** Returns the highest status of a task. */
-export async function runStep(given: Given): Promise<number> {
-  const limitSeconds = given.read('time', parseLimit, 'a time such as 30 or 1-12:00:00');
-  if (given.has('chdir')) {
-    process.chdir(given.get('chdir')!);
+/** Runs the step's tasks and returns their highest exit status. */
+export async function runStep(options: ParsedOptions): Promise<number> {
+  const limitSeconds = options.read('time', parseTimeLimit, 'a time such as 30 or 1-12:00:00');
+  if (options.has('chdir')) {
+    process.chdir(options.get('chdir')!);
     process.env['PWD'] = process.cwd();
   }
-  const environments = await planTasks(given);
-  const streams = readStreams(given);
-  // All files are emptied before the first task writes.
-  const files = environments.map((env) => openStreams(streams, env));
+  const environments = await prepareTasks(options);
+  const streams = parseStreams(options);
+  // Open all files first, so that none is truncated after a task has written to it.
+  const taskDescriptors = environments.map((env) => openStreams(streams, env));
   const tasks: ChildProcess[] = [];
-  passSignals(tasks);
-  tasks.push(...environments.map((env, rank) => startTask(given, env, files[rank]!)));
+  forwardSignals(tasks);
+  tasks.push(...environments.map((env, rank) => startTask(options, env, taskDescriptors[rank]!)));
   const inputs = tasks.flatMap(({ stdin }) => stdin?.on('error', () => {}) ?? []);
-  // It fails when the last task has ended before the input.
+  // Ignore errors, because copying fails if the last task exits before the end of the input.
   if (inputs.length > 0) copyInput(inputs).catch(() => {});
-  function endAll(): void {
+  function terminateAll(): void {
     for (const task of tasks) task.kill();
-    setTimeout(() => tasks.forEach((task) => task.kill('SIGKILL')), GRACE_MS).unref();
+    setTimeout(() => tasks.forEach((task) => task.kill('SIGKILL')), KILL_GRACE_MS).unref();
   }
   if (limitSeconds && limitSeconds * 1000 < TIMER_MS_MAX)
-    setTimeout(endAll, limitSeconds * 1000).unref();
+    setTimeout(terminateAll, limitSeconds * 1000).unref();
   const statuses = await Promise.all(
     tasks.map(async (task, rank) => {
-      const status = await awaitStatus(task);
+      const status = await waitForExitStatus(task);
       if (status === 0) return 0;
       printLine(2, `srun: error: ${hostname()}: task ${rank}: Exited with exit code ${status}`);
-      if ((given.get('kill-on-bad-exit') ?? '0') !== '0') endAll();
+      if ((options.get('kill-on-bad-exit') ?? '0') !== '0') terminateAll();
       return status;
     }),
   );
@@ -60,73 +63,84 @@ export async function runStep(given: Given): Promise<number> {
   return Math.max(...statuses);
 }
 
-/** Waits for the step's turn, and returns the variables of each task. */
-async function planTasks(given: Given): Promise<readonly NodeJS.ProcessEnv[]> {
-  const { variables, gpus: wanted } = readResources(given);
-  const all: NodeJS.ProcessEnv = { ...process.env, ...variables };
-  const tasks = Number(all['SLURM_NTASKS'] ?? 1);
-  const gpusOfTask = Number(all['SLURM_GPUS_PER_TASK'] ?? 0);
-  const need = {
-    CPUS: tasks * Number(variables['SLURM_CPUS_PER_TASK'] ?? 1),
-    GPUS: Math.max(wanted, gpusOfTask * tasks),
+/**
+ * Reserves the step's CPUs and GPUs, waiting until they are free, and allocates a step ID. Returns
+ * the environment of each task.
+ */
+async function prepareTasks(options: ParsedOptions): Promise<readonly NodeJS.ProcessEnv[]> {
+  const { allocationEnvironment, gpus: requestedGpus } = parseResources(options);
+  const stepEnvironment: NodeJS.ProcessEnv = { ...process.env, ...allocationEnvironment };
+  const taskCount = Number(stepEnvironment['SLURM_NTASKS'] ?? 1);
+  const gpusPerTask = Number(stepEnvironment['SLURM_GPUS_PER_TASK'] ?? 0);
+  const required = {
+    CPUS: taskCount * Number(allocationEnvironment['SLURM_CPUS_PER_TASK'] ?? 1),
+    GPUS: Math.max(requestedGpus, gpusPerTask * taskCount),
   };
-  // A step within a step would wait for ever.
+  // A nested step must share the outer step's CPUs and GPUs, or it would wait forever for the outer
+  // step to release them.
   const mayOverlap =
-    given.has('overlap') || given.has('overcommit') || 'SLURM_STEP_ID' in process.env;
-  const gpus = await takePlaces('GPUS', need.GPUS, mayOverlap);
-  const cpus = Math.min(tasks * Number(all['SLURM_CPUS_PER_TASK'] ?? 1), countOfJob('CPUS'));
-  if (!mayOverlap) await takePlaces('CPUS', Math.max(need.CPUS, cpus), false);
-  const id = takeStepNumber();
-  const ofStep = { STEP_ID: id, STEPID: id, STEP_NODELIST: hostname(), STEP_NUM_NODES: 1 };
+    options.has('overlap') || options.has('overcommit') || 'SLURM_STEP_ID' in process.env;
+  const gpuIndices = await reserveResources('GPUS', required.GPUS, mayOverlap);
+  // The step may inherit --cpus-per-task from its job. Cap the result at the job's allocation.
+  const cpuCount = Math.min(
+    taskCount * Number(stepEnvironment['SLURM_CPUS_PER_TASK'] ?? 1),
+    countAllocatedToJob('CPUS'),
+  );
+  if (!mayOverlap) await reserveResources('CPUS', Math.max(required.CPUS, cpuCount), false);
+  const id = allocateStepId();
+  const stepVariables = { STEP_ID: id, STEPID: id, STEP_NODELIST: hostname(), STEP_NUM_NODES: 1 };
   const counts = {
-    NTASKS: tasks,
-    NPROCS: tasks,
-    STEP_NUM_TASKS: tasks,
-    TASKS_PER_NODE: tasks,
-    STEP_TASKS_PER_NODE: tasks,
+    NTASKS: taskCount,
+    NPROCS: taskCount,
+    STEP_NUM_TASKS: taskCount,
+    TASKS_PER_NODE: taskCount,
+    STEP_TASKS_PER_NODE: taskCount,
   };
-  const visible = process.env['CUDA_VISIBLE_DEVICES']?.split(',') ?? [];
-  return Array.from({ length: tasks }, (_, rank) => {
-    const own = gpusOfTask > 0 ? gpus.slice(rank * gpusOfTask, (rank + 1) * gpusOfTask) : gpus;
-    const numbers = own.map((at) => visible[at]).join(',');
+  const visibleDevices = process.env['CUDA_VISIBLE_DEVICES']?.split(',') ?? [];
+  return Array.from({ length: taskCount }, (_, rank) => {
+    const taskGpus =
+      gpusPerTask > 0 ? gpuIndices.slice(rank * gpusPerTask, (rank + 1) * gpusPerTask) : gpuIndices;
+    const taskDevices = taskGpus.map((index) => visibleDevices[index]).join(',');
     return {
-      ...exportVariables(process.env, given.get('export') ?? 'ALL'),
-      SLURM_CPUS_PER_TASK: all['SLURM_CPUS_PER_TASK'],
-      ...withPrefix({ ...ofStep, ...counts }),
-      ...variablesOfTask(rank),
-      ...(numbers && {
-        CUDA_VISIBLE_DEVICES: numbers,
-        HIP_VISIBLE_DEVICES: all['HIP_VISIBLE_DEVICES'] && numbers,
+      ...applyExport(process.env, options.get('export') ?? 'ALL'),
+      SLURM_CPUS_PER_TASK: stepEnvironment['SLURM_CPUS_PER_TASK'],
+      ...withSlurmPrefix({ ...stepVariables, ...counts }),
+      ...taskEnvironment(rank),
+      ...(taskDevices && {
+        CUDA_VISIBLE_DEVICES: taskDevices,
+        HIP_VISIBLE_DEVICES: stepEnvironment['HIP_VISIBLE_DEVICES'] && taskDevices,
       }),
     };
   });
 }
 
-function countOfJob(kind: 'CPUS' | 'GPUS'): number {
+function countAllocatedToJob(kind: 'CPUS' | 'GPUS'): number {
   return Number(process.env[`SLURM_${kind}_ON_NODE`] ?? 0);
 }
 
 /**
- * Waits until no other step of the job has so many of its CPUs or GPUs, and returns their positions. The name of a
- * socket holds each until this process ends.
+ * Reserves `count` of the job's CPUs or GPUs, waiting until other steps release them, and returns
+ * their indices. Each CPU or GPU is locked by binding an abstract Unix socket, which the kernel
+ * closes when this process exits. With `mayOverlap`, nothing is locked, and the first `count`
+ * indices are returned immediately.
  */
-async function takePlaces(
+async function reserveResources(
   kind: 'CPUS' | 'GPUS',
   count: number,
   mayOverlap: boolean,
 ): Promise<readonly number[]> {
-  const most = countOfJob(kind);
-  if (count > most)
-    throw new Error(`the step needs ${count} ${kind.slice(0, 3)}s, but its job has ${most}`);
-  if (mayOverlap) return Array.from({ length: count }, (_, at) => at);
+  const allocated = countAllocatedToJob(kind);
+  if (count > allocated)
+    throw new Error(`the step needs ${count} ${kind.slice(0, 3)}s, but its job has ${allocated}`);
+  if (mayOverlap) return Array.from({ length: count }, (_, index) => index);
   for (;;) {
     const held = new Map<number, Server>();
-    for (let at = 0; at < most && held.size < count; at += 1) {
+    for (let index = 0; index < allocated && held.size < count; index += 1) {
       const server = createServer()
-        .listen(`\0dsh-step/${process.env['DSH_SLURM_RUN']}/${kind}/${at}`)
+        .listen(`\0dsh-step/${process.env['DSH_SLURM_RUN']}/${kind}/${index}`)
         .unref();
       await once(server, 'listening').then(
-        () => held.set(at, server),
+        () => held.set(index, server),
         (error: NodeJS.ErrnoException) => {
           if (error.code !== 'EADDRINUSE') throw error;
         },
@@ -134,51 +148,52 @@ async function takePlaces(
     }
     if (held.size === count) return [...held.keys()];
     for (const server of held.values()) server.close();
-    await sleep(LOOK_MS * (1 + Math.random()));
+    await sleep(POLL_INTERVAL_MS * (1 + Math.random()));
   }
 }
 
-function takeStepNumber(): number {
-  const { SLURM_JOB_ID: id, SLURM_ARRAY_JOB_ID: job = id } = process.env;
-  const folder = `${spool}/${job}/steps-${id}`;
-  mkdirSync(folder, { recursive: true });
-  let number = readdirSync(folder).length;
-  // It returns the path only if it has made it.
-  while (!mkdirSync(`${folder}/${number}`, { recursive: true })) number += 1;
-  return number;
+function allocateStepId(): number {
+  const { SLURM_JOB_ID: id, SLURM_ARRAY_JOB_ID: spoolJobId = id } = process.env;
+  const directory = `${spoolDirectory}/${spoolJobId}/steps-${id}`;
+  mkdirSync(directory, { recursive: true });
+  let stepId = readdirSync(directory).length;
+  // A recursive mkdirSync returns the path only if it created the directory.
+  while (!mkdirSync(`${directory}/${stepId}`, { recursive: true })) stepId += 1;
+  return stepId;
 }
 
 function startTask(
-  given: Given,
+  options: ParsedOptions,
   env: NodeJS.ProcessEnv,
   [input, ...outputs]: readonly number[],
 ): ChildProcess {
-  const [program, ...words] = given.rest;
-  const isShared =
+  const [program, ...args] = options.operands;
+  const copiesStdin =
     input === 0 && env['SLURM_NTASKS'] !== '1' && readlinkSync('/proc/self/fd/0') !== '/dev/null';
   const stdio = [
-    isShared ? 'pipe' : input,
-    ...outputs.map((each) => (given.has('label') ? 'pipe' : each)),
+    copiesStdin ? 'pipe' : input,
+    ...outputs.map((each) => (options.has('label') ? 'pipe' : each)),
   ] as const;
-  // As in Slurm, a program may be in the current directory.
-  const path = !program!.includes('/') && isHere(program!, env) ? `./${program}` : program!;
-  const task = spawn(path, words, { env, stdio: [...stdio] });
-  for (const [at, stream] of [task.stdout, task.stderr].entries()) {
+  // As in Slurm, a program that is not on PATH is also looked up in the current directory.
+  const path =
+    !program!.includes('/') && isOnlyInWorkingDirectory(program!, env) ? `./${program}` : program!;
+  const task = spawn(path, args, { env, stdio: [...stdio] });
+  for (const [index, stream] of [task.stdout, task.stderr].entries()) {
     if (!stream) continue;
     createInterface({ input: stream.setEncoding('latin1') }).on('line', (line) => {
       const bytes = Buffer.from(`${env['SLURM_PROCID']}: ${line}\n`, 'latin1');
-      if (!writeAll(outputs[at]!, bytes)) stream.destroy();
+      if (!writeAll(outputs[index]!, bytes)) stream.destroy();
     });
   }
   return task;
 }
 
-/** Each task gets all of the input, unless it ends before. */
+/** Copies all of stdin to every task that is still running. */
 async function copyInput(inputs: readonly Writable[]): Promise<void> {
   try {
-    for await (const piece of process.stdin) {
+    for await (const chunk of process.stdin) {
       await Promise.all(
-        inputs.map((input) => new Promise((resolve) => input.write(piece, resolve))),
+        inputs.map((input) => new Promise((resolve) => input.write(chunk, resolve))),
       );
     }
   } finally {
@@ -186,22 +201,27 @@ async function copyInput(inputs: readonly Writable[]): Promise<void> {
   }
 }
 
-function isHere(program: string, { PATH = '' }: NodeJS.ProcessEnv): boolean {
+function isOnlyInWorkingDirectory(program: string, { PATH = '' }: NodeJS.ProcessEnv): boolean {
   return (
-    existsSync(program) && !PATH.split(':').some((folder) => existsSync(`${folder}/${program}`))
+    existsSync(program) &&
+    !PATH.split(':').some((directory) => existsSync(`${directory}/${program}`))
   );
 }
 
-export function passSignals(children: readonly ChildProcess[]): void {
+/** Forwards SIGTERM, SIGHUP, SIGUSR1 and SIGUSR2 to `children`, and ignores SIGINT and SIGQUIT. */
+export function forwardSignals(children: readonly ChildProcess[]): void {
   for (const signal of ['SIGTERM', 'SIGHUP', 'SIGUSR1', 'SIGUSR2'] as const) {
     process.on(signal, () => children.forEach((child) => child.kill(signal)));
   }
-  // The terminal sends these to the children as well.
+  // The terminal already sends SIGINT and SIGQUIT to the children.
   for (const signal of ['SIGINT', 'SIGQUIT'] as const) process.on(signal, () => {});
 }
 
-/** As a shell reports it. */
-export async function awaitStatus(child: ChildProcess): Promise<number> {
+/**
+ * Waits for a child and returns its exit status as a shell would: 128 plus the signal number if it
+ * was killed, 127 if it was not found, and 126 if it could not be executed.
+ */
+export async function waitForExitStatus(child: ChildProcess): Promise<number> {
   try {
     const [status, signal] = (await once(child, 'close')) as [number | null, NodeJS.Signals];
     return status ?? 128 + constants.signals[signal];

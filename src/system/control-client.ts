@@ -1,86 +1,112 @@
-/** The client's side of the daemon's Unix socket; `core/wire/control.ts` is the protocol. */
+/** The client of the daemon's control socket. `core/wire/control.ts` defines the protocol. */
 import { connect, type Socket } from 'node:net';
 import { dirname } from 'node:path';
 import { formatDuration } from '../core/text/quantity.ts';
-import type { About, Counters, JobReport } from '../core/wire/control-report.ts';
+import type { DaemonInfo, Counters, JobReport } from '../core/wire/control-report.ts';
 import {
   ADMIN_SUFFIX,
   CONTROL_REPLY_BYTES_MAX,
   CONTROL_REQUEST_BYTES_MAX,
   type ControlReply,
   decodeControlReply,
-  type NodeView,
+  type NodeStatus,
 } from '../core/wire/control.ts';
 import type { ControlRequest, JobLabel } from '../core/wire/control-request.ts';
-import type { Wishes } from '../core/wire/constraints.ts';
+import type { JobConstraints } from '../core/wire/constraints.ts';
 import { createLineSplitter } from './line-splitter.ts';
-import { openOwnDirectory, ownPaths } from './private-directory.ts';
+import { verifyPrivateDirectory, privatePaths } from './private-directory.ts';
 
-type WaitingReply = Extract<ControlReply, { op: 'waiting' }>;
+type PendingReply = Extract<ControlReply, { op: 'pending' }>;
 type RefusedReply = Extract<ControlReply, { op: 'refused' }>;
+/** The daemon's final response to a placement request. */
 export type PlaceReply = Extract<ControlReply, { op: 'placed' }> | RefusedReply;
+/** A running job, as described to a daemon that has restarted and no longer knows it. */
 export type RunningJob = Omit<Extract<ControlRequest, { op: 'resume' }>, 'op' | 'id'>;
 type ExplainReply = Extract<ControlReply, { op: 'explained' }> | RefusedReply;
 type DrainReply = Extract<ControlReply, { op: 'done' }> | RefusedReply;
 
-/** A daemon that was stopped must be noticed, and one on a machine with much to do must not. */
-const ANSWER_SECONDS = 10;
-/** A command with --wait may stand behind hundreds of others. */
-const WAITING_SECONDS = 300;
+/**
+ * How long to wait for a response. The timeout is short enough to notice soon that a daemon has
+ * stopped responding, yet long enough for a daemon on a heavily loaded node.
+ */
+const RESPONSE_TIMEOUT_SECONDS = 10;
+/**
+ * The timeout for the first response to a placement request that may be queued (`dsh --wait`). It
+ * is longer because the daemon may have hundreds of other requests to handle first.
+ */
+const QUEUED_FIRST_RESPONSE_TIMEOUT_SECONDS = 300;
 
 /**
- * A connection to the daemon. The jobs that were placed through it end with it. If no answer comes within
- * ANSWER_SECONDS, the call rejects with one line that names the socket.
+ * A connection to the daemon. Closing it releases the jobs that were placed through it.
+ *
+ * A request that gets no response within RESPONSE_TIMEOUT_SECONDS rejects with a one-line message
+ * that names the socket.
  */
 export interface DaemonLink {
-  /** The socket at which the daemon was found. */
+  /** The path of the socket at which the daemon was found. */
   readonly path: string;
-  place(
-    wishes: Wishes,
-    label?: JobLabel,
-    onWaiting?: (reply: WaitingReply) => void,
-  ): Promise<PlaceReply>;
-  /** Tells a new daemon of a job that runs; the job belongs to this connection from now on. */
-  resume(job: RunningJob): Promise<PlaceReply>;
-  /** Every known node, best first. */
-  nodes(): Promise<readonly NodeView[]>;
-  /** How the node of a job was chosen. */
-  explain(job: number): Promise<ExplainReply>;
-  counters(): Promise<Counters>;
-  /** The jobs that this daemon placed, newest first. */
-  jobs(): Promise<readonly JobReport[]>;
-  /** Drains the daemon's own node, or ends that. Only the administrator's socket allows this. */
-  setDraining(isDraining: boolean): Promise<DrainReply>;
-  /** How the daemon was set up. */
-  about(): Promise<About>;
-  /** @param pid of the command, on its node. */
-  started(job: number, pid?: number): void;
   /**
-   * @param outcome in the form that `JobReport` uses.
-   * @param pid of a command whose start was not reported.
+   * Requests a node for a job. While the job waits in a queue, `onPending` is called with each
+   * response that says why the job is still pending.
    */
-  ended(job: number, outcome?: string, pid?: number): void;
-  /** The job did not start because its node could not be reached. */
-  unreachable(job: number): void;
-  /** Called once, when either side has closed the connection. */
+  place(
+    constraints: JobConstraints,
+    label?: JobLabel,
+    onPending?: (reply: PendingReply) => void,
+  ): Promise<PlaceReply>;
+  /** Registers a running job with a restarted daemon. The job then belongs to this connection. */
+  resume(job: RunningJob): Promise<PlaceReply>;
+  /** Returns every known node, best first. */
+  nodes(): Promise<readonly NodeStatus[]>;
+  /** Returns an explanation of how the job's node was chosen. */
+  explain(job: number): Promise<ExplainReply>;
+  /** Returns the daemon's event counters. */
+  counters(): Promise<Counters>;
+  /** Returns the jobs that this daemon placed, newest first. */
+  jobs(): Promise<readonly JobReport[]>;
+  /**
+   * Starts or stops draining the daemon's own node. Requires a connection from
+   * `connectAdminSocket`.
+   */
+  setDraining(isDraining: boolean): Promise<DrainReply>;
+  /** Returns the daemon's identity and configuration. */
+  about(): Promise<DaemonInfo>;
+  /** Reports that a job has started. `pid` is the command's process ID on its node. */
+  reportStarted(job: number, pid?: number): void;
+  /**
+   * Reports that a job has finished, which releases its reservation.
+   *
+   * @param outcome In the format that `JobReport` uses.
+   * @param pid The process ID, if the job's start was not reported.
+   */
+  reportFinished(job: number, outcome?: string, pid?: number): void;
+  /** Reports that a job did not start because its node was unreachable. */
+  reportUnreachable(job: number): void;
+  /** Registers a listener that is called once, when either side closes the connection. */
   onClose(listener: () => void): void;
   close(): void;
 }
 
+/** The control socket of the system-wide daemon. */
 export const SYSTEM_SOCKET = '/run/dsh/dshd.sock';
 
-/** Where the daemon's socket may be: a cluster of the user's own goes before the one for all. */
-export function daemonSocketPath(environment: NodeJS.ProcessEnv): string[] {
+/**
+ * Returns the candidate paths of the control socket, in order of precedence. The user's own daemon
+ * (in a single-user cluster) precedes the system-wide one, and DSH_SOCKET overrides both.
+ */
+export function daemonSocketPaths(environment: NodeJS.ProcessEnv): string[] {
   if (environment['DSH_SOCKET']) return [environment['DSH_SOCKET']];
-  return [`${ownPaths.temporary()}/dshd.sock`, SYSTEM_SOCKET];
+  return [`${privatePaths.temporary()}/dshd.sock`, SYSTEM_SOCKET];
 }
 
 /**
- * Connects to the first path where a daemon listens; undefined if there is none.
- * @param environment of the caller, who may have named a socket.
+ * Tries `paths` in order and connects to the first trusted socket at which a daemon listens.
+ * Returns undefined if there is none.
+ *
+ * @param environment The caller's environment. If it sets DSH_SOCKET, that socket is trusted.
  */
 export async function connectDaemon(
-  paths: readonly string[] = daemonSocketPath(process.env),
+  paths: readonly string[] = daemonSocketPaths(process.env),
   environment: NodeJS.ProcessEnv = process.env,
 ): Promise<DaemonLink | undefined> {
   for (const path of paths) {
@@ -92,25 +118,29 @@ export async function connectDaemon(
 }
 
 /**
- * Connects to the administrator's socket of the daemon that listens at `path`; undefined if this
- * user has no access to it.
+ * Connects to the admin socket, a second socket that also accepts privileged requests such as
+ * draining. `path` is the daemon's control socket. Returns undefined if the user has no access to
+ * the admin socket.
  */
-export async function connectAdministrator(path: string): Promise<DaemonLink | undefined> {
+export async function connectAdminSocket(path: string): Promise<DaemonLink | undefined> {
   const socket = await connectSocket(`${path}${ADMIN_SUFFIX}`);
   return socket ? createDaemonLink(path, socket) : undefined;
 }
 
 /**
- * The daemon decides where ssh sends a command with all its data. So unless the user named the
- * socket, root or the user must have created its directory.
+ * Returns whether the daemon at `path` may be trusted.
+ *
+ * The daemon decides where ssh sends a command and all its data. So the socket must be the one that
+ * DSH_SOCKET names, the system-wide one, or one in a private directory of this user.
  */
 export function isTrustedSocket(path: string, environment: NodeJS.ProcessEnv): boolean {
-  // Only root creates directories in /run, so that one is trusted, whichever user owns it.
+  // Only root can create directories in /run, so the system socket is trusted regardless of its
+  // owner.
   if (path === environment['DSH_SOCKET'] || path === SYSTEM_SOCKET) return true;
   try {
-    return openOwnDirectory(dirname(path)) !== undefined;
+    return verifyPrivateDirectory(dirname(path)) !== undefined;
   } catch {
-    // The system's daemon may still serve this user.
+    // Not an error, because the system-wide daemon may still serve this user.
     return false;
   }
 }
@@ -124,76 +154,83 @@ function connectSocket(path: string): Promise<Socket | undefined> {
 }
 
 function createDaemonLink(path: string, socket: Socket): DaemonLink {
-  const { tell, ask, onClose, close } = createTalk(path, socket);
+  const { notify, request, onClose, close } = createRpcClient(path, socket);
   return {
     path,
-    place: (wishes, label, onWaiting) =>
-      ask({ op: 'place', wishes, ...(label && { label }) }, ['placed', 'refused'], onWaiting),
-    resume: (job) => ask({ op: 'resume', ...job }, ['placed', 'refused']),
-    nodes: async () => (await ask({ op: 'nodes' }, ['nodes'])).nodes,
-    about: async () => (await ask({ op: 'about' }, ['about'])).about,
-    explain: (job) => ask({ op: 'explain', job }, ['explained', 'refused']),
-    counters: async () => (await ask({ op: 'counters' }, ['counters'])).counters,
-    jobs: async () => (await ask({ op: 'jobs' }, ['jobs'])).jobs,
-    setDraining: (isDraining) => ask({ op: isDraining ? 'drain' : 'undrain' }, ['done', 'refused']),
-    started: (job, pid) => tell({ op: 'started', job, pid }),
-    ended: (job, outcome, pid) => tell({ op: 'ended', job, outcome, pid }),
-    unreachable: (job) => tell({ op: 'unreachable', job }),
+    place: (constraints, label, onPending) =>
+      request(
+        { op: 'place', constraints, ...(label && { label }) },
+        ['placed', 'refused'],
+        onPending,
+      ),
+    resume: (job) => request({ op: 'resume', ...job }, ['placed', 'refused']),
+    nodes: async () => (await request({ op: 'nodes' }, ['nodes'])).nodes,
+    about: async () => (await request({ op: 'about' }, ['about'])).about,
+    explain: (job) => request({ op: 'explain', job }, ['explained', 'refused']),
+    counters: async () => (await request({ op: 'counters' }, ['counters'])).counters,
+    jobs: async () => (await request({ op: 'jobs' }, ['jobs'])).jobs,
+    setDraining: (isDraining) =>
+      request({ op: isDraining ? 'drain' : 'undrain' }, ['done', 'refused']),
+    reportStarted: (job, pid) => notify({ op: 'started', job, pid }),
+    reportFinished: (job, outcome, pid) => notify({ op: 'finished', job, outcome, pid }),
+    reportUnreachable: (job) => notify({ op: 'unreachable', job }),
     onClose,
-    close: () => close('the connection was closed by this side'),
+    close: () => close('the connection was closed by the client'),
   };
 }
 
-type Answer = Exclude<ControlReply, { op: 'error' } | WaitingReply>;
-type Asked<Request = ControlRequest> = Request extends { readonly id: number }
+type FinalReply = Exclude<ControlReply, { op: 'error' } | PendingReply>;
+type RequestWithoutId<Request = ControlRequest> = Request extends { readonly id: number }
   ? Omit<Request, 'id'>
   : never;
 
-interface Talk {
-  tell(message: ControlRequest): void;
-  /** Rejects if another answer comes than the expected ones, or none in time. */
-  ask<Op extends Answer['op']>(
-    request: Asked,
+/** Matches responses to requests on one socket. */
+interface RpcClient {
+  /** Sends a message that has no response. */
+  notify(message: ControlRequest): void;
+  /** Sends a request. Rejects on a timeout, or if the response is not of an expected type. */
+  request<Op extends FinalReply['op']>(
+    body: RequestWithoutId,
     expected: readonly Op[],
-    onWaiting?: (reply: WaitingReply) => void,
-  ): Promise<Extract<Answer, { op: Op }>>;
+    onPending?: (reply: PendingReply) => void,
+  ): Promise<Extract<FinalReply, { op: Op }>>;
   onClose(listener: () => void): void;
   close(reason: string): void;
 }
 
-interface PendingRequest {
-  onAnswer(answer: Answer): void;
+interface InFlightRequest {
+  onResponse(response: FinalReply): void;
   reject(error: Error): void;
   readonly timer: NodeJS.Timeout;
-  readonly onWaiting: ((reply: WaitingReply) => void) | undefined;
+  readonly onPending: ((reply: PendingReply) => void) | undefined;
 }
 
-function createTalk(path: string, socket: Socket): Talk {
-  const pending = new Map<number, PendingRequest>();
+function createRpcClient(path: string, socket: Socket): RpcClient {
+  const inFlight = new Map<number, InFlightRequest>();
   const closeListeners: (() => void)[] = [];
   let lastId = 0;
-  let queue = '';
+  let unsentLines = '';
   let isClosed = false;
 
   function flush(): void {
-    if (queue !== '') socket.write(queue);
-    queue = '';
+    if (unsentLines !== '') socket.write(unsentLines);
+    unsentLines = '';
   }
 
-  /** All lines of one turn of the event loop leave in one write. */
+  /** Queues a line. All lines queued in one event loop callback are sent in a single write. */
   function send(line: string): void {
     if (isClosed) return;
-    if (queue === '') process.nextTick(flush);
-    queue += `${line}\n`;
+    if (unsentLines === '') process.nextTick(flush);
+    unsentLines += `${line}\n`;
   }
 
   function close(reason: string): void {
     if (isClosed) return;
     isClosed = true;
-    // The last message is often an `ended`.
+    // The last queued message often reports that a job has finished, so it must not be dropped.
     flush();
     socket.destroySoon();
-    for (const { timer, reject } of pending.values()) {
+    for (const { timer, reject } of inFlight.values()) {
       clearTimeout(timer);
       reject(new Error(`dshd at ${path}: ${reason}`));
     }
@@ -201,39 +238,42 @@ function createTalk(path: string, socket: Socket): Talk {
   }
 
   readReplies(socket, close, (reply) => {
-    const asked = pending.get(reply.id);
-    clearTimeout(asked?.timer);
-    // The answer may take hours from now on.
-    if (reply.op === 'waiting') return asked?.onWaiting?.(reply);
-    pending.delete(reply.id);
-    // If the question has timed out, nobody will use this reservation.
-    if (asked) asked.onAnswer(reply);
+    const entry = inFlight.get(reply.id);
+    clearTimeout(entry?.timer);
+    // The job is now queued, so the final response may take hours.
+    if (reply.op === 'pending') return entry?.onPending?.(reply);
+    inFlight.delete(reply.id);
+    if (entry) entry.onResponse(reply);
+    // The placement arrived after its request timed out, so nothing will use the reservation.
+    // Release the reservation.
     else if (reply.op === 'placed')
-      send(JSON.stringify({ op: 'ended', job: reply.job } satisfies ControlRequest));
+      send(JSON.stringify({ op: 'finished', job: reply.job } satisfies ControlRequest));
   });
 
   return {
-    tell: (message) => send(JSON.stringify(message)),
-    ask: (request, expected, onWaiting) =>
+    notify: (message) => send(JSON.stringify(message)),
+    request: (body, expected, onPending) =>
       new Promise((resolve, reject) => {
         const fail = (reason: string): void => reject(new Error(`dshd at ${path}${reason}`));
         if (isClosed) return fail(': the connection was closed');
         lastId += 1;
         const id = lastId;
-        const seconds = onWaiting ? WAITING_SECONDS : ANSWER_SECONDS;
+        const seconds = onPending
+          ? QUEUED_FIRST_RESPONSE_TIMEOUT_SECONDS
+          : RESPONSE_TIMEOUT_SECONDS;
         const timer = setTimeout(() => {
-          pending.delete(id);
-          fail(` did not answer within ${formatDuration(seconds * 1000)}`);
+          inFlight.delete(id);
+          fail(` did not respond within ${formatDuration(seconds * 1000)}`);
         }, seconds * 1000);
-        const onAnswer = (answer: Answer): void => {
-          if ((expected as readonly string[]).includes(answer.op)) resolve(answer as never);
-          else fail(`: it answered ${answer.op} instead of ${expected.join(' or ')}`);
+        const onResponse = (response: FinalReply): void => {
+          if ((expected as readonly string[]).includes(response.op)) resolve(response as never);
+          else fail(`: unexpected response ${response.op}; expected ${expected.join(' or ')}`);
         };
-        pending.set(id, { onAnswer, reject, timer, onWaiting });
-        const line = JSON.stringify({ ...request, id });
+        inFlight.set(id, { onResponse, reject, timer, onPending });
+        const line = JSON.stringify({ ...body, id });
         if (Buffer.byteLength(line) < CONTROL_REQUEST_BYTES_MAX) send(line);
-        // dshd would close the connection, and all other jobs would end with it.
-        else onAnswer({ op: 'refused', id, reason: 'the request is too long; name fewer nodes' });
+        // An oversized request would make dshd close the connection, releasing all other jobs.
+        else onResponse({ op: 'refused', id, reason: 'the request is too long; name fewer nodes' });
       }),
     close,
     onClose: (listener) => closeListeners.push(listener),
@@ -243,20 +283,20 @@ function createTalk(path: string, socket: Socket): Talk {
 function readReplies(
   socket: Socket,
   close: (reason: string) => void,
-  onReply: (reply: Answer | WaitingReply) => void,
+  onReply: (reply: FinalReply | PendingReply) => void,
 ): void {
   const splitter = createLineSplitter(CONTROL_REPLY_BYTES_MAX);
-  socket.on('data', (piece: Buffer) => {
-    for (const line of splitter.push(piece)) {
+  socket.on('data', (chunk: Buffer) => {
+    for (const line of splitter.push(chunk)) {
       const reply = decodeControlReply(line);
-      if (!reply) close(`it sent an invalid reply: ${line.slice(0, 60)}`);
+      if (!reply) close(`invalid response: ${line.slice(0, 60)}`);
       else if (reply.op !== 'error') onReply(reply);
-      // Refuses only the one question. The connection stays, since all other jobs would end with it.
+      // Fail only this request. Closing the connection would release all other jobs.
       else if (reply.id !== undefined)
         onReply({ op: 'refused', id: reply.id, reason: `dshd: ${reply.reason}` });
-      else close(`it refused our request: ${reply.reason}`);
+      else close(`request rejected: ${reply.reason}`);
     }
-    if (splitter.error !== undefined) close(`it sent ${splitter.error}`);
+    if (splitter.error !== undefined) close(`received ${splitter.error}`);
   });
   socket.on('error', (error) => close(error.message));
   socket.on('close', () => close('the connection was closed'));

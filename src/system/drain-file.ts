@@ -1,29 +1,39 @@
 /**
- * Any user keeps dsh off a machine by a file whose time of modification is in the future. All daemons there see it, also
- * those of other users' clusters and those that start later.
+ * Drain files, which let any user drain a node. A drain file is active while its modification time
+ * is in the future. Every daemon on the node honors an active drain file, including the daemons of
+ * other users' single-user clusters and daemons that start later.
  */
 import { randomUUID } from 'node:crypto';
 import { closeSync, futimesSync, lstatSync, opendirSync, openSync, rmSync } from 'node:fs';
 
-/** Unlike /tmp, a service of systemd sees the same one as users. */
+/**
+ * The directory of the drain files. It is not /tmp, because a systemd service may have a private
+ * /tmp, but always sees the same /dev/shm as the users do.
+ */
 const DIRECTORY = '/dev/shm';
 const PREFIX = 'dsh-drain';
-/** Anybody can fill the directory. The kernel lists the newest entries first. */
+/**
+ * The most directory entries to scan, because any user can fill the directory. The kernel lists the
+ * newest entries first.
+ */
 const ENTRIES_MAX = 500;
 
-/** So a machine always comes back by itself. */
+/**
+ * The maximum duration of a drain. The limit guarantees that a node returns to service by itself.
+ */
 export const DRAIN_MS_MAX = 86_400_000;
 
-export function isDrained(): boolean {
-  return listDrainFiles().length > 0;
+/** Returns whether any user has an active drain file on the local node. */
+export function hasActiveDrainFile(): boolean {
+  return listActiveDrainFiles().length > 0;
 }
 
-/** The paths of those that count now. */
-export function listDrainFiles(): readonly string[] {
-  return listFiles().filter(isInForce);
+/** Returns the paths of the active drain files. */
+export function listActiveDrainFiles(): readonly string[] {
+  return listAllDrainFiles().filter(isActive);
 }
 
-function listFiles(): readonly string[] {
+function listAllDrainFiles(): readonly string[] {
   try {
     const directory = opendirSync(DIRECTORY);
     const paths: string[] = [];
@@ -39,19 +49,22 @@ function listFiles(): readonly string[] {
   }
 }
 
-function isInForce(path: string): boolean {
+function isActive(path: string): boolean {
   const { mtimeMs = 0, ctimeMs = 0 } = lstatSync(path, { throwIfNoEntry: false }) ?? {};
   return Date.now() < Math.min(mtimeMs, ctimeMs + DRAIN_MS_MAX);
 }
 
-/** Replaces this user's files, or removes them if `ms` is 0. */
-export function drainFor(ms: number): void {
-  for (const path of listFiles()) {
+/**
+ * Drains the local node for `durationMs`, replacing the user's earlier drain files. A duration of 0
+ * removes those files without creating a new one.
+ */
+export function drainFor(durationMs: number): void {
+  for (const path of listAllDrainFiles()) {
     if (lstatSync(path, { throwIfNoEntry: false })?.uid === process.getuid!()) rmSync(path);
   }
-  if (ms === 0) return;
-  // Another user could take a name that is known.
-  const file = openSync(`${DIRECTORY}/${PREFIX}-${randomUUID()}`, 'wx');
-  futimesSync(file, new Date(), new Date(Date.now() + ms));
-  closeSync(file);
+  if (durationMs === 0) return;
+  // The name is random because another user could create a predictable one first.
+  const descriptor = openSync(`${DIRECTORY}/${PREFIX}-${randomUUID()}`, 'wx');
+  futimesSync(descriptor, new Date(), new Date(Date.now() + durationMs));
+  closeSync(descriptor);
 }

@@ -1,24 +1,31 @@
-/** The open files that this program got from its parent. */
+/** Keeps this process's inherited file descriptors out of its children. */
 import { readdirSync, readFileSync } from 'node:fs';
 
-/** O_CLOEXEC in the octal flags of fdinfo. Node sets it on all files that it opens itself. */
+/** O_CLOEXEC in the octal flags of fdinfo. Node.js sets it on every file that it opens itself. */
 const CLOSE_ON_EXEC = 0o2000000;
 
 /**
- * A program that keeps running must not hold its parent's open files. One could be a lock, or a
- * pipe that another process reads to its end.
+ * Returns entries for the `stdio` option of `spawn`, starting at descriptor `firstDescriptor`. In
+ * place of each descriptor that this process inherited, the child gets `replacement`, such as a
+ * descriptor for /dev/null.
  *
- * Returns the entries of `stdio` from `first` on, for a child that shall hold `replacement` in place of each
- * file that this program inherited.
+ * A long-running child must not hold the inherited descriptors, because one could be a lock, or a
+ * pipe that another process reads until EOF.
  *
- * Closing the files is not safe. Other threads of Node.js open some without O_CLOEXEC, such as that
- * of NODE_EXTRA_CA_CERTS, and would then close a number that belongs to another file.
+ * Simply closing them in this process is not safe. Other Node.js threads open some files without
+ * O_CLOEXEC, such as the one that NODE_EXTRA_CA_CERTS names, so those files look inherited. If this
+ * process closed such a descriptor, the thread would later close it again, when its number may
+ * already refer to another file.
  */
-export function replaceInheritedFiles(first: number, replacement: number): (number | 'ignore')[] {
+export function stdioWithoutInheritedDescriptors(
+  firstDescriptor: number,
+  replacement: number,
+): (number | 'ignore')[] {
   const inherited = readdirSync('/proc/self/fd').map(Number).filter(isInherited);
-  const count = Math.max(first, ...inherited.map((descriptor) => descriptor + 1)) - first;
+  const count =
+    Math.max(firstDescriptor, ...inherited.map((descriptor) => descriptor + 1)) - firstDescriptor;
   return Array.from({ length: count }, (_, index) =>
-    inherited.includes(first + index) ? replacement : 'ignore',
+    inherited.includes(firstDescriptor + index) ? replacement : 'ignore',
   );
 }
 
@@ -28,7 +35,7 @@ function isInherited(descriptor: number): boolean {
     const flags = /^flags:\s*([0-7]+)/m.exec(text)?.[1];
     return flags !== undefined && (Number.parseInt(flags, 8) & CLOSE_ON_EXEC) === 0;
   } catch {
-    // This is the descriptor of the listing itself, which is already closed.
+    // This was the descriptor of the directory listing itself, which is already closed.
     return false;
   }
 }

@@ -1,6 +1,7 @@
 /**
- * Connects the daemon by ssh with those that it does not reach by UDP (`core/wire/tunnel.ts`). The daemon cannot do that
- * itself, since it may log in nowhere.
+ * Opens ssh tunnels from the local daemon to the peers that the daemon cannot reach over UDP. The
+ * daemon cannot open the tunnels itself, because it has no ssh credentials. `core/wire/tunnel.ts`
+ * defines the protocol.
  */
 import { spawn } from 'node:child_process';
 import { connect } from 'node:net';
@@ -13,50 +14,62 @@ import {
 } from '../core/wire/tunnel.ts';
 import { SYSTEM_SOCKET } from './control-client.ts';
 import { createLineSplitter } from './line-splitter.ts';
-import { remoteWords } from './remote-shell.ts';
+import { remoteArgv } from './remote-shell.ts';
 
-interface Caller {
-  /** The remote shell with its own options. */
+interface TunnelOptions {
+  /** The remote shell program and its options. */
   readonly shell: readonly string[];
   readonly environment: NodeJS.ProcessEnv;
-  /** Also try the nodes where this user has just failed. */
-  readonly isInsistent?: boolean;
+  /** Whether to also retry the nodes to which this user has recently failed to connect. */
+  readonly retriesFailedNodes?: boolean;
 }
 
-/** The daemon ends the wait sooner, unless it hangs. */
-const WAIT_MS_MAX = 5000;
+/**
+ * The timeout for asking the daemon which tunnels it needs. It matters only if the daemon hangs,
+ * because normally the daemon closes the connection sooner.
+ */
+const TIMEOUT_MS = 5000;
 
 /**
- * Resolves when the tunnels work or are no longer worth waiting for; never rejects. They outlive this process.
- * @param socketPath at which a trusted daemon has answered.
+ * Opens the tunnels that the daemon requests. They outlive this process.
+ *
+ * Resolves when the tunnels are up or have failed, or when the wait for them times out. Never
+ * rejects.
+ *
+ * @param socketPath The control socket of a trusted daemon.
  */
-export function openTunnels(socketPath: string, caller: Caller): Promise<void> {
-  const path = `${socketPath}${TUNNEL_SUFFIX}`;
-  const socket = connect(path);
+export function openTunnels(socketPath: string, options: TunnelOptions): Promise<void> {
+  const tunnelSocketPath = `${socketPath}${TUNNEL_SUFFIX}`;
+  const socket = connect(tunnelSocketPath);
   const splitter = createLineSplitter(TUNNEL_LINE_BYTES_MAX);
   const close = (): void => void socket.destroy();
-  let running = 0;
-  socket.write(encodeTunnelLine('ask', nameCaller(caller)));
-  socket.on('data', (piece) => {
-    for (const line of splitter.push(piece)) {
-      const [word, destination = ''] = decodeTunnelLine(line) ?? [];
-      if (word !== 'open' || !/^[^-]/.test(destination)) continue;
-      running += 1;
-      void runTunnel(path, destination, caller).then(() => {
-        running -= 1;
-        if (running === 0) close();
+  let runningTunnels = 0;
+  socket.write(encodeTunnelLine('query', formatLoginKey(options)));
+  socket.on('data', (chunk) => {
+    for (const line of splitter.push(chunk)) {
+      const [keyword, destination = ''] = decodeTunnelLine(line) ?? [];
+      if (keyword !== 'open' || !/^[^-]/.test(destination)) continue;
+      runningTunnels += 1;
+      void runTunnel(tunnelSocketPath, destination, options).then(() => {
+        runningTunnels -= 1;
+        if (runningTunnels === 0) close();
       });
     }
   });
-  socket.setTimeout(WAIT_MS_MAX, close).on('error', close);
+  socket.setTimeout(TIMEOUT_MS, close).on('error', close);
   return new Promise((resolve) => socket.on('close', () => resolve()));
 }
 
-/** With another shell or other keys, the same user may get further. */
-function nameCaller({ shell, environment, isInsistent }: Caller): string {
+/**
+ * Returns the key under which the daemon remembers failed logins. The key includes the remote shell
+ * and the ssh-agent socket, because a login that failed with one shell or ssh-agent may succeed
+ * with another. With `retriesFailedNodes`, the key also includes the process ID, and so matches no
+ * earlier failure.
+ */
+function formatLoginKey({ shell, environment, retriesFailedNodes }: TunnelOptions): string {
   const parts = [
     process.getuid!(),
-    isInsistent && process.pid,
+    retriesFailedNodes && process.pid,
     environment['SSH_AUTH_SOCK'],
     ...shell,
   ];
@@ -64,13 +77,16 @@ function nameCaller({ shell, environment, isInsistent }: Caller): string {
 }
 
 /**
- * Input and output are the daemon's socket, so no packet passes through the shell. The loop ends when the daemon closes the
- * socket, or when the node refuses the login. If no daemon runs there, the logins become rare.
+ * The shell loop that keeps one tunnel open by restarting ssh. The loop's stdin and stdout are the
+ * daemon's socket, and ssh inherits them, so no packet passes through the shell. The line
+ * `dsh-again` tells the daemon that ssh has exited. The loop exits when the daemon closes the
+ * socket or the remote node rejects the login. While the remote node runs no daemon, the loop
+ * retries with exponential backoff.
  */
-const script = `exec 3>&1; pause=1
+const tunnelScript = `exec 3>&1; pause=1
 while :; do
-  said=$("$@" 2>&1 >&3 3>&-)
-  case $?:$said in
+  errors=$("$@" 2>&1 >&3 3>&-)
+  case $?:$errors in
     255:*denied* | 255:*verification* | 255:*uthentication*) exit ;;
     0:*) pause=1 ;;
     255:*) pause=5 ;;
@@ -80,30 +96,31 @@ while :; do
   while echo dsh-again || exit; [ $left -gt 0 ]; do left=$((left - 1)); sleep 1; done
 done`;
 
-/** Resolves when the tunnel has ended, but does not keep this process alive. */
+/** Starts a tunnel and resolves when it closes. The tunnel does not keep this process alive. */
 function runTunnel(
-  path: string,
+  tunnelSocketPath: string,
   destination: string,
-  { shell, environment }: Caller,
+  { shell, environment }: TunnelOptions,
 ): Promise<void> {
-  const kind = path.startsWith(SYSTEM_SOCKET) ? 'system' : 'own';
-  const words = remoteWords(
+  // `own` selects the daemon of the user's single-user cluster.
+  const daemonKind = tunnelSocketPath.startsWith(SYSTEM_SOCKET) ? 'system' : 'own';
+  const argv = remoteArgv(
     shell,
     destination,
-    `${dshexecCommand(environment['DSH_EXEC'])} --tunnel ${kind}`,
+    `${dshexecCommand(environment['DSH_EXEC'])} --tunnel ${daemonKind}`,
   );
   return new Promise((resolve) => {
-    const end = (): void => resolve();
-    const socket = connect(path, () => {
-      const child = spawn('/bin/sh', ['-c', script, 'dsh-tunnel', ...words], {
+    const done = (): void => resolve();
+    const socket = connect(tunnelSocketPath, () => {
+      const child = spawn('/bin/sh', ['-c', tunnelScript, 'dsh-tunnel', ...argv], {
         stdio: [socket, socket, 'ignore'],
         env: environment,
         cwd: '/',
         detached: true,
       });
-      child.on('error', end).on('exit', end).unref();
+      child.on('error', done).on('exit', done).unref();
       socket.destroy();
     });
-    socket.on('error', end);
+    socket.on('error', done);
   });
 }

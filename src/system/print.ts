@@ -1,22 +1,27 @@
-/** Prints at once, and leaves the modes of the descriptor alone, which process.stdout would change. */
+/**
+ * Synchronous output functions. Unlike process.stdout, they never make the descriptor non-blocking.
+ */
 import { writeSync } from 'node:fs';
 
+/** Writes `line` and a newline to a descriptor. Ignores a closed pipe. */
 export function printLine(descriptor: number, line: string): void {
   writeAll(descriptor, Buffer.from(`${line}\n`));
 }
 
-/** Returns false if nobody reads any more. */
+/**
+ * Writes all of `bytes`, blocking if necessary. Returns false if the reader has closed the pipe.
+ */
 export function writeAll(descriptor: number, bytes: Buffer): boolean {
-  let done = 0;
-  while (done < bytes.length) {
+  let written = 0;
+  while (written < bytes.length) {
     try {
-      done += writeSync(descriptor, bytes, done);
+      written += writeSync(descriptor, bytes, written);
     } catch (error) {
       const { code } = error as NodeJS.ErrnoException;
       // The reader has closed the pipe, as in `dshctl status | head`.
       if (code === 'EPIPE') return false;
       // Another process made this pipe non-blocking, and its reader is slow.
-      if (code === 'EAGAIN') Atomics.wait(pause, 0, 0, RETRY_MS);
+      if (code === 'EAGAIN') Atomics.wait(sleepCell, 0, 0, RETRY_MS);
       else throw error;
     }
   }
@@ -24,4 +29,4 @@ export function writeAll(descriptor: number, bytes: Buffer): boolean {
 }
 
 const RETRY_MS = 5;
-const pause = new Int32Array(new SharedArrayBuffer(4));
+const sleepCell = new Int32Array(new SharedArrayBuffer(4));

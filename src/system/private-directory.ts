@@ -1,7 +1,9 @@
 /**
- * The per-user directories. Their names are predictable, so another user may have created them first. No other
- * TypeScript file spells these paths. The counterparts are `native/common/private-directory.h` and, for the shell,
- * `src/core/text/private-directory-shell.ts`.
+ * Locates and verifies the user's private directories. Their names are predictable, so another user
+ * may have created them first.
+ *
+ * No other TypeScript file spells out these paths. The counterparts are
+ * `native/common/private-directory.h` and, for the shell, `src/core/text/private-directory-shell.ts`.
  */
 import { chmodSync, lstatSync, mkdirSync, type Stats } from 'node:fs';
 import { homedir, hostname } from 'node:os';
@@ -9,27 +11,36 @@ import { homedir, hostname } from 'node:os';
 const uid = process.getuid!();
 const { env } = process;
 
-/** Each function returns an unchecked path. Pass it to `openOwnDirectory` before reading or writing there. */
-export const ownPaths = {
-  /** A single-user cluster with its key, socket and programs. */
+/**
+ * The paths of the private directories. Each function returns an unchecked path, so pass it to
+ * `verifyPrivateDirectory` before reading or writing in it.
+ */
+export const privatePaths = {
+  /** A single-user cluster's secret key, socket and programs. */
   temporary: () => `/tmp/dsh-${uid}`,
-  /** Detached jobs, and the cache of file contents. */
+  /** Detached jobs and the cache of file contents. */
   persistent: () => `/var/tmp/dsh-${uid}`,
+  /** The spool directory, where the Slurm-compatible commands keep their jobs. */
   slurm: () => env['DSH_SLURM_SPOOL'] || `${homedir()}/.local/state/dsh/slurm/${hostname()}`,
-  /** The manifests of `dshctl shims`, and the default directories of the shims. */
+  /**
+   * The default directories for shims, and the manifests that record which shims `dshctl shims`
+   * installed.
+   */
   shims: () => `${env['XDG_DATA_HOME'] || `${homedir()}/.local/share`}/dsh-shims`,
+  /** The state of test clusters. */
   lab: () => (env['XDG_RUNTIME_DIR'] ? `${env['XDG_RUNTIME_DIR']}/dsh-lab` : `/tmp/dsh-lab-${uid}`),
 } as const;
 
 /**
- * Checks that `path` is a directory rather than a symbolic link, belongs to this user and has mode 0700. With
- * `create`, a missing directory is created first.
+ * Checks that `path` is a directory rather than a symbolic link, belongs to this user and has mode
+ * 0700. With `create`, a missing directory is created first.
  *
- * Returns `path`, or undefined if it does not exist. In that case, read nothing there: another user could
- * create it at any moment. Throws an Error of one line if the directory is unsafe.
+ * @returns `path`, or undefined if it does not exist. In that case read nothing below `path`,
+ *   because another user could create the directory at any moment.
+ * @throws A one-line error if the directory is not private.
  */
-export function openOwnDirectory(path: string, { create = false } = {}): string | undefined {
-  // chmod, because a umask such as 0277 also removes the owner's permissions.
+export function verifyPrivateDirectory(path: string, { create = false } = {}): string | undefined {
+  // The chmod is needed because a umask such as 0277 also removes the owner's permissions.
   if (create && !readStats(path) && mkdirSync(path, { recursive: true, mode: 0o700 })) {
     chmodSync(path, 0o700);
   }
@@ -50,7 +61,7 @@ function readStats(path: string): Stats | undefined {
   return lstatSync(path, { throwIfNoEntry: false });
 }
 
-/** Returns whether `path` is, or is below, the persistent directory of any user. */
+/** Returns whether `path` is, or is below, any user's `privatePaths.persistent` directory. */
 export function isInPersistentDirectory(path: string): boolean {
   return /^\/var\/tmp\/dsh-\d+(?:\/|$)/.test(path);
 }

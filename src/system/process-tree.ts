@@ -1,77 +1,95 @@
-/** A process and all its descendants, including those in other process groups and sessions. */
+/**
+ * Finds and signals a process and all its descendants, including those in other process groups and
+ * sessions.
+ */
 import { readdirSync, readFileSync } from 'node:fs';
 
-export interface TreeProcess {
+/** Identifies a process even if its process ID is later reused. */
+export interface ProcessIdentity {
   readonly pid: number;
-  /** Distinguishes it from a later process with the same process id. */
+  /** The start time in clock ticks since boot: field 22 of /proc/PID/stat. */
   readonly startTicks: string;
 }
 
-/** The process itself and all its descendants; empty if the process does not exist. */
-export function findTree(pid: number): TreeProcess[] {
-  const [top] = readProcess(String(pid));
-  return top ? [top, ...findBelow(pid)] : [];
+/**
+ * Returns a process followed by all its descendants, or an empty array if the process does not
+ * exist.
+ */
+export function listProcessTree(pid: number): ProcessIdentity[] {
+  const [root] = readProcess(String(pid));
+  return root ? [root, ...findDescendants(pid)] : [];
 }
 
 /**
- * Stops all processes before killing the first, since a running one could start another after the
- * last look.
+ * Kills a process and its descendants. All of them get SIGSTOP first, because a running process
+ * could fork after the last scan of /proc.
  *
- * This misses a daemon whose parent has ended, since init has adopted it. Only the native runner, a
- * subreaper, still finds such a process.
+ * This misses an orphaned descendant, because init has adopted it. The runner, which kills remote
+ * commands, does find orphans, because it is a subreaper.
  */
 export function killTree(pid: number): void {
-  let tree = findTree(pid);
-  // If two looks find the same number, all processes were stopped before the second.
-  for (let look = 0, before = -1; tree.length !== before && look < LOOKS_MAX; look += 1) {
-    before = tree.length;
-    for (const each of tree) signalProcess(each, 'SIGSTOP');
-    tree = findTree(pid);
+  let tree = listProcessTree(pid);
+  // If two scans find the same number of processes, all were stopped before the second scan.
+  for (
+    let scans = 0, previousSize = -1;
+    tree.length !== previousSize && scans < SCANS_MAX;
+    scans += 1
+  ) {
+    previousSize = tree.length;
+    for (const member of tree) signalProcess(member, 'SIGSTOP');
+    tree = listProcessTree(pid);
   }
-  for (const each of tree) signalProcess(each, 'SIGKILL');
+  for (const member of tree) signalProcess(member, 'SIGKILL');
 }
 
-/** How often to look at a tree that keeps growing; the native runner uses the same number. */
-const LOOKS_MAX = 30;
+/** The maximum number of scans, in case the tree keeps growing. The runner uses the same limit. */
+const SCANS_MAX = 30;
 
-export function signalProcess({ pid, startTicks }: TreeProcess, signal: NodeJS.Signals): void {
+/** Sends a signal to a process, unless it has exited or its process ID has been reused. */
+export function signalProcess({ pid, startTicks }: ProcessIdentity, signal: NodeJS.Signals): void {
   if (readProcess(String(pid))[0]?.startTicks !== startTicks) return;
   try {
     process.kill(pid, signal);
   } catch {
-    // The process has just ended, or belongs to another user.
+    // The process has just exited, or belongs to another user.
   }
 }
 
-function findBelow(top: number): ListedProcess[] {
+function findDescendants(root: number): ProcessStatus[] {
   const all = listProcesses();
-  const found = new Set([top]);
-  const below: ListedProcess[] = [];
-  // A child may have a lower process id than its parent, so repeat until no more are found.
+  const found = new Set([root]);
+  const descendants: ProcessStatus[] = [];
+  // A child may have a lower process ID than its parent, so repeat until no more are found.
   for (let size = -1; size !== found.size; ) {
     size = found.size;
-    for (const each of all) {
-      if (found.has(each.pid) || !found.has(each.parent)) continue;
-      found.add(each.pid);
-      below.push(each);
+    for (const member of all) {
+      if (found.has(member.pid) || !found.has(member.parent)) continue;
+      found.add(member.pid);
+      descendants.push(member);
     }
   }
-  return below;
+  return descendants;
 }
 
-interface ListedProcess extends TreeProcess {
+interface ProcessStatus extends ProcessIdentity {
   readonly parent: number;
   readonly isStopped: boolean;
 }
 
-function listProcesses(): ListedProcess[] {
+function listProcesses(): ProcessStatus[] {
   return readdirSync('/proc')
     .filter((name) => /^[0-9]+$/.test(name))
     .flatMap(readProcess);
 }
 
-/** Reads fields 3, 4 and 22 of /proc/PID/stat. Field 2 is a name in parentheses and may contain anything. */
-export function readProcess(pid: string): ListedProcess[] {
+/**
+ * Reads the state, parent and start time of a process: fields 3, 4 and 22 of /proc/PID/stat. Field
+ * 2 is a name in parentheses and may contain any character.
+ *
+ * @returns An array of one element, or an empty one if the process does not exist.
+ * @see proc(5)
+ */
+export function readProcess(pid: string): ProcessStatus[] {
   try {
     const text = readFileSync(`/proc/${pid}/stat`, 'latin1');
     const fields = text.slice(text.lastIndexOf(')') + 2).split(' ');

@@ -1,26 +1,32 @@
 /**
- * Reads /proc and /sys, and what the administrator has written. If a file of /proc or /sys is missing, forbidden or
- * just gone, the result is `undefined`.
+ * Reads files in /proc and /sys, and configuration files. A /proc or /sys file that is missing,
+ * unreadable or has just disappeared is not an error.
  *
- * Each reading opens the file again. Keeping it open would save 80 us with cold caches (Node 20,
- * Linux 6.18, 2026), which is 0.04 % of a core. But the daemon would then miss new mounts and
- * replaced files.
+ * Each read opens the file again, because with files kept open, the daemon would miss new mounts
+ * and replaced files. Keeping them open would save only 80 microseconds with cold caches, or 0.04 %
+ * of a core (Node 20, Linux 6.18, 2026).
  */
 import { closeSync, openSync, readdirSync, readFileSync, readlinkSync, readSync } from 'node:fs';
 
+/** Returns a file's contents as UTF-8, or undefined on any error. */
 export function readText(path: string): string | undefined {
   return orUndefined(() => readFileSync(path, 'utf8'));
 }
 
+/** Returns the target of a symbolic link, or undefined on any error. */
 export function readLink(path: string): string | undefined {
   return orUndefined(() => readlinkSync(path));
 }
 
-/** The entries that are numbers, such as the processes in /proc, in the directory's order: smallest first. */
-export function listNumbers(directory: string): string[] {
+/**
+ * Returns the all-digit names in a directory, such as the process IDs in /proc. This function does
+ * not sort them, but /proc lists processes in ascending order.
+ */
+export function listNumericNames(directory: string): string[] {
   return listNames(directory).filter((name) => /^\d+$/.test(name));
 }
 
+/** Returns a directory's entries, or none on any error. */
 export function listNames(directory: string): string[] {
   return orUndefined(() => readdirSync(directory)) ?? [];
 }
@@ -33,14 +39,18 @@ function orUndefined<T>(read: () => T): T | undefined {
   }
 }
 
-/** More than ten times the size of a cluster file with ten thousand nodes. */
-const SETTINGS_BYTES_MAX = 16 * 1024 * 1024;
+/** The size limit. It is more than ten times what a cluster of ten thousand nodes needs. */
+const CONFIGURATION_BYTES_MAX = 16 * 1024 * 1024;
 
-/** Reads a file of the administrator. It may be a pipe, but no device without an end. Throws an Error. */
-export function readSettingsFile(path: string): string {
+/**
+ * Reads a configuration file. It may be a pipe, but not an endless device such as /dev/zero.
+ *
+ * @throws If the file is unreadable or longer than 16 MiB.
+ */
+export function readConfigurationFile(path: string): string {
   const descriptor = openSync(path, 'r');
   try {
-    const bytes = Buffer.allocUnsafeSlow(SETTINGS_BYTES_MAX);
+    const bytes = Buffer.allocUnsafeSlow(CONFIGURATION_BYTES_MAX);
     let length = 0;
     for (let read = -1; read !== 0; length += read) {
       if (length === bytes.length) throw new Error('longer than 16 MiB');

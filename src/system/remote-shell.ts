@@ -1,28 +1,34 @@
-/** The command line that runs a line of shell on another host: by ssh, a similar program, or Slurm. */
+/**
+ * Builds the command line that runs a shell command on another host, through ssh, a similar
+ * program, or Slurm.
+ */
 import { basename } from 'node:path';
 
 /**
- * `shell` is the remote shell with its own options; empty means ssh. The destination `slurm:JOB@NODE`
- * is a node of a job that this user has in Slurm, and needs no remote shell.
+ * Returns the argv that runs the shell command `command` on `destination`.
+ *
+ * @param shell The remote shell program and its options. Empty means ssh.
+ * @param destination A host, or `slurm:JOB@NODE` for a node of one of the user's Slurm jobs. Such a
+ *   node is reached with srun and needs no remote shell.
  */
-export function remoteWords(
+export function remoteArgv(
   shell: readonly string[],
   destination: string,
-  text: string,
+  command: string,
 ): [string, ...string[]] {
-  const ofSlurm = /^slurm:(\d+)@(.+)$/.exec(destination);
-  if (ofSlurm) {
-    const [, job, node] = ofSlurm;
-    return ['srun', `--jobid=${job}`, `--nodelist=${node}`, ...srunOptions, 'sh', '-c', text];
+  const slurmTarget = /^slurm:(\d+)@(.+)$/.exec(destination);
+  if (slurmTarget) {
+    const [, job, node] = slurmTarget;
+    return ['srun', `--jobid=${job}`, `--nodelist=${node}`, ...srunOptions, 'sh', '-c', command];
   }
   const [program = 'ssh', ...options] = shell;
   if (basename(program) === 'ssh') options.push(...unattendedSshOptions);
-  return [program, ...options, destination, text];
+  return [program, ...options, destination, command];
 }
 
 /**
- * The step shares the node's CPUs and memory with the other steps of the job. Without --unbuffered,
- * srun would hold back output until the end of a line.
+ * Options that make the job step share the node's CPUs and memory with the job's other steps.
+ * Without --unbuffered, srun would buffer output by line.
  */
 const srunOptions = [
   '--nodes=1',
@@ -36,9 +42,10 @@ const srunOptions = [
 ] as const;
 
 /**
- * This ssh asks no questions and ends soon after the node is gone. It uses its own connection, and
- * ignores what the user's configuration sets up for interactive use: a shared master, forwarded
- * ports, a remote command. The user's own -e options come first, so they win.
+ * Options that make ssh noninteractive, and make it exit soon after the host goes down. They also
+ * override what ssh_config may set for interactive use: connection sharing, forwarded ports and a
+ * remote command. The user's own ssh options (`dsh -e`) take precedence over these, because they
+ * come earlier on the command line and ssh uses the first value that it finds.
  */
 const unattendedSshOptions = [
   '-T',

@@ -1,10 +1,10 @@
-/** Signals as users name them. */
+/** Parses signal names and numbers from the command line. */
 import { constants } from 'node:os';
 
-/** `USR1`, `SIGUSR1` or `10`. */
+/** Parses `USR1`, `SIGUSR1` or `10`, in any case. Returns undefined for an unknown signal. */
 export function parseSignal(text: string): NodeJS.Signals | undefined {
-  const word = text.toUpperCase();
+  const wanted = text.toUpperCase();
   return Object.entries(constants.signals).find(
-    ([name, number]) => name === word || name === `SIG${word}` || String(number) === word,
+    ([name, number]) => name === wanted || name === `SIG${wanted}` || String(number) === wanted,
   )?.[0] as NodeJS.Signals | undefined;
 }

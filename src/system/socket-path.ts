@@ -1,10 +1,15 @@
 /** Checks the length of a Unix socket's path. */
 import type { Result } from '../core/result.ts';
 
-/** sockaddr_un on Linux has room for 108 bytes, the last of which is a NUL. */
+/** On Linux, `sun_path` holds 108 bytes, including the terminating NUL. */
 const SOCKET_PATH_BYTES_MAX = 107;
 
-/** The kernel would cut a longer path, and the socket would get another name. */
+/**
+ * Checks that a path fits into `sockaddr_un`. A longer path would be truncated, giving the socket a
+ * different name.
+ *
+ * @see unix(7)
+ */
 export function checkSocketPath(path: string): Result<string> {
   const bytes = Buffer.byteLength(path);
   if (bytes <= SOCKET_PATH_BYTES_MAX) return { ok: true, value: path };

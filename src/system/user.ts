@@ -1,12 +1,16 @@
-/** The user of this process. */
+/** Looks up the user that this process runs as. */
 import { userInfo } from 'node:os';
 
+/** A user's login name and home directory. */
 export interface User {
   readonly name: string;
   readonly home: string;
 }
 
-/** The account may be in no user database, as in many containers, or while LDAP does not answer. */
+/**
+ * Returns the current user. Falls back to the user ID and $HOME if the account is not in the user
+ * database, as in many containers or while LDAP is unreachable.
+ */
 export function readUser(): User {
   try {
     const { username, homedir } = userInfo();

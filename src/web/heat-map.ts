@@ -1,93 +1,108 @@
 /**
- * The cluster as a map with one cell for each node, coloured by load or memory. Each cell links to
- * the node's page. Tab reaches the map, and arrow keys move within it. A table shows the same data
- * as text.
+ * The cluster heat map, with one cell per node, colored by load or memory. Each cell links to the
+ * node's page. The map is a single tab stop, and the arrow keys move within it. The node table
+ * shows the same data as text.
  */
-import { h, reconcile, setAttribute, setText } from './dom.ts';
-import { describeNode, describeRest, formatLoadOf, formatShare } from './format.ts';
-import { heatOf, LEVELS, memoryShare, moveInGrid, NAMED_MAX, type Quantity } from './layout.ts';
+import { h, reconcileChildren, setAttribute, setText } from './dom.ts';
+import {
+  describeNode,
+  describeMemoryAndJobs,
+  formatLoadWithCapacity,
+  formatPercent,
+} from './format.ts';
+import {
+  heatLevelOf,
+  HEAT_LEVELS,
+  memoryUtilization,
+  moveInGrid,
+  LABELED_NODES_MAX,
+  type HeatMetric,
+} from './layout.ts';
 import type { NodeRow } from './model.ts';
-import { nodeLink } from './route.ts';
+import { nodeHref } from './route.ts';
 
 interface HeatMap {
   readonly root: HTMLElement;
-  /** @param nodes by name. */
-  update(nodes: ReadonlyMap<string, NodeRow>, quantity: Quantity): void;
+  /** Redraws the map. `nodes` is keyed by name. */
+  update(nodes: ReadonlyMap<string, NodeRow>, metric: HeatMetric): void;
 }
 
+/** Creates an empty heat map with its legend. */
 export function createHeatMap(): HeatMap {
   const list = h('ul', { class: 'map', 'aria-label': 'Nodes' });
-  const readout = h('p', { class: 'readout' }, HINT);
+  const descriptionLine = h('p', { class: 'readout' }, HINT);
   const cells = new Map<string, HTMLLIElement>();
   let rows: ReadonlyMap<string, NodeRow> = new Map();
-  let [current, shown] = ['', ''];
+  let [tabStopNode, describedNode] = ['', ''];
 
-  /** Describes the node under the pointer or the cursor. */
-  function show(name: string): void {
-    shown = name;
+  /** Shows the description of the hovered or focused node below the map. */
+  function showDescription(name: string): void {
+    describedNode = name;
     const row = rows.get(name);
-    setText(readout, row ? describeNode(row) : HINT);
+    setText(descriptionLine, row ? describeNode(row) : HINT);
   }
 
-  /** Sets the cell that Tab reaches. */
-  function setCurrent(name: string): void {
-    const before = cells.get(current)?.firstElementChild;
-    if (before) setAttribute(before, 'tabindex', -1);
-    current = name;
+  /** Makes a cell the map's tab stop (a roving tabindex). */
+  function setTabStop(name: string): void {
+    const previousLink = cells.get(tabStopNode)?.firstElementChild;
+    if (previousLink) setAttribute(previousLink, 'tabindex', -1);
+    tabStopNode = name;
     const link = cells.get(name)?.firstElementChild;
     if (link) setAttribute(link, 'tabindex', 0);
   }
 
   list.addEventListener('focusin', (event) => {
-    const name = nameOf(event.target);
+    const name = nodeNameOf(event.target);
     if (name === undefined) return;
-    setCurrent(name);
-    show(name);
+    setTabStop(name);
+    showDescription(name);
   });
-  list.addEventListener('pointerover', (event) => show(nameOf(event.target) ?? shown));
+  list.addEventListener('pointerover', (event) =>
+    showDescription(nodeNameOf(event.target) ?? describedNode),
+  );
   list.addEventListener('keydown', (event) => {
     const names = [...cells.keys()];
-    const to = moveInGrid(event.key, names.indexOf(current), names.length, countColumns(list));
+    const to = moveInGrid(event.key, names.indexOf(tabStopNode), names.length, countColumns(list));
     if (to === undefined) return;
     event.preventDefault();
     (cells.get(names[to]!)!.firstElementChild as HTMLElement).focus();
   });
 
   return {
-    root: h('div', {}, list, readout, createLegend()),
-    update(nodes, quantity) {
+    root: h('div', {}, list, descriptionLine, createLegend()),
+    update(nodes, metric) {
       rows = nodes;
-      setAttribute(list, 'data-size', rows.size <= NAMED_MAX ? 'named' : 'many');
-      reconcile(list, cells, [...rows.keys()], createCell);
-      for (const [name, row] of rows) fillCell(cells.get(name)!, row, quantity);
-      if (!cells.has(current)) setCurrent(cells.keys().next().value ?? '');
-      show(shown);
+      setAttribute(list, 'data-cells', rows.size <= LABELED_NODES_MAX ? 'labeled' : 'compact');
+      reconcileChildren(list, cells, [...rows.keys()], createCell);
+      for (const [name, row] of rows) fillCell(cells.get(name)!, row, metric);
+      if (!cells.has(tabStopNode)) setTabStop(cells.keys().next().value ?? '');
+      showDescription(describedNode);
     },
   };
 }
 
-const HINT = 'Point at a node or use the arrow keys; Enter opens it.';
+const HINT = 'Hover over a node or use the arrow keys. Press Enter to open it.';
 
 function createCell(name: string): HTMLLIElement {
   const link = h(
     'a',
-    { href: nodeLink(name), tabindex: -1, 'data-node': name },
+    { href: nodeHref(name), tabindex: -1, 'data-node': name },
     h('span', { class: 'name' }, name),
     ' ',
-    h('span', { class: 'figures' }),
+    h('span', { class: 'stats' }),
     h('span', { class: 'hidden' }),
   );
   return h('li', {}, link);
 }
 
-function fillCell(cell: HTMLLIElement, row: NodeRow, quantity: Quantity): void {
+function fillCell(cell: HTMLLIElement, row: NodeRow, metric: HeatMetric): void {
   const link = cell.firstElementChild as HTMLElement;
-  setHeat(link, heatOf(row, quantity));
+  setHeat(link, heatLevelOf(row, metric));
   setAttribute(link, 'data-state', row.state);
   setAttribute(link, 'data-jobs', row.jobs > 0 ? row.jobs : undefined);
-  const [, figures, rest] = link.children;
-  setText(figures!, figuresOf(row, quantity));
-  setText(rest!, row.state === 'unknown' ? '' : `; ${describeRest(row)}`);
+  const [, stats, screenReaderText] = link.children;
+  setText(stats!, cellText(row, metric));
+  setText(screenReaderText!, row.state === 'unknown' ? '' : `; ${describeMemoryAndJobs(row)}`);
 }
 
 function setHeat(element: HTMLElement, level: number | undefined): void {
@@ -95,30 +110,33 @@ function setHeat(element: HTMLElement, level: number | undefined): void {
   element.style.setProperty('--heat', level === undefined ? '' : `var(--heat-${level})`);
 }
 
-/** This text is visible if there is room. A screen reader always reads it, with the remaining metrics. */
-function figuresOf(row: NodeRow, quantity: Quantity): string {
-  if (row.state === 'unknown' || row.state === 'silent') return row.state;
-  const figure =
-    quantity === 'load'
-      ? formatLoadOf(row.load, row.cpus)
-      : `${formatShare(memoryShare(row))} in use`;
-  return row.state === 'ok' ? figure : `${figure}, ${row.state}`;
+/**
+ * Returns a cell's text. The text is visible only if there are at most LABELED_NODES_MAX nodes, but
+ * a screen reader always reads it.
+ */
+function cellText(row: NodeRow, metric: HeatMetric): string {
+  if (row.state === 'unknown' || row.state === 'down') return row.state;
+  const text =
+    metric === 'load'
+      ? formatLoadWithCapacity(row.load, row.cpus)
+      : `${formatPercent(memoryUtilization(row))} in use`;
+  return row.state === 'ok' ? text : `${text}, ${row.state}`;
 }
 
 function createLegend(): HTMLElement {
-  const swatches = Array.from({ length: LEVELS }, (_, level) => {
+  const swatches = Array.from({ length: HEAT_LEVELS }, (_, level) => {
     const swatch = h('i', { class: 'swatch' });
     setHeat(swatch, level);
     return swatch;
   });
   const scale = h('span', { class: 'scale' }, 'idle ', ...swatches, ' overloaded');
-  const states = (['silent', 'draining', 'low-memory'] as const).map((state) =>
+  const states = (['down', 'draining', 'low-memory'] as const).map((state) =>
     h('span', {}, h('i', { class: 'swatch', 'data-state': state }), ` ${state}`),
   );
   return h('p', { class: 'legend', 'aria-hidden': true }, scale, ...states);
 }
 
-function nameOf(target: EventTarget | null): string | undefined {
+function nodeNameOf(target: EventTarget | null): string | undefined {
   return (target as Element).closest<HTMLElement>('[data-node]')?.dataset['node'];
 }
 

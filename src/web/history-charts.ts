@@ -1,69 +1,74 @@
-/** Charts of load and memory in the last hour, for the cluster or one node, drawn by uPlot. */
+/** Charts of load and memory over the last hour, for the cluster or one node, drawn with uPlot. */
 import uPlot from 'uplot';
 import { formatDuration } from '../core/text/quantity.ts';
-import type { HistoryAnswer } from '../core/wire/web-api.ts';
+import type { HistoryResponse } from '../core/wire/web-api.ts';
 import { fetchHistory } from './api-client.ts';
 import { h, setText } from './dom.ts';
-import { formatCpus, formatLoad, formatShare } from './format.ts';
+import { formatCpus, formatLoad, formatPercent } from './format.ts';
 
-/** Used until there is data, or if the daemon does not answer. */
+/** The polling interval until the first data has arrived. */
 const RETRY_MS = 3000;
-const HEIGHT = 150;
-const MINUTES_MIN = 1;
+const HEIGHT_PX = 150;
+/** The shortest time span that a chart shows. */
+const SPAN_MINUTES_MIN = 1;
 
 type Values = readonly (number | null)[];
 
-interface Quantity {
+interface ChartMetric {
   readonly title: string;
   readonly format: (value: number) => string;
-  values(history: HistoryAnswer): Values;
-  /** The most that can be used. */
-  limits(history: HistoryAnswer): Values;
-  /** Follows the present value in the caption. */
-  unit(history: HistoryAnswer): string;
+  values(history: HistoryResponse): Values;
+  /** Returns the capacity, which is drawn as a dashed line. */
+  capacities(history: HistoryResponse): Values;
+  /** Returns the text that follows the current value in the caption. */
+  captionSuffix(history: HistoryResponse): string;
 }
 
-const quantities: readonly Quantity[] = [
+const chartMetrics: readonly ChartMetric[] = [
   {
     title: 'Load',
     format: formatLoad,
     values: ({ load }) => load,
-    limits: ({ cpus }) => cpus,
-    unit: ({ cpus }) => ` of ${formatCpus(cpus.at(-1) ?? 0)} CPUs`,
+    capacities: ({ cpus }) => cpus,
+    captionSuffix: ({ cpus }) => ` of ${formatCpus(cpus.at(-1) ?? 0)} CPUs`,
   },
   {
     title: 'Memory',
-    format: formatShare,
+    format: formatPercent,
     values: ({ memory }) => memory,
-    limits: ({ memory }) => memory.map((share) => (share === null ? null : 1)),
-    unit: () => ' in use',
+    capacities: ({ memory }) => memory.map((share) => (share === null ? null : 1)),
+    captionSuffix: () => ' in use',
   },
 ];
 
+/**
+ * Creates the charts for a node, or for the cluster if `node` is undefined. They poll the daemon
+ * until `close` is called.
+ */
 export function createHistoryCharts(node: string | undefined): {
   readonly root: HTMLElement;
   close(): void;
 } {
-  const charts = quantities.map(createChart);
+  const charts = chartMetrics.map(createChart);
   const root = h('div', { class: 'charts' }, ...charts.map((chart) => chart.root));
   let timer = 0;
-  let latest: HistoryAnswer | undefined;
+  let latest: HistoryResponse | undefined;
 
   function draw(): void {
     if (latest && latest.load.length > 0) for (const chart of charts) chart.draw(latest);
   }
 
   async function refresh(): Promise<void> {
-    const answered = await fetchHistory(node);
-    if (answered.ok) latest = answered.value;
+    const result = await fetchHistory(node);
+    if (result.ok) latest = result.value;
     draw();
     const isEmpty = !latest || latest.load.length === 0;
     const waitMs = isEmpty ? RETRY_MS : latest!.stepSeconds * 1000;
     if (timer >= 0) timer = window.setTimeout(() => void refresh(), waitMs);
   }
 
-  const scheme = matchMedia('(prefers-color-scheme: dark)');
-  scheme.addEventListener('change', draw);
+  const darkModeQuery = matchMedia('(prefers-color-scheme: dark)');
+  darkModeQuery.addEventListener('change', draw);
   const observer = new ResizeObserver(draw);
   observer.observe(root);
   void refresh();
@@ -71,41 +76,43 @@ export function createHistoryCharts(node: string | undefined): {
     root,
     close() {
       clearTimeout(timer);
+      // A negative value tells a refresh in progress not to schedule another.
       timer = -1;
       observer.disconnect();
-      scheme.removeEventListener('change', draw);
+      darkModeQuery.removeEventListener('change', draw);
     },
   };
 }
 
-function createChart(quantity: Quantity): {
+function createChart(metric: ChartMetric): {
   readonly root: HTMLElement;
-  draw(history: HistoryAnswer): void;
+  draw(history: HistoryResponse): void;
 } {
   const caption = h('span', { class: 'muted' }, 'no data yet');
-  const canvas = h('div', { class: 'chart', 'aria-hidden': true });
-  const title = h('strong', {}, quantity.title);
+  const container = h('div', { class: 'chart', 'aria-hidden': true });
+  const title = h('strong', {}, metric.title);
   return {
-    root: h('figure', {}, h('figcaption', {}, title, ' ', caption), canvas),
+    root: h('figure', {}, h('figcaption', {}, title, ' ', caption), container),
     draw(history) {
-      setText(caption, describe(quantity, history));
-      canvas.replaceChildren();
-      const width = canvas.clientWidth;
+      setText(caption, formatCaption(metric, history));
+      container.replaceChildren();
+      const width = container.clientWidth;
       if (width === 0) return;
       const times = timesOf(history);
-      const data = [times, [...quantity.values(history)], [...quantity.limits(history)]];
-      // uPlot cannot change colours later. With a few hundred points, a new chart is cheap.
+      const data = [times, [...metric.values(history)], [...metric.capacities(history)]];
+      // Create a new chart for each redraw, because uPlot cannot change the colors of an existing
+      // one. With a few hundred points, a new chart is cheap.
       void new uPlot(
-        createOptions(width, times, quantity.format),
+        createOptions(width, times, metric.format),
         data as uPlot.AlignedData,
-        canvas,
+        container,
       );
     },
   };
 }
 
-/** In minutes before now, so negative. */
-function timesOf({ load, stepSeconds, ageSeconds }: HistoryAnswer): number[] {
+/** Returns the time of each point in minutes relative to now, so all values are negative. */
+function timesOf({ load, stepSeconds, ageSeconds }: HistoryResponse): number[] {
   return load.map((_, index) => -(ageSeconds + (load.length - 1 - index) * stepSeconds) / 60);
 }
 
@@ -115,23 +122,23 @@ function createOptions(
   format: (value: number) => string,
 ): uPlot.Options {
   const style = getComputedStyle(document.documentElement);
-  const colour = (name: string): string => style.getPropertyValue(name).trim();
+  const color = (name: string): string => style.getPropertyValue(name).trim();
   const axis: uPlot.Axis = {
-    stroke: colour('--muted'),
-    grid: { stroke: colour('--border'), width: 1 },
+    stroke: color('--muted'),
+    grid: { stroke: color('--border'), width: 1 },
     ticks: { show: false },
     font: '12px system-ui',
   };
-  // A single value makes no line, so show it as a point.
+  // A single value draws no line, so show it as a point.
   const line = { width: 1.5, points: { show: times.length === 1 } };
   return {
     width,
-    height: HEIGHT,
+    height: HEIGHT_PX,
     legend: { show: false },
     cursor: { show: false },
     scales: {
-      // If the daemon has just started, show only its minutes, not an empty hour.
-      x: { time: false, range: [-Math.max(MINUTES_MIN, -times[0]!), 0] },
+      // If the daemon has just started, show only the time since then, not a mostly empty hour.
+      x: { time: false, range: [-Math.max(SPAN_MINUTES_MIN, -times[0]!), 0] },
       y: { range: (_self, _min, max) => [0, max * 1.05 || 1] },
     },
     axes: [
@@ -140,8 +147,8 @@ function createOptions(
     ],
     series: [
       {},
-      { ...line, stroke: colour('--line'), fill: colour('--area') },
-      { ...line, stroke: colour('--limit'), dash: [4, 4] },
+      { ...line, stroke: color('--line'), fill: color('--area') },
+      { ...line, stroke: color('--limit'), dash: [4, 4] },
     ],
   };
 }
@@ -151,14 +158,17 @@ function formatMinutes(minutes: number): string {
   return `-${formatDuration(Math.round(-minutes * 60) * 1000)}`;
 }
 
-function describe({ values, format, unit }: Quantity, history: HistoryAnswer): string {
+function formatCaption(
+  { values, format, captionSuffix }: ChartMetric,
+  history: HistoryResponse,
+): string {
   const all = values(history);
   const known = all.filter((value) => value !== null);
   if (known.length === 0) return 'no data yet';
   const now = all.at(-1) ?? undefined;
-  const present = now === undefined ? 'unknown' : `${format(now)}${unit(history)}`;
+  const current = now === undefined ? 'unknown' : `${format(now)}${captionSuffix(history)}`;
   // If the daemon has just started, its history covers less than an hour.
   const minutes = Math.max(1, Math.round((all.length * history.stepSeconds) / 60));
   const span = minutes >= 60 ? 'the last hour' : `the last ${formatDuration(minutes * 60_000)}`;
-  return `now ${present}, peak ${format(Math.max(...known))} in ${span}`;
+  return `now ${current}, peak ${format(Math.max(...known))} in ${span}`;
 }

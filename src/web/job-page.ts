@@ -1,30 +1,31 @@
-/** The page of one job, which explains why it got its node. */
-import { comparedColumns, describeChoice } from '../core/placement/explain.ts';
+/** The page of one job, which explains its placement. */
+import { shortlistColumns, summarizeDecision } from '../core/placement/explain.ts';
 import type { DecisionReport } from '../core/wire/control-report.ts';
 import { formatDuration } from '../core/text/quantity.ts';
 import { fetchExplanation } from './api-client.ts';
 import { h, section, setAttribute, setText, type View } from './dom.ts';
 import type { Model } from './model.ts';
-import { nodeLink } from './route.ts';
+import { nodeHref } from './route.ts';
 import { createTable } from './sortable-table.ts';
-import { describeOutcome, jobDurationMs } from './tables.ts';
+import { describeJobStatus, jobDurationMs } from './tables.ts';
 
-export function createJobPage(model: () => Model, number: number): View {
-  const about = h('p');
-  const explanation = h('div', {}, h('p', { class: 'muted' }, 'Asking the daemon…'));
+/** Creates the page for a job, and fetches its placement decision. */
+export function createJobPage(getModel: () => Model, jobId: number): View {
+  const summary = h('p');
+  const explanation = h('div', {}, h('p', { class: 'muted' }, 'Loading…'));
 
   function update(): void {
-    const job = model().jobs.get(number);
-    if (!job) return setText(about, 'The daemon no longer knows this job.');
-    const took = formatDuration(jobDurationMs(job, performance.now()));
-    setText(about, `${job.command} – ${job.user}, ${describeOutcome(job)}, ${took}`);
+    const job = getModel().jobs.get(jobId);
+    if (!job) return setText(summary, 'The daemon no longer has a record of this job.');
+    const elapsed = formatDuration(jobDurationMs(job, performance.now()));
+    setText(summary, `${job.command} – ${job.user}, ${describeJobStatus(job)}, ${elapsed}`);
   }
 
-  void fetchExplanation(number).then((answered) => {
+  void fetchExplanation(jobId).then((result) => {
     explanation.replaceChildren(
-      ...(answered.ok
-        ? describeDecision(answered.value.decision)
-        : [h('p', { class: 'muted' }, answered.reason)]),
+      ...(result.ok
+        ? renderDecision(result.value.decision)
+        : [h('p', { class: 'muted' }, result.reason)]),
     );
   });
 
@@ -32,35 +33,35 @@ export function createJobPage(model: () => Model, number: number): View {
     'div',
     {},
     h('p', {}, h('a', { href: '#/' }, '← Cluster')),
-    h('h1', { tabindex: -1 }, `Job ${number}`),
-    about,
-    section('Why there?', 'why', explanation),
+    h('h1', { tabindex: -1 }, `Job ${jobId}`),
+    summary,
+    section('Placement', 'placement', explanation),
   );
-  return { root, title: `dsh: job ${number}`, update, close: () => {} };
+  return { root, title: `dsh: job ${jobId}`, update, close: () => {} };
 }
 
-function describeDecision(decision: DecisionReport): HTMLElement[] {
+function renderDecision(decision: DecisionReport): HTMLElement[] {
   const { shortlist } = decision;
-  const [reason, ...circumstances] = describeChoice(decision);
-  const most = Math.max(...shortlist.map(({ cost }) => cost ?? 0), Number.MIN_VALUE);
-  const [node, cost, ...others] = comparedColumns;
+  const [reason, ...details] = summarizeDecision(decision);
+  const maxCost = Math.max(...shortlist.map(({ cost }) => cost ?? 0), Number.MIN_VALUE);
+  const [nodeColumn, costColumn, ...otherColumns] = shortlistColumns;
   const table = createTable({
-    caption: 'Compared nodes, best first',
+    caption: 'Candidate nodes, best first',
     columns: [
-      { ...node!, link: (each) => ({ href: nodeLink(each.node) }) },
-      { ...cost!, class: 'cost' },
-      ...others,
+      { ...nodeColumn!, link: (candidate) => ({ href: nodeHref(candidate.node) }) },
+      { ...costColumn!, class: 'cost' },
+      ...otherColumns,
     ],
-    keyOf: (each) => each.node,
-    mark(row, each) {
-      setAttribute(row, 'class', each.node === decision.node ? 'chosen' : undefined);
-      row.style.setProperty('--share', `${((each.cost ?? 0) / most) * 100}%`);
+    keyOf: (candidate) => candidate.node,
+    decorateRow(row, candidate) {
+      setAttribute(row, 'class', candidate.node === decision.node ? 'chosen' : undefined);
+      row.style.setProperty('--share', `${((candidate.cost ?? 0) / maxCost) * 100}%`);
     },
   });
   table.update(shortlist);
   return [
     h('p', { class: 'verdict' }, reason),
     table.root,
-    ...circumstances.map((sentence) => h('p', { class: 'muted' }, sentence)),
+    ...details.map((sentence) => h('p', { class: 'muted' }, sentence)),
   ];
 }

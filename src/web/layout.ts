@@ -1,45 +1,53 @@
 /**
- * What the map of nodes and the timeline of jobs show, computed without a browser: colours, places and the
- * way of the cursor.
+ * Computes the colors, positions and keyboard navigation of the heat map and the job timeline.
+ * Nothing in this module needs a browser.
  */
-import type { NodeView } from '../core/wire/control.ts';
+import type { NodeStatus } from '../core/wire/control.ts';
 import { compareNames, isUsable, type JobRow } from './model.ts';
 
-export type Quantity = 'load' | 'memory';
+/** The metric by which the heat map is colored. */
+export type HeatMetric = 'load' | 'memory';
 
-/** Colours of the map: `--heat-0` to `--heat-9`. */
-export const LEVELS = 10;
+/** The number of heat map colors, which are the CSS variables `--heat-0` to `--heat-9`. */
+export const HEAT_LEVELS = 10;
 
 /**
- * 0: idle. 1 to 8: the part in use, in eighths. 9: more load than CPUs, or hardly any free memory.
- * Undefined: there are no valid metrics.
+ * Returns a node's heat level, which is the index of its color, or undefined if no job can be
+ * placed on the node. Level 0 is idle, and levels 1 to 8 are the utilization in eighths. Level 9
+ * means that the load exceeds the number of CPUs, or that almost no memory is free.
  */
-export function heatOf(node: NodeView, quantity: Quantity): number | undefined {
+export function heatLevelOf(node: NodeStatus, metric: HeatMetric): number | undefined {
   if (!isUsable(node)) return undefined;
-  const share = quantity === 'load' ? loadShare(node) : memoryShare(node);
-  if (share < IDLE_SHARE) return 0;
-  const limit = quantity === 'load' ? 1 : FULL_SHARE;
-  return share > limit ? LEVELS - 1 : Math.max(1, Math.ceil((share / limit) * (LEVELS - 2)));
+  const utilization = metric === 'load' ? loadPerCpu(node) : memoryUtilization(node);
+  if (utilization < IDLE_UTILIZATION) return 0;
+  const limit = metric === 'load' ? 1 : FULL_MEMORY_UTILIZATION;
+  return utilization > limit
+    ? HEAT_LEVELS - 1
+    : Math.max(1, Math.ceil((utilization / limit) * (HEAT_LEVELS - 2)));
 }
 
-function loadShare({ load, cpus }: NodeView): number {
+function loadPerCpu({ load, cpus }: NodeStatus): number {
   return cpus > 0 ? load / cpus : 0;
 }
 
-export function memoryShare({ freeBytes, totalBytes }: NodeView): number {
+/** Returns the fraction of a node's memory that is in use, or 0 if its size is unknown. */
+export function memoryUtilization({ freeBytes, totalBytes }: NodeStatus): number {
   return totalBytes > 0 ? 1 - freeBytes / totalBytes : 0;
 }
 
-/** Up to this number of nodes, the cells have room for names. */
-export const NAMED_MAX = 64;
+/**
+ * The heat map's cells are big enough to show node names if the cluster has at most this many
+ * nodes.
+ */
+export const LABELED_NODES_MAX = 64;
 
-const IDLE_SHARE = 0.02;
-/** Above this share a node is used only if there is no other (core/placement/judge.ts). */
-const FULL_SHARE = 0.95;
+const IDLE_UTILIZATION = 0.02;
+/** Above this memory use, a node is chosen only as a last resort (core/placement/evaluate.ts). */
+const FULL_MEMORY_UTILIZATION = 0.95;
 
 /**
- * The cell that an arrow key reaches from cell `from` of `count`, in rows of `columns`. Undefined
- * for other keys.
+ * Returns the cell that a navigation key reaches from cell `from`, in a grid of `count` cells and
+ * `columns` columns. Returns undefined for other keys.
  */
 export function moveInGrid(
   key: string,
@@ -61,14 +69,18 @@ export function moveInGrid(
   return to >= 0 && to < count ? to : from;
 }
 
-const WINDOWS_MS = [1, 2, 3, 5, 10].map((minutes) => minutes * 60_000);
-const WINDOW_MS_MAX = WINDOWS_MS.at(-1)!;
+const TIME_WINDOWS_MS = [1, 2, 3, 5, 10].map((minutes) => minutes * 60_000);
+const TIME_WINDOW_MS_MAX = TIME_WINDOWS_MS.at(-1)!;
 const ROWS_MAX = 24;
 const LANES_MAX = 8;
 
+/** The timeline row of one node. */
 export interface TimelineRow {
   readonly node: string;
-  /** Jobs that overlap in time get separate lanes. */
+  /**
+   * The number of lanes, the horizontal strips within the row. Jobs that overlap in time get
+   * separate lanes.
+   */
   readonly lanes: number;
   readonly bars: readonly Bar[];
 }
@@ -76,46 +88,47 @@ export interface TimelineRow {
 interface Bar {
   readonly job: JobRow;
   readonly lane: number;
-  /** Both ends of the bar, as shares of the window. */
+  /** The start and end of the bar, as fractions of the time window. */
   readonly from: number;
   readonly to: number;
 }
 
 interface TimelineLayout {
   readonly rows: readonly TimelineRow[];
-  /** The shortest window that contains all jobs. */
+  /** The time span shown: the shortest of `TIME_WINDOWS_MS` that contains all jobs. */
   readonly windowMs: number;
-  /** The number of nodes without a row. */
-  readonly more: number;
+  /** The number of nodes that did not get a row. */
+  readonly omittedNodes: number;
 }
 
+/** Lays out the jobs of the last ten minutes as bars, in one row per node. */
 export function layOutJobs(jobs: Iterable<JobRow>, nowMs: number): TimelineLayout {
   const byNode = new Map<string, JobRow[]>();
   let oldestMs = nowMs;
   for (const job of jobs) {
-    if ((job.endedMs ?? nowMs) < nowMs - WINDOW_MS_MAX) continue;
+    if ((job.finishedMs ?? nowMs) < nowMs - TIME_WINDOW_MS_MAX) continue;
     oldestMs = Math.min(oldestMs, job.placedMs);
     byNode.set(job.node, [...(byNode.get(job.node) ?? []), job]);
   }
-  // The nodes with the newest jobs get rows, sorted by name.
-  const newest = [...byNode].toSorted(([, a], [, b]) => lastPlaced(b) - lastPlaced(a));
-  const shown = newest.slice(0, ROWS_MAX).toSorted(([a], [b]) => compareNames(a, b));
-  const windowMs = WINDOWS_MS.find((ms) => nowMs - oldestMs <= ms) ?? WINDOW_MS_MAX;
-  const rows = shown.map(([node, list]) => layOutRow(node, list, nowMs, windowMs));
-  return { rows, windowMs, more: newest.length - rows.length };
+  // Select the nodes with the newest jobs, and sort those nodes by name.
+  const newest = [...byNode].toSorted(([, a], [, b]) => lastPlacedMs(b) - lastPlacedMs(a));
+  const visible = newest.slice(0, ROWS_MAX).toSorted(([a], [b]) => compareNames(a, b));
+  const windowMs = TIME_WINDOWS_MS.find((ms) => nowMs - oldestMs <= ms) ?? TIME_WINDOW_MS_MAX;
+  const rows = visible.map(([node, list]) => layOutRow(node, list, nowMs, windowMs));
+  return { rows, windowMs, omittedNodes: newest.length - rows.length };
 }
 
-/** The number of colours for users: `--user-0` and so on. */
-export const USER_COLOURS = 6;
+/** The number of user colors, which are the CSS variables `--user-0` and so on. */
+export const USER_COLORS = 6;
 
-/** Gives a user the same colour at every visit. */
-export function userColour(user: string): number {
+/** Returns a user's color index, which is a hash of the name and so is stable across visits. */
+export function userColorIndex(user: string): number {
   let hash = 0;
   for (const letter of user) hash = (hash * 31 + letter.codePointAt(0)!) % 65_521;
-  return hash % USER_COLOURS;
+  return hash % USER_COLORS;
 }
 
-function lastPlaced(jobs: readonly JobRow[]): number {
+function lastPlacedMs(jobs: readonly JobRow[]): number {
   return Math.max(...jobs.map(({ placedMs }) => placedMs));
 }
 
@@ -125,15 +138,15 @@ function layOutRow(
   nowMs: number,
   windowMs: number,
 ): TimelineRow {
-  const freeFrom: number[] = [];
-  const share = (ms: number): number => Math.max(0, 1 - (nowMs - ms) / windowMs);
+  const laneEndsMs: number[] = [];
+  const positionOf = (ms: number): number => Math.max(0, 1 - (nowMs - ms) / windowMs);
   const bars = jobs.map((job) => {
-    const endMs = job.endedMs ?? nowMs;
-    const found = freeFrom.findIndex((ms) => ms <= job.placedMs);
-    // If there are no more lanes, bars overlap.
-    const lane = found >= 0 ? found : Math.min(freeFrom.length, LANES_MAX - 1);
-    freeFrom[lane] = Math.max(endMs, freeFrom[lane] ?? -Infinity);
-    return { job, lane, from: share(job.placedMs), to: share(endMs) };
+    const endMs = job.finishedMs ?? nowMs;
+    const freeLane = laneEndsMs.findIndex((ms) => ms <= job.placedMs);
+    // When all lanes are occupied, bars overlap.
+    const lane = freeLane >= 0 ? freeLane : Math.min(laneEndsMs.length, LANES_MAX - 1);
+    laneEndsMs[lane] = Math.max(endMs, laneEndsMs[lane] ?? -Infinity);
+    return { job, lane, from: positionOf(job.placedMs), to: positionOf(endMs) };
   });
-  return { node, lanes: Math.max(1, freeFrom.length), bars };
+  return { node, lanes: Math.max(1, laneEndsMs.length), bars };
 }

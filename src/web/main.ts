@@ -1,45 +1,48 @@
-/** The web page of dshd: reads the event stream, and shows one of three views. */
-import { listenToNews } from './api-client.ts';
+/**
+ * The entry point of dshd's web page. It follows the event stream, and shows the view that the URL
+ * fragment selects.
+ */
+import { subscribeToUpdates } from './api-client.ts';
 import { h, setAttribute, setText, type View } from './dom.ts';
 import { createJobPage } from './job-page.ts';
-import { changeModel, createModel, describeChange, type Model } from './model.ts';
+import { updateModel, createModel, describeNodeStateChanges, type Model } from './model.ts';
 import { createNodePage } from './node-page.ts';
 import { createOverview } from './overview.ts';
-import { readRoute, type Route } from './route.ts';
+import { parseRoute, type Route } from './route.ts';
 
 const main = document.querySelector('main')!;
-const contact = document.querySelector('#contact')!;
+const connectionStatus = document.querySelector('#connection')!;
 const announcement = document.querySelector('#announcement')!;
 let model: Model | undefined;
 let view: View | undefined;
-let isThere = true;
+let isConnected = true;
 
-function show(isAsked: boolean): void {
+function showRoute(isNavigation: boolean): void {
   if (!model) return;
   view?.close();
-  view = createView(() => model!, readRoute(location.hash));
+  view = createView(() => model!, parseRoute(location.hash));
   view.update();
   main.replaceChildren(view.root);
   document.title = view.title;
-  // After a link, move the focus to the new heading, so that a screen reader reads it. On the first
-  // visit the browser does this itself.
-  if (isAsked) view.root.querySelector<HTMLElement>('h1')?.focus();
+  // After navigation, focus the new heading, so that a screen reader reads it. This is not needed
+  // when the page first loads, because the browser then starts at the top.
+  if (isNavigation) view.root.querySelector<HTMLElement>('h1')?.focus();
 }
 
-function createView(read: () => Model, route: Route): View {
+function createView(getModel: () => Model, route: Route): View {
   switch (route.view) {
     case 'cluster':
-      return createOverview(read);
+      return createOverview(getModel);
     case 'node':
-      return createNodePage(read, route.name);
+      return createNodePage(getModel, route.name);
     case 'job':
-      return createJobPage(read, route.job);
-    case 'nowhere':
-      return createNowhere();
+      return createJobPage(getModel, route.job);
+    case 'not-found':
+      return createNotFoundPage();
   }
 }
 
-function createNowhere(): View {
+function createNotFoundPage(): View {
   const link = h('a', { href: '#/' }, 'the cluster');
   const root = h(
     'div',
@@ -50,32 +53,32 @@ function createNowhere(): View {
   return { root, title: 'dsh', update: () => {}, close: () => {} };
 }
 
-function setContact(isNow: boolean): void {
-  isThere = isNow;
-  setText(contact, isNow ? 'live' : 'the daemon does not answer; retrying');
-  setAttribute(document.documentElement, 'data-contact', isNow ? 'there' : 'lost');
+function setConnected(value: boolean): void {
+  isConnected = value;
+  setText(connectionStatus, value ? 'live' : 'connection to dshd lost; retrying');
+  setAttribute(document.documentElement, 'data-connection', value ? 'live' : 'lost');
 }
 
-addEventListener('hashchange', () => show(true));
-// Ages and bars change even without news from the daemon.
+addEventListener('hashchange', () => showRoute(true));
+// Elapsed times and the timeline's bars change even without updates from the daemon.
 setInterval(() => {
-  if (isThere && document.visibilityState === 'visible') view?.update();
+  if (isConnected && document.visibilityState === 'visible') view?.update();
 }, 1000);
-listenToNews({
-  onNews(news, isAll) {
+subscribeToUpdates({
+  onUpdate(update, isSnapshot) {
     const before = model;
-    // Changes before the first snapshot are part of it.
-    if (!before && !isAll) return;
+    // Ignore changes that arrive before the first snapshot, because the snapshot includes them.
+    if (!before && !isSnapshot) return;
     const nowMs = performance.now();
-    model = isAll ? createModel(news, nowMs) : changeModel(before!, news, nowMs);
+    model = isSnapshot ? createModel(update, nowMs) : updateModel(before!, update, nowMs);
     if (!before) {
       setText(document.querySelector('#self')!, model.self);
-      return show(false);
+      return showRoute(false);
     }
-    const sentences = describeChange(before, model);
-    if (sentences.length > 0)
-      setText(announcement, `${new Date().toLocaleTimeString()} ${sentences.join('; ')}`);
+    const messages = describeNodeStateChanges(before, model);
+    if (messages.length > 0)
+      setText(announcement, `${new Date().toLocaleTimeString()} ${messages.join('; ')}`);
     view?.update();
   },
-  onContact: setContact,
+  onConnectionChange: setConnected,
 });

@@ -1,72 +1,75 @@
-/** The overview of the cluster: totals, a map or table of nodes, the last hour, and jobs. */
-import { createFigures, h, section, setAttribute, type View } from './dom.ts';
-import { formatBytes, formatLoadOf, formatShare, formatWhole } from './format.ts';
+/** The cluster overview: totals, a heat map or table of nodes, history, GPUs and jobs. */
+import { createStatList, h, section, setAttribute, type View } from './dom.ts';
+import { formatBytes, formatLoadWithCapacity, formatPercent, formatInteger } from './format.ts';
 import { createHeatMap } from './heat-map.ts';
 import { createHistoryCharts } from './history-charts.ts';
-import { NAMED_MAX, type Quantity } from './layout.ts';
-import { type Model, sumNodes, type Totals } from './model.ts';
+import { LABELED_NODES_MAX, type HeatMetric } from './layout.ts';
+import { type Model, computeTotals, type Totals } from './model.ts';
 import { createGpuSection, createJobTable, createNodeTable } from './tables.ts';
 import { createTimeline } from './timeline.ts';
 
-export function createOverview(model: () => Model): View {
-  const { self } = model();
+/** Creates the overview page. */
+export function createOverview(getModel: () => Model): View {
+  const { self } = getModel();
   const [map, table] = [createHeatMap(), createNodeTable()];
   const [timeline, jobs] = [createTimeline(), createJobTable(self)];
   const charts = createHistoryCharts(undefined);
   const gpus = createGpuSection();
-  const figures = createFigures(figureTexts);
-  const show = createChoice('Show nodes as', ['map', 'table'], update);
-  const quantity = createChoice('Colour by', ['load', 'memory'], update);
+  const stats = createStatList(statFields);
+  const layoutToggle = createToggle('Show nodes as', ['map', 'table'], update);
+  const metricToggle = createToggle('Color by', ['load', 'memory'], update);
 
   function update(): void {
-    const { nodes } = model();
-    figures.update(sumNodes(model()));
-    const isMap = show.value() === 'map';
-    for (const part of [map.root, quantity.root]) setAttribute(part, 'hidden', !isMap);
+    const { nodes } = getModel();
+    stats.update(computeTotals(getModel()));
+    const isMap = layoutToggle.value() === 'map';
+    for (const element of [map.root, metricToggle.root]) setAttribute(element, 'hidden', !isMap);
     setAttribute(table.root, 'hidden', isMap);
-    // Only the visible one of map and table is updated, since each may have a thousand entries.
-    setAttribute(root, 'data-size', nodes.size <= NAMED_MAX ? 'named' : 'many');
-    if (isMap) map.update(nodes, quantity.value() as Quantity);
+    setAttribute(root, 'data-cells', nodes.size <= LABELED_NODES_MAX ? 'labeled' : 'compact');
+    // Update only the visible one, map or table, because each may have a thousand entries.
+    if (isMap) map.update(nodes, metricToggle.value() as HeatMetric);
     else table.update([...nodes.values()]);
     gpus.update(nodes.values());
-    const all = [...model().jobs.values()];
+    const allJobs = [...getModel().jobs.values()];
     timeline.update(
-      all.filter(({ node }) => node !== ''),
+      allJobs.filter(({ node }) => node !== ''),
       performance.now(),
     );
-    jobs.update(all);
+    jobs.update(allJobs);
   }
 
-  const tools = h('div', { class: 'tools' }, show.root, quantity.root);
+  const toolbar = h('div', { class: 'tools' }, layoutToggle.root, metricToggle.root);
   const root = h(
     'div',
     { class: 'overview' },
     h('h1', { tabindex: -1 }, 'Cluster'),
-    figures.root,
-    section('Nodes', 'nodes', tools, map.root, table.root),
-    section('History', 'hour', charts.root),
+    stats.root,
+    section('Nodes', 'nodes', toolbar, map.root, table.root),
+    section('History', 'history', charts.root),
     gpus.root,
     section(`Jobs from ${self}`, 'jobs', timeline.root, jobs.root),
   );
   return { root, title: `dsh: ${self}`, update, close: charts.close };
 }
 
-const figureTexts: readonly [title: string, text: (totals: Totals) => string][] = [
+const statFields: readonly [title: string, text: (totals: Totals) => string][] = [
   [
     'nodes',
     ({ usable, nodes }) =>
-      usable === nodes ? formatWhole(nodes) : `${formatWhole(usable)} of ${formatWhole(nodes)}`,
+      usable === nodes
+        ? formatInteger(nodes)
+        : `${formatInteger(usable)} of ${formatInteger(nodes)}`,
   ],
-  ['load', ({ load, cpus }) => formatLoadOf(load, cpus)],
+  ['load', ({ load, cpus }) => formatLoadWithCapacity(load, cpus)],
   [
     'memory in use',
     ({ usedBytes, totalBytes }) =>
-      `${formatShare(totalBytes > 0 ? usedBytes / totalBytes : 0)} of ${formatBytes(totalBytes)}`,
+      `${formatPercent(totalBytes > 0 ? usedBytes / totalBytes : 0)} of ${formatBytes(totalBytes)}`,
   ],
-  ['dsh jobs', ({ jobs }) => formatWhole(jobs)],
+  ['dsh jobs', ({ jobs }) => formatInteger(jobs)],
 ];
 
-function createChoice(
+function createToggle(
   label: string,
   values: readonly [string, string],
   onChange: () => void,

@@ -1,31 +1,36 @@
-/** The part of the address after `#` selects the view. */
+/** Client-side routing: the URL fragment selects the view. */
 
+/** A view and its parameters. */
 export type Route =
   | { readonly view: 'cluster' }
   | { readonly view: 'node'; readonly name: string }
   | { readonly view: 'job'; readonly job: number }
-  | { readonly view: 'nowhere' };
+  | { readonly view: 'not-found' };
 
-export function readRoute(hash: string): Route {
-  const [, kind = '', word = ''] = /^#?\/?([^/]*)\/?(.*)$/.exec(hash) ?? [];
+/** Parses a URL fragment such as `#/node/newton`. */
+export function parseRoute(hash: string): Route {
+  const [, kind = '', parameter = ''] = /^#?\/?([^/]*)\/?(.*)$/.exec(hash) ?? [];
   if (kind === '') return { view: 'cluster' };
-  if (kind === 'node' && word !== '') return { view: 'node', name: decode(word) };
-  if (kind === 'job' && /^\d{1,15}$/.test(word)) return { view: 'job', job: Number(word) };
-  return { view: 'nowhere' };
+  if (kind === 'node' && parameter !== '') return { view: 'node', name: decode(parameter) };
+  if (kind === 'job' && /^\d{1,15}$/.test(parameter))
+    return { view: 'job', job: Number(parameter) };
+  return { view: 'not-found' };
 }
 
-export function nodeLink(name: string): string {
+/** Returns the URL fragment of a node's page. */
+export function nodeHref(name: string): string {
   return `#/node/${encodeURIComponent(name)}`;
 }
 
-export function jobLink(job: number): string {
+/** Returns the URL fragment of a job's page. */
+export function jobHref(job: number): string {
   return `#/job/${job}`;
 }
 
-function decode(word: string): string {
+function decode(parameter: string): string {
   try {
-    return decodeURIComponent(word);
+    return decodeURIComponent(parameter);
   } catch {
-    return word;
+    return parameter;
   }
 }

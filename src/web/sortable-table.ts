@@ -1,67 +1,70 @@
-/** Tables whose rows follow the data: a column for each figure, and a row for each item. */
-import { type Attributes, h, reconcile, setAttribute, setText } from './dom.ts';
+/** A generic sortable table whose rows are updated in place. */
+import { type Attributes, h, reconcileChildren, setAttribute, setText } from './dom.ts';
 
+/** The definition of one table column. */
 export interface Column<Item> {
   readonly title: string;
   readonly isNumber?: boolean;
-  /** Of the cells below the title. */
+  /** The CSS class of the column's body cells. */
   readonly class?: string;
   text(item: Item, nowMs: number): string;
-  /** The attributes of the cell's link; undefined: it is plain text. */
+  /** Returns the attributes of the cell's link, or undefined for plain text. */
   link?(item: Item): Attributes | undefined;
-  /** The user can sort by the columns that have it. */
+  /** Makes the column sortable. */
   compare?(a: Item, b: Item): number;
 }
 
 interface TableOptions<Item> {
   readonly caption: string;
-  /** The first one names the row. */
+  /** The first column is the row header. */
   readonly columns: readonly Column<Item>[];
   keyOf(item: Item): string | number;
-  /** Marks the whole row, at each update. */
-  mark?(row: HTMLElement, item: Item): void;
+  /** Sets attributes on a whole row. Called on each update. */
+  decorateRow?(row: HTMLElement, item: Item): void;
 }
 
+/** A table element and the function that fills it. */
 export interface Table<Item> {
   readonly root: HTMLElement;
-  /** Shows the items in their order, unless the user has chosen a column. */
+  /** Shows the items. They are sorted by the selected column, if there is one. */
   update(items: readonly Item[], nowMs?: number): void;
 }
 
+/** Creates an empty table. It is initially sorted by its first sortable column, if any. */
 export function createTable<Item>(options: TableOptions<Item>): Table<Item> {
-  const { caption, columns, keyOf, mark } = options;
+  const { caption, columns, keyOf, decorateRow } = options;
   const body = h('tbody');
   const rows = new Map<string | number, HTMLTableRowElement>();
   let sortedBy: Column<Item> | undefined = columns.find(({ compare }) => compare);
-  let isUpwards = true;
-  let latest: readonly Item[] = [];
+  let isAscending = true;
+  let currentItems: readonly Item[] = [];
 
-  const heads = columns.map((column) => {
+  const headers = columns.map((column) => {
     const { title, isNumber, compare } = column;
     const button = h('button', { type: 'button' }, title);
     button.addEventListener('click', () => {
-      [sortedBy, isUpwards] = [column, sortedBy === column ? !isUpwards : true];
-      update(latest);
+      [sortedBy, isAscending] = [column, sortedBy === column ? !isAscending : true];
+      update(currentItems);
     });
-    const kind = { scope: 'col', class: isNumber && 'number' };
-    return h('th', kind, compare ? button : title);
+    const attributes = { scope: 'col', class: isNumber && 'number' };
+    return h('th', attributes, compare ? button : title);
   });
 
   function update(items: readonly Item[], nowMs = performance.now()): void {
-    latest = items;
+    currentItems = items;
     const sorted = sortedBy
-      ? items.toSorted((a, b) => (isUpwards ? 1 : -1) * sortedBy!.compare!(a, b))
+      ? items.toSorted((a, b) => (isAscending ? 1 : -1) * sortedBy!.compare!(a, b))
       : items;
-    reconcile(body, rows, sorted.map(keyOf), () => createRow(columns));
+    reconcileChildren(body, rows, sorted.map(keyOf), () => createRow(columns));
     for (const item of sorted) {
       const row = rows.get(keyOf(item))!;
       for (const [index, column] of columns.entries())
         fillCell(row.cells[index]!, column.text(item, nowMs), column.link?.(item));
-      mark?.(row, item);
+      decorateRow?.(row, item);
     }
-    for (const [index, head] of heads.entries()) {
-      const direction = isUpwards ? 'ascending' : 'descending';
-      setAttribute(head, 'aria-sort', columns[index] === sortedBy ? direction : undefined);
+    for (const [index, header] of headers.entries()) {
+      const direction = isAscending ? 'ascending' : 'descending';
+      setAttribute(header, 'aria-sort', columns[index] === sortedBy ? direction : undefined);
     }
   }
 
@@ -69,7 +72,7 @@ export function createTable<Item>(options: TableOptions<Item>): Table<Item> {
     'table',
     {},
     h('caption', { class: 'hidden' }, caption),
-    h('thead', {}, h('tr', {}, ...heads)),
+    h('thead', {}, h('tr', {}, ...headers)),
     body,
   );
   const region = { class: 'wide', tabindex: 0, role: 'region', 'aria-label': `Table: ${caption}` };
@@ -85,8 +88,8 @@ function createRow<Item>([first, ...others]: readonly Column<Item>[]): HTMLTable
   );
 }
 
-function classOf<Item>({ isNumber, class: own }: Column<Item>): string | undefined {
-  return isNumber ? `number ${own ?? ''}`.trim() : own;
+function classOf<Item>({ isNumber, class: className }: Column<Item>): string | undefined {
+  return isNumber ? `number ${className ?? ''}`.trim() : className;
 }
 
 function fillCell(cell: HTMLElement, text: string, link: Attributes | undefined): void {

@@ -1,18 +1,19 @@
-/** The tables of nodes, of their GPUs, and of jobs. */
+/** The node, GPU and job tables. */
 import type { Gpu } from '../core/gpus.ts';
 import { formatDuration } from '../core/text/quantity.ts';
 import { h, section, setAttribute } from './dom.ts';
-import { formatBytes, formatCpus, formatLoad, formatShare } from './format.ts';
+import { formatBytes, formatCpus, formatLoad, formatPercent } from './format.ts';
 import { compareNames, type JobRow, type NodeRow } from './model.ts';
-import { jobLink, nodeLink } from './route.ts';
+import { jobHref, nodeHref } from './route.ts';
 import { type Column, createTable, type Table } from './sortable-table.ts';
 
+/** Creates the sortable table of nodes. */
 export function createNodeTable(): Table<NodeRow> {
   return createTable({
-    caption: 'Nodes; press a column title to sort',
+    caption: 'Nodes; select a column header to sort',
     columns: nodeColumns,
     keyOf: ({ name }) => name,
-    mark: (row, { state }) => setAttribute(row, 'data-state', state),
+    decorateRow: (row, { state }) => setAttribute(row, 'data-state', state),
   });
 }
 
@@ -20,7 +21,7 @@ const nodeColumns: readonly Column<NodeRow>[] = [
   {
     title: 'name',
     text: ({ name }) => name,
-    link: ({ name }) => ({ href: nodeLink(name) }),
+    link: ({ name }) => ({ href: nodeHref(name) }),
     compare: (a, b) => compareNames(a.name, b.name),
   },
   {
@@ -28,19 +29,19 @@ const nodeColumns: readonly Column<NodeRow>[] = [
     text: ({ state }) => state,
     compare: (a, b) => compareNames(a.state, b.state) || compareNames(a.name, b.name),
   },
-  figure('load', ({ load }) => load, formatLoad),
-  figure('CPUs', ({ cpus }) => cpus, formatCpus),
-  figure('free', ({ freeBytes }) => freeBytes, formatBytes),
-  figure('memory', ({ totalBytes }) => totalBytes, formatBytes),
-  figure('jobs', ({ jobs }) => jobs, String),
-  figure(
+  metricColumn('load', ({ load }) => load, formatLoad),
+  metricColumn('CPUs', ({ cpus }) => cpus, formatCpus),
+  metricColumn('free', ({ freeBytes }) => freeBytes, formatBytes),
+  metricColumn('memory', ({ totalBytes }) => totalBytes, formatBytes),
+  metricColumn('jobs', ({ jobs }) => jobs, String),
+  metricColumn(
     'cost',
     ({ cost }) => cost ?? Infinity,
     (cost) => (Number.isFinite(cost) ? cost.toFixed(3) : '–'),
   ),
 ];
 
-function figure(
+function metricColumn(
   title: string,
   value: (node: NodeRow) => number,
   format: (value: number) => string,
@@ -57,12 +58,12 @@ interface GpuRow extends Gpu {
   readonly node: string;
 }
 
-/** Hidden while no node has a GPU. */
+/** Creates the GPU section, which is hidden while no node has a GPU. */
 export function createGpuSection(): {
   readonly root: HTMLElement;
   update(nodes: Iterable<NodeRow>): void;
 } {
-  const table = createTable({ caption: 'GPUs by node', columns: gpuColumns, keyOf: nameOf });
+  const table = createTable({ caption: 'GPUs by node', columns: gpuColumns, keyOf: gpuLabel });
   const root = section('GPUs', 'gpus', table.root);
   return {
     root,
@@ -76,10 +77,10 @@ export function createGpuSection(): {
   };
 }
 
-const nameOf = ({ node, index }: GpuRow): string => `${node}:${index}`;
+const gpuLabel = ({ node, index }: GpuRow): string => `${node}:${index}`;
 
 const gpuColumns: readonly Column<GpuRow>[] = [
-  { title: 'GPU', text: nameOf, link: ({ node }) => ({ href: nodeLink(node) }) },
+  { title: 'GPU', text: gpuLabel, link: ({ node }) => ({ href: nodeHref(node) }) },
   { title: 'model', text: ({ model }) => model },
   { title: 'state', text: ({ state }) => state },
   { title: 'user', text: ({ user }) => user || '–' },
@@ -92,27 +93,27 @@ const gpuColumns: readonly Column<GpuRow>[] = [
   {
     title: 'busy',
     isNumber: true,
-    text: ({ busyShare }) => (busyShare === undefined ? '–' : formatShare(busyShare)),
+    text: ({ utilization }) => (utilization === undefined ? '–' : formatPercent(utilization)),
   },
 ];
 
-const JOBS_MAX = 50;
+const JOB_ROWS_MAX = 50;
 
-/** Newest first. */
+/** Creates the table of the most recent jobs, newest first. `self` is the local node's name. */
 export function createJobTable(self: string): Table<JobRow> {
   const table = createTable({
     caption: 'Jobs, newest first',
     columns: jobColumns,
     keyOf: ({ job }) => job,
-    mark: (row, { endedMs }) => setAttribute(row, 'data-live', endedMs === undefined),
+    decorateRow: (row, { finishedMs }) => setAttribute(row, 'data-live', finishedMs === undefined),
   });
-  const none = h('p', { class: 'muted' }, `No recent jobs from ${self}.`);
+  const emptyNotice = h('p', { class: 'muted' }, `No recent jobs from ${self}.`);
   return {
-    root: h('div', {}, none, table.root),
+    root: h('div', {}, emptyNotice, table.root),
     update(jobs, nowMs) {
-      setAttribute(none, 'hidden', jobs.length > 0);
+      setAttribute(emptyNotice, 'hidden', jobs.length > 0);
       setAttribute(table.root, 'hidden', jobs.length === 0);
-      table.update(jobs.slice(-JOBS_MAX).toReversed(), nowMs);
+      table.update(jobs.slice(-JOB_ROWS_MAX).toReversed(), nowMs);
     },
   };
 }
@@ -121,14 +122,14 @@ const jobColumns: readonly Column<JobRow>[] = [
   {
     title: 'job',
     text: ({ job }) => String(job),
-    link: ({ job }) => ({ href: jobLink(job), 'aria-label': `job ${job}: why there?` }),
+    link: ({ job }) => ({ href: jobHref(job), 'aria-label': `job ${job}: explain placement` }),
   },
   { title: 'command', class: 'command', text: ({ command }) => command },
   { title: 'user', text: ({ user }) => user },
   {
     title: 'node',
-    text: ({ node }) => node || 'waiting',
-    link: ({ node }) => (node === '' ? undefined : { href: nodeLink(node) }),
+    text: ({ node }) => node || 'pending',
+    link: ({ node }) => (node === '' ? undefined : { href: nodeHref(node) }),
   },
   {
     title: 'placed',
@@ -136,23 +137,24 @@ const jobColumns: readonly Column<JobRow>[] = [
     text: ({ placedMs }, nowMs) => `${formatDuration(nowMs - placedMs)} ago`,
   },
   {
-    title: 'took',
+    title: 'elapsed',
     isNumber: true,
     text: (job, nowMs) => formatDuration(jobDurationMs(job, nowMs)),
   },
-  { title: 'outcome', text: describeOutcome },
+  { title: 'outcome', text: describeJobStatus },
 ];
 
-/** The job's outcome if it has ended, else its state. */
-export function describeOutcome({ node, outcome, startedMs, endedMs }: JobRow): string {
-  if (endedMs !== undefined) {
-    if (outcome === undefined) return 'ended';
+/** Returns a job's outcome if it has finished, and otherwise its state. */
+export function describeJobStatus({ node, outcome, startedMs, finishedMs }: JobRow): string {
+  if (finishedMs !== undefined) {
+    if (outcome === undefined) return 'finished';
     return /^\d+$/.test(outcome) ? `exit ${outcome}` : outcome;
   }
   if (startedMs !== undefined) return 'running';
-  return node === '' ? 'waiting' : 'placed';
+  return node === '' ? 'pending' : 'placed';
 }
 
-export function jobDurationMs({ startedMs, placedMs, endedMs }: JobRow, nowMs: number): number {
-  return Math.max(0, (endedMs ?? nowMs) - (startedMs ?? placedMs));
+/** Returns how long a job has run, counted from its placement if it has not started. */
+export function jobDurationMs({ startedMs, placedMs, finishedMs }: JobRow, nowMs: number): number {
+  return Math.max(0, (finishedMs ?? nowMs) - (startedMs ?? placedMs));
 }

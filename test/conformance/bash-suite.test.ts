@@ -1,6 +1,6 @@
 /**
- * The test suite of bash, with each bash that it starts wrapped by dsh. Its output must be the same, to the
- * byte, as without dsh.
+ * Runs the test suite of bash with every bash invocation wrapped in dsh. The output must be
+ * byte-identical to that of a direct run.
  */
 import {
   chmodSync,
@@ -18,67 +18,70 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Lab } from '../../tools/lab/cluster.ts';
 import { runCommand } from '../../tools/lab/run-command.ts';
 import { startLoopbackLab } from '../../tools/lab/loopback.ts';
-import { builtPrograms } from '../../tools/lab/project-paths.ts';
+import { nativeProgramDirectory } from '../../tools/lab/project-paths.ts';
 import { unpackSource } from '../../tools/bench/source-tree.ts';
 import { type Exclusion, reportExclusions } from './exclusions.ts';
 
 /** Deadline for one script. */
-const DEADLINE_MS = 300_000;
-/** Deadline for all scripts together; they take 100 s on two free CPUs. */
-const SUITE_DEADLINE_MS = 1_800_000;
+const TIMEOUT_MS = 300_000;
+/** Deadline for all scripts together, which take 100 s on two idle CPUs. */
+const SUITE_TIMEOUT_MS = 1_800_000;
 
-/** Of the 75 scripts 61 find nothing wrong with Debian's bash; they start it 604 times (November 2026). */
-const PASSES_SHARE_MIN = 0.6;
+/**
+ * Minimum fraction of scripts that must pass in the direct run. With Debian's bash, 61 of the 75
+ * scripts pass, and they invoke bash 604 times (November 2026).
+ */
+const PASS_RATE_MIN = 0.6;
 
-interface ScriptEnd {
+interface ScriptResult {
   readonly status: number | null;
   readonly stdout: string;
   readonly stderr: string;
-  /** Everything that the bash under test has printed. */
-  readonly said: string;
+  /** The complete output of the bash under test. */
+  readonly shellOutput: string;
 }
 
-const leftOut: readonly Exclusion[] = [
+const exclusions: readonly Exclusion[] = [
   {
     names: ['run-all', 'run-minimal', 'run-gprof'],
-    reason: 'no tests, or repetitions of other tests',
+    reason: 'not tests, or duplicates of other tests',
   },
-  { names: ['run-jobs'], reason: 'it needs a terminal' },
+  { names: ['run-jobs'], reason: 'requires a terminal' },
   {
     names: ['run-redir'],
-    reason: 'they pass on descriptors other than 0, 1 and 2, which dsh does not support',
+    reason: 'passes file descriptors other than 0, 1 and 2, which dsh does not forward',
   },
   {
     names: ['run-nameref', 'run-procsub'],
     reason:
-      'they differ from one direct run to the next: whether a coprocess, or a process substitution that is waited for, is reaped yet (1 of 60 runs on 0.3 CPU)',
+      'flaky without dsh too: a coprocess or an awaited process substitution may not have been reaped yet (1 of 60 runs on 0.3 CPU)',
   },
   {
     names: ['run-glob-test'],
-    reason: 'a shell and its child warn of a missing locale at the same time, in either order',
+    reason: 'a shell and its child warn about a missing locale concurrently, in either order',
   },
   {
     names: ['run-posixpipe', 'run-printf'],
-    reason: 'they read the clock twice, and fail if a second, or even 10 ms, passes in between',
+    reason: 'they read the clock twice and fail if a second, or even 10 ms, passes in between',
   },
   {
     names: ['run-read'],
-    reason: 'it reads with time limits of milliseconds, which a busy machine exceeds',
+    reason: 'uses millisecond read timeouts, which expire on a busy host',
   },
   {
     names: ['run-ifs-posix', 'run-trap'],
-    reason: 'they sleep or compute for seconds, and start hardly any process',
+    reason: 'they sleep or compute for seconds but start almost no processes',
   },
 ];
 
-describe('the test suite of bash, where each bash that it starts runs on another host', {
+describe('the bash test suite, with every bash invocation on a remote node', {
   tags: ['openssh-server', 'openssh-client', 'gcc', 'libc6-dev', 'dpkg-dev', 'source:bash'],
 }, () => {
   let lab: Lab;
   let directory: string;
   let tests: string;
-  /** Has a byte for each bash that was started by dsh. */
-  let calls: string;
+  /** A file that grows by one byte for each bash invocation that goes through dsh. */
+  let callCounter: string;
 
   beforeAll(async () => {
     lab = await startLoopbackLab({ hosts: 2 });
@@ -88,60 +91,71 @@ describe('the test suite of bash, where each bash that it starts runs on another
     for (const name of ['recho', 'zecho', 'printenv', 'xcase']) {
       await compile(tree, `tests/${name}`, `support/${name}.c`);
     }
-    calls = join(directory, 'calls');
-    // Some of the suite sets PATH.
-    writeShell('direct', 'exec /bin/bash "$@"');
-    writeShell('remote', `echo >>${calls}; exec ${builtPrograms}/dsh -H h2 -- /bin/bash "$@"`);
+    callCounter = join(directory, 'calls');
+    // Some scripts override PATH, so the wrappers use absolute paths.
+    writeWrapper('direct', 'exec /bin/bash "$@"');
+    writeWrapper(
+      'remote',
+      `echo >>${callCounter}; exec ${nativeProgramDirectory}/dsh -H h2 -- /bin/bash "$@"`,
+    );
   });
   afterAll(async () => {
     await lab.close();
     rmSync(directory, { recursive: true });
   });
 
-  const deadline = { timeout: SUITE_DEADLINE_MS };
-  test('says the same in every third script', deadline, () => compare((at) => at % 3 === 0));
-  test('says the same in the others', { ...deadline, tags: ['full-suite'] }, () =>
-    compare((at) => at % 3 !== 0),
+  const deadline = { timeout: SUITE_TIMEOUT_MS };
+  test('produces identical output for every third script', deadline, () =>
+    compare((index) => index % 3 === 0),
   );
-  reportExclusions('bash', leftOut);
+  test(
+    'produces identical output for the remaining scripts',
+    { ...deadline, tags: ['full-suite'] },
+    () => compare((index) => index % 3 !== 0),
+  );
+  reportExclusions('bash', exclusions);
 
   async function compare(isSelected: (index: number) => boolean): Promise<void> {
-    const excluded = leftOut.flatMap(({ names }) => names);
+    const excluded = exclusions.flatMap(({ names }) => names);
     const all = readdirSync(tests).filter(
       (name) => name.startsWith('run-') && !excluded.includes(name),
     );
     expect(all.length).toBeGreaterThan(70);
     const names = all.toSorted().filter((_, index) => isSelected(index));
-    writeFileSync(calls, '');
+    writeFileSync(callCounter, '');
     let passes = 0;
     for (const name of names) {
-      const direct = await runTest(name, 'direct');
-      // A script of the suite prints how its output differs from what it should be.
+      const direct = await runScript(name, 'direct');
+      // Each script prints a diff against its expected output, so empty output means that it
+      // passed.
       if (direct.status === 0 && direct.stdout === '') passes += 1;
-      expect.soft(await runTest(name, 'remote'), name).toEqual(direct);
+      expect.soft(await runScript(name, 'remote'), name).toEqual(direct);
     }
-    expect(passes / names.length).toBeGreaterThan(PASSES_SHARE_MIN);
-    expect(statSync(calls).size).toBeGreaterThan(names.length);
+    expect(passes / names.length).toBeGreaterThan(PASS_RATE_MIN);
+    expect(statSync(callCounter).size).toBeGreaterThan(names.length);
   }
 
   async function compile(tree: string, program: string, source: string): Promise<void> {
-    const words = ['gcc', '-w', '-I.', '-Iinclude', '-o', program, source];
-    expect(await runCommand(words, { directory: tree })).toMatchObject({ status: 0 });
+    const argv = ['gcc', '-w', '-I.', '-Iinclude', '-o', program, source];
+    expect(await runCommand(argv, { directory: tree })).toMatchObject({ status: 0 });
   }
 
-  function writeShell(folder: string, text: string): void {
-    mkdirSync(join(directory, folder));
-    const file = shellFile(folder);
+  function writeWrapper(mode: string, text: string): void {
+    mkdirSync(join(directory, mode));
+    const file = wrapperPath(mode);
     writeFileSync(file, `#!/bin/bash\n${text}\n`);
     chmodSync(file, 0o755);
   }
 
-  /** The suite copies it, and names it by the last part of its path. */
-  function shellFile(folder: string): string {
-    return join(directory, folder, 'this-sh');
+  /**
+   * Returns the path of a bash wrapper. The suite copies the wrapper and refers to it by its base
+   * name.
+   */
+  function wrapperPath(mode: string): string {
+    return join(directory, mode, 'this-sh');
   }
 
-  async function runTest(name: string, folder: string): Promise<ScriptEnd> {
+  async function runScript(name: string, mode: string): Promise<ScriptResult> {
     const scratch = join(directory, 'scratch');
     mkdirSync(scratch);
     const { DSH_SOCKET, DSH_AGENT, DSH_RSH, DSH_EXEC, DSH_LAB, PATH } = lab.environment('h1');
@@ -149,7 +163,7 @@ describe('the test suite of bash, where each bash that it starts runs on another
       ['/bin/sh', '-c', 'exec sh "$1" </dev/null', 'sh', name],
       {
         directory: tests,
-        deadlineMs: DEADLINE_MS,
+        timeoutMs: TIMEOUT_MS,
         environment: {
           DSH_SOCKET,
           DSH_AGENT,
@@ -162,14 +176,14 @@ describe('the test suite of bash, where each bash that it starts runs on another
           TMPDIR: scratch,
           BASH_TSTOUT: join(scratch, 'output'),
           BUILD_DIR: join(tests, '..'),
-          THIS_SH: shellFile(folder),
+          THIS_SH: wrapperPath(mode),
         },
       },
     );
-    const said = readdirSync(scratch).includes('output')
+    const shellOutput = readdirSync(scratch).includes('output')
       ? readFileSync(join(scratch, 'output'), 'latin1')
       : '';
     rmSync(scratch, { recursive: true });
-    return { status, stdout, stderr, said };
+    return { status, stdout, stderr, shellOutput };
   }
 });

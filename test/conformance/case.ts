@@ -1,71 +1,84 @@
 /**
- * A row of the conformance suite: one situation, run directly and through dsh, with equal results.
+ * Defines a conformance case: a scenario that must give the same result directly and through dsh.
  *
- * The situation is a bash script, since how a command is called (redirections, umask, limits, its
- * environment, pipes) is what a shell says best. In it stand for
+ * A case is a bash script, because a shell is the best notation for how a command is invoked
+ * (redirections, umask, limits, environment, pipes). The script can use:
  *
- *     $dsh         what comes before the command: `dsh -H NODE --`, or nothing of consequence
- *     $on          the same without `--`, for options of dsh; the row then gives `directly` as well
- *     "${lab[@]}"  the variables by which dsh finds its cluster, for `env -i`
- *     await WORDS  waits until the command WORDS succeeds
+ *   $dsh         the command prefix: `dsh -H NODE --`, or a no-op wrapper in the direct run
+ *   $on          the prefix without `--`, for adding dsh options; requires `directRun`
+ *   "${lab[@]}"  the environment variables that dsh needs to find its cluster, for `env -i`
+ *   await ARGS   polls until the command ARGS succeeds
  *
- * The script runs in an empty directory of its own, in a session of its own, with real pipes as its
- * standard streams, and its bash should become the command (`exec $dsh …`) where the end counts.
+ * The script runs in its own empty directory and its own session, with real pipes as standard
+ * streams. If the exit status or signal matters, the script should use `exec $dsh …`.
  */
 
-/** Where the command runs, and how dsh gets it there. */
-export type Path = 'remote' | 'local';
+/** The node on which dsh runs the command. */
+export type Location = 'remote' | 'local';
 
-/** How a situation ended, and the files that it left. */
+/** The observable result of running a case. */
 export interface Result {
-  /** Exit status, or the signal that ended it. */
-  readonly end: number | NodeJS.Signals;
-  /** Bytes as characters (latin1). The path of the run's own directory is replaced by `@`. */
+  /** The exit status, or the signal that terminated the script. */
+  readonly exit: number | NodeJS.Signals;
+  /**
+   * Decoded as latin1 to preserve all bytes. The path of the run's directory is replaced by `@`.
+   */
   readonly stdout: string;
   readonly stderr: string;
-  /** By path: kind, mode, links, content or target (`files.ts`). */
+  /** The files in the directory afterwards, as described by `snapshotFiles`. */
   readonly files: Readonly<Record<string, string>>;
 }
 
-/** Something that is done once the command has written so much to stdout. */
+/** A signal or input to send once the command's stdout contains `after`. */
 export interface Step {
   readonly after: string;
   readonly signal?: NodeJS.Signals;
   readonly input?: string;
 }
 
-export interface Expectation extends Partial<Pick<Result, 'end' | 'files'>> {
+/** A partial result, in which output may be matched by a pattern. */
+export interface Expectation extends Partial<Pick<Result, 'exit' | 'files'>> {
   readonly stdout?: string | RegExp;
   readonly stderr?: string | RegExp;
 }
 
+/** A documented way in which the result through dsh may differ from the direct result. */
 export interface Difference extends Expectation {
-  readonly because: string;
-  /** Nodes and paths on which it is allowed. Default: all. */
-  readonly on?: readonly Path[];
+  /** The name of the difference in `docs/internals/conformance.md`. */
+  readonly reason: string;
+  /** The locations at which the difference is allowed. Default: both. */
+  readonly on?: readonly Location[];
 }
 
-export interface Row {
+/** One conformance case. */
+export interface Case {
   readonly name: string;
+  /** The bash script. */
   readonly run: string;
-  /** What is the same without dsh, where `run` uses an option of dsh. */
-  readonly directly?: string;
-  /** All of the standard input; with `steps`, its beginning: it then ends after the last step. */
+  /** The equivalent script without dsh. Required if `run` uses a dsh option. */
+  readonly directRun?: string;
+  /**
+   * The standard input. With `steps`, this is only its beginning, and stdin is closed after the
+   * last step.
+   */
   readonly input?: string;
   readonly steps?: readonly Step[];
   /**
-   * What the direct run must show, so that a row cannot hold for want of anything happening.
-   * Unless told otherwise: status 0 and nothing on stderr.
+   * The required result of the direct run, which keeps a case from passing vacuously. Default:
+   * status 0 and empty stderr.
    */
-  readonly shows?: Expectation;
-  /** What may be otherwise through dsh; `docs/internals/conformance.md` lists the reasons. */
-  readonly differs?: Difference;
-  /** Paths on which the situation cannot arise, and why. */
-  readonly leftOut?: { readonly on: readonly Path[]; readonly because: string };
-  /** Root may do what this row is about. */
-  readonly forUsersOnly?: boolean;
+  readonly expected?: Expectation;
+  /** How the result through dsh may differ. */
+  readonly difference?: Difference;
+  /** The locations at which the case does not apply, and why. */
+  readonly skip?: { readonly on: readonly Location[]; readonly reason: string };
+  /** True if the case depends on a permission check that root bypasses. */
+  readonly requiresNonRoot?: boolean;
 }
 
-/** Makes descriptor 5 a pipe that nobody reads, and `isFull` a command that tells when it is. */
-export const stuckPipe = String.raw`mkfifo pipe; exec 5<>pipe; rm pipe
+/**
+ * Shell code that opens descriptor 5 on a pipe that is never read, and defines `isFull`, which
+ * succeeds once that pipe is full.
+ */
+export const unreadPipe = String.raw`mkfifo pipe; exec 5<>pipe; rm pipe
   isFull() { perl -e 'ioctl(STDIN, 0x541B, $n = pack("L", 0)); exit(unpack("L", $n) < 65536)' <&5; }`;

@@ -1,9 +1,10 @@
 /**
- * `npm run test:conformance`: every row of the table runs directly and through dsh, on another node
- * and here, and the results must be equal. Other builds can be tried than the installed ones:
+ * The conformance suite (`npm run test:conformance`). Runs every case directly and through dsh, on
+ * a remote node and on the local node, and requires equal results. Two environment variables
+ * replace the programs under test:
  *
- *     DSH_TEST_CLIENT  the program that is dsh
- *     DSH_TEST_RUNNER  the program that nodes call for `dshexec --serve`
+ *   DSH_TEST_CLIENT  the program to run as dsh
+ *   DSH_TEST_RUNNER  the program that nodes run as `dshexec --serve`
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,55 +12,57 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Lab } from '../../tools/lab/cluster.ts';
 import { shellQuote } from '../../tools/lab/configuration.ts';
 import { startLoopbackLab } from '../../tools/lab/loopback.ts';
-import { builtPrograms, projectDirectory } from '../../tools/lab/project-paths.ts';
-import type { Expectation, Path, Result, Row } from './case.ts';
-import { rows, themes } from './cases/index.ts';
-import { runSituation } from './run-case.ts';
-import { createTemporaryFolder } from '../fixtures/temporary-directory.ts';
+import { nativeProgramDirectory, projectDirectory } from '../../tools/lab/project-paths.ts';
+import type { Expectation, Location, Result, Case } from './case.ts';
+import { cases, categories } from './cases/index.ts';
+import { runCase } from './run-case.ts';
+import { createTemporaryDirectory } from '../fixtures/temporary-directory.ts';
 
-const ROWS_MIN = 120;
+const CASES_MIN = 120;
 
-const client = process.env['DSH_TEST_CLIENT'] ?? `${builtPrograms}/dsh`;
+const client = process.env['DSH_TEST_CLIENT'] ?? `${nativeProgramDirectory}/dsh`;
 const runner = process.env['DSH_TEST_RUNNER'] ?? `${projectDirectory}/bin/dshexec`;
-/** The node for each path. All rows are called on h1. */
+/** The node that runs the command for each location. Every case invokes dsh on h1. */
 const nodes = { remote: 'h2', local: 'h1' } as const;
 
-const directory = createTemporaryFolder();
+const directory = createTemporaryDirectory();
 
-const directResults = new Map<Row, Promise<Result>>();
+const directResults = new Map<Case, Promise<Result>>();
 let lab: Lab;
 
-test(`the table has at least ${ROWS_MIN} rows, each with a name of its own in its theme`, () => {
-  expect(rows.length).toBeGreaterThanOrEqual(ROWS_MIN);
-  for (const theme of Object.values(themes)) {
-    expect(new Set(theme.map((row) => row.name)).size).toBe(theme.length);
+test(`there are at least ${CASES_MIN} cases, and their names are unique within each category`, () => {
+  expect(cases.length).toBeGreaterThanOrEqual(CASES_MIN);
+  for (const category of Object.values(categories)) {
+    expect(new Set(category.map((testCase) => testCase.name)).size).toBe(category.length);
   }
 });
 
-test('docs/internals/conformance.md names the differences, and no others', () => {
+test('docs/internals/conformance.md lists exactly the known differences that the cases declare', () => {
   const text = readFileSync(join(projectDirectory, 'docs/internals/conformance.md'), 'utf8');
-  const [, table] = text.split('## What is not');
-  const named = [...table!.matchAll(/^\| (.+?) +\|/gm)].map((match) => match[1]!).slice(1);
-  const reasons = rows.flatMap(({ differs }) => differs ?? []).map(({ because }) => because);
-  expect(named.filter((name) => !/^-+$/.test(name)).toSorted()).toEqual(
+  const [, table] = text.split('## Known differences');
+  const documented = [...table!.matchAll(/^\| (.+?) +\|/gm)].map((match) => match[1]!).slice(1);
+  const reasons = cases.flatMap(({ difference }) => difference ?? []).map(({ reason }) => reason);
+  expect(documented.filter((name) => !/^-+$/.test(name)).toSorted()).toEqual(
     [...new Set(reasons)].toSorted(),
   );
 });
 
-describe('a command', { tags: ['openssh-server', 'openssh-client'] }, () => {
+describe('a command behaves through dsh as it does when run directly', {
+  tags: ['openssh-server', 'openssh-client'],
+}, () => {
   beforeAll(async () => {
     lab = await startLoopbackLab({ hosts: 2 });
   });
   afterAll(() => lab.close());
 
-  describe.each(['remote', 'local'] as const)('%s', (path) => {
-    for (const [theme, themeRows] of Object.entries(themes)) {
-      describe(theme, () => {
-        for (const row of themeRows) {
-          test.concurrent(row.name, ({ skip }) => {
-            const reason = explainAbsence(row, path);
+  describe.each(['remote', 'local'] as const)('on the %s node', (location) => {
+    for (const [category, categoryCases] of Object.entries(categories)) {
+      describe(category, () => {
+        for (const testCase of categoryCases) {
+          test.concurrent(testCase.name, ({ skip }) => {
+            const reason = findSkipReason(testCase, location);
             skip(reason !== undefined, reason);
-            return compare(row, path);
+            return compare(testCase, location);
           });
         }
       });
@@ -67,34 +70,37 @@ describe('a command', { tags: ['openssh-server', 'openssh-client'] }, () => {
   });
 });
 
-/** Why `row` cannot be run on that path; undefined if it can. */
-function explainAbsence(row: Row, path: Path): string | undefined {
-  if (row.leftOut?.on.includes(path)) return row.leftOut.because;
-  if (row.forUsersOnly && process.getuid?.() === 0) return 'root may do it all';
+/** Returns the reason to skip a case at a location, or undefined if the case can run. */
+function findSkipReason(testCase: Case, location: Location): string | undefined {
+  if (testCase.skip?.on.includes(location)) return testCase.skip.reason;
+  if (testCase.requiresNonRoot && process.getuid?.() === 0)
+    return 'root bypasses the permission check under test';
   return undefined;
 }
 
-async function compare(row: Row, path: Path): Promise<void> {
-  const direct = await runDirectly(row);
-  checkDirect(direct, row.shows ?? {});
-  const result = await runSituation(row, row.run, {
-    words: [client, '-H', nodes[path]],
-    variables: variablesFor(),
-    directory: directoryFor(row, path),
+async function compare(testCase: Case, location: Location): Promise<void> {
+  const direct = await runDirectly(testCase);
+  checkDirect(direct, testCase.expected ?? {});
+  const result = await runCase(testCase, testCase.run, {
+    prefix: [client, '-H', nodes[location]],
+    environment: labEnvironment(),
+    directory: directoryFor(testCase, location),
   });
-  // dsh may do better than a documented difference.
+  // A known difference is allowed, not required.
   if (isEqual(result, direct)) return;
-  const { differs } = row;
-  const isOther = differs && (differs.on ?? [path]).includes(path);
-  expect(result).toEqual(withPatterns(isOther ? change(direct, differs) : direct));
+  const { difference } = testCase;
+  const isDifferenceAllowed = difference && (difference.on ?? [location]).includes(location);
+  expect(result).toEqual(
+    withPatterns(isDifferenceAllowed ? applyDifference(direct, difference) : direct),
+  );
 }
 
-function checkDirect(direct: Result, { files, ...shows }: Expectation): void {
-  expect(direct).toMatchObject(withPatterns({ end: 0, stderr: '', ...shows }));
+function checkDirect(direct: Result, { files, ...expected }: Expectation): void {
+  expect(direct).toMatchObject(withPatterns({ exit: 0, stderr: '', ...expected }));
   if (files) expect(direct.files).toEqual(files);
 }
 
-function change(direct: Result, difference: Expectation): Expectation {
+function applyDifference(direct: Result, difference: Expectation): Expectation {
   const changes = Object.entries(difference).filter(([key]) => key in direct);
   return { ...direct, ...Object.fromEntries(changes) };
 }
@@ -111,27 +117,29 @@ function withPatterns(expected: Expectation): Record<string, unknown> {
   return Object.fromEntries(entries);
 }
 
-/** Once for both paths: the direct run does not depend on them. */
-function runDirectly(row: Row): Promise<Result> {
-  const known = directResults.get(row);
-  if (known) return known;
-  const result = runSituation(row, row.directly ?? row.run, {
-    // It becomes the command and changes nothing.
-    words: ['/usr/bin/nice', '-n', '0'],
-    variables: variablesFor(),
-    directory: directoryFor(row, 'directly'),
+/**
+ * Runs a case without dsh. The result is memoized, because it is the baseline for both locations.
+ */
+function runDirectly(testCase: Case): Promise<Result> {
+  const cached = directResults.get(testCase);
+  if (cached) return cached;
+  const result = runCase(testCase, testCase.directRun ?? testCase.run, {
+    // A no-op wrapper that execs the command.
+    prefix: ['/usr/bin/nice', '-n', '0'],
+    environment: labEnvironment(),
+    directory: directoryFor(testCase, 'direct'),
   });
-  directResults.set(row, result);
+  directResults.set(testCase, result);
   return result;
 }
 
-function variablesFor(): Record<string, string> {
+function labEnvironment(): Record<string, string> {
   const environment = lab.environment('h1');
   const names = ['DSH_SOCKET', 'DSH_AGENT', 'DSH_RSH', 'DSH_LAB'];
   const shared = Object.fromEntries(names.map((name) => [name, environment[name]!]));
   return { ...shared, DSH_EXEC: shellQuote(runner) };
 }
 
-function directoryFor(row: Row, path: Path | 'directly'): string {
-  return join(directory, path, String(rows.indexOf(row) + 1));
+function directoryFor(testCase: Case, location: Location | 'direct'): string {
+  return join(directory, location, String(cases.indexOf(testCase) + 1));
 }

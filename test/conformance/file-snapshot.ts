@@ -1,33 +1,41 @@
-/** What a situation left in its directory. */
+/** Takes a snapshot of the files that a conformance case leaves in its directory. */
 import { createHash } from 'node:crypto';
 import { lstatSync, readdirSync, readFileSync, readlinkSync, type Stats } from 'node:fs';
 
-/** One text for each entry below `directory`: kind, mode, links, and content or target. */
-export function listFiles(directory: string): Record<string, string> {
+/**
+ * Describes every entry below `directory`, recursively.
+ *
+ * @returns A map from relative path to the entry's mode, followed by its type, its symlink target,
+ *   or its link count and content. Large content is replaced by its size and SHA-256 digest.
+ */
+export function snapshotFiles(directory: string): Record<string, string> {
   return Object.fromEntries(listEntries(Buffer.from(directory), Buffer.alloc(0)));
 }
 
 const CONTENT_BYTES_MAX = 1000;
 const SLASH = Buffer.from('/');
 
-/** Names are bytes, which need not be UTF-8. */
-function listEntries(root: Buffer, below: Buffer): [string, string][] {
-  const folder = Buffer.concat([root, below]);
-  return readNames(folder).flatMap((name) => {
-    const path = Buffer.concat([below, SLASH, name]);
+/**
+ * Lists the entries below `root` + `relativePath`. Paths are buffers, because file names need not
+ * be UTF-8.
+ */
+function listEntries(root: Buffer, relativePath: Buffer): [string, string][] {
+  const directory = Buffer.concat([root, relativePath]);
+  return readNames(directory).flatMap((name) => {
+    const path = Buffer.concat([relativePath, SLASH, name]);
     const entry: [string, string] = [
       path.toString('latin1', 1),
       describeEntry(Buffer.concat([root, path])),
     ];
-    const isFolder = lstatSync(Buffer.concat([root, path])).isDirectory();
-    return [entry, ...(isFolder ? listEntries(root, path) : [])];
+    const isDirectory = lstatSync(Buffer.concat([root, path])).isDirectory();
+    return [entry, ...(isDirectory ? listEntries(root, path) : [])];
   });
 }
 
-/** Empty if the situation has removed its own directory. */
-function readNames(folder: Buffer): Buffer[] {
+/** Returns the sorted names in a directory, or none if the case removed the directory. */
+function readNames(directory: Buffer): Buffer[] {
   try {
-    return readdirSync(folder, 'buffer').toSorted(Buffer.compare);
+    return readdirSync(directory, 'buffer').toSorted(Buffer.compare);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return [];
     throw error;
@@ -35,19 +43,19 @@ function readNames(folder: Buffer): Buffer[] {
 }
 
 function describeEntry(path: Buffer): string {
-  const status = lstatSync(path);
-  const mode = (status.mode & 0o7777).toString(8).padStart(4, '0');
-  return `${mode} ${describeContent(path, status)}`;
+  const stats = lstatSync(path);
+  const mode = (stats.mode & 0o7777).toString(8).padStart(4, '0');
+  return `${mode} ${describeContent(path, stats)}`;
 }
 
-function describeContent(path: Buffer, status: Stats): string {
-  if (status.isDirectory()) return 'directory';
-  if (status.isSymbolicLink()) return `-> ${readlinkSync(path, 'latin1')}`;
-  if (!status.isFile()) return 'special file';
+function describeContent(path: Buffer, stats: Stats): string {
+  if (stats.isDirectory()) return 'directory';
+  if (stats.isSymbolicLink()) return `-> ${readlinkSync(path, 'latin1')}`;
+  if (!stats.isFile()) return 'special file';
   const content = readFileSync(path);
   const text =
     content.length <= CONTENT_BYTES_MAX
       ? content.toString('latin1')
       : `${content.length} bytes, ${createHash('sha256').update(content).digest('hex')}`;
-  return `${status.nlink} ${text}`;
+  return `${stats.nlink} ${text}`;
 }

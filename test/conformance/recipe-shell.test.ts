@@ -1,7 +1,8 @@
 /**
- * GNU make's test suite with `dsh-make`: with /bin/sh in the place of its recipe shell, with the recipe shell, and
- * with one that sends each line to another host. Each test must have the same outcome. Where a test fails each
- * time, because SHELL is set, make must say the same.
+ * Runs GNU make's test suite under `dsh-make` three times: with /bin/sh instead of the recipe
+ * shell, with the real recipe shell, and with a shell that sends every recipe command to a remote
+ * node. Each test must have the same outcome in all runs. For tests that always fail because SHELL
+ * is set, make's output must be the same as well.
  */
 import { chmodSync, cpSync, mkdirSync, writeFileSync } from 'node:fs';
 import { machine } from 'node:os';
@@ -11,40 +12,46 @@ import type { Lab } from '../../tools/lab/cluster.ts';
 import { runCommand } from '../../tools/lab/run-command.ts';
 import { startLoopbackLab } from '../../tools/lab/loopback.ts';
 import { writeProcfs } from '../../tools/lab/procfs.ts';
-import { builtPrograms, projectDirectory } from '../../tools/lab/project-paths.ts';
-import { createTemporaryFolder } from '../fixtures/temporary-directory.ts';
+import { nativeProgramDirectory, projectDirectory } from '../../tools/lab/project-paths.ts';
+import { createTemporaryDirectory } from '../fixtures/temporary-directory.ts';
 
-const DEADLINE_MS = 1_200_000;
+const TIMEOUT_MS = 1_200_000;
 
-const folder = createTemporaryFolder();
+const directory = createTemporaryDirectory();
 
-/** Of the 123 tests, 108 pass with /bin/sh as SHELL (December 2026). */
+/** With /bin/sh as SHELL, 108 of the 123 tests pass (December 2026). */
 const RESULTS_MIN = 120;
 const PASSES_MIN = 100;
 
-const leftOut = [
-  // They make make overflow its stack where a process may open a million files.
+const exclusions = [
+  // make overflows its stack in this test if the open-file limit is a million.
   'misc/fopen-fail',
 ];
 
-/** The suite empties the environment, and gives a make five or seven seconds. */
-const prepare = `set -e
+/**
+ * Patches the suite, which otherwise clears the environment and allows each make only five or seven
+ * seconds.
+ */
+const patchScript = `set -e
 echo "%CONFIG_FLAGS = (CC => 'gcc', CPP => 'gcc -E', AR => 'ar', USE_SYSTEM_GLOB => 'yes'); 1;" >tests/config-flags.pm
 sed -i "s/'SHELL', 'COMSPEC'/'SHELL', 'DSH_SOCKET', 'DSH_AGENT', 'DSH_RSH', 'DSH_EXEC'/
   s/^.test_timeout = 5;/\\$test_timeout = 60;/" tests/test_driver.pl
 sed -i 's/^ *.timeout and .test_timeout = .timeout;//' tests/run_make_tests.pl
 grep -q DSH_RSH tests/test_driver.pl && grep -q 'timeout = 60' tests/test_driver.pl`;
 
-/** Each process of the suite needs a directory of its own. Process numbers and the shell's name may differ. */
-const run = `rm -rf part.*
-(cd tests/scripts && ls -d */*) | grep -vxE "$left_out" | xargs -P4 -n8 sh -c '
+/**
+ * Runs the suite, with one directory per process, and normalizes PIDs and the path of the shell in
+ * its output.
+ */
+const suiteScript = `rm -rf part.*
+(cd tests/scripts && ls -d */*) | grep -vxE "$excluded" | xargs -P4 -n8 sh -c '
 part=part.$(echo "$1" | tr / -)
-cp -r tests $part && cd $part && perl run_make_tests.pl -srcdir .. -make "$0" "$@" >said 2>&1' "$program"
-{ cat part.*/said; grep -r '' part.*/work --include='*.log*' | sort -s -t: -k1,1; } |
+cp -r tests $part && cd $part && perl run_make_tests.pl -srcdir .. -make "$0" "$@" >suite-output 2>&1' "$program"
+{ cat part.*/suite-output; grep -r '' part.*/work --include='*.log*' | sort -s -t: -k1,1; } |
 sed -E "s|$root/dist/[^/]*/sh|/bin/sh|g; s|$root/|/|g; s/[0-9]{4,}/N/g"`;
 
-/** dsh-make names the Makefile's own shell by --as. */
-const readShell = `shell=/bin/sh
+/** Parses the `--as` option, through which dsh-make passes the Makefile's own SHELL. */
+const parseShellOption = `shell=/bin/sh
 case $1 in
 --as=*) shell=\${1#--as=}; shift ;;
 esac`;
@@ -64,71 +71,83 @@ describe("GNU make's test suite", {
   let lab: Lab;
   let tree: string;
   beforeAll(async () => {
-    const procfs = (host: string): string => `${folder}/proc-${host}`;
-    // What is worth the way goes to h2.
+    const procfs = (host: string): string => `${directory}/proc-${host}`;
+    // With h1 busy and h2 idle, every command that is worth dispatching goes to h2.
     writeProcfs(procfs('h1'), { runnable: 8, loadavg: 8 });
     writeProcfs(procfs('h2'), { cpus: 64 });
     lab = await startLoopbackLab({ hosts: 2, procfs });
-    tree = await unpackSource('make-dfsg', `${folder}/make`);
-    expect(await runCommand(['sh', '-c', prepare], { directory: tree })).toMatchObject({
+    tree = await unpackSource('make-dfsg', `${directory}/make`);
+    expect(await runCommand(['sh', '-c', patchScript], { directory: tree })).toMatchObject({
       status: 0,
     });
   });
   afterAll(() => lab.close());
 
   test(
-    'ends the same with each recipe shell',
+    'has the same outcomes with every recipe shell',
     async () => {
-      const expected = await runSuite(makeRoot('here', 'exec "$shell" "$@"'));
+      const expected = await runSuite(createRoot('local', 'exec "$shell" "$@"'));
       const results = expected.filter((line) => /^\w+\/\S+ \.\.\.+ /.test(line));
       expect(results.length).toBeGreaterThan(RESULTS_MIN);
       const passes = results.filter((line) => line.includes('... ok '));
       expect(passes.length).toBeGreaterThan(PASSES_MIN);
       expect(await runSuite(projectDirectory)).toEqual(expected);
-      const send = `exec ${builtPrograms}/dsh -H h2 -- "$shell" "$@"`;
-      expect(leaveOut(await runSuite(makeRoot('there', send)))).toEqual(leaveOut(expected));
+      const remoteScript = `exec ${nativeProgramDirectory}/dsh -H h2 -- "$shell" "$@"`;
+      expect(omitUnstableLines(await runSuite(createRoot('remote', remoteScript)))).toEqual(
+        omitUnstableLines(expected),
+      );
     },
-    DEADLINE_MS,
+    TIMEOUT_MS,
   );
 
-  /** A place with dsh-make, and a script instead of its recipe shell. */
-  function makeRoot(name: string, script: string): string {
-    const root = `${folder}/${name}`;
+  /**
+   * Creates an installation root in which dsh-make uses `script` as its recipe shell, and returns
+   * its path.
+   */
+  function createRoot(name: string, script: string): string {
+    const root = `${directory}/${name}`;
     mkdirSync(`${root}/dist/${machine()}`, { recursive: true });
     cpSync(`${projectDirectory}/bin`, `${root}/bin`, { recursive: true });
-    writeProgram(`${root}/dist/${machine()}/sh`, `${readShell}\n${script}`);
+    writeProgram(`${root}/dist/${machine()}/sh`, `${parseShellOption}\n${script}`);
     return root;
   }
 
-  /** @param root has bin/dsh-make. Returns the outcome of each test, and what make said in those that failed. */
+  /**
+   * Runs the suite with `root`/bin/dsh-make. Returns the outcome of each test and make's output for
+   * the failed ones.
+   */
   async function runSuite(root: string): Promise<readonly string[]> {
-    const program = `${folder}/bin/make`;
-    mkdirSync(`${folder}/bin`, { recursive: true });
-    // The suite asks make for its name, so dsh-make must go by the name of make there.
+    const program = `${directory}/bin/make`;
+    mkdirSync(`${directory}/bin`, { recursive: true });
+    // The suite queries make for its own name, so dsh-make must be reachable as `make`.
     writeProgram(program, `PATH=\${PATH#*:} exec ${root}/bin/dsh-make "$@"`);
     const { DSH_SOCKET, DSH_AGENT, DSH_RSH, DSH_EXEC, PATH } = lab.environment('h1');
-    const { stdout } = await runCommand(['sh', '-c', run], {
+    const { stdout } = await runCommand(['sh', '-c', suiteScript], {
       directory: tree,
-      deadlineMs: DEADLINE_MS,
+      timeoutMs: TIMEOUT_MS,
       environment: {
         DSH_SOCKET,
         DSH_AGENT,
         DSH_RSH,
         DSH_EXEC,
-        PATH: `${folder}/bin:${PATH}`,
+        PATH: `${directory}/bin:${PATH}`,
         HOME: tree,
         program,
         root,
-        left_out: leftOut.join('|'),
+        excluded: exclusions.join('|'),
       },
     });
     return stdout.split('\n');
   }
 });
 
-/** Lines there have no job server of ours, and the way there changes which of two lines ends first. */
-function leaveOut(said: readonly string[]): readonly string[] {
-  return said.filter((line) => !/jobserver|parallelism|Tests? in \d/.test(line));
+/**
+ * Removes the output lines that may differ when recipe commands run remotely: remote commands have
+ * no access to the local job server, and dispatch latency changes which of two commands finishes
+ * first.
+ */
+function omitUnstableLines(output: readonly string[]): readonly string[] {
+  return output.filter((line) => !/jobserver|parallelism|Tests? in \d/.test(line));
 }
 
 function writeProgram(path: string, script: string): void {

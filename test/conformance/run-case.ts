@@ -1,49 +1,61 @@
-/** Runs the situation of a row in one way, and returns its result. */
+/** Runs the script of a conformance case once, directly or through dsh, and collects its result. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
-import { readProcess, endTrees } from '../../tools/lab/process-table.ts';
-import { listFiles } from './file-snapshot.ts';
-import type { Result, Row } from './case.ts';
+import { readProcess, killProcessTrees } from '../../tools/lab/process-table.ts';
+import { snapshotFiles } from './file-snapshot.ts';
+import type { Result, Case } from './case.ts';
 
-/** How the command of a row is called. */
-export interface Call {
-  /** What comes before its words: `$on`, without the `--`. */
-  readonly words: readonly string[];
-  /** `NAME=value`: what dsh needs, in a direct run too, so that the command sees the same. */
-  readonly variables: Readonly<Record<string, string>>;
-  /** Must not exist yet. */
+/** How to invoke the command of a case. */
+export interface Invocation {
+  /** The command prefix, which the script sees as `$on`. */
+  readonly prefix: readonly string[];
+  /**
+   * The environment variables that dsh needs. The direct run gets them too, so that both
+   * environments are equal.
+   */
+  readonly environment: Readonly<Record<string, string>>;
+  /** The working directory, which must not exist yet. */
   readonly directory: string;
 }
 
-const DEADLINE_MS = 120_000;
+const TIMEOUT_MS = 120_000;
 const TEXT_LENGTH_MAX = 4000;
 
-/** @param script `row.run`, or what is the same without dsh. */
-export async function runSituation(row: Row, script: string, call: Call): Promise<Result> {
-  mkdirSync(call.directory, { recursive: true });
-  const file = `${call.directory}.bash`;
-  writeFileSync(file, scriptText(script, call));
+/**
+ * Runs a case and returns its result. The script is killed if it exceeds the deadline.
+ *
+ * @param script The case's `run` or `directRun` script.
+ * @throws If the script exits without printing the text that a step waits for.
+ */
+export async function runCase(
+  testCase: Case,
+  script: string,
+  invocation: Invocation,
+): Promise<Result> {
+  mkdirSync(invocation.directory, { recursive: true });
+  const file = `${invocation.directory}.bash`;
+  writeFileSync(file, addPreamble(script, invocation));
   const child = spawn('/bin/bash', ['--norc', file], {
-    cwd: call.directory,
-    env: { ...commonVariables, ...call.variables },
+    cwd: invocation.directory,
+    env: { ...baseEnvironment, ...invocation.environment },
     detached: true,
   });
   const identity = readProcess(child.pid!);
-  const timer = setTimeout(() => void endTrees([identity!]), DEADLINE_MS);
+  const timer = setTimeout(() => void killProcessTrees([identity!]), TIMEOUT_MS);
   try {
-    return await follow(row, child, call.directory);
+    return await collectResult(testCase, child, invocation.directory);
   } finally {
     clearTimeout(timer);
   }
 }
 
 /**
- * The environment of every command: enough to find programs, and nothing from the user who runs the
- * tests.
+ * The base environment of every command: enough to find programs, and nothing from the user who
+ * runs the tests.
  */
-const commonVariables = {
+const baseEnvironment = {
   PATH: '/usr/local/bin:/usr/bin:/bin',
   HOME: '/',
   LANG: 'C.UTF-8',
@@ -51,10 +63,13 @@ const commonVariables = {
 };
 
 /**
- * Node gives its children sockets. A command can tell them from the pipes of a shell, so a `cat`
- * each makes one of the other. Limits, umask and descriptors are those of no particular caller.
+ * Prepends the common preamble to a script.
+ *
+ * Node.js connects a child's standard streams to sockets, which a command can distinguish from a
+ * shell's pipes, so each stream goes through `cat`. The preamble also resets inherited descriptors,
+ * the umask and the core limit.
  */
-function scriptText(script: string, { words, variables }: Call): string {
+function addPreamble(script: string, { prefix, environment }: Invocation): string {
   return `for fd in /proc/$$/fd/*; do
   fd=\${fd##*/}
   if ((fd > 2 && fd < 255)); then eval "exec $fd<&-"; fi
@@ -63,23 +78,27 @@ exec < <(exec cat 2>/dev/null) > >(exec cat) 2> >(exec cat >&2)
 umask 022
 ulimit -S -c 0
 await() { until "$@"; do sleep 0.01; done; }
-lab=(${Object.entries(variables)
+lab=(${Object.entries(environment)
     .map(([name, value]) => `'${name}=${value.replaceAll("'", String.raw`'\''`)}'`)
     .join(' ')})
-on='${words.join(' ')}'
+on='${prefix.join(' ')}'
 dsh="$on --"
 unset OLDPWD
 ${script}
 `;
 }
 
-async function follow(row: Row, child: ChildProcess, directory: string): Promise<Result> {
+async function collectResult(
+  testCase: Case,
+  child: ChildProcess,
+  directory: string,
+): Promise<Result> {
   const { stdin, stdout, stderr } = child;
-  const texts = { stdout: '', stderr: '' };
-  const steps = [...(row.steps ?? [])];
+  const output = { stdout: '', stderr: '' };
+  const steps = [...(testCase.steps ?? [])];
 
-  function takeSteps(): void {
-    for (let step = steps[0]; step && texts.stdout.includes(step.after); step = steps[0]) {
+  function runReadySteps(): void {
+    for (let step = steps[0]; step && output.stdout.includes(step.after); step = steps[0]) {
       steps.shift();
       if (step.signal) child.kill(step.signal);
       if (step.input !== undefined) stdin!.write(step.input, 'latin1');
@@ -87,30 +106,31 @@ async function follow(row: Row, child: ChildProcess, directory: string): Promise
     if (steps.length === 0) stdin!.end();
   }
 
-  // A command that ends without reading its input is a situation like another.
+  // A command may legitimately exit without reading its input.
   stdin!.on('error', () => {});
   stdout!.setEncoding('latin1').on('data', (text: string) => {
-    texts.stdout += text;
-    takeSteps();
+    output.stdout += text;
+    runReadySteps();
   });
   stderr!.setEncoding('latin1').on('data', (text: string) => {
-    texts.stderr += text;
+    output.stderr += text;
   });
-  stdin!.write(row.input ?? '', 'latin1');
-  takeSteps();
+  stdin!.write(testCase.input ?? '', 'latin1');
+  runReadySteps();
   const [status, signal] = (await once(child, 'close')) as [number | null, NodeJS.Signals | null];
-  if (steps.length > 0) throw new Error(`it never printed ${JSON.stringify(steps[0]!.after)}`);
-  const own = (text: string): string => condense(text.replaceAll(directory, '@'));
+  if (steps.length > 0)
+    throw new Error(`the script never printed ${JSON.stringify(steps[0]!.after)}`);
+  const normalize = (text: string): string => abbreviate(text.replaceAll(directory, '@'));
   return {
-    end: signal ?? status!,
-    stdout: own(texts.stdout),
-    stderr: own(texts.stderr),
-    files: mapValues(listFiles(directory), own),
+    exit: signal ?? status!,
+    stdout: normalize(output.stdout),
+    stderr: normalize(output.stderr),
+    files: mapValues(snapshotFiles(directory), normalize),
   };
 }
 
-/** What is too long to be shown when it differs. */
-function condense(text: string): string {
+/** Replaces text that is too long for a readable diff with its beginning, length and digest. */
+function abbreviate(text: string): string {
   if (text.length <= TEXT_LENGTH_MAX) return text;
   const digest = createHash('sha256').update(text, 'latin1').digest('hex');
   return `${text.slice(0, 200)}… ${text.length} bytes, ${digest}`;
@@ -118,7 +138,7 @@ function condense(text: string): string {
 
 function mapValues(
   record: Record<string, string>,
-  change: (text: string) => string,
+  transform: (text: string) => string,
 ): Record<string, string> {
-  return Object.fromEntries(Object.entries(record).map(([key, value]) => [key, change(value)]));
+  return Object.fromEntries(Object.entries(record).map(([key, value]) => [key, transform(value)]));
 }

@@ -1,4 +1,4 @@
-/** The native programs, built when a test first asks for them. */
+/** Builds the native programs on demand for tests. */
 import { spawnSync } from 'node:child_process';
 import { chmodSync, copyFileSync, mkdirSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
@@ -6,41 +6,50 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
-const folder = join(root, 'build');
-const madeTargets = new Set<string>();
+const buildDirectory = join(root, 'build');
+const builtTargets = new Set<string>();
 
-/** With DSH_TEST_SANITIZED=1, tests use programs that find their own memory errors. */
+/** True with DSH_TEST_SANITIZED=1, which makes tests use the programs built with sanitizers. */
 export const isSanitized = process.env.DSH_TEST_SANITIZED !== undefined;
 
-/** The runner. DSH_TEST_NATIVE names another build, or a program that calls it (`native/check-valgrind.sh`). */
-export const nativeProgram: string = process.env.DSH_TEST_NATIVE ?? makeUsual('dshexec-serve');
+/**
+ * The path of the runner. DSH_TEST_NATIVE selects another build or a wrapper
+ * (`native/check-valgrind.sh`).
+ */
+export const nativeRunner: string =
+  process.env.DSH_TEST_NATIVE ?? buildNativeProgram('dshexec-serve');
 
-/** The client, likewise: DSH_TEST_NATIVE_CLIENT. */
-export const nativeClient: string = process.env.DSH_TEST_NATIVE_CLIENT ?? makeUsual('dsh');
+/** The path of the client. DSH_TEST_NATIVE_CLIENT selects another build or a wrapper. */
+export const nativeClient: string = process.env.DSH_TEST_NATIVE_CLIENT ?? buildNativeProgram('dsh');
 
 /** Builds a program, with sanitizers if `isSanitized`, and returns its path. */
-export function makeUsual(name: string): string {
-  return isSanitized ? makeNative('sanitized', `san/${name}`) : makeNative('all', name);
+export function buildNativeProgram(name: string): string {
+  return isSanitized
+    ? buildNativeTarget('sanitized', `san/${name}`)
+    : buildNativeTarget('all', name);
 }
 
-/** Makes a target of `native/Makefile`, and gives the path of what came of it. */
-export function makeNative(target: string, product: string): string {
-  const path = join(folder, 'native', product);
-  if (madeTargets.has(target)) return path;
-  mkdirSync(folder, { recursive: true });
-  // Test files run at the same time, and each asks for it.
+/** Builds a target of `native/Makefile`, once per process, and returns the path of `product`. */
+export function buildNativeTarget(target: string, product: string): string {
+  const path = join(buildDirectory, 'native', product);
+  if (builtTargets.has(target)) return path;
+  mkdirSync(buildDirectory, { recursive: true });
+  // Hold a lock, because test files run in parallel and each one builds the target.
   const make = ['make', '-s', `-j${availableParallelism()}`, '-C', join(root, 'native'), target];
-  const words = [join(folder, 'native.lock'), ...make];
-  const { status, stderr } = spawnSync('flock', words, { encoding: 'utf8' });
+  const args = [join(buildDirectory, 'native.lock'), ...make];
+  const { status, stderr } = spawnSync('flock', args, { encoding: 'utf8' });
   if (status !== 0) throw new Error(`make -C native ${target} failed:\n${stderr}`);
-  madeTargets.add(target);
+  builtTargets.add(target);
   return path;
 }
 
-/** For an unprivileged user, who may not reach the folder of the sources. */
+/**
+ * Copies the runner to `directory` for an unprivileged user, who may not have access to the
+ * checkout. Returns the new path.
+ */
 export function copyRunner(directory: string): string {
   const copy = join(directory, 'dshexec-serve');
-  copyFileSync(nativeProgram, copy);
+  copyFileSync(nativeRunner, copy);
   chmodSync(copy, 0o755);
   return copy;
 }

@@ -1,4 +1,4 @@
-/** `dsh-classic` as its users see it: choice of a node, lock file, failures, and Debian's rsh. */
+/** Tests `dsh-classic` end to end: node choice, the lock file, errors, and Debian's rsh. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
@@ -8,12 +8,12 @@ import type { Lab } from '../../tools/lab/cluster.ts';
 import type { CommandResult } from '../../tools/lab/run-command.ts';
 import { findByArguments } from '../../tools/lab/process-table.ts';
 import { waitUntil } from '../../tools/lab/wait.ts';
-import { readRecipe } from '../fixtures/doc-section.ts';
+import { readDocSection } from '../fixtures/doc-section.ts';
 import { startLab, transport } from '../fixtures/ssh-lab.ts';
-import { createTemporaryFolder } from '../fixtures/temporary-directory.ts';
+import { createTemporaryDirectory } from '../fixtures/temporary-directory.ts';
 
-const folder = createTemporaryFolder();
-const directory = join(folder, "it's here");
+const root = createTemporaryDirectory();
+const directory = join(root, "it's here");
 let lab: Lab;
 
 beforeAll(async () => {
@@ -28,13 +28,13 @@ function sh(text: string, environment: NodeJS.ProcessEnv = {}): Promise<CommandR
 }
 
 describe(`dsh-classic ${transport}`, () => {
-  const words = String.raw`'a  b' "it's" '$HOME' '' '\' 'new
+  const args = String.raw`'a  b' "it's" '$HOME' '' '\' 'new
 line' '*' 'é'`;
 
   test.each([
     [`echo in | dsh-classic sh -c 'cat; exit 9'`, { status: 9, stdout: 'in\n', stderr: '' }],
     [
-      `dsh-classic printf '<%s>' ${words}`,
+      `dsh-classic printf '<%s>' ${args}`,
       { status: 0, stdout: "<a  b><it's><$HOME><><\\><new\nline><*><é>" },
     ],
     [`umask 27; dsh-classic sh -c 'pwd; umask'`, { stdout: `${directory}\n0027\n` }],
@@ -50,12 +50,12 @@ line' '*' 'é'`;
   });
 
   test.each([
-    ['DSH_SOCKET=/none dsh-classic true', /no dshd answers on this machine/],
+    ['DSH_SOCKET=/none dsh-classic true', /dshd is not running on the local node/],
     ['dsh-classic --colour true', /unknown option '--colour'/],
     ['dsh-classic -r "echo h3" true', /--rank printed 'h3': expected the name of a node/],
     ['dsh-classic -r false true', /--rank 'false' failed/],
     ['dsh-classic -d h1:x true', /--daemon h1:x: expected HOST or HOST:PORT/],
-    ['dsh-classic -d 127.0.0.1:1 true', /no dshd answers at 127.0.0.1, port 1: ECONNREFUSED/],
+    ['dsh-classic -d 127.0.0.1:1 true', /cannot reach dshd at 127.0.0.1, port 1: ECONNREFUSED/],
     [`dsh-classic -e "ssh '" true`, /-e ssh ': the quote ' is not closed/],
     ['dsh-classic -e /no/such true', /\/no\/such/],
     ['cd /proc; dsh-classic true', /\/proc\/\.dsh-/],
@@ -66,34 +66,37 @@ line' '*' 'é'`;
     expect(stderr).toMatch(message);
   });
 
-  test('chooses by the rule of docs/guide/builds.md', async () => {
-    const [block] = readRecipe('Your own rule for the best machine').blocks;
+  test('chooses a node with the custom ranking example from the documentation', async () => {
+    const [, block] = readDocSection(
+      'docs/guide/integrations.md',
+      'Custom placement policies',
+    ).blocks;
     expect(await sh(block!.replace('./simulate', 'echo ran'))).toMatchObject({ stdout: 'ran\n' });
   });
 
-  test('does not wait for the lock of a remote shell that has failed', async () => {
+  test('does not wait for the lock file after the remote shell has failed', async () => {
     const { status, stderr } = await sh('dsh-classic true', { DSH_EXEC: 'no-dshexec' });
     expect(status).toBe(127);
     expect(stderr).toMatch(/no-dshexec: .*not found/);
   });
 
-  test('says that nobody knows the end if the lock stays', async () => {
+  test('reports an unknown outcome if the lock file is not removed', async () => {
     const { status, stderr } = await sh('dsh-classic -e true true');
     expect(status).toBe(123);
-    expect(stderr).toMatch(/^dsh-classic: .*\/\.dsh-\S+ is still there: nobody knows/);
+    expect(stderr).toMatch(/^dsh-classic: .*\/\.dsh-\S+ was not removed: .* outcome is unknown/);
   });
 
-  test('ends the command after a signal', () => expectToEnd('dsh-classic'));
+  test('terminates the command on a signal', () => expectTerminationOnSignal('dsh-classic'));
 });
 
-async function expectToEnd(dsh: string): Promise<void> {
+async function expectTerminationOnSignal(dsh: string): Promise<void> {
   const marker = `marker-${dsh.length}-${process.pid}`;
   const endless = `trap "" TERM; echo up >../up; while :; do sleep 0.1; done`;
   const text = `${dsh} sh -c '${endless}' ${marker} &
     until [ -e ../up ]; do sleep 0.1; done; rm ../up; kill $!; wait $!; echo $?`;
   expect((await sh(text)).stdout).toBe('143\n');
   await waitUntil(
-    'the command to be gone',
+    'the command to exit',
     () => findByArguments((each) => each.includes(marker)).length === 0,
   );
 }
@@ -106,39 +109,39 @@ describe('with rsh', {
   beforeAll(async () => {
     // Allows every login, but only in the mount namespace of the test's own server.
     const pam = ['auth', 'account', 'session'].map((kind) => `${kind} required pam_permit.so\n`);
-    writeFileSync(`${folder}/pam`, pam.join(''));
+    writeFileSync(`${root}/pam`, pam.join(''));
     const start = 'mount --bind pam /etc/pam.d/rsh && exec "$@"';
     const node = [process.execPath, '--input-type=module', '-e', inetd, lab.host('h2').address];
     server = spawn('unshare', ['--mount', 'sh', '-c', start, 'sh', ...node], {
-      cwd: folder,
+      cwd: root,
       stdio: ['ignore', 'pipe', 'inherit'],
     });
     await once(server.stdout!, 'data');
   });
   afterAll(() => server.kill());
 
-  /** rsh knows no names of a lab, so the node's address comes before them. */
+  /** Wraps rsh to substitute the node's address, because rsh cannot resolve the lab's hostnames. */
   const rsh = (): string => {
-    writeFileSync(`${folder}/rsh`, `#!/bin/sh\nshift\nexec rsh ${lab.host('h2').address} "$@"\n`, {
+    writeFileSync(`${root}/rsh`, `#!/bin/sh\nshift\nexec rsh ${lab.host('h2').address} "$@"\n`, {
       mode: 0o755,
     });
-    return `dsh-classic -e ${folder}/rsh`;
+    return `dsh-classic -e ${root}/rsh`;
   };
 
-  test('a command has its words, streams and status', async () => {
+  test('preserves the arguments, streams and exit status of a command', async () => {
     const text = `echo in | ${rsh()} sh -c 'cat; pwd; echo "$1"; exit 9' sh "it's  so"`;
     const expected = { status: 9, stdout: `in\n${directory}\nit's  so\n`, stderr: '' };
     expect(await sh(text)).toMatchObject(expected);
   });
 
-  test('a signal ends the command', () => expectToEnd(rsh()));
+  test('terminates the command on a signal', () => expectTerminationOnSignal(rsh()));
 
-  test('a node that cannot be reached is an error of rsh', async () => {
+  test('returns the exit status of rsh if the node is unreachable', async () => {
     expect((await sh('dsh-classic -e "rsh 127.0.0.1" true')).status).toBe(1);
   });
 });
 
-/** Replaces inetd: each connection to rsh's port gets a server on its descriptors. */
+/** A minimal inetd: starts an in.rshd on each connection to the rsh port. */
 const inetd = `
   import { createServer } from 'node:net';
   import { spawn } from 'node:child_process';

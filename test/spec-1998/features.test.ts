@@ -1,31 +1,31 @@
 /**
- * The page of dsh 0.1.3 (1998), from top to bottom: each test has a sentence of it as its title, and
- * shows that it is still true. `dsh-classic` is the dsh of that page; the new dsh keeps the promise
- * of its section "Usage".
+ * Verifies the web page of dsh 0.1.3 (1998) from top to bottom. Each test's title quotes a sentence
+ * of that page, and the test shows that it is still true. `dsh-classic` is the dsh that the page
+ * describes; the current dsh fulfills its "Usage" section.
  */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import type { Lab } from '../../tools/lab/cluster.ts';
 import { type CommandResult, runCommand } from '../../tools/lab/run-command.ts';
 import { writeProgram } from '../../tools/lab/demo-program.ts';
-import { namesInTable } from '../../tools/lab/dshd.ts';
-import { startEmbeddedLab } from '../../tools/lab/loopback.ts';
-import { claimNetwork, readPort } from '../../tools/lab/network.ts';
+import { parseNodeNames } from '../../tools/lab/dshd.ts';
+import { startLabWithoutSsh } from '../../tools/lab/loopback.ts';
+import { reserveLoopbackNetwork, readPort } from '../../tools/lab/network.ts';
 import { writeProcfs } from '../../tools/lab/procfs.ts';
 import { projectDirectory } from '../../tools/lab/project-paths.ts';
 import { waitUntil } from '../../tools/lab/wait.ts';
 import { startLab, transport } from '../fixtures/ssh-lab.ts';
-import { createTemporaryFolder } from '../fixtures/temporary-directory.ts';
+import { createTemporaryDirectory } from '../fixtures/temporary-directory.ts';
 
-const folder = createTemporaryFolder();
-const work = `${folder}/work`;
+const root = createTemporaryDirectory();
+const work = `${root}/work`;
 
-/** The example of the page, without its domain. */
+/** The hosts of the page's example, without their domain. */
 const hosts = ['newton', 'galileo', 'kepler'];
 let lab: Lab;
 
 function setLoad(host: string, runnable: number): void {
-  writeProcfs(`${folder}/${host}`, { cpus: 4, runnable });
+  writeProcfs(`${root}/${host}`, { cpus: 4, runnable });
 }
 
 function sh(text: string): Promise<CommandResult> {
@@ -37,13 +37,13 @@ describe(`dsh 0.1.3 ${transport}`, () => {
     mkdirSync(work);
     for (const host of hosts) setLoad(host, 0);
     const policy = `export default ({ name }) => (name === 'galileo' ? 1 : 2);\n`;
-    writeFileSync(`${folder}/policy.mjs`, policy);
+    writeFileSync(`${root}/policy.mjs`, policy);
     lab = await startLab({
       hosts,
       weights: [1, 2, 2],
       attributes: (host) => (host === 'kepler' ? '' : '1.0'),
-      procfs: (host) => `${folder}/${host}`,
-      dshdOptions: (host) => (host === 'galileo' ? ['--policy', `${folder}/policy.mjs`] : []),
+      procfs: (host) => `${root}/${host}`,
+      dshdOptions: (host) => (host === 'galileo' ? ['--policy', `${root}/policy.mjs`] : []),
     });
   });
   afterAll(() => lab.close());
@@ -110,15 +110,18 @@ describe(`dsh 0.1.3 ${transport}`, () => {
       await loadAllBut(idle);
       for (const dsh of ['dsh-classic -v', 'dsh-classic -v', 'dsh -vv', 'dsh -vv', 'dsh -vv']) {
         const { stderr } = await sh(`${dsh} true`);
-        // dsh rightly avoids a node whose daemon gets no CPU in time, and says so.
-        if (new RegExp(`^dsh: ${idle} .*(no answer|did not answer)`, 'm').test(stderr)) continue;
-        chosen.push(`${dsh}: ${/^dsh\S*: (?:job \d+ got )?(\w+)(?:$|:)/m.exec(stderr)?.[1]}`);
+        // If the idle node's daemon gets no CPU time to respond, dsh is right to avoid that node,
+        // and says so. Such a run does not count.
+        if (new RegExp(`^dsh: ${idle} .*(probe timed out|did not respond)`, 'm').test(stderr))
+          continue;
+        chosen.push(`${dsh}: ${/^dsh\S*: (?:job \d+ placed on )?(\w+)(?:$|:)/m.exec(stderr)?.[1]}`);
         expected.push(`${dsh}: ${idle}`);
       }
     }
     for (const host of hosts) setLoad(host, 0);
     expect(chosen).toEqual(expected);
-    // The three calls of dsh with the local node idle need no answer, so they always count.
+    // While the local node is the idle one, the three `dsh` calls need no remote response, so they
+    // always count, as do the six `dsh-classic` calls.
     expect(chosen.length).toBeGreaterThanOrEqual(9);
   });
 
@@ -142,7 +145,7 @@ describe(`dsh 0.1.3 ${transport}`, () => {
 
   test("If it doesn't receive any, the machine does not exist for the daemon", async () => {
     await lab.host('kepler').kill('dshd');
-    await waitUntil('newton to forget kepler', async () => !(await knownTo('newton', 'kepler')));
+    await waitUntil('newton to drop kepler', async () => !(await knownTo('newton', 'kepler')));
     await lab.host('kepler').startDaemon();
     await waitUntil('newton to know kepler again', () => knownTo('newton', 'kepler'));
   });
@@ -151,16 +154,16 @@ describe(`dsh 0.1.3 ${transport}`, () => {
     const file = `${lab.directory}/cluster`;
     writeFileSync(file, readFileSync(file, 'utf8').replace(/^kepler.*\n/m, ''));
     await lab.host('newton').kill('dshd', 'SIGHUP');
-    await waitUntil('newton to leave kepler out', async () => !(await knownTo('newton', 'kepler')));
+    await waitUntil('newton to exclude kepler', async () => !(await knownTo('newton', 'kepler')));
     expect(await knownTo('galileo', 'kepler')).toBe(true);
   });
 });
 
 async function knownTo(host: string, other: string): Promise<boolean> {
-  return namesInTable(await lab.host(host).statusTable()).includes(other);
+  return parseNodeNames(await lab.host(host).statusTable()).includes(other);
 }
 
-/** Returns when newton's daemon knows that all other hosts are busy. */
+/** Puts load on every node except `idle`, and waits until newton's daemon has seen it. */
 async function loadAllBut(idle: string): Promise<void> {
   for (const host of hosts) setLoad(host, host === idle ? 0 : 100);
   await waitUntil(`only ${idle} to be idle`, async () => {
@@ -173,7 +176,10 @@ async function loadAllBut(idle: string): Promise<void> {
   });
 }
 
-/** Until the virtual load of earlier tests is over. */
+/**
+ * Waits until the virtual load from earlier tests has expired. Virtual load is the load that a
+ * daemon briefly adds to a node that it has chosen.
+ */
 async function waitForIdle(): Promise<void> {
   await waitUntil('all nodes to be idle', async () => {
     const lines = (await lab.host('newton').statusTable()).trim().split('\n');
@@ -182,15 +188,15 @@ async function waitForIdle(): Promise<void> {
 }
 
 describe('The second number is a memory weight: a higher value means faster RAM', () => {
-  // galileo has less free memory than newton, so only its weight can make it the best machine.
+  // galileo has less free memory than newton, so only its weight can make it the best node.
   test.each([
     { weight: '1.0', best: 'newton' },
     { weight: '4.0', best: 'galileo' },
   ])('with $weight for galileo, $best is chosen', async ({ weight, best }) => {
-    const memory = createTemporaryFolder();
+    const memory = createTemporaryDirectory();
     writeProcfs(`${memory}/newton`, { freeBytes: 4 * 2 ** 30 });
     writeProcfs(`${memory}/galileo`, { freeBytes: 3.5 * 2 ** 30 });
-    const pair = await startEmbeddedLab({
+    const pair = await startLabWithoutSsh({
       hosts: ['newton', 'galileo'],
       attributes: (host) => `1.0 ${host === 'galileo' ? weight : '1.0'}`,
       procfs: (host) => `${memory}/${host}`,
@@ -202,19 +208,19 @@ describe('The second number is a memory weight: a higher value means faster RAM'
 
 describe('Usage: dshd [-f clusterdesc] [-b] [-p] [-t txport] [-r rxport]', () => {
   test('still starts a daemon', async () => {
-    const network = await claimNetwork(1);
+    const network = await reserveLoopbackNetwork(1);
     const address = network.address(1);
-    writeFileSync(`${folder}/etcfile`, `here 1.0 1.0 address=${address}\n`);
-    const options = `--listen ${address} --name here --http-port 0 --socket ${folder}/dshd.sock`;
-    const words = `-f ${folder}/etcfile -b -p -t 1234 -r 5678 ${options}`;
+    writeFileSync(`${root}/etcfile`, `solo 1.0 1.0 address=${address}\n`);
+    const options = `--listen ${address} --name solo --http-port 0 --socket ${root}/dshd.sock`;
+    const args = `-f ${root}/etcfile -b -p -t 1234 -r 5678 ${options}`;
     const { status, stdout } = await runCommand([
       `${projectDirectory}/bin/dshd`,
-      ...words.split(' '),
+      ...args.split(' '),
     ]);
     await network.release();
     expect(status).toBe(0);
-    expect(await readPort(address, 1234)).toMatch(/^here ok /);
-    expect(await readPort(address, 5678)).toMatch(/^here ok /);
+    expect(await readPort(address, 1234)).toMatch(/^solo ok /);
+    expect(await readPort(address, 5678)).toMatch(/^solo ok /);
     process.kill(Number(stdout));
   });
 });

@@ -1,3 +1,4 @@
+/** Tests the `rc.dsh` init script against a real installation. */
 import { once } from 'node:events';
 import {
   chmodSync,
@@ -13,12 +14,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { type CommandResult, runCommand } from '../../tools/lab/run-command.ts';
-import { claimNetwork, ports, readPort } from '../../tools/lab/network.ts';
+import { reserveLoopbackNetwork, ports, readPort } from '../../tools/lab/network.ts';
 import { readProcess } from '../../tools/lab/process-table.ts';
 import { projectDirectory } from '../../tools/lab/project-paths.ts';
 import { waitUntil } from '../../tools/lab/wait.ts';
 
-/** The same on every Linux. */
+/** The user ID of `nobody`, which is the same on every Linux. */
 const NOBODY = 65_534;
 
 describe('rc.dsh', { tags: ['root', 'dpkg'] }, () => {
@@ -27,18 +28,19 @@ describe('rc.dsh', { tags: ['root', 'dpkg'] }, () => {
 
   beforeAll(async () => {
     directory = mkdtempSync(join(tmpdir(), 'rc-dsh-'));
-    // The daemon is nobody, who has to come through, and may not reach the folder of the sources.
+    // The daemon runs as `nobody`, which must be able to enter this directory and may have no
+    // access to the source tree.
     chmodSync(directory, 0o755);
     const install = ['env', `PREFIX=${directory}`, `${projectDirectory}/packaging/install`];
     expect(await runCommand(install)).toMatchObject({ status: 0 });
-    const network = await claimNetwork(1);
+    const network = await reserveLoopbackNetwork(1);
     address = network.address(1);
     await network.release();
     writeCluster(1);
     const settings = [
       `DSHD=${directory}/bin/dshd`,
       `DSHD_RUN=${directory}/run`,
-      `DSHD_OPTIONS="--listen ${address} --name here -f ${directory}/cluster"`,
+      `DSHD_OPTIONS="--listen ${address} --name solo -f ${directory}/cluster"`,
     ];
     writeFileSync(`${directory}/defaults`, `${settings.join('\n')}\n`);
   });
@@ -48,7 +50,7 @@ describe('rc.dsh', { tags: ['root', 'dpkg'] }, () => {
   afterAll(() => rmSync(directory, { recursive: true }));
 
   function writeCluster(loadWeight: number): void {
-    writeFileSync(`${directory}/cluster`, `here ${loadWeight} address=${address}\n`);
+    writeFileSync(`${directory}/cluster`, `solo ${loadWeight} address=${address}\n`);
   }
 
   function rc(verb: string): Promise<CommandResult> {
@@ -61,35 +63,35 @@ describe('rc.dsh', { tags: ['root', 'dpkg'] }, () => {
     return Number(readFileSync(`${directory}/run/dshd.pid`, 'utf8'));
   }
 
-  test('starts the daemon as nobody, says its pid, and stops it without a trace', async () => {
+  test('starts the daemon as nobody, prints its process ID, and stops it without leaving files', async () => {
     const started = await rc('start');
     const pid = readPid();
-    expect(started).toMatchObject({ status: 0, stdout: `dshd is started: ${pid}\n`, stderr: '' });
+    expect(started).toMatchObject({ status: 0, stdout: `dshd started: ${pid}\n`, stderr: '' });
     expect(statSync(`/proc/${pid}`).uid).toBe(NOBODY);
-    expect(await readPort(address, ports.best)).toMatch(/^here /);
+    expect(await readPort(address, ports.best)).toMatch(/^solo /);
     expect(await rc('status')).toMatchObject({
       status: 0,
       stdout: `dshd is running: ${pid}\n`,
     });
 
-    expect(await rc('stop')).toMatchObject({ status: 0, stdout: 'dshd is stopped\n', stderr: '' });
+    expect(await rc('stop')).toMatchObject({ status: 0, stdout: 'dshd stopped\n', stderr: '' });
     expect(readProcess(pid)).toBeUndefined();
     expect(existsSync(`${directory}/run/dshd.pid`)).toBe(false);
     expect(existsSync(`${directory}/run/dshd.sock`)).toBe(false);
     expect(await rc('status')).toMatchObject({ status: 3, stdout: 'dshd is not running\n' });
   });
 
-  test('started a second time leaves the daemon as it is', async () => {
+  test('leaves a running daemon unchanged on a second start', async () => {
     await rc('start');
     const pid = readPid();
     expect(await rc('start')).toMatchObject({
       status: 0,
-      stdout: `dshd is running already: ${pid}\n`,
+      stdout: `dshd is already running: ${pid}\n`,
     });
     expect(readPid()).toBe(pid);
   });
 
-  test('restarts with another process', async () => {
+  test('restarts the daemon as a new process', async () => {
     await rc('start');
     const pid = readPid();
     expect(await rc('restart')).toMatchObject({ status: 0, stderr: '' });
@@ -100,16 +102,16 @@ describe('rc.dsh', { tags: ['root', 'dpkg'] }, () => {
   test('reloads the cluster file in the same process', async () => {
     await rc('start');
     const pid = readPid();
-    const weightAtEight = async (weight: string): Promise<boolean> =>
+    const hasLoadWeight = async (weight: string): Promise<boolean> =>
       (await readPort(address, ports.status)).split(' ')[7] === weight;
-    expect(await weightAtEight('1')).toBe(true);
+    expect(await hasLoadWeight('1')).toBe(true);
     writeCluster(3);
     expect(await rc('reload')).toMatchObject({ status: 0, stderr: '' });
-    await waitUntil('the new load weight', () => weightAtEight('3'));
+    await waitUntil('the new load weight', () => hasLoadWeight('3'));
     expect(readPid()).toBe(pid);
   });
 
-  test('passes on why the daemon cannot start', async () => {
+  test('reports why the daemon cannot start', async () => {
     const server = createServer().listen(ports.status, address);
     await once(server, 'listening');
     const { status, stderr } = await rc('start');
@@ -119,7 +121,7 @@ describe('rc.dsh', { tags: ['root', 'dpkg'] }, () => {
     expect(await rc('status')).toMatchObject({ status: 3 });
   });
 
-  test('says that there is nothing to reload, stops nothing twice, and knows its verbs', async () => {
+  test('fails to reload a stopped daemon, stops idempotently, and rejects unknown actions', async () => {
     expect(await rc('reload')).toMatchObject({
       status: 1,
       stderr: 'rc.dsh: dshd is not running\n',

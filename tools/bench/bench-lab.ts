@@ -1,92 +1,117 @@
-/** The cluster that a benchmark runs on; it ends with the benchmark's setting. */
+/**
+ * Starts and manipulates the lab that a benchmark runs on. A lab is a simulated cluster (see
+ * `tools/lab/README.md`).
+ */
 import { appendFileSync } from 'node:fs';
 import { execaSync } from 'execa';
 import type { Lab, LabOptions } from '../lab/cluster.ts';
 import type { CommandOptions } from '../lab/run-command.ts';
-import type { HostPlace } from '../lab/configuration.ts';
-import { endLab } from '../lab/teardown.ts';
-import { startEmbeddedLab, startLoopbackLab } from '../lab/loopback.ts';
+import type { HostInfo } from '../lab/configuration.ts';
+import { destroyLab } from '../lab/teardown.ts';
+import { startLabWithoutSsh, startLoopbackLab } from '../lab/loopback.ts';
 import { startNetnsLab } from '../lab/netns.ts';
-import { endTrees, findByArguments, type ProcessIdentity } from '../lab/process-table.ts';
-import type { Setting } from './context.ts';
+import { killProcessTrees, findByArguments, type ProcessIdentity } from '../lab/process-table.ts';
+import type { BenchContext } from './context.ts';
 import { buildHelper } from './timing.ts';
 
+/** Options of a benchmark's lab. */
 export interface BenchLabOptions extends LabOptions {
   readonly hosts: number;
-  /** CPU quota of each host in percent. Needs root, as namespaces do. */
+  /** The CPU quota of each host, where 100 is one CPU. Requires root. */
   readonly quotaPercent?: number;
-  /** Default: namespaces if this user can make them, else loopback. */
-  readonly tier?: 'loopback' | 'embedded';
+  /**
+   * Whether each host is just a daemon, and commands start without ssh. By default, each host runs
+   * an sshd, and has its own network namespace if possible, or else its own loopback address.
+   */
+  readonly isWithoutSsh?: boolean;
 }
 
-/** Hosts h1 to hN. */
-export async function startBenchLab(setting: Setting, options: BenchLabOptions): Promise<Lab> {
-  const directory = `${setting.directory}/lab`;
-  // Registered before the start, so that ^C also removes a lab that is still starting.
-  setting.atEnd(() => endLab(directory));
-  const { quotaPercent, tier, ...rest } = options;
-  const given = { ...rest, directory, sshdOptions: [SESSIONS] };
-  const { hosts } = given;
-  if (tier === 'embedded') {
-    setting.say(`${hosts} daemons on loopback addresses`);
-    return startEmbeddedLab(given);
+/** Starts hosts h1 to hN, which are destroyed when the context closes. */
+export async function startBenchLab(context: BenchContext, options: BenchLabOptions): Promise<Lab> {
+  const directory = `${context.directory}/lab`;
+  // Register the cleanup first, so that ^C also removes a lab that is still starting.
+  context.defer(() => destroyLab(directory));
+  const { quotaPercent, isWithoutSsh, ...rest } = options;
+  const labOptions = { ...rest, directory, sshdOptions: [MAX_SESSIONS_OPTION] };
+  const { hosts } = labOptions;
+  if (isWithoutSsh) {
+    context.log(`${hosts} daemons on loopback addresses`);
+    return startLabWithoutSsh(labOptions);
   }
-  if (tier === 'loopback' || !(canMakeNamespaces() || quotaPercent !== undefined)) {
-    setting.say(`${hosts} hosts on loopback addresses`);
-    return startLoopbackLab(given);
+  if (!(canCreateNamespaces() || quotaPercent !== undefined)) {
+    context.log(`${hosts} hosts on loopback addresses`);
+    return startLoopbackLab(labOptions);
   }
-  const share = quotaPercent === undefined ? '' : `, each with ${quotaPercent} % of a CPU`;
-  setting.say(`${hosts} hosts in network namespaces${share}`);
-  return startNetnsLab({ ...given, quotaPercent });
+  const quotaText = quotaPercent === undefined ? '' : `, each with ${quotaPercent} % of a CPU`;
+  context.log(`${hosts} hosts in network namespaces${quotaText}`);
+  return startNetnsLab({ ...labOptions, quotaPercent });
 }
 
-/** With the default of 10, ssh with ControlMaster would often have to reconnect, and look slow. */
-const SESSIONS = 'MaxSessions 200';
+/**
+ * Raises sshd's limit of sessions per connection. With the default of 10, ssh with ControlMaster
+ * would often have to reconnect, and would appear slower than it is.
+ */
+const MAX_SESSIONS_OPTION = 'MaxSessions 200';
 
-function canMakeNamespaces(): boolean {
+function canCreateNamespaces(): boolean {
   return process.getuid?.() === 0 && !execaSync({ reject: false })`ip -V`.failed;
 }
 
-/** Runs dsh once from host `from` on each of these, so that the agent and its channels exist. */
+/**
+ * Runs dsh once from host `from` to each of `hosts`, so that dsh's agent is running and already has
+ * an ssh connection to each host.
+ */
 export async function warmUp(lab: Lab, from: string, hosts: readonly string[]): Promise<void> {
   for (const host of hosts) await runOn(lab, from, ['dsh', '-H', host, 'true']);
 }
 
-/** Runs a command as on that host, and returns its output; rejects when it fails, with what it said. */
+/**
+ * Runs a command on a host, and returns its stdout.
+ *
+ * @throws With the command's stderr, if its status is not 0.
+ */
 export async function runOn(
   lab: Lab,
   host: string,
-  words: readonly string[],
+  argv: readonly string[],
   options: CommandOptions = {},
 ): Promise<string> {
-  const { status, stdout, stderr } = await lab.runFrom(host, words, options);
+  const { status, stdout, stderr } = await lab.runFrom(host, argv, options);
   if (status === 0) return stdout;
-  throw new Error(`${words.join(' ')} on ${host}: status ${status}: ${stderr.trim()}`);
+  throw new Error(`${argv.join(' ')} on ${host}: status ${status}: ${stderr.trim()}`);
 }
 
-/** Mounts an empty directory over this one on some hosts in namespaces; the result removes it. */
-export async function hideOn(
+/**
+ * Hides `directory` from the named hosts by mounting a tmpfs over it. This requires a lab with
+ * network namespaces. Resolves to a function that makes the directory visible again.
+ */
+export async function hideDirectoryOn(
   lab: Lab,
   names: readonly string[],
   directory: string,
 ): Promise<() => Promise<void>> {
-  const runOnAll = async (words: readonly string[]): Promise<void> => {
-    for (const name of names) await runOn(lab, name, words);
+  const runOnAll = async (argv: readonly string[]): Promise<void> => {
+    for (const name of names) await runOn(lab, name, argv);
   };
   await runOnAll(['mount', '-t', 'tmpfs', 'none', directory]);
   return () => runOnAll(['umount', directory]);
 }
 
-/** From now on, each new connection to the hosts takes so much longer in each direction. */
-export async function delayConnections(setting: Setting, lab: Lab, delayMs: number): Promise<void> {
-  const relay = await buildHelper(setting, 'delay');
+/**
+ * Adds `delayMs` of latency in each direction to every new ssh connection. Also kills the dsh
+ * agents, so that the next commands open new connections.
+ */
+export async function delayConnections(
+  context: BenchContext,
+  lab: Lab,
+  delayMs: number,
+): Promise<void> {
+  const relay = await buildHelper(context, 'delay');
   appendFileSync(`${lab.directory}/ssh_config`, `ProxyCommand ${relay} ${delayMs} %h %p\n`);
-  for (const host of lab.hosts) await endTrees(findAgents(host));
+  for (const host of lab.hosts) await killProcessTrees(findAgents(host));
 }
 
-/** The running agents of a host. */
-export function findAgents({ directory }: HostPlace): readonly ProcessIdentity[] {
-  return findByArguments(
-    (words) => words[words.indexOf('--agent') + 1] === `${directory}/agent.sock`,
-  );
+/** Returns the running agents of a host. */
+export function findAgents({ directory }: HostInfo): readonly ProcessIdentity[] {
+  return findByArguments((argv) => argv[argv.indexOf('--agent') + 1] === `${directory}/agent.sock`);
 }

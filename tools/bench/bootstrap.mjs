@@ -1,76 +1,98 @@
 /**
- * `npm run bench -- …`: builds if something has changed, and runs `tools/bench/main.ts`, with the names of
- * what is missing in DSH_BENCH_LEFT_OUT.
+ * Entry point of `npm run bench`. It rebuilds dsh if needed, checks the requirements of the
+ * selected benchmarks, and runs `tools/bench/main.ts`. It lists any missing requirements in the
+ * environment variable DSH_BENCH_MISSING, so that the benchmarks that need them are skipped.
  */
 import { ensureBuild, runTool } from '../build/build.mjs';
 import {
-  explainMissing,
-  hostPackages,
+  formatMissingPackagesMessage,
+  labPackages,
   kernelPackages,
-  listMissing,
+  listMissingPackages,
   nfsPackages,
 } from '../provision/debian-packages.mjs';
 import { ensureDebianRoots } from '../provision/debian-root.mjs';
 import { ensureDebianSources } from '../provision/debian-sources.mjs';
-import { exitWith, say } from '../build/process.mjs';
+import { exitWithError, log } from '../build/process.mjs';
 
-const compilers = [
+const distributedCompilers = [
   { name: 'distcc', program: 'distccd' },
   { name: 'icecc', program: 'iceccd' },
 ];
 
-const unpacker = { name: 'dpkg-dev', program: 'dpkg-source' };
+const sourceUnpacker = { name: 'dpkg-dev', program: 'dpkg-source' };
 
-/** @type {Record<string, import('../provision/debian-packages.mjs').DebianPackage[]>} */
-const ofBench = {
+/**
+ * The additional Debian packages that each benchmark needs, by the benchmark's name on the command
+ * line.
+ *
+ * @type {Record<string, import('../provision/debian-packages.mjs').DebianPackage[]>}
+ */
+const packagesByBenchmark = {
   throughput: [
     { name: 'parallel', program: 'parallel' },
     { name: 'slurm-wlm', program: 'slurmd' },
   ],
-  build: [unpacker, { name: 'mmdebstrap', program: 'mmdebstrap' }, ...compilers],
-  gate: [unpacker],
-  owner: [unpacker],
-  tunnels: [{ name: 'nftables', program: 'nft' }],
-  kernel: [...kernelPackages, ...compilers],
+  build: [sourceUnpacker, { name: 'mmdebstrap', program: 'mmdebstrap' }, ...distributedCompilers],
+  kernel: [...kernelPackages, ...distributedCompilers],
+  // A kernel build with added network latency, as if the hosts were far apart.
   apart: kernelPackages,
+  // Checks that dsh-make produces the same files as make.
   same: ['build-essential', 'debhelper', 'cmake', 'bison', 'help2man', 'texinfo'].map((name) => ({
     name,
   })),
   nfs: nfsPackages,
-  usage: compilers.slice(0, 1),
-  terminal: [{ name: 'tmux', program: 'tmux' }],
+  // Compares the CPU usage of dsh with that of distcc.
+  usage: distributedCompilers.slice(0, 1),
 };
 
-/** @type {Record<string, string[]>} */
-const sourcesOfBench = {
+/**
+ * The Debian source packages that each benchmark builds.
+ *
+ * @type {Record<string, string[]>}
+ */
+const sourcesByBenchmark = {
   build: ['lua5.4'],
-  gate: ['lua5.4'],
-  owner: ['lua5.4'],
   same: ['lua5.4', 'zlib', 'bash', 'hello', 'cjson', 'tree'],
 };
 
 try {
   ensureBuild();
 } catch (error) {
-  exitWith('bench', error);
+  exitWithError('bench', error);
 }
-process.env.DSH_BENCH_LEFT_OUT = (await missing(process.argv.slice(2))).join(',');
+process.env.DSH_BENCH_MISSING = (await listMissingRequirements(process.argv.slice(2))).join(',');
 await runTool('bench');
 
 /**
- * Names what is missing: `root`, `debian-root`, Debian packages and, with the prefix `source:`, source packages.
- * @param {readonly string[]} words
+ * Lists the missing requirements of the selected benchmarks. Each entry is one of these:
+ *
+ *   - `root`, if the current user is not the superuser
+ *   - `debian-root`, if the minimal Debian root filesystems for lab hosts cannot be created
+ *   - the name of a Debian package that is not installed
+ *   - `source:NAME`, for a Debian source package that cannot be downloaded
+ *
+ * @param {readonly string[]} args The command-line arguments.
  */
-async function missing(words) {
+async function listMissingRequirements(args) {
   /** @param {string} name */
-  const isWanted = (name) => words.includes(name) || words.includes('all');
-  const names = Object.keys(ofBench).filter(isWanted);
-  const packages = listMissing([...hostPackages, ...names.flatMap((name) => ofBench[name] ?? [])]);
-  if (packages.length > 0) say(`bench: ${explainMissing(packages)}`);
-  const sources = ensureDebianSources({
-    names: [...new Set(names.flatMap((name) => sourcesOfBench[name] ?? []))],
+  const isSelected = (name) => args.includes(name) || args.includes('all');
+  const names = Object.keys(packagesByBenchmark).filter(isSelected);
+  const missingPackages = listMissingPackages([
+    ...labPackages,
+    ...names.flatMap((name) => packagesByBenchmark[name] ?? []),
+  ]);
+  if (missingPackages.length > 0) log(`bench: ${formatMissingPackagesMessage(missingPackages)}`);
+  const missingSources = ensureDebianSources({
+    names: [...new Set(names.flatMap((name) => sourcesByBenchmark[name] ?? []))],
   });
-  const user = process.getuid?.() === 0 ? [] : ['root'];
-  const roots = !isWanted('build') || (await ensureDebianRoots()) ? [] : ['debian-root'];
-  return [...user, ...roots, ...packages, ...sources.map((name) => `source:${name}`)];
+  const missingPrivileges = process.getuid?.() === 0 ? [] : ['root'];
+  const missingFilesystems =
+    !isSelected('build') || (await ensureDebianRoots()) ? [] : ['debian-root'];
+  return [
+    ...missingPrivileges,
+    ...missingFilesystems,
+    ...missingPackages,
+    ...missingSources.map((name) => `source:${name}`),
+  ];
 }

@@ -1,55 +1,74 @@
-/** What every benchmark gets: a folder, its options, and a way to clean up. */
+/**
+ * The context in which a benchmark runs: its options, a temporary directory, logging and cleanup.
+ */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-/** How much to measure. */
-export interface Extent {
-  /** Fewer and shorter runs: shows that the benchmark works, not how fast dsh is. */
+/** The command-line options that limit what is measured. */
+export interface BenchOptions {
+  /**
+   * Whether to do fewer and shorter runs (`--quick`). Such runs show only that the benchmark works.
+   */
   readonly isQuick: boolean;
-  /** Duration of benchmarks that look for slow changes; undefined: the benchmark's default. */
-  readonly minutes: number | undefined;
-  /** For builds: the only contender, and its number of jobs. */
+  /** In the build benchmarks, the name of the only tool or configuration to measure. */
   readonly only?: string | undefined;
+  /** In the build benchmarks, the only value of `-j` to use. */
   readonly jobs?: number | undefined;
 }
 
-export interface Setting extends Extent {
-  /** The benchmark's own folder; it is removed at the end. */
+/** The options and helper functions that each benchmark receives. */
+export interface BenchContext extends BenchOptions {
+  /** The benchmark's temporary directory. */
   readonly directory: string;
-  /** Returns `full`, or `quick` in a quick run. */
-  count(full: number, quick: number): number;
-  /** Whether all of `needs` are available. If not, prints that `who` is left out, and why. */
-  has(who: string, needs: readonly string[]): boolean;
-  say(line: string): void;
-  /** Runs `action` at the end, even after a failure. The last action registered runs first. */
-  atEnd(action: () => Promise<void>): void;
+  /** Returns the argument `quick` if `isQuick` is set, and the argument `full` if not. */
+  fullOrQuick(full: number, quick: number): number;
+  /**
+   * Returns whether all `requirements` are available. If not, logs that `name` is skipped, and why.
+   * A requirement is a Debian package or a special name such as `root`; see `bootstrap.mjs`.
+   */
+  hasRequirements(name: string, requirements: readonly string[]): boolean;
+  /** Prints a progress message to stderr. */
+  log(line: string): void;
+  /**
+   * Registers a cleanup action, which runs even after a failure. Actions run in reverse order of
+   * registration.
+   */
+  defer(action: () => Promise<void>): void;
 }
 
-export interface OwnedSetting extends Setting {
-  /** Runs the actions given to `atEnd` and removes the folder. A second call does nothing. */
+/**
+ * A context with an additional `close` method. Only the code that created the context may close it.
+ */
+export interface ClosableContext extends BenchContext {
+  /** Runs the deferred actions and removes the directory. Idempotent. */
   close(): Promise<void>;
 }
 
-/** @param missing names of Debian packages that could not be installed; `root` if this user is not root. */
-export function openSetting(extent: Extent, missing: readonly string[]): OwnedSetting {
+/**
+ * Creates a context with a new temporary directory.
+ *
+ * @param missing The missing requirements, as `bootstrap.mjs` lists them: for example a Debian
+ *   package, or `root` if the user is not the superuser.
+ */
+export function createContext(options: BenchOptions, missing: readonly string[]): ClosableContext {
   const directory = mkdtempSync(join(tmpdir(), 'dsh-bench-'));
-  const actions: (() => Promise<void>)[] = [];
-  const say = (line: string): void => void process.stderr.write(`bench: ${line}\n`);
+  const cleanupActions: (() => Promise<void>)[] = [];
+  const log = (line: string): void => void process.stderr.write(`bench: ${line}\n`);
 
   return {
-    ...extent,
+    ...options,
     directory,
-    say,
-    count: (full, quick) => (extent.isQuick ? quick : full),
-    has(who, needs) {
-      const lacking = needs.filter((name) => missing.includes(name));
-      if (lacking.length > 0) say(`left out: ${who}: this needs ${lacking.join(', ')}`);
+    log,
+    fullOrQuick: (full, quick) => (options.isQuick ? quick : full),
+    hasRequirements(name, requirements) {
+      const lacking = requirements.filter((each) => missing.includes(each));
+      if (lacking.length > 0) log(`skipped ${name}: it needs ${lacking.join(', ')}`);
       return lacking.length === 0;
     },
-    atEnd: (action) => void actions.push(action),
+    defer: (action) => void cleanupActions.push(action),
     async close() {
-      for (let action = actions.pop(); action; action = actions.pop()) await action();
+      for (let action = cleanupActions.pop(); action; action = cleanupActions.pop()) await action();
       rmSync(directory, { recursive: true, force: true });
     },
   };

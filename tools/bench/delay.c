@@ -1,6 +1,6 @@
 /*
- * delay MILLISECONDS HOST PORT: ssh's ProxyCommand for a long way. Joins its input and output to a TCP
- * port, and holds up all bytes by that time in each direction.
+ * delay MILLISECONDS HOST PORT: an ssh ProxyCommand that simulates network latency. Connects its stdin and
+ * stdout to a TCP port, and delays all bytes by the given time in each direction.
  */
 #define _GNU_SOURCE
 #include <errno.h>
@@ -15,20 +15,20 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { PIECE_BYTES = 32768, PIECES_MAX = 256 };
+enum { CHUNK_BYTES = 32768, CHUNKS_MAX = 256 };
 
-struct piece {
-	struct piece *next;
+struct chunk {
+	struct chunk *next;
 	long long due_ns;
-	size_t at, length;
-	char bytes[PIECE_BYTES];
+	size_t offset, length;
+	char bytes[CHUNK_BYTES];
 };
 
-/* One direction. */
-struct way {
+/* The queue of delayed chunks in one direction, from the descriptor `from` to the descriptor `to`. */
+struct queue {
 	int from, to;
-	struct piece *first, **last;
-	int pieces;
+	struct chunk *first, **last_link;
+	int chunk_count;
 };
 
 static long long delay_ns;
@@ -46,91 +46,93 @@ static void fail(const char *what)
 	exit(1);
 }
 
-static int join_port(const char *host, const char *port)
+static int connect_tcp(const char *host, const char *port)
 {
 	struct addrinfo *found, hints = {.ai_socktype = SOCK_STREAM};
 	if (getaddrinfo(host, port, &hints, &found))
 		fail(host);
-	int joined = socket(found->ai_family, SOCK_STREAM, 0), on = 1;
-	if (joined < 0 || connect(joined, found->ai_addr, found->ai_addrlen))
+	int fd = socket(found->ai_family, SOCK_STREAM, 0), on = 1;
+	if (fd < 0 || connect(fd, found->ai_addr, found->ai_addrlen))
 		fail(host);
-	setsockopt(joined, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+	setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
 	freeaddrinfo(found);
-	return joined;
+	return fd;
 }
 
-/* The end of the input travels, too, as an empty piece. */
-static void take(struct way *way)
+/* Reads and queues one chunk. End of file is delayed too, as an empty chunk. */
+static void read_chunk(struct queue *queue)
 {
-	struct piece *piece = malloc(sizeof *piece);
-	if (!piece)
+	struct chunk *chunk = malloc(sizeof *chunk);
+	if (!chunk)
 		fail("malloc");
-	ssize_t length = read(way->from, piece->bytes, PIECE_BYTES);
+	ssize_t length = read(queue->from, chunk->bytes, CHUNK_BYTES);
 	if (length < 0)
 		exit(0);
-	piece->next = NULL;
-	piece->at = 0;
-	piece->length = (size_t)length;
-	piece->due_ns = now_ns() + delay_ns;
-	*way->last = piece;
-	way->last = &piece->next;
-	way->pieces += 1;
+	chunk->next = NULL;
+	chunk->offset = 0;
+	chunk->length = (size_t)length;
+	chunk->due_ns = now_ns() + delay_ns;
+	*queue->last_link = chunk;
+	queue->last_link = &chunk->next;
+	queue->chunk_count += 1;
 }
 
-static void hand_on(struct way *way)
+/* Writes as much of the first chunk as possible. Exits at end of file or on an error. */
+static void write_chunk(struct queue *queue)
 {
-	struct piece *piece = way->first;
-	if (piece->length == 0)
+	struct chunk *chunk = queue->first;
+	if (chunk->length == 0)
 		exit(0);
-	ssize_t length = write(way->to, piece->bytes + piece->at, piece->length - piece->at);
+	ssize_t length = write(queue->to, chunk->bytes + chunk->offset, chunk->length - chunk->offset);
 	if (length < 0 && errno == EAGAIN)
 		return;
 	if (length < 0)
 		exit(0);
-	piece->at += (size_t)length;
-	if (piece->at < piece->length)
+	chunk->offset += (size_t)length;
+	if (chunk->offset < chunk->length)
 		return;
-	way->first = piece->next;
-	if (!way->first)
-		way->last = &way->first;
-	way->pieces -= 1;
-	free(piece);
+	queue->first = chunk->next;
+	if (!queue->first)
+		queue->last_link = &queue->first;
+	queue->chunk_count -= 1;
+	free(chunk);
 }
 
-int main(int count, char **words)
+int main(int argc, char **argv)
 {
-	if (count != 4) {
+	if (argc != 4) {
 		fputs("usage: delay MILLISECONDS HOST PORT\n", stderr);
 		return 2;
 	}
-	delay_ns = atoll(words[1]) * 1000000;
-	int port = join_port(words[2], words[3]);
-	struct way ways[2] = {{.from = 0, .to = port}, {.from = port, .to = 1}};
+	delay_ns = atoll(argv[1]) * 1000000;
+	int socket_fd = connect_tcp(argv[2], argv[3]);
+	struct queue queues[2] = {{.from = 0, .to = socket_fd}, {.from = socket_fd, .to = 1}};
 	for (int i = 0; i < 2; i++) {
-		ways[i].last = &ways[i].first;
-		/* A full way must not hold up the other one. */
-		fcntl(ways[i].to, F_SETFL, fcntl(ways[i].to, F_GETFL) | O_NONBLOCK);
+		queues[i].last_link = &queues[i].first;
+		/* A blocked direction must not stall the other one. */
+		fcntl(queues[i].to, F_SETFL, fcntl(queues[i].to, F_GETFL) | O_NONBLOCK);
 	}
 	for (;;) {
 		struct pollfd polled[4];
 		long long wait_ns = -1, now = now_ns();
 		for (int i = 0; i < 2; i++) {
-			struct way *way = &ways[i];
-			long long left_ns = way->first ? way->first->due_ns - now : -1;
-			bool is_due = way->first && left_ns <= 0;
-			if (left_ns > 0 && (wait_ns < 0 || left_ns < wait_ns))
-				wait_ns = left_ns;
-			polled[2 * i] = (struct pollfd){way->pieces < PIECES_MAX ? way->from : -1, POLLIN, 0};
-			polled[2 * i + 1] = (struct pollfd){is_due ? way->to : -1, POLLOUT, 0};
+			struct queue *queue = &queues[i];
+			long long remaining_ns = queue->first ? queue->first->due_ns - now : -1;
+			bool is_due = queue->first && remaining_ns <= 0;
+			if (remaining_ns > 0 && (wait_ns < 0 || remaining_ns < wait_ns))
+				wait_ns = remaining_ns;
+			polled[2 * i] = (struct pollfd){queue->chunk_count < CHUNKS_MAX ? queue->from : -1,
+			                                POLLIN, 0};
+			polled[2 * i + 1] = (struct pollfd){is_due ? queue->to : -1, POLLOUT, 0};
 		}
 		struct timespec wait = {wait_ns / 1000000000, wait_ns % 1000000000};
 		if (ppoll(polled, 4, wait_ns < 0 ? NULL : &wait, NULL) < 0)
 			fail("poll");
 		for (int i = 0; i < 2; i++) {
 			if (polled[2 * i].revents)
-				take(&ways[i]);
+				read_chunk(&queues[i]);
 			if (polled[2 * i + 1].revents)
-				hand_on(&ways[i]);
+				write_chunk(&queues[i]);
 		}
 	}
 }

@@ -1,35 +1,44 @@
-/** What the hosts of a lab with quotas do while something is measured. */
+/** Measures the CPU time and load of each host of a lab (a simulated cluster) while a task runs. */
 import type { Lab } from '../lab/cluster.ts';
-import { type HostUsage, readUsage } from '../lab/cpu-quota.ts';
+import { type HostUsage, readHostUsage } from '../lab/cpu-quota.ts';
 import { isRunnable } from './process-usage.ts';
 
-export interface Observed<T> {
+/** The result of a task, and the resources that the hosts used while it ran. */
+export interface ResultWithUsage<T> {
   readonly result: T;
-  readonly ms: number;
-  /** CPU time of each host. */
+  /** The elapsed time. */
+  readonly elapsedMs: number;
+  /** The CPU time of each host, in the order of `lab.hosts`. */
   readonly cpuMs: readonly number[];
-  /** How many processes ran or waited for a CPU on each host, on average. */
+  /** The mean number of runnable processes on each host. */
   readonly load: readonly number[];
 }
 
-const PAUSE_MS = 1_000;
+const SAMPLE_INTERVAL_MS = 1_000;
 
-export async function observe<T>(lab: Lab, work: () => Promise<T>): Promise<Observed<T>> {
+/**
+ * Runs `task` and measures what the hosts use meanwhile, sampling their cgroups once a second. The
+ * lab must have CPU quotas, because only hosts with a quota have cgroups.
+ */
+export async function measureHostUsage<T>(
+  lab: Lab,
+  task: () => Promise<T>,
+): Promise<ResultWithUsage<T>> {
   const readAll = (): readonly HostUsage[] =>
-    lab.hosts.map(({ name }) => readUsage(lab.directory, name));
+    lab.hosts.map(({ name }) => readHostUsage(lab.directory, name));
   const samples: (readonly number[])[] = [];
   const timer = setInterval(() => {
     samples.push(readAll().map(({ pids }) => pids.filter(isRunnable).length));
-  }, PAUSE_MS);
+  }, SAMPLE_INTERVAL_MS);
   const startMs = performance.now();
   const before = readAll();
   try {
-    const result = await work();
+    const result = await task();
     const cpuMs = readAll().map((after, index) => after.cpuMs - before[index]!.cpuMs);
     const load = before.map(
       (_, index) => samples.reduce((sum, each) => sum + each[index]!, 0) / (samples.length || 1),
     );
-    return { result, ms: performance.now() - startMs, cpuMs, load };
+    return { result, elapsedMs: performance.now() - startMs, cpuMs, load };
   } finally {
     clearInterval(timer);
   }

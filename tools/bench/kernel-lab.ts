@@ -1,16 +1,20 @@
-/** Five hosts of 40 % of a CPU, and the Linux kernel in its smallest configuration to build on them: some 400 compiles. */
+/**
+ * Sets up the lab (the simulated cluster) for the kernel benchmarks: five hosts with 40 % of a CPU
+ * each, and a Linux source tree configured with tinyconfig. A build of that tree compiles about 400
+ * files.
+ */
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { execa } from 'execa';
 import type { Lab } from '../lab/cluster.ts';
-import { endTrees } from '../lab/process-table.ts';
+import { killProcessTrees } from '../lab/process-table.ts';
 import { projectDirectory } from '../lab/project-paths.ts';
-import { findAgents, hideOn, runOn, startBenchLab, warmUp } from './bench-lab.ts';
-import type { Setting } from './context.ts';
-import { makeWords, type SourceTree } from './source-tree.ts';
+import { findAgents, hideDirectoryOn, runOn, startBenchLab, warmUp } from './bench-lab.ts';
+import type { BenchContext } from './context.ts';
+import { makeCommand, type SourceTree } from './source-tree.ts';
 
-/** For `Setting.has`. */
-export const kernelNeeds = [
+/** The requirements of the kernel benchmarks, for `BenchContext.hasRequirements`. */
+export const kernelRequirements = [
   'root',
   'iproute2',
   'make',
@@ -21,68 +25,74 @@ export const kernelNeeds = [
   'bc',
 ];
 
-export const KERNEL_BUILD = 'Linux, tinyconfig, 5 hosts of 40 % of a CPU';
+/** The description of this setup in result rows. */
+export const KERNEL_BUILD_TITLE = 'Linux, tinyconfig, 5 nodes with 40 % of a CPU each';
 const QUOTA_PERCENT = 40;
-const LINKER_PLUGINS = '/usr/lib/bfd-plugins';
+const LINKER_PLUGIN_DIRECTORY = '/usr/lib/bfd-plugins';
 
+/** A running lab with an unpacked kernel tree. */
 export interface KernelLab {
   readonly lab: Lab;
-  /** All hosts but h1, where make runs. */
+  /** The hosts that only compile: all except h1, which runs make. */
   readonly nodes: readonly string[];
   readonly kernel: KernelTree;
-  /** What is built: all of the kernel, or a small part if the run is quick. */
+  /** The tree whose build is timed: the whole kernel, or one small directory with `--quick`. */
   readonly tree: SourceTree;
 }
 
-export async function startKernelLab(setting: Setting): Promise<KernelLab> {
-  const lab = await startBenchLab(setting, {
+/** Starts the hosts, unpacks and configures the kernel, and opens dsh's channels. */
+export async function startKernelLab(context: BenchContext): Promise<KernelLab> {
+  const lab = await startBenchLab(context, {
     hosts: 5,
-    quotaPercent: setting.count(QUOTA_PERCENT, 100),
+    quotaPercent: context.fullOrQuick(QUOTA_PERCENT, 100),
   });
-  setting.say('unpacking the kernel');
+  context.log('unpacking the kernel');
   const kernel = await unpackKernel(lab);
-  const part = kernel.part('init');
-  await buildOnce(lab, part);
+  const subtree = kernel.subtree('init');
+  await buildKernelHelpers(lab, subtree);
   const nodes = ['h2', 'h3', 'h4', 'h5'];
-  if (existsSync(LINKER_PLUGINS)) await hidePlugins(setting, lab);
+  if (existsSync(LINKER_PLUGIN_DIRECTORY)) await hideLinkerPlugins(context, lab);
   await warmUp(lab, 'h1', nodes);
-  return { lab, nodes, kernel, tree: setting.isQuick ? part : kernel };
+  return { lab, nodes, kernel, tree: context.isQuick ? subtree : kernel };
 }
 
 /**
- * With LLVM installed, nm(1) loads its plugin for each object. That costs h1 as much as a small compile. All hosts get
- * the same empty folder instead, since they must go on to share all files.
+ * Hides the linker plugins. If LLVM is installed, nm(1) loads LLVM's plugin for every object file,
+ * and each load takes as much of h1's CPU time as compiling a small file. To hide the plugins,
+ * every host mounts the same empty directory over them, so the hosts still share all files.
  */
-async function hidePlugins({ directory }: Setting, lab: Lab): Promise<void> {
+async function hideLinkerPlugins({ directory }: BenchContext, lab: Lab): Promise<void> {
   const empty = `${directory}/empty`;
   mkdirSync(empty);
   for (const { name } of lab.hosts) {
-    await runOn(lab, name, ['mount', '--bind', empty, LINKER_PLUGINS]);
+    await runOn(lab, name, ['mount', '--bind', empty, LINKER_PLUGIN_DIRECTORY]);
   }
 }
 
 /** Hides the source tree from all hosts but h1 during `work`. The compiler, system headers and /tmp stay shared. */
-export async function withTreeUnshared<T>(
+export async function withForwardedTree<T>(
   { lab, nodes, kernel }: KernelLab,
   work: () => Promise<T>,
 ): Promise<T> {
-  const show = await hideOn(lab, nodes, kernel.directory);
-  await endTrees(findAgents(lab.host('h1')));
+  const unhide = await hideDirectoryOn(lab, nodes, kernel.directory);
+  await killProcessTrees(findAgents(lab.host('h1')));
   const result = await work();
-  await endTrees(findAgents(lab.host('h1')));
-  await show();
+  await killProcessTrees(findAgents(lab.host('h1')));
+  await unhide();
   return result;
 }
 
 interface KernelTree extends SourceTree {
-  /** The same tree, of which one folder alone is built. */
-  part(folder: string): SourceTree;
+  /** Returns the same tree with only one subdirectory as the build target. */
+  subtree(subdirectory: string): SourceTree;
 }
 
 /**
- * Unpacks the source that Debian's package linux-source has installed, unless it is there already.
+ * Unpacks the source from Debian's linux-source package into build/, unless it is already unpacked,
+ * and configures it.
  *
- * @param lab ends what this starts, if it is interrupted; so too below.
+ * @param lab Provides the environment for `make`. That environment marks `make` as one of the lab's
+ *   processes, so destroying the lab after an interruption kills it too.
  */
 async function unpackKernel(lab: Lab): Promise<KernelTree> {
   const sources = '/usr/src';
@@ -97,20 +107,23 @@ async function unpackKernel(lab: Lab): Promise<KernelTree> {
     extendEnv: false,
     input: '',
   })`make -s tinyconfig`;
-  const whole = treeOf(directory, 'all', 'vmlinux');
-  const part = (folder: string): SourceTree =>
-    treeOf(directory, `${folder}/`, `${folder}/built-in.a`);
-  return { ...whole, part };
+  const whole = createSourceTree(directory, 'all', 'vmlinux');
+  const subtree = (subdirectory: string): SourceTree =>
+    createSourceTree(directory, `${subdirectory}/`, `${subdirectory}/built-in.a`);
+  return { ...whole, subtree };
 }
 
-/** This makes the programs that the build itself needs, which `clean` keeps, with all that this machine has. */
-async function buildOnce(lab: Lab, { directory, make }: SourceTree): Promise<void> {
+/**
+ * Builds the helper programs of the kernel's build system, using all CPUs without a quota. `make
+ * clean` preserves these programs, so the timed builds do not compile them again.
+ */
+async function buildKernelHelpers(lab: Lab, tree: SourceTree): Promise<void> {
   const environment = lab.environment(lab.hosts[0]!.name);
-  const command = make({ jobs: availableParallelism() });
-  await execa({ cwd: directory, env: environment, extendEnv: false, input: '' })`${command}`;
+  const command = tree.makeCommand({ jobs: availableParallelism() });
+  await execa({ cwd: tree.directory, env: environment, extendEnv: false, input: '' })`${command}`;
 }
 
-/** Under another name first: an interrupted unpacking must not be taken for the tree. */
+/** Unpacks under a temporary name, so that an interrupted run does not leave an incomplete tree. */
 async function unpack(archive: string, directory: string): Promise<void> {
   const partial = `${directory}.partial`;
   rmSync(partial, { recursive: true, force: true });
@@ -119,11 +132,11 @@ async function unpack(archive: string, directory: string): Promise<void> {
   renameSync(partial, directory);
 }
 
-function treeOf(directory: string, target: string, product: string): SourceTree {
+function createSourceTree(directory: string, target: string, finalOutput: string): SourceTree {
   return {
     directory,
-    make: (call) => makeWords(call, target, 'gcc'),
+    makeCommand: (options) => makeCommand(options, target, 'gcc'),
     clean: () => execa({ cwd: directory })`make -s clean`,
-    product,
+    finalOutput,
   };
 }

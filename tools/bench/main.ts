@@ -1,84 +1,72 @@
-/** `npm run bench -- …`: compares dsh with other tools that do the same. See `docs/benchmarks.md`. */
+/**
+ * The command line of `npm run bench`, which compares dsh with similar tools. See
+ * `docs/benchmarks.md`.
+ */
 import { writeFileSync } from 'node:fs';
 import { cpus, release, totalmem } from 'node:os';
-import { Argument, InvalidArgumentError } from '@commander-js/extra-typings';
+import { Argument } from '@commander-js/extra-typings';
 import prettyBytes from 'pretty-bytes';
 import { cleanUpOnSignal } from '../lab/signal-cleanup.ts';
 import { createProgram, formatExamples } from '../../src/cli/program.ts';
 import { integer } from '../../src/cli/option-values.ts';
-import { benchApart } from './benchmarks/kernel-latency.ts';
-import { benchBuild } from './benchmarks/lua-build.ts';
-import { benchCold } from './cold.ts';
-import { benchUsage } from './benchmarks/cpu-overhead.ts';
+import { benchKernelLatency } from './benchmarks/kernel-latency.ts';
+import { benchLuaBuild } from './benchmarks/lua-build.ts';
+import { benchCpuOverhead } from './benchmarks/cpu-overhead.ts';
 import { benchDaemon } from './benchmarks/daemon.ts';
 import { benchDispatch } from './benchmarks/dispatch.ts';
-import { benchEndurance } from './endurance.ts';
 import { benchFiles } from './benchmarks/file-forwarding.ts';
-import { benchGate } from './gate.ts';
-import { benchGrowth } from './growth.ts';
 import { benchKernel } from './benchmarks/kernel-build.ts';
-import { benchTable } from './large-table.ts';
-import { benchMemory } from './memory.ts';
 import { writeReport } from './report.ts';
-import { formatTable, type RecordedRow, type Row } from './result-row.ts';
-import { type Extent, openSetting, type Setting } from './context.ts';
+import { formatTable, type RecordedRow, type ResultRow } from './result-row.ts';
+import { type BenchOptions, createContext, type BenchContext } from './context.ts';
 import { benchNfs } from './benchmarks/nfs.ts';
-import { benchOnce } from './once.ts';
-import { benchOwner } from './owner.ts';
-import { benchSame } from './benchmarks/identical-builds.ts';
+import { benchIdenticalBuilds } from './benchmarks/identical-builds.ts';
 import { benchStream } from './benchmarks/stream.ts';
-import { benchTerminal } from './terminal.ts';
 import { benchThroughput } from './benchmarks/throughput.ts';
-import { benchTunnels } from './tunnels.ts';
-import { benchView } from './benchmarks/workloads.ts';
-import { benchWay } from './way.ts';
+import { benchWorkloads } from './benchmarks/workloads.ts';
 
-const benches: Readonly<Record<string, (setting: Setting) => Promise<readonly Row[]>>> = {
+const benchmarks: Readonly<
+  Record<string, (context: BenchContext) => Promise<readonly ResultRow[]>>
+> = {
   dispatch: benchDispatch,
   throughput: benchThroughput,
-  build: benchBuild,
+  build: benchLuaBuild,
   kernel: benchKernel,
-  apart: benchApart,
-  same: benchSame,
+  // A kernel build with added network latency, as if the hosts were far apart.
+  apart: benchKernelLatency,
+  // Checks that dsh-make produces the same files as make.
+  same: benchIdenticalBuilds,
   files: benchFiles,
-  gate: benchGate,
-  owner: benchOwner,
-  tunnels: benchTunnels,
-  growth: benchGrowth,
   stream: benchStream,
-  cold: benchCold,
   daemon: benchDaemon,
-  endurance: benchEndurance,
-  memory: benchMemory,
   nfs: benchNfs,
-  once: benchOnce,
-  table: benchTable,
-  terminal: benchTerminal,
-  usage: benchUsage,
-  view: benchView,
-  way: benchWay,
+  usage: benchCpuOverhead,
+  workloads: benchWorkloads,
 };
 
 const program = createProgram('bench')
   .description('Compare dsh with other tools. docs/benchmarks.md describes each benchmark.')
   .addArgument(
-    new Argument('<benchmark...>', 'what to run').choices([...Object.keys(benches), 'all']),
+    new Argument('<benchmark...>', 'what to run').choices([...Object.keys(benchmarks), 'all']),
   )
   .option('--json <file>', 'also write the results to this file')
-  .option('--quick', 'only check that the benchmarks work; the results mean nothing')
-  .option('--minutes <n>', 'the duration of endurance (default: 30)', positiveNumber)
-  .option('--only <name>', 'in kernel and build, measure only this tool')
-  .option('--jobs <n>', 'in kernel and build, use this -j', integer(1, 100_000))
+  .option('--quick', 'only check that the benchmarks work; the results are meaningless')
+  .option('--only <name>', 'in the kernel and build benchmarks, measure only this tool')
+  .option(
+    '--jobs <n>',
+    'in the kernel and build benchmarks, pass this -j to make',
+    integer(1, 100_000),
+  )
   .addHelpText(
     'after',
     formatExamples(
-      ['Measure how fast commands start', 'npm run bench -- dispatch --json dispatch.json'],
+      ['Measure the latency of a short command', 'npm run bench -- dispatch --json dispatch.json'],
       ['Measure one tool in one build', 'npm run bench -- build --only dsh-make --jobs 10'],
     ),
   )
-  .action((names, { json, quick = false, minutes, only, jobs }) => {
-    const selected = names.includes('all') ? Object.keys(benches) : names;
-    return runBenches(selected, { isQuick: quick, minutes, only, jobs }, json);
+  .action((names, { json, quick = false, only, jobs }) => {
+    const selected = names.includes('all') ? Object.keys(benchmarks) : names;
+    return runBenchmarks(selected, { isQuick: quick, only, jobs }, json);
   });
 
 program
@@ -87,53 +75,52 @@ program
   .argument('<file...>', 'files written by --json')
   .action(writeReport);
 
-async function runBenches(names: readonly string[], extent: Extent, json?: string): Promise<void> {
-  const { isQuick, minutes } = extent;
-  const more = [
-    ...(isQuick ? ['--quick'] : []),
-    ...(minutes === undefined ? [] : ['--minutes', String(minutes)]),
-  ];
+async function runBenchmarks(
+  names: readonly string[],
+  options: BenchOptions,
+  jsonFile?: string,
+): Promise<void> {
+  const flags = options.isQuick ? ['--quick'] : [];
   const rows: RecordedRow[] = [];
   for (const name of names) {
-    const found = await runBench(name, extent).catch((error: Error) => {
-      // Go on: the other benchmarks may work.
+    const results = await runBenchmark(name, options).catch((error: Error) => {
+      // Continue, because the other benchmarks may still work.
       process.stderr.write(`bench: ${name}: ${error.message}\n`);
       process.exitCode = 1;
       return [];
     });
-    if (found.length > 0) process.stdout.write(`${formatTable(found)}\n`);
-    const run = describeRun([name, ...more]);
-    rows.push(...found.map((row) => ({ ...row, run })));
+    if (results.length > 0) process.stdout.write(`${formatTable(results)}\n`);
+    const runDescription = describeRun([name, ...flags]);
+    rows.push(...results.map((row) => ({ ...row, run: runDescription })));
     // Write after each benchmark, so that a failure does not lose hours of results.
-    if (json !== undefined) writeFileSync(json, `${JSON.stringify(rows, null, 2)}\n`);
+    if (jsonFile !== undefined) writeFileSync(jsonFile, `${JSON.stringify(rows, null, 2)}\n`);
   }
   process.stdout.write(`${describeRun(process.argv.slice(2))}\n`);
 }
 
-function positiveNumber(text: string): number {
-  if (Number(text) > 0) return Number(text);
-  throw new InvalidArgumentError('expected a number above 0');
-}
-
-async function runBench(name: string, extent: Extent): Promise<readonly Row[]> {
-  const missing = process.env['DSH_BENCH_LEFT_OUT']?.split(',').filter(Boolean) ?? [];
-  const setting = openSetting(extent, missing);
-  const cleanUp = cleanUpOnSignal(setting.close);
-  setting.say(`${name}${extent.isQuick ? ', quick: the figures mean nothing' : ''}`);
+async function runBenchmark(name: string, options: BenchOptions): Promise<readonly ResultRow[]> {
+  // `bootstrap.mjs` sets this variable to a list of the requirements that this computer does not
+  // meet.
+  const missing = process.env['DSH_BENCH_MISSING']?.split(',').filter(Boolean) ?? [];
+  const context = createContext(options, missing);
+  const cleanup = cleanUpOnSignal(context.close);
+  context.log(`${name}${options.isQuick ? ' (--quick: the results are meaningless)' : ''}`);
   try {
-    return await benches[name]!(setting);
+    return await benchmarks[name]!(context);
   } finally {
-    await cleanUp.finish();
+    await cleanup.finish();
   }
 }
 
-/** The command, the date and the machine: figures mean nothing without these. */
-function describeRun(words: readonly string[]): string {
+/**
+ * Describes the conditions of a run: the command, the date, the hardware and the software versions.
+ */
+function describeRun(args: readonly string[]): string {
   const processors = cpus();
   const memory = prettyBytes(totalmem(), { binary: true, maximumFractionDigits: 0 });
   const model = processors[0]?.model.trim() ?? 'unknown';
   return [
-    `npm run bench -- ${words.join(' ')}`,
+    `npm run bench -- ${args.join(' ')}`,
     new Date().toISOString().slice(0, 10),
     `${processors.length} x ${model}, ${memory}, Linux ${release()}, Node.js ${process.version}`,
   ].join('; ');

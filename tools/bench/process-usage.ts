@@ -1,9 +1,9 @@
-/** What a process uses, according to /proc. */
+/** Reads the CPU time, state and memory of a process from /proc. */
 import { readdirSync, readFileSync } from 'node:fs';
 
 /**
- * Processor time of all its threads so far. Not from /proc/PID/stat, which counts in units of 10
- * ms; this is in nanoseconds.
+ * Returns the CPU time of all of a process's threads. It reads schedstat, because /proc/PID/stat
+ * has a resolution of only 10 ms.
  */
 export function readCpuNanoseconds(pid: number): number {
   const tasks = readdirSync(`/proc/${pid}/task`);
@@ -13,28 +13,31 @@ export function readCpuNanoseconds(pid: number): number {
   }, 0);
 }
 
-/** Whether its main thread runs or waits for a CPU. */
+/** Returns whether a process's main thread is running or waiting for a CPU. */
 export function isRunnable(pid: number): boolean {
   try {
     return / R [^)]*$/.test(readFileSync(`/proc/${pid}/stat`, 'utf8'));
   } catch {
-    // It has ended.
+    // The process has exited.
     return false;
   }
 }
 
-/** All its resident pages, including those that it shares with other processes. */
+/** Returns a process's RSS: all its resident pages, including those shared with other processes. */
 export function readResidentMebibytes(pid: number): number {
   return readKibibytes(`/proc/${pid}/status`, 'VmRSS') / 1024;
 }
 
-/** Its resident pages, each divided by the number of processes that share it. */
+/**
+ * Returns a process's PSS: its resident pages, each divided by the number of processes that share
+ * it.
+ */
 export function readProportionalMebibytes(pid: number): number {
   return readKibibytes(`/proc/${pid}/smaps_rollup`, 'Pss') / 1024;
 }
 
 function readKibibytes(file: string, name: string): number {
   const line = new RegExp(`^${name}:\\s+(\\d+) kB$`, 'm').exec(readFileSync(file, 'utf8'));
-  if (!line) throw new Error(`${file}: no line ${name}`);
+  if (!line) throw new Error(`${file}: missing field ${name}`);
   return Number(line[1]);
 }

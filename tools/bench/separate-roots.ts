@@ -1,37 +1,41 @@
-/** A cluster whose hosts have separate root filesystems, set up the way a user does it. */
+/**
+ * Starts a lab (a simulated cluster) whose hosts have separate root filesystems, and installs dsh
+ * on those hosts the way a user would.
+ */
 import { mkdirSync } from 'node:fs';
 import { execa } from 'execa';
 import type { Lab } from '../lab/cluster.ts';
 import { runCommand } from '../lab/run-command.ts';
 import { LAB_VARIABLE } from '../lab/configuration.ts';
-import { endLab } from '../lab/teardown.ts';
+import { destroyLab } from '../lab/teardown.ts';
 import { startNetnsLab } from '../lab/netns.ts';
 import { projectDirectory } from '../lab/project-paths.ts';
 import { runOn } from './bench-lab.ts';
-import type { Setting } from './context.ts';
+import type { BenchContext } from './context.ts';
 import type { SourceTree } from './source-tree.ts';
 
 const PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
-const TREE = '/root/source';
+const SOURCE_DIRECTORY_ON_H1 = '/root/source';
 
 /**
- * Starts hosts h1 to hN, each with a minimal Debian of its own. Installs dsh on h1, and runs
- * `dshctl up` there for the others. The lab ends with the setting.
+ * Starts hosts h1 to hN, each with its own minimal Debian. Installs dsh on h1, and runs `dshctl up`
+ * on h1 to add the other hosts. The lab is destroyed when the context closes.
  */
-export async function startSeparateRoots(
-  setting: Setting,
+export async function startLabWithSeparateRoots(
+  context: BenchContext,
   options: { readonly hosts: number; readonly quotaPercent: number },
 ): Promise<Lab> {
-  const directory = `${setting.directory}/separate`;
-  setting.atEnd(() => endLab(directory));
-  setting.say(`${options.hosts} hosts with separate root filesystems`);
+  const directory = `${context.directory}/separate`;
+  context.defer(() => destroyLab(directory));
+  context.log(`${options.hosts} hosts with separate root filesystems`);
   const lab = withoutLabVariables(
     await startNetnsLab({
       ...options,
       directory,
       daemons: false,
-      isApart: true,
-      // sshd uses only the first SetEnv, so this one replaces the lab's paths and sockets.
+      hasSeparateRoots: true,
+      // sshd uses only the first SetEnv line, so this line replaces the one that sets the lab's
+      // PATH and socket paths.
       sshdOptions: [`SetEnv ${LAB_VARIABLE}=${directory}`],
     }),
   );
@@ -41,24 +45,28 @@ export async function startSeparateRoots(
 
 /** Copies a source tree to h1's own filesystem, where no other host can see it. */
 export async function copyToFirstHost(lab: Lab, tree: SourceTree): Promise<SourceTree> {
-  const staged = `${lab.directory}/source`;
-  await execa`cp -R ${tree.directory} ${staged}`;
-  await runOn(lab, 'h1', ['mv', staged, TREE]);
+  const stagingDirectory = `${lab.directory}/source`;
+  await execa`cp -R ${tree.directory} ${stagingDirectory}`;
+  await runOn(lab, 'h1', ['mv', stagingDirectory, SOURCE_DIRECTORY_ON_H1]);
   return {
     ...tree,
-    directory: TREE,
-    clean: async () => void (await runOn(lab, 'h1', ['make', '-s', 'clean'], { directory: TREE })),
+    directory: SOURCE_DIRECTORY_ON_H1,
+    clean: async () =>
+      void (await runOn(lab, 'h1', ['make', '-s', 'clean'], { directory: SOURCE_DIRECTORY_ON_H1 })),
   };
 }
 
-/** The lab's own variables name programs and sockets that these hosts do not have. */
+/**
+ * Wraps `lab` so that commands do not get the lab's usual environment variables. Those variables
+ * refer to programs and sockets that do not exist on a host with its own root filesystem.
+ */
 function withoutLabVariables(lab: Lab): Lab {
   const environment = { PATH, HOME: '/root', [LAB_VARIABLE]: lab.directory };
   return {
     ...lab,
     environment: () => environment,
-    runFrom: (name, words, { directory = '/', ...options } = {}) =>
-      runCommand(lab.host(name).words(['env', '-C', directory, ...words]), {
+    runFrom: (name, argv, { directory = '/', ...options } = {}) =>
+      runCommand(lab.host(name).wrapCommand(['env', '-C', directory, ...argv]), {
         ...options,
         environment: { ...environment, ...options.environment },
       }),
@@ -66,14 +74,14 @@ function withoutLabVariables(lab: Lab): Lab {
 }
 
 async function installCluster(lab: Lab): Promise<void> {
-  const staged = `${lab.directory}/installation`;
-  mkdirSync(staged);
-  await execa({ cwd: projectDirectory })`make -s install DESTDIR=${staged}`;
+  const stagingDirectory = `${lab.directory}/installation`;
+  mkdirSync(stagingDirectory);
+  await execa({ cwd: projectDirectory })`make -s install DESTDIR=${stagingDirectory}`;
   const others = lab.hosts.slice(1).map(({ name }) => name);
   const script = [
-    `cp -a ${staged}/usr/local/. /usr/local && rm -r ${staged}`,
+    `cp -a ${stagingDirectory}/usr/local/. /usr/local && rm -r ${stagingDirectory}`,
     `install -D -m 600 ${lab.directory}/ssh_config /root/.ssh/config`,
     `dshctl up ${others.join(' ')}`,
   ];
-  await runOn(lab, 'h1', ['sh', '-c', script.join(' && ')], { deadlineMs: 300_000 });
+  await runOn(lab, 'h1', ['sh', '-c', script.join(' && ')], { timeoutMs: 300_000 });
 }

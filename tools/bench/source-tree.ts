@@ -1,65 +1,71 @@
-/** Programs that benchmarks and tests build, from Debian's source packages. */
+/** Unpacks Debian source packages, so that benchmarks and tests can build them. */
 import { readdirSync, rmSync } from 'node:fs';
 import { execa } from 'execa';
 import { projectDirectory } from '../lab/project-paths.ts';
 
+/** The unpacked source of a program that make can build. */
 export interface SourceTree {
-  /** Where make is called. */
+  /** The directory in which make runs. */
   readonly directory: string;
-  make(call: MakeCall): readonly string[];
-  /** Removes what was built. */
+  /** Returns the command line that builds the tree. */
+  makeCommand(options: MakeOptions): readonly string[];
+  /** Removes the build's outputs. */
   clean(): Promise<unknown>;
   /** The file that a complete build writes last, relative to `directory`. */
-  readonly product: string;
+  readonly finalOutput: string;
 }
 
-/** How make(1) is called. */
-export interface MakeCall {
+/** The variable parts of a make(1) invocation. */
+export interface MakeOptions {
   readonly jobs: number;
-  /** Instead of `make`. */
+  /** The make program. Default: `make`. */
   readonly program?: string;
-  /** The command before the compiler. */
-  readonly prefix?: string;
+  /** A wrapper to put before the compiler, such as `distcc`. */
+  readonly compilerWrapper?: string;
 }
 
-/** The words of such a call, with what a tree needs for it. */
-export function makeWords(
-  { jobs, program = 'make', prefix }: MakeCall,
+/** Returns the command line that builds `target`. `compiler` is the tree's default CC. */
+export function makeCommand(
+  { jobs, program = 'make', compilerWrapper }: MakeOptions,
   target: string,
   compiler: string,
 ): readonly string[] {
-  const assignments = prefix === undefined ? [] : [`CC=${prefix} ${compiler}`];
+  const assignments = compilerWrapper === undefined ? [] : [`CC=${compilerWrapper} ${compiler}`];
   return [program, '-s', `-j${jobs}`, target, ...assignments];
 }
 
-/** An hour: it ends what hangs, not what is slow. */
-export const DEADLINE_MS = 3_600_000;
+/** The time limit of a build: one hour, so that only a hung build reaches it. */
+export const BUILD_TIMEOUT_MS = 3_600_000;
 
 /**
- * Unpacks a source that `tools/provision/debian-sources.mjs` has fetched, without Debian's patches: with them, the build
- * of Lua depends on libtool. Returns `target`, which is made anew.
+ * Unpacks a source package into the directory `target`, replacing any previous contents, and
+ * returns `target`. Skips Debian's patches, because they make Lua's build depend on libtool.
+ *
+ * @throws If `tools/provision/debian-sources.mjs` has not fetched the package.
  */
 export async function unpackSource(name: string, target: string): Promise<string> {
   const sources = `${projectDirectory}/build/sources`;
-  const description = readdirSync(sources).find(
+  const dscFile = readdirSync(sources).find(
     (file) => file.startsWith(`${name}_`) && file.endsWith('.dsc'),
   );
-  if (description === undefined) throw new Error(`${sources} has no ${name}_….dsc`);
+  if (dscFile === undefined) throw new Error(`${sources} has no ${name}_….dsc`);
   rmSync(target, { recursive: true, force: true });
-  await execa`dpkg-source --no-check --skip-patches -q -x ${sources}/${description} ${target}`;
+  await execa`dpkg-source --no-check --skip-patches -q -x ${sources}/${dscFile} ${target}`;
   return target;
 }
 
-/** The compiler of Lua's Makefile. */
-const COMPILER = 'gcc -std=gnu99';
+/** The compiler that Lua's Makefile uses. */
+const LUA_COMPILER = 'gcc -std=gnu99';
 
-/** Lua 5.4, with 34 compiles, most of them short, in one directory. */
+/**
+ * Unpacks Lua 5.4. Its build compiles 34 files in one directory, and most of them compile quickly.
+ */
 export async function unpackLua(target: string): Promise<SourceTree> {
   const directory = `${await unpackSource('lua5.4', target)}/src`;
   return {
     directory,
-    make: (call) => makeWords(call, 'linux', COMPILER),
+    makeCommand: (options) => makeCommand(options, 'linux', LUA_COMPILER),
     clean: () => execa({ cwd: directory })`make -s clean`,
-    product: 'luac',
+    finalOutput: 'luac',
   };
 }

@@ -1,39 +1,51 @@
-/** Figures computed from samples. */
+/** Summary statistics of benchmark samples. */
 
-export interface Figure {
+/** A value computed from one or more samples. */
+export interface Statistic {
   readonly value: number;
+  /** The number of samples. */
   readonly samples: number;
-  /** The quartiles around a median; null if the value is no median, or the only sample. */
+  /** The lower and upper quartile, or null if the value is not a median of several samples. */
   readonly spread: readonly [low: number, high: number] | null;
 }
 
-export function median(samples: readonly number[]): Figure {
-  if (samples.length === 1) return single(samples[0]!);
-  const spread = [percentileOf(samples, 25), percentileOf(samples, 75)] as const;
-  return { value: percentileOf(samples, 50), samples: samples.length, spread };
+/** Returns the median with its quartiles. Throws if `samples` is empty. */
+export function median(samples: readonly number[]): Statistic {
+  if (samples.length === 1) return singleSample(samples[0]!);
+  const spread = [percentileValue(samples, 25), percentileValue(samples, 75)] as const;
+  return { value: percentileValue(samples, 50), samples: samples.length, spread };
 }
 
-export function percentile(samples: readonly number[], percent: number): Figure {
-  return { value: percentileOf(samples, percent), samples: samples.length, spread: null };
+/**
+ * Returns a nearest-rank percentile, with `percent` from 0 to 100. Throws if `samples` is empty.
+ */
+export function percentile(samples: readonly number[], percent: number): Statistic {
+  return { value: percentileValue(samples, percent), samples: samples.length, spread: null };
 }
 
-/** A figure that was read once, such as a size. */
-export function single(value: number): Figure {
+/** Wraps a value that was measured once, such as a size. */
+export function singleSample(value: number): Statistic {
   return { value, samples: 1, spread: null };
 }
 
-/** Converts a figure to another unit or to a rate. */
-export function scale(figure: Figure, convert: (value: number) => number): Figure {
-  const { value, samples, spread } = figure;
+/** Converts a statistic to another unit or to a rate. */
+export function convertStatistic(
+  statistic: Statistic,
+  convert: (value: number) => number,
+): Statistic {
+  const { value, samples, spread } = statistic;
   if (spread === null) return { value: convert(value), samples, spread };
   // Converting to a rate swaps low and high.
   const [low, high] = [convert(spread[0]), convert(spread[1])].sort((a, b) => a - b);
   return { value: convert(value), samples, spread: [low!, high!] };
 }
 
-/** The nearest-rank percentile, which is one of the samples. The median of an even count is a mean. */
-function percentileOf(samples: readonly number[], percent: number): number {
-  if (samples.length === 0) throw new Error('there is no sample to take a figure from');
+/**
+ * Returns the nearest-rank percentile, which is one of the samples. The exception is the median of
+ * an even number of samples, which is the mean of the middle two.
+ */
+function percentileValue(samples: readonly number[], percent: number): number {
+  if (samples.length === 0) throw new Error('cannot compute a percentile without samples');
   const sorted = samples.toSorted((a, b) => a - b);
   const rank = (percent / 100) * sorted.length;
   const at = (index: number): number => sorted[Math.min(Math.max(index, 0), sorted.length - 1)]!;

@@ -1,12 +1,12 @@
 /*
- * time-process ROUNDS :EVERY COMMAND... [:EVERY COMMAND...]...
+ * time-process ROUNDS :N COMMAND... [:N COMMAND...]...
  *
- * Runs the commands in turn, ROUNDS times, each in every EVERY-th round, and prints a line for each
- * run: the command's number from 0, nanoseconds from just before its start to just after its end
- * was collected, and its wait status. Commands that take turns share whatever else the machine does.
+ * Runs the commands interleaved for ROUNDS rounds, so that unrelated load affects them equally. A command that
+ * follows :N runs in every Nth round. Prints one line per run: the command's index from 0, the nanoseconds from
+ * just before the spawn to just after waitpid returns, and the wait status.
  *
- * It is in C since starting a process by Node's spawn costs about 2 ms, as much as what is measured.
- * posix_spawn shares the memory of this small program until exec, so the start costs what it must.
+ * This is in C because Node's spawn costs about 2 ms, as much as the commands being measured. posix_spawn
+ * shares this small program's memory until exec, so it adds almost nothing.
  */
 #define _GNU_SOURCE
 #include <errno.h>
@@ -24,8 +24,8 @@
 extern char **environ;
 
 struct command {
-	long every;
-	char **words;
+	long round_interval; /* The N of :N, which runs the command in every Nth round. */
+	char **argv;
 };
 
 static void fail(const char *what, const char *why)
@@ -41,49 +41,49 @@ static long long now_ns(void)
 	return now.tv_sec * 1000000000LL + now.tv_nsec;
 }
 
-/* Where `word` is :N, that N; else 0. */
-static long separator(const char *word)
+/* Returns N if `argument` has the form :N, or else 0. */
+static long parse_round_interval(const char *argument)
 {
 	char *end;
-	if (word[0] != ':' || word[1] == '\0')
+	if (argument[0] != ':' || argument[1] == '\0')
 		return 0;
-	long every = strtol(word + 1, &end, 10);
-	return *end == '\0' && every > 0 ? every : 0;
+	long round_interval = strtol(argument + 1, &end, 10);
+	return *end == '\0' && round_interval > 0 ? round_interval : 0;
 }
 
-/* Cuts the words at their separators, which become the ends of the commands before them. */
-static int split(char **words, struct command *commands)
+/* Splits argv into commands by replacing each :N with NULL. Returns the number of commands. */
+static int split_commands(char **argv, struct command *commands)
 {
 	int count = 0;
-	for (; *words; words++) {
-		long every = separator(*words);
-		if (every == 0 && count == 0)
-			fail(*words, "expected :EVERY before a command");
-		if (every == 0)
+	for (; *argv; argv++) {
+		long round_interval = parse_round_interval(*argv);
+		if (round_interval == 0 && count == 0)
+			fail(*argv, "expected :N before a command");
+		if (round_interval == 0)
 			continue;
 		if (count == COMMANDS_MAX)
-			fail(*words, "too many commands");
-		*words = NULL;
-		commands[count++] = (struct command){every, words + 1};
+			fail(*argv, "too many commands");
+		*argv = NULL;
+		commands[count++] = (struct command){round_interval, argv + 1};
 	}
 	for (int i = 0; i < count; i++)
-		if (!commands[i].words[0])
-			fail("a command", "expected words");
+		if (!commands[i].argv[0])
+			fail("a command", "expected a program name");
 	return count;
 }
 
-static void run(int number, char **words, posix_spawn_file_actions_t *actions)
+static void time_command(int command_index, char **argv, posix_spawn_file_actions_t *actions)
 {
 	pid_t pid;
 	int status;
 	long long start = now_ns();
-	int error = posix_spawnp(&pid, words[0], actions, NULL, words, environ);
+	int error = posix_spawnp(&pid, argv[0], actions, NULL, argv, environ);
 	if (error)
-		fail(words[0], strerror(error));
+		fail(argv[0], strerror(error));
 	while (waitpid(pid, &status, 0) < 0)
 		if (errno != EINTR)
 			fail("waitpid", strerror(errno));
-	printf("%d %lld %d\n", number, now_ns() - start, status);
+	printf("%d %lld %d\n", command_index, now_ns() - start, status);
 }
 
 int main(int argc, char **argv)
@@ -91,8 +91,8 @@ int main(int argc, char **argv)
 	struct command commands[COMMANDS_MAX];
 	long rounds = argc > 2 ? strtol(argv[1], NULL, 10) : 0;
 	if (rounds < 1)
-		fail("usage", "time-process ROUNDS :EVERY COMMAND...");
-	int count = split(argv + 2, commands);
+		fail("usage", "time-process ROUNDS :N COMMAND...");
+	int count = split_commands(argv + 2, commands);
 
 	posix_spawn_file_actions_t actions;
 	posix_spawn_file_actions_init(&actions);
@@ -100,7 +100,7 @@ int main(int argc, char **argv)
 	posix_spawn_file_actions_addopen(&actions, 1, "/dev/null", O_WRONLY, 0);
 	for (long round = 0; round < rounds; round++)
 		for (int i = 0; i < count; i++)
-			if (round % commands[i].every == 0)
-				run(i, commands[i].words, &actions);
+			if (round % commands[i].round_interval == 0)
+				time_command(i, commands[i].argv, &actions);
 	return 0;
 }

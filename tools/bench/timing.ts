@@ -1,58 +1,72 @@
-/** Times whole processes from outside; the commands to compare take turns (`time-process.c`). */
+/** Times whole processes with `time-process.c`, interleaving the commands that are compared. */
 import { existsSync } from 'node:fs';
 import { execa } from 'execa';
 import type { Lab } from '../lab/cluster.ts';
 import { projectDirectory } from '../lab/project-paths.ts';
-import type { Setting } from './context.ts';
-import { DEADLINE_MS } from './source-tree.ts';
+import type { BenchContext } from './context.ts';
+import { BUILD_TIMEOUT_MS } from './source-tree.ts';
 
-export interface Timed {
-  readonly words: readonly string[];
-  /** Run this one only in every so many rounds, because it is slow. */
+/** A command to time. */
+export interface TimedCommand {
+  readonly argv: readonly string[];
+  /** If set to N, the command runs only in every Nth round. Use it for slow commands. */
   readonly every?: number;
 }
 
-export interface TimedPlan<Name extends string> {
-  readonly commands: Readonly<Partial<Record<Name, Timed>>>;
+/** The commands to compare, by name, and how often and where to run them. */
+export interface TimingPlan<Name extends string> {
+  readonly commands: Readonly<Partial<Record<Name, TimedCommand>>>;
   readonly rounds: number;
   readonly directory?: string | undefined;
 }
 
 /**
- * Runs the commands in turn on a host; returns the milliseconds that each run took, by name. A name
- * without a command has no samples. If a command fails, rejects with its output.
+ * Runs the commands interleaved on a host.
+ *
+ * @returns The duration of each run in milliseconds, by name. The list is empty for a name whose
+ *   command is `undefined`.
+ * @throws If a command fails. The error includes the stderr of all commands.
  */
-export async function timeInTurn<Name extends string>(
-  setting: Setting,
+export async function timeInterleaved<Name extends string>(
+  context: BenchContext,
   lab: Lab,
   host: string,
-  { commands, rounds, directory }: TimedPlan<Name>,
+  { commands, rounds, directory }: TimingPlan<Name>,
 ): Promise<Readonly<Record<Name, readonly number[]>>> {
-  const timer = await buildHelper(setting, 'time-process');
-  const given = (Object.entries(commands) as [Name, Timed | undefined][]).filter(
+  const timingProgram = await buildHelper(context, 'time-process');
+  const defined = (Object.entries(commands) as [Name, TimedCommand | undefined][]).filter(
     ([, each]) => each,
   );
-  const parts = given.flatMap(([, each]) => [`:${each!.every ?? 1}`, ...each!.words]);
-  const { status, stdout, stderr } = await lab.runFrom(host, [timer, `${rounds}`, ...parts], {
-    directory,
-    deadlineMs: DEADLINE_MS,
-  });
+  const commandArguments = defined.flatMap(([, each]) => [`:${each!.every ?? 1}`, ...each!.argv]);
+  const { status, stdout, stderr } = await lab.runFrom(
+    host,
+    [timingProgram, `${rounds}`, ...commandArguments],
+    {
+      directory,
+      timeoutMs: BUILD_TIMEOUT_MS,
+    },
+  );
   const runs = parseRuns(stdout);
   const failed = runs.find((run) => run.status !== 0);
   if (status !== 0 || failed) {
-    const words = failed ? given[failed.command]![1]!.words.join(' ') : timer;
-    throw new Error(`${words}: wait status ${failed?.status ?? status}: ${stderr.trim()}`);
+    const commandLine = failed ? defined[failed.commandIndex]![1]!.argv.join(' ') : timingProgram;
+    throw new Error(`${commandLine}: wait status ${failed?.status ?? status}: ${stderr.trim()}`);
   }
-  const samples = given.map(([name], index) => [
+  const samples = defined.map(([name], index) => [
     name,
-    runs.filter(({ command }) => command === index).map(({ milliseconds }) => milliseconds),
+    runs
+      .filter(({ commandIndex }) => commandIndex === index)
+      .map(({ milliseconds }) => milliseconds),
   ]);
-  const none = Object.keys(commands).map((name) => [name, []]);
-  return Object.fromEntries([...none, ...samples]) as Record<Name, readonly number[]>;
+  const emptySamples = Object.keys(commands).map((name) => [name, []]);
+  return Object.fromEntries([...emptySamples, ...samples]) as Record<Name, readonly number[]>;
 }
 
-/** Builds one of the small programs in C here, once for each benchmark. */
-export async function buildHelper({ directory }: Setting, name: string): Promise<string> {
+/**
+ * Compiles `tools/bench/NAME.c` unless the current benchmark has already compiled it, and returns
+ * the program's path.
+ */
+export async function buildHelper({ directory }: BenchContext, name: string): Promise<string> {
   const program = `${directory}/${name}`;
   if (existsSync(program)) return program;
   const source = `${projectDirectory}/tools/bench/${name}.c`;
@@ -60,15 +74,17 @@ export async function buildHelper({ directory }: Setting, name: string): Promise
   return program;
 }
 
-function parseRuns(
-  text: string,
-): readonly { readonly command: number; readonly milliseconds: number; readonly status: number }[] {
+function parseRuns(text: string): readonly {
+  readonly commandIndex: number;
+  readonly milliseconds: number;
+  readonly status: number;
+}[] {
   return text
     .trim()
     .split('\n')
     .filter(Boolean)
     .map((line) => {
-      const [command, nanoseconds, status] = line.split(' ').map(Number);
-      return { command: command!, milliseconds: nanoseconds! / 1e6, status: status! };
+      const [commandIndex, nanoseconds, status] = line.split(' ').map(Number);
+      return { commandIndex: commandIndex!, milliseconds: nanoseconds! / 1e6, status: status! };
     });
 }

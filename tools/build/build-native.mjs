@@ -1,7 +1,8 @@
 /**
- * Builds what depends on the kind of machine, in `dist/MACHINE`: the client `dsh`, the programs
- * that `bin/dshexec` executes, and a link to the Node.js that runs the build. This is the last step of a
- * build, so the digest of all that it has made comes after it.
+ * Builds the architecture-specific files in `dist/ARCH`: the client, the programs that
+ * `bin/dshexec` executes, and a symlink to the Node.js executable that runs this script. This
+ * script is the last build step, so it also collects the licenses and writes `dist/digest`, a hash
+ * of the files that dsh installs.
  */
 import { copyFileSync, mkdirSync, renameSync, symlinkSync } from 'node:fs';
 import { availableParallelism, machine } from 'node:os';
@@ -10,15 +11,15 @@ import { writeDigest } from './digest.mjs';
 import { copyLicenses } from './licenses.mjs';
 import { projectDirectory } from './process.mjs';
 
-// A make that has called this script may have chosen the number of jobs.
-const jobs = process.env.MAKEFLAGS?.includes('-j') ? [] : [`-j${availableParallelism()}`];
+// If a parent make has already set the number of jobs, inherit it.
+const jobsOption = process.env.MAKEFLAGS?.includes('-j') ? [] : [`-j${availableParallelism()}`];
 const make = execa({ stdio: 'inherit', reject: false });
-if ((await make`make --no-print-directory -s ${jobs} -C native`).failed) process.exit(1);
+if ((await make`make --no-print-directory -s ${jobsOption} -C native`).failed) process.exit(1);
 
 const target = `dist/${machine()}`;
 mkdirSync(target, { recursive: true });
 for (const name of ['dsh', 'dsh-files', 'dsh-node', 'dshexec-serve', 'sh']) {
-  // Copy, then rename: a program that is running cannot be overwritten.
+  // Copy and then rename, because a running executable cannot be overwritten.
   copyFileSync(`build/native/${name}`, `${target}/${name}.new`);
   renameSync(`${target}/${name}.new`, `${target}/${name}`);
 }

@@ -1,12 +1,13 @@
 /**
- * Builds the web page into dist/web: one file for the script and one for the style. Each file also
- * has a compressed copy, so that dshd need not compress. The page loads nothing from other sites.
+ * Builds dshd's web page, with one script and one stylesheet, and writes it to dist/web. Each file
+ * is also written precompressed, so that dshd does not need to compress it. The page loads nothing
+ * from other sites.
  */
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { build } from 'rolldown';
-import { bundledLicenses } from './licenses.mjs';
+import { bundledLicensesPlugin } from './licenses.mjs';
 import { projectDirectory } from './process.mjs';
 
 const source = join(projectDirectory, 'src/web');
@@ -16,15 +17,15 @@ const chartStyle = join(projectDirectory, 'node_modules/uplot/dist/uPlot.min.css
 
 rmSync(target, { recursive: true, force: true });
 mkdirSync(target, { recursive: true });
-put('app.js', await bundleScript());
-put('style.css', [chartStyle, ...styles].map(readText).map(stripStyle).join('\n'));
-for (const name of ['index.html', 'icon.svg']) put(name, readText(join(source, name)));
+writeAsset('app.js', await bundleScript());
+writeAsset('style.css', [chartStyle, ...styles].map(readText).map(minifyCss).join('\n'));
+for (const name of ['index.html', 'icon.svg']) writeAsset(name, readText(join(source, name)));
 
 async function bundleScript() {
   const { output } = await build({
     input: join(source, 'main.ts'),
     platform: 'browser',
-    plugins: [bundledLicenses],
+    plugins: [bundledLicensesPlugin],
     write: false,
     logLevel: 'warn',
     output: { format: 'esm', minify: true },
@@ -33,16 +34,17 @@ async function bundleScript() {
   for (const asset of output.filter((file) => file.type === 'asset')) {
     writeFileSync(join(target, '..', asset.fileName), asset.source);
   }
-  // Browsers receive the script alone, so it carries the notice, too.
-  const licence = readText(join(projectDirectory, 'node_modules/uplot/LICENSE'));
-  return `/* uPlot: ${licence.trim()} */\n${output[0].code}`;
+  // Browsers receive the script without the license files, so the script itself must contain the
+  // license of uPlot, the chart library.
+  const license = readText(join(projectDirectory, 'node_modules/uplot/LICENSE'));
+  return `/* uPlot: ${license.trim()} */\n${output[0].code}`;
 }
 
 /**
  * @param {string} name
  * @param {string} text
  */
-function put(name, text) {
+function writeAsset(name, text) {
   writeFileSync(join(target, name), text);
   writeFileSync(join(target, `${name}.gz`), gzipSync(text, { level: 9 }));
 }
@@ -56,7 +58,7 @@ function readText(path) {
  * Removes comments and indentation.
  * @param {string} text
  */
-function stripStyle(text) {
+function minifyCss(text) {
   return text
     .replace(/\/\*[\s\S]*?\*\//g, '')
     .replace(/\n\s*/g, '\n')

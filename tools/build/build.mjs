@@ -1,58 +1,67 @@
-/** Provides what programs of this project need to run: packages from npm, and a build. */
+/**
+ * Ensures that the npm packages are installed and the build is up to date before a development tool
+ * runs.
+ */
 import { existsSync, readdirSync, realpathSync, statSync } from 'node:fs';
 import { machine } from 'node:os';
 import { join } from 'node:path';
-import { projectDirectory, run, say } from './process.mjs';
+import { projectDirectory, run, log } from './process.mjs';
 
 /**
  * Installs the development packages if they are missing or older than package-lock.json.
  *
- * This does not use `npm ci`, which requires a lock file with the optional packages of all
- * platforms; ours names only those of Linux. The command below installs the same versions, checks
- * the same hashes, and does not change the lock file.
+ * `npm ci` is not used because it requires a lock file with the optional packages of all platforms,
+ * and dsh's lock file lists only those for Linux. `npm install --no-save` installs the same
+ * versions, verifies the same hashes, and does not modify the lock file.
  */
 export function ensureNpmPackages() {
-  // npm writes this hidden file when an installation is complete.
-  const installed = modifiedMs('node_modules/.package-lock.json');
-  if (installed >= modifiedMs('package-lock.json')) return;
-  const words = ['npm', 'install', '--no-save', '--loglevel=error'];
-  say(`installing npm packages: ${words.join(' ')}`);
-  if (!run(words)) throw new Error('npm install failed');
+  // npm writes node_modules/.package-lock.json when an installation is complete.
+  const installedMs = modifiedMs('node_modules/.package-lock.json');
+  if (installedMs >= modifiedMs('package-lock.json')) return;
+  const argv = ['npm', 'install', '--no-save', '--loglevel=error'];
+  log(`installing npm packages: ${argv.join(' ')}`);
+  if (!run(argv)) throw new Error('npm install failed');
 }
 
-/** Builds if a program is missing or older than a source file, or if another Node.js made the last build. */
+/**
+ * Builds dsh if an output is missing or older than a source file, or if the last build used a
+ * different Node.js. Throws if the build fails.
+ */
 export function ensureBuild() {
-  const built = Math.min(...['dist/dshd.js', 'dist/digest', 'build/tools/lab.js'].map(modifiedMs));
-  const changed = ['src', 'native', 'tools'].flatMap(listFiles);
-  if (isBuiltByThisNode() && changed.every((file) => modifiedMs(file) <= built)) return;
-  if (!run(['node', 'tools/build/check-tools.cjs'])) throw new Error('a build needs more tools');
-  say(
-    'dsh is built first, with Node.js, a C compiler and make. npm installs 300 MB of packages in ' +
+  const builtMs = Math.min(
+    ...['dist/dshd.js', 'dist/digest', 'build/tools/lab.js'].map(modifiedMs),
+  );
+  const sources = ['src', 'native', 'tools'].flatMap(listFiles);
+  if (wasBuiltWithThisNodejs() && sources.every((file) => modifiedMs(file) <= builtMs)) return;
+  if (!run(['node', 'tools/build/check-tools.cjs']))
+    throw new Error('required build tools are missing');
+  log(
+    'dsh must be built first, using Node.js, a C compiler and make. npm installs 300 MB of packages in ' +
       'node_modules, and nothing else is installed.',
   );
   ensureNpmPackages();
-  say('building: npm run build');
-  // The build's report matters only if it fails, and then it is on stderr.
+  log('building: npm run build');
+  // The build's output matters only if it fails, and errors go to stderr.
   /** @type {import('node:child_process').StdioOptions} */
   const stdio = ['ignore', 'ignore', 'inherit'];
   if (!run(['npm', 'run', '--silent', 'build'], { stdio })) throw new Error('npm run build failed');
 }
 
 /**
- * Runs a bundled program of `build/tools` in this process.
+ * Runs one of the bundled tools in `build/tools`, in the current process.
  * @param {string} name
  */
 export async function runTool(name) {
   await import(new URL(`../../build/tools/${name}.js`, import.meta.url).href);
 }
 
-function isBuiltByThisNode() {
-  const runtime = join(projectDirectory, `dist/${machine()}/node`);
-  return existsSync(runtime) && realpathSync(runtime) === process.execPath;
+function wasBuiltWithThisNodejs() {
+  const nodejsLink = join(projectDirectory, `dist/${machine()}/node`);
+  return existsSync(nodejsLink) && realpathSync(nodejsLink) === process.execPath;
 }
 
 /**
- * If there is no such file, returns -Infinity: older than everything.
+ * Returns the modification time of a file, or -Infinity if the file does not exist.
  * @param {string} path
  */
 function modifiedMs(path) {

@@ -1,15 +1,21 @@
-/** Identifies everything that is installed, except the runtime: `dist/digest`. */
+/**
+ * Computes `dist/digest`, which identifies a build of dsh. It is a hash of all installed files
+ * except the Node.js runtime.
+ */
 import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 
-/** What is installed, from the root of this project or of an archive. */
-export const installed = ['bin', 'dist', 'man', 'packaging', 'package.json'];
+/** The installed files and directories, relative to the root of the project or of an archive. */
+export const installedPaths = ['bin', 'dist', 'man', 'packaging', 'package.json'];
 
-/** @param {string} root */
+/**
+ * Hashes the installed files under `root`, and writes the first 12 hex digits to `dist/digest`.
+ * @param {string} root
+ */
 export function writeDigest(root) {
   const hash = createHash('sha256');
-  for (const file of installed.flatMap((name) => listFiles(root, name))) {
+  for (const file of installedPaths.flatMap((name) => listFiles(root, name))) {
     if (/^dist\/(digest$|\w+\/node(\.gz)?$)/.test(file)) continue;
     hash.update(`${file}\0`).update(readFileSync(join(root, file)));
   }

@@ -1,50 +1,56 @@
-/** Helpers for the scripts that must work before `npm install`. The others use execa. */
+/**
+ * Process helpers for the scripts that must work before `npm install`. All other scripts use execa.
+ */
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 
+/** The absolute path of the repository root, without a trailing slash. */
 export const projectDirectory = fileURLToPath(new URL('../..', import.meta.url)).replace(/\/$/, '');
 
 /**
- * Runs a command in the project's directory, connected to this terminal; returns whether it succeeded.
- * @param {readonly string[]} words
+ * Runs a command in the project directory with inherited stdio, and returns whether it succeeded.
+ * @param {readonly string[]} argv
  * @param {import('node:child_process').SpawnSyncOptions} options
  */
-export function run(words, options = {}) {
-  const [program = '', ...rest] = words;
-  const { status, error } = spawnSync(program, rest, {
+export function run(argv, options = {}) {
+  const [program = '', ...args] = argv;
+  const { status, error } = spawnSync(program, args, {
     cwd: projectDirectory,
     stdio: 'inherit',
     ...options,
   });
-  if (error) say(`cannot run ${program}: ${error.message}`);
+  if (error) log(`cannot run ${program}: ${error.message}`);
   return status === 0;
 }
 
 /**
- * Returns a command's output; `undefined` if it fails.
- * @param {readonly string[]} words
+ * Runs a command and returns its standard output, or `undefined` if it fails.
+ * @param {readonly string[]} argv
  */
-export function read(words) {
-  const [program = '', ...rest] = words;
-  const { status, stdout } = spawnSync(program, rest, {
+export function readOutput(argv) {
+  const [program = '', ...args] = argv;
+  const { status, stdout } = spawnSync(program, args, {
     encoding: 'utf8',
     stdio: ['ignore', 'pipe', 'ignore'],
   });
   return status === 0 ? stdout : undefined;
 }
 
-/** @param {string} line */
-export function say(line) {
+/**
+ * Prints a line to stderr.
+ * @param {string} line
+ */
+export function log(line) {
   process.stderr.write(`${line}\n`);
 }
 
 /**
  * Prints `SCRIPT: REASON` and exits with status 1.
  * @param {string} script
- * @param {unknown} reason a message or an Error
+ * @param {unknown} reason A message or an Error.
  * @returns {never}
  */
-export function exitWith(script, reason) {
-  say(`${script}: ${reason instanceof Error ? reason.message : String(reason)}`);
+export function exitWithError(script, reason) {
+  log(`${script}: ${reason instanceof Error ? reason.message : String(reason)}`);
   process.exit(1);
 }

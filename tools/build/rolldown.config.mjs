@@ -1,67 +1,75 @@
+/** Configures rolldown to bundle the programs into `dist` and the tools into `build/tools`. */
 import { readFileSync } from 'node:fs';
-import { bundledLicenses } from './licenses.mjs';
+import { bundledLicensesPlugin } from './licenses.mjs';
 import { projectDirectory } from './process.mjs';
 
 const { version } = JSON.parse(readFileSync(`${projectDirectory}/package.json`, 'utf8'));
-const noConverters = `${projectDirectory}/src/dshd/http/no-converters.ts`;
+const schemaConverterStub = `${projectDirectory}/src/dshd/http/no-converters.ts`;
 
 const common = {
   platform: 'node',
-  // The simulator plants bugs in the core with it.
+  // The simulator's mutation tests call rolldown at run time, to bundle src/core with deliberate
+  // bugs.
   external: [/^node:/, 'rolldown'],
   resolve: {
     alias: {
       // The default entry of jsonc-parser is a UMD module, whose imports a bundler cannot follow.
       'jsonc-parser': 'jsonc-parser/lib/esm/main.js',
-      '@standard-community/standard-json': noConverters,
-      '@standard-community/standard-openapi': noConverters,
+      '@standard-community/standard-json': schemaConverterStub,
+      '@standard-community/standard-openapi': schemaConverterStub,
     },
   },
-  plugins: [bundledLicenses],
+  plugins: [bundledLicensesPlugin],
   transform: { define: { DSH_VERSION: JSON.stringify(version) } },
 };
 
 /**
- * Every program ignores SIGUSR1, which administrators send to reopen logs and Slurm jobs get as a warning. Without a
- * handler, Node.js would report that its debugger cannot start (native/common/installation.c).
+ * Returns the code that rolldown puts at the start of each program, to make it ignore SIGUSR1.
+ * Administrators send that signal to make daemons reopen their logs, and Slurm jobs receive it as a
+ * warning. Without a handler, Node.js would try to start its debugger and print an error, because
+ * dsh blocks the debugger (see native/common/installation.c).
+ *
  * @param {import('rolldown').RenderedChunk} chunk
  */
 const intro = ({ isEntry }) => (isEntry ? "process.on('SIGUSR1', () => {});" : '');
 
 /**
- * Each program is one file: a start reads one module instead of thirty. What a program loads only
- * sometimes (a command of dshctl) becomes a chunk beside it. Chunk names have a content hash, so a
- * daemon that outlives its files cannot load a chunk of another build.
+ * Returns a configuration that bundles each program into one file, so that startup loads one module
+ * instead of thirty. Lazily imported code, such as a dshctl subcommand, becomes a separate chunk.
+ * Chunk names include a content hash, so a daemon that keeps running during an upgrade cannot
+ * load a chunk of the new build.
  * @param {string} dir
  * @param {Record<string, string>} input
  */
-function bundle(dir, input) {
+function createBundleConfig(dir, input) {
   const names = { entryFileNames: '[name].js', chunkFileNames: 'chunks/[name]-[hash].js' };
   return { ...common, input, output: { dir, format: 'esm', intro, ...names } };
 }
 
-const programs = bundle('dist', {
+const programs = createBundleConfig('dist', {
   'dsh-classic': 'src/classic/main.ts',
   slurm: 'src/slurm/main.ts',
   dshctl: 'src/dshctl/main.ts',
 });
 
-// On its own, so that it does not load the many small chunks that it would share with dshctl.
-const daemon = bundle('dist', { dshd: 'src/dshd/main.ts' });
+// The daemon is bundled separately, so that it does not load the many small chunks that it would
+// otherwise share with dshctl.
+const daemon = createBundleConfig('dist', { dshd: 'src/dshd/main.ts' });
 
-// ssh sends these to other hosts, so they have no chunks.
-const probe = bundle('dist', { 'doctor-probe': 'src/dshctl/doctor/probe.ts' });
-const service = bundle('dist', { 'up-service': 'src/dshctl/up/setup/main.ts' });
+// These two scripts are sent to remote hosts over ssh, so each must be a single file.
+const doctorProbe = createBundleConfig('dist', { 'doctor-probe': 'src/dshctl/doctor/probe.ts' });
+const upSetup = createBundleConfig('dist', { 'up-setup': 'src/dshctl/up/setup/main.ts' });
 
-// For work on dsh; they are not installed.
-const tools = bundle('build/tools', {
+// Development tools, which are not installed.
+const tools = createBundleConfig('build/tools', {
   lab: 'tools/lab/main.ts',
   bench: 'tools/bench/main.ts',
   record: 'tools/bench/recording/main.ts',
   sim: 'tools/sim/main.ts',
 });
 
-// One file, except for the table of `dsh -vv`. A module that is loaded synchronously starts sooner.
+// The agent is bundled as CommonJS, because Node.js loads that format synchronously and so starts
+// faster. The only separate chunk is the code that formats the table of `dsh -vv`.
 const agent = {
   ...common,
   input: { agent: 'src/agent/main.ts' },
@@ -74,10 +82,12 @@ const agent = {
   },
 };
 
-// The installer runs it on a Node.js of any age.
-const inspectNode = {
+// The installer runs this script on arbitrarily old versions of Node.js, so the script is also
+// bundled as CommonJS.
+const inspectNodejs = {
   ...agent,
   input: { 'inspect-node': 'src/dshctl/up/inspect-nodejs.ts' },
 };
 
-export default [programs, daemon, tools, agent, probe, service, inspectNode];
+/** The bundles that `npm run build` produces. */
+export default [programs, daemon, tools, agent, doctorProbe, upSetup, inspectNodejs];

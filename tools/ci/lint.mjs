@@ -1,23 +1,25 @@
 /**
- * `node tools/ci/lint.mjs clang-format|shellcheck [OPTION…]`: runs a linter on all files of its
- * language. A missing linter is skipped with a notice, except in CI.
+ * Runs a linter on all files in the language that it checks. A missing linter is skipped with a
+ * notice, except in CI, where it is an error.
+ *
+ *     node tools/ci/lint.mjs clang-format|shellcheck [OPTION…]
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { execa } from 'execa';
-import { explainMissing, isOnPath } from '../provision/debian-packages.mjs';
-import { say } from '../build/process.mjs';
+import { formatMissingPackagesMessage, isOnPath } from '../provision/debian-packages.mjs';
+import { log } from '../build/process.mjs';
 
 /** @type {Record<string, (path: string) => boolean>} */
-const selectors = {
+const fileFiltersByLinter = {
   'clang-format': (path) => /\.[ch]$/.test(path),
   shellcheck: (path) => path.endsWith('.sh') || /^#!.*\b(ba)?sh\b/.test(readFileSync(path, 'utf8')),
 };
 
 const [linter = '', ...options] = process.argv.slice(2);
-const isSelected = selectors[linter];
-if (!isSelected) throw new Error(`expected one of ${Object.keys(selectors).join(', ')}`);
+const isSelected = fileFiltersByLinter[linter];
+if (!isSelected) throw new Error(`expected one of ${Object.keys(fileFiltersByLinter).join(', ')}`);
 if (!isOnPath(linter)) {
-  say(`skipped ${linter}: ${explainMissing([linter])}`);
+  log(`skipped ${linter}: ${formatMissingPackagesMessage([linter])}`);
   process.exit(process.env.DSH_TEST_CI ? 1 : 0);
 }
 

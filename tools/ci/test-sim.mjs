@@ -1,9 +1,10 @@
 /**
- * `npm run test:sim`: simulates clusters with faults, and checks that planted bugs are noticed. The
- * seeds are fixed, and a failed trial prints the command that replays it.
+ * Implements `npm run test:sim`. It simulates clusters with injected faults, and checks that the
+ * simulator detects deliberate bugs (mutations) in src/core. The random seeds are fixed, and a
+ * failed simulation prints the command that replays it.
  */
 import { execaNode } from 'execa';
-import { say } from '../build/process.mjs';
+import { log } from '../build/process.mjs';
 
 const isCi = Boolean(process.env.DSH_TEST_CI);
 const suites = [
@@ -12,7 +13,7 @@ const suites = [
   ...(isCi ? [] : [['mutations']]),
 ];
 for (const args of suites) {
-  say(`npm run sim -- ${args.join(' ')}`);
+  log(`npm run sim -- ${args.join(' ')}`);
   const { failed } = await execaNode('tools/sim/bootstrap.mjs', args, {
     stdio: 'inherit',
     reject: false,
@@ -20,4 +21,4 @@ for (const args of suites) {
   if (failed) process.exitCode = 1;
 }
 if (isCi)
-  say('skipped in CI: 950 of 1,000 small clusters, 3 of 4 large ones, and the planted bugs');
+  log('skipped in CI: 950 of 1,000 small clusters, 3 of 4 large ones, and the mutation tests');

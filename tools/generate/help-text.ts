@@ -1,11 +1,19 @@
-/** The texts of a command, as the generators of headers, manuals and the reference need them. */
+/**
+ * Extracts a command's help texts. The generators of the C headers, the manual pages and the CLI
+ * reference all use these functions.
+ */
 import type { CommandSpec } from '../../src/cli/command-spec.ts';
 
-export const NOTICE =
+/** The notice that marks generated files and sections. */
+export const GENERATED_NOTICE =
   'Generated from the command-line definitions by `npm run generate`. Do not edit.';
 
-/** An option or an argument. The paragraphs are complete sentences, and may contain `code`. */
-export interface Entry {
+/**
+ * A documented option or argument. Its paragraphs are complete sentences and may contain `code`
+ * spans.
+ */
+export interface HelpEntry {
+  /** The name of the argument, or the syntax of the option, such as `-x, --exclude <NODE>`. */
   readonly term: string;
   readonly paragraphs: readonly string[];
 }
@@ -33,14 +41,15 @@ export function examplesOf(command: CommandSpec): string {
 }
 
 /**
- * Returns the described arguments and the options by their heading in the help, in its order. A
- * subcommand's `--help` is omitted, since its program has the same.
+ * Returns the documented arguments and options, grouped by heading and in the same order as in the
+ * help. A subcommand's `--help` option is omitted, because it is already documented for the
+ * top-level command.
  */
-export function groupEntries(command: CommandSpec): ReadonlyMap<string, readonly Entry[]> {
+export function groupEntries(command: CommandSpec): ReadonlyMap<string, readonly HelpEntry[]> {
   const { definition, name, path } = command;
   const help = definition.createHelp();
-  const groups = new Map<string, Entry[]>();
-  const add = (heading: string, entry: Entry) =>
+  const groups = new Map<string, HelpEntry[]>();
+  const add = (heading: string, entry: HelpEntry) =>
     groups.set(heading, [...(groups.get(heading) ?? []), entry]);
   for (const argument of definition.registeredArguments.filter((each) => each.description)) {
     const paragraphs = [toSentence(help.argumentDescription(argument))];
@@ -57,6 +66,9 @@ export function groupEntries(command: CommandSpec): ReadonlyMap<string, readonly
   return groups;
 }
 
+/**
+ * Adds a final period if needed, and capitalizes the first word unless it starts with ssh or dsh.
+ */
 function toSentence(text: string): string {
   return text.replace(/^(?![sd]sh)./, (first) => first.toUpperCase()).replace(/(?<![.:])$/, '.');
 }

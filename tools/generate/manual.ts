@@ -1,14 +1,23 @@
 /** Generates the lists of options and commands in the manual pages, which are written in mdoc(7). */
 import { type CommandSpec, flattenCommands } from '../../src/cli/command-spec.ts';
-import { descriptionOf, type Entry, groupEntries, NOTICE, usageOf } from './help-text.ts';
+import {
+  descriptionOf,
+  type HelpEntry,
+  groupEntries,
+  GENERATED_NOTICE,
+  usageOf,
+} from './help-text.ts';
 
-/** Returns `page` with its section OPTIONS or, for dshctl, COMMANDS replaced. Throws if it has none. */
+/**
+ * Returns `page` with its OPTIONS section (COMMANDS for dshctl) regenerated. Throws if the page has
+ * neither section.
+ */
 export function updateManual(page: string, program: CommandSpec): string {
   const section = /^\.Sh (OPTIONS|COMMANDS)\n[^]*?(?=^\.Sh )/m;
   if (!section.test(page)) throw new Error(`${program.name}: expected OPTIONS or COMMANDS`);
   return page.replace(section, (_, title: string) => {
     const body = title === 'OPTIONS' ? formatOptions(program) : formatCommands(program);
-    return [`.Sh ${title}`, `.\\" ${NOTICE}`, ...body, ''].join('\n');
+    return [`.Sh ${title}`, `.\\" ${GENERATED_NOTICE}`, ...body, ''].join('\n');
   });
 }
 
@@ -31,7 +40,7 @@ function formatCommands(program: CommandSpec): string[] {
   ]);
 }
 
-function formatList(entries: readonly Entry[]): string[] {
+function formatList(entries: readonly HelpEntry[]): string[] {
   if (entries.length === 0) return [];
   const items = entries.flatMap(({ term, paragraphs }) => [
     `.It ${formatTerm(term)}`,
@@ -40,7 +49,9 @@ function formatList(entries: readonly Entry[]): string[] {
   return ['.Bl -tag -width Ds', ...items, '.El'];
 }
 
-/** `-x, --exclude <NODE>` becomes `Fl x , Fl -exclude Ar NODE`. */
+/**
+ * Converts an entry's `term` to mdoc: `-x, --exclude <NODE>` becomes `Fl x , Fl -exclude Ar NODE`.
+ */
 function formatTerm(term: string): string {
   if (!term.startsWith('-')) return `Ar ${term}`;
   return term
@@ -49,7 +60,10 @@ function formatTerm(term: string): string {
     .replace(/\[=(.*)\]$/, ' Ns Op = Ns Ar $1');
 }
 
-/** roff wants each sentence on its own line, and no line that starts with a dot or a quote. */
+/**
+ * Formats paragraphs for roff, where each sentence must start a new line and no text line may start
+ * with a dot or a quote.
+ */
 function formatParagraphs(paragraphs: readonly string[]): string[] {
   return paragraphs.flatMap((paragraph, index) => [
     ...(index > 0 ? ['.Pp'] : []),
@@ -61,7 +75,10 @@ function formatParagraphs(paragraphs: readonly string[]): string[] {
   ]);
 }
 
-/** A plain hyphen may be typeset as a character that a shell does not accept in an option. */
+/**
+ * Escapes backslashes, and the hyphens that start options. roff may typeset an unescaped hyphen as
+ * a character that shells do not accept.
+ */
 function escape(text: string): string {
   return text.replaceAll('\\', String.raw`\e`).replaceAll(/(?<!\w)-/g, String.raw`\-`);
 }

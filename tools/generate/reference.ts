@@ -2,30 +2,30 @@
 import { type CommandSpec, flattenCommands } from '../../src/cli/command-spec.ts';
 import {
   descriptionOf,
-  type Entry,
+  type HelpEntry,
   examplesOf,
   groupEntries,
-  NOTICE,
+  GENERATED_NOTICE,
   usageOf,
 } from './help-text.ts';
 
-const INTRODUCTION = `<!-- ${NOTICE} -->
+const INTRODUCTION = `<!-- ${GENERATED_NOTICE} -->
 
 # CLI reference
 
 Every program prints its help with \`-h\` or \`--help\`, and its version with \`--version\`. \`dsh-make\`
-passes all options to make, and [Slurm's commands](slurm.md) keep Slurm's syntax.
+passes all options to make, and [Slurm's commands](../guide/slurm.md) use Slurm's syntax.
 
 - A **SIZE** is a number with the unit K, M, G or T: \`512M\`, \`1.5G\`. Units are powers of 1024, are
-  case-insensitive, and may be followed by B or iB. A size is 0 or at least 1M.
-- A **DURATION** is a number of seconds, or numbers with the units ms, s, m, h or d: \`30\`, \`1.5\`, \`2m\`,
+  case-insensitive, and may be followed by B or iB. A size must be 0 or at least 1M.
+- A **DURATION** is a number of seconds, or a sequence of numbers with the units ms, s, m, h or d: \`30\`, \`1.5\`, \`2m\`,
   \`1h30m\`. The maximum is 24d.
-- An optional value needs its equals sign: \`--wait=5m\`. Long options cannot be abbreviated.
+- An optional value must be attached with an equals sign: \`--wait=5m\`. Long options cannot be abbreviated.
 - Output is colored only on a terminal, and never if \`NO_COLOR\` is set.
 - A usage error prints one line. The [exit status](exit-status.md) is then 2, or 125 for \`dsh\`,
-  \`dsh-classic\` and \`dshexec\`, which otherwise exit as their command does.`;
+  \`dsh-classic\` and \`dshexec\`, which otherwise exit with the status of their command.`;
 
-/** Returns the whole page. */
+/** Returns the complete page as Markdown. */
 export function formatReference(programs: readonly CommandSpec[]): string {
   const commands = programs.flatMap(flattenCommands);
   const links = commands.map(({ path }) => `[${path}](#${path.replaceAll(' ', '-')})`);
@@ -46,11 +46,11 @@ function formatCommand(command: CommandSpec): string[] {
   ];
 }
 
-function formatEntry({ term, paragraphs }: Entry): string {
+function formatEntry({ term, paragraphs }: HelpEntry): string {
   return `- \`${term}\`: ${paragraphs.map(escape).join('\n\n  ')}`;
 }
 
-/** Escapes what Markdown would interpret, except in code spans. */
+/** Escapes Markdown metacharacters outside code spans. */
 function escape(text: string): string {
   return text.replaceAll(/(`.*?`)|[*<$[]/g, (match, code?: string) => code ?? `\\${match}`);
 }

@@ -1,64 +1,78 @@
-/** Starts one program of a host in the background and waits until it serves. */
+/** Starts a program in the background, and waits until it is ready. */
 import { spawn } from 'node:child_process';
 import { closeSync, openSync, readFileSync } from 'node:fs';
 import { isAlive, type ProcessIdentity, readProcess } from './process-table.ts';
-import { DEADLINE_MS, waitUntil } from './wait.ts';
+import { TIMEOUT_MS, waitUntil } from './wait.ts';
 
-export interface Program {
+/** How to start a background program, and how to detect that it is ready. */
+export interface ProgramSpec {
   readonly file: string;
   readonly arguments: readonly string[];
   readonly environment: NodeJS.ProcessEnv;
-  /** Both stdout and stderr are appended here. */
+  /** The file to which stdout and stderr are appended. */
   readonly log: string;
   isReady(): Promise<boolean>;
 }
 
 /**
- * Starts `program` as a session leader, so that ^C at the terminal does not reach it. The program
- * that uses the lab gets ^C and ends the lab in the right order.
+ * Starts `program` as a session leader, so that ^C at the terminal does not reach it. Only the
+ * process that started the lab (the simulated cluster) receives ^C, and that process tears the lab
+ * down in the right order.
  *
- * This uses `spawn`, not execa: the program outlives its caller, and nobody awaits its result.
+ * This function uses `spawn` rather than execa, because the program may outlive the current process
+ * and nothing awaits its result.
+ *
+ * @throws If the program cannot be executed.
  */
-export function startProgram(program: Program): ProcessIdentity {
-  const log = openSync(program.log, 'a');
+export function startProgram(program: ProgramSpec): ProcessIdentity {
+  const logFd = openSync(program.log, 'a');
   const child = spawn(program.file, program.arguments, {
     env: program.environment,
-    stdio: ['ignore', log, log],
+    stdio: ['ignore', logFd, logFd],
     detached: true,
   });
-  closeSync(log);
+  closeSync(logFd);
   child.on('error', () => {});
   child.unref();
-  // Even if it has ended already, it stays a zombie until Node.js returns to the event loop.
+  // /proc has an entry for the child even if it has already exited, because it remains a zombie
+  // until Node.js returns to the event loop.
   const entry = child.pid === undefined ? undefined : readProcess(child.pid);
   if (entry === undefined) throw new Error(`cannot start ${program.file}`);
   return entry;
 }
 
-/** Waits until `program` serves. If it ends instead, fails at once with the end of its log. */
+/**
+ * Waits until `program` is ready.
+ *
+ * @throws As soon as the program exits or `timeoutMs` has elapsed. The error includes the tail of
+ *   the program's log.
+ */
 export async function waitUntilReady(
-  program: Program,
+  program: ProgramSpec,
   identity: ProcessIdentity,
-  deadlineMs: number = DEADLINE_MS,
+  timeoutMs: number = TIMEOUT_MS,
 ): Promise<void> {
   try {
     await waitUntil(
-      'it to be ready',
+      'the program to become ready',
       async () => {
-        if (!isAlive(identity)) throw new Error('it ended');
+        if (!isAlive(identity)) throw new Error('exited during startup');
         return program.isReady();
       },
-      deadlineMs,
+      timeoutMs,
     );
   } catch (error) {
-    throw explainFailure(program, (error as Error).message);
+    throw createStartupError(program, (error as Error).message);
   }
 }
 
-/** Returns the reason and the end of the log, since the log may be deleted before anyone reads the error. */
-export function explainFailure(program: Program, reason: string): Error {
-  const what = [program.file, ...program.arguments].join(' ');
-  return new Error(`${what}: ${reason}; it said:\n${lastLines(program.log)}`);
+/**
+ * Creates an error that includes the tail of the program's log, because the log may be deleted
+ * before the error is read.
+ */
+export function createStartupError(program: ProgramSpec, reason: string): Error {
+  const commandLine = [program.file, ...program.arguments].join(' ');
+  return new Error(`${commandLine}: ${reason}; its log ends with:\n${lastLines(program.log)}`);
 }
 
 function lastLines(file: string): string {

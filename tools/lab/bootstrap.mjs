@@ -1,20 +1,31 @@
-/** `npm run lab -- …`: builds if something has changed, then runs `tools/lab/main.ts`. */
+/**
+ * Entry point of `npm run lab` and `npm run demo`: rebuilds if needed, then runs
+ * `tools/lab/main.ts`.
+ */
 import { ensureBuild, runTool } from '../build/build.mjs';
-import { explainMissing, hostPackages, listMissing } from '../provision/debian-packages.mjs';
+import {
+  formatMissingPackagesMessage,
+  labPackages,
+  listMissingPackages,
+} from '../provision/debian-packages.mjs';
 import { ensureDebianRoots } from '../provision/debian-root.mjs';
 import { addOpenSshToPath, ensureOpenSsh } from '../provision/openssh.mjs';
-import { exitWith } from '../build/process.mjs';
+import { exitWithError } from '../build/process.mjs';
 
 try {
   ensureBuild();
+  // With --apart, each host gets its own root filesystem, which is a minimal Debian.
   if (process.argv.includes('--apart')) {
-    const missing = listMissing([...hostPackages, { name: 'mmdebstrap', program: 'mmdebstrap' }]);
-    if (missing.length > 0) throw new Error(explainMissing(missing));
+    const missing = listMissingPackages([
+      ...labPackages,
+      { name: 'mmdebstrap', program: 'mmdebstrap' },
+    ]);
+    if (missing.length > 0) throw new Error(formatMissingPackagesMessage(missing));
     await ensureDebianRoots();
   }
   if (process.argv[2] === 'up') ensureOpenSsh();
   addOpenSshToPath();
 } catch (error) {
-  exitWith('lab', error);
+  exitWithError('lab', error);
 }
 await runTool('lab');

@@ -1,84 +1,106 @@
-/** What all tiers share: each host has a directory, an address and a daemon, and all end together. */
+/**
+ * Implements the lifecycle that all kinds of lab share. A lab is a simulated cluster; see
+ * `tools/lab/README.md`. This module creates each host's directory, address and servers (sshd and
+ * dshd), and destroys them together.
+ */
 import { randomBytes } from 'node:crypto';
 import { mkdirSync, mkdtempSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type CommandOptions, type CommandResult, runCommand } from './run-command.ts';
 import {
-  clusterFile,
-  type HostPlace,
-  hostVariables,
-  keyFile,
+  formatClusterFile,
+  type HostInfo,
+  hostEnvironment,
+  clusterKeyPath,
   LAB_VARIABLE,
 } from './configuration.ts';
-import { type DaemonOptions, daemonProgram, listsNodes } from './dshd.ts';
-import { endLab } from './teardown.ts';
-import { createHost, type HostPrograms, type Journal, type LabHost } from './host.ts';
-import type { Machine } from './host-backend.ts';
+import { type DaemonOptions, daemonProgramSpec, listsAllNodes } from './dshd.ts';
+import { destroyLab } from './teardown.ts';
+import { createHost, type HostPrograms, type ProcessRegistry, type LabHost } from './host.ts';
+import type { HostBackend } from './host-backend.ts';
 import { HOSTS_MAX, type Network } from './network.ts';
-import { builtPrograms, projectDirectory } from './project-paths.ts';
-import { type RecordedProcess, writeRecord } from './state-file.ts';
+import { nativeProgramDirectory, projectDirectory } from './project-paths.ts';
+import { type RecordedProcess, writeLabState } from './state-file.ts';
 import { settleAll, waitUntil } from './wait.ts';
 
+/** Options that all kinds of lab accept. */
 export interface LabOptions extends DaemonOptions {
-  /** A number N gives hosts h1 to hN; a list gives their names. */
+  /** The host names, or a number N for hosts h1 to hN. */
   readonly hosts: number | readonly string[];
-  /** The lab's directory, which must not exist yet. Default: a new one in the temp folder. */
+  /** The lab's directory, which must not exist yet. Default: a new temporary directory. */
   readonly directory?: string;
-  /** Load weights of the hosts, in order. */
+  /**
+   * The load weights that dshd's cluster file gives to the hosts, in the order of `hosts`. A weight
+   * of 2 marks a host as half as fast; see dsh-cluster(5).
+   */
   readonly weights?: readonly number[];
-  /** Attributes for a host's line of the cluster file, such as `cpus=4`. */
+  /** Returns the attributes for a host's line in the cluster file, such as `cpus=4`. */
   readonly attributes?: (host: string) => string;
-  /** false: start no dshd. */
+  /** Whether to start dshd on each host. Default: true. */
   readonly daemons?: boolean;
-  /** More lines for the sshd_config of all hosts; they win over the lab's own. */
+  /** Extra sshd_config lines for all hosts. They override the lab's default settings. */
   readonly sshdOptions?: readonly string[];
-  /** How nodes call dshexec. Default: `bin/dshexec` of this project. */
+  /** The command that starts dshexec on a remote node. Default: this project's `bin/dshexec`. */
   readonly dshexec?: string;
 }
 
-/** How the hosts are reached: what differs between the tiers. */
-export interface Tier {
-  /** The value of DSH_RSH. */
+/** The operations that differ between the kinds of lab: how hosts are created and reached. */
+export interface LabDriver {
+  /** Returns the value of DSH_RSH, the command that dsh runs in place of ssh. */
   remoteShell(labDirectory: string): string;
-  claimNetwork(hosts: number): Promise<Network>;
-  /** Prepares that shell's servers; returns a function that says how to start the one of a host. */
+  /** Reserves addresses for the given number of hosts. */
+  reserveNetwork(hosts: number): Promise<Network>;
+  /**
+   * Writes the sshd configuration of all hosts. Resolves to a function that describes how to start
+   * a host's sshd. A lab without ssh omits this method.
+   */
   prepare?(
     labDirectory: string,
-    hosts: readonly HostPlace[],
-    options: readonly string[],
-  ): Promise<(host: HostPlace, machine: Machine) => HostPrograms['sshd']>;
-  /** Prepares the machines; returns a function that gives the machine of a host. */
+    hosts: readonly HostInfo[],
+    sshdOptions: readonly string[],
+  ): Promise<(host: HostInfo, backend: HostBackend) => HostPrograms['sshd']>;
+  /**
+   * Creates the hosts. Resolves to a function that returns a host's backend, which runs commands on
+   * that host.
+   */
   boot(
     labDirectory: string,
-    hosts: readonly HostPlace[],
-    journal: Journal,
-  ): Promise<(host: HostPlace) => Machine>;
+    hosts: readonly HostInfo[],
+    registry: ProcessRegistry,
+  ): Promise<(host: HostInfo) => HostBackend>;
 }
 
+/** A running lab: a simulated cluster on this computer. */
 export interface Lab {
   readonly directory: string;
+  /** The value of DSH_RSH, the command that dsh runs in place of ssh. */
   readonly remoteShell: string;
   readonly hosts: readonly LabHost[];
+  /** Returns the host with that name, or throws. */
   host(name: string): LabHost;
-  /** The whole environment of a command run as on that host. */
+  /** Returns the complete environment of a command on the named host. */
   environment(name: string): NodeJS.ProcessEnv;
-  /** Runs a command as on that host; `options.environment` is added to that host's. */
-  runFrom(name: string, words: readonly string[], options?: CommandOptions): Promise<CommandResult>;
-  /** Ends all processes and removes the directory. A second call does nothing. */
+  /** Runs a command on the named host. `options.environment` extends the host's environment. */
+  runFrom(name: string, argv: readonly string[], options?: CommandOptions): Promise<CommandResult>;
+  /** Kills all of the lab's processes and removes its directory. Idempotent. */
   close(): Promise<void>;
 }
 
-/** Starts a lab and returns when all daemons serve and know each other. A failure leaves nothing behind. */
-export async function startCluster(tier: Tier, options: LabOptions): Promise<Lab> {
-  const names = namesOf(options.hosts);
+/**
+ * Starts a lab, and resolves when every daemon is serving and knows all hosts.
+ *
+ * @throws If startup fails, after removing everything that was started.
+ */
+export async function startLabWithDriver(driver: LabDriver, options: LabOptions): Promise<Lab> {
+  const names = listHostNames(options.hosts);
   if (names.length < 1 || names.length > HOSTS_MAX) {
     throw new Error(`a lab has 1 to ${HOSTS_MAX} hosts, not ${names.length}`);
   }
   const directory = options.directory ?? join(tmpdir(), 'dsh-lab-XXXXXX');
-  checkDirectory(directory, names);
-  const network = await tier.claimNetwork(names.length);
-  const lab = createLab(tier, options, names, network.address);
+  validateLabDirectory(directory, names);
+  const network = await driver.reserveNetwork(names.length);
+  const lab = createLab(driver, options, names, network.address);
   try {
     await lab.start();
     return lab;
@@ -86,22 +108,27 @@ export async function startCluster(tier: Tier, options: LabOptions): Promise<Lab
     await lab.close();
     throw error;
   } finally {
-    // The hosts' listening sockets now hold the network. If a host is killed later, no other lab is
-    // likely to take its address soon.
+    // The addresses no longer need to be reserved, because the hosts' listening sockets now occupy
+    // them. If a host is killed later, another lab is unlikely to reuse its address soon.
     await network.release();
   }
 }
 
-function namesOf(hosts: LabOptions['hosts']): readonly string[] {
+function listHostNames(hosts: LabOptions['hosts']): readonly string[] {
   return typeof hosts === 'number'
     ? Array.from({ length: hosts }, (_, index) => `h${index + 1}`)
     : hosts;
 }
 
-/** Unix socket paths end at 107 bytes; arguments in DSH_RSH and ssh_config end at a space. */
-function checkDirectory(directory: string, names: readonly string[]): void {
-  const longest = Math.max(...names.map((name) => `${directory}/${name}/agent.sock`.length));
-  if (!/^[\w./@%+=,-]+$/.test(directory) || longest > 107) {
+/**
+ * Rejects a directory that the lab cannot use: Unix socket paths are limited to 107 bytes, and
+ * DSH_RSH and ssh_config split their arguments at spaces.
+ */
+function validateLabDirectory(directory: string, names: readonly string[]): void {
+  const longestSocketPathLength = Math.max(
+    ...names.map((name) => `${directory}/${name}/agent.sock`.length),
+  );
+  if (!/^[\w./@%+=,-]+$/.test(directory) || longestSocketPathLength > 107) {
     throw new Error(
       `the lab's directory must be a short path without spaces, not ${directory}: set TMPDIR`,
     );
@@ -109,65 +136,72 @@ function checkDirectory(directory: string, names: readonly string[]): void {
 }
 
 function createLab(
-  tier: Tier,
+  driver: LabDriver,
   options: LabOptions,
   names: readonly string[],
-  address: (number: number) => string,
+  addressOfHost: (hostNumber: number) => string,
 ): Lab & { start(): Promise<void> } {
-  const directory = makeDirectory(options.directory);
-  const remoteShell = tier.remoteShell(directory);
-  const places = names.map((name, index) => ({
+  const directory = createLabDirectory(options.directory);
+  const remoteShell = driver.remoteShell(directory);
+  const hostInfos = names.map((name, index) => ({
     name,
-    address: address(index + 1),
+    address: addressOfHost(index + 1),
     directory: `${directory}/${name}`,
   }));
   const processes: RecordedProcess[] = [];
-  const save = (): void => writeRecord(directory, { hosts: places, remoteShell, processes });
-  // From here on, endLab can find and end everything that was started.
-  save();
+  const saveState = (): void =>
+    writeLabState(directory, { hosts: hostInfos, remoteShell, processes });
+  // Write the state file, which lists the lab's hosts and processes, before anything starts.
+  // `destroyLab` needs it to find and kill the processes.
+  saveState();
 
-  const variables = (place: HostPlace): NodeJS.ProcessEnv =>
-    hostVariables(directory, place, remoteShell, projectDirectory);
+  const labEnvironment = (info: HostInfo): NodeJS.ProcessEnv =>
+    hostEnvironment(directory, info, remoteShell, projectDirectory);
   const hosts: LabHost[] = [];
 
   function host(name: string): LabHost {
     const found = hosts.find((each) => each.name === name);
-    if (!found) throw new Error(`no host ${name}; there are ${names.join(', ')}`);
+    if (!found) throw new Error(`unknown host ${name}: the hosts are ${names.join(', ')}`);
     return found;
   }
 
   function environment(name: string): NodeJS.ProcessEnv {
     return {
       ...process.env,
-      ...variables(host(name)),
+      ...labEnvironment(host(name)),
       ...(options.dshexec !== undefined && { DSH_EXEC: options.dshexec }),
       [LAB_VARIABLE]: directory,
     };
   }
 
   async function start(): Promise<void> {
-    for (const place of places) mkdirSync(place.directory);
-    writeFileSync(`${directory}/cluster`, clusterFile(places, clusterWords(options)));
+    for (const info of hostInfos) mkdirSync(info.directory);
+    writeFileSync(
+      `${directory}/cluster`,
+      formatClusterFile(hostInfos, createFieldFormatter(options)),
+    );
     const secret = randomBytes(32).toString('hex');
-    writeFileSync(keyFile(directory), `1 ${secret}\n`, { mode: 0o600 });
+    writeFileSync(clusterKeyPath(directory), `1 ${secret}\n`, { mode: 0o600 });
     linkPrograms(`${directory}/bin`);
-    const journal = createJournal(processes, save);
-    const sshd = await tier.prepare?.(directory, places, options.sshdOptions ?? []);
-    const machineOf = await tier.boot(directory, places, journal);
-    for (const place of places) {
-      const machine = machineOf(place);
+    const registry = createProcessRegistry(processes, saveState);
+    const sshdProgramOf = await driver.prepare?.(directory, hostInfos, options.sshdOptions ?? []);
+    const backendOf = await driver.boot(directory, hostInfos, registry);
+    for (const info of hostInfos) {
+      const backend = backendOf(info);
       const programs: HostPrograms = {
-        sshd: sshd?.(place, machine),
+        sshd: sshdProgramOf?.(info, backend),
         dshd:
-          options.daemons === false ? undefined : daemonProgram(directory, place, machine, options),
+          options.daemons === false
+            ? undefined
+            : daemonProgramSpec(directory, info, backend, options),
       };
-      hosts.push(createHost(place, machine, programs, journal));
+      hosts.push(createHost(info, backend, programs, registry));
     }
     await settleAll(hosts.map((each) => each.start()));
     if (options.daemons === false) return;
     await waitUntil('every dshd to know all hosts', async () => {
       const tables = await Promise.all(hosts.map((each) => each.statusTable()));
-      return tables.every((table) => listsNodes(table, places));
+      return tables.every((table) => listsAllNodes(table, hostInfos));
     });
   }
 
@@ -177,41 +211,45 @@ function createLab(
     hosts,
     host,
     environment,
-    runFrom: (name, words, given = {}) =>
-      runCommand(host(name).words(words), {
-        ...given,
-        environment: { ...environment(name), ...given.environment },
+    runFrom: (name, argv, commandOptions = {}) =>
+      runCommand(host(name).wrapCommand(argv), {
+        ...commandOptions,
+        environment: { ...environment(name), ...commandOptions.environment },
       }),
     start,
-    close: () => endLab(directory),
+    close: () => destroyLab(directory),
   };
 }
 
-function createJournal(processes: RecordedProcess[], save: () => void): Journal {
+function createProcessRegistry(
+  processes: RecordedProcess[],
+  saveState: () => void,
+): ProcessRegistry {
   return {
     processes,
-    record(host, program, { pid, startTicks }) {
-      processes.push({ host, program, pid, startTicks });
-      save();
+    record(host, role, { pid, startTicks }) {
+      processes.push({ host, role, pid, startTicks });
+      saveState();
     },
   };
 }
 
-function makeDirectory(wanted: string | undefined): string {
-  if (wanted === undefined) return mkdtempSync(join(tmpdir(), 'dsh-lab-'));
-  mkdirSync(wanted, { mode: 0o700 });
-  return wanted;
+function createLabDirectory(requested: string | undefined): string {
+  if (requested === undefined) return mkdtempSync(join(tmpdir(), 'dsh-lab-'));
+  mkdirSync(requested, { mode: 0o700 });
+  return requested;
 }
 
-function clusterWords(options: LabOptions): (host: HostPlace, index: number) => string {
+/** Returns a function that formats a host's weight and attributes for the cluster file. */
+function createFieldFormatter(options: LabOptions): (host: HostInfo, index: number) => string {
   return ({ name }, index) =>
     [options.weights?.[index], options.attributes?.(name)].filter(Boolean).join(' ');
 }
 
-/** The programs under the names that an installation gives them. */
+/** Symlinks the programs into `directory` under their installed names. */
 function linkPrograms(directory: string): void {
   mkdirSync(directory);
-  symlinkSync(`${builtPrograms}/dsh`, `${directory}/dsh`);
+  symlinkSync(`${nativeProgramDirectory}/dsh`, `${directory}/dsh`);
   for (const name of ['dshd', 'dshctl', 'dshexec', 'dsh-classic', 'dsh-make']) {
     symlinkSync(`${projectDirectory}/bin/${name}`, `${directory}/${name}`);
   }

@@ -1,25 +1,32 @@
-/** Configuration texts of a lab: for sshd, ssh, dshd and the user's shell. */
+/**
+ * Generates the configuration of a lab (a simulated cluster): files and arguments for sshd, ssh and
+ * dshd, and the user's environment.
+ */
 import { dirname } from 'node:path';
 import { ports } from './network.ts';
 
-/** One host as the texts need it. `directory` is the host's own, inside the lab's. */
-export interface HostPlace {
+/** A host's name, its address, and its subdirectory of the lab's directory. */
+export interface HostInfo {
   readonly name: string;
   readonly address: string;
   readonly directory: string;
 }
 
 /**
- * A whole configuration: sshd takes nothing from /etc/ssh. StrictModes is off because the lab's
- * directory may be below one that others can write, such as /tmp. Connections come in bursts from
- * one address, and the default of MaxStartups (10:30:100) would drop some at random.
+ * Returns a complete sshd_config, so that sshd reads nothing from /etc/ssh.
+ *
+ * StrictModes is off because the lab's directory may be below a world-writable one, such as /tmp.
+ * MaxStartups is raised because connections arrive in bursts from one address, and the default
+ * (10:30:100) would drop some at random.
+ *
+ * @param options Lines that come first and therefore override the default settings.
  */
 export function sshdConfiguration(
   labDirectory: string,
-  host: HostPlace,
+  host: HostInfo,
   options: readonly string[] = [],
 ): string {
-  return lines([
+  return joinLines([
     ...options,
     `ListenAddress ${host.address}`,
     `Port ${ports.ssh}`,
@@ -36,13 +43,14 @@ export function sshdConfiguration(
     'PermitUserRC no',
     'PrintMotd no',
     'PrintLastLog no',
-    // sshd takes the first SetEnv line only.
-    `SetEnv ${loginVariables(labDirectory, host).join(' ')}`,
+    // sshd honors only the first SetEnv line.
+    `SetEnv ${loginEnvironment(labDirectory, host).join(' ')}`,
   ]);
 }
 
-export function sshConfiguration(labDirectory: string, hosts: readonly HostPlace[]): string {
-  return lines([
+/** Returns an ssh_config that makes every host reachable by name. */
+export function sshConfiguration(labDirectory: string, hosts: readonly HostInfo[]): string {
+  return joinLines([
     ...hosts.flatMap(({ name, address }) => [`Host ${name}`, `  HostName ${address}`]),
     'Host *',
     `  Port ${ports.ssh}`,
@@ -57,56 +65,64 @@ export function sshConfiguration(labDirectory: string, hosts: readonly HostPlace
   ]);
 }
 
-/** The environment of a login on `host`, so that a command there can call dsh itself. */
-function loginVariables(labDirectory: string, host: HostPlace): readonly string[] {
+/**
+ * Returns the environment variables that sshd sets for a login on `host`. With them, a remote
+ * command can in turn run dsh.
+ */
+function loginEnvironment(labDirectory: string, host: HostInfo): readonly string[] {
   return [
     `${LAB_VARIABLE}=${labDirectory}`,
     `DSH_SOCKET=${host.directory}/dshd.sock`,
     `DSH_AGENT=${host.directory}/agent.sock`,
     // With SHLVL set, bash does not read the ~/.bashrc of the user who runs the lab.
     'SHLVL=1',
-    // The default PATH may lack the folder of this Node.js.
-    `"PATH=${labDirectory}/bin:${remotePath()}"`,
+    // The default PATH may not include the directory of this Node.js.
+    `"PATH=${labDirectory}/bin:${loginSearchPath()}"`,
   ];
 }
 
-/** One line of known_hosts; `publicKey` is the text of the host's `.pub` file. */
-export function knownHost(host: HostPlace, publicKey: string): string {
+/** Returns a host's line of known_hosts, given the contents of its `.pub` file. */
+export function knownHostsLine(host: HostInfo, publicKey: string): string {
   const [algorithm, key] = publicKey.split(' ');
   return `[${host.address}]:${ports.ssh} ${algorithm} ${key}\n`;
 }
 
-/** The cluster file; `words` are the weights and attributes of each host, if any. */
-export function clusterFile(
-  hosts: readonly HostPlace[],
-  words: (host: HostPlace, index: number) => string,
+/**
+ * Returns the contents of the cluster file, from which dshd reads the list of nodes.
+ *
+ * @param formatFields Returns a host's weight and attributes, or an empty string.
+ */
+export function formatClusterFile(
+  hosts: readonly HostInfo[],
+  formatFields: (host: HostInfo, index: number) => string,
 ): string {
-  return lines(
+  return joinLines(
     hosts.map((host, index) =>
-      [host.name, words(host, index), `address=${host.address}`].filter(Boolean).join(' '),
+      [host.name, formatFields(host, index), `address=${host.address}`].filter(Boolean).join(' '),
     ),
   );
 }
 
-/** The secret that the daemons of a lab share. */
-export function keyFile(labDirectory: string): string {
+/** Returns the path of the cluster key, with which the lab's daemons authenticate their packets. */
+export function clusterKeyPath(labDirectory: string): string {
   return `${labDirectory}/cluster.key`;
 }
 
-export function daemonArguments(labDirectory: string, host: HostPlace): readonly string[] {
+/** Returns the command-line arguments for the dshd of `host`. */
+export function daemonArguments(labDirectory: string, host: HostInfo): readonly string[] {
   return [
     ['--file', `${labDirectory}/cluster`],
-    ['--key', keyFile(labDirectory)],
+    ['--key', clusterKeyPath(labDirectory)],
     ['--name', host.name],
     ['--listen', host.address],
     ['--socket', `${host.directory}/dshd.sock`],
   ].flat();
 }
 
-/** The variables that make `dsh` act as on `host`. */
-export function hostVariables(
+/** Returns the environment variables that make `dsh` treat `host` as the local node. */
+export function hostEnvironment(
   labDirectory: string,
-  host: HostPlace,
+  host: HostInfo,
   remoteShell: string,
   projectDirectory: string,
 ): Readonly<Record<string, string>> {
@@ -115,28 +131,32 @@ export function hostVariables(
     DSH_AGENT: `${host.directory}/agent.sock`,
     DSH_RSH: remoteShell,
     DSH_EXEC: shellQuote(`${projectDirectory}/bin/dshexec`),
-    PATH: `${labDirectory}/bin:${process.env.PATH ?? remotePath()}`,
+    PATH: `${labDirectory}/bin:${process.env.PATH ?? loginSearchPath()}`,
   };
 }
 
-/** Lines for a POSIX shell to evaluate. */
-export function exportLines(variables: Readonly<Record<string, string>>): string {
-  return lines(
-    Object.entries(variables).map(([name, value]) => `export ${name}=${shellQuote(value)}`),
+/** Formats environment variables as `export` commands for a POSIX shell. */
+export function formatExports(environment: Readonly<Record<string, string>>): string {
+  return joinLines(
+    Object.entries(environment).map(([name, value]) => `export ${name}=${shellQuote(value)}`),
   );
 }
 
+/** Quotes `text` as one argument for a POSIX shell, unless it is safe without quotes. */
 export function shellQuote(text: string): string {
   return /^[\w./:=@%+-]+$/.test(text) ? text : `'${text.replaceAll("'", String.raw`'\''`)}'`;
 }
 
-/** All processes started by a lab's sshd or dshd have this variable; its value is the lab's directory. */
+/**
+ * The environment variable that marks every descendant of a lab's sshd or dshd as one of the lab's
+ * processes. Its value is the lab's directory.
+ */
 export const LAB_VARIABLE = 'DSH_LAB';
 
-function remotePath(): string {
+function loginSearchPath(): string {
   return `${dirname(process.execPath)}:/usr/local/bin:/usr/bin:/bin`;
 }
 
-function lines(list: readonly string[]): string {
+function joinLines(list: readonly string[]): string {
   return list.map((line) => `${line}\n`).join('');
 }

@@ -1,4 +1,8 @@
-/** CPU quotas for the hosts of a netns lab: each host has a cgroup below the lab's own. */
+/**
+ * Limits and measures the CPU time of each host in a lab (a simulated cluster). This applies to
+ * labs whose hosts are network namespaces; see `netns.ts`. Each host has a cgroup, which is a child
+ * of the lab's cgroup.
+ */
 import {
   existsSync,
   mkdirSync,
@@ -7,75 +11,90 @@ import {
   rmdirSync,
   writeFileSync,
 } from 'node:fs';
-import { placeCgroups } from '../../src/core/proc/cgroups.ts';
+import { locateCgroups } from '../../src/core/proc/cgroups.ts';
 import { waitUntil } from './wait.ts';
 
+/** A mounted cgroup hierarchy. */
 export interface CgroupRoot {
   readonly version: 1 | 2;
-  /** Where the hierarchy with the CPU controller is mounted. */
+  /** The mount point. */
   readonly directory: string;
 }
 
-/** Makes the groups; returns a function that gives the files to which a host's processes are added. */
+/**
+ * Creates a cgroup for each host, limited to `percent` of one CPU.
+ *
+ * @returns A function that lists the `cgroup.procs` files to which a host's processes must be
+ *   added.
+ * @throws If no hierarchy has the CPU controller.
+ */
 export function createQuotas(
   labDirectory: string,
   names: readonly string[],
   percent: number,
 ): (name: string) => readonly string[] {
-  const [root, ...others] = findCgroupRoots();
-  if (!root) {
-    throw new Error('no cgroup hierarchy with the CPU controller is mounted: leave out the quota');
+  const [quotaRoot, ...otherRoots] = findCgroupRoots();
+  if (!quotaRoot) {
+    throw new Error('no cgroup hierarchy with the CPU controller is mounted: omit the quota');
   }
-  const labs = [root, ...others].map((each) => labGroup(each, labDirectory));
-  const [lab] = labs;
-  for (const each of labs) {
+  const labCgroups = [quotaRoot, ...otherRoots].map((each) => labCgroupPath(each, labDirectory));
+  const [quotaCgroup] = labCgroups;
+  for (const each of labCgroups) {
     mkdirSync(each);
     for (const name of names) mkdirSync(`${each}/${name}`);
   }
   // In v2, a child group has a controller only if its parent enables it; v1 needs no such step.
-  if (root.version === 2) {
-    for (const directory of [root.directory, lab]) {
+  if (quotaRoot.version === 2) {
+    for (const directory of [quotaRoot.directory, quotaCgroup]) {
       writeFileSync(`${directory}/cgroup.subtree_control`, '+cpu');
     }
   }
   for (const name of names) {
-    for (const [file, value] of quotaFiles(root.version, percent)) {
-      writeFileSync(`${lab}/${name}/${file}`, value);
+    for (const [file, value] of quotaSettings(quotaRoot.version, percent)) {
+      writeFileSync(`${quotaCgroup}/${name}/${file}`, value);
     }
   }
-  return (name) => labs.map((each) => `${each}/${name}/cgroup.procs`);
+  return (name) => labCgroups.map((each) => `${each}/${name}/cgroup.procs`);
 }
 
+/** The resource usage of one host. */
 export interface HostUsage {
-  /** CPU time of all that has run there, in milliseconds. */
+  /** The CPU time of all processes that have ever run on the host. */
   readonly cpuMs: number;
-  /** The processes that are there now. */
+  /** The host's current processes. */
   readonly pids: readonly number[];
 }
 
-/** What a host with a quota uses. */
-export function readUsage(labDirectory: string, name: string): HostUsage {
+/**
+ * Reads the usage of a host that has a quota.
+ *
+ * @throws If cgroup v2 is not mounted.
+ */
+export function readHostUsage(labDirectory: string, name: string): HostUsage {
   const root = findCgroupRoots().find(({ version }) => version === 2);
-  if (!root) throw new Error('no cgroup hierarchy of version 2 is mounted, which counts CPU time');
-  const group = `${labGroup(root, labDirectory)}/${name}`;
-  const [, cpuUs] = /^usage_usec (\d+)$/m.exec(readFileSync(`${group}/cpu.stat`, 'utf8')) ?? [];
-  const pids = readFileSync(`${group}/cgroup.procs`, 'utf8').split('\n').filter(Boolean);
+  if (!root) throw new Error('cannot measure CPU time: cgroup v2 is not mounted');
+  const hostCgroup = `${labCgroupPath(root, labDirectory)}/${name}`;
+  const [, cpuUs] =
+    /^usage_usec (\d+)$/m.exec(readFileSync(`${hostCgroup}/cpu.stat`, 'utf8')) ?? [];
+  const pids = readFileSync(`${hostCgroup}/cgroup.procs`, 'utf8').split('\n').filter(Boolean);
   return { cpuMs: Number(cpuUs) / 1_000, pids: pids.map(Number) };
 }
 
-/** Removes the groups of a lab whose processes have all ended. Does nothing if there are none. */
+/** Removes a lab's cgroups, if it has any. All of the lab's processes must have exited. */
 export async function removeQuotas(labDirectory: string): Promise<void> {
   for (const root of findCgroupRoots()) {
-    const lab = labGroup(root, labDirectory);
-    if (!existsSync(lab)) continue;
-    const groups = readdirSync(lab, { withFileTypes: true }).filter((entry) => entry.isDirectory());
-    for (const { name } of groups) await removeGroup(`${lab}/${name}`);
-    await removeGroup(lab);
+    const labCgroup = labCgroupPath(root, labDirectory);
+    if (!existsSync(labCgroup)) continue;
+    const hostCgroups = readdirSync(labCgroup, { withFileTypes: true }).filter((entry) =>
+      entry.isDirectory(),
+    );
+    for (const { name } of hostCgroups) await removeCgroup(`${labCgroup}/${name}`);
+    await removeCgroup(labCgroup);
   }
 }
 
-/** The files to write in a group; 100 percent is one CPU. */
-export function quotaFiles(
+/** Returns the control files and values that limit a cgroup to `percent` of one CPU. */
+export function quotaSettings(
   version: CgroupRoot['version'],
   percent: number,
 ): readonly (readonly [file: string, value: string])[] {
@@ -87,27 +106,39 @@ export function quotaFiles(
   ];
 }
 
-/** The kernel's default. The kernel rejects quotas below a hundredth of it. */
+/**
+ * The period over which a CPU quota is enforced. The value is the kernel's default. The kernel
+ * rejects quotas below 1 % of this period.
+ */
 const PERIOD_US = 100_000;
 
-/** The first one limits; on a machine with both versions, the second one counts. */
+/**
+ * Returns the mounted cgroup hierarchies. The first one in the list enforces the quota. If both
+ * cgroup v1 and v2 are mounted, v1 comes first, and v2 is used only to measure CPU time.
+ */
 function findCgroupRoots(): readonly CgroupRoot[] {
   const read = (name: string): string => readFileSync(`/proc/self/${name}`, 'utf8');
-  const places = placeCgroups(read('cgroup'), read('mountinfo'), '/sys');
-  const versions = { 1: places.cpu, 2: places.unified } as const;
+  const locations = locateCgroups(read('cgroup'), read('mountinfo'), '/sys');
+  const directoriesByVersion = { 1: locations.cpu, 2: locations.unified } as const;
   return ([1, 2] as const).flatMap((version) => {
-    const directory = versions[version].at(-1);
+    const directory = directoriesByVersion[version].at(-1);
     return directory === undefined ? [] : [{ version, directory }];
   });
 }
 
-/** The name depends only on the lab's directory, so the group is found even after its starter crashed. */
-function labGroup(root: CgroupRoot, labDirectory: string): string {
+/**
+ * Returns the path of a lab's cgroup. The path depends only on the lab's directory, so the cgroup
+ * can be found even after the process that started the lab has crashed.
+ */
+function labCgroupPath(root: CgroupRoot, labDirectory: string): string {
   return `${root.directory}/${labDirectory.replace(/^\//, '').replaceAll('/', '-')}`;
 }
 
-/** For a moment, a group still counts processes that have ended. */
-function removeGroup(directory: string): Promise<void> {
+/**
+ * Removes a cgroup. Retries on EBUSY, because a process remains in its cgroup for a moment after it
+ * exits.
+ */
+function removeCgroup(directory: string): Promise<void> {
   return waitUntil(`${directory} to be empty`, () => {
     try {
       rmdirSync(directory);

@@ -1,17 +1,27 @@
-/** The small C program that the demo builds: one file per word of what it prints, and a Makefile. */
+/**
+ * Generates the small C program that the demo builds: a Makefile, and one source file for each word
+ * that the program prints.
+ */
 import { mkdirSync, writeFileSync } from 'node:fs';
 
 const words = ['eight', 'small', 'files', 'were', 'compiled', 'and', 'linked', 'together'];
 
-export interface ProgramOptions {
-  /** Extra functions in each file. They are never called, but take time to compile. */
-  readonly functions?: number;
-  /** Whether each compile prints a line such as `beta compiled main.c`, taking the name from HOSTNAME. */
-  readonly reportsNodes?: boolean;
+/** Options for the generated program. */
+export interface DemoProgramOptions {
+  /**
+   * The number of extra functions in each file. They are never called, and only make the file
+   * slower to compile.
+   */
+  readonly paddingFunctions?: number;
+  /**
+   * Whether each compile prints a line such as `beta compiled main.c`, with the node name from
+   * HOSTNAME.
+   */
+  readonly printsNodeNames?: boolean;
 }
 
 /** Creates `directory` with the sources and the Makefile. */
-export function writeProgram(directory: string, options: ProgramOptions = {}): void {
+export function writeProgram(directory: string, options: DemoProgramOptions = {}): void {
   mkdirSync(directory);
   for (const [name, text] of Object.entries(programFiles(options))) {
     writeFileSync(`${directory}/${name}`, text);
@@ -19,17 +29,21 @@ export function writeProgram(directory: string, options: ProgramOptions = {}): v
 }
 
 function programFiles({
-  functions = 0,
-  reportsNodes = false,
-}: ProgramOptions): Readonly<Record<string, string>> {
+  paddingFunctions = 0,
+  printsNodeNames = false,
+}: DemoProgramOptions): Readonly<Record<string, string>> {
   const sources = words.map((word) => [
     `${word}.c`,
-    `const char *word_${word}(void) { return "${word}"; }\n${listFunctions(word, functions)}`,
+    `const char *word_${word}(void) { return "${word}"; }\n${formatPaddingFunctions(word, paddingFunctions)}`,
   ]);
-  return { ...Object.fromEntries(sources), 'main.c': mainFile(), Makefile: makefile(reportsNodes) };
+  return {
+    ...Object.fromEntries(sources),
+    'main.c': mainFile(),
+    Makefile: makefile(printsNodeNames),
+  };
 }
 
-function listFunctions(word: string, count: number): string {
+function formatPaddingFunctions(word: string, count: number): string {
   const numbers = Array.from({ length: count }, (_, index) => index + 2);
   return numbers.map((n) => `int ${word}_${n}(int x) { return x * ${n} + x % ${n}; }\n`).join('');
 }
@@ -45,14 +59,15 @@ function mainFile(): string {
   ].join('\n');
 }
 
-function makefile(reportsNodes: boolean): string {
-  // main.c comes last: it compiles so fast that dsh-make would expect the same of the other files.
+function makefile(printsNodeNames: boolean): string {
+  // main.c comes last, because it compiles very fast. If dsh-make saw it first, it would predict
+  // that the other files also compile too fast to be worth distributing.
   const objects = [...words, 'main'].map((name) => `${name}.o`).join(' ');
   return [
     `program: ${objects}`,
     `\t$(CC) -o $@ ${objects}`,
     '%.o: %.c',
-    `\t$(CC) -O2 -c $<${reportsNodes ? ' && echo "$$HOSTNAME compiled $<"' : ''}`,
+    `\t$(CC) -O2 -c $<${printsNodeNames ? ' && echo "$$HOSTNAME compiled $<"' : ''}`,
     'clean:',
     '\trm -f program *.o\n',
   ].join('\n');

@@ -1,50 +1,65 @@
-/** The daemon of each host of a lab. */
-import { daemonArguments, type HostPlace, LAB_VARIABLE } from './configuration.ts';
-import type { Machine } from './host-backend.ts';
+/**
+ * Describes how to start dshd on a host of a lab (a test cluster on this machine). Also parses the
+ * table of nodes that dshd serves on its status port.
+ */
+import { daemonArguments, type HostInfo, LAB_VARIABLE } from './configuration.ts';
+import type { HostBackend } from './host-backend.ts';
 import { ports } from './network.ts';
-import type { Program } from './background-program.ts';
-import { builtDaemon } from './project-paths.ts';
+import type { ProgramSpec } from './background-program.ts';
+import { builtDaemonPath } from './project-paths.ts';
 
+/** Per-host options for dshd. */
 export interface DaemonOptions {
-  /** More options for a host's dshd. */
+  /** Returns extra command-line options for a host's dshd. */
   readonly dshdOptions?: (host: string) => readonly string[];
-  /** The directory that a host's dshd reads instead of /proc (`writeProcfs`); `undefined`: the real one. */
+  /**
+   * Returns the directory that a host's dshd reads instead of /proc (see `writeProcfs`), or
+   * `undefined` for the real /proc.
+   */
   readonly procfs?: (host: string) => string | undefined;
-  /** A directory with programs that a host's dshd finds first, such as nvidia-smi. */
-  readonly daemonPrograms?: (host: string) => string;
+  /**
+   * Returns a directory to prepend to the PATH of a host's dshd, for example for a fake nvidia-smi.
+   */
+  readonly daemonPath?: (host: string) => string;
 }
 
-/** Says how to start the daemon of `host`. */
-export function daemonProgram(
+/** Returns the command line, environment and readiness check of the daemon on `host`. */
+export function daemonProgramSpec(
   labDirectory: string,
-  host: HostPlace,
-  machine: Machine,
-  { procfs, dshdOptions, daemonPrograms }: DaemonOptions,
-): Program {
+  host: HostInfo,
+  backend: HostBackend,
+  { procfs, dshdOptions, daemonPath }: DaemonOptions,
+): ProgramSpec {
   const proc = procfs?.(host.name);
   const options = [
     ...(proc === undefined ? [] : ['--path.procfs', proc]),
     ...(dshdOptions?.(host.name) ?? []),
   ];
-  const first = daemonPrograms?.(host.name);
-  const path = first === undefined ? {} : { PATH: `${first}:${process.env['PATH']}` };
+  const extraDirectory = daemonPath?.(host.name);
+  const pathOverride =
+    extraDirectory === undefined ? {} : { PATH: `${extraDirectory}:${process.env['PATH']}` };
   return {
     file: process.execPath,
-    arguments: [builtDaemon(), ...daemonArguments(labDirectory, host), ...options],
-    environment: { ...process.env, ...path, [LAB_VARIABLE]: labDirectory },
+    arguments: [builtDaemonPath(), ...daemonArguments(labDirectory, host), ...options],
+    environment: { ...process.env, ...pathOverride, [LAB_VARIABLE]: labDirectory },
     log: `${host.directory}/dshd.log`,
-    isReady: async () => listsNodes(await machine.readPort(ports.status), [host]),
+    isReady: async () => listsAllNodes(await backend.readPort(ports.status), [host]),
   };
 }
 
-/** Whether the output of a status port has a line for each of `nodes`. */
-export function listsNodes(table: string, nodes: readonly HostPlace[]): boolean {
-  const names = namesInTable(table);
+/**
+ * Returns whether `table`, the output of dshd's status port (8181), has a line for each of `nodes`.
+ */
+export function listsAllNodes(table: string, nodes: readonly HostInfo[]): boolean {
+  const names = parseNodeNames(table);
   return nodes.every(({ name }) => names.includes(name));
 }
 
-/** The first word of each line. */
-export function namesInTable(table: string): readonly string[] {
+/**
+ * Returns the node names in `table`, the output of dshd's status port. A name is the first field of
+ * each line that is not a comment.
+ */
+export function parseNodeNames(table: string): readonly string[] {
   return table
     .split('\n')
     .map((line) => line.split(/\s/)[0] ?? '')

@@ -1,42 +1,61 @@
-/** Where the programs of a host run and how to reach them: this differs between the tiers. */
+/**
+ * Defines the interface through which a lab (a test cluster on this machine) runs programs on a
+ * host. Also implements that interface for hosts that are only loopback addresses.
+ */
 import { acceptsConnections, readPort } from './network.ts';
 import {
   descendantsOf,
-  freeze,
+  suspendProcesses,
   listProcesses,
   type ProcessIdentity,
   signalProcess,
 } from './process-table.ts';
-import { type Program, startProgram } from './background-program.ts';
+import { type ProgramSpec, startProgram } from './background-program.ts';
 
-export interface Machine {
-  /** The command line that runs `words` there, in the caller's directory and environment. */
-  words(words: readonly string[]): readonly string[];
-  /** Starts a server there; the identity is that of the server itself. */
-  start(program: Program): Promise<ProcessIdentity>;
-  /** The output of a port of the host. */
+/**
+ * Runs, probes and signals the processes of one host. Each kind of lab has its own implementation.
+ */
+export interface HostBackend {
+  /**
+   * Returns a command line that runs `argv` on the host. `argv` inherits the working directory and
+   * environment with which the returned command line is started.
+   */
+  wrapCommand(argv: readonly string[]): readonly string[];
+  /**
+   * Starts a server (sshd or dshd) on the host, and resolves to the server process itself rather
+   * than a wrapper.
+   */
+  start(program: ProgramSpec): Promise<ProcessIdentity>;
+  /** Connects to one of the host's TCP ports, and returns what the host sends. */
   readPort(port: number): Promise<string>;
   acceptsConnections(port: number): Promise<boolean>;
-  /** Everything that runs there; `recorded` are the host's own servers and their sessions. */
+  /**
+   * Lists all processes on the host. `recorded` contains the host's servers and ssh sessions, from
+   * the lab's state file.
+   */
   processes(recorded: readonly ProcessIdentity[]): readonly ProcessIdentity[];
-  /** Sends a signal to all of these at once, and returns them. */
+  /** Signals all processes on the host at once, and returns the processes that it signaled. */
   signalAll(
     recorded: readonly ProcessIdentity[],
     signal: NodeJS.Signals,
   ): Promise<readonly ProcessIdentity[]>;
 }
 
-/** This machine, under the host's own address. All descendants of the host's servers belong to the host. */
-export function createLocalMachine(address: string): Machine {
-  const processes: Machine['processes'] = (recorded) => descendantsOf(listProcesses(), recorded);
+/**
+ * Creates the backend of a host that is only a loopback address. The host's processes are the
+ * descendants of its servers.
+ */
+export function createLoopbackBackend(address: string): HostBackend {
+  const processes: HostBackend['processes'] = (recorded) =>
+    descendantsOf(listProcesses(), recorded);
   return {
-    words: (words) => words,
+    wrapCommand: (argv) => argv,
     start: async (program) => startProgram(program),
     readPort: (port) => readPort(address, port),
     acceptsConnections: (port) => acceptsConnections(address, port),
     processes,
     async signalAll(recorded, signal) {
-      const targets = freeze(() => processes(recorded));
+      const targets = suspendProcesses(() => processes(recorded));
       for (const target of targets) signalProcess(target, signal);
       // A stopped process acts on other signals only after SIGCONT.
       if (signal !== 'SIGSTOP') for (const target of targets) signalProcess(target, 'SIGCONT');

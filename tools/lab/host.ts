@@ -1,7 +1,10 @@
-/** One host of a lab: its programs can be killed and started while the other hosts go on. */
+/**
+ * Controls one host of a lab, a test cluster on this machine. The host's servers, sshd and dshd,
+ * can be killed and restarted while the other hosts keep running.
+ */
 import { readFileSync } from 'node:fs';
-import type { HostPlace } from './configuration.ts';
-import type { Machine } from './host-backend.ts';
+import type { HostInfo } from './configuration.ts';
+import type { HostBackend } from './host-backend.ts';
 import { ports } from './network.ts';
 import {
   descendantsOf,
@@ -9,116 +12,136 @@ import {
   listProcesses,
   type ProcessIdentity,
   signalProcess,
-  waitUntilGone,
+  waitUntilExited,
 } from './process-table.ts';
-import { type Program, waitUntilReady } from './background-program.ts';
-import type { ProgramName, RecordedProcess } from './state-file.ts';
+import { type ProgramSpec, waitUntilReady } from './background-program.ts';
+import type { ProcessRole, RecordedProcess } from './state-file.ts';
 import { settleAll } from './wait.ts';
 
-export type ServerName = Extract<ProgramName, 'sshd' | 'dshd'>;
+/** The lab's term for the two long-running programs on a host, sshd and dshd. */
+export type ServerName = Extract<ProcessRole, 'sshd' | 'dshd'>;
 
-/** The servers of a host; `undefined` for one that the lab does not use. */
-export type HostPrograms = { readonly [P in ServerName]: Program | undefined };
+/**
+ * How to start each of a host's servers. An entry is `undefined` if the lab does not use that
+ * server.
+ */
+export type HostPrograms = { readonly [P in ServerName]: ProgramSpec | undefined };
 
-export interface LabHost extends HostPlace {
-  /** The Unix socket of its dshd. */
+/** One host of a running lab. */
+export interface LabHost extends HostInfo {
+  /** The path of the daemon's Unix socket. */
   readonly socket: string;
-  /** Starts the servers that are not running, and waits until they serve. */
+  /** Starts the servers that are not running, and waits until they are ready. */
   start(): Promise<void>;
   startSshd(): Promise<void>;
   startDaemon(): Promise<void>;
   /**
-   * Sends a signal (default: SIGKILL). After SIGKILL and SIGTERM, waits for the end.
-   * `sshd` is the server alone: its connections go on, as they do with OpenSSH. `all` is both
-   * servers, the connections and everything that runs under them, all at once, as in a power
-   * failure.
+   * Sends a signal, SIGKILL by default. After SIGKILL or SIGTERM, waits for the targets to exit.
+   *
+   * @param target `sshd` signals only the listener; established connections survive, as usual with
+   *   OpenSSH. `all` simulates a power failure: it signals both servers, the ssh sessions and all
+   *   their descendants at once.
    */
-  kill(what: ServerName | 'all', signal?: NodeJS.Signals): Promise<void>;
+  kill(target: ServerName | 'all', signal?: NodeJS.Signals): Promise<void>;
   isRunning(server: ServerName): boolean;
-  /** The pid of a running server; throws if the server is not running. */
+  /** Returns a server's PID. Throws if the server is not running. */
   pid(server: ServerName): number;
+  /** Returns everything that a server has written to stdout and stderr. */
   log(server: ServerName): string;
-  /** The command line that runs `words` on that host, in its namespaces if it has any. */
-  words(words: readonly string[]): readonly string[];
-  /** Everything that runs there except its servers, as far as it can be told from other hosts' processes. */
+  /**
+   * Returns the command line that runs `argv` on this host, inside its namespaces if it has any.
+   */
+  wrapCommand(argv: readonly string[]): readonly string[];
+  /**
+   * Lists the host's processes other than its servers. If the host is only a loopback address, the
+   * list contains the descendants of its servers and ssh sessions. If the host is a User-Mode Linux
+   * kernel, the list is empty.
+   */
   processes(): readonly ProcessIdentity[];
-  /** The output of its status port. */
+  /** Returns the output of the daemon's status port (8181). */
   statusTable(): Promise<string>;
+  /** Returns the output of the daemon's best-node port (8282). */
   bestNode(): Promise<string>;
 }
 
-/** Records what the hosts of a lab have started. */
-export interface Journal {
+/** The processes that a lab has started. Each addition is saved to the state file. */
+export interface ProcessRegistry {
   readonly processes: readonly RecordedProcess[];
-  record(host: string, program: ProgramName, identity: ProcessIdentity): void;
+  record(host: string, role: ProcessRole, identity: ProcessIdentity): void;
 }
 
+/** Creates the controller of a host, without starting its servers. */
 export function createHost(
-  place: HostPlace,
-  machine: Machine,
+  info: HostInfo,
+  backend: HostBackend,
   programs: HostPrograms,
-  journal: Journal,
+  registry: ProcessRegistry,
 ): LabHost {
-  const { name, directory } = place;
+  const { name, directory } = info;
 
-  const mine = (): readonly RecordedProcess[] =>
-    journal.processes.filter((each) => each.host === name);
+  const recordedProcesses = (): readonly RecordedProcess[] =>
+    registry.processes.filter((each) => each.host === name);
 
-  function running(server: ServerName): ProcessIdentity | undefined {
-    return mine().find((each) => each.program === server && isAlive(each));
+  function findRunning(server: ServerName): ProcessIdentity | undefined {
+    return recordedProcesses().find((each) => each.role === server && isAlive(each));
   }
 
   async function startServer(server: ServerName): Promise<void> {
     const program = programs[server];
-    if (program === undefined || running(server) !== undefined) return;
-    const identity = await machine.start(program);
-    journal.record(name, server, identity);
+    if (program === undefined || findRunning(server) !== undefined) return;
+    const identity = await backend.start(program);
+    registry.record(name, server, identity);
     await waitUntilReady(program, identity);
   }
 
-  /** The connections of an sshd that is about to end: afterwards they have no parent to find them by. */
+  /**
+   * Records the sessions of an sshd that is about to be killed. Once that sshd is gone, the
+   * sessions can no longer be found as its descendants.
+   */
   function recordSessions(listener: ProcessIdentity): void {
     for (const each of descendantsOf(listProcesses(), [listener])) {
-      if (each.pid !== listener.pid) journal.record(name, 'session', each);
+      if (each.pid !== listener.pid) registry.record(name, 'session', each);
     }
   }
 
-  function signalServer(what: ServerName, signal: NodeJS.Signals): readonly ProcessIdentity[] {
-    const server = running(what);
+  function signalServer(target: ServerName, signal: NodeJS.Signals): readonly ProcessIdentity[] {
+    const server = findRunning(target);
     if (server === undefined) return [];
-    if (what === 'sshd') recordSessions(server);
+    if (target === 'sshd') recordSessions(server);
     signalProcess(server, signal);
     // A stopped process acts on other signals only after SIGCONT.
     if (signal !== 'SIGSTOP') signalProcess(server, 'SIGCONT');
     return [server];
   }
 
-  async function kill(what: ServerName | 'all', signal: NodeJS.Signals): Promise<void> {
+  async function kill(target: ServerName | 'all', signal: NodeJS.Signals): Promise<void> {
     const targets =
-      what === 'all' ? await machine.signalAll(mine(), signal) : signalServer(what, signal);
-    if (signal === 'SIGKILL' || signal === 'SIGTERM') await waitUntilGone(targets);
+      target === 'all'
+        ? await backend.signalAll(recordedProcesses(), signal)
+        : signalServer(target, signal);
+    if (signal === 'SIGKILL' || signal === 'SIGTERM') await waitUntilExited(targets);
   }
 
   return {
-    ...place,
+    ...info,
     socket: `${directory}/dshd.sock`,
     start: () => settleAll([startServer('sshd'), startServer('dshd')]),
     startSshd: () => startServer('sshd'),
     startDaemon: () => startServer('dshd'),
-    kill: (what, signal = 'SIGKILL') => kill(what, signal),
-    isRunning: (server) => running(server) !== undefined,
+    kill: (target, signal = 'SIGKILL') => kill(target, signal),
+    isRunning: (server) => findRunning(server) !== undefined,
     pid(server) {
-      const identity = running(server);
-      if (!identity) throw new Error(`no ${server} runs on ${name}`);
+      const identity = findRunning(server);
+      if (!identity) throw new Error(`${server} is not running on ${name}`);
       return identity.pid;
     },
     log: (server) => readFileSync(`${directory}/${server}.log`, 'utf8'),
-    words: (words) => machine.words(words),
+    wrapCommand: (argv) => backend.wrapCommand(argv),
     processes() {
-      const servers = [running('sshd'), running('dshd')].map((each) => each?.pid);
-      return machine.processes(mine()).filter(({ pid }) => !servers.includes(pid));
+      const servers = [findRunning('sshd'), findRunning('dshd')].map((each) => each?.pid);
+      return backend.processes(recordedProcesses()).filter(({ pid }) => !servers.includes(pid));
     },
-    statusTable: () => machine.readPort(ports.status),
-    bestNode: () => machine.readPort(ports.best),
+    statusTable: () => backend.readPort(ports.status),
+    bestNode: () => backend.readPort(ports.best),
   };
 }

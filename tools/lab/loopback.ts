@@ -1,27 +1,33 @@
-/** Labs of which each host is an address of 127.0.0.0/8 on this machine, with a dshd of its own. They need no root. */
-import { type Lab, type LabOptions, startCluster, type Tier } from './cluster.ts';
+/**
+ * Starts the kinds of lab (test cluster on this machine) that run without root privileges. Each
+ * host is an address in 127.0.0.0/8 with its own dshd.
+ */
+import { type Lab, type LabOptions, startLabWithDriver, type LabDriver } from './cluster.ts';
 import { shellQuote } from './configuration.ts';
-import { createLocalMachine } from './host-backend.ts';
-import { claimNetwork } from './network.ts';
+import { createLoopbackBackend } from './host-backend.ts';
+import { reserveLoopbackNetwork } from './network.ts';
 import { projectDirectory } from './project-paths.ts';
 import { prepareSshd } from './sshd.ts';
 
-/** The loopback tier: each host has a real sshd. Needs OpenSSH's server and client. */
+/**
+ * Starts a loopback lab, in which each host has a real sshd. Requires the OpenSSH server and
+ * client.
+ */
 export function startLoopbackLab(options: LabOptions): Promise<Lab> {
   const remoteShell = (directory: string): string => `ssh -F ${directory}/ssh_config`;
-  return startCluster({ ...local, remoteShell, prepare: prepareSshd }, options);
+  return startLabWithDriver({ ...loopbackDriver, remoteShell, prepare: prepareSshd }, options);
 }
 
 /**
- * The embedded tier: `direct-shell` stands in for ssh and starts commands on this machine. Needs
- * only Node.js.
+ * Starts a lab without ssh. The script `tools/lab/direct-shell` takes the place of ssh, and runs
+ * commands directly on this machine. Requires only Node.js.
  */
-export function startEmbeddedLab(options: LabOptions): Promise<Lab> {
+export function startLabWithoutSsh(options: LabOptions): Promise<Lab> {
   const shell = shellQuote(`${projectDirectory}/tools/lab/direct-shell`);
-  return startCluster({ ...local, remoteShell: () => shell }, options);
+  return startLabWithDriver({ ...loopbackDriver, remoteShell: () => shell }, options);
 }
 
-const local: Pick<Tier, 'claimNetwork' | 'boot'> = {
-  claimNetwork,
-  boot: async () => (host) => createLocalMachine(host.address),
+const loopbackDriver: Pick<LabDriver, 'reserveNetwork' | 'boot'> = {
+  reserveNetwork: reserveLoopbackNetwork,
+  boot: async () => (host) => createLoopbackBackend(host.address),
 };

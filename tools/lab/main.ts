@@ -1,37 +1,41 @@
-/** `npm run lab -- …`: a cluster on this machine to play with. `tools/lab/README.md` shows it at work. */
+/**
+ * The command line of `npm run lab`, which runs a lab: a cluster on this machine, for experiments.
+ * See `tools/lab/README.md`.
+ */
 import { constants } from 'node:os';
 import { Option } from '@commander-js/extra-typings';
 import { execa } from 'execa';
 import { createProgram, formatExamples } from '../../src/cli/program.ts';
 import { integer } from '../../src/cli/option-values.ts';
-import { openOwnDirectory, ownPaths } from '../../src/system/private-directory.ts';
-import { exportLines, type HostPlace, hostVariables, LAB_VARIABLE } from './configuration.ts';
+import { verifyPrivateDirectory, privatePaths } from '../../src/system/private-directory.ts';
+import { formatExports, type HostInfo, hostEnvironment, LAB_VARIABLE } from './configuration.ts';
 import { runDemo } from './demo.ts';
-import { endLab } from './teardown.ts';
+import { destroyLab } from './teardown.ts';
 import { startLoopbackLab } from './loopback.ts';
-import { createLocalMachine, type Machine } from './host-backend.ts';
-import { findInRecord, isInNamespaces, startNetnsLab, WIRE_HOST } from './netns.ts';
-import { createNetnsMachine } from './netns-host.ts';
-import { setCable } from './netns-bridge.ts';
+import { createLoopbackBackend, type HostBackend } from './host-backend.ts';
+import { findRecordedProcess, usesNamespaces, startNetnsLab, NO_HOST } from './netns.ts';
+import { createNetnsBackend } from './netns-host.ts';
+import { setLinkState } from './netns-bridge.ts';
 import { HOSTS_MAX, ports } from './network.ts';
 import { isAlive } from './process-table.ts';
 import { projectDirectory } from './project-paths.ts';
-import { type LabRecord, readRecord } from './state-file.ts';
+import { type LabState, readLabState } from './state-file.ts';
 import { cleanUpOnSignal } from './signal-cleanup.ts';
-import { isOfKernels, startUmlLab } from './uml.ts';
-import { createUmlMachine } from './uml-kernel.ts';
+import { usesUml, startUmlLab } from './uml.ts';
+import { createUmlBackend } from './uml-kernel.ts';
 
-/** A hundred CPUs. */
+/** The highest value of `--quota`, which equals 100 CPUs. */
 const QUOTA_PERCENT_MAX = 10_000;
 
-const directory = ownPaths.lab();
+const labDirectory = privatePaths.lab();
 
 const program = createProgram('lab')
   .description('Run a cluster on this machine. tools/lab/README.md describes the kinds of lab.')
   .enablePositionalOptions()
   .hook('preAction', (_, command) => {
-    // The record in this directory names processes to kill and programs to run.
-    if (command.name() !== 'demo') openOwnDirectory(directory);
+    // The state file in this directory names processes to kill and programs to run, so check that
+    // the directory belongs to the current user.
+    if (command.name() !== 'demo') verifyPrivateDirectory(labDirectory);
   })
   .addHelpText(
     'after',
@@ -48,7 +52,10 @@ program
   .argument('[hosts]', 'the number of hosts', integer(1, HOSTS_MAX), 3)
   .option('--netns', 'give each host its own namespaces; needs root')
   .addOption(
-    new Option('--apart', 'like --netns, each host a minimal Debian without dsh').implies({
+    new Option(
+      '--apart',
+      'like --netns, and give each host its own Debian root filesystem',
+    ).implies({
       netns: true,
     }),
   )
@@ -60,13 +67,13 @@ program
   )
   .option(
     '--quota <percent>',
-    'with --netns, limit each host to this share of a CPU',
+    'with --netns, limit each host to this percentage of one CPU',
     integer(1, QUOTA_PERCENT_MAX),
   )
   .action((hosts, { netns, apart = false, uml, quota }, command) => {
     if (quota !== undefined && !netns) command.error('--quota needs --netns');
-    const tier = uml ? 'uml' : netns ? 'netns' : 'loopback';
-    return up({ hosts, tier, quotaPercent: quota, isApart: apart });
+    const kind = uml ? 'uml' : netns ? 'netns' : 'loopback';
+    return startLabAndPrintHints({ hosts, kind, quotaPercent: quota, hasSeparateRoots: apart });
   });
 
 program
@@ -75,86 +82,102 @@ program
   .argument('<host>')
   .argument('<command...>')
   .passThroughOptions()
-  .action(exec);
+  .action(execOnHost);
 
 program
   .command('env')
   .description('print the exports that make a shell use the cluster')
-  .argument('[host]', 'the host to act as', 'h1')
-  .action((host) => void process.stdout.write(exportLines(shellVariables(requireLab(), host))));
+  .argument('[host]', 'the host that becomes the local node', 'h1')
+  .action((host) => void process.stdout.write(formatExports(shellEnvironment(requireLab(), host))));
 
 program
   .command('status')
-  .description('list the servers, and the nodes as h1 sees them')
-  .action(async () => void process.stdout.write(await status(requireLab())));
+  .description('list the sshd and dshd of each host, and the nodes as h1 sees them')
+  .action(async () => void process.stdout.write(await describeLab(requireLab())));
 
 program
   .command('cut')
   .description('disconnect a host from the network (--netns)')
   .argument('<host>')
-  .action((host) => setCableOf(requireLab(), host, 'down'));
+  .action((host) => setHostLink(requireLab(), host, 'down'));
 
 program
   .command('mend')
-  .description('reconnect a host')
+  .description('reconnect a host that the cut command has disconnected')
   .argument('<host>')
-  .action((host) => setCableOf(requireLab(), host, 'up'));
+  .action((host) => setHostLink(requireLab(), host, 'up'));
 
 program
   .command('down')
   .description('stop the cluster and remove its files')
-  .action(() => endLab(directory));
+  .action(() => destroyLab(labDirectory));
 
 program.command('demo', { hidden: true }).action(runDemo);
 
 interface UpOptions {
   readonly hosts: number;
-  readonly tier: 'loopback' | 'netns' | 'uml';
+  readonly kind: 'loopback' | 'netns' | 'uml';
   readonly quotaPercent: number | undefined;
-  readonly isApart: boolean;
+  readonly hasSeparateRoots: boolean;
 }
 
-async function up({ hosts, tier, quotaPercent, isApart }: UpOptions): Promise<void> {
-  if (readRecord(directory)) {
-    throw new Error(`a lab is up in ${directory}: end it with \`npm run lab -- down\``);
+async function startLabAndPrintHints({
+  hosts,
+  kind,
+  quotaPercent,
+  hasSeparateRoots,
+}: UpOptions): Promise<void> {
+  if (readLabState(labDirectory)) {
+    throw new Error(
+      `a lab is already running in ${labDirectory}: stop it with \`npm run lab -- down\``,
+    );
   }
   // On ^C, remove whatever has been started so far.
-  const cleanUp = cleanUpOnSignal(() => endLab(directory));
-  const start = { loopback: startLoopbackLab, netns: startNetnsLab, uml: startUmlLab }[tier];
-  const apart = { isApart, daemons: false, sshdOptions: [`SetEnv ${LAB_VARIABLE}=${directory}`] };
-  const options = { hosts, directory, quotaPercent, ...(isApart && apart) };
+  const cleanup = cleanUpOnSignal(() => destroyLab(labDirectory));
+  const start = { loopback: startLoopbackLab, netns: startNetnsLab, uml: startUmlLab }[kind];
+  const separateRootOptions = {
+    hasSeparateRoots,
+    daemons: false,
+    sshdOptions: [`SetEnv ${LAB_VARIABLE}=${labDirectory}`],
+  };
+  const options = {
+    hosts,
+    directory: labDirectory,
+    quotaPercent,
+    ...(hasSeparateRoots && separateRootOptions),
+  };
   const lab = await start(options).catch(async (error: unknown) => {
-    await cleanUp.finish();
+    await cleanup.finish();
     throw error;
   });
   console.log(`${hosts} hosts are up: ${lab.hosts.map(({ name }) => name).join(' ')}`);
-  if (isApart) {
-    console.log('They have sshd, gcc and make. tools/lab/README.md says how to install dsh there.');
+  if (hasSeparateRoots) {
+    console.log('They have sshd, gcc and make. tools/lab/README.md explains how to install dsh.');
     console.log('try: npm run lab -- exec h1 gcc --version');
     return;
   }
   console.log(`try: npm run lab -- exec h1 dsh -v hostname`);
   console.log(`or:  eval "$(npm run --silent lab -- env)"; dsh -v hostname`);
-  // In the other tiers, hosts have a network of their own that a browser on this machine cannot
-  // reach.
-  if (tier === 'loopback') console.log(`see: http://${lab.hosts[0]!.address}:${ports.http}/`);
+  // In the other kinds of lab, the hosts are on a private network that a browser on this machine
+  // cannot reach.
+  if (kind === 'loopback') console.log(`see: http://${lab.hosts[0]!.address}:${ports.http}/`);
 }
 
-async function setCableOf(record: LabRecord, name: string, state: 'up' | 'down'): Promise<void> {
-  await setCable(findWire(record), findHost(record, name).name, state);
+async function setHostLink(state: LabState, name: string, linkState: 'up' | 'down'): Promise<void> {
+  await setLinkState(findBridgePid(state), findHost(state, name).name, linkState);
 }
 
-/** Runs a command on a host, and passes on its exit status. */
-async function exec(host: string, command: readonly string[]): Promise<void> {
-  const record = requireLab();
-  const [file, ...args] = machineOf(record, host).words(command);
+/** Runs a command on a host, and exits with its status. */
+async function execOnHost(host: string, command: readonly string[]): Promise<void> {
+  const state = requireLab();
+  const [file, ...args] = backendOf(state, host).wrapCommand(command);
   const child = execa(file!, args, {
     stdio: 'inherit',
-    env: variables(record, host),
+    env: commandEnvironment(state, host),
     reject: false,
     forceKillAfterDelay: false,
   });
-  // The terminal sends ^C to the command too, and the command decides what happens.
+  // The terminal also delivers ^C to the command, which decides how to react.
   process.on('SIGINT', () => {});
   process.on('SIGTERM', () => child.kill('SIGTERM'));
   const { exitCode, signal, shortMessage } = await child;
@@ -162,20 +185,20 @@ async function exec(host: string, command: readonly string[]): Promise<void> {
   process.exitCode = signal ? 128 + constants.signals[signal] : exitCode;
 }
 
-async function status(record: LabRecord): Promise<string> {
-  const rows = record.hosts.map(({ name, address }) => {
+async function describeLab(state: LabState): Promise<string> {
+  const rows = state.hosts.map(({ name, address }) => {
     const servers = (['sshd', 'dshd'] as const).map((server) => {
-      const found = record.processes.find(
-        (each) => each.host === name && each.program === server && isAlive(each),
+      const found = state.processes.find(
+        (each) => each.host === name && each.role === server && isAlive(each),
       );
-      return `${server} ${found?.pid ?? 'ended'}`;
+      return `${server} ${found?.pid ?? 'stopped'}`;
     });
     return `${[name, address, ...servers].join('  ')}\n`;
   });
-  const { name } = record.hosts[0]!;
-  const [file, ...args] = machineOf(record, name).words(['dshctl', 'status']);
+  const { name } = state.hosts[0]!;
+  const [file, ...args] = backendOf(state, name).wrapCommand(['dshctl', 'status']);
   const { all } = await execa(file!, args, {
-    env: variables(record, name),
+    env: commandEnvironment(state, name),
     stdin: 'ignore',
     all: true,
     reject: false,
@@ -183,45 +206,51 @@ async function status(record: LabRecord): Promise<string> {
   return `${rows.join('')}\n${all}\n`;
 }
 
-function variables(record: LabRecord, name: string): Readonly<Record<string, string>> {
-  // Hosts apart have no daemon of the lab, and see nothing of this tree.
-  if (isInNamespaces(record) && !record.processes.some((each) => each.program === 'dshd')) {
-    return { DSH_RSH: record.remoteShell, PATH: '/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin' };
+function commandEnvironment(state: LabState, name: string): Readonly<Record<string, string>> {
+  // If the hosts have separate root filesystems, the lab starts no dshd on them, and they cannot
+  // see this source tree.
+  if (usesNamespaces(state) && !state.processes.some((each) => each.role === 'dshd')) {
+    return { DSH_RSH: state.remoteShell, PATH: '/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin' };
   }
-  return hostVariables(directory, findHost(record, name), record.remoteShell, projectDirectory);
+  return hostEnvironment(labDirectory, findHost(state, name), state.remoteShell, projectDirectory);
 }
 
-/** For a shell that is not in the host's namespaces: the `dsh` that it finds goes there. */
-function shellVariables(record: LabRecord, name: string): Readonly<Record<string, string>> {
-  const own = variables(record, name);
-  if (!isInNamespaces(record)) return own;
-  return { ...own, PATH: `${findHost(record, name).directory}/bin:${own['PATH']}` };
+/**
+ * Returns the environment for a shell that runs outside the host. If the host has its own
+ * namespaces, PATH begins with the directory of a `dsh` wrapper that enters them.
+ */
+function shellEnvironment(state: LabState, name: string): Readonly<Record<string, string>> {
+  const base = commandEnvironment(state, name);
+  if (!usesNamespaces(state)) return base;
+  return { ...base, PATH: `${findHost(state, name).directory}/bin:${base['PATH']}` };
 }
 
-function machineOf(record: LabRecord, name: string): Machine {
-  const host = findHost(record, name);
-  if (isOfKernels(record)) {
-    const [wire, kernel] = [findWire(record), findInRecord(record, 'machine', name)];
-    return createUmlMachine(directory, wire, host, kernel);
+function backendOf(state: LabState, name: string): HostBackend {
+  const host = findHost(state, name);
+  if (usesUml(state)) {
+    const [bridgePid, kernel] = [findBridgePid(state), findRecordedProcess(state, 'host', name)];
+    return createUmlBackend(labDirectory, bridgePid, host, kernel);
   }
-  if (!isInNamespaces(record)) return createLocalMachine(host.address);
-  return createNetnsMachine(host, findInRecord(record, 'machine', name).pid);
+  if (!usesNamespaces(state)) return createLoopbackBackend(host.address);
+  return createNetnsBackend(host, findRecordedProcess(state, 'host', name).pid);
 }
 
-function findWire(record: LabRecord): number {
-  return findInRecord(record, 'wire', WIRE_HOST).pid;
+function findBridgePid(state: LabState): number {
+  return findRecordedProcess(state, 'bridge', NO_HOST).pid;
 }
 
-function findHost(record: LabRecord, name: string): HostPlace {
-  const host = record.hosts.find((each) => each.name === name);
+function findHost(state: LabState, name: string): HostInfo {
+  const host = state.hosts.find((each) => each.name === name);
   if (host) return host;
-  throw new Error(`no host ${name}: there are ${record.hosts.map((each) => each.name).join(', ')}`);
+  throw new Error(
+    `unknown host ${name}: the hosts are ${state.hosts.map((each) => each.name).join(', ')}`,
+  );
 }
 
-function requireLab(): LabRecord {
-  const record = readRecord(directory);
-  if (!record) throw new Error('no lab is up: start one with `npm run lab -- up 3`');
-  return record;
+function requireLab(): LabState {
+  const state = readLabState(labDirectory);
+  if (!state) throw new Error('no lab is running: start one with `npm run lab -- up 3`');
+  return state;
 }
 
 try {

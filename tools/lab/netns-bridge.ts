@@ -1,78 +1,107 @@
 /**
- * The cables of a netns lab: a bridge in its own network namespace, and a veth pair from it to each
- * host. The machine's own network gets no address and no interface. Labs do not share bridges, so
- * all of them use the same addresses.
+ * Creates the network of a lab (a test cluster) whose hosts are network namespaces (netns) or
+ * User-Mode Linux (UML) kernels. The network is a bridge in its own network namespace, with a link
+ * to each host. The real machine's network gets no additional address or interface. Labs do not
+ * share bridges, so all labs can use the same addresses.
  */
 import { execa } from 'execa';
-import type { HostPlace } from './configuration.ts';
+import type { HostInfo } from './configuration.ts';
 import type { Network } from './network.ts';
-import { type Program, startProgram, waitUntilReady } from './background-program.ts';
+import { type ProgramSpec, startProgram, waitUntilReady } from './background-program.ts';
 import type { ProcessIdentity } from './process-table.ts';
 import { namespaceOf } from './process-table.ts';
 
+/**
+ * The network of a netns or UML lab, whose hosts have the addresses 10.77.0.11 and up. These
+ * addresses are private to the lab, so there is nothing to reserve or release.
+ */
 export const netnsNetwork: Network = {
-  address: (number) => `10.77.0.${10 + number}`,
+  address: (hostNumber) => `10.77.0.${10 + hostNumber}`,
   release: async () => {},
 };
 
-/** Starts the process that holds the bridge's namespace, and calls `onStart` at once. */
-export async function startWire(
-  log: string,
+/**
+ * Creates the bridge, and resolves to the PID of the process that keeps the bridge's network
+ * namespace alive. The other functions in this file take that PID as `bridgePid`.
+ *
+ * @param onStart Called with that process as soon as it exists, so that it can be killed even if
+ *   the setup fails.
+ */
+export async function startBridge(
+  logFile: string,
   environment: NodeJS.ProcessEnv,
   onStart: (identity: ProcessIdentity) => void,
 ): Promise<number> {
-  const own = namespaceOf(process.pid, 'net');
-  const program: Program = {
+  const ownNamespace = namespaceOf(process.pid, 'net');
+  const program: ProgramSpec = {
     file: 'unshare',
     arguments: ['--net', 'sleep', 'infinity'],
     environment,
-    log,
-    isReady: async () => namespaceOf(identity.pid, 'net') !== own,
+    log: logFile,
+    isReady: async () => namespaceOf(identity.pid, 'net') !== ownNamespace,
   };
   const identity = startProgram(program);
   onStart(identity);
   await waitUntilReady(program, identity);
-  await configure(identity.pid, ['link add bridge type bridge', 'link set bridge up']);
+  await runIpCommands(identity.pid, ['link add bridge type bridge', 'link set bridge up']);
   return identity.pid;
 }
 
-/** Lays a cable from the bridge to the network namespace of process `machine`. */
-export async function connectHost(wire: number, machine: number, host: HostPlace): Promise<void> {
+/** Connects the network namespace of a host's init process to the bridge with a veth pair. */
+export async function connectHost(
+  bridgePid: number,
+  initPid: number,
+  host: HostInfo,
+): Promise<void> {
   const { name, address } = host;
-  await configure(wire, [
-    `link add ${name} type veth peer name eth0 netns ${machine}`,
+  await runIpCommands(bridgePid, [
+    `link add ${name} type veth peer name eth0 netns ${initPid}`,
     `link set ${name} master bridge up`,
   ]);
-  await configure(machine, [`address add ${address}/24 dev eth0`, 'link set eth0 up']);
+  await runIpCommands(initPid, [`address add ${address}/24 dev eth0`, 'link set eth0 up']);
 }
 
-/** Makes a tap interface on the bridge, for a host with a kernel of its own. */
-export function makeTap(wire: number, name: string): Promise<void> {
-  return configure(wire, [`tuntap add ${name} mode tap`, `link set ${name} master bridge up`]);
+/** Creates a tap interface on the bridge, for a UML host. */
+export function createTap(bridgePid: number, name: string): Promise<void> {
+  return runIpCommands(bridgePid, [
+    `tuntap add ${name} mode tap`,
+    `link set ${name} master bridge up`,
+  ]);
 }
 
-/** Gives the bridge an address, so that programs in its namespace can reach the hosts. */
-export function joinWire(wire: number, address: string): Promise<void> {
-  return configure(wire, [`address add ${address}/24 dev bridge`]);
+/** Assigns the bridge an address, so that programs in its namespace can reach the hosts. */
+export function setBridgeAddress(bridgePid: number, address: string): Promise<void> {
+  return runIpCommands(bridgePid, [`address add ${address}/24 dev bridge`]);
 }
 
-/** `down` cuts the cable of a host, `up` mends it; the host gets no notice. */
-export function setCable(wire: number, name: string, state: 'up' | 'down'): Promise<void> {
-  return configure(wire, [`link set ${name} ${state}`]);
+/** Disconnects or reconnects a host at the bridge. The host is not notified. */
+export function setLinkState(bridgePid: number, name: string, state: 'up' | 'down'): Promise<void> {
+  return runIpCommands(bridgePid, [`link set ${name} ${state}`]);
 }
 
-/** Cuts the cable for so long. A shell does it all, so that this program may be busy meanwhile. */
-export async function cutCableFor(wire: number, name: string, durationMs: number): Promise<void> {
-  const set = `ip link set ${name}`;
-  const line = `${set} down; sleep ${durationMs / 1000}; ${set} up`;
-  await runIn(wire, ['sh', '-e', '-c', line]);
+/**
+ * Disconnects a host for `durationMs`. A separate shell process times the outage, so that a busy
+ * event loop in this process cannot prolong it.
+ */
+export async function disconnectLinkFor(
+  bridgePid: number,
+  name: string,
+  durationMs: number,
+): Promise<void> {
+  const setLinkCommand = `ip link set ${name}`;
+  const script = `${setLinkCommand} down; sleep ${durationMs / 1000}; ${setLinkCommand} up`;
+  await runInNetworkNamespace(bridgePid, ['sh', '-e', '-c', script]);
 }
 
-/** Runs commands of ip(8) in the network namespace of a process. */
-function configure(pid: number, lines: readonly string[]): Promise<void> {
-  return runIn(pid, ['ip', '-batch', '-'], `${lines.join('\n')}\n`);
+/** Runs ip(8) commands in the network namespace of a process. */
+function runIpCommands(pid: number, commands: readonly string[]): Promise<void> {
+  return runInNetworkNamespace(pid, ['ip', '-batch', '-'], `${commands.join('\n')}\n`);
 }
 
-async function runIn(pid: number, command: readonly string[], input = ''): Promise<void> {
+async function runInNetworkNamespace(
+  pid: number,
+  command: readonly string[],
+  input = '',
+): Promise<void> {
   await execa({ input })`nsenter --target ${pid} --net ${command}`;
 }

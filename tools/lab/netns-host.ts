@@ -1,12 +1,12 @@
 /**
- * One host of a netns lab: its own namespaces for network, host name, processes and mounts, and a
- * CPU quota if one is wanted. The namespaces have no names and exist only while a process holds
- * them (`netns-init`), so none can be left behind.
+ * Creates one host of a netns lab (`netns.ts`): the host's network, UTS, PID and mount namespaces,
+ * and an optional CPU quota. The namespaces are anonymous and exist only while the host's init
+ * process (`netns-init`) runs, so they cannot leak.
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { execa } from 'execa';
-import { type HostPlace, LAB_VARIABLE, shellQuote } from './configuration.ts';
-import type { Machine } from './host-backend.ts';
+import { type HostInfo, LAB_VARIABLE, shellQuote } from './configuration.ts';
+import type { HostBackend } from './host-backend.ts';
 import { createPortProbes } from './port-probe.ts';
 import {
   childrenOf,
@@ -16,8 +16,8 @@ import {
   readArguments,
 } from './process-table.ts';
 import {
-  explainFailure,
-  type Program,
+  createStartupError,
+  type ProgramSpec,
   startProgram,
   waitUntilReady,
 } from './background-program.ts';
@@ -25,85 +25,100 @@ import { projectDirectory } from './project-paths.ts';
 import { waitUntil } from './wait.ts';
 
 /**
- * Starts a host's first process, with `files` as the arguments of `netns-init` after the name; returns when
- * everything but the host's network is set up.
+ * Starts a host's init process. Resolves to that process once the host is fully set up, except for
+ * its network.
  */
 export async function startInit(
-  place: HostPlace,
-  files: readonly string[],
+  host: HostInfo,
+  initArguments: readonly string[],
   environment: NodeJS.ProcessEnv,
 ): Promise<ProcessIdentity> {
   const namespaces = ['--net', '--uts', '--mount', '--mount-proc', '--pid', '--fork'];
-  const init = `${projectDirectory}/tools/lab/netns-init`;
-  const program: Program = {
+  const initScript = `${projectDirectory}/tools/lab/netns-init`;
+  const program: ProgramSpec = {
     file: 'unshare',
-    arguments: [...namespaces, '--kill-child', init, place.name, ...files],
+    arguments: [...namespaces, '--kill-child', initScript, host.name, ...initArguments],
     environment,
-    log: `${place.directory}/machine.log`,
-    isReady: async () => childrenOf(holder).some(({ pid }) => readArguments(pid)[0] === 'sleep'),
+    log: `${host.directory}/host.log`,
+    isReady: async () =>
+      childrenOf(unshareProcess).some(({ pid }) => readArguments(pid)[0] === 'sleep'),
   };
-  const holder = startProgram(program);
-  await waitUntilReady(program, holder);
-  return childrenOf(holder)[0]!;
+  const unshareProcess = startProgram(program);
+  await waitUntilReady(program, unshareProcess);
+  return childrenOf(unshareProcess)[0]!;
 }
 
-/** The host that `init` holds. Call `writeEntrance` first: it writes the script that enters the host. */
-export function createNetnsMachine(place: HostPlace, init: number): Machine {
-  const words: Machine['words'] = (given) => [entrance(place), ...given];
-  const processes: Machine['processes'] = () =>
-    findInNamespace('pid', init).filter(({ pid }) => pid !== init);
+/**
+ * Creates the backend of the host whose init process has the given PID. Call `writeEntryScripts`
+ * first.
+ */
+export function createNetnsBackend(host: HostInfo, initPid: number): HostBackend {
+  const wrapCommand: HostBackend['wrapCommand'] = (argv) => [entryScript(host), ...argv];
+  const processes: HostBackend['processes'] = () =>
+    findInNamespace('pid', initPid).filter(({ pid }) => pid !== initPid);
 
   return {
-    words,
+    wrapCommand,
     async start(program) {
-      const [file, ...rest] = words([program.file, ...program.arguments]);
-      return findEntered(startProgram({ ...program, file: file!, arguments: rest }), program);
+      const [file, ...rest] = wrapCommand([program.file, ...program.arguments]);
+      return findNsenterChild(startProgram({ ...program, file: file!, arguments: rest }), program);
     },
-    ...createPortProbes(init, place.address, SILENCE_MS),
+    ...createPortProbes(initPid, host.address, PROBE_TIMEOUT_MS),
     processes,
     async signalAll(_, signal) {
       const targets = processes([]);
-      // -1 means every process that the sender can see, except itself and the first process.
+      // PID -1 means every process that the sender can see, except itself and init.
       const script = `kill -s ${signal.slice('SIG'.length)} -- -1`;
-      await execa({ reject: false })`nsenter --target ${init} --pid sh -c ${script}`;
+      await execa({ reject: false })`nsenter --target ${initPid} --pid sh -c ${script}`;
       return targets;
     },
   };
 }
 
 /**
- * Writes two scripts: one runs its arguments on the host, in its caller's environment and directory,
- * or in / if the host shares nothing. The other is a `dsh` that does the same, for shells outside the host (`npm run lab
- * -- env`). `tasksFiles` add a process to the host's quota groups.
+ * Writes the two scripts that enter a host's namespaces.
+ *
+ * The script `run` executes its arguments on the host. It preserves the environment, and also the
+ * working directory unless the host has a separate root filesystem. The script `bin/dsh` runs dsh
+ * in the same way, for shells outside the host (`npm run lab -- env`). Both scripts join the host's
+ * cgroups by writing to the `cgroup.procs` files in `cgroupProcsFiles`.
  */
-export function writeEntrance(
+export function writeEntryScripts(
   labDirectory: string,
-  place: HostPlace,
-  init: number,
+  host: HostInfo,
+  initPid: number,
   {
-    tasksFiles = [],
-    isApart,
-  }: { readonly tasksFiles?: readonly string[] | undefined; readonly isApart?: boolean },
+    cgroupProcsFiles = [],
+    hasSeparateRoots,
+  }: {
+    readonly cgroupProcsFiles?: readonly string[] | undefined;
+    readonly hasSeparateRoots?: boolean;
+  },
 ): void {
-  const join = tasksFiles.map((file) => `echo 0 >${shellQuote(file)}; `).join('');
-  const start = isApart ? '/' : '"$PWD"';
-  const inside = 'cd -- "$1" && shift && exec "$@"';
-  // The variable also marks nsenter, which waits outside the pid namespace for the command's end.
+  const joinCgroups = cgroupProcsFiles.map((file) => `echo 0 >${shellQuote(file)}; `).join('');
+  const workingDirectory = hasSeparateRoots ? '/' : '"$PWD"';
+  const changeDirectoryAndExec = 'cd -- "$1" && shift && exec "$@"';
+  // nsenter waits outside the PID namespace until the command exits. DSH_LAB is set so that
+  // `destroyLab` can find the nsenter process by its environment.
   writeScript(
-    entrance(place),
-    `${join}${LAB_VARIABLE}=${labDirectory} exec nsenter --target ${init} --net --uts --mount --pid -- sh -c '${inside}' sh ${start} "$@"`,
+    entryScript(host),
+    `${joinCgroups}${LAB_VARIABLE}=${labDirectory} exec nsenter --target ${initPid} --net --uts --mount --pid -- sh -c '${changeDirectoryAndExec}' sh ${workingDirectory} "$@"`,
   );
-  mkdirSync(`${place.directory}/bin`);
-  // Commands that dsh starts on other hosts inherit this PATH, and must not find this script again.
-  const path = `${labDirectory}/bin:"\${PATH#${place.directory}/bin:}"`;
-  writeScript(`${place.directory}/bin/dsh`, `PATH=${path} exec ${entrance(place)} dsh "$@"`);
+  mkdirSync(`${host.directory}/bin`);
+  // Commands that dsh starts on other hosts inherit PATH, and must not find this host's `bin/dsh`.
+  // The script therefore removes its own directory from PATH.
+  const path = `${labDirectory}/bin:"\${PATH#${host.directory}/bin:}"`;
+  writeScript(`${host.directory}/bin/dsh`, `PATH=${path} exec ${entryScript(host)} dsh "$@"`);
 }
 
-/** Long enough for a host that is busy under a quota. A stopped daemon never answers. */
-const SILENCE_MS = 2000;
+/**
+ * The time limit of a port probe. It is long enough for a busy host under a CPU quota. A limit is
+ * needed because a daemon that has received SIGSTOP never responds.
+ */
+const PROBE_TIMEOUT_MS = 2000;
 
-function entrance(place: HostPlace): string {
-  return `${place.directory}/run`;
+function entryScript(host: HostInfo): string {
+  return `${host.directory}/run`;
 }
 
 function writeScript(file: string, line: string): void {
@@ -111,15 +126,18 @@ function writeScript(file: string, line: string): void {
 }
 
 /**
- * nsenter stays outside the pid namespace and waits for the program, its only child. On a busy
- * machine, the program may have ended before this function first looks.
+ * Returns the process that nsenter started. nsenter stays outside the PID namespace and waits for
+ * the program, its only child. On a busy machine, the program may exit before the first poll.
  */
-async function findEntered(outside: ProcessIdentity, program: Program): Promise<ProcessIdentity> {
+async function findNsenterChild(
+  nsenter: ProcessIdentity,
+  program: ProgramSpec,
+): Promise<ProcessIdentity> {
   await waitUntil(
     `${program.file} to be started`,
-    () => childrenOf(outside).length > 0 || !isAlive(outside),
+    () => childrenOf(nsenter).length > 0 || !isAlive(nsenter),
   );
-  const [entered] = childrenOf(outside);
-  if (!entered) throw explainFailure(program, 'it ended');
-  return entered;
+  const [child] = childrenOf(nsenter);
+  if (!child) throw createStartupError(program, 'exited during startup');
+  return child;
 }

@@ -1,58 +1,83 @@
 /**
- * The netns tier: N hosts h1 to hN on one machine, each with its own network, host name, processes
- * and, if wanted, CPU quota, joined by cables that can be cut. Needs root, iproute2 and OpenSSH.
+ * Starts netns labs: test clusters on this machine whose hosts are network namespaces. Each host
+ * has its own network, host name, process table and optional CPU quota, and can be disconnected.
+ * Requires root privileges, iproute2 and OpenSSH.
  */
 import { existsSync, writeFileSync } from 'node:fs';
 import { execa } from 'execa';
-import { type Lab, type LabOptions, startCluster, type Tier } from './cluster.ts';
+import { type Lab, type LabOptions, startLabWithDriver, type LabDriver } from './cluster.ts';
 import { LAB_VARIABLE } from './configuration.ts';
-import type { Journal, LabHost } from './host.ts';
-import { createNetnsMachine, startInit, writeEntrance } from './netns-host.ts';
-import { connectHost, cutCableFor, netnsNetwork, setCable, startWire } from './netns-bridge.ts';
+import type { ProcessRegistry, LabHost } from './host.ts';
+import { createNetnsBackend, startInit, writeEntryScripts } from './netns-host.ts';
+import {
+  connectHost,
+  disconnectLinkFor,
+  netnsNetwork,
+  setLinkState,
+  startBridge,
+} from './netns-bridge.ts';
 import { ports } from './network.ts';
 import type { ProcessIdentity } from './process-table.ts';
 import { createQuotas } from './cpu-quota.ts';
 import { projectDirectory } from './project-paths.ts';
-import type { LabRecord } from './state-file.ts';
+import type { LabState } from './state-file.ts';
 import { prepareSshd } from './sshd.ts';
 
+/** Options of a netns lab. */
 export interface NetnsOptions extends LabOptions {
-  /** CPU quota of each host; 100 is one CPU. Default: no limit. */
+  /** The CPU quota of each host, where 100 is one CPU. Default: unlimited. */
   readonly quotaPercent?: number | undefined;
-  /** Each host has a minimal Debian of its own, and shares no file with this machine but the lab's. */
-  readonly isApart?: boolean;
-  /** Of those, the one that has another release of Debian, without a compiler. */
-  readonly otherRelease?: string | undefined;
+  /**
+   * Gives each host its own minimal Debian root filesystem. The only directory that such a host
+   * shares with this machine is the lab's directory.
+   */
+  readonly hasSeparateRoots?: boolean;
+  /**
+   * With `hasSeparateRoots`, the name of one host that differs from the others: its root filesystem
+   * has another Debian release and no compiler.
+   */
+  readonly otherReleaseHost?: string | undefined;
 }
 
+/** A lab host whose network can be disrupted. */
 export interface NetnsHost extends LabHost {
-  /** From now on, packets to and from the host are lost without notice. */
-  cut(): Promise<void>;
-  mend(): Promise<void>;
-  /** Replaces the host's firewall by these chains of nft(8), such as `onlySsh`. */
-  filter(chains: string): Promise<void>;
-  /** Cuts and mends. */
-  cutFor(durationMs: number): Promise<void>;
+  /** Silently drops all packets to and from the host until `reconnect` is called. */
+  disconnect(): Promise<void>;
+  reconnect(): Promise<void>;
+  /** Replaces the host's firewall with these nft(8) chains, such as `sshOnlyFirewall`. */
+  setFirewall(chains: string): Promise<void>;
+  /** Disconnects the host, and reconnects it after `durationMs`. */
+  disconnectFor(durationMs: number): Promise<void>;
 }
 
+/** A running netns lab. */
 export interface NetnsLab extends Lab {
   readonly hosts: readonly NetnsHost[];
   host(name: string): NetnsHost;
 }
 
+/**
+ * Starts a netns lab.
+ *
+ * @throws If the current user is not root.
+ */
 export async function startNetnsLab(options: NetnsOptions): Promise<NetnsLab> {
   if (process.getuid?.() !== 0) {
-    throw new Error('a netns lab makes namespaces, which needs root: run it as root');
+    throw new Error('a netns lab needs root to create namespaces: run it as root');
   }
-  let wire: number;
-  const inits = new Map<string, number>();
-  const lab = await startCluster(
+  let bridgePid: number;
+  const initPids = new Map<string, number>();
+  const lab = await startLabWithDriver(
     {
       remoteShell: (directory) => `ssh -F ${directory}/ssh_config`,
-      claimNetwork: async () => netnsNetwork,
-      async boot(directory, places, journal) {
-        wire = await startOwnWire(directory, journal);
-        return bootHosts(directory, places, journal, { wire, inits, ...options });
+      reserveNetwork: async () => netnsNetwork,
+      async boot(directory, hostInfos, registry) {
+        bridgePid = await startLabBridge(directory, registry);
+        return bootHosts(directory, hostInfos, registry, {
+          bridgePid,
+          initPids,
+          ...options,
+        });
       },
       prepare: prepareSshd,
     },
@@ -61,91 +86,109 @@ export async function startNetnsLab(options: NetnsOptions): Promise<NetnsLab> {
 
   const hosts = lab.hosts.map((host) => ({
     ...host,
-    cut: () => setCable(wire, host.name, 'down'),
-    mend: () => setCable(wire, host.name, 'up'),
-    filter: (chains: string) => filterPackets(inits.get(host.name)!, chains),
-    cutFor: (durationMs: number) => cutCableFor(wire, host.name, durationMs),
+    disconnect: () => setLinkState(bridgePid, host.name, 'down'),
+    reconnect: () => setLinkState(bridgePid, host.name, 'up'),
+    setFirewall: (chains: string) => loadFirewall(initPids.get(host.name)!, chains),
+    disconnectFor: (durationMs: number) => disconnectLinkFor(bridgePid, host.name, durationMs),
   }));
-  // Uses `lab.host` for its error message about unknown names.
+  // `lab.host` throws a descriptive error if the name is unknown.
   const host = (name: string): NetnsHost =>
     hosts.find((each) => each.name === lab.host(name).name)!;
   return { ...lab, hosts, host };
 }
 
-export const onlySsh = `chain input { type filter hook input priority 0; policy drop
+/**
+ * The nft(8) chain of an ssh-only network: it drops all incoming packets except ssh and loopback
+ * traffic.
+ */
+export const sshOnlyFirewall = `chain input { type filter hook input priority 0; policy drop
   iif lo accept; tcp dport ${ports.ssh} accept; tcp sport ${ports.ssh} accept; }`;
 
-async function filterPackets(init: number, chains: string): Promise<void> {
+async function loadFirewall(initPid: number, chains: string): Promise<void> {
   const rules = `flush ruleset; table inet firewall {\n${chains}\n}`;
-  await execa`nsenter --target ${init} --net nft ${rules}`;
+  await execa`nsenter --target ${initPid} --net nft ${rules}`;
 }
 
-export function isInNamespaces(record: LabRecord): boolean {
-  return record.processes.some(({ program }) => program === 'wire');
+/** Returns whether a lab's hosts run in namespaces, as in netns and User-Mode Linux labs. */
+export function usesNamespaces(state: LabState): boolean {
+  return state.processes.some(({ role }) => role === 'bridge');
 }
 
-/** Finds the machine of a host, and the wire, in the record of a lab that another program has started. */
-export function findInRecord(
-  record: LabRecord,
-  program: 'machine' | 'wire',
+/**
+ * Finds a host's init process or the bridge process in a lab's state file. `npm run lab` uses this
+ * function to control a lab that an earlier invocation started.
+ *
+ * @throws If the lab has no namespaces.
+ */
+export function findRecordedProcess(
+  state: LabState,
+  role: 'host' | 'bridge',
   host: string,
 ): ProcessIdentity {
-  const found = record.processes.find((each) => each.program === program && each.host === host);
+  const found = state.processes.find((each) => each.role === role && each.host === host);
   if (!found) throw new Error('this lab has no namespaces: start one with --netns');
   return found;
 }
 
-/** The wire belongs to no host; it is recorded under this name. */
-export const WIRE_HOST = '-';
+/** The host name that the state file records for the bridge process, which belongs to no host. */
+export const NO_HOST = '-';
 
-async function startOwnWire(directory: string, journal: Journal): Promise<number> {
-  return startWire(`${directory}/wire.log`, serverEnvironment(directory), (identity) =>
-    journal.record(WIRE_HOST, 'wire', identity),
+async function startLabBridge(directory: string, registry: ProcessRegistry): Promise<number> {
+  return startBridge(`${directory}/bridge.log`, environmentWithLabVariable(directory), (identity) =>
+    registry.record(NO_HOST, 'bridge', identity),
   );
 }
 
 async function bootHosts(
   directory: string,
-  places: Parameters<Tier['boot']>[1],
-  journal: Journal,
+  hostInfos: Parameters<LabDriver['boot']>[1],
+  registry: ProcessRegistry,
   {
-    wire,
-    inits,
+    bridgePid,
+    initPids,
     quotaPercent,
-    isApart,
-    otherRelease,
-  }: { readonly wire: number; readonly inits: Map<string, number> } & Partial<NetnsOptions>,
-): ReturnType<Tier['boot']> {
-  const names = places.map(({ name }) => name);
-  const tasksFiles =
+    hasSeparateRoots,
+    otherReleaseHost,
+  }: { readonly bridgePid: number; readonly initPids: Map<string, number> } & Partial<NetnsOptions>,
+): ReturnType<LabDriver['boot']> {
+  const names = hostInfos.map(({ name }) => name);
+  const cgroupProcsFilesOf =
     quotaPercent === undefined ? undefined : createQuotas(directory, names, quotaPercent);
   const hostsFile = `${directory}/hosts`;
-  const lines = places.map(({ name, address }) => `${address} ${name}\n`);
+  const lines = hostInfos.map(({ name, address }) => `${address} ${name}\n`);
   writeFileSync(hostsFile, `127.0.0.1 localhost\n${lines.join('')}`);
 
-  for (const place of places) {
-    const root = place.name === otherRelease ? 'debian-other' : 'debian';
-    const ownRoot = isApart ? [findDebianRoot(root), directory] : [];
-    const environment = { ...serverEnvironment(directory), DSH_LAB_QUOTA: `${quotaPercent ?? ''}` };
-    const init = await startInit(place, [hostsFile, ...ownRoot], environment);
-    journal.record(place.name, 'machine', init);
-    writeEntrance(directory, place, init.pid, {
-      tasksFiles: tasksFiles?.(place.name),
-      ...(isApart && { isApart }),
+  for (const info of hostInfos) {
+    const rootfsName = info.name === otherReleaseHost ? 'debian-other' : 'debian';
+    const rootArguments = hasSeparateRoots ? [findDebianRoot(rootfsName), directory] : [];
+    const environment = {
+      ...environmentWithLabVariable(directory),
+      DSH_LAB_QUOTA: `${quotaPercent ?? ''}`,
+    };
+    const init = await startInit(info, [hostsFile, ...rootArguments], environment);
+    registry.record(info.name, 'host', init);
+    writeEntryScripts(directory, info, init.pid, {
+      cgroupProcsFiles: cgroupProcsFilesOf?.(info.name),
+      ...(hasSeparateRoots && { hasSeparateRoots }),
     });
-    await connectHost(wire, init.pid, place);
-    inits.set(place.name, init.pid);
+    await connectHost(bridgePid, init.pid, info);
+    initPids.set(info.name, init.pid);
   }
-  return (place) => createNetnsMachine(place, inits.get(place.name)!);
+  return (info) => createNetnsBackend(info, initPids.get(info.name)!);
 }
 
 function findDebianRoot(name: string): string {
   const root = `${projectDirectory}/build/${name}`;
   if (existsSync(root)) return root;
-  throw new Error(`${root} is missing: npm run lab -- up --apart makes it, as root on Debian`);
+  throw new Error(
+    `${root} is missing: create it with npm run lab -- up --apart, as root on Debian`,
+  );
 }
 
-/** With this variable, a process is found and ended even if its pid was never recorded. */
-function serverEnvironment(directory: string): NodeJS.ProcessEnv {
+/**
+ * Returns this process's environment plus DSH_LAB. That variable lets `destroyLab` find a process
+ * even if its PID was never recorded.
+ */
+function environmentWithLabVariable(directory: string): NodeJS.ProcessEnv {
   return { ...process.env, [LAB_VARIABLE]: directory };
 }

@@ -1,42 +1,54 @@
 /**
- * Addresses of a lab. Linux accepts all of 127.0.0.0/8 without any set-up. A lab takes one network
- * 127.K.0.0/24, and all its hosts use the same ports, as machines of a real cluster would.
+ * Allocates the loopback addresses of a lab (a test cluster on this machine), and probes TCP ports.
+ * Linux accepts all of 127.0.0.0/8 without configuration. Each lab uses one network 127.K.0.0/24,
+ * and all its hosts use the same ports, as the nodes of a real cluster do.
  */
 import { createSocket } from 'node:dgram';
 import { connect, createServer } from 'node:net';
 
+/**
+ * The ports on which every host listens. dshd serves its table of nodes on `status`, and the name
+ * of the best node for a job on `best`. It exchanges gossip on `udp`.
+ */
 export const ports = { ssh: 2222, status: 8181, best: 8282, http: 8383, udp: 8181 } as const;
+/** The maximum number of hosts in a lab. */
 export const HOSTS_MAX = 200;
 
+/** A range of addresses that is reserved for one lab. */
 export interface Network {
-  /** The address of host `number`, from 1. */
-  address(number: number): string;
-  /** Releases the network, once the hosts' own sockets hold it or are gone. */
+  /** Returns the address of a host. Hosts are numbered from 1. */
+  address(hostNumber: number): string;
+  /**
+   * Releases the reservation. Call it once the hosts' sockets are bound, or after a failed start.
+   */
   release(): Promise<void>;
 }
 
 /**
- * Finds a network that no other lab uses. The lab holds 127.K.0.1 while it checks the hosts'
- * addresses and starts their servers, so two labs that start together never choose the same
- * network.
+ * Reserves a loopback network that no other lab uses.
+ *
+ * The reservation is a listening socket on 127.K.0.1. It stays open while the lab checks the hosts'
+ * addresses and starts their servers, so concurrent labs never choose the same network.
+ *
+ * @throws If no network is free.
  */
-export async function claimNetwork(hosts: number): Promise<Network> {
-  for (let attempt = 0; attempt < NETWORKS; attempt += 1) {
-    const network = 1 + ((process.pid + attempt) % NETWORKS);
-    const address = (number: number): string => `127.${network}.0.${10 + number}`;
-    const claim = await listenTcp(`127.${network}.0.1`, ports.ssh);
-    if (claim === undefined) continue;
+export async function reserveLoopbackNetwork(hosts: number): Promise<Network> {
+  for (let attempt = 0; attempt < NETWORK_COUNT; attempt += 1) {
+    const secondOctet = 1 + ((process.pid + attempt) % NETWORK_COUNT);
+    const address = (hostNumber: number): string => `127.${secondOctet}.0.${10 + hostNumber}`;
+    const release = await tryListenTcp(`127.${secondOctet}.0.1`, ports.ssh);
+    if (release === undefined) continue;
     const addresses = Array.from({ length: hosts }, (_, index) => address(index + 1));
-    if (await areFree(addresses)) return { address, release: claim };
-    await claim();
+    if (await areFree(addresses)) return { address, release };
+    await release();
   }
   throw new Error(
-    `no free network of 127.1.0.0 to 127.${NETWORKS}.0.0: does a program listen on port ` +
+    `no free network between 127.1.0.0 and 127.${NETWORK_COUNT}.0.0: is a program listening on port ` +
       `${ports.ssh}, ${ports.status}, ${ports.best} or ${ports.http} of all addresses?`,
   );
 }
 
-/** Whether something accepts connections there. */
+/** Returns whether a TCP connection to the port succeeds. */
 export function acceptsConnections(address: string, port: number): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = connect(port, address);
@@ -48,15 +60,18 @@ export function acceptsConnections(address: string, port: number): Promise<boole
   });
 }
 
-/** Returns everything that is sent on connect, until the other side closes or is silent for a second. */
+/**
+ * Connects to a TCP port, and returns what the peer sends until it closes the connection or is idle
+ * for a second.
+ */
 export function readPort(address: string, port: number): Promise<string> {
   return new Promise((resolve) => {
     let text = '';
     const socket = connect(port, address);
     socket.setEncoding('utf8');
-    socket.setTimeout(SILENCE_MS, () => socket.destroy());
-    socket.on('data', (piece) => {
-      text += piece;
+    socket.setTimeout(IDLE_TIMEOUT_MS, () => socket.destroy());
+    socket.on('data', (chunk) => {
+      text += chunk;
     });
     // An error closes the socket too; the text is then incomplete or empty.
     socket.on('error', () => {});
@@ -64,49 +79,50 @@ export function readPort(address: string, port: number): Promise<string> {
   });
 }
 
-const NETWORKS = 254;
-const SILENCE_MS = 1000;
+/** The number of loopback networks to choose from: 127.1.0.0 to 127.254.0.0. */
+const NETWORK_COUNT = 254;
+const IDLE_TIMEOUT_MS = 1000;
 
-type Close = () => Promise<void>;
+type CloseSocket = () => Promise<void>;
 
 async function areFree(addresses: readonly string[]): Promise<boolean> {
   const attempts = addresses.flatMap((address) => [
-    listenTcp(address, ports.ssh),
-    listenTcp(address, ports.status),
-    listenTcp(address, ports.best),
-    listenTcp(address, ports.http),
-    bindUdp(address, ports.udp),
+    tryListenTcp(address, ports.ssh),
+    tryListenTcp(address, ports.status),
+    tryListenTcp(address, ports.best),
+    tryListenTcp(address, ports.http),
+    tryBindUdp(address, ports.udp),
   ]);
-  const closes = (await Promise.all(attempts)).filter((close) => close !== undefined);
-  await Promise.all(closes.map((close) => close()));
-  return closes.length === attempts.length;
+  const closeFunctions = (await Promise.all(attempts)).filter((close) => close !== undefined);
+  await Promise.all(closeFunctions.map((close) => close()));
+  return closeFunctions.length === attempts.length;
 }
 
-function listenTcp(address: string, port: number): Promise<Close | undefined> {
+function tryListenTcp(address: string, port: number): Promise<CloseSocket | undefined> {
   return new Promise((resolve, reject) => {
     const server = createServer((socket) => socket.destroy());
-    // Without this, a lab that was not closed would keep its program running.
+    // Without `unref`, a lab that was never closed would keep this process alive.
     server.unref();
-    server.on('error', (error) => settleFailure(error, resolve, reject));
+    server.on('error', (error) => handleBindError(error, resolve, reject));
     server.listen({ port, host: address, exclusive: true }, () =>
       resolve(() => new Promise((closed) => server.close(() => closed()))),
     );
   });
 }
 
-function bindUdp(address: string, port: number): Promise<Close | undefined> {
+function tryBindUdp(address: string, port: number): Promise<CloseSocket | undefined> {
   return new Promise((resolve, reject) => {
     const socket = createSocket('udp4');
-    socket.on('error', (error) => settleFailure(error, resolve, reject));
+    socket.on('error', (error) => handleBindError(error, resolve, reject));
     socket.bind({ port, address, exclusive: true }, () =>
       resolve(() => new Promise((closed) => socket.close(() => closed()))),
     );
   });
 }
 
-function settleFailure(
+function handleBindError(
   error: NodeJS.ErrnoException,
-  resolve: (nothing: undefined) => void,
+  resolve: (value: undefined) => void,
   reject: (error: Error) => void,
 ): void {
   if (error.code === 'EADDRINUSE') resolve(undefined);

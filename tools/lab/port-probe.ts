@@ -1,13 +1,16 @@
 /** Connects to ports from inside a network namespace, which Node.js itself cannot enter. */
 import { execa } from 'execa';
-import type { Machine } from './host-backend.ts';
+import type { HostBackend } from './host-backend.ts';
 
-/** Returns probes for the ports of `address`, as seen from the network of process `pid`. */
+/**
+ * Returns functions that probe the TCP ports of `address`. They connect from inside the network
+ * namespace of process `pid`.
+ */
 export function createPortProbes(
   pid: number,
   address: string,
   timeoutMs: number,
-): Pick<Machine, 'readPort' | 'acceptsConnections'> {
+): Pick<HostBackend, 'readPort' | 'acceptsConnections'> {
   const probe = execa({
     stdin: 'ignore',
     stripFinalNewline: false,

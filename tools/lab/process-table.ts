@@ -1,50 +1,59 @@
-/** The processes of this machine as /proc lists them, and a reliable way to end some of them. */
+/** Reads this machine's processes from /proc, and kills process trees without races. */
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { waitUntil } from './wait.ts';
 
-/** The kernel reuses pids; a pid with its start time is unique. */
+/** Identifies a process. The kernel reuses PIDs, but a PID together with a start time is unique. */
 export interface ProcessIdentity {
   readonly pid: number;
-  /** Clock ticks between boot and its start: field 22 of /proc/PID/stat. */
+  /** The start time in clock ticks since boot: field 22 of /proc/PID/stat. */
   readonly startTicks: number;
 }
 
+/** A process as /proc/PID/stat describes it. */
 export interface ProcessEntry extends ProcessIdentity {
+  /** The parent's PID. */
   readonly parent: number;
   readonly isZombie: boolean;
 }
 
 /**
- * Ends `roots` and all their descendants, and returns when they are gone.
+ * Kills the processes in `roots` and all their descendants, and waits until they have exited.
  *
- * All of them are stopped before the first is killed. Otherwise a process could start another one
- * just after it was listed, and that orphan, now a child of init, could not be found.
+ * All processes receive SIGSTOP before the first is killed, because a running process could fork
+ * just after it was listed. Once that process was killed, its new child would be reparented to
+ * init, and could no longer be found.
  */
-export async function endTrees(roots: readonly ProcessIdentity[]): Promise<void> {
-  const frozen = freeze(() => descendantsOf(listProcesses(), roots));
-  for (const identity of frozen) signalProcess(identity, 'SIGKILL');
-  await waitUntilGone(frozen);
+export async function killProcessTrees(roots: readonly ProcessIdentity[]): Promise<void> {
+  const suspended = suspendProcesses(() => descendantsOf(listProcesses(), roots));
+  for (const identity of suspended) signalProcess(identity, 'SIGKILL');
+  await waitUntilExited(suspended);
 }
 
-export async function waitUntilGone(processes: readonly ProcessIdentity[]): Promise<void> {
+/** Waits until all of the processes have exited. A zombie counts as exited. */
+export async function waitUntilExited(processes: readonly ProcessIdentity[]): Promise<void> {
   const pids = processes.map(({ pid }) => pid).join(', ');
-  await waitUntil(`the end of process ${pids}`, () => !processes.some(isAlive));
+  await waitUntil(`process ${pids} to exit`, () => !processes.some(isAlive));
 }
 
-/** Stops all processes that `list` finds, until another call finds no new one. */
-export function freeze(list: () => readonly ProcessIdentity[]): readonly ProcessIdentity[] {
-  const frozen = new Map<number, ProcessIdentity>();
+/**
+ * Sends SIGSTOP to the processes that `listTargets` returns, and repeats until `listTargets`
+ * returns no new process. Returns all processes that were suspended.
+ */
+export function suspendProcesses(
+  listTargets: () => readonly ProcessIdentity[],
+): readonly ProcessIdentity[] {
+  const suspended = new Map<number, ProcessIdentity>();
   for (;;) {
-    const fresh = list().filter(({ pid }) => !frozen.has(pid));
-    if (fresh.length === 0) return [...frozen.values()];
-    for (const identity of fresh) {
+    const added = listTargets().filter(({ pid }) => !suspended.has(pid));
+    if (added.length === 0) return [...suspended.values()];
+    for (const identity of added) {
       signalProcess(identity, 'SIGSTOP');
-      frozen.set(identity.pid, identity);
+      suspended.set(identity.pid, identity);
     }
   }
 }
 
-/** Those of `roots` that are alive, and all their descendants. */
+/** Returns the live processes among `roots`, and all their descendants. */
 export function descendantsOf(
   table: readonly ProcessEntry[],
   roots: readonly ProcessIdentity[],
@@ -56,19 +65,20 @@ export function descendantsOf(
     else children.set(entry.parent, [entry]);
   }
   const found = new Set(table.filter((entry) => roots.some((root) => isSame(entry, root))));
-  // A loop over a Set also visits the entries that are added during the loop.
+  // Iterating over a Set also visits the entries that are added during the loop.
   for (const entry of found) for (const child of children.get(entry.pid) ?? []) found.add(child);
   return [...found].filter((entry) => !entry.isZombie);
 }
 
-/** The living children of `parent`. */
+/** Returns the live children of `parent`. */
 export function childrenOf(parent: ProcessIdentity): readonly ProcessEntry[] {
   return descendantsOf(listProcesses(), [parent]).filter((each) => each.parent === parent.pid);
 }
 
+/** A type of namespace, as named in /proc/PID/ns. */
 export type Namespace = 'net' | 'pid' | 'uts' | 'mnt';
 
-/** Identifies a process's namespace; `undefined` if it cannot be read. */
+/** Returns the identifier of a process's namespace, or `undefined` if it cannot be read. */
 export function namespaceOf(pid: number, namespace: Namespace): string | undefined {
   try {
     return readlinkSync(`/proc/${pid}/ns/${namespace}`);
@@ -77,7 +87,7 @@ export function namespaceOf(pid: number, namespace: Namespace): string | undefin
   }
 }
 
-/** The processes in the same namespace as process `pid`, including `pid` itself. */
+/** Returns the processes that share a namespace with process `pid`, including that process. */
 export function findInNamespace(namespace: Namespace, pid: number): readonly ProcessEntry[] {
   const wanted = namespaceOf(pid, namespace);
   if (wanted === undefined) return [];
@@ -86,7 +96,9 @@ export function findInNamespace(namespace: Namespace, pid: number): readonly Pro
   );
 }
 
-/** Sends a signal to exactly this process; does nothing if it has ended. */
+/**
+ * Sends a signal to a process. Does nothing if the process has exited, even if its PID was reused.
+ */
 export function signalProcess(identity: ProcessIdentity, signal: NodeJS.Signals): void {
   if (!isAlive(identity)) return;
   try {
@@ -96,40 +108,51 @@ export function signalProcess(identity: ProcessIdentity, signal: NodeJS.Signals)
   }
 }
 
+/** Returns whether the process still exists and is not a zombie. */
 export function isAlive(identity: ProcessIdentity): boolean {
   const entry = readProcess(identity.pid);
   return entry !== undefined && isSame(entry, identity) && !entry.isZombie;
 }
 
+/** Lists all processes, including zombies. */
 export function listProcesses(): readonly ProcessEntry[] {
   return listPids()
     .map(readProcess)
     .filter((entry) => entry !== undefined);
 }
 
+/** Reads one process from /proc, or returns `undefined` if it does not exist. */
 export function readProcess(pid: number): ProcessEntry | undefined {
   const text = readProcessFile(pid, 'stat');
   return text === undefined ? undefined : parseProcessStat(text);
 }
 
-/** The arguments of its command line; empty if it has ended. */
+/** Returns a process's argv, which is empty if the process has exited. */
 export function readArguments(pid: number): readonly string[] {
   return readProcessFile(pid, 'cmdline')?.split('\0').slice(0, -1) ?? [];
 }
 
-/** Processes that had the variable `assignment` (`NAME=value`) in their environment when they started. */
-export function findByVariable(assignment: string): readonly ProcessIdentity[] {
-  return findByWords('environ', (words) => words.includes(assignment));
+/**
+ * Finds the processes whose initial environment contains `assignment` (`NAME=value`), except the
+ * current process.
+ */
+export function findByEnvironment(assignment: string): readonly ProcessIdentity[] {
+  return findByProcessFile('environ', (entries) => entries.includes(assignment));
 }
 
-/** Processes whose command line satisfies `matches`. */
+/** Finds the processes whose argv satisfies `matches`, except the current process. */
 export function findByArguments(
-  matches: (words: readonly string[]) => boolean,
+  matches: (entries: readonly string[]) => boolean,
 ): readonly ProcessIdentity[] {
-  return findByWords('cmdline', matches);
+  return findByProcessFile('cmdline', matches);
 }
 
-/** Reads /proc/PID/stat. The command's name, in parentheses, may itself hold any character. */
+/**
+ * Parses /proc/PID/stat, or returns `undefined` if the text is truncated. The command name, in
+ * parentheses, may contain any character.
+ *
+ * @see proc(5)
+ */
 export function parseProcessStat(text: string): ProcessEntry | undefined {
   const pid = Number.parseInt(text, 10);
   const fields = text.slice(text.lastIndexOf(')') + 2).split(' ');
@@ -144,9 +167,9 @@ export function parseProcessStat(text: string): ProcessEntry | undefined {
   };
 }
 
-function findByWords(
+function findByProcessFile(
   file: 'cmdline' | 'environ',
-  matches: (words: readonly string[]) => boolean,
+  matches: (entries: readonly string[]) => boolean,
 ): readonly ProcessIdentity[] {
   return listPids()
     .filter((pid) => pid !== process.pid && matches(readProcessFile(pid, file)?.split('\0') ?? []))
@@ -158,7 +181,10 @@ function listPids(): readonly number[] {
   return readdirSync('/proc').map(Number).filter(Number.isInteger);
 }
 
-/** `undefined` for other users' files, which cannot be read, and for processes that have ended. */
+/**
+ * Reads /proc/PID/FILE, or returns `undefined` if the process has exited or the file belongs to
+ * another user.
+ */
 function readProcessFile(pid: number, file: string): string | undefined {
   try {
     return readFileSync(`/proc/${pid}/${file}`, 'latin1');

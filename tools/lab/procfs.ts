@@ -1,8 +1,15 @@
-/** A simulated /proc for `dshd --path.procfs`, so that a test sets how busy or how full a host seems. */
+/**
+ * Writes a simulated /proc for `dshd --path.procfs`, so that a test controls a host's load and
+ * memory.
+ */
 import { mkdirSync, renameSync, writeFileSync } from 'node:fs';
 
-export interface ProcfsFigures {
-  /** Running threads, without the daemon that reads the file. */
+/**
+ * The values in a simulated /proc. The default is an idle host with one CPU and 8 GiB of memory,
+ * half of which is free.
+ */
+export interface ProcfsValues {
+  /** The number of runnable threads, excluding the daemon that reads the file. */
   readonly runnable?: number;
   readonly loadavg?: number;
   readonly cpus?: number;
@@ -10,24 +17,30 @@ export interface ProcfsFigures {
   readonly freeBytes?: number;
 }
 
-/** Replaces each file in one step, so that a daemon reads either the old or the new one. */
-export function writeProcfs(directory: string, figures: ProcfsFigures = {}): void {
+/**
+ * Writes a simulated /proc. Each file is replaced atomically, so a daemon reads either the old or
+ * the new version.
+ */
+export function writeProcfs(directory: string, values: ProcfsValues = {}): void {
   mkdirSync(`${directory}/self`, { recursive: true });
-  for (const [name, text] of Object.entries(procfsFiles(figures))) {
+  for (const [name, text] of Object.entries(procfsFiles(values))) {
     writeFileSync(`${directory}/${name}.new`, text);
     renameSync(`${directory}/${name}.new`, `${directory}/${name}`);
   }
 }
 
-/** The files that dshd reads, by name. Cgroups are missing, so there are no limits. */
-export function procfsFiles(figures: ProcfsFigures): Readonly<Record<string, string>> {
+/**
+ * Returns the contents of the files that dshd reads, by relative path. The files list no cgroup
+ * mounts, so dshd finds no CPU or memory limits.
+ */
+export function procfsFiles(values: ProcfsValues): Readonly<Record<string, string>> {
   const {
     runnable = 0,
     loadavg = 0,
     cpus = 1,
     totalBytes = 8 * GIBIBYTE,
     freeBytes = totalBytes / 2,
-  } = figures;
+  } = values;
   const averages = Array.from({ length: 3 }, () => loadavg.toFixed(2)).join(' ');
   return {
     // The process that reads loadavg is running, so the kernel counts it too.
@@ -46,7 +59,7 @@ export function procfsFiles(figures: ProcfsFigures): Readonly<Record<string, str
 
 const GIBIBYTE = 2 ** 30;
 
-/** The kernel writes kB but means 1024 bytes. */
+/** Formats a size as in /proc/meminfo, where kB means 1024 bytes. */
 function kilobytes(bytes: number): string {
   return `${Math.floor(bytes / 1024)} kB`.padStart(12);
 }

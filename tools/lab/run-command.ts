@@ -1,19 +1,23 @@
-/** Runs one command to completion, for callers that examine its failures as well. */
+/** Runs a command to completion, and returns a failure as a result instead of throwing. */
 import { execa } from 'execa';
 
+/** How to run a command. */
 export interface CommandOptions {
   readonly directory?: string | undefined;
-  /** The whole environment. Default: this program's. */
+  /** The complete environment. Default: that of this process. */
   readonly environment?: NodeJS.ProcessEnv | undefined;
-  /** All of its standard input. Default: empty. */
+  /** The command's standard input. Default: empty. */
   readonly input?: string | Uint8Array | undefined;
-  /** If the command takes longer, it is killed with SIGKILL. Default: a minute. */
-  readonly deadlineMs?: number | undefined;
+  /** The time after which the command is killed with SIGKILL. Default: one minute. */
+  readonly timeoutMs?: number | undefined;
 }
 
-/** Only what a test may compare: unlike execa's result, it has no duration and no message. */
+/**
+ * The outcome of a command. Unlike execa's result, it has no duration or message, so tests can
+ * compare the whole object with an expected value.
+ */
 export interface CommandResult {
-  /** Exit status; `null` when a signal ended it. */
+  /** The exit status, or `null` if a signal terminated the command. */
   readonly status: number | null;
   readonly signal: NodeJS.Signals | null;
   readonly stdout: string;
@@ -21,22 +25,24 @@ export interface CommandResult {
   readonly stdoutBytes: Buffer;
 }
 
-const DEADLINE_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 
 /**
- * Returns the exit status and the unmodified output. Throws only if the command cannot be started.
- * For a command that must succeed, call execa directly.
+ * Runs a command, and returns its exit status and unmodified output. For a command that must
+ * succeed, call execa directly.
+ *
+ * @throws Only if the command cannot be started.
  */
 export async function runCommand(
   [program = '', ...args]: readonly string[],
-  { directory, environment, input = '', deadlineMs = DEADLINE_MS }: CommandOptions = {},
+  { directory, environment, input = '', timeoutMs = TIMEOUT_MS }: CommandOptions = {},
 ): Promise<CommandResult> {
   const result = await execa(program, args, {
     ...(directory !== undefined && { cwd: directory }),
     env: environment ?? process.env,
     extendEnv: false,
     input,
-    timeout: deadlineMs,
+    timeout: timeoutMs,
     killSignal: 'SIGKILL',
     encoding: 'buffer',
     stripFinalNewline: false,

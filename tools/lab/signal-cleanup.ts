@@ -1,31 +1,35 @@
-/** Cleans up after ^C and similar signals, also while a cluster is still starting. */
+/** Cleans up on SIGINT, SIGTERM and SIGHUP, even while a cluster is still starting. */
 import { constants } from 'node:os';
 
-export interface CleanUp {
-  /** Whether a signal has come; if so, start nothing new. */
-  isUnderWay(): boolean;
+/** A registered cleanup action, which runs at most once. */
+export interface Cleanup {
+  /** Returns whether cleanup has begun, in which case no new processes should be started. */
+  isInProgress(): boolean;
   /**
-   * Cleans up at the regular end. If a signal came first, this does not return, and the program
-   * ends with that signal's status.
+   * Runs the cleanup action when the program finishes without a signal. If a signal has already
+   * started the cleanup, the promise never resolves, and the process exits with 128 plus the signal
+   * number.
    */
   finish(): Promise<void>;
 }
 
-/** Runs `cleanUp` before one of these signals ends the program. */
-export function cleanUpOnSignal(cleanUp: () => Promise<void>): CleanUp {
+/**
+ * Installs signal handlers that run `cleanUp` and then exit with status 128 plus the signal number.
+ */
+export function cleanUpOnSignal(cleanUp: () => Promise<void>): Cleanup {
   const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
-  let ending: Promise<void> | undefined;
+  let cleanupPromise: Promise<void> | undefined;
 
-  // A second ^C must not interrupt the clean-up that the first one started.
+  // A second ^C must not interrupt the cleanup that the first one started.
   const listener = (signal: (typeof signals)[number]): void => {
-    ending ??= cleanUp().finally(() => process.exit(128 + constants.signals[signal]));
+    cleanupPromise ??= cleanUp().finally(() => process.exit(128 + constants.signals[signal]));
   };
   for (const signal of signals) process.on(signal, listener);
 
   return {
-    isUnderWay: () => ending !== undefined,
+    isInProgress: () => cleanupPromise !== undefined,
     async finish() {
-      await (ending ??= cleanUp());
+      await (cleanupPromise ??= cleanUp());
       for (const signal of signals) process.off(signal, listener);
     },
   };

@@ -1,41 +1,51 @@
-/** Slurm in a lab in namespaces: its controller on h1, and a slurmd on each of the nodes. */
+/**
+ * Runs a real Slurm in a test cluster of network namespaces (`netns.ts`): the controller on h1, and
+ * a slurmd on each compute node.
+ */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import type { Lab } from './cluster.ts';
 import { waitUntil } from './wait.ts';
 
-const SLOTS = 8;
-const READY_MS = 120_000;
-const ATTEMPT_MS = 15_000;
+/** The number of CPUs that slurm.conf declares for each node. */
+const CPUS_PER_NODE = 8;
+const STARTUP_TIMEOUT_MS = 120_000;
+const SRUN_TIMEOUT_MS = 15_000;
 
-/** Returns SLURM_CONF for its commands. All its processes end with the lab. */
+/**
+ * Starts Slurm, and waits until it can run a job on all `nodes`. Slurm's processes are killed when
+ * the lab is destroyed.
+ *
+ * @returns The value of SLURM_CONF for Slurm's commands.
+ */
 export async function startSlurm(lab: Lab, nodes: readonly string[]): Promise<string> {
   const directory = `${lab.directory}/slurm`;
   for (const name of ['state', ...nodes]) mkdirSync(`${directory}/${name}`, { recursive: true });
   const file = `${directory}/slurm.conf`;
-  writeFileSync(file, configuration(lab, directory, nodes));
+  writeFileSync(file, formatSlurmConf(lab, directory, nodes));
   const options = { environment: { SLURM_CONF: file }, directory };
   await lab.runFrom('h1', ['slurmctld', '-i', '-L', `${directory}/slurmctld.log`], options);
   for (const node of nodes) await lab.runFrom(node, ['slurmd', '-N', node], options);
   await waitUntil(
     'slurm to run a command',
     async () => {
-      // A call that waits for nodes which register later may wait long.
-      const words = ['srun', '--immediate=5', `-N${nodes.length}`, 'true'];
-      const { status } = await lab.runFrom('h1', words, { ...options, deadlineMs: ATTEMPT_MS });
+      // An srun that starts before the nodes have registered can block for a long time.
+      const argv = ['srun', '--immediate=5', `-N${nodes.length}`, 'true'];
+      const { status } = await lab.runFrom('h1', argv, { ...options, timeoutMs: SRUN_TIMEOUT_MS });
       return status === 0;
     },
-    READY_MS,
+    STARTUP_TIMEOUT_MS,
   );
   return file;
 }
 
 /**
- * No munge: the lab has one user, and its packets reach nobody else. The number of CPUs is made up,
- * so that Slurm runs as many jobs at a time as the others.
+ * Returns the text of slurm.conf. It disables munge, because the lab has one user and a private
+ * network. The CPU count is fake, so that a benchmark can run as many concurrent jobs under Slurm
+ * as under the other tools in the comparison.
  */
-function configuration(lab: Lab, directory: string, nodes: readonly string[]): string {
+function formatSlurmConf(lab: Lab, directory: string, nodes: readonly string[]): string {
   const controller = lab.host('h1').address;
-  const lines = {
+  const settings = {
     ClusterName: 'bench',
     SlurmctldHost: `h1(${controller})`,
     SlurmUser: 'root',
@@ -56,9 +66,10 @@ function configuration(lab: Lab, directory: string, nodes: readonly string[]): s
     SchedulerParameters: 'sched_min_interval=0,defer_batch=no',
   };
   return [
-    ...Object.entries(lines).map(([name, value]) => `${name}=${value}`),
+    ...Object.entries(settings).map(([name, value]) => `${name}=${value}`),
     ...nodes.map(
-      (node) => `NodeName=${node} NodeAddr=${lab.host(node).address} CPUs=${SLOTS} State=UNKNOWN`,
+      (node) =>
+        `NodeName=${node} NodeAddr=${lab.host(node).address} CPUs=${CPUS_PER_NODE} State=UNKNOWN`,
     ),
     `PartitionName=all Nodes=${nodes.join(',')} Default=YES MaxTime=INFINITE State=UP`,
     '',

@@ -1,9 +1,12 @@
 /*
- * Preloaded into a lab's sshd when root runs it. As root, sshd insists on an account named sshd and on
- * the directory /run/sshd, which only an installed and started server has. Creating them would change
- * the machine, and containers often forbid a mount namespace in which to fake them. So this library
- * substitutes the account nobody and PRIVSEP_DIRECTORY, an empty directory of the lab. Commands do not
- * inherit it, because sshd gives each session a new environment.
+ * An LD_PRELOAD library that lets root run the sshd of a lab (a test cluster on this machine). As root, sshd
+ * requires an account named sshd and the directory /run/sshd, which exist only once OpenSSH's server has been
+ * installed and started. Creating them would modify the real machine. A mount namespace could fake them, but
+ * containers often forbid creating one.
+ *
+ * This library therefore replaces the account `sshd` with `nobody`, and /run/sshd with PRIVSEP_DIRECTORY, an
+ * empty directory in the lab. Commands do not inherit the library, because sshd gives each session a new
+ * environment.
  */
 #define _GNU_SOURCE
 #include <dlfcn.h>
@@ -42,7 +45,10 @@ struct passwd *getpwnam(const char *name)
 	return found == NULL && strcmp(name, "sshd") == 0 ? next("nobody") : found;
 }
 
-/* Without PAM, sshd refuses even a key if the password is locked, as root's often is. */
+/*
+ * Hides root's shadow entry. Without PAM, sshd rejects even a public key login if the account's password is
+ * locked, and root's password often is.
+ */
 struct spwd *getspnam(const char *name)
 {
 	struct spwd *(*next)(const char *) = dlsym(RTLD_NEXT, "getspnam");

@@ -1,22 +1,33 @@
-/** OpenSSH's server for each host of a lab, with the keys that let this user in. */
+/**
+ * Configures an OpenSSH server for each host of a lab (a test cluster on this machine), with keys
+ * that let the current user log in.
+ */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { execa } from 'execa';
-import { type HostPlace, knownHost, sshConfiguration, sshdConfiguration } from './configuration.ts';
-import type { Machine } from './host-backend.ts';
+import {
+  type HostInfo,
+  knownHostsLine,
+  sshConfiguration,
+  sshdConfiguration,
+} from './configuration.ts';
+import type { HostBackend } from './host-backend.ts';
 import { ports } from './network.ts';
-import type { Program } from './background-program.ts';
+import type { ProgramSpec } from './background-program.ts';
 import { projectDirectory } from './project-paths.ts';
 
 /**
- * Writes keys and configurations; returns a function that says how to start a host's sshd.
- * `options` are lines of sshd_config that come before the lab's own and therefore win.
+ * Writes the keys and configuration files for all hosts.
+ *
+ * @param sshdOptions Lines to put at the start of sshd_config, where they override the lab's own
+ *   settings.
+ * @returns A function that describes how to start a host's sshd.
  */
 export async function prepareSshd(
   labDirectory: string,
-  hosts: readonly HostPlace[],
-  options: readonly string[],
-): Promise<(host: HostPlace, machine: Machine) => Program> {
-  const file = findSshd();
+  hosts: readonly HostInfo[],
+  sshdOptions: readonly string[],
+): Promise<(host: HostInfo, backend: HostBackend) => ProgramSpec> {
+  const sshdPath = findSshd();
   const preload = process.getuid?.() === 0 && { LD_PRELOAD: await buildPreload(labDirectory) };
   const environment = { ...process.env, ...preload };
   await Promise.all([
@@ -24,39 +35,47 @@ export async function prepareSshd(
     ...hosts.map(({ directory }) => generateKey(`${directory}/host_key`)),
   ]);
   const knownHosts = hosts.map((host) =>
-    knownHost(host, readFileSync(`${host.directory}/host_key.pub`, 'utf8')),
+    knownHostsLine(host, readFileSync(`${host.directory}/host_key.pub`, 'utf8')),
   );
   writeFileSync(`${labDirectory}/known_hosts`, knownHosts.join(''));
   writeFileSync(`${labDirectory}/ssh_config`, sshConfiguration(labDirectory, hosts));
   for (const host of hosts) {
-    const text = sshdConfiguration(labDirectory, host, options);
+    const text = sshdConfiguration(labDirectory, host, sshdOptions);
     writeFileSync(configurationFile(host), text);
   }
-  const extra = await penaltyOption(file, hosts, environment);
-  return (host, machine) => ({
-    file,
-    arguments: ['-D', '-e', '-f', configurationFile(host), ...extra],
+  const penaltyArguments = await argumentsToDisablePenalties(sshdPath, hosts, environment);
+  return (host, backend) => ({
+    file: sshdPath,
+    arguments: ['-D', '-e', '-f', configurationFile(host), ...penaltyArguments],
     environment,
     log: `${host.directory}/sshd.log`,
-    isReady: () => machine.acceptsConnections(ports.ssh),
+    isReady: () => backend.acceptsConnections(ports.ssh),
   });
 }
 
-/** sshd starts itself again for every connection and therefore insists on an absolute path. */
+/**
+ * Returns the absolute path of sshd. sshd must be started by its absolute path, because it
+ * re-executes itself for every connection.
+ */
 function findSshd(): string {
-  const places = ['/usr/local/sbin', '/usr/sbin', ...(process.env.PATH ?? '').split(':')];
-  const found = places.map((place) => `${place}/sshd`).find((path) => existsSync(path));
-  if (!found) throw new Error('there is no sshd on this machine: install openssh-server');
+  const directories = ['/usr/local/sbin', '/usr/sbin', ...(process.env.PATH ?? '').split(':')];
+  const found = directories
+    .map((directory) => `${directory}/sshd`)
+    .find((path) => existsSync(path));
+  if (!found) throw new Error('cannot find sshd: install openssh-server');
   return found;
 }
 
-/** Compiles `sshd-preload.c`, which lets root run sshd without changing the machine. Returns its path. */
+/**
+ * Compiles `sshd-preload.c`, which lets root run sshd without modifying the machine, and returns
+ * the library's path.
+ */
 async function buildPreload(labDirectory: string): Promise<string> {
   const library = `${labDirectory}/sshd-preload.so`;
-  const empty = `${labDirectory}/empty`;
-  mkdirSync(empty, { mode: 0o755 });
+  const privsepDirectory = `${labDirectory}/empty`;
+  mkdirSync(privsepDirectory, { mode: 0o755 });
   const source = `${projectDirectory}/tools/lab/sshd-preload.c`;
-  const options = ['-shared', '-fPIC', `-DPRIVSEP_DIRECTORY="${empty}"`];
+  const options = ['-shared', '-fPIC', `-DPRIVSEP_DIRECTORY="${privsepDirectory}"`];
   await execa`cc ${options} -o ${library} ${source} -ldl`;
   return library;
 }
@@ -68,22 +87,29 @@ async function generateKey(file: string): Promise<void> {
 }
 
 /**
- * OpenSSH 9.8 and later block an address whose connections end badly. Here all hosts share one
- * address, so killing one of them would block all. Older versions reject the option itself.
+ * Returns the sshd arguments that disable per-source penalties, or none if sshd is older than
+ * OpenSSH 9.8 and would reject those arguments.
+ *
+ * With penalties, sshd blocks a source address whose connections fail. All hosts connect from one
+ * address, so the connections that fail when one host is killed would get all hosts blocked.
  */
-async function penaltyOption(
-  file: string,
-  hosts: readonly HostPlace[],
+async function argumentsToDisablePenalties(
+  sshdPath: string,
+  hosts: readonly HostInfo[],
   environment: NodeJS.ProcessEnv,
 ): Promise<readonly string[]> {
   const option = ['-o', 'PerSourcePenalties=no'];
   const [first] = hosts;
   if (first === undefined) return [];
   const args = ['-t', '-f', configurationFile(first), ...option];
-  const { failed } = await execa(file, args, { env: environment, extendEnv: false, reject: false });
+  const { failed } = await execa(sshdPath, args, {
+    env: environment,
+    extendEnv: false,
+    reject: false,
+  });
   return failed ? [] : option;
 }
 
-function configurationFile(host: HostPlace): string {
+function configurationFile(host: HostInfo): string {
   return `${host.directory}/sshd_config`;
 }

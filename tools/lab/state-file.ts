@@ -1,44 +1,50 @@
 /**
- * The list of what a lab has started, in DIRECTORY/lab.json. It is written whenever a process is
- * added, so that another program can end the lab, or this one after a failed start.
+ * Reads and writes the state file of a lab (a test cluster on this machine): `lab.json` in the
+ * lab's directory. The file lists the lab's hosts and processes. It is rewritten whenever a process
+ * is added, so that any process can destroy the lab, even after a failed start.
  */
 import { readFileSync, renameSync, writeFileSync } from 'node:fs';
-import type { HostPlace } from './configuration.ts';
+import type { HostInfo } from './configuration.ts';
 import type { ProcessIdentity } from './process-table.ts';
 
 /**
- * `session`: connections that remain after their sshd alone was killed. `machine` and `wire` hold
- * the namespaces of a netns lab: each host's own, and the one that joins them.
+ * The purpose of a recorded process. A `session` is an ssh session that outlived its listening
+ * sshd. A `host` process keeps the namespaces or the User-Mode Linux kernel of one host alive. The
+ * `bridge` process keeps alive the network namespace that connects the hosts.
  */
-export type ProgramName = 'sshd' | 'dshd' | 'session' | 'machine' | 'wire';
+export type ProcessRole = 'sshd' | 'dshd' | 'session' | 'host' | 'bridge';
 
+/** A process that the lab started. */
 export interface RecordedProcess extends ProcessIdentity {
   readonly host: string;
-  readonly program: ProgramName;
+  readonly role: ProcessRole;
 }
 
-export interface LabRecord {
-  readonly hosts: readonly HostPlace[];
+/** The contents of the state file. */
+export interface LabState {
+  readonly hosts: readonly HostInfo[];
+  /** The command that dsh uses to reach the lab's hosts, such as `ssh -F FILE`. */
   readonly remoteShell: string;
   readonly processes: readonly RecordedProcess[];
 }
 
-/** The record of the lab in `directory`; `undefined` if there is none. */
-export function readRecord(directory: string): LabRecord | undefined {
+/** Reads the state of the lab in `directory`, or returns `undefined` if no lab exists. */
+export function readLabState(directory: string): LabState | undefined {
   try {
-    return JSON.parse(readFileSync(recordFile(directory), 'utf8')) as LabRecord;
+    return JSON.parse(readFileSync(stateFile(directory), 'utf8')) as LabState;
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
     throw error;
   }
 }
 
-export function writeRecord(directory: string, record: LabRecord): void {
-  const file = recordFile(directory);
-  writeFileSync(`${file}.new`, `${JSON.stringify(record, null, 2)}\n`);
+/** Replaces the state file atomically. */
+export function writeLabState(directory: string, state: LabState): void {
+  const file = stateFile(directory);
+  writeFileSync(`${file}.new`, `${JSON.stringify(state, null, 2)}\n`);
   renameSync(`${file}.new`, file);
 }
 
-function recordFile(directory: string): string {
+function stateFile(directory: string): string {
   return `${directory}/lab.json`;
 }

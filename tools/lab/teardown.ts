@@ -1,62 +1,73 @@
-/** Ends a lab, whichever program started it, even if its start was not complete. */
+/**
+ * Destroys a lab (a test cluster on this machine). This also works for a lab that another process
+ * started, and for a lab whose startup failed halfway.
+ */
 import { rmSync } from 'node:fs';
 import { LAB_VARIABLE } from './configuration.ts';
 import {
   descendantsOf,
-  endTrees,
+  killProcessTrees,
   findByArguments,
-  findByVariable,
+  findByEnvironment,
   listProcesses,
   type ProcessIdentity,
   signalProcess,
-  waitUntilGone,
+  waitUntilExited,
 } from './process-table.ts';
 import { removeQuotas } from './cpu-quota.ts';
-import { type LabRecord, readRecord } from './state-file.ts';
+import { type LabState, readLabState } from './state-file.ts';
 
 /**
- * Ends every process of the lab in `directory` and removes the directory. Does nothing where there
- * is no lab, so it may be called twice.
+ * Kills every process of the lab in `directory`, and removes its cgroups and the directory. Does
+ * nothing if no lab exists, so it is idempotent.
+ *
+ * @throws If the calling process itself runs inside the lab.
  */
-export async function endLab(directory: string): Promise<void> {
-  const record = readRecord(directory);
-  if (record === undefined) return;
-  const stragglers = findStragglers(directory);
-  const roots = [...record.processes, ...stragglers];
+export async function destroyLab(directory: string): Promise<void> {
+  const state = readLabState(directory);
+  if (state === undefined) return;
+  const unrecorded = findUnrecordedProcesses(directory);
+  const roots = [...state.processes, ...unrecorded];
   if (descendantsOf(listProcesses(), roots).some(({ pid }) => pid === process.pid)) {
-    throw new Error(`the lab in ${directory} cannot be ended by a command that runs on it`);
+    throw new Error(`the lab in ${directory} cannot be stopped by a command that runs inside it`);
   }
-  await endMachines(record, stragglers);
-  await endTrees(roots);
+  await killHostNamespaces(state, unrecorded);
+  await killProcessTrees(roots);
   await removeQuotas(directory);
   rmSync(directory, { recursive: true, force: true });
 }
 
 /**
- * When the first process of a machine (a pid namespace) is killed, the kernel kills all others in
- * it. The first process then waits until their parents have reaped them. Parents outside the
- * namespace, such as nsenter, must therefore be neither stopped nor killed before that.
+ * Kills the hosts that have a PID namespace.
+ *
+ * When the init process of a PID namespace is killed, the kernel kills all other processes in the
+ * namespace. Init cannot finish exiting until those processes have been reaped. Their parents
+ * outside the namespace, such as nsenter, must therefore be neither stopped nor killed until init
+ * has exited. Those parents are among `unrecorded`, so this function resumes any that are stopped.
  */
-async function endMachines(
-  record: LabRecord,
-  stragglers: readonly ProcessIdentity[],
+async function killHostNamespaces(
+  state: LabState,
+  unrecorded: readonly ProcessIdentity[],
 ): Promise<void> {
-  const machines = record.processes.filter(({ program }) => program === 'machine');
-  if (machines.length === 0) return;
-  for (const machine of machines) signalProcess(machine, 'SIGKILL');
-  for (const straggler of stragglers) signalProcess(straggler, 'SIGCONT');
-  await waitUntilGone(machines);
+  const inits = state.processes.filter(({ role }) => role === 'host');
+  if (inits.length === 0) return;
+  for (const init of inits) signalProcess(init, 'SIGKILL');
+  for (const each of unrecorded) signalProcess(each, 'SIGCONT');
+  await waitUntilExited(inits);
 }
 
 /**
- * Background programs of users: their parent has ended, so they are found by their environment or
- * arguments.
+ * Finds the lab's processes that are neither listed in the state file nor descended from a listed
+ * process, such as dsh agents and nsenter. They can be identified only by their own environment or
+ * arguments. The result may also include listed processes.
  */
-function findStragglers(directory: string): readonly ProcessIdentity[] {
+function findUnrecordedProcesses(directory: string): readonly ProcessIdentity[] {
   return [
-    ...findByVariable(`${LAB_VARIABLE}=${directory}`),
-    ...findByArguments((words) =>
-      words.some((word, index) => word.startsWith(directory) && words[index - 1] === '--agent'),
+    ...findByEnvironment(`${LAB_VARIABLE}=${directory}`),
+    ...findByArguments((argv) =>
+      argv.some(
+        (argument, index) => argument.startsWith(directory) && argv[index - 1] === '--agent',
+      ),
     ),
   ];
 }

@@ -1,52 +1,61 @@
-/** A shell with job control at a real terminal, provided by tmux. */
+/** Drives an interactive shell with job control on a real terminal, provided by tmux. */
 import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { readProcess, waitUntilGone } from './process-table.ts';
-import { DEADLINE_MS, waitUntil } from './wait.ts';
+import { readProcess, waitUntilExited } from './process-table.ts';
+import { TIMEOUT_MS, waitUntil } from './wait.ts';
 
+/** A terminal that a test can type into and read. */
 export interface Screen {
-  /** Types keys as tmux names them, such as `C-z`; other words are typed letter by letter. */
+  /** Sends keystrokes by their tmux names, such as `C-z`. Other strings are typed literally. */
   press(...keys: readonly string[]): Promise<void>;
-  /** Types a line for the shell or the program that reads. */
+  /** Types a line and presses Enter. */
   enter(line: string): Promise<void>;
-  /** Waits until the screen, without blank lines and with long ones whole, shows it, and returns what it shows. */
-  shows(wanted: RegExp): Promise<string>;
-  /** The lines of the screen as they are, with the escape sequences of their colours. */
+  /**
+   * Waits until the screen's text matches `pattern`, and returns that text. Before matching, blank
+   * lines are removed and wrapped lines are joined.
+   */
+  waitFor(pattern: RegExp): Promise<string>;
+  /** Returns the screen's lines unmodified, including the escape sequences for colors. */
   capture(): Promise<readonly string[]>;
   resize(columns: number, rows: number): Promise<void>;
   close(): Promise<void>;
 }
 
+/** The size of the terminal, and how to start its shell. */
 export interface ScreenOptions {
   readonly columns?: number;
   readonly rows?: number;
-  /** The shell's prompt, which a space follows. */
+  /** The shell's prompt, without the trailing space. */
   readonly prompt?: string;
-  /** Changes the command that starts the shell, for example to run it on another host. */
-  readonly wrap?: (words: readonly string[]) => readonly string[];
+  /** Wraps the command that starts the shell, for example to run it on a lab host. */
+  readonly wrap?: (argv: readonly string[]) => readonly string[];
 }
 
-/** The shell runs in `directory` and has `environment`. */
+/**
+ * Starts bash in a new terminal, with the given directory and environment, and waits for its
+ * prompt.
+ */
 export async function openScreen(
   directory: string,
   environment: NodeJS.ProcessEnv,
-  { columns = 80, rows = 24, prompt = 'here>', wrap = (words) => words }: ScreenOptions = {},
+  { columns = 80, rows = 24, prompt = 'local>', wrap = (argv) => argv }: ScreenOptions = {},
 ): Promise<Screen> {
-  const folder = mkdtempSync(join(tmpdir(), 'dsh-tmux-'));
+  const socketDirectory = mkdtempSync(join(tmpdir(), 'dsh-tmux-'));
 
-  // A server of its own, with no configuration but tmux's defaults.
-  async function tmux(...words: readonly string[]): Promise<string> {
-    const args = ['-S', join(folder, 'socket'), '-f', '/dev/null', ...words];
-    // Not execa: the terminal benchmark times these calls, and execa adds several milliseconds.
-    const options = { cwd: directory, env: environment, timeout: DEADLINE_MS };
+  // Uses a private tmux server with the default configuration.
+  async function tmux(...argv: readonly string[]): Promise<string> {
+    const args = ['-S', join(socketDirectory, 'socket'), '-f', '/dev/null', ...argv];
+    // This uses execFile, because tests poll the screen with this call and execa would add several
+    // milliseconds to each poll.
+    const options = { cwd: directory, env: environment, timeout: TIMEOUT_MS };
     const { stdout } = await promisify(execFile)('tmux', args, options);
     return stdout;
   }
 
-  let seen = '';
+  let text = '';
   const screen: Screen = {
     async press(...keys) {
       await tmux('send-keys', '--', ...keys);
@@ -55,14 +64,14 @@ export async function openScreen(
       await tmux('send-keys', '-l', '--', line);
       await tmux('send-keys', 'Enter');
     },
-    async shows(wanted) {
-      await waitUntil(`the screen to show ${String(wanted)}`, async () => {
-        seen = (await tmux('capture-pane', '-pJ')).replace(/(?:[ \t]*\n)+/g, '\n');
-        return wanted.test(seen);
+    async waitFor(pattern) {
+      await waitUntil(`the screen to show ${String(pattern)}`, async () => {
+        text = (await tmux('capture-pane', '-pJ')).replace(/(?:[ \t]*\n)+/g, '\n');
+        return pattern.test(text);
       }).catch((error: Error) => {
-        throw new Error(`${error.message}; it shows:\n${seen}`);
+        throw new Error(`${error.message}; the screen shows:\n${text}`);
       });
-      return seen;
+      return text;
     },
     async capture() {
       return (await tmux('capture-pane', '-ep')).replace(/\n$/, '').split('\n');
@@ -73,9 +82,9 @@ export async function openScreen(
     async close() {
       const shell = readProcess(Number(await tmux('display-message', '-p', '#{pane_pid}')));
       await tmux('kill-server');
-      // It may still save its history.
-      if (shell) await waitUntilGone([shell]);
-      rmSync(folder, { recursive: true });
+      // The shell may still be saving its history.
+      if (shell) await waitUntilExited([shell]);
+      rmSync(socketDirectory, { recursive: true });
     },
   };
   try {

@@ -1,79 +1,102 @@
 /**
- * One host of a UML lab: a kernel that is a program (User-Mode Linux) in a pid namespace, so that all its
- * processes end together. A tap interface connects it to the lab's network. From outside, everything goes
- * through the sshd that its `uml-init` runs.
+ * Runs one host of a UML lab (`uml.ts`). The host is a User-Mode Linux (UML) kernel, which runs in
+ * a PID namespace so that all its processes can be killed together. A tap interface connects the
+ * host to the lab's bridge.
+ *
+ * The host's init script, `uml-init`, runs an additional sshd, called the control sshd. The lab
+ * starts programs on the host by logging in to that sshd.
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { basename } from 'node:path';
-import { type HostPlace, LAB_VARIABLE, shellQuote } from './configuration.ts';
-import type { Machine } from './host-backend.ts';
+import { type HostInfo, LAB_VARIABLE, shellQuote } from './configuration.ts';
+import type { HostBackend } from './host-backend.ts';
 import { ports } from './network.ts';
 import { createPortProbes } from './port-probe.ts';
 import { childrenOf, type ProcessIdentity, signalProcess } from './process-table.ts';
-import { type Program, startProgram, waitUntilReady } from './background-program.ts';
+import { type ProgramSpec, startProgram, waitUntilReady } from './background-program.ts';
 import { projectDirectory } from './project-paths.ts';
 
 interface KernelOptions {
+  /** Whether the host is the NFS server or an NFS client. */
   readonly role: 'server' | 'client';
   /** The address of the NFS server. */
-  readonly server: string;
-  /** Unique within a lab; names the host's interface. */
+  readonly nfsServerAddress: string;
+  /**
+   * A number that is unique within the lab. It determines the host's tap interface and MAC address.
+   */
   readonly number: number;
 }
 
-/** The port of the sshd that `uml-init` starts, besides the host's own sshd. */
-const DOOR_PORT = 2022;
+/** The port of the control sshd, which runs in addition to the host's regular sshd. */
+const CONTROL_PORT = 2022;
 
+/** A UML kernel that is booting or running. */
 export interface Kernel {
-  /** Its outermost process: killing it ends the whole kernel. */
-  readonly holder: ProcessIdentity;
-  /** Returns when its first process has set up the host. */
+  /**
+   * The `unshare` process, which is the kernel's parent. Killing it terminates the whole kernel.
+   */
+  readonly outermostProcess: ProcessIdentity;
+  /** Resolves when `uml-init` has set up the host. */
   waitUntilUp(): Promise<void>;
 }
 
-/** Starts the kernel of a host. `wire` is the process that holds the network. */
+/**
+ * Boots the kernel of a host. `bridgePid` is a process in the network namespace of the lab's
+ * bridge.
+ */
 export function startKernel(
-  wire: number,
+  bridgePid: number,
   labDirectory: string,
-  place: HostPlace,
+  host: HostInfo,
   options: KernelOptions,
   environment: NodeJS.ProcessEnv,
 ): Kernel {
-  const own = `${place.directory}/kernel`;
-  mkdirSync(own);
+  const kernelDirectory = `${host.directory}/kernel`;
+  mkdirSync(kernelDirectory);
   const [file, ...rest] = [
-    ['nsenter', '--target', `${wire}`, '--net'],
+    ['nsenter', '--target', `${bridgePid}`, '--net'],
     ['unshare', '--pid', '--fork', '--kill-child'],
-    kernelWords(labDirectory, own, place, options),
+    kernelCommand(labDirectory, kernelDirectory, host, options),
   ].flat();
-  const program: Program = {
+  const program: ProgramSpec = {
     file: file!,
     arguments: rest,
     environment,
-    log: `${place.directory}/machine.log`,
-    isReady: () => createPortProbes(wire, place.address, SILENCE_MS).acceptsConnections(DOOR_PORT),
+    log: `${host.directory}/host.log`,
+    isReady: () =>
+      createPortProbes(bridgePid, host.address, PROBE_TIMEOUT_MS).acceptsConnections(CONTROL_PORT),
   };
-  const holder = startProgram(program);
-  return { holder, waitUntilUp: () => waitUntilReady(program, holder, BOOT_DEADLINE_MS) };
+  const outermostProcess = startProgram(program);
+  return {
+    outermostProcess,
+    waitUntilUp: () => waitUntilReady(program, outermostProcess, BOOT_TIMEOUT_MS),
+  };
 }
 
-/** Stops the kernel, as if the machine hung, or lets it continue. */
-export function pauseKernel(holder: ProcessIdentity, isPaused: boolean): void {
-  const [kernel] = childrenOf(holder);
-  if (!kernel) throw new Error(`no kernel runs below process ${holder.pid}`);
-  // The kernel's other processes are traced by this one and wait for it.
+/**
+ * If `isPaused` is true, suspends the kernel to simulate a hung host. If it is false, resumes the
+ * kernel.
+ */
+export function setKernelPaused(outermostProcess: ProcessIdentity, isPaused: boolean): void {
+  const [kernel] = childrenOf(outermostProcess);
+  if (!kernel) throw new Error(`no kernel runs below process ${outermostProcess.pid}`);
+  // The kernel's main process controls its other processes with ptrace, so suspending the main
+  // process blocks them all.
   signalProcess(kernel, isPaused ? 'SIGSTOP' : 'SIGCONT');
 }
 
-/** A single kernel boots in 2 s, but several start at once on a busy machine. */
-const BOOT_DEADLINE_MS = 120_000;
-const SILENCE_MS = 5000;
+/**
+ * The time limit for booting. A single kernel boots in 2 s, but a lab boots several at once,
+ * possibly on a busy machine.
+ */
+const BOOT_TIMEOUT_MS = 120_000;
+const PROBE_TIMEOUT_MS = 5000;
 
-function kernelWords(
+function kernelCommand(
   labDirectory: string,
-  own: string,
-  { name, address }: HostPlace,
-  { role, server, number }: KernelOptions,
+  kernelDirectory: string,
+  { name, address }: HostInfo,
+  { role, nfsServerAddress: server, number }: KernelOptions,
 ): readonly string[] {
   const mac = `02:00:00:00:01:${number.toString(16).padStart(2, '0')}`;
   const network = `transport=tap,ifname=tap${number},depth=128,gro=1,mac=${mac}`;
@@ -82,7 +105,7 @@ function kernelWords(
     [
       'con=null',
       'con0=null,fd:1',
-      `uml_dir=${own}/`,
+      `uml_dir=${kernelDirectory}/`,
       `init=${projectDirectory}/tools/lab/uml-init`,
     ],
     [`vec0:${network}`, `host=${name}`, `ip=${address}`, `role=${role}`],
@@ -90,75 +113,96 @@ function kernelWords(
   ].flat();
 }
 
-/** The arguments that run a shell line on a host, through the sshd of `uml-init`. */
-function doorWords(
-  wire: number,
+/**
+ * Returns the ssh command line that connects to a host's control sshd. The caller appends the shell
+ * command to run.
+ */
+function controlSshCommand(
+  bridgePid: number,
   labDirectory: string,
-  { name, address }: HostPlace,
+  { name, address }: HostInfo,
 ): readonly string[] {
-  // This sshd uses the host key that known_hosts lists for the host's own sshd.
+  // The control sshd uses the host key that known_hosts lists for the regular sshd.
   const alias = `-oHostKeyAlias=[${address}]:${ports.ssh}`;
   return [
-    ['nsenter', '--target', `${wire}`, '--net'],
-    ['ssh', '-F', `${labDirectory}/ssh_config`, '-p', `${DOOR_PORT}`, alias, name],
+    ['nsenter', '--target', `${bridgePid}`, '--net'],
+    ['ssh', '-F', `${labDirectory}/ssh_config`, '-p', `${CONTROL_PORT}`, alias, name],
   ].flat();
 }
 
-export function createUmlMachine(
+/** Creates the backend of a UML host. Call `writeEntryScript` first. */
+export function createUmlBackend(
   labDirectory: string,
-  wire: number,
-  place: HostPlace,
-  kernel: ProcessIdentity,
-): Machine {
+  bridgePid: number,
+  host: HostInfo,
+  outermostProcess: ProcessIdentity,
+): HostBackend {
   return {
-    words: (given) => [entrance(place), ...given],
-    /** Returns the connection's process. When the connection ends, the program on the host is killed. */
+    wrapCommand: (argv) => [entryScript(host), ...argv],
+    /**
+     * Resolves to the local ssh process. When the ssh connection closes, the program on the host is
+     * killed.
+     */
     async start(program) {
       const command = [program.file, ...program.arguments].map(shellQuote).join(' ');
-      const line = `${command} & cat >/dev/null; kill -KILL $!`;
-      const words = ['-c', OPEN_INPUT, 'sh', ...doorWords(wire, labDirectory, place), line];
-      // The program's environment is that of a login on the host, set by the lab's sshd_config.
-      const fifo = `${place.directory}/${basename(program.log)}.input`;
+      const script = `${command} & cat >/dev/null; kill -KILL $!`;
+      const shellArguments = [
+        '-c',
+        HOLD_STDIN_OPEN,
+        'sh',
+        ...controlSshCommand(bridgePid, labDirectory, host),
+        script,
+      ];
+      // The program runs in an ssh session, so the lab's sshd_config determines its environment.
+      const fifo = `${host.directory}/${basename(program.log)}.input`;
       return startProgram({
         ...program,
         file: 'sh',
-        arguments: words,
+        arguments: shellArguments,
         environment: { ...process.env, [LAB_VARIABLE]: labDirectory, FIFO: fifo },
       });
     },
-    ...createPortProbes(wire, place.address, SILENCE_MS),
-    // Processes of another kernel are not visible on this machine.
+    ...createPortProbes(bridgePid, host.address, PROBE_TIMEOUT_MS),
+    // The processes of a UML kernel are not visible from this machine.
     processes: () => [],
     async signalAll(_, signal) {
       if (signal !== 'SIGKILL') throw new Error('a UML host can only be killed, or paused');
-      signalProcess(kernel, signal);
-      return [kernel];
+      signalProcess(outermostProcess, signal);
+      return [outermostProcess];
     },
   };
 }
 
-/** Writes a script that runs its arguments on the host, in `directory`, with its caller's environment. */
-export function writeEntrance(
+/**
+ * Writes a script that runs a command on the host, in `directory`. The script takes the command as
+ * its arguments, and passes its own environment on to the command.
+ */
+export function writeEntryScript(
   labDirectory: string,
-  wire: number,
-  place: HostPlace,
+  bridgePid: number,
+  host: HostInfo,
   directory: string,
 ): void {
-  const door = doorWords(wire, labDirectory, place).map(shellQuote).join(' ');
+  const ssh = controlSshCommand(bridgePid, labDirectory, host).map(shellQuote).join(' ');
   const lines = [
     '#!/bin/bash',
     `export ${LAB_VARIABLE}=${labDirectory}`,
-    // All hosts have the system of this machine, and their kernels have no FUSE.
+    // All hosts share this machine's system directories, and their kernels lack the FUSE support
+    // that file forwarding needs. These variables make commands use each node's own directories
+    // instead.
     'export DSH_NODE_SYSTEM=1 DSH_NODE_DIRS=/root',
     '[ -t 0 ] && terminal=-t',
-    `exec ${door} $terminal "$(export -p); cd ${directory} && exec \${*@Q}"`,
+    `exec ${ssh} $terminal "$(export -p); cd ${directory} && exec \${*@Q}"`,
   ];
-  writeFileSync(entrance(place), `${lines.join('\n')}\n`, { mode: 0o755 });
+  writeFileSync(entryScript(host), `${lines.join('\n')}\n`, { mode: 0o755 });
 }
 
-/** A fifo that its reader also holds open for writing never reaches end of file. */
-const OPEN_INPUT = 'mkfifo "$FIFO" && exec <>"$FIFO" && rm "$FIFO" && exec "$@"';
+/**
+ * A shell script that runs its arguments with a stdin that never reaches end of file: a FIFO that
+ * is open for both reading and writing.
+ */
+const HOLD_STDIN_OPEN = 'mkfifo "$FIFO" && exec <>"$FIFO" && rm "$FIFO" && exec "$@"';
 
-function entrance(place: HostPlace): string {
-  return `${place.directory}/run`;
+function entryScript(host: HostInfo): string {
+  return `${host.directory}/run`;
 }

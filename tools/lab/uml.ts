@@ -1,127 +1,153 @@
 /**
- * The UML tier: N hosts h1 to hN, each a real Linux kernel (User-Mode Linux) with this machine's
- * root file system. They share /mnt/work by NFS 4.2 from one more kernel, `server`. Use it for
- * effects that only a real NFS client shows. Needs root, Debian's user-mode-linux,
- * nfs-kernel-server, nfs-common, kmod and OpenSSH.
+ * Starts UML labs: test clusters in which each host is a User-Mode Linux kernel that uses the real
+ * machine's root filesystem. The hosts mount /mnt/work over NFS 4.2 from an additional kernel, the
+ * NFS server. Use these labs to test behavior that only a real NFS client shows. Requires root
+ * privileges, OpenSSH, and Debian's user-mode-linux, nfs-kernel-server, nfs-common and kmod.
  */
 import { spawn } from 'node:child_process';
 import { existsSync, mkdirSync } from 'node:fs';
 import type { Socket } from 'node:net';
-import { type Lab, type LabOptions, startCluster, type Tier } from './cluster.ts';
+import { type Lab, type LabOptions, startLabWithDriver, type LabDriver } from './cluster.ts';
 import { type CommandResult, runCommand } from './run-command.ts';
-import { type HostPlace, LAB_VARIABLE } from './configuration.ts';
-import type { Journal } from './host.ts';
-import { WIRE_HOST } from './netns.ts';
-import { joinWire, makeTap, netnsNetwork, startWire } from './netns-bridge.ts';
+import { type HostInfo, LAB_VARIABLE } from './configuration.ts';
+import type { ProcessRegistry } from './host.ts';
+import { NO_HOST } from './netns.ts';
+import { setBridgeAddress, createTap, netnsNetwork, startBridge } from './netns-bridge.ts';
 import type { ProcessIdentity } from './process-table.ts';
-import type { LabRecord } from './state-file.ts';
+import type { LabState } from './state-file.ts';
 import { prepareSshd } from './sshd.ts';
 import {
-  createUmlMachine,
+  createUmlBackend,
   type Kernel,
-  pauseKernel,
+  setKernelPaused,
   startKernel,
-  writeEntrance,
+  writeEntryScript,
 } from './uml-kernel.ts';
 
+/** A running UML lab. */
 export interface UmlLab extends Lab {
-  /** Runs a command on the NFS server; hosts share its /mnt/export. */
-  runServer(words: readonly string[]): Promise<CommandResult>;
-  /** Stops the NFS server, as if it hung, or lets it continue. */
-  pauseServer(isPaused: boolean): void;
+  /**
+   * Runs a command on the NFS server. Its working directory is /mnt/export, which the hosts mount.
+   */
+  runOnNfsServer(argv: readonly string[]): Promise<CommandResult>;
+  /**
+   * If `isPaused` is true, suspends the NFS server to simulate a hang. If it is false, resumes the
+   * server.
+   */
+  pauseNfsServer(isPaused: boolean): void;
 }
 
+/**
+ * Starts a UML lab.
+ *
+ * @throws If the current user is not root, or a required package is missing.
+ */
 export async function startUmlLab(options: LabOptions): Promise<UmlLab> {
-  checkMachine();
-  let serverKernel: ProcessIdentity | undefined;
-  const lab = await startCluster(
+  checkRequirements();
+  let nfsServerKernel: ProcessIdentity | undefined;
+  const lab = await startLabWithDriver(
     {
       remoteShell: (directory) => `ssh -F ${directory}/ssh_config`,
-      claimNetwork: async () => netnsNetwork,
-      prepare(directory, places, sshdOptions) {
-        const server = serverPlace(directory);
+      reserveNetwork: async () => netnsNetwork,
+      prepare(directory, hostInfos, sshdOptions) {
+        const server = nfsServerInfo(directory);
         mkdirSync(server.directory);
-        return prepareSshd(directory, [...places, server], sshdOptions);
+        return prepareSshd(directory, [...hostInfos, server], sshdOptions);
       },
-      async boot(directory, places, journal) {
-        if (options.directory === undefined) endWithMe(directory);
-        const booted = await bootKernels(directory, places, journal);
-        serverKernel = booted.server;
-        return booted.machineOf;
+      async boot(directory, hostInfos, registry) {
+        if (options.directory === undefined) destroyOnExit(directory);
+        const booted = await bootKernels(directory, hostInfos, registry);
+        nfsServerKernel = booted.server;
+        return booted.backendOf;
       },
     },
     options,
   );
   return {
     ...lab,
-    runServer: (words) => runCommand([`${serverPlace(lab.directory).directory}/run`, ...words]),
-    pauseServer: (isPaused) => pauseKernel(serverKernel!, isPaused),
+    runOnNfsServer: (argv) =>
+      runCommand([`${nfsServerInfo(lab.directory).directory}/run`, ...argv]),
+    pauseNfsServer: (isPaused) => setKernelPaused(nfsServerKernel!, isPaused),
   };
 }
 
 /**
- * Kernels that nobody ends keep their memory. When this program ends for any reason, its pipe to a
- * shell closes, and the shell then ends the processes in the lab's record.
+ * Arranges for the lab to be destroyed when the current process exits for any reason, because
+ * leaked kernels would continue to use memory. A background shell waits on a pipe from this
+ * process. When the pipe closes, the shell kills the processes that the state file lists.
  */
-function endWithMe(directory: string): void {
-  const pids = `sed -n 's/.*"pid": \\([0-9]*\\).*/\\1/p' ${directory}/lab.json`;
-  const shell = spawn('sh', ['-c', `read line; kill -KILL $(${pids}); rm -rf ${directory}`], {
-    stdio: ['pipe', 'ignore', 'ignore'],
-    detached: true,
-    env: { ...process.env, [LAB_VARIABLE]: directory },
-  });
+function destroyOnExit(directory: string): void {
+  const listPidsCommand = `sed -n 's/.*"pid": \\([0-9]*\\).*/\\1/p' ${directory}/lab.json`;
+  const shell = spawn(
+    'sh',
+    ['-c', `read line; kill -KILL $(${listPidsCommand}); rm -rf ${directory}`],
+    {
+      stdio: ['pipe', 'ignore', 'ignore'],
+      detached: true,
+      env: { ...process.env, [LAB_VARIABLE]: directory },
+    },
+  );
   shell.unref();
   (shell.stdin as Socket).unref();
 }
 
-export function isOfKernels(record: LabRecord): boolean {
-  return record.processes.some(({ host }) => host === SERVER);
+/** Returns whether a lab's hosts are UML kernels. */
+export function usesUml(state: LabState): boolean {
+  return state.processes.some(({ host }) => host === NFS_SERVER_NAME);
 }
 
-const SERVER = 'server';
+/** The host name of the NFS server. */
+const NFS_SERVER_NAME = 'server';
 
-function serverPlace(directory: string): HostPlace {
-  return { name: SERVER, address: '10.77.0.2', directory: `${directory}/${SERVER}` };
+function nfsServerInfo(directory: string): HostInfo {
+  return {
+    name: NFS_SERVER_NAME,
+    address: '10.77.0.2',
+    directory: `${directory}/${NFS_SERVER_NAME}`,
+  };
 }
 
-function checkMachine(): void {
-  if (process.getuid?.() !== 0) throw new Error('a UML lab makes namespaces: run it as root');
+function checkRequirements(): void {
+  if (process.getuid?.() !== 0)
+    throw new Error('a UML lab needs root to create namespaces: run it as root');
   for (const file of ['/usr/bin/linux.uml', '/usr/sbin/rpc.nfsd', '/sbin/mount.nfs4']) {
     if (existsSync(file)) continue;
     throw new Error(
-      `there is no ${file}: apt-get install user-mode-linux nfs-kernel-server nfs-common kmod`,
+      `${file} is missing: run apt-get install user-mode-linux nfs-kernel-server nfs-common kmod`,
     );
   }
 }
 
 async function bootKernels(
   directory: string,
-  places: readonly HostPlace[],
-  journal: Journal,
+  hostInfos: readonly HostInfo[],
+  registry: ProcessRegistry,
 ): Promise<{
   readonly server: ProcessIdentity;
-  readonly machineOf: Awaited<ReturnType<Tier['boot']>>;
+  readonly backendOf: Awaited<ReturnType<LabDriver['boot']>>;
 }> {
   const environment = { ...process.env, [LAB_VARIABLE]: directory };
-  const wire = await startWire(`${directory}/wire.log`, environment, (identity) =>
-    journal.record(WIRE_HOST, 'wire', identity),
+  const bridgePid = await startBridge(`${directory}/bridge.log`, environment, (identity) =>
+    registry.record(NO_HOST, 'bridge', identity),
   );
-  await joinWire(wire, '10.77.0.1');
-  const server = serverPlace(directory);
+  await setBridgeAddress(bridgePid, '10.77.0.1');
+  const server = nfsServerInfo(directory);
   const kernels = new Map<string, Kernel>();
-  // Start the server first. The clients wait for it themselves, so this loop need not.
-  for (const [number, place] of [server, ...places].entries()) {
-    await makeTap(wire, `tap${number}`);
+  // Start the NFS server first. The NFS clients retry their mount until it is up, so this loop need
+  // not wait.
+  for (const [number, host] of [server, ...hostInfos].entries()) {
+    await createTap(bridgePid, `tap${number}`);
     const role = number === 0 ? 'server' : 'client';
-    const options = { role, server: server.address, number } as const;
-    const kernel = startKernel(wire, directory, place, options, environment);
-    journal.record(place.name, 'machine', kernel.holder);
-    writeEntrance(directory, wire, place, number === 0 ? '/mnt/export' : '/mnt/work');
-    kernels.set(place.name, kernel);
+    const options = { role, nfsServerAddress: server.address, number } as const;
+    const kernel = startKernel(bridgePid, directory, host, options, environment);
+    registry.record(host.name, 'host', kernel.outermostProcess);
+    writeEntryScript(directory, bridgePid, host, number === 0 ? '/mnt/export' : '/mnt/work');
+    kernels.set(host.name, kernel);
   }
   await Promise.all([...kernels.values()].map((kernel) => kernel.waitUntilUp()));
   return {
-    server: kernels.get(SERVER)!.holder,
-    machineOf: (place) => createUmlMachine(directory, wire, place, kernels.get(place.name)!.holder),
+    server: kernels.get(NFS_SERVER_NAME)!.outermostProcess,
+    backendOf: (host) =>
+      createUmlBackend(directory, bridgePid, host, kernels.get(host.name)!.outermostProcess),
   };
 }

@@ -1,31 +1,42 @@
-/** Waits for conditions that send no event. */
+/** Helpers that wait for a group of promises, or poll for a condition that raises no event. */
 import { setTimeout as sleep } from 'node:timers/promises';
 
-export const DEADLINE_MS = 60_000;
-const LOOK_AGAIN_MS = { least: 10, most: 300 } as const;
+/** The default time limit for a wait. */
+export const TIMEOUT_MS = 60_000;
+const POLL_INTERVAL_MS = { min: 10, max: 300 } as const;
 
-/** Waits for all of them, even if one fails: a process that is still starting cannot be ended reliably. */
-export async function settleAll(works: readonly Promise<void>[]): Promise<void> {
-  const results = await Promise.allSettled(works);
+/**
+ * Waits until all promises have settled, and then throws the first rejection, if any. `Promise.all`
+ * would reject at once, so the cleanup after a failure could miss processes that are still
+ * starting.
+ */
+export async function settleAll(promises: readonly Promise<void>[]): Promise<void> {
+  const results = await Promise.allSettled(promises);
   for (const result of results) if (result.status === 'rejected') throw result.reason;
 }
 
 /**
- * Returns when `isSo` returns true; throws if that takes longer than `deadlineMs`. Many such questions
- * start a program. So it pauses twice as long as the last one took, and leaves the CPU to what it waits for.
+ * Polls until `condition` returns true.
+ *
+ * Checking a condition often starts a program. To leave CPU time for the awaited work, the pause
+ * after each poll is twice as long as the poll took, within the bounds of `POLL_INTERVAL_MS`.
+ *
+ * @param description Completes the error message "timed out waiting for ...".
+ * @throws If `timeoutMs` elapses first.
  */
 export async function waitUntil(
-  what: string,
-  isSo: () => boolean | Promise<boolean>,
-  deadlineMs: number = DEADLINE_MS,
+  description: string,
+  condition: () => boolean | Promise<boolean>,
+  timeoutMs: number = TIMEOUT_MS,
 ): Promise<void> {
-  const end = performance.now() + deadlineMs;
+  const expiryMs = performance.now() + timeoutMs;
   for (;;) {
-    const askedMs = performance.now();
-    if (await isSo()) return;
+    const pollStartMs = performance.now();
+    if (await condition()) return;
     const nowMs = performance.now();
-    if (nowMs > end) throw new Error(`waited ${deadlineMs / 1000} s in vain for ${what}`);
-    const pauseMs = Math.max(LOOK_AGAIN_MS.least, 2 * (nowMs - askedMs));
-    await sleep(Math.min(LOOK_AGAIN_MS.most, pauseMs));
+    if (nowMs > expiryMs)
+      throw new Error(`timed out after ${timeoutMs / 1000} s waiting for ${description}`);
+    const pauseMs = Math.max(POLL_INTERVAL_MS.min, 2 * (nowMs - pollStartMs));
+    await sleep(Math.min(POLL_INTERVAL_MS.max, pauseMs));
   }
 }

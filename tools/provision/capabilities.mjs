@@ -1,48 +1,62 @@
 /**
- * What tests need from the machine and no package provides. In a container, even root may lack some
- * of it.
+ * Probes this machine for the kernel features and privileges that tests need. No package can
+ * provide these capabilities, and in a container even the root user may lack some of them.
  */
 import { accessSync, constants, existsSync, mkdirSync, readFileSync, rmdirSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { projectDirectory, read } from '../build/process.mjs';
+import { projectDirectory, readOutput } from '../build/process.mjs';
 
-/** A probe for each ability. None of them leaves a trace. */
-export const abilities = {
-  root: isRoot,
-  // Everything that a host of a netns lab needs.
+/** A probe for each capability, by vitest tag name. The probes have no lasting side effects. */
+export const capabilityProbes = {
+  root: isRootUser,
+  // Checks that the namespaces and network devices for a test cluster (`tools/lab/netns.ts`) can be
+  // created.
   namespaces: () =>
-    canUnshare(ofHost, 'ip link add bridge type bridge && ip link add cable type veth'),
-  'privileged-namespaces': () => canUnshare(ofHost),
+    canUnshare(labHostNamespaces, 'ip link add bridge type bridge && ip link add cable type veth'),
+  'privileged-namespaces': () => canUnshare(labHostNamespaces),
   'user-namespaces': () => canUnshare(['--map-root-user', '--mount']),
   fuse: canMountFuse,
   // A container or Yama may forbid ptrace.
-  strace: () => read(['strace', '-o', '/dev/null', 'true']) !== undefined,
+  strace: () => readOutput(['strace', '-o', '/dev/null', 'true']) !== undefined,
   'cpu-quota': canLimitCpu,
-  'cgroup-v1': () => ['cpu/cgroup.procs', 'memory/memory.limit_in_bytes'].every(isWritableCgroup),
+  'cgroup-v1': () =>
+    ['cpu/cgroup.procs', 'memory/memory.limit_in_bytes'].every(isCgroupFileWritable),
+  // The minimal Debian root filesystems for lab hosts (debian-root.mjs).
   'debian-root': () =>
     ['debian', 'debian-other'].every((name) => existsSync(`${projectDirectory}/build/${name}`)),
 };
 
-const ofHost = ['--net', '--uts', '--mount', '--mount-proc', '--pid', '--fork'];
+const labHostNamespaces = ['--net', '--uts', '--mount', '--mount-proc', '--pid', '--fork'];
 
-function isRoot() {
+function isRootUser() {
   return process.getuid?.() === 0;
 }
 
-/** @param {readonly string[]} options */
+/**
+ * Returns whether `unshare` with these options can run `script`, which gets the temporary directory
+ * as `$1`.
+ *
+ * @param {readonly string[]} options
+ */
 function canUnshare(options, script = 'true') {
-  return read(['unshare', ...options, 'sh', '-c', script, 'sh', tmpdir()]) !== undefined;
+  return readOutput(['unshare', ...options, 'sh', '-c', script, 'sh', tmpdir()]) !== undefined;
 }
 
-/** In a mount namespace of its own: directly as root, and in a user namespace otherwise. */
+/**
+ * Tries a FUSE mount in a new mount namespace. Unless the current user is root, it also creates a
+ * user namespace.
+ */
 function canMountFuse() {
   const options = 'fd=3,rootmode=40000,user_id=0,group_id=0';
   const script = `mount -cin -t fuse -o ${options} probe "$1" 3<>/dev/fuse`;
-  return canUnshare(isRoot() ? ['--mount'] : ['--map-root-user', '--mount'], script);
+  return canUnshare(isRootUser() ? ['--mount'] : ['--map-root-user', '--mount'], script);
 }
 
-/** @param {string} file */
-function isWritableCgroup(file) {
+/**
+ * Returns whether a file below /sys/fs/cgroup is writable.
+ * @param {string} file
+ */
+function isCgroupFileWritable(file) {
   try {
     accessSync(`/sys/fs/cgroup/${file}`, constants.W_OK);
     return true;
@@ -51,26 +65,29 @@ function isWritableCgroup(file) {
   }
 }
 
-/** Checks both versions of cgroups. */
+/** Returns whether a cgroup with a CPU limit can be created, under cgroup v1 or v2. */
 function canLimitCpu() {
-  const root = '/sys/fs/cgroup';
-  return canMakeFolder(`${root}/cpu`) || (hasCpuController(root) && canMakeFolder(root));
+  const cgroupMount = '/sys/fs/cgroup';
+  return (
+    canCreateDirectory(`${cgroupMount}/cpu`) ||
+    (hasCpuController(cgroupMount) && canCreateDirectory(cgroupMount))
+  );
 }
 
-/** @param {string} root */
-function hasCpuController(root) {
+/** @param {string} cgroupMount */
+function hasCpuController(cgroupMount) {
   return (
-    isWritableCgroup('cgroup.subtree_control') &&
-    readFileSync(`${root}/cgroup.controllers`, 'utf8').split(/\s/).includes('cpu')
+    isCgroupFileWritable('cgroup.subtree_control') &&
+    readFileSync(`${cgroupMount}/cgroup.controllers`, 'utf8').split(/\s/).includes('cpu')
   );
 }
 
 /** @param {string} parent */
-function canMakeFolder(parent) {
-  const folder = `${parent}/dsh-test-${process.pid}`;
+function canCreateDirectory(parent) {
+  const directory = `${parent}/dsh-test-${process.pid}`;
   try {
-    mkdirSync(folder);
-    rmdirSync(folder);
+    mkdirSync(directory);
+    rmdirSync(directory);
     return true;
   } catch {
     return false;

@@ -1,16 +1,23 @@
-/** The Debian packages that tests and benchmarks use. `provision.mjs` installs them. */
+/**
+ * Lists the Debian packages that tests and benchmarks use, and detects which are missing.
+ * `provision.mjs` installs them.
+ */
 import { existsSync } from 'node:fs';
-import { read } from '../build/process.mjs';
+import { readOutput } from '../build/process.mjs';
 
 /**
  * A package, and optionally a program or file whose presence shows that it is installed.
  * @typedef {{ name: string, program?: string, file?: string }} DebianPackage
  */
 
-/** What the lab needs for hosts in network namespaces that compile. */
-export const hostPackages = [
+/**
+ * The packages that the lab needs to run compile jobs. The lab is a test cluster whose hosts are
+ * network namespaces on one machine.
+ */
+export const labPackages = [
   { name: 'gcc', program: 'gcc' },
-  // Has the C headers; gcc only recommends it, and recommended packages are not installed.
+  // Provides the C headers. The gcc package only recommends libc6-dev, and provision.mjs does not
+  // install recommended packages.
   { name: 'libc6-dev', file: '/usr/include/stdio.h' },
   { name: 'make', program: 'make' },
   { name: 'openssh-server', program: 'sshd' },
@@ -19,7 +26,7 @@ export const hostPackages = [
   { name: 'xz-utils', program: 'xz' },
 ];
 
-/** What a build of the Linux kernel needs as well. */
+/** The additional packages needed to build the Linux kernel. */
 export const kernelPackages = [
   { name: 'linux-source' },
   { name: 'flex', program: 'flex' },
@@ -27,7 +34,7 @@ export const kernelPackages = [
   { name: 'bc', program: 'bc' },
 ];
 
-/** Virtual machines that share a directory by NFS. */
+/** The packages for virtual machines that share a directory over NFS. */
 export const nfsPackages = [
   { name: 'user-mode-linux', program: 'linux.uml' },
   { name: 'nfs-kernel-server', program: 'rpc.nfsd' },
@@ -35,9 +42,9 @@ export const nfsPackages = [
   { name: 'kmod', program: 'insmod' },
 ];
 
-/** What `npm run test:all` needs. */
-export const packagesOfTests = [
-  ...hostPackages,
+/** The packages that `npm run test:all` needs. */
+export const testPackages = [
+  ...labPackages,
   ...nfsPackages,
   { name: 'rsh-redone-server', program: 'in.rshd' },
   { name: 'rsh-redone-client', program: 'rsh-redone-rsh' },
@@ -80,7 +87,7 @@ export const packagesOfTests = [
   { name: 'snakemake', program: 'snakemake' },
   { name: 'cargo', program: 'cargo' },
   { name: 'golang-go', program: 'go' },
-  // For the archive, and hosts that have nothing but Debian.
+  // For the release archive, and for lab hosts with their own minimal Debian.
   { name: 'gcc-aarch64-linux-gnu', program: 'aarch64-linux-gnu-gcc' },
   { name: 'libc6-dev-arm64-cross' },
   { name: 'qemu-user-static', program: 'qemu-aarch64-static' },
@@ -92,36 +99,38 @@ export const packagesOfTests = [
 ];
 
 /**
- * The names of packages that are not there.
+ * Returns the names of the packages that are not installed.
  * @param {readonly DebianPackage[]} requirements
  */
-export function listMissing(requirements) {
+export function listMissingPackages(requirements) {
   return requirements.filter((each) => !isPresent(each)).map(({ name }) => name);
 }
 
 /**
- * The line that tells the user how to get these packages.
+ * Returns a message that tells the user how to install the given packages.
  * @param {readonly string[]} names
  */
-export function explainMissing(names) {
+export function formatMissingPackagesMessage(names) {
   return `missing Debian packages; as root, run: npm run provision -- ${names.join(' ')}`;
 }
 
 /**
- * Its program, or a file, shows that it is there, however it was installed.
+ * Returns whether a package is installed. Checking for its program or file also detects
+ * installations outside dpkg.
  * @param {DebianPackage} requirement
  */
 function isPresent({ name, program, file }) {
   if (program) return isOnPath(program);
   if (file) return existsSync(file);
-  return read(['dpkg-query', '-W', '-f', '${db:Status-Status}', name]) === 'installed';
+  return readOutput(['dpkg-query', '-W', '-f', '${db:Status-Status}', name]) === 'installed';
 }
 
 /**
- * Also looks in the directories that only root has on its PATH.
+ * Returns whether a program is in PATH, /usr/sbin or /sbin. The last two are usually only in root's
+ * PATH.
  * @param {string} program
  */
 export function isOnPath(program) {
-  const places = [...(process.env.PATH ?? '').split(':'), '/usr/sbin', '/sbin'];
-  return places.some((place) => existsSync(`${place}/${program}`));
+  const directories = [...(process.env.PATH ?? '').split(':'), '/usr/sbin', '/sbin'];
+  return directories.some((directory) => existsSync(`${directory}/${program}`));
 }

@@ -1,87 +1,102 @@
 /**
- * Minimal Debians with sshd, the roots of lab hosts that share nothing with this machine. `build/debian`
- * is of this machine's release and has a compiler. `build/debian-other` is of another release and has
- * none. They come from the same archives as this machine's packages. Needs root.
+ * Creates minimal Debian root filesystems with sshd. A test cluster (`tools/lab`) uses them for
+ * hosts that must share no files with the real machine. `build/debian` uses the real machine's
+ * Debian release and has a compiler. `build/debian-other` uses a different release and has no
+ * compiler. Both come from the real machine's apt repositories. Must run as the root user.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { extname } from 'node:path';
-import { projectDirectory, read, say } from '../build/process.mjs';
+import { projectDirectory, readOutput, log } from '../build/process.mjs';
 
-const packages = ['openssh-server', 'iproute2', 'uidmap'];
-// systemd-tmpfiles cleans up /tmp on most machines.
-const more = ['gcc', 'libc6-dev', 'make', 'systemd-standalone-tmpfiles'];
-// What developers use (`test/fixtures/everyday-commands.txt`).
-const tools = 'ed g++ git python3-venv rsync sqlite3 unzip vim-tiny xz-utils zip'.split(' ');
+const basePackages = ['openssh-server', 'iproute2', 'uidmap'];
+// systemd-tmpfiles is included because it cleans /tmp on most systems.
+const buildPackages = ['gcc', 'libc6-dev', 'make', 'systemd-standalone-tmpfiles'];
+// Common developer tools (`test/fixtures/everyday-commands.txt`).
+const developerTools = 'ed g++ git python3-venv rsync sqlite3 unzip vim-tiny xz-utils zip'.split(
+  ' ',
+);
 
-const MADE = '.packages';
+/** Suffix of the file that records which packages a root filesystem was created with. */
+const PACKAGE_LIST_SUFFIX = '.packages';
 
-/** Makes them once, both at a time; resolves to whether they are there. */
+/** Creates both root filesystems concurrently if needed, and resolves to whether both exist. */
 export async function ensureDebianRoots() {
-  const made = await Promise.all([
-    ensureDebianRoot('debian', [...packages, ...more, ...tools]),
-    ensureDebianRoot('debian-other', [...packages, 'apparmor'], { isOtherRelease: true }),
+  const results = await Promise.all([
+    ensureDebianRoot('debian', [...basePackages, ...buildPackages, ...developerTools]),
+    ensureDebianRoot('debian-other', [...basePackages, 'apparmor'], { isOtherRelease: true }),
   ]);
-  return made.every(Boolean);
+  return results.every(Boolean);
 }
 
 /**
- * Makes `build/NAME` once, with the `included` packages; resolves to whether it is there.
+ * Creates `build/NAME` with the given packages if needed, and resolves to whether it exists.
  * @param {string} name
- * @param {readonly string[]} included
+ * @param {readonly string[]} packages
  */
-export async function ensureDebianRoot(name, included, { isOtherRelease = false } = {}) {
-  if (isMade(name, included)) return true;
-  const lists = ['/etc/apt/sources.list.d/debian.sources', '/etc/apt/sources.list'];
-  const list = lists.find((file) => existsSync(file));
+export async function ensureDebianRoot(name, packages, { isOtherRelease = false } = {}) {
+  if (isUpToDate(name, packages)) return true;
+  const sourceLists = ['/etc/apt/sources.list.d/debian.sources', '/etc/apt/sources.list'];
+  const sourceList = sourceLists.find((file) => existsSync(file));
   const release = /^VERSION_CODENAME=(.*)$/m.exec(readFileSync('/etc/os-release', 'utf8'))?.[1];
-  const canMake = process.getuid?.() === 0 && list && release && read(['mmdebstrap', '--version']);
-  if (!canMake) return false;
+  const canCreate =
+    process.getuid?.() === 0 && sourceList && release && readOutput(['mmdebstrap', '--version']);
+  if (!canCreate) return false;
   mkdirSync(`${projectDirectory}/build`, { recursive: true });
-  if (!isOtherRelease) return makeRoot(name, release, list, included);
-  const other = release === 'trixie' ? 'bookworm' : 'trixie';
-  return makeRoot(name, other, listFor(other, release, list), included);
+  if (!isOtherRelease) return createRootFilesystem(name, release, sourceList, packages);
+  const otherRelease = release === 'trixie' ? 'bookworm' : 'trixie';
+  return createRootFilesystem(
+    name,
+    otherRelease,
+    writeSourceList(otherRelease, release, sourceList),
+    packages,
+  );
 }
 
 /**
- * False if it was made when it had other packages.
+ * Returns whether the root filesystem exists and was created with the same packages.
  * @param {string} name
- * @param {readonly string[]} included
+ * @param {readonly string[]} packages
  */
-function isMade(name, included) {
-  const list = `${projectDirectory}/build/${name}${MADE}`;
-  return existsSync(list) && readFileSync(list, 'utf8') === included.join(' ');
+function isUpToDate(name, packages) {
+  const packageList = `${projectDirectory}/build/${name}${PACKAGE_LIST_SUFFIX}`;
+  return existsSync(packageList) && readFileSync(packageList, 'utf8') === packages.join(' ');
 }
 
 /**
+ * Creates `build/NAME` with mmdebstrap, and resolves to whether that succeeded.
  * @param {string} name
  * @param {string} release
- * @param {string} list
- * @param {readonly string[]} included
+ * @param {string} sourceList The path of an apt source list.
+ * @param {readonly string[]} packages
  */
-async function makeRoot(name, release, list, included) {
-  const root = `${projectDirectory}/build/${name}`;
-  say(`making a minimal Debian ${release} in ${root}`);
-  rmSync(`${root}.new`, { recursive: true, force: true });
-  const words = ['--quiet', '--variant=minbase', `--include=${included.join(',')}`];
-  const child = spawn('mmdebstrap', [...words, release, `${root}.new`, list], { stdio: 'inherit' });
+async function createRootFilesystem(name, release, sourceList, packages) {
+  const rootfs = `${projectDirectory}/build/${name}`;
+  log(`creating a minimal Debian ${release} in ${rootfs}`);
+  rmSync(`${rootfs}.new`, { recursive: true, force: true });
+  const args = ['--quiet', '--variant=minbase', `--include=${packages.join(',')}`];
+  const child = spawn('mmdebstrap', [...args, release, `${rootfs}.new`, sourceList], {
+    stdio: 'inherit',
+  });
   const [status] = await once(child, 'close');
   if (status !== 0) return false;
-  rmSync(root, { recursive: true, force: true });
-  renameSync(`${root}.new`, root);
-  writeFileSync(`${root}${MADE}`, included.join(' '));
+  rmSync(rootfs, { recursive: true, force: true });
+  renameSync(`${rootfs}.new`, rootfs);
+  writeFileSync(`${rootfs}${PACKAGE_LIST_SUFFIX}`, packages.join(' '));
   return true;
 }
 
 /**
- * This machine's list of archives, for another release.
- * @param {string} other
+ * Writes a copy of the apt source list `sourceList` in which `release` is replaced with
+ * `otherRelease`, and returns the copy's path.
+ *
+ * @param {string} otherRelease
  * @param {string} release
- * @param {string} list
+ * @param {string} sourceList
  */
-function listFor(other, release, list) {
-  const file = `${projectDirectory}/build/${other}${extname(list)}`;
-  writeFileSync(file, readFileSync(list, 'utf8').replaceAll(release, other));
+function writeSourceList(otherRelease, release, sourceList) {
+  const file = `${projectDirectory}/build/${otherRelease}${extname(sourceList)}`;
+  writeFileSync(file, readFileSync(sourceList, 'utf8').replaceAll(release, otherRelease));
   return file;
 }

@@ -1,44 +1,50 @@
-/** Debian source packages that a test builds, kept in `build/sources`; fetched without root. */
+/**
+ * Downloads the Debian source packages that tests build, and caches them in `build/sources`. Does
+ * not require root.
+ */
 import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { preparePrivateApt } from './private-apt.mjs';
-import { projectDirectory, read, run, say } from '../build/process.mjs';
+import { projectDirectory, readOutput, run, log } from '../build/process.mjs';
 
-/** Names of source packages, which may differ from the program's name: make is `make-dfsg`. */
+/**
+ * The source packages to download. A package's name may differ from its program's name: the source
+ * of `make` is in `make-dfsg`.
+ */
 export const sourceNames = ['bash', 'gawk', 'lua5.4', 'make-dfsg', 'sed', 'zlib'];
 
 /**
- * Returns the names of the source packages that could not be fetched.
- * They are saved in `directory`/sources. `configuration` is the directory with apt's lists of archives.
+ * Downloads missing source packages into `directory`/sources, and returns the names of those that
+ * could not be fetched. `aptConfigDirectory` contains apt's source lists.
  */
 export function ensureDebianSources({
   names = sourceNames,
   directory = `${projectDirectory}/build`,
-  configuration = '/etc/apt',
+  aptConfigDirectory = '/etc/apt',
 } = {}) {
-  const target = `${directory}/sources`;
-  const missing = findMissing(names, target);
-  if (missing.length === 0 || !read(['apt-get', '--version'])) return missing;
-  say(`fetching Debian sources: ${missing.join(' ')}`);
-  const work = `${directory}/apt`;
+  const cacheDirectory = `${directory}/sources`;
+  const missing = listMissingSources(names, cacheDirectory);
+  if (missing.length === 0 || !readOutput(['apt-get', '--version'])) return missing;
+  log(`fetching Debian sources: ${missing.join(' ')}`);
+  const workDirectory = `${directory}/apt`;
   try {
-    const options = prepareApt(work, configuration);
-    for (const name of missing) fetchSource(name, { options, work, target });
+    const options = prepareAptForSources(workDirectory, aptConfigDirectory);
+    for (const name of missing) fetchSource(name, { options, workDirectory, cacheDirectory });
   } finally {
-    rmSync(work, { recursive: true, force: true });
+    rmSync(workDirectory, { recursive: true, force: true });
   }
-  return findMissing(names, target);
+  return listMissingSources(names, cacheDirectory);
 }
 
 /**
- * Whether a source package has been fetched.
+ * Returns whether a source package has been fetched.
  * @param {string} name
  */
 export function hasDebianSource(name) {
-  return findMissing([name], `${projectDirectory}/build/sources`).length === 0;
+  return listMissingSources([name], `${projectDirectory}/build/sources`).length === 0;
 }
 
 /**
- * The distinct versions of a source package in the output of `apt-cache showsrc`.
+ * Returns the distinct versions of a source package in the output of `apt-cache showsrc`.
  * @param {string} text
  * @param {string} name
  */
@@ -57,78 +63,88 @@ function readField(paragraph, field) {
 
 /**
  * @param {readonly string[]} names
- * @param {string} target
+ * @param {string} cacheDirectory
  */
-function findMissing(names, target) {
-  const files = list(target);
+function listMissingSources(names, cacheDirectory) {
+  const files = listDirectory(cacheDirectory);
   return names.filter(
     (name) => !files.some((file) => file.startsWith(`${name}_`) && file.endsWith('.dsc')),
   );
 }
 
 /**
- * The machine's own lists rarely include sources, and adding them would change the machine.
- * @param {string} work
- * @param {string} configuration
+ * Sets up a private apt configuration with deb-src entries in `workDirectory`, and returns the apt
+ * options that select it. This machine's own source lists rarely have such entries, and must not be
+ * modified.
+ *
+ * @param {string} workDirectory
+ * @param {string} aptConfigDirectory
  */
-function prepareApt(work, configuration) {
-  mkdirSync(`${work}/sources.list.d`, { recursive: true });
-  copySourceLists(work, configuration);
+function prepareAptForSources(workDirectory, aptConfigDirectory) {
+  mkdirSync(`${workDirectory}/sources.list.d`, { recursive: true });
+  copySourceLists(workDirectory, aptConfigDirectory);
   const options = [
-    ...preparePrivateApt(work),
+    ...preparePrivateApt(workDirectory),
     '-oDir::Etc::sourcelist=/dev/null',
-    `-oDir::Etc::sourceparts=${work}/sources.list.d`,
+    `-oDir::Etc::sourceparts=${workDirectory}/sources.list.d`,
   ];
-  // This fails if one archive has no sources, but still lists those of the others.
+  // The update fails if any repository has no source packages, but it still indexes the other
+  // repositories.
   run(['apt-get', '-q', ...options, 'update']);
   return options;
 }
 
 /**
- * A mirror may list a version whose files it no longer has, so this tries each listed version. Each
- * gets its own folder, so that the remains of a failure are never taken for a source package.
+ * Downloads one source package. A mirror may list a version whose files it no longer has, so each
+ * listed version is tried. Each attempt uses its own directory, so that a partial download is never
+ * mistaken for a package.
+ *
  * @param {string} name
- * @param {{ options: string[], work: string, target: string }} apt
+ * @param {{ options: string[], workDirectory: string, cacheDirectory: string }} apt
  */
-function fetchSource(name, { options, work, target }) {
-  const versions = listVersions(read(['apt-cache', ...options, 'showsrc', name]) ?? '', name);
+function fetchSource(name, { options, workDirectory, cacheDirectory }) {
+  const versions = listVersions(readOutput(['apt-cache', ...options, 'showsrc', name]) ?? '', name);
   for (const [index, version] of versions.entries()) {
-    const folder = `${work}/${name}-${index}`;
-    mkdirSync(folder);
-    const words = ['source', '--download-only', '--only-source', `${name}=${version}`];
-    if (!run(['apt-get', '-q', ...options, ...words], { cwd: folder })) continue;
-    mkdirSync(target, { recursive: true });
-    // Move the .dsc file last: if it is there, all other files are too.
-    const files = readdirSync(folder).toSorted(
+    const directory = `${workDirectory}/${name}-${index}`;
+    mkdirSync(directory);
+    const args = ['source', '--download-only', '--only-source', `${name}=${version}`];
+    if (!run(['apt-get', '-q', ...options, ...args], { cwd: directory })) continue;
+    mkdirSync(cacheDirectory, { recursive: true });
+    // Move the .dsc file last, so that its presence implies that the package is complete.
+    const files = readdirSync(directory).toSorted(
       (a, b) => Number(a.endsWith('.dsc')) - Number(b.endsWith('.dsc')),
     );
-    for (const file of files) renameSync(`${folder}/${file}`, `${target}/${file}`);
+    for (const file of files) renameSync(`${directory}/${file}`, `${cacheDirectory}/${file}`);
     return;
   }
 }
 
 /**
- * Copies the machine's lists, in both of apt's formats, with sources instead of binaries.
- * @param {string} work
- * @param {string} configuration
+ * Copies this machine's source lists, in both of apt's formats, replacing `deb` entries with
+ * `deb-src`.
+ * @param {string} workDirectory
+ * @param {string} aptConfigDirectory
  */
-function copySourceLists(work, configuration) {
-  const parts = `${configuration}/sources.list.d`;
-  const files = [`${configuration}/sources.list`, ...list(parts).map((name) => `${parts}/${name}`)];
+function copySourceLists(workDirectory, aptConfigDirectory) {
+  const parts = `${aptConfigDirectory}/sources.list.d`;
+  const files = [
+    `${aptConfigDirectory}/sources.list`,
+    ...listDirectory(parts).map((name) => `${parts}/${name}`),
+  ];
   for (const [index, file] of files.entries()) {
-    const text = readIfThere(file);
+    const text = readIfExists(file);
     const extension = /\.(list|sources)$/.exec(file)?.[0];
     if (text === undefined || extension === undefined) continue;
     const sources =
       extension === '.list'
         ? text.replace(/^deb-src.*$/gm, '').replace(/^deb(?=\s)/gm, 'deb-src')
         : text.replace(/^Types:.*$/gm, 'Types: deb-src');
-    writeFileSync(`${work}/sources.list.d/${index}${extension}`, sources);
+    writeFileSync(`${workDirectory}/sources.list.d/${index}${extension}`, sources);
   }
 }
 
 /** @param {string} directory */
-function list(directory) {
+function listDirectory(directory) {
   try {
     return readdirSync(directory);
   } catch {
@@ -137,7 +153,7 @@ function list(directory) {
 }
 
 /** @param {string} file */
-function readIfThere(file) {
+function readIfExists(file) {
   try {
     return readFileSync(file, 'utf8');
   } catch {

@@ -1,4 +1,7 @@
-/** A private copy of OpenSSH in `build/openssh`, for machines that lack its server or client. */
+/**
+ * Provides a private copy of OpenSSH in `build/openssh`, for machines that lack the server or the
+ * client.
+ */
 import {
   existsSync,
   mkdirSync,
@@ -10,58 +13,65 @@ import {
 } from 'node:fs';
 import { isOnPath } from './debian-packages.mjs';
 import { preparePrivateApt } from './private-apt.mjs';
-import { projectDirectory, read, run, say } from '../build/process.mjs';
+import { projectDirectory, readOutput, run, log } from '../build/process.mjs';
 
-const target = `${projectDirectory}/build/openssh`;
-const programs = { sshd: 'usr/sbin', ssh: 'usr/bin', 'ssh-keygen': 'usr/bin' };
+const privateCopyDirectory = `${projectDirectory}/build/openssh`;
+const directoryByProgram = { sshd: 'usr/sbin', ssh: 'usr/bin', 'ssh-keygen': 'usr/bin' };
 
 /**
- * Unpacks the distribution's OpenSSH packages, unless the machine has the programs. Needs apt and
- * its archives, but no root. A failure is printed, not thrown, because callers can do without.
+ * Unpacks the distribution's OpenSSH packages, unless the programs are already installed. Requires
+ * apt and its repositories, but no root privileges. Failures are printed instead of thrown, because
+ * the scripts that call this can continue without OpenSSH.
  */
 export function ensureOpenSsh() {
-  if (Object.keys(programs).every(isOnPath) || existsSync(target)) return;
+  if (Object.keys(directoryByProgram).every(isOnPath) || existsSync(privateCopyDirectory)) return;
   if (!isOnPath('apt-get')) return;
-  say('OpenSSH is not installed; unpacking a private copy in build/openssh');
+  log('OpenSSH is not installed; unpacking a private copy in build/openssh');
   mkdirSync(`${projectDirectory}/build`, { recursive: true });
-  const work = mkdtempSync(`${target}-`);
+  const workDirectory = mkdtempSync(`${privateCopyDirectory}-`);
   try {
     // The rename comes last, so that an interrupted run leaves no partial copy in use.
-    if (download(work) && unpack(work)) renameSync(`${work}/root`, target);
-    else say('could not get OpenSSH from the package archives');
+    if (download(workDirectory) && unpack(workDirectory))
+      renameSync(`${workDirectory}/root`, privateCopyDirectory);
+    else log('could not get OpenSSH from the package archives');
   } finally {
-    rmSync(work, { recursive: true, force: true });
+    rmSync(workDirectory, { recursive: true, force: true });
   }
 }
 
-/** Appends the private copy, if there is one, to PATH. The machine's own programs come first. */
+/**
+ * Appends the private copy, if any, to PATH. The copy comes last so that this machine's own
+ * programs take precedence.
+ */
 export function addOpenSshToPath() {
-  if (existsSync(target)) process.env.PATH += `:${target}/wrappers`;
+  if (existsSync(privateCopyDirectory)) process.env.PATH += `:${privateCopyDirectory}/wrappers`;
 }
 
 /**
- * apt works out which libraries the machine lacks, which differs between releases.
- * @param {string} work
+ * Downloads OpenSSH and the libraries that this machine lacks. apt chooses the libraries, because
+ * they differ between releases.
+ * @param {string} workDirectory
  */
-function download(work) {
-  const patience = ['-o', 'Acquire::Retries=1', '-o', 'Acquire::http::Timeout=20'];
-  const apt = ['apt-get', '-qq', ...preparePrivateApt(work), ...patience];
-  // This fails if any one archive is unreachable, but the others may be enough.
+function download(workDirectory) {
+  const timeouts = ['-o', 'Acquire::Retries=1', '-o', 'Acquire::http::Timeout=20'];
+  const apt = ['apt-get', '-qq', ...preparePrivateApt(workDirectory), ...timeouts];
+  // The update fails if any repository is unreachable. Ignore that failure, because the other
+  // repositories may be enough.
   run([...apt, 'update']);
   const install = ['install', '--download-only', '--reinstall', '--no-install-recommends'];
   return run([...apt, ...install, 'openssh-server', 'openssh-client']);
 }
 
-/** @param {string} work */
-function unpack(work) {
-  const archives = `${work}/cache/archives`;
-  const root = `${work}/root`;
+/** @param {string} workDirectory */
+function unpack(workDirectory) {
+  const archives = `${workDirectory}/cache/archives`;
+  const root = `${workDirectory}/root`;
   const packages = readdirSync(archives).filter((name) => /^(openssh|lib|zlib).*\.deb$/.test(name));
   if (!packages.every((name) => run(['dpkg-deb', '-x', `${archives}/${name}`, root]))) return false;
   mkdirSync(`${root}/wrappers`, { recursive: true });
-  for (const [name, directory] of Object.entries(programs)) {
+  for (const [name, directory] of Object.entries(directoryByProgram)) {
     const options = name === 'sshd' ? helperOptions(root) : '';
-    writeFileSync(`${root}/wrappers/${name}`, wrapper(`${directory}/${name}`, options), {
+    writeFileSync(`${root}/wrappers/${name}`, formatWrapper(`${directory}/${name}`, options), {
       mode: 0o755,
     });
   }
@@ -69,8 +79,10 @@ function unpack(work) {
 }
 
 /**
- * Since OpenSSH 9.8, sshd executes helper programs by absolute paths.
- * @param {string} root
+ * Returns the sshd options that point to the unpacked copies of its helper programs. OpenSSH 9.8
+ * and later run the helpers by absolute path.
+ *
+ * @param {string} root The directory into which the packages were unpacked.
  */
 function helperOptions(root) {
   const helpers = { SshdSessionPath: 'sshd-session', SshdAuthPath: 'sshd-auth' };
@@ -81,12 +93,13 @@ function helperOptions(root) {
 }
 
 /**
- * Finds its files relative to itself, so that the clone can be moved.
+ * Returns the text of a script that runs `program`. The script locates the program relative to the
+ * script's own path, so that the checkout can be moved.
  * @param {string} program
  * @param {string} options
  */
-function wrapper(program, options) {
-  const triplet = read(['cc', '-print-multiarch'])?.trim() ?? '';
+function formatWrapper(program, options) {
+  const triplet = readOutput(['cc', '-print-multiarch'])?.trim() ?? '';
   return `#!/bin/sh
 root=\${0%/*}/..
 export LD_LIBRARY_PATH="$root/usr/lib/${triplet}:$root/lib/${triplet}"

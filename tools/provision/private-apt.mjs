@@ -1,16 +1,19 @@
-/** Lets apt download packages without root, and without changing the machine. */
+/**
+ * Configures apt to download packages without root and without modifying this machine's apt state.
+ */
 import { mkdirSync, writeFileSync } from 'node:fs';
 
 /**
  * Returns options that give apt-get and apt-cache their own lists, cache and logs in `directory`.
- * They still use the machine's archives, keys and proxy.
+ * Both programs still use this machine's repositories, keys and proxy.
  * @param {string} directory
  */
 export function preparePrivateApt(directory) {
   for (const part of ['lists/partial', 'cache/archives/partial']) {
     mkdirSync(`${directory}/${part}`, { recursive: true });
   }
-  // The machine's hooks write to /var. Only a configuration file can remove them.
+  // This machine's apt hooks write to /var, so disable them. apt can clear hooks only in a
+  // configuration file, not on the command line.
   const hooks = ['APT::Update', 'APT::Install', 'AptCli::Hooks', 'DPkg'];
   writeFileSync(`${directory}/apt.conf`, hooks.map((name) => `#clear ${name};\n`).join(''));
   const settings = {
@@ -20,7 +23,7 @@ export function preparePrivateApt(directory) {
     'Dir::Cache::archives': `${directory}/cache/archives`,
     'Dir::Log': directory,
     'Debug::NoLocking': 'true',
-    // As root, apt would fetch as the user _apt, who cannot write here.
+    // As root, apt would fetch as the user _apt, who cannot write to this directory.
     'APT::Sandbox::User': '',
     'Acquire::Languages': 'none',
   };

@@ -1,51 +1,58 @@
 /**
- * `npm run provision`: installs the Debian packages of the full test suite, and puts source packages
- * and minimal Debians in `build/`. `npm run provision -- NAME…` installs only the named packages.
- * No other script of this project changes the machine. Exits with 1 if something is still missing.
+ * Implements `npm run provision`, which installs the Debian packages for the full test suite, and
+ * puts source packages and minimal Debian root filesystems in `build/`. `npm run provision --
+ * NAME…` installs only the named packages. This is the only script in the project that modifies the
+ * host. It exits with status 1 if anything is still missing.
  */
 import { mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { listMissing, packagesOfTests } from './debian-packages.mjs';
+import { listMissingPackages, testPackages } from './debian-packages.mjs';
 import { ensureDebianRoots } from './debian-root.mjs';
 import { ensureDebianSources } from './debian-sources.mjs';
-import { read, run, say } from '../build/process.mjs';
+import { readOutput, run, log } from '../build/process.mjs';
 
-if (process.getuid?.() !== 0 || !read(['apt-get', '--version'])) {
-  say('provision: this installs Debian packages: run it as root on a machine with apt-get');
+if (process.getuid?.() !== 0 || !readOutput(['apt-get', '--version'])) {
+  log('provision: this installs Debian packages: run it as root on a host with apt-get');
   process.exit(1);
 }
 
-const named = process.argv.slice(2).map((name) => ({ name }));
-const missing = named.length > 0 ? install(named) : await provisionTests();
-if (missing.length > 0) say(`provision: could not get ${missing.join(', ')}`);
+const requestedPackages = process.argv.slice(2).map((name) => ({ name }));
+const missing = requestedPackages.length > 0 ? install(requestedPackages) : await provisionTests();
+if (missing.length > 0) log(`provision: could not get ${missing.join(', ')}`);
 process.exit(missing.length > 0 ? 1 : 0);
 
+/** Installs everything that the tests need, and returns the names of what is still missing. */
 async function provisionTests() {
-  // A package that this release or architecture does not have is no error. Its tests are skipped.
-  const packages = install(packagesOfTests).filter(isKnown);
+  // A package that does not exist for this release or architecture is not an error; its tests are
+  // skipped.
+  const packages = install(testPackages).filter(isInstallable);
   const sources = ensureDebianSources().map((name) => `the source of ${name}`);
   return [...packages, ...sources, ...((await ensureDebianRoots()) ? [] : ['a minimal Debian'])];
 }
 
 /**
- * Returns the names of the packages that are still missing.
+ * Installs packages, and returns the names of those that are still missing.
  * @param {readonly import('./debian-packages.mjs').DebianPackage[]} packages
  */
 function install(packages) {
-  const names = listMissing(packages);
+  const names = listMissingPackages(packages);
   if (names.length === 0) return [];
-  say(`installing Debian packages: ${names.join(' ')}`);
+  log(`installing Debian packages: ${names.join(' ')}`);
   run(['apt-get', '-q', 'update']);
-  const known = names.filter(isKnown);
+  const installable = names.filter(isInstallable);
   // If one package cannot be fetched, apt-get installs none, so try them one by one.
-  if (!installWithoutServices(known)) for (const name of known) installWithoutServices([name]);
-  return listMissing(packages);
+  if (!installWithoutServices(installable))
+    for (const name of installable) installWithoutServices([name]);
+  return listMissingPackages(packages);
 }
 
 /**
- * Tests run their own servers, so the packages must not start the machine's. Maintainer scripts find
- * stubs on their PATH instead of the programs that would. The usual way, /usr/sbin/policy-rc.d, would
- * stay behind if this script were killed, and then keep all later packages from starting services.
+ * Installs packages without starting their services, because tests run their own servers. The
+ * packages' maintainer scripts start services through invoke-rc.d or deb-systemd-invoke, so they
+ * get a PATH in which those programs are stubs. The usual mechanism, /usr/sbin/policy-rc.d, is not
+ * used: the file would remain if this script were killed, and would then stop all later packages
+ * from starting services.
+ *
  * @param {readonly string[]} names
  */
 function installWithoutServices(names) {
@@ -64,10 +71,10 @@ function installWithoutServices(names) {
 }
 
 /**
- * Whether this machine's package lists contain the package.
+ * Returns whether apt has an installation candidate for the package.
  * @param {string} name
  */
-function isKnown(name) {
-  const policy = read(['env', 'LC_ALL=C', 'apt-cache', 'policy', name]) ?? '';
+function isInstallable(name) {
+  const policy = readOutput(['env', 'LC_ALL=C', 'apt-cache', 'policy', name]) ?? '';
   return /^ {2}Candidate: (?!\(none\))/m.test(policy);
 }

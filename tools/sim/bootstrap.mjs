@@ -1,10 +1,10 @@
-/** `npm run sim -- …`: builds if something has changed, then runs `tools/sim/main.ts`. */
+/** Implements `npm run sim`: rebuilds if necessary, then runs `tools/sim/main.ts`. */
 import { ensureBuild, runTool } from '../build/build.mjs';
-import { exitWith } from '../build/process.mjs';
+import { exitWithError } from '../build/process.mjs';
 
 try {
   ensureBuild();
 } catch (error) {
-  exitWith('sim', error);
+  exitWithError('sim', error);
 }
 await runTool('sim');

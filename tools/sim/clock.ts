@@ -1,76 +1,84 @@
+/** Implements the discrete-event scheduler that drives the simulation in virtual time. */
+
 /**
- * Virtual time: a queue of planned events. Events for the same time happen in the order of
- * planning.
+ * A virtual clock with a queue of scheduled events. Simultaneous events run in the order in which
+ * they were scheduled.
  */
-export interface Agenda {
+export interface VirtualClock {
   nowMs(): number;
-  /** Plans `act`; a time in the past means now. */
-  at(atMs: number, act: () => void): void;
-  after(waitMs: number, act: () => void): void;
-  /** Lets time pass up to `endMs`, or until `stop` returns true after an event. */
-  run(endMs: number, stop?: () => boolean): void;
+  /** Schedules `action` at an absolute time. A time in the past means now. */
+  at(atMs: number, action: () => void): void;
+  /** Schedules `action` after a delay. */
+  after(waitMs: number, action: () => void): void;
+  /**
+   * Advances the clock to `endMs`, running each event that is due. Returns early if `shouldStop`
+   * returns true after an event.
+   */
+  run(endMs: number, shouldStop?: () => boolean): void;
 }
 
-interface Entry {
+interface ScheduledEvent {
   readonly atMs: number;
+  /** The sequence number that breaks ties between simultaneous events. */
   readonly order: number;
-  readonly act: () => void;
+  readonly action: () => void;
 }
 
-export function createAgenda(): Agenda {
-  const heap: Entry[] = [];
+/** Creates a virtual clock that starts at 0 ms. */
+export function createVirtualClock(): VirtualClock {
+  const heap: ScheduledEvent[] = [];
   let nowMs = 0;
-  let planned = 0;
-  function at(atMs: number, act: () => void): void {
-    push(heap, { atMs: Math.max(atMs, nowMs), order: planned, act });
-    planned += 1;
+  let nextOrder = 0;
+  function at(atMs: number, action: () => void): void {
+    push(heap, { atMs: Math.max(atMs, nowMs), order: nextOrder, action });
+    nextOrder += 1;
   }
   return {
     nowMs: () => nowMs,
     at,
-    after: (waitMs, act) => at(nowMs + waitMs, act),
-    run(endMs, stop) {
+    after: (waitMs, action) => at(nowMs + waitMs, action),
+    run(endMs, shouldStop) {
       while (heap.length > 0 && heap[0]!.atMs <= endMs) {
-        const { atMs, act } = pop(heap);
+        const { atMs, action } = pop(heap);
         nowMs = atMs;
-        act();
-        if (stop?.()) return;
+        action();
+        if (shouldStop?.()) return;
       }
       nowMs = Math.max(nowMs, endMs);
     },
   };
 }
 
-function isBefore(a: Entry, b: Entry): boolean {
+function isBefore(a: ScheduledEvent, b: ScheduledEvent): boolean {
   return a.atMs < b.atMs || (a.atMs === b.atMs && a.order < b.order);
 }
 
-function push(heap: Entry[], entry: Entry): void {
-  let at = heap.length;
-  while (at > 0) {
-    const above = (at - 1) >> 1;
-    if (!isBefore(entry, heap[above]!)) break;
-    heap[at] = heap[above]!;
-    at = above;
+function push(heap: ScheduledEvent[], entry: ScheduledEvent): void {
+  let index = heap.length;
+  while (index > 0) {
+    const parent = (index - 1) >> 1;
+    if (!isBefore(entry, heap[parent]!)) break;
+    heap[index] = heap[parent]!;
+    index = parent;
   }
-  heap[at] = entry;
+  heap[index] = entry;
 }
 
-/** Takes the first entry; the heap is not empty. */
-function pop(heap: Entry[]): Entry {
+/** Removes and returns the earliest entry. The heap must not be empty. */
+function pop(heap: ScheduledEvent[]): ScheduledEvent {
   const first = heap[0]!;
   const entry = heap.pop()!;
   const { length } = heap;
   if (length === 0) return first;
-  let at = 0;
+  let index = 0;
   for (;;) {
-    let below = 2 * at + 1;
-    if (below >= length) break;
-    if (below + 1 < length && isBefore(heap[below + 1]!, heap[below]!)) below += 1;
-    if (!isBefore(heap[below]!, entry)) break;
-    heap[at] = heap[below]!;
-    at = below;
+    let child = 2 * index + 1;
+    if (child >= length) break;
+    if (child + 1 < length && isBefore(heap[child + 1]!, heap[child]!)) child += 1;
+    if (!isBefore(heap[child]!, entry)) break;
+    heap[index] = heap[child]!;
+    index = child;
   }
-  heap[at] = entry;
+  heap[index] = entry;
   return first;
 }

@@ -1,6 +1,7 @@
 /**
- * Everything that the simulator uses of the core. A simulated world runs on one such module: the
- * shipped one, or one with a planted bug (`patched-core.ts`).
+ * Re-exports the parts of `src/core` (the daemon's logic without I/O) that the simulator uses. A
+ * simulation runs on either this module or a patched copy of it. To create such a copy,
+ * `patched-core.ts` replaces source lines in `src/core`, which injects a bug or varies a constant.
  */
 export { createDaemonState, isInUse } from '../../src/core/daemon-state.ts';
 export { nextWakeup, step } from '../../src/core/daemon.ts';

@@ -1,6 +1,6 @@
 /**
- * One daemon in virtual time: the core's state machine, its timer, clocks and clients. It can be
- * killed, restarted, and stalled as on a busy machine.
+ * Simulates one daemon in virtual time: the state machine of `src/core` with its timer, clocks and
+ * clients. The daemon can be killed, restarted, or stalled as it would be on an overloaded node.
  */
 import type { Cluster } from '../../src/core/cluster/cluster.ts';
 import type { DaemonState, Effect, Measurement } from '../../src/core/daemon-state.ts';
@@ -9,29 +9,41 @@ import { type Authenticator, encodeVersion } from '../../src/core/wire/packet.ts
 import type { Policy } from '../../src/core/placement/cost.ts';
 import type { ControlReply } from '../../src/core/wire/control.ts';
 import type { ControlRequest } from '../../src/core/wire/control-request.ts';
-import type { Agenda } from './clock.ts';
-import type * as shippedCore from './core.ts';
+import type { VirtualClock } from './clock.ts';
+import type * as unmodifiedCore from './core.ts';
 import type { Random } from './random.ts';
 
-export type Core = typeof shippedCore;
+/**
+ * The functions that the simulator needs from `src/core`. They come from either the real code
+ * (`core.ts`) or a copy with modified source lines, such as an injected bug (`patched-core.ts`).
+ */
+export type Core = typeof unmodifiedCore;
 
-/** The default of dshd. */
-const MAX_LOOPS = 5;
+/**
+ * dshd's default for `--max-loops`: a node's load report is dropped after this many ticks without a
+ * newer one.
+ */
+const DROP_AFTER_TICKS = 5;
 
 interface DaemonSetup {
   readonly core: Core;
-  readonly agenda: Agenda;
+  readonly clock: VirtualClock;
   readonly random: Random;
   readonly cluster: Cluster;
-  /** What the daemon's monotonic clock is ahead of the agenda. */
+  /** Offset of the daemon's monotonic clock from the virtual clock. */
   readonly clockOffsetMs: number;
   readonly policy?: Policy;
   readonly authenticator?: Authenticator | undefined;
+  /** Measures the node's load and memory. */
   sample(): Measurement;
+  /** Sends a packet to the node with the ID `to`. */
   send(to: number, bytes: Uint8Array): void;
 }
 
-/** Called after each step, for traces and checks. `localMs` is the daemon's own clock. */
+/**
+ * A callback that runs each time a daemon has handled an event, for traces and invariant checks.
+ * `localMs` is the time on the daemon's monotonic clock.
+ */
 export type StepObserver = (
   daemon: Daemon,
   event: DaemonEvent,
@@ -39,42 +51,54 @@ export type StepObserver = (
   localMs: number,
 ) => void;
 
+/** A simulated dshd. */
 export interface Daemon {
   readonly node: Cluster['self'];
-  /** Undefined: the daemon does not run. */
+  /** Returns the core's state, or undefined if the daemon is not running. */
   state(): DaemonState | undefined;
   start(): void;
   kill(): void;
-  /** Stalls the daemon for this long; events wait meanwhile. */
+  /** Stalls the daemon for the given time. Events that arrive meanwhile are queued. */
   stall(ms: number): void;
-  /** When the present or last stall ends. */
+  /** Returns the time at which the current or most recent stall ends. */
   stalledUntilMs(): number;
-  feed(event: DaemonEvent): void;
-  /** Makes the daemon do what is due by now; an early wakeup does no harm. */
+  handleEvent(event: DaemonEvent): void;
+  /** Makes the daemon process everything that is due. An early wakeup is harmless. */
   wake(): void;
-  datagram(from: number | undefined, bytes: Uint8Array): void;
+  /** Delivers a UDP packet to the daemon. `from` is the ID of the sending node, if known. */
+  receive(from: number | undefined, bytes: Uint8Array): void;
+  /** Takes a load sample. Must be called five times per second. */
   measure(): void;
+  /**
+   * Simulates a client that connects to the daemon's socket. `client` is an ID for the connection.
+   */
   openClient(client: number): void;
   closeClient(client: number): void;
-  /** Asks for a node; undefined: the daemon died before it answered. */
-  ask(
+  /** Requests a placement. `onReply` receives undefined if the daemon dies before it responds. */
+  requestNode(
     client: number,
     request: NodeRequest,
-    answered: (reply: ControlReply | undefined) => void,
+    onReply: (reply: ControlReply | undefined) => void,
   ): void;
-  tell(client: number, request: ControlRequest): void;
+  /** Sends a request without waiting for a response. */
+  send(client: number, request: ControlRequest): void;
   /**
-   * Returns what tells of a job that this daemon has just placed. After a restart it does nothing: the daemon
-   * then does not know the job, and reuses its number.
+   * Returns a function that reports state changes of a job that this daemon has just placed. The
+   * function does nothing after the daemon has restarted, because the new daemon does not know the
+   * job and may reuse its ID.
    */
-  reportOn(client: number, job: number): (op: 'started' | 'ended' | 'unreachable') => void;
-  /** The daemon's monotonic clock, which starts at an arbitrary value. */
+  createJobReporter(
+    client: number,
+    job: number,
+  ): (op: 'started' | 'finished' | 'unreachable') => void;
+  /** Returns the time on the daemon's monotonic clock, which starts at an arbitrary value. */
   localMs(): number;
-  /** Changes the wall clock by `ms`. */
-  stepClock(ms: number): void;
-  observe: StepObserver | undefined;
+  /** Makes the wall clock jump by `ms`, which may be negative. */
+  stepWallClock(ms: number): void;
+  onStep: StepObserver | undefined;
 }
 
+/** A request to choose a node, without the request ID, which `requestNode` adds. */
 type NodeRequest =
   Extract<ControlRequest, { readonly op: 'place' | 'best' }> extends infer R
     ? R extends unknown
@@ -82,190 +106,203 @@ type NodeRequest =
       : never
     : never;
 
-/** The client id of the user's agent, which stays connected as long as the daemon runs. */
-export const AGENT = 1;
+/** The client ID of the user's agent. The agent stays connected for as long as the daemon runs. */
+export const AGENT_CLIENT_ID = 1;
 
 /**
- * How many packets the kernel keeps for an unread socket: net.core.rmem_default over an skb's
- * size.
+ * The number of packets that the kernel buffers for a socket that nobody reads. It equals
+ * net.core.rmem_default divided by the kernel memory that one packet takes.
  */
 const BACKLOG_MAX = 256;
-/** While the daemon is not in use, one in this many samples is taken. */
-const IDLE_SAMPLES = 5;
+/** While the daemon is idle, it receives only every fifth load sample. */
+const IDLE_SAMPLE_DIVISOR = 5;
 /** dshd's timer fires up to a millisecond late. */
 const TIMER_LATE_MS = 1;
+/** The wall clock time at which every simulation starts, in milliseconds since the Unix epoch. */
 export const START_OF_2026_MS = 1_767_225_600_000;
 
+/** Creates a simulated daemon, which does not run until `start` is called. */
 export function createDaemon(setup: DaemonSetup): Daemon {
-  const { agenda } = setup;
-  const instance: Instance = {
+  const { clock } = setup;
+  const internals: DaemonInternals = {
     setup,
     wallOffsetMs: 0,
     lastEpoch: 0,
     state: undefined,
-    plannedMs: Infinity,
+    wakeupMs: Infinity,
     stalledUntilMs: 0,
     skippedSamples: 0,
     backlog: [],
-    waiting: new Map(),
-    lastId: 0,
+    replyCallbacks: new Map(),
+    lastRequestId: 0,
     daemon: {
       node: setup.cluster.self,
-      observe: undefined,
-      state: () => instance.state,
-      localMs: () => agenda.nowMs() + setup.clockOffsetMs,
-      stepClock: (ms) => void (instance.wallOffsetMs += ms),
-      stalledUntilMs: () => instance.stalledUntilMs,
-      start: () => start(instance),
-      kill: () => kill(instance),
+      onStep: undefined,
+      state: () => internals.state,
+      localMs: () => clock.nowMs() + setup.clockOffsetMs,
+      stepWallClock: (ms) => void (internals.wallOffsetMs += ms),
+      stalledUntilMs: () => internals.stalledUntilMs,
+      start: () => start(internals),
+      kill: () => kill(internals),
       stall(ms) {
-        if (!instance.state || isStalled(instance)) return;
-        instance.stalledUntilMs = agenda.nowMs() + ms;
-        agenda.at(instance.stalledUntilMs, () => catchUp(instance));
+        if (!internals.state || isStalled(internals)) return;
+        internals.stalledUntilMs = clock.nowMs() + ms;
+        clock.at(internals.stalledUntilMs, () => catchUp(internals));
       },
-      feed: (event) => feed(instance, event),
-      wake: () => feed(instance, { type: 'wakeup' }),
-      datagram: (from, bytes) => feed(instance, { type: 'datagram', from, bytes }),
-      measure: () => measure(instance),
-      openClient: (client) => feed(instance, { type: 'client-opened', client }),
-      closeClient: (client) => feed(instance, { type: 'client-closed', client }),
-      ask(client, question, answered) {
-        if (!instance.state) {
-          answered(undefined);
+      handleEvent: (event) => handleEvent(internals, event),
+      wake: () => handleEvent(internals, { type: 'wakeup' }),
+      receive: (from, bytes) => handleEvent(internals, { type: 'datagram', from, bytes }),
+      measure: () => measure(internals),
+      openClient: (client) => handleEvent(internals, { type: 'client-opened', client }),
+      closeClient: (client) => handleEvent(internals, { type: 'client-closed', client }),
+      requestNode(client, fields, onReply) {
+        if (!internals.state) {
+          onReply(undefined);
           return;
         }
-        instance.lastId += 1;
-        instance.waiting.set(instance.lastId, answered);
-        const request = { ...question, id: instance.lastId };
-        feed(instance, { type: 'request', client, request });
+        internals.lastRequestId += 1;
+        internals.replyCallbacks.set(internals.lastRequestId, onReply);
+        const request = { ...fields, id: internals.lastRequestId };
+        handleEvent(internals, { type: 'request', client, request });
       },
-      tell: (client, request) => feed(instance, { type: 'request', client, request }),
-      reportOn(client, job) {
-        const { state, daemon } = instance;
+      send: (client, request) => handleEvent(internals, { type: 'request', client, request }),
+      createJobReporter(client, job) {
+        const { state, daemon } = internals;
         return (op) => {
-          if (instance.state === state) daemon.tell(client, { op, job });
+          if (internals.state === state) daemon.send(client, { op, job });
         };
       },
     },
   };
-  return instance.daemon;
+  return internals.daemon;
 }
 
-interface Instance {
+/** The mutable state behind a `Daemon`. */
+interface DaemonInternals {
   readonly setup: DaemonSetup;
   readonly daemon: Daemon;
   wallOffsetMs: number;
+  /**
+   * The epoch of the most recent start. An epoch is the daemon's start time, by which peers detect
+   * a restart.
+   */
   lastEpoch: number;
   state: DaemonState | undefined;
-  /** When the next wakeup is planned. */
-  plannedMs: number;
+  /** The time of the next scheduled wakeup. */
+  wakeupMs: number;
   stalledUntilMs: number;
+  /** The number of load samples taken since the daemon last received one. */
   skippedSamples: number;
-  /** Events that came during a stall. */
+  /** Events that arrived during a stall. */
   backlog: DaemonEvent[];
-  /** Unanswered questions by id. */
-  waiting: Map<number, (reply: ControlReply | undefined) => void>;
-  lastId: number;
+  /** Callbacks of outstanding requests, by request ID. */
+  replyCallbacks: Map<number, (reply: ControlReply | undefined) => void>;
+  lastRequestId: number;
 }
 
-function start(instance: Instance): void {
-  const { core, cluster, sample, authenticator } = instance.setup;
-  const { policy = core.builtinPolicies['fresh']! } = instance.setup;
-  // As in dshd: the wall clock, but always higher than at an earlier start.
-  instance.lastEpoch = Math.max(instance.lastEpoch + 1, wallMs(instance));
+function start(internals: DaemonInternals): void {
+  const { core, cluster, sample, authenticator } = internals.setup;
+  const { policy = core.builtinPolicies['fresh']! } = internals.setup;
+  // As in dshd, the epoch is the wall clock time, but always greater than the previous epoch.
+  internals.lastEpoch = Math.max(internals.lastEpoch + 1, wallMs(internals));
   const options = {
-    epoch: instance.lastEpoch,
+    epoch: internals.lastEpoch,
     cluster,
     policy,
-    maxLoops: MAX_LOOPS,
+    dropAfterTicks: DROP_AFTER_TICKS,
     measurement: sample(),
     version: encodeVersion('1.2.3'),
     ...(authenticator && { authenticator }),
   };
-  instance.state = core.createDaemonState(options, instance.daemon.localMs());
-  feed(instance, { type: 'client-opened', client: AGENT });
+  internals.state = core.createDaemonState(options, internals.daemon.localMs());
+  handleEvent(internals, { type: 'client-opened', client: AGENT_CLIENT_ID });
 }
 
-function wallMs({ setup, wallOffsetMs }: Instance): number {
-  return Math.round(START_OF_2026_MS + setup.agenda.nowMs() + wallOffsetMs);
+function wallMs({ setup, wallOffsetMs }: DaemonInternals): number {
+  return Math.round(START_OF_2026_MS + setup.clock.nowMs() + wallOffsetMs);
 }
 
-function kill(instance: Instance): void {
-  const cutOff = [...instance.waiting.values()];
-  instance.state = undefined;
-  instance.plannedMs = Infinity;
-  instance.stalledUntilMs = 0;
-  instance.backlog = [];
-  instance.waiting.clear();
-  for (const answered of cutOff) answered(undefined);
+function kill(internals: DaemonInternals): void {
+  const callbacks = [...internals.replyCallbacks.values()];
+  internals.state = undefined;
+  internals.wakeupMs = Infinity;
+  internals.stalledUntilMs = 0;
+  internals.backlog = [];
+  internals.replyCallbacks.clear();
+  for (const onReply of callbacks) onReply(undefined);
 }
 
-/** As in dshd: five times a second, or once a second while nobody asks for nodes. */
-function measure(instance: Instance): void {
-  const { state, setup, daemon } = instance;
+/**
+ * Samples the load as dshd does: five times per second, or once per second while the daemon has no
+ * jobs, reservations or recent requests.
+ */
+function measure(internals: DaemonInternals): void {
+  const { state, setup, daemon } = internals;
   const measurement = setup.sample();
-  // A late interval timer fires only once, and reads the values of that moment.
-  if (!state || isStalled(instance)) return;
-  instance.skippedSamples += 1;
+  // A late interval timer fires only once instead of catching up, so the samples that fall within a
+  // stall are dropped.
+  if (!state || isStalled(internals)) return;
+  internals.skippedSamples += 1;
   const isIdle = !setup.core.isInUse(state, daemon.localMs());
-  if (isIdle && instance.skippedSamples < IDLE_SAMPLES) return;
-  instance.skippedSamples = 0;
-  feed(instance, { type: 'measured', measurement, clockMs: wallMs(instance) });
+  if (isIdle && internals.skippedSamples < IDLE_SAMPLE_DIVISOR) return;
+  internals.skippedSamples = 0;
+  handleEvent(internals, { type: 'measured', measurement, clockMs: wallMs(internals) });
 }
 
-function isStalled({ setup, stalledUntilMs }: Instance): boolean {
-  return stalledUntilMs > setup.agenda.nowMs();
+function isStalled({ setup, stalledUntilMs }: DaemonInternals): boolean {
+  return stalledUntilMs > setup.clock.nowMs();
 }
 
-function catchUp(instance: Instance): void {
-  if (!instance.state || isStalled(instance)) return;
-  const events = instance.backlog;
-  instance.backlog = [];
-  for (const event of events) feed(instance, event);
-  feed(instance, { type: 'wakeup' });
+/** Processes the events that were queued during a stall. */
+function catchUp(internals: DaemonInternals): void {
+  if (!internals.state || isStalled(internals)) return;
+  const events = internals.backlog;
+  internals.backlog = [];
+  for (const event of events) handleEvent(internals, event);
+  handleEvent(internals, { type: 'wakeup' });
 }
 
-function feed(instance: Instance, event: DaemonEvent): void {
-  const { state, daemon, setup, backlog } = instance;
+function handleEvent(internals: DaemonInternals, event: DaemonEvent): void {
+  const { state, daemon, setup, backlog } = internals;
   if (!state) return;
-  if (isStalled(instance)) {
+  if (isStalled(internals)) {
     if (event.type !== 'datagram' || backlog.length < BACKLOG_MAX) backlog.push(event);
     return;
   }
   const localMs = daemon.localMs();
   const effects = setup.core.step(state, event, localMs, setup.random);
-  daemon.observe?.(daemon, event, effects, localMs);
-  for (const effect of effects) perform(instance, effect);
-  planWakeup(instance);
+  daemon.onStep?.(daemon, event, effects, localMs);
+  for (const effect of effects) applyEffect(internals, effect);
+  scheduleWakeup(internals);
 }
 
-function perform({ setup, waiting }: Instance, effect: Effect): void {
+function applyEffect({ setup, replyCallbacks }: DaemonInternals, effect: Effect): void {
   if (effect.type === 'send') {
     setup.send(effect.to, effect.bytes);
     return;
   }
   const { id, op } = effect.reply;
-  // More will follow.
-  if (op === 'waiting') return;
-  const answered = id === undefined ? undefined : waiting.get(id);
-  if (!answered) return;
-  waiting.delete(id!);
-  answered(effect.reply);
+  // This is only a progress update; the final response follows.
+  if (op === 'pending') return;
+  const onReply = id === undefined ? undefined : replyCallbacks.get(id);
+  if (!onReply) return;
+  replyCallbacks.delete(id!);
+  onReply(effect.reply);
 }
 
-function planWakeup(instance: Instance): void {
-  const { state, setup, daemon } = instance;
+function scheduleWakeup(internals: DaemonInternals): void {
+  const { state, setup, daemon } = internals;
   if (!state) return;
   const dueMs = setup.core.nextWakeup(state) - setup.clockOffsetMs + TIMER_LATE_MS;
-  if (dueMs >= instance.plannedMs) return;
-  instance.plannedMs = dueMs;
-  setup.agenda.at(dueMs, () => {
-    // An earlier wakeup has replaced this one.
-    if (instance.plannedMs !== dueMs) return;
-    instance.plannedMs = Infinity;
-    if (!instance.state) return;
-    if (setup.core.nextWakeup(instance.state) <= daemon.localMs())
-      feed(instance, { type: 'wakeup' });
-    else planWakeup(instance);
+  if (dueMs >= internals.wakeupMs) return;
+  internals.wakeupMs = dueMs;
+  setup.clock.at(dueMs, () => {
+    // Do nothing if this wakeup was superseded by one that is due earlier.
+    if (internals.wakeupMs !== dueMs) return;
+    internals.wakeupMs = Infinity;
+    if (!internals.state) return;
+    if (setup.core.nextWakeup(internals.state) <= daemon.localMs())
+      handleEvent(internals, { type: 'wakeup' });
+    else scheduleWakeup(internals);
   });
 }

@@ -1,111 +1,126 @@
 /**
- * `sim dissemination`: the network traffic for each size of cluster, and how well the nodes know each
- * other. The daemons have no jobs and run until their tables are stable.
+ * The simulator's `dissemination` suite, which measures how fast gossip spreads load reports. For
+ * each cluster size, it measures the traffic and the age of the reports that each daemon holds in
+ * its report table. The daemons have no jobs, and run until those ages have reached a steady state.
  */
 import prettyBytes from 'pretty-bytes';
 import prettyMs from 'pretty-ms';
 import { ageOf } from '../../src/core/gossip/table.ts';
-import { type Goal, meanOf, quantileOf, type Row, rowOf } from './report.ts';
+import { type Goal, meanOf, quantileOf, type Row, createRow } from './report.ts';
 import { listSeeds, type SimOptions } from './options.ts';
 import { createWorld, type WorldNode } from './world.ts';
 
-const usualSizes = [8, 33, 256, 1000, 2000];
+const defaultSizes = [8, 33, 256, 1000, 2000];
 
-type Figure = keyof DisseminationResult;
+type Metric = keyof DisseminationResult;
 
-const figures: readonly (readonly [Figure, string, string, number])[] = [
+/**
+ * The metrics to report. Each entry holds a field of `DisseminationResult`, a title, a unit, and
+ * the divisor that converts the field's value to that unit.
+ */
+const metrics: readonly (readonly [Metric, string, string, number])[] = [
   ['packetsPerSecond', 'packets sent', '1/s', 1],
   ['bytesPerSecond', 'bytes sent', 'kB/s', 1000],
   ['ageP50Ms', 'age p50', 's', 1000],
   ['ageMeanMs', 'age mean', 's', 1000],
   ['ageP99Ms', 'age p99', 's', 1000],
-  ['known', 'known', 'nodes', 1],
-  ['fresh', 'known from a record of at most 1.5 s', 'nodes', 1],
+  ['knownPeers', 'known peers', 'nodes', 1],
+  ['freshPeers', 'peers known from a report at most 1.5 s old', 'nodes', 1],
 ];
 
-/** G8 is about ten thousand nodes; its limit for the traffic applies to all sizes. */
-const HUGE = 10_000;
-const trafficGoals: { readonly [F in Figure]?: Goal } = {
+/**
+ * The smallest cluster size to which `largeClusterGoals` apply. `trafficGoals` apply to all sizes.
+ */
+const LARGE_CLUSTER_NODES = 10_000;
+const trafficGoals: { readonly [F in Metric]?: Goal } = {
   packetsPerSecond: ['<=', 25],
   bytesPerSecond: ['<=', 30],
 };
-const hugeGoals: { readonly [F in Figure]?: Goal } = {
+const largeClusterGoals: { readonly [F in Metric]?: Goal } = {
   ageP50Ms: ['<=', 7],
-  fresh: ['>=', 1000],
+  freshPeers: ['>=', 1000],
 };
 
-export function runDissemination(options: SimOptions, say: (line: string) => void): Row[] {
-  const sizes = options.nodes === undefined ? usualSizes : [options.nodes];
+/** Runs the suite and returns its result rows. */
+export function runDisseminationSuite(options: SimOptions, log: (line: string) => void): Row[] {
+  const sizes = options.nodes === undefined ? defaultSizes : [options.nodes];
   return sizes.flatMap((nodes) => {
     const runs = listSeeds(options).map((seed) => runCluster(nodes, seed));
     const memory = prettyBytes(process.memoryUsage().rss, { binary: true });
-    say(`${nodes} nodes: ${memory}, ${prettyMs(process.uptime() * 1000)} since the start`);
-    return figures.map(([figure, title, unit, divisor]) => {
-      const goal = trafficGoals[figure] ?? (nodes >= HUGE ? hugeGoals[figure] : undefined);
-      const values = runs.map((run) => run[figure] / divisor);
-      const prefix = goal ? 'G8 ' : '';
-      return rowOf('dissemination', `${prefix}${nodes} nodes: ${title}`, unit, values, goal);
+    log(`${nodes} nodes: ${memory}, ${prettyMs(process.uptime() * 1000)} elapsed`);
+    return metrics.map(([metric, title, unit, divisor]) => {
+      const goal =
+        trafficGoals[metric] ??
+        (nodes >= LARGE_CLUSTER_NODES ? largeClusterGoals[metric] : undefined);
+      const values = runs.map((run) => run[metric] / divisor);
+      return createRow('dissemination', `${nodes} nodes: ${title}`, unit, values, goal);
     });
   });
 }
 
 interface DisseminationResult {
   readonly packetsPerSecond: number;
-  /** Including IP and UDP headers. */
+  /** Includes the IP and UDP headers. */
   readonly bytesPerSecond: number;
-  /** Over all records of other nodes in the tables, at one moment. */
+  /** Age statistics over all load reports in the sampled tables, at one instant. */
   readonly ageP50Ms: number;
   readonly ageMeanMs: number;
   readonly ageP99Ms: number;
-  /** How many other nodes a node knows, averaged over the nodes. */
-  readonly known: number;
-  /** The same, counting only nodes whose record is at most a tick old. */
-  readonly fresh: number;
+  /** The mean number of peers for which a node has a report. */
+  readonly knownPeers: number;
+  /** The mean number of peers for which a node has a report that is at most one tick old. */
+  readonly freshPeers: number;
 }
 
 /**
- * Daemons ask for tables at the start; then news has to spread several times. With ten thousand
- * nodes, the oldest hundredth of the records has not reached its final age by then. p99 is the
- * value at that moment.
+ * The warm-up time. Daemons fetch their peers' report tables at startup, and reports then need
+ * several ticks to spread. With ten thousand nodes, this time is too short for the oldest 1% of the
+ * reports, so the p99 age is not a steady-state value.
  */
-const SETTLING_MS = 30_000;
-/** How long packets are counted; ticks are evenly spread by then. */
-const COUNTED_MS = 6000;
+const WARM_UP_MS = 30_000;
+/**
+ * The duration over which traffic is measured. After the warm-up, the daemons' ticks are evenly
+ * spread in time.
+ */
+const WINDOW_MS = 6000;
 const FRESH_MS = 1500;
-const UDP_HEADER_BYTES = 28;
-/** How many nodes' tables are read: each has as many records as there are nodes. */
-const LOOKED_AT_MAX = 200;
+const IP_AND_UDP_HEADER_BYTES = 28;
+/**
+ * The maximum number of tables to sample. Reading all of them would take time that is quadratic in
+ * the number of nodes.
+ */
+const SAMPLED_TABLES_MAX = 200;
 
-function runCluster(nodes: number, seed: number): DisseminationResult {
+function runCluster(nodeCount: number, seed: number): DisseminationResult {
   const spec = { cpus: 4, speed: 1, totalBytes: 16 * 2 ** 30 };
   const world = createWorld({
     seed,
-    nodes: Array.from({ length: nodes }, () => spec),
-    samples: false,
+    nodes: Array.from({ length: nodeCount }, () => spec),
+    samplesLoad: false,
   });
-  const { agenda, network } = world;
-  agenda.run(SETTLING_MS);
+  const { clock, network } = world;
+  clock.run(WARM_UP_MS);
   const before = { ...network.counts };
-  agenda.run(agenda.nowMs() + COUNTED_MS);
+  clock.run(clock.nowMs() + WINDOW_MS);
   const packets = network.counts.packets - before.packets;
-  const bytes = network.counts.bytes - before.bytes + packets * UDP_HEADER_BYTES;
-  const nodeSeconds = (nodes * COUNTED_MS) / 1000;
+  const bytes = network.counts.bytes - before.bytes + packets * IP_AND_UDP_HEADER_BYTES;
+  const nodeSeconds = (nodeCount * WINDOW_MS) / 1000;
   return {
     packetsPerSecond: packets / nodeSeconds,
     bytesPerSecond: bytes / nodeSeconds,
-    ...lookAtTables(world.nodes),
+    ...sampleTables(world.nodes),
   };
 }
 
-function lookAtTables(
+function sampleTables(
   nodes: readonly WorldNode[],
 ): Omit<DisseminationResult, 'packetsPerSecond' | 'bytesPerSecond'> {
-  const lookedAt = nodes.filter(
-    (_, index) => index % Math.ceil(nodes.length / LOOKED_AT_MAX) === 0,
+  const sampled = nodes.filter(
+    (_, index) => index % Math.ceil(nodes.length / SAMPLED_TABLES_MAX) === 0,
   );
-  const ages = lookedAt.flatMap(({ daemon }) => {
+  const ages = sampled.flatMap(({ daemon }) => {
     const { table } = daemon.state()!;
-    return Array.from(table.known, (_, slot) => ageOf(table, slot, daemon.localMs())).filter(
+    return Array.from(table.known, (_, index) => ageOf(table, index, daemon.localMs())).filter(
       (ageMs) => ageMs !== Infinity,
     );
   });
@@ -114,7 +129,7 @@ function lookAtTables(
     ageP50Ms: quantileOf(sorted, 0.5),
     ageMeanMs: meanOf(ages),
     ageP99Ms: quantileOf(sorted, 0.99),
-    known: ages.length / lookedAt.length,
-    fresh: ages.filter((ageMs) => ageMs <= FRESH_MS).length / lookedAt.length,
+    knownPeers: ages.length / sampled.length,
+    freshPeers: ages.filter((ageMs) => ageMs <= FRESH_MS).length / sampled.length,
   };
 }

@@ -1,80 +1,87 @@
 /**
- * `sim waiting`: how long jobs wait for GPUs, beside one queue for the whole cluster that knows at every
- * moment what is free everywhere.
+ * The `gpu-queue` suite. It compares how long jobs queue for GPUs under dsh and under an ideal
+ * central queue that always knows which GPUs are free.
  */
 import type { ControlReply } from '../../src/core/wire/control.ts';
-import { noWishes } from '../../src/core/wire/constraints.ts';
-import { createAgenda } from './clock.ts';
-import { AGENT } from './daemon.ts';
+import { defaultConstraints } from '../../src/core/wire/constraints.ts';
+import { createVirtualClock } from './clock.ts';
+import { AGENT_CLIENT_ID } from './daemon.ts';
 import { listSeeds, type SimOptions } from './options.ts';
 import { createRandom, exponential, pick, type Random } from './random.ts';
-import { type Goal, meanOf, ratiosOf, type Row, rowOf } from './report.ts';
+import { type Goal, meanOf, pairedRatios, type Row, createRow } from './report.ts';
 import { createWorld, type World } from './world.ts';
 
-const JOBS = 500;
+const JOB_COUNT = 500;
 
-export function runWaiting(options: SimOptions, say: (line: string) => void): Row[] {
+/** Runs the suite and returns its result rows. */
+export function runGpuQueueSuite(options: SimOptions, log: (line: string) => void): Row[] {
   return mixes.flatMap((mix) => {
-    say(mix.title);
-    return rowsOf(mix, listSeeds(options));
+    log(mix.title);
+    return measureMix(mix, listSeeds(options));
   });
 }
 
-function rowsOf(mix: Mix, seeds: readonly number[]): Row[] {
-  const lists = seeds.map((seed) => drawJobs(mix, JOBS, createRandom(seed, mix.title)));
-  const dsh = seeds.map((seed, index) => runDsh(mix, lists[index]!, seed));
-  const queue = lists.map((jobs) => runCentralQueue(mix, jobs, true));
-  const jumping = lists.map((jobs) => runCentralQueue(mix, jobs, false));
-  const rules = [
-    ['dsh', dsh],
-    ['central queue', queue],
-    ['central queue with overtaking', jumping],
+function measureMix(mix: Mix, seeds: readonly number[]): Row[] {
+  const jobsBySeed = seeds.map((seed) => drawJobs(mix, JOB_COUNT, createRandom(seed, mix.title)));
+  const dshRuns = seeds.map((seed, index) => runDsh(mix, jobsBySeed[index]!, seed));
+  const fifoRuns = jobsBySeed.map((jobs) => runCentralQueue(mix, jobs, true));
+  const overtakingRuns = jobsBySeed.map((jobs) => runCentralQueue(mix, jobs, false));
+  const schedulers = [
+    ['dsh', dshRuns],
+    ['central queue', fifoRuns],
+    ['central queue with overtaking', overtakingRuns],
   ] as const;
-  const over = (figure: keyof WaitingRun): number[] =>
-    ratiosOf(
-      dsh.map((run) => run[figure]),
-      queue.map((run) => run[figure]),
+  const relativeToFifo = (metric: keyof QueueResult): number[] =>
+    pairedRatios(
+      dshRuns.map((run) => run[metric]),
+      fifoRuns.map((run) => run[metric]),
     );
   const row = (name: string, unit: string, values: readonly number[], goal?: Goal): Row =>
-    rowOf('waiting', `${mix.title}: ${name}`, unit, values, goal);
+    createRow('gpu-queue', `${mix.title}: ${name}`, unit, values, goal);
   return [
-    ...rules.map(([rule, runs]) =>
+    ...schedulers.map(([scheduler, runs]) =>
       row(
-        `mean wait, ${rule}`,
+        `mean wait, ${scheduler}`,
         's',
         runs.map(({ meanWaitMs }) => meanWaitMs / 1000),
       ),
     ),
-    ...rules.map(([rule, runs]) =>
+    ...schedulers.map(([scheduler, runs]) =>
       row(
-        `longest wait, ${rule}`,
+        `longest wait, ${scheduler}`,
         's',
         runs.map(({ longestWaitMs }) => longestWaitMs / 1000),
       ),
     ),
-    row("mean wait over the central queue's", 'x', over('meanWaitMs'), ['<=', 1.1]),
-    row("use of GPUs over the central queue's", 'x', over('use'), ['>=', 0.98]),
+    row('mean wait relative to the central queue', 'x', relativeToFifo('meanWaitMs'), ['<=', 1.1]),
+    row('GPU utilization relative to the central queue', 'x', relativeToFifo('utilization'), [
+      '>=',
+      0.98,
+    ]),
   ];
 }
 
 interface GpuJob {
   readonly atMs: number;
-  /** Index of the node on which dsh is called. */
-  readonly caller: number;
+  /** Index of the node from which the job is submitted. */
+  readonly submittingNode: number;
   readonly gpus: number;
   readonly durationMs: number;
 }
 
+/** A GPU cluster and the mix of jobs that it receives. */
 export interface Mix {
+  /** The title also seeds the random numbers, so changing the title changes the jobs. */
   readonly title: string;
-  /** The GPUs of each node. */
+  /** The number of GPUs on each node. */
   readonly nodes: readonly number[];
-  /** Share of the GPUs that the jobs keep busy on average. */
+  /** The GPU time that the arriving jobs request, as a fraction of the cluster's GPU capacity. */
   readonly load: number;
-  /** Equally frequent kinds of jobs. */
+  /** The job types, which are equally likely. */
   readonly kinds: readonly { readonly gpus: number; readonly seconds: number }[];
 }
 
+/** The job mixes that the suite simulates. */
 export const mixes: readonly Mix[] = [
   {
     title: '8 nodes of 4 GPUs, jobs of one',
@@ -99,136 +106,154 @@ export const mixes: readonly Mix[] = [
   },
 ];
 
-/** Daemons that have started offer nothing for 3 s. */
+/**
+ * The first job arrives after this warm-up, because a newly started daemon makes no offers for 3 s.
+ */
 const WARM_UP_MS = 10_000;
 
-/** Jobs at random times and from all nodes. */
+/** Returns `count` jobs that arrive as a Poisson process, from uniformly random nodes. */
 export function drawJobs({ nodes, load, kinds }: Mix, count: number, random: Random): GpuJob[] {
-  const total = nodes.reduce((sum, gpus) => sum + gpus, 0);
-  const work = kinds.reduce((sum, { gpus, seconds }) => sum + gpus * seconds, 0) / kinds.length;
+  const totalGpus = nodes.reduce((sum, gpus) => sum + gpus, 0);
+  const meanGpuSeconds =
+    kinds.reduce((sum, { gpus, seconds }) => sum + gpus * seconds, 0) / kinds.length;
   let atMs = WARM_UP_MS;
   return Array.from({ length: count }, () => {
-    atMs += exponential(random, (1000 * work) / (load * total));
+    atMs += exponential(random, (1000 * meanGpuSeconds) / (load * totalGpus));
     const { gpus, seconds } = pick(random, kinds);
     const durationMs = exponential(random, seconds * 1000);
-    return { atMs, caller: Math.floor(random() * nodes.length), gpus, durationMs };
+    return { atMs, submittingNode: Math.floor(random() * nodes.length), gpus, durationMs };
   });
 }
 
 const CPUS = 64;
 const TOTAL_BYTES = 2 ** 38;
-/** Longer than any queue of these mixes. */
+/** A limit on the simulated time. It is high enough that every run finishes first. */
 const END_MS = 1e9;
 
-export function runDsh(mix: Mix, jobs: readonly GpuJob[], seed: number): WaitingRun {
+/** Runs the jobs on simulated daemons, and returns their wait times and the GPU utilization. */
+export function runDsh(mix: Mix, jobs: readonly GpuJob[], seed: number): QueueResult {
   const nodes = mix.nodes.map((gpus) => ({ cpus: CPUS, speed: 1, totalBytes: TOTAL_BYTES, gpus }));
   const world = createWorld({ seed, nodes });
-  const starts: Starts = new Map();
+  const startTimes: StartTimes = new Map();
   for (const job of jobs) {
-    world.agenda.at(job.atMs, () =>
-      waitFor(world, job, () => void starts.set(job, world.agenda.nowMs())),
+    world.clock.at(job.atMs, () =>
+      submit(world, job, () => void startTimes.set(job, world.clock.nowMs())),
     );
   }
-  world.agenda.run(END_MS, () => starts.size === jobs.length);
-  return summarize(mix, jobs, starts);
+  world.clock.run(END_MS, () => startTimes.size === jobs.length);
+  return summarize(mix, jobs, startTimes);
 }
 
-function waitFor(world: World, job: GpuJob, begin: () => void): void {
-  const { daemon } = world.nodes[job.caller]!;
-  const wishes = { ...noWishes, wait: { gpus: job.gpus, gpuMemoryBytes: 0, waitedMs: 0 } };
-  daemon.ask(AGENT, { op: 'place', wishes }, (reply) => {
+function submit(world: World, job: GpuJob, onStart: () => void): void {
+  const { daemon } = world.nodes[job.submittingNode]!;
+  const constraints = {
+    ...defaultConstraints,
+    wait: { gpus: job.gpus, gpuMemoryBytes: 0, waitedMs: 0 },
+  };
+  daemon.requestNode(AGENT_CLIENT_ID, { op: 'place', constraints }, (reply) => {
     if (reply?.op !== 'placed') throw new Error(`not placed: ${JSON.stringify(reply)}`);
-    begin();
-    hold(world, job, reply);
+    onStart();
+    holdGpus(world, job, reply);
   });
 }
 
-/** Holds the locks until the job ends, as its runner does. */
-function hold(
-  { agenda, nodes }: World,
-  { caller, durationMs }: GpuJob,
+/** Holds a job's GPU locks until it finishes, as the runner does. */
+function holdGpus(
+  { clock, nodes }: World,
+  { submittingNode, durationMs }: GpuJob,
   { job, node, gpus = [] }: Extract<ControlReply, { op: 'placed' }>,
 ): void {
-  const { daemon } = nodes[caller]!;
-  const { locks } = nodes.find((each) => each.node.name === node)!;
+  const { daemon } = nodes[submittingNode]!;
+  const { lockedGpus: locks } = nodes.find((each) => each.node.name === node)!;
   for (const { id } of gpus) {
-    if (locks.has(id)) throw new Error(`${id} was given twice`);
+    if (locks.has(id)) throw new Error(`${id} was allocated twice`);
     locks.add(id);
   }
-  daemon.tell(AGENT, { op: 'started', job });
-  agenda.after(durationMs, () => {
+  daemon.send(AGENT_CLIENT_ID, { op: 'started', job });
+  clock.after(durationMs, () => {
     for (const { id } of gpus) locks.delete(id);
-    daemon.tell(AGENT, { op: 'ended', job });
+    daemon.send(AGENT_CLIENT_ID, { op: 'finished', job });
   });
 }
 
-/** @param isStrict false: jobs behind one that does not fit yet may overtake it. */
-export function runCentralQueue(mix: Mix, jobs: readonly GpuJob[], isStrict: boolean): WaitingRun {
-  const agenda = createAgenda();
-  const free = [...mix.nodes];
-  const starts: Starts = new Map();
+/**
+ * Runs the jobs through an ideal central queue, and returns their wait times and the GPU
+ * utilization.
+ *
+ * @param isStrictFifo True for strict FIFO order. If false, later jobs may overtake one that does
+ *   not fit yet.
+ */
+export function runCentralQueue(
+  mix: Mix,
+  jobs: readonly GpuJob[],
+  isStrictFifo: boolean,
+): QueueResult {
+  const clock = createVirtualClock();
+  const freeGpus = [...mix.nodes];
+  const startTimes: StartTimes = new Map();
   let queue: GpuJob[] = [];
 
-  function serve(): void {
+  function startQueuedJobs(): void {
     let isBlocked = false;
     queue = queue.filter((job) => {
-      const node = isBlocked ? -1 : tightestFit(free, job.gpus);
-      if (node < 0) isBlocked = isBlocked || isStrict;
-      else begin(job, node);
+      const node = isBlocked ? -1 : findBestFit(freeGpus, job.gpus);
+      if (node < 0) isBlocked = isBlocked || isStrictFifo;
+      else startJob(job, node);
       return node < 0;
     });
   }
 
-  function begin(job: GpuJob, node: number): void {
-    free[node]! -= job.gpus;
-    starts.set(job, agenda.nowMs());
-    agenda.after(job.durationMs, () => {
-      free[node]! += job.gpus;
-      serve();
+  function startJob(job: GpuJob, node: number): void {
+    freeGpus[node]! -= job.gpus;
+    startTimes.set(job, clock.nowMs());
+    clock.after(job.durationMs, () => {
+      freeGpus[node]! += job.gpus;
+      startQueuedJobs();
     });
   }
 
   for (const job of jobs) {
-    agenda.at(job.atMs, () => {
+    clock.at(job.atMs, () => {
       queue.push(job);
-      serve();
+      startQueuedJobs();
     });
   }
-  agenda.run(Infinity);
-  return summarize(mix, jobs, starts);
+  clock.run(Infinity);
+  return summarize(mix, jobs, startTimes);
 }
 
-/** The node that keeps the fewest GPUs free; -1: none has enough. */
-function tightestFit(free: readonly number[], gpus: number): number {
+/** Returns the node with the fewest free GPUs that still fits the job, or -1 if none does. */
+function findBestFit(freeGpus: readonly number[], gpus: number): number {
   let best = -1;
-  for (const [node, count] of free.entries()) {
-    if (count >= gpus && (best < 0 || count < free[best]!)) best = node;
+  for (const [node, count] of freeGpus.entries()) {
+    if (count >= gpus && (best < 0 || count < freeGpus[best]!)) best = node;
   }
   return best;
 }
 
-interface WaitingRun {
+interface QueueResult {
   readonly meanWaitMs: number;
   readonly longestWaitMs: number;
-  /** Share of the GPUs that had a job, from the first arrival to the last. */
-  readonly use: number;
+  /** The fraction of GPU time in use between the first and the last arrival. */
+  readonly utilization: number;
 }
 
-/** When each job got its GPUs. */
-type Starts = Map<GpuJob, number>;
+/** The time at which each job received its GPUs. */
+type StartTimes = Map<GpuJob, number>;
 
-function summarize({ nodes }: Mix, jobs: readonly GpuJob[], starts: Starts): WaitingRun {
-  if (starts.size < jobs.length) throw new Error(`${jobs.length - starts.size} jobs wait forever`);
-  const waits = [...starts].map(([{ atMs }, startMs]) => startMs - atMs);
+function summarize({ nodes }: Mix, jobs: readonly GpuJob[], startTimes: StartTimes): QueueResult {
+  if (startTimes.size < jobs.length)
+    throw new Error(`${jobs.length - startTimes.size} jobs never started`);
+  const waits = [...startTimes].map(([{ atMs }, startMs]) => startMs - atMs);
   const [firstMs, lastMs] = [jobs[0]!.atMs, jobs.at(-1)!.atMs];
-  const busy = [...starts].map(
+  const gpuTimesMs = [...startTimes].map(
     ([{ durationMs, gpus }, startMs]) =>
       gpus * Math.max(0, Math.min(startMs + durationMs, lastMs) - startMs),
   );
-  const total = nodes.reduce((sum, gpus) => sum + gpus, 0);
+  const totalGpus = nodes.reduce((sum, gpus) => sum + gpus, 0);
   return {
     meanWaitMs: meanOf(waits),
     longestWaitMs: Math.max(...waits),
-    use: busy.reduce((sum, ms) => sum + ms, 0) / (total * (lastMs - firstMs)),
+    utilization: gpuTimesMs.reduce((sum, ms) => sum + ms, 0) / (totalGpus * (lastMs - firstMs)),
   };
 }

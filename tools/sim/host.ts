@@ -1,253 +1,287 @@
 /**
- * A node's CPUs and memory, and what /proc would show of them. All runnable threads share the
- * CPUs equally (processor sharing). While the jobs need more memory than the machine has, it is
- * ten times slower.
+ * Models the hardware and kernel of a node: its CPUs and memory, and the values that /proc would
+ * report. All runnable threads share the CPUs equally (processor sharing). While the jobs need more
+ * memory than the host has, the host thrashes and runs ten times slower.
  */
 import type { Measurement } from '../../src/core/daemon-state.ts';
-import type { Agenda } from './clock.ts';
+import type { VirtualClock } from './clock.ts';
 
-export interface MachineSpec {
+/** The hardware of a simulated host. */
+export interface HostSpec {
   readonly cpus: number;
-  /** Work per CPU and millisecond, relative to other machines. */
+  /**
+   * The speed of each CPU. A CPU of speed 2 does a job's work in half the time of a CPU of speed 1.
+   */
   readonly speed: number;
   readonly totalBytes: number;
 }
 
+/** The resource usage of a simulated job. */
 export interface JobSpec {
   /**
-   * CPU time of all threads together, on a CPU of speed 1. Infinity: the job runs until it is
-   * killed.
+   * Total CPU time of all threads, on a CPU of speed 1. Infinity means that the job runs until it
+   * is killed.
    */
   readonly workMs: number;
   readonly threads: number;
   readonly memoryBytes: number;
-  /** The job computes for `burstMs`, sleeps for `sleepMs`, and so on. Default: it never sleeps. */
-  readonly rest?: { readonly burstMs: number; readonly sleepMs: number };
+  /** If set, the job alternates between computing for `burstMs` and sleeping for `sleepMs`. */
+  readonly dutyCycle?: { readonly burstMs: number; readonly sleepMs: number };
 }
 
-export interface Machine {
-  readonly spec: MachineSpec;
-  /** Starts a job; `onEnd` is called when its work is done, or when the machine dies. */
-  start(job: JobSpec, onEnd: (how: 'done' | 'killed') => void): Run;
-  kill(run: Run): void;
-  /** The machine dies, and all its jobs with it. */
+/** A simulated host that runs jobs. */
+export interface Host {
+  readonly spec: HostSpec;
+  /** Starts a job. `onExit` is called when its work is done or the host crashes. */
+  start(job: JobSpec, onExit: (outcome: 'done' | 'killed') => void): RunningJob;
+  kill(runningJob: RunningJob): void;
+  /** Kills all jobs, as a crash would. */
   killAll(): void;
-  /** Threads that run or wait for a CPU. */
+  /** Returns the number of threads that are running or waiting for a CPU. */
   runnable(): number;
   freeBytes(): number;
   isThrashing(): boolean;
-  /** How often the machine began to thrash. */
-  thrashings(): number;
-  /** Call this regularly, because a job's memory grows with time. */
-  refresh(): void;
+  /** Returns how many times the host has started thrashing. */
+  thrashingCount(): number;
+  /**
+   * Re-evaluates memory pressure. Must be called regularly, because a job's memory use grows over
+   * time.
+   */
+  updateThrashing(): void;
 }
 
-export interface Run {
+/** A job that has been started on a host. */
+export interface RunningJob {
   readonly job: JobSpec;
   readonly startedMs: number;
-  readonly onEnd: (how: 'done' | 'killed') => void;
-  /** Work left after the present burst. */
-  leftMs: number;
-  /** The burst ends when `attained` reaches this value; undefined: the job sleeps. */
+  readonly onExit: (outcome: 'done' | 'killed') => void;
+  /** The work that will remain after the current _burst_, a period of computing without sleep. */
+  remainingWorkMs: number;
+  /**
+   * The value of `HostState.attainedServiceMs` at which the current burst of computation finishes,
+   * or undefined while the job sleeps.
+   */
   burstEnd: number | undefined;
 }
 
 const THRASHING_SPEED = 0.1;
-/** How long a job takes to reach its full memory. */
+/** The time that a job takes to allocate all of its memory. */
 const MEMORY_RAMP_MS = 3000;
-/** Share of the memory that the system itself uses. */
-const BASE_SHARE = 0.1;
+/** The fraction of memory that the operating system uses. */
+const SYSTEM_MEMORY_FRACTION = 0.1;
 
-export function createMachine(agenda: Agenda, spec: MachineSpec): Machine {
-  const state: MachineState = {
-    agenda,
+/** Creates an idle host. */
+export function createHost(clock: VirtualClock, spec: HostSpec): Host {
+  const state: HostState = {
+    clock,
     spec,
-    runs: new Set(),
-    thrashings: 0,
-    threads: 0,
-    thrashing: false,
-    attained: 0,
-    attainedAtMs: agenda.nowMs(),
+    runningJobs: new Set(),
+    thrashingCount: 0,
+    runnableThreads: 0,
+    isThrashing: false,
+    attainedServiceMs: 0,
+    attainedAtMs: clock.nowMs(),
     rate: 0,
     version: 0,
   };
   return {
     spec,
-    thrashings: () => state.thrashings,
-    start(job, onEnd) {
-      settle(state);
-      const startedMs = agenda.nowMs();
-      const run: Run = { job, startedMs, onEnd, leftMs: job.workMs, burstEnd: undefined };
-      state.runs.add(run);
-      beginBurst(state, run);
-      plan(state);
-      return run;
+    thrashingCount: () => state.thrashingCount,
+    start(job, onExit) {
+      updateAttainedService(state);
+      const startedMs = clock.nowMs();
+      const runningJob: RunningJob = {
+        job,
+        startedMs,
+        onExit,
+        remainingWorkMs: job.workMs,
+        burstEnd: undefined,
+      };
+      state.runningJobs.add(runningJob);
+      beginBurst(state, runningJob);
+      reschedule(state);
+      return runningJob;
     },
-    kill(run) {
-      settle(state);
-      drop(state, run);
-      plan(state);
+    kill(runningJob) {
+      updateAttainedService(state);
+      removeJob(state, runningJob);
+      reschedule(state);
     },
     killAll() {
-      settle(state);
-      const killed = [...state.runs];
-      for (const run of killed) drop(state, run);
-      plan(state);
-      for (const { onEnd } of killed) onEnd('killed');
+      updateAttainedService(state);
+      const killed = [...state.runningJobs];
+      for (const runningJob of killed) removeJob(state, runningJob);
+      reschedule(state);
+      for (const { onExit } of killed) onExit('killed');
     },
-    runnable: () => state.threads,
-    freeBytes: () => Math.max(0, spec.totalBytes * (1 - BASE_SHARE) - usedBytes(state)),
-    isThrashing: () => state.thrashing,
-    refresh() {
-      if (isMemoryShort(state) === state.thrashing) return;
-      settle(state);
-      plan(state);
+    runnable: () => state.runnableThreads,
+    freeBytes: () => Math.max(0, spec.totalBytes * (1 - SYSTEM_MEMORY_FRACTION) - usedBytes(state)),
+    isThrashing: () => state.isThrashing,
+    updateThrashing() {
+      if (exceedsMemory(state) === state.isThrashing) return;
+      updateAttainedService(state);
+      reschedule(state);
     },
   };
 }
 
-interface MachineState {
-  readonly agenda: Agenda;
-  readonly spec: MachineSpec;
-  readonly runs: Set<Run>;
-  thrashings: number;
-  threads: number;
-  thrashing: boolean;
-  /** CPU time that a thread would have received if it had run since the start. */
-  attained: number;
+interface HostState {
+  readonly clock: VirtualClock;
+  readonly spec: HostSpec;
+  readonly runningJobs: Set<RunningJob>;
+  thrashingCount: number;
+  runnableThreads: number;
+  isThrashing: boolean;
+  /**
+   * A running total of work per thread: the work that one thread would have done by now if it had
+   * always been runnable, in milliseconds on a CPU of speed 1. All runnable threads progress
+   * equally fast, so this one counter tracks the progress of every job. Queueing theory calls it
+   * attained service.
+   */
+  attainedServiceMs: number;
+  /** The time at which `attainedServiceMs` was last updated. */
   attainedAtMs: number;
-  /** By how much `attained` grows in a millisecond. */
+  /** The growth of `attainedServiceMs` per millisecond. */
   rate: number;
-  /** Events that were planned for an older version are void. */
+  /**
+   * Incremented by each call of `reschedule`. A timer does nothing if the version has changed since
+   * the timer was set.
+   */
   version: number;
 }
 
-function beginBurst(state: MachineState, run: Run): void {
-  const { workMs, rest, threads } = run.job;
-  const burst = Math.min(run.leftMs, rest?.burstMs ?? workMs);
-  run.leftMs -= burst;
-  run.burstEnd = state.attained + burst / threads;
-  state.threads += threads;
+function beginBurst(state: HostState, runningJob: RunningJob): void {
+  const { workMs, dutyCycle, threads } = runningJob.job;
+  const burstWorkMs = Math.min(runningJob.remainingWorkMs, dutyCycle?.burstMs ?? workMs);
+  runningJob.remainingWorkMs -= burstWorkMs;
+  runningJob.burstEnd = state.attainedServiceMs + burstWorkMs / threads;
+  state.runnableThreads += threads;
 }
 
-function endBurst(state: MachineState, run: Run): void {
-  const { agenda, runs } = state;
-  run.burstEnd = undefined;
-  state.threads -= run.job.threads;
-  const { rest } = run.job;
-  if (rest && run.leftMs > 0) {
-    agenda.after(rest.sleepMs, () => wake(state, run));
+function endBurst(state: HostState, runningJob: RunningJob): void {
+  const { clock, runningJobs } = state;
+  runningJob.burstEnd = undefined;
+  state.runnableThreads -= runningJob.job.threads;
+  const { dutyCycle } = runningJob.job;
+  if (dutyCycle && runningJob.remainingWorkMs > 0) {
+    clock.after(dutyCycle.sleepMs, () => wake(state, runningJob));
     return;
   }
-  runs.delete(run);
-  run.onEnd('done');
+  runningJobs.delete(runningJob);
+  runningJob.onExit('done');
 }
 
-function wake(state: MachineState, run: Run): void {
-  if (!state.runs.has(run)) return;
-  settle(state);
-  beginBurst(state, run);
-  plan(state);
+function wake(state: HostState, runningJob: RunningJob): void {
+  if (!state.runningJobs.has(runningJob)) return;
+  updateAttainedService(state);
+  beginBurst(state, runningJob);
+  reschedule(state);
 }
 
-function drop(state: MachineState, run: Run): void {
-  if (!state.runs.delete(run)) return;
-  if (run.burstEnd !== undefined) state.threads -= run.job.threads;
+function removeJob(state: HostState, runningJob: RunningJob): void {
+  if (!state.runningJobs.delete(runningJob)) return;
+  if (runningJob.burstEnd !== undefined) state.runnableThreads -= runningJob.job.threads;
 }
 
-/** Updates `attained` to the present. */
-function settle(state: MachineState): void {
-  const passedMs = state.agenda.nowMs() - state.attainedAtMs;
-  state.attained += state.rate * passedMs;
-  state.attainedAtMs += passedMs;
+/** Advances `attainedServiceMs` to the current time. */
+function updateAttainedService(state: HostState): void {
+  const elapsedMs = state.clock.nowMs() - state.attainedAtMs;
+  state.attainedServiceMs += state.rate * elapsedMs;
+  state.attainedAtMs += elapsedMs;
 }
 
-/** Sets the speed, and plans the end of the next burst. */
-function plan(state: MachineState): void {
-  const { agenda } = state;
-  setPace(state);
+/** Recomputes the service rate, and schedules the end of the next burst. */
+function reschedule(state: HostState): void {
+  const { clock } = state;
+  updateRate(state);
   state.version += 1;
-  const next = firstToEnd(state.runs);
+  const next = findJobWithEarliestBurstEnd(state.runningJobs);
   if (!next) return;
-  const planned = state.version;
+  const version = state.version;
   const burstEnd = next.burstEnd!;
-  const waitMs = Math.max(0, burstEnd - state.attained) / state.rate;
-  agenda.after(waitMs, () => {
-    if (planned !== state.version) return;
-    settle(state);
-    state.attained = burstEnd;
+  const waitMs = Math.max(0, burstEnd - state.attainedServiceMs) / state.rate;
+  clock.after(waitMs, () => {
+    if (version !== state.version) return;
+    updateAttainedService(state);
+    state.attainedServiceMs = burstEnd;
     endBurst(state, next);
-    plan(state);
+    reschedule(state);
   });
 }
 
-function setPace(state: MachineState): void {
-  const { spec, threads } = state;
-  const short = isMemoryShort(state);
-  if (short && !state.thrashing) state.thrashings += 1;
-  state.thrashing = short;
-  const share = threads > spec.cpus ? spec.cpus / threads : 1;
-  state.rate = spec.speed * share * (short ? THRASHING_SPEED : 1);
+function updateRate(state: HostState): void {
+  const { spec, runnableThreads } = state;
+  const isThrashing = exceedsMemory(state);
+  if (isThrashing && !state.isThrashing) state.thrashingCount += 1;
+  state.isThrashing = isThrashing;
+  const share = runnableThreads > spec.cpus ? spec.cpus / runnableThreads : 1;
+  state.rate = spec.speed * share * (isThrashing ? THRASHING_SPEED : 1);
 }
 
-function firstToEnd(runs: ReadonlySet<Run>): Run | undefined {
-  let first: Run | undefined;
-  for (const run of runs) {
-    if (run.burstEnd === undefined || run.burstEnd === Infinity) continue;
-    if (!first || run.burstEnd < first.burstEnd!) first = run;
+function findJobWithEarliestBurstEnd(runningJobs: ReadonlySet<RunningJob>): RunningJob | undefined {
+  let first: RunningJob | undefined;
+  for (const runningJob of runningJobs) {
+    if (runningJob.burstEnd === undefined || runningJob.burstEnd === Infinity) continue;
+    if (!first || runningJob.burstEnd < first.burstEnd!) first = runningJob;
   }
   return first;
 }
 
-function usedBytes({ agenda, runs }: MachineState): number {
+function usedBytes({ clock, runningJobs }: HostState): number {
   let bytes = 0;
-  const nowMs = agenda.nowMs();
-  for (const { job, startedMs } of runs) {
+  const nowMs = clock.nowMs();
+  for (const { job, startedMs } of runningJobs) {
     if (job.memoryBytes === 0) continue;
     bytes += job.memoryBytes * Math.min(1, (nowMs - startedMs) / MEMORY_RAMP_MS);
   }
   return bytes;
 }
 
-function isMemoryShort(state: MachineState): boolean {
-  return usedBytes(state) > state.spec.totalBytes * (1 - BASE_SHARE);
+function exceedsMemory(state: HostState): boolean {
+  return usedBytes(state) > state.spec.totalBytes * (1 - SYSTEM_MEMORY_FRACTION);
 }
 
-/** How often dshd reads the run queue. */
+/** The interval at which dshd samples the run queue. */
 export const SAMPLE_MS = 200;
-/** The kernel updates its load averages every 5 s (kernel/sched/loadavg.c). */
+/**
+ * The number of samples between updates of the load average. The kernel updates it every 5 s
+ * (kernel/sched/loadavg.c).
+ */
 const LOADAVG_SAMPLES = 25;
 const LOADAVG_DECAY = Math.exp(-5 / 60);
-/** PSI's `full avg10`. */
+/** The decay per sample of `full avg10` in /proc/pressure/memory. */
 const PRESSURE_DECAY = Math.exp(-SAMPLE_MS / 10_000);
 
 interface Kernel {
-  /** Call this every `SAMPLE_MS`. */
+  /** Returns the current measurement. It must be called every `SAMPLE_MS`. */
   sample(): Measurement;
 }
 
-/** `phase`, 0 to 1, shifts the kernel's 5 s interval. */
-export function createKernel(machine: Machine, phase: number): Kernel {
+/**
+ * Creates a model of the kernel's load accounting. `phase`, from 0 to 1, staggers the updates of
+ * the load average: it is the fraction of the first 5 s interval that has already elapsed.
+ */
+export function createKernel(host: Host, phase: number): Kernel {
   let samples = Math.floor(phase * LOADAVG_SAMPLES);
   let loadavg = 0;
   let memoryPressure = 0;
   return {
     sample() {
-      machine.refresh();
-      const runnable = machine.runnable();
-      const pressed = machine.isThrashing() ? 1 : 0;
-      memoryPressure = memoryPressure * PRESSURE_DECAY + pressed * (1 - PRESSURE_DECAY);
+      host.updateThrashing();
+      const runnable = host.runnable();
+      const stalledFraction = host.isThrashing() ? 1 : 0;
+      memoryPressure = memoryPressure * PRESSURE_DECAY + stalledFraction * (1 - PRESSURE_DECAY);
       samples += 1;
       if (samples % LOADAVG_SAMPLES === 0) {
         loadavg = loadavg * LOADAVG_DECAY + runnable * (1 - LOADAVG_DECAY);
       }
-      const { cpus, totalBytes } = machine.spec;
+      const { cpus, totalBytes } = host.spec;
       return {
         runnable,
         // /proc/loadavg has two decimals.
         loadavg: Math.round(loadavg * 100) / 100,
         cpus,
-        freeBytes: machine.freeBytes(),
+        freeBytes: host.freeBytes(),
         totalBytes,
         memoryPressure,
       };

@@ -1,22 +1,23 @@
 /**
- * `npm run sim -- SUITE …`: runs the shipped core in virtual time and compares the results with
- * goals.
+ * Defines the command line of `npm run sim`. Each suite runs the daemon's real logic (`src/core`)
+ * in virtual time, and compares the results with goals. A goal is a limit that a result must meet,
+ * so that regressions are caught.
  */
 import { writeFileSync } from 'node:fs';
 import { InvalidArgumentError } from '@commander-js/extra-typings';
 import { createProgram, formatExamples } from '../../src/cli/program.ts';
 import { integer } from '../../src/cli/option-values.ts';
-import { runBuilds } from './build-throttle.ts';
-import { runDissemination } from './dissemination.ts';
+import { runBuildSuite } from './build-throttle.ts';
+import { runDisseminationSuite } from './dissemination.ts';
 import { faultClassNames } from './faults/fault-classes.ts';
-import { runMutations } from './faults/mutations.ts';
-import { runAsWorker, runFaults, WORKER_COMMAND } from './faults/suite.ts';
-import { chooseWorkloads, runPlacement } from './placement/suite.ts';
+import { runMutationSuite } from './faults/mutations.ts';
+import { runAsWorker, runFaultSuite, WORKER_COMMAND } from './faults/suite.ts';
+import { selectWorkloads, runPlacementSuite } from './placement/suite.ts';
 import { workloads } from './placement/workloads.ts';
 import { formatRows, type Row } from './report.ts';
-import { runWaiting } from './gpu-queue.ts';
+import { runGpuQueueSuite } from './gpu-queue.ts';
 
-const count = integer(1, 999_999_999);
+const parsePositiveInteger = integer(1, 999_999_999);
 const workloadNames = workloads.map(({ name }) => name);
 
 const program = createProgram('sim')
@@ -24,40 +25,40 @@ const program = createProgram('sim')
   .addHelpText(
     'after',
     formatExamples(
-      ['Compare the placement rules over three seeds', 'npm run sim -- placement --seeds 3'],
-      ['Replay one trial', 'npm run sim -- faults --seed 35 --seeds 1 --without loss,end'],
+      ['Compare the placement strategies over three seeds', 'npm run sim -- placement --seeds 3'],
+      ['Replay one trial', 'npm run sim -- faults --seed 35 --seeds 1 --without loss,crash'],
     ),
   );
 
-addSeededSuite('placement', 'compare placement rules on synthetic workloads', 10)
-  .option('--nodes <n>', 'run only workloads with this many nodes', count)
-  .option('--case <names>', 'run only these workloads', listOf(workloadNames))
+addSeededSuite('placement', 'compare placement strategies on synthetic workloads', 10)
+  .option('--nodes <n>', 'run only workloads with this many nodes', parsePositiveInteger)
+  .option('--workloads <names>', 'run only these workloads', listOf(workloadNames))
   .action((options, command) => {
-    if (chooseWorkloads(options).length === 0) {
+    if (selectWorkloads(options).length === 0) {
       command.error(`no selected workload has ${options.nodes} nodes`);
     }
-    report(runPlacement(options, log), options);
+    reportResults(runPlacementSuite(options, log), options);
   });
 
-addSeededSuite('waiting', 'compare queueing with an ideal central queue', 10).action((options) =>
-  report(runWaiting(options, log), options),
+addSeededSuite('gpu-queue', 'compare GPU queueing with an ideal central queue', 10).action(
+  (options) => reportResults(runGpuQueueSuite(options, log), options),
 );
 
-addSeededSuite('build', 'compare the build throttle with fixed job counts', 5).action((options) =>
-  report(runBuilds(options, log), options),
+addSeededSuite('build', 'compare the build throttle with fixed values of make -j', 5).action(
+  (options) => reportResults(runBuildSuite(options, log), options),
 );
 
-addSeededSuite('dissemination', 'measure how fast load records spread', 1)
-  .option('--nodes <n>', 'simulate only a cluster of this size', count)
-  .action((options) => report(runDissemination(options, log), options));
+addSeededSuite('dissemination', 'measure how fast load reports spread', 1)
+  .option('--nodes <n>', 'simulate only a cluster of this size', parsePositiveInteger)
+  .action((options) => reportResults(runDisseminationSuite(options, log), options));
 
 addSeededSuite('faults', 'inject faults and check the invariants', 1000)
-  .option('--nodes <n>', 'simulate only clusters of this size', count)
+  .option('--nodes <n>', 'simulate only clusters of this size', parsePositiveInteger)
   .option('--without <classes>', 'omit these classes of faults', listOf(faultClassNames))
-  .action(async (options) => report(await runFaults(options, log), options));
+  .action(async (options) => reportResults(await runFaultSuite(options, log), options));
 
-addSuite('mutations', 'check that the invariants catch planted bugs').action(async (options) =>
-  report(await runMutations(log), options),
+addSuite('mutations', 'check that the invariants detect injected bugs').action(async (options) =>
+  reportResults(await runMutationSuite(log), options),
 );
 
 program.command(WORKER_COMMAND, { hidden: true }).action(runAsWorker);
@@ -73,8 +74,8 @@ function addSuite(name: string, description: string) {
 
 function addSeededSuite(name: string, description: string, defaultSeeds: number) {
   return addSuite(name, description)
-    .option('--seed <n>', 'the first seed', count, 1)
-    .option('--seeds <n>', 'the number of seeds', count, defaultSeeds);
+    .option('--seed <n>', 'the first seed', parsePositiveInteger, 1)
+    .option('--seeds <n>', 'the number of seeds', parsePositiveInteger, defaultSeeds);
 }
 
 /** Returns a parser for a comma-separated subset of `choices`. */
@@ -82,15 +83,15 @@ function listOf(choices: readonly string[]): (text: string) => string[] {
   return (text) => {
     const names = text.split(',');
     if (names.every((name) => choices.includes(name))) return names;
-    throw new InvalidArgumentError(`expected some of ${choices.join(',')}`);
+    throw new InvalidArgumentError(`expected one or more of ${choices.join(',')}`);
   };
 }
 
-function report(rows: readonly Row[], { json }: { readonly json?: string }): void {
+function reportResults(rows: readonly Row[], { json }: { readonly json?: string }): void {
   if (json !== undefined) writeFileSync(json, `${JSON.stringify(rows, undefined, 1)}\n`);
   const missed = rows.filter(({ met }) => met === false).length;
-  const judged = rows.filter(({ met }) => met !== null).length;
-  process.stdout.write(`${formatRows(rows)}${judged - missed} of ${judged} goals met\n`);
+  const withGoals = rows.filter(({ met }) => met !== null).length;
+  process.stdout.write(`${formatRows(rows)}${withGoals - missed} of ${withGoals} goals met\n`);
   if (missed > 0) process.exitCode = 1;
 }
 

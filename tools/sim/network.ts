@@ -1,33 +1,35 @@
 /**
- * The network between the nodes. Each packet is lost, duplicated or delayed on its own, so
- * packets can overtake each other. Links can be cut in one direction or both.
+ * Simulates the network between nodes. Each packet is independently lost, duplicated or delayed, so
+ * packets can be reordered. Links can be cut in one or both directions.
  */
 import { type Authenticator, MAC_BYTES, packetOffsets } from '../../src/core/wire/packet.ts';
-import type { Agenda } from './clock.ts';
+import type { VirtualClock } from './clock.ts';
 import { exponential, type Random } from './random.ts';
 
-export interface NetworkRules {
-  /** Shares of the packets, 0 to 1. */
+/** The loss and delay parameters of the network. */
+export interface NetworkConditions {
+  /** Probabilities per packet, from 0 to 1. */
   loss: number;
   duplication: number;
-  /** Share of the packets that are delayed by another `holdUpMs` on average. */
+  /** The probability that a packet gets an extra delay, whose mean is `reorderDelayMs`. */
   reordering: number;
-  holdUpMs: number;
-  /** The minimum delay; a random part is added. */
+  reorderDelayMs: number;
+  /** The minimum delay. An exponentially distributed delay with the mean `jitterMs` is added. */
   delayMs: number;
   jitterMs: number;
 }
 
-/** An idle switched network: a round trip takes about a quarter of a millisecond. */
-export const calmNetwork: NetworkRules = {
+/** An idle switched network, with a round-trip time of about 0.25 ms. */
+export const idleNetwork: NetworkConditions = {
   loss: 0,
   duplication: 0,
   reordering: 0,
-  holdUpMs: 100,
+  reorderDelayMs: 100,
   delayMs: 0.1,
   jitterMs: 0.03,
 };
 
+/** A packet in flight. `from` and `to` are node indexes. */
 export interface Datagram {
   readonly from: number;
   readonly to: number;
@@ -35,77 +37,83 @@ export interface Datagram {
   readonly sentMs: number;
 }
 
+/** A simulated network. */
 export interface Network {
-  readonly rules: NetworkRules;
+  readonly conditions: NetworkConditions;
   send(from: number, to: number, bytes: Uint8Array): void;
-  /** Sends a packet unchanged, whatever its stated sender. */
+  /** Delivers a packet after a delay, bypassing loss and cut links. The sender may be spoofed. */
   inject(datagram: Datagram, delayMs: number): void;
   cut(from: number, to: number): void;
-  mend(from: number, to: number): void;
-  mendAll(): void;
-  /** Called for each packet; true: drop it. */
+  restore(from: number, to: number): void;
+  restoreAll(): void;
+  /** Called for each packet that is sent. Returning true drops the packet. */
   onSend: ((datagram: Datagram) => boolean) | undefined;
-  readonly counts: { packets: number; bytes: number; longestMs: number };
+  /** The totals of packets and bytes sent, and the longest delay of any packet so far. */
+  readonly counts: { packets: number; bytes: number; longestDelayMs: number };
 }
 
+/** Creates a network that calls `deliver` for each packet that arrives. */
 export function createNetwork(
-  agenda: Agenda,
+  clock: VirtualClock,
   random: Random,
-  rules: NetworkRules,
+  conditions: NetworkConditions,
   deliver: (datagram: Datagram) => void,
 ): Network {
-  const cuts = new Set<number>();
-  const counts = { packets: 0, bytes: 0, longestMs: 0 };
+  const cutLinks = new Set<number>();
+  const counts = { packets: 0, bytes: 0, longestDelayMs: 0 };
   const network: Network = {
-    rules: { ...rules },
+    conditions: { ...conditions },
     counts,
     onSend: undefined,
     send(from, to, bytes) {
-      const datagram = { from, to, bytes, sentMs: agenda.nowMs() };
+      const datagram = { from, to, bytes, sentMs: clock.nowMs() };
       counts.packets += 1;
       counts.bytes += bytes.byteLength;
       if (network.onSend?.(datagram) === true || isLost(from, to)) return;
       network.inject(datagram, drawDelayMs());
-      if (chance(network.rules.duplication)) network.inject(datagram, drawDelayMs());
+      if (drawBoolean(network.conditions.duplication)) network.inject(datagram, drawDelayMs());
     },
     inject(datagram, delayMs) {
-      counts.longestMs = Math.max(counts.longestMs, delayMs);
-      agenda.after(delayMs, () => deliver(datagram));
+      counts.longestDelayMs = Math.max(counts.longestDelayMs, delayMs);
+      clock.after(delayMs, () => deliver(datagram));
     },
-    cut: (from, to) => void cuts.add(linkOf(from, to)),
-    mend: (from, to) => void cuts.delete(linkOf(from, to)),
-    mendAll: () => cuts.clear(),
+    cut: (from, to) => void cutLinks.add(linkKey(from, to)),
+    restore: (from, to) => void cutLinks.delete(linkKey(from, to)),
+    restoreAll: () => cutLinks.clear(),
   };
 
   function isLost(from: number, to: number): boolean {
-    return (cuts.size > 0 && cuts.has(linkOf(from, to))) || chance(network.rules.loss);
+    return (
+      (cutLinks.size > 0 && cutLinks.has(linkKey(from, to))) || drawBoolean(network.conditions.loss)
+    );
   }
 
   function drawDelayMs(): number {
-    const { delayMs, jitterMs, reordering, holdUpMs } = network.rules;
-    const heldUpMs = chance(reordering) ? exponential(random, holdUpMs) : 0;
-    return delayMs + exponential(random, jitterMs) + heldUpMs;
+    const { delayMs, jitterMs, reordering, reorderDelayMs } = network.conditions;
+    const extraDelayMs = drawBoolean(reordering) ? exponential(random, reorderDelayMs) : 0;
+    return delayMs + exponential(random, jitterMs) + extraDelayMs;
   }
 
-  function chance(share: number): boolean {
-    return share > 0 && random() < share;
+  function drawBoolean(probability: number): boolean {
+    return probability > 0 && random() < probability;
   }
 
   return network;
 }
 
-/** More than a cluster can have. */
+/** An upper bound on the size of a cluster. */
 const NODES_MAX = 2 ** 16;
 
-function linkOf(from: number, to: number): number {
+function linkKey(from: number, to: number): number {
   return from * NODES_MAX + to;
 }
 
 const KEY_ID = 1;
 
 /**
- * Authenticates packets as the daemons' HMAC does, but by a checksum with a secret, at a hundredth of the cost.
- * Simulated attackers change and replay packets; they do not break ciphers.
+ * Returns an authenticator that replaces the daemons' HMAC with a keyed checksum, which takes a
+ * hundredth of the CPU time. A checksum suffices because simulated attackers only corrupt and
+ * replay packets.
  */
 export function createAuthenticator(secret: number): Authenticator {
   return {
@@ -125,7 +133,7 @@ export function createAuthenticator(secret: number): Authenticator {
   };
 }
 
-/** FNV-1a in two variants, over everything except the MAC itself. */
+/** Computes two variants of FNV-1a over the whole packet except the MAC field. */
 function checksum(packet: Uint8Array, receiver: number, secret: number): [number, number] {
   let a = 0x811c9dc5 ^ secret ^ receiver;
   let b = 0x9e3779b9 ^ receiver;

@@ -1,24 +1,28 @@
 /**
- * Loads the core with a few lines changed, to plant bugs and to vary constants. So the shipped
- * code needs no switches for either.
+ * Loads a copy of the core (`src/core`) with a few lines of source replaced, to inject bugs or vary
+ * constants without adding test hooks to production code.
  */
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { rolldown } from 'rolldown';
 import type { Core } from './daemon.ts';
 
+/** A textual replacement in one source file of the core. */
 export interface Patch {
-  /** Path below src/core. */
+  /** The path relative to src/core. */
   readonly file: string;
-  /** Must occur exactly once. */
+  /** The text to replace, which must occur exactly once. */
   readonly find: string;
   readonly replace: string;
 }
 
-/** Throws if a patch no longer fits its file. */
+/**
+ * Bundles the core with the patches applied, and imports it. Throws if a patch no longer matches
+ * its file.
+ */
 export async function loadPatchedCore(patches: readonly Patch[]): Promise<Core> {
-  const root = findProject();
-  const left = new Set(patches);
+  const root = findProjectRoot();
+  const unapplied = new Set(patches);
   const bundle = await rolldown({
     input: join(root, 'tools/sim/core.ts'),
     plugins: [
@@ -29,7 +33,7 @@ export async function loadPatchedCore(patches: readonly Patch[]): Promise<Core> 
           for (const patch of patches) {
             if (id !== join(root, 'src/core', patch.file)) continue;
             patched = apply(patched, patch);
-            left.delete(patch);
+            unapplied.delete(patch);
           }
           return patched;
         },
@@ -38,7 +42,7 @@ export async function loadPatchedCore(patches: readonly Patch[]): Promise<Core> 
   });
   const { output } = await bundle.generate({ format: 'esm' });
   await bundle.close();
-  for (const { file } of left) throw new Error(`src/core/${file} is no part of the core`);
+  for (const { file } of unapplied) throw new Error(`src/core/${file} is not part of the core`);
   const source = Buffer.from(output[0].code).toString('base64');
   return (await import(`data:text/javascript;base64,${source}`)) as Core;
 }
@@ -46,18 +50,18 @@ export async function loadPatchedCore(patches: readonly Patch[]): Promise<Core> 
 function apply(code: string, { file, find, replace }: Patch): string {
   const pieces = code.split(find);
   if (pieces.length === 2) return pieces.join(replace);
-  throw new Error(`${file} has ${pieces.length - 1} times '${find}'; expected once`);
+  throw new Error(`${file} has ${pieces.length - 1} occurrences of '${find}'; expected one`);
 }
 
 /**
- * The project's folder: the nearest one above this file that contains the sources. This also
- * works for a bundle in build/tools.
+ * Returns the project root: the nearest ancestor directory that contains the sources. Searching for
+ * it also works when this code runs from the bundle in build/tools.
  */
-function findProject(): string {
-  let folder = import.meta.dirname;
-  while (!existsSync(join(folder, 'tools/sim/core.ts'))) {
-    if (dirname(folder) === folder) throw new Error('the sources of the core are not here');
-    folder = dirname(folder);
+function findProjectRoot(): string {
+  let directory = import.meta.dirname;
+  while (!existsSync(join(directory, 'tools/sim/core.ts'))) {
+    if (dirname(directory) === directory) throw new Error('cannot find the sources of the core');
+    directory = dirname(directory);
   }
-  return folder;
+  return directory;
 }

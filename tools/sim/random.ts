@@ -1,13 +1,16 @@
 /**
- * Random numbers. Each purpose has its own generator, so that changing one part leaves the
- * others alone.
+ * Provides seeded random numbers and distributions. Each part of a simulation uses its own named
+ * stream of random numbers, so that a change in one part does not affect the other parts.
  */
 import { nodeId } from '../../src/core/cluster/cluster.ts';
 
-/** Uniform in [0, 1). */
+/** A generator of uniformly distributed numbers in [0, 1). */
 export type Random = () => number;
 
-/** sfc32 of Doty-Humphrey's PractRand: 128 bits of state, and a period of at least 2^32. */
+/**
+ * Returns the generator for a seed and stream name. The algorithm is sfc32 from Doty-Humphrey's
+ * PractRand, and has 128 bits of state and a period of at least 2^32.
+ */
 export function createRandom(seed: number, name: string): Random {
   let a = seed | 0;
   let b = nodeId(name) | 0;
@@ -21,16 +24,20 @@ export function createRandom(seed: number, name: string): Random {
     c = (((c << 21) | (c >>> 11)) + sum) | 0;
     return (sum >>> 0) / 2 ** 32;
   };
-  // A small seed fills little of the state, so mix it first.
+  // A small seed sets few bits of the state, so discard the first outputs.
   for (let round = 0; round < 15; round += 1) next();
   return next;
 }
 
+/** Draws from an exponential distribution with the given mean. */
 export function exponential(random: Random, mean: number): number {
   return -mean * Math.log(1 - random());
 }
 
-/** Bounded Pareto distribution of shape 1.5; the longest value is a thousand times the shortest. */
+/**
+ * Draws from a bounded Pareto distribution with the given mean, shape 1.5, and a maximum of 1,000
+ * times its minimum.
+ */
 export function boundedPareto(random: Random, mean: number): number {
   const shape = 1.5;
   const ratio = 1000;
@@ -39,6 +46,7 @@ export function boundedPareto(random: Random, mean: number): number {
   return (mean / meanOfUnit) * (1 - random() * (1 - tail)) ** (-1 / shape);
 }
 
+/** Returns a uniformly random element. `items` must not be empty. */
 export function pick<T>(random: Random, items: readonly T[]): T {
   return items[Math.floor(random() * items.length)]!;
 }

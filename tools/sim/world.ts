@@ -1,102 +1,122 @@
-/** The whole simulated cluster: nodes, each with a machine and a daemon, and the network. */
-import { type ClusterNode, createRoster, plainNode } from '../../src/core/cluster/cluster.ts';
+/**
+ * Assembles a simulated cluster, called a world, from a virtual clock, a network, and nodes. Each
+ * node has a daemon and a model of its hardware (`host.ts`).
+ */
+import { type ClusterNode, createRoster, defaultNode } from '../../src/core/cluster/cluster.ts';
 import type { Measurement } from '../../src/core/daemon-state.ts';
-import type { OwnGpu } from '../../src/core/gpus.ts';
-import { type Agenda, createAgenda } from './clock.ts';
-import * as shippedCore from './core.ts';
+import type { LocalGpu } from '../../src/core/gpus.ts';
+import { type VirtualClock, createVirtualClock } from './clock.ts';
+import * as unmodifiedCore from './core.ts';
 import { type Core, createDaemon, type Daemon, type StepObserver } from './daemon.ts';
 import {
-  calmNetwork,
+  idleNetwork,
   createAuthenticator,
   createNetwork,
   type Datagram,
   type Network,
-  type NetworkRules,
+  type NetworkConditions,
 } from './network.ts';
-import { createKernel, createMachine, type Machine, type MachineSpec, SAMPLE_MS } from './host.ts';
+import { createKernel, createHost, type Host, type HostSpec, SAMPLE_MS } from './host.ts';
 import { createRandom, type Random } from './random.ts';
 
-export interface NodeSpec extends MachineSpec {
+/** The hardware and configuration of a simulated node. */
+export interface NodeSpec extends HostSpec {
   readonly loadWeight?: number;
-  /** How many GPUs it has; default: none. */
+  /** The number of GPUs. The default is 0. */
   readonly gpus?: number;
 }
 
 interface WorldOptions {
   readonly seed: number;
   readonly nodes: readonly NodeSpec[];
+  /** The daemon logic to run. The default is the unmodified `src/core`. */
   readonly core?: Core;
-  readonly network?: Partial<NetworkRules>;
-  /** Packets are authenticated with a key. */
-  readonly isSealed?: boolean;
-  /** False: no daemon runs, for rules that need none. */
+  readonly network?: Partial<NetworkConditions>;
+  /** Whether packets are authenticated with a key. */
+  readonly isAuthenticated?: boolean;
+  /** If false, no daemons are started. Some placement strategies need none. */
   readonly hasDaemons?: boolean;
-  /** False: loads are never read, for suites that only look at how records spread. */
-  readonly samples?: boolean;
+  /**
+   * If false, the daemons never sample their load. This suits simulations that measure only how
+   * load reports spread.
+   */
+  readonly samplesLoad?: boolean;
 }
 
+/** A node of the simulated cluster. */
 export interface WorldNode {
   readonly index: number;
   readonly node: ClusterNode;
   readonly spec: NodeSpec;
-  readonly machine: Machine;
+  readonly host: Host;
   readonly daemon: Daemon;
-  /** The ids of GPUs that jobs hold. */
-  readonly locks: Set<string>;
-  /** When the machine died; undefined: it runs. */
+  /** The IDs of the GPUs that jobs have locked. */
+  readonly lockedGpus: Set<string>;
+  /** The time at which the node crashed, or undefined while it is up. */
   downSinceMs: number | undefined;
 }
 
+/** A simulated cluster. */
 export interface World {
-  readonly agenda: Agenda;
+  readonly clock: VirtualClock;
   readonly network: Network;
   readonly nodes: readonly WorldNode[];
   readonly core: Core;
+  /** Returns a new generator for the named stream of random numbers. */
   random(name: string): Random;
+  /** Returns the index in `nodes` of the node with this node ID. */
   indexOf(id: number): number;
-  /** The machine loses power: its jobs, callers and daemon are gone. */
+  /** Simulates a power failure, which kills the node's jobs and its daemon. */
   crash(index: number): void;
   boot(index: number): void;
-  /** The observer is called after each step of every daemon. */
-  observe(observer: StepObserver): void;
-  /** Delivers an attacker's packet at once; `onAttack` may compare the state before and after. */
+  /** Sets the observer that is called each time that a daemon has handled an event. */
+  setStepObserver(observer: StepObserver): void;
+  /** Delivers an attacker's packet immediately. */
   attack(datagram: Datagram): void;
-  onAttack: ((node: WorldNode, datagram: Datagram, handOver: () => void) => void) | undefined;
+  /**
+   * If set, `attack` calls this hook instead of delivering the packet. The hook delivers the packet
+   * by calling `deliver`, so it can compare the daemon's state before and after.
+   */
+  onAttack: ((node: WorldNode, datagram: Datagram, deliver: () => void) => void) | undefined;
 }
 
+/** Creates a cluster whose daemons start during the first tick of virtual time. */
 export function createWorld(options: WorldOptions): World {
-  const { seed, core = shippedCore, hasDaemons = true, samples = true } = options;
-  const agenda = createAgenda();
+  const { seed, core = unmodifiedCore, hasDaemons = true, samplesLoad = true } = options;
+  const clock = createVirtualClock();
   const random = (name: string): Random => createRandom(seed, name);
-  const members = options.nodes.map((spec, index) => memberOf(spec, index));
+  const members = options.nodes.map((spec, index) => createMember(spec, index));
   const indices = new Map(members.map(({ id }, index) => [id, index]));
   const roster = createRoster(members);
-  const rules = { ...calmNetwork, ...options.network };
-  const network = createNetwork(agenda, random('network'), rules, deliver);
+  const conditions = { ...idleNetwork, ...options.network };
+  const network = createNetwork(clock, random('network'), conditions, deliver);
 
   const nodes = options.nodes.map((spec, index): WorldNode => {
-    const machine = createMachine(agenda, spec);
-    const kernel = createKernel(machine, random(`kernel ${index}`)());
-    const locks = new Set<string>();
+    const host = createHost(clock, spec);
+    const kernel = createKernel(host, random(`kernel ${index}`)());
+    const lockedGpus = new Set<string>();
     const daemon = createNodeDaemon(index, () => {
       const measurement = kernel.sample();
-      return spec.gpus ? { ...measurement, gpus: listGpus(index, spec.gpus, locks) } : measurement;
+      return spec.gpus
+        ? { ...measurement, gpus: listGpus(index, spec.gpus, lockedGpus) }
+        : measurement;
     });
     const node = members[index]!;
-    return { index, node, spec, machine, daemon, locks, downSinceMs: undefined };
+    return { index, node, spec, host, daemon, lockedGpus, downSinceMs: undefined };
   });
 
   function createNodeDaemon(index: number, sample: () => Measurement): Daemon {
-    const own = random(`daemon ${index}`);
+    const daemonRandom = random(`daemon ${index}`);
     return createDaemon({
       core,
-      agenda,
+      clock,
       // Monotonic clocks start at an arbitrary value.
-      clockOffsetMs: Math.floor(own() * 1e8),
-      random: own,
-      // All nodes share one roster, since tables take most of the memory of a large cluster.
+      clockOffsetMs: Math.floor(daemonRandom() * 1e8),
+      random: daemonRandom,
+      // All daemons share one roster (the list of members), because a copy for each would dominate
+      // the memory use of a large simulation.
       cluster: { self: members[index]!, peers: [], roster },
-      authenticator: options.isSealed ? createAuthenticator(seed) : undefined,
+      authenticator: options.isAuthenticated ? createAuthenticator(seed) : undefined,
       sample,
       send: (to, bytes) => network.send(index, indices.get(to)!, bytes),
     });
@@ -104,33 +124,33 @@ export function createWorld(options: WorldOptions): World {
 
   function deliver({ from, to, bytes }: Datagram): void {
     const node = nodes[to]!;
-    if (node.downSinceMs === undefined) node.daemon.datagram(members[from]?.id, bytes);
+    if (node.downSinceMs === undefined) node.daemon.receive(members[from]?.id, bytes);
   }
 
-  function keepSampling(node: WorldNode): void {
+  function samplePeriodically(node: WorldNode): void {
     if (node.downSinceMs === undefined) node.daemon.measure();
-    agenda.after(SAMPLE_MS, () => keepSampling(node));
+    clock.after(SAMPLE_MS, () => samplePeriodically(node));
   }
 
   for (const node of hasDaemons ? nodes : []) {
     const phase = createRandom(seed, `start ${node.index}`)();
-    // Daemons start at different times within a tick, so that their ticks are spread.
-    agenda.at(phase * 1500, () => node.daemon.start());
-    if (samples) agenda.at(phase * 1500 + phase * SAMPLE_MS, () => keepSampling(node));
+    // Stagger the daemons' starts over one tick, so that their ticks are spread out.
+    clock.at(phase * 1500, () => node.daemon.start());
+    if (samplesLoad) clock.at(phase * 1500 + phase * SAMPLE_MS, () => samplePeriodically(node));
   }
 
   const world: World = {
-    agenda,
+    clock,
     network,
     nodes,
     onAttack: undefined,
     core,
     random,
     indexOf: (id) => indices.get(id)!,
-    crash: (index) => turnOff(nodes[index]!, agenda.nowMs()),
-    boot: (index) => turnOn(nodes[index]!),
-    observe(observer) {
-      for (const { daemon } of nodes) daemon.observe = observer;
+    crash: (index) => crashNode(nodes[index]!, clock.nowMs()),
+    boot: (index) => bootNode(nodes[index]!),
+    setStepObserver(observer) {
+      for (const { daemon } of nodes) daemon.onStep = observer;
     },
     attack(datagram) {
       const node = nodes[datagram.to]!;
@@ -141,24 +161,24 @@ export function createWorld(options: WorldOptions): World {
   return world;
 }
 
-function turnOff(node: WorldNode, nowMs: number): void {
+function crashNode(node: WorldNode, nowMs: number): void {
   if (node.downSinceMs !== undefined) return;
   node.downSinceMs = nowMs;
-  node.machine.killAll();
-  node.locks.clear();
+  node.host.killAll();
+  node.lockedGpus.clear();
   node.daemon.kill();
 }
 
-function turnOn(node: WorldNode): void {
+function bootNode(node: WorldNode): void {
   if (node.downSinceMs === undefined) return;
   node.downSinceMs = undefined;
   node.daemon.start();
 }
 
-function listGpus(node: number, count: number, locks: ReadonlySet<string>): OwnGpu[] {
+function listGpus(node: number, count: number, lockedGpus: ReadonlySet<string>): LocalGpu[] {
   return Array.from({ length: count }, (_, index) => {
     const id = `n${node}-${index}`;
-    const state = locks.has(id) ? 'taken' : 'free';
+    const state = lockedGpus.has(id) ? 'allocated' : 'free';
     return {
       index,
       id,
@@ -166,8 +186,8 @@ function listGpus(node: number, count: number, locks: ReadonlySet<string>): OwnG
       model: '',
       totalBytes: 2 ** 35,
       usedBytes: 0,
-      partBytes: 0,
-      outsideBytes: 0,
+      reservedBytes: 0,
+      externalBytes: 0,
       heldSeconds: 0,
       state,
       user: '',
@@ -175,6 +195,6 @@ function listGpus(node: number, count: number, locks: ReadonlySet<string>): OwnG
   });
 }
 
-function memberOf(spec: NodeSpec, index: number): ClusterNode {
-  return { ...plainNode(`n${index}`), speed: spec.speed, loadWeight: spec.loadWeight ?? 1 };
+function createMember(spec: NodeSpec, index: number): ClusterNode {
+  return { ...defaultNode(`n${index}`), speed: spec.speed, loadWeight: spec.loadWeight ?? 1 };
 }

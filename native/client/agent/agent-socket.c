@@ -1,3 +1,4 @@
+/* Builds the path of the agent's socket, and verifies the process that listens on it. */
 #include "agent-socket.h"
 
 #include <errno.h>
@@ -14,85 +15,94 @@
 #include "frame.h"
 #include "private-directory.h"
 
-enum { PLACE_NUMBERS = 3 };
+enum { NAMESPACE_ID_COUNT = 3 };
 
-/* The kernel would cut a path that is too long, and so use another socket. */
-static bool set_path(char path[SOCKET_PATH_BYTES], const char *whole, struct outcome *outcome)
+/*
+ * Copies `full_path` to `path`. Rejects a path that is too long, because a truncated path would name a
+ * different socket.
+ */
+static bool copy_socket_path(char path[SOCKET_PATH_BYTES], const char *full_path, struct outcome *outcome)
 {
-	size_t length = strlen(whole);
+	size_t length = strlen(full_path);
 	if (length < SOCKET_PATH_BYTES) {
-		memcpy(path, whole, length + 1);
+		memcpy(path, full_path, length + 1);
 		return true;
 	}
-	outcome_not_started(outcome, "the socket path %s has %zu bytes; at most %d are possible", whole,
+	outcome_not_started(outcome, "the socket path %s has %zu bytes; at most %d are possible", full_path,
 	                    length, SOCKET_PATH_BYTES - 1);
 	return false;
 }
 
 bool find_agent_socket(char path[SOCKET_PATH_BYTES], struct outcome *outcome)
 {
-	char whole[PATH_MAX + 32], directory[PATH_MAX];
-	const char *named = getenv("DSH_AGENT");
-	if (named != NULL && named[0] == '/')
-		return set_path(path, named, outcome);
-	if (named != NULL && named[0] != '\0') {
+	char full_path[PATH_MAX + 32], directory[PATH_MAX];
+	const char *configured_path = getenv("DSH_AGENT");
+	if (configured_path != NULL && configured_path[0] == '/')
+		return copy_socket_path(path, configured_path, outcome);
+	if (configured_path != NULL && configured_path[0] != '\0') {
 		/* The path must be absolute, because an agent that dsh starts runs in another directory. */
 		if (getcwd(directory, sizeof directory) == NULL)
 			directory[0] = '\0';
-		snprintf(whole, sizeof whole, "%s/%.*s", directory, NAME_MAX, named);
-		return set_path(path, whole, outcome);
+		snprintf(full_path, sizeof full_path, "%s/%.*s", directory, NAME_MAX, configured_path);
+		return copy_socket_path(path, full_path, outcome);
 	}
-	struct own_directory own;
-	int checked = open_own_directory(&own, OWN_RUNTIME, NULL, OWN_CREATE);
-	if (checked < 0) {
-		outcome_not_started(outcome, "%s", own.problem);
+	struct private_directory runtime_directory;
+	int descriptor = open_private_directory(&runtime_directory, PRIVATE_RUNTIME, NULL, PRIVATE_CREATE);
+	if (descriptor < 0) {
+		outcome_not_started(outcome, "%s", runtime_directory.problem);
 		return false;
 	}
-	close(checked);
-	snprintf(whole, sizeof whole, "%s/agent-%d.sock", own.path, PROTOCOL_VERSION);
-	return set_path(path, whole, outcome);
+	close(descriptor);
+	snprintf(full_path, sizeof full_path, "%s/agent-%d.sock", runtime_directory.path, PROTOCOL_VERSION);
+	return copy_socket_path(path, full_path, outcome);
 }
 
-bool mark_agent_socket(char path[SOCKET_PATH_BYTES], const char *mark, struct outcome *outcome)
+bool append_socket_suffix(char path[SOCKET_PATH_BYTES], const char *suffix, struct outcome *outcome)
 {
-	char whole[2 * SOCKET_PATH_BYTES];
-	snprintf(whole, sizeof whole, "%s-%s", path, mark);
-	return set_path(path, whole, outcome);
+	char full_path[2 * SOCKET_PATH_BYTES];
+	snprintf(full_path, sizeof full_path, "%s-%s", path, suffix);
+	return copy_socket_path(path, full_path, outcome);
 }
 
-/* The process's network, mounts and root directory, as numbers. */
-static void place_of(const char *process, unsigned long place[PLACE_NUMBERS])
+/*
+ * Reads the inode numbers of a process's network namespace, mount namespace and root directory. `process` is
+ * the name of its directory in /proc: a pid or "self".
+ */
+static void read_namespace_ids(const char *process, unsigned long ids[NAMESPACE_ID_COUNT])
 {
-	static const char *const parts[PLACE_NUMBERS] = {"ns/net", "ns/mnt", "root"};
+	static const char *const parts[NAMESPACE_ID_COUNT] = {"ns/net", "ns/mnt", "root"};
 	char path[64];
-	for (int i = 0; i < PLACE_NUMBERS; i += 1) {
+	for (int i = 0; i < NAMESPACE_ID_COUNT; i += 1) {
 		struct stat status;
 		snprintf(path, sizeof path, "/proc/%s/%s", process, parts[i]);
-		place[i] = stat(path, &status) == 0 ? status.st_ino : 0;
+		ids[i] = stat(path, &status) == 0 ? status.st_ino : 0;
 	}
 }
 
-void name_own_place(char mark[MARK_BYTES])
+void format_namespace_suffix(char suffix[NAMESPACE_SUFFIX_BYTES])
 {
-	unsigned long place[PLACE_NUMBERS];
-	place_of("self", place);
-	snprintf(mark, MARK_BYTES, "net%lu-%lu-%lu", place[0], place[1], place[2]);
+	unsigned long ids[NAMESPACE_ID_COUNT];
+	read_namespace_ids("self", ids);
+	snprintf(suffix, NAMESPACE_SUFFIX_BYTES, "net%lu-%lu-%lu", ids[0], ids[1], ids[2]);
 }
 
-/* It could not reach the same machines, or would see other files. */
-static bool is_elsewhere(pid_t peer)
+/*
+ * Returns whether the peer has a different network namespace, mount namespace or root directory. If so, it
+ * might reach different hosts or see different files than this process does.
+ */
+static bool is_in_other_namespace(pid_t peer)
 {
 	char process[16];
-	unsigned long own[PLACE_NUMBERS], other[PLACE_NUMBERS];
+	unsigned long self_ids[NAMESPACE_ID_COUNT], peer_ids[NAMESPACE_ID_COUNT];
 	snprintf(process, sizeof process, "%d", peer);
-	place_of("self", own);
-	place_of(process, other);
-	/* A process of another container has number 0. */
-	return peer == 0 || (other[0] != 0 && memcmp(own, other, sizeof own) != 0);
+	read_namespace_ids("self", self_ids);
+	read_namespace_ids(process, peer_ids);
+	/* The pid of a process in another PID namespace is reported as 0. */
+	return peer == 0 || (peer_ids[0] != 0 && memcmp(self_ids, peer_ids, sizeof self_ids) != 0);
 }
 
-/* An agent of another user must not see the command and its environment. */
-static enum agent_state judge_peer(int descriptor)
+/* Checks the peer's credentials. Another user's agent must not see the command and its environment. */
+static enum agent_connect_result check_peer(int descriptor)
 {
 	struct ucred peer;
 	socklen_t length = sizeof peer;
@@ -101,15 +111,15 @@ static enum agent_state judge_peer(int descriptor)
 	errno = EADDRINUSE;
 	if (peer.uid != getuid())
 		return AGENT_UNREACHABLE;
-	return is_elsewhere(peer.pid) ? AGENT_ELSEWHERE : AGENT_CONNECTED;
+	return is_in_other_namespace(peer.pid) ? AGENT_IN_OTHER_NAMESPACE : AGENT_CONNECTED;
 }
 
-/* Call it after connect(2) has failed. */
-static enum agent_state judge_error(const char *path)
+/* Classifies the errno of a failed connect(2). */
+static enum agent_connect_result classify_connect_error(const char *path)
 {
 	struct stat status;
 	int error = errno;
-	/* A regular file refuses connections just as a dead socket does, but must not be replaced. */
+	/* A regular file refuses connections just as a stale socket does, but must not be replaced. */
 	if (error == ECONNREFUSED && lstat(path, &status) == 0 && !S_ISSOCK(status.st_mode)) {
 		errno = ENOTSOCK;
 		return AGENT_UNREACHABLE;
@@ -120,7 +130,7 @@ static enum agent_state judge_error(const char *path)
 	return error == EAGAIN ? AGENT_BUSY : AGENT_UNREACHABLE;
 }
 
-enum agent_state connect_to_agent(const char *path, int *descriptor)
+enum agent_connect_result connect_to_agent(const char *path, int *descriptor)
 {
 	struct sockaddr_un address = {.sun_family = AF_UNIX};
 	strncpy(address.sun_path, path, sizeof address.sun_path - 1);
@@ -128,10 +138,11 @@ enum agent_state connect_to_agent(const char *path, int *descriptor)
 	if (*descriptor < 0)
 		return AGENT_UNREACHABLE;
 	bool is_connected = connect(*descriptor, (struct sockaddr *)&address, sizeof address) == 0;
-	enum agent_state state = is_connected ? judge_peer(*descriptor) : judge_error(path);
+	enum agent_connect_result result =
+		is_connected ? check_peer(*descriptor) : classify_connect_error(path);
 	int error = errno;
-	if (state != AGENT_CONNECTED)
+	if (result != AGENT_CONNECTED)
 		close_descriptor(descriptor);
 	errno = error;
-	return state;
+	return result;
 }

@@ -1,4 +1,4 @@
-/* Finds the socket of the user's agent and connects to it. */
+/* Locates the socket of the user's agent and connects to it. */
 #ifndef DSH_AGENT_SOCKET_H
 #define DSH_AGENT_SOCKET_H
 
@@ -6,38 +6,51 @@
 
 #include "outcome.h"
 
-/* sockaddr_un has room for 108 bytes, the last of which is a NUL. */
-enum { SOCKET_PATH_BYTES = 108, MARK_BYTES = 64 };
+/* Buffer sizes, including the NUL. sockaddr_un holds a path of 108 bytes. */
+enum { SOCKET_PATH_BYTES = 108, NAMESPACE_SUFFIX_BYTES = 64 };
 
 /*
- * $DSH_AGENT, or else agent-PROTOCOL.sock in the user's runtime directory (private-directory.h). A directory
- * that somebody else could have prepared is refused; `outcome` says why. After an upgrade that changes the
- * protocol, the old agent serves its last commands, and a new one starts beside it.
+ * Writes the path of the agent's socket: $DSH_AGENT, or else agent-PROTOCOL.sock in the user's runtime
+ * directory (see private-directory.h). Returns false and sets `outcome` if the path is too long, or if the
+ * directory is not private to this user.
+ *
+ * The name includes the protocol version so that, after an upgrade, a new agent can start while the old one
+ * finishes its commands.
  */
 bool find_agent_socket(char path[SOCKET_PATH_BYTES], struct outcome *outcome);
 /*
- * Changes the path to `PATH-MARK`, the socket of a separate agent for calls with that mark. Returns
- * false if it gets too long; `outcome` says so.
+ * Changes `path` to PATH-SUFFIX, the socket path of a separate agent. A client needs a separate agent if its
+ * namespaces or resource limits keep it from using the default one. Returns false and sets `outcome` if the
+ * result is too long.
  */
-bool mark_agent_socket(char path[SOCKET_PATH_BYTES], const char *mark, struct outcome *outcome);
+bool append_socket_suffix(char path[SOCKET_PATH_BYTES], const char *suffix, struct outcome *outcome);
 
-enum agent_state {
+/* The result of a connection attempt. */
+enum agent_connect_result {
 	AGENT_CONNECTED,
-	/* Nobody listens. */
+	/* No process is listening. */
 	AGENT_ABSENT,
-	/* An agent listens, but its queue of connections is full. */
+	/* An agent is listening, but its connection backlog is full. */
 	AGENT_BUSY,
 	/*
-	 * The agent has another network, where a node's address may belong to another machine, or other
-	 * mounts or another root directory, so that it would show other files to the node.
+	 * The agent cannot serve this client. Either it runs in another network namespace, where a node's
+	 * address may belong to a different host, or it has another mount namespace or root directory, so it
+	 * would forward the wrong files.
 	 */
-	AGENT_ELSEWHERE,
+	AGENT_IN_OTHER_NAMESPACE,
+	/* Any other error, including a socket on which another user's process listens. */
 	AGENT_UNREACHABLE,
 };
 
-/* Connects once, without waiting. For AGENT_UNREACHABLE, errno says why. */
-enum agent_state connect_to_agent(const char *path, int *descriptor);
-/* The mark for an agent that has the same network, mounts and root directory as this process. */
-void name_own_place(char mark[MARK_BYTES]);
+/*
+ * Makes one non-blocking connection attempt. For AGENT_CONNECTED, stores the socket in `*descriptor`. For
+ * AGENT_UNREACHABLE, sets errno.
+ */
+enum agent_connect_result connect_to_agent(const char *path, int *descriptor);
+/*
+ * Formats the socket suffix that identifies this process's network namespace, mount namespace and root
+ * directory.
+ */
+void format_namespace_suffix(char suffix[NAMESPACE_SUFFIX_BYTES]);
 
 #endif

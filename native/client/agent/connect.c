@@ -1,3 +1,7 @@
+/*
+ * The retry loop that connects to an agent. If no agent is running, the client that gets the lock on the
+ * agent's log file starts one.
+ */
 #include "connect.h"
 
 #include <errno.h>
@@ -15,161 +19,173 @@
 #include "start-agent.h"
 
 enum {
-	/* On a machine with much to do, the agent may need long. */
-	CONNECT_DEADLINE_MS = 30000,
-	/* An agent takes some 100 ms to start. On average, half of this interval is lost on top. */
-	POLL_MS = 4,
+	/* An agent may take this long to start on a heavily loaded node. */
+	CONNECT_TIMEOUT_MS = 30000,
+	/*
+	 * An agent takes about 100 ms to start. On average, polling delays the connection by half an interval.
+	 */
+	POLL_INTERVAL_MS = 4,
 };
 
 /*
- * Opens the log and tries to lock it. The kernel releases the lock of a killed process. Returns false if
- * the file cannot be created or locked; see errno.
+ * Opens the agent's log file and tries to lock it. If another process holds the lock, that is no error: returns
+ * true and leaves `connector->locked_log` at -1. Returns false and sets errno on any other failure. The lock
+ * cannot go stale, because the kernel releases it when its holder dies.
  */
-static bool try_lock(struct agent *agent)
+static bool try_take_startup_lock(struct agent_connector *connector)
 {
-	/* O_NOFOLLOW, because the file is truncated, and a link could lead to any file. */
-	agent->log = open(agent->log_path, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
-	if (agent->log < 0)
+	/* Use O_NOFOLLOW, because the file is truncated later and a symbolic link could point anywhere. */
+	connector->locked_log = open(connector->log_path, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+	if (connector->locked_log < 0)
 		return false;
-	if (flock(agent->log, LOCK_EX | LOCK_NB) == 0)
+	if (flock(connector->locked_log, LOCK_EX | LOCK_NB) == 0)
 		return true;
 	int error = errno;
-	close_descriptor(&agent->log);
+	close_descriptor(&connector->locked_log);
 	errno = error;
 	return error == EWOULDBLOCK;
 }
 
-static void name_log(struct agent *agent)
+static void set_log_path(struct agent_connector *connector)
 {
-	snprintf(agent->log_path, sizeof agent->log_path, "%s.log", agent->path);
+	snprintf(connector->log_path, sizeof connector->log_path, "%s.log", connector->socket_path);
 }
 
-bool agent_find(struct agent *agent, struct outcome *outcome)
+bool agent_connector_init(struct agent_connector *connector, struct outcome *outcome)
 {
-	*agent = (struct agent){.log = -1, .deadline_ms = now_ms() + CONNECT_DEADLINE_MS};
-	bool is_found = find_agent_socket(agent->path, outcome);
-	name_log(agent);
+	*connector = (struct agent_connector){.locked_log = -1, .deadline_ms = now_ms() + CONNECT_TIMEOUT_MS};
+	bool is_found = find_agent_socket(connector->socket_path, outcome);
+	set_log_path(connector);
 	return is_found;
 }
 
-/* Switches to the separate agent for calls with this mark. */
-static bool turn_to(struct agent *agent, const char *mark, struct outcome *outcome)
+/* Switches to the separate agent whose socket path ends in `suffix` (see append_socket_suffix). */
+static bool switch_agent(struct agent_connector *connector, const char *suffix, struct outcome *outcome)
 {
-	agent_settle(agent);
-	bool is_possible = mark_agent_socket(agent->path, mark, outcome);
-	name_log(agent);
-	return is_possible;
+	agent_release_startup_lock(connector);
+	bool is_valid = append_socket_suffix(connector->socket_path, suffix, outcome);
+	set_log_path(connector);
+	return is_valid;
 }
 
-static bool turn_to_own_place(struct agent *agent, struct outcome *outcome)
+static bool switch_agent_for_namespace(struct agent_connector *connector, struct outcome *outcome)
 {
-	char mark[MARK_BYTES];
-	name_own_place(mark);
-	return turn_to(agent, mark, outcome);
+	char suffix[NAMESPACE_SUFFIX_BYTES];
+	format_namespace_suffix(suffix);
+	return switch_agent(connector, suffix, outcome);
 }
 
 /*
- * An agent that we start inherits those of our limits that cannot be lifted. They may kill it or
- * slow it down, which must not affect callers without such limits.
+ * Switches to a separate agent if this process has resource limits that cannot be lifted. An agent started by
+ * this process would inherit those limits and could be killed or slowed by them, so clients without the limits
+ * must not share that agent.
  */
-static bool turn_to_limited(struct agent *agent, struct outcome *outcome)
+static bool switch_agent_for_limits(struct agent_connector *connector, struct outcome *outcome)
 {
-	char mark[LIMITS_BYTES];
-	agent->is_limited = true;
-	name_lasting_limits(mark);
-	return mark[0] == '\0' || turn_to(agent, mark, outcome);
+	char suffix[LIMITS_SUFFIX_BYTES];
+	connector->has_checked_limits = true;
+	format_limits_suffix(suffix);
+	return suffix[0] == '\0' || switch_agent(connector, suffix, outcome);
 }
 
-/* In a container, nobody may reap the agent. But a zombie runs no program any more. */
-static bool has_ended(long process)
+/*
+ * Returns whether a process has exited. In a container, an agent that has exited may remain a zombie forever,
+ * so this function checks /proc/PID/exe, which a zombie lacks.
+ */
+static bool has_exited(long pid)
 {
 	char path[64], program;
-	snprintf(path, sizeof path, "/proc/%ld/exe", process);
-	return process > 0 && readlink(path, &program, 1) < 0 && errno == ENOENT;
+	snprintf(path, sizeof path, "/proc/%ld/exe", pid);
+	return pid > 0 && readlink(path, &program, 1) < 0 && errno == ENOENT;
 }
 
 /*
- * The process that gets the lock starts the agent. Returns false if that is impossible; `outcome`
- * says why.
+ * Takes the next of three steps toward a running agent: tries to get the startup lock, starts the agent, or
+ * checks that the agent is still alive. Returns false and sets `outcome` on failure.
  */
-static bool start_if_first(struct agent *agent, struct outcome *outcome)
+static bool advance_agent_startup(struct agent_connector *connector, struct outcome *outcome)
 {
-	if (agent->log < 0) {
-		/* The previous holder may have started the agent meanwhile, so look for it again first. */
-		if (try_lock(agent))
+	if (connector->locked_log < 0) {
+		/* The previous lock holder may have started the agent, so return and try to connect first. */
+		if (try_take_startup_lock(connector))
 			return true;
-		outcome_not_started(outcome, "cannot start the agent: %s: %s", agent->log_path,
+		outcome_not_started(outcome, "cannot start the agent: %s: %s", connector->log_path,
 		                    strerror(errno));
 		return false;
 	}
-	if (agent->process == 0)
-		return start_agent(agent->path, agent->log, &agent->process, outcome);
-	if (!has_ended(agent->process))
+	if (connector->started_pid == 0)
+		return start_agent(connector->socket_path, connector->locked_log, &connector->started_pid,
+		                   outcome);
+	if (!has_exited(connector->started_pid))
 		return true;
-	explain_failed_agent(agent->log, outcome);
+	outcome_agent_start_failed(connector->locked_log, outcome);
 	return false;
 }
 
-void agent_explain_silence(const struct agent *agent, struct outcome *outcome)
+void outcome_agent_timed_out(const struct agent_connector *connector, struct outcome *outcome)
 {
 	outcome_not_started(outcome,
-	                    "no agent answered at %s within %d s; "
+	                    "no agent responded at %s within %d s; "
 	                    "remove %s and try again",
-	                    agent->path, CONNECT_DEADLINE_MS / 1000, agent->log_path);
+	                    connector->socket_path, CONNECT_TIMEOUT_MS / 1000, connector->log_path);
 }
 
-/* The longer it takes, the less often we look: hundreds of callers must leave the agent time to start. */
-static void pause_briefly(const struct agent *agent)
+/*
+ * Sleeps between attempts. The pause grows with the time already waited, so that hundreds of polling clients do
+ * not starve the starting agent of CPU time.
+ */
+static void back_off(const struct agent_connector *connector)
 {
-	int64_t waited_ms = now_ms() + CONNECT_DEADLINE_MS - agent->deadline_ms;
-	int64_t pause_ms = POLL_MS + waited_ms / 32;
+	int64_t waited_ms = now_ms() + CONNECT_TIMEOUT_MS - connector->deadline_ms;
+	int64_t pause_ms = POLL_INTERVAL_MS + waited_ms / 32;
 	nanosleep(&(struct timespec){.tv_nsec = (long)pause_ms * 1000000}, NULL);
 }
 
-int agent_connect(struct agent *agent, struct outcome *outcome)
+int agent_connect(struct agent_connector *connector, struct outcome *outcome)
 {
 	int descriptor;
 	for (;;) {
-		if (now_ms() > agent->deadline_ms) {
-			agent_explain_silence(agent, outcome);
+		if (now_ms() > connector->deadline_ms) {
+			outcome_agent_timed_out(connector, outcome);
 			return -1;
 		}
-		bool could_lock = agent->log >= 0;
-		switch (connect_to_agent(agent->path, &descriptor)) {
+		bool had_lock = connector->locked_log >= 0;
+		switch (connect_to_agent(connector->socket_path, &descriptor)) {
 		case AGENT_CONNECTED:
 			return descriptor;
 		case AGENT_UNREACHABLE:
-			outcome_not_started(outcome, "cannot connect to the agent at %s: %s", agent->path,
-			                    strerror(errno));
+			outcome_not_started(outcome, "cannot connect to the agent at %s: %s",
+			                    connector->socket_path, strerror(errno));
 			return -1;
-		case AGENT_ELSEWHERE:
-			if (!turn_to_own_place(agent, outcome))
+		case AGENT_IN_OTHER_NAMESPACE:
+			if (!switch_agent_for_namespace(connector, outcome))
 				return -1;
 			continue;
 		case AGENT_ABSENT:
-			if (!agent->is_limited) {
-				if (!turn_to_limited(agent, outcome))
+			if (!connector->has_checked_limits) {
+				if (!switch_agent_for_limits(connector, outcome))
 					return -1;
 				continue;
 			}
-			if (!start_if_first(agent, outcome))
+			if (!advance_agent_startup(connector, outcome))
 				return -1;
 			break;
 		case AGENT_BUSY:
 			break;
 		}
-		if (could_lock || agent->log < 0)
-			pause_briefly(agent);
+		/* Skip the pause if this process has just taken the startup lock. */
+		if (had_lock || connector->locked_log < 0)
+			back_off(connector);
 	}
 }
 
-void agent_leave(const struct agent *agent, int socket)
+void agent_disconnect_and_back_off(const struct agent_connector *connector, int socket)
 {
 	close(socket);
-	pause_briefly(agent);
+	back_off(connector);
 }
 
-void agent_settle(struct agent *agent)
+void agent_release_startup_lock(struct agent_connector *connector)
 {
-	close_descriptor(&agent->log);
+	close_descriptor(&connector->locked_log);
 }

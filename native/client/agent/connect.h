@@ -1,6 +1,6 @@
-/* Finds the user's agent, or starts it. */
-#ifndef DSH_AGENT_H
-#define DSH_AGENT_H
+/* Connects to the user's agent, and starts one if none is running. */
+#ifndef DSH_AGENT_CONNECT_H
+#define DSH_AGENT_CONNECT_H
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -8,40 +8,44 @@
 #include "agent-socket.h"
 #include "outcome.h"
 
-/* The search for an agent, over several attempts. */
-struct agent {
-	char path[SOCKET_PATH_BYTES];
+/* The state of connecting to an agent, which may take several attempts. */
+struct agent_connector {
+	char socket_path[SOCKET_PATH_BYTES];
 	char log_path[SOCKET_PATH_BYTES + 8];
 	/*
-	 * The agent's log. If many dsh processes find no agent, the one that locks this file starts it.
-	 * -1: this process has not locked it.
+	 * The descriptor of the agent's log file while this process holds a lock on it (the startup lock),
+	 * otherwise -1. If several clients find no agent, the one that gets the lock starts the agent.
 	 */
-	int log;
+	int locked_log;
+	/* When to stop trying to connect, on the clock of now_ms. */
 	int64_t deadline_ms;
 	/* The pid of the agent that this process started, or 0. */
-	long process;
+	long started_pid;
 	/*
-	 * Our limits were checked. If some cannot be lifted, `path` is that of the agent for
-	 * callers with the same ones.
+	 * True once this process has checked its own resource limits. If it cannot lift some of them,
+	 * `socket_path` has been changed to that of a separate agent for clients with the same limits.
 	 */
-	bool is_limited;
+	bool has_checked_limits;
 };
 
-/* Returns false if no socket path can be used; `outcome` and errno say why. */
-bool agent_find(struct agent *agent, struct outcome *outcome);
 /*
- * Connects to the agent, and starts it if there is none. Returns the socket, or -1; `outcome` and
- * errno then say why. Call it again if the agent ends before it has sent HELLO.
+ * Initializes `connector` with the socket path and the deadline. Returns false if the path cannot be
+ * determined, and sets `outcome` and errno.
  */
-int agent_connect(struct agent *agent, struct outcome *outcome);
+bool agent_connector_init(struct agent_connector *connector, struct outcome *outcome);
 /*
- * Call it if the agent closed the connection before HELLO: it ended, or had no descriptor left. The
- * next attempt may succeed.
+ * Connects to the agent, starting it if necessary. Returns the socket, or -1 with `outcome` and errno set. Call
+ * it again if the agent exits before it has sent its first frame, HELLO.
  */
-void agent_leave(const struct agent *agent, int socket);
-/* Call it if `deadline_ms` has passed and no agent has sent HELLO. */
-void agent_explain_silence(const struct agent *agent, struct outcome *outcome);
-/* Releases the lock: the agent has sent HELLO, or never will. */
-void agent_settle(struct agent *agent);
+int agent_connect(struct agent_connector *connector, struct outcome *outcome);
+/*
+ * Closes the socket and pauses before the next attempt. Call it if the agent closed the connection before
+ * HELLO, because it exited or ran out of descriptors.
+ */
+void agent_disconnect_and_back_off(const struct agent_connector *connector, int socket);
+/* Sets `outcome` to the error for an agent that has not sent HELLO by `deadline_ms`. */
+void outcome_agent_timed_out(const struct agent_connector *connector, struct outcome *outcome);
+/* Releases the startup lock. Call it once the agent has sent HELLO, or when giving up on the agent. */
+void agent_release_startup_lock(struct agent_connector *connector);
 
 #endif

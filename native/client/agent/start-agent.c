@@ -1,3 +1,6 @@
+/*
+ * Daemonizes the agent, resetting the limits, signals and environment that it would inherit from the caller.
+ */
 #include "start-agent.h"
 
 #include <errno.h>
@@ -14,103 +17,122 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "diagnostic.h"
 #include "descriptors.h"
+#include "diagnostic.h"
 #include "installation.h"
 
-/* How much of a resource an agent may need. Most users have more, and many have no limit. */
-struct need {
+/*
+ * A resource, and the lowest hard limit on that resource under which an agent runs safely. Most users have a
+ * higher limit, or none.
+ */
+struct required_limit {
 	int resource;
+	/* The option letter of this resource in ulimit. */
 	char letter;
-	rlim_t least;
+	rlim_t minimum;
 };
 
-static const struct need needs[] = {
+static const struct required_limit required_limits[] = {
 	{RLIMIT_CPU, 't', RLIM_INFINITY},  {RLIMIT_AS, 'v', RLIM_INFINITY},
 	{RLIMIT_DATA, 'd', RLIM_INFINITY}, {RLIMIT_FSIZE, 'f', RLIM_INFINITY},
 	{RLIMIT_STACK, 's', 1024 * 1024},  {RLIMIT_NPROC, 'u', 1024},
 	{RLIMIT_NOFILE, 'n', 4096},
 };
 
-enum { NEEDS_COUNT = sizeof needs / sizeof needs[0] };
+enum { REQUIRED_LIMIT_COUNT = sizeof required_limits / sizeof required_limits[0] };
 
-/* Raises the hard limit if it is too low. Only root can do that. */
-static bool meet(const struct need *need)
+/*
+ * Raises the hard limit if it is too low, which only the superuser can do. Returns whether the limit is now
+ * high enough.
+ */
+static bool ensure_hard_limit(const struct required_limit *required_limit)
 {
 	struct rlimit limit;
-	if (getrlimit(need->resource, &limit) < 0 || limit.rlim_max >= need->least)
+	if (getrlimit(required_limit->resource, &limit) < 0 || limit.rlim_max >= required_limit->minimum)
 		return true;
-	limit.rlim_max = need->least;
-	return setrlimit(need->resource, &limit) == 0;
+	limit.rlim_max = required_limit->minimum;
+	return setrlimit(required_limit->resource, &limit) == 0;
 }
 
-/* musl has sched_setscheduler(2) and sched_getscheduler(2), but they always fail. */
-static bool set_policy(long policy)
+/*
+ * Sets the scheduling policy. Uses the raw system call, because musl's sched_setscheduler(2) and
+ * sched_getscheduler(2) always fail.
+ */
+static bool set_scheduling_policy(long policy)
 {
 	return syscall(SYS_sched_setscheduler, 0, policy, &(struct sched_param){0}) == 0;
 }
 
-/* Lifts the limits that this process has inherited, as far as the user may. */
-static void shed_limits(void)
+/* Lifts the limits that this process has inherited, as far as the user is permitted to. */
+static void lift_limits(void)
 {
 	cpu_set_t all;
-	for (int i = 0; i < NEEDS_COUNT; i += 1)
-		meet(&needs[i]);
+	for (int i = 0; i < REQUIRED_LIMIT_COUNT; i += 1)
+		ensure_hard_limit(&required_limits[i]);
 	for (int resource = 0; resource < RLIM_NLIMITS; resource += 1) {
 		struct rlimit limit;
-		/* Nobody needs a core file of the agent. */
+		/* A core dump of the agent is of no use. */
 		if (resource == RLIMIT_CORE || getrlimit(resource, &limit) < 0)
 			continue;
 		limit.rlim_cur = limit.rlim_max;
 		setrlimit(resource, &limit);
 	}
-	set_policy(SCHED_OTHER);
+	set_scheduling_policy(SCHED_OTHER);
 	setpriority(PRIO_PROCESS, 0, 0);
 	/* The kernel ignores CPUs that do not exist or that this user may not use. */
 	memset(&all, 0xff, sizeof all);
 	sched_setaffinity(0, sizeof all, &all);
-	int score = open("/proc/self/oom_score_adj", O_WRONLY | O_CLOEXEC);
-	if (score < 0)
+	int oom_score_file = open("/proc/self/oom_score_adj", O_WRONLY | O_CLOEXEC);
+	if (oom_score_file < 0)
 		return;
-	dprintf(score, "0");
-	close(score);
+	dprintf(oom_score_file, "0");
+	close(oom_score_file);
 }
 
-/* The nice value that this user cannot lower, or 0. 20 stands for SCHED_IDLE. */
-static int lasting_nice(void)
+/*
+ * Returns the nice value that an agent would be stuck with: this process's value if it is positive and the user
+ * may not lower it, otherwise 0. Returns 20 if this process cannot leave SCHED_IDLE.
+ */
+static int unavoidable_nice_value(void)
 {
 	int before = getpriority(PRIO_PROCESS, 0);
 	long policy = syscall(SYS_sched_getscheduler, 0);
-	int lasting = before > 0 && setpriority(PRIO_PROCESS, 0, 0) < 0 ? before : 0;
-	if (policy == SCHED_IDLE && !set_policy(SCHED_OTHER))
-		lasting = 20;
-	/* A command that runs here must get the original values. */
+	int inherited = before > 0 && setpriority(PRIO_PROCESS, 0, 0) < 0 ? before : 0;
+	if (policy == SCHED_IDLE && !set_scheduling_policy(SCHED_OTHER))
+		inherited = 20;
+	/* Restore the original values, which a command that runs locally must inherit. */
 	setpriority(PRIO_PROCESS, 0, before);
 	if (policy == SCHED_IDLE)
-		set_policy(policy);
-	return lasting;
+		set_scheduling_policy(policy);
+	return inherited;
 }
 
-static int lasting_limit(const struct need *need, char *text, size_t size)
+/*
+ * If the hard limit is too low and cannot be raised, writes its ulimit letter and its value to `text`. Returns
+ * the length of the text, or 0 if nothing was written.
+ */
+static int format_unliftable_limit(const struct required_limit *required_limit, char *text, size_t size)
 {
 	struct rlimit before;
-	if (getrlimit(need->resource, &before) < 0)
+	if (getrlimit(required_limit->resource, &before) < 0)
 		return 0;
-	if (!meet(need))
-		return snprintf(text, size, "%c%llu", need->letter, (unsigned long long)before.rlim_max);
-	setrlimit(need->resource, &before);
+	if (!ensure_hard_limit(required_limit))
+		return snprintf(text, size, "%c%llu", required_limit->letter,
+		                (unsigned long long)before.rlim_max);
+	setrlimit(required_limit->resource, &before);
 	return 0;
 }
 
-void name_lasting_limits(char text[LIMITS_BYTES])
+void format_limits_suffix(char text[LIMITS_SUFFIX_BYTES])
 {
 	int length = 0;
-	int nice_value = lasting_nice();
+	int nice_value = unavoidable_nice_value();
 	text[0] = '\0';
-	for (int i = 0; i < NEEDS_COUNT && length < LIMITS_BYTES; i += 1)
-		length += lasting_limit(&needs[i], text + length, (size_t)(LIMITS_BYTES - length));
-	if (nice_value > 0 && length < LIMITS_BYTES)
-		snprintf(text + length, (size_t)(LIMITS_BYTES - length), "e%d", nice_value);
+	for (int i = 0; i < REQUIRED_LIMIT_COUNT && length < LIMITS_SUFFIX_BYTES; i += 1)
+		length += format_unliftable_limit(&required_limits[i], text + length,
+		                                  (size_t)(LIMITS_SUFFIX_BYTES - length));
+	if (nice_value > 0 && length < LIMITS_SUFFIX_BYTES)
+		snprintf(text + length, (size_t)(LIMITS_SUFFIX_BYTES - length), "e%d", nice_value);
 }
 
 static void reset_signals(void)
@@ -123,98 +145,102 @@ static void reset_signals(void)
 }
 
 /*
- * The agent serves later calls as well, so it takes nothing else from the environment of this one. Runners of
- * continuous integration end all processes that have the variables of a job that is over.
+ * Removes all but a few environment variables. When a CI job ends, CI systems kill every process that has that
+ * job's environment variables. An agent that such a job started must survive, because it also serves other
+ * clients.
  */
-static void keep_lasting_variables(void)
+static void filter_environment(void)
 {
-	static const char *const lasting[] = {
+	static const char *const prefixes[] = {
 		"HOME=", "USER=", "LOGNAME=", "SHELL=", "LANG=", "LC_", "TZ=", "DSH_"};
-	char **kept = environ;
+	char **next_retained = environ;
 	for (char **entry = environ; *entry != NULL; entry += 1)
-		for (size_t i = 0; i < sizeof lasting / sizeof lasting[0]; i += 1)
-			if (strncmp(*entry, lasting[i], strlen(lasting[i])) == 0) {
-				*kept++ = *entry;
+		for (size_t i = 0; i < sizeof prefixes / sizeof prefixes[0]; i += 1)
+			if (strncmp(*entry, prefixes[i], strlen(prefixes[i])) == 0) {
+				*next_retained++ = *entry;
 				break;
 			}
-	*kept = NULL;
+	*next_retained = NULL;
 }
 
-/* The agent gets a session of its own, so that neither ^C nor the end of the terminal reaches it. */
-_Noreturn static void run_agent(const char *socket_path, int log)
+/* Executes the agent in a new session, so that neither ^C nor a terminal hangup reaches it. */
+_Noreturn static void exec_agent(const char *socket_path, int log_descriptor)
 {
-	int kept[] = {STDERR_FILENO};
-	dup2(log, STDERR_FILENO);
+	int retained[] = {STDERR_FILENO};
+	dup2(log_descriptor, STDERR_FILENO);
 	/* Close descriptors first, so that enough are free for what follows. */
-	close_descriptors_except(kept, sizeof kept / sizeof kept[0]);
-	/* Opened anew, because the caller's lock lasts until nobody has the same open file. */
-	int own_log = open("/proc/self/fd/2", O_WRONLY | O_APPEND);
-	dup2(own_log, STDERR_FILENO);
-	close(own_log);
+	close_descriptors_except(retained, sizeof retained / sizeof retained[0]);
+	/*
+	 * Reopen the log. Otherwise the agent would share the client's open file description, which holds the
+	 * startup lock, so the lock would never be released.
+	 */
+	int reopened = open("/proc/self/fd/2", O_WRONLY | O_APPEND);
+	dup2(reopened, STDERR_FILENO);
+	close(reopened);
 	setsid();
-	shed_limits();
+	lift_limits();
 	reset_signals();
 	umask(077);
-	keep_lasting_variables();
+	filter_environment();
 	/* The current directory may be unmounted or removed while the agent runs. */
-	if (fill_standard_descriptors() && chdir("/") == 0)
-		become_script("agent.cjs", (char *[]){"--agent", (char *)socket_path, NULL});
+	if (open_missing_standard_descriptors() && chdir("/") == 0)
+		exec_script("agent.cjs", (char *[]){"--agent", (char *)socket_path, NULL});
 	else
-		complain("%s", strerror(errno));
+		print_diagnostic("%s", strerror(errno));
 	_exit(1);
 }
 
 /*
- * Forks twice, so that the agent is not our child. This process may become the command, which must
- * not find a child that it never started.
+ * Forks twice, so that the agent is not a child of the client. The client may later execute the command, which
+ * must not inherit a child that it never started.
  */
-static bool fork_agent(const char *socket_path, int log, long *process)
+static bool fork_agent(const char *socket_path, int log_descriptor, long *pid)
 {
-	int report[2];
-	if (pipe2(report, O_CLOEXEC) < 0)
+	int pid_pipe[2];
+	if (pipe2(pid_pipe, O_CLOEXEC) < 0)
 		return false;
-	pid_t between = fork();
-	if (between == 0) {
+	pid_t intermediate = fork();
+	if (intermediate == 0) {
 		pid_t agent = fork();
 		if (agent == 0)
-			run_agent(socket_path, log);
-		long number = agent < 0 ? -errno : agent;
-		_exit(write(report[1], &number, sizeof number) > 0 ? 0 : 1);
+			exec_agent(socket_path, log_descriptor);
+		long pid_or_error = agent < 0 ? -errno : agent;
+		_exit(write(pid_pipe[1], &pid_or_error, sizeof pid_or_error) > 0 ? 0 : 1);
 	}
-	*process = -errno;
-	close(report[1]);
-	if (between > 0 && read(report[0], process, sizeof *process) <= 0)
-		*process = -ECHILD;
-	close(report[0]);
-	if (between > 0)
-		waitpid(between, NULL, 0);
-	errno = (int)-*process;
-	return *process > 0;
+	*pid = -errno;
+	close(pid_pipe[1]);
+	if (intermediate > 0 && read(pid_pipe[0], pid, sizeof *pid) <= 0)
+		*pid = -ECHILD;
+	close(pid_pipe[0]);
+	if (intermediate > 0)
+		waitpid(intermediate, NULL, 0);
+	errno = (int)-*pid;
+	return *pid > 0;
 }
 
-bool start_agent(const char *socket_path, int log, long *process, struct outcome *outcome)
+bool start_agent(const char *socket_path, int log_descriptor, long *pid, struct outcome *outcome)
 {
-	bool is_started = ftruncate(log, 0) == 0 && fork_agent(socket_path, log, process);
+	bool is_started = ftruncate(log_descriptor, 0) == 0 && fork_agent(socket_path, log_descriptor, pid);
 	if (!is_started)
 		outcome_not_started(outcome, "cannot start the agent: %s", strerror(errno));
 	return is_started;
 }
 
 /*
- * Finds the line that gives the reason: a message of dsh, or what Node.js prints before a dump or a
- * stack trace. Otherwise returns the last line.
+ * Returns the log line that explains the failure: a message from dsh, or what Node.js prints before a dump or a
+ * stack trace. Defaults to the last line.
  */
-static const char *find_reason(char *text)
+static const char *find_error_line(char *text)
 {
-	static const char *const signs[] = {"dsh: ",  "Error: ", "Error [",
-	                                    "Fatal ", "FATAL ",  "Assertion failed"};
-	const char *last = "it ended at once";
+	static const char *const markers[] = {"dsh: ",  "Error: ", "Error [",
+	                                      "Fatal ", "FATAL ",  "Assertion failed"};
+	const char *last = "it exited immediately";
 	char *rest = NULL;
 	for (char *line = strtok_r(text, "\n", &rest); line != NULL; line = strtok_r(NULL, "\n", &rest)) {
 		line += strspn(line, "# ");
-		for (size_t i = 0; i < sizeof signs / sizeof signs[0]; i += 1)
-			if (strstr(line, signs[i]) != NULL)
-				return i == 0 ? line + strlen(signs[i]) : line;
+		for (size_t i = 0; i < sizeof markers / sizeof markers[0]; i += 1)
+			if (strstr(line, markers[i]) != NULL)
+				return i == 0 ? line + strlen(markers[i]) : line;
 		/* Node.js ends each dump with its version. */
 		if (line[0] != '\0' && strncmp(line, "Node.js v", strlen("Node.js v")) != 0)
 			last = line;
@@ -222,10 +248,10 @@ static const char *find_reason(char *text)
 	return last;
 }
 
-void explain_failed_agent(int log, struct outcome *outcome)
+void outcome_agent_start_failed(int log_descriptor, struct outcome *outcome)
 {
 	char text[MESSAGE_BYTES_MAX] = "";
-	ssize_t length = pread(log, text, sizeof text - 1, 0);
+	ssize_t length = pread(log_descriptor, text, sizeof text - 1, 0);
 	text[length > 0 ? length : 0] = '\0';
-	outcome_not_started(outcome, "the agent did not start: %s", find_reason(text));
+	outcome_not_started(outcome, "the agent did not start: %s", find_error_line(text));
 }

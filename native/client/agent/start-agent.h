@@ -1,4 +1,4 @@
-/* Starts the agent as an independent process, which outlives this one. */
+/* Starts the agent as a background process that outlives the client. */
 #ifndef DSH_START_AGENT_H
 #define DSH_START_AGENT_H
 
@@ -6,20 +6,29 @@
 
 #include "outcome.h"
 
-enum { LIMITS_BYTES = 64 };
+/* The buffer size for format_limits_suffix. */
+enum { LIMITS_SUFFIX_BYTES = 64 };
 
 /*
- * An agent gets limits of its own, not those of the caller who happens to start it. A user can always lift
- * soft limits, CPU affinity and the like, but not hard limits or a nice value.
+ * Formats a suffix for the agent's socket path, so that clients with the same restrictive limits share a
+ * separate agent. The suffix lists the resource limits that this process cannot lift and that could kill or
+ * slow an agent. Each limit appears as its ulimit option letter and its value, as in `t60u100`. The suffix is
+ * empty if there are no such limits.
  *
- * Names the limits that would stay and could kill an agent or hinder it, such as `t60u100`, with
- * the letters of ulimit. Empty if there are none.
+ * An agent should behave the same whichever client happens to start it. It can always reset soft limits, CPU
+ * affinity and the like, but without privileges it cannot raise a hard limit or lower its nice value.
  */
-void name_lasting_limits(char text[LIMITS_BYTES]);
+void format_limits_suffix(char text[LIMITS_SUFFIX_BYTES]);
 
-/* Sets `*process` to the agent's pid. Returns false if it could not be started; `outcome` says why. */
-bool start_agent(const char *socket_path, int log, long *process, struct outcome *outcome);
-/* Call it if the agent ended before it listened. Puts the reason from the agent's log into `outcome`. */
-void explain_failed_agent(int log, struct outcome *outcome);
+/*
+ * Starts an agent with its stderr redirected to `log_descriptor`, and stores its pid in `*pid`. Returns false
+ * and sets `outcome` on failure.
+ */
+bool start_agent(const char *socket_path, int log_descriptor, long *pid, struct outcome *outcome);
+/*
+ * Sets `outcome` to the error in the agent's log. Call this if the agent exited without listening on its
+ * socket.
+ */
+void outcome_agent_start_failed(int log_descriptor, struct outcome *outcome);
 
 #endif

@@ -1,3 +1,8 @@
+/*
+ * A detached job involves three kinds of process. The foreground process prints the job ID and exits. The
+ * supervisor logs the output and records the exit status. A background client runs the command. If the job is
+ * retried, the supervisor forks a new background client; each such run is an "attempt".
+ */
 #include "detach.h"
 
 #include <errno.h>
@@ -13,129 +18,151 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "diagnostic.h"
 #include "descriptors.h"
+#include "diagnostic.h"
 #include "installation.h"
 #include "job-directory.h"
 #include "mount-kind.h"
+#include "options/option-values.h"
 #include "program.h"
 
 enum {
-	PIECE_BYTES = 65536,
-	/* The pause before another attempt doubles. Together they outlast a reboot of a node: 21 minutes. */
-	PAUSE_SECONDS_MIN = 5,
-	PAUSE_SECONDS_MAX = 640,
+	CHUNK_BYTES = 65536,
+	/*
+	 * The delay between attempts doubles each time. All delays add up to 21 minutes, which outlasts a
+	 * node's reboot.
+	 */
+	RETRY_DELAY_SECONDS_MIN = 5,
+	RETRY_DELAY_SECONDS_MAX = 640,
 };
 
-/* The caller's process, the keeper and the dsh in the background share this memory. */
+/* Memory that the foreground process, the supervisor and the background client share. */
 struct shared_state {
-	/* Empty until the agent has accepted the job. */
-	char own_node[MESSAGE_BYTES_MAX + 1];
+	/* The name of the submitting node. Empty until the agent has accepted the job. */
+	char local_node[MESSAGE_BYTES_MAX + 1];
 	struct outcome outcome;
 };
 static struct shared_state *shared;
 
-static struct job_folder folder;
-/* The caller's process waits until nobody has this pipe open. */
-static int awaited = -1;
+static struct job_directory job;
+/*
+ * The write end of a pipe. The foreground process waits until every copy of this descriptor is closed, which
+ * happens when the job is accepted or rejected.
+ */
+static int acceptance_pipe = -1;
 
-void detached_accepted(const uint8_t *node, size_t length)
+void detach_notify_accepted(const uint8_t *node, size_t length)
 {
-	if (awaited < 0)
+	if (acceptance_pipe < 0)
 		return;
-	/* Whoever has interrupted dsh does not expect a job. */
-	if (poll(&(struct pollfd){.fd = awaited}, 1, 0) > 0)
+	/*
+	 * Polling the pipe reports an error if the foreground process is gone. In that case the user has
+	 * interrupted dsh and does not expect a job to start.
+	 */
+	if (poll(&(struct pollfd){.fd = acceptance_pipe}, 1, 0) > 0)
 		raise(SIGKILL);
-	memcpy(shared->own_node, node, length);
-	close_descriptor(&awaited);
+	memcpy(shared->local_node, node, length);
+	close_descriptor(&acceptance_pipe);
 }
 
-void detached_started(const char *node)
+void detach_notify_started(const char *node)
 {
 	if (shared != NULL)
-		job_folder_note_node(&folder, node);
+		job_directory_record_node(&job, node);
 }
 
-/* Returns what read(2) returned. */
-static ssize_t keep_output(int output)
+/* Copies one chunk of output to the job's log. Returns the result of read(2). */
+static ssize_t copy_output_to_log(int output)
 {
-	static char piece[PIECE_BYTES];
-	ssize_t length = read(output, piece, sizeof piece);
+	static char chunk[CHUNK_BYTES];
+	ssize_t length = read(output, chunk, sizeof chunk);
 	if (length > 0)
-		job_folder_keep(&folder, piece, (size_t)length);
+		job_directory_append_output(&job, chunk, (size_t)length);
 	return length;
 }
 
-/* Returns the status of waitpid(2). */
-static int await_attempt(pid_t attempt, int output, int signals)
+/* Logs output until the attempt exits, and returns its waitpid(2) status. */
+static int wait_for_attempt(pid_t attempt, int output, int signals)
 {
 	struct pollfd watched[] = {{output, POLLIN, 0}, {signals, POLLIN, 0}};
-	struct signalfd_siginfo information;
+	struct signalfd_siginfo info;
 	int status;
 	do {
 		poll(watched, 2, -1);
-		keep_output(output);
-	} while (read(signals, &information, sizeof information) < 0 ||
-	         waitpid(attempt, &status, WNOHANG) != attempt);
-	/* One piece is all that a pipe holds. */
-	keep_output(output);
+		copy_output_to_log(output);
+	} while (read(signals, &info, sizeof info) < 0 || waitpid(attempt, &status, WNOHANG) != attempt);
+	/* A pipe holds at most CHUNK_BYTES, so one more read drains it. */
+	copy_output_to_log(output);
 	return status;
 }
 
 /*
- * Returns the pause before the next attempt; 0: there is none. Nobody is there to call dsh again, so a job that was
- * accepted does not give up at once if its agent ends or its node cannot be reached.
+ * Returns the delay in seconds before the next attempt, or 0 for no further attempt.
+ *
+ * If the agent accepted the job, but then the agent exited or the node was unreachable before the command
+ * started, the job is retried, because no user is present to rerun it. A job whose connection was lost is
+ * retried as often as --retry allows. A job that the user has killed (marked by the file `dismissed`) is never
+ * retried.
  */
-static unsigned plan_attempt(const struct options *options, uint64_t *losses, unsigned last_seconds)
+static unsigned next_retry_delay_seconds(const struct options *options, uint64_t *lost_attempts,
+                                         unsigned previous_delay_seconds)
 {
 	const struct outcome *outcome = &shared->outcome;
-	if (shared->own_node[0] == '\0' || faccessat(folder.descriptor, "dismissed", F_OK, 0) == 0)
+	if (shared->local_node[0] == '\0' || faccessat(job.descriptor, "dismissed", F_OK, 0) == 0)
 		return 0;
-	if (outcome->verdict == VERDICT_LOST)
-		return ++*losses <= options->retries ? PAUSE_SECONDS_MIN : 0;
-	/* After a sleep, the connection for the files may be the first that is found dead. */
-	bool lacks_node = outcome->verdict == VERDICT_NOT_STARTED &&
-	                  (outcome->value == FAILURE_NO_NODE || outcome->value == FAILURE_NO_DIRECTORY);
-	if (!lacks_node || options->wait_ms > 0 || last_seconds >= PAUSE_SECONDS_MAX)
+	if (outcome->kind == OUTCOME_LOST)
+		return ++*lost_attempts <= options->retries ? RETRY_DELAY_SECONDS_MIN : 0;
+	/*
+	 * FAILURE_NO_DIRECTORY can also mean that the node is unreachable: after the local node resumes from
+	 * suspend, dsh may notice the dead file forwarding connection before it notices the dead channel.
+	 */
+	bool is_node_unavailable =
+		outcome->kind == OUTCOME_NOT_STARTED &&
+		(outcome->value == FAILURE_NO_NODE || outcome->value == FAILURE_NO_DIRECTORY);
+	if (!is_node_unavailable || options->wait_ms > 0 || previous_delay_seconds >= RETRY_DELAY_SECONDS_MAX)
 		return 0;
-	return last_seconds == 0 ? PAUSE_SECONDS_MIN : 2 * last_seconds;
+	return previous_delay_seconds == 0 ? RETRY_DELAY_SECONDS_MIN : 2 * previous_delay_seconds;
 }
 
-static void become_attempt(int output, unsigned pause_seconds)
+/* Sets up the process of a new background client, and waits for the retry delay. */
+static void set_up_attempt(int output, unsigned delay_seconds)
 {
-	int kept[] = {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO, folder.descriptor, awaited};
+	int retained[] = {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO, job.descriptor, acceptance_pipe};
 	sigset_t none;
 	setpgid(0, 0);
-	/* Without its keeper, a job would run on where nobody sees it. */
+	/* Terminate if the supervisor dies, because the job would otherwise keep running unobserved. */
 	prctl(PR_SET_PDEATHSIG, SIGTERM);
 	dup2(output, STDOUT_FILENO);
 	dup2(output, STDERR_FILENO);
-	close_descriptors_except(kept, sizeof kept / sizeof kept[0]);
-	/* Otherwise Python holds back what it prints to a pipe. */
+	close_descriptors_except(retained, sizeof retained / sizeof retained[0]);
+	/* Without this variable, Python buffers output that goes to a pipe, which would delay the log. */
 	setenv("PYTHONUNBUFFERED", "1", false);
 	sigemptyset(&none);
 	sigprocmask(SIG_SETMASK, &none, NULL);
-	if (pause_seconds == 0)
+	if (delay_seconds == 0)
 		return;
-	complain("trying again in %u s", pause_seconds);
-	sleep(pause_seconds);
+	print_diagnostic("retrying in %u s", delay_seconds);
+	sleep(delay_seconds);
 }
 
-_Noreturn static void give_up(void)
+_Noreturn static void exit_not_started(void)
 {
-	dprintf(folder.output, "dsh: cannot start the job: %s\n", strerror(errno));
+	dprintf(job.output, "dsh: cannot start the job: %s\n", strerror(errno));
 	_exit(EXIT_NOT_STARTED);
 }
 
-/* Blocks all signals, so that the keeper can note the end. Returns a descriptor that tells of children. */
-static int become_keeper(void)
+/*
+ * Detaches from the caller's session and descriptors, and blocks all signals so that the supervisor survives to
+ * record the exit status. Returns a signalfd for SIGCHLD.
+ */
+static int set_up_supervisor(void)
 {
-	int kept[] = {folder.parent, folder.descriptor, folder.output, folder.alive, awaited};
+	int retained[] = {job.parent, job.descriptor, job.output, job.fifo, acceptance_pipe};
 	sigset_t signals;
 	setsid();
-	close_descriptors_except(kept, sizeof kept / sizeof kept[0]);
-	fill_standard_descriptors();
-	hold_installation();
+	close_descriptors_except(retained, sizeof retained / sizeof retained[0]);
+	open_missing_standard_descriptors();
+	lock_installation();
 	sigfillset(&signals);
 	sigprocmask(SIG_SETMASK, &signals, NULL);
 	sigemptyset(&signals);
@@ -143,104 +170,137 @@ static int become_keeper(void)
 	return signalfd(-1, &signals, SFD_NONBLOCK);
 }
 
-/* Returns only in the process of an attempt. */
-static void keep(const struct options *options)
+/* Runs the supervisor. Returns only in the child process of an attempt. */
+static void supervise(const struct options *options)
 {
-	int signals = become_keeper(), output[2], status;
-	unsigned pause_seconds = 0;
-	uint64_t losses = 0;
+	int signals = set_up_supervisor(), output[2], status;
+	unsigned delay_seconds = 0;
+	uint64_t lost_attempts = 0;
 	if (signals < 0 || pipe(output) < 0)
-		give_up();
+		exit_not_started();
 	set_nonblocking(output[0]);
 	do {
 		shared->outcome = (struct outcome){0};
-		job_folder_note_node(&folder, "");
+		job_directory_record_node(&job, "");
 		pid_t attempt = fork();
 		if (attempt == 0) {
-			become_attempt(output[1], pause_seconds);
+			set_up_attempt(output[1], delay_seconds);
 			return;
 		}
 		if (attempt < 0)
-			give_up();
-		job_folder_note_start(&folder, attempt);
-		close_descriptor(&awaited);
-		status = await_attempt(attempt, output[0], signals);
-		pause_seconds = WIFEXITED(status) ? plan_attempt(options, &losses, pause_seconds) : 0;
-	} while (pause_seconds > 0);
-	job_folder_note_end(&folder, shared->outcome.verdict, status);
-	job_folder_remove_old(&folder);
-	/* Processes that the command leaves behind may go on printing, as they do after nohup(1). */
+			exit_not_started();
+		job_directory_record_start(&job, attempt);
+		close_descriptor(&acceptance_pipe);
+		status = wait_for_attempt(attempt, output[0], signals);
+		delay_seconds = WIFEXITED(status)
+		                        ? next_retry_delay_seconds(options, &lost_attempts, delay_seconds)
+		                        : 0;
+	} while (delay_seconds > 0);
+	job_directory_record_exit(&job, shared->outcome.kind, status);
+	job_directory_prune(&job);
+	/* The command's background processes may keep writing output, as they do under nohup(1). */
 	close(output[1]);
-	while (keep_output(output[0]) != 0)
+	while (copy_output_to_log(output[0]) != 0)
 		poll(&(struct pollfd){output[0], POLLIN, 0}, 1, -1);
 	_exit(WIFEXITED(status) ? WEXITSTATUS(status) : EXIT_NOT_STARTED);
 }
 
-/* Ends as dsh would have ended in the foreground, and leaves nothing behind. */
-_Noreturn static void tell_refusal(pid_t keeper)
+/*
+ * Handles a job that the agent rejected: prints the error, removes the job's directory, and exits as dsh would
+ * have without --detach.
+ */
+_Noreturn static void exit_rejected(pid_t supervisor)
 {
-	static char text[PIECE_BYTES];
+	static char text[CHUNK_BYTES];
 	int status = 0;
-	waitpid(keeper, &status, 0);
-	if (pread(folder.output, text, sizeof text - 1, 0) > 0)
+	waitpid(supervisor, &status, 0);
+	if (pread(job.output, text, sizeof text - 1, 0) > 0)
 		fputs(text, stderr);
-	job_folder_remove(&folder);
+	job_directory_remove(&job);
 	_exit(WEXITSTATUS(status) != 0 ? WEXITSTATUS(status) : EXIT_NOT_STARTED);
 }
 
-_Noreturn static void tell_name(const struct options *options)
+_Noreturn static void exit_with_job_id(const struct options *options)
 {
-	const char *node = shared->own_node;
-	if (printf("%s:%s\n", node, folder.name) < 0 || fflush(stdout) != 0) {
-		complain("job %s runs, but its name could not be printed: %s", folder.name, strerror(errno));
+	const char *node = shared->local_node;
+	if (printf("%s:%s\n", node, job.id) < 0 || fflush(stdout) != 0) {
+		print_diagnostic("job %s is running, but its ID could not be printed: %s", job.id,
+		                 strerror(errno));
 		_exit(1);
 	}
 	if (!options->is_quiet)
-		complain("you may log out, but the job is lost if %s is switched off or goes to sleep", node);
+		print_diagnostic("you may log out, but the job is lost if %s is shut down or suspended",
+		                 node);
 	_exit(0);
 }
 
-/* The user should hear of a typo now, and not after hours of waiting. */
-static void check_program(const struct options *options, struct outcome *outcome)
+/*
+ * Exits if the program does not exist, so that the user learns of a typo now and not after hours in the queue.
+ */
+static void exit_if_program_missing(const struct options *options, struct outcome *outcome)
 {
 	struct failure failure;
-	bool is_from_here = !options->uses_node_system && options->node_directories.count == 0 &&
-	                    read_variable("DSH_NODE_DIRS") == NULL && getenv("PATH") != NULL;
-	if (!is_from_here || is_program(options->command[0]))
+	bool uses_local_programs = !options->uses_node_system && options->node_directories.count == 0 &&
+	                           getenv_nonempty("DSH_NODE_DIRS") == NULL && getenv("PATH") != NULL;
+	if (!uses_local_programs || program_exists(options->command[0]))
 		return;
-	explain_missing(options->command[0], &failure);
-	outcome_failed(outcome, &failure);
-	outcome_finish(outcome);
+	describe_missing_program(options->command[0], &failure);
+	outcome_exec_failed(outcome, &failure);
+	outcome_exit(outcome);
 }
 
-const char *detach(const struct options *options, char *const words[], struct outcome **outcome)
+const char *detach(const struct options *options, char *const argv[], struct outcome **outcome)
 {
 	int ends[2];
 	char byte;
-	if (mount_kind_of("/var/tmp") == MOUNT_TRAVELLING)
-		refuse("--detach: these are the files of another machine; start the job there");
-	check_program(options, *outcome);
-	/* No file that is opened from now on may get the number of one that is closed. */
-	fill_standard_descriptors();
+	if (mount_kind_of_path("/var/tmp") == MOUNT_FORWARDED)
+		usage_error(
+			"--detach: the filesystem is forwarded from another node; start the job on that node");
+	exit_if_program_missing(options, *outcome);
+	/* Ensure that no file opened later gets descriptor 0, 1 or 2. */
+	open_missing_standard_descriptors();
 	signal(SIGCHLD, SIG_DFL);
-	if (!job_folder_make(&folder, options->command, words + 1, *outcome))
-		outcome_finish(*outcome);
+	if (!job_directory_create(&job, options->command, argv + 1, *outcome))
+		outcome_exit(*outcome);
 	shared = mmap(NULL, sizeof *shared, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-	pid_t keeper = shared == MAP_FAILED || pipe2(ends, O_CLOEXEC) < 0 ? -1 : fork();
-	if (keeper < 0) {
+	pid_t supervisor = shared == MAP_FAILED || pipe2(ends, O_CLOEXEC) < 0 ? -1 : fork();
+	if (supervisor < 0) {
 		outcome_not_started(*outcome, "cannot start the job: %s", strerror(errno));
-		job_folder_remove(&folder);
-		outcome_finish(*outcome);
+		job_directory_remove(&job);
+		outcome_exit(*outcome);
 	}
-	if (keeper == 0) {
-		awaited = ends[1];
-		keep(options);
+	if (supervisor == 0) {
+		acceptance_pipe = ends[1];
+		supervise(options);
 		*outcome = &shared->outcome;
-		return folder.name;
+		return job.id;
 	}
 	close(ends[1]);
-	close(folder.alive);
-	if (read(ends[0], &byte, 1) < 0 || shared->own_node[0] == '\0')
-		tell_refusal(keeper);
-	tell_name(options);
+	close(job.fifo);
+	if (read(ends[0], &byte, 1) < 0 || shared->local_node[0] == '\0')
+		exit_rejected(supervisor);
+	exit_with_job_id(options);
+}
+
+const struct options *build_remote_detach_options(const struct options *original, char *argv[])
+{
+	/* On the remote node, the shell's parent is the runner, and dsh is installed next to it. */
+	static const char script[] = "dsh=$(readlink /proc/$PPID/exe); exec \"${dsh%/*}/dsh\" \"$@\"";
+	static struct options options;
+	options = (struct options){
+		.command = build_shell_command(script, argv + 1),
+		.hands_over_detached_job = true,
+		.is_quiet = original->is_quiet,
+		.has_null_stdin = true,
+		.terminal = TERMINAL_NEVER,
+		.cpus = 1,
+		.coherence = original->coherence,
+		.coherence_timeout_ms = original->coherence_timeout_ms,
+		.node_directories = original->node_directories,
+		.remote_shell = original->remote_shell,
+	};
+	parse_nodes("--detach", original->detach_node, &options.allowed_nodes);
+	/* Turn `--detach=NODE` into `--detach` by truncating the argument at its `=`. */
+	original->detach_node[-1] = '\0';
+	return &options;
 }

@@ -1,21 +1,33 @@
 /*
- * --detach: dsh goes on in the background, and does there what it always does. A keeper process, in a session of its
- * own, writes its output to a file and notes how it ended (job-directory.h).
+ * Implements --detach. The client forks into the background, where it runs the command as usual. A
+ * supervisor process in a new session logs the command's output and records its exit status (see
+ * job-directory.h).
  */
-#ifndef DSH_DETACHED_H
-#define DSH_DETACHED_H
+#ifndef DSH_DETACH_H
+#define DSH_DETACH_H
 
 #include "options/options.h"
 #include "outcome.h"
 
 /*
- * Returns in the background, with the job's name, such as d3. The keeper reads `*outcome` when that process has ended.
- * The caller's process ends as soon as the job runs, waits or is refused.
+ * Implements --detach=NODE. Returns the options for running `dsh --detach ...` on NODE as an ordinary remote
+ * command. Removes "=NODE" from `argv`.
  */
-const char *detach(const struct options *options, char *const words[], struct outcome **outcome);
+const struct options *build_remote_detach_options(const struct options *original, char *argv[]);
 
-/* These do nothing in the foreground. The first one lets the caller go on; `node` is this machine's name. */
-void detached_accepted(const uint8_t *node, size_t length);
-void detached_started(const char *node);
+/*
+ * Forks into the background. Only the background client, which runs the command, returns from this function; it
+ * gets the job ID, such as d3. Points `*outcome` to shared memory, which the supervisor reads when the
+ * background client exits. The foreground process exits as soon as the job is running, pending or rejected.
+ */
+const char *detach(const struct options *options, char *const argv[], struct outcome **outcome);
+
+/*
+ * Lets the foreground process print the job ID and exit. `node` is the local node's name, not NUL-terminated.
+ * Does nothing without --detach.
+ */
+void detach_notify_accepted(const uint8_t *node, size_t length);
+/* Records the node that runs the job. Does nothing without --detach. */
+void detach_notify_started(const char *node);
 
 #endif

@@ -1,4 +1,5 @@
-#include "remote/relay.h"
+/* Executes a command on the local node, either in place of dsh or as a supervised child. */
+#include "run-local.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -12,243 +13,280 @@
 
 #include "clock.h"
 #include "descendants.h"
-#include "options/hints.h"
 #include "installation.h"
+#include "options/hints.h"
 #include "program.h"
 
-/* 35 years. */
+/* Stands in for "no timeout": 35 years. */
 #define TIMEOUT_MS_MAX (UINT64_C(1) << 40)
 
 enum {
-	/* The time between SIGTERM at the time limit and SIGKILL, the same as on a node. */
+	/* The time between SIGTERM and SIGKILL after a timeout, the same as on a remote node. */
 	TIMEOUT_GRACE_MS = 2000,
-	/* Give up after some tries: processes of another user cannot be killed. */
-	KILLS_MAX = 8,
-	DEATH_MS = 250,
-	/* Out of the way of scripts, which use descriptors of up to two digits. */
-	LEASE_DESCRIPTOR = 100,
+	/*
+	 * SIGKILL is sent at most this many times, because a descendant that runs as another user cannot be
+	 * killed.
+	 */
+	KILL_ATTEMPTS_MAX = 8,
+	KILL_WAIT_MS = 250,
+	/*
+	 * The lowest descriptor number at which the command inherits the agent's socket. Lower numbers, with
+	 * one or two digits, are left free because scripts use them.
+	 */
+	AGENT_SOCKET_DESCRIPTOR_MIN = 100,
 };
 
-static void become_command(const struct relay *relay, struct outcome *outcome)
+static void exec_command(const struct relay *relay, struct outcome *outcome)
 {
 	struct failure failure;
 	const struct options *options = relay->options;
 	for (int descriptor = 0; descriptor <= STDERR_FILENO; descriptor += 1)
-		if (standard_has(relay->standard->closed, descriptor))
+		if (descriptor_mask_has(relay->stdio->closed, descriptor))
 			close(descriptor);
-	/* Close it first, so that open(2) returns the same number. */
-	if (options->has_no_input)
+	/* Close stdin first, so that /dev/null is opened as descriptor 0. */
+	if (options->has_null_stdin)
 		close(STDIN_FILENO);
-	if (options->has_no_input && open("/dev/null", O_RDONLY) < 0) {
+	if (options->has_null_stdin && open("/dev/null", O_RDONLY) < 0) {
 		outcome_not_started(outcome, "/dev/null: %s", strerror(errno));
 		return;
 	}
 	limit_memory(options->memory_limit);
-	signals_release(relay->signals);
-	become_program(options->command, &failure);
-	outcome_failed(outcome, &failure);
+	signals_unblock(relay->signals);
+	exec_program(options->command, &failure);
+	outcome_exec_failed(outcome, &failure);
 }
 
-/* Keeps the lease open in the command, so without O_CLOEXEC. */
-static void keep_lease(int lease)
+/*
+ * Lets the command inherit the socket to the agent. The agent considers the job finished once that socket
+ * closes.
+ */
+static void pass_agent_socket_to_command(int agent_socket)
 {
 	struct rlimit files;
-	int lowest = LEASE_DESCRIPTOR;
-	if (getrlimit(RLIMIT_NOFILE, &files) == 0 && files.rlim_cur <= LEASE_DESCRIPTOR)
+	int lowest = AGENT_SOCKET_DESCRIPTOR_MIN;
+	if (getrlimit(RLIMIT_NOFILE, &files) == 0 && files.rlim_cur <= AGENT_SOCKET_DESCRIPTOR_MIN)
 		lowest = STDERR_FILENO + 1;
-	if (fcntl(lease, F_DUPFD, lowest) < 0)
-		fcntl(lease, F_SETFD, 0);
+	if (fcntl(agent_socket, F_DUPFD, lowest) < 0)
+		fcntl(agent_socket, F_SETFD, 0);
 }
 
-/* A command that dsh watches, and what it has started: all processes below `root`. */
-struct work {
-	pid_t command;
-	pid_t root;
-	/* Where signals go. A detached command leads a process group, as on a node. */
-	pid_t target;
-	/* The command's end and the signals that it should get. */
-	sigset_t awaited;
-	bool has_ended;
+/* A supervised command and the processes that it has started. */
+struct process_tree {
+	pid_t command_pid;
+	/* The ancestor of all of the command's processes: dsh if it is a subreaper, otherwise the command. */
+	pid_t root_pid;
+	/*
+	 * The pid argument for kill(2), normally the command's pid. For a detached command the pid is negated,
+	 * because such a command leads its own process group, as it would on a remote node.
+	 */
+	pid_t signal_target;
+	/* SIGCHLD and the signals to forward. */
+	sigset_t signals;
+	bool has_exited;
 	int status;
 	uint32_t cpu_ms;
 };
 
-/* Passes a signal on to the command. Signals from the terminal's keys have reached it already. */
-static void pass_signal(const struct work *work, const siginfo_t *info)
+/*
+ * Forwards a signal to the command. Skips a signal from the terminal, because the command has received that one
+ * directly.
+ */
+static void forward_signal(const struct process_tree *tree, const siginfo_t *info)
 {
 	int number = info->si_signo;
-	bool has_key = number == SIGINT || number == SIGQUIT || number == SIGTSTP || number == SIGWINCH;
-	if (number != SIGCHLD && !(has_key && info->si_code == SI_KERNEL))
-		kill(work->target, number);
+	bool is_terminal_signal =
+		number == SIGINT || number == SIGQUIT || number == SIGTSTP || number == SIGWINCH;
+	if (number != SIGCHLD && !(is_terminal_signal && info->si_code == SI_KERNEL))
+		kill(tree->signal_target, number);
 	/*
-	 * Send SIGCONT only after we have stopped. Otherwise it could cancel a stop that the command
-	 * has not noticed yet.
+	 * Send SIGCONT only after dsh itself has stopped and resumed. An earlier SIGCONT could cancel the
+	 * SIGTSTP before the command has seen it.
 	 */
 	if (number == SIGTSTP && stop_by_signal(SIGTSTP, false))
-		kill(work->target, SIGCONT);
+		kill(tree->signal_target, SIGCONT);
 }
 
-/* Returns how many processes got the signal. Signal 0 only counts them. */
-static int signal_work(const struct work *work, int signal)
+/* Signals all of the command's processes, and returns their number. Signal 0 only counts them. */
+static int signal_tree(const struct process_tree *tree, int signal)
 {
-	struct descendants below;
+	struct descendants descendants;
 	int count = 0;
-	descendants_list(&below, work->root, false);
-	if (work->root == work->command)
-		count += kill(work->command, signal) == 0;
-	for (size_t i = 0; i < below.count; i += 1)
-		count += kill(below.pids[i], signal) == 0;
-	free(below.pids);
+	list_descendants(&descendants, tree->root_pid, false);
+	if (tree->root_pid == tree->command_pid)
+		count += kill(tree->command_pid, signal) == 0;
+	for (size_t i = 0; i < descendants.count; i += 1)
+		count += kill(descendants.pids[i], signal) == 0;
+	free(descendants.pids);
 	return count;
 }
 
-/* Waits for the end of the command, or of all its processes. Returns false if that takes too long. */
-static bool await_end(struct work *work, bool waits_for_all, uint64_t limit_ms)
+/*
+ * Waits until the command exits, and forwards signals to it meanwhile. With `waits_for_all`, waits instead
+ * until all of the command's processes have exited, and forwards nothing. Returns false on a timeout.
+ */
+static bool wait_for_exit(struct process_tree *tree, bool waits_for_all, uint64_t timeout_ms)
 {
-	int64_t deadline_ms = now_ms() + (int64_t)limit_ms;
+	int64_t deadline_ms = now_ms() + (int64_t)timeout_ms;
 	for (;;) {
-		pid_t ended;
+		pid_t exited;
 		siginfo_t info;
 		int status;
 		struct rusage usage;
-		/* Orphans that the command left behind end as well. */
-		while ((ended = wait4(-1, &status, WNOHANG, &usage)) > 0)
-			if (ended == work->command) {
-				work->has_ended = true;
-				work->status = status;
-				work->cpu_ms = cpu_ms(&usage);
+		/* Also reap the command's orphans. */
+		while ((exited = wait4(-1, &status, WNOHANG, &usage)) > 0)
+			if (exited == tree->command_pid) {
+				tree->has_exited = true;
+				tree->status = status;
+				tree->cpu_ms = cpu_ms(&usage);
 			}
-		if (waits_for_all ? signal_work(work, 0) == 0 : work->has_ended)
+		if (waits_for_all ? signal_tree(tree, 0) == 0 : tree->has_exited)
 			return true;
-		int left_ms = ms_until(deadline_ms);
-		struct timespec left = {left_ms / 1000, left_ms % 1000 * 1000000L};
-		if (sigtimedwait(&work->awaited, &info, &left) > 0) {
+		int remaining_ms = ms_until(deadline_ms);
+		struct timespec remaining = {remaining_ms / 1000, remaining_ms % 1000 * 1000000L};
+		if (sigtimedwait(&tree->signals, &info, &remaining) > 0) {
 			if (!waits_for_all)
-				pass_signal(work, &info);
+				forward_signal(tree, &info);
 		} else if (errno == EAGAIN && ms_until(deadline_ms) == 0)
 			return false;
 	}
 }
 
-/* As on a node, each process gets time to clean up. */
-static void end_work(struct work *work)
+/* Sends SIGTERM and later SIGKILL, so that each process gets time to clean up, as on a remote node. */
+static void terminate_tree(struct process_tree *tree)
 {
-	signal_work(work, SIGTERM);
-	/* A stopped process handles no other signal before SIGCONT. */
-	signal_work(work, SIGCONT);
-	bool is_over = await_end(work, true, TIMEOUT_GRACE_MS);
-	for (int round = 0; round < KILLS_MAX && !is_over; round += 1) {
-		signal_work(work, SIGKILL);
-		is_over = await_end(work, true, DEATH_MS);
+	signal_tree(tree, SIGTERM);
+	/* A stopped process handles no other signal until it gets SIGCONT. */
+	signal_tree(tree, SIGCONT);
+	bool is_done = wait_for_exit(tree, true, TIMEOUT_GRACE_MS);
+	for (int round = 0; round < KILL_ATTEMPTS_MAX && !is_done; round += 1) {
+		signal_tree(tree, SIGKILL);
+		is_done = wait_for_exit(tree, true, KILL_WAIT_MS);
 	}
 }
 
-/* xargs, make and scripts keep dsh in their group. An interactive shell gives each job a group of its own. */
+/*
+ * Returns whether dsh shares the caller's process group. It does under xargs, make and scripts, whereas an
+ * interactive shell creates a process group for each command line.
+ */
 static bool is_in_callers_group(void)
 {
 	return getpgid(getppid()) == getpgrp() && getpgrp() != getpid();
 }
 
-/* Returns false if there is no process for the command; `outcome` then says why. */
-static bool start_work(struct work *work, const struct relay *relay, struct outcome *outcome)
+/* Forks and executes the command. Returns false and sets `outcome` if the fork fails. */
+static bool spawn_command(struct process_tree *tree, const struct relay *relay, struct outcome *outcome)
 {
-	struct sigaction before, usual = {.sa_handler = SIG_DFL};
-	/* If the caller ignores SIGCHLD, the kernel would reap our child before we could. */
-	sigaction(SIGCHLD, &usual, &before);
-	work->awaited = relay->signals->watched;
-	sigaddset(&work->awaited, SIGCHLD);
-	sigprocmask(SIG_BLOCK, &work->awaited, NULL);
+	struct sigaction old_action, default_action = {.sa_handler = SIG_DFL};
+	/* If the caller ignores SIGCHLD, the kernel would reap the child before dsh could. */
+	sigaction(SIGCHLD, &default_action, &old_action);
+	tree->signals = relay->signals->watched;
+	sigaddset(&tree->signals, SIGCHLD);
+	sigprocmask(SIG_BLOCK, &tree->signals, NULL);
 	/*
-	 * As the subreaper we keep daemons and orphans of the command below us. But a script may have
-	 * started other processes before it executed dsh. They are our children too, and go on.
+	 * As a subreaper, dsh adopts the command's daemons and orphans, and treats all of its own descendants
+	 * as the command's. But if a script started other processes before it executed dsh, those are children
+	 * of dsh too, and must keep running. In that case dsh does not become a subreaper.
 	 */
-	bool is_alone = waitpid(-1, NULL, WNOHANG) < 0;
-	if (is_alone)
+	bool has_no_children = waitpid(-1, NULL, WNOHANG) < 0;
+	if (has_no_children)
 		prctl(PR_SET_CHILD_SUBREAPER, 1);
-	work->command = fork();
-	if (work->command == 0) {
-		/* SIGKILL is the one signal that dsh cannot pass on. */
+	tree->command_pid = fork();
+	if (tree->command_pid == 0) {
+		/* dsh cannot forward SIGKILL, so have the kernel kill the command when dsh dies. */
 		prctl(PR_SET_PDEATHSIG, SIGKILL);
 		if (relay->options->is_detached)
 			setpgid(0, 0);
-		sigaction(SIGCHLD, &before, NULL);
-		become_command(relay, outcome);
-		hint_at_missing_command(relay->options, outcome);
-		outcome_finish(outcome);
+		sigaction(SIGCHLD, &old_action, NULL);
+		exec_command(relay, outcome);
+		if (!relay->options->is_recipe)
+			add_not_found_hint(relay->options->command, outcome);
+		outcome_exit(outcome);
 	}
-	if (work->command < 0) {
+	if (tree->command_pid < 0) {
 		outcome_not_started(outcome, "%s: %s", relay->options->command[0], strerror(errno));
 		return false;
 	}
-	work->root = is_alone ? getpid() : work->command;
-	work->target = relay->options->is_detached ? -work->command : work->command;
+	tree->root_pid = has_no_children ? getpid() : tree->command_pid;
+	tree->signal_target = relay->options->is_detached ? -tree->command_pid : tree->command_pid;
 	if (relay->options->is_detached)
-		setpgid(work->command, 0);
-	/* Signals for the whole group then reach the command once, and not a second time through us. */
+		setpgid(tree->command_pid, 0);
+	/*
+	 * Leave the caller's process group. If dsh stayed in it, a signal sent to that group would reach the
+	 * command twice: directly, and forwarded by dsh.
+	 */
 	if (is_in_callers_group())
 		setsid();
-	/* If the command closes a pipe, the other end must notice. A line has the file of its costs open. */
-	for (int each = 0; !relay->options->is_line && each < LEASE_DESCRIPTOR; each += 1)
-		if (each != relay->link.input)
-			close(each);
-	/* That has also released the lock on this version. */
-	if (!relay->options->is_line)
-		hold_installation();
+	/*
+	 * Close inherited descriptors, so that a pipe's other end notices when the command closes its copy. The
+	 * recipe shell closes nothing, because it still has the table of recipe costs open.
+	 */
+	for (int descriptor = 0; !relay->options->is_recipe && descriptor < AGENT_SOCKET_DESCRIPTOR_MIN;
+	     descriptor += 1)
+		if (descriptor != relay->link.input)
+			close(descriptor);
+	/* Closing the descriptors also released the lock from lock_installation, so take that lock again. */
+	if (!relay->options->is_recipe)
+		lock_installation();
 	return true;
 }
 
-static void run_watched(const struct relay *relay, struct outcome *outcome)
+static void run_supervised(const struct relay *relay, struct outcome *outcome)
 {
-	struct work work = {0};
-	uint64_t limit_ms = relay->options->timeout_ms;
-	if (!start_work(&work, relay, outcome))
+	struct process_tree tree = {0};
+	uint64_t timeout_ms = relay->options->timeout_ms;
+	if (!spawn_command(&tree, relay, outcome))
 		return;
-	if (await_end(&work, false, limit_ms > 0 ? limit_ms : TIMEOUT_MS_MAX)) {
-		outcome->cpu_ms = work.cpu_ms;
-		outcome->has_left_processes = waitpid(-1, NULL, WNOHANG) == 0;
-		bool is_signalled = WIFSIGNALED(work.status);
-		outcome->verdict = is_signalled ? VERDICT_SIGNALLED : VERDICT_EXITED;
-		outcome->value = is_signalled ? WTERMSIG(work.status) : WEXITSTATUS(work.status);
+	if (wait_for_exit(&tree, false, timeout_ms > 0 ? timeout_ms : TIMEOUT_MS_MAX)) {
+		outcome->cpu_ms = tree.cpu_ms;
+		outcome->has_background_processes = waitpid(-1, NULL, WNOHANG) == 0;
+		bool is_signaled = WIFSIGNALED(tree.status);
+		outcome->kind = is_signaled ? OUTCOME_SIGNALED : OUTCOME_EXITED;
+		outcome->value = is_signaled ? WTERMSIG(tree.status) : WEXITSTATUS(tree.status);
 	} else {
-		outcome->verdict = VERDICT_TIMED_OUT;
-		end_work(&work);
+		outcome->kind = OUTCOME_TIMED_OUT;
+		terminate_tree(&tree);
 	}
 }
 
-/* The agent cannot see how a command here ends, and dshctl shows that. */
-static void tell_end(struct link *link, const struct outcome *outcome)
+/*
+ * Sends the outcome to the agent, so that dshctl can show it. The agent cannot observe a local command itself.
+ */
+static void send_outcome(struct link *link, const struct outcome *outcome)
 {
 	static const uint8_t types[] = {
-		[VERDICT_EXITED] = FRAME_EXITED,
-		[VERDICT_SIGNALLED] = FRAME_SIGNALLED,
-		[VERDICT_NOT_STARTED] = FRAME_FAILED,
+		[OUTCOME_EXITED] = FRAME_EXITED,
+		[OUTCOME_SIGNALED] = FRAME_SIGNALED,
+		[OUTCOME_NOT_STARTED] = FRAME_FAILED,
 	};
-	if (outcome->verdict == VERDICT_TIMED_OUT)
+	if (outcome->kind == OUTCOME_TIMED_OUT)
 		link_send(link, CLIENT_JOB, FRAME_TIMED_OUT, NULL, 0);
 	else
-		link_send_byte(link, CLIENT_JOB, types[outcome->verdict], (uint8_t)outcome->value);
+		link_send_byte(link, CLIENT_JOB, types[outcome->kind], (uint8_t)outcome->value);
 	link_flush(link);
 }
 
 /*
- * Only a parent learns how a command ends. But a job of an interactive shell must lead its process group itself, or
- * programs such as timeout(1) lose the terminal. So there dsh becomes the command, unless an option needs a parent.
+ * Returns whether dsh must fork and supervise the command, instead of replacing itself with the command.
+ * Supervising is preferable, because only a parent can report the exit status to the agent. But a command from
+ * an interactive shell must lead its own process group, or programs such as timeout(1) lose the terminal. So
+ * dsh replaces itself with such a command, unless an option requires supervision.
  */
-static bool needs_parent(const struct relay *relay)
+static bool needs_supervision(const struct relay *relay)
 {
 	const struct options *options = relay->options;
-	return options->timeout_ms > 0 || options->is_line || options->waits || options->is_detached ||
-	       options->is_independent || (relay->runs_here && is_in_callers_group());
+	return options->timeout_ms > 0 || options->is_recipe || options->should_queue ||
+	       options->is_detached || options->hands_over_detached_job ||
+	       (relay->is_placed_locally && is_in_callers_group());
 }
 
-void run_here(struct relay *relay, struct outcome *outcome)
+void run_local(struct relay *relay, struct outcome *outcome)
 {
-	if (needs_parent(relay)) {
-		run_watched(relay, outcome);
-		if (relay->runs_here)
-			tell_end(&relay->link, outcome);
+	if (needs_supervision(relay)) {
+		run_supervised(relay, outcome);
+		if (relay->is_placed_locally)
+			send_outcome(&relay->link, outcome);
 		return;
 	}
-	keep_lease(relay->link.input);
-	become_command(relay, outcome);
+	pass_agent_socket_to_command(relay->link.input);
+	exec_command(relay, outcome);
 }

@@ -1,4 +1,4 @@
-/* The protections that glibc gives a static program, and musl does not. */
+/* Adds the hardening that a static program gets from glibc but not from musl. */
 #include <link.h>
 #include <stdint.h>
 #include <stdlib.h>
@@ -9,11 +9,11 @@
 
 _Noreturn void fortify_fail(void)
 {
-	complain("buffer overflow detected");
+	print_diagnostic("buffer overflow detected");
 	abort();
 }
 
-static int protect_segment(struct dl_phdr_info *program, size_t size, void *unused)
+static int protect_relro_segment(struct dl_phdr_info *program, size_t size, void *unused)
 {
 	uintptr_t page_mask = ~((uintptr_t)sysconf(_SC_PAGESIZE) - 1);
 	(void)size;
@@ -28,8 +28,8 @@ static int protect_segment(struct dl_phdr_info *program, size_t size, void *unus
 	return 0;
 }
 
-/* Only musl's dynamic linker makes the RELRO segment read-only; its static start-up code does not. */
+/* Makes the RELRO segment read-only. musl's dynamic linker does this, but its static startup code does not. */
 __attribute__((constructor)) static void protect_relocations(void)
 {
-	dl_iterate_phdr(protect_segment, NULL);
+	dl_iterate_phdr(protect_relro_segment, NULL);
 }

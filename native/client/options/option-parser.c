@@ -1,24 +1,27 @@
+/* Drives getopt_long(3) from the option table, and reports its errors. */
 #include "option-parser.h"
 
 #include <getopt.h>
 #include <string.h>
 
 #include "hints.h"
-#include "options.h"
+#include "option-values.h"
 
 enum {
-	/* getopt_long(3) returns the letter of a short option, and this plus the ID of a long one. */
-	FIRST_LONG = 256,
-	/* "+:", each letter with a colon, and the terminator. */
-	LETTERS_MAX = 2 + 2 * OPTION_COUNT + 1,
+	/* getopt_long(3) returns the letter of a short option, or this value plus the ID of a long one. */
+	LONG_OPTION_CODE_BASE = 256,
+	/* The size of getopt's option string: "+:", each letter with a colon, and the NUL. */
+	SHORT_OPTIONS_BYTES = 2 + 2 * OPTION_COUNT + 1,
 };
 
-static void describe_options(char letters[LETTERS_MAX], struct option names[OPTION_COUNT + 1])
+static void build_getopt_tables(char short_options[SHORT_OPTIONS_BYTES],
+                                struct option long_options[OPTION_COUNT + 1])
 {
-	char *next = stpcpy(letters, "+:");
+	char *next = stpcpy(short_options, "+:");
 	for (int id = 0; id < OPTION_COUNT; id += 1) {
 		const struct option_spec *spec = &option_table[id];
-		names[id] = (struct option){spec->name + 2, spec->has_arg, NULL, FIRST_LONG + id};
+		long_options[id] =
+			(struct option){spec->name + 2, spec->has_arg, NULL, LONG_OPTION_CODE_BASE + id};
 		if (spec->letter == 0)
 			continue;
 		*next++ = spec->letter;
@@ -27,57 +30,57 @@ static void describe_options(char letters[LETTERS_MAX], struct option names[OPTI
 	}
 }
 
-/* getopt_long(3) would accept an abbreviation, which the next new option could make ambiguous. */
-static void expect_full_name(const char *word)
+/* Rejects abbreviations. getopt_long(3) accepts them, but any new option could make one ambiguous. */
+static void require_full_name(const char *argument)
 {
-	if (word == NULL || strncmp(word, "--", 2) != 0 || word[2] == '\0')
+	if (argument == NULL || strncmp(argument, "--", 2) != 0 || argument[2] == '\0')
 		return;
-	size_t length = strcspn(word, "=");
+	size_t length = strcspn(argument, "=");
 	for (int id = 0; id < OPTION_COUNT; id += 1) {
 		const char *name = option_table[id].name;
-		if (strncmp(word, name, length) == 0 && name[length] == '\0')
+		if (strncmp(argument, name, length) == 0 && name[length] == '\0')
 			return;
 	}
-	refuse_unknown_option(word, length);
+	reject_unknown_option(argument, length);
 }
 
-/* Returns the option for a code of getopt_long(3), or -1. */
+/* Returns the option ID for a result of getopt_long(3), or -1. */
 static int find_option(int code)
 {
-	if (code >= FIRST_LONG)
-		return code - FIRST_LONG;
+	if (code >= LONG_OPTION_CODE_BASE)
+		return code - LONG_OPTION_CODE_BASE;
 	for (int id = 0; id < OPTION_COUNT; id += 1)
 		if (code != 0 && option_table[id].letter == code)
 			return id;
 	return -1;
 }
 
-/* `result` is the error that getopt_long(3) has returned. */
-static _Noreturn void refuse_option(int result)
+/* Exits with a usage error for `result`, the error code of getopt_long(3). */
+static _Noreturn void reject_option(int result)
 {
 	int id = find_option(optopt);
 	if (id < 0)
-		refuse("unknown option -%c; see dsh --help", optopt);
+		usage_error("unknown option -%c; see dsh --help", optopt);
 	const struct option_spec *spec = &option_table[id];
 	if (result == ':')
-		refuse("option %s needs a value: %s %s", spec->name, spec->name, spec->placeholder);
-	refuse("option %s takes no value; see dsh --help", spec->name);
+		usage_error("option %s needs a value: %s %s", spec->name, spec->name, spec->placeholder);
+	usage_error("option %s takes no value; see dsh --help", spec->name);
 }
 
-char **parse_options(int count, char *words[], void (*set)(enum option_id id, char *value))
+char **parse_options(int argc, char *argv[], void (*set_option)(enum option_id id, char *value))
 {
-	char letters[LETTERS_MAX] = "";
-	struct option names[OPTION_COUNT + 1] = {0};
-	describe_options(letters, names);
+	char short_options[SHORT_OPTIONS_BYTES] = "";
+	struct option long_options[OPTION_COUNT + 1] = {0};
+	build_getopt_tables(short_options, long_options);
 	for (;;) {
-		expect_full_name(words[optind]);
+		require_full_name(argv[optind]);
 		optarg = NULL;
-		int result = getopt_long(count, words, letters, names, NULL);
+		int result = getopt_long(argc, argv, short_options, long_options, NULL);
 		if (result == -1)
-			return words + optind;
+			return argv + optind;
 		int id = find_option(result);
 		if (id < 0)
-			refuse_option(result);
-		set((enum option_id)id, optarg);
+			reject_option(result);
+		set_option((enum option_id)id, optarg);
 	}
 }

@@ -40,12 +40,12 @@ enum option_id {
 enum { OPTION_COUNT = 28 };
 
 static const struct option_spec {
-	/* 0 if there is only a long name. */
+	/* The short option, or 0 if there is none. */
 	char letter;
 	const char *name;
 	int has_arg;
 	const char *placeholder;
-	/* Ends in NULL. NULL if the value is not an enumeration. */
+	/* The NULL-terminated list of valid values, or NULL if the value is not an enumeration. */
 	const char *const *choices;
 } option_table[OPTION_COUNT] = {
 	[OPTION_HOST] = {'H', "--host", required_argument, "NODE,...", NULL},
@@ -83,22 +83,23 @@ static const char *const dshctl_commands[] = {"up", "down", "doctor", "status", 
 #define HELP_TEXT \
 	"Usage: dsh [options] <COMMAND> [ARGUMENT...]\n" \
 	"\n" \
-	"Run COMMAND on the least busy node of the cluster, as if it ran locally. Options\n" \
-	"end at COMMAND. Use dshctl to create and inspect a cluster.\n" \
+	"Run COMMAND on the least loaded node of the cluster, as if it ran locally.\n" \
+	"Arguments after COMMAND are passed to it. Use dshctl to create and inspect a\n" \
+	"cluster.\n" \
 	"\n" \
 	"Placement:\n" \
 	"  -H, --host <NODE,...>       use only these nodes\n" \
 	"  -x, --exclude <NODE,...>    never use these nodes\n" \
-	"      --wait[=DURATION]       queue until the resources are free, for at most\n" \
-	"                              DURATION\n" \
-	"      --fallback <MODE>       run locally or fail if the cluster cannot take the\n" \
-	"                              command (choices: \"local\", \"fail\")\n" \
+	"      --wait[=DURATION]       queue until the resources are free, but no longer\n" \
+	"                              than DURATION\n" \
+	"      --fallback <MODE>       what to do if the cluster cannot run the command:\n" \
+	"                              run it locally, or fail (choices: \"local\", \"fail\")\n" \
 	"  -e, --rsh <SHELL>           connect with SHELL (default: $DSH_RSH, or ssh)\n" \
 	"\n" \
 	"Resources:\n" \
 	"      --cpus <N>              reserve N CPUs until the command exits\n" \
-	"      --load <N>              expect N busy CPUs at first, but reserve none\n" \
-	"                              (default: 1)\n" \
+	"      --load <N>              expect the command to keep N CPUs busy, but do not\n" \
+	"                              reserve them (default: 1)\n" \
 	"      --mem <SIZE>            reserve SIZE of free memory, such as 512M or 1.5G\n" \
 	"      --mem-limit <SIZE>      reserve SIZE of memory, and kill the command if it\n" \
 	"                              uses more\n" \
@@ -111,7 +112,9 @@ static const char *const dshctl_commands[] = {"up", "down", "doctor", "status", 
 	"Execution:\n" \
 	"      --sh <SCRIPT>           run SCRIPT with /bin/sh; arguments become $1, $2\n" \
 	"                              and so on\n" \
-	"      --detach[=NODE]         run in the background and print the job ID\n" \
+	"      --detach[=NODE]         run in the background and print the job ID; with\n" \
+	"                              NODE, NODE submits and supervises the job, which\n" \
+	"                              may still run anywhere\n" \
 	"      --timeout <DURATION>    kill the command after DURATION, such as 30, 1.5,\n" \
 	"                              2m or 1h\n" \
 	"      --retry <N>             retry up to N times if the connection is lost\n" \
@@ -120,26 +123,28 @@ static const char *const dshctl_commands[] = {"up", "down", "doctor", "status", 
 	"  -n, --no-stdin              read standard input from /dev/null\n" \
 	"  -t, --terminal              always allocate a terminal\n" \
 	"  -T, --no-terminal           never allocate a terminal\n" \
-	"      --until-eof             exit only when all processes have closed the\n" \
-	"                              output\n" \
+	"      --until-eof             also wait for background processes that still hold\n" \
+	"                              the command's stdout or stderr open\n" \
 	"  -v, --verbose               print the chosen node; -vv also prints why\n" \
 	"  -q, --quiet                 print errors, but no notices\n" \
 	"\n" \
 	"Files:\n" \
-	"      --node-dir <DIR>        use the node's own DIR, such as /scratch\n" \
-	"      --node-system           use the node's own programs and libraries\n" \
-	"      --coherence <WHEN>      wait until shared files match on both nodes\n" \
-	"                              (choices: \"auto\", \"on\", \"off\")\n" \
+	"      --node-dir <DIR>        use the remote node's own DIR, such as /scratch\n" \
+	"      --node-system           use the remote node's own programs and libraries\n" \
+	"      --coherence <WHEN>      wait until the local and the remote node see the\n" \
+	"                              same versions of files on a network filesystem\n" \
+	"                              such as NFS (choices: \"auto\", \"on\", \"off\")\n" \
 	"      --coherence-timeout <DURATION>\n" \
-	"                              limit that wait (default: 60)\n" \
+	"                              time limit for --coherence (default: 60s)\n" \
 	"\n" \
 	"Options:\n" \
 	"  -h, --help                  print this help\n" \
 	"      --version               print the version\n" \
 	"\n" \
 	"Exit status:\n" \
-	"  That of COMMAND, or 122 files out of date, 123 connection lost, 124 timeout,\n" \
-	"  125 not started, 126 not executable, 127 not found.\n" \
+	"  The status of COMMAND, or one of these: 122 (files out of date),\n" \
+	"  123 (connection lost), 124 (timeout), 125 (not started),\n" \
+	"  126 (not executable), 127 (not found).\n" \
 	"\n" \
 	"Examples:\n" \
 	"  # Show which node runs a command\n" \

@@ -1,3 +1,4 @@
+/* Stores each option's value, applies defaults, and rejects conflicting options. */
 #include "options.h"
 
 #include <stdio.h>
@@ -10,46 +11,47 @@
 
 enum {
 	/* An NFS client caches attributes for at most 60 s (acregmax, acdirmax). */
-	COHERENCE_MS = 60000,
-	/* `--wait=0` takes what is free now, and so allows for the answers. */
-	ANSWER_MS = 100,
+	DEFAULT_COHERENCE_TIMEOUT_MS = 60000,
+	/*
+	 * `--wait=0` accepts only resources that are free now, but must still allow time for the nodes to
+	 * respond.
+	 */
+	WAIT_MS_MIN = 100,
 	COUNT_MAX = 999999,
-	/* As many as a node can have for dsh (src/core/wire/gpu-list.ts). */
+	/* The most GPUs that dsh supports on one node (src/core/wire/gpu-list.ts). */
 	GPUS_MAX = 16,
 };
 
-static struct options given;
+static struct options parsed;
 static bool is_given[OPTION_COUNT];
-static const char *shell_text;
-/* The NODE of --detach=NODE, within its argument. */
-static char *keeper;
+static const char *shell_script;
 
-/* Options that cannot be combined, and what to do about it. */
+/* Options that cannot be combined, with advice for the error message. */
 static const struct conflict {
 	enum option_id first, second;
-	const char *fix;
+	const char *advice;
 } conflicts[] = {
 	{OPTION_TERMINAL, OPTION_NO_TERMINAL, "remove one"},
 	{OPTION_DETACH, OPTION_TERMINAL, "a detached job has no terminal"},
 	{OPTION_CPUS, OPTION_LOAD, "remove one"},
 	{OPTION_GPUS, OPTION_GPU_MEM, "to choose whole GPUs by size, use --min-gpu-mem"},
-	{OPTION_MIN_GPU_MEM, OPTION_GPU_MEM, "either take whole GPUs or share one"},
+	{OPTION_MIN_GPU_MEM, OPTION_GPU_MEM, "either request whole GPUs or share one"},
 };
 
-static enum coherence_wish read_coherence(const char *name, const char *text)
+static enum coherence_mode parse_coherence(const char *name, const char *text)
 {
-	/* In the order of the choices. */
-	static const enum coherence_wish modes[] = {COHERENCE_AUTO, COHERENCE_ON, COHERENCE_OFF};
-	return modes[read_choice(name, text, option_table[OPTION_COHERENCE].choices)];
+	/* In the same order as the option's choices. */
+	static const enum coherence_mode modes[] = {COHERENCE_AUTO, COHERENCE_ON, COHERENCE_OFF};
+	return modes[parse_choice(name, text, option_table[OPTION_COHERENCE].choices)];
 }
 
-/* Returns 0 for no limit. */
-static uint64_t read_wait_ms(const char *name, const char *text)
+/* Parses the optional value of --wait. Returns 0 for no limit. */
+static uint64_t parse_wait_ms(const char *name, const char *text)
 {
 	if (text == NULL)
 		return 0;
-	uint64_t ms = read_duration(name, text);
-	return ms < ANSWER_MS ? ANSWER_MS : ms;
+	uint64_t ms = parse_duration(name, text);
+	return ms < WAIT_MS_MIN ? WAIT_MS_MIN : ms;
 }
 
 static _Noreturn void print_and_exit(const char *text)
@@ -64,110 +66,114 @@ static void set_option(enum option_id id, char *value)
 	is_given[id] = true;
 	/* clang-format off */
 	switch (id) {
-	case OPTION_HOST:              read_nodes(name, value, &given.only); break;
-	case OPTION_EXCLUDE:           read_nodes(name, value, &given.excluded); break;
-	case OPTION_WAIT:              given.wait_ms = read_wait_ms(name, value); break;
-	case OPTION_RSH:               given.shell = value; break;
+	case OPTION_HOST:              parse_nodes(name, value, &parsed.allowed_nodes); break;
+	case OPTION_EXCLUDE:           parse_nodes(name, value, &parsed.excluded_nodes); break;
+	case OPTION_WAIT:              parsed.wait_ms = parse_wait_ms(name, value); break;
+	case OPTION_RSH:               parsed.remote_shell = value; break;
 	case OPTION_CPUS:
-	case OPTION_LOAD:              given.cpus = read_count(name, value, 1, COUNT_MAX); break;
-	case OPTION_MEM:               given.memory_bytes = read_size(name, value); break;
-	case OPTION_MEM_LIMIT:         given.memory_limit = read_size(name, value); break;
-	case OPTION_GPUS:              given.gpus = read_count(name, value, 1, GPUS_MAX); break;
+	case OPTION_LOAD:              parsed.cpus = parse_count(name, value, 1, COUNT_MAX); break;
+	case OPTION_MEM:               parsed.memory_bytes = parse_size(name, value); break;
+	case OPTION_MEM_LIMIT:         parsed.memory_limit = parse_size(name, value); break;
+	case OPTION_GPUS:              parsed.gpus = parse_count(name, value, 1, GPUS_MAX); break;
 	case OPTION_MIN_GPU_MEM:
-	case OPTION_GPU_MEM:           given.gpu_memory_bytes = read_size(name, value); break;
-	case OPTION_SH:                shell_text = value; break;
-	case OPTION_DETACH:            keeper = value; given.is_detached = true; break;
-	case OPTION_TIMEOUT:           given.timeout_ms = read_duration(name, value); break;
-	case OPTION_RETRY:             given.retries = read_count(name, value, 0, COUNT_MAX); break;
-	case OPTION_NO_STDIN:          given.has_no_input = true; break;
-	case OPTION_TERMINAL:          given.terminal = TERMINAL_ALWAYS; break;
-	case OPTION_NO_TERMINAL:       given.terminal = TERMINAL_NEVER; break;
-	case OPTION_UNTIL_EOF:         given.keeps_output = true; break;
-	case OPTION_VERBOSE:           given.verbosity += given.verbosity < 2 ? 1 : 0; break;
-	case OPTION_QUIET:             given.is_quiet = true; break;
-	case OPTION_NODE_DIR:          list_add(&given.node_directories, value); break;
-	case OPTION_NODE_SYSTEM:       given.uses_node_system = true; break;
-	case OPTION_COHERENCE:         given.coherence = read_coherence(name, value); break;
-	case OPTION_COHERENCE_TIMEOUT: given.coherence_ms = read_duration(name, value); break;
+	case OPTION_GPU_MEM:           parsed.gpu_memory_bytes = parse_size(name, value); break;
+	case OPTION_SH:                shell_script = value; break;
+	case OPTION_DETACH:            parsed.detach_node = value; parsed.is_detached = true; break;
+	case OPTION_TIMEOUT:           parsed.timeout_ms = parse_duration(name, value); break;
+	case OPTION_RETRY:             parsed.retries = parse_count(name, value, 0, COUNT_MAX); break;
+	case OPTION_NO_STDIN:          parsed.has_null_stdin = true; break;
+	case OPTION_TERMINAL:          parsed.terminal = TERMINAL_ALWAYS; break;
+	case OPTION_NO_TERMINAL:       parsed.terminal = TERMINAL_NEVER; break;
+	case OPTION_UNTIL_EOF:         parsed.waits_for_eof = true; break;
+	case OPTION_VERBOSE:           parsed.verbosity += parsed.verbosity < 2 ? 1 : 0; break;
+	case OPTION_QUIET:             parsed.is_quiet = true; break;
+	case OPTION_NODE_DIR:          string_list_add(&parsed.node_directories, value); break;
+	case OPTION_NODE_SYSTEM:       parsed.uses_node_system = true; break;
+	case OPTION_COHERENCE:         parsed.coherence = parse_coherence(name, value); break;
+	case OPTION_COHERENCE_TIMEOUT: parsed.coherence_timeout_ms = parse_duration(name, value); break;
 	case OPTION_HELP:              print_and_exit(HELP_TEXT);
 	case OPTION_VERSION:           print_and_exit("dsh " DSH_VERSION "\n");
 	case OPTION_FALLBACK:
-		read_choice(name, value, option_table[id].choices);
-		given.may_run_here = strcmp(value, "local") == 0;
-		given.requires_cluster = !given.may_run_here;
+		parse_choice(name, value, option_table[id].choices);
+		parsed.allows_local_fallback = strcmp(value, "local") == 0;
+		parsed.requires_cluster = !parsed.allows_local_fallback;
 		break;
 	}
 	/* clang-format on */
 }
 
-/* Variables and defaults say what the options leave open. */
-static void complete_options(void)
+/* Fills in options that were not given, from environment variables and defaults. */
+static void apply_defaults(void)
 {
-	const char *shell = read_variable("DSH_RSH");
-	const char *coherence = read_variable("DSH_COHERENCE");
-	const char *timeout = read_variable("DSH_COHERENCE_TIMEOUT");
-	if (given.shell == NULL)
-		given.shell = shell != NULL ? shell : "ssh";
+	const char *remote_shell = getenv_nonempty("DSH_RSH");
+	const char *coherence = getenv_nonempty("DSH_COHERENCE");
+	const char *timeout = getenv_nonempty("DSH_COHERENCE_TIMEOUT");
+	if (parsed.remote_shell == NULL)
+		parsed.remote_shell = remote_shell != NULL ? remote_shell : "ssh";
 	if (!is_given[OPTION_COHERENCE])
-		given.coherence = read_coherence("DSH_COHERENCE", coherence != NULL ? coherence : "auto");
-	given.uses_node_system |= read_variable("DSH_NODE_SYSTEM") != NULL;
+		parsed.coherence = parse_coherence("DSH_COHERENCE", coherence != NULL ? coherence : "auto");
+	parsed.uses_node_system |= getenv_nonempty("DSH_NODE_SYSTEM") != NULL;
 	if (!is_given[OPTION_COHERENCE_TIMEOUT])
-		given.coherence_ms =
-			timeout != NULL ? read_duration("DSH_COHERENCE_TIMEOUT", timeout) : COHERENCE_MS;
+		parsed.coherence_timeout_ms = timeout != NULL
+		                                      ? parse_duration("DSH_COHERENCE_TIMEOUT", timeout)
+		                                      : DEFAULT_COHERENCE_TIMEOUT_MS;
 }
 
 static bool needs_gpu(void)
 {
-	return given.gpus > 0 || given.gpu_memory_bytes > 0;
+	return parsed.gpus > 0 || parsed.gpu_memory_bytes > 0;
 }
 
-/* Ends dsh if options contradict each other. */
-static void combine_options(void)
+/* Exits with a usage error if options conflict, and sets the options that other options imply. */
+static void validate_and_complete_options(void)
 {
-	if (given.command[0] == NULL)
-		refuse("no command was given; try dsh -v hostname, or see dsh --help");
+	if (parsed.command[0] == NULL)
+		usage_error("no command was given; try dsh -v hostname, or see dsh --help");
 	for (size_t i = 0; i < sizeof conflicts / sizeof conflicts[0]; i += 1) {
 		const struct conflict *conflict = &conflicts[i];
 		if (is_given[conflict->first] && is_given[conflict->second])
-			refuse("%s cannot be used with %s; %s", option_table[conflict->first].name,
-			       option_table[conflict->second].name, conflict->fix);
+			usage_error("%s cannot be used with %s; %s", option_table[conflict->first].name,
+			            option_table[conflict->second].name, conflict->advice);
 	}
-	if (is_given[OPTION_GPU_MEM] && given.gpu_memory_bytes == 0)
-		refuse("--gpu-mem 0: expected the size of the share, such as 8G");
-	if (is_given[OPTION_MIN_GPU_MEM] && given.gpus == 0)
-		given.gpus = 1;
-	if (given.may_run_here && (needs_gpu() || given.is_detached))
-		refuse("--fallback=local cannot be used with GPUs or --detach; remove it");
-	if (given.is_detached) {
-		given.terminal = TERMINAL_NEVER;
-		given.has_no_input = true;
+	if (is_given[OPTION_GPU_MEM] && parsed.gpu_memory_bytes == 0)
+		usage_error("--gpu-mem 0: expected the size of the share, such as 8G");
+	if (is_given[OPTION_MIN_GPU_MEM] && parsed.gpus == 0)
+		parsed.gpus = 1;
+	if (parsed.allows_local_fallback && (needs_gpu() || parsed.is_detached))
+		usage_error("--fallback=local cannot be used with GPUs or --detach; remove it");
+	if (parsed.is_detached) {
+		parsed.terminal = TERMINAL_NEVER;
+		parsed.has_null_stdin = true;
 	}
-	given.waits = is_given[OPTION_WAIT] || needs_gpu();
+	parsed.should_queue = is_given[OPTION_WAIT] || needs_gpu();
 }
 
-/* A command inside one that holds CPUs uses those. It would wait for them for ever. */
-static void plan_cpus(void)
+/*
+ * Completes the CPU request. If --cpus is given, dsh sets DSH_HOLDS_CPUS in the command's environment. A nested
+ * dsh that finds this variable does not queue for CPUs, because it could wait forever for the CPUs that the
+ * outer command has reserved.
+ */
+static void configure_cpus(void)
 {
-	static const char inside[] = "DSH_HOLDS_CPUS";
-	if (given.is_detached)
-		unsetenv(inside);
-	given.waits &= needs_gpu() || read_variable(inside) == NULL;
-	given.holds_cpus = is_given[OPTION_CPUS];
-	if (given.holds_cpus)
-		setenv(inside, "1", true);
-	given.cpus = given.cpus > 0 ? given.cpus : 1;
+	static const char holds_cpus_variable[] = "DSH_HOLDS_CPUS";
+	if (parsed.is_detached)
+		unsetenv(holds_cpus_variable);
+	parsed.should_queue &= needs_gpu() || getenv_nonempty(holds_cpus_variable) == NULL;
+	parsed.has_dedicated_cpus = is_given[OPTION_CPUS];
+	if (parsed.has_dedicated_cpus)
+		setenv(holds_cpus_variable, "1", true);
+	parsed.cpus = parsed.cpus > 0 ? parsed.cpus : 1;
 }
 
-const struct options *read_options(int count, char *words[])
+const struct options *read_options(int argc, char *argv[])
 {
-	char **rest = parse_options(count, words, set_option);
-	if (shell_text == NULL && rest[0] != NULL && rest > words + 1)
-		refuse_separated_value(rest[-1], rest[0]);
-	given.command = shell_text == NULL ? rest : shell_command(shell_text, rest);
-	complete_options();
-	combine_options();
-	if (keeper != NULL)
-		return hand_over(&given, words, keeper);
-	plan_cpus();
-	return &given;
+	char **rest = parse_options(argc, argv, set_option);
+	if (shell_script == NULL && rest[0] != NULL && rest > argv + 1)
+		reject_separated_value(rest[-1], rest[0]);
+	parsed.command = shell_script == NULL ? rest : build_shell_command(shell_script, rest);
+	apply_defaults();
+	validate_and_complete_options();
+	if (parsed.detach_node == NULL)
+		configure_cpus();
+	return &parsed;
 }

@@ -1,4 +1,7 @@
-/* The options of dsh. */
+/*
+ * The parsed options of dsh. To add an option, define it in src/cli/programs/dsh.ts, add a member to struct
+ * options, and store its value in options.c.
+ */
 #ifndef DSH_OPTIONS_H
 #define DSH_OPTIONS_H
 
@@ -6,100 +9,105 @@
 #include <stddef.h>
 #include <stdint.h>
 
-enum terminal_wish {
+#include "option-values.h"
+
+/*
+ * Whether the command gets a pseudoterminal. TERMINAL_AUTO, the default, gives it one only if dsh has a
+ * terminal. The other two modes are -t and -T.
+ */
+enum terminal_mode {
 	TERMINAL_AUTO,
 	TERMINAL_ALWAYS,
 	TERMINAL_NEVER,
 };
 
-/* Whether to make sure that the command's files are the same on both nodes. */
-enum coherence_wish {
-	/* If its directory is on a network file system. */
+/*
+ * Whether to use the coherence barrier, which waits until the local and the remote node see the same versions
+ * of the command's files.
+ */
+enum coherence_mode {
+	/* Only if the command's directory is on a network filesystem. */
 	COHERENCE_AUTO,
 	COHERENCE_ON,
 	COHERENCE_OFF,
 };
 
-/* The values of an option that may be repeated. For nodes, each value is a list of names with commas. */
-struct list {
-	const char **values;
-	size_t count;
-};
-
+/* The options of one invocation, with environment variables and defaults applied. */
 struct options {
 	/* At least one argument, then NULL. */
 	char **command;
 	uint64_t verbosity;
 	bool is_quiet;
-	bool has_no_input;
-	enum terminal_wish terminal;
+	/* True if the command reads /dev/null instead of dsh's stdin (--no-stdin). */
+	bool has_null_stdin;
+	enum terminal_mode terminal;
+	/*
+	 * True if dsh must fail rather than run the command locally when the cluster is unavailable
+	 * (--fallback=fail).
+	 */
 	bool requires_cluster;
-	/* dsh goes on in the background. */
+	/* True if the client continues in the background. */
 	bool is_detached;
-	/* The command starts a detached job on its node, which must not need this machine. */
-	bool is_independent;
-	bool keeps_output;
-	/* It runs here if it gets no place. */
-	bool may_run_here;
-	/* It is a line of a Makefile. */
-	bool is_line;
-	/* That line runs here, to see what it costs. */
-	bool is_measured;
+	/* The NODE of --detach=NODE, or NULL. It points into argv, just after the `=`. */
+	char *detach_node;
+	/*
+	 * True for the command that implements --detach=NODE, namely `dsh --detach ...` run on NODE. The
+	 * detached job that this command starts must keep running without the local node, so the command cannot
+	 * use file forwarding.
+	 */
+	bool hands_over_detached_job;
+	/* True if dsh waits until all of the command's processes have closed their output (--until-eof). */
+	bool waits_for_eof;
+	/* True if the command runs locally when it cannot be placed (--fallback=local). */
+	bool allows_local_fallback;
+	/* True if the client runs as the recipe shell (see recipe/recipe-shell.h). */
+	bool is_recipe;
+	/* True if the recipe command runs locally so that its cost can be measured. */
+	bool should_measure_locally;
+	/* The value of --cpus or --load. */
 	uint64_t cpus;
-	/* They count as busy until the command ends. */
-	bool holds_cpus;
+	/* True if the CPUs stay reserved until the command exits (--cpus rather than --load). */
+	bool has_dedicated_cpus;
+	/* The memory to reserve (--mem). */
 	uint64_t memory_bytes;
-	/* 0: no limit. */
+	/* --mem-limit in bytes, or 0 for no limit. */
 	uint64_t memory_limit;
+	/* The number of whole GPUs to reserve (--gpus). */
 	uint64_t gpus;
+	/*
+	 * The minimum memory of each GPU if `gpus` is set (--min-gpu-mem), otherwise the size of a fractional
+	 * GPU (--gpu-mem).
+	 */
 	uint64_t gpu_memory_bytes;
-	/* The command waits until a node has everything free. */
-	bool waits;
-	/* How long; 0: no limit. */
+	/* True if the job is queued until a node has the requested resources free. */
+	bool should_queue;
+	/* The longest time in the queue, or 0 for no limit. */
 	uint64_t wait_ms;
+	/* The maximum number of times to rerun the command after a lost connection (--retry). */
 	uint64_t retries;
-	/* 0: no limit. */
+	/* The command's time limit (--timeout), or 0 for no limit. */
 	uint64_t timeout_ms;
-	enum coherence_wish coherence;
-	/* How long to wait for files; 0: no limit. */
-	uint64_t coherence_ms;
-	struct list only;
-	struct list excluded;
-	/* Of these directories, the command uses the node's own. */
-	struct list node_directories;
+	enum coherence_mode coherence;
+	/* The timeout of the coherence barrier, or 0 for no limit. */
+	uint64_t coherence_timeout_ms;
+	/* --host and --exclude. Each value is a comma-separated list of node names. */
+	struct string_list allowed_nodes;
+	struct string_list excluded_nodes;
+	/* Directories that stay node-local instead of being forwarded. */
+	struct string_list node_directories;
+	/* True if the command uses the remote node's own programs and libraries (--node-system). */
 	bool uses_node_system;
-	/* The remote shell as typed; the agent splits it into words. */
-	const char *shell;
+	/*
+	 * The command that connects to a node, such as ssh (--rsh), as the user typed it. The agent splits it
+	 * into arguments.
+	 */
+	const char *remote_shell;
 };
 
 /*
- * Reads the arguments of dsh. After --help, --version or a mistake there is no command to run: it
- * prints what is due and ends the program.
+ * Parses dsh's arguments, and returns the options in static storage. Exits after printing --help, --version or
+ * a usage error.
  */
-const struct options *read_options(int count, char *words[]);
-
-/*
- * For the option parser: option-values.c reads the values. A wrong one ends dsh with a message that
- * starts with `name`, that of the option or variable.
- */
-
-/* Prints one line, which says what was expected or what to do, and ends dsh. */
-__attribute__((format(printf, 1, 2))) _Noreturn void refuse(const char *format, ...);
-
-uint64_t read_count(const char *name, const char *text, uint64_t least, uint64_t most);
-uint64_t read_size(const char *name, const char *text);
-/* In milliseconds. */
-uint64_t read_duration(const char *name, const char *text);
-/* Returns the index of `text` in `choices`, which end in NULL. */
-size_t read_choice(const char *name, const char *text, const char *const choices[]);
-/* An empty variable counts as unset: NULL. */
-const char *read_variable(const char *name);
-/* `--sh TEXT WORD...` is /bin/sh -c TEXT sh WORD... */
-char **shell_command(const char *text, char **words);
-/* `dsh --detach=NODE ...` runs `dsh --detach ...` on NODE. `node` points into its argument. */
-const struct options *hand_over(const struct options *given, char *words[], char *node);
-/* Adds names of nodes to the list. */
-void read_nodes(const char *name, const char *text, struct list *list);
-void list_add(struct list *list, const char *value);
+const struct options *read_options(int argc, char *argv[]);
 
 #endif

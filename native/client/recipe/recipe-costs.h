@@ -1,33 +1,49 @@
 /*
- * Remembers what lines of Makefiles have cost, by their kind (recipe-signature.h), for this user on this machine.
+ * A per-user, per-node table of the costs of recipe commands. A command's cost is the CPU time that it takes.
+ * The key is the command's signature, a hash that similar commands share (see recipe-signature.h).
  */
-#ifndef DSH_LINE_COSTS_H
-#define DSH_LINE_COSTS_H
+#ifndef DSH_RECIPE_COSTS_H
+#define DSH_RECIPE_COSTS_H
 
 #include <stdint.h>
 
-struct line_costs {
+/* A handle to one signature's entry in the table. */
+struct recipe_cost_entry {
 	int file;
-	uint64_t kind;
+	uint64_t signature;
 };
 
-enum line_cost {
-	/* Nobody knows what it costs. */
-	LINE_IS_NEW,
-	/* To have it run elsewhere would cost as much. */
-	LINE_IS_SHORT,
-	LINE_IS_LONG,
+/* The expected cost of a recipe command. */
+enum recipe_cost {
+	/* Unknown, or due to be measured again. */
+	COST_UNKNOWN,
+	/*
+	 * The command runs locally. Either dispatching it would cost the local node as much as running it, or
+	 * its signature is pinned to the local node (see recipe_cost_pin_local).
+	 */
+	COST_SHORT,
+	/* Worth running on another node. */
+	COST_LONG,
 };
 
-/* If the file cannot be opened, all lines are new. */
-struct line_costs line_costs_open(const char *path, uint64_t kind);
-enum line_cost line_cost(const struct line_costs *costs);
-/* A new line starts. If it does not end soon, others of its kind count as long. */
-void line_cost_begin(const struct line_costs *costs);
-void line_cost_note(const struct line_costs *costs, uint32_t cpu_ms);
-/* A line that was new says nothing of the others. */
-void line_cost_forget(const struct line_costs *costs);
-/* Lines of this kind call make or leave a server behind, so they stay here whatever they cost. */
-void line_cost_stays(const struct line_costs *costs);
+/* Opens or creates the table at `path`. On failure `file` is -1, and every cost is unknown. */
+struct recipe_cost_entry recipe_cost_entry_open(const char *path, uint64_t signature);
+/* Returns the expected cost of a command with this signature. */
+enum recipe_cost recipe_cost(const struct recipe_cost_entry *handle);
+/*
+ * Records that the first measurement of this signature has started. Does nothing if the signature already has
+ * an entry. If the first measurement does not finish soon, other commands with this signature count as
+ * COST_LONG.
+ */
+void recipe_cost_start_measurement(const struct recipe_cost_entry *handle);
+/* Adds a measurement to the signature's moving average. */
+void recipe_cost_record(const struct recipe_cost_entry *handle, uint32_t cpu_ms);
+/* Cancels a first measurement whose result would not be representative. */
+void recipe_cost_cancel_measurement(const struct recipe_cost_entry *handle);
+/*
+ * Makes commands with this signature run on the local node whatever their cost. Use it for a command that calls
+ * `make` or leaves a background process running.
+ */
+void recipe_cost_pin_local(const struct recipe_cost_entry *handle);
 
 #endif

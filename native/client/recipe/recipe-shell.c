@@ -1,3 +1,8 @@
+/*
+ * Decides how to run a recipe command, based on the cost (CPU time) of earlier commands with the same signature
+ * (see recipe-signature.h). A short command runs locally, and a long one is submitted to the agent. A command
+ * of unknown cost runs locally while its cost is measured.
+ */
 #include "recipe-shell.h"
 
 #include <inttypes.h>
@@ -9,146 +14,169 @@
 
 #include "agent/agent-socket.h"
 #include "diagnostic.h"
+#include "memory.h"
+#include "program.h"
 #include "recipe-costs.h"
 #include "recipe-signature.h"
-#include "memory.h"
-#include "simple-command.h"
-#include "program.h"
 #include "signals.h"
+#include "simple-command.h"
 
-/* The kind of the line that this process belongs to, while that line is measured. */
-static const char measured_line[] = "DSH_LINE";
+/*
+ * While a recipe command's cost is being measured, this environment variable passes the command's signature to
+ * any nested recipe shells.
+ */
+static const char measured_recipe_variable[] = "DSH_MEASURED_RECIPE";
 
-static char usual_shell[] = "/bin/sh";
-static struct line_costs costs = {.file = -1};
+static char default_shell[] = "/bin/sh";
+static struct recipe_cost_entry cost_entry = {.file = -1};
 
 bool is_recipe_shell(const char *program)
 {
 	const char *slash = strrchr(program, '/');
-	/* GNU make treats a shell as a Bourne shell only if it has such a name. */
+	/*
+	 * The name is `sh` because GNU make treats SHELL as a Bourne shell only if it has a well-known name.
+	 */
 	return strcmp(slash == NULL ? program : slash + 1, "sh") == 0;
 }
 
-/* Changes the words from `sh --as=SHELL ARGUMENT...` or `sh ARGUMENT...` to those of the real shell. */
-static char **name_real_shell(int *count, char *words[])
+/*
+ * Rewrites the recipe shell's arguments into those of the real shell. `sh --as=SHELL ARGUMENT...` selects
+ * SHELL, and `sh ARGUMENT...` selects /bin/sh.
+ */
+static char **resolve_real_shell(int *argc, char *argv[])
 {
 	static const char option[] = "--as=";
-	if (*count < 2 || strncmp(words[1], option, strlen(option)) != 0) {
-		words[0] = usual_shell;
-		return words;
+	if (*argc < 2 || strncmp(argv[1], option, strlen(option)) != 0) {
+		argv[0] = default_shell;
+		return argv;
 	}
-	words[1] += strlen(option);
-	*count -= 1;
-	return words + 1;
+	argv[1] += strlen(option);
+	*argc -= 1;
+	return argv + 1;
 }
 
-static _Noreturn void execute_words(char *words[])
+static _Noreturn void exec_or_exit(char *argv[])
 {
 	struct failure failure;
 	struct outcome outcome;
-	become_program(words, &failure);
-	outcome_failed(&outcome, &failure);
-	outcome_finish(&outcome);
+	exec_program(argv, &failure);
+	outcome_exec_failed(&outcome, &failure);
+	outcome_exit(&outcome);
 }
 
-/* make puts the line last, after `-c` or `-ec`. */
-static const char *find_line(int count, char *words[])
+/* Returns the recipe command, which make passes last, after `-c` or `-ec`. Returns NULL if there is none. */
+static const char *find_recipe_command(int argc, char *argv[])
 {
-	const char *flag = count < 3 || words[1][0] != '-' ? "" : words[count - 2];
-	bool is_line = flag[0] == '-' && strncmp(flag, "--", 2) != 0 && strchr(flag, 'c') != NULL;
-	return is_line ? words[count - 1] : NULL;
-}
-
-/* With another shell or other flags, make always starts the shell. */
-static bool is_usual_call(int count, char *words[])
-{
-	return count == 3 && strcmp(words[0], usual_shell) == 0 &&
-	       (strcmp(words[1], "-c") == 0 || strcmp(words[1], "-ec") == 0);
-}
-
-static bool open_costs(uint64_t kind)
-{
-	struct outcome ignored;
-	char socket[SOCKET_PATH_BYTES], path[SOCKET_PATH_BYTES + 8];
-	if (!find_agent_socket(socket, &ignored))
-		return false;
-	snprintf(path, sizeof path, "%s.lines", socket);
-	costs = line_costs_open(path, kind);
-	return costs.file >= 0;
-}
-
-/* The line that has started this one cannot run elsewhere, since both share the limit of `make -j`. */
-static void keep_outer_line(void)
-{
-	const char *outer = getenv(measured_line);
-	if (outer == NULL)
-		return;
-	line_cost_stays(&(struct line_costs){costs.file, strtoull(outer, NULL, 16)});
-	unsetenv(measured_line);
+	const char *flag = argc < 3 || argv[1][0] != '-' ? "" : argv[argc - 2];
+	bool has_command = flag[0] == '-' && strncmp(flag, "--", 2) != 0 && strchr(flag, 'c') != NULL;
+	return has_command ? argv[argc - 1] : NULL;
 }
 
 /*
- * dsh sends more of its input than the command reads, and the rest may be for others:
- * `while read directory; do dsh-make -C $directory; done <list`. With -j, make gives one line at a time an input.
+ * Returns whether the shell and its flags are the defaults of `make`. Only in that case would `make` bypass the
+ * shell for a simple command (see simple-command.h).
  */
-static bool has_input(void)
+static bool is_default_shell(int argc, char *argv[])
+{
+	return argc == 3 && strcmp(argv[0], default_shell) == 0 &&
+	       (strcmp(argv[1], "-c") == 0 || strcmp(argv[1], "-ec") == 0);
+}
+
+/*
+ * Opens the table of recipe costs, and points `cost_entry` to the entry for `signature`. The table's path is
+ * that of the agent's socket plus `.lines`.
+ */
+static bool open_cost_entry(uint64_t signature)
+{
+	struct outcome ignored;
+	char socket_path[SOCKET_PATH_BYTES], path[SOCKET_PATH_BYTES + 8];
+	if (!find_agent_socket(socket_path, &ignored))
+		return false;
+	snprintf(path, sizeof path, "%s.lines", socket_path);
+	cost_entry = recipe_cost_entry_open(path, signature);
+	return cost_entry.file >= 0;
+}
+
+/*
+ * If this recipe command runs inside another one that is being measured, the outer command must have started a
+ * recursive make. Pins the outer command to the local node, because a remote make could not share the job
+ * limit of `make -j`.
+ */
+static void pin_enclosing_recipe(void)
+{
+	const char *outer = getenv(measured_recipe_variable);
+	if (outer == NULL)
+		return;
+	recipe_cost_pin_local(&(struct recipe_cost_entry){cost_entry.file, strtoull(outer, NULL, 16)});
+	unsetenv(measured_recipe_variable);
+}
+
+/*
+ * Returns whether stdin has unread data. If so, the command must run locally, because dsh would forward more
+ * input than the command reads, and the rest may be meant for another process, as in `while read directory; do
+ * dsh-make -C $directory; done <list`. `make -j` gives its stdin to one command at a time.
+ */
+static bool has_unread_stdin(void)
 {
 	int bytes = 0;
 	return ioctl(STDIN_FILENO, FIONREAD, &bytes) == 0 && bytes != 0;
 }
 
-/* As `dsh sh -c LINE`. */
-static struct options *options_for(char *words[])
+/* Returns the options of `dsh ARGV...`, marked as a recipe command that may fall back to the local node. */
+static struct options *build_recipe_options(char *argv[])
 {
 	static struct options options;
 	static char name[] = "dsh";
-	int count = 0;
-	while (words[count] != NULL)
-		count += 1;
-	char **all = allocate((size_t)count + 2, sizeof(char *));
-	all[0] = name;
-	memcpy(all + 1, words, (size_t)count * sizeof(char *));
-	options = *read_options(count + 1, all);
-	options.is_line = options.may_run_here = true;
+	int argc = 0;
+	while (argv[argc] != NULL)
+		argc += 1;
+	char **dsh_argv = allocate((size_t)argc + 2, sizeof(char *));
+	dsh_argv[0] = name;
+	memcpy(dsh_argv + 1, argv, (size_t)argc * sizeof(char *));
+	options = *read_options(argc + 1, dsh_argv);
+	options.is_recipe = options.allows_local_fallback = true;
 	return &options;
 }
 
-const struct options *read_line(int count, char *words[])
+const struct options *prepare_or_exec_recipe(int argc, char *argv[])
 {
-	words = name_real_shell(&count, words);
-	const char *line = find_line(count, words);
-	if (line == NULL || !open_costs(line_kind(line)))
-		execute_words(words);
-	keep_outer_line();
-	char **call = is_usual_call(count, words) ? split_plain_line(line) : NULL;
-	words = call != NULL ? call : words;
-	enum line_cost cost = line_calls_make(line) ? LINE_IS_SHORT : line_cost(&costs);
-	if (cost == LINE_IS_SHORT || (cost == LINE_IS_LONG && has_input()))
-		execute_words(words);
-	struct options *options = options_for(words);
-	if (cost == LINE_IS_NEW) {
-		char kind[2 * sizeof costs.kind + 1];
-		snprintf(kind, sizeof kind, "%" PRIx64, costs.kind);
-		setenv(measured_line, kind, true);
-		line_cost_begin(&costs);
-		options->is_measured = true;
+	argv = resolve_real_shell(&argc, argv);
+	const char *command = find_recipe_command(argc, argv);
+	if (command == NULL || !open_cost_entry(recipe_signature(command)))
+		exec_or_exit(argv);
+	pin_enclosing_recipe();
+	char **direct_argv = is_default_shell(argc, argv) ? split_simple_command(command) : NULL;
+	argv = direct_argv != NULL ? direct_argv : argv;
+	enum recipe_cost cost = recipe_mentions_make(command) ? COST_SHORT : recipe_cost(&cost_entry);
+	if (cost == COST_SHORT || (cost == COST_LONG && has_unread_stdin()))
+		exec_or_exit(argv);
+	struct options *options = build_recipe_options(argv);
+	if (cost == COST_UNKNOWN) {
+		char signature[2 * sizeof cost_entry.signature + 1];
+		snprintf(signature, sizeof signature, "%" PRIx64, cost_entry.signature);
+		setenv(measured_recipe_variable, signature, true);
+		recipe_cost_start_measurement(&cost_entry);
+		options->should_measure_locally = true;
 	}
 	return options;
 }
 
-_Noreturn void finish_line(const struct outcome *outcome)
+_Noreturn void finish_recipe(const struct outcome *outcome)
 {
-	/* On another node, a server in the background would end with its line. */
-	if (outcome->has_left_processes)
-		line_cost_stays(&costs);
-	/* One that has failed may have ended early, so it says nothing of the others. */
-	else if (outcome->verdict == VERDICT_EXITED && outcome->value == 0)
-		line_cost_note(&costs, outcome->cpu_ms);
+	/* On a remote node, the background processes would be killed when the recipe command exits. */
+	if (outcome->has_background_processes)
+		recipe_cost_pin_local(&cost_entry);
+	/* A failed command may have exited early, so its cost is not representative. */
+	else if (outcome->kind == OUTCOME_EXITED && outcome->value == 0)
+		recipe_cost_record(&cost_entry, outcome->cpu_ms);
 	else
-		line_cost_forget(&costs);
-	if (outcome->verdict != VERDICT_LOST)
-		outcome_finish(outcome);
-	/* Its target may be half written. make removes that only after a signal, and would use it next time. */
-	complain("%s", outcome->message);
+		recipe_cost_cancel_measurement(&cost_entry);
+	if (outcome->kind != OUTCOME_LOST)
+		outcome_exit(outcome);
+	/*
+	 * The connection was lost, so the target file may be half written, and the next build would use it. Die
+	 * by a signal, because only then does `make` remove the target.
+	 */
+	print_diagnostic("%s", outcome->message);
 	die_by_signal(SIGHUP);
 }

@@ -1,23 +1,25 @@
 /*
- * The recipe shell: dsh under the name of a shell. make(1) calls it for each line of a recipe, if SHELL says so.
- * Long lines run on the node that is free, and short ones here.
+ * The recipe shell: the mode in which the client runs when its program name is `sh`. dsh-make sets SHELL to
+ * this program, so make(1) calls it for each recipe command. Commands that are expected to take much CPU time
+ * run on a node with a free CPU, and short ones run locally.
  */
-#ifndef DSH_RECIPE_H
-#define DSH_RECIPE_H
+#ifndef DSH_RECIPE_SHELL_H
+#define DSH_RECIPE_SHELL_H
 
 #include <stdbool.h>
 
 #include "options/options.h"
 #include "outcome.h"
 
-/* Whether dsh was called by that name. */
+/* Returns whether `program`, the client's argv[0], names the recipe shell. */
 bool is_recipe_shell(const char *program);
 /*
- * Runs a short line, and whatever is not a line of a recipe, at once: this process becomes the real shell.
- * Returns how dsh has to run any other line.
+ * Returns the options for running a recipe command through dsh. If the command is short or the arguments
+ * contain no recipe command, this function does not return. Instead it executes the real shell, or directly
+ * executes a command that needs no shell.
  */
-const struct options *read_line(int count, char *words[]);
-/* Remembers what the line has cost, and ends this process as the line ended. */
-_Noreturn void finish_line(const struct outcome *outcome);
+const struct options *prepare_or_exec_recipe(int argc, char *argv[]);
+/* Records the cost of the recipe command, and exits with its outcome. */
+_Noreturn void finish_recipe(const struct outcome *outcome);
 
 #endif

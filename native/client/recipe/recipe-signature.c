@@ -1,3 +1,7 @@
+/*
+ * Computes a recipe command's signature: splits the command into words and hashes the parts that similar
+ * commands share.
+ */
 #include "recipe-signature.h"
 
 #include <stdbool.h>
@@ -5,13 +9,13 @@
 #include <string.h>
 
 enum {
-	/* What is hashed of an option: `-D` of -DNAME, `-W` of -Wall. */
-	OPTION_BYTES = 2,
+	/* How much of a short option is hashed: `-D` of -DNAME, `-W` of -Wall. */
+	SHORT_OPTION_PREFIX_BYTES = 2,
 	TOKENS_MAX = 64,
 };
 
-static const char word_ends[] = " \t\n;|&(){}<>'\"`=,:";
-static const char command_starts[] = "\n;|&({`";
+static const char delimiters[] = " \t\n;|&(){}<>'\"`=,:";
+static const char command_separators[] = "\n;|&({`";
 
 static uint64_t hash(const char *bytes, size_t length)
 {
@@ -22,58 +26,63 @@ static uint64_t hash(const char *bytes, size_t length)
 	return value;
 }
 
-static const char *last_in(const char *word, size_t length, char wanted)
+static const char *find_last(const char *word, size_t length, char character)
 {
 	for (const char *at = word + length; at > word; at -= 1)
-		if (at[-1] == wanted)
+		if (at[-1] == character)
 			return at - 1;
 	return NULL;
 }
 
-/* The part of a word that lines of one kind have in common, as a hash; 0: none. */
-static uint64_t token_of(const char *word, size_t length, bool is_command)
+/*
+ * Hashes the part of a shell word that similar commands share: an option, a program name or a file extension.
+ * Returns 0 if there is none.
+ */
+static uint64_t hash_token(const char *word, size_t length, bool is_program)
 {
 	if (word[0] == '-')
-		return hash(word, word[1] == '-' || length < OPTION_BYTES ? length : OPTION_BYTES);
-	const char *slash = last_in(word, length, '/');
+		return hash(word, word[1] == '-' || length < SHORT_OPTION_PREFIX_BYTES
+		                          ? length
+		                          : SHORT_OPTION_PREFIX_BYTES);
+	const char *slash = find_last(word, length, '/');
 	const char *name = slash == NULL ? word : slash + 1;
 	size_t name_length = length - (size_t)(name - word);
-	const char *dot = last_in(name, name_length, '.');
-	if (is_command)
+	const char *dot = find_last(name, name_length, '.');
+	if (is_program)
 		return hash(name, name_length);
 	return dot == NULL ? 0 : hash(dot, name_length - (size_t)(dot - name));
 }
 
-uint64_t line_kind(const char *line)
+uint64_t recipe_signature(const char *command)
 {
-	uint64_t tokens[TOKENS_MAX], kind = 1;
+	uint64_t token_hashes[TOKENS_MAX], signature = 1;
 	size_t count = 0;
-	bool is_command = true;
-	while (*line != '\0') {
-		size_t length = strcspn(line, word_ends);
-		uint64_t token = length == 0 ? 0 : token_of(line, length, is_command);
+	bool is_program = true;
+	while (*command != '\0') {
+		size_t length = strcspn(command, delimiters);
+		uint64_t token_hash = length == 0 ? 0 : hash_token(command, length, is_program);
 		size_t i = 0;
-		while (i < count && tokens[i] != token)
+		while (i < count && token_hashes[i] != token_hash)
 			i += 1;
-		if (token != 0 && i == count && count < TOKENS_MAX) {
-			tokens[count++] = token;
-			/* A sum, because the order of options and files says little. */
-			kind += token;
+		if (token_hash != 0 && i == count && count < TOKENS_MAX) {
+			token_hashes[count++] = token_hash;
+			/* Use a sum, because the order of options and files matters little. */
+			signature += token_hash;
 		}
-		line += length;
-		is_command = is_command && length == 0;
-		if (*line == '\0')
+		command += length;
+		is_program = is_program && length == 0;
+		if (*command == '\0')
 			break;
-		is_command = is_command || strchr(command_starts, *line) != NULL;
-		line += 1;
+		is_program = is_program || strchr(command_separators, *command) != NULL;
+		command += 1;
 	}
-	return kind;
+	return signature;
 }
 
-bool line_calls_make(const char *line)
+bool recipe_mentions_make(const char *command)
 {
-	for (const char *at = strstr(line, "make"); at != NULL; at = strstr(at + 1, "make"))
-		if (at[4] == '\0' || strchr(word_ends, at[4]) != NULL)
+	for (const char *at = strstr(command, "make"); at != NULL; at = strstr(at + 1, "make"))
+		if (at[4] == '\0' || strchr(delimiters, at[4]) != NULL)
 			return true;
 	return false;
 }

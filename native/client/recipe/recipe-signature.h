@@ -1,16 +1,16 @@
-/* Tells from the text of a recipe's line which others are like it. */
-#ifndef DSH_LINE_KIND_H
-#define DSH_LINE_KIND_H
+/* Classifies recipe commands by their text, so that one command's cost predicts that of similar commands. */
+#ifndef DSH_RECIPE_SIGNATURE_H
+#define DSH_RECIPE_SIGNATURE_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
 /*
- * The same for lines with the same programs, options and kinds of files, whatever the names of the files are.
- * Never 0.
+ * Returns a nonzero hash that is equal for commands with the same programs, options and file extensions,
+ * whatever the files are called.
  */
-uint64_t line_kind(const char *line);
-/* Whether a program like make or gmake is named in it. */
-bool line_calls_make(const char *line);
+uint64_t recipe_signature(const char *command);
+/* Returns whether the command mentions a program such as make or gmake. */
+bool recipe_mentions_make(const char *command);
 
 #endif

@@ -1,3 +1,4 @@
+/* Splits a recipe command into arguments by the same rules as GNU make. */
 #include "simple-command.h"
 
 #include <stdbool.h>
@@ -19,45 +20,49 @@ static const char *skip_blanks(const char *at)
 	return at;
 }
 
-/* Copies a word without its quotes. Returns what follows it, or NULL if only a shell can read it. */
-static const char *read_word(const char *at, char *word)
+/* Copies one argument without its quotes. Returns the text after it, or NULL if only a shell can parse it. */
+static const char *parse_argument(const char *at, char *argument)
 {
 	bool is_quoted = false;
 	for (; *at != '\0' && (is_quoted || strchr(blanks, *at) == NULL); at += 1) {
 		if (*at == '\'')
 			is_quoted = !is_quoted;
 		else if (is_quoted)
-			*word++ = *at;
+			*argument++ = *at;
 		else if (strchr(shell_syntax, *at) != NULL)
 			return NULL;
 		else if (*at != '\\')
-			*word++ = *at;
+			*argument++ = *at;
 		else if (at[1] != '\0' && *++at != '\n')
-			*word++ = *at;
+			*argument++ = *at;
 	}
-	*word = '\0';
+	*argument = '\0';
 	return is_quoted ? NULL : at;
 }
 
-/* make leaves assignments and some commands to the shell. Of these, only `test` differs from its program. */
-static bool is_call(const char *name)
+/*
+ * Returns whether `make` would execute `name` as a program. `make` passes variable assignments and some
+ * builtins to the shell instead. Of those builtins, only `test` behaves differently from the program of the
+ * same name.
+ */
+static bool is_external_program(const char *name)
 {
-	return strchr(name, '=') == NULL && strcmp(name, "test") != 0 && is_program(name);
+	return strchr(name, '=') == NULL && strcmp(name, "test") != 0 && program_exists(name);
 }
 
-char **split_plain_line(const char *line)
+char **split_simple_command(const char *command)
 {
-	char **words = allocate(strlen(line) / 2 + 2, sizeof(char *));
-	char *text = allocate(strlen(line) + 1, 1), *word = text;
+	char **argv = allocate(strlen(command) / 2 + 2, sizeof(char *));
+	char *text = allocate(strlen(command) + 1, 1), *argument = text;
 	size_t count = 0;
-	while (line != NULL && *(line = skip_blanks(line)) != '\0') {
-		words[count++] = word;
-		line = read_word(line, word);
-		word += strlen(word) + 1;
+	while (command != NULL && *(command = skip_blanks(command)) != '\0') {
+		argv[count++] = argument;
+		command = parse_argument(command, argument);
+		argument += strlen(argument) + 1;
 	}
-	if (line != NULL && count > 0 && is_call(words[0]))
-		return words;
+	if (command != NULL && count > 0 && is_external_program(argv[0]))
+		return argv;
 	free(text);
-	free(words);
+	free(argv);
 	return NULL;
 }

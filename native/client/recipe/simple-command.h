@@ -1,11 +1,17 @@
 /*
- * GNU make starts a line without a shell if the line only calls a program. That can be seen: `echo -e 'a\tb'` is the
- * program echo then, not the shell's. make does not do it with our shell, so we must.
+ * Recognizes recipe commands that need no shell.
+ *
+ * GNU make executes such a command directly, and the difference is visible: `echo -e 'a\tb'` then runs the echo
+ * program rather than the shell builtin. But make takes this shortcut only with its default SHELL, which
+ * dsh-make replaces. So the recipe shell must take the shortcut itself.
  */
-#ifndef DSH_PLAIN_LINE_H
-#define DSH_PLAIN_LINE_H
+#ifndef DSH_SIMPLE_COMMAND_H
+#define DSH_SIMPLE_COMMAND_H
 
-/* The program and its arguments, or NULL if the line needs a shell. */
-char **split_plain_line(const char *line);
+/*
+ * Splits a command into a NULL-terminated argument vector, which is never freed. Returns NULL if the command
+ * needs a shell.
+ */
+char **split_simple_command(const char *command);
 
 #endif

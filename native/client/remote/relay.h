@@ -1,4 +1,7 @@
-/* Relays one command through the agent until it ends, or until it turns out that it is to run here. */
+/*
+ * Relays one command's streams, signals and exit status through the agent, until the command exits or is placed
+ * on the local node.
+ */
 #ifndef DSH_RELAY_H
 #define DSH_RELAY_H
 
@@ -14,75 +17,70 @@
 #include "streams.h"
 #include "terminal.h"
 
-enum relay_end {
-	RELAY_ENDED,
-	/* The command is to be run on this machine. */
-	RELAY_RUN_HERE,
-	/* The agent ended before it sent HELLO, so it knows nothing of the command. */
-	RELAY_NOT_GREETED,
+/* The result of relay_command. */
+enum relay_result {
+	RELAY_FINISHED,
+	/* The command must run on the local node. */
+	RELAY_RUN_LOCAL,
+	/* The agent closed the connection before HELLO, so it knows nothing of the command. */
+	RELAY_NO_HELLO,
 };
 
-/* ^Z stops the others of our job at once, and us when the command has stopped. */
-enum stop {
+/*
+ * The progress of a ^Z. The terminal stops the other processes of the process group at once, but dsh stops
+ * itself only after the remote command has stopped.
+ */
+enum stop_state {
 	STOP_NONE,
-	/* The command was sent SIGTSTP. */
-	STOP_ASKED,
-	/* We were continued before the command had stopped. */
-	STOP_OUTDATED,
+	/* SIGTSTP was forwarded to the command. */
+	STOP_REQUESTED,
+	/* dsh was continued before the command had stopped. */
+	STOP_CANCELED,
 };
 
+/* The state of one command's connection to the agent. */
 struct relay {
 	struct link link;
-	struct agent *agent;
+	struct agent_connector *connector;
 	const struct options *options;
-	const struct standard *standard;
+	const struct stdio_setup *stdio;
 	struct terminal *terminal;
 	struct signals *signals;
 	struct streams streams;
-	struct watch_list list;
-	bool is_greeted;
-	bool has_ended;
-	bool runs_here;
-	/* The node that got the command; empty: none so far. */
+	struct watch_list watch_list;
+	/* True once the agent's first frame, which must be HELLO, has arrived. */
+	bool has_hello;
+	bool is_finished;
+	bool is_placed_locally;
+	/* The node that the command was placed on, or empty before placement. */
 	char node[MESSAGE_BYTES_MAX + 1];
-	uint32_t process;
-	enum stop stop;
-	/* Signals that went to the command, as bits from signal 1 on. */
+	/* The pid of the remote process, or 0 until it has started. */
+	uint32_t remote_pid;
+	enum stop_state stop;
+	/* The signals forwarded to the command, with signal 1 in bit 0. */
 	uint64_t sent_signals;
-	/* When the agent must have confirmed that it has read a signal; 0: no answer is due. */
-	int64_t answer_deadline_ms;
-	/* The agent did not confirm in time. */
-	bool is_agent_silent;
-	/* ENDING has come: the command is dead, but our reader has not yet taken all its output. */
-	bool is_dead;
-	/* Reports of files that the command has changed (file-report.h). */
+	/*
+	 * The deadline for the agent's PONG, which acknowledges a forwarded signal, or 0 if no PONG is
+	 * outstanding.
+	 */
+	int64_t pong_deadline_ms;
+	/* True if the agent missed that deadline. */
+	bool is_agent_unresponsive;
+	/* True after EXIT_PENDING: the command has exited, but some of its output has not been read yet. */
+	bool has_exited;
+	/* Encoded reports of the files that the command changed (see file-report.h). */
 	struct buffer changes;
 };
 
-/* The request must be queued in `relay->link`. Sets `outcome` if it returns RELAY_ENDED. */
-enum relay_end relay_command(struct relay *relay, struct outcome *outcome);
-/* Says that the command runs here because of `outcome`, and returns RELAY_RUN_HERE. */
-enum relay_end fall_back(const struct options *options, const struct outcome *outcome);
-
 /*
- * After RELAY_RUN_HERE, this process runs the command as its child, or becomes it. As long as the socket to the agent is
- * open, the agent knows that the command runs. If it returns, `outcome` says how the command ended.
+ * Runs the event loop for the request that is queued in `relay->link`. Sets `outcome` if it returns
+ * RELAY_FINISHED.
  */
-void run_here(struct relay *relay, struct outcome *outcome);
-
-/* relay.c waits for events; these functions in incoming.c handle the frames from the agent. */
-
-/* Handles the received frames, up to the command's end. */
-void handle_frames(struct relay *relay, struct outcome *outcome);
-/* Ends the command as lost, or as not started, because contact with the agent is lost. */
-void lose_agent(struct relay *relay, struct outcome *outcome, const char *reason);
+enum relay_result relay_command(struct relay *relay, struct outcome *outcome);
 /*
- * Whether the command died of a signal that we sent, or of its time limit. Then we do not wait for
- * our reader, just as a killed local command would not. A command that exits by itself after a
- * signal may have something to say.
+ * Prints the error in `outcome` as the reason for running locally, unless --quiet is set. Returns
+ * RELAY_RUN_LOCAL.
  */
-bool was_wanted(const struct relay *relay, const struct outcome *outcome);
-/* Call it after we were stopped and continued. */
-void continue_command(struct relay *relay);
+enum relay_result fall_back_to_local(const struct options *options, const struct outcome *outcome);
 
 #endif

@@ -1,3 +1,4 @@
+/* Forwards stdin, writes remote output, and reports I/O errors that the command cannot see. */
 #include "streams.h"
 
 #include <errno.h>
@@ -9,127 +10,140 @@
 #include "bytes.h"
 #include "diagnostic.h"
 
-/* A living reader takes some output within this time, even on a busy machine. */
-enum { STANDSTILL_MS = 1000 };
+/*
+ * How long streams_flush waits for the process that reads dsh's output. Unless that process has stalled, it
+ * accepts some output within this time, even on a busy node.
+ */
+enum { STALL_TIMEOUT_MS = 1000 };
 
 static void open_input(struct streams *streams)
 {
 	struct source *input = &streams->input;
-	const struct standard *standard = streams->standard;
-	bool is_keyboard = standard_has(standard->terminals, STDIN_FILENO) && streams->terminal->has_keyboard;
+	const struct stdio_setup *stdio = streams->stdio;
+	bool is_keyboard = descriptor_mask_has(stdio->terminals, STDIN_FILENO) &&
+	                   streams->terminal->supplies_typed_input;
 	enum descriptor_kind kind;
 	source_init(input, -1, CLIENT_JOB, STDIN_FILENO);
-	if (is_keyboard || standard_has(standard->null_devices | standard->closed, STDIN_FILENO))
+	if (is_keyboard || descriptor_mask_has(stdio->null_devices | stdio->closed, STDIN_FILENO))
 		return;
-	input->descriptor = standard_open(STDIN_FILENO, &kind);
+	input->descriptor = stdio_reopen(STDIN_FILENO, &kind);
 	input->kind = kind;
 	input->is_terminal = isatty(STDIN_FILENO);
-	if (standard_has(standard->terminals, STDIN_FILENO))
-		input->end_key = streams->terminal->end_key;
+	if (descriptor_mask_has(stdio->terminals, STDIN_FILENO))
+		input->eof_char = streams->terminal->eof_char;
 }
 
-void streams_open(struct streams *streams, const struct standard *standard, struct terminal *terminal)
+void streams_open(struct streams *streams, const struct stdio_setup *stdio, struct terminal *terminal)
 {
 	*streams = (struct streams){
-		.standard = standard,
+		.stdio = stdio,
 		.terminal = terminal,
 		.is_open = true,
-		.watched_input = -1,
-		.watched_outputs = {-1, -1, -1},
+		.input_watch_index = -1,
+		.output_watch_indexes = {-1, -1, -1},
 	};
 	open_input(streams);
-	keyboard_open(&streams->keyboard, standard, terminal);
+	keyboard_init(&streams->keyboard, stdio, terminal);
 }
 
-/* Descriptor 0 counts as an output only if it is a terminal, and stdout and stderr are not on it. */
+/*
+ * Returns whether output may be written to a stream's descriptor. This is always allowed for stdout and stderr.
+ * It is allowed for stdin only if stdin is the sole standard descriptor that refers to the local terminal,
+ * because the remote terminal's output then has nowhere else to go.
+ */
 static bool is_output(const struct streams *streams, uint8_t stream)
 {
 	const uint8_t outputs = (1 << STDOUT_FILENO) | (1 << STDERR_FILENO);
-	return stream != STDIN_FILENO ||
-	       (streams->standard->terminals != 0 && (streams->standard->terminals & outputs) == 0 &&
-	        isatty(STDIN_FILENO));
+	return stream != STDIN_FILENO || (streams->stdio->terminals != 0 &&
+	                                  (streams->stdio->terminals & outputs) == 0 && isatty(STDIN_FILENO));
 }
 
-/* Called for the first byte, because most commands print nothing. */
+/*
+ * Opens an output stream. This is deferred until the stream's first data arrives, because most commands print
+ * nothing.
+ */
 static void open_output(struct streams *streams, uint8_t stream)
 {
 	enum descriptor_kind kind;
 	struct sink *output = &streams->outputs[stream];
-	sink_init(output, standard_open(stream, &kind), CLIENT_JOB, stream);
+	sink_init(output, stdio_reopen(stream, &kind), CLIENT_JOB, stream);
 	output->kind = kind;
 	streams->is_output_open[stream] = true;
 }
 
-/* It is not an error if the reader is gone: the command gets SIGPIPE, as it would here. */
-static void report_loss(struct streams *streams, uint8_t stream)
+/*
+ * Reports a write error. A reader that has closed its pipe is not an error: the command gets SIGPIPE, as it
+ * would locally.
+ */
+static void report_write_error(struct streams *streams, uint8_t stream)
 {
 	static const char *const names[] = {"input", "output", "error"};
 	struct sink *output = &streams->outputs[stream];
 	if (!output->is_broken || output->error == 0 || output->error == EPIPE)
 		return;
-	complain("standard %s: %s", names[stream], strerror(output->error));
+	print_diagnostic("standard %s: %s", names[stream], strerror(output->error));
 	output->error = 0;
-	streams->has_loss = true;
+	streams->has_io_error = true;
 }
 
-/* A read error looks like the end of input to the command, so report it here. */
-static void report_unread(struct streams *streams)
+/* Reports a read error, which the command would see only as the end of its input. */
+static void report_read_error(struct streams *streams)
 {
 	int error = streams->input.error;
-	/* These errors mean that the input is not readable at all. The command may not need it either. */
+	/* These errors mean that stdin is not readable at all, and the command may not need it. */
 	if (error == 0 || error == EISDIR || error == EBADF || error == EINVAL)
 		return;
-	complain("standard input: %s", strerror(error));
+	print_diagnostic("standard input: %s", strerror(error));
 	streams->input.error = 0;
-	streams->has_loss = true;
+	streams->has_io_error = true;
 }
 
 /*
- * Removes carriage returns before newlines. The command's terminal has added them, and ours adds
- * them again.
+ * Converts CRLF to LF, because the remote terminal has added a carriage return and the local one adds another.
  */
-static size_t drop_returns(const uint8_t *bytes, size_t length, uint8_t *lines)
+static size_t strip_carriage_returns(const uint8_t *bytes, size_t length, uint8_t *stripped)
 {
-	size_t kept = 0;
+	size_t stripped_length = 0;
 	for (size_t i = 0; i < length; i += 1)
 		if (bytes[i] != '\r' || i + 1 == length || bytes[i + 1] != '\n')
-			lines[kept++] = bytes[i];
-	return kept;
+			stripped[stripped_length++] = bytes[i];
+	return stripped_length;
 }
 
-static bool has_returns_added(const struct streams *streams, uint8_t stream)
+/* Returns whether the remote terminal has converted LF to CRLF in this stream's output. */
+static bool has_added_carriage_returns(const struct streams *streams, uint8_t stream)
 {
-	return streams->terminal->adds_returns &&
-	       (stream == STDIN_FILENO || standard_has(streams->standard->terminals, stream));
+	return streams->terminal->translates_newlines &&
+	       (stream == STDIN_FILENO || descriptor_mask_has(streams->stdio->terminals, stream));
 }
 
-bool streams_data(struct streams *streams, struct link *link, uint8_t stream, const uint8_t *bytes,
-                  size_t length)
+bool streams_handle_data(struct streams *streams, struct link *link, uint8_t stream, const uint8_t *bytes,
+                         size_t length)
 {
-	static uint8_t lines[DATA_BYTES_MAX];
+	static uint8_t stripped[DATA_BYTES_MAX];
 	if (!streams->is_open || stream >= STREAM_COUNT || !is_output(streams, stream))
 		return true;
 	if (!streams->is_output_open[stream])
 		open_output(streams, stream);
-	if (has_returns_added(streams, stream)) {
-		size_t kept = drop_returns(bytes, length, lines);
-		if (kept < length)
-			link_send_credit(link, CLIENT_JOB, stream, length - kept);
-		bytes = lines;
-		length = kept;
+	if (has_added_carriage_returns(streams, stream)) {
+		size_t stripped_length = strip_carriage_returns(bytes, length, stripped);
+		if (stripped_length < length)
+			link_send_credit(link, CLIENT_JOB, stream, length - stripped_length);
+		bytes = stripped;
+		length = stripped_length;
 	}
-	bool is_within_window = sink_data(&streams->outputs[stream], link, bytes, length);
-	report_loss(streams, stream);
+	bool is_within_window = sink_handle_data(&streams->outputs[stream], link, bytes, length);
+	report_write_error(streams, stream);
 	return is_within_window;
 }
 
-void streams_credit(struct streams *streams, uint8_t stream, uint32_t bytes)
+void streams_handle_credit(struct streams *streams, uint8_t stream, uint32_t bytes)
 {
 	if (stream == STDIN_FILENO)
-		streams->input.window += bytes;
+		streams->input.credit_bytes += bytes;
 }
 
-void streams_broken(struct streams *streams, uint8_t stream)
+void streams_handle_broken(struct streams *streams, uint8_t stream)
 {
 	if (stream == STDIN_FILENO)
 		source_close(&streams->input);
@@ -137,15 +151,15 @@ void streams_broken(struct streams *streams, uint8_t stream)
 		keyboard_close(&streams->keyboard);
 }
 
-void streams_modes(struct streams *streams, const uint8_t *modes)
+void streams_handle_modes(struct streams *streams, const uint8_t *modes)
 {
 	if (!streams->is_open)
 		return;
-	terminal_follow(streams->terminal, modes);
-	keyboard_ask_again(&streams->keyboard);
+	terminal_apply_modes(streams->terminal, modes);
+	keyboard_reset(&streams->keyboard);
 }
 
-void streams_resized(const struct streams *streams, struct link *link)
+void streams_send_window_size(const struct streams *streams, struct link *link)
 {
 	struct winsize window;
 	uint8_t payload[4];
@@ -156,7 +170,10 @@ void streams_resized(const struct streams *streams, struct link *link)
 	link_send(link, CLIENT_JOB, FRAME_RESIZE, payload, sizeof payload);
 }
 
-/* Without a terminal of its own, the command reads from ours as from a pipe, but never in the background. */
+/*
+ * Returns whether stdin may be read now. If stdin is a terminal but the command has no remote terminal, stdin
+ * is read like a pipe, but only while dsh is in the foreground.
+ */
 static bool may_read(const struct source *input)
 {
 	return !input->is_terminal || !is_in_background(input->descriptor);
@@ -168,35 +185,35 @@ int streams_watch(struct streams *streams, struct watch_list *list, const struct
 	if (!streams->is_open)
 		return -1;
 	int wait_ms = keyboard_watch(&streams->keyboard, list);
-	streams->watched_input = -1;
-	if (source_is_waiting(input) && !may_read(input))
-		wait_ms = LOOK_AGAIN_MS;
-	else if (source_is_waiting(input) && !link_is_congested(link))
-		streams->watched_input = watch_add(list, input->descriptor, POLLIN);
+	streams->input_watch_index = -1;
+	if (source_should_poll(input) && !may_read(input))
+		wait_ms = FOREGROUND_POLL_MS;
+	else if (source_should_poll(input) && !link_is_congested(link))
+		streams->input_watch_index = watch_add(list, input->descriptor, POLLIN);
 	for (int stream = 0; stream < STREAM_COUNT; stream += 1)
-		streams->watched_outputs[stream] = sink_watch(&streams->outputs[stream], list);
+		streams->output_watch_indexes[stream] = sink_watch(&streams->outputs[stream], list);
 	return wait_ms;
 }
 
-void streams_handle(struct streams *streams, const struct watch_list *list, struct link *link)
+void streams_handle_events(struct streams *streams, const struct watch_list *list, struct link *link)
 {
 	struct source *input = &streams->input;
 	if (!streams->is_open)
 		return;
 	for (uint8_t stream = 0; stream < STREAM_COUNT; stream += 1) {
-		if (!watch_has(list, streams->watched_outputs[stream]))
+		if (!watch_is_ready(list, streams->output_watch_indexes[stream]))
 			continue;
 		sink_write(&streams->outputs[stream], link);
-		report_loss(streams, stream);
+		report_write_error(streams, stream);
 	}
 	/* A frame from the agent may have closed the input since it was polled. */
-	if (watch_has(list, streams->watched_input) && input->descriptor >= 0 && may_read(input))
+	if (watch_is_ready(list, streams->input_watch_index) && input->descriptor >= 0 && may_read(input))
 		source_read(input, link);
-	report_unread(streams);
+	report_read_error(streams);
 	keyboard_handle(&streams->keyboard, list, link);
 }
 
-void streams_end(struct streams *streams)
+void streams_close_input(struct streams *streams)
 {
 	if (!streams->is_open)
 		return;
@@ -204,7 +221,7 @@ void streams_end(struct streams *streams)
 	keyboard_close(&streams->keyboard);
 }
 
-void streams_flush(struct streams *streams, struct link *link, bool is_patient)
+void streams_flush(struct streams *streams, struct link *link, bool waits_forever)
 {
 	struct watch_list list = {0};
 	if (!streams->is_open)
@@ -212,10 +229,11 @@ void streams_flush(struct streams *streams, struct link *link, bool is_patient)
 	for (;;) {
 		list.count = 0;
 		streams_watch(streams, &list, link);
-		if (list.count == 0 || poll(list.entries, list.count, is_patient ? -1 : STANDSTILL_MS) == 0)
+		if (list.count == 0 ||
+		    poll(list.entries, list.count, waits_forever ? -1 : STALL_TIMEOUT_MS) == 0)
 			break;
-		streams_handle(streams, &list, link);
-		/* The agent needs no more credit. */
+		streams_handle_events(streams, &list, link);
+		/* Discard the queued CREDIT frames, because the command has finished. */
 		buffer_free(&link->queued);
 	}
 	free(list.entries);

@@ -1,4 +1,4 @@
-/* Connects our standard streams and our terminal with those of a command on another node. */
+/* Connects the client's standard streams and terminal to those of a remote command. */
 #ifndef DSH_STREAMS_H
 #define DSH_STREAMS_H
 
@@ -12,44 +12,60 @@
 #include "stream.h"
 #include "terminal.h"
 
+/* The local endpoints of a remote command's streams. */
 struct streams {
-	const struct standard *standard;
+	const struct stdio_setup *stdio;
 	struct terminal *terminal;
 	bool is_open;
-	/* Has ended from the beginning if the command's input is its terminal. */
+	/*
+	 * Reads stdin and sends it to the command. If the command reads typed input through its remote
+	 * terminal, this source stays closed, and `keyboard` forwards the input instead.
+	 */
 	struct source input;
 	struct keyboard keyboard;
 	struct sink outputs[STREAM_COUNT];
 	bool is_output_open[STREAM_COUNT];
 	/*
-	 * Some input could not be read or some output not written, for another reason than that the
-	 * reader is gone.
+	 * True if reading the input or writing an output has failed. A write to a pipe that has no reader does
+	 * not count as a failure.
 	 */
-	bool has_loss;
-	int watched_input;
-	int watched_outputs[STREAM_COUNT];
+	bool has_io_error;
+	/*
+	 * The indexes of the input and the outputs in the `struct watch_list` that is passed to poll(2), or -1
+	 * for those that are not being polled.
+	 */
+	int input_watch_index;
+	int output_watch_indexes[STREAM_COUNT];
 };
 
-/* Call it only after the command has started, because input that was read cannot be put back. */
-void streams_open(struct streams *streams, const struct standard *standard, struct terminal *terminal);
-/* Returns false if the agent has sent more than its window. */
-bool streams_data(struct streams *streams, struct link *link, uint8_t stream, const uint8_t *bytes,
-                  size_t length);
-void streams_credit(struct streams *streams, uint8_t stream, uint32_t bytes);
-/* The command no longer reads this stream. */
-void streams_broken(struct streams *streams, uint8_t stream);
-/* The command has changed the modes of its terminal. */
-void streams_modes(struct streams *streams, const uint8_t *modes);
-/* The size of our terminal has changed. */
-void streams_resized(const struct streams *streams, struct link *link);
+/*
+ * Starts forwarding the streams. Call it only after the command has started, because input that dsh has read
+ * cannot be put back if the command fails to start.
+ */
+void streams_open(struct streams *streams, const struct stdio_setup *stdio, struct terminal *terminal);
+/* Handles a DATA frame. Returns false if the agent has exceeded its flow control window. */
+bool streams_handle_data(struct streams *streams, struct link *link, uint8_t stream, const uint8_t *bytes,
+                         size_t length);
+/* Handles a CREDIT frame, which allows the client to send an additional `bytes` bytes on `stream`. */
+void streams_handle_credit(struct streams *streams, uint8_t stream, uint32_t bytes);
+/* Handles a BROKEN frame, which means that the command no longer reads this stream. */
+void streams_handle_broken(struct streams *streams, uint8_t stream);
+/* Handles a MODES frame, which means that the command has changed its terminal modes. */
+void streams_handle_modes(struct streams *streams, const uint8_t *modes);
+/* Sends the current size of the local terminal in a RESIZE frame. */
+void streams_send_window_size(const struct streams *streams, struct link *link);
 
-/* Adds the descriptors to wait for. Returns the longest time to wait, or -1 for no limit. */
+/* Adds the descriptors to poll to `list`. Returns a poll(2) timeout, or -1 for no limit. */
 int streams_watch(struct streams *streams, struct watch_list *list, const struct link *link);
-void streams_handle(struct streams *streams, const struct watch_list *list, struct link *link);
+/* Reads and writes the descriptors that poll(2) reported as ready. */
+void streams_handle_events(struct streams *streams, const struct watch_list *list, struct link *link);
 
-/* The command has ended: stops reading input. */
-void streams_end(struct streams *streams);
-/* Writes the remaining output. If not `is_patient`, gives up on a reader that takes nothing for a while. */
-void streams_flush(struct streams *streams, struct link *link, bool is_patient);
+/* Stops reading input. Call it when the command has exited. */
+void streams_close_input(struct streams *streams);
+/*
+ * Writes the remaining output. Unless `waits_forever` is set, gives up if the process that reads the output
+ * stalls for a second.
+ */
+void streams_flush(struct streams *streams, struct link *link, bool waits_forever);
 
 #endif

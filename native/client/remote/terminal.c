@@ -1,3 +1,4 @@
+/* Reads, applies and restores the modes of the local terminal. */
 #include "terminal.h"
 
 #include <unistd.h>
@@ -6,8 +7,8 @@
 
 enum { CONTROL_D = 4 };
 
-/* The modes of a new pseudo-terminal on Linux. */
-static const struct termios new_terminal = {
+/* The modes of a new pseudoterminal on Linux. */
+static const struct termios default_modes = {
 	.c_iflag = ICRNL | IXON,
 	.c_oflag = OPOST | ONLCR,
 	.c_cflag = B38400 | CS8 | CREAD,
@@ -27,63 +28,73 @@ static const struct termios new_terminal = {
                  [VLNEXT] = 22},
 };
 
-bool is_in_background(int terminal)
+bool is_in_background(int descriptor)
 {
-	pid_t foreground = tcgetpgrp(terminal);
+	pid_t foreground = tcgetpgrp(descriptor);
 	return foreground > 0 && foreground != getpgrp();
 }
 
-static bool adds_returns(const struct termios *modes)
+static bool translates_newlines(const struct termios *modes)
 {
 	return (modes->c_oflag & OPOST) != 0 && (modes->c_oflag & ONLCR) != 0;
 }
 
-void terminal_plan(struct terminal *terminal, struct standard *standard, enum terminal_wish wish)
+void terminal_init(struct terminal *terminal, struct stdio_setup *stdio, enum terminal_mode terminal_option)
 {
 	struct termios modes;
-	int own = standard->own_terminal;
-	*terminal = (struct terminal){.descriptor = -1, .end_key = CONTROL_D};
-	if (standard->terminals == 0 || own < 0)
+	int local_terminal = stdio->local_terminal;
+	*terminal = (struct terminal){.descriptor = -1, .eof_char = CONTROL_D};
+	if (stdio->terminals == 0 || local_terminal < 0)
 		return;
-	if (tcgetattr(own, &modes) < 0 || ioctl(own, TIOCGWINSZ, &terminal->window) < 0) {
-		if (wish != TERMINAL_ALWAYS)
-			standard->terminals = 0;
+	if (tcgetattr(local_terminal, &modes) < 0 ||
+	    ioctl(local_terminal, TIOCGWINSZ, &terminal->window_size) < 0) {
+		if (terminal_option != TERMINAL_ALWAYS)
+			stdio->terminals = 0;
 		return;
 	}
-	terminal->descriptor = own;
-	terminal->has_keyboard = !standard_has(standard->terminals, STDIN_FILENO) || isatty(STDIN_FILENO);
-	/* In the background, the modes are those that the shell's line editor has set for itself. */
-	if (is_in_background(own))
-		modes = new_terminal;
+	terminal->descriptor = local_terminal;
+	terminal->supplies_typed_input =
+		!descriptor_mask_has(stdio->terminals, STDIN_FILENO) || isatty(STDIN_FILENO);
+	/*
+	 * While dsh runs in the background, the terminal has the modes of the shell's line editor, so use the
+	 * default modes instead.
+	 */
+	if (is_in_background(local_terminal))
+		modes = default_modes;
 	if (modes.c_cc[VEOF] != 0)
-		terminal->end_key = modes.c_cc[VEOF];
-	terminal->adds_returns = adds_returns(&modes);
-	/* The command's terminal leaves to ours what is typed. */
+		terminal->eof_char = modes.c_cc[VEOF];
+	terminal->translates_newlines = translates_newlines(&modes);
+	/* With EXTPROC, the remote terminal leaves line editing and echo to the local one. */
 	modes.c_lflag &= ~(tcflag_t)EXTPROC;
-	if (terminal->has_keyboard)
+	if (terminal->supplies_typed_input)
 		modes.c_lflag |= EXTPROC;
-	terminal_modes_write(&modes, terminal->modes);
+	terminal_modes_write(&modes, terminal->initial_remote_modes);
 }
 
-void terminal_follow(struct terminal *terminal, const uint8_t *bytes)
+void terminal_apply_modes(struct terminal *terminal, const uint8_t *bytes)
 {
 	struct termios modes;
 	if (terminal->descriptor < 0 || tcgetattr(terminal->descriptor, &modes) < 0)
 		return;
-	if (!terminal->is_changed)
-		terminal->before = modes;
-	terminal->is_changed = true;
-	/* Ours may be that of another dsh, which decides who edits lines. */
-	tcflag_t own = modes.c_lflag & EXTPROC;
+	if (!terminal->has_changed_modes)
+		terminal->original_modes = modes;
+	terminal->has_changed_modes = true;
+	/*
+	 * Preserve EXTPROC for a nested dsh. The local terminal may be the pseudoterminal of an outer dsh,
+	 * which sets EXTPROC so that its own client does the line editing.
+	 */
+	tcflag_t extproc = modes.c_lflag & EXTPROC;
 	terminal_modes_read(bytes, &modes);
-	modes.c_lflag = (modes.c_lflag & ~(tcflag_t)EXTPROC) | own;
-	terminal->adds_returns = adds_returns(&modes);
+	modes.c_lflag = (modes.c_lflag & ~(tcflag_t)EXTPROC) | extproc;
+	terminal->translates_newlines = translates_newlines(&modes);
 	tcsetattr(terminal->descriptor, TCSANOW, &modes);
 }
 
 void terminal_restore(struct terminal *terminal)
 {
-	/* In the background, the modes are the shell's. */
-	if (terminal->is_changed && !is_in_background(terminal->descriptor))
-		tcsetattr(terminal->descriptor, TCSANOW, &terminal->before);
+	/*
+	 * While dsh runs in the background, the shell controls the terminal's modes, so leave them unchanged.
+	 */
+	if (terminal->has_changed_modes && !is_in_background(terminal->descriptor))
+		tcsetattr(terminal->descriptor, TCSANOW, &terminal->original_modes);
 }

@@ -1,9 +1,11 @@
 /*
- * Our terminal, for a command on another node.
+ * Mirrors terminal modes between the local terminal and a remote command's pseudoterminal (the remote
+ * terminal).
  *
- * It belongs to the shell, and so keeps its modes until the command changes those of its own terminal
- * there: an editor, a pager, a password. Then this one gets the same modes. So ^C and ^Z reach all
- * processes here, as they would without dsh, and lines end as they should.
+ * The local terminal belongs to the shell, so dsh initially leaves its modes unchanged. As a result, ^C and ^Z
+ * reach all local processes as they would without dsh, and line endings stay correct. When the command changes
+ * the modes of the remote terminal, as an editor, a pager or a password prompt does, dsh applies the same modes
+ * to the local terminal.
  */
 #ifndef DSH_TERMINAL_H
 #define DSH_TERMINAL_H
@@ -15,36 +17,54 @@
 
 #include "stdio-setup.h"
 
+/* The state of the local terminal that matters to a remote command. */
 struct terminal {
-	/* -1: there is none. */
+	/* -1 if there is no terminal. */
 	int descriptor;
-	/* It edits, echoes and sends what is typed. False with -t, if the input is something else. */
-	bool has_keyboard;
-	struct winsize window;
-	/* For the command's terminal (terminal_modes_write). */
-	uint8_t modes[TERMINAL_MODES_BYTES];
-	/* The key that ends the input. */
-	uint8_t end_key;
-	/* The command's terminal adds a carriage return to each line, and ours does so again. */
-	bool adds_returns;
-	/* The command has changed the modes; `before` has the earlier ones. */
-	bool is_changed;
-	struct termios before;
+	/*
+	 * True if the command's terminal input is typed at the local terminal, which then handles line editing
+	 * and echo. False if -t connects the command's stdin to a remote terminal although dsh's own stdin is
+	 * not a terminal.
+	 */
+	bool supplies_typed_input;
+	struct winsize window_size;
+	/* The initial modes of the remote terminal, encoded by terminal_modes_write. */
+	uint8_t initial_remote_modes[TERMINAL_MODES_BYTES];
+	/* The character that signals the end of input, usually ^D. */
+	uint8_t eof_char;
+	/* True if both terminals translate LF to CRLF (ONLCR). */
+	bool translates_newlines;
+	/*
+	 * True once the command's modes have been applied to the local terminal. `original_modes` then holds
+	 * the modes that the local terminal had before the first change.
+	 */
+	bool has_changed_modes;
+	struct termios original_modes;
 };
 
-/* A job in the background is not told when `fg` moves it to the foreground, so it must look. */
-enum { LOOK_AGAIN_MS = 250 };
-
-/* True if this process must leave the terminal alone; never without job control. */
-bool is_in_background(int terminal);
-/* Decides what the command is told about the terminal. Removes a terminal that is gone from `standard`. */
-void terminal_plan(struct terminal *terminal, struct standard *standard, enum terminal_wish wish);
 /*
- * Sets the modes that the command has set on its node. In the background, the kernel stops us for
- * that, just as it would stop the command.
+ * How often to check whether this process is still in the background. Polling is needed because a running
+ * process gets no signal when `fg` moves it to the foreground.
  */
-void terminal_follow(struct terminal *terminal, const uint8_t *modes);
-/* Restores the modes of the beginning, for a command that could not do so itself. */
+enum { FOREGROUND_POLL_MS = 250 };
+
+/*
+ * Returns whether this process is in a background process group of the terminal open as `descriptor`. A
+ * background process must not use the terminal. The result is always false if the shell does not use job
+ * control.
+ */
+bool is_in_background(int descriptor);
+/*
+ * Determines the initial modes and size of the remote terminal. If the local terminal has hung up, clears
+ * `stdio->terminals` so that the command gets no terminal, unless `terminal_option` is TERMINAL_ALWAYS (-t).
+ */
+void terminal_init(struct terminal *terminal, struct stdio_setup *stdio, enum terminal_mode terminal_option);
+/*
+ * Applies to the local terminal the encoded `modes` that the remote command has set. If dsh is in the
+ * background, the kernel stops it with SIGTTOU, just as it would stop a local command.
+ */
+void terminal_apply_modes(struct terminal *terminal, const uint8_t *modes);
+/* Restores the local terminal's original modes, in case the command exited without restoring them. */
 void terminal_restore(struct terminal *terminal);
 
 #endif

@@ -1,16 +1,16 @@
 /*
- * Finds the arguments that name files. Commands differ, so every argument that is the name of a
- * file counts, alone or in one of these common forms:
+ * Finds the files that a command's arguments name, and encodes a file report (file-report.h) for each. Commands
+ * differ in syntax, so every argument is tried as a file name, by itself and in these common forms:
  *
- *     a.c   sub/a.c      a file: must be the same on the node
- *     include            a directory: the node checks and observes it
- *     new/a.o            no such file: its directory is observed
- *     -Iinclude -oa.o    after any single letter
+ *     a.c   sub/a.c      a file, which must be the same on the remote node
+ *     include            a directory, which the runner checks and then watches for changes
+ *     new/a.o            a missing file, whose directory the runner watches for changes
+ *     -Iinclude -oa.o    a path after any single-letter option
  *     --out=sub/a.o  of=a.img
- *     'gcc -c a.c'       a line of shell: each word of it
- *     a.jar:lib/b.jar    each part of a list, and a name after `@`
+ *     'gcc -c a.c'       each token, in case the argument is a shell script
+ *     a.jar:lib/b.jar    each element of a list, and a name after `@`
  */
-#include "remote/coherence.h"
+#include "argument-files.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -19,35 +19,39 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "frame.h"
 #include "fields.h"
 #include "file-report.h"
+#include "frame.h"
 #include "mount-kind.h"
 
 enum {
-	KNOWN_FILES_MAX = 1024,
-	/* Most words of a script are not files, and each may cost a request to the file server. */
-	LINE_WORDS_MAX = 512,
+	ARGUMENT_FILES_MAX = 1024,
+	/*
+	 * The most tokens of one argument that are tried as file names. Most tokens of a shell script are not
+	 * files, and each attempt may cost a request to the NFS server.
+	 */
+	SCRIPT_TOKENS_MAX = 512,
 };
 
 static const char separators[] = " \t\n;|&<>()'\"`,:@";
 
-struct collection {
+/* Collects file reports in the request's buffer. */
+struct collector {
 	struct buffer *buffer;
 	/* The device of the current directory. */
-	dev_t device;
-	size_t known;
+	dev_t cwd_device;
+	size_t report_count;
 };
 
-static void try_path(struct collection *collection, const char *path);
+static void put_path_or_parent(struct collector *collector, const char *path);
 
 static uint64_t nanoseconds(const struct timespec *time)
 {
 	return time->tv_sec < 0 ? 0 : (uint64_t)time->tv_sec * 1000000000 + (uint64_t)time->tv_nsec;
 }
 
-static void put_known(struct collection *collection, const char *path, enum report_kind kind,
-                      const struct stat *status)
+static void put_file_report(struct collector *collector, const char *path, enum report_kind kind,
+                            const struct stat *status)
 {
 	struct file_report report = {
 		.kind = kind,
@@ -57,17 +61,17 @@ static void put_known(struct collection *collection, const char *path, enum repo
 		.path = path,
 		.path_length = strlen(path),
 	};
-	if (collection->known == KNOWN_FILES_MAX ||
-	    (status->st_dev != collection->device && mount_kind(status->st_dev) == MOUNT_LOCAL))
+	if (collector->report_count == ARGUMENT_FILES_MAX ||
+	    (status->st_dev != collector->cwd_device && mount_kind_of_device(status->st_dev) == MOUNT_LOCAL))
 		return;
-	size_t field = open_field(collection->buffer, TAG_KNOWN_FILE);
-	write_report(collection->buffer, &report);
-	close_field(collection->buffer, field);
-	collection->known += 1;
+	size_t field = open_field(collector->buffer, TAG_ARGUMENT_FILE);
+	write_report(collector->buffer, &report);
+	close_field(collector->buffer, field);
+	collector->report_count += 1;
 }
 
-/* Writing to a link without a target creates the target. */
-static void try_missing_target(struct collection *collection, const char *link)
+/* Reports the path that a dangling symbolic link points to, because writing to the link creates that file. */
+static void put_dangling_link_target(struct collector *collector, const char *link)
 {
 	char path[PATH_MAX];
 	const char *slash = strrchr(link, '/');
@@ -77,26 +81,26 @@ static void try_missing_target(struct collection *collection, const char *link)
 	if (length <= 0)
 		return;
 	path[start + (size_t)length] = '\0';
-	try_path(collection, path[start] == '/' ? path + start : path);
+	put_path_or_parent(collector, path[start] == '/' ? path + start : path);
 }
 
-/* The target of a link counts as well, because that is what the command reads or writes. */
-static void put_target(struct collection *collection, const char *path)
+/* Reports the target of a symbolic link, because that is the file that the command reads or writes. */
+static void put_symlink_target(struct collector *collector, const char *path)
 {
 	struct stat status;
 	char *target = realpath(path, NULL);
 	if (target == NULL && errno == ENOENT)
-		try_missing_target(collection, path);
+		put_dangling_link_target(collector, path);
 	if (target != NULL && strlen(target) <= REPORT_PATH_BYTES_MAX && lstat(target, &status) == 0) {
 		if (S_ISREG(status.st_mode))
-			put_known(collection, target, REPORT_FILE, &status);
+			put_file_report(collector, target, REPORT_FILE, &status);
 		else if (S_ISDIR(status.st_mode))
-			put_known(collection, target, REPORT_DIRECTORY, &status);
+			put_file_report(collector, target, REPORT_DIRECTORY, &status);
 	}
 	free(target);
 }
 
-static void put_parent(struct collection *collection, const char *path, size_t length)
+static void put_parent_directory(struct collector *collector, const char *path, size_t length)
 {
 	char parent[REPORT_PATH_BYTES_MAX + 1];
 	struct stat status;
@@ -105,12 +109,13 @@ static void put_parent(struct collection *collection, const char *path, size_t l
 	if (lstat(parent, &status) < 0)
 		return;
 	if (S_ISDIR(status.st_mode))
-		put_known(collection, parent, REPORT_DIRECTORY, &status);
+		put_file_report(collector, parent, REPORT_DIRECTORY, &status);
 	else if (S_ISLNK(status.st_mode))
-		put_target(collection, parent);
+		put_symlink_target(collector, parent);
 }
 
-static void try_path(struct collection *collection, const char *path)
+/* Reports `path` if it exists, and otherwise its parent directory, in which the command may create it. */
+static void put_path_or_parent(struct collector *collector, const char *path)
 {
 	struct stat status;
 	const char *slash = strrchr(path, '/');
@@ -119,53 +124,58 @@ static void try_path(struct collection *collection, const char *path)
 		return;
 	if (lstat(path, &status) < 0) {
 		if (slash != NULL && slash > path)
-			put_parent(collection, path, (size_t)(slash - path));
+			put_parent_directory(collector, path, (size_t)(slash - path));
 	} else if (S_ISREG(status.st_mode)) {
-		put_known(collection, path, REPORT_FILE, &status);
+		put_file_report(collector, path, REPORT_FILE, &status);
 	} else if (S_ISDIR(status.st_mode)) {
-		put_known(collection, path, REPORT_DIRECTORY, &status);
+		put_file_report(collector, path, REPORT_DIRECTORY, &status);
 	} else if (S_ISLNK(status.st_mode)) {
-		put_known(collection, path, REPORT_FILE, &status);
-		put_target(collection, path);
+		put_file_report(collector, path, REPORT_FILE, &status);
+		put_symlink_target(collector, path);
 	}
 }
 
-static void try_word(struct collection *collection, const char *word)
+/*
+ * Reports the paths that one argument or script token may contain: the token itself, the part after `=`, or the
+ * value of a single-letter option.
+ */
+static void put_paths_in_token(struct collector *collector, const char *token)
 {
-	const char *value = strchr(word, '=');
+	const char *value = strchr(token, '=');
 	if (value != NULL)
-		try_path(collection, value + 1);
-	if (word[0] != '-')
-		try_path(collection, word);
-	else if (word[1] != '\0' && word[1] != '-')
-		try_path(collection, word + 2);
+		put_path_or_parent(collector, value + 1);
+	if (token[0] != '-')
+		put_path_or_parent(collector, token);
+	else if (token[1] != '\0' && token[1] != '-')
+		put_path_or_parent(collector, token + 2);
 }
 
-static void try_line(struct collection *collection, const char *line)
+/* Splits an argument that may be a shell script or a list into tokens, and reports the paths in each. */
+static void put_paths_in_script(struct collector *collector, const char *script)
 {
-	char *copy = strdup(line);
+	char *copy = strdup(script);
 	char *rest = NULL;
 	if (copy == NULL)
 		return;
 	size_t count = 0;
-	for (char *word = strtok_r(copy, separators, &rest); word != NULL && count < LINE_WORDS_MAX;
-	     word = strtok_r(NULL, separators, &rest)) {
-		try_word(collection, word);
+	for (char *token = strtok_r(copy, separators, &rest); token != NULL && count < SCRIPT_TOKENS_MAX;
+	     token = strtok_r(NULL, separators, &rest)) {
+		put_paths_in_token(collector, token);
 		count += 1;
 	}
 	free(copy);
 }
 
-void put_known_files(struct buffer *buffer, char *const words[], dev_t device)
+void put_argument_files(struct buffer *buffer, char *const argv[], dev_t cwd_device)
 {
-	struct collection collection = {.buffer = buffer, .device = device};
-	/* A program's name without a slash is searched in PATH; with one, it is a path like the others. */
-	if (strchr(words[0], '/') != NULL)
-		try_path(&collection, words[0]);
-	for (char *const *word = words + 1; *word != NULL; word += 1) {
-		/* Names of files may contain blanks, so try the whole argument first. */
-		try_word(&collection, *word);
-		if (strpbrk(*word, separators) != NULL)
-			try_line(&collection, *word);
+	struct collector collector = {.buffer = buffer, .cwd_device = cwd_device};
+	/* A program name without a slash is looked up in PATH. With a slash, it is a path like any other. */
+	if (strchr(argv[0], '/') != NULL)
+		put_path_or_parent(&collector, argv[0]);
+	for (char *const *argument = argv + 1; *argument != NULL; argument += 1) {
+		/* File names may contain spaces, so try the whole argument first. */
+		put_paths_in_token(&collector, *argument);
+		if (strpbrk(*argument, separators) != NULL)
+			put_paths_in_script(&collector, *argument);
 	}
 }

@@ -1,3 +1,7 @@
+/*
+ * Reads the caller's directory, environment and process attributes, and encodes them as protocol fields
+ * (fields.h).
+ */
 #include "caller.h"
 
 #include <errno.h>
@@ -15,13 +19,13 @@
 #include "host-variables.h"
 #include "memory.h"
 
-bool is_variable(const char *entry)
+bool is_valid_variable(const char *entry)
 {
 	const char *end = strchr(entry, '=');
 	return end != NULL && end > entry;
 }
 
-static bool has_dots(const char *path)
+static bool has_dot_components(const char *path)
 {
 	for (const char *at = strstr(path, "/."); at != NULL; at = strstr(at + 1, "/."))
 		if (at[2] == '\0' || at[2] == '/' || (at[2] == '.' && (at[3] == '\0' || at[3] == '/')))
@@ -29,8 +33,8 @@ static bool has_dots(const char *path)
 	return false;
 }
 
-/* Not getcwd(3), which fails if a parent directory is not readable. */
-const char *kernel_path(void)
+/* getcwd(3) is not used, because it fails if a parent directory is unreadable. */
+const char *physical_directory(void)
 {
 	static char path[PATH_MAX];
 	ssize_t length = readlink("/proc/self/cwd", path, sizeof path - 1);
@@ -38,35 +42,39 @@ const char *kernel_path(void)
 	return path;
 }
 
-/* If `path` is another directory, errno is 0. */
-static bool is_directory(const char *path, const struct stat *wanted)
+/*
+ * Returns whether `path` names the file that the stat(2) result `expected` describes. If `path` names a
+ * different file, sets errno to 0.
+ */
+static bool is_same_file(const char *path, const struct stat *expected)
 {
 	struct stat found;
 	errno = 0;
-	return stat(path, &found) == 0 && found.st_dev == wanted->st_dev && found.st_ino == wanted->st_ino;
+	return stat(path, &found) == 0 && found.st_dev == expected->st_dev &&
+	       found.st_ino == expected->st_ino;
 }
 
 const char *caller_directory(struct outcome *outcome)
 {
-	const char *named = getenv("PWD");
-	struct stat here;
-	if (stat(".", &here) < 0) {
+	const char *pwd = getenv("PWD");
+	struct stat current;
+	if (stat(".", &current) < 0) {
 		const char *reason = strerror(errno);
-		const char *path = kernel_path();
+		const char *path = physical_directory();
 		outcome_not_started(outcome,
 		                    "cannot enter the current directory, %s: %s; "
 		                    "change to another one",
 		                    path[0] != '\0' ? path : ".", reason);
 		return NULL;
 	}
-	if (named != NULL && named[0] == '/' && !has_dots(named) && is_directory(named, &here))
-		return named;
+	if (pwd != NULL && pwd[0] == '/' && !has_dot_components(pwd) && is_same_file(pwd, &current))
+		return pwd;
 	/*
-	 * In an unmounted file system the kernel's path is `/`. A path below a directory that we
-	 * may not enter cannot be compared.
+	 * Verify the physical path, because /proc reports it as `/` if the filesystem was unmounted. EACCES
+	 * means that a parent directory lacks search permission; in that case, accept the path unverified.
 	 */
-	const char *path = here.st_nlink > 0 ? kernel_path() : "";
-	if (path[0] != '\0' && (is_directory(path, &here) || errno == EACCES))
+	const char *path = current.st_nlink > 0 ? physical_directory() : "";
+	if (path[0] != '\0' && (is_same_file(path, &current) || errno == EACCES))
 		return path;
 	outcome_not_started(outcome, "the current directory was removed or unmounted; "
 	                             "change to another one");
@@ -74,8 +82,8 @@ const char *caller_directory(struct outcome *outcome)
 }
 
 /*
- * Removes an option and its value from make's. Definitions of variables follow `-- `; they may contain
- * anything. Returns whether the option was there.
+ * Removes an option and its value from make's flags, and returns whether it was present. Stops at `-- `,
+ * because the variable definitions that follow may contain anything.
  */
 static bool remove_option(char *options, const char *name)
 {
@@ -95,49 +103,55 @@ static bool remove_option(char *options, const char *name)
 }
 
 /*
- * Leaves out the job server and the lock that orders output: pipes and files of this machine. `-j8`
- * stays, so make on the node starts a job server of its own for as many jobs. cargo, and GNU make before
- * 4.2, write only `-j` beside their job server. Alone it would mean no limit, so it goes as well.
+ * Adds an environment variable that holds the flags of `make`, without the options for the jobserver and the
+ * output synchronization lock. Those options refer to pipes and files of the local node.
+ *
+ * `-j8` stays, so a remote `make` starts its own jobserver of the same size. Cargo, and GNU make before 4.2,
+ * pass a bare `-j` with their jobserver. Without the jobserver, a bare `-j` would mean no limit, so it is
+ * removed too.
  */
 static void put_make_flags(struct buffer *buffer, const char *variable)
 {
-	char *copy = copy_text(variable);
+	char *copy = copy_string(variable);
 	char *options = strchr(copy, '=') + 1;
-	bool is_old = remove_option(options, "--jobserver-fds");
-	if (remove_option(options, "--jobserver-auth") || is_old)
+	bool had_jobserver_fds = remove_option(options, "--jobserver-fds");
+	if (remove_option(options, "--jobserver-auth") || had_jobserver_fds)
 		remove_option(options, "-j");
 	remove_option(options, "--sync-mutex");
-	put_text(buffer, TAG_VARIABLE, copy);
+	put_text(buffer, TAG_ENVIRONMENT, copy);
 	free(copy);
 }
 
-/* cargo lends its job server to rustc and to build scripts, which pass it on to make. */
-static bool has_make_flags(const char *variable)
+/*
+ * Returns whether an environment variable holds the flags of `make`. CARGO_MAKEFLAGS counts too: cargo uses it
+ * to describe its jobserver to rustc and to build scripts, and those scripts pass the flags on to `make`.
+ */
+static bool is_make_flags_variable(const char *variable)
 {
-	return has_same_name(variable, "MAKEFLAGS") || has_same_name(variable, "MFLAGS") ||
-	       has_same_name(variable, "CARGO_MAKEFLAGS");
+	return has_same_variable_name(variable, "MAKEFLAGS") || has_same_variable_name(variable, "MFLAGS") ||
+	       has_same_variable_name(variable, "CARGO_MAKEFLAGS");
 }
 
-static void put_variables(struct buffer *buffer)
+static void put_environment(struct buffer *buffer)
 {
 	for (char **entry = environ; *entry != NULL; entry += 1) {
-		if (!is_variable(*entry) || is_host_variable(*entry))
+		if (!is_valid_variable(*entry) || is_host_variable(*entry))
 			continue;
-		if (has_make_flags(*entry))
+		if (is_make_flags_variable(*entry))
 			put_make_flags(buffer, *entry);
 		else
-			put_text(buffer, TAG_VARIABLE, *entry);
+			put_text(buffer, TAG_ENVIRONMENT, *entry);
 	}
 }
 
-static void put_limits(struct buffer *buffer)
+static void put_resource_limits(struct buffer *buffer)
 {
 	for (int resource = 0; resource < RLIM_NLIMITS; resource += 1) {
 		uint8_t bytes[LIMIT_BYTES] = {(uint8_t)resource};
 		struct rlimit limit;
 		if (getrlimit(resource, &limit) < 0)
 			continue;
-		/* RLIM_INFINITY has all bits set, just as "unlimited" in the protocol. */
+		/* RLIM_INFINITY has all bits set, which is also the protocol's value for "unlimited". */
 		write_u64(bytes + 2, limit.rlim_cur);
 		write_u64(bytes + 10, limit.rlim_max);
 		put_bytes(buffer, TAG_LIMIT, bytes, sizeof bytes);
@@ -155,25 +169,25 @@ static void put_groups(struct buffer *buffer)
 		put_bytes(buffer, TAG_GROUPS, bytes, (size_t)count * GROUP_BYTES);
 }
 
-/* The signals that this process was told to ignore, as bits from signal 1 on. */
+/* Returns the ignored signals as a bit mask, with signal 1 in bit 0. */
 static uint64_t ignored_signals(void)
 {
 	uint64_t ignored = 0;
 	struct sigaction action;
-	for (int number = 1; number <= SIGNALS_MAX; number += 1)
+	for (int number = 1; number <= SIGNAL_NUMBER_MAX; number += 1)
 		if (sigaction(number, NULL, &action) == 0 && action.sa_handler == SIG_IGN)
 			ignored |= UINT64_C(1) << (number - 1);
 	return ignored;
 }
 
-void put_caller(struct buffer *buffer)
+void put_caller_attributes(struct buffer *buffer)
 {
 	mode_t mask = umask(0);
 	umask(mask);
-	put_variables(buffer);
+	put_environment(buffer);
 	put_number(buffer, TAG_UMASK, mask);
-	put_number(buffer, TAG_NICE, (uint64_t)(getpriority(PRIO_PROCESS, 0) + NICE_ORIGIN));
-	put_limits(buffer);
+	put_number(buffer, TAG_NICE, (uint64_t)(getpriority(PRIO_PROCESS, 0) + NICE_OFFSET));
+	put_resource_limits(buffer);
 	put_groups(buffer);
-	put_number_if(buffer, TAG_IGNORED_SIGNALS, ignored_signals());
+	put_nonzero_number(buffer, TAG_IGNORED_SIGNALS, ignored_signals());
 }

@@ -1,4 +1,4 @@
-/* The attributes of the calling process that a command must have elsewhere, too. */
+/* Captures the process attributes that a remote command must inherit from the caller. */
 #ifndef DSH_CALLER_H
 #define DSH_CALLER_H
 
@@ -8,15 +8,21 @@
 #include "outcome.h"
 
 /*
- * The current directory as the user knows it: $PWD, perhaps through symbolic links, if it is right,
- * else the kernel's path. Returns NULL if a command cannot run there; `outcome` says why.
+ * Returns the current directory as the user knows it: $PWD if it is valid, which may include symbolic links,
+ * and otherwise the physical path. Returns NULL and sets `outcome` if a command cannot run in the directory.
  */
 const char *caller_directory(struct outcome *outcome);
-/* The current directory without links; empty if /proc does not say it. */
-const char *kernel_path(void);
-/* Adds the other attributes as fields of START. */
-void put_caller(struct buffer *buffer);
-/* An environment may also have entries without a name or a value. */
-bool is_variable(const char *entry);
+/*
+ * Returns the current directory without symbolic links, in a static buffer. The result is empty if /proc is
+ * unavailable.
+ */
+const char *physical_directory(void);
+/*
+ * Appends the caller's environment, umask, nice value, resource limits, groups and ignored signals to `buffer`.
+ * They are encoded as fields of START, the frame that tells the runner to start the command.
+ */
+void put_caller_attributes(struct buffer *buffer);
+/* Returns whether an entry of `environ` has the form NAME=value, which the kernel does not enforce. */
+bool is_valid_variable(const char *entry);
 
 #endif

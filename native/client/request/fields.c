@@ -1,3 +1,4 @@
+/* Writes fields: a 16-bit tag, a 32-bit length and the value. */
 #include "fields.h"
 
 #include <string.h>
@@ -33,7 +34,7 @@ void put_number(struct buffer *buffer, uint16_t tag, uint64_t value)
 	put_bytes(buffer, tag, bytes, sizeof bytes);
 }
 
-void put_number_if(struct buffer *buffer, uint16_t tag, uint64_t value)
+void put_nonzero_number(struct buffer *buffer, uint16_t tag, uint64_t value)
 {
 	if (value != 0)
 		put_number(buffer, tag, value);
@@ -41,13 +42,13 @@ void put_number_if(struct buffer *buffer, uint16_t tag, uint64_t value)
 
 size_t open_field(struct buffer *buffer, uint16_t tag)
 {
-	size_t opened = buffer_length(buffer);
+	size_t offset = buffer_length(buffer);
 	put_bytes(buffer, tag, NULL, 0);
-	return opened;
+	return offset;
 }
 
-void close_field(struct buffer *buffer, size_t opened)
+void close_field(struct buffer *buffer, size_t offset)
 {
-	uint8_t *at = buffer->bytes + buffer->start + opened;
-	write_u32(at + 2, (uint32_t)(buffer_length(buffer) - opened - FIELD_HEADER_BYTES));
+	uint8_t *at = buffer->bytes + buffer->start + offset;
+	write_u32(at + 2, (uint32_t)(buffer_length(buffer) - offset - FIELD_HEADER_BYTES));
 }

@@ -1,17 +1,24 @@
+/*
+ * Encodes the options and the caller's process attributes as the fields of the REQUEST frame. If the agent or
+ * the runner needs a new option, add its field in this file.
+ */
 #include "request.h"
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "bytes.h"
 #include "caller.h"
-#include "remote/coherence.h"
 #include "diagnostic.h"
 #include "fields.h"
 #include "frame.h"
 #include "host-variables.h"
+#include "argument-files.h"
+#include "remote/coherence.h"
 
+/* The field tags of REQUEST. They mirror requestTags in src/core/wire/request.ts. */
 enum {
 	TAG_COMMAND = 32,
 	TAG_ONLY = 33,
@@ -22,54 +29,87 @@ enum {
 	TAG_VERBOSITY = 39,
 	TAG_REQUIRE_CLUSTER = 40,
 	TAG_RETRIES = 42,
-	TAG_SHELL_VARIABLE = 44,
-	TAG_CALLER_PID = 46,
-	TAG_SHELL = 49,
+	TAG_REMOTE_SHELL_ENVIRONMENT = 44,
+	TAG_CLIENT_PID = 46,
+	TAG_REMOTE_SHELL = 49,
 	TAG_GPUS = 51,
 	TAG_GPU_MEMORY = 52,
 	TAG_WAIT_MS = 53,
-	TAG_IS_INDEPENDENT = 54,
+	TAG_HANDS_OVER_DETACHED_JOB = 54,
 	TAG_REAL_DIRECTORY = 55,
 	TAG_NODE_DIRECTORY = 56,
 	TAG_NODE_SYSTEM = 57,
-	TAG_IS_LINE = 58,
-	TAG_IS_HELD = 59,
-	TAG_MAY_RUN_HERE = 60,
+	TAG_IS_RECIPE = 58,
+	TAG_HAS_DEDICATED_CPUS = 59,
+	TAG_ALLOWS_LOCAL_FALLBACK = 60,
 	TAG_IS_UNDER_MAKE = 61,
 	TAG_DETACHED = 62,
 };
 
 static void put_terminal(struct buffer *buffer, const struct terminal *terminal)
 {
-	const struct winsize *window = &terminal->window;
+	const struct winsize *window = &terminal->window_size;
 	if (terminal->descriptor < 0)
 		return;
-	uint8_t bytes[WINDOW_BYTES];
+	uint8_t bytes[WINDOW_SIZE_BYTES];
 	write_u32(bytes, (uint32_t)window->ws_row << 16 | window->ws_col);
 	write_u32(bytes + 4, (uint32_t)window->ws_xpixel << 16 | window->ws_ypixel);
 	put_bytes(buffer, TAG_WINDOW, bytes, sizeof bytes);
-	put_bytes(buffer, TAG_MODES, terminal->modes, sizeof terminal->modes);
+	put_bytes(buffer, TAG_MODES, terminal->initial_remote_modes, sizeof terminal->initial_remote_modes);
 }
 
-static void put_command(struct buffer *buffer, struct request *request, const char *directory)
+/*
+ * Adds the fields for the coherence barrier: its timeout, and the attributes that the local node sees for the
+ * files in the command's arguments. Returns whether the barrier must also run after the command.
+ */
+static bool put_coherence_fields(struct buffer *buffer, const struct options *options,
+                                 enum mount_kind cwd_mount_kind)
+{
+	struct stat status;
+	if (options->coherence == COHERENCE_OFF || stat(".", &status) < 0)
+		return false;
+	/*
+	 * Even if the directory is on a local disk, this node may export it over NFS.
+	 * TAG_COHERENCE_ON_NETWORK_MS covers that case: the remote node runs the barrier only if it finds the
+	 * directory on a network filesystem. With TAG_COHERENCE_MS, it always does.
+	 */
+	bool may_be_nfs_server = options->coherence == COHERENCE_AUTO && cwd_mount_kind == MOUNT_LOCAL;
+	put_number(buffer, may_be_nfs_server ? TAG_COHERENCE_ON_NETWORK_MS : TAG_COHERENCE_MS,
+	           options->coherence_timeout_ms);
+	if (cwd_mount_kind == MOUNT_NFS)
+		put_number(buffer, TAG_DIRECTORY_INODE, status.st_ino);
+	put_argument_files(buffer, options->command, status.st_dev);
+	/*
+	 * If the directory is on a local disk, no barrier is needed after the command, because the remote
+	 * node's changes are written directly to that disk.
+	 */
+	return !may_be_nfs_server;
+}
+
+/*
+ * Adds the fields that describe the command itself. The agent passes them on to the runner, as the payload of
+ * the START frame.
+ */
+static void put_command_fields(struct buffer *buffer, struct request *request, const char *directory)
 {
 	const struct options *options = request->options;
-	for (char **word = options->command; *word != NULL; word += 1)
-		put_text(buffer, TAG_ARGUMENT, *word);
-	put_caller(buffer);
+	for (char **argument = options->command; *argument != NULL; argument += 1)
+		put_text(buffer, TAG_ARGUMENT, *argument);
+	put_caller_attributes(buffer);
 	put_text(buffer, TAG_DIRECTORY, directory);
-	put_number_if(buffer, TAG_TERMINALS, request->standard->terminals);
-	put_number_if(buffer, TAG_CLOSED, request->standard->closed);
-	put_number_if(buffer, TAG_DEV_NULL, request->standard->null_devices);
-	put_number_if(buffer, TAG_ONE_OUTPUT, request->standard->has_one_output);
+	put_nonzero_number(buffer, TAG_TERMINALS, request->stdio->terminals);
+	put_nonzero_number(buffer, TAG_CLOSED, request->stdio->closed);
+	put_nonzero_number(buffer, TAG_DEV_NULL, request->stdio->null_devices);
+	put_nonzero_number(buffer, TAG_MERGED_OUTPUT, request->stdio->has_merged_output);
 	put_terminal(buffer, request->terminal);
-	put_number_if(buffer, TAG_TIMEOUT_MS, options->timeout_ms);
-	put_number_if(buffer, TAG_MEMORY_LIMIT, options->memory_limit);
-	put_number_if(buffer, TAG_KEEP_OUTPUT, options->keeps_output);
-	request->is_coherent = put_coherence(buffer, options, request->mount);
+	put_nonzero_number(buffer, TAG_TIMEOUT_MS, options->timeout_ms);
+	put_nonzero_number(buffer, TAG_MEMORY_LIMIT, options->memory_limit);
+	put_nonzero_number(buffer, TAG_WAIT_FOR_EOF, options->waits_for_eof);
+	request->needs_barrier_after_command = put_coherence_fields(buffer, options, request->cwd_mount_kind);
 }
 
-static void put_nodes(struct buffer *buffer, uint16_t tag, const struct list *nodes)
+/* Adds one field for each node name. Each value in `nodes` may be a comma-separated list. */
+static void put_nodes(struct buffer *buffer, uint16_t tag, const struct string_list *nodes)
 {
 	for (size_t i = 0; i < nodes->count; i += 1) {
 		const char *name = nodes->values[i];
@@ -83,15 +123,16 @@ static void put_nodes(struct buffer *buffer, uint16_t tag, const struct list *no
 	}
 }
 
-/* Directories of --node-dir may be relative, and DSH_NODE_DIRS has colons between them. */
-static void put_node_directories(struct buffer *buffer, const struct list *given, const char *current)
+/* Adds the directories from --node-dir, which may be relative, and from the colon-separated DSH_NODE_DIRS. */
+static void put_node_directories(struct buffer *buffer, const struct string_list *option_paths,
+                                 const char *current_directory)
 {
 	const char *next = getenv("DSH_NODE_DIRS");
-	for (size_t i = 0; i < given->count; i += 1) {
-		const char *path = given->values[i];
+	for (size_t i = 0; i < option_paths->count; i += 1) {
+		const char *path = option_paths->values[i];
 		size_t field = open_field(buffer, TAG_NODE_DIRECTORY);
 		if (path[0] != '/') {
-			buffer_append(buffer, current, strlen(current));
+			buffer_append(buffer, current_directory, strlen(current_directory));
 			buffer_append(buffer, "/", 1);
 		}
 		buffer_append(buffer, path, strlen(path));
@@ -106,25 +147,25 @@ static void put_node_directories(struct buffer *buffer, const struct list *given
 }
 
 /*
- * The variables of this call that the agent needs: those of the remote shell (keys, programs, a way
- * to ask for a password), the daemon's socket, and what to show. src/agent/request.ts
- * has the same list.
+ * Adds the environment variables with which the agent starts the remote shell (usually ssh). They let the
+ * remote shell find credentials and programs, and show a password prompt. DSH_SOCKET and DSH_SHOW (see dsh(1))
+ * are sent in the same way, although the agent itself reads them. src/agent/request.ts has the same list.
  */
-static void put_shell_variables(struct buffer *buffer)
+static void put_remote_shell_environment(struct buffer *buffer)
 {
 	static const char *const names[] = {
 		"DISPLAY",    "XAUTHORITY", "PATH",     "XDG_RUNTIME_DIR",
 		"SLURM_CONF", "DSH_EXEC",   "DSH_SHOW", "DSH_SOCKET",
 	};
-	static const char *const groups[] = {"SSH_", "KRB5", "AWS_"};
+	static const char *const prefixes[] = {"SSH_", "KRB5", "AWS_"};
 	for (char **entry = environ; *entry != NULL; entry += 1) {
-		bool is_wanted = false;
-		for (size_t i = 0; i < sizeof groups / sizeof groups[0]; i += 1)
-			is_wanted = is_wanted || strncmp(*entry, groups[i], 4) == 0;
+		bool is_needed = false;
+		for (size_t i = 0; i < sizeof prefixes / sizeof prefixes[0]; i += 1)
+			is_needed = is_needed || strncmp(*entry, prefixes[i], 4) == 0;
 		for (size_t i = 0; i < sizeof names / sizeof names[0]; i += 1)
-			is_wanted = is_wanted || has_same_name(*entry, names[i]);
-		if (is_wanted && is_variable(*entry))
-			put_text(buffer, TAG_SHELL_VARIABLE, *entry);
+			is_needed = is_needed || has_same_variable_name(*entry, names[i]);
+		if (is_needed && is_valid_variable(*entry))
+			put_text(buffer, TAG_REMOTE_SHELL_ENVIRONMENT, *entry);
 	}
 }
 
@@ -133,41 +174,41 @@ static void put_request(struct request *request, const char *directory)
 	const struct options *options = request->options;
 	struct buffer *buffer = &request->frames;
 	size_t command = open_field(buffer, TAG_COMMAND);
-	put_command(buffer, request, directory);
+	put_command_fields(buffer, request, directory);
 	close_field(buffer, command);
-	put_text(buffer, TAG_REAL_DIRECTORY, kernel_path());
+	put_text(buffer, TAG_REAL_DIRECTORY, physical_directory());
 	put_node_directories(buffer, &options->node_directories, directory);
-	put_number_if(buffer, TAG_NODE_SYSTEM, options->uses_node_system);
-	put_nodes(buffer, TAG_ONLY, &options->only);
-	put_nodes(buffer, TAG_EXCLUDE, &options->excluded);
+	put_nonzero_number(buffer, TAG_NODE_SYSTEM, options->uses_node_system);
+	put_nodes(buffer, TAG_ONLY, &options->allowed_nodes);
+	put_nodes(buffer, TAG_EXCLUDE, &options->excluded_nodes);
 	put_number(buffer, TAG_CPUS, options->cpus);
-	/* A node must have the memory that the command may take. */
-	put_number_if(buffer, TAG_MEMORY,
-	              options->memory_bytes > options->memory_limit ? options->memory_bytes
-	                                                            : options->memory_limit);
-	put_number_if(buffer, TAG_GPUS, options->gpus);
-	put_number_if(buffer, TAG_GPU_MEMORY, options->gpu_memory_bytes);
-	if (options->waits)
+	/* Reserve the larger of --mem and --mem-limit, because the command may use up to its limit. */
+	put_nonzero_number(buffer, TAG_MEMORY,
+	                   options->memory_bytes > options->memory_limit ? options->memory_bytes
+	                                                                 : options->memory_limit);
+	put_nonzero_number(buffer, TAG_GPUS, options->gpus);
+	put_nonzero_number(buffer, TAG_GPU_MEMORY, options->gpu_memory_bytes);
+	if (options->should_queue)
 		put_number(buffer, TAG_WAIT_MS, options->wait_ms);
-	put_number_if(buffer, TAG_IS_INDEPENDENT, options->is_independent);
-	if (request->job != NULL)
-		put_text(buffer, TAG_DETACHED, request->job);
-	put_number_if(buffer, TAG_IS_LINE, options->is_line);
-	put_number_if(buffer, TAG_IS_HELD, options->holds_cpus);
-	put_number_if(buffer, TAG_MAY_RUN_HERE, options->may_run_here);
-	put_number_if(buffer, TAG_IS_UNDER_MAKE, options->waits && getenv("MAKELEVEL") != NULL);
+	put_nonzero_number(buffer, TAG_HANDS_OVER_DETACHED_JOB, options->hands_over_detached_job);
+	if (request->job_id != NULL)
+		put_text(buffer, TAG_DETACHED, request->job_id);
+	put_nonzero_number(buffer, TAG_IS_RECIPE, options->is_recipe);
+	put_nonzero_number(buffer, TAG_HAS_DEDICATED_CPUS, options->has_dedicated_cpus);
+	put_nonzero_number(buffer, TAG_ALLOWS_LOCAL_FALLBACK, options->allows_local_fallback);
+	put_nonzero_number(buffer, TAG_IS_UNDER_MAKE, options->should_queue && getenv("MAKELEVEL") != NULL);
 	put_number(buffer, TAG_SESSION, (uint64_t)getsid(0));
-	put_number_if(buffer, TAG_VERBOSITY, options->verbosity);
-	put_number_if(buffer, TAG_REQUIRE_CLUSTER, options->requires_cluster);
-	put_text(buffer, TAG_SHELL, options->shell);
-	/* The keeper of a detached job repeats it. */
-	put_number_if(buffer, TAG_RETRIES, options->is_detached ? 0 : options->retries);
-	put_number(buffer, TAG_CALLER_PID, (uint64_t)getpid());
-	put_shell_variables(buffer);
+	put_nonzero_number(buffer, TAG_VERBOSITY, options->verbosity);
+	put_nonzero_number(buffer, TAG_REQUIRE_CLUSTER, options->requires_cluster);
+	put_text(buffer, TAG_REMOTE_SHELL, options->remote_shell);
+	/* The agent must not retry a detached job, because the job's supervisor does that. */
+	put_nonzero_number(buffer, TAG_RETRIES, options->is_detached ? 0 : options->retries);
+	put_number(buffer, TAG_CLIENT_PID, (uint64_t)getpid());
+	put_remote_shell_environment(buffer);
 }
 
-/* HELLO, then the request. */
-static void write_frames(void *argument)
+/* Encodes HELLO, followed by REQUEST. */
+static void encode_opening_frames(void *argument)
 {
 	struct request *request = argument;
 	struct buffer *frames = &request->frames;
@@ -190,19 +231,23 @@ static void write_frames(void *argument)
 		return;
 	}
 	frame_write_header(frames->bytes + frames->start + HELLO_BYTES, CLIENT_JOB, FRAME_REQUEST, length);
-	request->is_ready = true;
+	request->is_complete = true;
 }
 
-bool make_request(struct request *request)
+bool build_request(struct request *request)
 {
-	static const char *_Atomic awaited = ".";
-	request->mount = mount_kind_of(".");
-	if (request->mount == MOUNT_LOCAL)
-		write_frames(request);
-	else if (!have_patience(request->options, &awaited, write_frames, request)) {
-		complain("the command was not started");
-		/* The work may still go on in its thread, so nothing here may use its results. */
+	static const char *_Atomic current_path = ".";
+	request->cwd_mount_kind = mount_kind_of_path(".");
+	if (request->cwd_mount_kind == MOUNT_LOCAL)
+		encode_opening_frames(request);
+	else if (!run_with_coherence_timeout(request->options, &current_path, encode_opening_frames,
+	                                     request)) {
+		print_diagnostic("the command was not started");
+		/*
+		 * The worker thread that runs encode_opening_frames may still be running, so its results must
+		 * not be used.
+		 */
 		_exit(EXIT_INCOHERENT);
 	}
-	return request->is_ready;
+	return request->is_complete;
 }

@@ -1,6 +1,7 @@
 /*
- * Describes a command to the agent: a REQUEST frame, which contains all fields of START. The
- * specifications are src/core/wire/request.ts and command.ts.
+ * Builds the REQUEST frame, which describes a command and its placement options to the agent. One of its fields
+ * holds the payload of START, the frame with which the agent later tells the runner to start the command.
+ * src/core/wire/request.ts specifies REQUEST, and src/core/wire/command.ts specifies START.
  */
 #ifndef DSH_REQUEST_H
 #define DSH_REQUEST_H
@@ -11,32 +12,35 @@
 #include "mount-kind.h"
 #include "options/options.h"
 #include "outcome.h"
+#include "remote/terminal.h"
 #include "signals.h"
 #include "stdio-setup.h"
-#include "remote/terminal.h"
 
+/* The inputs and results of build_request. */
 struct request {
 	const struct options *options;
-	/* The name of the detached job; NULL in the foreground. */
-	const char *job;
-	const struct standard *standard;
+	/* The job ID of a detached job, or NULL if the job is not detached. */
+	const char *job_id;
+	const struct stdio_setup *stdio;
 	struct terminal *terminal;
 	struct signals *signals;
-	/* Says why, if there can be no request. */
+	/* Receives the error if the request cannot be built. */
 	struct outcome *outcome;
-	/* The file system of the current directory. */
-	enum mount_kind mount;
-	/* What the agent gets first: HELLO and REQUEST. */
+	/* The kind of filesystem that holds the current directory. */
+	enum mount_kind cwd_mount_kind;
+	/* The first frames for the agent: HELLO and REQUEST. */
 	struct buffer frames;
-	bool is_ready;
-	/* The files must be checked after the command. */
-	bool is_coherent;
+	/* True once `frames` is complete. */
+	bool is_complete;
+	/* True if the coherence barrier must run after the command. */
+	bool needs_barrier_after_command;
 };
 
 /*
- * Writes the frames. That reads files, so it may have to wait for a file server. The time limit for files
- * then ends dsh. Returns false if there can be no request.
+ * Encodes the frames into `request->frames`. This examines files, so it may block on an NFS server; dsh exits
+ * if that takes longer than --coherence-timeout. Returns false and sets `request->outcome` if the request
+ * cannot be built.
  */
-bool make_request(struct request *request);
+bool build_request(struct request *request);
 
 #endif

@@ -1,4 +1,7 @@
-/* Bind mounts in the view. Commands may be running in it, so a mount that is in use is never taken away. */
+/*
+ * Adds bind mounts to the mount namespace of remote commands. Commands may already be running in the namespace,
+ * so a mount that is in use is never removed.
+ */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -11,15 +14,18 @@
 #include "memory.h"
 #include "mount.h"
 
-/* A mount is assembled here, and then moved into place in one step. */
-static const char staging[] = "/.dsh/staging";
+/* A mount and its submounts are assembled in this directory, and then moved to their target atomically. */
+static const char assembly_directory[] = "/.dsh/staging";
 
-/* Paths at which the view shows the node's own files. */
-struct node_path {
-	struct node_path *next;
+/*
+ * An entry in the list of node-local mounts. These are mount points at which commands see the remote node's own
+ * files instead of the forwarded ones.
+ */
+struct node_local_mount {
+	struct node_local_mount *next;
 	char path[];
 };
-static struct node_path *node_paths;
+static struct node_local_mount *node_local_mounts;
 
 static bool is_same_inode(int descriptor, const char *path)
 {
@@ -30,13 +36,13 @@ static bool is_same_inode(int descriptor, const char *path)
 	       one.stx_dev_minor == other.stx_dev_minor;
 }
 
-static bool bind_tree(const char *source, const char *target)
+static bool bind_recursively(const char *source, const char *target)
 {
 	return mount(source, target, NULL, MS_BIND | MS_REC, NULL) == 0;
 }
 
-/* Returns the first entry from `each` on whose path is strictly below the directory, or NULL. */
-static const struct node_path *find_below(const struct node_path *each, const char *directory)
+/* Returns the first list entry, starting at `each`, whose path is strictly below `directory`, or NULL. */
+static const struct node_local_mount *find_below(const struct node_local_mount *each, const char *directory)
 {
 	size_t length = strlen(directory);
 	while (each != NULL && (strncmp(each->path, directory, length) != 0 || each->path[length] != '/'))
@@ -44,53 +50,61 @@ static const struct node_path *find_below(const struct node_path *each, const ch
 	return each;
 }
 
-/* Covering /etc must not hide the node's /etc/hosts, not even for a moment. */
-static bool bind_around_node_paths(const char *source, const char *target)
+/*
+ * Bind-mounts `source` over `target`, and preserves the node-local mounts below `target`. For example, mounting
+ * /etc must not hide the remote node's own /etc/hosts even briefly.
+ */
+static bool bind_keeping_node_local_mounts(const char *source, const char *target)
 {
-	char inner[sizeof staging + PATH_MAX];
-	const struct node_path *each = find_below(node_paths, target);
+	char submount_target[sizeof assembly_directory + PATH_MAX];
+	const struct node_local_mount *each = find_below(node_local_mounts, target);
 	if (each == NULL)
-		return bind_tree(source, target);
-	if ((mkdir(staging, 0755) < 0 && errno != EEXIST) || !bind_tree(source, staging))
+		return bind_recursively(source, target);
+	if ((mkdir(assembly_directory, 0755) < 0 && errno != EEXIST) ||
+	    !bind_recursively(source, assembly_directory))
 		return false;
 	for (; each != NULL; each = find_below(each->next, target)) {
-		snprintf(inner, sizeof inner, "%s%s", staging, each->path + strlen(target));
-		bind_tree(each->path, inner);
+		snprintf(submount_target, sizeof submount_target, "%s%s", assembly_directory,
+		         each->path + strlen(target));
+		bind_recursively(each->path, submount_target);
 	}
-	return mount(staging, target, NULL, MS_MOVE, NULL) == 0;
+	return mount(assembly_directory, target, NULL, MS_MOVE, NULL) == 0;
 }
 
-static void note_owner(const char *path, bool is_of_node)
+static void set_node_local(const char *path, bool is_node_local)
 {
-	struct node_path **place = &node_paths, *found;
-	while ((found = *place) != NULL && strcmp(found->path, path) != 0)
-		place = &found->next;
-	if (found == NULL && is_of_node) {
-		*place = allocate(1, sizeof **place + strlen(path) + 1);
-		strcpy((*place)->path, path);
-	} else if (found != NULL && !is_of_node) {
-		*place = found->next;
+	struct node_local_mount **link = &node_local_mounts, *found;
+	while ((found = *link) != NULL && strcmp(found->path, path) != 0)
+		link = &found->next;
+	if (found == NULL && is_node_local) {
+		*link = allocate(1, sizeof **link + strlen(path) + 1);
+		strcpy((*link)->path, path);
+	} else if (found != NULL && !is_node_local) {
+		*link = found->next;
 		free(found);
 	}
 }
 
-int bind_part(const char *part, const char *path, const char *target)
+int bind_from_tree(const char *tree, const char *path, const char *target)
 {
 	char root[32], source[64];
-	snprintf(root, sizeof root, "/.dsh/%s", part);
-	int found = open_below(root, path);
+	snprintf(root, sizeof root, "/.dsh/%s", tree);
+	int found = open_in_root(root, path);
 	if (found < 0)
 		return errno;
 	snprintf(source, sizeof source, "/.dsh/node/proc/thread-self/fd/%d", found);
 	bool is_bound = is_same_inode(found, target);
 	if (!is_bound) {
-		/* This fails if the old mount is in use. Then it is only covered, and its users keep it. */
+		/*
+		 * Unmounting fails if the old mount is busy. The new mount then covers the old one, which
+		 * remains available to the processes that are using it.
+		 */
 		umount2(target, UMOUNT_NOFOLLOW);
-		is_bound = bind_around_node_paths(source, target);
+		is_bound = bind_keeping_node_local_mounts(source, target);
 	}
 	int error = is_bound ? 0 : errno;
 	close(found);
 	if (is_bound)
-		note_owner(target, strcmp(part, "node") == 0);
+		set_node_local(target, strcmp(tree, "node") == 0);
 	return error;
 }

@@ -1,4 +1,7 @@
-/* Bounds what a node keeps. Files that were not used for the longest time go first. */
+/*
+ * Bounds the size of the disk cache by evicting the least recently used files. Each eviction pass grants a
+ * "write budget": the number of bytes that this process may add to the cache until the next pass.
+ */
 #include <dirent.h>
 #include <fcntl.h>
 #include <pthread.h>
@@ -12,89 +15,98 @@
 #include "memory.h"
 #include "disk-cache.h"
 
-/* At most this, and a tenth of what would be free without it. */
+/*
+ * The size limit of the cache is this many bytes, or a tenth of the disk space that would be free without the
+ * cache, whichever is smaller.
+ */
 static const int64_t bytes_max = INT64_C(20) << 30;
+/* A cache file that has not been used for this long is evicted even if the cache is not full. */
 enum { UNUSED_SECONDS_MAX = 30 * 24 * 3600 };
 
-struct kept {
-	time_t used;
+struct cache_file {
+	time_t last_used;
 	int64_t bytes;
 	char name[40];
 };
 
-static int64_t limit(int directory, int64_t used)
+static int64_t size_limit(int directory, int64_t used_bytes)
 {
 	struct statvfs disk;
 	if (directory < 0 || fstatvfs(directory, &disk) < 0)
 		return 0;
-	int64_t share = ((int64_t)(disk.f_bavail * disk.f_frsize) + used) / 10;
-	return share < bytes_max ? share : bytes_max;
+	int64_t tenth_of_free_bytes = ((int64_t)(disk.f_bavail * disk.f_frsize) + used_bytes) / 10;
+	return tenth_of_free_bytes < bytes_max ? tenth_of_free_bytes : bytes_max;
 }
 
-static struct kept *list(int directory, size_t *count, int64_t *used)
+static struct cache_file *list_cache_files(int directory, size_t *count, int64_t *used_bytes)
 {
-	struct kept *all = NULL;
+	struct cache_file *entries = NULL;
 	struct stat status;
-	int copy = openat(directory, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	DIR *files = copy < 0 ? NULL : fdopendir(copy);
-	for (const struct dirent *each; files != NULL && (each = readdir(files)) != NULL;) {
-		if (strlen(each->d_name) >= sizeof all->name ||
+	int descriptor = openat(directory, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	DIR *listing = descriptor < 0 ? NULL : fdopendir(descriptor);
+	for (const struct dirent *each; listing != NULL && (each = readdir(listing)) != NULL;) {
+		if (strlen(each->d_name) >= sizeof entries->name ||
 		    fstatat(directory, each->d_name, &status, AT_SYMLINK_NOFOLLOW) < 0 ||
 		    !S_ISREG(status.st_mode))
 			continue;
-		/* Twice as much room at 0, 1, 3, 7... */
+		/* Double the capacity when the count is 0, 1, 3, 7 and so on. */
 		if ((*count & (*count + 1)) == 0)
-			all = reallocate(all, 2 * *count + 2, sizeof *all);
-		struct kept *kept = &all[(*count)++];
-		*kept = (struct kept){status.st_mtime, status.st_blocks * 512, ""};
-		strcpy(kept->name, each->d_name);
-		*used += kept->bytes;
+			entries = reallocate(entries, 2 * *count + 2, sizeof *entries);
+		struct cache_file *entry = &entries[(*count)++];
+		*entry = (struct cache_file){status.st_mtime, status.st_blocks * 512, ""};
+		strcpy(entry->name, each->d_name);
+		*used_bytes += entry->bytes;
 	}
-	if (files != NULL)
-		closedir(files);
-	return all;
+	if (listing != NULL)
+		closedir(listing);
+	return entries;
 }
 
-static int compare(const void *one, const void *other)
+static int compare_last_use(const void *one, const void *other)
 {
-	const struct kept *first = one, *second = other;
-	return (first->used > second->used) - (first->used < second->used);
+	const struct cache_file *first = one, *second = other;
+	return (first->last_used > second->last_used) - (first->last_used < second->last_used);
 }
 
-/* Other views of this user on this node may do the same meanwhile. */
-static void *make_room(void *argument)
+/*
+ * Runs one eviction pass in a thread. It shrinks the cache to at most three quarters of its size limit, and the
+ * last quarter becomes the new write budget. The user's other `dsh-files mount` processes on this node may be
+ * evicting concurrently.
+ */
+static void *evict_files(void *argument)
 {
-	struct store *store = argument;
+	struct disk_cache *cache = argument;
 	size_t count = 0;
-	int64_t used = 0;
-	struct kept *all = list(store->directory, &count, &used);
-	int64_t most = limit(store->directory, used);
-	time_t oldest = time(NULL) - UNUSED_SECONDS_MAX;
+	int64_t used_bytes = 0;
+	struct cache_file *entries = list_cache_files(cache->directory, &count, &used_bytes);
+	int64_t limit = size_limit(cache->directory, used_bytes);
+	time_t expiry_cutoff = time(NULL) - UNUSED_SECONDS_MAX;
 	if (count > 0)
-		qsort(all, count, sizeof *all, compare);
-	for (size_t i = 0; i < count && (used > most - most / 4 || all[i].used < oldest); i += 1)
-		if (unlinkat(store->directory, all[i].name, 0) == 0)
-			used -= all[i].bytes;
-	free(all);
-	store->room = most / 4;
-	store->room_low = most / 8;
-	store->is_making_room = false;
+		qsort(entries, count, sizeof *entries, compare_last_use);
+	for (size_t i = 0;
+	     i < count && (used_bytes > limit - limit / 4 || entries[i].last_used < expiry_cutoff); i += 1)
+		if (unlinkat(cache->directory, entries[i].name, 0) == 0)
+			used_bytes -= entries[i].bytes;
+	free(entries);
+	cache->budget_bytes = limit / 4;
+	cache->budget_low_bytes = limit / 8;
+	cache->is_evicting = false;
 	return NULL;
 }
 
-void store_open_room(struct store *store)
+void disk_cache_init_budget(struct disk_cache *cache)
 {
-	/* The first writes look for what is old. */
-	store->room_low = limit(store->directory, 0) / 8;
-	store->room = store->room_low;
+	/* Start at the low-water mark, so that the first write triggers an eviction pass. */
+	cache->budget_low_bytes = size_limit(cache->directory, 0) / 8;
+	cache->budget_bytes = cache->budget_low_bytes;
 }
 
-bool store_has_room(struct store *store, size_t length)
+bool disk_cache_reserve(struct disk_cache *cache, size_t length)
 {
 	pthread_t thread;
-	bool has_room = (store->room -= (int64_t)length) > 0;
-	if (store->room < store->room_low && !atomic_exchange(&store->is_making_room, true) &&
-	    pthread_create(&thread, NULL, make_room, store) == 0)
+	bool has_budget = (cache->budget_bytes -= (int64_t)length) > 0;
+	if (cache->budget_bytes < cache->budget_low_bytes && !atomic_exchange(&cache->is_evicting, true) &&
+	    pthread_create(&thread, NULL, evict_files, cache) == 0)
 		pthread_detach(thread);
-	return has_room;
+	return has_budget;
 }

@@ -1,3 +1,7 @@
+/*
+ * Implements the disk cache. Each cache file is named after a hash of the forwarded file's path. A "candidate"
+ * is content on this node that may match a forwarded file (see disk-cache.h).
+ */
 #include "disk-cache.h"
 
 #include <fcntl.h>
@@ -14,209 +18,237 @@
 #include "private-directory.h"
 
 enum {
-	NAME_BYTES = 33,
-	/* Before the guess, there is room for the head of the answer. */
-	HEAD_BYTES_MAX = 64,
-	/* How exactly the time of the last use is known. */
-	USE_SECONDS = 3600,
+	CACHE_FILE_NAME_BYTES = 33,
+	/* Space reserved in front of a candidate for the headers of the response. */
+	HEADER_BYTES_MAX = 64,
+	/* The resolution of a cache file's last-use time, which is stored as its mtime. */
+	LAST_USE_RESOLUTION_SECONDS = 3600,
 };
 
-/* A request that waits for its answer. */
-struct pending {
-	struct fuse_in_header head;
-	/* Size 0: the whole of a small file. */
+/* A request whose response has not arrived yet. */
+struct pending_request {
+	struct fuse_in_header header;
+	/* The range being read. Size 0 means the whole file, which must not exceed PREFETCH_BYTES_MAX. */
 	struct fuse_read_in range;
-	uint8_t *guess;
-	size_t guess_length;
+	/*
+	 * A buffer with HEADER_BYTES_MAX spare bytes followed by the candidate for the range. NULL if there is
+	 * no candidate.
+	 */
+	uint8_t *candidate;
+	size_t candidate_length;
 	char path[];
 };
 
-void store_open(struct store *store)
+void disk_cache_open(struct disk_cache *cache)
 {
-	struct own_directory own;
-	store->root = open("/", O_PATH | O_DIRECTORY | O_CLOEXEC);
-	/* The node works without a cache if its disk is full, or if another user has taken that name. */
-	store->directory = open_own_directory(&own, OWN_PERSISTENT, "files", OWN_CREATE);
-	store_open_room(store);
+	struct private_directory private_directory;
+	cache->root = open("/", O_PATH | O_DIRECTORY | O_CLOEXEC);
+	/*
+	 * Opening the cache directory fails if the disk is full, or if another user has already created a
+	 * directory at its path. The node then runs without a disk cache.
+	 */
+	cache->directory =
+		open_private_directory(&private_directory, PRIVATE_PERSISTENT, "files", PRIVATE_CREATE);
+	disk_cache_init_budget(cache);
 }
 
-static const char *name_of(const char *path, char name[NAME_BYTES])
+static const char *cache_file_name(const char *path, char name[CACHE_FILE_NAME_BYTES])
 {
 	uint8_t hash[HASH_BYTES];
 	hash_bytes(path, strlen(path), hash);
-	for (size_t i = 0; i < NAME_BYTES / 2; i += 1)
+	for (size_t i = 0; i < CACHE_FILE_NAME_BYTES / 2; i += 1)
 		snprintf(name + 2 * i, 3, "%02x", hash[i]);
 	return name;
 }
 
 /*
- * On the file system of the root, which no server has: one that hangs would stop all files. Links must not lead
- * into the view, whose files only this process can give.
+ * Opens this node's own file at `path`. Path resolution stays on the root filesystem, because a hung network
+ * filesystem would block access to all forwarded files. Symlinks must not lead into the FUSE mounts either,
+ * because this thread serves them and would deadlock.
  */
-static int open_own_file(const struct store *store, const char *path)
+static int open_node_file(const struct disk_cache *cache, const char *path)
 {
 	const struct {
 		uint64_t flags, mode, resolve;
 	} how = {O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC, 0, 0x01 /* NO_XDEV */ | 0x10 /* IN_ROOT */};
-	/* Of Linux 5.6; headers may be older. */
+	/* The system call number is spelled out because headers before Linux 5.6 lack it. */
 	const long openat2 = 437;
-	return (int)syscall(openat2, store->root, path, &how, sizeof how);
+	return (int)syscall(openat2, cache->root, path, &how, sizeof how);
 }
 
-static int open_guess(const struct store *store, const char *path)
+static int open_candidate(const struct disk_cache *cache, const char *path)
 {
-	char name[NAME_BYTES];
+	char name[CACHE_FILE_NAME_BYTES];
 	struct stat status;
-	int file = openat(store->directory, name_of(path, name), O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+	int file = openat(cache->directory, cache_file_name(path, name), O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
 	if (file < 0)
-		return open_own_file(store, path);
-	/* What was not used for the longest time is removed first. */
-	if (fstat(file, &status) == 0 && status.st_mtime + USE_SECONDS < time(NULL))
+		return open_node_file(cache, path);
+	/* Refresh the last-use time, because the least recently used files are evicted first. */
+	if (fstat(file, &status) == 0 && status.st_mtime + LAST_USE_RESOLUTION_SECONDS < time(NULL))
 		futimens(file, NULL);
 	return file;
 }
 
-/* Behind room for a head. Returns NULL if there is none. */
-static uint8_t *read_guess(const struct store *store, const char *path, const struct fuse_read_in *range,
-                           size_t *length)
+/* Reads a candidate into a new buffer, at offset HEADER_BYTES_MAX. Returns NULL if there is no candidate. */
+static uint8_t *read_candidate(const struct disk_cache *cache, const char *path,
+                               const struct fuse_read_in *range, size_t *length)
 {
 	struct stat status;
-	uint8_t *guess = NULL;
+	uint8_t *candidate = NULL;
 	off_t offset = (off_t)range->offset;
-	int file = open_guess(store, path);
-	/* Only parts of a file may have been read. */
+	int file = open_candidate(cache, path);
+	/* A cache file has holes where the forwarded file was never read. */
 	if (file >= 0 && fstat(file, &status) == 0 && S_ISREG(status.st_mode) &&
-	    (range->size > 0 || status.st_size <= SMALL_BYTES_MAX) &&
+	    (range->size > 0 || status.st_size <= PREFETCH_BYTES_MAX) &&
 	    lseek(file, offset, SEEK_DATA) == offset) {
 		size_t size = range->size > 0 ? range->size : (size_t)status.st_size;
-		guess = reallocate(NULL, HEAD_BYTES_MAX + size, 1);
-		ssize_t done = pread(file, guess + HEAD_BYTES_MAX, size, offset);
-		*length = done > 0 ? (size_t)done : 0;
+		candidate = reallocate(NULL, HEADER_BYTES_MAX + size, 1);
+		ssize_t read_length = pread(file, candidate + HEADER_BYTES_MAX, size, offset);
+		*length = read_length > 0 ? (size_t)read_length : 0;
 	}
 	if (file >= 0)
 		close(file);
-	return guess;
+	return candidate;
 }
 
-/* Until a file of a directory is read, contents do not come with the names of others either. */
-static bool is_guessed(const struct store *store, const struct fuse_in_header *head)
+/*
+ * Returns true if the response may carry file content. The response to a READ always does. For a LOOKUP, the
+ * file server prefetches content only after some file in the same directory has been read. To predict that,
+ * this function also sets `has_read_file` on the parent directory for each READ.
+ */
+static bool expects_content(const struct disk_cache *cache, const struct fuse_in_header *header)
 {
-	const struct named *file = map_get(&store->paths, head->nodeid);
-	struct named *directory = file == NULL ? NULL : map_get(&store->paths, file->directory);
-	if (head->opcode == FUSE_READ && directory != NULL)
-		directory->is_read = true;
-	return head->opcode == FUSE_READ || (head->opcode == FUSE_LOOKUP && file != NULL && file->is_read);
+	/* For a READ, `entry` describes the file. For a LOOKUP, it describes the directory being searched. */
+	const struct path_entry *entry = map_get(&cache->paths, header->nodeid);
+	struct path_entry *parent = entry == NULL ? NULL : map_get(&cache->paths, entry->directory);
+	if (header->opcode == FUSE_READ && parent != NULL)
+		parent->has_read_file = true;
+	return header->opcode == FUSE_READ ||
+	       (header->opcode == FUSE_LOOKUP && entry != NULL && entry->has_read_file);
 }
 
-size_t store_guess(struct store *store, const struct fuse_in_header *head, uint8_t hash[HASH_BYTES])
+size_t disk_cache_begin_request(struct disk_cache *cache, const struct fuse_in_header *header,
+                                uint8_t hash[HASH_BYTES])
 {
 	char path[PATH_MAX];
-	const char *name = head->opcode == FUSE_LOOKUP ? (const char *)(head + 1) : NULL;
-	if ((name == NULL && head->opcode != FUSE_READ && head->opcode != FUSE_READDIRPLUS) ||
-	    !paths_find(&store->paths, head->nodeid, name, path))
+	const char *name = header->opcode == FUSE_LOOKUP ? (const char *)(header + 1) : NULL;
+	if ((name == NULL && header->opcode != FUSE_READ && header->opcode != FUSE_READDIRPLUS) ||
+	    !path_table_resolve(&cache->paths, header->nodeid, name, path))
 		return 0;
-	struct pending *pending = allocate(1, sizeof *pending + strlen(path) + 1);
-	pending->head = *head;
-	strcpy(pending->path, path);
-	if (head->opcode == FUSE_READ)
-		pending->range = *(const struct fuse_read_in *)(head + 1);
-	map_put(&store->pending, head->unique, pending);
-	if (is_guessed(store, head))
-		pending->guess = read_guess(store, path, &pending->range, &pending->guess_length);
-	if (pending->guess_length == 0)
+	struct pending_request *pending_request = allocate(1, sizeof *pending_request + strlen(path) + 1);
+	pending_request->header = *header;
+	strcpy(pending_request->path, path);
+	if (header->opcode == FUSE_READ)
+		pending_request->range = *(const struct fuse_read_in *)(header + 1);
+	map_put(&cache->pending_requests, header->unique, pending_request);
+	if (expects_content(cache, header))
+		pending_request->candidate = read_candidate(cache, path, &pending_request->range,
+		                                            &pending_request->candidate_length);
+	if (pending_request->candidate_length == 0)
 		return 0;
-	hash_bytes(pending->guess + HEAD_BYTES_MAX, pending->guess_length, hash);
+	hash_bytes(pending_request->candidate + HEADER_BYTES_MAX, pending_request->candidate_length, hash);
 	return HASH_BYTES;
 }
 
-static void drop(struct store *store, struct pending *pending)
+static void remove_pending_request(struct disk_cache *cache, struct pending_request *pending_request)
 {
-	map_put(&store->pending, pending->head.unique, NULL);
-	free(pending->guess);
-	free(pending);
+	map_put(&cache->pending_requests, pending_request->header.unique, NULL);
+	free(pending_request->candidate);
+	free(pending_request);
 }
 
-/* What the disk does not take is missing from the next guess. So this need not be reported, nor be in order. */
-static void keep(struct store *store, const char *path, const struct fuse_read_in *range, const void *bytes,
-                 size_t length)
+/*
+ * Writes content to the cache. A failed or reordered write only causes a later cache miss, so it is not
+ * reported.
+ */
+static void write_cache_file(struct disk_cache *cache, const char *path, const struct fuse_read_in *range,
+                             const void *bytes, size_t length)
 {
-	char name[NAME_BYTES];
-	if (length == 0 || !store_has_room(store, length))
+	char name[CACHE_FILE_NAME_BYTES];
+	if (length == 0 || !disk_cache_reserve(cache, length))
 		return;
 	int flags = O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC;
-	int file = openat(store->directory, name_of(path, name), flags, 0600);
+	int file = openat(cache->directory, cache_file_name(path, name), flags, 0600);
 	if (file < 0)
 		return;
-	bool is_end = range->size == 0 || length < range->size;
+	bool is_eof = range->size == 0 || length < range->size;
 	if (pwrite(file, bytes, length, (off_t)range->offset) < 0 ||
-	    (is_end && ftruncate(file, (off_t)(range->offset + length)) < 0))
-		unlinkat(store->directory, name, 0);
+	    (is_eof && ftruncate(file, (off_t)(range->offset + length)) < 0))
+		unlinkat(cache->directory, name, 0);
 	close(file);
 }
 
-void store_learn(struct store *store, const struct fuse_out_header *answer, size_t length)
+void disk_cache_record_response(struct disk_cache *cache, const struct fuse_out_header *response,
+                                size_t length)
 {
-	struct pending *pending = length < sizeof *answer ? NULL : map_get(&store->pending, answer->unique);
-	if (pending == NULL)
+	struct pending_request *pending_request =
+		length < sizeof *response ? NULL : map_get(&cache->pending_requests, response->unique);
+	if (pending_request == NULL)
 		return;
-	const uint8_t *body = (const uint8_t *)(answer + 1);
-	length -= sizeof *answer;
-	if (answer->error == FUSE_NOTIFY_STORE) {
-		size_t head = sizeof(struct fuse_notify_store_out);
-		keep(store, pending->path, &pending->range, body + head, length > head ? length - head : 0);
-		/* The answer comes next. */
+	const uint8_t *body = (const uint8_t *)(response + 1);
+	length -= sizeof *response;
+	if (response->error == FUSE_NOTIFY_STORE) {
+		size_t offset = sizeof(struct fuse_notify_store_out);
+		write_cache_file(cache, pending_request->path, &pending_request->range, body + offset,
+		                 length > offset ? length - offset : 0);
+		/*
+		 * This message held only prefetched content. The request stays pending, because the response to
+		 * the LOOKUP follows.
+		 */
 		return;
 	}
-	uint64_t nodeid = pending->head.nodeid;
-	if (answer->error == 0 && pending->head.opcode == FUSE_READ) {
-		keep(store, pending->path, &pending->range, body, length);
-	} else if (answer->error == 0 && pending->head.opcode == FUSE_READDIRPLUS) {
-		paths_add_list(&store->paths, nodeid, body, length);
-	} else if (answer->error == 0 && length >= sizeof(struct fuse_entry_out)) {
+	uint64_t nodeid = pending_request->header.nodeid;
+	if (response->error == 0 && pending_request->header.opcode == FUSE_READ) {
+		write_cache_file(cache, pending_request->path, &pending_request->range, body, length);
+	} else if (response->error == 0 && pending_request->header.opcode == FUSE_READDIRPLUS) {
+		path_table_add_listing(&cache->paths, nodeid, body, length);
+	} else if (response->error == 0 && length >= sizeof(struct fuse_entry_out)) {
 		const struct fuse_entry_out *found = (const void *)body;
-		const char *name = strrchr(pending->path, '/') + 1;
-		paths_add(&store->paths, found->nodeid, nodeid, name, strlen(name));
+		const char *name = strrchr(pending_request->path, '/') + 1;
+		path_table_add(&cache->paths, found->nodeid, nodeid, name, strlen(name));
 	}
-	drop(store, pending);
+	remove_pending_request(cache, pending_request);
 }
 
-const void *store_complete(struct store *store, const void *head, size_t *length)
+const void *disk_cache_append_candidate(struct disk_cache *cache, const void *header, size_t *length)
 {
-	const struct fuse_out_header *answer = head;
-	struct pending *pending = *length < sizeof *answer ? NULL : map_get(&store->pending, answer->unique);
-	if (pending == NULL || pending->guess_length == 0 || *length > HEAD_BYTES_MAX)
+	const struct fuse_out_header *response = header;
+	struct pending_request *pending_request =
+		*length < sizeof *response ? NULL : map_get(&cache->pending_requests, response->unique);
+	if (pending_request == NULL || pending_request->candidate_length == 0 || *length > HEADER_BYTES_MAX)
 		return NULL;
-	uint8_t *whole = pending->guess + HEAD_BYTES_MAX - *length;
-	memcpy(whole, head, *length);
-	*length += pending->guess_length;
-	if (pending->head.opcode == FUSE_READ) {
-		free(store->given);
-		store->given = pending->guess;
-		pending->guess = NULL;
-		drop(store, pending);
+	uint8_t *completed = pending_request->candidate + HEADER_BYTES_MAX - *length;
+	memcpy(completed, header, *length);
+	*length += pending_request->candidate_length;
+	if (pending_request->header.opcode == FUSE_READ) {
+		free(cache->last_result);
+		cache->last_result = pending_request->candidate;
+		pending_request->candidate = NULL;
+		remove_pending_request(cache, pending_request);
 	}
-	return whole;
+	return completed;
 }
 
-void store_keep(struct store *store, uint64_t nodeid, const void *content, size_t length)
+void disk_cache_put(struct disk_cache *cache, uint64_t nodeid, const void *content, size_t length)
 {
 	char path[PATH_MAX];
-	if (paths_find(&store->paths, nodeid, NULL, path))
-		keep(store, path, &(struct fuse_read_in){0}, content, length);
+	if (path_table_resolve(&cache->paths, nodeid, NULL, path))
+		write_cache_file(cache, path, &(struct fuse_read_in){0}, content, length);
 }
 
-const void *store_find(struct store *store, uint64_t nodeid, const uint8_t hash[HASH_BYTES], size_t *length)
+const void *disk_cache_find(struct disk_cache *cache, uint64_t nodeid, const uint8_t hash[HASH_BYTES],
+                            size_t *length)
 {
 	char path[PATH_MAX];
-	uint8_t own[HASH_BYTES];
-	free(store->given);
-	store->given = NULL;
-	if (!paths_find(&store->paths, nodeid, NULL, path))
+	uint8_t actual[HASH_BYTES];
+	free(cache->last_result);
+	cache->last_result = NULL;
+	if (!path_table_resolve(&cache->paths, nodeid, NULL, path))
 		return NULL;
-	uint8_t *guess = read_guess(store, path, &(struct fuse_read_in){0}, length);
-	store->given = guess;
-	if (guess == NULL)
+	uint8_t *candidate = read_candidate(cache, path, &(struct fuse_read_in){0}, length);
+	cache->last_result = candidate;
+	if (candidate == NULL)
 		return NULL;
-	hash_bytes(guess + HEAD_BYTES_MAX, *length, own);
-	return memcmp(own, hash, sizeof own) == 0 ? guess + HEAD_BYTES_MAX : NULL;
+	hash_bytes(candidate + HEADER_BYTES_MAX, *length, actual);
+	return memcmp(actual, hash, sizeof actual) == 0 ? candidate + HEADER_BYTES_MAX : NULL;
 }

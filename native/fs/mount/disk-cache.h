@@ -1,11 +1,15 @@
 /*
- * Contents that need not cross the network, since this node has them already. For what the kernel asks, the node
- * makes a guess: what it has read of that path before, maybe days ago, or its own file there. It sends the hash of
- * the guess with the request, and gets the content only if that is another one. So a guess may be old, damaged or
- * forged: that costs time, and commands see the same.
+ * The disk cache: the remote node's persistent cache of file content, which avoids transferring data that the
+ * node already has.
+ *
+ * For each read, the node picks a "candidate": content that may match the forwarded file. The candidate is what
+ * the node cached for that path, possibly days ago, or else the node's own file at the same path. The node
+ * sends the candidate's hash with the request. As with an HTTP conditional request, the file server sends the
+ * content only if the real file has a different hash. A stale, corrupt or forged candidate therefore costs time
+ * but never changes what commands see.
  */
-#ifndef DSH_STORE_H
-#define DSH_STORE_H
+#ifndef DSH_DISK_CACHE_H
+#define DSH_DISK_CACHE_H
 
 #include <stdatomic.h>
 #include <stdbool.h>
@@ -17,41 +21,63 @@
 #include "path-table.h"
 #include "wire.h"
 
-struct store {
-	/* This node's own files, and the directory for what it has read; or -1. */
+/* The state of the disk cache. */
+struct disk_cache {
+	/* Descriptors for the node's own root directory and for the cache directory, or -1. */
 	int root;
 	int directory;
-	/* How much may be written; and when cache-eviction.c makes room for more. */
-	_Atomic int64_t room;
-	_Atomic int64_t room_low;
-	atomic_bool is_making_room;
-	/* By nodeid. */
+	/*
+	 * The write budget (how many more bytes may be written), and the low-water mark that triggers eviction.
+	 */
+	_Atomic int64_t budget_bytes;
+	_Atomic int64_t budget_low_bytes;
+	atomic_bool is_evicting;
+	/* The path table, keyed by nodeid. */
 	struct map paths;
-	/* By number: requests without an answer yet. */
-	struct map pending;
-	/* The content of the last answer that was completed. */
-	void *given;
+	/* Requests whose responses have not arrived, keyed by request ID. */
+	struct map pending_requests;
+	/* The buffer that disk_cache_append_candidate or disk_cache_find returned most recently. */
+	void *last_result;
 };
 
-/* Call it before the view hides this node's own files. */
-void store_open(struct store *store);
-/* The request is passed on. Returns how many bytes go with it: those of the hash, or none. */
-size_t store_guess(struct store *store, const struct fuse_in_header *head, uint8_t hash[HASH_BYTES]);
-/* An answer has come, or MESSAGE_PREFETCHED. */
-void store_learn(struct store *store, const struct fuse_out_header *answer, size_t length);
+/* Opens the cache. Call it before the mount namespace hides the node's own files. */
+void disk_cache_open(struct disk_cache *cache);
 /*
- * MESSAGE_SAME has come: returns the same with the content, and its length, until the next call. NULL: this node
- * has not guessed.
+ * Registers a request that is about to be forwarded, and hashes its candidate into `hash`. Returns the number
+ * of bytes to append to the request: HASH_BYTES, or 0 if there is no candidate.
  */
-const void *store_complete(struct store *store, const void *head, size_t *length);
-/* The whole content of a small file has come without a request. */
-void store_keep(struct store *store, uint64_t nodeid, const void *content, size_t length);
-/* Only its hash has come. Returns the content and its length, until the next call; or NULL. */
-const void *store_find(struct store *store, uint64_t nodeid, const uint8_t hash[HASH_BYTES], size_t *length);
+size_t disk_cache_begin_request(struct disk_cache *cache, const struct fuse_in_header *header,
+                                uint8_t hash[HASH_BYTES]);
+/*
+ * Caches the file content that a response or a MESSAGE_PREFETCHED carries. If the response is to a LOOKUP or
+ * READDIRPLUS, adds its file names to the path table instead.
+ */
+void disk_cache_record_response(struct disk_cache *cache, const struct fuse_out_header *response,
+                                size_t length);
+/*
+ * Rebuilds the full response from a MESSAGE_NOT_MODIFIED. `header` is the body of that message, which holds
+ * only the FUSE headers. Returns those headers followed by the request's candidate, and updates `*length`. The
+ * result is valid until the next call of this function or disk_cache_find. Returns NULL if the request had no
+ * candidate.
+ */
+const void *disk_cache_append_candidate(struct disk_cache *cache, const void *header, size_t *length);
+/* Caches the whole content of a small file that arrived by readahead. */
+void disk_cache_put(struct disk_cache *cache, uint64_t nodeid, const void *content, size_t length);
+/*
+ * Returns a file's candidate if it matches `hash`, and sets `*length`; otherwise returns NULL. The result is
+ * valid until the next call of this function or disk_cache_append_candidate.
+ */
+const void *disk_cache_find(struct disk_cache *cache, uint64_t nodeid, const uint8_t hash[HASH_BYTES],
+                            size_t *length);
 
 /* cache-eviction.c */
-void store_open_room(struct store *store);
-/* Whether so much may be written now. */
-bool store_has_room(struct store *store, size_t length);
+
+/* Sets the initial write budget from the free disk space. */
+void disk_cache_init_budget(struct disk_cache *cache);
+/*
+ * Deducts `length` bytes from the write budget, and starts a background eviction pass if the budget is low.
+ * Returns false if the bytes must not be written.
+ */
+bool disk_cache_reserve(struct disk_cache *cache, size_t length);
 
 #endif

@@ -1,211 +1,236 @@
-/* Requests of the node's kernel that this side answers at once, since it knows the answer or nobody needs it. */
+/*
+ * The fast path: FUSE requests that the remote node completes without a round trip, because the response is
+ * cached or the file server does not need to see them. Requests come from two mounts of the same files: the
+ * read-write `caller` mount and the read-only `system` mount (see mount.h).
+ */
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
 
 #include "mount.h"
 
-/* Headers before Linux 5.16 lack it, and those kernels ignore it. */
+/* Headers before Linux 5.16 lack this flag, and those kernels ignore it. */
 #ifndef FOPEN_NOFLUSH
 #define FOPEN_NOFLUSH (1 << 5)
 #endif
 
-/* Names, attributes and content are kept until a notification says otherwise. */
-static void answer_init(const struct node *node, const struct fuse_in_header *head)
+/* Negotiates FUSE features. The kernel caches dentries, attributes and content until they are invalidated. */
+static void respond_to_init(const struct remote_fs *fs, const struct fuse_in_header *header)
 {
-	const struct fuse_init_in *kernel = (const void *)(head + 1);
-	uint32_t locks = is_of_system(head) ? 0 : FUSE_POSIX_LOCKS | FUSE_FLOCK_LOCKS;
-	struct fuse_init_out agreed = {
+	const struct fuse_init_in *offered = (const void *)(header + 1);
+	uint32_t lock_flags = is_system_mount(header) ? 0 : FUSE_POSIX_LOCKS | FUSE_FLOCK_LOCKS;
+	struct fuse_init_out negotiated = {
 		.major = FUSE_KERNEL_VERSION,
 		.minor = 31,
-		.max_readahead = kernel->max_readahead,
-		.flags = kernel->flags & (FUSE_ASYNC_READ | FUSE_BIG_WRITES | FUSE_PARALLEL_DIROPS |
-	                                  FUSE_MAX_PAGES | FUSE_CACHE_SYMLINKS | FUSE_DO_READDIRPLUS |
-	                                  FUSE_EXPLICIT_INVAL_DATA | FUSE_HANDLE_KILLPRIV | locks),
+		.max_readahead = offered->max_readahead,
+		.flags = offered->flags & (FUSE_ASYNC_READ | FUSE_BIG_WRITES | FUSE_PARALLEL_DIROPS |
+	                                   FUSE_MAX_PAGES | FUSE_CACHE_SYMLINKS | FUSE_DO_READDIRPLUS |
+	                                   FUSE_EXPLICIT_INVAL_DATA | FUSE_HANDLE_KILLPRIV | lock_flags),
 		.max_background = 64,
 		.congestion_threshold = 48,
 		.max_write = DATA_BYTES_MAX,
 		.time_gran = 1,
 		.max_pages = DATA_BYTES_MAX / 4096,
 	};
-	answer_kernel(node, head, 0, &agreed, sizeof agreed);
+	kernel_respond(fs, header, 0, &negotiated, sizeof negotiated);
 }
 
 /*
- * The kernel reports each close. Compilers close thousands of headers that they have only read, and the
- * caller's machine need not hear of these.
+ * Returns true for a FLUSH with no writes or locks to confirm. Such a FLUSH is not forwarded, because the
+ * kernel sends one for every close, and compilers close thousands of headers that they have only read.
  */
-static bool is_plain_flush(const struct node *node, const struct fuse_in_header *head)
+static bool is_noop_flush(const struct remote_fs *fs, const struct fuse_in_header *header)
 {
-	const struct fuse_flush_in *in = (const void *)(head + 1);
-	return (in->fh & MADE_HANDLE) == 0 && map_get(&node->changed, head->nodeid) == NULL &&
-	       !handles_has_changed(&node->handles, in->fh);
+	const struct fuse_flush_in *in = (const void *)(header + 1);
+	return (in->fh & CREATED_HANDLE_BIT) == 0 &&
+	       map_get(&fs->written_or_locked, header->nodeid) == NULL &&
+	       !handles_has_written_or_locked(&fs->handles, in->fh);
 }
 
-/* Forgets the handle. Returns whether the caller's machine must hear of that. */
-static bool finish_handle(struct node *node, const struct fuse_in_header *head)
+/* Releases the handle. Returns true if the file server must see the RELEASE too. */
+static bool release_handle(struct remote_fs *fs, const struct fuse_in_header *header)
 {
-	const struct fuse_release_in *in = (const void *)(head + 1);
-	return handles_release(&node->handles, in->fh) ||
-	       (in->release_flags & FUSE_RELEASE_FLOCK_UNLOCK) != 0;
+	const struct fuse_release_in *in = (const void *)(header + 1);
+	return handles_release(&fs->handles, in->fh) || (in->release_flags & FUSE_RELEASE_FLOCK_UNLOCK) != 0;
 }
 
-static void open_file(struct node *node, const struct fuse_in_header *head)
+static void respond_to_open(struct remote_fs *fs, const struct fuse_in_header *header)
 {
 	/*
-	 * The kernel then looks for the name anew. If the process still comes to this file, it may open it. No
-	 * process has number 0.
+	 * If another file has replaced this one at its path, fail with ESTALE so that the kernel repeats the
+	 * lookup. If the same process then tries to open this inode again, let it succeed. A request whose PID
+	 * is 0 is never refused.
 	 */
-	void *process = (void *)(uintptr_t)head->pid;
-	const void *refused = map_get(&node->replaced, head->nodeid);
-	if (refused != NULL && refused != process && process != NULL) {
-		map_put(&node->replaced, head->nodeid, process);
-		answer_kernel(node, head, ESTALE, "", 0);
+	void *pid = (void *)(uintptr_t)header->pid;
+	const void *refused_pid = map_get(&fs->replaced, header->nodeid);
+	if (refused_pid != NULL && refused_pid != pid && pid != NULL) {
+		map_put(&fs->replaced, header->nodeid, pid);
+		kernel_respond(fs, header, ESTALE, "", 0);
 		return;
 	}
 	/*
-	 * Who has only read need not wait for an answer at each close. But then the kernel tells only of the
-	 * last close, and that must end the locks.
+	 * FOPEN_NOFLUSH saves a FLUSH on each close of a read-only handle. The kernel then reports only the
+	 * last close, as a RELEASE, so the handle's locks must be dropped at that point.
 	 */
-	const struct fuse_open_in *in = (const void *)(head + 1);
+	const struct fuse_open_in *in = (const void *)(header + 1);
 	bool may_write = (in->flags & O_ACCMODE) != O_RDONLY;
 	struct fuse_open_out opened = {
-		.fh = head->unique,
+		.fh = header->unique,
 		.open_flags = FOPEN_KEEP_CACHE | (may_write ? 0 : FOPEN_NOFLUSH),
 	};
-	if (prefetched_give(&node->prefetched, head->nodeid, node->devices.caller))
-		wire_send(&node->wire, MESSAGE_OPENED, &head->nodeid, sizeof head->nodeid, NULL, 0);
-	answer_kernel(node, head, 0, &opened, sizeof opened);
+	if (prefetch_store_in_kernel(&fs->prefetched, header->nodeid, fs->devices.caller))
+		wire_send(&fs->wire, MESSAGE_PREFETCH_OPENED, &header->nodeid, sizeof header->nodeid, NULL,
+		          0);
+	kernel_respond(fs, header, 0, &opened, sizeof opened);
 }
 
-static void open_directory(struct node *node, const struct fuse_in_header *head)
+static void respond_to_opendir(struct remote_fs *fs, const struct fuse_in_header *header)
 {
 	/* Each of the two mounts has its own cache. */
-	uint64_t directory = head->nodeid | (head->unique & OF_SYSTEM);
-	struct fuse_open_out opened = handles_open_directory(&node->handles, directory);
-	answer_kernel(node, head, 0, &opened, sizeof opened);
+	uint64_t directory = header->nodeid | (header->unique & SYSTEM_MOUNT_BIT);
+	struct fuse_open_out opened = handles_open_directory(&fs->handles, directory);
+	kernel_respond(fs, header, 0, &opened, sizeof opened);
 }
 
 /*
- * The kernel asks for attributes after each change, and after a read, for the time of it. They have come ahead.
- * Before each read behind the end of a file, it asks for the size. Assemblers read so after each write, and of a file
- * that was just made, the node knows the size itself. False: the caller's machine must be asked.
+ * Responds to GETATTR from attributes that the file server has sent in advance. Returns false if the request
+ * must go to the file server.
+ *
+ * The kernel requests a file's attributes after each change, and also after a read, to get the atime. In both
+ * cases the file server sends them in advance. The kernel also requests the size before each read past the end
+ * of a file. The assembler, as(1), does such a read after each write, so this node tracks the size of a newly
+ * created file itself.
  */
-static bool answer_attributes(struct node *node, const struct fuse_in_header *head)
+static bool try_cached_getattr(struct remote_fs *fs, const struct fuse_in_header *header)
 {
-	const struct fuse_getattr_in *in = (const void *)(head + 1);
-	/* Only requests for the size name an open file. */
-	bool is_size = (in->getattr_flags & FUSE_GETATTR_FH) != 0;
-	const struct fuse_attr_out *known = map_get(&node->prefetched.attributes, head->nodeid);
-	if (is_of_system(head) || known == NULL || (known->attr_valid == 0 && !is_size))
+	const struct fuse_getattr_in *in = (const void *)(header + 1);
+	/* Only size queries carry a file handle. */
+	bool is_size_query = (in->getattr_flags & FUSE_GETATTR_FH) != 0;
+	const struct fuse_attr_out *cached = map_get(&fs->prefetched.attributes, header->nodeid);
+	if (is_system_mount(header) || cached == NULL || (cached->attr_valid == 0 && !is_size_query))
 		return false;
-	answer_kernel(node, head, 0, known, sizeof *known);
+	kernel_respond(fs, header, 0, cached, sizeof *cached);
 	return true;
 }
 
-/* By the other mount, an OPEN comes before it, which has given the content to the kernel already. */
-static bool answer_read(struct node *node, const struct fuse_in_header *head)
+/*
+ * Responds to READ from the prefetch cache. Returns false on a miss. On the `caller` mount, the preceding OPEN
+ * has already moved prefetched content to the page cache, but the `system` mount receives no OPEN.
+ */
+static bool try_cached_read(struct remote_fs *fs, const struct fuse_in_header *header)
 {
-	const struct fuse_read_in *in = (const void *)(head + 1);
+	const struct fuse_read_in *in = (const void *)(header + 1);
 	size_t length;
-	const void *content = prefetched_find(&node->prefetched, head->nodeid, in, &length);
+	const void *content = prefetch_find(&fs->prefetched, header->nodeid, in, &length);
 	if (content == NULL)
 		return false;
-	answer_kernel(node, head, 0, content, length);
-	if (is_of_system(head) && in->offset == 0)
-		wire_send(&node->wire, MESSAGE_OPENED, &head->nodeid, sizeof head->nodeid, NULL, 0);
+	kernel_respond(fs, header, 0, content, length);
+	if (is_system_mount(header) && in->offset == 0)
+		wire_send(&fs->wire, MESSAGE_PREFETCH_OPENED, &header->nodeid, sizeof header->nodeid, NULL,
+		          0);
 	return true;
 }
 
-static bool answer_lookup(const struct node *node, const struct fuse_in_header *head)
+/*
+ * Responds "no such file" to a LOOKUP of the name that was removed most recently. Returns false for any other
+ * name.
+ */
+static bool try_cached_lookup(const struct remote_fs *fs, const struct fuse_in_header *header)
 {
-	static const struct fuse_entry_out missing = {.entry_valid = FOREVER_SECONDS};
-	const struct prefetched *prefetched = &node->prefetched;
-	bool is_removed = head->nodeid == prefetched->removed_from && !is_of_system(head) &&
-	                  strcmp((const char *)(head + 1), prefetched->removed) == 0;
+	static const struct fuse_entry_out negative_entry = {.entry_valid = FOREVER_SECONDS};
+	const struct prefetch_cache *prefetched = &fs->prefetched;
+	bool is_removed = header->nodeid == prefetched->removed_name_directory && !is_system_mount(header) &&
+	                  strcmp((const char *)(header + 1), prefetched->removed_name) == 0;
 	if (is_removed)
-		answer_kernel(node, head, 0, &missing, sizeof missing);
+		kernel_respond(fs, header, 0, &negative_entry, sizeof negative_entry);
 	return is_removed;
 }
 
-void note_list_end(struct node *node, const struct list_end *end, size_t length)
+void record_readdir_end(struct remote_fs *fs, const struct readdir_end *end, size_t length)
 {
-	if (length == sizeof *end && end->request == node->list_end.request)
-		node->list_end = *end;
+	if (length == sizeof *end && end->request == fs->readdir_end.request)
+		fs->readdir_end = *end;
 }
 
-static bool answer_list(struct node *node, const struct fuse_in_header *head)
+/*
+ * Responds with an empty listing to a READDIR at the known end of a directory. Returns false for any other
+ * READDIR, and remembers its request ID for record_readdir_end.
+ */
+static bool try_readdir_end(struct remote_fs *fs, const struct fuse_in_header *header)
 {
-	const struct fuse_read_in *in = (const void *)(head + 1);
-	const struct list_end *end = &node->list_end;
-	bool is_end = in->offset > 0 && in->offset == end->offset && head->nodeid == end->directory;
+	const struct fuse_read_in *in = (const void *)(header + 1);
+	const struct readdir_end *end = &fs->readdir_end;
+	bool is_end = in->offset > 0 && in->offset == end->offset && header->nodeid == end->directory;
 	if (is_end)
-		answer_kernel(node, head, 0, "", 0);
+		kernel_respond(fs, header, 0, "", 0);
 	else
-		node->list_end = (struct list_end){.request = head->unique};
+		fs->readdir_end = (struct readdir_end){.request = header->unique};
 	return is_end;
 }
 
-/* False: only the caller's machine knows the answer, or is told. */
-static bool answer_system(struct node *node, const struct fuse_in_header *head)
+/*
+ * Completes the kinds of request that have no purpose on the read-only system mount. Returns false for all
+ * others.
+ */
+static bool try_system_mount_request(struct remote_fs *fs, const struct fuse_in_header *header)
 {
-	switch (head->opcode) {
+	switch (header->opcode) {
 	case FUSE_OPEN:
 	case FUSE_FLUSH:
-		/* The kernel never asks again, nor does it tell of the last close. */
-		answer_kernel(node, head, ENOSYS, "", 0);
+		/* After ENOSYS the kernel stops sending these requests, and sends no RELEASE either. */
+		kernel_respond(fs, header, ENOSYS, "", 0);
 		return true;
 	case FUSE_INTERRUPT:
-		/* Only locks can be interrupted. */
+		/* Only lock requests are interruptible, and the system mount forwards no lock requests. */
 		return true;
 	default:
 		return false;
 	}
 }
 
-bool answer_here(struct node *node, const struct fuse_in_header *head)
+bool try_fast_path(struct remote_fs *fs, const struct fuse_in_header *header)
 {
-	if (is_of_system(head) && answer_system(node, head))
+	if (is_system_mount(header) && try_system_mount_request(fs, header))
 		return true;
-	switch (head->opcode) {
+	switch (header->opcode) {
 	case FUSE_INIT:
-		answer_init(node, head);
+		respond_to_init(fs, header);
 		return true;
 	case FUSE_OPEN:
-		open_file(node, head);
+		respond_to_open(fs, header);
 		return true;
 	case FUSE_GETATTR:
-		return answer_attributes(node, head);
+		return try_cached_getattr(fs, header);
 	case FUSE_LOOKUP:
-		return answer_lookup(node, head);
+		return try_cached_lookup(fs, header);
 	case FUSE_READ:
-		return answer_read(node, head);
+		return try_cached_read(fs, header);
 	case FUSE_READDIR:
 	case FUSE_READDIRPLUS:
-		return answer_list(node, head);
+		return try_readdir_end(fs, header);
 	case FUSE_OPENDIR:
-		open_directory(node, head);
+		respond_to_opendir(fs, header);
 		return true;
 	case FUSE_RELEASEDIR:
-		handles_release_directory(&node->handles, ((const struct fuse_release_in *)(head + 1))->fh);
-		answer_kernel(node, head, 0, "", 0);
+		handles_release_directory(&fs->handles, ((const struct fuse_release_in *)(header + 1))->fh);
+		kernel_respond(fs, header, 0, "", 0);
 		return true;
 	case FUSE_GETXATTR:
 	case FUSE_LISTXATTR:
 	case FUSE_SETXATTR:
 	case FUSE_REMOVEXATTR:
-		/* The kernel never asks again. */
-		answer_kernel(node, head, ENOSYS, "", 0);
+		/* After ENOSYS the kernel stops sending these requests. */
+		kernel_respond(fs, header, ENOSYS, "", 0);
 		return true;
 	case FUSE_IOCTL:
-		/* Python asks for each file that it loads whether it is a terminal. */
-		answer_kernel(node, head, ENOTTY, "", 0);
+		/* Avoid a round trip, because Python calls isatty(3) on each file that it loads. */
+		kernel_respond(fs, header, ENOTTY, "", 0);
 		return true;
 	case FUSE_FLUSH:
 	case FUSE_RELEASE:
-		if (head->opcode == FUSE_FLUSH ? !is_plain_flush(node, head) : finish_handle(node, head))
+		if (header->opcode == FUSE_FLUSH ? !is_noop_flush(fs, header) : release_handle(fs, header))
 			return false;
-		answer_kernel(node, head, 0, "", 0);
+		kernel_respond(fs, header, 0, "", 0);
 		return true;
 	default:
 		return false;

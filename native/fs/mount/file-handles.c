@@ -1,26 +1,32 @@
-/* Per-handle state on the node: which closes must wait for the caller's machine, and who may use a cached listing. */
+/*
+ * Tracks open handles on the remote node. Their state determines whether closing a file must wait for the file
+ * server, and which directory handle may use the kernel's readdir cache.
+ */
 #include <stdlib.h>
 
 #include "memory.h"
 #include "mount.h"
 
-/* Exists from the first write or lock through a handle until the kernel releases the handle. */
+/* The state of a file handle, from its first write or lock until the kernel releases it. */
 struct handle {
 	uint64_t id;
 	bool has_locked;
-	/* A write or lock was sent, and no successful FLUSH has covered it yet. */
+	/* True if a write or lock request has been sent, and no later FLUSH has succeeded yet. */
 	bool is_unconfirmed;
-	/* The pending FLUSH that covers all writes so far, or 0. */
-	uint64_t flush;
+	/*
+	 * The request ID of the FLUSH in progress, or 0 if there is none. A new write or lock request resets
+	 * this field to 0, because an earlier FLUSH cannot confirm that request.
+	 */
+	uint64_t flush_request_id;
 };
 
-static void drop_flush(struct handles *handles, struct handle *handle)
+static void forget_pending_flush(struct handles *handles, struct handle *handle)
 {
-	map_put(&handles->by_flush, handle->flush, NULL);
-	handle->flush = 0;
+	map_put(&handles->by_flush, handle->flush_request_id, NULL);
+	handle->flush_request_id = 0;
 }
 
-void handles_note_change(struct handles *handles, uint64_t id, bool is_lock)
+void handles_record_write_or_lock(struct handles *handles, uint64_t id, bool is_lock)
 {
 	struct handle *handle = map_get(&handles->by_id, id);
 	if (handle == NULL) {
@@ -30,32 +36,33 @@ void handles_note_change(struct handles *handles, uint64_t id, bool is_lock)
 	}
 	handle->has_locked = handle->has_locked || is_lock;
 	handle->is_unconfirmed = true;
-	drop_flush(handles, handle);
+	forget_pending_flush(handles, handle);
 }
 
-bool handles_has_changed(const struct handles *handles, uint64_t id)
+bool handles_has_written_or_locked(const struct handles *handles, uint64_t id)
 {
 	return map_get(&handles->by_id, id) != NULL;
 }
 
-bool handles_begin_flush(struct handles *handles, uint64_t id, uint64_t request)
+bool handles_begin_flush(struct handles *handles, uint64_t id, uint64_t request_id)
 {
 	struct handle *handle = map_get(&handles->by_id, id);
 	if (handle == NULL || !handle->is_unconfirmed)
 		return false;
-	drop_flush(handles, handle);
-	handle->flush = request;
-	map_put(&handles->by_flush, request, handle);
+	forget_pending_flush(handles, handle);
+	handle->flush_request_id = request_id;
+	map_put(&handles->by_flush, request_id, handle);
 	return true;
 }
 
-void handles_note_answer(struct handles *handles, const struct fuse_out_header *answer, size_t length)
+void handles_record_response(struct handles *handles, const struct fuse_out_header *response, size_t length)
 {
-	struct handle *handle = length < sizeof *answer ? NULL : map_get(&handles->by_flush, answer->unique);
+	struct handle *handle =
+		length < sizeof *response ? NULL : map_get(&handles->by_flush, response->unique);
 	if (handle == NULL)
 		return;
-	handle->is_unconfirmed = answer->error != 0;
-	drop_flush(handles, handle);
+	handle->is_unconfirmed = response->error != 0;
+	forget_pending_flush(handles, handle);
 }
 
 bool handles_release(struct handles *handles, uint64_t id)
@@ -63,17 +70,17 @@ bool handles_release(struct handles *handles, uint64_t id)
 	struct handle *handle = map_get(&handles->by_id, id);
 	if (handle == NULL)
 		return false;
-	bool has_remote_state = handle->has_locked || handle->is_unconfirmed;
-	drop_flush(handles, handle);
+	bool has_file_server_state = handle->has_locked || handle->is_unconfirmed;
+	forget_pending_flush(handles, handle);
 	map_put(&handles->by_id, id, NULL);
 	free(handle);
-	return has_remote_state;
+	return has_file_server_state;
 }
 
 /*
- * The kernel has one cached listing per directory. If one reader refills it while another is halfway through, the
- * latter can miss entries, or reach the end early (fuse_readdir_cached in Linux). So only one open handle of a
- * directory uses that cache, and concurrent readers ask the caller's machine.
+ * The kernel has one cached listing per directory. If one reader refills the listing while a second reader is
+ * halfway through, the second can miss entries or reach the end early (fuse_readdir_cached in Linux). So only
+ * one open handle of a directory uses that cache, and concurrent readers query the file server.
  */
 struct fuse_open_out handles_open_directory(struct handles *handles, uint64_t directory)
 {

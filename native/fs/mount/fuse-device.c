@@ -1,42 +1,48 @@
-/* Writes to the node's kernel, which has two mounts. */
+/*
+ * Writes responses and notifications to /dev/fuse. There are two FUSE connections: one for the read-write
+ * `caller` mount, and one for the read-only `system` mount (see mount.h).
+ */
 #include <sys/uio.h>
 
 #include "mount.h"
 
-bool is_of_system(const struct fuse_in_header *head)
+bool is_system_mount(const struct fuse_in_header *header)
 {
-	return (head->unique & OF_SYSTEM) != 0;
+	return (header->unique & SYSTEM_MOUNT_BIT) != 0;
 }
 
-static void write_parts(int kernel, struct fuse_out_header head, const void *body, size_t length)
+static void write_message(int device, struct fuse_out_header header, const void *body, size_t length)
 {
-	head.unique &= ~OF_SYSTEM;
-	struct iovec parts[] = {{&head, sizeof head}, {(void *)body, length}};
-	if (writev(kernel, parts, 2) < 0) {
-		/* The process that asked has been killed, or the kernel does not know the file of a notification. */
+	header.unique &= ~SYSTEM_MOUNT_BIT;
+	struct iovec parts[] = {{&header, sizeof header}, {(void *)body, length}};
+	if (writev(device, parts, 2) < 0) {
+		/*
+		 * The requesting process was killed, or the notification names an inode that the kernel has
+		 * evicted.
+		 */
 	}
 }
 
-static void give(const struct devices *devices, const struct fuse_out_header *head, const void *body,
-                 size_t length)
+static void route_message(const struct fuse_devices *devices, const struct fuse_out_header *header,
+                          const void *body, size_t length)
 {
-	bool is_notification = head->unique == 0;
-	if (is_notification || (head->unique & OF_SYSTEM) == 0)
-		write_parts(devices->caller, *head, body, length);
-	if (is_notification || (head->unique & OF_SYSTEM) != 0)
-		write_parts(devices->system, *head, body, length);
+	bool is_notification = header->unique == 0;
+	if (is_notification || (header->unique & SYSTEM_MOUNT_BIT) == 0)
+		write_message(devices->caller, *header, body, length);
+	if (is_notification || (header->unique & SYSTEM_MOUNT_BIT) != 0)
+		write_message(devices->system, *header, body, length);
 }
 
-void give_kernel(const struct devices *devices, const void *bytes, size_t length)
+void kernel_send(const struct fuse_devices *devices, const void *bytes, size_t length)
 {
-	const struct fuse_out_header *head = bytes;
-	if (length >= sizeof *head)
-		give(devices, head, head + 1, length - sizeof *head);
+	const struct fuse_out_header *header = bytes;
+	if (length >= sizeof *header)
+		route_message(devices, header, header + 1, length - sizeof *header);
 }
 
-void answer_kernel(const struct node *node, const struct fuse_in_header *request, int error, const void *body,
-                   size_t length)
+void kernel_respond(const struct remote_fs *fs, const struct fuse_in_header *request, int error,
+                    const void *body, size_t length)
 {
-	struct fuse_out_header head = {(uint32_t)(sizeof head + length), -error, request->unique};
-	give(&node->devices, &head, body, length);
+	struct fuse_out_header header = {(uint32_t)(sizeof header + length), -error, request->unique};
+	route_message(&fs->devices, &header, body, length);
 }

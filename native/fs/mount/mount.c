@@ -1,3 +1,4 @@
+/* The event loop of `dsh-files mount`. It polls both FUSE devices and handles the file server's messages. */
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -12,182 +13,195 @@
 #include "descriptors.h"
 #include "mount.h"
 
-static void on_invalidate(struct node *node, const struct fuse_out_header *head, size_t length)
+static void on_invalidate(struct remote_fs *fs, const struct fuse_out_header *header, size_t length)
 {
-	bool is_of_contents = head->error == FUSE_NOTIFY_INVAL_INODE;
-	if (is_of_contents)
-		prefetched_drop(&node->prefetched,
-		                ((const struct fuse_notify_inval_inode_out *)(head + 1))->ino);
+	bool is_inode_invalidation = header->error == FUSE_NOTIFY_INVAL_INODE;
+	if (is_inode_invalidation)
+		prefetch_invalidate(&fs->prefetched,
+		                    ((const struct fuse_notify_inval_inode_out *)(header + 1))->ino);
 	else
-		prefetched_forget_removed(&node->prefetched,
-		                          ((const struct fuse_notify_inval_entry_out *)(head + 1))->parent);
-	notifier_add(is_of_contents ? &node->contents : &node->names, NOTIFICATION_FOR_KERNEL, head, length);
+		prefetch_drop_negative_entry(
+			&fs->prefetched, ((const struct fuse_notify_inval_entry_out *)(header + 1))->parent);
+	notifier_add(is_inode_invalidation ? &fs->content_notifier : &fs->dentry_notifier,
+	             NOTIFICATION_FOR_KERNEL, header, length);
 }
 
-static void on_same(struct node *node, const struct fuse_out_header *head, size_t length)
+static void on_not_modified(struct remote_fs *fs, const struct fuse_out_header *header, size_t length)
 {
-	const void *whole = store_complete(&node->store, head, &length);
-	if (whole != NULL && head->error == FUSE_NOTIFY_STORE)
-		prefetched_keep(&node->prefetched, whole, length);
-	else if (whole != NULL)
-		give_kernel(&node->devices, whole, length);
+	const void *full_response = disk_cache_append_candidate(&fs->disk_cache, header, &length);
+	if (full_response != NULL && header->error == FUSE_NOTIFY_STORE)
+		prefetch_put_notification(&fs->prefetched, full_response, length);
+	else if (full_response != NULL)
+		kernel_send(&fs->devices, full_response, length);
 }
 
-static void on_content(struct node *node, const struct known_content *known, size_t length, bool is_hash)
+static void on_content(struct remote_fs *fs, const struct pushed_content *pushed, size_t length, bool is_hash)
 {
-	const void *content = known + 1;
-	if (length < sizeof *known + (is_hash ? HASH_BYTES : 0))
+	const void *content = pushed + 1;
+	if (length < sizeof *pushed + (is_hash ? HASH_BYTES : 0))
 		return;
-	length -= sizeof *known;
+	length -= sizeof *pushed;
 	if (is_hash)
-		content = store_find(&node->store, known->nodeid, content, &length);
+		content = disk_cache_find(&fs->disk_cache, pushed->nodeid, content, &length);
 	else
-		store_keep(&node->store, known->nodeid, content, length);
-	/* Otherwise the kernel asks for it. */
+		disk_cache_put(&fs->disk_cache, pushed->nodeid, content, length);
+	/* On a cache miss, the kernel requests the content when it needs it. */
 	if (content != NULL)
-		keep_content(node, known, content, length);
+		cache_pushed_content(fs, pushed, content, length);
 }
 
-/* The question for users does not wait in a notifier's queue, which a hung file server may hold up. */
-static void on_show(struct node *node, const uint32_t *number, size_t length)
+/*
+ * Handles a control command (see MESSAGE_CONTROL). Most commands wait in the queues of the notifier threads,
+ * behind earlier invalidations. The exception is `unused`, which checks whether the mount namespace is still in
+ * use. It runs immediately, because a hung NFS server can stall those queues.
+ */
+static void on_control(struct remote_fs *fs, const uint32_t *id, size_t length)
 {
-	static const char unused[] = "unused";
-	if (length != sizeof *number + sizeof unused || memcmp(number + 1, unused, sizeof unused) != 0) {
-		notifier_add(&node->contents, NOTIFICATION_SHOW, number, length);
+	static const char unused_command[] = "unused";
+	if (length != sizeof *id + sizeof unused_command ||
+	    memcmp(id + 1, unused_command, sizeof unused_command) != 0) {
+		notifier_add(&fs->content_notifier, NOTIFICATION_CONTROL, id, length);
 		return;
 	}
-	struct result result = {*number, is_view_in_use(node->proc) ? EBUSY : 0};
-	wire_send(&node->wire, MESSAGE_SHOWN, &result, sizeof result, NULL, 0);
+	struct control_result result = {*id, is_namespace_in_use(fs->proc) ? EBUSY : 0};
+	wire_send(&fs->wire, MESSAGE_CONTROL_RESULT, &result, sizeof result, NULL, 0);
 }
 
 static bool on_message(void *receiver, const struct message *message, const void *body)
 {
-	struct node *node = receiver;
+	struct remote_fs *fs = receiver;
 	switch (message->type) {
-	case MESSAGE_ANSWER:
-		handles_note_answer(&node->handles, body, message->length);
-		store_learn(&node->store, body, message->length);
-		give_kernel(&node->devices, body, message->length);
+	case MESSAGE_RESPONSE:
+		handles_record_response(&fs->handles, body, message->length);
+		disk_cache_record_response(&fs->disk_cache, body, message->length);
+		kernel_send(&fs->devices, body, message->length);
 		return true;
-	case MESSAGE_ANSWER_IN_ORDER:
-		store_learn(&node->store, body, message->length);
-		if (notifier_is_idle(&node->contents))
-			give_kernel(&node->devices, body, message->length);
+	case MESSAGE_ORDERED_RESPONSE:
+		disk_cache_record_response(&fs->disk_cache, body, message->length);
+		if (notifier_is_idle(&fs->content_notifier))
+			kernel_send(&fs->devices, body, message->length);
 		else
-			notifier_add(&node->contents, NOTIFICATION_ANSWER, body, message->length);
+			notifier_add(&fs->content_notifier, NOTIFICATION_RESPONSE, body, message->length);
 		return true;
 	case MESSAGE_INVALIDATE:
-		on_invalidate(node, body, message->length);
+		on_invalidate(fs, body, message->length);
 		return true;
-	case MESSAGE_SAME:
-		on_same(node, body, message->length);
+	case MESSAGE_NOT_MODIFIED:
+		on_not_modified(fs, body, message->length);
 		return true;
 	case MESSAGE_PREFETCHED:
-		store_learn(&node->store, body, message->length);
-		prefetched_keep(&node->prefetched, body, message->length);
+		disk_cache_record_response(&fs->disk_cache, body, message->length);
+		prefetch_put_notification(&fs->prefetched, body, message->length);
 		return true;
 	case MESSAGE_REPLACED:
 		if (message->length == sizeof(uint64_t))
-			map_put(&node->replaced, *(const uint64_t *)body, node);
+			map_put(&fs->replaced, *(const uint64_t *)body, fs);
 		return true;
 	case MESSAGE_ATTRIBUTES:
-		if (message->length == sizeof(struct known_attributes))
-			keep_attributes(node, body);
+		if (message->length == sizeof(struct pushed_attributes))
+			cache_pushed_attributes(fs, body);
 		return true;
 	case MESSAGE_CONTENT:
 	case MESSAGE_CONTENT_HASH:
-		on_content(node, body, message->length, message->type == MESSAGE_CONTENT_HASH);
+		on_content(fs, body, message->length, message->type == MESSAGE_CONTENT_HASH);
 		return true;
-	case MESSAGE_LIST_END:
-		note_list_end(node, body, message->length);
+	case MESSAGE_READDIR_END:
+		record_readdir_end(fs, body, message->length);
 		return true;
 	case MESSAGE_REMOVED:
-		prefetched_keep_removed(&node->prefetched, body, message->length);
+		prefetch_put_negative_entry(&fs->prefetched, body, message->length);
 		return true;
-	case MESSAGE_SHOW:
-		on_show(node, body, message->length);
+	case MESSAGE_CONTROL:
+		on_control(fs, body, message->length);
 		return true;
 	default:
-		return message->type == MESSAGE_BEAT;
+		return message->type == MESSAGE_HEARTBEAT;
 	}
 }
 
-static bool receive(struct node *node)
+static bool receive_messages(struct remote_fs *fs)
 {
-	if (!wire_fill(&node->wire))
+	if (!wire_fill(&fs->wire))
 		return false;
-	node->silent_ms = now_ms() + SILENCE_MS;
-	return wire_handle(&node->wire, on_message, node);
+	fs->deadline_ms = now_ms() + PEER_TIMEOUT_MS;
+	return wire_dispatch(&fs->wire, on_message, fs);
 }
 
-static void on_notifier_event(struct node *node)
+/* Sends the response or control result that a notifier thread has passed to the main thread. */
+static void deliver_notifier_item(struct remote_fs *fs)
 {
 	struct notification *notification;
-	if (read(node->events, &notification, sizeof notification) != sizeof notification)
+	if (read(fs->notifier_pipe, &notification, sizeof notification) != sizeof notification)
 		return;
-	if (notification->kind == NOTIFICATION_ANSWER)
-		give_kernel(&node->devices, notification->bytes, notification->length);
+	if (notification->kind == NOTIFICATION_RESPONSE)
+		kernel_send(&fs->devices, notification->bytes, notification->length);
 	else
-		wire_send(&node->wire, MESSAGE_SHOWN, &notification->result, sizeof notification->result,
-		          NULL, 0);
-	sem_post(&notification->is_passed_on);
+		wire_send(&fs->wire, MESSAGE_CONTROL_RESULT, &notification->result,
+		          sizeof notification->result, NULL, 0);
+	sem_post(&notification->delivered);
 }
 
-static bool take_turn(struct node *node)
+static bool poll_once(struct remote_fs *fs)
 {
-	enum { FROM_CALLER, TO_CALLER, CALLER, SYSTEM, EVENTS, COUNT };
-	struct wire *wire = &node->wire;
+	enum { FROM_SERVER, TO_SERVER, CALLER_MOUNT, SYSTEM_MOUNT, NOTIFIERS, COUNT };
+	struct wire *wire = &fs->wire;
 	struct pollfd watched[COUNT] = {
-		[FROM_CALLER] = {.fd = wire->input, .events = POLLIN},
-		[TO_CALLER] = {.fd = buffer_length(&wire->queued) > 0 ? wire->output : -1, .events = POLLOUT},
-		/* Processes that write faster than the network wait here. */
-		[CALLER] = {.fd = wire_is_choked(wire) ? -1 : node->devices.caller, .events = POLLIN},
-		[SYSTEM] = {.fd = wire_is_choked(wire) ? -1 : node->devices.system, .events = POLLIN},
-		[EVENTS] = {.fd = node->events, .events = POLLIN},
+		[FROM_SERVER] = {.fd = wire->input, .events = POLLIN},
+		[TO_SERVER] = {.fd = buffer_length(&wire->queued) > 0 ? wire->output : -1, .events = POLLOUT},
+		/* Backpressure: processes that write faster than the network block until the queue drains. */
+		[CALLER_MOUNT] = {.fd = wire_is_congested(wire) ? -1 : fs->devices.caller, .events = POLLIN},
+		[SYSTEM_MOUNT] = {.fd = wire_is_congested(wire) ? -1 : fs->devices.system, .events = POLLIN},
+		[NOTIFIERS] = {.fd = fs->notifier_pipe, .events = POLLIN},
 	};
-	if (poll(watched, COUNT, ms_until(node->silent_ms)) < 0)
+	if (poll(watched, COUNT, ms_until(fs->deadline_ms)) < 0)
 		return errno == EINTR;
-	if (watched[FROM_CALLER].revents && !receive(node))
+	if (watched[FROM_SERVER].revents && !receive_messages(fs))
 		return false;
-	if ((watched[CALLER].revents && !pass_requests(node, node->devices.caller)) ||
-	    (watched[SYSTEM].revents && !pass_requests(node, node->devices.system)))
+	if ((watched[CALLER_MOUNT].revents && !handle_kernel_requests(fs, fs->devices.caller)) ||
+	    (watched[SYSTEM_MOUNT].revents && !handle_kernel_requests(fs, fs->devices.system)))
 		return false;
-	if (watched[EVENTS].revents)
-		on_notifier_event(node);
-	return now_ms() < node->silent_ms && wire_flush(wire);
+	if (watched[NOTIFIERS].revents)
+		deliver_notifier_item(fs);
+	return now_ms() < fs->deadline_ms && wire_flush(wire);
 }
 
-int mount_files(uid_t user, gid_t group)
+int run_mount(uid_t user, gid_t group)
 {
-	int events[2];
-	struct node node = {.wire = {.input = STDIN_FILENO, .output = STDOUT_FILENO}};
+	int notifier_pipe[2];
+	struct remote_fs fs = {.wire = {.input = STDIN_FILENO, .output = STDOUT_FILENO}};
 	umask(022);
 	signal(SIGPIPE, SIG_IGN);
 	signal(SIGHUP, SIG_IGN);
-	/* A core dump would go into the view, which only this process serves. */
+	/* A core dump would be written to the filesystem that this process itself serves. */
 	setrlimit(RLIMIT_CORE, &(struct rlimit){0});
-	node.proc = open("/proc", O_PATH | O_DIRECTORY | O_CLOEXEC);
-	store_open(&node.store);
-	if (view_open(&node, user, group) < 0)
+	fs.proc = open("/proc", O_PATH | O_DIRECTORY | O_CLOEXEC);
+	disk_cache_open(&fs.disk_cache);
+	if (namespace_create(&fs, user, group) < 0)
 		return 1;
-	struct greeting greeting = {FILES_VERSION, (uint32_t)getpid(), node.knows_everybody};
-	if (!watchdog_start(&node) || pipe2(events, O_CLOEXEC) < 0 ||
-	    !notifier_start(&node.names, &node, events[1]) ||
-	    !notifier_start(&node.contents, &node, events[1])) {
-		complain("cannot show your files there: %s", strerror(errno));
+	struct hello hello = {FILES_VERSION, (uint32_t)getpid(), fs.maps_all_ids};
+	if (!watchdog_start(&fs) || pipe2(notifier_pipe, O_CLOEXEC) < 0 ||
+	    !notifier_start(&fs.dentry_notifier, &fs, notifier_pipe[1]) ||
+	    !notifier_start(&fs.content_notifier, &fs, notifier_pipe[1])) {
+		print_diagnostic("cannot mount the remote filesystem: %s", strerror(errno));
 		return 1;
 	}
-	node.contents.next = &node.names;
-	node.events = events[0];
-	node.silent_ms = now_ms() + SILENCE_MS;
+	fs.content_notifier.control_successor = &fs.dentry_notifier;
+	fs.notifier_pipe = notifier_pipe[0];
+	fs.deadline_ms = now_ms() + PEER_TIMEOUT_MS;
 	set_nonblocking(STDIN_FILENO);
 	set_nonblocking(STDOUT_FILENO);
-	buffer_append(&node.wire.queued, FILES_PREAMBLE, sizeof FILES_PREAMBLE - 1);
-	wire_send(&node.wire, MESSAGE_GREETING, &greeting, sizeof greeting, NULL, 0);
-	/* Order 0 makes the root. */
-	notifier_add(&node.contents, NOTIFICATION_SHOW, &(uint32_t){0}, sizeof(uint32_t));
-	while (take_turn(&node))
+	buffer_append(&fs.wire.queued, FILES_PREAMBLE, sizeof FILES_PREAMBLE - 1);
+	wire_send(&fs.wire, MESSAGE_HELLO, &hello, sizeof hello, NULL, 0);
+	/*
+	 * Queue the control command with the reserved ID 0, which makes a notifier thread run
+	 * namespace_pivot_root.
+	 */
+	notifier_add(&fs.content_notifier, NOTIFICATION_CONTROL, &(uint32_t){0}, sizeof(uint32_t));
+	while (poll_once(&fs))
 		continue;
-	/* The notifiers may be blocked. The exit of this thread frees them, and all who wait for files (watchdog.c). */
+	/*
+	 * Exit without joining the notifier threads, which may be blocked. Exiting unblocks them, and also
+	 * every process that is waiting for a forwarded file (watchdog.c).
+	 */
 	_exit(0);
 }

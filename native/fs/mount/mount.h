@@ -1,9 +1,11 @@
 /*
- * `dsh-files mount`: shows the caller's files on a node. It passes the requests of the node's kernel on to
- * `dsh-files serve`, and the answers back.
+ * `dsh-files mount`: the remote filesystem. It mounts the caller's files on a remote node with FUSE, passes the
+ * kernel's requests through to the file server (`dsh-files serve`), and returns the responses.
+ *
+ * This header declares the state and functions that the files in this directory share.
  */
-#ifndef DSH_NODE_H
-#define DSH_NODE_H
+#ifndef DSH_FS_MOUNT_H
+#define DSH_FS_MOUNT_H
 
 #include <limits.h>
 #include <pthread.h>
@@ -18,195 +20,324 @@
 #include "wire.h"
 
 /*
- * /dev/fuse for each of the two mounts. Both show all files of the caller, by the same nodeids. No command
- * changes or locks a file by `system`, so its kernel need not tell who opens and closes files.
+ * The /dev/fuse descriptors of the two FUSE mounts: the read-write `caller` mount, and the read-only `system`
+ * mount, which provides directories such as /usr. Both contain all of the caller's files, under the same
+ * nodeids (FUSE's inode IDs). No command modifies or locks a file through `system`, so the kernel need not
+ * report opens and closes on that mount.
  */
-struct devices {
+struct fuse_devices {
 	int caller;
 	int system;
 };
 
-/* An entry in the queue of a notifier. */
+/*
+ * An item in the queue of a notifier thread (see below): a FUSE notification, or a response or control command
+ * that must wait for earlier notifications.
+ */
 struct notification {
 	struct notification *next;
 	enum notification_kind {
+		/* A FUSE notification to write to both mounts. */
 		NOTIFICATION_FOR_KERNEL,
-		/* An answer that must not overtake the notifications before it. */
-		NOTIFICATION_ANSWER,
-		/* The body of MESSAGE_SHOW. It comes after the notifications of this notifier and of the next one. */
-		NOTIFICATION_SHOW,
+		/* A response that must not overtake earlier notifications. */
+		NOTIFICATION_RESPONSE,
+		/*
+		 * The body of MESSAGE_CONTROL. The control command runs once the earlier items of this notifier
+		 * and of its `control_successor` have been processed.
+		 */
+		NOTIFICATION_CONTROL,
 	} kind;
-	/* Of NOTIFICATION_SHOW. */
-	struct result result;
-	/* The main thread posts it when it has passed on the answer or the result. */
-	sem_t is_passed_on;
+	/* The result of a NOTIFICATION_CONTROL. */
+	struct control_result result;
+	/* Posted by the main thread once it has delivered the response or the result. */
+	sem_t delivered;
 	size_t length;
 	_Alignas(uint64_t) uint8_t bytes[];
 };
 
 /*
- * A thread that writes notifications to /dev/fuse, in order. Such a write blocks while a lookup in the same
- * directory waits for its answer, so the thread that gives the answers must not do it.
+ * A thread that writes notifications to /dev/fuse in order. Such a write blocks while a lookup in the same
+ * directory is pending. The main thread delivers the response to that lookup, so it would deadlock if it wrote
+ * the notification itself.
  */
 struct notifier {
-	const struct node *node;
-	/* A pipe to the main thread, which gets the address of each notification that it must pass on. */
-	int events;
-	/* Of errno, if the thread could not start. */
+	const struct remote_fs *fs;
+	/*
+	 * A pipe to the main thread. It carries the address of each queue item whose response or result the
+	 * main thread must deliver.
+	 */
+	int pipe_to_main;
+	/* An errno value if the thread failed to initialize, otherwise 0. */
 	int error;
-	sem_t is_started;
+	sem_t started;
 	pthread_mutex_t lock;
-	pthread_cond_t is_new;
+	pthread_cond_t not_empty;
 	struct notification *first;
 	struct notification **last;
-	/* With the one that is being written. */
-	size_t open_count;
-	/* Its notifications must be written, too, before a path is shown. */
-	struct notifier *next;
+	/* The number of queued items, including the one in progress. */
+	size_t pending_count;
+	/*
+	 * The notifier to which this one passes control commands, so that both queues drain before a command
+	 * runs. If NULL, this notifier runs the commands itself.
+	 */
+	struct notifier *control_successor;
 };
 
-/* What came before any program on this node has asked for it. */
-struct prefetched {
-	/* Both by nodeid. */
+/* The in-memory cache of content and attributes that arrived before any process requested them. */
+struct prefetch_cache {
+	/* Both maps are keyed by nodeid. */
 	struct map contents;
 	struct map attributes;
 	size_t content_bytes;
-	/* The name that was removed last: the body of MESSAGE_REMOVED. */
-	uint64_t removed_from;
-	char removed[NAME_MAX + 1];
+	/*
+	 * The only cached negative entry, that is, a name that is known not to exist. These fields hold the
+	 * nodeid of its directory and the name, which is the most recently removed one (MESSAGE_REMOVED).
+	 */
+	uint64_t removed_name_directory;
+	char removed_name[NAME_MAX + 1];
 };
 
+/*
+ * The open file handles that have been used to write or lock, and the directory handles that use the readdir
+ * cache.
+ */
 struct handles {
-	/* Of struct handle: by its number, and by the number of its pending FLUSH. */
+	/* Two indexes of struct handle: by handle ID, and by the request ID of the handle's pending FLUSH. */
 	struct map by_id;
 	struct map by_flush;
-	/* By nodeid and mount: directories of which an open handle uses the kernel's cached listing. */
+	/*
+	 * The directories that have an open handle using the kernel's readdir cache, keyed by nodeid and mount.
+	 */
 	struct map cached_directories;
 };
 
-struct node {
-	/* Only the main thread has `devices`; notifiers use the clones (watchdog.c). */
-	struct devices devices;
-	struct devices clones;
-	/* A pipe that tells the watchdog when the last thread has exited. */
-	int notifier_lifeline;
-	/* This node's /proc. */
+/* The state of the remote filesystem. */
+struct remote_fs {
+	/*
+	 * Only the main thread holds `devices`. Notifier threads use `clones`, which are further descriptors
+	 * for the same FUSE connections (watchdog.c).
+	 */
+	struct fuse_devices devices;
+	struct fuse_devices clones;
+	/*
+	 * The write end of a pipe that every thread holds open. End of file on the pipe tells the watchdog that
+	 * the last thread has exited.
+	 */
+	int all_threads_lifeline;
+	/* A descriptor for the remote node's /proc. */
 	int proc;
-	/* The kernel knows all users of the caller's machine, not only the caller. */
-	bool knows_everybody;
-	/* The other end of the notifiers' pipe. */
-	int events;
+	/* True if the user namespace maps all IDs of the local node, not only the caller's. */
+	bool maps_all_ids;
+	/* The read end of the pipe through which the notifiers pass items to the main thread. */
+	int notifier_pipe;
 	struct wire wire;
-	/* Notifications about names, and about contents. */
-	struct notifier names;
-	struct notifier contents;
-	/* By nodeid: files that were opened, not made, and then written or locked. */
-	struct map changed;
+	/* The notifiers for dentry invalidations and for content invalidations. */
+	struct notifier dentry_notifier;
+	struct notifier content_notifier;
+	/*
+	 * The nodeids of the files that a process has locked, or has written through a handle other than the
+	 * one that created the file.
+	 */
+	struct map written_or_locked;
 	struct handles handles;
-	/* By nodeid: files whose name may mean another one now, though the kernel may not have known that. */
+	/*
+	 * The files that may have been replaced by another file at the same path, while the kernel still caches
+	 * the old dentry. The key is the nodeid. The value is the PID of the last process whose open failed
+	 * with ESTALE, or an arbitrary non-NULL pointer if no open has failed yet.
+	 */
 	struct map replaced;
-	struct prefetched prefetched;
-	/* Of the list for which the kernel has asked last; `directory` 0: there is more of it. */
-	struct list_end list_end;
-	/* How many were passed on to the caller's machine, and the last that has written a file, by its nodeid. */
+	struct prefetch_cache prefetched;
+	/*
+	 * The readdir offset at which the most recently read directory ends. Its `directory` field is 0 until
+	 * the file server has reported that offset.
+	 */
+	struct readdir_end readdir_end;
+	/*
+	 * The number of requests forwarded so far. For each file, `last_writes` holds the value that
+	 * `request_count` had when the file was last written. The array is indexed by a hash of the nodeid.
+	 */
 	uint64_t request_count;
 	uint64_t last_writes[1024];
-	struct store store;
-	int64_t silent_ms;
+	struct disk_cache disk_cache;
+	/*
+	 * The monotonic time at which this process disconnects, unless more data arrives from the file server.
+	 */
+	int64_t deadline_ms;
 };
 
+/* mount.c */
+
 /*
- * mount.c: serves the kernel until the other end is gone. Then all files of the view are gone as well. `user` and
- * `group` are the caller's numbers on his own machine.
+ * Mounts and serves the remote filesystem, then exits the process when the file server disconnects. All forwarded
+ * files become inaccessible at that point. `user` and `group` are the caller's IDs on the local node. Returns an
+ * exit status only if setup fails.
  */
-int mount_files(uid_t user, gid_t group);
+int run_mount(uid_t user, gid_t group);
 
-/* passthrough.c: reads the next requests of one mount. False: the kernel has taken the files away. */
-bool pass_requests(struct node *node, int kernel);
-/* Keeps them until they change, unless a program here has written the file since. */
-void keep_attributes(struct node *node, const struct known_attributes *known);
-/* The same. `length` is that of the message. */
-void keep_content(struct node *node, const struct known_content *known, const void *content, size_t length);
+/* passthrough.c */
 
-/* fuse-device.c: an answer, or a notification for both mounts, as the kernel expects it. */
-void give_kernel(const struct devices *devices, const void *bytes, size_t length);
-void answer_kernel(const struct node *node, const struct fuse_in_header *request, int error, const void *body,
-                   size_t length);
-bool is_of_system(const struct fuse_in_header *head);
+/* Reads and handles a batch of requests from one FUSE device. Returns false if the filesystem was unmounted. */
+bool handle_kernel_requests(struct remote_fs *fs, int device);
+/*
+ * Caches attributes that the file server has pushed (sent without a request). Ignores them if a process on this
+ * node has written to the file since the file server read them.
+ */
+void cache_pushed_attributes(struct remote_fs *fs, const struct pushed_attributes *pushed);
+/* Caches pushed content of `length` bytes, under the same condition as cache_pushed_attributes. */
+void cache_pushed_content(struct remote_fs *fs, const struct pushed_content *pushed, const void *content,
+                          size_t length);
 
-/* fast-path.c. False: only the caller's machine knows the answer, or must hear of it. */
-bool answer_here(struct node *node, const struct fuse_in_header *head);
-/* The body of MESSAGE_LIST_END. */
-void note_list_end(struct node *node, const struct list_end *end, size_t length);
+/* fuse-device.c */
 
-/* file-handles.c: a write or a lock through this handle is sent to the caller's machine. */
-void handles_note_change(struct handles *handles, uint64_t id, bool is_lock);
-bool handles_has_changed(const struct handles *handles, uint64_t id);
-/* A FLUSH is sent. Returns true if the handle has unconfirmed changes, so that the close must wait for the answer. */
-bool handles_begin_flush(struct handles *handles, uint64_t id, uint64_t request);
-/* A successful answer to such a FLUSH confirms the changes that were sent before it. */
-void handles_note_answer(struct handles *handles, const struct fuse_out_header *answer, size_t length);
-/* Forgets the handle. Returns true if the caller's machine may still have locks or a write error for it. */
+/* Writes a complete FUSE response to the mount that made the request, or a notification to both mounts. */
+void kernel_send(const struct fuse_devices *devices, const void *bytes, size_t length);
+/* Responds to `request`. `error` is a positive errno value, or 0. */
+void kernel_respond(const struct remote_fs *fs, const struct fuse_in_header *request, int error,
+                    const void *body, size_t length);
+/* Returns true if the request came from the read-only mount of system directories. */
+bool is_system_mount(const struct fuse_in_header *header);
+
+/* fast-path.c */
+
+/* Completes a request without a round trip if possible. Returns false if it must go to the file server. */
+bool try_fast_path(struct remote_fs *fs, const struct fuse_in_header *header);
+/* Records a MESSAGE_READDIR_END, so that the kernel's final READDIR needs no round trip. */
+void record_readdir_end(struct remote_fs *fs, const struct readdir_end *end, size_t length);
+
+/* file-handles.c */
+
+/* Records that a write or a lock request on this handle is being sent to the file server. */
+void handles_record_write_or_lock(struct handles *handles, uint64_t id, bool is_lock);
+/* Returns true if the handle has been used to write or lock. */
+bool handles_has_written_or_locked(const struct handles *handles, uint64_t id);
+/*
+ * Records that a FLUSH is being sent. Returns true if the file server has not yet confirmed some write or lock
+ * request on the handle. In that case, close(2) must wait for the response to the FLUSH.
+ */
+bool handles_begin_flush(struct handles *handles, uint64_t id, uint64_t request_id);
+/*
+ * Inspects a response. If it reports that a recorded FLUSH succeeded, the write and lock requests sent before
+ * that FLUSH count as confirmed.
+ */
+void handles_record_response(struct handles *handles, const struct fuse_out_header *response, size_t length);
+/* Frees the handle's state. Returns true if the file server may still hold locks or a write error for it. */
 bool handles_release(struct handles *handles, uint64_t id);
-/* Returns the answer to OPENDIR. Pass its `fh` to handles_release_directory. */
+/* Returns the response to OPENDIR. Pass its `fh` to handles_release_directory. */
 struct fuse_open_out handles_open_directory(struct handles *handles, uint64_t directory);
+/*
+ * Releases a directory handle, so that the next handle for that directory may use the kernel's readdir cache.
+ */
 void handles_release_directory(struct handles *handles, uint64_t id);
 
-/* notifier.c: returns false and errno if the thread cannot start. */
-bool notifier_start(struct notifier *notifier, const struct node *node, int events);
+/* notifier.c */
+
+/*
+ * Starts the notifier's thread. `pipe_to_main` is the write end of the pipe to the main thread. Returns false
+ * and sets errno on failure.
+ */
+bool notifier_start(struct notifier *notifier, const struct remote_fs *fs, int pipe_to_main);
+/* Returns true if the notifier has no item queued or in progress. */
 bool notifier_is_idle(struct notifier *notifier);
+/* Appends a copy of `bytes` to the notifier's queue. Thread-safe. */
 void notifier_add(struct notifier *notifier, enum notification_kind kind, const void *bytes, size_t length);
 
-/* watchdog.c: call it before any thread starts. Both return false and errno if they fail. */
-bool watchdog_start(struct node *node);
-/* Gives the calling thread a descriptor table of its own, with only what a notifier needs. */
-bool isolate_notifier(const struct node *node, int events);
+/* watchdog.c */
 
-/* namespace-usage.c: whether any process other than dsh's own uses the view. `proc` is the node's /proc. */
-bool is_view_in_use(int proc);
-
-/* prefetch-cache.c: `store` is a FUSE_NOTIFY_STORE of a whole file. */
-void prefetched_keep(struct prefetched *prefetched, const void *store, size_t length);
-/* A program opens the file: gives its content to the kernel. False: there is none. */
-bool prefetched_give(struct prefetched *prefetched, uint64_t nodeid, int kernel);
-/* The same for a file that programs may have opened already. */
-void prefetched_keep_content(struct prefetched *prefetched, uint64_t nodeid, const void *bytes,
-                             size_t length);
-/* Where the content is that the request wants, and its length; or NULL. */
-const void *prefetched_find(const struct prefetched *prefetched, uint64_t nodeid,
-                            const struct fuse_read_in *wanted, size_t *length);
-void prefetched_keep_attributes(struct prefetched *prefetched, const struct known_attributes *known);
 /*
- * A program on this node has written the file. If that has made all of a small file, its content is known, and
- * programs read it soon. The size is known only to who has made the file.
+ * Forks the watchdog, a process that fails FUSE requests once the main thread has exited. Call it before
+ * starting any thread. Returns false and sets errno on failure.
  */
-void prefetched_note_write(struct prefetched *prefetched, uint64_t nodeid, const struct fuse_write_in *in);
-void prefetched_keep_removed(struct prefetched *prefetched, const void *removed, size_t length);
-/* Something may have made that name; `directory` 0: any. */
-void prefetched_forget_removed(struct prefetched *prefetched, uint64_t directory);
-/* The file has changed, or the kernel has forgotten it. */
-void prefetched_drop(struct prefetched *prefetched, uint64_t nodeid);
-
-/* user-namespace.c: false, and errno, if that is not possible. `user` and `group` are the caller's at home. */
-bool enter_namespaces(struct node *node, uid_t user, gid_t group);
-
-/* view.c: moves this process into new namespaces, and opens both mounts. Returns 0, or -1 after a message. */
-int view_open(struct node *node, uid_t user, gid_t group);
+bool watchdog_start(struct remote_fs *fs);
 /*
- * Makes the root of the view, and then carries out orders such as `caller PATH`. Both return 0 or the error. They
- * ask for files, so these must be served meanwhile.
+ * Gives the calling thread a private descriptor table with only what a notifier needs. Returns false and sets
+ * errno on failure.
  */
-int view_enter(void);
-int view_show(const char *order);
+bool unshare_notifier_descriptors(const struct remote_fs *fs, int pipe_to_main);
+
+/* namespace-usage.c */
+
+/* Returns true if any process other than dsh's own uses the mount namespace. `proc` is the node's /proc. */
+bool is_namespace_in_use(int proc);
+
+/* prefetch-cache.c */
+
+/* Caches a copy of a FUSE_NOTIFY_STORE that holds a whole file, until a process opens the file. */
+void prefetch_put_notification(struct prefetch_cache *prefetched, const void *notification, size_t length);
 /*
- * bind-mounts.c: shows at `target` what a part of the view (`caller`, `system` or `node`) has at `path`, unless it is there
- * already. Returns 0 or the error.
+ * Moves a file's prefetched content into the kernel's page cache. Call it when a process opens the file.
+ * Returns false if there is no such content.
  */
-int bind_part(const char *part, const char *path, const char *target);
-/* open-in-root.c: opens a path (O_PATH) as it is below that root, whose links may be absolute. Returns -1 and errno if it cannot. */
-int open_below(const char *root, const char *path);
+bool prefetch_store_in_kernel(struct prefetch_cache *prefetched, uint64_t nodeid, int device);
+/*
+ * Caches a copy of the content of a file that may already be open. Such content is used only to respond to READ
+ * requests, and is never stored in the page cache.
+ */
+void prefetch_put_content(struct prefetch_cache *prefetched, uint64_t nodeid, const void *bytes,
+                          size_t length);
+/* Returns the cached bytes that a READ requests and sets `*length`, or returns NULL on a miss. */
+const void *prefetch_find(const struct prefetch_cache *prefetched, uint64_t nodeid,
+                          const struct fuse_read_in *request, size_t *length);
+/* Replaces a file's cached attributes, and drops its cached content if the size differs. */
+void prefetch_put_attributes(struct prefetch_cache *prefetched, const struct pushed_attributes *pushed);
+/*
+ * Updates the cache after a process on this node has written to a file. The content of a small file that
+ * started out empty is retained, because programs soon read it back. If the write uses the handle that created
+ * the file, the cached size is updated. A write through any other handle drops the cached attributes.
+ */
+void prefetch_apply_write(struct prefetch_cache *prefetched, uint64_t nodeid, const struct fuse_write_in *in);
+/* Caches the body of MESSAGE_REMOVED as a negative entry, replacing the previous one. */
+void prefetch_put_negative_entry(struct prefetch_cache *prefetched, const void *removed, size_t length);
+/*
+ * Drops the negative entry if it is in `directory`, because the name may exist again. A `directory` of 0
+ * matches any directory.
+ */
+void prefetch_drop_negative_entry(struct prefetch_cache *prefetched, uint64_t directory);
+/* Drops a file's content and attributes, because the file has changed or the kernel has evicted its inode. */
+void prefetch_invalidate(struct prefetch_cache *prefetched, uint64_t nodeid);
+
+/* user-namespace.c */
+
+/*
+ * Moves this process into a new mount namespace and a new user namespace. No user namespace is created if both
+ * the caller and this process run as root. `user` and `group` are the caller's IDs on the local node. Returns
+ * false and sets errno on failure.
+ */
+bool enter_namespaces(struct remote_fs *fs, uid_t user, gid_t group);
+
+/* mount-namespace.c */
+
+/* Enters new namespaces and creates both FUSE mounts. Returns 0, or -1 after printing an error. */
+int namespace_create(struct remote_fs *fs, uid_t user, gid_t group);
+/*
+ * Makes the caller's `/` the root of the mount namespace and mounts the node-local paths over it. Returns 0 or
+ * an errno value. It accesses the FUSE mounts, so another thread must be serving them.
+ */
+int namespace_pivot_root(void);
+/*
+ * Runs a control command such as `caller PATH` (see MESSAGE_CONTROL). Returns 0 or an errno value. It accesses
+ * the FUSE mounts, so another thread must be serving them.
+ */
+int namespace_run_control_command(const char *command);
+
+/* bind-mounts.c */
+
+/*
+ * Bind-mounts `path` at `target`, unless it is already mounted there. `path` is resolved in /.dsh/TREE, where
+ * `tree` is `caller`, `system` or `node` (see mount-namespace.c). Returns 0 or an errno value.
+ */
+int bind_from_tree(const char *tree, const char *path, const char *target);
+
+/* open-in-root.c */
+
+/*
+ * Opens an absolute path with O_PATH, resolving the path and its symlinks as if the directory `root` were `/`.
+ * Returns a descriptor that must be closed after use, or -1 with errno set.
+ */
+int open_in_root(const char *root, const char *path);
 
 /* gpu-drivers.c */
-void show_drivers(void);
+
+/* Fills /.dsh/gpu with symlinks to the node's GPU driver files, if it has any. */
+void link_gpu_drivers(void);
 
 #endif

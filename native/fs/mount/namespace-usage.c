@@ -1,4 +1,4 @@
-/* Finds out whether any process still uses the view, such as a daemon that a command has started. */
+/* Detects whether any process, such as a daemon that a command started, still uses the mount namespace. */
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -9,70 +9,79 @@
 
 #include "mount.h"
 
-/* What identifies the view. */
-struct view {
+/* The mount namespace and the root directory of a thread. */
+struct mount_context {
 	struct statx namespace;
 	struct statx root;
 };
 
-/* Never asks a file system, because the main thread must not wait for the one that it serves. */
-static bool read_view(int thread, struct view *view)
+/*
+ * Reads a thread's mount context from its /proc directory. Uses only cached attributes, because the main thread
+ * must not wait for the filesystem that it serves.
+ */
+static bool read_mount_context(int task_directory, struct mount_context *context)
 {
-	return statx(thread, "ns/mnt", AT_STATX_DONT_SYNC, 0, &view->namespace) == 0 &&
-	       statx(thread, "root", AT_STATX_DONT_SYNC, 0, &view->root) == 0;
+	return statx(task_directory, "ns/mnt", AT_STATX_DONT_SYNC, 0, &context->namespace) == 0 &&
+	       statx(task_directory, "root", AT_STATX_DONT_SYNC, 0, &context->root) == 0;
 }
 
-/* A sandbox has another mount namespace, and a chroot may have another root, so either one counts. */
-static bool is_same_view(const struct view *one, const struct view *other)
+/*
+ * Returns true if two threads have the same mount namespace, or root directories on the same filesystem. Both
+ * tests are needed: a sandboxed process has its own mount namespace but the same root filesystem, and a process
+ * in a chroot has the same namespace but may have another root filesystem.
+ */
+static bool shares_mounts(const struct mount_context *one, const struct mount_context *other)
 {
 	return one->namespace.stx_ino == other->namespace.stx_ino ||
 	       (one->root.stx_dev_major == other->root.stx_dev_major &&
 	        one->root.stx_dev_minor == other->root.stx_dev_minor);
 }
 
-/* This process, its watchdog, and supervisors that wait for the next command. */
-static bool is_part_of_dsh(int thread)
+/*
+ * Returns true if the task runs one of dsh's own programs, as this process, its watchdog and supervisors do.
+ */
+static bool is_dsh_process(int task_directory)
 {
 	char program[PATH_MAX];
-	ssize_t length = readlinkat(thread, "exe", program, sizeof program - 1);
+	ssize_t length = readlinkat(task_directory, "exe", program, sizeof program - 1);
 	program[length > 0 ? length : 0] = '\0';
 	char *name = strrchr(program, '/');
 	if (name == NULL)
 		return false;
-	/* The kernel appends " (deleted)" after an upgrade. */
+	/* The kernel appends " (deleted)" to the path once an upgrade has replaced the executable. */
 	name[strcspn(name, " ")] = '\0';
 	return strcmp(name, "/dsh-files") == 0 || strcmp(name, "/dshexec-serve") == 0;
 }
 
-/* Searches the processes of /proc, or the threads of /proc/PID/task. */
-static bool has_user(int parent, const char *name, const struct view *own)
+/* Searches the processes in /proc, or the threads in /proc/PID/task, for one that uses the namespace. */
+static bool any_entry_uses_namespace(int parent, const char *name, const struct mount_context *own_context)
 {
 	DIR *entries = fdopendir(openat(parent, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC));
 	bool is_found = false;
 	for (const struct dirent *each; entries != NULL && !is_found && (each = readdir(entries)) != NULL;) {
-		struct view view;
+		struct mount_context context;
 		if (each->d_name[0] < '1' || each->d_name[0] > '9')
 			continue;
-		int thread = openat(dirfd(entries), each->d_name, O_PATH | O_DIRECTORY | O_CLOEXEC);
-		if (thread < 0)
+		int task_directory = openat(dirfd(entries), each->d_name, O_PATH | O_DIRECTORY | O_CLOEXEC);
+		if (task_directory < 0)
 			continue;
-		if (read_view(thread, &view))
-			is_found = is_same_view(&view, own) && !is_part_of_dsh(thread);
+		if (read_mount_context(task_directory, &context))
+			is_found = shares_mounts(&context, own_context) && !is_dsh_process(task_directory);
 		else if (errno == ENOENT)
-			/* The main thread has exited, but others may still run. */
-			is_found = has_user(thread, "task", own);
-		close(thread);
+			/* The process's main thread has exited, but its other threads may still be running. */
+			is_found = any_entry_uses_namespace(task_directory, "task", own_context);
+		close(task_directory);
 	}
 	if (entries != NULL)
 		closedir(entries);
 	return is_found;
 }
 
-bool is_view_in_use(int proc)
+bool is_namespace_in_use(int proc)
 {
-	struct view own;
+	struct mount_context own_context;
 	int self = openat(proc, "self", O_PATH | O_DIRECTORY | O_CLOEXEC);
-	bool is_known = read_view(self, &own);
+	bool has_context = read_mount_context(self, &own_context);
 	close(self);
-	return is_known && has_user(proc, ".", &own);
+	return has_context && any_entry_uses_namespace(proc, ".", &own_context);
 }

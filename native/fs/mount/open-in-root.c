@@ -1,3 +1,4 @@
+/* Opens a path relative to an alternative root directory, with openat2(2) and RESOLVE_IN_ROOT. */
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/openat2.h>
@@ -6,8 +7,11 @@
 
 #include "mount.h"
 
-/* Kernels before 5.6 follow absolute links to other places. */
-int open_below(const char *root, const char *path)
+/*
+ * Kernels before 5.6 lack openat2. On such a kernel, this function falls back to openat, which lets absolute
+ * symlinks escape the root.
+ */
+int open_in_root(const char *root, const char *path)
 {
 	struct open_how how = {.flags = O_PATH | O_CLOEXEC, .resolve = RESOLVE_IN_ROOT};
 	int directory = open(root, O_PATH | O_DIRECTORY | O_CLOEXEC);

@@ -1,145 +1,158 @@
-/* Requests of the node's kernel: most of them are passed on to the caller's machine. */
+/*
+ * Reads FUSE requests from the remote kernel and passes them through to the file server, updating the caches on
+ * the way. Writes are acknowledged immediately (write-behind).
+ */
 #include <errno.h>
 #include <unistd.h>
 
 #include "mount.h"
 
-/* Files may share a place, and then a file seems to be written when another one is. */
-static uint64_t *last_write(struct node *node, uint64_t nodeid)
+/*
+ * Returns the file's entry in `last_writes`. A hash collision is harmless: the file merely appears to have been
+ * written, which causes a cache miss.
+ */
+static uint64_t *last_write_slot(struct remote_fs *fs, uint64_t nodeid)
 {
-	return &node->last_writes[nodeid % (sizeof node->last_writes / sizeof node->last_writes[0])];
+	return &fs->last_writes[nodeid % (sizeof fs->last_writes / sizeof fs->last_writes[0])];
 }
 
-void keep_attributes(struct node *node, const struct known_attributes *known)
+void cache_pushed_attributes(struct remote_fs *fs, const struct pushed_attributes *pushed)
 {
-	if (known->request_count >= *last_write(node, known->nodeid))
-		prefetched_keep_attributes(&node->prefetched, known);
+	if (pushed->request_count >= *last_write_slot(fs, pushed->nodeid))
+		prefetch_put_attributes(&fs->prefetched, pushed);
 }
 
-void keep_content(struct node *node, const struct known_content *known, const void *content, size_t length)
+void cache_pushed_content(struct remote_fs *fs, const struct pushed_content *pushed, const void *content,
+                          size_t length)
 {
-	if (known->request_count >= *last_write(node, known->nodeid))
-		prefetched_keep_content(&node->prefetched, known->nodeid, content, length);
+	if (pushed->request_count >= *last_write_slot(fs, pushed->nodeid))
+		prefetch_put_content(&fs->prefetched, pushed->nodeid, content, length);
 }
 
-static void note_change(struct node *node, const struct fuse_in_header *head)
+static void track_write_or_lock(struct remote_fs *fs, const struct fuse_in_header *header)
 {
-	const struct fuse_write_in *in = (const void *)(head + 1);
-	if (head->opcode != FUSE_WRITE || (in->fh & MADE_HANDLE) == 0)
-		map_put(&node->changed, head->nodeid, node);
-	if (head->opcode == FUSE_WRITE) {
-		handles_note_change(&node->handles, in->fh, false);
-		*last_write(node, head->nodeid) = node->request_count;
-		prefetched_note_write(&node->prefetched, head->nodeid, in);
+	const struct fuse_write_in *in = (const void *)(header + 1);
+	if (header->opcode != FUSE_WRITE || (in->fh & CREATED_HANDLE_BIT) == 0)
+		map_put(&fs->written_or_locked, header->nodeid, fs);
+	if (header->opcode == FUSE_WRITE) {
+		handles_record_write_or_lock(&fs->handles, in->fh, false);
+		*last_write_slot(fs, header->nodeid) = fs->request_count;
+		prefetch_apply_write(&fs->prefetched, header->nodeid, in);
 	}
 }
 
-static void forget(struct node *node, uint64_t nodeid, bool is_of_system)
+static void forget_inode(struct remote_fs *fs, uint64_t nodeid, bool is_system_mount)
 {
-	if (!is_of_system) {
-		map_put(&node->changed, nodeid, NULL);
-		map_put(&node->replaced, nodeid, NULL);
+	if (!is_system_mount) {
+		map_put(&fs->written_or_locked, nodeid, NULL);
+		map_put(&fs->replaced, nodeid, NULL);
 	}
-	prefetched_drop(&node->prefetched, nodeid);
-	paths_drop(&node->store.paths, nodeid);
+	prefetch_invalidate(&fs->prefetched, nodeid);
+	path_table_remove(&fs->disk_cache.paths, nodeid);
 }
 
-static void forget_files(struct node *node, const struct fuse_in_header *head)
+static void handle_forget(struct remote_fs *fs, const struct fuse_in_header *header)
 {
-	const struct fuse_batch_forget_in *in = (const void *)(head + 1);
+	const struct fuse_batch_forget_in *in = (const void *)(header + 1);
 	const struct fuse_forget_one *each = (const void *)(in + 1);
-	if (head->opcode == FUSE_FORGET)
-		forget(node, head->nodeid, is_of_system(head));
+	if (header->opcode == FUSE_FORGET)
+		forget_inode(fs, header->nodeid, is_system_mount(header));
 	else
 		for (uint32_t i = 0; i < in->count; i += 1)
-			forget(node, each[i].nodeid, is_of_system(head));
+			forget_inode(fs, each[i].nodeid, is_system_mount(header));
 }
 
 /*
- * The answer need not wait for the caller's machine: a failure is reported when the file is closed.
- * But what the kernel writes back from its memory may come after that, and so waits.
+ * Acknowledges a write without waiting for the file server; a failure is reported when the file is closed. The
+ * exception is a write-back from the page cache, which can arrive after the close. The file server responds to
+ * such a write itself.
  */
-static void answer_write(struct node *node, const struct fuse_in_header *head)
+static void acknowledge_write(struct remote_fs *fs, const struct fuse_in_header *header)
 {
-	const struct fuse_write_in *in = (const void *)(head + 1);
+	const struct fuse_write_in *in = (const void *)(header + 1);
 	if (in->write_flags & FUSE_WRITE_CACHE)
 		return;
 	struct fuse_write_out out = {.size = in->size};
-	answer_kernel(node, head, 0, &out, sizeof out);
+	kernel_respond(fs, header, 0, &out, sizeof out);
 }
 
 /*
- * An unconfirmed write may have failed, and the program must hear of it. Other closes need not wait: every subshell
- * closes the files that its shell has open.
+ * Responds to a FLUSH immediately, because FLUSH requests are frequent: every subshell closes the files that it
+ * inherited. The exception is a handle with a write or lock that the file server has not confirmed yet. Closing
+ * such a handle waits for the file server, so that the program sees any failure.
  */
-static void note_flush(struct node *node, const struct fuse_in_header *head)
+static void acknowledge_flush_if_confirmed(struct remote_fs *fs, const struct fuse_in_header *header)
 {
-	const struct fuse_flush_in *in = (const void *)(head + 1);
-	if (!handles_begin_flush(&node->handles, in->fh, head->unique))
-		answer_kernel(node, head, 0, "", 0);
+	const struct fuse_flush_in *in = (const void *)(header + 1);
+	if (!handles_begin_flush(&fs->handles, in->fh, header->unique))
+		kernel_respond(fs, header, 0, "", 0);
 }
 
-static void note_request(struct node *node, const struct fuse_in_header *head)
+static void prepare_to_forward(struct remote_fs *fs, const struct fuse_in_header *header)
 {
-	switch (head->opcode) {
+	switch (header->opcode) {
 	case FUSE_WRITE:
-		note_change(node, head);
-		answer_write(node, head);
+		track_write_or_lock(fs, header);
+		acknowledge_write(fs, header);
 		break;
 	case FUSE_FLUSH:
-		note_flush(node, head);
+		acknowledge_flush_if_confirmed(fs, header);
 		break;
 	case FUSE_CREATE:
 	case FUSE_MKNOD:
 	case FUSE_MKDIR:
 	case FUSE_SYMLINK:
 	case FUSE_LINK:
-		prefetched_forget_removed(&node->prefetched, head->nodeid);
+		prefetch_drop_negative_entry(&fs->prefetched, header->nodeid);
 		break;
 	case FUSE_RENAME:
 	case FUSE_RENAME2:
-		prefetched_forget_removed(&node->prefetched, 0);
+		prefetch_drop_negative_entry(&fs->prefetched, 0);
 		break;
 	case FUSE_SETATTR:
 	case FUSE_FALLOCATE:
-		prefetched_drop(&node->prefetched, head->nodeid);
+		prefetch_invalidate(&fs->prefetched, header->nodeid);
 		break;
 	case FUSE_GETLK:
 	case FUSE_SETLK:
 	case FUSE_SETLKW:
-		note_change(node, head);
-		handles_note_change(&node->handles, ((const struct fuse_lk_in *)(head + 1))->fh, true);
+		track_write_or_lock(fs, header);
+		handles_record_write_or_lock(&fs->handles, ((const struct fuse_lk_in *)(header + 1))->fh,
+		                             true);
 		break;
 	case FUSE_FORGET:
 	case FUSE_BATCH_FORGET:
-		forget_files(node, head);
+		handle_forget(fs, header);
 		break;
 	default:
 		break;
 	}
 }
 
-static void pass_on(struct node *node, const struct fuse_in_header *head)
+static void forward_request(struct remote_fs *fs, const struct fuse_in_header *header)
 {
 	uint8_t hash[HASH_BYTES];
-	node->request_count += 1;
-	size_t hash_length = store_guess(&node->store, head, hash);
-	note_request(node, head);
-	wire_send(&node->wire, MESSAGE_REQUEST, head, head->len, hash, hash_length);
+	fs->request_count += 1;
+	size_t hash_length = disk_cache_begin_request(&fs->disk_cache, header, hash);
+	prepare_to_forward(fs, header);
+	wire_send(&fs->wire, MESSAGE_REQUEST, header, header->len, hash, hash_length);
 }
 
-bool pass_requests(struct node *node, int kernel)
+bool handle_kernel_requests(struct remote_fs *fs, int device)
 {
 	_Alignas(uint64_t) static uint8_t bytes[MESSAGE_BYTES_LIMIT];
-	/* Most programs ask soon again. But the other end is waiting, too. */
+	/*
+	 * Read in batches, since most programs soon send another request. Limit the batch, so that messages
+	 * from the file server are not starved.
+	 */
 	for (int count = 0; count < 16; count += 1) {
-		if (read(kernel, bytes, sizeof bytes) < 0)
+		if (read(device, bytes, sizeof bytes) < 0)
 			return errno == EAGAIN || errno == EINTR || errno == ENOENT;
-		struct fuse_in_header *head = (void *)bytes;
-		if (kernel == node->devices.system)
-			head->unique |= OF_SYSTEM;
-		if (!answer_here(node, head))
-			pass_on(node, head);
+		struct fuse_in_header *header = (void *)bytes;
+		if (device == fs->devices.system)
+			header->unique |= SYSTEM_MOUNT_BIT;
+		if (!try_fast_path(fs, header))
+			forward_request(fs, header);
 	}
 	return true;
 }

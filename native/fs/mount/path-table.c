@@ -1,3 +1,4 @@
+/* Implements the path table as a map from nodeid to parent directory and name. */
 #include "path-table.h"
 
 #include <stdlib.h>
@@ -5,15 +6,15 @@
 
 #include "memory.h"
 
-bool paths_find(const struct map *paths, uint64_t nodeid, const char *name, char path[PATH_MAX])
+bool path_table_resolve(const struct map *paths, uint64_t nodeid, const char *name, char path[PATH_MAX])
 {
 	size_t at = PATH_MAX - 1;
 	path[at] = '\0';
 	while (name != NULL || nodeid != FUSE_ROOT_ID) {
-		const struct named *file = name == NULL ? map_get(paths, nodeid) : NULL;
-		if (file != NULL) {
-			name = file->name;
-			nodeid = file->directory;
+		const struct path_entry *entry = name == NULL ? map_get(paths, nodeid) : NULL;
+		if (entry != NULL) {
+			name = entry->name;
+			nodeid = entry->directory;
 		}
 		if (name == NULL || strlen(name) + 1 > at)
 			return false;
@@ -26,32 +27,33 @@ bool paths_find(const struct map *paths, uint64_t nodeid, const char *name, char
 	return true;
 }
 
-void paths_add(struct map *paths, uint64_t nodeid, uint64_t directory, const char *name, size_t length)
+void path_table_add(struct map *paths, uint64_t nodeid, uint64_t directory, const char *name, size_t length)
 {
-	struct named *file = map_get(paths, nodeid);
-	/* There is no such file; or it is known. */
-	if (nodeid == 0 || (file != NULL && file->directory == directory &&
-	                    strncmp(file->name, name, length) == 0 && file->name[length] == '\0'))
+	struct path_entry *entry = map_get(paths, nodeid);
+	/* Skip negative entries, and names that are already recorded. */
+	if (nodeid == 0 || (entry != NULL && entry->directory == directory &&
+	                    strncmp(entry->name, name, length) == 0 && entry->name[length] == '\0'))
 		return;
-	free(file);
-	file = allocate(1, sizeof *file + length + 1);
-	file->directory = directory;
-	memcpy(file->name, name, length);
-	map_put(paths, nodeid, file);
+	free(entry);
+	entry = allocate(1, sizeof *entry + length + 1);
+	entry->directory = directory;
+	memcpy(entry->name, name, length);
+	map_put(paths, nodeid, entry);
 }
 
-void paths_add_list(struct map *paths, uint64_t directory, const uint8_t *list, size_t length)
+void path_table_add_listing(struct map *paths, uint64_t directory, const uint8_t *listing, size_t length)
 {
 	const struct fuse_direntplus *each;
 	for (size_t at = 0; at + sizeof *each <= length; at += FUSE_DIRENTPLUS_SIZE(each)) {
-		each = (const void *)(list + at);
+		each = (const void *)(listing + at);
 		if (FUSE_DIRENTPLUS_SIZE(each) > length - at)
 			return;
-		paths_add(paths, each->entry_out.nodeid, directory, each->dirent.name, each->dirent.namelen);
+		path_table_add(paths, each->entry_out.nodeid, directory, each->dirent.name,
+		               each->dirent.namelen);
 	}
 }
 
-void paths_drop(struct map *paths, uint64_t nodeid)
+void path_table_remove(struct map *paths, uint64_t nodeid)
 {
 	free(map_get(paths, nodeid));
 	map_put(paths, nodeid, NULL);

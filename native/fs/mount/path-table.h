@@ -1,9 +1,9 @@
 /*
- * Where the caller's files are, as far as names were looked up or listed. What was made or renamed on this node has
- * no path here, or an old one.
+ * The path table: maps nodeids to paths, which are the keys of the disk cache. It learns only from lookups and
+ * directory listings, so a file that was created or renamed on this node has no path, or a stale one.
  */
-#ifndef DSH_PATHS_H
-#define DSH_PATHS_H
+#ifndef DSH_PATH_TABLE_H
+#define DSH_PATH_TABLE_H
 
 #include <limits.h>
 #include <linux/fuse.h>
@@ -13,18 +13,27 @@
 
 #include "map.h"
 
-struct named {
+/* A file's name and the nodeid of its parent directory. */
+struct path_entry {
 	uint64_t directory;
-	/* Of a directory: a file in it was read, so others will be. */
-	bool is_read;
+	/*
+	 * For a directory: true once one of its files has been read, which suggests that others will be read
+	 * too.
+	 */
+	bool has_read_file;
 	char name[];
 };
 
-/* Of a file; or of a name in a directory, unless `name` is NULL. */
-bool paths_find(const struct map *paths, uint64_t nodeid, const char *name, char path[PATH_MAX]);
-void paths_add(struct map *paths, uint64_t nodeid, uint64_t directory, const char *name, size_t length);
-/* All that are in an answer to FUSE_READDIRPLUS. */
-void paths_add_list(struct map *paths, uint64_t directory, const uint8_t *list, size_t length);
-void paths_drop(struct map *paths, uint64_t nodeid);
+/*
+ * Builds the absolute path of `nodeid`, or of `name` in that directory if `name` is not NULL. Returns false if
+ * a component is unknown or the path is too long.
+ */
+bool path_table_resolve(const struct map *paths, uint64_t nodeid, const char *name, char path[PATH_MAX]);
+/* Records that `nodeid` is called `name` in `directory`. `length` is the length of the name in bytes. */
+void path_table_add(struct map *paths, uint64_t nodeid, uint64_t directory, const char *name, size_t length);
+/* Records all entries of a response to FUSE_READDIRPLUS. */
+void path_table_add_listing(struct map *paths, uint64_t directory, const uint8_t *listing, size_t length);
+/* Removes the entry for `nodeid`, if any. */
+void path_table_remove(struct map *paths, uint64_t nodeid);
 
 #endif

@@ -1,4 +1,7 @@
-/* Answers that came before the node's kernel has asked, and what programs here have written themselves. */
+/*
+ * The in-memory prefetch cache: content and attributes that arrived before the kernel requested them, and small
+ * files that processes on this node have written.
+ */
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -7,141 +10,154 @@
 #include "mount.h"
 
 enum {
-	/* A command that only looks at many files must not fill the memory. */
-	BYTES_MAX = 16 * 1024 * 1024,
-	/* Of a file that was written here. */
+	/* Bounds memory use, because a command may stat many files without opening them. */
+	CONTENT_BYTES_MAX = 16 * 1024 * 1024,
+	/* The size limit for caching a file that was written on this node. */
 	WRITTEN_BYTES_MAX = 64 * 1024,
 };
 
-/* A notification with the whole content of a file. Error 0: it waits for requests, and is not for the kernel. */
+/*
+ * A file's whole content, laid out as a FUSE_NOTIFY_STORE. In a FUSE notification, `header.error` holds the
+ * notification code. If that field is 0, the content is used only to respond to READ requests, and is never
+ * written to the kernel as a notification.
+ */
 struct content {
-	struct fuse_out_header head;
+	struct fuse_out_header header;
 	struct fuse_notify_store_out out;
 	uint8_t bytes[];
 };
 
-static void drop_all_contents(struct prefetched *prefetched)
+static void drop_all_contents(struct prefetch_cache *prefetched)
 {
-	size_t place = 0;
+	size_t cursor = 0;
 	void *each;
-	while ((each = map_each(&prefetched->contents, &place)) != NULL)
+	while ((each = map_next(&prefetched->contents, &cursor)) != NULL)
 		free(each);
 	free(prefetched->contents.slots);
 	prefetched->contents = (struct map){0};
 	prefetched->content_bytes = 0;
 }
 
-static void drop_content(struct prefetched *prefetched, uint64_t nodeid)
+static void drop_content(struct prefetch_cache *prefetched, uint64_t nodeid)
 {
 	struct content *content = map_get(&prefetched->contents, nodeid);
 	if (content == NULL)
 		return;
-	prefetched->content_bytes -= content->head.len;
+	prefetched->content_bytes -= content->header.len;
 	map_put(&prefetched->contents, nodeid, NULL);
 	free(content);
 }
 
-/* Replaces the one of that file. */
-static void add_content(struct prefetched *prefetched, uint64_t nodeid, struct content *content)
+/* Adds content to the cache, replacing any earlier content of the file. A full cache is emptied first. */
+static void add_content(struct prefetch_cache *prefetched, uint64_t nodeid, struct content *content)
 {
 	drop_content(prefetched, nodeid);
-	if (prefetched->content_bytes + content->head.len > BYTES_MAX)
+	if (prefetched->content_bytes + content->header.len > CONTENT_BYTES_MAX)
 		drop_all_contents(prefetched);
 	map_put(&prefetched->contents, nodeid, content);
-	prefetched->content_bytes += content->head.len;
+	prefetched->content_bytes += content->header.len;
 }
 
-void prefetched_keep(struct prefetched *prefetched, const void *store, size_t length)
+void prefetch_put_notification(struct prefetch_cache *prefetched, const void *notification, size_t length)
 {
-	const struct content *content = store;
+	const struct content *content = notification;
 	if (length < sizeof *content)
 		return;
-	struct content *kept = allocate(1, length);
-	memcpy(kept, content, length);
-	kept->head.len = (uint32_t)length;
-	/* A notification for the kernel has no number. */
-	kept->head.unique = 0;
-	add_content(prefetched, content->out.nodeid, kept);
+	struct content *copy = allocate(1, length);
+	memcpy(copy, content, length);
+	copy->header.len = (uint32_t)length;
+	/* A FUSE notification has request ID 0. */
+	copy->header.unique = 0;
+	add_content(prefetched, content->out.nodeid, copy);
 }
 
-void prefetched_keep_content(struct prefetched *prefetched, uint64_t nodeid, const void *bytes, size_t length)
+void prefetch_put_content(struct prefetch_cache *prefetched, uint64_t nodeid, const void *bytes,
+                          size_t length)
 {
-	struct content *kept = allocate(1, sizeof *kept + length);
-	kept->head.len = (uint32_t)(sizeof *kept + length);
-	kept->out.size = (uint32_t)length;
-	memcpy(kept->bytes, bytes, length);
-	add_content(prefetched, nodeid, kept);
+	struct content *copy = allocate(1, sizeof *copy + length);
+	copy->header.len = (uint32_t)(sizeof *copy + length);
+	copy->out.size = (uint32_t)length;
+	memcpy(copy->bytes, bytes, length);
+	add_content(prefetched, nodeid, copy);
 }
 
-bool prefetched_give(struct prefetched *prefetched, uint64_t nodeid, int kernel)
+bool prefetch_store_in_kernel(struct prefetch_cache *prefetched, uint64_t nodeid, int device)
 {
 	const struct content *content = map_get(&prefetched->contents, nodeid);
-	/* Who writes a file may hold what the kernel needs to take this. */
-	if (content == NULL || content->head.error != FUSE_NOTIFY_STORE)
+	/*
+	 * Only content from prefetch_put_notification may go into the page cache. Content from any other source belongs to a
+	 * file that may already be open. A process that is writing to that file may hold a kernel lock, which
+	 * would block the FUSE_NOTIFY_STORE.
+	 */
+	if (content == NULL || content->header.error != FUSE_NOTIFY_STORE)
 		return false;
-	bool is_given = write(kernel, content, content->head.len) == (ssize_t)content->head.len;
+	bool is_stored = write(device, content, content->header.len) == (ssize_t)content->header.len;
 	drop_content(prefetched, nodeid);
-	return is_given;
+	return is_stored;
 }
 
-const void *prefetched_find(const struct prefetched *prefetched, uint64_t nodeid,
-                            const struct fuse_read_in *wanted, size_t *length)
+const void *prefetch_find(const struct prefetch_cache *prefetched, uint64_t nodeid,
+                          const struct fuse_read_in *request, size_t *length)
 {
 	const struct content *content = map_get(&prefetched->contents, nodeid);
 	if (content == NULL)
 		return NULL;
-	uint64_t offset = wanted->offset < content->out.size ? wanted->offset : content->out.size;
+	uint64_t offset = request->offset < content->out.size ? request->offset : content->out.size;
 	uint64_t rest = content->out.size - offset;
-	*length = wanted->size < rest ? wanted->size : rest;
+	*length = request->size < rest ? request->size : rest;
 	return content->bytes + offset;
 }
 
-static void drop_attributes(struct prefetched *prefetched, uint64_t nodeid)
+static void drop_attributes(struct prefetch_cache *prefetched, uint64_t nodeid)
 {
 	free(map_get(&prefetched->attributes, nodeid));
 	map_put(&prefetched->attributes, nodeid, NULL);
 }
 
-void prefetched_keep_attributes(struct prefetched *prefetched, const struct known_attributes *known)
+void prefetch_put_attributes(struct prefetch_cache *prefetched, const struct pushed_attributes *pushed)
 {
-	const struct content *content = map_get(&prefetched->contents, known->nodeid);
-	if (content != NULL && content->out.size != known->attributes.attr.size)
-		drop_content(prefetched, known->nodeid);
-	drop_attributes(prefetched, known->nodeid);
-	if (known->attributes.attr_valid == 0)
+	const struct content *content = map_get(&prefetched->contents, pushed->nodeid);
+	if (content != NULL && content->out.size != pushed->attributes.attr.size)
+		drop_content(prefetched, pushed->nodeid);
+	drop_attributes(prefetched, pushed->nodeid);
+	if (pushed->attributes.attr_valid == 0)
 		return;
-	struct fuse_attr_out *kept = allocate(1, sizeof *kept);
-	*kept = known->attributes;
-	map_put(&prefetched->attributes, known->nodeid, kept);
+	struct fuse_attr_out *copy = allocate(1, sizeof *copy);
+	*copy = pushed->attributes;
+	map_put(&prefetched->attributes, pushed->nodeid, copy);
 }
 
-/* Room for more at the end, since programs write a file in pieces. */
-static size_t room_for(size_t size)
+/* Returns an allocation size with spare capacity, because programs write a file in pieces. */
+static size_t allocation_size(size_t size)
 {
-	size_t room = 4096;
-	while (room < size)
-		room *= 2;
-	return sizeof(struct content) + room;
+	size_t capacity = 4096;
+	while (capacity < size)
+		capacity *= 2;
+	return sizeof(struct content) + capacity;
 }
 
-/* If the file was empty before, its content is known, and programs read it soon. */
-static void keep_written(struct prefetched *prefetched, uint64_t nodeid, const struct fuse_write_in *in)
+/*
+ * Caches written data if the file started out empty, because the file's whole content is then known, and
+ * programs soon read it back.
+ */
+static void cache_written_data(struct prefetch_cache *prefetched, uint64_t nodeid,
+                               const struct fuse_write_in *in)
 {
 	struct content *content = map_get(&prefetched->contents, nodeid);
 	const struct fuse_attr_out *attributes = map_get(&prefetched->attributes, nodeid);
 	uint64_t end = in->offset + in->size;
-	bool is_new = content == NULL && attributes != NULL && attributes->attr.size == 0;
-	if (!is_new && content == NULL)
+	bool is_first_write = content == NULL && attributes != NULL && attributes->attr.size == 0;
+	if (!is_first_write && content == NULL)
 		return;
-	if (end > WRITTEN_BYTES_MAX || (!is_new && content->head.error != 0)) {
+	if (end > WRITTEN_BYTES_MAX || (!is_first_write && content->header.error != 0)) {
 		drop_content(prefetched, nodeid);
 		return;
 	}
-	if (is_new || room_for(end) > content->head.len) {
-		struct content *larger = allocate(1, room_for(end));
-		if (!is_new)
-			memcpy(larger, content, content->head.len);
-		larger->head.len = (uint32_t)room_for(end);
+	if (is_first_write || allocation_size(end) > content->header.len) {
+		struct content *larger = allocate(1, allocation_size(end));
+		if (!is_first_write)
+			memcpy(larger, content, content->header.len);
+		larger->header.len = (uint32_t)allocation_size(end);
 		add_content(prefetched, nodeid, larger);
 		content = larger;
 	}
@@ -150,39 +166,39 @@ static void keep_written(struct prefetched *prefetched, uint64_t nodeid, const s
 		content->out.size = (uint32_t)end;
 }
 
-void prefetched_note_write(struct prefetched *prefetched, uint64_t nodeid, const struct fuse_write_in *in)
+void prefetch_apply_write(struct prefetch_cache *prefetched, uint64_t nodeid, const struct fuse_write_in *in)
 {
-	keep_written(prefetched, nodeid, in);
-	struct fuse_attr_out *kept = map_get(&prefetched->attributes, nodeid);
+	cache_written_data(prefetched, nodeid, in);
+	struct fuse_attr_out *copy = map_get(&prefetched->attributes, nodeid);
 	uint64_t end = in->offset + in->size;
-	if (kept == NULL)
+	if (copy == NULL)
 		return;
-	if ((in->fh & MADE_HANDLE) == 0) {
+	if ((in->fh & CREATED_HANDLE_BIT) == 0) {
 		drop_attributes(prefetched, nodeid);
 		return;
 	}
-	/* Its times are not known. */
-	kept->attr_valid = 0;
-	if (kept->attr.size < end)
-		kept->attr.size = end;
+	/* The new timestamps are unknown, so from now on these attributes serve only size queries. */
+	copy->attr_valid = 0;
+	if (copy->attr.size < end)
+		copy->attr.size = end;
 }
 
-void prefetched_keep_removed(struct prefetched *prefetched, const void *removed, size_t length)
+void prefetch_put_negative_entry(struct prefetch_cache *prefetched, const void *removed, size_t length)
 {
-	size_t head_length = sizeof prefetched->removed_from;
-	if (length <= head_length || length - head_length > sizeof prefetched->removed)
+	size_t nodeid_length = sizeof prefetched->removed_name_directory;
+	if (length <= nodeid_length || length - nodeid_length > sizeof prefetched->removed_name)
 		return;
-	memcpy(&prefetched->removed_from, removed, head_length);
-	memcpy(prefetched->removed, (const uint8_t *)removed + head_length, length - head_length);
+	memcpy(&prefetched->removed_name_directory, removed, nodeid_length);
+	memcpy(prefetched->removed_name, (const uint8_t *)removed + nodeid_length, length - nodeid_length);
 }
 
-void prefetched_forget_removed(struct prefetched *prefetched, uint64_t directory)
+void prefetch_drop_negative_entry(struct prefetch_cache *prefetched, uint64_t directory)
 {
-	if (directory == 0 || directory == prefetched->removed_from)
-		prefetched->removed_from = 0;
+	if (directory == 0 || directory == prefetched->removed_name_directory)
+		prefetched->removed_name_directory = 0;
 }
 
-void prefetched_drop(struct prefetched *prefetched, uint64_t nodeid)
+void prefetch_invalidate(struct prefetch_cache *prefetched, uint64_t nodeid)
 {
 	drop_attributes(prefetched, nodeid);
 	drop_content(prefetched, nodeid);

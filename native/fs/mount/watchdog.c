@@ -1,12 +1,14 @@
 /*
- * Ensures that no thread of `dsh-files mount` waits forever for the mount that the process itself serves.
+ * Ensures that no thread of `dsh-files mount` waits forever on the mount that the process itself serves.
  *
- * Notifier threads block in the kernel until FUSE requests are answered, and not even SIGKILL ends that wait. The
- * kernel would abort the connection with the last close of /dev/fuse, but a blocked thread keeps it open. Hence:
+ * The notifier threads, which write invalidations to /dev/fuse, block in the kernel until FUSE requests
+ * complete, and not even SIGKILL interrupts that wait. The kernel would abort the connection on the last close
+ * of /dev/fuse, but a blocked thread holds the device open. Hence:
  *
- * - Only the main thread holds the descriptors from which requests are read. Notifiers have clones, in descriptor
- *   tables of their own. However the main thread exits, the kernel fails all requests that it had read.
- * - The watchdog, a child process, then fails the requests that were not read yet, until the notifiers are gone.
+ * - Only the main thread holds the descriptors from which requests are read. Notifiers hold clones of them
+ *   (FUSE_DEV_IOC_CLONE) in private descriptor tables. No matter how the main thread exits, the kernel then
+ *   fails all requests that the main thread had read.
+ * - The watchdog, a child process, then reads and fails all other requests until the notifiers have exited.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -25,19 +27,23 @@ static void fail_request(int device)
 		return;
 	struct fuse_out_header response = {sizeof response, -ENOTCONN, request->unique};
 	if (write(device, &response, sizeof response) < 0) {
-		/* Some requests, such as FORGET, take no response. */
+		/* Some requests, such as FORGET, accept no response. */
 	}
 }
 
-/* The two pipes report end of file when the main thread, and when all threads, have exited. */
-_Noreturn static void run_watchdog(struct devices clones, int main_thread, int all_threads)
+/*
+ * `main_thread_lifeline` is a pipe that reaches end of file when the main thread has exited.
+ * `all_threads_lifeline` does so when all threads have exited.
+ */
+_Noreturn static void run_watchdog(struct fuse_devices clones, int main_thread_lifeline,
+                                   int all_threads_lifeline)
 {
-	int kept[] = {clones.caller, clones.system, main_thread, all_threads};
-	close_descriptors_except(kept, sizeof kept / sizeof kept[0]);
-	while (poll(&(struct pollfd){.fd = main_thread, .events = POLLIN}, 1, -1) < 0)
+	int retained[] = {clones.caller, clones.system, main_thread_lifeline, all_threads_lifeline};
+	close_descriptors_except(retained, sizeof retained / sizeof retained[0]);
+	while (poll(&(struct pollfd){.fd = main_thread_lifeline, .events = POLLIN}, 1, -1) < 0)
 		continue;
 	struct pollfd watched[] = {
-		{.fd = all_threads, .events = POLLIN},
+		{.fd = all_threads_lifeline, .events = POLLIN},
 		{.fd = clones.caller, .events = POLLIN},
 		{.fd = clones.system, .events = POLLIN},
 	};
@@ -48,25 +54,25 @@ _Noreturn static void run_watchdog(struct devices clones, int main_thread, int a
 	_exit(0);
 }
 
-bool watchdog_start(struct node *node)
+bool watchdog_start(struct remote_fs *fs)
 {
-	int main_thread[2], all_threads[2];
-	if (pipe2(main_thread, O_CLOEXEC) < 0 || pipe2(all_threads, O_CLOEXEC) < 0)
+	int main_thread_lifeline[2], all_threads_lifeline[2];
+	if (pipe2(main_thread_lifeline, O_CLOEXEC) < 0 || pipe2(all_threads_lifeline, O_CLOEXEC) < 0)
 		return false;
 	pid_t child = fork();
 	if (child == 0)
-		run_watchdog(node->clones, main_thread[0], all_threads[0]);
-	close(main_thread[0]);
-	close(all_threads[0]);
-	node->notifier_lifeline = all_threads[1];
+		run_watchdog(fs->clones, main_thread_lifeline[0], all_threads_lifeline[0]);
+	close(main_thread_lifeline[0]);
+	close(all_threads_lifeline[0]);
+	fs->all_threads_lifeline = all_threads_lifeline[1];
 	return child > 0;
 }
 
-bool isolate_notifier(const struct node *node, int events)
+bool unshare_notifier_descriptors(const struct remote_fs *fs, int pipe_to_main)
 {
-	int kept[] = {node->clones.caller, node->clones.system, node->notifier_lifeline, events};
+	int retained[] = {fs->clones.caller, fs->clones.system, fs->all_threads_lifeline, pipe_to_main};
 	if (unshare(CLONE_FILES) < 0)
 		return false;
-	close_descriptors_except(kept, sizeof kept / sizeof kept[0]);
+	close_descriptors_except(retained, sizeof retained / sizeof retained[0]);
 	return true;
 }

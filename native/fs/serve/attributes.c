@@ -1,4 +1,4 @@
-/* Requests about the attributes of files and of file systems. */
+/* Handles GETATTR, SETATTR and STATFS. */
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -7,92 +7,92 @@
 
 #include "request.h"
 
-int do_get_attributes(struct server *server, struct request *request)
+int do_getattr(struct server *server, struct request *request)
 {
-	struct file *file = request->file;
-	struct fuse_attr_out *out = answer_with(request, sizeof *out);
+	struct inode *inode = request->inode;
+	struct fuse_attr_out *out = init_response(request, sizeof *out);
 	struct statx status;
-	int error = open_known(server, file);
+	int error = open_inode(server, inode);
 	if (error == 0)
-		error = read_status(file->descriptor, "", &status);
+		error = stat_file(inode->descriptor, "", &status);
 	if (error != 0)
 		return error;
-	out->attr_valid = is_reported(file, &status) ? FOREVER_SECONDS : 0;
-	note_answer(server, file, &status);
-	put_attributes(server, &status, &out->attr);
+	out->attr_valid = is_change_detectable(inode, &status) ? FOREVER_SECONDS : 0;
+	record_sent_status(server, inode, &status);
+	to_fuse_attributes(server, &status, &out->attr);
 	return 0;
 }
 
-static int set_owner(const struct file *file, const struct fuse_setattr_in *in)
+static int set_owner(const struct inode *inode, const struct fuse_setattr_in *in)
 {
 	uid_t user = in->valid & FATTR_UID ? in->uid : (uid_t)-1;
 	gid_t group = in->valid & FATTR_GID ? in->gid : (gid_t)-1;
-	return fchownat(file->descriptor, "", user, group, AT_EMPTY_PATH | AT_SYMLINK_NOFOLLOW);
+	return fchownat(inode->descriptor, "", user, group, AT_EMPTY_PATH | AT_SYMLINK_NOFOLLOW);
 }
 
-static int set_size(struct server *server, struct file *file, uint64_t size)
+static int set_size(struct server *server, struct inode *inode, uint64_t size)
 {
-	int descriptor = borrow_writer(server, file);
+	int descriptor = acquire_write_descriptor(server, inode);
 	int error = descriptor < 0 || ftruncate(descriptor, (off_t)size) < 0 ? errno : 0;
-	errno = return_writer(server, file, descriptor, error);
+	errno = release_write_descriptor(server, inode, descriptor, error);
 	return errno == 0 ? 0 : -1;
 }
 
-static struct timespec time_of(uint32_t valid, uint32_t given, uint32_t now, uint64_t seconds,
-                               uint32_t nanoseconds)
+static struct timespec to_timespec(uint32_t valid, uint32_t set_flag, uint32_t now_flag, uint64_t seconds,
+                                   uint32_t nanoseconds)
 {
-	if (valid & now)
+	if (valid & now_flag)
 		return (struct timespec){.tv_nsec = UTIME_NOW};
-	if (valid & given)
+	if (valid & set_flag)
 		return (struct timespec){(time_t)seconds, nanoseconds};
 	return (struct timespec){.tv_nsec = UTIME_OMIT};
 }
 
-static int set_times(struct server *server, const struct file *file, const struct fuse_setattr_in *in)
+static int set_times(struct server *server, const struct inode *inode, const struct fuse_setattr_in *in)
 {
-	char link[64];
+	char fd_path[64];
 	struct timespec times[] = {
-		time_of(in->valid, FATTR_ATIME, FATTR_ATIME_NOW, in->atime, in->atimensec),
-		time_of(in->valid, FATTR_MTIME, FATTR_MTIME_NOW, in->mtime, in->mtimensec),
+		to_timespec(in->valid, FATTR_ATIME, FATTR_ATIME_NOW, in->atime, in->atimensec),
+		to_timespec(in->valid, FATTR_MTIME, FATTR_MTIME_NOW, in->mtime, in->mtimensec),
 	};
-	struct file *directory = file->names == NULL ? NULL : file->names->directory;
-	if (S_ISLNK(file->cached.stx_mode) && directory != NULL && open_known(server, directory) == 0)
-		return utimensat(directory->descriptor, file->names->name, times, AT_SYMLINK_NOFOLLOW);
-	return utimensat(AT_FDCWD, link_of(file, link), times, 0);
+	struct inode *directory = inode->dentries == NULL ? NULL : inode->dentries->directory;
+	if (S_ISLNK(inode->cached_status.stx_mode) && directory != NULL && open_inode(server, directory) == 0)
+		return utimensat(directory->descriptor, inode->dentries->name, times, AT_SYMLINK_NOFOLLOW);
+	return utimensat(AT_FDCWD, proc_fd_path(inode, fd_path), times, 0);
 }
 
-int do_set_attributes(struct server *server, struct request *request)
+int do_setattr(struct server *server, struct request *request)
 {
-	char link[64];
-	const uint32_t of_times = FATTR_ATIME | FATTR_MTIME | FATTR_ATIME_NOW | FATTR_MTIME_NOW;
+	char fd_path[64];
+	const uint32_t time_flags = FATTR_ATIME | FATTR_MTIME | FATTR_ATIME_NOW | FATTR_MTIME_NOW;
 	const struct fuse_setattr_in *in = request->in;
-	struct file *file = request->file;
-	int error = open_known(server, file);
+	struct inode *inode = request->inode;
+	int error = open_inode(server, inode);
 	if (error != 0)
 		return error;
-	error = check_change(&server->shown, file);
+	error = check_write(&server->policy, inode);
 	if (error != 0)
 		return error;
-	if ((in->valid & FATTR_MODE && chmod(link_of(file, link), in->mode & 07777) < 0) ||
-	    (in->valid & (FATTR_UID | FATTR_GID) && set_owner(file, in) < 0) ||
-	    (in->valid & FATTR_SIZE && set_size(server, file, in->size) < 0) ||
-	    (in->valid & of_times && set_times(server, file, in) < 0))
+	if ((in->valid & FATTR_MODE && chmod(proc_fd_path(inode, fd_path), in->mode & 07777) < 0) ||
+	    (in->valid & (FATTR_UID | FATTR_GID) && set_owner(inode, in) < 0) ||
+	    (in->valid & FATTR_SIZE && set_size(server, inode, in->size) < 0) ||
+	    (in->valid & time_flags && set_times(server, inode, in) < 0))
 		return errno;
-	error = do_get_attributes(server, request);
-	note_own_change(server, file);
-	send_attributes(server, file);
+	error = do_getattr(server, request);
+	record_remote_change(server, inode);
+	push_attributes(server, inode);
 	return error;
 }
 
-int do_file_system(struct server *server, struct request *request)
+int do_statfs(struct server *server, struct request *request)
 {
 	struct statfs status;
-	int error = open_known(server, request->file);
+	int error = open_inode(server, request->inode);
 	if (error != 0)
 		return error;
-	if (fstatfs(request->file->descriptor, &status) < 0)
+	if (fstatfs(request->inode->descriptor, &status) < 0)
 		return errno;
-	struct fuse_statfs_out *out = answer_with(request, sizeof *out);
+	struct fuse_statfs_out *out = init_response(request, sizeof *out);
 	out->st = (struct fuse_kstatfs){
 		.blocks = status.f_blocks,
 		.bfree = status.f_bfree,

@@ -1,16 +1,22 @@
 /*
- * Known files stay open, so that they survive a rename or removal. When descriptors run short, the least recently
- * used files are closed. Their names lead to them again (open-inode.c).
+ * An LRU cache of descriptors. The file server holds a descriptor for each inode, so that the file stays
+ * accessible after a rename or an unlink. When descriptors run short, those of the least recently used inodes
+ * are closed. Such an inode is reopened by name on demand (open-inode.c).
  */
 #include <limits.h>
 #include <sys/resource.h>
 
 #include "server.h"
 
-/* Left for the fixed descriptors and for those that one request opens briefly. */
+/*
+ * The part of the descriptor limit that the cache leaves free, for descriptors that are always open and for
+ * those that a request opens briefly.
+ */
 enum { DESCRIPTORS_RESERVED = 24 };
-/* A request may work on this many files at a time, so the most recently used ones are never closed. */
-enum { RECENT_FILES = 4 };
+/*
+ * This many of the most recently used inodes are never closed, because one request may use all of them at once.
+ */
+enum { PINNED_INODES = 4 };
 
 int raise_descriptor_limit(void)
 {
@@ -23,50 +29,57 @@ int raise_descriptor_limit(void)
 
 static bool is_over_budget(const struct server *server)
 {
-	size_t used = server->known.descriptor_count + server->locks.holder_count + server->sync_count;
-	/* The eighth is for the sockets of children (mount-workers.c). */
+	size_t used = server->inodes.descriptor_count + server->locks.owner_count + server->fsync_count;
+	/*
+	 * An eighth of the limit is reserved for sockets to the worker processes that serve network filesystems
+	 * (mount-workers.c).
+	 */
 	size_t limit = (size_t)server->descriptors_max;
 	return used + DESCRIPTORS_RESERVED + limit / 8 > limit;
 }
 
-static void evict(struct server *server, struct file *file)
+static void evict(struct server *server, struct inode *inode)
 {
-	move_to_list(file, NULL);
-	close_writer(server, file);
-	/* Nothing else leads to a file without a name. It is closed when the node forgets it. */
-	if (file->names != NULL)
-		known_close(&server->known, &file->descriptor);
+	lru_move(inode, NULL);
+	close_write_descriptor(server, inode);
+	/* An inode without a name cannot be reopened, so it stays open until the kernel sends FORGET. */
+	if (inode->dentries != NULL)
+		inode_close_descriptor(&server->inodes, &inode->descriptor);
 }
 
-/* Files that are being written go last: after a local rename, such as of a log, they could not be opened again. */
-void make_room(struct server *server)
+/*
+ * Files being written are evicted last. An evicted file cannot be reopened if a local process has renamed it in
+ * the meantime, as log rotation does.
+ */
+void evict_descriptors(struct server *server)
 {
-	struct known *known = &server->known;
-	while (known->open_files.count > RECENT_FILES && is_over_budget(server)) {
-		struct file *file = known->open_files.least_recent;
-		if (file->writer >= 0)
-			move_to_list(file, &known->spared_files);
+	struct inode_table *table = &server->inodes;
+	while (table->open_inodes.count > PINNED_INODES && is_over_budget(server)) {
+		struct inode *inode = table->open_inodes.least_recent;
+		if (inode->write_descriptor >= 0)
+			lru_move(inode, &table->inodes_being_written);
 		else
-			evict(server, file);
+			evict(server, inode);
 	}
-	while (known->spared_files.count > 0 && is_over_budget(server))
-		evict(server, known->spared_files.least_recent);
+	while (table->inodes_being_written.count > 0 && is_over_budget(server))
+		evict(server, table->inodes_being_written.least_recent);
 }
 
-static bool is_on(const struct file *file, const struct statx *other)
+static bool is_on_same_mount(const struct inode *inode, const struct statx *other)
 {
-	return file->cached.stx_dev_major == other->stx_dev_major &&
-	       file->cached.stx_dev_minor == other->stx_dev_minor &&
-	       file->cached.stx_mnt_id == other->stx_mnt_id;
+	return inode->cached_status.stx_dev_major == other->stx_dev_major &&
+	       inode->cached_status.stx_dev_minor == other->stx_dev_minor &&
+	       inode->cached_status.stx_mnt_id == other->stx_mnt_id;
 }
 
-void release_mounts(struct server *server)
+void close_inodes_for_unmount(struct server *server)
 {
-	const struct file *root = known_file(&server->known, FUSE_ROOT_ID);
-	struct file *file = root == NULL ? NULL : server->known.open_files.least_recent;
-	for (struct file *next; file != NULL; file = next) {
-		next = file->more_recent;
-		if (file->writer < 0 && !is_on(file, &root->cached) && !is_on(file, &server->home))
-			evict(server, file);
+	const struct inode *root = inode_find(&server->inodes, FUSE_ROOT_ID);
+	struct inode *inode = root == NULL ? NULL : server->inodes.open_inodes.least_recent;
+	for (struct inode *next; inode != NULL; inode = next) {
+		next = inode->more_recent;
+		if (inode->write_descriptor < 0 && !is_on_same_mount(inode, &root->cached_status) &&
+		    !is_on_same_mount(inode, &server->home_status))
+			evict(server, inode);
 	}
 }

@@ -1,4 +1,4 @@
-/* Requests that make, move and remove names. */
+/* Handles READLINK and the requests that create, link, rename and remove directory entries. */
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -8,54 +8,58 @@
 
 #include "request.h"
 
-int do_read_link(struct server *server, struct request *request)
+int do_readlink(struct server *server, struct request *request)
 {
-	int error = open_known(server, request->file);
+	int error = open_inode(server, request->inode);
 	if (error != 0)
 		return error;
-	ssize_t length = readlinkat(request->file->descriptor, "", request->out, PATH_MAX);
+	ssize_t length = readlinkat(request->inode->descriptor, "", request->out, PATH_MAX);
 	if (length < 0)
 		return errno;
 	request->out_length = (size_t)length;
 	return 0;
 }
 
-/* Returns 0, or -1 and errno. */
+/* Creates a hard link. Returns 0, or -1 with errno set. */
 static int make_link(struct server *server, const struct request *request, const char *name)
 {
-	char link[64], from[PATH_MAX], to[PATH_BYTES];
+	char fd_path[64], from[PATH_MAX], to[PATH_BYTES];
 	const struct fuse_link_in *in = request->in;
-	struct file *file = known_file(&server->known, in->oldnodeid);
-	errno = file == NULL ? EXDEV : open_known(server, file);
-	if (errno == 0 && file->is_below_ssh)
+	struct inode *inode = inode_find(&server->inodes, in->oldnodeid);
+	errno = inode == NULL ? EXDEV : open_inode(server, inode);
+	if (errno == 0 && inode->is_below_ssh_directory)
 		errno = EACCES;
 	if (errno == 0)
-		errno = path_of(file, from) && path_at(request->file, name, to)
-		                ? check_move(&server->shown, from, to)
+		errno = inode_path(inode, from) && entry_path(request->inode, name, to)
+		                ? check_move(&server->policy, from, to)
 		                : ENOENT;
 	if (errno != 0)
 		return -1;
-	return linkat(AT_FDCWD, link_of(file, link), request->file->descriptor, name, AT_SYMLINK_FOLLOW);
+	return linkat(AT_FDCWD, proc_fd_path(inode, fd_path), request->inode->descriptor, name,
+	              AT_SYMLINK_FOLLOW);
 }
 
-/* Returns 0, or -1 and errno. */
-static int make(struct server *server, const struct request *request, const char *name)
+/* Performs MKNOD, MKDIR, SYMLINK or LINK. Returns 0, or -1 with errno set. */
+static int create_entry(struct server *server, const struct request *request, const char *name)
 {
-	int directory = request->file->descriptor;
-	const struct fuse_mknod_in *node = request->in;
+	int directory = request->inode->descriptor;
+	const struct fuse_mknod_in *new_node = request->in;
 	const struct fuse_mkdir_in *new_directory = request->in;
-	const char *target = (const char *)request->rest;
-	switch (request->head->opcode) {
+	const char *target = (const char *)request->payload;
+	switch (request->header->opcode) {
 	case FUSE_MKNOD:
-		/* A node must not get at the devices of this machine, not even through root. */
+		/*
+		 * A remote node must never reach the local node's devices, even if the caller is the root user.
+		 */
 		errno = EPERM;
-		return S_ISCHR(node->mode) || S_ISBLK(node->mode) ? -1
-		                                                  : mknodat(directory, name, node->mode, 0);
+		return S_ISCHR(new_node->mode) || S_ISBLK(new_node->mode)
+		               ? -1
+		               : mknodat(directory, name, new_node->mode, 0);
 	case FUSE_MKDIR:
 		return mkdirat(directory, name, new_directory->mode & 07777);
 	case FUSE_SYMLINK:
 		errno = EINVAL;
-		return memchr(target, '\0', request->rest_length) == NULL
+		return memchr(target, '\0', request->payload_length) == NULL
 		               ? -1
 		               : symlinkat(target, directory, name);
 	default:
@@ -63,69 +67,80 @@ static int make(struct server *server, const struct request *request, const char
 	}
 }
 
-int do_make(struct server *server, struct request *request)
+int do_make_entry(struct server *server, struct request *request)
 {
 	const char *name;
-	int error = read_name(server, request, request->file, true, &name);
+	int error = read_and_check_name(server, request, request->inode, true, &name);
 	if (error != 0)
 		return error;
-	if (make(server, request, name) < 0)
+	if (create_entry(server, request, name) < 0)
 		return errno;
-	if (request->head->opcode != FUSE_LINK)
-		give_to_maker(request, request->file->descriptor, name);
-	struct fuse_entry_out *out = answer_with(request, sizeof *out);
-	error = look_up(server, request->file, name, out);
-	struct file *made = error == 0 ? known_file(&server->known, out->nodeid) : NULL;
-	if (made != NULL) {
-		/* With a new link, the kernel would take them for newer than what it has written since it asked. */
-		if (made->nlookup > 1)
+	if (request->header->opcode != FUSE_LINK)
+		chown_to_creator(request, request->inode->descriptor, name);
+	struct fuse_entry_out *out = init_response(request, sizeof *out);
+	error = lookup_entry(server, request->inode, name, out);
+	struct inode *created = error == 0 ? inode_find(&server->inodes, out->nodeid) : NULL;
+	if (created != NULL) {
+		/*
+		 * Do not let the kernel cache the attributes of a new hard link. The kernel may have written to
+		 * the file since it sent this request, and these older attributes would replace its newer ones.
+		 */
+		if (created->nlookup > 1)
 			out->attr_valid = 0;
-		made->is_made = made->is_made || request->head->opcode != FUSE_LINK;
-		note_own_change(server, made);
-		refresh(server, request->file);
+		created->is_created_remotely =
+			created->is_created_remotely || request->header->opcode != FUSE_LINK;
+		record_remote_change(server, created);
+		refresh_and_push_attributes(server, request->inode);
 	}
 	return error;
 }
 
-/* A process there may still have the file open, so keep hold of it. */
-static struct file *hold(struct server *server, struct file *directory, const char *name)
+/*
+ * Opens and returns the inode of a name that is about to be removed or renamed. A remote process may still be
+ * using the file, and the inode could not be opened by that name afterward. Returns NULL if the name has no
+ * known inode.
+ */
+static struct inode *open_before_name_change(struct server *server, struct inode *directory, const char *name)
 {
-	struct entry *entry = known_entry(&server->known, directory, name);
-	struct file *file = entry == NULL ? NULL : entry->file;
-	if (file != NULL)
-		open_known(server, file);
-	return file;
+	struct dentry *entry = dentry_find(&server->inodes, directory, name);
+	struct inode *inode = entry == NULL ? NULL : entry->inode;
+	if (inode != NULL)
+		open_inode(server, inode);
+	return inode;
 }
 
-static void forget_name(struct server *server, struct file *directory, const char *name)
+static void unlink_dentry(struct server *server, struct inode *directory, const char *name)
 {
-	struct entry *entry = known_entry(&server->known, directory, name);
-	struct file *file = entry == NULL ? NULL : entry->file;
+	struct dentry *entry = dentry_find(&server->inodes, directory, name);
+	struct inode *inode = entry == NULL ? NULL : entry->inode;
 	if (entry != NULL)
-		known_unname(&server->known, entry);
-	if (file == NULL)
+		dentry_remove(&server->inodes, entry);
+	if (inode == NULL)
 		return;
-	if (!has_name(file))
-		known_drop_identity(&server->known, file);
-	compare_own(server, file, 1);
+	if (!is_still_linked(inode))
+		inode_unhash(&server->inodes, inode);
+	reconcile_remote_change(server, inode, 1);
 }
 
 int do_remove(struct server *server, struct request *request)
 {
-	struct file *directory = request->file;
+	struct inode *directory = request->inode;
 	const char *name;
-	int error = read_name(server, request, directory, true, &name);
+	int error = read_and_check_name(server, request, directory, true, &name);
 	if (error != 0)
 		return error;
-	hold(server, directory, name);
-	int flags = request->head->opcode == FUSE_RMDIR ? AT_REMOVEDIR : 0;
+	open_before_name_change(server, directory, name);
+	int flags = request->header->opcode == FUSE_RMDIR ? AT_REMOVEDIR : 0;
 	if (unlinkat(directory->descriptor, name, flags) < 0)
 		return errno;
-	forget_name(server, directory, name);
-	refresh(server, directory);
-	/* Compilers remove a file before they make it anew. If somebody here makes it, this side reports that. */
+	unlink_dentry(server, directory, name);
+	refresh_and_push_attributes(server, directory);
+	/*
+	 * Cache a negative dentry, because compilers remove a file before recreating it. If a local process
+	 * creates the name, the directory's inotify watch reports that.
+	 */
 	if (directory->watch >= 0) {
-		known_name(&server->known, directory, name, NULL);
+		dentry_set(&server->inodes, directory, name, NULL);
 		wire_send(&server->wire, MESSAGE_REMOVED, &directory->nodeid, sizeof directory->nodeid, name,
 		          strlen(name) + 1);
 	}
@@ -133,67 +148,68 @@ int do_remove(struct server *server, struct request *request)
 }
 
 /*
- * If there is no file, somebody here has replaced it just before, and the kernel still takes the name for
- * that of the old one.
+ * After a rename, points the dentry for the new name at the moved inode. `inode` is NULL if a local process
+ * replaced the source file just before the rename. The remote kernel then associates the new name with the
+ * wrong inode, so this function invalidates that name instead.
  */
-static void take_over(struct server *server, struct file *directory, const char *name, struct file *file)
+static void move_dentry(struct server *server, struct inode *directory, const char *name, struct inode *inode)
 {
-	if (file == NULL)
-		invalidate_name(server, directory, name);
+	if (inode == NULL)
+		invalidate_dentry(server, directory, name);
 	else
-		known_name(&server->known, directory, name, file);
+		dentry_set(&server->inodes, directory, name, inode);
 }
 
-static int check_rename(const struct server *server, const struct file *from, const char *name,
-                        const struct file *to, const char *wanted)
+static int check_rename(const struct server *server, const struct inode *from, const char *name,
+                        const struct inode *to, const char *new_name)
 {
 	char old_path[PATH_BYTES], new_path[PATH_BYTES];
-	if (leads_to_secret(&server->shown, from, name))
+	if (has_secret_below(&server->policy, from, name))
 		return EACCES;
-	if (!path_at(from, name, old_path) || !path_at(to, wanted, new_path))
+	if (!entry_path(from, name, old_path) || !entry_path(to, new_name, new_path))
 		return ENOENT;
-	return check_move(&server->shown, old_path, new_path);
+	return check_move(&server->policy, old_path, new_path);
 }
 
 int do_rename(struct server *server, struct request *request)
 {
-	/* FUSE_RENAME has only the first field. */
+	/* FUSE_RENAME has only the first field of this structure. */
 	const struct fuse_rename2_in *in = request->in;
-	unsigned flags = request->head->opcode == FUSE_RENAME2 ? in->flags : 0;
-	struct file *from = request->file;
-	struct file *to = known_file(&server->known, in->newdir);
-	const char *name, *wanted;
-	int error = read_name(server, request, from, true, &name);
+	unsigned flags = request->header->opcode == FUSE_RENAME2 ? in->flags : 0;
+	struct inode *from = request->inode;
+	struct inode *to = inode_find(&server->inodes, in->newdir);
+	const char *name, *new_name;
+	int error = read_and_check_name(server, request, from, true, &name);
 	if (error != 0)
 		return error;
 	if (to == NULL)
 		return EXDEV;
-	error = read_name(server, request, to, true, &wanted);
+	error = read_and_check_name(server, request, to, true, &new_name);
 	if (error == 0)
-		error = check_rename(server, from, name, to, wanted);
+		error = check_rename(server, from, name, to, new_name);
 	bool is_exchange = (flags & RENAME_EXCHANGE) != 0;
 	if (error == 0 && is_exchange)
-		error = check_rename(server, to, wanted, from, name);
+		error = check_rename(server, to, new_name, from, name);
 	if (error != 0)
 		return error;
-	struct file *file = hold(server, from, name);
-	struct file *other = hold(server, to, wanted);
-	if (renameat2(from->descriptor, name, to->descriptor, wanted, flags) < 0)
+	struct inode *inode = open_before_name_change(server, from, name);
+	struct inode *destination_inode = open_before_name_change(server, to, new_name);
+	if (renameat2(from->descriptor, name, to->descriptor, new_name, flags) < 0)
 		return errno;
-	/* Two names of one file stay as they are. */
-	if (file != other || file == NULL) {
+	/* Renaming one hard link onto another link to the same file changes nothing. */
+	if (inode != destination_inode || inode == NULL) {
 		if (!is_exchange)
-			forget_name(server, to, wanted);
-		struct entry *entry = known_entry(&server->known, from, name);
+			unlink_dentry(server, to, new_name);
+		struct dentry *entry = dentry_find(&server->inodes, from, name);
 		if (entry != NULL)
-			known_unname(&server->known, entry);
-		take_over(server, to, wanted, file);
+			dentry_remove(&server->inodes, entry);
+		move_dentry(server, to, new_name, inode);
 		if (is_exchange)
-			take_over(server, from, name, other);
-		if (file != NULL)
-			compare_own(server, file, 0);
+			move_dentry(server, from, name, destination_inode);
+		if (inode != NULL)
+			reconcile_remote_change(server, inode, 0);
 	}
-	refresh(server, from);
-	refresh(server, to);
+	refresh_and_push_attributes(server, from);
+	refresh_and_push_attributes(server, to);
 	return 0;
 }

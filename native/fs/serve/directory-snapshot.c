@@ -1,3 +1,7 @@
+/*
+ * Builds directory snapshots, and gives each entry a cookie (a readdir offset) that stays stable when the
+ * directory is read again.
+ */
 #include "directory-snapshot.h"
 
 #include <stdbool.h>
@@ -6,24 +10,24 @@
 
 #include "memory.h"
 
-/* Cookies are spread below this, because readdir(3) in 32-bit programs rejects larger offsets. */
-static const uint64_t cookie_range = UINT64_C(1) << 30;
+/* Cookies are normally below this value, because readdir(3) in 32-bit programs rejects large offsets. */
+static const uint64_t cookie_limit = UINT64_C(1) << 30;
 
 const char *snapshot_name(const struct snapshot *snapshot, const struct snapshot_entry *entry)
 {
-	return (const char *)buffer_front(&snapshot->names) + entry->name;
+	return (const char *)buffer_front(&snapshot->names) + entry->name_offset;
 }
 
 void snapshot_add(struct snapshot *snapshot, const struct dirent *found)
 {
-	/* Twice as much room at 0, 1, 3, 7... */
+	/* Double the capacity when the count is 0, 1, 3, 7 and so on. */
 	if ((snapshot->count & (snapshot->count + 1)) == 0)
 		snapshot->entries =
 			reallocate(snapshot->entries, 2 * snapshot->count + 2, sizeof *snapshot->entries);
 	snapshot->entries[snapshot->count++] = (struct snapshot_entry){
-		.inode = found->d_ino,
+		.inode_number = found->d_ino,
 		.type = found->d_type,
-		.name = (uint32_t)buffer_length(&snapshot->names),
+		.name_offset = (uint32_t)buffer_length(&snapshot->names),
 	};
 	buffer_append(&snapshot->names, found->d_name, strlen(found->d_name) + 1);
 }
@@ -51,33 +55,37 @@ static void inherit_cookies(struct snapshot *fresh, const struct snapshot *old)
 		if (found == NULL)
 			continue;
 		fresh->entries[i].cookie = found->cookie;
-		/* A name that is replaced while the directory is read can appear twice. */
+		/*
+		 * Use each cookie only once, because readdir(3) can return a name twice if its file is replaced
+		 * while the directory is being read.
+		 */
 		found->cookie = 0;
 	}
 	free(index);
 }
 
 /*
- * Spreads new names over the gap between their neighbours, so that the node lists them in the local order. If the gap
- * is too small, they go to the end.
+ * Assigns cookies to new names. The cookies are spread over the gap between those of the neighboring names, so
+ * that the remote node lists the names in the same order as the local node. If the gap is too small, the new
+ * names go to the end of the listing.
  */
 static void assign_cookies(struct snapshot *fresh, const struct snapshot *old)
 {
 	struct snapshot_entry *entries = fresh->entries;
 	uint64_t last = old->count == 0 ? 0 : old->entries[old->count - 1].cookie;
-	uint64_t overflow = last > cookie_range ? last : cookie_range;
+	uint64_t last_overflow_cookie = last > cookie_limit ? last : cookie_limit;
 	uint64_t low = 0;
 	for (size_t i = 0; i < fresh->count;) {
 		size_t end = i;
 		while (end < fresh->count && entries[end].cookie == 0)
 			end += 1;
 		size_t next = snapshot_seek(old, low);
-		bool is_bounded = next < old->count && old->entries[next].cookie < cookie_range;
-		uint64_t high = is_bounded ? old->entries[next].cookie : cookie_range;
+		bool is_bounded = next < old->count && old->entries[next].cookie < cookie_limit;
+		uint64_t high = is_bounded ? old->entries[next].cookie : cookie_limit;
 		uint64_t step = high > low ? (high - low) / (end - i + 1) : 0;
 		for (; i < end; i += 1) {
 			low += step;
-			entries[i].cookie = step > 0 ? low : ++overflow;
+			entries[i].cookie = step > 0 ? low : ++last_overflow_cookie;
 		}
 		if (i < fresh->count)
 			low = entries[i++].cookie;

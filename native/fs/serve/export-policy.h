@@ -1,13 +1,16 @@
 /*
- * Which of the caller's files a node may see and change. It gets the whole `/` with the caller's rights, but this
- * side decides, whatever the node asks for:
- * - Secrets are not shown, and neither are file systems of the kernel.
- * - System directories such as /usr cannot be changed, except where the caller works.
- * - Where root's commands may read everything here, they do not get what only some may read in system directories, nor
- *   what only another user may read. This is not for where the caller works, for /tmp, and for what they have made.
+ * The export policy: which of the local user's files a remote node may read and modify. The whole of `/` is
+ * exported with the local user's permissions, subject to these rules, which the file server enforces on every
+ * request:
+ *
+ * - Secrets (files with credentials, such as ~/.netrc) and kernel pseudo-filesystems are not exported.
+ * - System directories such as /usr are read-only, except for the local user's working directories.
+ * - If the local user is root, a file that is in a system directory or belongs to another user can be
+ *   read only if it is world-readable. Working directories, /tmp and files that remote commands created are
+ *   exempt.
  */
-#ifndef DSH_SHOWN_H
-#define DSH_SHOWN_H
+#ifndef DSH_EXPORT_POLICY_H
+#define DSH_EXPORT_POLICY_H
 
 #include <limits.h>
 #include <stdbool.h>
@@ -15,53 +18,83 @@
 
 #include "inode-table.h"
 
+/* The buffer size for a directory's path plus one name. */
 enum { PATH_BYTES = PATH_MAX + NAME_MAX + 2 };
 
-struct paths {
-	char **all;
+/* A growable list of paths, which owns its strings. */
+struct path_list {
+	char **items;
 	unsigned count;
 };
 
-struct shown {
-	/* Where the caller works. */
-	struct paths own;
-	/* The last names of a path, or the absolute path to which a link of such names leads. */
-	struct paths secrets;
-	/* Those that stand for `.ssh`. */
-	struct paths ssh;
+/* The paths on which the rules depend. */
+struct export_policy {
+	/* The working directory of each running command. The home directory always counts as one too. */
+	struct path_list working_directories;
+	/*
+	 * The secrets, as path suffixes such as `.netrc`. If a secret is a symlink, the list also holds the
+	 * absolute path of its target.
+	 */
+	struct path_list secrets;
+	/* The entries of `secrets` that denote `.ssh`. */
+	struct path_list ssh_directories;
 };
 
-/* Call this first. */
-void shown_protect(struct shown *shown, const char *home);
-/* The path must be absolute and without links. */
-void shown_own(struct shown *shown, const char *path);
-/* Takes one such call back. */
-void shown_leave(struct shown *shown, const char *path);
+/* Adds the secrets of a home directory to the policy. Call it before any of the checks below. */
+void policy_protect_home(struct export_policy *policy, const char *home);
+/* Adds a working directory. The path must be absolute and free of symlinks. */
+void policy_add_working_directory(struct export_policy *policy, const char *path);
+/* Undoes one call of policy_add_working_directory. */
+void policy_remove_working_directory(struct export_policy *policy, const char *path);
 
-/* An absolute path without links. */
-bool is_secret_path(const struct shown *shown, const char *path);
+/* Returns true if a path, which must be absolute and free of symlinks, is a secret. */
+bool is_secret_path(const struct export_policy *policy, const char *path);
 
-/* In these functions, directories and files must be open. */
-bool is_secret(const struct shown *shown, const struct file *directory, const char *name);
-/* Whether it is `.ssh`, whose settings are shown. */
-bool is_ssh(const struct shown *shown, const struct file *directory, const char *name);
-/* Whether secrets are below that name. It must not be renamed, since its name protects them. */
-bool leads_to_secret(const struct shown *shown, const struct file *directory, const char *name);
-/* Where the file is now, whatever its name was before. False: it was removed. */
-bool path_of(const struct file *file, char *path);
-/* The path of that name, with room for PATH_BYTES. False: the directory was removed, or is too deep for a path. */
-bool path_at(const struct file *directory, const char *name, char *path);
+/* The functions below require their inodes to be open. */
 
-/* rights.c. They return 0 or the error. `right` is that of others in the mode, such as S_IROTH. */
-int check_use(const struct shown *shown, const struct file *file, mode_t right);
-int check_change(const struct shown *shown, const struct file *file);
-/* The same for a name in a directory. */
-int check_name_change(const struct shown *shown, const struct file *directory, const char *name);
-/* Whether it is a system directory, or in one, but not below /var/tmp. */
-bool is_in_system(const char *path);
-/* For a new path of a file. What is protected by its place must stay there. */
-int check_move(const struct shown *shown, const char *from, const char *to);
-/* Files such as /proc/self/mem would give this process to the node, wherever procfs is mounted. */
-int check_file_system(const struct file *directory, const char *name, const struct statx *status);
+/* Returns true if `name` in `directory` is a secret, which the remote node must not see. */
+bool is_secret(const struct export_policy *policy, const struct inode *directory, const char *name);
+/*
+ * Returns true if `name` in `directory` is the `.ssh` directory. Only its configuration, known hosts and public
+ * keys are exported.
+ */
+bool is_ssh_directory(const struct export_policy *policy, const struct inode *directory, const char *name);
+/*
+ * Returns true if a secret lies below `name`. Such a directory must not be renamed, because secrets are matched
+ * by path, and the rename would expose the secret.
+ */
+bool has_secret_below(const struct export_policy *policy, const struct inode *directory, const char *name);
+/*
+ * Writes the inode's current path to a buffer of PATH_MAX bytes. Returns false if the file has been removed.
+ */
+bool inode_path(const struct inode *inode, char *path);
+/*
+ * Writes the path of `name` in `directory` to a buffer of PATH_BYTES. Returns false if the directory has been
+ * removed or is nested too deeply to have a path.
+ */
+bool entry_path(const struct inode *directory, const char *name, char *path);
+
+/*
+ * Applies the additional read restrictions for a local user who is root (see above). For any other user
+ * it always succeeds. `permission` is S_IROTH to read the inode, or S_IXOTH to search a directory. Returns 0 or
+ * EACCES.
+ */
+int check_root_user_access(const struct export_policy *policy, const struct inode *inode, mode_t permission);
+/* Checks that an inode may be modified. Returns 0, EACCES or EROFS. */
+int check_write(const struct export_policy *policy, const struct inode *inode);
+/* Checks that `name` in `directory` may be created, removed or replaced. Returns 0 or an errno value. */
+int check_entry_change(const struct export_policy *policy, const struct inode *directory, const char *name);
+/* Returns true if `path` is a system directory or lies in one, other than in /var/tmp. */
+bool is_system_path(const char *path);
+/*
+ * Checks a rename or a hard link. Returns EXDEV if the new path would put a file under different rules, for
+ * example by moving it from a system directory to /tmp. Otherwise returns 0.
+ */
+int check_move(const struct export_policy *policy, const char *from, const char *to);
+/*
+ * Rejects `name` if it is the mount point of a pseudo-filesystem, because files such as /proc/self/mem would
+ * let the remote node control this process. Returns 0 or an errno value.
+ */
+int reject_pseudo_filesystem(const struct inode *directory, const char *name, const struct statx *status);
 
 #endif

@@ -1,4 +1,7 @@
-/* A disk may take seconds until it has written a file for sure. Other requests do not wait for it, only a thread does. */
+/*
+ * Handles FSYNC. Flushing a file to disk can take seconds, so each fsync(2) runs in its own thread, where it
+ * blocks no other request.
+ */
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
@@ -8,55 +11,55 @@
 #include "memory.h"
 #include "request.h"
 
-enum { SYNCS_MAX = 64 };
+enum { FSYNC_THREADS_MAX = 64 };
 
-struct sync {
-	struct fuse_in_header head;
+struct fsync_task {
+	struct fuse_in_header header;
 	int descriptor;
 	int error;
-	/* The pipe by which the thread sends this structure's address when it is done. */
-	int done;
+	/* The pipe to which the thread writes this structure's address when it has finished. */
+	int completion_pipe;
 };
 
-static void *work(void *argument)
+static void *run_fsync(void *argument)
 {
-	struct sync *sync = argument;
-	sync->error = fsync(sync->descriptor) < 0 ? errno : 0;
-	close(sync->descriptor);
-	return write(sync->done, &sync, sizeof sync) < 0 ? NULL : argument;
+	struct fsync_task *task = argument;
+	task->error = fsync(task->descriptor) < 0 ? errno : 0;
+	close(task->descriptor);
+	return write(task->completion_pipe, &task, sizeof task) < 0 ? NULL : argument;
 }
 
-int do_sync(struct server *server, struct request *request)
+int do_fsync(struct server *server, struct request *request)
 {
 	pthread_t thread;
 	const struct fuse_fsync_in *in = request->in;
-	struct file *file = request->file;
-	if (!S_ISREG(file->cached.stx_mode))
+	struct inode *inode = request->inode;
+	if (!S_ISREG(inode->cached_status.stx_mode))
 		return 0;
-	switch_writer(server, file, in->fh);
-	/* It vouches for the whole file, whichever handle wrote it. */
-	if (file->failed_handle_count > 0)
-		return file->write_error;
-	int descriptor = file->writer >= 0 ? fcntl(file->writer, F_DUPFD_CLOEXEC, 0)
-	                                   : open_contents(server, file, O_RDONLY);
+	switch_write_handle(server, inode, in->fh);
+	/* fsync covers the whole file, so it reports a failed write no matter which handle made that write. */
+	if (inode->failed_handle_count > 0)
+		return inode->write_error;
+	int descriptor = inode->write_descriptor >= 0 ? fcntl(inode->write_descriptor, F_DUPFD_CLOEXEC, 0)
+	                                              : open_contents(server, inode, O_RDONLY);
 	if (descriptor < 0)
 		return errno;
-	struct sync *sync = allocate(1, sizeof *sync);
-	*sync = (struct sync){*request->head, descriptor, 0, server->synced[1]};
-	server->sync_count += 1;
-	if (server->sync_count > SYNCS_MAX || pthread_create(&thread, NULL, work, sync) != 0)
-		work(sync);
+	struct fsync_task *task = allocate(1, sizeof *task);
+	*task = (struct fsync_task){*request->header, descriptor, 0, server->fsync_pipe[1]};
+	server->fsync_count += 1;
+	if (server->fsync_count > FSYNC_THREADS_MAX || pthread_create(&thread, NULL, run_fsync, task) != 0)
+		run_fsync(task);
 	else
 		pthread_detach(thread);
-	return NO_ANSWER;
+	return NO_RESPONSE;
 }
 
-void answer_synced(struct server *server)
+void complete_fsync(struct server *server)
 {
-	struct sync *sync;
-	if (read(server->synced[0], &sync, sizeof sync) != sizeof sync)
+	struct fsync_task *task;
+	if (read(server->fsync_pipe[0], &task, sizeof task) != sizeof task)
 		return;
-	answer(server, &sync->head, sync->error, NULL, 0);
-	server->sync_count -= 1;
-	free(sync);
+	send_response(server, &task->header, task->error, NULL, 0);
+	server->fsync_count -= 1;
+	free(task);
 }

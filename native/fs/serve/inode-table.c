@@ -1,3 +1,4 @@
+/* Implements the inode table, its dentry hash table and its LRU lists. */
 #include "inode-table.h"
 
 #include <limits.h>
@@ -8,14 +9,15 @@
 
 #include "memory.h"
 
-struct file *known_file(const struct known *known, uint64_t nodeid)
+struct inode *inode_find(const struct inode_table *table, uint64_t nodeid)
 {
-	return map_get(&known->files, nodeid);
+	return map_get(&table->by_nodeid, nodeid);
 }
 
 /*
- * File systems reuse inode numbers, but not together with the time of birth. A directory that is
- * mounted in two places is two: the kernel wants one path for each.
+ * The birth time is compared because a filesystem may reuse the inode number of a deleted file. The mount ID is
+ * compared so that a directory that is mounted twice counts as two inodes: the remote kernel requires each
+ * directory to have a single path.
  */
 bool is_same_file(const struct statx *one, const struct statx *other)
 {
@@ -26,179 +28,182 @@ bool is_same_file(const struct statx *one, const struct statx *other)
 	       one->stx_btime.tv_nsec == other->stx_btime.tv_nsec;
 }
 
-struct file *known_identity(const struct known *known, const struct statx *status)
+struct inode *inode_find_by_status(const struct inode_table *table, const struct statx *status)
 {
-	struct file *file = map_get(&known->inodes, status->stx_ino);
-	while (file != NULL && !is_same_file(&file->cached, status))
-		file = file->same_inode;
-	return file;
+	struct inode *inode = map_get(&table->by_ino, status->stx_ino);
+	while (inode != NULL && !is_same_file(&inode->cached_status, status))
+		inode = inode->next_same_ino;
+	return inode;
 }
 
-void known_identify(struct known *known, struct file *file, const struct statx *status)
+void inode_rehash(struct inode_table *table, struct inode *inode, const struct statx *status)
 {
-	file->cached = *status;
-	file->same_inode = map_get(&known->inodes, status->stx_ino);
-	map_put(&known->inodes, status->stx_ino, file);
+	inode->cached_status = *status;
+	inode->next_same_ino = map_get(&table->by_ino, status->stx_ino);
+	map_put(&table->by_ino, status->stx_ino, inode);
 }
 
-struct file *known_add(struct known *known, const struct statx *status)
+struct inode *inode_add(struct inode_table *table, const struct statx *status)
 {
-	struct file *file = allocate(1, sizeof *file);
-	known->last_nodeid += 1;
-	*file = (struct file){
-		.nodeid = known->last_nodeid,
+	struct inode *inode = allocate(1, sizeof *inode);
+	table->last_nodeid += 1;
+	*inode = (struct inode){
+		.nodeid = table->last_nodeid,
 		.descriptor = -1,
-		.writer = -1,
+		.write_descriptor = -1,
 		.watch = -1,
-		/* Nobody has read a file in it. */
-		.prefetched = UINT_MAX,
+		/*
+		 * Disable prefetching until a file in the directory has been read (record_read in lookup.c).
+		 */
+		.unopened_prefetch_count = UINT_MAX,
 	};
-	map_put(&known->files, file->nodeid, file);
-	known_identify(known, file, status);
-	return file;
+	map_put(&table->by_nodeid, inode->nodeid, inode);
+	inode_rehash(table, inode, status);
+	return inode;
 }
 
-void known_drop_identity(struct known *known, struct file *file)
+void inode_unhash(struct inode_table *table, struct inode *inode)
 {
-	struct file *first = map_get(&known->inodes, file->cached.stx_ino);
-	if (first == file) {
-		map_put(&known->inodes, file->cached.stx_ino, file->same_inode);
+	struct inode *first = map_get(&table->by_ino, inode->cached_status.stx_ino);
+	if (first == inode) {
+		map_put(&table->by_ino, inode->cached_status.stx_ino, inode->next_same_ino);
 	} else {
-		while (first != NULL && first->same_inode != file)
-			first = first->same_inode;
-		if (first != NULL)
-			first->same_inode = file->same_inode;
+		struct inode *previous = first;
+		while (previous != NULL && previous->next_same_ino != inode)
+			previous = previous->next_same_ino;
+		if (previous != NULL)
+			previous->next_same_ino = inode->next_same_ino;
 	}
-	file->same_inode = NULL;
+	inode->next_same_ino = NULL;
 }
 
-static void free_file(struct known *known, struct file *file)
+static void free_inode(struct inode_table *table, struct inode *inode)
 {
-	known_drop_identity(known, file);
-	while (file->names != NULL)
-		known_unname(known, file->names);
-	while (file->children != NULL)
-		known_unname(known, file->children);
-	if (file->watch >= 0 && map_get(&known->watches, (uint64_t)file->watch) == file) {
-		map_put(&known->watches, (uint64_t)file->watch, NULL);
-		inotify_rm_watch(known->notices, file->watch);
+	inode_unhash(table, inode);
+	while (inode->dentries != NULL)
+		dentry_remove(table, inode->dentries);
+	while (inode->children != NULL)
+		dentry_remove(table, inode->children);
+	if (inode->watch >= 0 && map_get(&table->by_watch, (uint64_t)inode->watch) == inode) {
+		map_put(&table->by_watch, (uint64_t)inode->watch, NULL);
+		inotify_rm_watch(table->inotify, inode->watch);
 	}
-	move_to_list(file, NULL);
-	known_close(known, &file->descriptor);
-	known_close(known, &file->writer);
-	snapshot_free(&file->listing);
-	map_put(&known->files, file->nodeid, NULL);
-	free(file);
+	lru_move(inode, NULL);
+	inode_close_descriptor(table, &inode->descriptor);
+	inode_close_descriptor(table, &inode->write_descriptor);
+	snapshot_free(&inode->listing);
+	map_put(&table->by_nodeid, inode->nodeid, NULL);
+	free(inode);
 }
 
-void known_forget(struct known *known, struct file *file, uint64_t nlookup)
+void inode_forget(struct inode_table *table, struct inode *inode, uint64_t nlookup)
 {
-	file->nlookup -= nlookup < file->nlookup ? nlookup : file->nlookup;
-	if (file->nlookup == 0)
-		free_file(known, file);
+	inode->nlookup -= nlookup < inode->nlookup ? nlookup : inode->nlookup;
+	if (inode->nlookup == 0)
+		free_inode(table, inode);
 }
 
-void known_keep(struct known *known, int *field, int descriptor)
+void inode_set_descriptor(struct inode_table *table, int *field, int descriptor)
 {
 	*field = descriptor;
-	known->descriptor_count += 1;
+	table->descriptor_count += 1;
 }
 
-int known_close(struct known *known, int *field)
+int inode_close_descriptor(struct inode_table *table, int *field)
 {
 	int descriptor = *field;
 	if (descriptor < 0)
 		return 0;
 	*field = -1;
-	known->descriptor_count -= 1;
+	table->descriptor_count -= 1;
 	return close(descriptor);
 }
 
-void move_to_list(struct file *file, struct file_list *list)
+void lru_move(struct inode *inode, struct lru_list *list)
 {
-	struct file_list *old = file->list;
+	struct lru_list *old = inode->list;
 	if (old != NULL) {
-		*(file->less_recent == NULL ? &old->least_recent : &file->less_recent->more_recent) =
-			file->more_recent;
-		*(file->more_recent == NULL ? &old->most_recent : &file->more_recent->less_recent) =
-			file->less_recent;
+		*(inode->less_recent == NULL ? &old->least_recent : &inode->less_recent->more_recent) =
+			inode->more_recent;
+		*(inode->more_recent == NULL ? &old->most_recent : &inode->more_recent->less_recent) =
+			inode->less_recent;
 		old->count -= 1;
 	}
-	file->list = list;
+	inode->list = list;
 	if (list == NULL)
 		return;
-	file->less_recent = list->most_recent;
-	file->more_recent = NULL;
-	*(list->most_recent == NULL ? &list->least_recent : &list->most_recent->more_recent) = file;
-	list->most_recent = file;
+	inode->less_recent = list->most_recent;
+	inode->more_recent = NULL;
+	*(list->most_recent == NULL ? &list->least_recent : &list->most_recent->more_recent) = inode;
+	list->most_recent = inode;
 	list->count += 1;
 }
 
-static uint64_t hash_of(const struct file *directory, const char *name)
+static uint64_t hash_dentry(const struct inode *directory, const char *name)
 {
-	/* Mixed first, or similar names in neighbouring directories would collide. */
+	/* Mix the nodeid first, or similar names in neighboring directories would collide. */
 	uint64_t hash = directory->nodeid * UINT64_C(0x9e3779b97f4a7c15);
 	for (; *name != '\0'; name += 1)
 		hash = (hash ^ (uint8_t)*name) * UINT64_C(0x100000001b3);
 	return hash ^ hash >> 32;
 }
 
-struct entry *known_entry(const struct known *known, const struct file *directory, const char *name)
+struct dentry *dentry_find(const struct inode_table *table, const struct inode *directory, const char *name)
 {
-	struct entry *entry = map_get(&known->entries, hash_of(directory, name));
+	struct dentry *entry = map_get(&table->dentries, hash_dentry(directory, name));
 	while (entry != NULL && (entry->directory != directory || strcmp(entry->name, name) != 0))
-		entry = entry->next_of_hash;
+		entry = entry->hash_next;
 	return entry;
 }
 
-void known_name(struct known *known, struct file *directory, const char *name, struct file *file)
+void dentry_set(struct inode_table *table, struct inode *directory, const char *name, struct inode *inode)
 {
-	struct entry *entry = known_entry(known, directory, name);
-	if (entry != NULL && entry->file == file)
+	struct dentry *entry = dentry_find(table, directory, name);
+	if (entry != NULL && entry->inode == inode)
 		return;
 	if (entry != NULL)
-		known_unname(known, entry);
+		dentry_remove(table, entry);
 	size_t length = strlen(name) + 1;
-	uint64_t hash = hash_of(directory, name);
+	uint64_t hash = hash_dentry(directory, name);
 	entry = allocate(1, sizeof *entry + length);
 	memcpy(entry->name, name, length);
 	entry->directory = directory;
-	entry->file = file;
-	entry->next_of_hash = map_get(&known->entries, hash);
-	map_put(&known->entries, hash, entry);
-	known->entry_count += 1;
+	entry->inode = inode;
+	entry->hash_next = map_get(&table->dentries, hash);
+	map_put(&table->dentries, hash, entry);
+	table->dentry_count += 1;
 	entry->next = directory->children;
-	entry->place = &directory->children;
+	entry->pprev = &directory->children;
 	if (entry->next != NULL)
-		entry->next->place = &entry->next;
+		entry->next->pprev = &entry->next;
 	directory->children = entry;
-	if (file == NULL)
+	if (inode == NULL)
 		return;
-	entry->next_of_file = file->names;
-	entry->place_of_file = &file->names;
-	if (entry->next_of_file != NULL)
-		entry->next_of_file->place_of_file = &entry->next_of_file;
-	file->names = entry;
+	entry->alias_next = inode->dentries;
+	entry->alias_pprev = &inode->dentries;
+	if (entry->alias_next != NULL)
+		entry->alias_next->alias_pprev = &entry->alias_next;
+	inode->dentries = entry;
 }
 
-void known_unname(struct known *known, struct entry *entry)
+void dentry_remove(struct inode_table *table, struct dentry *entry)
 {
-	uint64_t hash = hash_of(entry->directory, entry->name);
-	struct entry *before = map_get(&known->entries, hash);
-	if (before == entry) {
-		map_put(&known->entries, hash, entry->next_of_hash);
+	uint64_t hash = hash_dentry(entry->directory, entry->name);
+	struct dentry *previous = map_get(&table->dentries, hash);
+	if (previous == entry) {
+		map_put(&table->dentries, hash, entry->hash_next);
 	} else {
-		while (before->next_of_hash != entry)
-			before = before->next_of_hash;
-		before->next_of_hash = entry->next_of_hash;
+		while (previous->hash_next != entry)
+			previous = previous->hash_next;
+		previous->hash_next = entry->hash_next;
 	}
-	*entry->place = entry->next;
+	*entry->pprev = entry->next;
 	if (entry->next != NULL)
-		entry->next->place = entry->place;
-	if (entry->file != NULL)
-		*entry->place_of_file = entry->next_of_file;
-	if (entry->next_of_file != NULL)
-		entry->next_of_file->place_of_file = entry->place_of_file;
-	known->entry_count -= 1;
+		entry->next->pprev = entry->pprev;
+	if (entry->inode != NULL)
+		*entry->alias_pprev = entry->alias_next;
+	if (entry->alias_next != NULL)
+		entry->alias_next->alias_pprev = entry->alias_pprev;
+	table->dentry_count -= 1;
 	free(entry);
 }

@@ -1,9 +1,13 @@
 /*
- * What the node's kernel knows of the caller's files: inodes, and names in directories. The kernel
- * caches both until it is told to forget them, so this side must know of each.
+ * The inode table: the inodes and dentries (directory entries) that the remote kernel has looked up. The kernel
+ * caches both until they are invalidated, so the file server must track every one. "The kernel" in this header
+ * is always the remote node's.
+ *
+ * A file's "status" is its struct statx, as in stat(2). Its "attributes" are the same data in FUSE's format. A
+ * "nodeid" is FUSE's ID for an inode, and has nothing to do with cluster nodes.
  */
-#ifndef DSH_KNOWN_H
-#define DSH_KNOWN_H
+#ifndef DSH_INODE_TABLE_H
+#define DSH_INODE_TABLE_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -13,117 +17,159 @@
 #include "map.h"
 #include "directory-snapshot.h"
 
-/* A name in a directory, as it was looked up. */
-struct entry {
-	struct file *directory;
-	/* NULL: there is no such file, and the kernel knows that. */
-	struct file *file;
-	struct entry *next_of_hash;
-	/* Other names of the file, and what points to this one. */
-	struct entry *next_of_file;
-	struct entry **place_of_file;
-	/* Other names in the directory, and what points to this one. */
-	struct entry *next;
-	struct entry **place;
+/* A name in a directory, as of its last lookup. */
+struct dentry {
+	struct inode *directory;
+	/* NULL for a negative dentry: the kernel has cached that the name does not exist. */
+	struct inode *inode;
+	struct dentry *hash_next;
+	/* The list of the inode's names. `alias_pprev` points to the pointer that links to this dentry. */
+	struct dentry *alias_next;
+	struct dentry **alias_pprev;
+	/* The list of the directory's children. `pprev` points to the pointer that links to this dentry. */
+	struct dentry *next;
+	struct dentry **pprev;
 	char name[];
 };
 
-struct file {
-	/* Both as in <linux/fuse.h>. */
+/* A file or directory that the remote kernel holds a reference to. */
+struct inode {
+	/* The FUSE node ID and lookup count, as in <linux/fuse.h>. */
 	uint64_t nodeid;
 	uint64_t nlookup;
-	/* Names of this file; the first is where it is opened. */
-	struct entry *names;
-	/* The directory's own names. */
-	struct entry *children;
-	/* The status that the kernel has got last. */
-	struct statx cached;
-	/* The kernel has got attributes or content since it was told last to forget them. */
-	bool is_cached;
-	/* Other files with the same inode number, on other file systems. */
-	struct file *same_inode;
-	/* The list of open files that it is in, or NULL; and its neighbours there. */
-	struct file_list *list;
-	struct file *less_recent;
-	struct file *more_recent;
-	/* O_PATH. -1: not open. */
+	/* The inode's names. The inode is reopened through the first name. */
+	struct dentry *dentries;
+	/* For a directory, the dentries in it. */
+	struct dentry *children;
+	/* The status that was last sent to the kernel. */
+	struct statx cached_status;
+	/* True if the kernel has received attributes or content since the last invalidation. */
+	bool is_cached_remotely;
+	/*
+	 * The next inode that has the same inode number but is a different file, such as one on another
+	 * filesystem.
+	 */
+	struct inode *next_same_ino;
+	/* The LRU list that contains the inode, or NULL, and its neighbors in that list. */
+	struct lru_list *list;
+	struct inode *less_recent;
+	struct inode *more_recent;
+	/* An O_PATH descriptor, or -1. */
 	int descriptor;
-	/* Open for writing, from the first write until the writer closes the file; or -1. */
-	int writer;
-	/* The node's handle whose writes went through `writer` last. */
-	uint64_t writer_handle;
-	/* Of inotify(7), or -1. */
+	/*
+	 * A descriptor for writing, or -1. It is open from the first write until the remote process closes the
+	 * file.
+	 */
+	int write_descriptor;
+	/* The remote file handle that last wrote through `write_descriptor`. */
+	uint64_t write_handle;
+	/* The inotify(7) watch descriptor, or -1. */
 	int watch;
-	/* When the node itself has changed it last (struct server). */
-	uint64_t own_turn;
-	/* When this side has closed it last after writing. */
-	uint64_t closed_turn;
-	/* How many of the node's open handles have lost a write to it, and the last such error. */
+	/*
+	 * The epoch in which the remote node last changed the file. An epoch is the time between two reads of
+	 * the inotify queue (`epoch` in struct server).
+	 */
+	uint64_t remote_change_epoch;
+	/* The epoch in which the file server last closed the file after writing. */
+	uint64_t close_epoch;
+	/* The number of open remote handles with a failed write to this file, and the last such error. */
 	unsigned failed_handle_count;
 	int write_error;
-	/* The node has made it. */
-	bool is_made;
-	/* It is `.ssh`, or below that: nothing may be changed, and of `.ssh` not all is shown (export-policy.c). */
-	bool is_ssh;
-	bool is_below_ssh;
-	/* It is no file of the caller (mount-points.c). */
-	const struct place *place;
-	/* How many files of the directory were prefetched and not opened yet (lookup.c). */
-	unsigned prefetched;
-	/* How many files were sent after the last one that was read, and the nodeid of the one behind (readahead.c). */
-	unsigned ahead;
-	uint64_t next_read;
+	/* True if the remote node created the file. */
+	bool is_created_remotely;
+	/*
+	 * Whether the inode is the `.ssh` directory, and whether it lies below that directory. In both cases
+	 * the inode is read-only. Only the public files in `.ssh` are exported (export-policy.c).
+	 */
+	bool is_ssh_directory;
+	bool is_below_ssh_directory;
+	/*
+	 * Set if the inode is not a real file, but a placeholder on which the remote node mounts a node-local
+	 * path (mount-points.c).
+	 */
+	const struct mount_point *mount_point;
+	/* For a directory, the number of files that were prefetched but not yet opened (lookup.c). */
+	unsigned unopened_prefetch_count;
+	/*
+	 * For a directory, the readahead state (readahead.c): how many files to send ahead of a read, and the
+	 * nodeid of the next file that has not been sent.
+	 */
+	unsigned readahead_window;
+	uint64_t readahead_next;
+	/* For a directory, its entries as they were last read. */
 	struct snapshot listing;
 };
 
-/* Sorted by last use. */
-struct file_list {
-	struct file *least_recent;
-	struct file *most_recent;
+/* A list of inodes, ordered by last use. */
+struct lru_list {
+	struct inode *least_recent;
+	struct inode *most_recent;
 	size_t count;
 };
 
-struct known {
-	/* By nodeid, by inode number and by watch. */
-	struct map files;
-	struct map inodes;
-	struct map watches;
-	/* By a hash of directory and name. */
-	struct map entries;
-	size_t entry_count;
+/* All inodes and dentries that the remote kernel may have cached. */
+struct inode_table {
+	/* The inodes, keyed by nodeid, by inode number and by watch descriptor. */
+	struct map by_nodeid;
+	struct map by_ino;
+	struct map by_watch;
+	/* The dentries, keyed by a hash of directory and name. */
+	struct map dentries;
+	size_t dentry_count;
 	uint64_t last_nodeid;
-	/* Files that may be closed to free descriptors; and those that were spared, because they are being written. */
-	struct file_list open_files;
-	struct file_list spared_files;
-	/* How many `descriptor` and `writer` fields are open. */
+	/*
+	 * Two lists from which inodes are chosen when descriptors run short (descriptor-cache.c). The
+	 * descriptors of `open_inodes` may be closed at any time, and those of `inodes_being_written` only as a
+	 * last resort.
+	 */
+	struct lru_list open_inodes;
+	struct lru_list inodes_being_written;
+	/* The number of open descriptors that the inodes hold in `descriptor` and `write_descriptor`. */
 	size_t descriptor_count;
-	/* Of inotify(7). */
-	int notices;
+	/* The inotify(7) descriptor. */
+	int inotify;
 };
 
-struct file *known_file(const struct known *known, uint64_t nodeid);
-/* The file of that identity; NULL: it is not known. */
-struct file *known_identity(const struct known *known, const struct statx *status);
-struct file *known_add(struct known *known, const struct statx *status);
-/* Call it after known_drop_identity. */
-void known_identify(struct known *known, struct file *file, const struct statx *status);
-/* The file's inode number may soon be that of another one. */
-void known_drop_identity(struct known *known, struct file *file);
-/* The kernel has forgotten the file so many times; frees it if that were all. */
-void known_forget(struct known *known, struct file *file, uint64_t nlookup);
+/* Returns the inode with this nodeid, or NULL. */
+struct inode *inode_find(const struct inode_table *table, uint64_t nodeid);
+/* Returns the inode for the file that `status` describes, or NULL. */
+struct inode *inode_find_by_status(const struct inode_table *table, const struct statx *status);
+/* Adds an inode with a new nodeid and a lookup count of 0. The table owns it. */
+struct inode *inode_add(struct inode_table *table, const struct statx *status);
+/*
+ * Sets the inode's cached status and indexes the inode by its inode number. If the inode is already indexed,
+ * call inode_unhash first.
+ */
+void inode_rehash(struct inode_table *table, struct inode *inode, const struct statx *status);
+/* Removes the inode from the index by inode number, because the filesystem may soon reuse that number. */
+void inode_unhash(struct inode_table *table, struct inode *inode);
+/* Handles FORGET: subtracts `nlookup` from the lookup count, and frees the inode when the count reaches 0. */
+void inode_forget(struct inode_table *table, struct inode *inode, uint64_t nlookup);
 
-/* Stores a descriptor in `field`, the closed `descriptor` or `writer` of a file, and counts it. */
-void known_keep(struct known *known, int *field, int descriptor);
-/* Closes such a field, if it is open. Returns the result of close(2). */
-int known_close(struct known *known, int *field);
-/* Moves the file to the most recent end of `list`. NULL only removes it from its current list. */
-void move_to_list(struct file *file, struct file_list *list);
+/*
+ * Stores a descriptor in `field` and counts it. `field` points to an inode's `descriptor` or
+ * `write_descriptor`, which must currently be -1.
+ */
+void inode_set_descriptor(struct inode_table *table, int *field, int descriptor);
+/* Closes an inode's `descriptor` or `write_descriptor` if it is open. Returns the result of close(2), or 0. */
+int inode_close_descriptor(struct inode_table *table, int *field);
+/*
+ * Moves the inode to the most recently used end of `list`. If `list` is NULL, only removes the inode from its
+ * current list.
+ */
+void lru_move(struct inode *inode, struct lru_list *list);
 
-struct entry *known_entry(const struct known *known, const struct file *directory, const char *name);
-/* The name means this file now; NULL: there is none. */
-void known_name(struct known *known, struct file *directory, const char *name, struct file *file);
-void known_unname(struct known *known, struct entry *entry);
+/* Returns the dentry for `name` in `directory`, or NULL. */
+struct dentry *dentry_find(const struct inode_table *table, const struct inode *directory, const char *name);
+/*
+ * Points `name` in `directory` at an inode, replacing any earlier dentry. If `inode` is NULL, creates a
+ * negative dentry.
+ */
+void dentry_set(struct inode_table *table, struct inode *directory, const char *name, struct inode *inode);
+/* Unlinks and frees a dentry, without notifying the kernel. */
+void dentry_remove(struct inode_table *table, struct dentry *entry);
 
+/* Returns true if both statuses describe the same file on the same mount. */
 bool is_same_file(const struct statx *one, const struct statx *other);
 
 #endif

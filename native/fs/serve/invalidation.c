@@ -1,57 +1,68 @@
+/*
+ * Keeps the remote kernel's dentry, attribute and page caches coherent by sending invalidations, and bounds the
+ * number of cached dentries.
+ */
 #include <limits.h>
 #include <string.h>
 
 #include "server.h"
 
 enum {
-	/* Beyond this, unused names are evicted. Each takes half a kilobyte, together with its file. */
-	NAMES_MAX = 250 * 1000,
-	/* Only a node that ignores evictions gets this far. It must not exhaust the caller's memory. */
-	NAMES_LIMIT = 4 * NAMES_MAX,
+	/* Above this count, unused dentries are evicted. Each costs half a kilobyte, including its inode. */
+	DENTRIES_SOFT_LIMIT = 250 * 1000,
+	/*
+	 * A hard limit, so that a remote node that never evicts dentries cannot exhaust the local node's
+	 * memory.
+	 */
+	DENTRIES_HARD_LIMIT = 4 * DENTRIES_SOFT_LIMIT,
 };
 
-static void invalidate(struct server *server, int code, const void *body, size_t length, const char *name)
+static void send_invalidation(struct server *server, int notify_code, const void *body, size_t length,
+                              const char *name)
 {
 	uint8_t bytes[sizeof(struct fuse_out_header) + 64 + NAME_MAX + 1];
 	size_t name_length = name == NULL ? 0 : strlen(name) + 1;
-	struct fuse_out_header head = {
-		.len = (uint32_t)(sizeof head + length + name_length),
-		.error = code,
+	struct fuse_out_header header = {
+		.len = (uint32_t)(sizeof header + length + name_length),
+		.error = notify_code,
 	};
-	memcpy(bytes, &head, sizeof head);
-	memcpy(bytes + sizeof head, body, length);
+	memcpy(bytes, &header, sizeof header);
+	memcpy(bytes + sizeof header, body, length);
 	if (name != NULL)
-		memcpy(bytes + sizeof head + length, name, name_length);
-	wire_send(&server->wire, MESSAGE_INVALIDATE, bytes, head.len, NULL, 0);
-	server->invalidations += 1;
+		memcpy(bytes + sizeof header + length, name, name_length);
+	wire_send(&server->wire, MESSAGE_INVALIDATE, bytes, header.len, NULL, 0);
+	server->invalidation_count += 1;
 }
 
-void invalidate_name(struct server *server, const struct file *directory, const char *name)
+void invalidate_dentry(struct server *server, const struct inode *directory, const char *name)
 {
 	struct fuse_notify_inval_entry_out entry = {
 		.parent = directory->nodeid,
 		.namelen = (uint32_t)strlen(name),
 	};
-	invalidate(server, FUSE_NOTIFY_INVAL_ENTRY, &entry, sizeof entry, name);
+	send_invalidation(server, FUSE_NOTIFY_INVAL_ENTRY, &entry, sizeof entry, name);
 }
 
-void invalidate_file(struct server *server, struct file *file)
+void invalidate_inode(struct server *server, struct inode *inode)
 {
-	/* A notification after an answer would make the kernel throw the answer away. */
-	if (!file->is_cached)
+	/*
+	 * Skip an inode that has already been invalidated. A second invalidation could arrive right after a
+	 * response about the inode, and the kernel would then discard that response.
+	 */
+	if (!inode->is_cached_remotely)
 		return;
-	file->is_cached = false;
-	/* Length 0: all of it. */
-	struct fuse_notify_inval_inode_out inode = {.ino = file->nodeid};
-	invalidate(server, FUSE_NOTIFY_INVAL_INODE, &inode, sizeof inode, NULL);
+	inode->is_cached_remotely = false;
+	/* A length of 0 invalidates the whole file. */
+	struct fuse_notify_inval_inode_out body = {.ino = inode->nodeid};
+	send_invalidation(server, FUSE_NOTIFY_INVAL_INODE, &body, sizeof body, NULL);
 }
 
-void report_replaced(struct server *server, const struct file *file)
+void report_replaced(struct server *server, const struct inode *inode)
 {
-	wire_send(&server->wire, MESSAGE_REPLACED, &file->nodeid, sizeof file->nodeid, NULL, 0);
-	for (const struct entry *entry = file->children; entry != NULL; entry = entry->next)
-		if (entry->file != NULL)
-			report_replaced(server, entry->file);
+	wire_send(&server->wire, MESSAGE_REPLACED, &inode->nodeid, sizeof inode->nodeid, NULL, 0);
+	for (const struct dentry *entry = inode->children; entry != NULL; entry = entry->next)
+		if (entry->inode != NULL)
+			report_replaced(server, entry->inode);
 }
 
 static bool is_same_time(const struct statx_timestamp *one, const struct statx_timestamp *other)
@@ -59,66 +70,74 @@ static bool is_same_time(const struct statx_timestamp *one, const struct statx_t
 	return one->tv_sec == other->tv_sec && one->tv_nsec == other->tv_nsec;
 }
 
-static bool is_unchanged(const struct statx *cached, const struct statx *now)
+static bool is_unchanged(const struct statx *cached_status, const struct statx *current)
 {
-	return cached->stx_size == now->stx_size && cached->stx_mode == now->stx_mode &&
-	       cached->stx_nlink == now->stx_nlink && cached->stx_uid == now->stx_uid &&
-	       cached->stx_gid == now->stx_gid && is_same_time(&cached->stx_mtime, &now->stx_mtime) &&
-	       is_same_time(&cached->stx_ctime, &now->stx_ctime);
+	return cached_status->stx_size == current->stx_size && cached_status->stx_mode == current->stx_mode &&
+	       cached_status->stx_nlink == current->stx_nlink && cached_status->stx_uid == current->stx_uid &&
+	       cached_status->stx_gid == current->stx_gid &&
+	       is_same_time(&cached_status->stx_mtime, &current->stx_mtime) &&
+	       is_same_time(&cached_status->stx_ctime, &current->stx_ctime);
 }
 
-void compare_with_cached(struct server *server, struct file *file, const struct statx *now)
+void invalidate_if_changed(struct server *server, struct inode *inode, const struct statx *current)
 {
-	if (is_unchanged(&file->cached, now))
+	if (is_unchanged(&inode->cached_status, current))
 		return;
-	file->cached = *now;
-	invalidate_file(server, file);
+	inode->cached_status = *current;
+	invalidate_inode(server, inode);
 }
 
-void note_answer(struct server *server, struct file *file, const struct statx *status)
+void record_sent_status(struct server *server, struct inode *inode, const struct statx *status)
 {
-	/* The kernel has no content of a directory. */
+	/* The kernel holds no file data for a directory, so there is nothing to invalidate. */
 	if (S_ISDIR(status->stx_mode))
-		file->cached = *status;
+		inode->cached_status = *status;
 	else
-		compare_with_cached(server, file, status);
-	file->is_cached = true;
+		invalidate_if_changed(server, inode, status);
+	inode->is_cached_remotely = true;
 }
 
-/* The kernel sends no FORGET for a name that is missing, so these are dropped here. */
-static void drop_missing_names(struct server *server)
+/*
+ * Evicts all negative dentries. The kernel never sends FORGET for them, so the file server must drop them
+ * itself.
+ */
+static void evict_negative_dentries(struct server *server)
 {
-	size_t place = 0;
-	struct file *directory;
-	while ((directory = map_each(&server->known.files, &place)) != NULL)
-		for (struct entry *entry = directory->children, *next; entry != NULL; entry = next) {
+	size_t cursor = 0;
+	struct inode *directory;
+	while ((directory = map_next(&server->inodes.by_nodeid, &cursor)) != NULL)
+		for (struct dentry *entry = directory->children, *next; entry != NULL; entry = next) {
 			next = entry->next;
-			if (entry->file != NULL)
+			if (entry->inode != NULL)
 				continue;
-			invalidate_name(server, directory, entry->name);
-			known_unname(&server->known, entry);
+			invalidate_dentry(server, directory, entry->name);
+			dentry_remove(&server->inodes, entry);
 		}
 }
 
 /*
- * Only the node's kernel knows which names are unused. Invalidating one that is in use would detach the mounts on it
- * and break getcwd(3) below it.
+ * The file server does not choose the positive dentries to evict, because only the remote kernel knows which
+ * are unused. Invalidating a dentry that is in use would detach the mounts on it and break getcwd(3) below it.
+ * So the file server sends the `prune` control command, and the remote node evicts them itself.
  */
-void limit_names(struct server *server)
+void limit_dentries(struct server *server)
 {
-	size_t count = server->known.entry_count;
-	if (count < NAMES_MAX)
-		server->names_max = NAMES_MAX;
-	if (count < server->names_max)
+	size_t count = server->inodes.dentry_count;
+	if (count < DENTRIES_SOFT_LIMIT)
+		server->dentry_threshold = DENTRIES_SOFT_LIMIT;
+	if (count < server->dentry_threshold)
 		return;
-	/* FORGETs take a while to arrive, and names in use stay. */
-	server->names_max = count + NAMES_MAX / 4;
-	drop_missing_names(server);
-	wire_send(&server->wire, MESSAGE_SHOW, &(uint32_t){UNANSWERED_ORDER}, sizeof(uint32_t), "prune",
+	/*
+	 * Raise the threshold, because the count will not fall at once: FORGETs take a while to arrive, and
+	 * dentries that are in use are never evicted.
+	 */
+	server->dentry_threshold = count + DENTRIES_SOFT_LIMIT / 4;
+	evict_negative_dentries(server);
+	wire_send(&server->wire, MESSAGE_CONTROL, &(uint32_t){CONTROL_ID_IGNORED}, sizeof(uint32_t), "prune",
 	          sizeof "prune");
 }
 
-bool has_room_for_name(const struct server *server)
+bool can_add_dentry(const struct server *server)
 {
-	return server->known.entry_count < NAMES_LIMIT;
+	return server->inodes.dentry_count < DENTRIES_HARD_LIMIT;
 }

@@ -1,7 +1,9 @@
 /*
- * What changes here while the node's kernel has it cached. inotify(7) names the directory and the
- * name. A look at the file then tells whether the kernel has something else: its own changes
- * are reported, too.
+ * Detects local changes to files that the remote kernel has cached, and invalidates the cached data.
+ *
+ * An inotify(7) event gives a directory and a name. The file server then "revalidates" the file: it compares
+ * the file's current status with the cached status. It cannot rely on the event alone, because the remote
+ * node's own changes generate events too. An "epoch" is the time between two reads of the event queue.
  */
 #include <errno.h>
 #include <limits.h>
@@ -16,197 +18,224 @@
 #include "server.h"
 
 enum {
-	WATCHED = IN_ATTRIB | IN_CLOSE_WRITE | IN_CREATE | IN_DELETE | IN_MODIFY | IN_MOVED_FROM |
-	          IN_MOVED_TO | IN_MASK_ADD,
-	NOTICES_BYTES = 64 * 1024,
-	/* Programs here change many files at a time, and each notice would wake this process. */
-	PAUSE_MS = 2,
+	WATCH_MASK = IN_ATTRIB | IN_CLOSE_WRITE | IN_CREATE | IN_DELETE | IN_MODIFY | IN_MOVED_FROM |
+	             IN_MOVED_TO | IN_MASK_ADD,
+	EVENT_BUFFER_BYTES = 64 * 1024,
+	/*
+	 * Events are batched for this long, because local programs change many files at once and each change
+	 * would otherwise wake the file server.
+	 */
+	BATCH_MS = 2,
 };
 
 /*
- * If the node itself has changed the file since the last turn, the notice may be of that. Otherwise
- * somebody else has, even if no time stamp shows it: kernels before 6.13 count them in milliseconds.
- * If somebody else closes the file while the node writes it, the status was read after both.
+ * Invalidates an inode after the inotify event `mask`, unless the remote node caused the event itself:
+ *
+ *   - If the remote node changed the file in this epoch, it may have caused the event. The inode is then
+ *     invalidated only if its status differs from the cached status.
+ *   - If the remote node did not change the file, a local process did. The inode is invalidated even if its
+ *     timestamps are the same, because before Linux 6.13, timestamps have only millisecond resolution.
+ *   - A close by a local process always invalidates the inode, because the cached status may already include
+ *     that process's changes.
  */
-static void compare_change(struct server *server, struct file *file, const struct statx *now, uint32_t kinds)
+static void invalidate_after_event(struct server *server, struct inode *inode, const struct statx *current,
+                                   uint32_t mask)
 {
-	bool is_closed_by_other = (kinds & IN_CLOSE_WRITE) != 0 && file->closed_turn != server->turn;
-	if (file->own_turn == server->turn && !is_closed_by_other) {
-		compare_with_cached(server, file, now);
+	bool is_closed_by_other = (mask & IN_CLOSE_WRITE) != 0 && inode->close_epoch != server->epoch;
+	if (inode->remote_change_epoch == server->epoch && !is_closed_by_other) {
+		invalidate_if_changed(server, inode, current);
 		return;
 	}
-	file->cached = *now;
-	invalidate_file(server, file);
-}
-
-/* If it was closed, it stays so: its file system may be about to be unmounted. */
-static void leave(struct server *server, struct file *file, bool was_open)
-{
-	if (!was_open)
-		known_close(&server->known, &file->descriptor);
-}
-
-static void look_at_file(struct server *server, struct file *file, uint32_t kinds)
-{
-	struct statx now;
-	bool was_open = file->descriptor >= 0;
-	if (open_known(server, file) == 0 && read_status(file->descriptor, "", &now) == 0)
-		compare_change(server, file, &now, kinds);
-	leave(server, file, was_open);
-}
-
-bool has_name(const struct file *file)
-{
-	struct statx now;
-	return file->names != NULL ||
-	       (file->descriptor >= 0 && read_status(file->descriptor, "", &now) == 0 && now.stx_nlink > 0);
-}
-
-/* Its directory may report nothing of it any more. */
-static void look_at_linked(struct server *server, struct file *file)
-{
-	if (open_known(server, file) == 0)
-		watch_file(server, file);
-	look_at_file(server, file, 0);
-}
-
-void lose_name(struct server *server, struct entry *entry)
-{
-	struct file *file = entry->file;
-	if (file != NULL && file->names == entry && entry->next_of_file == NULL)
-		report_replaced(server, file);
-	invalidate_name(server, entry->directory, entry->name);
-	known_unname(&server->known, entry);
-	if (file != NULL && has_name(file))
-		look_at_linked(server, file);
-	else if (file != NULL)
-		known_drop_identity(&server->known, file);
-}
-
-/* `directory` must be open. */
-static void look_at_name(struct server *server, struct file *directory, const char *name, uint32_t kinds)
-{
-	struct entry *entry = known_entry(&server->known, directory, name);
-	struct file *file = entry == NULL ? NULL : entry->file;
-	struct statx now;
-	bool is_there = read_status(directory->descriptor, name, &now) == 0;
-	if (file != NULL && is_there && is_same_file(&file->cached, &now)) {
-		compare_change(server, file, &now, kinds);
-		return;
-	}
-	if (entry != NULL && (file != NULL || is_there))
-		lose_name(server, entry);
-	struct file *linked = is_there ? known_identity(&server->known, &now) : NULL;
-	if (linked != NULL)
-		look_at_linked(server, linked);
-}
-
-static bool is_other_directory(const struct file *directory, const struct entry *entry)
-{
-	struct statx now;
-	const struct file *file = entry->file;
-	return file != NULL && S_ISDIR(file->cached.stx_mode) &&
-	       (read_status(directory->descriptor, entry->name, &now) != 0 ||
-	        !is_same_file(&file->cached, &now));
-}
-
-static void look_at_names(struct server *server, struct file *directory, bool is_of_mounts)
-{
-	struct entry *entry = directory->children;
-	for (struct entry *next; entry != NULL; entry = next) {
-		next = entry->next;
-		/* Each name may open another file, which could evict the directory. */
-		if (open_known(server, directory) != 0)
-			return;
-		if (!is_of_mounts || is_other_directory(directory, entry))
-			look_at_name(server, directory, entry->name, IN_CLOSE_WRITE);
-	}
-}
-
-static void look_at_all(struct server *server, bool is_of_mounts)
-{
-	size_t place = 0;
-	struct file *directory;
-	while ((directory = map_each(&server->known.watches, &place)) != NULL) {
-		bool was_open = directory->descriptor >= 0;
-		look_at_names(server, directory, is_of_mounts);
-		if (!is_of_mounts)
-			look_at_file(server, directory, 0);
-		leave(server, directory, was_open);
-	}
-}
-
-void handle_mounts(struct server *server)
-{
-	look_at_all(server, true);
-}
-
-static void handle_notice(struct server *server, const struct inotify_event *notice)
-{
-	struct known *known = &server->known;
-	if (notice->mask & IN_Q_OVERFLOW) {
-		/* Too many changes came at once, and the kernel has dropped some notices. */
-		look_at_all(server, false);
-		return;
-	}
-	struct file *file = map_get(&known->watches, (uint64_t)notice->wd);
-	if (file == NULL)
-		return;
-	if (notice->mask & IN_IGNORED) {
-		map_put(&known->watches, (uint64_t)notice->wd, NULL);
-		file->watch = -1;
-		return;
-	}
-	bool was_open = file->descriptor >= 0;
-	/* Most notices are of files that the node does not know, such as what a compiler writes elsewhere. */
-	bool is_known = notice->len > 0 && (notice->mask & (IN_CREATE | IN_MOVED_TO) ||
-	                                    known_entry(known, file, notice->name) != NULL);
-	if (is_known && open_known(server, file) == 0)
-		look_at_name(server, file, notice->name, notice->mask);
-	/* A directory changes often, and its attributes are soon forgotten. */
-	bool is_changed =
-		notice->len == 0 || notice->mask & (IN_CREATE | IN_DELETE | IN_MOVED_FROM | IN_MOVED_TO);
-	if (is_changed && file->is_cached)
-		look_at_file(server, file, notice->mask);
-	leave(server, file, was_open);
-}
-
-void handle_changes(struct server *server)
-{
-	_Alignas(struct inotify_event) static char bytes[NOTICES_BYTES];
-	ssize_t length;
-	while ((length = read(server->known.notices, bytes, sizeof bytes)) > 0) {
-		for (char *at = bytes; at < bytes + length;) {
-			struct inotify_event *notice = (void *)at;
-			handle_notice(server, notice);
-			at += sizeof *notice + notice->len;
-		}
-	}
-	server->turn += 1;
+	inode->cached_status = *current;
+	invalidate_inode(server, inode);
 }
 
 /*
- * What the node changes is reported, too, and can be told from other changes only at once. Otherwise there is
- * time: before each answer that shows a change, the server looks for others.
+ * Closes an inode again if it was opened only for revalidation, because an open descriptor would prevent
+ * unmounting its filesystem.
  */
-static bool may_wait(const struct server *server)
+static void close_unless_was_open(struct server *server, struct inode *inode, bool was_open)
 {
-	return server->have_changes && server->own_turn != server->turn;
+	if (!was_open)
+		inode_close_descriptor(&server->inodes, &inode->descriptor);
 }
 
-int changes_wait_ms(const struct server *server)
+static void revalidate_inode(struct server *server, struct inode *inode, uint32_t mask)
 {
-	return may_wait(server) ? ms_until(server->changes_ms) : -1;
+	struct statx current;
+	bool was_open = inode->descriptor >= 0;
+	if (open_inode(server, inode) == 0 && stat_file(inode->descriptor, "", &current) == 0)
+		invalidate_after_event(server, inode, &current, mask);
+	close_unless_was_open(server, inode, was_open);
 }
 
-void handle_changes_soon(struct server *server, bool have_come)
+bool is_still_linked(const struct inode *inode)
 {
-	server->have_changes = server->have_changes || have_come;
-	if (!server->have_changes || (may_wait(server) && now_ms() < server->changes_ms))
+	struct statx current;
+	return inode->dentries != NULL ||
+	       (inode->descriptor >= 0 && stat_file(inode->descriptor, "", &current) == 0 &&
+	        current.stx_nlink > 0);
+}
+
+/*
+ * Revalidates an inode that has gained or lost a hard link, and gives the inode its own watch. The watch on its
+ * directory does not report changes that are made through a link in another directory.
+ */
+static void revalidate_hard_link(struct server *server, struct inode *inode)
+{
+	if (open_inode(server, inode) == 0)
+		watch_inode(server, inode);
+	revalidate_inode(server, inode, 0);
+}
+
+void drop_stale_dentry(struct server *server, struct dentry *entry)
+{
+	struct inode *inode = entry->inode;
+	if (inode != NULL && inode->dentries == entry && entry->alias_next == NULL)
+		report_replaced(server, inode);
+	invalidate_dentry(server, entry->directory, entry->name);
+	dentry_remove(&server->inodes, entry);
+	if (inode != NULL && is_still_linked(inode))
+		revalidate_hard_link(server, inode);
+	else if (inode != NULL)
+		inode_unhash(&server->inodes, inode);
+}
+
+/* Revalidates one name in `directory`, which must be open. */
+static void revalidate_dentry(struct server *server, struct inode *directory, const char *name, uint32_t mask)
+{
+	struct dentry *entry = dentry_find(&server->inodes, directory, name);
+	struct inode *inode = entry == NULL ? NULL : entry->inode;
+	struct statx current;
+	bool exists = stat_file(directory->descriptor, name, &current) == 0;
+	if (inode != NULL && exists && is_same_file(&inode->cached_status, &current)) {
+		invalidate_after_event(server, inode, &current, mask);
 		return;
-	handle_changes(server);
-	server->have_changes = false;
-	server->changes_ms = now_ms() + PAUSE_MS;
+	}
+	if (entry != NULL && (inode != NULL || exists))
+		drop_stale_dentry(server, entry);
+	struct inode *linked = exists ? inode_find_by_status(&server->inodes, &current) : NULL;
+	if (linked != NULL)
+		revalidate_hard_link(server, linked);
+}
+
+static bool is_replaced_directory(const struct inode *directory, const struct dentry *entry)
+{
+	struct statx current;
+	const struct inode *inode = entry->inode;
+	return inode != NULL && S_ISDIR(inode->cached_status.stx_mode) &&
+	       (stat_file(directory->descriptor, entry->name, &current) != 0 ||
+	        !is_same_file(&inode->cached_status, &current));
+}
+
+/*
+ * Revalidates the cached names in `directory`. With `only_replaced_directories`, skips every name except those
+ * of subdirectories that have been removed or replaced.
+ */
+static void revalidate_children(struct server *server, struct inode *directory,
+                                bool only_replaced_directories)
+{
+	struct dentry *entry = directory->children;
+	for (struct dentry *next; entry != NULL; entry = next) {
+		next = entry->next;
+		/* Each iteration may open another file, which can evict the directory's descriptor. */
+		if (open_inode(server, directory) != 0)
+			return;
+		if (!only_replaced_directories || is_replaced_directory(directory, entry))
+			revalidate_dentry(server, directory, entry->name, IN_CLOSE_WRITE);
+	}
+}
+
+/*
+ * Revalidates all watched inodes and their children. With `only_replaced_directories`, revalidates only the
+ * subdirectories that have been removed or replaced.
+ */
+static void revalidate_all(struct server *server, bool only_replaced_directories)
+{
+	size_t cursor = 0;
+	struct inode *directory;
+	while ((directory = map_next(&server->inodes.by_watch, &cursor)) != NULL) {
+		bool was_open = directory->descriptor >= 0;
+		revalidate_children(server, directory, only_replaced_directories);
+		if (!only_replaced_directories)
+			revalidate_inode(server, directory, 0);
+		close_unless_was_open(server, directory, was_open);
+	}
+}
+
+void handle_mount_change(struct server *server)
+{
+	revalidate_all(server, true);
+}
+
+static void handle_event(struct server *server, const struct inotify_event *event)
+{
+	struct inode_table *table = &server->inodes;
+	if (event->mask & IN_Q_OVERFLOW) {
+		/* The event queue overflowed and events were lost, so revalidate everything. */
+		revalidate_all(server, false);
+		return;
+	}
+	struct inode *inode = map_get(&table->by_watch, (uint64_t)event->wd);
+	if (inode == NULL)
+		return;
+	if (event->mask & IN_IGNORED) {
+		map_put(&table->by_watch, (uint64_t)event->wd, NULL);
+		inode->watch = -1;
+		return;
+	}
+	bool was_open = inode->descriptor >= 0;
+	/* Most events concern files that the remote node has not cached, such as another compiler's output. */
+	bool may_affect_dentry = event->len > 0 && (event->mask & (IN_CREATE | IN_MOVED_TO) ||
+	                                            dentry_find(table, inode, event->name) != NULL);
+	if (may_affect_dentry && open_inode(server, inode) == 0)
+		revalidate_dentry(server, inode, event->name, event->mask);
+	/* Directories change often, so skip a directory whose attributes have already been invalidated. */
+	bool may_have_new_status =
+		event->len == 0 || event->mask & (IN_CREATE | IN_DELETE | IN_MOVED_FROM | IN_MOVED_TO);
+	if (may_have_new_status && inode->is_cached_remotely)
+		revalidate_inode(server, inode, event->mask);
+	close_unless_was_open(server, inode, was_open);
+}
+
+void handle_local_changes(struct server *server)
+{
+	_Alignas(struct inotify_event) static char bytes[EVENT_BUFFER_BYTES];
+	ssize_t length;
+	while ((length = read(server->inodes.inotify, bytes, sizeof bytes)) > 0) {
+		for (char *at = bytes; at < bytes + length;) {
+			struct inotify_event *event = (void *)at;
+			handle_event(server, event);
+			at += sizeof *event + event->len;
+		}
+	}
+	server->epoch += 1;
+}
+
+/*
+ * Returns true if reading the pending events may be postponed. After the remote node has changed a file, the
+ * events must be read immediately, or the file server could not tell that the remote node caused them. All
+ * other events can wait, because the file server reads pending events before each response that could reveal a
+ * change.
+ */
+static bool may_batch(const struct server *server)
+{
+	return server->has_pending_events && server->remote_change_epoch != server->epoch;
+}
+
+int change_batch_timeout_ms(const struct server *server)
+{
+	return may_batch(server) ? ms_until(server->batch_due_ms) : -1;
+}
+
+void handle_local_changes_batched(struct server *server, bool has_events)
+{
+	server->has_pending_events = server->has_pending_events || has_events;
+	if (!server->has_pending_events || (may_batch(server) && now_ms() < server->batch_due_ms))
+		return;
+	handle_local_changes(server);
+	server->has_pending_events = false;
+	server->batch_due_ms = now_ms() + BATCH_MS;
 }
 
 bool needs_own_watch(const struct statx *status)
@@ -214,37 +243,44 @@ bool needs_own_watch(const struct statx *status)
 	return S_ISDIR(status->stx_mode) || S_ISLNK(status->stx_mode) || status->stx_nlink > 1;
 }
 
-bool is_reported(const struct file *file, const struct statx *status)
+bool is_change_detectable(const struct inode *inode, const struct statx *status)
 {
-	return file->watch >= 0 ||
-	       (file->names != NULL && !needs_own_watch(status) && file->names->directory->watch >= 0);
+	return inode->watch >= 0 || (inode->dentries != NULL && !needs_own_watch(status) &&
+	                             inode->dentries->directory->watch >= 0);
 }
 
-/* On the file system of its directory, which is watched and so local. To ask the kernel takes longer. */
-static bool is_with_watched(const struct file *file)
+/*
+ * Returns true if the inode is on the same filesystem as its parent directory, and that directory is watched.
+ * Only local filesystems are watched, so the inode is then on a local filesystem too. This test is faster than
+ * querying the filesystem type.
+ */
+static bool is_on_watched_filesystem(const struct inode *inode)
 {
-	const struct file *directory = file->names == NULL ? NULL : file->names->directory;
+	const struct inode *directory = inode->dentries == NULL ? NULL : inode->dentries->directory;
 	return directory != NULL && directory->watch >= 0 &&
-	       directory->cached.stx_dev_major == file->cached.stx_dev_major &&
-	       directory->cached.stx_dev_minor == file->cached.stx_dev_minor;
+	       directory->cached_status.stx_dev_major == inode->cached_status.stx_dev_major &&
+	       directory->cached_status.stx_dev_minor == inode->cached_status.stx_dev_minor;
 }
 
-bool watch_file(struct server *server, struct file *file)
+bool watch_inode(struct server *server, struct inode *inode)
 {
 	char link[64];
-	if (file->watch >= 0)
+	if (inode->watch >= 0)
 		return true;
-	/* Nobody reports what other machines change on a file server. */
-	link_of(file, link);
-	if (!is_with_watched(file) && mount_kind_of(link) != MOUNT_LOCAL)
+	/* inotify does not report changes that other hosts make on a network filesystem. */
+	proc_fd_path(inode, link);
+	if (!is_on_watched_filesystem(inode) && mount_kind_of_path(link) != MOUNT_LOCAL)
 		return false;
-	if (server->known.watches.count >= server->watches_max)
+	if (server->inodes.by_watch.count >= server->watches_max)
 		return false;
-	int watch = inotify_add_watch(server->known.notices, link, WATCHED);
-	/* The second place where the same directory is mounted gets the number of the first. */
-	if (watch < 0 || map_get(&server->known.watches, (uint64_t)watch) != NULL)
+	int watch = inotify_add_watch(server->inodes.inotify, link, WATCH_MASK);
+	/*
+	 * If a directory is mounted twice, it has two inodes, and inotify returns the same watch descriptor for
+	 * both. Only the first inode can use that descriptor.
+	 */
+	if (watch < 0 || map_get(&server->inodes.by_watch, (uint64_t)watch) != NULL)
 		return false;
-	file->watch = watch;
-	map_put(&server->known.watches, (uint64_t)file->watch, file);
+	inode->watch = watch;
+	map_put(&server->inodes.by_watch, (uint64_t)inode->watch, inode);
 	return true;
 }

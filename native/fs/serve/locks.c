@@ -1,3 +1,7 @@
+/*
+ * Handles flock(2) and fcntl(2) locks, and RELEASE. Locks are taken on the local node, so they apply across
+ * nodes.
+ */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
@@ -10,123 +14,133 @@
 
 enum { RETRY_MS = 10 };
 
-/* The owner is a process for fcntl(2), and an open file for flock(2). Its locks are those of the descriptor. */
-struct lock_holder {
-	struct lock_holder *next;
+/*
+ * A lock owner on one file, with the local descriptor through which its locks are taken. The owner is a remote
+ * process for fcntl(2), and a remote open file description for flock(2).
+ */
+struct lock_owner {
+	struct lock_owner *next;
 	uint64_t nodeid;
-	uint64_t owner;
-	/* The open file by which it took the first lock. */
+	/* The remote kernel's ID for the owner. */
+	uint64_t id;
+	/* The file handle through which the owner took its first lock. */
 	uint64_t handle;
 	int descriptor;
 };
 
+/* A blocking lock request (SETLKW) that has not been granted yet. */
 struct lock_waiter {
 	struct lock_waiter *next;
-	struct fuse_in_header head;
-	struct fuse_lk_in wanted;
+	struct fuse_in_header header;
+	struct fuse_lk_in request_body;
 };
 
 /*
- * Locks of fcntl(2) may need a file that is open for writing, and on file servers those of flock(2), too.
- * Elsewhere those do not: scripts lock themselves, and nobody could run them here if they were open so.
+ * Opens a file for locking. Tries to get write access for fcntl(2) locks, and for flock(2) on a network
+ * filesystem, because those locks may need it. For flock(2) on a local filesystem the file is opened read-only,
+ * because some scripts call flock(1) on their own script file, and a file that is open for writing cannot be
+ * executed.
  */
-static int open_for_locks(struct server *server, struct file *file, bool is_flock)
+static int open_for_locks(struct server *server, struct inode *inode, bool is_flock)
 {
 	char link[64];
-	bool may_write = S_ISREG(file->cached.stx_mode) && open_known(server, file) == 0 &&
-	                 check_change(&server->shown, file) == 0 &&
-	                 (!is_flock || mount_kind_of(link_of(file, link)) != MOUNT_LOCAL);
-	int descriptor = may_write ? open(link_of(file, link), O_RDWR | O_CLOEXEC | O_NONBLOCK) : -1;
-	return descriptor < 0 ? open_contents(server, file, O_RDONLY) : descriptor;
+	bool may_write = S_ISREG(inode->cached_status.stx_mode) && open_inode(server, inode) == 0 &&
+	                 check_write(&server->policy, inode) == 0 &&
+	                 (!is_flock || mount_kind_of_path(proc_fd_path(inode, link)) != MOUNT_LOCAL);
+	int descriptor = may_write ? open(proc_fd_path(inode, link), O_RDWR | O_CLOEXEC | O_NONBLOCK) : -1;
+	return descriptor < 0 ? open_contents(server, inode, O_RDONLY) : descriptor;
 }
 
-/* The place of the holder, or where a new one belongs. */
-static struct lock_holder **find_holder(struct locks *locks, uint64_t nodeid, uint64_t owner)
+/* Returns the list link that points to the lock owner, or the terminating link if there is no such owner. */
+static struct lock_owner **find_owner(struct locks *locks, uint64_t nodeid, uint64_t id)
 {
-	struct lock_holder **place = &locks->holders;
-	while (*place != NULL && ((*place)->nodeid != nodeid || (*place)->owner != owner))
-		place = &(*place)->next;
-	return place;
+	struct lock_owner **pprev = &locks->owners;
+	while (*pprev != NULL && ((*pprev)->nodeid != nodeid || (*pprev)->id != id))
+		pprev = &(*pprev)->next;
+	return pprev;
 }
 
-/* Returns its descriptor, or -1 and errno. */
-static int hold(struct server *server, struct file *file, const struct fuse_lk_in *in)
+/* Returns the lock owner's descriptor, opening it on first use, or -1 with errno set. */
+static int get_owner_descriptor(struct server *server, struct inode *inode, const struct fuse_lk_in *in)
 {
-	struct lock_holder **place = find_holder(&server->locks, file->nodeid, in->owner);
-	if (*place != NULL)
-		return (*place)->descriptor;
-	int descriptor = open_for_locks(server, file, (in->lk_flags & FUSE_LK_FLOCK) != 0);
+	struct lock_owner **pprev = find_owner(&server->locks, inode->nodeid, in->owner);
+	if (*pprev != NULL)
+		return (*pprev)->descriptor;
+	int descriptor = open_for_locks(server, inode, (in->lk_flags & FUSE_LK_FLOCK) != 0);
 	if (descriptor < 0)
 		return -1;
-	*place = allocate(1, sizeof **place);
-	**place = (struct lock_holder){
-		.nodeid = file->nodeid,
-		.owner = in->owner,
+	*pprev = allocate(1, sizeof **pprev);
+	**pprev = (struct lock_owner){
+		.nodeid = inode->nodeid,
+		.id = in->owner,
 		.handle = in->fh,
 		.descriptor = descriptor,
 	};
-	server->locks.holder_count += 1;
+	server->locks.owner_count += 1;
 	return descriptor;
 }
 
-static struct flock range_of(const struct fuse_file_lock *lock)
+static struct flock to_fcntl_lock(const struct fuse_file_lock *lock)
 {
 	return (struct flock){
 		.l_type = (short)lock->type,
 		.l_whence = SEEK_SET,
 		.l_start = (off_t)lock->start,
-		/* 0: to the end of the file, however long it becomes. */
+		/* A length of 0 extends to the end of the file, however large it grows. */
 		.l_len = lock->end >= INT64_MAX ? 0 : (off_t)(lock->end - lock->start + 1),
 	};
 }
 
-/* Returns 0 or the error: EAGAIN, if somebody else has such a lock. */
-static int try_lock(struct server *server, struct file *file, const struct fuse_lk_in *in)
+/* Returns 0 or an errno value. EAGAIN means that another owner holds a conflicting lock. */
+static int try_lock(struct server *server, struct inode *inode, const struct fuse_lk_in *in)
 {
 	static const int operations[] = {[F_RDLCK] = LOCK_SH, [F_WRLCK] = LOCK_EX, [F_UNLCK] = LOCK_UN};
 	if (in->lk.type > F_UNLCK)
 		return EINVAL;
-	int descriptor = hold(server, file, in);
+	int descriptor = get_owner_descriptor(server, inode, in);
 	if (descriptor < 0)
 		return errno;
-	struct flock range = range_of(&in->lk);
+	struct flock range = to_fcntl_lock(&in->lk);
 	int result = in->lk_flags & FUSE_LK_FLOCK ? flock(descriptor, operations[in->lk.type] | LOCK_NB)
 	                                          : fcntl(descriptor, F_OFD_SETLK, &range);
 	return result < 0 ? errno : 0;
 }
 
-/* Who gets a lock must see what others have written while they had it. */
-static int finish_lock(struct server *server, struct file *file, int error)
+/*
+ * Sends pending invalidations, because a process that has just acquired a lock must see what the lock's earlier
+ * holders wrote. `error` is the result of the attempt to lock, and is returned unchanged.
+ */
+static int invalidate_after_lock(struct server *server, struct inode *inode, int error)
 {
-	if (error == 0 && !watch_file(server, file))
-		invalidate_file(server, file);
-	handle_changes(server);
+	if (error == 0 && !watch_inode(server, inode))
+		invalidate_inode(server, inode);
+	handle_local_changes(server);
 	return error;
 }
 
-int do_lock(struct server *server, struct request *request)
+int do_setlk(struct server *server, struct request *request)
 {
 	const struct fuse_lk_in *in = request->in;
-	int error = try_lock(server, request->file, in);
-	if (error != EAGAIN || request->head->opcode != FUSE_SETLKW)
-		return finish_lock(server, request->file, error);
-	struct lock_waiter **place = &server->locks.waiters;
-	while (*place != NULL)
-		place = &(*place)->next;
-	*place = allocate(1, sizeof **place);
-	**place = (struct lock_waiter){.head = *request->head, .wanted = *in};
-	return NO_ANSWER;
+	int error = try_lock(server, request->inode, in);
+	if (error != EAGAIN || request->header->opcode != FUSE_SETLKW)
+		return invalidate_after_lock(server, request->inode, error);
+	struct lock_waiter **pprev = &server->locks.waiters;
+	while (*pprev != NULL)
+		pprev = &(*pprev)->next;
+	*pprev = allocate(1, sizeof **pprev);
+	**pprev = (struct lock_waiter){.header = *request->header, .request_body = *in};
+	return NO_RESPONSE;
 }
 
-int do_find_lock(struct server *server, struct request *request)
+int do_getlk(struct server *server, struct request *request)
 {
 	const struct fuse_lk_in *in = request->in;
-	int descriptor = hold(server, request->file, in);
-	struct flock found = range_of(&in->lk);
+	int descriptor = get_owner_descriptor(server, request->inode, in);
+	struct flock found = to_fcntl_lock(&in->lk);
 	if (descriptor < 0 || fcntl(descriptor, F_OFD_GETLK, &found) < 0)
 		return errno;
-	struct fuse_lk_out *out = answer_with(request, sizeof *out);
-	/* Process numbers of this machine mean nothing at the node. */
+	struct fuse_lk_out *out = init_response(request, sizeof *out);
+	/* The PID is omitted because it would be meaningless on the remote node. */
 	out->lk = (struct fuse_file_lock){
 		.type = (uint32_t)found.l_type,
 		.start = (uint64_t)found.l_start,
@@ -135,74 +149,77 @@ int do_find_lock(struct server *server, struct request *request)
 	return 0;
 }
 
-static void drop(struct locks *locks, struct lock_holder **place)
+static void remove_owner(struct locks *locks, struct lock_owner **pprev)
 {
-	struct lock_holder *holder = *place;
-	*place = holder->next;
-	close(holder->descriptor);
-	free(holder);
-	locks->holder_count -= 1;
+	struct lock_owner *owner = *pprev;
+	*pprev = owner->next;
+	close(owner->descriptor);
+	free(owner);
+	locks->owner_count -= 1;
 }
 
 void drop_locks(struct server *server, uint64_t nodeid, uint64_t owner)
 {
-	struct lock_holder **place = find_holder(&server->locks, nodeid, owner);
-	if (*place != NULL)
-		drop(&server->locks, place);
+	struct lock_owner **pprev = find_owner(&server->locks, nodeid, owner);
+	if (*pprev != NULL)
+		remove_owner(&server->locks, pprev);
 }
 
-/* If a file was open for reading only, nothing else tells that a process has closed it. */
-static void drop_locks_by(struct locks *locks, uint64_t handle)
+/*
+ * Drops the locks that were taken through a file handle. This is needed for a read-only handle, because the
+ * file server learns only from the RELEASE request that such a handle was closed.
+ */
+static void drop_handle_locks(struct locks *locks, uint64_t handle)
 {
-	struct lock_holder **place = &locks->holders;
-	while (*place != NULL)
-		if ((*place)->handle == handle)
-			drop(locks, place);
+	struct lock_owner **pprev = &locks->owners;
+	while (*pprev != NULL)
+		if ((*pprev)->handle == handle)
+			remove_owner(locks, pprev);
 		else
-			place = &(*place)->next;
+			pprev = &(*pprev)->next;
 }
 
 int do_release(struct server *server, struct request *request)
 {
 	const struct fuse_release_in *in = request->in;
-	drop_locks(server, request->file->nodeid, in->lock_owner);
-	drop_locks_by(&server->locks, in->fh);
-	clear_write_error(server, request->file, in->fh);
+	drop_locks(server, request->inode->nodeid, in->lock_owner);
+	drop_handle_locks(&server->locks, in->fh);
+	clear_write_error(server, request->inode, in->fh);
 	return 0;
 }
 
-static void end_waiting(struct server *server, struct lock_waiter **place, int error)
+static void complete_waiter(struct server *server, struct lock_waiter **pprev, int error)
 {
-	struct lock_waiter *waiter = *place;
-	struct file *file = known_file(&server->known, waiter->head.nodeid);
-	*place = waiter->next;
-	answer(server, &waiter->head, finish_lock(server, file, error), NULL, 0);
+	struct lock_waiter *waiter = *pprev;
+	struct inode *inode = inode_find(&server->inodes, waiter->header.nodeid);
+	*pprev = waiter->next;
+	send_response(server, &waiter->header, invalidate_after_lock(server, inode, error), NULL, 0);
 	free(waiter);
 }
 
 void retry_locks(struct server *server)
 {
-	struct lock_waiter **place = &server->locks.waiters;
-	while (*place != NULL) {
-		struct file *file = known_file(&server->known, (*place)->head.nodeid);
-		int error = file == NULL ? ESTALE : try_lock(server, file, &(*place)->wanted);
+	struct lock_waiter **pprev = &server->locks.waiters;
+	while (*pprev != NULL) {
+		struct inode *inode = inode_find(&server->inodes, (*pprev)->header.nodeid);
+		int error = inode == NULL ? ESTALE : try_lock(server, inode, &(*pprev)->request_body);
 		if (error == EAGAIN)
-			place = &(*place)->next;
+			pprev = &(*pprev)->next;
 		else
-			end_waiting(server, place, error);
+			complete_waiter(server, pprev, error);
 	}
 }
 
-int retry_wait_ms(const struct locks *locks)
+int lock_retry_timeout_ms(const struct locks *locks)
 {
 	return locks->waiters == NULL ? -1 : RETRY_MS;
 }
 
-void stop_waiting(struct server *server, uint64_t unique)
+void interrupt_lock_request(struct server *server, uint64_t unique)
 {
-	struct lock_waiter **place = &server->locks.waiters;
-	while (*place != NULL && (*place)->head.unique != unique)
-		place = &(*place)->next;
-	if (*place != NULL)
-		end_waiting(server, place, EINTR);
+	struct lock_waiter **pprev = &server->locks.waiters;
+	while (*pprev != NULL && (*pprev)->header.unique != unique)
+		pprev = &(*pprev)->next;
+	if (*pprev != NULL)
+		complete_waiter(server, pprev, EINTR);
 }

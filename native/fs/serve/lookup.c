@@ -1,7 +1,8 @@
 /*
- * Looks names up: each is one step from a directory that the kernel knows, never a path. A program that reads
- * one file of a directory usually reads others, as compilers read headers. So when the node looks up a small
- * file, it gets the content with the answer.
+ * Handles LOOKUP. Each lookup resolves one name in a directory that the kernel already knows, never a path.
+ *
+ * A program that reads one file in a directory usually reads others, as compilers do with headers. So the
+ * content of a small file is prefetched along with the response to its lookup.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -11,150 +12,170 @@
 #include "mount-workers.h"
 #include "request.h"
 
-/* Files of a directory that were sent and not opened, since a program may only look at names. */
-enum { UNOPENED_MAX = 8 };
+/*
+ * The limit on a directory's prefetched but unopened files. Prefetching stops at this limit, because the
+ * program may only be calling stat(2) on the files, without reading them.
+ */
+enum { UNOPENED_PREFETCHES_MAX = 8 };
 
 /*
- * The answer may change nothing in the kernel if it is part of a list, and it concerns only the process that
- * asks. So the name is invalidated if it meant another file before.
+ * Points a dentry at `inode`. If the dentry pointed to another inode, also sends an invalidation. The response
+ * to the current request would not correct the remote kernel's dentry by itself, for two reasons. The kernel
+ * may not update its dentry from a READDIRPLUS response, and a response affects only the process that made the
+ * request.
  */
-static void name_anew(struct server *server, struct file *directory, const char *name, struct file *file)
+static void update_dentry(struct server *server, struct inode *directory, const char *name,
+                          struct inode *inode)
 {
-	struct entry *before = known_entry(&server->known, directory, name);
-	if (before != NULL && before->file != NULL && before->file != file)
-		lose_name(server, before);
-	known_name(&server->known, directory, name, file);
+	struct dentry *previous = dentry_find(&server->inodes, directory, name);
+	if (previous != NULL && previous->inode != NULL && previous->inode != inode)
+		drop_stale_dentry(server, previous);
+	dentry_set(&server->inodes, directory, name, inode);
 }
 
-/* A name that is not there is cached as well: compilers look for headers in many directories. */
-static int answer_missing(struct server *server, struct file *directory, const char *name,
-                          struct fuse_entry_out *out)
+/* Responds with a cacheable negative dentry, because compilers search many directories for each header. */
+static int respond_negative(struct server *server, struct inode *directory, const char *name,
+                            struct fuse_entry_out *out)
 {
 	if (directory->watch < 0)
 		return ENOENT;
-	name_anew(server, directory, name, NULL);
+	update_dentry(server, directory, name, NULL);
 	*out = (struct fuse_entry_out){.entry_valid = FOREVER_SECONDS};
 	return 0;
 }
 
-int look_up(struct server *server, struct file *directory, const char *name, struct fuse_entry_out *out)
+int lookup_entry(struct server *server, struct inode *directory, const char *name, struct fuse_entry_out *out)
 {
 	struct statx status;
-	if (is_mount(server, directory, name))
+	if (is_network_mount(server, directory, name))
 		return EAGAIN;
-	if (!has_room_for_name(server) && known_entry(&server->known, directory, name) == NULL)
+	if (!can_add_dentry(server) && dentry_find(&server->inodes, directory, name) == NULL)
 		return ENOMEM;
-	/* Watch first: what changes after that is reported. */
-	bool is_watched = watch_file(server, directory);
-	int error = read_status(directory->descriptor, name, &status);
-	struct place *place = place_at(server, directory, name, error == 0 && S_ISDIR(status.stx_mode));
-	if (place != NULL) {
-		look_up_place(server, place, out);
+	/* Watch before reading the status, so that no later change is missed. */
+	bool is_watched = watch_inode(server, directory);
+	int error = stat_file(directory->descriptor, name, &status);
+	struct mount_point *mount_point =
+		find_mount_point(server, directory, name, error == 0 && S_ISDIR(status.stx_mode));
+	if (mount_point != NULL) {
+		lookup_mount_point(server, mount_point, out);
 		return 0;
 	}
 	if (error == ENOENT)
-		return answer_missing(server, directory, name, out);
+		return respond_negative(server, directory, name, out);
 	if (error == 0)
-		error = check_file_system(directory, name, &status);
+		error = reject_pseudo_filesystem(directory, name, &status);
 	if (error != 0)
 		return error;
-	struct file *file = known_identity(&server->known, &status);
-	if (file == NULL)
-		file = known_add(&server->known, &status);
-	file->nlookup += 1;
-	name_anew(server, directory, name, file);
-	file->is_ssh = file->is_ssh || is_ssh(&server->shown, directory, name);
-	file->is_below_ssh = file->is_below_ssh || directory->is_ssh || directory->is_below_ssh;
-	/* A process there may keep it open after somebody here has replaced it, so keep hold of it. */
-	bool is_held = open_known(server, file) == 0;
-	if (is_watched && needs_own_watch(&status) && file->watch < 0)
-		/* It may have changed before the watch. */
-		is_watched = is_held && watch_file(server, file) &&
-		             read_status(file->descriptor, "", &status) == 0;
-	uint64_t valid = is_watched ? FOREVER_SECONDS : 0;
+	struct inode *inode = inode_find_by_status(&server->inodes, &status);
+	if (inode == NULL)
+		inode = inode_add(&server->inodes, &status);
+	inode->nlookup += 1;
+	update_dentry(server, directory, name, inode);
+	inode->is_ssh_directory =
+		inode->is_ssh_directory || is_ssh_directory(&server->policy, directory, name);
+	inode->is_below_ssh_directory = inode->is_below_ssh_directory || directory->is_ssh_directory ||
+	                                directory->is_below_ssh_directory;
+	/*
+	 * Open the inode now, because a remote process may keep using the file after a local process has
+	 * replaced it.
+	 */
+	bool is_open = open_inode(server, inode) == 0;
+	if (is_watched && needs_own_watch(&status) && inode->watch < 0)
+		/* Read the status again, because the file may have changed before the watch was added. */
+		is_watched = is_open && watch_inode(server, inode) &&
+		             stat_file(inode->descriptor, "", &status) == 0;
+	uint64_t cache_seconds = is_watched ? FOREVER_SECONDS : 0;
 	*out = (struct fuse_entry_out){
-		.nodeid = file->nodeid,
-		.entry_valid = valid,
-		.attr_valid = valid,
+		.nodeid = inode->nodeid,
+		.entry_valid = cache_seconds,
+		.attr_valid = cache_seconds,
 	};
-	note_answer(server, file, &status);
-	put_attributes(server, &status, &out->attr);
+	record_sent_status(server, inode, &status);
+	to_fuse_attributes(server, &status, &out->attr);
 	return 0;
 }
 
-void note_read(struct file *file)
+void record_read(struct inode *inode)
 {
-	file->is_cached = true;
-	if (file->names != NULL)
-		file->names->directory->prefetched = 0;
+	inode->is_cached_remotely = true;
+	if (inode->dentries != NULL)
+		inode->dentries->directory->unopened_prefetch_count = 0;
 }
 
-void note_opened(struct file *file)
+void record_prefetch_hit(struct inode *inode)
 {
-	if (file->names != NULL && file->names->directory->prefetched > 0)
-		file->names->directory->prefetched -= 1;
+	if (inode->dentries != NULL && inode->dentries->directory->unopened_prefetch_count > 0)
+		inode->dentries->directory->unopened_prefetch_count -= 1;
 }
 
-static void prefetch(struct server *server, const struct request *request, struct file *file)
+static void prefetch(struct server *server, const struct request *request, struct inode *inode)
 {
-	static uint8_t bytes[SMALL_BYTES_MAX + 1];
+	static uint8_t bytes[PREFETCH_BYTES_MAX + 1];
 	char link[64];
-	struct file *directory = request->file;
-	uint64_t size = file->cached.stx_size;
-	/* If the node knows the file already, a command there may have changed it since. */
-	if (!S_ISREG(file->cached.stx_mode) || file->nlookup != 1 || size == 0 || size > SMALL_BYTES_MAX ||
-	    directory->prefetched >= UNOPENED_MAX || check_use(&server->shown, file, S_IROTH) != 0 ||
-	    !watch_file(server, file))
+	struct inode *directory = request->inode;
+	uint64_t size = inode->cached_status.stx_size;
+	/* Prefetch only on the first lookup. After that, a remote command may have modified the file. */
+	if (!S_ISREG(inode->cached_status.stx_mode) || inode->nlookup != 1 || size == 0 ||
+	    size > PREFETCH_BYTES_MAX || directory->unopened_prefetch_count >= UNOPENED_PREFETCHES_MAX ||
+	    check_root_user_access(&server->policy, inode, S_IROTH) != 0 || !watch_inode(server, inode))
 		return;
-	/* Not open_contents: nobody has asked for the file, so its mode stays as it is. */
-	int descriptor = open(link_of(file, link), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+	/*
+	 * Avoid open_contents, which may change the file's mode temporarily. Such a change is not justified for
+	 * a file that no process has tried to read.
+	 */
+	int descriptor = open(proc_fd_path(inode, link), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
 	ssize_t length = descriptor < 0 ? -1 : pread(descriptor, bytes, sizeof bytes, 0);
 	if (descriptor >= 0)
 		close(descriptor);
 	if (length < 0 || (uint64_t)length != size)
 		return;
 	struct {
-		struct fuse_out_header head;
+		struct fuse_out_header header;
 		struct fuse_notify_store_out store;
-	} content = {
-		.head = {(uint32_t)(sizeof content + size), FUSE_NOTIFY_STORE, request->head->unique},
-		.store = {.nodeid = file->nodeid, .size = (uint32_t)size},
+	} notification = {
+		.header = {(uint32_t)(sizeof notification + size), FUSE_NOTIFY_STORE,
+	                   request->header->unique},
+		.store = {.nodeid = inode->nodeid, .size = (uint32_t)size},
 	};
-	directory->prefetched += 1;
-	bool is_there = is_there_already(request, bytes, size);
-	wire_send(&server->wire, is_there ? MESSAGE_SAME : MESSAGE_PREFETCHED, &content, sizeof content,
-	          bytes, is_there ? 0 : size);
+	directory->unopened_prefetch_count += 1;
+	bool is_cache_hit = matches_cached_hash(request, bytes, size);
+	wire_send(&server->wire, is_cache_hit ? MESSAGE_NOT_MODIFIED : MESSAGE_PREFETCHED, &notification,
+	          sizeof notification, bytes, is_cache_hit ? 0 : size);
 }
 
-/* Nobody here reports its other names. */
-static int look_up_root(struct server *server, struct file *root, struct fuse_entry_out *out)
+/*
+ * Looks up the root directory of the network filesystem that this worker process serves (mount-workers.h). The
+ * file server's main process requests this with a LOOKUP of the name `.`. The result is not cacheable, because
+ * the worker cannot watch the directory that contains the mount point.
+ */
+static int lookup_root(struct server *server, struct inode *root, struct fuse_entry_out *out)
 {
 	struct statx status;
-	int error = read_status(root->descriptor, "", &status);
+	int error = stat_file(root->descriptor, "", &status);
 	if (error != 0)
 		return error;
 	root->nlookup += 1;
 	out->nodeid = root->nodeid;
-	note_answer(server, root, &status);
-	put_attributes(server, &status, &out->attr);
+	record_sent_status(server, root, &status);
+	to_fuse_attributes(server, &status, &out->attr);
 	return 0;
 }
 
 int do_lookup(struct server *server, struct request *request)
 {
 	const char *name;
-	if (server->is_child && request->file->names == NULL && request->rest_length == 2 &&
-	    memcmp(request->rest, ".", 2) == 0)
-		return look_up_root(server, request->file,
-		                    answer_with(request, sizeof(struct fuse_entry_out)));
-	int error = read_name(server, request, request->file, false, &name);
+	if (server->is_worker && request->inode->dentries == NULL && request->payload_length == 2 &&
+	    memcmp(request->payload, ".", 2) == 0)
+		return lookup_root(server, request->inode,
+		                   init_response(request, sizeof(struct fuse_entry_out)));
+	int error = read_and_check_name(server, request, request->inode, false, &name);
 	if (error != 0)
 		return error;
-	struct fuse_entry_out *out = answer_with(request, sizeof *out);
-	error = look_up(server, request->file, name, out);
-	struct file *file = error == 0 ? known_file(&server->known, out->nodeid) : NULL;
-	/* The content comes before the answer that names the file. */
-	if (file != NULL)
-		prefetch(server, request, file);
+	struct fuse_entry_out *out = init_response(request, sizeof *out);
+	error = lookup_entry(server, request->inode, name, out);
+	struct inode *inode = error == 0 ? inode_find(&server->inodes, out->nodeid) : NULL;
+	/* The content must arrive before the response that makes the file visible. */
+	if (inode != NULL)
+		prefetch(server, request, inode);
 	return error;
 }

@@ -1,6 +1,7 @@
 /*
- * Empty directories and files on which the node mounts what belongs to it, such as /proc. They are there whatever
- * the caller has at that path, and no change here touches them: the node would lose what is mounted on them.
+ * Synthetic mount points: empty directories and files on which the remote node mounts node-local paths such as
+ * /proc. A synthetic mount point exists whatever the local node has at the same path. Local changes never
+ * invalidate it, because an invalidation would detach the mount.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -14,153 +15,160 @@
 #include "request.h"
 #include "system-directories.h"
 
-struct place {
-	struct place *next;
+struct mount_point {
+	struct mount_point *next;
 	char *path;
 	mode_t mode;
-	/* Others are below it. If the caller has that directory, this one is not needed. */
-	bool is_above;
+	/*
+	 * True if the path is only an ancestor of a mount point. An ancestor is synthesized only if the local
+	 * node lacks that directory.
+	 */
+	bool is_ancestor;
 	uint64_t nodeid;
 };
 
-static const char *last_name(const char *path)
+static const char *last_component(const char *path)
 {
 	return strrchr(path, '/') + 1;
 }
 
-static void add(struct server *server, const char *path, mode_t mode, bool is_above)
+static void insert_mount_point(struct server *server, const char *path, mode_t mode, bool is_ancestor)
 {
-	struct place *place = server->places;
-	while (place != NULL && strcmp(place->path, path) != 0)
-		place = place->next;
-	if (place == NULL) {
-		place = allocate(1, sizeof *place);
-		*place = (struct place){.next = server->places, .path = copy_text(path), .is_above = true};
-		server->places = place;
+	struct mount_point *mount_point = server->mount_points;
+	while (mount_point != NULL && strcmp(mount_point->path, path) != 0)
+		mount_point = mount_point->next;
+	if (mount_point == NULL) {
+		mount_point = allocate(1, sizeof *mount_point);
+		*mount_point = (struct mount_point){
+			.next = server->mount_points, .path = copy_string(path), .is_ancestor = true};
+		server->mount_points = mount_point;
 	}
-	if (place->is_above) {
-		place->mode = mode;
-		place->is_above = is_above;
+	if (mount_point->is_ancestor) {
+		mount_point->mode = mode;
+		mount_point->is_ancestor = is_ancestor;
 	}
 }
 
-void forget_path(struct server *server, const char *path)
+void invalidate_path(struct server *server, const char *path)
 {
 	char name[NAME_MAX + 1];
-	const struct file *file = known_file(&server->known, FUSE_ROOT_ID);
-	while (file != NULL && S_ISDIR(file->cached.stx_mode) && *path == '/') {
+	const struct inode *inode = inode_find(&server->inodes, FUSE_ROOT_ID);
+	while (inode != NULL && S_ISDIR(inode->cached_status.stx_mode) && *path == '/') {
 		size_t length = strcspn(path + 1, "/");
 		snprintf(name, sizeof name, "%.*s", (int)length, path + 1);
 		path += 1 + length;
-		struct entry *entry = known_entry(&server->known, file, name);
+		struct dentry *entry = dentry_find(&server->inodes, inode, name);
 		if (entry == NULL)
 			return;
-		file = entry->file;
-		if (*path == '\0' || file == NULL || !S_ISDIR(file->cached.stx_mode))
-			lose_name(server, entry);
+		inode = entry->inode;
+		if (*path == '\0' || inode == NULL || !S_ISDIR(inode->cached_status.stx_mode))
+			drop_stale_dentry(server, entry);
 	}
 }
 
-void add_place(struct server *server, const char *path, bool is_directory)
+void add_mount_point(struct server *server, const char *path, bool is_directory)
 {
-	char part[PATH_MAX];
+	char prefix[PATH_MAX];
 	for (const char *at = path; *at == '/';) {
 		at += 1 + strcspn(at + 1, "/");
-		bool is_above = *at == '/';
-		snprintf(part, sizeof part, "%.*s", (int)(at - path), path);
-		add(server, part, is_above || is_directory ? S_IFDIR | 0755 : S_IFREG | 0644, is_above);
+		bool is_ancestor = *at == '/';
+		snprintf(prefix, sizeof prefix, "%.*s", (int)(at - path), path);
+		insert_mount_point(server, prefix,
+		                   is_ancestor || is_directory ? S_IFDIR | 0755 : S_IFREG | 0644,
+		                   is_ancestor);
 	}
-	forget_path(server, path);
+	invalidate_path(server, path);
 }
 
-void add_places_of_kernel(struct server *server)
+void add_default_mount_points(struct server *server)
 {
 	static const char *const paths[] = {"/proc", "/sys", "/dev", "/run", "/.dsh"};
-	char own[OWN_NAME_BYTES];
+	char private_directory[PRIVATE_TEMPORARY_PATH_BYTES];
 	for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i += 1)
-		add_place(server, paths[i], true);
-	/* With the sockets of dsh. */
-	add_place(server, name_temporary_directory(getuid(), own), true);
+		add_mount_point(server, paths[i], true);
+	/* The user's private temporary directory, which holds dsh's sockets. */
+	add_mount_point(server, format_private_temporary_path(getuid(), private_directory), true);
 }
 
-void add_places_of_system(struct server *server)
+void add_system_mount_points(struct server *server)
 {
 	char path[64];
 	struct statx status;
 	for (const char *const *name = system_directories; *name != NULL; name += 1) {
 		snprintf(path, sizeof path, "/%s", *name);
-		if (read_status(AT_FDCWD, path, &status) == ENOENT)
-			add_place(server, path, true);
+		if (stat_file(AT_FDCWD, path, &status) == ENOENT)
+			add_mount_point(server, path, true);
 	}
 }
 
-struct place *place_at(const struct server *server, const struct file *directory, const char *name,
-                       bool has_directory)
+struct mount_point *find_mount_point(const struct server *server, const struct inode *directory,
+                                     const char *name, bool has_real_directory)
 {
 	char path[PATH_MAX] = "";
-	for (struct place *place = server->places; place != NULL; place = place->next) {
-		const char *last = last_name(place->path);
-		if (strcmp(last, name) != 0 || (place->is_above && has_directory))
+	for (struct mount_point *mount_point = server->mount_points; mount_point != NULL;
+	     mount_point = mount_point->next) {
+		const char *last = last_component(mount_point->path);
+		if (strcmp(last, name) != 0 || (mount_point->is_ancestor && has_real_directory))
 			continue;
-		if (path[0] == '\0' && directory->place != NULL)
-			strcpy(path, directory->place->path);
-		else if (path[0] == '\0' && !path_of(directory, path))
+		if (path[0] == '\0' && directory->mount_point != NULL)
+			strcpy(path, directory->mount_point->path);
+		else if (path[0] == '\0' && !inode_path(directory, path))
 			return NULL;
 		size_t length = strcmp(path, "/") == 0 ? 0 : strlen(path);
-		if (strncmp(place->path, path, length) == 0 && place->path + length + 1 == last)
-			return place;
+		if (strncmp(mount_point->path, path, length) == 0 && mount_point->path + length + 1 == last)
+			return mount_point;
 	}
 	return NULL;
 }
 
-void look_up_place(struct server *server, struct place *place, struct fuse_entry_out *out)
+void lookup_mount_point(struct server *server, struct mount_point *mount_point, struct fuse_entry_out *out)
 {
-	struct file *file = known_file(&server->known, place->nodeid);
-	if (file == NULL) {
-		/* No file here has such a number. */
+	struct inode *inode = inode_find(&server->inodes, mount_point->nodeid);
+	if (inode == NULL) {
+		/* No real file has an inode number this large. */
 		struct statx status = {
-			.stx_ino = UINT64_MAX - server->known.last_nodeid,
-			.stx_mode = (uint16_t)place->mode,
-			.stx_nlink = S_ISDIR(place->mode) ? 2 : 1,
+			.stx_ino = UINT64_MAX - server->inodes.last_nodeid,
+			.stx_mode = (uint16_t)mount_point->mode,
+			.stx_nlink = S_ISDIR(mount_point->mode) ? 2 : 1,
 		};
-		file = known_add(&server->known, &status);
-		file->place = place;
-		place->nodeid = file->nodeid;
+		inode = inode_add(&server->inodes, &status);
+		inode->mount_point = mount_point;
+		mount_point->nodeid = inode->nodeid;
 	}
-	file->nlookup += 1;
+	inode->nlookup += 1;
 	*out = (struct fuse_entry_out){
-		.nodeid = file->nodeid,
+		.nodeid = inode->nodeid,
 		.entry_valid = FOREVER_SECONDS,
 		.attr_valid = FOREVER_SECONDS,
 	};
-	put_attributes(server, &file->cached, &out->attr);
+	to_fuse_attributes(server, &inode->cached_status, &out->attr);
 }
 
-int use_place(struct server *server, struct request *request)
+int handle_mount_point_request(struct server *server, struct request *request)
 {
-	const char *name = (const char *)request->rest;
+	const char *name = (const char *)request->payload;
 	struct fuse_entry_out *entry = request->out;
 	struct fuse_attr_out *attributes = request->out;
-	struct place *place;
-	switch (request->head->opcode) {
+	struct mount_point *mount_point;
+	switch (request->header->opcode) {
 	case FUSE_LOOKUP:
-		if (memchr(name, '\0', request->rest_length) == NULL)
+		if (memchr(name, '\0', request->payload_length) == NULL)
 			return EINVAL;
-		place = place_at(server, request->file, name, false);
-		if (place == NULL)
+		mount_point = find_mount_point(server, request->inode, name, false);
+		if (mount_point == NULL)
 			return ENOENT;
-		look_up_place(server, place, entry);
+		lookup_mount_point(server, mount_point, entry);
 		request->out_length = sizeof *entry;
 		return 0;
 	case FUSE_GETATTR:
 		*attributes = (struct fuse_attr_out){.attr_valid = FOREVER_SECONDS};
-		put_attributes(server, &request->file->cached, &attributes->attr);
+		to_fuse_attributes(server, &request->inode->cached_status, &attributes->attr);
 		request->out_length = sizeof *attributes;
 		return 0;
 	case FUSE_READ:
 	case FUSE_READDIR:
 	case FUSE_READDIRPLUS:
-		/* It is empty. */
+		/* A mount point is empty. */
 		return 0;
 	default:
 		return EROFS;

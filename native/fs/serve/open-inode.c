@@ -1,4 +1,4 @@
-/* Opens files that the node's kernel knows by nodeid. */
+/* Opens the inodes in the inode table, as O_PATH descriptors or for reading and writing. */
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -11,13 +11,13 @@
 
 #include "server.h"
 
-const char *link_of(const struct file *file, char link[64])
+const char *proc_fd_path(const struct inode *inode, char link[64])
 {
-	snprintf(link, 64, "/proc/self/fd/%d", file->descriptor);
+	snprintf(link, 64, "/proc/self/fd/%d", inode->descriptor);
 	return link;
 }
 
-int read_status(int directory, const char *name, struct statx *status)
+int stat_file(int directory, const char *name, struct statx *status)
 {
 	int flags = AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT | (name[0] == '\0' ? AT_EMPTY_PATH : 0);
 	return statx(directory, name, flags, STATX_BASIC_STATS | STATX_BTIME | STATX_MNT_ID, status) < 0
@@ -25,116 +25,121 @@ int read_status(int directory, const char *name, struct statx *status)
 	               : 0;
 }
 
-/* The caller's other programs need some of them as well. */
-static size_t read_watches_max(void)
+/* Returns an eighth of the user's inotify watch limit, leaving the rest for other programs. */
+static size_t read_watch_budget(void)
 {
-	unsigned all = 8192;
-	FILE *file = fopen("/proc/sys/fs/inotify/max_user_watches", "re");
-	if (file != NULL && fscanf(file, "%u", &all) != 1)
-		all = 8192;
-	if (file != NULL)
-		fclose(file);
-	return all / 8;
+	unsigned limit = 8192;
+	FILE *stream = fopen("/proc/sys/fs/inotify/max_user_watches", "re");
+	if (stream != NULL && fscanf(stream, "%u", &limit) != 1)
+		limit = 8192;
+	if (stream != NULL)
+		fclose(stream);
+	return limit / 8;
 }
 
 bool open_root(struct server *server, const char *path)
 {
 	struct statx status;
-	/* A user may have 128 of them on some systems. Without one, the kernels there ask anew each time. */
-	server->known.notices = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
-	server->watches_max = read_watches_max();
+	/*
+	 * inotify_init1 may fail, because some systems allow only 128 inotify instances per user. The file
+	 * server then runs without inotify, and does not let the remote kernel cache anything.
+	 */
+	server->inodes.inotify = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
+	server->watches_max = read_watch_budget();
 	server->mount_table = open("/proc/self/mountinfo", O_RDONLY | O_CLOEXEC);
-	/* An automounter mounts a directory only for those who want to go into it. */
-	if (pipe2(server->synced, O_CLOEXEC) < 0)
+	if (pipe2(server->fsync_pipe, O_CLOEXEC) < 0)
 		return false;
+	/* O_DIRECTORY triggers an automount, which a plain O_PATH open does not. */
 	int descriptor = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
 	if (descriptor < 0 && errno == ENOTDIR)
 		descriptor = open(path, O_PATH | O_CLOEXEC);
-	if (descriptor < 0 || read_status(descriptor, "", &status) != 0)
+	if (descriptor < 0 || stat_file(descriptor, "", &status) != 0)
 		return false;
-	struct statfs file_system;
+	struct statfs filesystem;
 	server->is_automounter =
-		fstatfs(descriptor, &file_system) == 0 && file_system.f_type == AUTOFS_SUPER_MAGIC;
-	struct file *root = known_add(&server->known, &status);
+		fstatfs(descriptor, &filesystem) == 0 && filesystem.f_type == AUTOFS_SUPER_MAGIC;
+	struct inode *root = inode_add(&server->inodes, &status);
 	root->nlookup = 1;
-	known_keep(&server->known, &root->descriptor, descriptor);
+	inode_set_descriptor(&server->inodes, &root->descriptor, descriptor);
 	return true;
 }
 
-/* Opens it from the nearest directory that is open. */
-static int open_by_names(const struct file *file)
+/* Opens an inode by its path from the nearest open ancestor. */
+static int open_by_path(const struct inode *inode)
 {
 	char path[PATH_MAX];
 	size_t at = sizeof path - 1;
 	path[at] = '\0';
 	do {
-		if (file->names == NULL) {
+		if (inode->dentries == NULL) {
 			errno = ESTALE;
 			return -1;
 		}
-		size_t length = strlen(file->names->name);
+		size_t length = strlen(inode->dentries->name);
 		if (length + 1 > at) {
 			errno = ENAMETOOLONG;
 			return -1;
 		}
 		at -= length;
-		memcpy(path + at, file->names->name, length);
+		memcpy(path + at, inode->dentries->name, length);
 		path[--at] = '/';
-		file = file->names->directory;
-	} while (file->descriptor < 0);
-	return openat(file->descriptor, path + at + 1, O_PATH | O_NOFOLLOW | O_CLOEXEC);
+		inode = inode->dentries->directory;
+	} while (inode->descriptor < 0);
+	return openat(inode->descriptor, path + at + 1, O_PATH | O_NOFOLLOW | O_CLOEXEC);
 }
 
-int open_known(struct server *server, struct file *file)
+int open_inode(struct server *server, struct inode *inode)
 {
 	struct statx status;
-	move_to_list(file, &server->known.open_files);
-	if (file->descriptor >= 0)
+	lru_move(inode, &server->inodes.open_inodes);
+	if (inode->descriptor >= 0)
 		return 0;
-	make_room(server);
-	int descriptor = open_by_names(file);
+	evict_descriptors(server);
+	int descriptor = open_by_path(inode);
 	if (descriptor < 0)
 		return errno == ENOENT || errno == ENOTDIR ? ESTALE : errno;
-	int error = read_status(descriptor, "", &status);
-	if (error == 0 && !is_same_file(&file->cached, &status))
+	int error = stat_file(descriptor, "", &status);
+	if (error == 0 && !is_same_file(&inode->cached_status, &status))
 		error = ESTALE;
 	if (error != 0) {
 		close(descriptor);
 		return error;
 	}
-	known_keep(&server->known, &file->descriptor, descriptor);
+	inode_set_descriptor(&server->inodes, &inode->descriptor, descriptor);
 	return 0;
 }
 
-int enter_directory(struct server *server, struct file *directory)
+int enter_directory(struct server *server, struct inode *directory)
 {
 	struct statx status;
-	int error = open_known(server, directory);
-	const struct entry *entry = directory->names;
+	int error = open_inode(server, directory);
+	const struct dentry *entry = directory->dentries;
 	bool may_be_automount =
-		server->is_child && entry != NULL &&
-		(server->is_automounter || directory->cached.stx_attributes & STATX_ATTR_AUTOMOUNT);
-	if (error != 0 || !may_be_automount || open_known(server, entry->directory) != 0)
+		server->is_worker && entry != NULL &&
+		(server->is_automounter || directory->cached_status.stx_attributes & STATX_ATTR_AUTOMOUNT);
+	if (error != 0 || !may_be_automount || open_inode(server, entry->directory) != 0)
 		return error;
 	int entered = openat(entry->directory->descriptor, entry->name, O_PATH | O_DIRECTORY | O_CLOEXEC);
 	if (entered < 0)
 		return errno;
-	if (read_status(entered, "", &status) != 0 || is_same_file(&directory->cached, &status)) {
+	if (stat_file(entered, "", &status) != 0 || is_same_file(&directory->cached_status, &status)) {
 		close(entered);
 		return 0;
 	}
 	close(directory->descriptor);
 	directory->descriptor = entered;
-	known_drop_identity(&server->known, directory);
-	known_identify(&server->known, directory, &status);
+	inode_unhash(&server->inodes, directory);
+	inode_rehash(&server->inodes, directory, &status);
 	return 0;
 }
 
 /*
- * The node's kernel has allowed the command to open the file, maybe when it was made, or before its
- * mode was changed. This side opens it only now.
+ * Opens a file whose mode forbids the access, by changing the mode temporarily. This is needed because the file
+ * server opens a file only when data is read or written, which is later than the remote process's open(2). The
+ * mode may deny the access by then, for example because the process created the file read-only, or called
+ * chmod(2) after opening it.
  */
-static int open_against_mode(const char *link, int flags)
+static int open_overriding_mode(const char *link, int flags)
 {
 	struct stat status;
 	if (stat(link, &status) < 0 || chmod(link, (status.st_mode & 07777) | 0600) < 0) {
@@ -148,33 +153,38 @@ static int open_against_mode(const char *link, int flags)
 	return descriptor;
 }
 
-int open_contents(struct server *server, struct file *file, int flags)
+int open_contents(struct server *server, struct inode *inode, int flags)
 {
 	char link[64];
-	/* The node's kernel handles pipes and devices itself. Only an attacker asks for them here. */
-	int error = S_ISREG(file->cached.stx_mode) ? open_known(server, file) : EINVAL;
+	/* The remote kernel handles FIFOs and devices itself, so only an attacker would request them. */
+	int error = S_ISREG(inode->cached_status.stx_mode) ? open_inode(server, inode) : EINVAL;
 	if (error == 0)
-		error = flags == O_RDONLY ? check_use(&server->shown, file, S_IROTH)
-		                          : check_change(&server->shown, file);
+		error = flags == O_RDONLY ? check_root_user_access(&server->policy, inode, S_IROTH)
+		                          : check_write(&server->policy, inode);
 	if (error != 0) {
 		errno = error;
 		return -1;
 	}
-	int descriptor = open(link_of(file, link), flags | O_CLOEXEC | O_NONBLOCK);
-	/* The node's kernel allows root everything, also what a file server forbids here. */
-	bool was_allowed = getuid() != 0;
-	return descriptor < 0 && errno == EACCES && was_allowed ? open_against_mode(link, flags) : descriptor;
+	int descriptor = open(proc_fd_path(inode, link), flags | O_CLOEXEC | O_NONBLOCK);
+	/*
+	 * Never override the mode for the root user. The remote kernel lets root open any file, so an override
+	 * could grant an access that an NFS server denies.
+	 */
+	bool may_override_mode = getuid() != 0;
+	return descriptor < 0 && errno == EACCES && may_override_mode ? open_overriding_mode(link, flags)
+	                                                              : descriptor;
 }
 
-int borrow_writer(struct server *server, struct file *file)
+int acquire_write_descriptor(struct server *server, struct inode *inode)
 {
-	return file->writer >= 0 ? file->writer : open_contents(server, file, O_WRONLY);
+	return inode->write_descriptor >= 0 ? inode->write_descriptor
+	                                    : open_contents(server, inode, O_WRONLY);
 }
 
-int return_writer(struct server *server, struct file *file, int descriptor, int error)
+int release_write_descriptor(struct server *server, struct inode *inode, int descriptor, int error)
 {
-	if (descriptor < 0 || descriptor == file->writer)
+	if (descriptor < 0 || descriptor == inode->write_descriptor)
 		return error;
-	file->closed_turn = server->turn;
+	inode->close_epoch = server->epoch;
 	return close(descriptor) < 0 && error == 0 ? errno : error;
 }

@@ -1,4 +1,7 @@
-/* The attributes of the caller's files as the node's kernel gets them. */
+/*
+ * Translates file ownership and attributes between the local node and the remote node's user namespace. The
+ * "local user" is the user who invoked dsh, and as whom the file server runs.
+ */
 #include <fcntl.h>
 #include <unistd.h>
 
@@ -16,8 +19,8 @@ static bool is_in_group(uint32_t group)
 	return group == getgid();
 }
 
-/* What the caller may do with a file of another user, as the lowest three bits of a mode. */
-static uint16_t rights_of_caller(const struct statx *status)
+/* Returns the local user's permissions on another user's file, as rwx bits. */
+static uint16_t local_user_permissions(const struct statx *status)
 {
 	if (getuid() == 0)
 		return S_ISDIR(status->stx_mode) || (status->stx_mode & 0111) ? 7 : 6;
@@ -25,32 +28,36 @@ static uint16_t rights_of_caller(const struct statx *status)
 }
 
 /*
- * If the caller is not root there, the kernel knows no other user or group, and refuses to write a file that
- * belongs to one. So what the caller may write belongs to the caller there. This side decides in the end.
+ * Sets the owner and mode that the remote kernel sees. If the user namespace maps only the local user, the
+ * kernel refuses to write to a file with any other owner or group. So every file that the local user may write
+ * is reported as belonging to that user. The file server still makes the final permission check.
  *
- * System directories are for reading only. What the caller may read there belongs to the caller, too: ssh and zsh want
- * no settings that belong to nobody.
+ * System directories such as /usr are forwarded through a separate, read-only mount. On that mount, files that
+ * the local user may read are also reported as belonging to that user. Their real owner is not mapped and would
+ * appear as `nobody`, and ssh and zsh reject configuration files that `nobody` owns.
  */
-static void put_owner(const struct server *server, const struct statx *status, struct fuse_attr *attributes)
+static void map_owner(const struct server *server, const struct statx *status, struct fuse_attr *attributes)
 {
 	attributes->mode = status->stx_mode;
 	attributes->uid = status->stx_uid;
 	attributes->gid = status->stx_gid;
-	if (server->knows_everybody)
+	if (server->maps_all_ids)
 		return;
-	uint16_t rights = rights_of_caller(status);
-	bool is_as_owner = (status->stx_mode >> 6 & 5 & ~rights) == 0;
-	bool is_own = status->stx_uid == getuid() || (server->is_of_system && is_as_owner);
-	/* The mode of a link says nothing. */
-	if (!is_own && (S_ISLNK(status->stx_mode) || !(rights & 2)))
+	uint16_t permissions = local_user_permissions(status);
+	/* True if the local user has each read and execute permission that the owner has. */
+	bool has_owner_access = (status->stx_mode >> 6 & 5 & ~permissions) == 0;
+	bool is_treated_as_owner =
+		status->stx_uid == getuid() || (server->is_system_mount && has_owner_access);
+	/* The mode of a symlink is meaningless. */
+	if (!is_treated_as_owner && (S_ISLNK(status->stx_mode) || !(permissions & 2)))
 		return;
 	attributes->uid = getuid();
 	attributes->gid = getgid();
-	if (!is_own)
-		attributes->mode = (uint16_t)((status->stx_mode & ~0700) | rights << 6);
+	if (!is_treated_as_owner)
+		attributes->mode = (uint16_t)((status->stx_mode & ~0700) | permissions << 6);
 }
 
-void put_attributes(const struct server *server, const struct statx *status, struct fuse_attr *attributes)
+void to_fuse_attributes(const struct server *server, const struct statx *status, struct fuse_attr *attributes)
 {
 	*attributes = (struct fuse_attr){
 		.ino = status->stx_ino,
@@ -66,16 +73,19 @@ void put_attributes(const struct server *server, const struct statx *status, str
 		.rdev = status->stx_rdev_major << 8 | (status->stx_rdev_minor & 0xff),
 		.blksize = status->stx_blksize,
 	};
-	put_owner(server, status, attributes);
+	map_owner(server, status, attributes);
 }
 
-void give_to_maker(const struct request *request, int descriptor, const char *name)
+void chown_to_creator(const struct request *request, int descriptor, const char *name)
 {
-	uid_t user = request->head->uid;
-	/* It has the group of such a directory. */
-	gid_t group = request->file->cached.stx_mode & S_ISGID ? (gid_t)-1 : request->head->gid;
-	if (getuid() == 0 && (user != 0 || request->head->gid != 0) &&
+	uid_t user = request->header->uid;
+	/* In a setgid directory, the file inherits the directory's group. */
+	gid_t group = request->inode->cached_status.stx_mode & S_ISGID ? (gid_t)-1 : request->header->gid;
+	if (getuid() == 0 && (user != 0 || request->header->gid != 0) &&
 	    fchownat(descriptor, name, user, group, AT_EMPTY_PATH | AT_SYMLINK_NOFOLLOW) < 0) {
-		/* The file system has no owners, or squashes root. The file exists regardless. */
+		/*
+		 * Ignore the failure, because the file has been created anyway. The filesystem does not store
+		 * owners, or is an NFS export with root_squash.
+		 */
 	}
 }

@@ -1,6 +1,7 @@
 /*
- * Programs such as grep, tar and cp read the files of a directory in the order of its list. So the answer to a READ
- * brings the next files with it: few at first, and more as long as the program goes on like this.
+ * Readahead across files. Programs such as grep, tar and cp read a directory's files in listing order. So after
+ * responding to a READ, the file server pushes the next files, that is, sends them unrequested. The "window" is
+ * the number of files to push. It starts small and grows while access stays sequential.
  */
 #include <fcntl.h>
 #include <unistd.h>
@@ -9,71 +10,80 @@
 #include "request.h"
 
 enum {
-	FILES_MAX = 256,
-	/* For each of them; one may have more. */
-	BYTES_EACH = 16 * 1024,
-	BYTES_MAX = 512 * 1024,
+	WINDOW_FILES_MAX = 256,
+	/* The byte budget per file in the window. One file may use more than its share. */
+	BYTES_PER_FILE = 16 * 1024,
+	WINDOW_BYTES_MAX = 512 * 1024,
 };
 
-/* Names are added in front. */
-static struct entry *next_listed(const struct entry *entry)
+/*
+ * Returns the next dentry in listing order. It is the previous element of the `children` list, because new
+ * dentries are added at the front.
+ */
+static struct dentry *next_listed(const struct dentry *entry)
 {
-	struct entry *const *first = &entry->directory->children;
-	return entry->place == first ? NULL : (void *)((char *)entry->place - offsetof(struct entry, next));
+	struct dentry *const *first = &entry->directory->children;
+	return entry->pprev == first ? NULL : (void *)((char *)entry->pprev - offsetof(struct dentry, next));
 }
 
-/* Returns false if the node must ask for it. `is_there`: it has probably kept the content from an earlier day. */
-static bool send_content(struct server *server, struct file *file, bool is_there)
+/*
+ * Pushes a file's content. With `is_hash_only`, pushes just its hash, which suffices if the content is in the
+ * remote node's disk cache. Returns false if nothing was sent.
+ */
+static bool push_content(struct server *server, struct inode *inode, bool is_hash_only)
 {
 	uint8_t hash[HASH_BYTES];
-	static uint8_t bytes[BYTES_MAX + 1];
+	static uint8_t bytes[WINDOW_BYTES_MAX + 1];
 	char link[64];
-	uint64_t size = file->cached.stx_size;
-	if (check_use(&server->shown, file, S_IROTH) != 0 || open_known(server, file) != 0 ||
-	    !watch_file(server, file))
+	uint64_t size = inode->cached_status.stx_size;
+	if (check_root_user_access(&server->policy, inode, S_IROTH) != 0 || open_inode(server, inode) != 0 ||
+	    !watch_inode(server, inode))
 		return false;
-	int descriptor = open(link_of(file, link), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+	int descriptor = open(proc_fd_path(inode, link), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
 	ssize_t length = descriptor < 0 ? -1 : pread(descriptor, bytes, sizeof bytes, 0);
 	if (descriptor >= 0)
 		close(descriptor);
 	if (length < 0 || (uint64_t)length != size)
 		return false;
-	file->is_cached = true;
-	struct known_content known = {file->nodeid, server->request_count};
-	if (is_there)
+	inode->is_cached_remotely = true;
+	struct pushed_content pushed = {inode->nodeid, server->request_count};
+	if (is_hash_only)
 		hash_bytes(bytes, size, hash);
-	wire_send(&server->wire, is_there ? MESSAGE_CONTENT_HASH : MESSAGE_CONTENT, &known, sizeof known,
-	          is_there ? hash : bytes, is_there ? sizeof hash : size);
-	send_attributes(server, file);
+	wire_send(&server->wire, is_hash_only ? MESSAGE_CONTENT_HASH : MESSAGE_CONTENT, &pushed,
+	          sizeof pushed, is_hash_only ? hash : bytes, is_hash_only ? sizeof hash : size);
+	push_attributes(server, inode);
 	return true;
 }
 
-void read_ahead(struct server *server, const struct request *request, bool is_there)
+void push_readahead(struct server *server, const struct request *request, bool is_cache_hit)
 {
 	const struct fuse_read_in *in = request->in;
-	const struct file *file = request->file;
-	if (file->names == NULL || in->offset != 0)
+	const struct inode *inode = request->inode;
+	if (inode->dentries == NULL || in->offset != 0)
 		return;
-	struct file *directory = file->names->directory;
-	unsigned count = directory->next_read == file->nodeid ? 4 * directory->ahead : 1;
-	directory->ahead = count < FILES_MAX ? count : FILES_MAX;
-	directory->next_read = 0;
-	uint64_t room = (uint64_t)directory->ahead * BYTES_EACH;
-	if (room > BYTES_MAX)
-		room = BYTES_MAX;
-	count = 0;
-	for (struct entry *entry = file->names; (entry = next_listed(entry)) != NULL;) {
-		struct file *next = entry->file;
-		/* The node has read it if it is watched. */
-		if (next == NULL || !S_ISREG(next->cached.stx_mode) || next->cached.stx_size == 0 ||
-		    next->watch >= 0)
+	struct inode *directory = inode->dentries->directory;
+	unsigned window = directory->readahead_next == inode->nodeid ? 4 * directory->readahead_window : 1;
+	directory->readahead_window = window < WINDOW_FILES_MAX ? window : WINDOW_FILES_MAX;
+	directory->readahead_next = 0;
+	uint64_t bytes_left = (uint64_t)directory->readahead_window * BYTES_PER_FILE;
+	if (bytes_left > WINDOW_BYTES_MAX)
+		bytes_left = WINDOW_BYTES_MAX;
+	unsigned pushed_count = 0;
+	for (struct dentry *entry = inode->dentries; (entry = next_listed(entry)) != NULL;) {
+		struct inode *next = entry->inode;
+		/*
+		 * Skip everything except nonempty regular files. Also skip a file that has its own inotify
+		 * watch, because the watch shows that the file has already been read.
+		 */
+		if (next == NULL || !S_ISREG(next->cached_status.stx_mode) ||
+		    next->cached_status.stx_size == 0 || next->watch >= 0)
 			continue;
-		if (count == directory->ahead || next->cached.stx_size > room ||
-		    !send_content(server, next, is_there)) {
-			directory->next_read = next->nodeid;
+		if (pushed_count == directory->readahead_window ||
+		    next->cached_status.stx_size > bytes_left || !push_content(server, next, is_cache_hit)) {
+			directory->readahead_next = next->nodeid;
 			return;
 		}
-		room -= next->cached.stx_size;
-		count += 1;
+		bytes_left -= next->cached_status.stx_size;
+		pushed_count += 1;
 	}
 }

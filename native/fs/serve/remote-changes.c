@@ -1,52 +1,58 @@
 /*
- * What the node's kernel has changed itself. It drops the attributes then, and asks for them soon. So they are sent
- * before the answer, and the node need not wait for them.
+ * Tracks the changes that the remote node makes itself. After a change, the remote kernel drops the file's
+ * attributes and soon requests them again. To save that round trip, the file server "pushes" the attributes: it
+ * sends them unrequested, ahead of the response.
  */
 #include "request.h"
 
-void send_attributes(struct server *server, struct file *file)
+void push_attributes(struct server *server, struct inode *inode)
 {
-	/* Owners look different there, and nothing changes. */
-	if (server->is_of_system)
+	/*
+	 * Push nothing for a request from the read-only mount of system directories. That mount shows other
+	 * file owners than the main mount does (ownership.c), and no file can be changed through it anyway.
+	 */
+	if (server->is_system_mount)
 		return;
-	file->is_cached = true;
-	struct known_attributes known = {.nodeid = file->nodeid, .request_count = server->request_count};
-	known.attributes.attr_valid = is_reported(file, &file->cached) ? FOREVER_SECONDS : 0;
-	put_attributes(server, &file->cached, &known.attributes.attr);
-	wire_send(&server->wire, MESSAGE_ATTRIBUTES, &known, sizeof known, NULL, 0);
+	inode->is_cached_remotely = true;
+	struct pushed_attributes pushed = {.nodeid = inode->nodeid, .request_count = server->request_count};
+	pushed.attributes.attr_valid =
+		is_change_detectable(inode, &inode->cached_status) ? FOREVER_SECONDS : 0;
+	to_fuse_attributes(server, &inode->cached_status, &pushed.attributes.attr);
+	wire_send(&server->wire, MESSAGE_ATTRIBUTES, &pushed, sizeof pushed, NULL, 0);
 }
 
-void note_own_change(struct server *server, struct file *file)
+void record_remote_change(struct server *server, struct inode *inode)
 {
-	file->own_turn = server->own_turn = server->turn;
-	file->is_cached = true;
+	inode->remote_change_epoch = server->remote_change_epoch = server->epoch;
+	inode->is_cached_remotely = true;
 }
 
-void refresh_written(struct server *server, struct file *file)
-{
-	struct statx status;
-	note_own_change(server, file);
-	if (file->descriptor >= 0 && read_status(file->descriptor, "", &status) == 0)
-		file->cached = status;
-}
-
-void refresh(struct server *server, struct file *file)
-{
-	refresh_written(server, file);
-	send_attributes(server, file);
-}
-
-void compare_own(struct server *server, struct file *file, uint32_t removed_names)
+void refresh_after_write(struct server *server, struct inode *inode)
 {
 	struct statx status;
-	note_own_change(server, file);
-	if (file->descriptor < 0 || read_status(file->descriptor, "", &status) != 0) {
-		invalidate_file(server, file);
+	record_remote_change(server, inode);
+	if (inode->descriptor >= 0 && stat_file(inode->descriptor, "", &status) == 0)
+		inode->cached_status = status;
+}
+
+void refresh_and_push_attributes(struct server *server, struct inode *inode)
+{
+	refresh_after_write(server, inode);
+	push_attributes(server, inode);
+}
+
+void reconcile_remote_change(struct server *server, struct inode *inode, uint32_t removed_links)
+{
+	struct statx status;
+	record_remote_change(server, inode);
+	if (inode->descriptor < 0 || stat_file(inode->descriptor, "", &status) != 0) {
+		invalidate_inode(server, inode);
 		return;
 	}
-	/* A directory has two links, and loses both. */
-	file->cached.stx_nlink = status.stx_nlink == 0 ? 0 : file->cached.stx_nlink - removed_names;
-	file->cached.stx_ctime = status.stx_ctime;
-	compare_with_cached(server, file, &status);
-	send_attributes(server, file);
+	/* A removed directory loses both of its links. */
+	inode->cached_status.stx_nlink =
+		status.stx_nlink == 0 ? 0 : inode->cached_status.stx_nlink - removed_links;
+	inode->cached_status.stx_ctime = status.stx_ctime;
+	invalidate_if_changed(server, inode, &status);
+	push_attributes(server, inode);
 }

@@ -1,4 +1,7 @@
-/* The remote shell that starts the other end, and what it prints before that. */
+/*
+ * Starts the remote shell (normally ssh) that runs `dsh-files mount`, and skips any output that precedes the
+ * protocol.
+ */
 #include <errno.h>
 #include <signal.h>
 #include <string.h>
@@ -9,19 +12,22 @@
 #include "diagnostic.h"
 #include "server.h"
 
-int start_shell(char *const words[])
+int start_remote_shell(char *const argv[])
 {
 	int ends[2];
 	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) < 0)
 		return -1;
 	pid_t shell = fork();
 	if (shell == 0) {
-		/* A login that hangs would not notice that we are gone. */
+		/*
+		 * Terminate the remote shell when the file server exits, because a hung ssh login would not
+		 * notice the exit.
+		 */
 		prctl(PR_SET_PDEATHSIG, SIGTERM);
 		dup2(ends[1], STDIN_FILENO);
 		dup2(ends[1], STDOUT_FILENO);
-		execvp(words[0], words);
-		complain("cannot run %s: %s", words[0], strerror(errno));
+		execvp(argv[0], argv);
+		print_diagnostic("cannot run %s: %s", argv[0], strerror(errno));
 		_exit(EXIT_NOT_FOUND);
 	}
 	close(ends[1]);
@@ -37,7 +43,7 @@ bool skip_preamble(struct wire *wire, bool *is_found)
 	*is_found = at != NULL;
 	if (at == NULL)
 		return length < MESSAGE_BYTES_LIMIT;
-	/* Messages begin at a multiple of 8 bytes. */
+	/* Copy to a new buffer, because messages must be aligned to 8 bytes. */
 	struct buffer rest = {0};
 	at += sizeof preamble - 1;
 	buffer_append(&rest, at, length - (size_t)(at - start));

@@ -1,3 +1,4 @@
+/* Helpers for request handlers: parsing and checking names, and building and sending responses. */
 #include "request.h"
 
 #include <errno.h>
@@ -6,7 +7,7 @@
 
 #include "hash.h"
 
-static enum message_type type_of_answer(uint32_t opcode)
+static enum message_type response_type(uint32_t opcode)
 {
 	switch (opcode) {
 	case FUSE_LOOKUP:
@@ -19,33 +20,33 @@ static enum message_type type_of_answer(uint32_t opcode)
 	case FUSE_SYMLINK:
 	case FUSE_SETLK:
 	case FUSE_SETLKW:
-		return MESSAGE_ANSWER_IN_ORDER;
+		return MESSAGE_ORDERED_RESPONSE;
 	default:
-		return MESSAGE_ANSWER;
+		return MESSAGE_RESPONSE;
 	}
 }
 
-void answer(struct server *server, const struct fuse_in_header *head, int error, const void *body,
-            size_t length)
+void send_response(struct server *server, const struct fuse_in_header *header, int error, const void *body,
+                   size_t length)
 {
 	struct fuse_out_header out = {
 		.len = (uint32_t)(sizeof out + (error == 0 ? length : 0)),
 		.error = -error,
-		.unique = head->unique,
+		.unique = header->unique,
 	};
-	wire_send(&server->wire, type_of_answer(head->opcode), &out, sizeof out, body, out.len - sizeof out);
+	wire_send(&server->wire, response_type(header->opcode), &out, sizeof out, body, out.len - sizeof out);
 }
 
-bool is_there_already(const struct request *request, const void *content, size_t length)
+bool matches_cached_hash(const struct request *request, const void *content, size_t length)
 {
 	uint8_t hash[HASH_BYTES];
-	if (request->guess == NULL)
+	if (request->cached_hash == NULL)
 		return false;
 	hash_bytes(content, length, hash);
-	return memcmp(hash, request->guess, sizeof hash) == 0;
+	return memcmp(hash, request->cached_hash, sizeof hash) == 0;
 }
 
-void *answer_with(struct request *request, size_t length)
+void *init_response(struct request *request, size_t length)
 {
 	request->out_length = length;
 	return memset(request->out, 0, length);
@@ -59,33 +60,36 @@ static int check_name(const char *name)
 }
 
 /*
- * ssh goes on without a key that is not there. It wants to make a socket in `.ssh`, or in a directory there, and goes on
- * without that only if the path is no valid one.
+ * Returns the error for accessing a file in `.ssh` that is not exported, such as a private key. The error is
+ * chosen so that ssh still works in a remote command:
+ *
+ *   - ENOENT for looking up a file, because ssh skips a private key that does not exist.
+ *   - EINVAL for a change, or for looking up a subdirectory. ssh tries to create its control socket in `.ssh`
+ *     or a subdirectory, and continues without the socket only if the error says that the path is invalid.
  */
-static int error_of_ssh(const struct file *directory, const char *name, bool is_change)
+static int ssh_secret_error(const struct inode *directory, const char *name, bool is_change)
 {
 	struct statx status;
-	bool is_directory =
-		read_status(directory->descriptor, name, &status) == 0 && S_ISDIR(status.stx_mode);
+	bool is_directory = stat_file(directory->descriptor, name, &status) == 0 && S_ISDIR(status.stx_mode);
 	return is_change || is_directory ? EINVAL : ENOENT;
 }
 
-int read_name(struct server *server, struct request *request, struct file *directory, bool is_change,
-              const char **name)
+int read_and_check_name(struct server *server, struct request *request, struct inode *directory,
+                        bool is_change, const char **name)
 {
-	*name = (const char *)request->rest;
-	const uint8_t *end = memchr(request->rest, '\0', request->rest_length);
+	*name = (const char *)request->payload;
+	const uint8_t *end = memchr(request->payload, '\0', request->payload_length);
 	int error = end == NULL ? EINVAL : check_name(*name);
 	if (error == 0)
 		error = enter_directory(server, directory);
 	if (error != 0)
 		return error;
-	request->rest_length -= (size_t)(end + 1 - request->rest);
-	request->rest = end + 1;
-	if (place_at(server, directory, *name, true) != NULL)
+	request->payload_length -= (size_t)(end + 1 - request->payload);
+	request->payload = end + 1;
+	if (find_mount_point(server, directory, *name, true) != NULL)
 		return is_change ? EBUSY : 0;
-	if (is_secret(&server->shown, directory, *name))
-		return directory->is_ssh ? error_of_ssh(directory, *name, is_change) : EACCES;
-	return is_change ? check_name_change(&server->shown, directory, *name)
-	                 : check_use(&server->shown, directory, S_IXOTH);
+	if (is_secret(&server->policy, directory, *name))
+		return directory->is_ssh_directory ? ssh_secret_error(directory, *name, is_change) : EACCES;
+	return is_change ? check_entry_change(&server->policy, directory, *name)
+	                 : check_root_user_access(&server->policy, directory, S_IXOTH);
 }

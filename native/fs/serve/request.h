@@ -1,82 +1,122 @@
-/* A request of the node's kernel, and the functions that carry it out. */
-#ifndef DSH_REQUEST_H
-#define DSH_REQUEST_H
+/* A FUSE request from the remote kernel, the handlers for each opcode, and the helpers that they share. */
+#ifndef DSH_FS_REQUEST_H
+#define DSH_FS_REQUEST_H
 
 #include "server.h"
 
+/* A request in progress, with the buffer for its response. */
 struct request {
-	const struct fuse_in_header *head;
-	/* The structure that the opcode has in <linux/fuse.h>, and what follows it: names or data. */
+	const struct fuse_in_header *header;
+	/* The opcode's structure from <linux/fuse.h>. */
 	const void *in;
-	const uint8_t *rest;
-	size_t rest_length;
-	/* The hash of the content that the node has already, or NULL. */
-	const uint8_t *guess;
-	/* What it is about. */
-	struct file *file;
-	/* The body of the answer, with room for DATA_BYTES_MAX. */
+	/*
+	 * The names or data that follow that structure. read_and_check_name advances `payload` past each name.
+	 */
+	const uint8_t *payload;
+	size_t payload_length;
+	/* The hash of the remote node's cached copy of the requested content (mount/disk-cache.h), or NULL. */
+	const uint8_t *cached_hash;
+	/* The inode that the request addresses. */
+	struct inode *inode;
+	/* The body of the response, with a capacity of DATA_BYTES_MAX. */
 	void *out;
 	size_t out_length;
 };
 
-/* There is no answer, or it comes later. */
-enum { NO_ANSWER = -1 };
+/* A handler's result if the request takes no response, or if the response is sent separately. */
+enum { NO_RESPONSE = -1 };
 
-/* Returns 0, the error for the answer, or NO_ANSWER. */
+/* Handles one request. Returns 0, an errno value for the response, or NO_RESPONSE. */
 typedef int request_handler(struct server *server, struct request *request);
 
-/* lookup.c */
+/* Handles LOOKUP (lookup.c). */
 request_handler do_lookup;
-/* directory-operations.c */
-request_handler do_read_link, do_make, do_remove, do_rename;
-/* readdir.c */
-request_handler do_list;
-/* attributes.c */
-request_handler do_get_attributes, do_set_attributes, do_file_system;
-/* file-write.c */
-request_handler do_create, do_read, do_seek, do_write, do_flush, do_allocate;
-/* fsync.c */
-request_handler do_sync;
+/* Handle READLINK; MKNOD, MKDIR, SYMLINK and LINK; UNLINK and RMDIR; and RENAME (directory-operations.c). */
+request_handler do_readlink, do_make_entry, do_remove, do_rename;
+/* Handles READDIR and READDIRPLUS (readdir.c). */
+request_handler do_readdir;
+/* Handle GETATTR, SETATTR and STATFS (attributes.c). */
+request_handler do_getattr, do_setattr, do_statfs;
+/* Handle READ and LSEEK (file-read.c). */
+request_handler do_read, do_lseek;
+/* Handle CREATE, WRITE, FLUSH and FALLOCATE (file-write.c). */
+request_handler do_create, do_write, do_flush, do_fallocate;
+/* Handles FSYNC and FSYNCDIR (fsync.c). */
+request_handler do_fsync;
+/* Handle SETLK and SETLKW, GETLK, and RELEASE (locks.c). */
+request_handler do_setlk, do_getlk, do_release;
+
+/* request.c */
+
+/* Queues the response to a request. `error` is a positive errno value, or 0; an error response has no body. */
+void send_response(struct server *server, const struct fuse_in_header *header, int error, const void *body,
+                   size_t length);
+/*
+ * Returns true if the content matches the hash that came with the request. The remote node learns the result,
+ * and could use it to confirm a guess about the content. So check read permission before calling this function.
+ */
+bool matches_cached_hash(const struct request *request, const void *content, size_t length);
+/* Sets the length of the response body, and returns the zeroed buffer for it. */
+void *init_response(struct request *request, size_t length);
+/*
+ * Consumes the request's next name and opens `directory`. Then checks that the export policy allows the name to
+ * be looked up or, with `is_change`, to be modified. Returns 0 or an errno value.
+ */
+int read_and_check_name(struct server *server, struct request *request, struct inode *directory,
+                        bool is_change, const char **name);
+
+/* lookup.c */
+
+/* Resolves a name, fills in `out` and increments the inode's lookup count. Returns 0 or an errno value. */
+int lookup_entry(struct server *server, struct inode *directory, const char *name,
+                 struct fuse_entry_out *out);
+/* Records a READ of a file that was not prefetched, which enables prefetching in its directory. */
+void record_read(struct inode *inode);
+
+/* mount-points.c */
+
+/*
+ * Returns the synthetic mount point for `name` in `directory`, or NULL. `has_real_directory` says that the
+ * local node has a directory of that name. The result is then NULL if the name is only an ancestor of a mount
+ * point, because the real directory serves as that ancestor.
+ */
+struct mount_point *find_mount_point(const struct server *server, const struct inode *directory,
+                                     const char *name, bool has_real_directory);
+/* Fills in the LOOKUP response for a mount point, and increments its lookup count. */
+void lookup_mount_point(struct server *server, struct mount_point *mount_point, struct fuse_entry_out *out);
+/* Handles any request that addresses a synthetic mount point. */
+request_handler handle_mount_point_request;
+
+/* ownership.c */
+
+/* Converts a file's status to FUSE attributes, with the owner that the remote kernel is to see. */
+void to_fuse_attributes(const struct server *server, const struct statx *status,
+                        struct fuse_attr *attributes);
+/*
+ * If the file server runs as the root user, gives a new file to the user who owns the requesting remote
+ * process. That user need not be root, because root's commands may switch users. `name` is the new file's name
+ * in the directory `descriptor`, or is empty if `descriptor` refers to the file itself.
+ */
+void chown_to_creator(const struct request *request, int descriptor, const char *name);
+
+/* readahead.c */
+
+/*
+ * Sends the remote node the files that follow the file just read, in listing order. If `is_cache_hit` is true,
+ * the file just read was in the remote node's disk cache, so only the hashes of the next files are sent.
+ */
+void push_readahead(struct server *server, const struct request *request, bool is_cache_hit);
+
+/* remote-changes.c */
+
+/* Sends the inode's cached attributes to the remote node, before the remote kernel requests them. */
+void push_attributes(struct server *server, struct inode *inode);
+
 /* locks.c */
-request_handler do_lock, do_find_lock, do_release;
 
-/* request.c: an error is a positive number of errno, or 0. */
-void answer(struct server *server, const struct fuse_in_header *head, int error, const void *body,
-            size_t length);
-/* Whether the node need not be sent that content. It is told that, so the caller must have the right to read it. */
-bool is_there_already(const struct request *request, const void *content, size_t length);
-/* Zeroed room for an answer of that length. */
-void *answer_with(struct request *request, size_t length);
-/* The request's next name, for a change or a look in a directory. Returns 0 or the error. */
-int read_name(struct server *server, struct request *request, struct file *directory, bool is_change,
-              const char **name);
-
-/* lookup.c: the file's data as the kernel keeps it, with one more lookup counted. Returns 0 or the error. */
-int look_up(struct server *server, struct file *directory, const char *name, struct fuse_entry_out *out);
-/* The file was read, since its content was not prefetched. */
-void note_read(struct file *file);
-
-/* mount-points.c: a place of that name, or NULL. `has_directory`: the caller has a directory there. */
-struct place *place_at(const struct server *server, const struct file *directory, const char *name,
-                       bool has_directory);
-void look_up_place(struct server *server, struct place *place, struct fuse_entry_out *out);
-/* Handles all requests about places. */
-request_handler use_place;
-
-/* ownership.c: the attributes for the node. */
-void put_attributes(const struct server *server, const struct statx *status, struct fuse_attr *attributes);
-/* Root's commands may become other users. `name`: of the new file in that directory; if empty, that file itself. */
-void give_to_maker(const struct request *request, int descriptor, const char *name);
-
-/* readahead.c: after the answer to a READ. `is_there`: the node had that content already. */
-void read_ahead(struct server *server, const struct request *request, bool is_there);
-
-/* remote-changes.c: sends the cached ones ahead of the question for them. */
-void send_attributes(struct server *server, struct file *file);
-
-/* locks.c: the process has closed the file. */
+/* Releases a lock owner's locks on a file, because the owner has closed the file. */
 void drop_locks(struct server *server, uint64_t nodeid, uint64_t owner);
-/* The command there was interrupted while it waited. */
-void stop_waiting(struct server *server, uint64_t unique);
+/* Fails the blocked lock request `unique` with EINTR, because the remote process was interrupted. */
+void interrupt_lock_request(struct server *server, uint64_t unique);
 
 #endif

@@ -1,21 +1,27 @@
 /*
- * `dsh-files serve HOME SHELL...`: starts the other end by the remote shell and serves it. The agent
- * sends lines to its input, and gets one back for each, in any order:
+ * The event loop of `dsh-files serve`, which starts `dsh-files mount` on the remote node over ssh and serves
+ * its requests.
  *
- *   NUMBER show caller PATH      the node is to show that path of this machine, where the view has something else
- *   NUMBER show system PATH      the same, for reading only
- *   NUMBER show node PATH        the node is to show its own directory there
- *   NUMBER show node-file PATH   the same for a file
- *   NUMBER show node-system      the same for all system directories
- *   NUMBER own PATH              a command works there (struct shown)
- *   NUMBER leave PATH            it has ended
- *   NUMBER settle                the answer comes when the node knows of all changes here until now
- *   NUMBER show unused           fails with EBUSY while a process on the node uses the view
- *   NUMBER release               no process uses the files now: file systems may be unmounted
- *   NUMBER release local         only background processes use them: the same, except for network file systems
+ * The agent writes control commands to standard input, one per line. Each starts with a numeric ID and gets one
+ * response line, in any order:
  *
- * The answer is the number, and what went wrong, if anything did. The first line is 0 and the process
- * at the node whose view of the files commands can join; it comes when that view is ready. Later lines with 0 report a loss.
+ *   ID mount caller PATH      mount the local node's PATH at the same path in the mount namespace
+ *   ID mount system PATH      the same, read-only
+ *   ID mount node PATH        mount the remote node's PATH at the same path
+ *   ID mount node-file PATH   the same for a file
+ *   ID mount node-system      the same for all system directories (/usr, /etc and so on)
+ *   ID check-unused           fail with EBUSY while a remote process uses the namespace
+ *   ID export PATH            add a command's working directory to the export policy
+ *   ID unexport PATH          remove that directory again, because the command has exited
+ *   ID sync                   respond once the remote kernel has processed all invalidations so far
+ *   ID release                sent when no process uses the forwarded files. Close descriptors and stop
+ *                             the worker processes (mount-workers.h), so that filesystems can be unmounted
+ *   ID release local          sent when only background processes use the files. Close descriptors, but
+ *                             keep the workers running, so that only local filesystems can be unmounted
+ *
+ * A response is the ID, followed by an error message on failure. ID 0 marks unsolicited lines. The first such
+ * line is sent when the remote namespaces are ready, and holds the PID of the remote process whose namespaces
+ * commands join. Later lines with ID 0 report failed writes.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -36,260 +42,276 @@
 
 enum { LINE_BYTES_MAX = PATH_MAX + 64 };
 
+/* The state of the event loop. */
 struct session {
 	struct server server;
-	struct buffer lines;
-	/* The preamble has come, and then the greeting. */
-	bool is_open;
-	bool is_greeted;
-	/* At the node, whose view of the files commands can join. */
-	uint32_t process;
-	/* The last order to settle for which the node was asked, and how many invalidations there were. */
-	struct settling {
-		uint32_t number;
-		uint64_t invalidations;
-	} asked;
-	/* How many of them the node's kernel has taken for sure. */
-	uint64_t taken;
-	int64_t beat_ms;
+	/* Control commands that have been read from the agent but not handled yet. */
+	struct buffer control_input;
+	/* Whether the preamble (FILES_PREAMBLE in wire.h) and MESSAGE_HELLO have arrived. */
+	bool has_preamble;
+	bool has_hello;
+	/* The PID of the remote process whose namespaces commands join. */
+	uint32_t remote_pid;
+	/*
+	 * The last `sync` command that was sent to the remote node, and the number of invalidations that were
+	 * sent before that command.
+	 */
+	struct sync_point {
+		uint32_t id;
+		uint64_t invalidation_count;
+	} pending_sync;
+	/* The number of invalidations that the remote kernel has certainly processed. */
+	uint64_t acknowledged_invalidation_count;
+	int64_t next_heartbeat_ms;
 };
 
-static void reply(uint32_t number, const char *text)
+static void reply_to_agent(uint32_t id, const char *text)
 {
-	dprintf(STDOUT_FILENO, "%u %s\n", number, text);
+	dprintf(STDOUT_FILENO, "%u %s\n", id, text);
 }
 
-/* What concerns all files here. */
-static void note_order(struct server *server, const char *order)
+/* Applies a control command to the export policy and the mount points, in this process and in all workers. */
+static void apply_control_command(struct server *server, const char *command)
 {
-	const char *path = strchr(order, '/');
-	if (strcmp(order, "show node-system") == 0)
-		add_places_of_system(server);
-	else if (strncmp(order, "own ", 4) == 0)
-		shown_own(&server->shown, order + 4);
-	else if (strncmp(order, "leave ", 6) == 0)
-		shown_leave(&server->shown, order + 6);
-	else if (path != NULL && strncmp(order, "show node", 9) == 0)
-		add_place(server, path, order[9] == ' ');
-	mounts_tell(server, order);
+	const char *path = strchr(command, '/');
+	if (strcmp(command, "mount node-system") == 0)
+		add_system_mount_points(server);
+	else if (strncmp(command, "export ", 7) == 0)
+		policy_add_working_directory(&server->policy, command + 7);
+	else if (strncmp(command, "unexport ", 9) == 0)
+		policy_remove_working_directory(&server->policy, command + 9);
+	else if (path != NULL && strncmp(command, "mount node", 10) == 0)
+		add_mount_point(server, path, command[10] == ' ');
+	workers_broadcast(server, command);
 }
 
-/* `what` is an order without `show `, or empty. */
-static void show(struct server *server, uint32_t number, const char *what)
+/*
+ * Sends a control command to the remote node. `text` is one of the strings that MESSAGE_CONTROL lists (wire.h).
+ */
+static void send_control(struct server *server, uint32_t id, const char *text)
 {
-	wire_send(&server->wire, MESSAGE_SHOW, &number, sizeof number, what, strlen(what) + 1);
+	wire_send(&server->wire, MESSAGE_CONTROL, &id, sizeof id, text, strlen(text) + 1);
 }
 
-static void own(struct server *server, uint32_t number, const char *path)
+/*
+ * Handles the remote part of `export`. System directories are mounted read-only, so a working directory inside
+ * one needs a writable mount of its own. Any other directory needs no mount.
+ */
+static void mount_if_in_system_directory(struct server *server, uint32_t id, const char *path)
 {
-	char order[LINE_BYTES_MAX];
-	/* There, the node uses a mount that is only for reading. */
-	snprintf(order, sizeof order, "caller %s", path);
-	if (!is_in_system(path)) {
-		reply(number, "");
+	char command[LINE_BYTES_MAX];
+	snprintf(command, sizeof command, "caller %s", path);
+	if (!is_system_path(path)) {
+		reply_to_agent(id, "");
 		return;
 	}
-	/* The directory may just have been replaced, and then the node must mount the new one. */
-	handle_changes(server);
-	show(server, number, order);
+	/* The directory may just have been replaced, in which case the remote node must mount the new one. */
+	handle_local_changes(server);
+	send_control(server, id, command);
 }
 
-/* Usually nothing has changed, and the node need not be asked. */
-static void settle(struct session *session, uint32_t number)
+/* Handles `sync`. Usually nothing has changed, and no round trip is needed. */
+static void sync_invalidations(struct session *session, uint32_t id)
 {
 	struct server *server = &session->server;
-	handle_changes(server);
-	if (session->taken == server->invalidations) {
-		reply(number, "");
+	handle_local_changes(server);
+	if (session->acknowledged_invalidation_count == server->invalidation_count) {
+		reply_to_agent(id, "");
 		return;
 	}
-	session->asked = (struct settling){number, server->invalidations};
-	show(server, number, "");
+	session->pending_sync = (struct sync_point){id, server->invalidation_count};
+	send_control(server, id, "");
 }
 
-static void on_order(struct session *session, char *line)
+static void on_control_command(struct session *session, char *line)
 {
 	struct server *server = &session->server;
-	char *order;
-	uint32_t number = (uint32_t)strtoul(line, &order, 10);
-	note_order(server, order + 1);
-	if (strcmp(order, " settle") == 0) {
-		settle(session, number);
-	} else if (strncmp(order, " release", 8) == 0) {
-		release_mounts(server);
-		if (strcmp(order, " release") == 0)
-			mounts_release(server, server->home_path);
-		reply(number, "");
-	} else if (strncmp(order, " own ", 5) == 0) {
-		own(server, number, order + 5);
-	} else if (strncmp(order, " leave ", 7) == 0) {
-		reply(number, "");
-	} else if (strncmp(order, " show ", 6) == 0) {
-		show(server, number, order + 6);
+	char *command;
+	uint32_t id = (uint32_t)strtoul(line, &command, 10);
+	apply_control_command(server, command + 1);
+	if (strcmp(command, " sync") == 0) {
+		sync_invalidations(session, id);
+	} else if (strncmp(command, " release", 8) == 0) {
+		close_inodes_for_unmount(server);
+		if (strcmp(command, " release") == 0)
+			workers_stop(server, server->home_path);
+		reply_to_agent(id, "");
+	} else if (strncmp(command, " export ", 8) == 0) {
+		mount_if_in_system_directory(server, id, command + 8);
+	} else if (strncmp(command, " unexport ", 10) == 0) {
+		reply_to_agent(id, "");
+	} else if (strncmp(command, " mount ", 7) == 0) {
+		send_control(server, id, command + 7);
+	} else if (strcmp(command, " check-unused") == 0) {
+		send_control(server, id, "unused");
 	}
 }
 
-/* False: the agent is gone. */
-static bool read_lines(struct session *session)
+/* Reads and handles control commands. Returns false if the agent has disconnected. */
+static bool read_control_commands(struct session *session)
 {
-	struct buffer *lines = &session->lines;
-	ssize_t length = read(STDIN_FILENO, buffer_reserve(lines, LINE_BYTES_MAX), LINE_BYTES_MAX);
+	struct buffer *control_input = &session->control_input;
+	ssize_t length = read(STDIN_FILENO, buffer_reserve(control_input, LINE_BYTES_MAX), LINE_BYTES_MAX);
 	if (length <= 0)
 		return length < 0 && (errno == EAGAIN || errno == EINTR);
-	buffer_commit(lines, (size_t)length);
+	buffer_commit(control_input, (size_t)length);
 	char *end;
-	while ((end = memchr(buffer_front(lines), '\n', buffer_length(lines))) != NULL) {
-		char *line = (char *)buffer_front(lines);
+	while ((end = memchr(buffer_front(control_input), '\n', buffer_length(control_input))) != NULL) {
+		char *line = (char *)buffer_front(control_input);
 		*end = '\0';
-		on_order(session, line);
-		buffer_consume(lines, (size_t)(end + 1 - line));
+		on_control_command(session, line);
+		buffer_consume(control_input, (size_t)(end + 1 - line));
 	}
-	return buffer_length(lines) < LINE_BYTES_MAX;
+	return buffer_length(control_input) < LINE_BYTES_MAX;
 }
 
-static bool on_greeting(struct session *session, const struct greeting *greeting, size_t length)
+static bool on_hello(struct session *session, const struct hello *hello, size_t length)
 {
-	if (length != sizeof *greeting || greeting->version != FILES_VERSION) {
-		complain("another version of dsh runs there: run dshctl up");
+	if (length != sizeof *hello || hello->version != FILES_VERSION) {
+		print_diagnostic("the remote node runs a different version of dsh; run dshctl up");
 		return false;
 	}
-	session->is_greeted = true;
-	session->server.knows_everybody = greeting->knows_everybody == 1;
-	session->process = greeting->process;
+	session->has_hello = true;
+	session->server.maps_all_ids = hello->maps_all_ids == 1;
+	session->remote_pid = hello->pid;
 	return true;
 }
 
-static bool on_shown(struct session *session, const struct result *result)
+static bool on_control_result(struct session *session, const struct control_result *result)
 {
 	const char *text = result->error == 0 ? "" : strerror((int)result->error);
-	char process[16];
-	if (result->number == UNANSWERED_ORDER)
+	char pid[16];
+	if (result->id == CONTROL_ID_IGNORED)
 		return true;
-	snprintf(process, sizeof process, "%u", session->process);
-	if (result->number == 0 && result->error != 0)
-		complain("cannot show your files there: %s", text);
+	snprintf(pid, sizeof pid, "%u", session->remote_pid);
+	if (result->id == 0 && result->error != 0)
+		print_diagnostic("cannot mount the remote filesystem: %s", text);
 	else
-		reply(result->number, result->number == 0 ? process : text);
-	if (result->number == session->asked.number)
-		session->taken = session->asked.invalidations;
-	return result->number != 0 || result->error == 0;
+		reply_to_agent(result->id, result->id == 0 ? pid : text);
+	if (result->id == session->pending_sync.id)
+		session->acknowledged_invalidation_count = session->pending_sync.invalidation_count;
+	return result->id != 0 || result->error == 0;
 }
 
-static void beat(struct session *session)
+static void send_heartbeat_if_due(struct session *session)
 {
-	if (now_ms() < session->beat_ms)
+	if (now_ms() < session->next_heartbeat_ms)
 		return;
-	wire_send(&session->server.wire, MESSAGE_BEAT, NULL, 0, NULL, 0);
-	session->beat_ms = now_ms() + BEAT_MS;
+	wire_send(&session->server.wire, MESSAGE_HEARTBEAT, NULL, 0, NULL, 0);
+	session->next_heartbeat_ms = now_ms() + HEARTBEAT_INTERVAL_MS;
 	wire_flush(&session->server.wire);
 }
 
 static bool on_message(void *receiver, const struct message *message, const void *body)
 {
 	struct session *session = receiver;
-	struct file *file;
-	/* A slow disk may need seconds for all that has come at once. */
-	beat(session);
+	struct inode *inode;
+	/*
+	 * Check for a due heartbeat between messages, because on a slow disk, handling the requests that
+	 * arrived together may take seconds.
+	 */
+	send_heartbeat_if_due(session);
 	switch (message->type) {
-	case MESSAGE_GREETING:
-		return on_greeting(session, body, message->length);
+	case MESSAGE_HELLO:
+		return on_hello(session, body, message->length);
 	case MESSAGE_REQUEST:
-		return session->is_greeted && on_request(&session->server, body, message->length);
-	case MESSAGE_OPENED:
+		return session->has_hello && dispatch_request(&session->server, body, message->length);
+	case MESSAGE_PREFETCH_OPENED:
 		if (message->length != sizeof(uint64_t))
 			return false;
-		file = known_file(&session->server.known, *(const uint64_t *)body);
-		if (file != NULL)
-			note_opened(file);
+		inode = inode_find(&session->server.inodes, *(const uint64_t *)body);
+		if (inode != NULL)
+			record_prefetch_hit(inode);
 		return true;
-	case MESSAGE_SHOWN:
-		if (message->length != sizeof(struct result))
+	case MESSAGE_CONTROL_RESULT:
+		if (message->length != sizeof(struct control_result))
 			return false;
-		return on_shown(session, body);
-	case MESSAGE_SHOW:
-		if (session->server.is_child)
-			note_order(&session->server, body);
-		return session->server.is_child;
+		return on_control_result(session, body);
+	case MESSAGE_CONTROL:
+		if (session->server.is_worker)
+			apply_control_command(&session->server, body);
+		return session->server.is_worker;
 	default:
-		return message->type == MESSAGE_BEAT;
+		return message->type == MESSAGE_HEARTBEAT;
 	}
 }
 
-static bool receive(struct session *session)
+static bool receive_messages(struct session *session)
 {
 	struct wire *wire = &session->server.wire;
-	if (!wire_fill(wire) || (!session->is_open && !skip_preamble(wire, &session->is_open)))
+	if (!wire_fill(wire) || (!session->has_preamble && !skip_preamble(wire, &session->has_preamble)))
 		return false;
-	return !session->is_open || wire_handle(wire, on_message, session);
+	return !session->has_preamble || wire_dispatch(wire, on_message, session);
 }
 
-static bool take_turn(struct session *session)
+static bool poll_once(struct session *session)
 {
-	enum { ORDERS, FROM_NODE, TO_NODE, NOTICES, MOUNTS, SYNCED, COUNT };
+	enum { FROM_AGENT, FROM_NODE, TO_NODE, INOTIFY, MOUNT_TABLE, FSYNC_DONE, FIXED_ENTRY_COUNT };
 	struct server *server = &session->server;
 	struct wire *wire = &server->wire;
-	if (mounts_start(server)) {
-		session->lines = (struct buffer){0};
-		session->beat_ms = NEVER;
+	if (workers_start(server)) {
+		session->control_input = (struct buffer){0};
+		session->next_heartbeat_ms = NEVER;
 	}
-	int changes_ms = changes_wait_ms(server);
-	bool is_choked = wire_is_choked(wire) || mounts_are_choked(server);
-	struct pollfd watched[COUNT + MOUNTS_MAX] = {
-		[ORDERS] = {.fd = server->is_child ? -1 : STDIN_FILENO, .events = POLLIN},
-		/* Answers that nobody takes must not fill the memory. */
-		[FROM_NODE] = {.fd = is_choked ? -1 : wire->input, .events = POLLIN},
+	int batch_timeout_ms = change_batch_timeout_ms(server);
+	bool is_congested = wire_is_congested(wire) || workers_are_congested(server);
+	struct pollfd watched[FIXED_ENTRY_COUNT + MOUNTS_MAX] = {
+		[FROM_AGENT] = {.fd = server->is_worker ? -1 : STDIN_FILENO, .events = POLLIN},
+		/* Backpressure: stop reading requests while responses are piling up. */
+		[FROM_NODE] = {.fd = is_congested ? -1 : wire->input, .events = POLLIN},
 		[TO_NODE] = {.fd = buffer_length(&wire->queued) > 0 ? wire->output : -1, .events = POLLOUT},
-		[NOTICES] = {.fd = changes_ms < 0 ? server->known.notices : -1, .events = POLLIN},
-		[MOUNTS] = {.fd = server->mount_table, .events = POLLPRI},
-		[SYNCED] = {.fd = server->synced[0], .events = POLLIN},
+		[INOTIFY] = {.fd = batch_timeout_ms < 0 ? server->inodes.inotify : -1, .events = POLLIN},
+		[MOUNT_TABLE] = {.fd = server->mount_table, .events = POLLPRI},
+		[FSYNC_DONE] = {.fd = server->fsync_pipe[0], .events = POLLIN},
 	};
-	int wait_ms = shorter_wait_ms(ms_until(session->beat_ms), retry_wait_ms(&server->locks));
-	size_t count = COUNT + mounts_watch(server, watched + COUNT);
-	if (poll(watched, count, shorter_wait_ms(wait_ms, changes_ms)) < 0)
+	int wait_ms =
+		min_timeout_ms(ms_until(session->next_heartbeat_ms), lock_retry_timeout_ms(&server->locks));
+	size_t count = FIXED_ENTRY_COUNT + workers_prepare_poll(server, watched + FIXED_ENTRY_COUNT);
+	if (poll(watched, count, min_timeout_ms(wait_ms, batch_timeout_ms)) < 0)
 		return errno == EINTR;
-	beat(session);
-	if (!mounts_take(server, watched + COUNT))
+	send_heartbeat_if_due(session);
+	if (!workers_relay_output(server, watched + FIXED_ENTRY_COUNT))
 		return false;
-	if (watched[MOUNTS].revents) {
-		mounts_read(server);
-		handle_mounts(server);
+	if (watched[MOUNT_TABLE].revents) {
+		workers_read_mounts(server);
+		handle_mount_change(server);
 	}
-	if (watched[SYNCED].revents)
-		answer_synced(server);
-	handle_changes_soon(server, watched[NOTICES].revents != 0);
-	if (watched[ORDERS].revents && !read_lines(session))
+	if (watched[FSYNC_DONE].revents)
+		complete_fsync(server);
+	handle_local_changes_batched(server, watched[INOTIFY].revents != 0);
+	if (watched[FROM_AGENT].revents && !read_control_commands(session))
 		return false;
-	if (watched[FROM_NODE].revents && !receive(session))
+	if (watched[FROM_NODE].revents && !receive_messages(session))
 		return false;
 	retry_locks(server);
 	return wire_flush(wire);
 }
 
-int serve(char *const words[])
+int run_server(char *const argv[])
 {
 	struct session session = {0};
 	struct server *server = &session.server;
-	server->turn = 1;
+	server->epoch = 1;
 	server->descriptors_max = raise_descriptor_limit();
 	umask(0);
 	signal(SIGPIPE, SIG_IGN);
-	int shell = start_shell(words + 1);
-	/* Nobody waits for children. */
+	int shell_socket = start_remote_shell(argv + 1);
+	/* Let the kernel reap children. */
 	signal(SIGCHLD, SIG_IGN);
-	if (shell < 0 || !open_root(server, "/")) {
-		complain("cannot serve files: %s", strerror(errno));
+	if (shell_socket < 0 || !open_root(server, "/")) {
+		print_diagnostic("cannot serve files: %s", strerror(errno));
 		return 1;
 	}
-	set_nonblocking(shell);
-	server->wire = (struct wire){.input = shell, .output = shell};
-	shown_protect(&server->shown, words[0]);
-	shown_own(&server->shown, words[0]);
-	read_status(AT_FDCWD, words[0], &server->home);
-	server->home_path = words[0];
-	mounts_read(server);
-	add_places_of_kernel(server);
-	while (take_turn(&session))
+	set_nonblocking(shell_socket);
+	server->wire = (struct wire){.input = shell_socket, .output = shell_socket};
+	policy_protect_home(&server->policy, argv[0]);
+	policy_add_working_directory(&server->policy, argv[0]);
+	stat_file(AT_FDCWD, argv[0], &server->home_status);
+	server->home_path = argv[0];
+	workers_read_mounts(server);
+	add_default_mount_points(server);
+	while (poll_once(&session))
 		continue;
-	/* The kernel frees everything faster than this program could. */
+	/* Skip cleanup, because the kernel frees everything faster. */
 	_exit(0);
 }

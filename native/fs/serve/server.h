@@ -1,6 +1,11 @@
 /*
- * `dsh-files serve`: carries out what the node's kernel requests, with the rights of the caller, and tells
- * that kernel what has changed since. One process serves one node.
+ * `dsh-files serve`: the file server. It performs the remote kernel's requests with the permissions of the
+ * "local user", who invoked dsh, and invalidates that kernel's caches when files change. There is one file
+ * server for each remote node. The file server's main process forks a "worker" process for each network
+ * filesystem (mount-workers.h).
+ *
+ * This header declares the state and functions that the files in this directory share. A file's "status" is its
+ * struct statx. To "push" data is to send it to the remote node before it is requested.
  */
 #ifndef DSH_SERVER_H
 #define DSH_SERVER_H
@@ -12,169 +17,276 @@
 #include "export-policy.h"
 #include "wire.h"
 
-/* Locks that commands at the node take. The kernel here holds them, so they also keep out everybody else. */
+/*
+ * The file locks of remote commands. They are taken on the local node, so they also conflict with the locks of
+ * local processes and of other nodes.
+ */
 struct locks {
-	struct lock_holder *holders;
-	size_t holder_count;
-	/* In the order in which they asked. */
+	struct lock_owner *owners;
+	size_t owner_count;
+	/* Blocked requests, in order of arrival. */
 	struct lock_waiter *waiters;
 };
 
+/* The state of the file server, or of one of its workers. */
 struct server {
+	/* The connection to the remote node or, in a worker, to the main process. */
 	struct wire wire;
-	struct known known;
-	struct shown shown;
-	struct place *places;
+	struct inode_table inodes;
+	struct export_policy policy;
+	struct mount_point *mount_points;
 	struct locks locks;
-	/* By handle: the first error of a write (write-errors.c). */
+	/* The first write error of each remote file handle (write-errors.c). */
 	struct map write_errors;
-	/* So does the node's kernel, not only the caller. */
-	bool knows_everybody;
-	/* The request comes from the mount of system directories. */
-	bool is_of_system;
-	/* Of the node. */
+	/* True if the remote user namespace maps all IDs, not only the local user's. */
+	bool maps_all_ids;
+	/*
+	 * True if the current request comes from the remote node's second, read-only mount, which forwards
+	 * system directories such as /usr.
+	 */
+	bool is_system_mount;
+	/* The number of requests received from the remote node. */
 	uint64_t request_count;
-	/* Grows whenever all notices of changes have been read. */
-	uint64_t turn;
-	/* The turn in which the node itself has last changed a file. */
-	uint64_t own_turn;
-	/* Whether notices have come, and when to look at them. */
-	bool have_changes;
-	int64_t changes_ms;
-	/* How often the node's kernel was told to forget something. */
-	uint64_t invalidations;
-	/* Of names that the node's kernel may know. */
-	size_t names_max;
-	/* poll(2) reports when something is mounted or unmounted. */
+	/*
+	 * The current epoch: a counter that is incremented each time the inotify queue has been drained. It
+	 * lets the file server match events to the changes that the remote node has made itself.
+	 */
+	uint64_t epoch;
+	/* The epoch in which the remote node last changed any file. */
+	uint64_t remote_change_epoch;
+	/* Whether inotify events are pending, and when to read them. */
+	bool has_pending_events;
+	int64_t batch_due_ms;
+	/* The number of invalidations sent. */
+	uint64_t invalidation_count;
+	/* The number of dentries that triggers the next eviction. */
+	size_t dentry_threshold;
+	/* A descriptor for mountinfo, on which poll(2) reports mounts and unmounts. */
 	int mount_table;
-	/* mount-workers.c */
+	/* The network filesystems, and the `number` of the most recently added one (mount-workers.c). */
 	struct mount *mounts;
-	uint64_t last_mount;
-	bool is_child;
+	uint64_t last_mount_number;
+	/* Whether this process is a worker (mount-workers.h), and whether it serves an autofs filesystem. */
+	bool is_worker;
 	bool is_automounter;
-	/* A pipe, which can be read when a file is on the disk (fsync.c). */
-	int synced[2];
-	unsigned sync_count;
+	/*
+	 * The pipe through which fsync threads report completion, and the number of fsync calls in progress
+	 * (fsync.c).
+	 */
+	int fsync_pipe[2];
+	unsigned fsync_count;
+	/* The number of descriptors and of inotify watches that this process may use. */
 	int descriptors_max;
 	size_t watches_max;
-	/* The home directory. */
-	struct statx home;
+	/* The status and the path of the local user's home directory. */
+	struct statx home_status;
 	const char *home_path;
 };
 
-/* serve.c. `words`: the home directory, and the remote shell with the command that starts the other end. */
-int serve(char *const words[]);
+/* serve.c */
 
-/* remote-shell.c. Returns the socket that is the remote shell's input and output, or -1 and errno. */
-int start_shell(char *const words[]);
-/* The other end begins after its preamble. False: something else has come, and too much of it. */
+/*
+ * Runs the file server, and exits the process when the agent or the remote node disconnects. `argv` is the home
+ * directory, followed by the remote shell command that starts `dsh-files mount`. Returns an exit status only if
+ * setup fails.
+ */
+int run_server(char *const argv[]);
+
+/* remote-shell.c */
+
+/* Starts the remote shell. Returns a socket connected to its stdin and stdout, or -1 with errno set. */
+int start_remote_shell(char *const argv[]);
+/*
+ * Discards received input up to and including FILES_PREAMBLE, and sets `*is_found` to whether the preamble has
+ * arrived. Returns false if too much input has arrived without it.
+ */
 bool skip_preamble(struct wire *wire, bool *is_found);
 
-/* mount-points.c: the node is to mount its own directory or file there. */
-void add_place(struct server *server, const char *path, bool is_directory);
-/* The kernel may know what was there before. */
-void forget_path(struct server *server, const char *path);
-/* All that no node gets from the caller. */
-void add_places_of_kernel(struct server *server);
-/* The system directories that the caller lacks. */
-void add_places_of_system(struct server *server);
+/* mount-points.c */
 
-/* dispatch.c: carries a request out and answers. False: it breaks the protocol. */
-bool on_request(struct server *server, const uint8_t *bytes, size_t length);
-
-/* invalidation.c: what the node's kernel has cached. Both tell it to forget that. */
-void invalidate_name(struct server *server, const struct file *directory, const char *name);
-void invalidate_file(struct server *server, struct file *file);
-/* Tells the node that paths may still lead to this file there, or to what is in it. */
-void report_replaced(struct server *server, const struct file *file);
-/* Invalidates the file if its status is not the cached one. */
-void compare_with_cached(struct server *server, struct file *file, const struct statx *now);
-/* Call it with the status that an answer has. */
-void note_answer(struct server *server, struct file *file, const struct statx *status);
-/* Has the node evict its unused names if it knows too many. */
-void limit_names(struct server *server);
-/* False: the node has ignored evictions, and gets no new names. */
-bool has_room_for_name(const struct server *server);
 /*
- * remote-changes.c: the node's kernel has changed this file itself. `note_own_change`: the answer has the new attributes.
- * `refresh`: the kernel has dropped its own, and will ask. `refresh_written`: the same, and more will be written.
- * `compare_own`: it keeps them, except for the ctime and the names that it has removed, and must hear if anything
- * else differs.
+ * Adds a synthetic mount point, with any ancestor directories that it needs. A synthetic mount point is an
+ * empty placeholder on which the remote node mounts a node-local directory or file.
  */
-void note_own_change(struct server *server, struct file *file);
-void refresh(struct server *server, struct file *file);
-void refresh_written(struct server *server, struct file *file);
-void compare_own(struct server *server, struct file *file, uint32_t removed_names);
-
-/* local-changes.c: handles all changes of files until now. Linux reports each before the call that made it returns. */
-void handle_changes(struct server *server);
-/* The same, but many changes at a time. Call it in each turn, after a wait of at most changes_wait_ms. */
-void handle_changes_soon(struct server *server, bool have_come);
-/* -1: until notices come. */
-int changes_wait_ms(const struct server *server);
-/* Something was mounted or unmounted, and hides what the kernel has cached. */
-void handle_mounts(struct server *server);
-/* Whether any name leads to it, also one that the node has not asked for yet. */
-bool has_name(const struct file *file);
-/* Somebody here has given the name to another file, or removed it. */
-void lose_name(struct server *server, struct entry *entry);
+void add_mount_point(struct server *server, const char *path, bool is_directory);
 /*
- * From now on, its changes are reported, and those of names in it. False: the kernel must not cache
- * them.
+ * Invalidates the dentry for an absolute path, because the remote kernel may have cached an earlier file at
+ * that path.
  */
-bool watch_file(struct server *server, struct file *file);
+void invalidate_path(struct server *server, const char *path);
+/* Adds the mount points for the paths that are always node-local, such as /proc. */
+void add_default_mount_points(struct server *server);
+/* Adds mount points for the system directories that the local node lacks. */
+void add_system_mount_points(struct server *server);
+
+/* dispatch.c */
+
+/* Handles a MESSAGE_REQUEST and queues its response. Returns false on a protocol violation. */
+bool dispatch_request(struct server *server, const uint8_t *bytes, size_t length);
+
+/* invalidation.c */
+
+/* Invalidates the remote kernel's dentry for `name` in `directory`. */
+void invalidate_dentry(struct server *server, const struct inode *directory, const char *name);
+/* Invalidates the remote kernel's attributes and content for an inode, if it has cached any. */
+void invalidate_inode(struct server *server, struct inode *inode);
 /*
- * Its directory does not report all changes of it: it may have other names, or be a directory. Ordinary
- * files with one name are watched once they are read.
+ * Notifies the remote node that this inode and its descendants have been removed or replaced, although stale
+ * dentries may still lead to them.
+ */
+void report_replaced(struct server *server, const struct inode *inode);
+/* Invalidates the inode if its current status differs from the cached one. */
+void invalidate_if_changed(struct server *server, struct inode *inode, const struct statx *current);
+/* Records the status that a response is about to send to the kernel, invalidating stale content first. */
+void record_sent_status(struct server *server, struct inode *inode, const struct statx *status);
+/* Makes the remote kernel evict its unused dentries if it has cached too many. */
+void limit_dentries(struct server *server);
+/*
+ * Returns false if the dentry count has reached its hard limit, which means that the remote node ignores
+ * requests to evict. Lookups of new names must then fail.
+ */
+bool can_add_dentry(const struct server *server);
+
+/* remote-changes.c */
+
+/* Records that the remote node has changed an inode. Use it when the response carries the new attributes. */
+void record_remote_change(struct server *server, struct inode *inode);
+/* Records a remote change and pushes the new attributes, which the kernel has dropped and will request. */
+void refresh_and_push_attributes(struct server *server, struct inode *inode);
+/*
+ * Records a remote change and updates the cached status without pushing it, because more writes will follow.
+ */
+void refresh_after_write(struct server *server, struct inode *inode);
+/*
+ * Records a remote change, such as a rename, after which the remote kernel retains the file's attributes. Such
+ * a change should only update the ctime and lower the link count by `removed_links`. If anything else in the
+ * status differs, invalidates the inode. Finally, pushes the new attributes.
+ */
+void reconcile_remote_change(struct server *server, struct inode *inode, uint32_t removed_links);
+
+/* local-changes.c */
+
+/*
+ * Reads all pending inotify events and sends the resulting invalidations. This covers every completed change,
+ * because Linux queues an event before the system call that caused it returns.
+ */
+void handle_local_changes(struct server *server);
+/*
+ * Like handle_local_changes, but batches events. Call it in each iteration of the event loop, and use
+ * change_batch_timeout_ms to limit the preceding poll(2). `has_events` is true if the inotify descriptor is
+ * readable.
+ */
+void handle_local_changes_batched(struct server *server, bool has_events);
+/* Returns the poll(2) timeout until the current batch is due, or -1 to wait for new events. */
+int change_batch_timeout_ms(const struct server *server);
+/* Invalidates cached directories that a mount or an unmount has replaced. */
+void handle_mount_change(struct server *server);
+/* Returns true if the file still has a hard link, even one that the remote node has not looked up. */
+bool is_still_linked(const struct inode *inode);
+/*
+ * Invalidates and frees a dentry, after a local process has removed that name or made it refer to another file.
+ */
+void drop_stale_dentry(struct server *server, struct dentry *entry);
+/*
+ * Adds an inotify watch for an open inode. The watch of a directory also covers its entries. Returns false if
+ * changes cannot be detected, in which case the remote kernel must not cache the inode or its entries.
+ */
+bool watch_inode(struct server *server, struct inode *inode);
+/*
+ * Returns true if a watch on the parent directory would miss changes to the file, because the file is a
+ * directory or may have other names. A regular file with one name does not get its own watch until it is read.
  */
 bool needs_own_watch(const struct statx *status);
-/* Whether all changes of the file are reported, by a watch of it or of its directory. */
-bool is_reported(const struct file *file, const struct statx *status);
+/* Returns true if every change to the file is reported by a watch on the inode or on its directory. */
+bool is_change_detectable(const struct inode *inode, const struct statx *status);
 
-/* open-inode.c. All known files are below that path. Returns false and errno if it fails. */
+/* open-inode.c */
+
+/* Opens `path` as the root inode, and sets up change detection. Returns false and sets errno on failure. */
 bool open_root(struct server *server, const char *path);
 /*
- * Opens a known file (O_PATH), if it is still what it was. Returns 0 or the error. This may close files that were not
- * opened recently, so a loop over many files must reopen its directory each time.
+ * Ensures that the inode's O_PATH descriptor is open. Returns 0 or an errno value, which is ESTALE if its name
+ * now leads to another file. This may evict other descriptors, so a loop over many files must reopen its
+ * directory in each iteration.
  */
-int open_known(struct server *server, struct file *file);
-/* The same for a directory in which something is looked for. Automounters mount only then, and it becomes what they mount. */
-int enter_directory(struct server *server, struct file *directory);
-/* Returns a descriptor, or -1 and errno. */
-int open_contents(struct server *server, struct file *file, int flags);
-/* Returns the file's own writer, or one that return_writer closes; or -1 and errno. */
-int borrow_writer(struct server *server, struct file *file);
-/* Returns `error`, the result of the work on the descriptor, or else the error of closing it. */
-int return_writer(struct server *server, struct file *file, int descriptor, int error);
-/* The path that leads to the open file itself. */
-const char *link_of(const struct file *file, char link[64]);
-int read_status(int directory, const char *name, struct statx *status);
+int open_inode(struct server *server, struct inode *inode);
+/*
+ * Like open_inode, for a directory that is about to be searched. This triggers any automount, after which the
+ * inode refers to the mounted directory.
+ */
+int enter_directory(struct server *server, struct inode *directory);
+/*
+ * Opens a regular file for I/O, subject to the export policy. Returns a descriptor that must be closed after
+ * use, or -1 with errno set.
+ */
+int open_contents(struct server *server, struct inode *inode, int flags);
+/*
+ * Returns the inode's `write_descriptor` if it is open, or else opens a temporary descriptor for writing.
+ * Returns -1 with errno set on failure. After use, pass the result to release_write_descriptor.
+ */
+int acquire_write_descriptor(struct server *server, struct inode *inode);
+/*
+ * Closes `descriptor` if acquire_write_descriptor opened it temporarily. `error` is the result of the operation
+ * on the descriptor. Returns `error` if it is not 0, and otherwise the errno value of a failed close, or 0.
+ */
+int release_write_descriptor(struct server *server, struct inode *inode, int descriptor, int error);
+/* Writes the /proc/self/fd path of the inode's descriptor to `link`, and returns `link`. */
+const char *proc_fd_path(const struct inode *inode, char link[64]);
+/*
+ * Calls statx(2) without following symlinks or triggering automounts. An empty `name` means `directory` itself.
+ * Returns 0 or an errno value.
+ */
+int stat_file(int directory, const char *name, struct statx *status);
 
-/* descriptor-cache.c: raises the soft limit to the hard one, and returns it. */
+/* descriptor-cache.c */
+
+/* Raises the soft RLIMIT_NOFILE to the hard limit, and returns it. */
 int raise_descriptor_limit(void);
-/* Closes the least recently used files until a request has enough descriptors. */
-void make_room(struct server *server);
-/* Closes files that nobody writes, so that their file systems can be unmounted, except for those of / and the home. */
-void release_mounts(struct server *server);
+/*
+ * Closes the descriptors of the least recently used inodes, until enough descriptors are free for a request.
+ */
+void evict_descriptors(struct server *server);
+/*
+ * Closes the inodes that are not being written, so that their filesystems can be unmounted. Inodes on the
+ * filesystems of `/` and of the home directory stay open.
+ */
+void close_inodes_for_unmount(struct server *server);
 
-/* write-errors.c: the first error of a write through the node's handle, or 0. */
-int write_error_of(const struct server *server, uint64_t handle);
-void clear_write_error(struct server *server, struct file *file, uint64_t handle);
-void record_write_error(struct server *server, struct file *file, uint64_t handle, int error);
-/* Closes the file's writer, if it is open. An error goes to the handle that wrote last. */
-void close_writer(struct server *server, struct file *file);
-/* Call it before a handle uses the file's writer, so that the handle does not get the delayed error of another one. */
-void switch_writer(struct server *server, struct file *file, uint64_t handle);
+/* write-errors.c */
 
-/* lookup.c: a file was opened at the node, and its content was there. */
-void note_opened(struct file *file);
+/* Returns the errno value of the first failed write through a remote file handle, or 0. */
+int get_write_error(const struct server *server, uint64_t handle);
+/* Discards a handle's write error when the handle is released. */
+void clear_write_error(struct server *server, struct inode *inode, uint64_t handle);
+/* Records a failed write and invalidates the inode. A handle's first error is also reported to the agent. */
+void record_write_error(struct server *server, struct inode *inode, uint64_t handle, int error);
+/*
+ * Closes the inode's `write_descriptor` if it is open. If the close fails, the error is recorded for the handle
+ * that wrote last.
+ */
+void close_write_descriptor(struct server *server, struct inode *inode);
+/*
+ * Records that `handle` now uses the inode's `write_descriptor`. If another handle used the descriptor last,
+ * flushes that handle's writes first, so that a delayed error is attributed to the right handle. Call this
+ * function before using the descriptor.
+ */
+void switch_write_handle(struct server *server, struct inode *inode, uint64_t handle);
 
-/* fsync.c: reports that a file is on the disk. */
-void answer_synced(struct server *server);
+/* lookup.c */
 
-/* locks.c: nobody tells when a lock is free again, so this tries again for all who wait. */
+/* Records that a remote process has opened a prefetched file, which permits one more prefetch in its directory. */
+void record_prefetch_hit(struct inode *inode);
+
+/* fsync.c */
+
+/* Sends the response for one completed fsync. Call it when `fsync_pipe` is readable. */
+void complete_fsync(struct server *server);
+
+/* locks.c */
+
+/* Retries all blocked lock requests. Polling is necessary because no event signals that a lock was released. */
 void retry_locks(struct server *server);
-/* For poll(2): how long until then, or -1 if nobody waits. */
-int retry_wait_ms(const struct locks *locks);
+/* Returns the poll(2) timeout until the next retry, or -1 if no request is blocked. */
+int lock_retry_timeout_ms(const struct locks *locks);
 
 #endif

@@ -1,7 +1,8 @@
 /*
- * Write errors. The node acknowledges a write before it reaches the caller's disk, so an error can only be reported
- * later. It sticks to the handle that wrote: until the node releases that handle, each close of it fails, and so does
- * each fsync of the file.
+ * Reports deferred write errors. The remote node acknowledges a write before the data reaches the local disk,
+ * so an error can only be reported later. The error is stored with the FUSE file handle through which the data
+ * was written. Until the remote node releases that handle, each close of the handle fails, and so does each
+ * fsync of the file.
  */
 #include <ctype.h>
 #include <errno.h>
@@ -13,61 +14,64 @@
 
 #include "server.h"
 
-int write_error_of(const struct server *server, uint64_t handle)
+int get_write_error(const struct server *server, uint64_t handle)
 {
 	return (int)(intptr_t)map_get(&server->write_errors, handle);
 }
 
-void clear_write_error(struct server *server, struct file *file, uint64_t handle)
+void clear_write_error(struct server *server, struct inode *inode, uint64_t handle)
 {
-	if (write_error_of(server, handle) != 0 && file->failed_handle_count > 0)
-		file->failed_handle_count -= 1;
+	if (get_write_error(server, handle) != 0 && inode->failed_handle_count > 0)
+		inode->failed_handle_count -= 1;
 	map_put(&server->write_errors, handle, NULL);
 }
 
-/* Many programs ignore the result of close, so the agent is told as well: number 0, and a line of text. */
-static void report_loss(const struct file *file, int error)
+/*
+ * Reports the failure to the agent, in an unsolicited line on standard output (ID 0; see serve.c), because many
+ * programs ignore the result of close(2).
+ */
+static void report_failed_write(const struct inode *inode, int error)
 {
 	char path[PATH_MAX];
-	if (!path_of(file, path))
+	if (!inode_path(inode, path))
 		strcpy(path, "a file");
-	/* It is for a terminal. */
+	/* The message is printed on a terminal, so mask control characters. */
 	for (char *at = path; *at != '\0'; at += 1)
 		if (iscntrl((unsigned char)*at))
 			*at = '?';
-	dprintf(STDOUT_FILENO, "0 %s could not be written here: %s\n", path, strerror(error));
+	dprintf(STDOUT_FILENO, "0 %s could not be written on the local node: %s\n", path, strerror(error));
 }
 
-void record_write_error(struct server *server, struct file *file, uint64_t handle, int error)
+void record_write_error(struct server *server, struct inode *inode, uint64_t handle, int error)
 {
-	/* The node's page cache has data that the file lacks. */
-	file->is_cached = true;
-	invalidate_file(server, file);
-	if (write_error_of(server, handle) != 0)
+	/* The remote page cache now holds data that the file lacks. */
+	inode->is_cached_remotely = true;
+	invalidate_inode(server, inode);
+	if (get_write_error(server, handle) != 0)
 		return;
 	map_put(&server->write_errors, handle, (void *)(intptr_t)error);
-	file->failed_handle_count += 1;
-	file->write_error = error;
-	report_loss(file, error);
+	inode->failed_handle_count += 1;
+	inode->write_error = error;
+	report_failed_write(inode, error);
 }
 
-void close_writer(struct server *server, struct file *file)
+void close_write_descriptor(struct server *server, struct inode *inode)
 {
-	if (file->writer < 0)
+	if (inode->write_descriptor < 0)
 		return;
-	file->closed_turn = server->turn;
-	/* A file server may report only now that there was no room. */
-	if (known_close(&server->known, &file->writer) < 0)
-		record_write_error(server, file, file->writer_handle, errno);
+	inode->close_epoch = server->epoch;
+	/* A network filesystem may not report a full disk until the close. */
+	if (inode_close_descriptor(&server->inodes, &inode->write_descriptor) < 0)
+		record_write_error(server, inode, inode->write_handle, errno);
 }
 
-void switch_writer(struct server *server, struct file *file, uint64_t handle)
+void switch_write_handle(struct server *server, struct inode *inode, uint64_t handle)
 {
-	if (file->writer >= 0 && file->writer_handle != handle) {
-		/* Network file systems flush on each close, also of a duplicate. */
-		int duplicate = fcntl(file->writer, F_DUPFD_CLOEXEC, 0);
+	if (inode->write_descriptor >= 0 && inode->write_handle != handle) {
+		/* Network filesystems flush on each close, even of a duplicate descriptor. */
+		int duplicate = fcntl(inode->write_descriptor, F_DUPFD_CLOEXEC, 0);
 		if (duplicate < 0 || close(duplicate) < 0)
-			record_write_error(server, file, file->writer_handle, errno);
+			record_write_error(server, inode, inode->write_handle, errno);
 	}
-	file->writer_handle = handle;
+	inode->write_handle = handle;
 }

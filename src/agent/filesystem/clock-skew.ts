@@ -1,39 +1,47 @@
 /**
- * Warns of wrong clocks, which mislead make, since it compares file times.
+ * Detects clock skew, which misleads make because make compares file timestamps.
  *
- * On NFS the server stamps files, so only its clock counts. Each command's runner reports the
- * newest time stamp on the files that the command changed. On other file systems the nodes stamp
- * files, and the runner reports its node's clock.
+ * On NFS, the NFS server sets the timestamps, so only its clock matters, and the runner reports the
+ * newest timestamp among the files that the command changed. On other filesystems each node sets
+ * the timestamps, and the runner reports its node's clock.
  *
- * Either clock was read after START was sent and before the report came. If it tells a time outside
- * that span, the difference is its least error. So a busy machine, which reads late, causes no
- * warning.
+ * In both cases, the remote clock was read after the agent sent START and before the report
+ * arrived. Only the amount by which the reading falls outside that interval counts as skew, so a
+ * busy node that reads its clock late causes no warning.
  */
 import { describeSkew } from '../../core/text/quantity.ts';
 import { decodeCommand } from '../../core/wire/command.ts';
 
-/** make compares the times of files, and compilers can be quicker than this. */
+/**
+ * The tolerated skew. A compiler can finish within this time, so a larger skew can make a new
+ * output file look older than its source.
+ */
 const SKEW_MS_MAX = 100;
 
 /**
- * Returns a warning if a clock is wrong that has just reported `timeMs`. Times are in ms since 1970.
+ * Compares a reading of a remote clock with the local clock, and returns a warning if they differ
+ * too much. Call it as soon as the reading arrives. Times are in milliseconds since the epoch.
  *
- * @param node undefined: the clock is the file server's.
- * @param sentMs when START was sent.
+ * @param node The node whose clock was read, or undefined for the NFS server.
+ * @param startSentMs When the agent sent the command's START frame.
  */
-export function explainClock(
+export function checkClockSkew(
   encodedCommand: Uint8Array,
   node: string | undefined,
-  timeMs: number,
-  sentMs: number,
+  remoteTimeMs: number,
+  startSentMs: number,
 ): string | undefined {
-  const apartMs = Math.max(timeMs - Date.now(), 0) + Math.min(timeMs - sentMs, 0);
-  if (Math.abs(apartMs) <= SKEW_MS_MAX) return undefined;
+  const skewMs = Math.max(remoteTimeMs - Date.now(), 0) + Math.min(remoteTimeMs - startSentMs, 0);
+  if (Math.abs(skewMs) <= SKEW_MS_MAX) return undefined;
   if (node !== undefined && isOnNfs(encodedCommand)) return undefined;
-  const clock = `the clock of ${node ?? 'the file server'}`;
-  return `${clock} is ${describeSkew(apartMs)} this one's; make compares file times, so synchronize the clocks`;
+  const clock = `the clock of ${node ?? 'the NFS server'}`;
+  return `${clock} is ${describeSkew(skewMs)} the local clock; make compares file times, so synchronize the clocks`;
 }
 
+/**
+ * Returns whether the command's working directory is on NFS. The client sends the directory's inode
+ * number only in that case.
+ */
 function isOnNfs(encodedCommand: Uint8Array): boolean {
   const command = decodeCommand(encodedCommand);
   return command.ok && (command.value.coherence?.directoryInode ?? 0) !== 0;

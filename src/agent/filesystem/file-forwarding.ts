@@ -1,180 +1,236 @@
 /**
- * Lets commands see this machine's files on nodes that do not share them. For each such node,
- * `dsh-files serve` runs here and `dsh-files mount` there, joined by a remote shell of their own.
- * `file-server-process.ts` speaks with the former.
+ * Starts and manages file forwarding, which makes the caller's files available to commands on nodes
+ * that do not share those files.
+ *
+ * For each such node, `dsh-files serve` runs locally (`file-server-process.ts`) and `dsh-files
+ * mount` runs remotely, connected by a dedicated ssh. That pair is a _session_. Commands join the
+ * mount namespace that `dsh-files mount` creates.
+ *
+ * The agent drives the file server with _control commands_, which are listed in
+ * native/fs/serve/serve.c. `export PATH` grants the remote node access to a directory, and
+ * `unexport PATH` revokes that access. `mount SOURCE PATH` mounts a path in the namespace. `sync`
+ * waits until the remote node has processed all cache invalidations so far.
  */
 import { findNativeProgram } from '../../system/native-programs.ts';
 import type { Channel } from '../transport/channel.ts';
-import { startFilesProcess } from './file-server-process.ts';
+import { startFileServer } from './file-server-process.ts';
 import { isWithin } from './mount-table.ts';
 import type { CommandFiles } from '../relay.ts';
-import { isShared, type Sharing } from './shared-filesystems.ts';
-import { type SshTarget, sshWords } from '../transport/ssh.ts';
-import { ownerAt, planView, type ViewPlan, type Wishes } from './mount-plan.ts';
-import { createViewUsers, type ViewUsers } from './namespace-users.ts';
+import { isShared, type FilesystemSharing } from './shared-filesystems.ts';
+import { type SshTarget, sshArgv } from '../transport/ssh.ts';
+import { getMountSource, planMounts, type MountPlan, type MountOptions } from './mount-plan.ts';
+import { createNamespaceUsers, type NamespaceUsers } from './namespace-users.ts';
 
-export interface TravellingFiles {
-  /** Makes the view that a command joins on the node of the channel. Rejects with the reason why there is none. */
-  show(
-    sharing: Sharing,
-    wishes: Wishes,
+/** The agent's file forwarding sessions on all nodes. */
+export interface FileForwarding {
+  /**
+   * Prepares the mount namespace for a command on the channel's node, starting file forwarding if
+   * necessary. Rejects with the reason if that fails.
+   */
+  forward(
+    sharing: FilesystemSharing,
+    options: MountOptions,
     channel: Channel,
     target: SshTarget,
   ): Promise<CommandFiles>;
-  /** Whether a process that has outlived its command may still use a view. */
+  /** Returns whether a process that has outlived its command may still be using forwarded files. */
   hasBackgroundProcesses(): boolean;
-  /** Ends all views at once. Otherwise a view ends when its channel is closed and no process uses it. */
+  /**
+   * Stops all sessions immediately. Without this call, a session stops once its channel has closed
+   * and no process uses the session's files.
+   */
   close(): void;
 }
 
-/** For other reasons than a lost connection, such as a kernel without FUSE. */
-const ASK_AGAIN_MS = 60_000;
+/**
+ * How long to wait before retrying a session that failed to start, for example because the node's
+ * kernel lacks FUSE. The delay applies per channel, so a new channel to the same node tries again
+ * at once.
+ */
+const RETRY_AFTER_MS = 60_000;
 
-/** @param timeoutMs how long a node may take to answer. */
-export function createTravellingFiles(timeoutMs: number): TravellingFiles {
-  const views = new Map<Channel, Map<string, Promise<View>>>();
-  const running = new Set<View>();
+/**
+ * Creates the manager, which starts sessions on demand.
+ *
+ * @param timeoutMs How long a node may take to mount the remote filesystem.
+ */
+export function createFileForwarding(timeoutMs: number): FileForwarding {
+  const sessionsByChannel = new Map<Channel, Map<string, Promise<Session>>>();
+  const runningSessions = new Set<Session>();
 
-  function viewsOn(channel: Channel): Map<string, Promise<View>> {
-    const known = views.get(channel);
-    if (known) return known;
-    const made = new Map<string, Promise<View>>();
-    views.set(channel, made);
-    void channel.ended.then(() => views.delete(channel));
-    return made;
+  function getSessions(channel: Channel): Map<string, Promise<Session>> {
+    const existing = sessionsByChannel.get(channel);
+    if (existing) return existing;
+    const created = new Map<string, Promise<Session>>();
+    sessionsByChannel.set(channel, created);
+    void channel.closed.then(() => sessionsByChannel.delete(channel));
+    return created;
   }
 
-  /** Commands that want the same of the node share a view. */
-  function findView(wishes: Wishes, channel: Channel, target: SshTarget): Promise<View> {
-    const known = viewsOn(channel);
-    const key = JSON.stringify([wishes.usesNodeSystem, wishes.nodeDirectories]);
-    const view = known.get(key) ?? startView(wishes, channel, target, timeoutMs);
-    if (known.has(key)) return view;
-    known.set(key, view);
-    view.then(
-      (started) => keepRunning(started, channel),
-      // Not at once, because each of many commands would wait for the same refusal.
-      () => setTimeout(() => known.delete(key), ASK_AGAIN_MS).unref(),
+  /**
+   * Returns the session for a command, starting one if necessary. Commands on one channel share a
+   * session if they have the same --node-system and --node-dir settings.
+   */
+  function getOrStartSession(
+    options: MountOptions,
+    channel: Channel,
+    target: SshTarget,
+  ): Promise<Session> {
+    const channelSessions = getSessions(channel);
+    const key = JSON.stringify([options.usesNodeSystem, options.nodeDirectories]);
+    const session = channelSessions.get(key) ?? startSession(options, channel, target, timeoutMs);
+    if (channelSessions.has(key)) return session;
+    channelSessions.set(key, session);
+    session.then(
+      (started) => stopWhenUnused(started, channel),
+      // Cache the failure, because otherwise each of many commands would wait for the same error.
+      () => setTimeout(() => channelSessions.delete(key), RETRY_AFTER_MS).unref(),
     );
-    return view;
+    return session;
   }
 
-  async function keepRunning(view: View, channel: Channel): Promise<void> {
-    running.add(view);
-    await channel.ended;
-    await view.users.whenUnused();
-    view.stop();
-    running.delete(view);
+  async function stopWhenUnused(session: Session, channel: Channel): Promise<void> {
+    runningSessions.add(session);
+    await channel.closed;
+    await session.users.whenUnused();
+    session.stop();
+    runningSessions.delete(session);
   }
 
   return {
-    async show(sharing, wishes, channel, target) {
-      return enterView(await findView(wishes, channel, target), sharing, wishes);
+    async forward(sharing, options, channel, target) {
+      return joinSession(await getOrStartSession(options, channel, target), sharing, options);
     },
-    hasBackgroundProcesses: () => [...running].some(({ users }) => users.hasBackgroundProcesses()),
+    hasBackgroundProcesses: () =>
+      [...runningSessions].some(({ users }) => users.hasBackgroundProcesses()),
     close() {
-      for (const view of running) view.stop();
+      for (const session of runningSessions) session.stop();
     },
   };
 }
 
-async function enterView(view: View, sharing: Sharing, wishes: Wishes): Promise<CommandFiles> {
-  const { losses, order } = view;
-  const { directory, home } = wishes;
-  const plan = await view.arrange(sharing);
-  const before = losses.length;
-  const needsGrant = !isWithin(directory, home) && ownerAt(plan, directory) === 'caller';
-  const user = view.users.add(() => {
-    // The view may be gone, and with it all that it remembers.
-    if (needsGrant) order(`leave ${directory}`).catch(() => {});
+/**
+ * Registers a command with the session, and grants the remote node access to the command's working
+ * directory.
+ */
+async function joinSession(
+  session: Session,
+  sharing: FilesystemSharing,
+  options: MountOptions,
+): Promise<CommandFiles> {
+  const { writeErrors, runControlCommand } = session;
+  const { directory, home } = options;
+  const plan = await session.applyMountPlan(sharing);
+  const earlierErrorCount = writeErrors.length;
+  const needsExport = !isWithin(directory, home) && getMountSource(plan, directory) === 'caller';
+  const namespaceUser = session.users.add(() => {
+    // Ignore a failure: the session may have stopped, which also revokes the export.
+    if (needsExport) runControlCommand(`unexport ${directory}`).catch(() => {});
   });
   try {
-    // The command must see what has changed here before it was called.
-    await Promise.all([needsGrant && order(`own ${directory}`), order('settle')]);
+    // The command must see all local changes that were made before it was invoked.
+    await Promise.all([
+      needsExport && runControlCommand(`export ${directory}`),
+      runControlCommand('sync'),
+    ]);
   } catch (error) {
-    void user.end();
+    void namespaceUser.release();
     throw error;
   }
   return {
-    placing: { view: view.process, proof: sharing.proof },
-    stampsHere: !isShared(sharing, directory),
-    settle: () => order('settle'),
-    keep: user.keep,
-    leave: () => void user.end(),
-    async finish() {
-      await view.readAll();
-      await user.end();
-      // Nobody knows whose write it was, so every command that ran then is told.
-      return losses[before] ?? '';
+    launchParameters: {
+      namespacePid: session.namespacePid,
+      mountGeneration: sharing.mountGeneration,
+    },
+    hasLocalTimestamps: !isShared(sharing, directory),
+    flushInvalidations: () => runControlCommand('sync'),
+    retain: namespaceUser.retain,
+    release: () => void namespaceUser.release(),
+    async releaseAndCheckWrites() {
+      await session.flushErrors();
+      await namespaceUser.release();
+      // A failed write cannot be attributed to one command, so every command that was running at
+      // the time gets the error.
+      return writeErrors[earlierErrorCount] ?? '';
     },
   };
 }
 
-interface View {
-  readonly process: number;
-  readonly users: ViewUsers;
-  /** What could not be kept here, as it was reported. */
-  readonly losses: readonly string[];
-  /** Then `losses` has all that was reported until now. Rejects if the view is gone. */
-  readAll(): Promise<void>;
-  /** Rejects with the reason if it cannot be done. */
-  order(text: string): Promise<void>;
-  /** Shows the files of the node where it has the caller's, and others where that has changed. */
-  arrange(sharing: Sharing): Promise<ViewPlan>;
+/** One file server, and the mount namespace that it serves on a remote node. */
+interface Session {
+  /** The ID of the remote process that holds the mount namespace. */
+  readonly namespacePid: number;
+  /** The commands and background processes that use the mount namespace. */
+  readonly users: NamespaceUsers;
+  /** The messages about remote writes that failed on the local node, in order of arrival. */
+  readonly writeErrors: readonly string[];
+  /**
+   * Resolves once `writeErrors` contains every error that the file server has reported so far.
+   * Rejects if the session has stopped.
+   */
+  flushErrors(): Promise<void>;
+  /** Runs a control command on the file server. Rejects with the reason if it fails. */
+  runControlCommand(command: string): Promise<void>;
+  /**
+   * Updates the namespace's mounts to match `sharing`, so that shared filesystems are used directly
+   * and the rest is forwarded.
+   */
+  applyMountPlan(sharing: FilesystemSharing): Promise<MountPlan>;
   stop(): void;
 }
 
-async function startView(
-  wishes: Wishes,
+async function startSession(
+  options: MountOptions,
   channel: Channel,
   target: SshTarget,
   timeoutMs: number,
-): Promise<View> {
+): Promise<Session> {
   const program = findNativeProgram('dsh-files');
-  const shell = sshWords(target, `files ${process.getuid!()} ${process.getgid!()}`);
-  const words = [program, 'serve', wishes.home, ...shell] as const;
-  const server = await startFilesProcess(words, target.environment, timeoutMs);
-  // Commands there would go on without their files, and might seem to succeed.
-  server.ended.catch((error: Error) =>
-    channel.close(`your files are gone there: ${error.message}`),
-  );
+  const remoteShellArgv = sshArgv(target, `files ${process.getuid!()} ${process.getgid!()}`);
+  const argv = [program, 'serve', options.home, ...remoteShellArgv] as const;
+  const server = await startFileServer(argv, target.environment, timeoutMs);
+  // If the file server exits, close the channel. Otherwise remote commands would continue without
+  // their files, and might appear to succeed.
+  server.exited.catch((error: Error) => channel.close(`file forwarding stopped: ${error.message}`));
 
-  async function order(text: string): Promise<void> {
-    const reason = await server.ask(text);
-    if (reason !== '') throw new Error(`cannot show your files there: ${text}: ${reason}`);
+  async function runControlCommand(command: string): Promise<void> {
+    const reason = await server.send(command);
+    if (reason !== '') throw new Error(`cannot mount the remote filesystem: ${command}: ${reason}`);
   }
 
-  let arranged: { sharing: Sharing; plan: ViewPlan; done: Promise<unknown> } | undefined;
-  const { losses, readAll } = server;
+  let applied: { sharing: FilesystemSharing; plan: MountPlan; done: Promise<unknown> } | undefined;
+  const { writeErrors, flushErrors } = server;
   try {
-    await order(`own ${wishes.home}`);
-    if (wishes.usesNodeSystem) await order('show node-system');
+    await runControlCommand(`export ${options.home}`);
+    if (options.usesNodeSystem) await runControlCommand('mount node-system');
   } catch (error) {
-    void channel.ended.then(server.stop);
+    void channel.closed.then(server.stop);
     throw error;
   }
   return {
-    process: Number(server.greeting),
-    users: createViewUsers({
-      isInUse: async () => /busy/i.test(await server.ask('show unused').catch(() => '')),
-      // Files that stay open would keep a file system from being unmounted.
-      onIdle: (hasBackground) => order(hasBackground ? 'release local' : 'release').catch(() => {}),
+    namespacePid: Number(server.namespacePid),
+    users: createNamespaceUsers({
+      isInUse: async () => /busy/i.test(await server.send('check-unused').catch(() => '')),
+      // Tell the file server to close its file descriptors, because open descriptors prevent the
+      // local node's filesystems from being unmounted.
+      onIdle: (hasBackground) =>
+        runControlCommand(hasBackground ? 'release local' : 'release').catch(() => {}),
     }),
     stop: server.stop,
-    losses,
-    readAll,
-    order,
-    async arrange(sharing) {
-      if (arranged?.sharing !== sharing) {
-        const plan = planView(sharing, wishes);
-        const gone = [...(arranged?.plan.keys() ?? [])].filter((path) => !plan.has(path));
-        const orders = [
-          ...gone.map((path) => `show caller ${path}`),
-          ...[...plan].map(([path, owner]) => `show ${owner} ${path}`),
+    writeErrors,
+    flushErrors,
+    runControlCommand,
+    async applyMountPlan(sharing) {
+      if (applied?.sharing !== sharing) {
+        const plan = planMounts(sharing, options);
+        const removed = [...(applied?.plan.keys() ?? [])].filter((path) => !plan.has(path));
+        const commands = [
+          ...removed.map((path) => `mount caller ${path}`),
+          ...[...plan].map(([path, source]) => `mount ${source} ${path}`),
         ];
-        arranged = { sharing, plan, done: Promise.all(orders.map(order)) };
+        applied = { sharing, plan, done: Promise.all(commands.map(runControlCommand)) };
       }
-      const { plan, done } = arranged;
+      const { plan, done } = applied;
       await done;
       return plan;
     },

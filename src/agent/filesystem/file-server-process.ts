@@ -1,114 +1,134 @@
 /**
- * `dsh-files serve`, which shows the files of this machine on one node. It takes orders and answers each with
- * a line, as native/fs/serve/serve.c describes.
+ * Starts and controls `dsh-files serve`, the file server that exports the local files to one remote
+ * node. The file server reads numbered control commands and responds to each with one line, as
+ * native/fs/serve/serve.c describes.
  */
 import type { ChildProcessWithoutNullStreams } from 'node:child_process';
 import { formatDuration } from '../../core/text/quantity.ts';
 import { createLineSplitter } from '../../system/line-splitter.ts';
-import { keepLastLine, spawnShell } from '../transport/ssh.ts';
+import { trackLastLine, spawnWithPipes } from '../transport/ssh.ts';
 
-interface FilesProcess {
-  /** The first line. */
-  readonly greeting: string;
-  /** Rejects if the process is gone. */
-  ask(order: string): Promise<string>;
-  /** What could not be kept here, as it was reported. */
-  readonly losses: readonly string[];
-  /** Then `losses` has all that was reported until now. Rejects if the process is gone. */
-  readAll(): Promise<void>;
+interface FileServer {
+  /**
+   * The PID of the remote process that holds the mount namespace. The file server prints it as its
+   * first line of output.
+   */
+  readonly namespacePid: string;
+  /**
+   * Sends a control command. Resolves with an error message, or with an empty string on success.
+   * Rejects if the file server has exited.
+   */
+  send(command: string): Promise<string>;
+  /** The messages about remote writes that failed on the local node, in order of arrival. */
+  readonly writeErrors: readonly string[];
+  /**
+   * Resolves once `writeErrors` contains every error that the file server has reported so far.
+   * Rejects if the file server has exited.
+   */
+  flushErrors(): Promise<void>;
   stop(): void;
-  /** Rejects with the last line that it printed. */
-  readonly ended: Promise<never>;
+  /** Rejects when the process exits, with the last line of its standard error as the message. */
+  readonly exited: Promise<never>;
 }
 
 const LINE_BYTES_MAX = 16_384;
 
-/** Resolves when the node has answered. Rejects with one line if it does not. */
-export async function startFilesProcess(
-  words: readonly [string, ...string[]],
+/**
+ * Starts the file server and resolves when the remote node has mounted the remote filesystem.
+ *
+ * @throws A one-line error if the process fails or the node does not respond within `timeoutMs`.
+ */
+export async function startFileServer(
+  argv: readonly [string, ...string[]],
   environment: NodeJS.ProcessEnv,
   timeoutMs: number,
-): Promise<FilesProcess> {
-  const child = await spawnShell(words, environment);
-  const ended = awaitEnd(child);
-  const orders = createOrders(ended);
-  const losses: string[] = [];
+): Promise<FileServer> {
+  const child = await spawnWithPipes(argv, environment);
+  const exited = rejectOnExit(child);
+  const pending = createPendingCommands(exited);
+  const writeErrors: string[] = [];
   const splitter = createLineSplitter(LINE_BYTES_MAX);
-  let last = 0;
+  let lastCommandId = 0;
 
-  child.stdout.on('data', (piece: Buffer) => {
-    for (const line of splitter.push(piece)) {
-      const [, number, text] = /^(\d+) (.*)$/.exec(line) ?? [];
-      if (!orders.answer(Number(number), text!)) losses.push(text!);
+  child.stdout.on('data', (chunk: Buffer) => {
+    for (const line of splitter.push(chunk)) {
+      const [, commandId, text] = /^(\d+) (.*)$/.exec(line) ?? [];
+      // A line that is not the response to a pending command reports a failed write.
+      if (!pending.resolve(Number(commandId), text!)) writeErrors.push(text!);
     }
   });
 
-  // sshd may accept a login, which then hangs.
-  const greeting = await new Promise<string>((resolve, reject) => {
+  // A timeout is needed because sshd may accept a login that then hangs. The file server's first
+  // line has the ID 0.
+  const namespacePid = await new Promise<string>((resolve, reject) => {
     const timer = setTimeout(() => {
       child.kill();
-      reject(new Error(`it did not answer within ${formatDuration(timeoutMs)}`));
+      reject(new Error(`no response within ${formatDuration(timeoutMs)}`));
     }, timeoutMs);
-    const settled = orders.add(0).finally(() => clearTimeout(timer));
-    settled.then(resolve, reject);
+    const firstLine = pending.add(0).finally(() => clearTimeout(timer));
+    firstLine.then(resolve, reject);
   });
 
   return {
-    greeting,
-    ask(order) {
-      last += 1;
-      child.stdin.write(`${last} ${order}\n`);
-      return orders.add(last);
+    namespacePid,
+    send(command) {
+      lastCommandId += 1;
+      child.stdin.write(`${lastCommandId} ${command}\n`);
+      return pending.add(lastCommandId);
     },
-    losses,
-    async readAll() {
-      // The reports were made before the command ended. So they are read in the same turn as its end.
+    writeErrors,
+    async flushErrors() {
+      // The file server reports a failed write before the remote command exits. So the agent reads
+      // that report no later than the event loop iteration in which it learns of the exit.
       await new Promise(setImmediate);
-      if (child.stdout.readableEnded) await ended;
+      if (child.stdout.readableEnded) await exited;
     },
     stop: () => void child.stdin.destroy(),
-    ended,
+    exited,
   };
 }
 
-interface Orders {
-  add(number: number): Promise<string>;
-  /** False if nobody has asked. */
-  answer(number: number, text: string): boolean;
+/** The control commands that have been sent to the file server and await its response. */
+interface PendingCommands {
+  add(commandId: number): Promise<string>;
+  /** Resolves a pending command. Returns false if none has that ID. */
+  resolve(commandId: number, text: string): boolean;
 }
 
-function createOrders(ended: Promise<never>): Orders {
-  interface Order {
-    readonly resolve: (answer: string) => void;
+function createPendingCommands(exited: Promise<never>): PendingCommands {
+  interface PendingCommand {
+    readonly resolve: (response: string) => void;
     readonly reject: (error: Error) => void;
   }
-  const open = new Map<number, Order>();
-  let loss: Error | undefined;
-  ended.catch((error: Error) => {
-    loss = error;
-    for (const { reject } of open.values()) reject(error);
+  const commandsById = new Map<number, PendingCommand>();
+  let exitError: Error | undefined;
+  exited.catch((error: Error) => {
+    exitError = error;
+    for (const { reject } of commandsById.values()) reject(error);
   });
   return {
-    add: (number) =>
+    add: (commandId) =>
       new Promise((resolve, reject) => {
-        if (loss) reject(loss);
-        else open.set(number, { resolve, reject });
+        if (exitError) reject(exitError);
+        else commandsById.set(commandId, { resolve, reject });
       }),
-    answer(number, text) {
-      const asked = open.get(number);
-      open.delete(number);
-      asked?.resolve(text);
-      return asked !== undefined;
+    resolve(commandId, text) {
+      const command = commandsById.get(commandId);
+      commandsById.delete(commandId);
+      command?.resolve(text);
+      return command !== undefined;
     },
   };
 }
 
-function awaitEnd(child: ChildProcessWithoutNullStreams): Promise<never> {
-  const lastError = keepLastLine(child.stderr);
+function rejectOnExit(child: ChildProcessWithoutNullStreams): Promise<never> {
+  const getLastErrorLine = trackLastLine(child.stderr);
   return new Promise((_, reject) => {
     child.on('error', reject);
     child.on('close', () =>
-      reject(new Error(lastError().replace(/^dsh-files: /, '') || 'the connection was lost')),
+      reject(
+        new Error(getLastErrorLine().replace(/^dsh-files: /, '') || 'the connection was lost'),
+      ),
     );
   });
 }

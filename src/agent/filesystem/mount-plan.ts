@@ -1,69 +1,92 @@
 /**
- * What a command sees on a node: the caller's `/`. Only what belongs to the place is the node's, and what the user or
- * the node's administrator names.
+ * Plans the mount namespace of a remote command. The command sees the caller's `/`, except for
+ * node-local paths. These are fixed paths such as /proc, plus any directories that the user or the
+ * node's administrator has declared node-local.
  */
 import { isWithin } from './mount-table.ts';
-import { isOfPlace, isShared, type Sharing } from './shared-filesystems.ts';
+import { isNodeLocalPath, isShared, type FilesystemSharing } from './shared-filesystems.ts';
 
-export interface Wishes {
-  /** The current directory, without links. */
+/** The parts of a request that determine its mount namespace. */
+export interface MountOptions {
+  /** The working directory, with symbolic links resolved. */
   readonly directory: string;
   readonly home: string;
-  /** --node-dir. */
+  /** The directories given with --node-dir. */
   readonly nodeDirectories: readonly string[];
-  /** --node-system. */
+  /**
+   * Whether to use the remote node's system directories (/usr, /etc and so on), as with
+   * --node-system.
+   */
   readonly usesNodeSystem: boolean;
 }
 
-/** Whose files are at a path: the node's, or the caller's. */
-type Owner = 'node' | 'node-file' | 'caller';
+/**
+ * Where the files at a path come from: a directory on the remote node (`node`), a single file on
+ * the remote node (`node-file`), or the local node through file forwarding (`caller`).
+ */
+type MountSource = 'node' | 'node-file' | 'caller';
 
-/** Paths at which the owner changes. Elsewhere it is that of the nearest path above, and above all the caller. */
-export type ViewPlan = ReadonlyMap<string, Owner>;
+/**
+ * Maps each mount point to the source of the files at and below it. Any other path has the source
+ * of its nearest ancestor, and the source of `/` is `caller`.
+ */
+export type MountPlan = ReadonlyMap<string, MountSource>;
 
-/** Directories of which the command uses the node's own. `/` among them stands for the node's system. */
-function namedDirectories(sharing: Sharing, wishes: Wishes): readonly string[] {
-  return [...sharing.named, ...wishes.nodeDirectories].filter(
+/**
+ * Returns the directories that the node's administrator or the user has declared node-local. Omits
+ * `/`, because declaring `/` has the same meaning as --node-system.
+ */
+function listNodeDirectories(sharing: FilesystemSharing, options: MountOptions): readonly string[] {
+  return [...sharing.nodeDirectories, ...options.nodeDirectories].filter(
     (path) => path !== '/' && !path.includes('\n'),
   );
 }
 
-/** False: the node has all that the caller has, so the command needs no view of it. */
-export function needsView(sharing: Sharing, wishes: Wishes): boolean {
-  const named = namedDirectories(sharing, wishes);
-  const { directory, home, usesNodeSystem } = wishes;
-  const needed = usesNodeSystem ? [directory, home] : [...sharing.points.keys()];
-  return !needed.every(
+/**
+ * Returns whether the command needs file forwarding. Forwarding is unnecessary if every file that
+ * the command may use is either shared or node-local.
+ */
+export function needsForwarding(sharing: FilesystemSharing, options: MountOptions): boolean {
+  const nodeDirectories = listNodeDirectories(sharing, options);
+  const { directory, home, usesNodeSystem } = options;
+  const requiredPaths = usesNodeSystem
+    ? [directory, home]
+    : [...sharing.isSharedByMountPoint.keys()];
+  return !requiredPaths.every(
     (path) =>
-      // Whoever stands in `/` and wants the node's own system has it there.
+      // A command that runs in `/` with --node-system gets the remote node's `/`.
       (usesNodeSystem && path === '/') ||
-      isOfPlace(path) ||
+      isNodeLocalPath(path) ||
       isShared(sharing, path) ||
-      named.some((each) => isWithin(path, each)),
+      nodeDirectories.some((each) => isWithin(path, each)),
   );
 }
 
-export function planView(sharing: Sharing, wishes: Wishes): ViewPlan {
-  const plan = new Map<string, Owner>();
-  for (const [path, isSame] of [...sharing.points].sort(
+/** Returns the mounts that make up the command's namespace. */
+export function planMounts(sharing: FilesystemSharing, options: MountOptions): MountPlan {
+  const plan = new Map<string, MountSource>();
+  for (const [path, isSharedMount] of [...sharing.isSharedByMountPoint].sort(
     ([one], [other]) => one.length - other.length,
   )) {
-    if (path === '/' || isOfPlace(path)) continue;
-    const owner = isSame ? 'node' : 'caller';
-    if (owner !== ownerAt(plan, path)) plan.set(path, owner);
+    if (path === '/' || isNodeLocalPath(path)) continue;
+    const source = isSharedMount ? 'node' : 'caller';
+    if (source !== getMountSource(plan, path)) plan.set(path, source);
   }
-  for (const path of namedDirectories(sharing, wishes)) plan.set(path, 'node');
-  // With a system of its own, the node has these already.
-  if (!wishes.usesNodeSystem) for (const path of nameService) plan.set(path, 'node-file');
+  for (const path of listNodeDirectories(sharing, options)) plan.set(path, 'node');
+  // If the command uses the remote node's system directories, these files are node-local already.
+  if (!options.usesNodeSystem) for (const path of nameServiceFiles) plan.set(path, 'node-file');
   return plan;
 }
 
-/** Returns whose files a command sees at an absolute path. */
-export function ownerAt(plan: ViewPlan, path: string): Owner {
-  const above = [...plan.keys()].filter((each) => isWithin(path, each));
-  const [nearest] = above.toSorted((one, other) => other.length - one.length);
+/** Returns where the files at an absolute path come from. */
+export function getMountSource(plan: MountPlan, path: string): MountSource {
+  const ancestors = [...plan.keys()].filter((each) => isWithin(path, each));
+  const [nearest] = ancestors.toSorted((one, other) => other.length - one.length);
   return nearest === undefined ? 'caller' : plan.get(nearest)!;
 }
 
-/** The network of a node has names of its own, and may have resolvers that only it reaches. */
-const nameService = ['/etc/hosts', '/etc/hostname', '/etc/resolv.conf'];
+/**
+ * These files are node-local because hostnames may differ between the nodes' networks, and a node
+ * may use DNS resolvers that only it can reach.
+ */
+const nameServiceFiles = ['/etc/hosts', '/etc/hostname', '/etc/resolv.conf'];

@@ -1,45 +1,56 @@
-/** The mount table of a machine, which is /proc/self/mountinfo. */
+/** Parses a node's mount table, /proc/self/mountinfo, and finds the mount that contains a path. */
 
 interface Mount {
-  /** As st_dev of stat(2) has it. */
+  /** The device number, as in `st_dev` of stat(2). */
   readonly device: bigint;
-  /** Such as `server:/export`. */
+  /** The mount source, such as `server:/export`. */
   readonly source: string;
-  /** Other machines may use the same file system. */
+  /** Whether this is a network filesystem, which other nodes may also mount. */
   readonly isNetwork: boolean;
 }
 
-/** By the path where each can be seen, in order. */
-export type Mounts = ReadonlyMap<string, Mount>;
+/** The visible mounts by mount point, in mount order. */
+export type MountTable = ReadonlyMap<string, Mount>;
 
-/** @param text lines `ID PARENT MAJOR:MINOR ROOT POINT OPTIONS [FIELD...] - TYPE SOURCE ...`: proc(5). */
-export function readMounts(text: string): Mounts {
+/**
+ * Parses mountinfo, omitting mounts that a later one hides. Each line has the form
+ *
+ *   ID PARENT MAJOR:MINOR ROOT POINT OPTIONS [FIELD...] - TYPE SOURCE ...
+ *
+ * @see proc(5)
+ */
+export function parseMountTable(text: string): MountTable {
   const mounts = new Map<string, Mount>();
   for (const line of text.split('\n')) {
-    const [, , numbers, , point] = line.split(' ');
+    const [, , majorAndMinor, , escapedPath] = line.split(' ');
     const [type, source] = line.split(' - ')[1]?.split(' ') ?? [];
-    if (!numbers || !point || !type) continue;
-    const path = point.replace(/\\(\d{3})/g, (_, code) => String.fromCharCode(parseInt(code, 8)));
-    // Orders for `dsh-files serve` are lines. That program looks into the mount, too.
+    if (!majorAndMinor || !escapedPath || !type) continue;
+    const path = escapedPath.replace(/\\(\d{3})/g, (_, code) =>
+      String.fromCharCode(parseInt(code, 8)),
+    );
+    // Skip this mount, because control commands for `dsh-files serve` cannot contain a newline. Its
+    // files are still forwarded, like those of any other directory.
     if (path.includes('\n')) continue;
-    // It hides what was mounted below before.
-    for (const known of mounts.keys()) if (isWithin(known, path)) mounts.delete(known);
-    const [major, minor] = numbers.split(':').map(BigInt);
+    // A mount hides all earlier mounts at or below its mount point.
+    for (const earlierPath of mounts.keys())
+      if (isWithin(earlierPath, path)) mounts.delete(earlierPath);
+    const [major, minor] = majorAndMinor.split(':').map(BigInt);
     mounts.set(path, {
       device: makeDevice(major!, minor!),
       source: source ?? '',
-      isNetwork: networkType.test(type),
+      isNetwork: networkTypePattern.test(type),
     });
   }
   return mounts;
 }
 
+/** Returns whether `path` is `directory` or lies below it. Both must be normalized and absolute. */
 export function isWithin(path: string, directory: string): boolean {
   return path === directory || path.startsWith(directory === '/' ? '/' : `${directory}/`);
 }
 
-/** The place among the paths that is the path itself, or the nearest one above. */
-export function findPoint(paths: Iterable<string>, path: string): string {
+/** Returns the longest of `paths` that contains `path`, or `/` if none does. */
+export function findMountPoint(paths: Iterable<string>, path: string): string {
   let nearest = '/';
   for (const each of paths)
     if (each.length > nearest.length && isWithin(path, each)) nearest = each;
@@ -47,13 +58,14 @@ export function findPoint(paths: Iterable<string>, path: string): string {
 }
 
 /**
- * Names, not the numbers of statfs(2): that call asks an NFS server, and gives all FUSE file
- * systems one number. `fuse.*` counts as a network, since most of them are.
+ * Matches the type names of network filesystems. `fuse.*` is included because most FUSE filesystems
+ * are network filesystems. Names are used instead of the magic numbers from statfs(2), because
+ * statfs contacts the NFS server, and reports the same number for all FUSE filesystems.
  */
-const networkType =
+const networkTypePattern =
   /^(?:nfs4?|cifs|smb3|smbfs|ceph|lustre|gpfs|afs|coda|9p|beegfs|pvfs2|gfs2|orangefs|ocfs2|glusterfs|panfs|wekafs|virtiofs|fuse(?:\..*)?)$/;
 
-/** The encoding of makedev(3). */
+/** Combines major and minor numbers as makedev(3) does. */
 function makeDevice(major: bigint, minor: bigint): bigint {
   return (
     ((major & 0xfffn) << 8n) |

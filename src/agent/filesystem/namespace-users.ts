@@ -1,48 +1,66 @@
 /**
- * Tracks who uses a view, so that it stays up until the last of them is done. The agent knows its own commands.
- * Processes that outlive their command, such as `setsid ./server`, are found by polling the node.
+ * Tracks the commands and processes that use a remote mount namespace, so that the namespace exists
+ * until the last of them has exited. The agent is notified when a command exits, but must poll the
+ * node to learn when background processes exit. A background process is one that outlives its
+ * command, as after `setsid ./server`.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 
-export interface ViewUsers {
-  /** Registers a command. `leave` revokes what was granted for it, and is called once nothing of it runs. */
-  add(leave: () => void): ViewUser;
-  /** Whether a process has outlived its command and may still be running. */
+/**
+ * A reference count of the _users_ of one mount namespace. These are commands and background
+ * processes, not user accounts.
+ */
+export interface NamespaceUsers {
+  /**
+   * Registers a command. `revoke` withdraws the file access that the command was granted, and is
+   * called once all the command's processes have exited.
+   */
+  add(revoke: () => void): NamespaceUser;
+  /** Returns whether a process has outlived its command and may still be running. */
   hasBackgroundProcesses(): boolean;
-  /** Resolves when no process on the node uses the view, or the view is gone. */
+  /** Resolves when no remote process uses the namespace, or the namespace is gone. */
   whenUnused(): Promise<void>;
 }
 
-interface ViewUser {
-  /** Records that the command has left processes running. Call it before `end`. */
-  keep(): void;
-  /** Unregisters the command. Resolves after `onIdle`, if this was the last one. Idempotent. */
-  end(): Promise<void>;
+interface NamespaceUser {
+  /** Records that the command has left processes running. Call it before `release`. */
+  retain(): void;
+  /**
+   * Unregisters the command. If it was the last command, this resolves only after `onIdle` has
+   * finished. Idempotent.
+   */
+  release(): Promise<void>;
 }
 
-interface ViewUsersOptions {
-  /** Asks the node whether any process uses the view. Never rejects. */
+interface NamespaceUsersOptions {
+  /** Asks the remote node whether any process uses the namespace. Never rejects. */
   isInUse(): Promise<boolean>;
-  /** Called when the last command ends, and again when the last background process does. Never rejects. */
+  /**
+   * Called when the last command exits, and again when the last background process does. Never
+   * rejects.
+   */
   onIdle(hasBackgroundProcesses: boolean): Promise<void>;
 }
 
 const POLL_INTERVAL_MS = 1000;
 
-export function createViewUsers({ isInUse, onIdle }: ViewUsersOptions): ViewUsers {
+/** Creates a tracker with no users. */
+export function createNamespaceUsers({ isInUse, onIdle }: NamespaceUsersOptions): NamespaceUsers {
   let commandCount = 0;
-  let deferred: (() => void)[] = [];
+  let deferredRevocations: (() => void)[] = [];
   let polling: Promise<void> | undefined;
 
   async function poll(): Promise<void> {
     for (;;) {
-      // A response says nothing about commands that ended while it was on its way.
-      const covered = deferred;
-      deferred = [];
+      // A command may exit while the query is in flight, too late for the response to account for
+      // that command's background processes. So such a command keeps its file access until the next
+      // query.
+      const revocationsBeforeQuery = deferredRevocations;
+      deferredRevocations = [];
       const isBusy = await isInUse();
-      if (isBusy) deferred = [...covered, ...deferred];
-      else for (const leave of covered) leave();
-      if (!isBusy && deferred.length === 0) break;
+      if (isBusy) deferredRevocations = [...revocationsBeforeQuery, ...deferredRevocations];
+      else for (const revoke of revocationsBeforeQuery) revoke();
+      if (!isBusy && deferredRevocations.length === 0) break;
       await sleep(POLL_INTERVAL_MS);
     }
     polling = undefined;
@@ -54,22 +72,22 @@ export function createViewUsers({ isInUse, onIdle }: ViewUsersOptions): ViewUser
     return polling;
   }
 
-  function add(leave: () => void): ViewUser {
-    let isKept = false;
-    let hasEnded = false;
+  function add(revoke: () => void): NamespaceUser {
+    let hasLeftProcessesRunning = false;
+    let isReleased = false;
     commandCount += 1;
     return {
-      keep() {
-        isKept = true;
+      retain() {
+        hasLeftProcessesRunning = true;
       },
-      async end() {
-        if (hasEnded) return;
-        hasEnded = true;
+      async release() {
+        if (isReleased) return;
+        isReleased = true;
         commandCount -= 1;
-        if (isKept) {
-          deferred.push(leave);
+        if (hasLeftProcessesRunning) {
+          deferredRevocations.push(revoke);
           void whenUnused();
-        } else leave();
+        } else revoke();
         if (commandCount === 0) await onIdle(polling !== undefined);
       },
     };

@@ -1,86 +1,120 @@
-/** Asks a node about its directories (`native/runner/directory-check.h`). */
-import { encodeCommand, nothingSpecial } from '../../core/wire/command.ts';
-import { encodePlaced } from '../../core/wire/launch-parameters.ts';
+/**
+ * Queries a remote node's directories and mounts. Each query is a _directory check_, a special
+ * command that the runner executes itself (`native/runner/directory-check.h`).
+ */
+import { encodeCommand, commandDefaults } from '../../core/wire/command.ts';
+import { appendLaunchParameters } from '../../core/wire/launch-parameters.ts';
 import { encodeFileReport } from '../../core/wire/file-report.ts';
 import type { Channel } from '../transport/channel.ts';
 
-/** A directory by its numbers, which are those of one machine. */
-export interface DirectoryNumbers {
+/** A directory's device and inode numbers. Device numbers are meaningful only within one kernel. */
+export interface DirectoryId {
   readonly device: bigint;
   readonly inode: bigint;
 }
 
-/** What a node says of itself. */
-export interface PlaceThere {
-  /** The kind of processor, as uname(1) prints it. */
-  readonly machine: string;
-  /** Two machines have the same kernel if they are containers of one. */
+/** What a remote node reports about itself. */
+export interface RemoteNodeInfo {
+  /** The CPU architecture, as `uname -m` prints it. */
+  readonly architecture: string;
+  /** Equal on two nodes that share a kernel, such as containers on one host. */
   readonly bootId: string;
-  /** Directories that its administrator names: commands use the node's own. */
-  readonly named: readonly string[];
-  /** /proc/self/mountinfo. */
-  readonly mounts: string;
+  /** The directories that the node's administrator has declared node-local. */
+  readonly nodeDirectories: readonly string[];
+  /** The contents of the node's /proc/self/mountinfo. */
+  readonly mountinfo: string;
 }
 
-const DEADLINE_MS = 10_000;
-/** An NFS client may not see a new file at once, so the node keeps looking for this long. */
-const VISIBLE_MS = 250;
+const TIMEOUT_MS = 10_000;
+/**
+ * An NFS client may not see a new sentinel file immediately, so the remote node keeps looking for
+ * the file for this long.
+ */
+const VISIBILITY_TIMEOUT_MS = 250;
 
 /**
- * Returns undefined if the node lacks the directory, or the file `mark` in it. The node removes that file.
- * Rejects if the connection is lost.
+ * Returns the device and inode numbers of a directory on the remote node, or undefined if the node
+ * lacks the directory.
+ *
+ * @param sentinelName The name of a sentinel file to look for in that directory. If the node finds
+ *   the file, the node removes it. If the file is missing, the result is undefined.
  */
-export async function lookThere(
+export async function statRemote(
   channel: Channel,
   path: string,
-  mark?: string,
-): Promise<DirectoryNumbers | undefined> {
-  const numbers = /^(\d+) (\d+)\n/.exec(await describe(channel, path, mark));
+  sentinelName?: string,
+): Promise<DirectoryId | undefined> {
+  const numbers = /^(\d+) (\d+)\n/.exec(await runDirectoryCheck(channel, path, sentinelName));
   return numbers ? { device: BigInt(numbers[1]!), inode: BigInt(numbers[2]!) } : undefined;
 }
 
-export async function readPlaceThere(channel: Channel): Promise<PlaceThere> {
-  const [, machine = '', bootId = '', ...lines] = (await describe(channel, '/', '')).split('\n');
+/**
+ * Returns the remote node's architecture, boot ID, node-local directories and mounts.
+ *
+ * @throws If the connection is lost.
+ */
+export async function readRemoteNodeInfo(channel: Channel): Promise<RemoteNodeInfo> {
+  const [, architecture = '', bootId = '', ...lines] = (
+    await runDirectoryCheck(channel, '/', '')
+  ).split('\n');
   return {
-    machine,
+    architecture,
     bootId,
-    named: lines.filter((line) => line.startsWith('/')).map((line) => line.trimEnd()),
-    mounts: lines.filter((line) => /^\d/.test(line)).join('\n'),
+    nodeDirectories: lines.filter((line) => line.startsWith('/')).map((line) => line.trimEnd()),
+    mountinfo: lines.filter((line) => /^\d/.test(line)).join('\n'),
   };
 }
 
-/** What the node prints; empty if it sees no such directory, or no such file. */
-function describe(channel: Channel, path: string, mark: string | undefined): Promise<string> {
-  const file = Buffer.from(`${path}/${mark}`);
-  const isThere = { kind: 'file', bytes: 0n, mtimeNs: 0n, ctimeNs: 0n, path: file } as const;
+/**
+ * Runs the runner's directory check and returns its output, which is empty if the directory or the
+ * sentinel file is missing.
+ *
+ * @param sentinelName An empty string requests the node's description (`RemoteNodeInfo`) instead of
+ *   a search for a sentinel file.
+ */
+function runDirectoryCheck(
+  channel: Channel,
+  path: string,
+  sentinelName: string | undefined,
+): Promise<string> {
+  const sentinelPath = Buffer.from(`${path}/${sentinelName}`);
+  const expectedFile = {
+    kind: 'file',
+    bytes: 0n,
+    mtimeNs: 0n,
+    ctimeNs: 0n,
+    path: sentinelPath,
+  } as const;
   const command = encodeCommand({
-    ...nothingSpecial,
-    arguments: [path, ...(mark === undefined ? [] : [mark])].map((word) => Buffer.from(word)),
-    variables: [],
+    ...commandDefaults,
+    arguments: [path, ...(sentinelName === undefined ? [] : [sentinelName])].map((arg) =>
+      Buffer.from(arg),
+    ),
+    environment: [],
     directory: Buffer.from('/'),
     umask: 0o022,
-    devNull: 0b101,
-    timeoutMs: DEADLINE_MS,
-    coherence: mark
+    devNull: 0b101, // stdin and stderr
+    timeoutMs: TIMEOUT_MS,
+    coherence: sentinelName
       ? {
-          limitMs: VISIBLE_MS,
+          limitMs: VISIBILITY_TIMEOUT_MS,
           isOnNetworkOnly: false,
           directoryInode: 0,
-          knownFiles: [encodeFileReport(isThere)],
+          argumentFiles: [encodeFileReport(expectedFile)],
         }
       : undefined,
   });
   return new Promise((resolve, reject) => {
     let output = '';
     const onLost = (): void => reject(new Error('the connection was lost'));
-    const job = channel.start(encodePlaced(command, { isSearch: true }), {
+    const job = channel.start(appendLaunchParameters(command, { isDirectoryCheck: true }), {
       onFrame(frame) {
         if (frame.type === 'data') output += Buffer.from(frame.bytes).toString();
         if (frame.type === 'exited') resolve(frame.status === 0 ? output : '');
         else if (frame.type === 'failed' || frame.type === 'timed-out') resolve('');
-        else if (frame.type === 'signalled' || frame.type === 'lost') onLost();
+        else if (frame.type === 'signaled' || frame.type === 'lost') onLost();
       },
-      onCut: onLost,
+      onDisconnect: onLost,
     });
     if (!job) onLost();
   });

@@ -1,53 +1,62 @@
-/** Files by which a node recognizes a directory of this machine (`shared-filesystems.ts`). */
+/**
+ * Creates and removes sentinel files, which prove that a remote node shares a local directory
+ * (`shared-filesystems.ts`).
+ */
 import { closeSync, openSync, readSync } from 'node:fs';
 import { open, readdir, readlink, rm, symlink } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 
-export type InTurn = <T>(device: bigint, work: () => Promise<T>) => Promise<T>;
+/** Runs `work` after all earlier work for the same device has settled. */
+export type DeviceMutex = <T>(device: bigint, work: () => Promise<T>) => Promise<T>;
 
 /**
- * Runs file operations one at a time for each file system.
+ * Creates a mutex that serializes file operations per filesystem.
  *
- * Node.js has four threads for file operations. Without this limit, a file server that hangs would
- * soon block them all, and with them unrelated commands.
+ * Node.js has four threads for file operations. Without the mutex, a hung NFS server would soon
+ * block all four, which would also stall commands that do not use that filesystem.
  */
-export function createTurns(): InTurn {
-  const last = new Map<bigint, Promise<unknown>>();
+export function createDeviceMutex(): DeviceMutex {
+  const lastWorkByDevice = new Map<bigint, Promise<unknown>>();
   return (device, work) => {
-    const turn = (last.get(device) ?? Promise.resolve()).then(work, work);
-    last.set(device, turn);
-    return turn;
+    const result = (lastWorkByDevice.get(device) ?? Promise.resolve()).then(work, work);
+    lastWorkByDevice.set(device, result);
+    return result;
   };
 }
 
 /**
- * The files have random names, and each exists for a moment only.
+ * Manages sentinel files, which have random names and exist only briefly.
  *
- * An agent that is killed cannot remove its files. So before it makes one, it makes a link to it
- * beside its socket, and removes that link last. The next agent removes the files that links of
- * dead agents lead to.
+ * A killed agent cannot remove its sentinel files. So the agent records each one as a symbolic link
+ * in the directory of the agent's socket. It creates the link before the sentinel file, and removes
+ * the link after the file. The next agent follows the links that dead agents left behind, and
+ * removes their sentinel files.
  */
-export interface MarkFiles {
-  /** Returns the file's name, or undefined if permission or space is missing. */
-  make(directory: Buffer): Promise<string | undefined>;
-  /** Succeeds also if the node has already removed the file. */
+export interface SentinelFiles {
+  /**
+   * Creates a sentinel file and returns its name. Returns undefined if that fails, as when the
+   * directory is not writable or the filesystem is full.
+   */
+  create(directory: Buffer): Promise<string | undefined>;
+  /** Removes a sentinel file. Succeeds even if the remote node has already removed it. */
   remove(directory: Buffer, name: string): Promise<void>;
 }
 
-export function createMarkFiles(socketPath: string): MarkFiles {
-  const linkTo = (name: string): string => `${socketPath}${name}.${process.pid}`;
+/** Creates the sentinel file manager of the agent that listens at `socketPath`. */
+export function createSentinelFiles(socketPath: string): SentinelFiles {
+  const getLinkPath = (name: string): string => `${socketPath}${name}.${process.pid}`;
 
   async function remove(directory: Buffer, name: string): Promise<void> {
-    // This fails if the directory has just become read-only; the file then stays.
-    await attempt(rm(pathOf(directory, name), { force: true }));
-    await attempt(rm(linkTo(name), { force: true }));
+    // This fails if the directory has just become read-only, in which case the file remains.
+    await succeeds(rm(joinPath(directory, name), { force: true }));
+    await succeeds(rm(getLinkPath(name), { force: true }));
   }
 
   return {
-    async make(directory) {
+    async create(directory) {
       const name = `.dsh-${randomName(8)}`;
-      await attempt(symlink(pathOf(directory, name), linkTo(name)));
-      if (await attempt(makeFile(pathOf(directory, name)))) return name;
+      await succeeds(symlink(joinPath(directory, name), getLinkPath(name)));
+      if (await succeeds(createFile(joinPath(directory, name)))) return name;
       await remove(directory, name);
       return undefined;
     },
@@ -55,28 +64,28 @@ export function createMarkFiles(socketPath: string): MarkFiles {
   };
 }
 
-/** Removes the files of killed agents that had the same socket. */
-export async function removeLeftMarks(socketPath: string): Promise<void> {
+/** Removes the sentinel files left by killed agents that used the same socket path. */
+export async function removeStaleSentinels(socketPath: string): Promise<void> {
   const names = await readdir(dirname(socketPath)).catch(() => []);
   for (const name of names) {
-    const end = name.startsWith(basename(socketPath)) && name.slice(basename(socketPath).length);
-    const pid = /^\.dsh-[0-9a-f]{16}\.(\d+)$/.exec(end || '')?.[1];
+    const suffix = name.startsWith(basename(socketPath)) && name.slice(basename(socketPath).length);
+    const pid = /^\.dsh-[0-9a-f]{16}\.(\d+)$/.exec(suffix || '')?.[1];
     if (pid === undefined || isAlive(Number(pid))) continue;
     const link = join(dirname(socketPath), name);
-    await attempt(readlink(link, 'buffer').then((mark) => rm(mark, { force: true })));
-    await attempt(rm(link, { force: true }));
+    await succeeds(readlink(link, 'buffer').then((sentinel) => rm(sentinel, { force: true })));
+    await succeeds(rm(link, { force: true }));
   }
 }
 
-function pathOf(directory: Buffer, name: string): Buffer {
+function joinPath(directory: Buffer, name: string): Buffer {
   return Buffer.concat([directory, Buffer.from(`/${name}`)]);
 }
 
-async function makeFile(path: Buffer): Promise<void> {
+async function createFile(path: Buffer): Promise<void> {
   await (await open(path, 'wx', 0o600)).close();
 }
 
-function attempt(work: Promise<unknown>): Promise<boolean> {
+function succeeds(work: Promise<unknown>): Promise<boolean> {
   return work.then(
     () => true,
     () => false,
@@ -92,8 +101,8 @@ function isAlive(pid: number): boolean {
 }
 
 /**
- * A name that nobody can guess, with two digits for each byte. Without node:crypto, which takes an agent
- * 6 ms to load.
+ * Returns an unguessable name with two hex digits per byte. Avoids node:crypto, which takes the
+ * agent 6 ms to load.
  */
 export function randomName(byteCount: number): string {
   const bytes = Buffer.alloc(byteCount);

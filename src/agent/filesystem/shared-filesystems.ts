@@ -1,198 +1,241 @@
 /**
- * Which directories a node has as well: the very same, not others of the same name.
+ * The shared filesystem check: compares the mounts of the local node and a remote node, to detect
+ * which filesystems they really share, as opposed to merely having the same paths.
  *
- * Names prove nothing, and neither do inode numbers and times: machines cloned from one image have equal ones. So
- * the agent makes a file with a random name here for a moment, and the node checks whether it sees that file
- * (`sentinel-files.ts`). It does so once for each file system and node. The result holds while the connection to the
- * node lasts and nothing is mounted on either side, so a warm command costs nothing.
+ * Paths prove nothing, and neither do inode numbers and timestamps, which are equal on nodes cloned
+ * from one image. So the agent briefly creates a sentinel file with a random name, and the remote
+ * node checks whether it sees that file (`sentinel-files.ts`). This happens once per filesystem and
+ * node. The result is cached until the channel closes or the mounts change on either side, so later
+ * commands need no check.
  */
 import { readFileSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
-import { setTimeout as pause } from 'node:timers/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { isInPersistentDirectory } from '../../system/private-directory.ts';
 import { readUser } from '../../system/user.ts';
 import type { Channel } from '../transport/channel.ts';
 import {
-  type DirectoryNumbers,
-  lookThere,
-  type PlaceThere,
-  readPlaceThere,
+  type DirectoryId,
+  statRemote,
+  type RemoteNodeInfo,
+  readRemoteNodeInfo,
 } from './remote-stat.ts';
-import type { InTurn, MarkFiles } from './sentinel-files.ts';
-import { findPoint, type Mounts, readMounts } from './mount-table.ts';
+import type { DeviceMutex, SentinelFiles } from './sentinel-files.ts';
+import { findMountPoint, type MountTable, parseMountTable } from './mount-table.ts';
 
-export interface Sharing {
-  /** Grows with each new comparison, so that the runner can refuse old results. */
-  readonly proof: number;
-  /** The node's kind of processor. */
-  readonly machine: string;
-  /** Directories of which commands use the node's own, as its administrator wants it. */
-  readonly named: readonly string[];
-  /** Where file systems begin, here or there, and whether the node has the very same. */
-  readonly points: ReadonlyMap<string, boolean>;
-}
-
-export interface SharedDirectories {
+/** The result of comparing the local mounts with those of a remote node. */
+export interface FilesystemSharing {
   /**
-   * Rejects if the connection is lost.
-   *
-   * @param refused what this has returned before, if the runner did not accept it: something was mounted there.
+   * The sequence number of this comparison. Each command carries this number, so that the runner
+   * can reject a command if the node's mounts have changed since the comparison.
    */
-  compare(channel: Channel, refused?: Sharing): Promise<Sharing>;
+  readonly mountGeneration: number;
+  /** The remote node's architecture. */
+  readonly architecture: string;
+  /** The directories that the node's administrator has declared node-local. */
+  readonly nodeDirectories: readonly string[];
+  /** Maps each local or remote mount point to whether both nodes have the same filesystem at it. */
+  readonly isSharedByMountPoint: ReadonlyMap<string, boolean>;
 }
 
-/** @param path without links. */
-export function isShared({ points }: Sharing, path: string): boolean {
-  return points.get(findPoint(points.keys(), path)) ?? false;
+/** Compares mounts with remote nodes and caches the results. */
+export interface SharingDetector {
+  /**
+   * Returns the comparison for a channel's node.
+   *
+   * @param stale An earlier result that the runner rejected because the node's mounts have changed.
+   * @throws If the connection is lost.
+   */
+  compare(channel: Channel, stale?: FilesystemSharing): Promise<FilesystemSharing>;
 }
 
-/** What a machine shows of itself. All have these directories, each its own. */
-export function isOfPlace(path: string): boolean {
-  const ofKernel = /^\/(?:proc|sys|dev|run|etc\/(?:hosts|hostname|resolv\.conf))(?:\/|$)/;
-  return ofKernel.test(path) || isInPersistentDirectory(path);
+/** Returns whether `path`, which must not contain symbolic links, is on a shared filesystem. */
+export function isShared({ isSharedByMountPoint }: FilesystemSharing, path: string): boolean {
+  return isSharedByMountPoint.get(findMountPoint(isSharedByMountPoint.keys(), path)) ?? false;
 }
 
-/** These directories are in the memory of each machine, so what a command leaves there would stay on the node. */
-export function isInMemory(path: string): boolean {
+/**
+ * Returns whether `path` is node-local, like /proc, /etc/hosts or dsh's own /var/tmp/dsh-UID, and
+ * so is never forwarded.
+ */
+export function isNodeLocalPath(path: string): boolean {
+  const nodeLocal = /^\/(?:proc|sys|dev|run|etc\/(?:hosts|hostname|resolv\.conf))(?:\/|$)/;
+  return nodeLocal.test(path) || isInPersistentDirectory(path);
+}
+
+/**
+ * Returns whether `path` is in /run or /dev/shm. Each node has its own in-memory filesystems at
+ * these paths, so the caller would not see files that a remote command wrote there.
+ */
+export function isInRunOrDevShm(path: string): boolean {
   return /^\/(?:run|dev\/shm)(?:\/|$)/.test(path);
 }
 
-export function createSharedDirectories(
-  markFiles: MarkFiles,
-  inTurn: InTurn,
+/**
+ * Creates a detector with an empty cache.
+ *
+ * @param timeoutMs How long to wait for each filesystem before treating it as not shared.
+ */
+export function createSharingDetector(
+  sentinels: SentinelFiles,
+  withDeviceLock: DeviceMutex,
   timeoutMs = SHARING_TIMEOUT_MS,
-): SharedDirectories {
-  interface Comparison {
-    readonly mounts: string;
-    readonly result: Promise<Sharing>;
+): SharingDetector {
+  interface CachedComparison {
+    readonly localMountinfo: string;
+    readonly result: Promise<FilesystemSharing>;
   }
-  const known = new Map<Channel, Comparison>();
-  let proofs = 0;
+  const cache = new Map<Channel, CachedComparison>();
+  let lastGeneration = 0;
 
   return {
-    async compare(channel, refused) {
-      const mounts = readFileSync('/proc/self/mountinfo', 'utf8');
-      const last = known.get(channel);
-      // If several commands were refused together, one starts a new comparison and the others share it.
-      if (last?.mounts === mounts && (!refused || (await last.result) !== refused))
-        return last.result;
-      if (!last) void channel.ended.then(() => known.delete(channel));
-      proofs += 1;
-      const forget = (): void => void known.delete(channel);
-      const result = compareMounts(channel, readMounts(mounts), proofs, {
-        markFiles,
-        inTurn,
+    async compare(channel, stale) {
+      const localMountinfo = readFileSync('/proc/self/mountinfo', 'utf8');
+      const cached = cache.get(channel);
+      // The runner may reject several commands because of the same stale result. The first of those
+      // commands starts a new comparison, and the others reuse that comparison.
+      if (cached?.localMountinfo === localMountinfo && (!stale || (await cached.result) !== stale))
+        return cached.result;
+      if (!cached) void channel.closed.then(() => cache.delete(channel));
+      lastGeneration += 1;
+      const invalidate = (): void => void cache.delete(channel);
+      const result = compareMounts(channel, parseMountTable(localMountinfo), lastGeneration, {
+        sentinels,
+        withDeviceLock,
         timeoutMs,
-        onLateAnswer: forget,
+        onSharedAfterTimeout: invalidate,
       });
-      known.set(channel, { mounts, result });
-      result.catch(forget);
+      cache.set(channel, { localMountinfo, result });
+      result.catch(invalidate);
       return result;
     },
   };
 }
 
-interface Tools {
-  readonly markFiles: MarkFiles;
-  readonly inTurn: InTurn;
+interface ComparisonContext {
+  readonly sentinels: SentinelFiles;
+  readonly withDeviceLock: DeviceMutex;
   readonly timeoutMs: number;
-  /** Of a file server, which shares something after all. */
-  readonly onLateAnswer: () => void;
+  /** Called when a filesystem that timed out turns out to be shared after all. */
+  readonly onSharedAfterTimeout: () => void;
 }
 
-/** A file server that does not answer, here or there, shares nothing until it does. */
+/** A filesystem that is unresponsive on either node counts as not shared until it responds. */
 const SHARING_TIMEOUT_MS = 1000;
 
 async function compareMounts(
   channel: Channel,
-  here: Mounts,
-  proof: number,
-  tools: Tools,
-): Promise<Sharing> {
-  const place = await readPlaceThere(channel);
-  const there = readMounts(place.mounts);
-  const isSame = createComparison(channel, here, there, place, tools);
-  const points = new Map<string, boolean>();
-  const paths = new Set(['/', '/run', '/dev/shm', ...here.keys(), ...there.keys()]);
+  localMounts: MountTable,
+  mountGeneration: number,
+  context: ComparisonContext,
+): Promise<FilesystemSharing> {
+  const remoteNode = await readRemoteNodeInfo(channel);
+  const remoteMounts = parseMountTable(remoteNode.mountinfo);
+  const checkShared = createSharingCheck(channel, localMounts, remoteMounts, remoteNode, context);
+  const isSharedByMountPoint = new Map<string, boolean>();
+  const paths = new Set(['/', '/run', '/dev/shm', ...localMounts.keys(), ...remoteMounts.keys()]);
   await Promise.all(
     [...paths].map(async (path) => {
-      if (isOfPlace(path) && path !== '/run' && path !== '/dev/shm') return;
-      const answer = isSame(path);
-      const found = await Promise.race([answer, pause(tools.timeoutMs, 'late', { ref: false })]);
-      if (found !== undefined) points.set(path, found === true);
-      if (found === 'late')
-        void answer.then(
-          (isThere) => isThere && tools.onLateAnswer(),
+      if (isNodeLocalPath(path) && path !== '/run' && path !== '/dev/shm') return;
+      const check = checkShared(path);
+      const checkResult = await Promise.race([
+        check,
+        sleep(context.timeoutMs, 'timed-out', { ref: false }),
+      ]);
+      if (checkResult !== undefined) isSharedByMountPoint.set(path, checkResult === true);
+      if (checkResult === 'timed-out')
+        void check.then(
+          (isSharedAfterAll) => isSharedAfterAll && context.onSharedAfterTimeout(),
           () => {},
         );
     }),
   );
-  return { proof, machine: place.machine, named: place.named, points };
-}
-
-/** The result takes a path. It resolves to undefined if there is nothing at that path here. */
-function createComparison(
-  channel: Channel,
-  here: Mounts,
-  there: Mounts,
-  { bootId }: PlaceThere,
-  { markFiles, inTurn }: Omit<Tools, 'onLateAnswer'>,
-): (path: string) => Promise<boolean | undefined> {
-  const isSameKernel = bootId === readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim();
-  const proven = new Map<string, Promise<boolean>>();
-  const { home } = readUser();
-
-  /** Undefined: the user may not make a file there. */
-  async function findMark(path: string, device: bigint): Promise<boolean | undefined> {
-    const name = await inTurn(device, () => markFiles.make(Buffer.from(path)));
-    if (name === undefined) return undefined;
-    const isSeen = await lookThere(channel, path, name).finally(() => {
-      void inTurn(device, () => markFiles.remove(Buffer.from(path), name));
-    });
-    return isSeen !== undefined;
-  }
-
-  /** Whether the two file systems are one. */
-  async function prove(
-    path: string,
-    own: DirectoryNumbers,
-    other: DirectoryNumbers,
-  ): Promise<boolean> {
-    // A new file changes a directory, and tar(1) complains if that happens while it reads the directory.
-    const isHome = (await lookHere(home, here, inTurn))?.device === own.device;
-    const byHome = isHome && (await lookThere(channel, home))?.device === other.device;
-    const isSeen =
-      (byHome && (await findMark(home, own.device))) || (await findMark(path, own.device));
-    if (isSeen !== undefined) return isSeen;
-    const source = serverOf(here, path);
-    return source === ''
-      ? isSameKernel && own.device === other.device
-      : source === serverOf(there, path);
-  }
-
-  return async (path) => {
-    const own = await lookHere(path, here, inTurn);
-    if (!own) return undefined;
-    const mounts = [here, there].map((each) => each.get(findPoint(each.keys(), path)));
-    if (!isSameKernel && !mounts.some((mount) => mount?.isNetwork)) return false;
-    const other = await lookThere(channel, path);
-    if (!other) return false;
-    // File systems of some kinds number their files differently on each machine.
-    if (own.inode !== other.inode) return (await findMark(path, own.device)) ?? false;
-    const pair = `${own.device} ${other.device}`;
-    if (!proven.has(pair)) proven.set(pair, prove(path, own, other));
-    return proven.get(pair)!;
+  return {
+    mountGeneration,
+    architecture: remoteNode.architecture,
+    nodeDirectories: remoteNode.nodeDirectories,
+    isSharedByMountPoint,
   };
 }
 
-async function lookHere(
+/**
+ * Creates a function that checks whether a path is shared. That function resolves with undefined if
+ * the path does not exist locally.
+ */
+function createSharingCheck(
+  channel: Channel,
+  localMounts: MountTable,
+  remoteMounts: MountTable,
+  { bootId }: RemoteNodeInfo,
+  { sentinels, withDeviceLock }: Omit<ComparisonContext, 'onSharedAfterTimeout'>,
+): (path: string) => Promise<boolean | undefined> {
+  const isSameKernel = bootId === readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim();
+  const resultsByDevicePair = new Map<string, Promise<boolean>>();
+  const { home } = readUser();
+
+  /**
+   * Creates a sentinel file in `path` and returns whether the remote node sees it. Returns
+   * undefined if the file cannot be created.
+   */
+  async function probeWithSentinel(path: string, device: bigint): Promise<boolean | undefined> {
+    const name = await withDeviceLock(device, () => sentinels.create(Buffer.from(path)));
+    if (name === undefined) return undefined;
+    const remoteDirectory = await statRemote(channel, path, name).finally(() => {
+      void withDeviceLock(device, () => sentinels.remove(Buffer.from(path), name));
+    });
+    return remoteDirectory !== undefined;
+  }
+
+  /** Returns whether the local and remote filesystems at `path` are the same. */
+  async function isSameFilesystem(
+    path: string,
+    local: DirectoryId,
+    remote: DirectoryId,
+  ): Promise<boolean> {
+    // If the home directory is on this filesystem, put the sentinel file there rather than in
+    // `path`. Creating a file modifies its directory, and tar(1) reports an error if a directory
+    // changes while being archived.
+    const containsLocalHome =
+      (await statLocal(home, localMounts, withDeviceLock))?.device === local.device;
+    const containsBothHomes =
+      containsLocalHome && (await statRemote(channel, home))?.device === remote.device;
+    const isSeen =
+      (containsBothHomes && (await probeWithSentinel(home, local.device))) ||
+      (await probeWithSentinel(path, local.device));
+    if (isSeen !== undefined) return isSeen;
+    // No sentinel file can be created, so compare the mount sources or device numbers instead.
+    const source = getNetworkSource(localMounts, path);
+    return source === ''
+      ? isSameKernel && local.device === remote.device
+      : source === getNetworkSource(remoteMounts, path);
+  }
+
+  return async (path) => {
+    const local = await statLocal(path, localMounts, withDeviceLock);
+    if (!local) return undefined;
+    const mounts = [localMounts, remoteMounts].map((each) =>
+      each.get(findMountPoint(each.keys(), path)),
+    );
+    if (!isSameKernel && !mounts.some((mount) => mount?.isNetwork)) return false;
+    const remote = await statRemote(channel, path);
+    if (!remote) return false;
+    // Some filesystem types assign different inode numbers on each node.
+    if (local.inode !== remote.inode) return (await probeWithSentinel(path, local.device)) ?? false;
+    const devicePair = `${local.device} ${remote.device}`;
+    if (!resultsByDevicePair.has(devicePair))
+      resultsByDevicePair.set(devicePair, isSameFilesystem(path, local, remote));
+    return resultsByDevicePair.get(devicePair)!;
+  };
+}
+
+async function statLocal(
   path: string,
-  here: Mounts,
-  inTurn: InTurn,
-): Promise<DirectoryNumbers | undefined> {
-  const device = here.get(findPoint(here.keys(), path))?.device ?? 0n;
+  localMounts: MountTable,
+  withDeviceLock: DeviceMutex,
+): Promise<DirectoryId | undefined> {
+  const device = localMounts.get(findMountPoint(localMounts.keys(), path))?.device ?? 0n;
   try {
-    const { dev, ino } = await inTurn(device, () => stat(path, { bigint: true }));
+    const { dev, ino } = await withDeviceLock(device, () => stat(path, { bigint: true }));
     return { device: dev, inode: ino };
   } catch {
     return undefined;
@@ -200,11 +243,11 @@ async function lookHere(
 }
 
 /**
- * `server:/path` or `//server/share`, as in proc(5). Loopback addresses do not count: they mean a
- * different machine on each node.
+ * Returns the mount's network source, `server:/path` or `//server/share`, or an empty string.
+ * Loopback addresses do not count, because they mean a different host on each node.
  */
-function serverOf(mounts: Mounts, path: string): string {
-  const source = mounts.get(findPoint(mounts.keys(), path))?.source ?? '';
-  const isServer = /^[^/]+:|^\/\//.test(source);
-  return isServer && !/^(?:\/\/)?(?:127\.|localhost|\[::1\])/.test(source) ? source : '';
+function getNetworkSource(mounts: MountTable, path: string): string {
+  const source = mounts.get(findMountPoint(mounts.keys(), path))?.source ?? '';
+  const namesServer = /^[^/]+:|^\/\//.test(source);
+  return namesServer && !/^(?:\/\/)?(?:127\.|localhost|\[::1\])/.test(source) ? source : '';
 }

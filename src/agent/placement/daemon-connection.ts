@@ -1,129 +1,171 @@
-/** A connection with dshd that is opened again when dshd was restarted, and the reservations made through it. */
+/**
+ * The agent's connection to dshd, and the reservations made through it. Both survive a restart of
+ * the daemon: the agent reconnects and registers its running jobs again.
+ */
 import { lstatSync } from 'node:fs';
 import { constants } from 'node:os';
-import type { EndFrame } from '../../core/wire/frame.ts';
+import type { FinalFrame } from '../../core/wire/frame.ts';
 import {
   connectDaemon,
   type DaemonLink,
-  daemonSocketPath,
+  daemonSocketPaths,
   type PlaceReply,
   type RunningJob,
 } from '../../system/control-client.ts';
 
-export interface Dshd extends DshdLinks {
-  /** For a job that dshd has placed. If dshd is restarted, the new one is told of the job. */
-  reserve(link: DaemonLink, job: number, terms: Terms): Reservation;
+/**
+ * A connection to the local daemon that reconnects as needed. It may use several _links_ over time;
+ * a `DaemonLink` is a single socket connection.
+ */
+export interface DaemonConnection extends ReconnectingLink {
+  /**
+   * Tracks a job that dshd has placed, so that the job can be registered again if dshd restarts.
+   * Returns a handle for the reservation that dshd has already made.
+   */
+  trackReservation(link: DaemonLink, job: number, details: JobDetails): Reservation;
 }
 
-interface DshdLinks {
-  ask<Reply>(question: Question<Reply>): Promise<Found<Reply>>;
-  /** Asks the daemon that follows the one that has just ended, unless `isOver` before that. */
-  askUntilBack(question: Question<PlaceReply>, isOver: () => boolean): Promise<Found<PlaceReply>>;
+interface ReconnectingLink {
+  /** Sends a request, connecting first if necessary. Never rejects. */
+  request<Reply>(send: DaemonRequest<Reply>): Promise<DaemonResponse<Reply>>;
+  /**
+   * Retries a request until a restarted daemon responds, `isCanceled` returns true, or a minute has
+   * passed.
+   */
+  requestAfterRestart(
+    send: DaemonRequest<PlaceReply>,
+    isCanceled: () => boolean,
+  ): Promise<DaemonResponse<PlaceReply>>;
   close(): void;
 }
 
-type Question<Reply> = (link: DaemonLink) => Promise<Reply>;
+type DaemonRequest<Reply> = (link: DaemonLink) => Promise<Reply>;
 
-type Found<Reply> =
+/** The daemon's reply and the link that delivered it, or the reason why no reply arrived. */
+type DaemonResponse<Reply> =
   | { readonly link: DaemonLink; readonly reply: Reply }
   | { readonly link: undefined; readonly reason: string };
 
-/** A place for a command on its node. The first `ended` or `unreachable` gives it back. */
+/**
+ * The resources reserved for a command on its node. They are freed by whichever of `release` and
+ * `reportUnreachable` is called first.
+ */
 export interface Reservation {
-  /** @param pid of the command, if it runs on another node. */
-  started(pid?: number): void;
-  ended(outcome?: string): void;
-  unreachable(): void;
+  /**
+   * Reports that the command has started. `pid` is the command's process ID, which is given only if
+   * a runner started the command.
+   */
+  reportStarted(pid?: number): void;
+  /** Releases the reservation. `outcome` is what `dshctl jobs` shows for the job. */
+  release(outcome?: string): void;
+  /** Releases the reservation and reports that the node was unreachable. */
+  reportUnreachable(): void;
 }
 
-/** What a new daemon must know of the command, besides its process and how long it has run. */
-type Terms = Omit<RunningJob, 'runMs' | 'pid'>;
+/** What a restarted daemon must know about a job, apart from its process ID and run time. */
+type JobDetails = Omit<RunningJob, 'runMs' | 'pid'>;
 
-interface Reserved {
-  readonly terms: Terms;
-  readonly sinceMs: number;
+interface TrackedJob {
+  readonly details: JobDetails;
+  readonly placedAtMs: number;
   link: DaemonLink;
-  job: number;
+  jobId: number;
   pid: number | undefined;
 }
 
-/** Within a minute, an upgrade or a reboot of the daemon is over. */
-const RESTART_PAUSE_MS = 500;
-const RESTART_TRIES = 120;
+/** Retry for a minute, which is enough for the daemon to be upgraded or restarted. */
+const RECONNECT_INTERVAL_MS = 500;
+const RECONNECT_ATTEMPTS = 120;
 
-/** @param environment of the calls; its variables say where to look for the socket. */
-export function createDshd(
+/**
+ * Creates a connection that is opened on first use.
+ *
+ * @param environment The caller's environment, whose DSH_SOCKET may name the socket.
+ * @param socketPaths The sockets to try, in order of preference.
+ */
+export function createDaemonConnection(
   environment: NodeJS.ProcessEnv,
-  paths: readonly string[] = daemonSocketPath(environment),
-): Dshd {
-  const reserved = new Set<Reserved>();
-  const links = createLinks(environment, paths, (link) => {
-    for (const each of reserved) if (each.link === link) void resume(each);
+  socketPaths: readonly string[] = daemonSocketPaths(environment),
+): DaemonConnection {
+  const trackedJobs = new Set<TrackedJob>();
+  const reconnectingLink = createReconnectingLink(environment, socketPaths, (link) => {
+    for (const tracked of trackedJobs) if (tracked.link === link) void registerAgain(tracked);
   });
 
-  async function resume(each: Reserved): Promise<void> {
-    const { terms, sinceMs } = each;
-    const found = await links.askUntilBack(
-      (link) => link.resume({ ...terms, runMs: Date.now() - sinceMs, pid: each.pid }),
-      () => !reserved.has(each),
+  async function registerAgain(tracked: TrackedJob): Promise<void> {
+    const { details, placedAtMs } = tracked;
+    const response = await reconnectingLink.requestAfterRestart(
+      (link) => link.resume({ ...details, runMs: Date.now() - placedAtMs, pid: tracked.pid }),
+      () => !trackedJobs.has(tracked),
     );
-    if (!found.link || found.reply.op !== 'placed') return;
-    each.link = found.link;
-    each.job = found.reply.job;
-    // The command may have ended before the answer came.
-    if (!reserved.has(each)) each.link.ended(each.job);
+    if (!response.link || response.reply.op !== 'placed') return;
+    tracked.link = response.link;
+    tracked.jobId = response.reply.job;
+    // The command may have exited before the response arrived.
+    if (!trackedJobs.has(tracked)) tracked.link.reportFinished(tracked.jobId);
   }
 
   return {
-    ...links,
-    reserve(link, job, terms) {
-      const own: Reserved = { terms, sinceMs: Date.now(), link, job, pid: undefined };
-      let isStartTold = false;
-      reserved.add(own);
+    ...reconnectingLink,
+    trackReservation(link, job, details) {
+      const tracked: TrackedJob = {
+        details,
+        placedAtMs: Date.now(),
+        link,
+        jobId: job,
+        pid: undefined,
+      };
+      let isStartReported = false;
+      trackedJobs.add(tracked);
       return {
-        started(pid) {
-          own.pid = pid;
-          if (pid === undefined) return own.link.started(own.job);
-          // If the command ends within this turn, one message tells both.
+        reportStarted(pid) {
+          tracked.pid = pid;
+          if (pid === undefined) return tracked.link.reportStarted(tracked.jobId);
+          // Defer the report. If the command's exit arrives in the same event loop iteration,
+          // `release` then reports both the start and the exit in one message.
           process.nextTick(() => {
-            isStartTold = true;
-            if (reserved.has(own)) own.link.started(own.job, pid);
+            isStartReported = true;
+            if (trackedJobs.has(tracked)) tracked.link.reportStarted(tracked.jobId, pid);
           });
         },
-        ended(outcome) {
-          if (!reserved.delete(own)) return;
-          own.link.ended(own.job, outcome, isStartTold ? undefined : own.pid);
+        release(outcome) {
+          if (!trackedJobs.delete(tracked)) return;
+          tracked.link.reportFinished(
+            tracked.jobId,
+            outcome,
+            isStartReported ? undefined : tracked.pid,
+          );
         },
-        unreachable() {
-          if (reserved.delete(own)) own.link.unreachable(own.job);
+        reportUnreachable() {
+          if (trackedJobs.delete(tracked)) tracked.link.reportUnreachable(tracked.jobId);
         },
       };
     },
   };
 }
 
-/** Keeps one connection to the daemon, and opens a new one when that is gone. */
-function createLinks(
+/** Maintains one current link to the daemon, and opens a new link after the current one closes. */
+function createReconnectingLink(
   environment: NodeJS.ProcessEnv,
-  paths: readonly string[],
+  socketPaths: readonly string[],
   onClose: (link: DaemonLink) => void,
-): DshdLinks {
+): ReconnectingLink {
   const links = new Set<DaemonLink>();
   let connecting: Promise<DaemonLink | undefined> | undefined;
-  let firstSocket: number | undefined;
+  let preferredSocketInode: number | undefined;
   let isClosed = false;
 
   function connect(): Promise<DaemonLink | undefined> {
-    firstSocket = readInode(paths[0]!);
-    const attempt = connectDaemon(paths, environment).then((link) => {
-      const forget = (): void => {
+    preferredSocketInode = readInode(socketPaths[0]!);
+    const attempt = connectDaemon(socketPaths, environment).then((link) => {
+      const clearAttempt = (): void => {
         if (connecting === attempt) connecting = undefined;
       };
       if (link) links.add(link);
-      else forget();
+      else clearAttempt();
       link?.onClose(() => {
         links.delete(link);
-        forget();
+        clearAttempt();
         onClose(link);
       });
       return link;
@@ -131,21 +173,25 @@ function createLinks(
     return attempt;
   }
 
-  async function ask<Reply>(question: Question<Reply>): Promise<Found<Reply>> {
+  async function request<Reply>(send: DaemonRequest<Reply>): Promise<DaemonResponse<Reply>> {
     let reason = '';
-    // A cluster that `dshctl up` has made since then takes precedence. The old connection stays open,
-    // because its jobs still run.
-    if (paths.length > 1 && readInode(paths[0]!) !== firstSocket) connecting = undefined;
-    // A broken connection may only mean that the daemon was restarted, so a second attempt follows.
+    // If the preferred socket has changed since the last connection attempt, `dshctl up` has
+    // created a new cluster, so connect to that cluster's daemon. The old link stays open, because
+    // jobs that were placed through it may still be running.
+    if (socketPaths.length > 1 && readInode(socketPaths[0]!) !== preferredSocketInode)
+      connecting = undefined;
+    // A broken connection may only mean that the daemon was restarted, so try twice.
     for (let attempts = 0; attempts < 2; attempts += 1) {
       connecting ??= connect();
       const attempt = connecting;
       const link = await attempt;
-      if (!link) return { link: undefined, reason: `no dshd answers at ${paths.join(' or ')}` };
+      if (!link)
+        return { link: undefined, reason: `dshd is not running at ${socketPaths.join(' or ')}` };
       try {
-        return { link, reply: await question(link) };
+        return { link, reply: await send(link) };
       } catch (error) {
         reason = (error as Error).message;
+        // Retry only if the link has closed. In that case, `connecting` has been reset.
         if (connecting === attempt) break;
       }
     }
@@ -153,15 +199,19 @@ function createLinks(
   }
 
   return {
-    ask,
-    async askUntilBack(question, isOver) {
-      let found: Found<PlaceReply> = { link: undefined, reason: '' };
-      const isUseless = (): boolean => isClosed || isOver();
-      for (let tries = 0; !found.link && tries < RESTART_TRIES && !isUseless(); tries += 1) {
-        await new Promise((resolve) => setTimeout(resolve, RESTART_PAUSE_MS));
-        if (!isUseless()) found = await ask(question);
+    request,
+    async requestAfterRestart(send, isCanceled) {
+      let response: DaemonResponse<PlaceReply> = { link: undefined, reason: '' };
+      const shouldGiveUp = (): boolean => isClosed || isCanceled();
+      for (
+        let tries = 0;
+        !response.link && tries < RECONNECT_ATTEMPTS && !shouldGiveUp();
+        tries += 1
+      ) {
+        await new Promise((resolve) => setTimeout(resolve, RECONNECT_INTERVAL_MS));
+        if (!shouldGiveUp()) response = await request(send);
       }
-      return found;
+      return response;
     },
     close() {
       isClosed = true;
@@ -179,12 +229,12 @@ function readInode(path: string): number | undefined {
   }
 }
 
-/** How a command ended, in one or two words, as dshd shows it. */
-export function describeEnd(frame: EndFrame): string {
+/** Returns a command's outcome in one or two words, as dshd displays it. */
+export function formatOutcome(frame: FinalFrame): string {
   switch (frame.type) {
     case 'exited':
       return String(frame.status);
-    case 'signalled':
+    case 'signaled':
       return signalNames.get(frame.signal) ?? `signal ${frame.signal}`;
     case 'failed':
       return 'not started';
@@ -196,7 +246,8 @@ export function describeEnd(frame: EndFrame): string {
 }
 
 const signalNames = new Map(
-  // Some signals have two names; the first one is the usual one.
+  // Some signals have two names, and the usual one is listed first. A Map keeps the last entry for
+  // a key, so reverse the list.
   Object.entries(constants.signals)
     .toReversed()
     .map(([name, number]) => [number, name]),

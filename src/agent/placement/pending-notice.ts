@@ -1,91 +1,125 @@
-/** What the user of a waiting command reads: why it waits, and where it runs in the end. */
+/**
+ * Tells the user why a queued command is still pending and, eventually, which node was chosen for
+ * it.
+ */
 import type { GrantedGpu } from '../../core/gpus.ts';
 import { formatDuration } from '../../core/text/quantity.ts';
 import type { Reservation } from './daemon-connection.ts';
 import type { JobRequest } from '../request.ts';
 
-export interface WaitingNotice {
-  /** How long the command has waited. */
+/** Tracks one command's wait in the queue, and sends notices about it to the client. */
+export interface PendingNotifier {
+  /** Returns how long the command has been pending, in whole milliseconds. */
   waitedMs(): number;
-  /** It waits, and may be withdrawn by ending the reservation. */
-  onWaiting(reservation: Reservation, reason: string): void;
-  isOver(): boolean;
-  /** A node has been found. */
-  end(place: { readonly node: string; readonly gpus?: readonly GrantedGpu[] | undefined }): void;
+  /**
+   * Records a new pending reason.
+   *
+   * @param reservation The command's place in the queue; no resources are reserved yet. Releasing
+   *   it withdraws the command from the queue.
+   */
+  onPending(reservation: Reservation, reason: string): void;
+  /**
+   * Returns true if the command no longer needs a node, because the client has disconnected or the
+   * agent has given up on the command (`Invocation.isAbandoned`).
+   */
+  isCanceled(): boolean;
+  /** Records that the command has been placed. */
+  onPlaced(placement: {
+    readonly node: string;
+    readonly gpus?: readonly GrantedGpu[] | undefined;
+  }): void;
 }
 
-/** Who waits for less than this needs no message. */
-const SILENT_MS = 1000;
-const CPU_SILENT_MS = 3000;
-/** Many may wait in one terminal, and each release of a GPU changes all their reasons. */
-const AGAIN_MS = 30_000;
-/** Nodes offer what is free within this time. After it, a detached job counts as waiting. */
-const ACCEPT_MS = 20;
+/** How long a command waits before its first notice, if it is a GPU job or was run with -v. */
+const DETAILED_NOTICE_DELAY_MS = 1000;
+/** How long any other command waits before its notice. */
+const BRIEF_NOTICE_DELAY_MS = 3000;
+/**
+ * The shortest time between two notices about one command. Many commands may be pending in one
+ * terminal, and each released GPU changes the pending reason of every one.
+ */
+const UPDATE_INTERVAL_MS = 30_000;
+/**
+ * How long a detached job is pending before the agent calls `sendAccepted`, which lets `dsh
+ * --detach` return. The delay gives a node with free resources time to make an offer, so that a job
+ * that can start at once is not reported as pending.
+ */
+const ACCEPT_DELAY_MS = 20;
 
-/** The command that waits. */
-interface WaitingCall {
+/**
+ * The parts of an `Invocation` (`run-on-node.ts`) that the notifier uses, plus the command's
+ * reservation.
+ */
+interface PendingInvocation {
   readonly request: Pick<JobRequest, 'wait' | 'verbosity' | 'isUnderMake'>;
   reply(frame: { readonly type: 'notice'; readonly message: string }): void;
   reservation: Reservation | undefined;
-  readonly accept?: (() => void) | undefined;
-  readonly isGone: boolean;
+  readonly sendAccepted?: (() => void) | undefined;
+  readonly isAbandoned: boolean;
 }
 
-export function createWaitingNotice(call: WaitingCall): WaitingNotice {
-  const { wait, verbosity, isUnderMake } = call.request;
-  // Otherwise one line says that it waits.
+/** Creates the notifier for a command that may have to queue. */
+export function createPendingNotifier(invocation: PendingInvocation): PendingNotifier {
+  const { wait, verbosity, isUnderMake } = invocation.request;
+  // Only GPU jobs and commands run with -v get repeated notices. Other commands get a single
+  // notice, which says that they are pending.
   const isDetailed = (wait?.gpus ?? 0) > 0 || verbosity > 0;
-  // Hundreds of compilers may wait for a CPU in a build.
-  let isWanted = isDetailed || !isUnderMake;
-  let sinceMs: number | undefined;
-  let timer: NodeJS.Timeout | undefined;
-  let acceptance: NodeJS.Timeout | undefined;
+  // Under make, omit even that notice, because hundreds of compilers may be waiting for a CPU.
+  let isEnabled = isDetailed || !isUnderMake;
+  let pendingSinceMs: number | undefined;
+  let noticeTimer: NodeJS.Timeout | undefined;
+  let acceptTimer: NodeJS.Timeout | undefined;
   let reason = '';
-  let told: string | undefined;
+  let reportedReason: string | undefined;
 
-  function say(message: string): void {
-    if (isWanted) call.reply({ type: 'notice', message });
-    isWanted = isDetailed;
+  function notify(message: string): void {
+    if (isEnabled) invocation.reply({ type: 'notice', message });
+    isEnabled = isDetailed;
   }
 
-  function tell(): void {
-    timer = undefined;
-    if (!call.isGone && reason !== told) say(`waiting for ${reason}`);
-    told = reason;
+  function reportReason(): void {
+    noticeTimer = undefined;
+    if (!invocation.isAbandoned && reason !== reportedReason) notify(`waiting for ${reason}`);
+    reportedReason = reason;
   }
 
   function waitedMs(): number {
-    return sinceMs === undefined ? 0 : Math.round(performance.now() - sinceMs);
+    return pendingSinceMs === undefined ? 0 : Math.round(performance.now() - pendingSinceMs);
   }
 
   return {
     waitedMs,
-    isOver: () => call.isGone,
-    onWaiting(reservation, newReason) {
-      sinceMs ??= performance.now();
+    isCanceled: () => invocation.isAbandoned,
+    onPending(reservation, newReason) {
+      pendingSinceMs ??= performance.now();
       reason = newReason;
-      if (call.accept) acceptance ??= setTimeout(call.accept, ACCEPT_MS);
-      if (call.isGone) reservation.ended();
-      else call.reservation = reservation;
-      const firstMs = isDetailed ? SILENT_MS : CPU_SILENT_MS;
-      timer ??= setTimeout(tell, told === undefined ? firstMs : AGAIN_MS);
+      if (invocation.sendAccepted)
+        acceptTimer ??= setTimeout(invocation.sendAccepted, ACCEPT_DELAY_MS);
+      if (invocation.isAbandoned) reservation.release();
+      else invocation.reservation = reservation;
+      const firstDelayMs = isDetailed ? DETAILED_NOTICE_DELAY_MS : BRIEF_NOTICE_DELAY_MS;
+      noticeTimer ??= setTimeout(
+        reportReason,
+        reportedReason === undefined ? firstDelayMs : UPDATE_INTERVAL_MS,
+      );
     },
-    end({ node, gpus }) {
-      clearTimeout(timer);
-      clearTimeout(acceptance);
-      acceptance = undefined;
-      // Another job may have taken the GPU, and then the command waits again.
-      timer = undefined;
-      told = undefined;
-      if (isDetailed && waitedMs() >= SILENT_MS) {
-        say(`${node}${gpus ? nameGpus(gpus) : ''}, after ${formatDuration(waitedMs())}`);
+    onPlaced({ node, gpus }) {
+      clearTimeout(noticeTimer);
+      clearTimeout(acceptTimer);
+      acceptTimer = undefined;
+      // Reset the notices, because the command may become pending again. That happens if another
+      // job locks the chosen GPU before the command starts.
+      noticeTimer = undefined;
+      reportedReason = undefined;
+      if (isDetailed && waitedMs() >= DETAILED_NOTICE_DELAY_MS) {
+        notify(`${node}${gpus ? formatGpuSuffix(gpus) : ''}, after ${formatDuration(waitedMs())}`);
       }
     },
   };
 }
 
-/** `, GPU 2` or `, GPUs 0 and 3`. */
-function nameGpus(gpus: readonly GrantedGpu[]): string {
+/** Returns a suffix such as `, GPU 2` or `, GPUs 0 and 3`. */
+function formatGpuSuffix(gpus: readonly GrantedGpu[]): string {
   const numbers = gpus.map(({ index }) => String(index));
   const last = numbers.pop();
   return numbers.length === 0 ? `, GPU ${last}` : `, GPUs ${numbers.join(', ')} and ${last}`;

@@ -1,145 +1,181 @@
-/** Where a command runs: asks dshd, and handles the case that there is none. */
+/**
+ * Requests a node for a command from dshd, and falls back to the local node if no daemon is
+ * running.
+ */
 import { availableParallelism, hostname, loadavg } from 'node:os';
 import type { GrantedGpu } from '../../core/gpus.ts';
-import { shareOf } from '../../core/load/reservation-table.ts';
+import { toAllocation } from '../../core/load/reservation-table.ts';
 import { LABEL_COMMAND_MAX } from '../../core/wire/constraints.ts';
 import type { JobLabel } from '../../core/wire/control-request.ts';
 import { peekArguments } from '../../core/wire/command.ts';
 import type { DaemonLink } from '../../system/control-client.ts';
 import { readUser } from '../../system/user.ts';
-import { createDshd, type Dshd, type Reservation } from './daemon-connection.ts';
+import {
+  createDaemonConnection,
+  type DaemonConnection,
+  type Reservation,
+} from './daemon-connection.ts';
 import type { NodeLoad } from '../recipes/build-throttle.ts';
 import type { JobRequest } from '../request.ts';
-import { createTunnelKeeper } from '../transport/tunnels.ts';
-import type { WaitingNotice } from './pending-notice.ts';
+import { createTunnelMaintainer } from '../transport/tunnels.ts';
+import type { PendingNotifier } from './pending-notice.ts';
 
-export type Place = NodePlace | HerePlace | { readonly kind: 'refused'; readonly reason: string };
+/** The result of a placement request. */
+export type Placement =
+  | RunnerPlacement
+  | ClientPlacement
+  | { readonly kind: 'refused'; readonly reason: string };
 
-interface Chosen {
+interface ChosenNode {
   readonly node: string;
   readonly reservation: Reservation;
-  /** For `-vv`: lines that say why. */
+  /** The lines that `dsh -vv` prints to explain why this node was chosen. */
   readonly explanation?: readonly string[];
-  /** What the user should know once. */
+  /** A notice to show once per terminal session. */
   readonly notice?: string;
 }
 
-export interface NodePlace extends Chosen {
-  readonly kind: 'node';
+/** A placement in which a runner starts the command. */
+export interface RunnerPlacement extends ChosenNode {
+  readonly kind: 'runner';
+  /** The node's name or address, as the remote shell expects it. */
   readonly destination: string;
   readonly nice?: number | undefined;
   readonly gpus?: readonly GrantedGpu[] | undefined;
-  /** It is this node. Only the runner can take GPUs, but it needs no remote shell here. */
-  readonly isHere: boolean;
+  /**
+   * Whether this is the local node. A local GPU job also needs a runner, because only a runner can
+   * lock GPUs. That runner is started without ssh.
+   */
+  readonly isLocal: boolean;
 }
 
-/** The client runs the command itself. */
-interface HerePlace extends Chosen {
-  readonly kind: 'here';
+/** A placement on the local node, in which the client runs the command itself. */
+interface ClientPlacement extends ChosenNode {
+  readonly kind: 'client';
 }
 
+/** The agent's interface to the daemon's placement service. */
 export interface Placer {
   /**
-   * @param excluded nodes that the request excludes, and nodes already tried.
-   * @param isOnlyHere no other node has the command's directories.
+   * Requests a node and reserves resources on it. With --wait, resolves only when the job leaves
+   * the queue.
+   *
+   * @param excluded The nodes that the request excludes, and those already tried.
+   * @param isLocalOnly Whether to request the local node, because no remote node can access the
+   *   command's directories. Ignored if the user named nodes, or if the local node is excluded.
+   * @param pendingNotifier Undefined unless the job may be queued.
    */
-  place(
+  requestNode(
     request: JobRequest,
     excluded: ReadonlySet<string>,
-    isOnlyHere: boolean,
-    waiting: WaitingNotice | undefined,
-  ): Promise<Place>;
-  /** This node, and the others that take commands. */
+    isLocalOnly: boolean,
+    pendingNotifier: PendingNotifier | undefined,
+  ): Promise<Placement>;
+  /** Returns the local node and the remote nodes that accept commands. */
   listNodes(request: JobRequest, excluded?: readonly string[]): Promise<readonly NodeLoad[]>;
-  findOwnName(request: JobRequest): Promise<string>;
+  /** Returns the local node's name in the cluster, or the hostname if no daemon is running. */
+  getLocalNodeName(request: JobRequest): Promise<string>;
   close(): void;
 }
 
-const noReservation: Reservation = { started() {}, ended() {}, unreachable() {} };
+const noReservation: Reservation = { reportStarted() {}, release() {}, reportUnreachable() {} };
 
-/** @param environment the agent's, for a new ssh. */
+/**
+ * Creates a placer, which connects to daemons on demand.
+ *
+ * @param environment The base environment for the ssh processes of tunnels.
+ */
 export function createPlacer(environment: NodeJS.ProcessEnv): Placer {
-  const keepTunnels = createTunnelKeeper(environment);
-  const daemons = new Map<string, Dshd>();
+  const ensureTunnels = createTunnelMaintainer(environment);
+  const daemonConnections = new Map<string, DaemonConnection>();
 
   /**
-   * Each call uses the daemon that its own variables name.
+   * Returns the connection to the daemon. DSH_SOCKET in the request's environment may select the
+   * daemon.
    *
-   * If a client could not reach a node, the daemon avoids that node for this client for a while.
-   * Another remote shell may well reach it, so each remote shell has its own connection.
+   * When the agent reports a node as unreachable, the daemon temporarily avoids that node for all
+   * requests on the same connection. A different remote shell might still reach the node, so the
+   * agent opens a separate daemon connection for each remote shell.
    */
-  function findDaemon({ remoteShell, variables }: JobRequest): Dshd {
-    const { DSH_SOCKET } = variables;
-    const key = [DSH_SOCKET, ...remoteShell].join('\0');
-    const daemon = daemons.get(key) ?? createDshd({ DSH_SOCKET });
-    daemons.set(key, daemon);
+  function getDaemonConnection(request: JobRequest): DaemonConnection {
+    const { DSH_SOCKET } = request.environment;
+    const key = [DSH_SOCKET, ...request.remoteShell].join('\0');
+    const daemon = daemonConnections.get(key) ?? createDaemonConnection({ DSH_SOCKET });
+    daemonConnections.set(key, daemon);
     return daemon;
   }
 
   return {
-    async place(request, excluded, isOnlyHere, waiting) {
-      const share = shareOf(request);
-      const daemon = findDaemon(request);
-      const label = labelOf(request);
-      const question = async (link: DaemonLink) => {
-        await keepTunnels(link, request);
-        const own = isOnlyHere && request.only.length === 0 ? (await link.about()).node : '';
-        const only = own === '' || excluded.has(own) ? request.only : [own];
-        const plain = { only, exclude: [...excluded], ...share };
-        if (!waiting) return link.place(plain, label);
-        const wait = { ...request.wait!, waitedMs: waiting.waitedMs() };
-        return link.place({ ...plain, wait }, label, ({ job, reason }) =>
-          waiting.onWaiting({ ...noReservation, ended: () => link.ended(job) }, reason),
+    async requestNode(request, excluded, isLocalOnly, pendingNotifier) {
+      const allocation = toAllocation(request);
+      const daemon = getDaemonConnection(request);
+      const label = createLabel(request);
+      const sendPlaceRequest = async (link: DaemonLink) => {
+        await ensureTunnels(link, request);
+        const localNode = isLocalOnly && request.only.length === 0 ? (await link.about()).node : '';
+        const only = localNode === '' || excluded.has(localNode) ? request.only : [localNode];
+        const constraints = { only, exclude: [...excluded], ...allocation };
+        if (!pendingNotifier) return link.place(constraints, label);
+        const wait = { ...request.wait!, waitedMs: pendingNotifier.waitedMs() };
+        return link.place({ ...constraints, wait }, label, ({ job, reason }) =>
+          pendingNotifier.onPending(
+            { ...noReservation, release: () => link.reportFinished(job) },
+            reason,
+          ),
         );
       };
-      let answer = await daemon.ask(question);
-      // A request that waits survives a restart of the daemon.
-      if (!answer.link && waiting && waiting.waitedMs() > 0) {
-        answer = await daemon.askUntilBack(question, waiting.isOver);
+      let response = await daemon.request(sendPlaceRequest);
+      // A queued request survives a restart of the daemon.
+      if (!response.link && pendingNotifier && pendingNotifier.waitedMs() > 0) {
+        response = await daemon.requestAfterRestart(sendPlaceRequest, pendingNotifier.isCanceled);
       }
-      if (!answer.link) return placeAlone(request, answer.reason);
-      const { link, reply } = answer;
+      if (!response.link) return placeWithoutDaemon(request, response.reason);
+      const { link, reply } = response;
       if (reply.op === 'refused') return { kind: 'refused', reason: reply.reason };
-      const { job, node, destination, gpus, here, nice } = reply;
+      const { job, node, destination, gpus, isLocal, nice } = reply;
       const chosen = {
         node,
-        reservation: daemon.reserve(link, job, { node, ...share, label }),
-        explanation: request.verbosity < 2 ? [] : await explain(link, job),
+        reservation: daemon.trackReservation(link, job, { node, ...allocation, label }),
+        explanation: request.verbosity < 2 ? [] : await requestExplanation(link, job),
       };
-      if (here && !gpus) return { kind: 'here', ...chosen };
-      return { kind: 'node', destination, gpus, nice, isHere: here, ...chosen };
+      if (isLocal && !gpus) return { kind: 'client', ...chosen };
+      return { kind: 'runner', destination, gpus, nice, isLocal, ...chosen };
     },
     async listNodes(request, excluded = []) {
-      const found = await findDaemon(request).ask(async (link) => {
-        await keepTunnels(link, request);
+      const response = await getDaemonConnection(request).request(async (link) => {
+        await ensureTunnels(link, request);
         return link.nodes();
       });
-      if (!found.link) return [{ cpus: availableParallelism(), load: loadavg()[0]! }];
-      return found.reply.filter(
+      if (!response.link) return [{ cpus: availableParallelism(), load: loadavg()[0]! }];
+      return response.reply.filter(
         ({ name, state, self }) => self || (state === 'ok' && !excluded.includes(name)),
       );
     },
-    async findOwnName(request) {
-      const found = await findDaemon(request).ask((link) => link.about());
-      return found.link ? found.reply.node : hostname();
+    async getLocalNodeName(request) {
+      const response = await getDaemonConnection(request).request((link) => link.about());
+      return response.link ? response.reply.node : hostname();
     },
     close() {
-      for (const daemon of daemons.values()) daemon.close();
+      for (const daemon of daemonConnections.values()) daemon.close();
     },
   };
 }
 
-/** How the job appears to other users, with as much of the command as DSH_SHOW allows. */
-function labelOf({ command, variables, callerPid, detached }: JobRequest): JobLabel {
-  const show = variables['DSH_SHOW'] || 'command';
+/**
+ * Returns the job's label: the user name, command line and IDs that dshd shows to other users.
+ * DSH_SHOW selects how much of the command the label reveals: the value `command` reveals all
+ * arguments, and `program` reveals only the program name.
+ */
+function createLabel({ command, environment, clientPid, detached }: JobRequest): JobLabel {
+  const visibility = environment['DSH_SHOW'] || 'command';
   // An unknown value hides the whole command, so that a typo reveals nothing.
-  const wordsMax = show === 'command' ? Infinity : show === 'program' ? 1 : 0;
-  const words = peekArguments(command, LABEL_COMMAND_MAX).slice(0, wordsMax);
-  const shown = words.map((word) => Buffer.from(word).toString()).join(' ');
+  const argsMax = visibility === 'command' ? Infinity : visibility === 'program' ? 1 : 0;
+  const args = peekArguments(command, LABEL_COMMAND_MAX).slice(0, argsMax);
+  const text = args.map((arg) => Buffer.from(arg).toString()).join(' ');
   return {
     user: (userName ??= readUser().name),
-    command: shown.slice(0, LABEL_COMMAND_MAX),
-    ...(callerPid > 0 && { callerPid }),
+    command: text.slice(0, LABEL_COMMAND_MAX),
+    ...(clientPid > 0 && { clientPid }),
     ...(detached !== undefined && { detached }),
   };
 }
@@ -147,23 +183,24 @@ function labelOf({ command, variables, callerPid, detached }: JobRequest): JobLa
 let userName: string | undefined;
 
 /**
- * Without a daemon only our own name has a meaning. If the user asked for certain nodes, running
- * here would be wrong.
+ * Places a command when no daemon is running. Only the local node is known then, so the command
+ * runs locally. It is refused instead if the user required a cluster, a queue or specific nodes.
  */
-function placeAlone(request: JobRequest, reason: string): Place {
+function placeWithoutDaemon(request: JobRequest, reason: string): Placement {
   const { requireCluster, wait, only } = request;
   if (requireCluster || wait) return { kind: 'refused', reason };
   if (only.length > 0) return { kind: 'refused', reason: `${reason}, so no node can be chosen` };
-  const notice = `${reason}; running here (dshctl doctor says why)`;
-  return { kind: 'here', node: hostname(), reservation: noReservation, notice };
+  const notice = `${reason}; running locally (run dshctl doctor to find out why)`;
+  return { kind: 'client', node: hostname(), reservation: noReservation, notice };
 }
 
-/** The command runs without an explanation if the daemon has none. */
-async function explain(link: DaemonLink, job: number): Promise<readonly string[]> {
+/** Returns the explanation for `-vv`. If the daemon has none, the command runs without it. */
+async function requestExplanation(link: DaemonLink, job: number): Promise<readonly string[]> {
   const reply = await link.explain(job).catch(() => undefined);
   if (reply?.op !== 'explained') return [];
-  // Only `dsh -vv` needs the table library, so it must not slow down the agent's start.
-  // A rebuild may have removed the chunk, which must not fail a command that already has its node.
+  // Import the table library lazily, because only `dsh -vv` needs it and it would slow down the
+  // agent's start. The import fails if dsh was rebuilt since the agent started, but the command
+  // already has a node and should still run.
   const table = await import('../../core/placement/decision-table.ts').catch(() => undefined);
-  return table?.explainChoice(reply.decision) ?? ['cannot explain the choice; reinstall dsh'];
+  return table?.formatDecision(reply.decision) ?? ['cannot explain the choice; reinstall dsh'];
 }

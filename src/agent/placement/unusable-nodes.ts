@@ -1,44 +1,64 @@
-/** Nodes that cannot show the caller's files, so that other commands need not find that out again. */
+/**
+ * A negative cache of unusable nodes, so that later commands skip those nodes instead of failing on
+ * them again. A node is unusable if it cannot access the caller's files, or has a different
+ * architecture.
+ */
 import type { JobRequest } from '../request.ts';
 
-export interface Refusals {
-  add(node: string, reason: string): void;
-  remove(node: string): void;
-  /** Undefined if there are none, or if the user names nodes: these are always asked again. */
-  find(request: JobRequest): Lack | undefined;
+/** The nodes that were recently found to be unusable. */
+export interface UnusableNodes {
+  /** Records that a node is unusable, and why. */
+  recordFailure(node: string, reason: string): void;
+  /** Records that a node is usable. */
+  recordSuccess(node: string): void;
+  /**
+   * Returns the nodes that placement should skip, or undefined if there are none. No node is
+   * skipped if the user requested specific nodes.
+   */
+  getNodesToSkip(request: JobRequest): SkippedNodes | undefined;
 }
 
-interface Lack {
-  /** To be left out. */
+interface SkippedNodes {
+  /** The nodes to exclude from placement. */
   readonly nodes: readonly string[];
+  /** A notice for the user that lists the nodes and gives the reason for the first one. */
   readonly message: string;
-  /** Several nodes were refused and none has shown the files, so others need not be asked. */
-  readonly isEverywhere: boolean;
+  /**
+   * Whether several nodes have failed and none has succeeded. The remaining nodes are then not
+   * worth trying.
+   */
+  readonly isClusterWideFailure: boolean;
 }
 
-/** After this time a node is asked again. */
-const ASK_AGAIN_MS = 60_000;
-const REFUSALS_ENOUGH = 3;
+/** After this time, a node is tried again. */
+const RETRY_AFTER_MS = 60_000;
+/** How many nodes must fail for the failure to count as cluster-wide. */
+const CLUSTER_WIDE_FAILURES = 3;
 
-export function createRefusals(): Refusals {
-  const refused = new Map<string, { readonly atMs: number; readonly reason: string }>();
-  let isPossible = false;
+/** Creates an empty cache. */
+export function createUnusableNodes(): UnusableNodes {
+  const failures = new Map<string, { readonly atMs: number; readonly reason: string }>();
+  let hasAnySucceeded = false;
   return {
-    add(node, reason) {
-      refused.set(node, { atMs: performance.now(), reason });
+    recordFailure(node, reason) {
+      failures.set(node, { atMs: performance.now(), reason });
     },
-    remove(node) {
-      refused.delete(node);
-      isPossible = true;
+    recordSuccess(node) {
+      failures.delete(node);
+      hasAnySucceeded = true;
     },
-    find({ only }) {
-      if (refused.size === 0 || only.length > 0) return undefined;
-      const oldestMs = performance.now() - ASK_AGAIN_MS;
-      for (const [node, { atMs }] of refused) if (atMs < oldestMs) refused.delete(node);
-      const nodes = [...refused.keys()];
+    getNodesToSkip({ only }) {
+      if (failures.size === 0 || only.length > 0) return undefined;
+      const oldestMs = performance.now() - RETRY_AFTER_MS;
+      for (const [node, { atMs }] of failures) if (atMs < oldestMs) failures.delete(node);
+      const nodes = [...failures.keys()];
       if (nodes.length === 0) return undefined;
-      const message = `${nodes.join(', ')}: ${refused.get(nodes[0]!)!.reason}`;
-      return { nodes, message, isEverywhere: !isPossible && nodes.length >= REFUSALS_ENOUGH };
+      const message = `${nodes.join(', ')}: ${failures.get(nodes[0]!)!.reason}`;
+      return {
+        nodes,
+        message,
+        isClusterWideFailure: !hasAnySucceeded && nodes.length >= CLUSTER_WIDE_FAILURES,
+      };
     },
   };
 }

@@ -1,22 +1,32 @@
 /**
- * Holds back lines of Makefiles, so that any `make -j` is right: as many run at a time as the cluster has CPUs,
- * and two more on each node, so that none is idle while the next lines travel there. The others wait here.
+ * The build throttle for recipe commands, which makes any `make -j` value safe. It admits one
+ * command per CPU in the cluster, plus two per node so that no node idles while its next command is
+ * in transit. The other commands queue in the agent.
  *
- * No line waits for long beside an idle CPU. Those that run may be stopped by ^Z, or wait for one that is held back.
+ * While a CPU is idle, the throttle admits commands beyond that limit. The commands that hold the
+ * slots may have been stopped by ^Z, or may be waiting for a command that is still queued.
  */
 
-export interface Lines {
-  /** @param listNodes says which nodes can take lines; it may be called again later, and never rejects. */
-  take(listNodes: ListNodes): Line;
+/** Limits how many recipe commands run at once. */
+export interface BuildThrottle {
+  /**
+   * Requests a slot. The request queues if no slot is free.
+   *
+   * @param listNodes Returns the nodes that accept recipe commands. It may be called again later,
+   *   and must not reject.
+   */
+  acquire(listNodes: ListNodes): RecipeSlot;
 }
 
-export interface Line {
-  /** Resolves when the line may start. */
-  readonly turn: Promise<void>;
-  /** The line is over, or was given up. Call it once. */
-  leave(): void;
+/** A slot that a recipe command has requested, and that may not have been granted yet. */
+export interface RecipeSlot {
+  /** Resolves when the command may start. */
+  readonly granted: Promise<void>;
+  /** Frees the slot, or leaves the queue. Call it exactly once. */
+  release(): void;
 }
 
+/** A node's CPU count, which may be fractional, and its load. */
 export interface NodeLoad {
   readonly cpus: number;
   readonly load: number;
@@ -24,64 +34,68 @@ export interface NodeLoad {
 
 type ListNodes = () => Promise<readonly NodeLoad[]>;
 
-const SPARE_LINES = 2;
-/** The load of a node is an average of so long. */
-const LOOK_MS = 1000;
-/** Nodes come and go, also while no line waits. */
-const COUNT_MS = 30_000;
+const EXTRA_SLOTS_PER_NODE = 2;
+/** A node's load is averaged over about this long, so polling faster would gain nothing. */
+const POLL_INTERVAL_MS = 1000;
+/**
+ * The slots are recounted this often even if no command is queued, because nodes join and leave.
+ */
+const RECOUNT_INTERVAL_MS = 30_000;
 
-export function createLines(): Lines {
-  const waiting = new Set<() => void>();
-  let running = 0;
-  let places = 1;
-  let countedMs = -Infinity;
-  let isWatching = false;
+/** Creates a throttle. It has one slot until it has counted the cluster's CPUs. */
+export function createBuildThrottle(): BuildThrottle {
+  const queue = new Set<() => void>();
+  let runningCount = 0;
+  let slotCount = 1;
+  let lastCountedAtMs = -Infinity;
+  let isPolling = false;
 
-  function start(limit: number): void {
-    for (const begin of waiting) {
-      if (running >= limit) return;
-      waiting.delete(begin);
-      running += 1;
-      begin();
+  function admit(limit: number): void {
+    for (const grant of queue) {
+      if (runningCount >= limit) return;
+      queue.delete(grant);
+      runningCount += 1;
+      grant();
     }
   }
 
-  async function watch(listNodes: ListNodes): Promise<void> {
-    isWatching = true;
-    // At first, the loads do not show the lines that have just started.
-    for (let isFirst = true; isFirst || waiting.size > 0; isFirst = false) {
+  async function poll(listNodes: ListNodes): Promise<void> {
+    isPolling = true;
+    // The first pass does not admit extra commands for idle CPUs, because the loads do not yet
+    // include the commands that have just started.
+    for (let isFirst = true; isFirst || queue.size > 0; isFirst = false) {
       const nodes = await listNodes();
-      countedMs = performance.now();
-      places = Math.max(1, countPlaces(nodes));
-      start(isFirst ? places : Math.max(places, running + countIdleCpus(nodes)));
-      await new Promise((resolve) => setTimeout(resolve, LOOK_MS).unref());
+      lastCountedAtMs = performance.now();
+      slotCount = Math.max(1, countSlots(nodes));
+      admit(isFirst ? slotCount : Math.max(slotCount, runningCount + countIdleCpus(nodes)));
+      await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS).unref());
     }
-    isWatching = false;
+    isPolling = false;
   }
 
   return {
-    take(listNodes) {
-      let begin!: () => void;
-      const turn = new Promise<void>((resolve) => {
-        begin = resolve;
+    acquire(listNodes) {
+      let grant!: () => void;
+      const granted = new Promise<void>((resolve) => {
+        grant = resolve;
       });
-      waiting.add(begin);
-      start(places);
-      const isDue = waiting.size > 0 || performance.now() - countedMs > COUNT_MS;
-      if (isDue && !isWatching) void watch(listNodes);
+      queue.add(grant);
+      admit(slotCount);
+      const needsPoll = queue.size > 0 || performance.now() - lastCountedAtMs > RECOUNT_INTERVAL_MS;
+      if (needsPoll && !isPolling) void poll(listNodes);
       return {
-        turn,
-        leave() {
-          if (!waiting.delete(begin)) running -= 1;
-          start(places);
+        granted,
+        release() {
+          if (!queue.delete(grant)) runningCount -= 1;
+          admit(slotCount);
         },
       };
     },
   };
 }
 
-function countPlaces(nodes: readonly NodeLoad[]): number {
-  return nodes.reduce((sum, { cpus }) => sum + Math.ceil(cpus) + SPARE_LINES, 0);
+function countSlots(nodes: readonly NodeLoad[]): number {
+  return nodes.reduce((sum, { cpus }) => sum + Math.ceil(cpus) + EXTRA_SLOTS_PER_NODE, 0);
 }
 
 function countIdleCpus(nodes: readonly NodeLoad[]): number {

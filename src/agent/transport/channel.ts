@@ -1,70 +1,89 @@
 /**
- * The channels to other nodes. Each is one ssh with a runner at its far end, which runs many commands
- * at a time. There is at most one to each node, opened at first use and kept.
+ * Channels to remote nodes. A channel is one ssh connection to a runner, and multiplexes many jobs.
+ * There is at most one channel per node; it is opened on first use and then reused.
  */
 import { setMaxListeners } from 'node:events';
 import { formatDuration } from '../../core/text/quantity.ts';
-import { capabilities, type Frame, isEndFrame, PROTOCOL_VERSION } from '../../core/wire/frame.ts';
+import { capabilities, type Frame, isFinalFrame, PROTOCOL_VERSION } from '../../core/wire/frame.ts';
 import { createFrameLink } from './frame-link.ts';
-import { createHeartbeat, SILENCE_SECONDS_MAX } from './heartbeat.ts';
+import { createHeartbeatMonitor, HEARTBEAT_TIMEOUT_SECONDS } from './heartbeat.ts';
 import { type Runner, type SshTarget, startRunner } from './ssh.ts';
 
-export interface Channels {
-  /** Resolves with a channel that answers. Rejects with the reason why the node cannot be reached. */
+/** The agent's pool of channels. */
+export interface ChannelPool {
+  /**
+   * Resolves with a responsive channel to the target. Rejects with the reason why the node is
+   * unreachable.
+   */
   open(target: SshTarget): Promise<Channel>;
-  /** Open channels, and the commands that run on them. */
+  /** Returns the number of open channels, and the total number of jobs running on them. */
   counts(): { readonly channels: number; readonly jobs: number };
-  /** Ends all channels, also those still being opened; their runners end their jobs. */
+  /**
+   * Closes all channels, including those still being opened. Each runner then terminates its jobs.
+   */
   close(): Promise<void>;
 }
 
+/** A connection to the runner on one node. */
 export interface Channel {
-  /** Resolves when the channel is gone, with one line that says why. */
-  readonly ended: Promise<string>;
-  /** True when the runner was heard just now, or answers a PING in time. */
-  isAnswering(): Promise<boolean>;
+  /** Resolves with a one-line reason when the channel has closed. */
+  readonly closed: Promise<string>;
+  /** Returns true if the runner sent a frame recently, or responds to a PING in time. */
+  isResponsive(): Promise<boolean>;
   jobCount(): number;
-  /** Sends START. Returns undefined if the channel was already gone, so nothing was sent. */
+  /**
+   * Starts a job by sending its encoded command in a START frame. Returns undefined, having sent
+   * nothing, if the channel is already closed.
+   */
   start(command: Uint8Array, handlers: RemoteJobHandlers): RemoteJob | undefined;
   close(reason: string): void;
 }
 
 interface RemoteJobHandlers {
-  /** The frame's bytes are valid during the call only. An end frame is the last. */
+  /**
+   * Called for each frame that the runner sends about the job. It is not called again after the
+   * _final frame_, which reports the job's outcome. The frame's bytes are valid only during the
+   * call.
+   */
   onFrame(frame: Frame): void;
-  /** The channel was lost before an end frame came. */
-  onCut(reason: string): void;
+  /** Called if the channel is lost before a final frame arrives. */
+  onDisconnect(reason: string): void;
 }
 
+/** A job that was started on a channel. */
 export interface RemoteJob {
   send(frame: Frame): void;
-  /** Tells the runner to end the command; the handlers are not called any more. Pairs with `start`. */
+  /** Makes the runner terminate the job. The handlers are not called again. */
   abandon(): void;
 }
 
-/** @param timeoutMs from the start of ssh to the runner's HELLO. */
-export function createChannels(timeoutMs: number): Channels {
-  // Keeps the attempt, not the channel, so that commands for the same node share it.
-  const attempts = new Map<string, Promise<Channel>>();
+/**
+ * Creates an empty channel pool.
+ *
+ * @param timeoutMs The longest time from starting ssh to receiving the runner's HELLO.
+ */
+export function createChannelPool(timeoutMs: number): ChannelPool {
+  // Holds promises, so that concurrent jobs for one node share a connection attempt.
+  const channelAttempts = new Map<string, Promise<Channel>>();
   const openChannels = new Set<Channel>();
-  const ending = new AbortController();
-  // Each channel adds one listener, so their number is not limited.
-  setMaxListeners(0, ending.signal);
+  const shutdown = new AbortController();
+  // Each channel adds a listener, and there is no limit on the number of channels.
+  setMaxListeners(0, shutdown.signal);
 
-  function forget(key: string, attempt: Promise<Channel>): void {
-    if (attempts.get(key) === attempt) attempts.delete(key);
+  function evict(key: string, attempt: Promise<Channel>): void {
+    if (channelAttempts.get(key) === attempt) channelAttempts.delete(key);
   }
 
   function startAttempt(key: string, target: SshTarget): Promise<Channel> {
-    const attempt = openChannel(target, timeoutMs, ending.signal);
-    attempts.set(key, attempt);
-    const followed = attempt.then(async (channel) => {
+    const attempt = openChannel(target, timeoutMs, shutdown.signal);
+    channelAttempts.set(key, attempt);
+    const whenClosed = attempt.then(async (channel) => {
       openChannels.add(channel);
-      await channel.ended;
+      await channel.closed;
       openChannels.delete(channel);
     });
-    // `open` reports a failure to its caller.
-    void followed.catch(() => {}).then(() => forget(key, attempt));
+    // Ignore a failure, because `open` already rejects with it.
+    void whenClosed.catch(() => {}).then(() => evict(key, attempt));
     return attempt;
   }
 
@@ -72,16 +91,17 @@ export function createChannels(timeoutMs: number): Channels {
     async open(target) {
       const { remoteShell, destination, environment } = target;
       const key = JSON.stringify([remoteShell, destination, environment['DSH_EXEC']]);
-      // Runs at most twice, since a channel that was just opened has just been heard.
+      // The loop runs at most twice, because a newly opened channel has just received a frame and
+      // so counts as responsive.
       for (;;) {
-        const attempt = attempts.get(key) ?? startAttempt(key, target);
+        const attempt = channelAttempts.get(key) ?? startAttempt(key, target);
         const channel = await attempt;
-        if (await channel.isAnswering()) return channel;
-        // Commands on it may still end normally, so only ssh decides whether the connection is
-        // gone.
-        if (channel.jobCount() > 0) throw new Error('the open connection to it does not answer');
-        channel.close('the open connection to it did not answer');
-        forget(key, attempt);
+        if (await channel.isResponsive()) return channel;
+        // The channel's jobs may still finish normally, so keep the channel open. ssh decides
+        // whether the connection is lost.
+        if (channel.jobCount() > 0) throw new Error('the existing connection is not responding');
+        channel.close('the existing connection did not respond');
+        evict(key, attempt);
       }
     },
     counts() {
@@ -89,40 +109,42 @@ export function createChannels(timeoutMs: number): Channels {
       return { channels: openChannels.size, jobs };
     },
     async close() {
-      ending.abort();
+      shutdown.abort();
       await Promise.allSettled(
-        [...attempts.values()].map(async (attempt) => (await attempt).ended),
+        [...channelAttempts.values()].map(async (attempt) => (await attempt).closed),
       );
     },
   };
 }
 
-/** Rejects with the reason why the node cannot be used; no process is left behind then. */
+/**
+ * Opens a channel. On failure, stops ssh and rejects with the reason why the node is unreachable.
+ */
 async function openChannel(
   target: SshTarget,
   timeoutMs: number,
-  ending: AbortSignal,
+  shutdown: AbortSignal,
 ): Promise<Channel> {
   const runner = await startRunner(target);
   const stop = (): void => runner.stop('this dsh agent was stopped');
   const timer = setTimeout(
-    () => runner.stop(`it did not answer within ${formatDuration(timeoutMs)}`),
+    () => runner.stop(`no response within ${formatDuration(timeoutMs)}`),
     timeoutMs,
   );
-  ending.addEventListener('abort', stop);
-  if (ending.aborted) stop();
-  const failed = runner.ended.then((reason): never => {
-    ending.removeEventListener('abort', stop);
+  shutdown.addEventListener('abort', stop);
+  if (shutdown.aborted) stop();
+  const failed = runner.exited.then((reason): never => {
+    shutdown.removeEventListener('abort', stop);
     throw new Error(reason);
   });
   try {
-    await Promise.race([runner.isReady, failed]);
+    await Promise.race([runner.ready, failed]);
     const { channel, version } = createChannel(runner);
-    const theirs = await Promise.race([version, failed]);
-    if (theirs === PROTOCOL_VERSION) return channel;
+    const remoteVersion = await Promise.race([version, failed]);
+    if (remoteVersion === PROTOCOL_VERSION) return channel;
     runner.stop(
-      `its dshexec speaks protocol ${theirs}, this dsh ${PROTOCOL_VERSION}: ` +
-        'install the same version on both',
+      `its dshexec uses protocol version ${remoteVersion}, but the local dsh uses ${PROTOCOL_VERSION}; ` +
+        'install the same dsh version on both nodes',
     );
     return await failed;
   } finally {
@@ -130,59 +152,62 @@ async function openChannel(
   }
 }
 
-/** `version` resolves when the runner's HELLO has come. */
+/** Wraps a runner in a channel. `version` resolves when the runner's HELLO arrives. */
 function createChannel(runner: Runner): { channel: Channel; version: Promise<number> } {
+  /**
+   * The running jobs, by their number on this channel. Number 0 marks frames about the channel
+   * itself.
+   */
   const jobs = new Map<number, RemoteJobHandlers>();
-  let lastJob = 0;
-  let isGone = false;
+  let lastJobNumber = 0;
+  let isClosed = false;
   let onHello: (version: number) => void;
   const version = new Promise<number>((resolve) => {
     onHello = resolve;
   });
 
   function onFrame(job: number, frame: Frame): void {
-    heartbeat.heard();
+    heartbeat.recordActivity();
     if (job !== 0) {
       const handlers = jobs.get(job);
-      if (isEndFrame(frame)) jobs.delete(job);
+      if (isFinalFrame(frame)) jobs.delete(job);
       handlers?.onFrame(frame);
     } else if (frame.type === 'hello') onHello(frame.version);
     else if (frame.type === 'ping') link.send(0, { type: 'pong' });
   }
 
   function close(reason: string): void {
-    isGone = true;
+    isClosed = true;
     heartbeat.stop();
     runner.stop(reason);
   }
 
   const link = createFrameLink(runner.input, runner.output, { onFrame, onClose: close });
-  const heartbeat = createHeartbeat({
+  const heartbeat = createHeartbeatMonitor({
     isBusy: () => jobs.size > 0,
     sendPing: () => link.send(0, { type: 'ping' }),
-    onSilence: () =>
-      close(`nothing came from it for ${formatDuration(SILENCE_SECONDS_MAX * 1000)}`),
+    onTimeout: () => close(`no response for ${formatDuration(HEARTBEAT_TIMEOUT_SECONDS * 1000)}`),
   });
   const hello = { version: PROTOCOL_VERSION, capabilities: capabilities.heartbeats };
   link.send(0, { type: 'hello', ...hello });
   runner.input.resume();
 
-  const ended = runner.ended.then((reason) => {
+  const closed = runner.exited.then((reason) => {
     close(reason);
-    const cut = [...jobs.values()];
+    const orphaned = [...jobs.values()];
     jobs.clear();
-    for (const handlers of cut) handlers.onCut(reason);
+    for (const handlers of orphaned) handlers.onDisconnect(reason);
     return reason;
   });
 
   const channel: Channel = {
-    ended,
-    isAnswering: heartbeat.isAnswering,
+    closed,
+    isResponsive: heartbeat.isResponsive,
     jobCount: () => jobs.size,
     start(command, handlers) {
-      if (isGone) return undefined;
-      lastJob += 1;
-      const job = lastJob;
+      if (isClosed) return undefined;
+      lastJobNumber += 1;
+      const job = lastJobNumber;
       jobs.set(job, handlers);
       link.send(job, { type: 'start', fields: command });
       return {

@@ -1,26 +1,45 @@
-/** Frames over a pair of byte streams: a socket, or the two pipes of an ssh. */
+/**
+ * Sends and receives frames over a pair of byte streams: a socket, or the two pipes of an ssh
+ * process.
+ */
 import type { Readable, Writable } from 'node:stream';
 import type { Frame } from '../../core/wire/frame.ts';
 import { createFrameSplitter, encodeFrame } from '../../core/wire/frame-codec.ts';
 
+/** The sending side of a framed connection. */
 export interface FrameLink {
-  /** Queues a frame; all frames of one turn of the event loop leave in one write. */
+  /**
+   * Queues a frame. All frames queued in one event loop callback are sent in a single write.
+   *
+   * @param job The number that identifies a command on this connection, or 0 for a frame about the
+   *   connection itself.
+   */
   send(job: number, frame: Frame): void;
-  /** Sends what is queued, then closes our direction. */
+  /** Flushes the queue, then half-closes the connection. */
   end(): void;
-  /** Drops the link at once. `onClose` is called, as after any other end. */
+  /** Closes the connection immediately. `onClose` is still called. */
   destroy(): void;
 }
 
 interface FrameLinkHandlers {
-  /** The frame's bytes are valid during the call only, so copy what you keep. */
+  /**
+   * Called for each received frame. The frame's bytes are valid only during the call, so copy any
+   * bytes that are needed later.
+   */
   onFrame(job: number, frame: Frame): void;
-  /** Called once: the other side closed, broke the protocol (`reason` says how), or is gone. */
+  /**
+   * Called once, when the connection closes or the peer violates the protocol. `reason` says which.
+   */
   onClose(reason: string): void;
 }
 
-const COPIED_BYTES_MAX = 8192;
+/** Queued frames are concatenated into one buffer if their total size is below this. */
+const COALESCE_BYTES_MAX = 8192;
 
+/**
+ * Creates a link that decodes frames from `input` and writes frames to `output`, which may be the
+ * same stream.
+ */
 export function createFrameLink(
   input: Readable,
   output: Writable,
@@ -30,16 +49,16 @@ export function createFrameLink(
   let queue: Uint8Array[] = [];
   let queuedBytes = 0;
   let isClosed = false;
-  let isEnding = false;
+  let isWriteClosed = false;
 
   function flush(): void {
     if (isClosed || queue.length === 0) return;
-    // For small frames one copy is faster than one write each.
-    const pieces = queuedBytes < COPIED_BYTES_MAX ? [Buffer.concat(queue)] : queue;
+    // For small frames, one copy is faster than one write per frame.
+    const chunks = queuedBytes < COALESCE_BYTES_MAX ? [Buffer.concat(queue)] : queue;
     queue = [];
     queuedBytes = 0;
     output.cork();
-    for (const piece of pieces) output.write(piece);
+    for (const chunk of chunks) output.write(chunk);
     output.uncork();
   }
 
@@ -52,11 +71,11 @@ export function createFrameLink(
   }
 
   function onEnd(): void {
-    close('closed by the other side');
+    close('closed by the peer');
   }
 
-  input.on('data', (piece: Buffer) => {
-    for (const { job, frame } of splitter.push(piece)) {
+  input.on('data', (chunk: Buffer) => {
+    for (const { job, frame } of splitter.push(chunk)) {
       if (isClosed) return;
       handlers.onFrame(job, frame);
     }
@@ -66,25 +85,25 @@ export function createFrameLink(
   input.on('close', onEnd);
   input.on('error', (error) => close(error.message));
   output.on('error', (error) => {
-    // The other side may have sent more before it closed, so read its data to the end.
+    // The peer may have sent more data before closing, so keep reading until EOF.
     if ((output as unknown) === input) close(error.message);
-    else isEnding = true;
+    else isWriteClosed = true;
   });
 
   return {
     send(job, frame) {
-      if (isClosed || isEnding) return;
+      if (isClosed || isWriteClosed) return;
       if (queue.length === 0) process.nextTick(flush);
       const bytes = encodeFrame(job, frame);
       queue.push(bytes);
       queuedBytes += bytes.byteLength;
     },
     end() {
-      if (isClosed || isEnding) return;
-      isEnding = true;
+      if (isClosed || isWriteClosed) return;
+      isWriteClosed = true;
       flush();
       output.end();
     },
-    destroy: () => close('closed by this side'),
+    destroy: () => close('closed locally'),
   };
 }

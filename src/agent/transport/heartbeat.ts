@@ -1,91 +1,101 @@
 /**
- * Notices that the other end of a channel is gone when nothing reports it: a cut cable, a node
- * without power, a remote shell that hangs. ssh reports this only if its options say so, and only
- * at its own end of the connection. Other shells never do.
+ * Detects a channel that has died without any error, as after an unplugged cable, a power failure
+ * or a hung remote shell. ssh detects such failures only if configured to, and only on its own side
+ * of the connection. Other remote shells never do.
  *
- * While commands run, the agent sends a PING at each beat, and the runner answers with PONG. If an
- * end hears nothing during HEARTBEATS_MISSED_MAX beats and until the next one, it treats the
- * connection as lost. That is 10 to 15 s after the last frame. Each end counts beats, not time: a
- * machine that was asleep for a minute has missed only one.
+ * While commands run, the agent sends a PING every HEARTBEAT_MS and the runner responds with PONG.
+ * If either side receives nothing for HEARTBEATS_MISSED_MAX heartbeats, it treats the connection as
+ * lost when the next heartbeat is due, 10 to 15 s after the last frame. Both sides count heartbeats
+ * rather than time, so a node that was suspended for a minute has missed only one.
  *
- * Idle channels have no beats. So if one was silent for TRUSTED_MS, the agent sends a PING before the
- * next START, which cannot be taken back. Under load this costs nothing, since the frames of other
- * commands prove that the channel works.
+ * An idle channel carries no heartbeats, so it may have died unnoticed. Sending START on a dead
+ * channel is harmful, because the agent must then assume that the command may have run. So if a
+ * channel has received nothing for PROBE_AFTER_MS, the agent probes it with a PING before the next
+ * START. A busy channel needs no probe, because the frames of other commands prove that the channel
+ * works.
  */
 
+/** The interval between heartbeats. */
 export const HEARTBEAT_MS = 5000;
+/** How many consecutive heartbeats may be missed before the connection counts as lost. */
 export const HEARTBEATS_MISSED_MAX = 2;
-/** The longest possible silence, for messages. */
-export const SILENCE_SECONDS_MAX = ((HEARTBEATS_MISSED_MAX + 1) * HEARTBEAT_MS) / 1000;
-const TRUSTED_MS = 2000;
-/** A node may be slow under load. A command that waits here has not started and can go elsewhere. */
-const PONG_DEADLINE_MS = 3000;
+/** The longest time from the last frame to the timeout. Used in messages. */
+export const HEARTBEAT_TIMEOUT_SECONDS = ((HEARTBEATS_MISSED_MAX + 1) * HEARTBEAT_MS) / 1000;
+const PROBE_AFTER_MS = 2000;
+/**
+ * How long to wait for the response to the PING that precedes START. A loaded node may miss this
+ * short deadline, but that is harmless: the command has not started yet and can run on another
+ * node.
+ */
+const PONG_TIMEOUT_MS = 3000;
 
-export interface Heartbeat {
-  /** Something came from the other end. */
-  heard(): void;
-  /** Nothing will come any more. */
+/** Monitors the liveness of one channel's peer. */
+export interface HeartbeatMonitor {
+  /** Records that a frame arrived from the peer. */
+  recordActivity(): void;
+  /** Stops monitoring, because the channel has closed. */
   stop(): void;
-  /** True when the other end was heard just now, or answers a PING in time. */
-  isAnswering(): Promise<boolean>;
+  /** Returns true if the peer sent a frame recently, or responds to a PING in time. */
+  isResponsive(): Promise<boolean>;
 }
 
 interface HeartbeatHandlers {
-  /** Whether commands run. If none do, no frames are sent or expected. */
+  /** Returns whether any command is running. If not, no heartbeats are sent or expected. */
   isBusy(): boolean;
   sendPing(): void;
-  /** Called once. */
-  onSilence(): void;
+  /** Called once, when the peer has missed too many heartbeats. */
+  onTimeout(): void;
 }
 
-export function createHeartbeat(handlers: HeartbeatHandlers): Heartbeat {
+/** Creates a heartbeat monitor and starts its timer. */
+export function createHeartbeatMonitor(handlers: HeartbeatHandlers): HeartbeatMonitor {
   let missed = 0;
-  let heardMs = performance.now();
+  let lastSeenMs = performance.now();
   let isStopped = false;
-  /** Commands that ask at the same time share one PING. */
-  let answer: Promise<boolean> | undefined;
-  let settleAnswer: ((isAnswered: boolean) => void) | undefined;
+  /** Concurrent calls of `isResponsive` share one PING. */
+  let probe: Promise<boolean> | undefined;
+  let resolveProbe: ((hasResponded: boolean) => void) | undefined;
 
   const timer = setInterval(() => {
     if (!handlers.isBusy()) missed = 0;
     else if (missed === HEARTBEATS_MISSED_MAX) {
       clearInterval(timer);
-      handlers.onSilence();
+      handlers.onTimeout();
     } else {
       missed += 1;
       handlers.sendPing();
     }
   }, HEARTBEAT_MS);
 
-  function askForAnswer(): Promise<boolean> {
+  function startProbe(): Promise<boolean> {
     handlers.sendPing();
     return new Promise((resolve) => {
-      const deadline = setTimeout(() => settleAnswer?.(false), PONG_DEADLINE_MS);
-      settleAnswer = (isAnswered) => {
+      const deadline = setTimeout(() => resolveProbe?.(false), PONG_TIMEOUT_MS);
+      resolveProbe = (hasResponded) => {
         clearTimeout(deadline);
-        answer = undefined;
-        settleAnswer = undefined;
-        resolve(isAnswered);
+        probe = undefined;
+        resolveProbe = undefined;
+        resolve(hasResponded);
       };
     });
   }
 
   return {
-    heard() {
+    recordActivity() {
       missed = 0;
-      heardMs = performance.now();
-      settleAnswer?.(true);
+      lastSeenMs = performance.now();
+      resolveProbe?.(true);
     },
     stop() {
       isStopped = true;
       clearInterval(timer);
-      settleAnswer?.(false);
+      resolveProbe?.(false);
     },
-    async isAnswering() {
+    async isResponsive() {
       if (isStopped) return false;
-      if (performance.now() - heardMs < TRUSTED_MS) return true;
-      answer ??= askForAnswer();
-      return answer;
+      if (performance.now() - lastSeenMs < PROBE_AFTER_MS) return true;
+      probe ??= startProbe();
+      return probe;
     },
   };
 }

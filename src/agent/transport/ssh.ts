@@ -1,58 +1,79 @@
-/** The ssh, or another remote shell, that starts dshexec on a node: its command line, its start and its end. */
+/** Starts and stops the ssh process, or other remote shell, that runs dshexec on a node. */
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import type { Readable, Writable } from 'node:stream';
 import { dshexecCommand } from '../../core/text/shell-command.ts';
 import { PREAMBLE_NOISE_BYTES_MAX, RUNNER_PREAMBLE } from '../../core/wire/frame.ts';
-import { remoteWords } from '../../system/remote-shell.ts';
+import { remoteArgv } from '../../system/remote-shell.ts';
 
+/** How to reach a node with the remote shell. */
 export interface SshTarget {
-  /** The node's name or address for the remote shell. */
+  /** The node's name or address, as the remote shell expects it. */
   readonly destination: string;
-  /** The remote shell with its own options; empty means ssh. */
+  /** The remote shell program and its options. Empty means ssh. */
   readonly remoteShell: readonly string[];
-  /** The remote shell's environment. DSH_EXEC is the command by which nodes call dshexec. */
+  /**
+   * The remote shell's environment. DSH_EXEC overrides the command that starts dshexec on the node.
+   */
   readonly environment: NodeJS.ProcessEnv;
 }
 
 /**
- * @param service of dshexec, such as `serve`, with its arguments.
+ * Returns the argv that starts dshexec on the target.
  *
- * Throws if the destination would be taken for an option. Other hosts' daemons may name destinations.
+ * @param mode The option that selects what dshexec does, without its leading dashes, followed by
+ *   any arguments. For example, `serve` starts a runner.
+ * @throws If ssh would parse the destination as an option. Destinations may come from other nodes'
+ *   daemons, so they are untrusted.
  */
-export function sshWords(
+export function sshArgv(
   { destination, remoteShell, environment }: SshTarget,
-  service: string,
+  mode: string,
 ): [string, ...string[]] {
   if (!/^[^-]/.test(destination)) {
-    throw new Error(`'${destination}': expected a host for ssh, which does not begin with '-'`);
+    throw new Error(`'${destination}': expected a host that does not begin with '-'`);
   }
-  const text = `${dshexecCommand(environment['DSH_EXEC'])} --${service}`;
-  return remoteWords(remoteShell, destination, text);
+  const command = `${dshexecCommand(environment['DSH_EXEC'])} --${mode}`;
+  return remoteArgv(remoteShell, destination, command);
 }
 
+/** A runner, as seen through the remote shell process that started it. */
 export interface Runner {
-  /** Resolves when the runner's first frame can be read from `input`, which is paused. */
-  readonly isReady: Promise<void>;
+  /**
+   * Resolves when the runner's first frame can be read from `input`. That stream starts out paused,
+   * so the reader must resume it.
+   */
+  readonly ready: Promise<void>;
+  /** The stream from the runner: ssh's stdout. */
   readonly input: Readable;
+  /** The stream to the runner: ssh's stdin. */
   readonly output: Writable;
-  /** Resolves when ssh has ended, with one line that says why. */
-  readonly ended: Promise<string>;
-  /** Closes ssh's input, and kills ssh if it does not end by itself. */
+  /** Resolves with a one-line reason when ssh has exited. */
+  readonly exited: Promise<string>;
+  /** Closes ssh's stdin, and kills ssh unless it exits by itself. */
   stop(reason: string): void;
 }
 
-/** The time between closing ssh's input and SIGKILL; ssh ends within a round trip. */
+/** The time between closing ssh's stdin and SIGKILL. ssh normally exits within one round trip. */
 const STOP_GRACE_MS = 500;
-/** How long to wait for stderr after the exit, since another process may hold it open. */
+/**
+ * How long to wait for EOF on stderr after ssh has exited. Another process may hold the pipe open.
+ */
 const STDERR_GRACE_MS = 200;
 
-/** Rejects when the program cannot be started. */
+/**
+ * Starts a runner on the target through the remote shell.
+ *
+ * @throws If the remote shell cannot be started.
+ */
 export async function startRunner(target: SshTarget): Promise<Runner> {
-  const words = sshWords(target, 'serve');
-  const child = await spawnShell(words, target.environment);
-  const lastError = keepLastLine(child.stderr);
+  const argv = sshArgv(target, 'serve');
+  const child = await spawnWithPipes(argv, target.environment);
+  const getLastErrorLine = trackLastLine(child.stderr);
   let stopReason: string | undefined;
-  /** What the start-up files of the login shell print, until the preamble comes. */
+  /**
+   * Any output that precedes the runner's preamble, such as what the login shell's startup files
+   * print. The preamble is a fixed byte sequence with which the runner begins its output.
+   */
   let noise = Buffer.alloc(0);
 
   function stop(reason: string): void {
@@ -63,38 +84,43 @@ export async function startRunner(target: SshTarget): Promise<Runner> {
     child.once('exit', () => clearTimeout(timer));
   }
 
-  const isReady = new Promise<void>((resolve) => {
-    child.stdout.on('data', function skipNoise(piece: Buffer): void {
-      noise = Buffer.concat([noise, piece]);
-      const at = noise.indexOf(RUNNER_PREAMBLE);
-      if (at >= 0) {
+  const ready = new Promise<void>((resolve) => {
+    child.stdout.on('data', function skipNoise(chunk: Buffer): void {
+      noise = Buffer.concat([noise, chunk]);
+      const preambleOffset = noise.indexOf(RUNNER_PREAMBLE);
+      if (preambleOffset >= 0) {
         child.stdout.off('data', skipNoise);
         child.stdout.pause();
-        child.stdout.unshift(noise.subarray(at + RUNNER_PREAMBLE.length));
+        child.stdout.unshift(noise.subarray(preambleOffset + RUNNER_PREAMBLE.length));
         noise = Buffer.alloc(0);
         resolve();
       } else if (noise.length > PREAMBLE_NOISE_BYTES_MAX) {
-        stop('dshexec did not answer there, only other output came');
+        stop('received unexpected output instead of a response from dshexec');
       }
     });
   });
-  const ended = awaitEnd(child).then((exit) => {
-    const detail = lastError() || lastLineOf(noise) || `${words[0]} ${exit}`;
+  const exited = waitForExit(child).then((exitDescription) => {
+    const detail = getLastErrorLine() || lastLineOf(noise) || `${argv[0]} ${exitDescription}`;
     return stopReason === undefined ? detail : `${stopReason} (${detail})`;
   });
-  return { isReady, input: child.stdout, output: child.stdin, ended, stop };
+  return { ready, input: child.stdout, output: child.stdin, exited, stop };
 }
 
-/** Rejects with one line when the program cannot be started. */
-export function spawnShell(
-  [program, ...words]: readonly [string, ...string[]],
+/**
+ * Spawns a program with piped stdio.
+ *
+ * @throws A one-line error if the program cannot be started.
+ */
+export function spawnWithPipes(
+  [program, ...args]: readonly [string, ...string[]],
   environment: NodeJS.ProcessEnv,
 ): Promise<ChildProcessWithoutNullStreams> {
   return new Promise((resolve, reject) => {
-    // If no file descriptors are left, the child has no pipes, so use them only after `spawn`.
-    const child = spawn(program, words, { env: environment, stdio: 'pipe' });
+    // Do not touch the child's pipes before the `spawn` event. If no file descriptors are left, the
+    // pipes do not exist.
+    const child = spawn(program, args, { env: environment, stdio: 'pipe' });
     child.once('spawn', () => {
-      // A write to a shell that is ending fails with EPIPE; its end is reported otherwise.
+      // A write to an exiting process fails with EPIPE. The exit is reported separately.
       child.stdin.on('error', () => {});
       resolve(child);
     });
@@ -102,34 +128,41 @@ export function spawnShell(
   });
 }
 
-const LAST_BYTES = 4096;
+const TAIL_BYTES = 4096;
 
-/** Reads a stream to its end. The result returns the last line that is not blank, for a message. */
-export function keepLastLine(stream: Readable): () => string {
-  let last = Buffer.alloc(0);
-  stream.on('data', (piece: Buffer) => {
-    last = Buffer.concat([last, piece]).subarray(-LAST_BYTES);
+/**
+ * Consumes a stream, and returns a function that gives its last nonblank line so far, for use in
+ * error messages.
+ */
+export function trackLastLine(stream: Readable): () => string {
+  let tail = Buffer.alloc(0);
+  stream.on('data', (chunk: Buffer) => {
+    tail = Buffer.concat([tail, chunk]).subarray(-TAIL_BYTES);
   });
-  return () => lastLineOf(last);
+  return () => lastLineOf(tail);
 }
 
 function lastLineOf(bytes: Buffer): string {
   const lines = bytes
-    .subarray(-LAST_BYTES)
+    .subarray(-TAIL_BYTES)
     .toString('utf8')
     .split(/[\r\n]+/);
   return lines.findLast((line) => line.trim() !== '')?.trim() ?? '';
 }
 
-/** Resolves when the process has ended and its stderr is read. */
-function awaitEnd(child: ChildProcessWithoutNullStreams): Promise<string> {
+/**
+ * Resolves with a description of the exit, once the process has exited and its stderr has been
+ * read.
+ */
+function waitForExit(child: ChildProcessWithoutNullStreams): Promise<string> {
   return new Promise((resolve) => {
     child.once('exit', (status, signal) => {
-      const how = signal === null ? `ended with status ${status}` : `was killed by ${signal}`;
-      const timer = setTimeout(resolve, STDERR_GRACE_MS, how);
+      const description =
+        signal === null ? `exited with status ${status}` : `was killed by ${signal}`;
+      const timer = setTimeout(resolve, STDERR_GRACE_MS, description);
       child.once('close', () => {
         clearTimeout(timer);
-        resolve(how);
+        resolve(description);
       });
     });
   });

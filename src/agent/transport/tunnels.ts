@@ -1,30 +1,40 @@
-/** While the agent talks to a daemon, it opens the tunnels that the daemon lacks. */
+/** Keeps the daemon's tunnels open for as long as the agent is connected to that daemon. */
 import type { DaemonLink } from '../../system/control-client.ts';
 import { openTunnels } from '../../system/open-tunnels.ts';
 import type { JobRequest } from '../request.ts';
 
-const LOOK_MS = 5000;
+const POLL_INTERVAL_MS = 5000;
 
-/** Call the result before each question. Only the first ones on a connection wait. */
-export function createTunnelKeeper(
+/**
+ * Returns a function that opens any missing tunnels of a daemon. Call that function before each
+ * request to the daemon. Only the first call for each daemon connection waits for the tunnels.
+ * After that, the tunnels are checked periodically in the background.
+ *
+ * @param environment The base environment for the tunnels' ssh processes.
+ */
+export function createTunnelMaintainer(
   environment: NodeJS.ProcessEnv,
 ): (link: DaemonLink, request: JobRequest) => Promise<void> {
-  const firstLooks = new WeakMap<DaemonLink, Promise<void>>();
-  /** The keys of an earlier call may have ended with its login. */
-  const latest = new WeakMap<DaemonLink, JobRequest>();
+  const firstChecks = new WeakMap<DaemonLink, Promise<void>>();
+  /**
+   * The latest request on each daemon connection. Tunnels use that request's ssh credentials,
+   * because an earlier request may have come from a login session that has closed, taking its
+   * credentials with it.
+   */
+  const latestRequests = new WeakMap<DaemonLink, JobRequest>();
 
-  function look(link: DaemonLink): Promise<void> {
-    const { remoteShell: shell, variables } = latest.get(link)!;
-    return openTunnels(link.path, { shell, environment: { ...environment, ...variables } });
+  function openMissingTunnels(link: DaemonLink): Promise<void> {
+    const { remoteShell: shell, environment: callerEnvironment } = latestRequests.get(link)!;
+    return openTunnels(link.path, { shell, environment: { ...environment, ...callerEnvironment } });
   }
 
   return (link, request) => {
-    latest.set(link, request);
-    if (!firstLooks.has(link)) {
-      const timer = setInterval(() => void look(link), LOOK_MS).unref();
+    latestRequests.set(link, request);
+    if (!firstChecks.has(link)) {
+      const timer = setInterval(() => void openMissingTunnels(link), POLL_INTERVAL_MS).unref();
       link.onClose(() => clearInterval(timer));
-      firstLooks.set(link, look(link));
+      firstChecks.set(link, openMissingTunnels(link));
     }
-    return firstLooks.get(link)!;
+    return firstChecks.get(link)!;
   };
 }

@@ -1,16 +1,20 @@
 /** Generates the completion script for bash, which needs the bash-completion package. */
 import { type CommandSpec, flattenCommands, type ValueSpec } from '../command-spec.ts';
-import { kindOf } from './value-kinds.ts';
+import { valueKindOf } from './value-kinds.ts';
 
-/** Walks the typed words through the table `_dsh_spec`, then completes the last one. */
-const ENGINE = String.raw`_dsh() {
+/**
+ * The fixed part of the script: shell functions that complete the last word on the command line.
+ * They look up each program's options and subcommands in the generated function `_dsh_spec`. In
+ * this text, `@{` stands for `${`, which a template literal would interpolate.
+ */
+const COMPLETION_FUNCTIONS = String.raw`_dsh() {
   local cur prev words cword split
   _init_completion -s -n : || return
   local path=@{1##*/} options commands arguments value i position=0
   _dsh_spec "$path"
   for ((i = 1; i < cword; i++)); do
     if [[ @{words[i]} == -* ]]; then
-      _dsh_value "$path" "@{words[i]}" && ((++i == cword)) && _dsh_offer "$value" && return
+      _dsh_value_kind "$path" "@{words[i]}" && ((++i == cword)) && _dsh_suggest "$value" && return
     elif [[ " $commands " == *" @{words[i]} "* ]]; then
       path+=" @{words[i]}"
       _dsh_spec "$path"
@@ -21,19 +25,20 @@ const ENGINE = String.raw`_dsh() {
     fi
   done
   if ((i == cword)) && [[ @{words[i]} == --*=* ]]; then
-    { _dsh_value "$path" "$prev" || _dsh_value "$path" "$prev="; } && _dsh_offer "$value"
+    { _dsh_value_kind "$path" "$prev" || _dsh_value_kind "$path" "$prev="; } && _dsh_suggest "$value"
   elif ((i == cword)) && [[ $cur == -* ]]; then
-    _dsh_offer "choices $options"
+    _dsh_suggest "choices $options"
   elif [[ $commands ]]; then
-    _dsh_offer "choices $commands"
+    _dsh_suggest "choices $commands"
   elif [[ @{arguments[0]-} == command ]]; then
     _dsh_delegate "$i"
   elif ((@{#arguments[@]} > 0)); then
-    _dsh_offer "@{arguments[position]-@{arguments[-1]}}"
+    _dsh_suggest "@{arguments[position]-@{arguments[-1]}}"
   fi
 }
 
-# Completes the command at words[$1] as if dsh were not there. COMP_WORDS is also split at = and :.
+# Completes the command that starts at words[$1] as if it were not prefixed with dsh.
+# The index must be converted, because COMP_WORDS, unlike words, is also split at = and :.
 _dsh_delegate() {
   local skipped offset=0
   printf -v skipped %s "@{words[@]:0:$1}"
@@ -44,7 +49,8 @@ _dsh_delegate() {
   _command_offset "$offset"
 }
 
-_dsh_offer() {
+# Adds the candidates for a value of kind $1 to COMPREPLY.
+_dsh_suggest() {
   local candidates prefix=
   case $1 in
     'choices '*) candidates=@{1#* } ;;
@@ -58,7 +64,7 @@ _dsh_offer() {
     files) _filedir ;;
     directories) _filedir -d ;;
   esac
-  # Not compgen -W, which would expand whatever a name contains.
+  # Avoids compgen -W, which would perform shell expansion on the names.
   local -a names
   local name
   read -rd '' -a names <<<"@{candidates-}"
@@ -71,21 +77,22 @@ _dsh_offer() {
 `.replaceAll('@{', '${');
 
 /** Returns a script that completes the given programs. */
-export function completeBash(programs: readonly CommandSpec[]): string {
+export function formatBashCompletion(programs: readonly CommandSpec[]): string {
   const commands = programs.flatMap(flattenCommands);
-  return `# shellcheck shell=bash disable=SC2034 # bash-completion sets variables that are not used here.
+  return `# shellcheck shell=bash disable=SC2034 # bash-completion sets variables that this script does not use.
 
-${ENGINE}
-# Sets the options, subcommands and kinds of arguments of the command $1.
+${COMPLETION_FUNCTIONS}
+# Sets the variables options, commands and arguments to the options, subcommands and argument kinds of command $1.
 _dsh_spec() {
   case $1 in
-${commands.map(formatSpec).join('')}  esac
+${commands.map(formatSpecCase).join('')}  esac
 }
 
-# Sets the kind of value that option $2 of command $1 takes, or fails. An optional value has its =.
-_dsh_value() {
+# Sets the variable value to the kind of value that option $2 of command $1 takes. Fails if the option takes none.
+# To look up an option whose value is optional, append = to its name.
+_dsh_value_kind() {
   case "$1 $2" in
-${commands.flatMap(formatValues).join('')}    *) return 1 ;;
+${commands.flatMap(formatOptionValueCases).join('')}    *) return 1 ;;
   esac
 }
 
@@ -93,24 +100,24 @@ complete -F _dsh ${programs.map(({ name }) => name).join(' ')}
 `;
 }
 
-function formatSpec(command: CommandSpec): string {
+function formatSpecCase(command: CommandSpec): string {
   return `    '${command.path}')
       options='${command.options.map(({ long }) => long).join(' ')}'
       commands='${command.commands.map(({ name }) => name).join(' ')}'
-      arguments=(${command.arguments.map(formatKind).join(' ')})
+      arguments=(${command.arguments.map(formatValueKind).join(' ')})
       ;;
 `;
 }
 
-function formatValues({ path, options }: CommandSpec): string[] {
+function formatOptionValueCases({ path, options }: CommandSpec): string[] {
   return options.flatMap(({ short, long, value }) => {
     if (value === undefined) return [];
     const flags = value.isOptional ? [`${long}=`] : [short ?? [], long].flat();
     const patterns = flags.map((flag) => `'${path} ${flag}'`).join(' | ');
-    return [`    ${patterns}) value=${formatKind(value)} ;;\n`];
+    return [`    ${patterns}) value=${formatValueKind(value)} ;;\n`];
   });
 }
 
-function formatKind(value: ValueSpec): string {
-  return `'${[kindOf(value), ...value.choices].join(' ')}'`;
+function formatValueKind(value: ValueSpec): string {
+  return `'${[valueKindOf(value), ...value.choices].join(' ')}'`;
 }

@@ -5,9 +5,10 @@ import {
   type OptionSpec,
   type ValueSpec,
 } from '../command-spec.ts';
-import { kindOf, type ValueKind } from './value-kinds.ts';
+import { valueKindOf, type ValueKind } from './value-kinds.ts';
 
-const candidates: Readonly<Record<Exclude<ValueKind, 'choices'>, string>> = {
+/** The fish expression that lists the completion candidates for each kind of value. */
+const candidatesByKind: Readonly<Record<Exclude<ValueKind, 'choices'>, string>> = {
   nodes: '(dshctl __complete nodes 2>/dev/null)',
   'node-list': '(__fish_complete_list , "dshctl __complete nodes" 2>/dev/null)',
   jobs: '(dshctl __complete jobs 2>/dev/null)',
@@ -19,7 +20,7 @@ const candidates: Readonly<Record<Exclude<ValueKind, 'choices'>, string>> = {
   none: '',
 };
 
-const HELPERS = `# Prints the typed words from the first operand on. The arguments are the options that take a value.
+const HELPERS = `# Prints the typed words starting at the first operand. $argv lists the options that take a value.
 function __dsh_operands
     set -l words (commandline -opc)[2..]
     while string match -q -- '-*' $words[1]
@@ -29,8 +30,8 @@ function __dsh_operands
     string escape -- $words
 end
 
-# Tests whether the typed operands start with the subcommand $argv, or with = whether they equal it.
-function __dsh_at
+# Tests whether the typed operands start with the subcommand $argv. If $argv starts with an extra =, the operands must be exactly that subcommand.
+function __dsh_in_subcommand
     set -l operands (commandline -opc | string match -v -- '-*')
     if test $argv[1] = '='
         test "$operands[2..]" = "$argv[2..]"
@@ -41,14 +42,18 @@ end
 `;
 
 /** Returns a script that completes the given programs. */
-export function completeFish(programs: readonly CommandSpec[]): string {
-  return [HELPERS, ...programs.flatMap(flattenCommands).map(formatCommand)].join('\n');
+export function formatFishCompletion(programs: readonly CommandSpec[]): string {
+  return [HELPERS, ...programs.flatMap(flattenCommands).map(formatCommandRules)].join('\n');
 }
 
-function formatCommand(command: CommandSpec): string {
-  if (kindOf(command.arguments[0]) === 'command') return formatWrapper(command);
+function formatCommandRules(command: CommandSpec): string {
+  if (valueKindOf(command.arguments[0]) === 'command') return formatWrapperRules(command);
   const [program, ...words] = command.path.split(' ');
-  const condition = ['__dsh_at', ...(command.commands.length > 0 ? ['='] : []), ...words];
+  const condition = [
+    '__dsh_in_subcommand',
+    ...(command.commands.length > 0 ? ['='] : []),
+    ...words,
+  ];
   const rules = [
     '-f',
     ...command.commands.map(({ name, summary }) => `-a ${name} -d ${quote(summary)}`),
@@ -59,10 +64,13 @@ function formatCommand(command: CommandSpec): string {
   return rules.map((rule) => `${prefix} ${rule}\n`).join('');
 }
 
-/** For dsh: completes its options, and then the command as if dsh were not there. */
-function formatWrapper({ name, options }: CommandSpec): string {
-  const withValue = options.filter(({ value }) => value && !value.isOptional);
-  const flags = withValue.flatMap(({ short, long }) => [short ?? [], long].flat()).join(' ');
+/**
+ * Formats the rules for a program that wraps another command, as dsh does. They complete the
+ * program's own options and then the wrapped command.
+ */
+function formatWrapperRules({ name, options }: CommandSpec): string {
+  const optionsWithValue = options.filter(({ value }) => value && !value.isOptional);
+  const flags = optionsWithValue.flatMap(({ short, long }) => [short ?? [], long].flat()).join(' ');
   const rules = options.map(
     (option) => `complete -c ${name} -n 'not __dsh_command >/dev/null' ${formatOption(option)}\n`,
   );
@@ -75,7 +83,7 @@ function __dsh_delegate
     complete --do-complete="$words"
 end
 
-complete -c ${name} -fa ${quote(candidates.command)}
+complete -c ${name} -fa ${quote(candidatesByKind.command)}
 ${rules.join('')}`;
 }
 
@@ -89,8 +97,8 @@ function formatOption({ short, long, value, summary }: OptionSpec): string {
 }
 
 function formatCandidates(value: ValueSpec): string {
-  const kind = kindOf(value);
-  return quote(kind === 'choices' ? value.choices.join(' ') : candidates[kind]);
+  const kind = valueKindOf(value);
+  return quote(kind === 'choices' ? value.choices.join(' ') : candidatesByKind[kind]);
 }
 
 function quote(text: string): string {

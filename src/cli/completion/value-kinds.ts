@@ -1,7 +1,10 @@
-/** What a shell should offer for a value, judging by its placeholder in the help. */
+/** Maps the placeholder of an option value or argument to the kind of completion that it needs. */
 import type { ValueSpec } from '../command-spec.ts';
 
-/** `dshctl __complete` prints the nodes and jobs. Shells know the other kinds themselves. */
+/**
+ * A source of completion candidates. `dshctl __complete` lists nodes and jobs, and the shell
+ * provides the rest.
+ */
 export type ValueKind =
   | 'choices'
   | 'nodes'
@@ -14,7 +17,7 @@ export type ValueKind =
   | 'command'
   | 'none';
 
-const kinds: Readonly<Record<string, ValueKind>> = {
+const kindsByPlaceholder: Readonly<Record<string, ValueKind>> = {
   NODE: 'nodes',
   'NODE,...': 'node-list',
   JOB: 'jobs',
@@ -25,8 +28,10 @@ const kinds: Readonly<Record<string, ValueKind>> = {
   COMMAND: 'command',
 };
 
-/** Returns the kind of a value. An absent value is `none`, like one that cannot be completed. */
-export function kindOf(value: ValueSpec | undefined): ValueKind {
+/**
+ * Returns the completion kind for a value, or `none` if the value is absent or cannot be completed.
+ */
+export function valueKindOf(value: ValueSpec | undefined): ValueKind {
   if (value === undefined) return 'none';
-  return value.choices.length > 0 ? 'choices' : (kinds[value.placeholder] ?? 'none');
+  return value.choices.length > 0 ? 'choices' : (kindsByPlaceholder[value.placeholder] ?? 'none');
 }

@@ -5,8 +5,9 @@ import {
   type OptionSpec,
   type ValueSpec,
 } from '../command-spec.ts';
-import { kindOf, type ValueKind } from './value-kinds.ts';
+import { valueKindOf, type ValueKind } from './value-kinds.ts';
 
+/** The `_arguments` action that completes each kind of value. */
 const actions: Readonly<Record<Exclude<ValueKind, 'choices'>, string>> = {
   nodes: '_dsh_nodes',
   'node-list': '_sequence _dsh_nodes',
@@ -20,7 +21,7 @@ const actions: Readonly<Record<Exclude<ValueKind, 'choices'>, string>> = {
 };
 
 /** Returns a script that completes the given programs, either from `fpath` or when sourced. */
-export function completeZsh(programs: readonly CommandSpec[]): string {
+export function formatZshCompletion(programs: readonly CommandSpec[]): string {
   const names = programs.map(({ name }) => name).join(' ');
   return `#compdef ${names}
 
@@ -34,20 +35,21 @@ if [[ $funcstack[1] == _dsh ]]; then _dsh; else compdef _dsh ${names}; fi
 `;
 }
 
+/** Returns the zsh function that completes one command or subcommand. */
 function formatFunction(command: CommandSpec): string {
   const name = `_dsh_complete_${command.path.replaceAll(' ', '_')}`;
-  const isParent = command.commands.length > 0;
+  const hasSubcommands = command.commands.length > 0;
   const subcommands = command.commands.map(
     (each) => `${each.name}\\:"${escapeText(each.summary)}"`,
   );
-  const operands = isParent
+  const operands = hasSubcommands
     ? [`1:command:((${subcommands.join(' ')}))`, '*:: :->subcommand']
     : command.arguments.map(formatArgument);
   const specs = [...command.options.flatMap(formatOption), ...operands].map(quote);
   // After the first operand, options belong to the subcommand or to the command that dsh runs.
-  const stops = isParent || kindOf(command.arguments[0]) === 'command';
-  const call = [`_arguments -s -S${stops ? " -A '-*'" : ''}`, ...specs].join(' \\\n    ');
-  if (!isParent) return `${name}() {\n  ${call}\n}\n`;
+  const stopsAtOperand = hasSubcommands || valueKindOf(command.arguments[0]) === 'command';
+  const call = [`_arguments -s -S${stopsAtOperand ? " -A '-*'" : ''}`, ...specs].join(' \\\n    ');
+  if (!hasSubcommands) return `${name}() {\n  ${call}\n}\n`;
   return `${name}() {
   local context state state_descr line
   local -A opt_args
@@ -60,18 +62,21 @@ function formatFunction(command: CommandSpec): string {
 function formatOption({ short, long, value, summary }: OptionSpec): string[] {
   const help = `[${escapeText(summary)}]`;
   const suffix = value === undefined ? help : `${help}${formatValue(value)}`;
-  const longSign = value === undefined ? '' : value.isOptional ? '=-' : '=';
-  const forms = [short === undefined ? [] : `${short}${value ? '+' : ''}`, `${long}${longSign}`];
+  const longValueMarker = value === undefined ? '' : value.isOptional ? '=-' : '=';
+  const forms = [
+    short === undefined ? [] : `${short}${value ? '+' : ''}`,
+    `${long}${longValueMarker}`,
+  ];
   return forms.flat().map((form) => `*${form}${suffix}`);
 }
 
 function formatArgument(value: ValueSpec): string {
-  if (kindOf(value) === 'command') return '*::command:_normal';
+  if (valueKindOf(value) === 'command') return '*::command:_normal';
   return value.isVariadic ? `*${formatValue({ ...value, isOptional: false })}` : formatValue(value);
 }
 
 function formatValue(value: ValueSpec): string {
-  const kind = kindOf(value);
+  const kind = valueKindOf(value);
   const action = kind === 'choices' ? `(${value.choices.join(' ')})` : actions[kind];
   return `${value.isOptional ? '::' : ':'}${escapeText(value.placeholder)}:${action}`;
 }

@@ -1,8 +1,8 @@
-/** The command line of dsh-classic. */
+/** Defines the command line of dsh-classic. */
 import { exitStatuses } from '../../core/outcome.ts';
 import { createProgram, formatExamples } from '../program.ts';
 
-/** Returns the definition of dsh-classic, without an action. */
+/** Returns the definition of dsh-classic's options and help. The caller adds the action handler. */
 export function createDshClassic() {
   return createProgram('dsh-classic', exitStatuses.notStarted)
     .usage('[options] [COMMAND [ARGUMENT...]]')
@@ -13,21 +13,21 @@ export function createDshClassic() {
     .passThroughOptions()
     .option(
       '-d, --daemon <HOST[:PORT]>',
-      `ask the dshd on HOST instead of the local one
+      `query the dshd on HOST instead of the local one
 
 That daemon must have been started with \`--listen\`. The default port is 8282, or 8181 with \`-r\`.`,
     )
     .option(
       '-r, --rank <COMMAND>',
-      `let a shell command choose the node
+      `let the shell command COMMAND choose the node
 
-COMMAND reads the list of nodes on standard input and prints the name of one. The columns are name, state (\`ok\` if the node is usable), load, CPUs, load average, free and total memory in MiB, load weight, memory weight, jobs, age in seconds, cost and ssh destination.`,
+COMMAND reads one line per node on standard input, and prints the name of the node to use. The columns of each line are name, state (\`ok\` if the node accepts jobs), load, CPUs, load average, free and total memory in MiB, load weight, memory weight, jobs, age of the load report in seconds, cost and ssh destination.`,
     )
     .option(
       '-e, --rsh <SHELL>',
       `connect with SHELL (default: $DSH_RSH, or ssh)
 
-SHELL may have arguments, as in \`ssh -p 2222\`, and may be \`rsh\`.`,
+SHELL may include arguments, as in \`ssh -p 2222\`, and may be \`rsh\`.`,
     )
     .option('-v, --verbose', 'print the chosen node to standard error')
     .addHelpText(

@@ -1,23 +1,24 @@
 /**
- * The command line of dsh. The client is written in C, so commander never parses it: `npm run
- * generate` turns this definition into `native/client/options/option-table.generated.h`.
+ * Defines the command line of dsh. The client is written in C and does not use commander, so `npm
+ * run generate` turns this definition into `native/client/options/option-table.generated.h`.
  */
 import { type Command, Option } from '@commander-js/extra-typings';
 import { createProgram, formatExamples } from '../program.ts';
 
-const EXIT_STATUS = `
+const EXIT_STATUS_HELP = `
 Exit status:
-  That of COMMAND, or 122 files out of date, 123 connection lost, 124 timeout,
-  125 not started, 126 not executable, 127 not found.`;
+  The status of COMMAND, or one of these: 122 (files out of date),
+  123 (connection lost), 124 (timeout), 125 (not started),
+  126 (not executable), 127 (not found).`;
 
 /** Returns the definition of dsh's options and help. */
 export function createDsh(): Command {
   const dsh = createProgram('dsh')
     .usage('[options] <COMMAND> [ARGUMENT...]')
     .description(
-      'Run COMMAND on the least busy node of the cluster, as if it ran locally. Options end at COMMAND. Use dshctl to create and inspect a cluster.',
+      'Run COMMAND on the least loaded node of the cluster, as if it ran locally. Arguments after COMMAND are passed to it. Use dshctl to create and inspect a cluster.',
     )
-    .addHelpText('after', EXIT_STATUS)
+    .addHelpText('after', EXIT_STATUS_HELP)
     .addHelpText(
       'after',
       formatExamples(
@@ -27,155 +28,161 @@ export function createDsh(): Command {
       ),
     );
   dsh.argument('<COMMAND...>');
-  for (const addOptions of [addPlacement, addResources, addExecution, addStreams, addFiles]) {
+  for (const addOptions of [
+    addPlacementOptions,
+    addResourceOptions,
+    addExecutionOptions,
+    addStreamOptions,
+    addFileOptions,
+  ]) {
     addOptions(dsh);
   }
   return dsh;
 }
 
-function addPlacement(dsh: Command): void {
+function addPlacementOptions(dsh: Command): void {
   dsh
     .optionsGroup('Placement:')
     .option('-H, --host <NODE,...>', 'use only these nodes')
     .option('-x, --exclude <NODE,...>', 'never use these nodes')
     .option(
       '--wait [DURATION]',
-      `queue until the resources are free, for at most DURATION
+      `queue until the resources are free, but no longer than DURATION
 
-Without this option, the least busy node starts the command at once. The command that has been pending longest starts first. After three seconds, dsh prints why it is pending, except under make. After DURATION, it gives up with status 125; by default there is no limit. With \`--wait=0\`, the command starts only if the resources are free now.`,
+Without this option, the command starts immediately on the least loaded node. With it, the command that has been pending longest starts first. After three seconds, dsh prints the pending reason, except when run by \`make\`. If DURATION expires, dsh exits with status 125; by default there is no limit. With \`--wait=0\`, the command starts only if the resources are already free.`,
     )
     .addOption(
       new Option(
         '--fallback <MODE>',
-        `run locally or fail if the cluster cannot take the command
+        `what to do if the cluster cannot run the command: run it locally, or fail
 
-By default, dsh runs the command locally if there is no daemon or a sandbox forbids sockets, unless \`-H\`, \`--wait\` or a GPU request needs the cluster. It fails if a daemon finds no suitable node.
+The cluster cannot run a command in three cases: no daemon is running, a sandbox forbids sockets, or no node is eligible. Without this option, dsh runs the command locally in the first two cases, and fails in the third. With \`-H\`, \`--wait\` or a GPU request, it fails in all three.
 
-\`local\` runs the command locally, with a notice, in all of these cases. It cannot be combined with GPUs or \`--detach\`. \`fail\` exits with status 125 in all of them.`,
+With \`local\`, dsh prints a notice and runs the command locally in all three cases. With \`fail\`, it exits with status 125. \`local\` cannot be combined with a GPU request or \`--detach\`.`,
       ).choices(['local', 'fail']),
     )
     .option(
       '-e, --rsh <SHELL>',
       `connect with SHELL (default: $DSH_RSH, or ssh)
 
-SHELL may have arguments, as in \`ssh -p 2222\`.`,
+SHELL may include arguments, as in \`ssh -p 2222\`.`,
     );
 }
 
-function addResources(dsh: Command): void {
+function addResourceOptions(dsh: Command): void {
   dsh
     .optionsGroup('Resources:')
     .option(
       '--cpus <N>',
       `reserve N CPUs until the command exits
 
-They count as busy even while the command is idle. Without \`--wait\`, the command starts at once, even if no node has that many free. One queued command that reserves no CPUs may still start beside it. A nested \`dsh --wait\` uses this reservation and starts at once.`,
+Reserved CPUs count as busy even while the command is idle. Without \`--wait\`, the command starts immediately, even if no node has N free CPUs. A command that uses \`--wait\` without \`--cpus\` may start even on a node whose CPUs are all reserved, because the queue lets a node's load exceed its CPU count by one. If a command that has reserved CPUs runs \`dsh --wait\` itself, the nested job starts immediately, instead of queueing for the CPUs that its parent holds.`,
     )
     .option(
       '--load <N>',
-      `expect N busy CPUs at first, but reserve none (default: 1)
+      `expect the command to keep N CPUs busy, but do not reserve them (default: 1)
 
-The measured load replaces this estimate within seconds. With \`--wait\`, the command queues until N CPUs are idle. It cannot be combined with \`--cpus\`.`,
+Placement uses this estimate for the first few seconds, until the command's real load has been measured. With \`--wait\`, the command queues until some node's load plus N is at most that node's CPU count plus one. A command that requests GPUs does not wait for idle CPUs; it needs only a node that has at least N CPUs. This option cannot be combined with \`--cpus\`.`,
     )
     .option('--mem <SIZE>', 'reserve SIZE of free memory, such as 512M or 1.5G')
     .option(
       '--mem-limit <SIZE>',
       `reserve SIZE of memory, and kill the command if it uses more
 
-Under systemd, the limit applies to the command and its children together. Elsewhere, it applies to each process.`,
+Under systemd, the limit applies to the command and its children combined. Without systemd, it applies to each process separately.`,
     )
     .option(
       '--gpus <N>',
       `queue for N whole GPUs on one node
 
-N is from 1 to 16. The command sees only these GPUs, through \`CUDA_VISIBLE_DEVICES\` or \`ROCR_VISIBLE_DEVICES\`. For containers, dsh sets \`NVIDIA_VISIBLE_DEVICES\` or \`AMD_VISIBLE_DEVICES\`. No other command gets them until its last process has exited. GPU support has been tested only against a scripted nvidia-smi.`,
+N is from 1 to 16. The command sees only these GPUs, through \`CUDA_VISIBLE_DEVICES\` or \`ROCR_VISIBLE_DEVICES\`. For containers, dsh sets \`NVIDIA_VISIBLE_DEVICES\` or \`AMD_VISIBLE_DEVICES\`. The GPUs stay reserved until the command's last process has exited. GPU support has been tested only against a simulated nvidia-smi.`,
     )
     .option(
       '--min-gpu-mem <SIZE>',
       `queue for whole GPUs that have at least SIZE of memory
 
-The command gets one GPU, unless \`--gpus\` asks for more.`,
+The command gets one GPU, unless \`--gpus\` requests more.`,
     )
     .option(
       '--gpu-mem <SIZE>',
       `queue for SIZE of GPU memory, sharing the GPU with other jobs
 
-Nothing stops a program that uses more. It cannot be combined with \`--gpus\` or \`--min-gpu-mem\`.`,
+dsh does not stop the command from using more than SIZE. This option cannot be combined with \`--gpus\` or \`--min-gpu-mem\`.`,
     );
 }
 
-function addExecution(dsh: Command): void {
+function addExecutionOptions(dsh: Command): void {
   dsh
     .optionsGroup('Execution:')
     .option('--sh <SCRIPT>', 'run SCRIPT with /bin/sh; arguments become $1, $2 and so on')
     .option(
       '--detach [NODE]',
-      `run in the background and print the job ID
+      `run in the background and print the job ID; with NODE, NODE submits and supervises the job, which may still run anywhere
 
-The job has no input and no terminal, and survives your logout. \`dshctl logs\`, \`wait\`, \`kill\` and \`rerun\` take its ID, such as \`newton:d3\`. It is lost if the local node is switched off or goes to sleep. With NODE, that node supervises the job instead. It must share your directory, and the job uses its programs.`,
+The job has no standard input and no terminal, and continues after you log out. Pass its ID, such as \`newton:d3\`, to \`dshctl logs\`, \`wait\`, \`kill\` or \`rerun\`. Without NODE, the job is lost if the local node is shut down or suspended. With NODE, the job does not depend on the local node. The working directory must then be on a filesystem that is shared with NODE, and the job uses the programs installed on NODE.`,
     )
     .option(
       '--timeout <DURATION>',
       `kill the command after DURATION, such as 30, 1.5, 2m or 1h
 
-The command gets SIGTERM, and SIGKILL two seconds later. 0 means no limit.`,
+The command receives SIGTERM, followed by SIGKILL two seconds later. A DURATION of 0 means no limit.`,
     )
     .option(
       '--retry <N>',
       `retry up to N times if the connection is lost
 
-dsh retries on another node, and only if the command has printed no output, read no input and received no signal. A detached job is retried in any case, on any node.`,
+dsh retries on another node. It does so only if the command has printed no output, read no input and received no signal. A detached job is retried unconditionally, on any node.`,
     );
 }
 
-function addStreams(dsh: Command): void {
+function addStreamOptions(dsh: Command): void {
   dsh
     .optionsGroup('Input and output:')
     .option(
       '-n, --no-stdin',
       `read standard input from /dev/null
 
-Use this in loops that read a list, as with \`ssh -n\`.`,
+As with \`ssh -n\`, this stops a command in a loop from consuming the loop's input.`,
     )
     .option('-t, --terminal', 'always allocate a terminal')
     .option('-T, --no-terminal', 'never allocate a terminal')
     .option(
       '--until-eof',
-      `exit only when all processes have closed the output
+      `also wait for background processes that still hold the command's stdout or stderr open
 
-This is what ssh does. By default, dsh exits when the command exits, even if it has left processes in the background.`,
+This matches the behavior of ssh. By default, dsh exits when the command exits, even if background processes remain.`,
     )
     .option('-v, --verbose', 'print the chosen node; -vv also prints why')
     .option('-q, --quiet', 'print errors, but no notices');
 }
 
-function addFiles(dsh: Command): void {
+function addFileOptions(dsh: Command): void {
   dsh
     .optionsGroup('Files:')
     .option(
       '--node-dir <DIR>',
-      `use the node's own DIR, such as /scratch
+      `use the remote node's own DIR, such as /scratch
 
-Without this option, the command sees your DIR. It may be repeated, and adds to \`DSH_NODE_DIRS\`.`,
+By default, the command sees the local node's DIR. This option may be repeated, and applies in addition to the directories in \`DSH_NODE_DIRS\`.`,
     )
     .option(
       '--node-system',
-      `use the node's own programs and libraries
+      `use the remote node's own programs and libraries
 
-This covers \`/usr\`, \`/etc\`, \`/opt\` and similar directories. Use it for nodes with identical systems, and for programs that only the node has.`,
+This applies to \`/usr\`, \`/etc\`, \`/opt\` and similar directories. Use it when the nodes have identical software, or to run a program that is installed only on the remote node.`,
     )
     .addOption(
       new Option(
         '--coherence <WHEN>',
-        `wait until shared files match on both nodes
+        `wait until the local and the remote node see the same versions of files on a network filesystem such as NFS
 
-dsh waits before and after the command. The default, \`auto\`, waits only on network filesystems.`,
+This wait, called the coherence barrier, happens before and after the command. The default, \`auto\`, enables the barrier only on network filesystems.`,
       ).choices(['auto', 'on', 'off']),
     )
     .option(
       '--coherence-timeout <DURATION>',
-      `limit that wait (default: 60)
+      `time limit for --coherence (default: 60s)
 
-The limit applies before the command and again after it. 0 means no limit.`,
+The limit applies separately before and after the command. A DURATION of 0 means no limit.`,
     );
 }

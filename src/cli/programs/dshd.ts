@@ -1,4 +1,4 @@
-/** The command line of dshd. The short options are those of dsh 0.1.3. */
+/** Defines the command line of dshd. The short options are compatible with dsh 0.1.3. */
 import { isIP } from 'node:net';
 import {
   type Command,
@@ -11,12 +11,12 @@ import { absolutePath, integer, nonEmpty } from '../option-values.ts';
 
 const port = integer(1, 65_535);
 
-/** Returns the definitions of dshd and of `dshd keygen`, without actions. */
+/** Returns the definitions of dshd and of `dshd keygen`. The caller adds the action handlers. */
 export function createDshd() {
   const program = createProgram('dshd')
     .usage('[options]\n       dshd keygen [FILE]')
     .description(
-      'Measure the load of this node, exchange it with the other nodes, and choose nodes for dsh. dshctl up starts dshd for you.',
+      'Measure the load of this node, exchange load reports with the other nodes, and place jobs for dsh. dshctl up starts dshd for you.',
     )
     .enablePositionalOptions()
     .helpCommand(false)
@@ -35,25 +35,32 @@ export function createDshd() {
       'after',
       formatExamples(['Create the key of the system service', 'dshd keygen /etc/dsh/key']),
     );
-  return { dshd: addProcess(addNetwork(addPlacement(addCluster(program)))), keygen };
+  return {
+    dshd: addProcessOptions(addNetworkOptions(addPlacementOptions(addClusterOptions(program)))),
+    keygen,
+  };
 }
 
-function addCluster(dshd: Command) {
+function addClusterOptions(dshd: Command) {
   return dshd
     .optionsGroup('Cluster:')
     .option(
       '-f, --file <FILE>',
       `read the list of nodes from FILE (default: /etc/dsh/cluster)
 
-If the default file is missing, the cluster has only this node.`,
+If the default file is missing, the cluster consists of the local node only.`,
       absolutePath,
     )
-    .option('--name <NODE>', "this node's name in that list (default: host name)", nonEmpty)
+    .option(
+      '--name <NODE>',
+      'name of this node in the list of nodes (default: host name)',
+      nonEmpty,
+    )
     .option(
       '--cluster-name <NAME>',
-      `ignore daemons with another cluster name
+      `ignore daemons with a different cluster name
 
-They are ignored even if they have the same key.`,
+Such daemons are ignored even if they use the same key.`,
       nonEmpty,
       'dsh',
     )
@@ -61,30 +68,33 @@ They are ignored even if they have the same key.`,
       '--key <FILE>',
       `read the cluster's keys from FILE (default: /etc/dsh/key)
 
-FILE must belong to the daemon's user and have mode 0600. Without a key, dshd talks only to nodes on loopback addresses.`,
+FILE must belong to the daemon's user and have mode 0600. Without a key, dshd communicates only with nodes on loopback addresses.`,
       absolutePath,
     )
     .addOption(
-      new Option('--auth <MODE>', 'accept nodes without a key, on a trusted network')
+      new Option(
+        '--auth <MODE>',
+        'with MODE none, gossip without a cluster key; only for trusted networks',
+      )
         .choices(['none'])
         .conflicts('key'),
     );
 }
 
-function addPlacement<Options extends OptionValues>(dshd: Command<[], Options>) {
+function addPlacementOptions<Options extends OptionValues>(dshd: Command<[], Options>) {
   return dshd
     .optionsGroup('Placement:')
     .option(
       '--policy <NAME|FILE>',
-      `choose nodes by fresh, loadavg or a module
+      `choose nodes by current load ("fresh"), by load average ("loadavg"), or with the policy module FILE
 
-A module exports a cost function. Its path must contain a dot or a slash.`,
+\`fresh\` uses the current run queue and reservations, and \`loadavg\` uses the kernel's load average. A policy module is a JavaScript file that exports a cost function. FILE must contain a dot or a slash, to distinguish it from a policy name.`,
       nonEmpty,
       'fresh',
     )
     .option(
       '--max-loops <N>',
-      'consider a node down after N ticks of 1.5 s without a heartbeat',
+      'discard the state of a node that has sent no load report for N gossip intervals of 1.5 s',
       integer(2, 10_000),
       5,
     )
@@ -92,7 +102,7 @@ A module exports a cost function. Its path must contain a dot or a slash.`,
     .option('--path.sysfs <DIR>', 'read sysfs from DIR', absolutePath, '/sys');
 }
 
-function addNetwork<Options extends OptionValues>(dshd: Command<[], Options>) {
+function addNetworkOptions<Options extends OptionValues>(dshd: Command<[], Options>) {
   return dshd
     .optionsGroup('Network:')
     .option(
@@ -106,7 +116,7 @@ function addNetwork<Options extends OptionValues>(dshd: Command<[], Options>) {
       '-r, --best-port <PORT>',
       `serve the name of the best node on this TCP port
 
-The daemon then counts that node as one job busier for five seconds.`,
+After each request, the daemon counts one extra job on that node for five seconds, so that consecutive requests spread across the nodes.`,
       port,
       8282,
     )
@@ -120,19 +130,19 @@ The daemon then counts that node as one job busier for five seconds.`,
       '--socket <FILE>',
       `serve local clients on this Unix socket (default: /run/dsh/dshd.sock)
 
-A second socket, \`FILE.admin\`, is open only to root and the daemon's user. A third, \`FILE.ssh\`, receives packets that are tunneled over ssh where UDP is blocked.`,
+A second socket, \`FILE.admin\`, is accessible only to root and the daemon's user. A third, \`FILE.ssh\`, receives the packets that ssh tunnels carry on networks that block UDP.`,
       absolutePath,
     );
 }
 
-function addProcess<Options extends OptionValues>(dshd: Command<[], Options>) {
+function addProcessOptions<Options extends OptionValues>(dshd: Command<[], Options>) {
   return dshd
     .optionsGroup('Process:')
     .option(
       '-b, --background',
-      `run in the background after a successful start
+      `run in the background after a successful startup
 
-If the start fails, dshd prints the reason and exits with status 1.`,
+If startup fails, dshd prints the reason and exits with status 1.`,
     )
     .option('-p, --print-pid', "with -b, print the daemon's process ID")
     .option(
@@ -143,9 +153,9 @@ If the start fails, dshd prints the reason and exits with status 1.`,
     .option('--log <FILE>', 'log to FILE instead of standard error', absolutePath)
     .option(
       '--state-dir <DIR>',
-      `store the time of the last start in DIR (default: /var/lib/dsh)
+      `store the daemon's last start time in DIR (default: /var/lib/dsh)
 
-If the default is not writable, dshd uses the directory of its socket.`,
+If the default directory is not writable, dshd uses the directory of its socket.`,
       absolutePath,
     )
     .option(

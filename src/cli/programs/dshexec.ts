@@ -1,6 +1,7 @@
 /**
- * The command line of dshexec. `bin/dshexec` parses it, since dsh-classic may need it on a node
- * that has only a shell. `npm run generate` writes the help into `native/runner/help.generated.h`.
+ * Defines the command line of dshexec, for help and documentation only. `bin/dshexec` does the
+ * parsing, because dsh-classic may run it on a node that has only a shell. `npm run generate`
+ * writes the help text to `native/runner/help.generated.h`.
  */
 import { type Command, Option } from '@commander-js/extra-typings';
 import { createProgram, formatExamples } from '../program.ts';
@@ -11,20 +12,23 @@ export function createDshexec(): Command {
   dshexec
     .usage('<option>\n       dshexec <LOCK> <MASK> <COMMAND> [ARGUMENT...]')
     .description(
-      'The remote side of dsh, which starts it over ssh. The second form runs one command for dsh-classic, in the directory of the file LOCK and with umask MASK.',
+      'The remote helper that dsh starts over ssh. The second form runs one command for dsh-classic, in the directory of the file LOCK and with umask MASK.',
     )
-    .optionsGroup('Services on standard input and output:')
-    .option('--serve', "run commands for the caller's agent")
-    .option('--files <UID> <GID>', 'mount the filesystem of the caller, who has these IDs locally')
+    .optionsGroup('Modes, which communicate over standard input and output:')
+    .option('--serve', 'run the commands that dsh sends from another node')
+    .option(
+      '--files <UID> <GID>',
+      "mount the files that dsh forwards from another node; UID and GID are the user's IDs on that node",
+    )
     .addOption(
-      new Option('--tunnel <DAEMON>', 'relay gossip to a dshd where UDP is blocked').choices([
-        'own',
-        'system',
-      ]),
+      new Option(
+        '--tunnel <DAEMON>',
+        'relay gossip to a dshd when UDP is blocked; DAEMON selects your single-user cluster (own) or the system-wide cluster (system)',
+      ).choices(['own', 'system']),
     )
     .option(
       '--probe',
-      'run the JavaScript program that dshctl sends to check the node, or to start or stop its daemon',
+      'run any JavaScript program from standard input; dshctl uses this to check the node, and to start or stop its daemon',
     )
     .addHelpText(
       'after',

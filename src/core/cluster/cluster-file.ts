@@ -1,20 +1,21 @@
 /**
- * The cluster file of the original, one node a line:
+ * Parses the cluster file. As in the original dsh, each line describes one node:
  *
  *     nodename [loadweight [memweight]] [key=value ...]
  *
- * Blank lines and everything from `#` on are ignored. Keys: address, ssh, cpus, speed, tags, nice.
+ * Blank lines and everything after `#` are ignored. The keys are address, ssh, cpus, speed, tags
+ * and nice.
  */
 import * as v from 'valibot';
-import { addressesOf, type ClusterNode, plainNode } from './cluster.ts';
+import { addressesOf, type ClusterNode, defaultNode } from './cluster.ts';
 
 const CLUSTER_NODES_MAX = 16_384;
 const NODE_NAME_CHARACTERS_MAX = 253;
 
 interface ClusterFileError {
-  /** Counted from 1. */
+  /** Line number, starting at 1. */
   readonly line: number;
-  /** What was read and what is expected. */
+  /** The invalid text, and what was expected instead. */
   readonly message: string;
 }
 
@@ -22,62 +23,69 @@ type ParsedClusterFile =
   | { readonly ok: true; readonly nodes: readonly ClusterNode[] }
   | { readonly ok: false; readonly error: ClusterFileError };
 
-/** Reads the text of a cluster file. The first bad line is the error. */
+/**
+ * Parses the contents of a cluster file. Returns the nodes in file order, or the error of the first
+ * invalid line.
+ */
 export function parseClusterFile(text: string): ParsedClusterFile {
-  const nodes = new Map<number, PlacedNode>();
-  const addresses = new Map<string, PlacedNode>();
+  const entriesById = new Map<number, NodeEntry>();
+  const entriesByAddress = new Map<string, NodeEntry>();
   for (const [index, content] of text.split('\n').entries()) {
-    const words = content
+    const fields = content
       .replace(/#.*/, '')
       .split(/\s+/)
-      .filter((word) => word !== '');
-    if (words.length === 0) continue;
+      .filter((field) => field !== '');
+    if (fields.length === 0) continue;
     const line = index + 1;
-    const node = parseNode(words);
+    const node = parseNode(fields);
     if (typeof node === 'string') return { ok: false, error: { line, message: node } };
-    const own = addressesOf(node);
-    const shared = own.find((address) => addresses.has(address));
-    const other = nodes.get(node.id) ?? addresses.get(shared ?? '');
-    if (other) return { ok: false, error: { line, message: describeClash(node, other, shared) } };
-    if (nodes.size === CLUSTER_NODES_MAX) {
+    const nodeAddresses = addressesOf(node);
+    const duplicateAddress = nodeAddresses.find((address) => entriesByAddress.has(address));
+    const other = entriesById.get(node.id) ?? entriesByAddress.get(duplicateAddress ?? '');
+    if (other)
+      return {
+        ok: false,
+        error: { line, message: describeConflict(node, other, duplicateAddress) },
+      };
+    if (entriesById.size === CLUSTER_NODES_MAX) {
       return { ok: false, error: { line, message: `more than ${CLUSTER_NODES_MAX} nodes` } };
     }
-    const placed = { node, line };
-    nodes.set(node.id, placed);
-    for (const address of own) addresses.set(address, placed);
+    const entry = { node, line };
+    entriesById.set(node.id, entry);
+    for (const address of nodeAddresses) entriesByAddress.set(address, entry);
   }
-  return { ok: true, nodes: [...nodes.values()].map(({ node }) => node) };
+  return { ok: true, nodes: [...entriesById.values()].map(({ node }) => node) };
 }
 
-interface PlacedNode {
+interface NodeEntry {
   readonly node: ClusterNode;
   readonly line: number;
 }
 
-/** Reads one line's words; a string says what is wrong with them. */
-function parseNode(words: readonly string[]): ClusterNode | string {
-  const name = words[0]!;
+/** Parses the fields of one line. Returns the node, or an error message. */
+function parseNode(fields: readonly string[]): ClusterNode | string {
+  const name = fields[0]!;
   if (!v.safeParse(nodeName, name).success) {
-    return `node name '${name}': expected letters, digits, '.', '-', '_' or ':', not a '-' first`;
+    return `node name '${name}': expected letters, digits, '.', '-', '_' or ':', and no leading '-'`;
   }
-  const firstAttribute = words.findIndex((word, index) => index > 0 && word.includes('='));
-  const weights = words.slice(1, firstAttribute < 0 ? undefined : firstAttribute);
+  const firstAttributeIndex = fields.findIndex((field, index) => index > 0 && field.includes('='));
+  const weights = fields.slice(1, firstAttributeIndex < 0 ? undefined : firstAttributeIndex);
   if (weights.length > 2) {
     return `'${weights[2]}': expected at most two weights, then key=value attributes`;
   }
-  const parsed = v.safeParse(v.array(positive), weights);
+  const parsed = v.safeParse(v.array(positiveNumber), weights);
   if (!parsed.success) {
-    const bad = String(parsed.issues[0].path?.[0].value);
-    return `weight '${bad}': expected a number above 0, as in 'node 2.0 1.0'`;
+    const invalid = String(parsed.issues[0].path?.[0].value);
+    return `weight '${invalid}': expected a number above 0, as in 'node 2.0 1.0'`;
   }
   const [loadWeight = 1, memoryWeight = 1] = parsed.output;
-  let node = { ...plainNode(name), loadWeight, memoryWeight };
+  let node = { ...defaultNode(name), loadWeight, memoryWeight };
   const keys = new Set<string>();
-  for (const word of firstAttribute < 0 ? [] : words.slice(firstAttribute)) {
-    const attribute = parseAttribute(word);
+  for (const field of firstAttributeIndex < 0 ? [] : fields.slice(firstAttributeIndex)) {
+    const attribute = parseAttribute(field);
     if (typeof attribute === 'string') return attribute;
-    const key = word.slice(0, word.indexOf('='));
-    if (keys.has(key)) return `'${word}': ${key} is given twice`;
+    const key = field.slice(0, field.indexOf('='));
+    if (keys.has(key)) return `'${field}': ${key} is set twice`;
     keys.add(key);
     node = { ...node, ...attribute };
   }
@@ -86,15 +94,15 @@ function parseNode(words: readonly string[]): ClusterNode | string {
 
 type Attribute = Partial<ClusterNode>;
 
-/** The name reaches the command line of ssh, so it must never look like an option. */
+/** A node name becomes an argument of ssh, so it must never look like an option. */
 const nodeName = v.pipe(
   v.string(),
   v.maxLength(NODE_NAME_CHARACTERS_MAX),
   v.regex(/^[\p{L}\p{N}_.:][\p{L}\p{N}_.:-]*$/u),
 );
 
-/** A decimal number in (0, 1e6]; anything larger is a typo. */
-const positive = v.pipe(
+/** A decimal number in (0, 1e6]. A larger one is assumed to be a typo. */
+const positiveNumber = v.pipe(
   v.string(),
   v.regex(/^\d*\.?\d+$|^\d+\.$/),
   v.toNumber(),
@@ -108,7 +116,7 @@ const commaList = v.pipe(
   v.transform((text) => text.split(',')),
 );
 
-const attributes: {
+const attributeDefinitions: {
   readonly [key: string]: { expected: string; schema: v.GenericSchema<string, Attribute> };
 } = {
   address: {
@@ -122,7 +130,7 @@ const attributes: {
     ),
   },
   ssh: {
-    expected: "a destination as ssh takes it, which does not start with '-'",
+    expected: "an ssh destination that does not start with '-'",
     schema: v.pipe(
       v.string(),
       v.regex(/^[^-]/),
@@ -132,26 +140,26 @@ const attributes: {
   cpus: {
     expected: 'a number above 0',
     schema: v.pipe(
-      positive,
+      positiveNumber,
       v.transform((cpus) => ({ cpus })),
     ),
   },
   speed: {
     expected: 'a number above 0',
     schema: v.pipe(
-      positive,
+      positiveNumber,
       v.transform((speed) => ({ speed })),
     ),
   },
   tags: {
-    expected: 'words separated by commas',
+    expected: 'tags separated by commas',
     schema: v.pipe(
       commaList,
       v.transform((tags) => ({ tags })),
     ),
   },
   nice: {
-    expected: 'a whole number from 0 to 19',
+    expected: 'an integer from 0 to 19',
     schema: v.pipe(
       v.string(),
       v.regex(/^1?\d$/),
@@ -160,20 +168,26 @@ const attributes: {
   },
 };
 
-export const attributeKeys: readonly string[] = Object.keys(attributes);
+/** The keys that a line of the cluster file accepts in `key=value` attributes. */
+export const attributeKeys: readonly string[] = Object.keys(attributeDefinitions);
 
-function parseAttribute(word: string): Attribute | string {
-  const separator = word.indexOf('=');
-  if (separator < 0) return `'${word}' after the attributes: expected key=value`;
-  const key = word.slice(0, separator);
-  const value = word.slice(separator + 1);
-  const attribute = Object.hasOwn(attributes, key) ? attributes[key] : undefined;
-  if (!attribute) return `attribute '${key}': expected one of ${attributeKeys.join(', ')}`;
-  const result = v.safeParse(attribute.schema, value);
-  return result.success ? result.output : `${key} '${value}': expected ${attribute.expected}`;
+function parseAttribute(field: string): Attribute | string {
+  const separator = field.indexOf('=');
+  if (separator < 0) return `'${field}' after the attributes: expected key=value`;
+  const key = field.slice(0, separator);
+  const value = field.slice(separator + 1);
+  const definition = Object.hasOwn(attributeDefinitions, key)
+    ? attributeDefinitions[key]
+    : undefined;
+  if (!definition) return `attribute '${key}': expected one of ${attributeKeys.join(', ')}`;
+  const result = v.safeParse(definition.schema, value);
+  return result.success ? result.output : `${key} '${value}': expected ${definition.expected}`;
 }
 
-/** Four octets, or text that looks like IPv6; the system checks the rest. */
+/**
+ * Returns whether `text` is an IPv4 address, or looks like an IPv6 address. The operating system
+ * does the full validation when the address is used.
+ */
 function isAddress(text: string): boolean {
   const octets = text.split('.');
   if (octets.length === 4) {
@@ -182,11 +196,15 @@ function isAddress(text: string): boolean {
   return text.includes(':') && /^[0-9a-fA-F:.]+$/.test(text);
 }
 
-function describeClash(node: ClusterNode, other: PlacedNode, shared: string | undefined): string {
+function describeConflict(
+  node: ClusterNode,
+  other: NodeEntry,
+  duplicateAddress: string | undefined,
+): string {
   if (node.name === other.node.name) {
-    return `node '${node.name}' is named twice, first on line ${other.line}`;
+    return `node '${node.name}' is listed twice, first on line ${other.line}`;
   }
-  return shared !== undefined
-    ? `address ${shared} is that of '${other.node.name}' on line ${other.line} as well`
-    : `node '${node.name}' has the same id as '${other.node.name}' on line ${other.line}: rename one`;
+  return duplicateAddress !== undefined
+    ? `address ${duplicateAddress} is already used by '${other.node.name}' on line ${other.line}`
+    : `node '${node.name}' has the same ID as '${other.node.name}' on line ${other.line}: rename one of them`;
 }

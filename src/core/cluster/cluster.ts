@@ -1,60 +1,79 @@
-/** The nodes of the cluster, as the cluster file lists them. */
+/** The cluster's membership and per-node settings, as the cluster file defines them. */
 import { findNearest } from '../text/nearest.ts';
 
+/** A node and its settings from the cluster file. */
 export interface ClusterNode {
-  /** `nodeId(name)`; stands for the node in packets. */
+  /** `nodeId(name)`, which identifies the node in packets. */
   readonly id: number;
   readonly name: string;
-  /** Multiplies the load: 2 is a machine half as fast. */
+  /** Multiplies the load: 2 means a node that is half as fast. */
   readonly loadWeight: number;
-  /** Divides the price of memory: 2 is faster memory, as on the page of the original. */
+  /**
+   * Divides the memory term of the node's placement cost. As in the original dsh, a higher weight
+   * means that the node has faster memory.
+   */
   readonly memoryWeight: number;
-  /** IP address for datagrams, if the name does not resolve to it. */
+  /**
+   * The IP address for datagrams. Needed only if the node's name does not resolve to the right
+   * address.
+   */
   readonly address?: string;
-  /** Addresses of the node's other interfaces; its packets may come from them too. */
+  /** Addresses of the node's other interfaces, from which its packets are also accepted. */
   readonly otherAddresses?: readonly string[];
-  /** What ssh is called with, if that is not the name. */
+  /** The ssh destination. Defaults to the name. */
   readonly destination: string;
-  /** CPUs that jobs may use; replaces the number that the node measures. */
+  /** CPUs that jobs may use. Overrides the number that the node measures. */
   readonly cpus?: number;
-  /** Speed of one CPU, relative to the others. Default: 1. */
+  /** Speed of one CPU, relative to other nodes. Default: 1. */
   readonly speed: number;
   readonly tags: readonly string[];
-  /** Commands from other machines have at least this nice value. Default: 19 if somebody else sits there, else 0. */
+  /**
+   * Minimum nice value of commands from other nodes. Default: 19 while another user has an
+   * interactive session on the node, otherwise 0.
+   */
   readonly nice?: number;
 }
 
+/** The cluster from the perspective of one daemon. */
 export interface Cluster {
   readonly self: ClusterNode;
-  /** All other nodes that this one talks to and listens to. */
+  /** All other nodes that the local node exchanges packets with. */
   readonly peers: readonly ClusterNode[];
   /**
-   * All nodes, `self` included, with their slots. Default: made from `self` and `peers`. Daemons in
-   * one process may share a roster; `peers` may then be empty.
+   * All nodes, including `self`. Default: built from `self` and `peers`. Simulated daemons that run
+   * in one process may share a roster, in which case `peers` may be empty.
    */
   readonly roster?: Roster;
 }
 
-/** All nodes in a fixed order. A node's position is its slot in all tables. */
+/**
+ * All nodes in a fixed order. A node's position, its node index, is its row in every per-node
+ * table.
+ */
 export interface Roster {
   readonly nodes: readonly ClusterNode[];
-  readonly slotOfId: ReadonlyMap<number, number>;
-  readonly slotOfName: ReadonlyMap<string, number>;
+  readonly indexById: ReadonlyMap<number, number>;
+  readonly indexByName: ReadonlyMap<string, number>;
 }
 
+/** Builds a roster, with lookup tables by node ID and by name. */
 export function createRoster(nodes: readonly ClusterNode[]): Roster {
   return {
     nodes,
-    slotOfId: new Map(nodes.map(({ id }, slot) => [id, slot])),
-    slotOfName: new Map(nodes.map(({ name }, slot) => [name, slot])),
+    indexById: new Map(nodes.map(({ id }, nodeIndex) => [id, nodeIndex])),
+    indexByName: new Map(nodes.map(({ name }, nodeIndex) => [name, nodeIndex])),
   };
 }
 
+/** Returns the cluster's shared roster, or builds one that starts with the local node. */
 export function rosterOf({ self, peers, roster }: Cluster): Roster {
   return roster ?? createRoster([self, ...peers]);
 }
 
-/** 32-bit FNV-1a of the name's UTF-8 bytes; never 0, which stands for no node. */
+/**
+ * Returns a node's ID: the 32-bit FNV-1a hash of its name in UTF-8. Never returns 0, which means
+ * "no node".
+ */
 export function nodeId(name: string): number {
   let hash = 0x811c9dc5;
   for (const byte of new TextEncoder().encode(name)) {
@@ -63,8 +82,8 @@ export function nodeId(name: string): number {
   return hash >>> 0 || 1;
 }
 
-/** A node with default settings. */
-export function plainNode(name: string): ClusterNode {
+/** Returns a node with default settings. */
+export function defaultNode(name: string): ClusterNode {
   return {
     id: nodeId(name),
     name,
@@ -77,15 +96,20 @@ export function plainNode(name: string): ClusterNode {
 }
 
 /**
- * The addresses that the cluster file gives for a node. If there are none, its name is resolved.
+ * Returns the addresses that the cluster file lists for a node. If there are none, the node's name
+ * must be resolved instead.
  */
 export function addressesOf({ address, otherAddresses = [] }: ClusterNode): readonly string[] {
   return address === undefined ? [] : [address, ...otherAddresses];
 }
 
-/** One line for a user who named a node that the cluster does not have. */
+/**
+ * Returns the error message for an unknown node name, with a suggestion if one of `names` is
+ * similar.
+ */
 export function explainUnknownNode(name: string, names: Iterable<string>): string {
   const nearest = findNearest(name, names);
-  const next = nearest === undefined ? 'dshctl status lists all nodes' : `did you mean ${nearest}?`;
-  return `no node is called ${name}; ${next}`;
+  const hint =
+    nearest === undefined ? 'run dshctl status to list the nodes' : `did you mean ${nearest}?`;
+  return `unknown node ${name}; ${hint}`;
 }

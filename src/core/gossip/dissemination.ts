@@ -1,158 +1,201 @@
 /**
- * How nodes learn about each other. Each tick, a daemon sends its own record to its peers. In large
- * clusters it adds the newest records of other nodes. It also sends its record at once when its
- * load has changed by a whole job. Nodes that stay silent are dropped; no message announces a dead
- * node.
+ * The gossip protocol, which spreads load reports between daemons.
+ *
+ * On every tick, a daemon sends its own load report to its peers. In large clusters it also relays
+ * the newest reports of other nodes. If its load changes by a whole job between ticks, it sends an
+ * extra report, called a push. Failures are detected by timeout alone: no message announces that a
+ * node is down.
  */
-import { listStatements } from '../jobs/client-jobs.ts';
+import { buildDigests } from '../jobs/client-jobs.ts';
 import { type Context, isInUse } from '../daemon-state.ts';
-import { copyRecords, dropOld, mergeRecord, mergeRelayed, TICK_MS } from './table.ts';
-import { seekTable } from './hello.ts';
-import { endOrigin } from '../load/reservation-table.ts';
-import { nextSequence, ownLoad, ownRecord } from '../load/local-load.ts';
-import { noJobs, reconcile } from '../load/reconcile.ts';
-import { drawPeers, fanOut, memberMs, noteLateness, pickRelays, relayCount } from './peers.ts';
+import { copyReports, dropExpired, mergeReport, mergeRelayed, TICK_MS } from './table.ts';
+import { requestPeerTable } from './hello.ts';
+import { releaseDispatcherReservations } from '../load/reservation-table.ts';
+import { advanceSequence, localLoad, localReport } from '../load/local-load.ts';
+import { emptyDigest, reconcile } from '../load/reconcile.ts';
+import {
+  drawPeers,
+  fanOut,
+  dropTimeoutMs,
+  updateLateness,
+  pickReportsToRelay,
+  relayCount,
+} from './peers.ts';
 import { sendPacket } from './send.ts';
-import { ownGpus } from '../queue/free-resources.ts';
+import { localGpus } from '../queue/free-resources.ts';
 import { encodeGpus } from '../wire/gpu-list.ts';
 import type { StateBody } from '../wire/packet.ts';
-import { encodeRecord, RECORD_BYTES, recordId } from '../wire/load-report.ts';
+import { encodeLoadReport, LOAD_REPORT_BYTES, readNodeId } from '../wire/load-report.ts';
 
-/** Ticks vary by this share, so that the nodes do not all send at once. */
+/** The tick interval varies by this fraction, so that nodes do not all send at once. */
 const JITTER = 0.1;
-const PUSH_PAUSE_MS = 50;
-/** A job that has ended often makes room for the next one, and a short one is soon over. Then nothing has changed. */
+/** The minimum time between the previous report and a push. */
+const PUSH_INTERVAL_MS = 50;
+/**
+ * Debounces pushes. A finished job is often replaced at once, and a short job finishes quickly; in
+ * both cases there is no change to report.
+ */
 const PUSH_DELAY_MS = 20;
-/** A push follows when this many CPUs were reserved or released. */
+/** Reserving or releasing this many CPUs triggers a push. */
 const PUSH_CPUS = 1;
 /**
- * A push also follows when the measured load has moved by two, by a quarter of the CPUs, and by a
- * quarter of itself. It waits for at least a third of a tick, and is sent only while somebody asks
- * for nodes. The run queue of a busy machine varies by one all the time. Pushing that took four
- * times the packets of the ticks (33 daemons, 2 CPUs, 2026).
+ * A change in measured load also triggers a push if it reaches all three thresholds: two runnable
+ * processes, a quarter of the CPU count, and a quarter of the load itself. Such a push follows the
+ * last report by at least a third of a tick, and is sent only if the daemon has jobs or recent
+ * placement requests (`isInUse`).
+ *
+ * The thresholds exist because the run queue of a busy node constantly varies by one. Without them,
+ * pushes took four times as many packets as the regular reports (measured in 2026 with 33 daemons
+ * on 2 CPUs).
  */
 const PUSH_LOAD = 2;
-const PUSH_SHARE = 0.25;
-const PUSH_LOAD_PAUSE_MS = TICK_MS / 3;
+const PUSH_FRACTION = 0.25;
+const PUSH_LOAD_INTERVAL_MS = TICK_MS / 3;
 
+/** Does the work of a tick if one is due. Otherwise, sends the scheduled push if that is due. */
 export function disseminate(context: Context): void {
   const { state, nowMs, random } = context;
   if (nowMs >= state.nextTickMs) {
-    noteLateness(state, nowMs - state.nextTickMs);
+    updateLateness(state, nowMs - state.nextTickMs);
     state.nextTickMs = nowMs + TICK_MS * (1 - JITTER + 2 * JITTER * random());
-    sendStates(context, relayCount(state));
-    seekTable(context);
-    forget(context);
+    sendStatePackets(context, relayCount(state));
+    requestPeerTable(context);
+    expireStale(context);
   } else if (state.nextPushMs !== undefined && nowMs >= state.nextPushMs) {
-    // A push is urgent and short: relayed records can wait for the tick.
-    sendStates(context, 0);
+    // A push is urgent and should be small, so relayed reports wait for the next tick.
+    sendStatePackets(context, 0);
   }
 }
 
-/** Plans a push if this node's load has changed, or gives it up. Call this at the end of each step. */
-export function watchLoad({ state, nowMs }: Context): void {
-  if (Math.abs(state.ledger.liveCpus - state.lastSentCpus) >= PUSH_CPUS) {
-    state.nextPushMs ??= Math.max(nowMs + PUSH_DELAY_MS, state.lastSentMs + PUSH_PAUSE_MS);
+/**
+ * Schedules a push if the local load has changed enough since the last report. If it has not,
+ * cancels any scheduled push. Call this at the end of every step of the daemon (`../daemon.ts`).
+ */
+export function schedulePush({ state, nowMs }: Context): void {
+  if (Math.abs(state.reservations.liveCpus - state.lastSentReservedCpus) >= PUSH_CPUS) {
+    state.nextPushMs ??= Math.max(nowMs + PUSH_DELAY_MS, state.lastSentMs + PUSH_INTERVAL_MS);
     return;
   }
   state.nextPushMs = undefined;
-  if (nowMs - state.lastSentMs >= PUSH_LOAD_PAUSE_MS && isInUse(state, nowMs)) {
-    const load = ownLoad(state);
-    const share = PUSH_SHARE * Math.max(state.measurement.cpus, load);
-    if (Math.abs(load - state.lastSentLoad) >= Math.max(PUSH_LOAD, share)) state.nextPushMs = nowMs;
+  if (nowMs - state.lastSentMs >= PUSH_LOAD_INTERVAL_MS && isInUse(state, nowMs)) {
+    const load = localLoad(state);
+    const threshold = PUSH_FRACTION * Math.max(state.measurement.cpus, load);
+    if (Math.abs(load - state.lastSentLoad) >= Math.max(PUSH_LOAD, threshold))
+      state.nextPushMs = nowMs;
   }
 }
 
 /**
- * Takes a STATE packet: the sender's record, the number of its jobs here, and records of other
- * nodes.
+ * Handles a STATE packet, which carries the sender's load report, relayed reports, and a digest
+ * (summary) of the jobs that the sender placed on the local node.
  */
-export function receiveState(context: Context, slot: number, body: StateBody): void {
+export function receiveState(context: Context, nodeIndex: number, body: StateBody): void {
   const { state, nowMs } = context;
-  const { id } = state.roster.nodes[slot]!;
-  const { records, liveJobs, version } = body;
-  if (recordId(records, 0) !== id) return;
-  mergeRecord(state.table, slot, records, 0, nowMs, true);
-  // The node itself sent this, so it answers again.
-  state.unanswered.delete(slot);
-  state.table.versions[slot] = version;
-  if (liveJobs === 0) state.statedMs.delete(id);
-  else state.statedMs.set(id, nowMs);
-  reconcile(state.ledger, id, body, nowMs, TICK_MS);
-  mergeRelayed(state, records, RECORD_BYTES, nowMs);
+  const { id } = state.roster.nodes[nodeIndex]!;
+  const { reports, liveJobs, version } = body;
+  if (readNodeId(reports, 0) !== id) return;
+  mergeReport(state.table, nodeIndex, reports, 0, nowMs, true);
+  // The packet came directly from the node, so the node is responsive again.
+  state.unresponsive.delete(nodeIndex);
+  state.table.versions[nodeIndex] = version;
+  if (liveJobs === 0) state.jobsConfirmedMs.delete(id);
+  else state.jobsConfirmedMs.set(id, nowMs);
+  reconcile(state.reservations, id, body, nowMs, TICK_MS);
+  mergeRelayed(state, reports, LOAD_REPORT_BYTES, nowMs);
 }
 
-/** Tells one node at once what the next tick would. */
-export function greetNode(context: Context, id: number): void {
+/**
+ * Sends the local report and GPU list to one node immediately, without waiting for the next tick.
+ */
+export function sendStateTo(context: Context, id: number): void {
   const { state, nowMs } = context;
-  nextSequence(context);
-  const records = encodeRecord(ownRecord(state, nowMs));
-  const statement = listStatements(state.jobs).get(id) ?? noJobs;
-  sendPacket(context, id, { type: 'state', ...statement, version: state.version, records });
-  tellGpus(context, [state.roster.slotOfId.get(id)!]);
+  advanceSequence(context);
+  const reports = encodeLoadReport(localReport(state, nowMs));
+  const digest = buildDigests(state.jobs).get(id) ?? emptyDigest;
+  sendPacket(context, id, { type: 'state', ...digest, version: state.version, reports });
+  sendGpus(context, [state.roster.indexById.get(id)!]);
 }
 
-function sendStates(context: Context, relayed: number): void {
+/**
+ * Sends STATE packets to the peers whose turn it is (see `PeerRotation`), and to every node that
+ * runs jobs placed by this daemon.
+ *
+ * @param relayedReportCount How many reports of other nodes to relay to the peers whose turn it is.
+ */
+function sendStatePackets(context: Context, relayedReportCount: number): void {
   const { state, nowMs } = context;
   state.nextPushMs = undefined;
   state.lastSentMs = nowMs;
-  state.lastSentLoad = ownLoad(state);
-  state.lastSentCpus = state.ledger.liveCpus;
-  nextSequence(context);
-  const own = encodeRecord(ownRecord(state, nowMs));
-  const records = addRelays(context, own, relayed);
+  state.lastSentLoad = localLoad(state);
+  state.lastSentReservedCpus = state.reservations.liveCpus;
+  advanceSequence(context);
+  const ownReport = encodeLoadReport(localReport(state, nowMs));
+  const reports = appendRelayedReports(context, ownReport, relayedReportCount);
   const { version } = state;
-  const statements = listStatements(state.jobs);
-  const told = new Set(drawPeers(state, fanOut(state), context.random));
-  for (const slot of told) {
-    const { id } = state.roster.nodes[slot]!;
-    const statement = statements.get(id) ?? noJobs;
-    sendPacket(context, id, { type: 'state', ...statement, version, records });
+  const digests = buildDigests(state.jobs);
+  const recipients = new Set(drawPeers(state, fanOut(state), context.random));
+  for (const nodeIndex of recipients) {
+    const { id } = state.roster.nodes[nodeIndex]!;
+    const digest = digests.get(id) ?? emptyDigest;
+    sendPacket(context, id, { type: 'state', ...digest, version, reports });
   }
-  if (ownGpus(state).length > 0) tellGpus(context, told);
-  // Nodes with jobs of this daemon hear of them each tick; otherwise they would end the
-  // reservations.
-  for (const [id, statement] of statements) {
-    const slot = state.roster.slotOfId.get(id);
-    if (slot === undefined || slot === state.selfSlot || told.has(slot)) continue;
-    sendPacket(context, id, { type: 'state', ...statement, version, records: own });
+  if (localGpus(state).length > 0) sendGpus(context, recipients);
+  // On each tick, every node that runs jobs placed by this daemon needs a digest (summary) of those
+  // jobs. A node that stops receiving digests releases the jobs' reservations.
+  for (const [id, digest] of digests) {
+    const nodeIndex = state.roster.indexById.get(id);
+    if (nodeIndex === undefined || nodeIndex === state.selfIndex || recipients.has(nodeIndex))
+      continue;
+    sendPacket(context, id, { type: 'state', ...digest, version, reports: ownReport });
   }
 }
 
 /**
- * Nodes with GPUs are few, so their list is not relayed: in a large cluster it spreads slowly. So a
- * daemon that asks for a GPU gets the list at once, even if it is empty: the node may have lost them.
+ * Sends the local GPU list to the given nodes. The list may be empty, because the local node may
+ * have lost its GPUs.
+ *
+ * Few nodes have GPUs, so GPU lists are not relayed, and they spread slowly in a large cluster. To
+ * make up for that, a node sends its list immediately to any dispatcher that requests a GPU.
  */
-export function tellGpus(context: Context, slots: Iterable<number>): void {
+export function sendGpus(context: Context, nodeIndexes: Iterable<number>): void {
   const { state } = context;
-  const list = encodeGpus(ownGpus(state));
-  for (const slot of slots)
-    sendPacket(context, state.roster.nodes[slot]!.id, { type: 'gpus', list });
+  const list = encodeGpus(localGpus(state));
+  for (const nodeIndex of nodeIndexes)
+    sendPacket(context, state.roster.nodes[nodeIndex]!.id, { type: 'gpus', encoded: list });
 }
 
-function addRelays({ state, nowMs }: Context, own: Uint8Array, count: number): Uint8Array {
-  const relays = pickRelays(state, count, nowMs);
-  if (relays.length === 0) return own;
-  const records = new Uint8Array((1 + relays.length) * RECORD_BYTES);
-  records.set(own);
-  copyRecords(state.table, relays, records.subarray(RECORD_BYTES), nowMs);
-  return records;
+function appendRelayedReports(
+  { state, nowMs }: Context,
+  ownReport: Uint8Array,
+  count: number,
+): Uint8Array {
+  const relayedNodes = pickReportsToRelay(state, count, nowMs);
+  if (relayedNodes.length === 0) return ownReport;
+  const reports = new Uint8Array((1 + relayedNodes.length) * LOAD_REPORT_BYTES);
+  reports.set(ownReport);
+  copyReports(state.table, relayedNodes, reports.subarray(LOAD_REPORT_BYTES), nowMs);
+  return reports;
 }
 
-function forget({ state, nowMs }: Context): void {
-  state.freshness.packets.fill(0);
-  const ageMs = memberMs(state);
-  for (const slot of dropOld(state.table, nowMs, ageMs)) {
-    endOrigin(state.ledger, state.roster.nodes[slot]!.id, nowMs);
+/**
+ * Resets the per-sender packet rate limits, drops nodes that are down, and releases the
+ * reservations of dispatchers that stopped sending job digests. Also removes expired virtual loads,
+ * the load that this daemon temporarily adds to a node that it has chosen.
+ */
+function expireStale({ state, nowMs }: Context): void {
+  state.replayState.packetsThisTick.fill(0);
+  const timeoutMs = dropTimeoutMs(state);
+  for (const nodeIndex of dropExpired(state.table, nowMs, timeoutMs)) {
+    releaseDispatcherReservations(state.reservations, state.roster.nodes[nodeIndex]!.id, nowMs);
   }
-  // Dispatchers state their jobs each tick, however large the cluster is.
-  const jobsMs = state.maxLoops * TICK_MS * (1 + state.health);
-  for (const [id, statedMs] of state.statedMs) {
-    if (nowMs - statedMs <= jobsMs) continue;
-    state.statedMs.delete(id);
-    endOrigin(state.ledger, id, nowMs);
+  // Dispatchers send digests on every tick, so this timeout does not depend on the cluster size.
+  const digestTimeoutMs = state.dropAfterTicks * TICK_MS * (1 + state.lateness);
+  for (const [id, receivedMs] of state.jobsConfirmedMs) {
+    if (nowMs - receivedMs <= digestTimeoutMs) continue;
+    state.jobsConfirmedMs.delete(id);
+    releaseDispatcherReservations(state.reservations, id, nowMs);
   }
-  for (const [nonce, { untilMs }] of state.promises) {
-    if (untilMs <= nowMs) state.promises.delete(nonce);
+  for (const [nonce, { untilMs }] of state.virtualLoads) {
+    if (untilMs <= nowMs) state.virtualLoads.delete(nonce);
   }
 }

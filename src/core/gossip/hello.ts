@@ -1,87 +1,112 @@
 /**
- * HELLO and WELCOME. A daemon that has just started asks two peers for their tables, page by page.
- * A daemon that cannot tell whether a packet is new asks the sender to echo a nonce.
+ * The HELLO and WELCOME exchange, which has two uses. A daemon that has just started asks two peers
+ * for their report tables (the load reports that they hold), page by page. A daemon that cannot
+ * tell whether a packet is new or replayed challenges the sender to echo a nonce.
  */
 import type { Context, DaemonState } from '../daemon-state.ts';
-import { ageOf, copyRecords, mergeRelayed, TICK_MS } from './table.ts';
-import { drawPeers, memberMs } from './peers.ts';
+import { ageOf, copyReports, mergeRelayed, TICK_MS } from './table.ts';
+import { drawPeers, dropTimeoutMs } from './peers.ts';
 import { sendPacket } from './send.ts';
-import { type PacketBody, WELCOME_RECORDS } from '../wire/packet.ts';
-import { AGE_MS_MAX, RECORD_BYTES } from '../wire/load-report.ts';
+import { type PacketBody, WELCOME_REPORTS_MAX } from '../wire/packet.ts';
+import { AGE_MS_MAX, LOAD_REPORT_BYTES } from '../wire/load-report.ts';
 
 type Hello = Extract<PacketBody, { type: 'hello' }>;
 type Welcome = Extract<PacketBody, { type: 'welcome' }>;
 
-/** The page number of a HELLO that only wants its nonce echoed. */
+/** The page number of a HELLO that is only a challenge. */
 const NO_PAGE = 0xffff;
-const PEERS_ASKED = 2;
-/** How often a new daemon asks for a table before it relies on the ticks alone. */
-const ATTEMPTS_MAX = 3;
+/** How many peers a new daemon asks for their report tables in each attempt. */
+const BOOTSTRAP_PEERS = 2;
+/** How many times a new daemon requests a table before it relies on gossip alone. */
+const TABLE_REQUEST_ATTEMPTS_MAX = 3;
 
-/** Asks for a table until one has come. Call this once a tick. */
-export function seekTable(context: Context): void {
+/**
+ * Requests the report table from random peers, unless a table has already arrived. Call this on
+ * every tick.
+ */
+export function requestPeerTable(context: Context): void {
   const { state } = context;
-  if (state.isWelcome || state.helloAttempts >= ATTEMPTS_MAX) return;
-  state.helloAttempts += 1;
-  for (const slot of drawPeers(state, PEERS_ASKED, context.random)) sayHello(context, slot, 0);
+  if (state.hasPeerTable || state.tableRequestAttempts >= TABLE_REQUEST_ATTEMPTS_MAX) return;
+  state.tableRequestAttempts += 1;
+  for (const nodeIndex of drawPeers(state, BOOTSTRAP_PEERS, context.random))
+    sendHello(context, nodeIndex, 0);
 }
 
-/** Asks a sender to prove that its epoch is current; at most once a tick. */
-export function challenge(context: Context, slot: number): void {
-  const pending = context.state.hellos.get(slot);
-  if (pending && context.nowMs - pending.sentMs < TICK_MS) return;
-  sayHello(context, slot, NO_PAGE);
+/**
+ * Challenges a node to prove that its epoch (its daemon's start time) is current. Does nothing if a
+ * HELLO was sent to that node less than a tick ago and is still unanswered.
+ */
+export function sendChallenge(context: Context, nodeIndex: number): void {
+  const outstandingHello = context.state.hellos.get(nodeIndex);
+  if (outstandingHello && context.nowMs - outstandingHello.sentMs < TICK_MS) return;
+  sendHello(context, nodeIndex, NO_PAGE);
 }
 
-/** Whether the packet echoes the nonce that its sender was asked for. */
-export function proves({ hellos }: DaemonState, slot: number, body: PacketBody): boolean {
-  return body.type === 'welcome' && hellos.get(slot)?.nonce === body.nonce;
+/**
+ * Returns whether a packet is a WELCOME with the nonce of the outstanding HELLO that this daemon
+ * sent to the node.
+ */
+export function isChallengeResponse(
+  { hellos }: DaemonState,
+  nodeIndex: number,
+  body: PacketBody,
+): boolean {
+  return body.type === 'welcome' && hellos.get(nodeIndex)?.nonce === body.nonce;
 }
 
-/** With `isProven` false only the nonce goes back, so the answer is no larger than the request. */
-export function answerHello(
+/**
+ * Responds to a HELLO with the requested page of the report table. If the sender has not proven
+ * that its epoch is current, the response contains only the nonce, which prevents amplification
+ * attacks.
+ */
+export function handleHello(
   context: Context,
-  slot: number,
+  nodeIndex: number,
   { nonce, page }: Hello,
-  isProven: boolean,
+  isEpochProven: boolean,
 ): void {
   const { state, nowMs } = context;
-  const shown = isProven && page !== NO_PAGE ? listRelayable(context) : [];
-  const slots = shown.slice(page * WELCOME_RECORDS, (page + 1) * WELCOME_RECORDS);
-  const records = new Uint8Array(slots.length * RECORD_BYTES);
-  copyRecords(state.table, slots, records, nowMs);
-  const pages = Math.ceil(shown.length / WELCOME_RECORDS);
-  sendPacket(context, state.roster.nodes[slot]!.id, {
+  const relayable = isEpochProven && page !== NO_PAGE ? listRelayable(context) : [];
+  const nodeIndexes = relayable.slice(page * WELCOME_REPORTS_MAX, (page + 1) * WELCOME_REPORTS_MAX);
+  const reports = new Uint8Array(nodeIndexes.length * LOAD_REPORT_BYTES);
+  copyReports(state.table, nodeIndexes, reports, nowMs);
+  const pages = Math.ceil(relayable.length / WELCOME_REPORTS_MAX);
+  sendPacket(context, state.roster.nodes[nodeIndex]!.id, {
     type: 'welcome',
     nonce,
     page,
     pages,
-    records,
+    reports,
   });
 }
 
-export function receiveWelcome(context: Context, slot: number, body: Welcome): void {
+/**
+ * Merges the reports of a WELCOME that matches an outstanding HELLO, and requests the next page if
+ * there is one.
+ */
+export function receiveWelcome(context: Context, nodeIndex: number, body: Welcome): void {
   const { state, nowMs } = context;
-  if (!proves(state, slot, body)) return;
-  state.hellos.delete(slot);
-  mergeRelayed(state, body.records, 0, nowMs);
+  if (!isChallengeResponse(state, nodeIndex, body)) return;
+  state.hellos.delete(nodeIndex);
+  mergeRelayed(state, body.reports, 0, nowMs);
   if (body.page === NO_PAGE) return;
-  state.isWelcome = true;
-  if (body.page + 1 < body.pages) sayHello(context, slot, body.page + 1);
+  state.hasPeerTable = true;
+  if (body.page + 1 < body.pages) sendHello(context, nodeIndex, body.page + 1);
 }
 
-function sayHello(context: Context, slot: number, page: number): void {
+function sendHello(context: Context, nodeIndex: number, page: number): void {
   const { state, nowMs, random } = context;
   const nonce = Math.floor(random() * 2 ** 32);
-  state.hellos.set(slot, { nonce, sentMs: nowMs });
-  sendPacket(context, state.roster.nodes[slot]!.id, { type: 'hello', nonce, page });
+  state.hellos.set(nodeIndex, { nonce, sentMs: nowMs });
+  sendPacket(context, state.roster.nodes[nodeIndex]!.id, { type: 'hello', nonce, page });
 }
 
+/** Returns the indexes of the nodes whose reports are recent enough to be relayed. */
 function listRelayable({ state, nowMs }: Context): number[] {
-  const limitMs = Math.min(memberMs(state), AGE_MS_MAX);
-  const slots: number[] = [];
-  for (let slot = 0; slot < state.table.known.length; slot += 1) {
-    if (ageOf(state.table, slot, nowMs) <= limitMs) slots.push(slot);
+  const maxAgeMs = Math.min(dropTimeoutMs(state), AGE_MS_MAX);
+  const nodeIndexes: number[] = [];
+  for (let nodeIndex = 0; nodeIndex < state.table.known.length; nodeIndex += 1) {
+    if (ageOf(state.table, nodeIndex, nowMs) <= maxAgeMs) nodeIndexes.push(nodeIndex);
   }
-  return slots;
+  return nodeIndexes;
 }

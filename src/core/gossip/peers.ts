@@ -1,132 +1,171 @@
 /**
- * Which peers are told each tick, of which nodes, and when a silent node is dropped.
+ * Gossip parameters: which peers get a packet on a tick, which reports are relayed, and when a node
+ * counts as down.
  *
- * Each tick goes to F = min(N - 1, 32) peers and carries K = min(64, N - 1 - F) records of others.
- * Up to 33 nodes, every node tells all others, as in the original. From a few hundred nodes on the
- * cost is constant: 21 packets and 29 kB a second.
+ * In a cluster of N nodes, a daemon sends to F peers per tick and relays K reports to each:
+ *
+ *     F = min(N - 1, 32)
+ *     K = min(64, N - 1 - F)
+ *
+ * With up to 33 nodes, every node sends to all others, as in the original dsh. Above a few hundred
+ * nodes, the cost per node is constant: 21 packets and 29 kB per second.
  */
-import type { DaemonState, Round } from '../daemon-state.ts';
+import type { DaemonState, PeerRotation } from '../daemon-state.ts';
 import { ageOf, type Table, TICK_MS } from './table.ts';
-import { RELAYED_MAX } from '../wire/packet.ts';
+import { RELAYED_REPORTS_MAX } from '../wire/packet.ts';
 import { AGE_MS_MAX } from '../wire/load-report.ts';
 
-/** How many peers each tick is sent to. */
+/** The maximum number of peers that a daemon gossips to on one tick. */
 export const FAN_OUT_MAX = 32;
-/** Share of the relayed records that are the newest ones; the others are picked in turn. */
-const FRESHEST_SHARE = 7 / 8;
-/** Records older than three ticks are not used for a choice. */
+/**
+ * The fraction of relayed reports that are picked for being the newest. The rest are picked
+ * round-robin.
+ */
+const FRESHEST_FRACTION = 7 / 8;
+/** A load report is used for placement until it is this many ticks old. */
 export const USABLE_TICKS = 3;
-/** How rarely a live node may be dropped by bad luck: once in this many. */
-const LUCK = 1e6;
-/** Correction for the age of relayed records, fitted to simulations of 256 to 2,000 nodes. */
+/**
+ * `dropTimeoutMs` is chosen so that the chance of mistaking a running node for down is one in
+ * FALSE_DROP_ODDS.
+ */
+const FALSE_DROP_ODDS = 1e6;
+/**
+ * A correction factor for the time that relayed reports take to spread, fitted to simulations of
+ * 256 to 2,000 nodes.
+ */
 const SPREAD_FACTOR = 1.08;
-/** A daemon whose own ticks are late waits longer for others: up to eight times as long. */
-export const HEALTH_MAX = 7;
+/**
+ * The cap on `DaemonState.lateness`. A daemon whose own ticks are late extends its peer timeouts up
+ * to eightfold.
+ */
+export const LATENESS_MAX = 7;
 
+/** Returns how many peers the daemon gossips to on each tick. */
 export function fanOut({ roster }: DaemonState): number {
   return Math.min(roster.nodes.length - 1, FAN_OUT_MAX);
 }
 
+/**
+ * Returns how many reports of other nodes the daemon relays on each tick. It is 0 if every peer is
+ * reached directly.
+ */
 export function relayCount(state: DaemonState): number {
-  return Math.min(RELAYED_MAX, state.roster.nodes.length - 1 - fanOut(state));
+  return Math.min(RELAYED_REPORTS_MAX, state.roster.nodes.length - 1 - fanOut(state));
 }
 
-/** Older records are not used for a choice. */
-export function usableMs({ health }: DaemonState): number {
-  return USABLE_TICKS * TICK_MS * (1 + health);
+/** Returns the maximum age of a report that can be used for placement. */
+export function usableAgeMs({ lateness }: DaemonState): number {
+  return USABLE_TICKS * TICK_MS * (1 + lateness);
 }
 
 /**
- * A node that is silent for longer is dropped. If not every node is told directly, this includes
- * the time that news takes to spread, from the node itself or through others.
+ * Returns the report age at which a node counts as down and is dropped from the report table. If a
+ * daemon cannot send to every peer on each tick, this includes the time that a report takes to
+ * propagate, directly or through relays.
  */
-export function memberMs(state: DaemonState): number {
-  return (state.maxLoops * TICK_MS + roundMs(state)) * (1 + state.health);
+export function dropTimeoutMs(state: DaemonState): number {
+  return (state.dropAfterTicks * TICK_MS + propagationMs(state)) * (1 + state.lateness);
 }
 
-function roundMs(state: DaemonState): number {
+/** Returns the time within which a node's report almost certainly arrives, directly or relayed. */
+function propagationMs(state: DaemonState): number {
   const count = state.roster.nodes.length;
-  const told = fanOut(state);
-  if (told >= count - 1) return 0;
-  const directMs = (TICK_MS * Math.log(LUCK)) / -Math.log(1 - told / (count - 1));
-  const freshest = FRESHEST_SHARE * relayCount(state);
-  const spreadMs = (SPREAD_FACTOR * count * TICK_MS) / (told * freshest);
-  return Math.min(directMs, spreadMs * Math.log(LUCK));
+  const recipients = fanOut(state);
+  if (recipients >= count - 1) return 0;
+  const directMs = (TICK_MS * Math.log(FALSE_DROP_ODDS)) / -Math.log(1 - recipients / (count - 1));
+  const freshestCount = FRESHEST_FRACTION * relayCount(state);
+  const spreadMs = (SPREAD_FACTOR * count * TICK_MS) / (recipients * freshestCount);
+  return Math.min(directMs, spreadMs * Math.log(FALSE_DROP_ODDS));
 }
 
-/** Notes how late the own tick was (the local health of Lifeguard, DSN 2018). */
-export function noteLateness(state: DaemonState, lateMs: number): void {
+/**
+ * Raises `state.lateness` if this daemon's tick came more than half a tick late, and lowers it
+ * otherwise.
+ *
+ * @see The local health multiplier in Dadgar et al., "Lifeguard: Local Health Awareness for More
+ *   Accurate Failure Detection", DSN 2018.
+ */
+export function updateLateness(state: DaemonState, lateMs: number): void {
   const ticks = Math.round(lateMs / TICK_MS);
-  const worse = lateMs > TICK_MS / 2 ? Math.max(1, ticks) : -1;
-  state.health = Math.max(0, Math.min(HEALTH_MAX, state.health + worse));
+  const change = lateMs > TICK_MS / 2 ? Math.max(1, ticks) : -1;
+  state.lateness = Math.max(0, Math.min(LATENESS_MAX, state.lateness + change));
 }
 
-/** Returns `count` different peers, or all if there are fewer. */
+/**
+ * Draws the indexes of the next `count` distinct peers from the rotation, a random order in which
+ * each node appears once. Returns all peers if the cluster has fewer than `count`.
+ */
 export function drawPeers(
-  { round, selfSlot }: { readonly round: Round; readonly selfSlot: number },
+  { rotation, selfIndex }: { readonly rotation: PeerRotation; readonly selfIndex: number },
   count: number,
   random: () => number,
 ): number[] {
-  const wanted = Math.min(count, round.slots.length - 1);
+  const limit = Math.min(count, rotation.nodeIndexes.length - 1);
   const drawn = new Set<number>();
-  while (drawn.size < wanted) {
-    if (round.left === 0) round.left = round.slots.length;
-    const picked = Math.floor(random() * round.left);
-    round.left -= 1;
-    const slot = round.slots[picked]!;
-    round.slots[picked] = round.slots[round.left]!;
-    round.slots[round.left] = slot;
-    if (slot !== selfSlot) drawn.add(slot);
+  while (drawn.size < limit) {
+    if (rotation.remaining === 0) rotation.remaining = rotation.nodeIndexes.length;
+    const picked = Math.floor(random() * rotation.remaining);
+    rotation.remaining -= 1;
+    const nodeIndex = rotation.nodeIndexes[picked]!;
+    rotation.nodeIndexes[picked] = rotation.nodeIndexes[rotation.remaining]!;
+    rotation.nodeIndexes[rotation.remaining] = nodeIndex;
+    if (nodeIndex !== selfIndex) drawn.add(nodeIndex);
   }
   return [...drawn];
 }
 
 /**
- * Picks the records of other nodes that are sent along with the own one, at most `count`. Most are the
- * newest, so that tables stay fresh. The rest are picked in turn, so that no node is left out for good.
+ * Picks up to `count` reports to relay, and returns the indexes of their nodes. Most are the newest
+ * reports, which keeps the peers' report tables fresh. The rest are picked round-robin, so that no
+ * node is omitted forever.
  */
-export function pickRelays(state: DaemonState, count: number, nowMs: number): number[] {
+export function pickReportsToRelay(state: DaemonState, count: number, nowMs: number): number[] {
   if (count === 0) return [];
-  // An older record does not fit the age field and would seem younger on arrival.
-  const limitMs = Math.min(memberMs(state), AGE_MS_MAX);
-  const picked = pickFreshest(state.table, Math.ceil(count * FRESHEST_SHARE), limitMs, nowMs);
-  return [...picked, ...pickInTurn(state, count - picked.length, new Set(picked), limitMs, nowMs)];
+  // A report older than AGE_MS_MAX would overflow the packet's age field and look younger on
+  // arrival.
+  const maxAgeMs = Math.min(dropTimeoutMs(state), AGE_MS_MAX);
+  const picked = pickFreshest(state.table, Math.ceil(count * FRESHEST_FRACTION), maxAgeMs, nowMs);
+  return [
+    ...picked,
+    ...pickRoundRobin(state, count - picked.length, new Set(picked), maxAgeMs, nowMs),
+  ];
 }
 
 /**
- * Finds the smallest ages in one pass. After the first few hundred, a new age is rarely among them,
- * so ten thousand nodes take about ten thousand comparisons.
+ * Finds the `count` newest reports in one pass, by insertion sort. After the first few hundred
+ * nodes an insertion is rare, so 10,000 nodes take about 10,000 comparisons.
  */
-function pickFreshest(table: Table, count: number, limitMs: number, nowMs: number): number[] {
-  const slots: number[] = [];
+function pickFreshest(table: Table, count: number, maxAgeMs: number, nowMs: number): number[] {
+  const nodeIndexes: number[] = [];
   const ages: number[] = [];
-  for (let slot = 0; slot < table.known.length; slot += 1) {
-    const ageMs = ageOf(table, slot, nowMs);
-    if (ageMs > limitMs || (ages.length === count && ageMs >= ages[count - 1]!)) continue;
+  for (let nodeIndex = 0; nodeIndex < table.known.length; nodeIndex += 1) {
+    const ageMs = ageOf(table, nodeIndex, nowMs);
+    if (ageMs > maxAgeMs || (ages.length === count && ageMs >= ages[count - 1]!)) continue;
     let at = Math.min(ages.length, count - 1);
     for (; at > 0 && ages[at - 1]! > ageMs; at -= 1) {
       ages[at] = ages[at - 1]!;
-      slots[at] = slots[at - 1]!;
+      nodeIndexes[at] = nodeIndexes[at - 1]!;
     }
     ages[at] = ageMs;
-    slots[at] = slot;
+    nodeIndexes[at] = nodeIndex;
   }
-  return slots;
+  return nodeIndexes;
 }
 
-function pickInTurn(
+function pickRoundRobin(
   state: DaemonState,
   count: number,
-  taken: ReadonlySet<number>,
-  limitMs: number,
+  alreadyPicked: ReadonlySet<number>,
+  maxAgeMs: number,
   nowMs: number,
 ): number[] {
   const { table } = state;
-  const slots: number[] = [];
-  for (let looked = 0; looked < table.known.length && slots.length < count; looked += 1) {
-    state.relayTurn = (state.relayTurn + 1) % table.known.length;
-    const slot = state.relayTurn;
-    if (!taken.has(slot) && ageOf(table, slot, nowMs) <= limitMs) slots.push(slot);
+  const nodeIndexes: number[] = [];
+  for (let visited = 0; visited < table.known.length && nodeIndexes.length < count; visited += 1) {
+    state.relayCursor = (state.relayCursor + 1) % table.known.length;
+    const nodeIndex = state.relayCursor;
+    if (!alreadyPicked.has(nodeIndex) && ageOf(table, nodeIndex, nowMs) <= maxAgeMs)
+      nodeIndexes.push(nodeIndex);
   }
-  return slots;
+  return nodeIndexes;
 }

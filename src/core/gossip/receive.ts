@@ -1,178 +1,208 @@
 /**
- * Checks packets from the network before they are read. A packet counts if it comes from the
- * address of its sender, is authenticated with the cluster's key, and is new. Other packets are
- * counted by reason. Only a node that may have restarted gets an answer: the question for a proof.
+ * Validates incoming packets and handles each according to its type.
+ *
+ * A packet is accepted if it comes from an address of the sender named in its header, is
+ * authenticated with the cluster key, and is not a replay. Refused packets are counted by reason
+ * and get no response, with one exception: if the sender may have restarted, it is challenged to
+ * prove that its packet is new (`hello.ts`).
  */
 import { type Context, type DaemonState, wallClockMs } from '../daemon-state.ts';
-import { receiveAnswer } from '../placement/choose-node.ts';
-import { receiveState, tellGpus } from './dissemination.ts';
+import { receiveReply } from '../placement/choose-node.ts';
+import { receiveState, sendGpus } from './dissemination.ts';
 import {
   adoptEpoch,
-  judgeEpoch,
-  noteRequestCounter,
-  noteStateCounter,
+  checkEpoch,
+  acceptNonStateCounter,
+  acceptStateCounter,
 } from './replay-protection.ts';
-import { answerHello, challenge, proves, receiveWelcome } from './hello.ts';
+import { handleHello, sendChallenge, isChallengeResponse, receiveWelcome } from './hello.ts';
 import {
   cancelReservation,
-  endOrigin,
-  markEnded,
+  releaseDispatcherReservations,
+  markFinished,
   markStarted,
   reserve,
-  shareOf,
+  toAllocation,
 } from '../load/reservation-table.ts';
-import { nextSequence, ownRecord } from '../load/local-load.ts';
+import { advanceSequence, localReport } from '../load/local-load.ts';
 import { sendPacket } from './send.ts';
-import { forgetRecord, mergeRecord } from './table.ts';
+import { dropNode, mergeReport } from './table.ts';
 import type { Packet, RefusalKind, ReserveBody } from '../wire/packet.ts';
-import { decodePacket, findFault } from '../wire/packet-codec.ts';
-import { closeOffer, forgetOrigin, receiveTickets } from '../queue/node-queue.ts';
+import { decodePacket, checkPacketHeader } from '../wire/packet-codec.ts';
+import {
+  removeOffer,
+  removeDispatcherFromQueue,
+  receivePendingRequests,
+} from '../queue/node-queue.ts';
 import { receiveOffer } from '../queue/pending-jobs.ts';
 import { decodeGpus } from '../wire/gpu-list.ts';
-import { encodeRecord } from '../wire/load-report.ts';
-import { decodeGrant, decodeTickets } from '../wire/queue-packets.ts';
+import { encodeLoadReport } from '../wire/load-report.ts';
+import { decodeOffer, decodePendingRequests } from '../wire/queue-packets.ts';
 
 /**
- * Packets that one node may send in a tick: 20,000 a second, more than a daemon can send. This
- * limits the cost of checking forged packets. In return, a forger can crowd out the node whose
- * address he uses.
+ * The rate limit per sender: 20,000 packets per second, more than a daemon can send. It bounds the
+ * cost of verifying forged packets. The tradeoff is that an attacker who spoofs a node's address
+ * can use up that node's limit.
  */
 const PACKETS_PER_TICK_MAX = 30_000;
 
+/**
+ * Processes one datagram and updates the packet counters.
+ *
+ * @param from The ID of the node that owns the source address, or undefined for an unknown address.
+ */
 export function receive(context: Context, from: number | undefined, bytes: Uint8Array): void {
   const { counters, roster } = context.state;
   counters.packetsReceived += 1;
   counters.bytesReceived += bytes.byteLength;
-  const slot = from === undefined ? undefined : roster.slotOfId.get(from);
-  const packet = readPacket(context.state, slot, bytes);
-  const refusal = typeof packet === 'string' ? packet : receiveIfNew(context, slot!, packet);
+  const nodeIndex = from === undefined ? undefined : roster.indexById.get(from);
+  const packet = readPacket(context.state, nodeIndex, bytes);
+  const refusal = typeof packet === 'string' ? packet : receiveIfNew(context, nodeIndex!, packet);
   if (refusal === undefined) return;
   counters.packetsRefused += 1;
   counters.refused[refusal] += 1;
 }
 
-/** `slot` belongs to the node that owns the sender's address. */
+/**
+ * Authenticates and decodes a datagram whose source address belongs to the node at `nodeIndex`.
+ * Returns the packet, or the reason for refusing it.
+ */
 function readPacket(
   state: DaemonState,
-  slot: number | undefined,
+  nodeIndex: number | undefined,
   bytes: Uint8Array,
 ): Packet | RefusalKind {
-  const { roster, freshness, authenticator, selfSlot } = state;
-  const fault = findFault(bytes);
-  if (fault) return fault;
-  if (slot === undefined || slot === selfSlot) return 'wrong-source';
-  if (freshness.packets[slot]! >= PACKETS_PER_TICK_MAX) return 'rate-limited';
-  freshness.packets[slot]! += 1;
-  const refusal = authenticator.open(bytes, roster.nodes[selfSlot]!.id);
+  const { roster, replayState, authenticator, selfIndex } = state;
+  const headerError = checkPacketHeader(bytes);
+  if (headerError) return headerError;
+  if (nodeIndex === undefined || nodeIndex === selfIndex) return 'wrong-source';
+  if (replayState.packetsThisTick[nodeIndex]! >= PACKETS_PER_TICK_MAX) return 'rate-limited';
+  replayState.packetsThisTick[nodeIndex]! += 1;
+  const refusal = authenticator.open(bytes, roster.nodes[selfIndex]!.id);
   if (refusal) return refusal;
   const packet = decodePacket(bytes);
   if (!packet) return 'malformed';
-  return packet.sender === roster.nodes[slot]!.id ? packet : 'wrong-source';
+  return packet.sender === roster.nodes[nodeIndex]!.id ? packet : 'wrong-source';
 }
 
-function receiveIfNew(context: Context, slot: number, packet: Packet): RefusalKind | undefined {
+/**
+ * Handles a packet unless it may be a replay. Returns the reason for refusing the packet, or
+ * undefined if it was handled. `replay-protection.ts` explains the packet's epoch (the sending
+ * daemon's start time) and counter.
+ */
+function receiveIfNew(
+  context: Context,
+  nodeIndex: number,
+  packet: Packet,
+): RefusalKind | undefined {
   const { state } = context;
   const { body, counter } = packet;
-  const verdict = judgeEpoch(state.freshness, slot, packet, wallClockMs(context));
-  if (verdict === 'new' || (verdict !== 'current' && proves(state, slot, body))) {
-    beginEpoch(context, slot, packet.epoch);
+  const verdict = checkEpoch(state.replayState, nodeIndex, packet, wallClockMs(context));
+  if (verdict === 'new' || (verdict !== 'current' && isChallengeResponse(state, nodeIndex, body))) {
+    beginEpoch(context, nodeIndex, packet.epoch);
   } else if (verdict !== 'current') {
-    // Answer even an unproven sender, or two daemons that do not know each other would wait
-    // forever.
-    if (body.type === 'hello') answerHello(context, slot, body, false);
-    challenge(context, slot);
+    // Reply to a HELLO even if the sender's epoch is unproven. Otherwise, two daemons that challenge
+    // each other would both wait forever.
+    if (body.type === 'hello') handleHello(context, nodeIndex, body, false);
+    sendChallenge(context, nodeIndex);
     return verdict;
   }
-  const seen =
+  const replayRefusal =
     body.type === 'state'
-      ? noteStateCounter(state.freshness, slot, counter)
-      : noteRequestCounter(state.freshness, slot, counter);
-  if (seen) return seen;
-  handlePacket(context, slot, packet);
+      ? acceptStateCounter(state.replayState, nodeIndex, counter)
+      : acceptNonStateCounter(state.replayState, nodeIndex, counter);
+  if (replayRefusal) return replayRefusal;
+  handlePacket(context, nodeIndex, packet);
   return undefined;
 }
 
-/** The sender has restarted: its jobs have ended, it has forgotten its requests, and its old record is void. */
-function beginEpoch({ state, nowMs }: Context, slot: number, epoch: number): void {
-  const isRestart = state.freshness.epochs[slot]! > 0;
-  adoptEpoch(state.freshness, slot, epoch);
+/**
+ * Adopts a sender's new epoch. If the sender has restarted, its reservations, pending requests and
+ * old load report are discarded.
+ */
+function beginEpoch({ state, nowMs }: Context, nodeIndex: number, epoch: number): void {
+  const isRestart = state.replayState.epochs[nodeIndex]! > 0;
+  adoptEpoch(state.replayState, nodeIndex, epoch);
   if (!isRestart) return;
-  const { id } = state.roster.nodes[slot]!;
-  endOrigin(state.ledger, id, nowMs);
-  forgetOrigin(state.queue, id);
-  state.statedMs.delete(id);
-  forgetRecord(state.table, slot);
+  const { id } = state.roster.nodes[nodeIndex]!;
+  releaseDispatcherReservations(state.reservations, id, nowMs);
+  removeDispatcherFromQueue(state.queue, id);
+  state.jobsConfirmedMs.delete(id);
+  dropNode(state.table, nodeIndex);
 }
 
-function handlePacket(context: Context, slot: number, { sender, body }: Packet): void {
+function handlePacket(context: Context, nodeIndex: number, { sender, body }: Packet): void {
   const { state, nowMs } = context;
   switch (body.type) {
     case 'state':
-      receiveState(context, slot, body);
+      receiveState(context, nodeIndex, body);
       return;
     case 'probe':
-      answerWithRecord(context, sender, body.nonce);
+      sendReply(context, sender, body.nonce);
       return;
     case 'reserve':
       receiveReserve(context, sender, body);
       return;
     case 'reply':
-      if (body.record.id !== sender) return;
-      mergeRecord(state.table, slot, encodeRecord(body.record), 0, nowMs);
-      state.unanswered.delete(slot);
+      if (body.report.id !== sender) return;
+      mergeReport(state.table, nodeIndex, encodeLoadReport(body.report), 0, nowMs);
+      state.unresponsive.delete(nodeIndex);
       if (body.nonce === 0) return;
-      receiveAnswer(context, slot, body.nonce);
+      receiveReply(context, nodeIndex, body.nonce);
       return;
     case 'started':
-      markStarted(state.ledger, sender, body.job, nowMs);
+      markStarted(state.reservations, sender, body.job, nowMs);
       return;
-    case 'ended':
-      if (closeOffer(state.queue, sender, body.job)) {
-        cancelReservation(state.ledger, sender, body.job, nowMs);
-      } else markEnded(state.ledger, sender, body.job, nowMs);
+    case 'release':
+      if (removeOffer(state.queue, sender, body.job)) {
+        cancelReservation(state.reservations, sender, body.job, nowMs);
+      } else markFinished(state.reservations, sender, body.job, nowMs);
       return;
     case 'hello':
-      answerHello(context, slot, body, true);
+      handleHello(context, nodeIndex, body, true);
       return;
     case 'welcome':
-      receiveWelcome(context, slot, body);
+      receiveWelcome(context, nodeIndex, body);
       return;
     case 'gpus': {
-      const gpus = decodeGpus(body.list);
+      const gpus = decodeGpus(body.encoded);
       if (gpus) state.gpus.set(sender, gpus);
       return;
     }
-    case 'want': {
-      const tickets = decodeTickets(body.list);
-      if (!tickets) return;
-      receiveTickets(context, sender, tickets);
-      if (tickets.some(({ need }) => need.gpus > 0)) tellGpus(context, [slot]);
+    case 'pending': {
+      const pendingRequests = decodePendingRequests(body.encoded);
+      if (!pendingRequests) return;
+      receivePendingRequests(context, sender, pendingRequests);
+      if (pendingRequests.some(({ resources }) => resources.gpus > 0))
+        sendGpus(context, [nodeIndex]);
       return;
     }
     case 'offer': {
-      const grant = decodeGrant(body.list);
-      if (grant?.epoch === state.epoch) receiveOffer(context, slot, grant.job, grant.gpus);
+      const offer = decodeOffer(body.encoded);
+      if (offer?.epoch === state.epoch) receiveOffer(context, nodeIndex, offer.job, offer.gpus);
       return;
     }
   }
 }
 
-function receiveReserve(context: Context, origin: number, body: ReserveBody): void {
+function receiveReserve(context: Context, dispatcher: number, body: ReserveBody): void {
   const { state, nowMs } = context;
   const { nonce, job } = body;
-  reserve(state.ledger, { origin, job, ...shareOf(body) }, nowMs);
-  // No STARTED follows a hold that is renewed.
-  if (body.isHeld) markStarted(state.ledger, origin, job, nowMs);
-  state.statedMs.set(origin, nowMs);
-  closeOffer(state.queue, origin, job);
-  state.lastAskedMs = nowMs;
-  // Who accepts an offer does not compare nodes any more.
-  if (nonce !== 0) answerWithRecord(context, origin, nonce);
+  reserve(state.reservations, { dispatcher, job, ...toAllocation(body) }, nowMs);
+  // A dispatcher renews the reservation of dedicated CPUs on every tick. No STARTED packet follows
+  // a renewal, so the job counts as started now.
+  if (body.hasDedicatedCpus) markStarted(state.reservations, dispatcher, job, nowMs);
+  state.jobsConfirmedMs.set(dispatcher, nowMs);
+  removeOffer(state.queue, dispatcher, job);
+  state.lastRequestMs = nowMs;
+  // Nonce 0 means that no reply is expected, as when the dispatcher accepts an offer.
+  if (nonce !== 0) sendReply(context, dispatcher, nonce);
 }
 
-function answerWithRecord(context: Context, to: number, nonce: number): void {
-  context.state.lastAskedMs = context.nowMs;
-  nextSequence(context);
-  const record = ownRecord(context.state, context.nowMs);
-  sendPacket(context, to, { type: 'reply', nonce, record });
+/** Replies to a PROBE or a RESERVE with a fresh load report. */
+function sendReply(context: Context, to: number, nonce: number): void {
+  context.state.lastRequestMs = context.nowMs;
+  advanceSequence(context);
+  const report = localReport(context.state, context.nowMs);
+  sendPacket(context, to, { type: 'reply', nonce, report });
 }

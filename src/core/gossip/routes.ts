@@ -1,94 +1,129 @@
-/** By which way packets go to each peer: by UDP if that works in both directions, else through a tunnel. */
+/** Chooses the route to each peer: UDP if it works in both directions, otherwise an ssh tunnel. */
 import type { ClusterNode } from '../cluster/cluster.ts';
 import type { Route } from '../wire/control.ts';
 import { FAN_OUT_MAX, USABLE_TICKS } from './peers.ts';
 import { TICK_MS } from './table.ts';
 
-/** Each peer needs an ssh of its own. With more of them, it also speaks too rarely to be chosen. */
+/**
+ * Tunnels are used only if there are at most this many peers, for two reasons. Each peer needs its
+ * own ssh process. Also, in a larger cluster, each peer sends its report to this daemon so rarely
+ * that the peer would not stay eligible for jobs.
+ */
 export const TUNNEL_PEERS_MAX = USABLE_TICKS * FAN_OUT_MAX;
 
-/** Nodes may be off. So a command waits only for the first try, or for its caller's first if no node is reached. */
-const FIRST_WAIT_MS = 3000;
-const PAUSE_MS_MIN = 10_000;
-/** Servers lock out those whose logins fail often. */
-const PAUSE_MS_MAX = 300_000;
-const CALLERS_MAX = 64;
+/**
+ * How long a command waits for tunnels to open. Commands wait for the first tunnel attempt to each
+ * peer since the daemon started, but not for retries, because the peer may be powered off. If no
+ * peer is reachable, they also wait for each user's first attempt (see `loginId` in `planTunnels`).
+ */
+const TUNNEL_WAIT_MS = 3000;
+const BACKOFF_MS_MIN = 10_000;
+/** Retries must become rare, because ssh servers ban clients whose logins fail too often. */
+const BACKOFF_MS_MAX = 300_000;
+/** A peer's tunnel attempts are remembered for at most this many login IDs (see `planTunnels`). */
+const LOGIN_IDS_MAX = 64;
 
+/** The reachability of one peer. Times are on the monotonic clock. */
 export interface PeerRoute {
   readonly destination: string;
-  /** A way by which nothing has come for so long is broken. */
-  readonly silentMs: number;
-  /** When a datagram last came. */
-  udpMs: number;
-  /** The peer has begun a check, and has not confirmed our answer. */
-  isDeaf: boolean;
-  /** When a valid packet last came through a tunnel that is still open. */
-  tunnelMs: number;
+  /** A route that has delivered nothing for this long is considered broken. */
+  readonly timeoutMs: number;
+  /** When a datagram last arrived. */
+  lastUdpMs: number;
+  /**
+   * The peer has started the handshake that tests UDP (`../wire/tunnel.ts`) but has not confirmed
+   * the response, so UDP may work in one direction only.
+   */
+  isOneWay: boolean;
+  /** When a valid packet last arrived through a tunnel that is still open. */
+  lastTunnelMs: number;
+  /**
+   * Commands wait until this time for a tunnel to this peer to open. Undefined before the first
+   * attempt.
+   */
   awaitedUntilMs: number | undefined;
-  /** By caller: one who cannot log in there must not delay the others. */
-  readonly attempts: Map<string, { readonly atMs: number; readonly pauseMs: number }>;
+  /**
+   * The last tunnel attempt for each login ID (see `planTunnels`). Attempts are kept separate so
+   * that a user who cannot log in to the peer does not delay other users.
+   */
+  readonly attempts: Map<string, { readonly atMs: number; readonly backoffMs: number }>;
 }
 
-/** By node id. Empty if the cluster cannot use tunnels. */
+/** The routes by node ID. Empty if the cluster is too large for tunnels. */
 export type Routes = ReadonlyMap<number, PeerRoute>;
 
+/** Returns the routes to `peers`, preserving the state of peers that are also in `previous`. */
 export function createRoutes(peers: readonly ClusterNode[], previous?: Routes): Routes {
   if (peers.length > TUNNEL_PEERS_MAX) return new Map();
-  const silentMs = USABLE_TICKS * TICK_MS * Math.ceil(peers.length / FAN_OUT_MAX);
-  const unheard = {
-    udpMs: -Infinity,
-    isDeaf: false,
-    tunnelMs: -Infinity,
+  const timeoutMs = USABLE_TICKS * TICK_MS * Math.ceil(peers.length / FAN_OUT_MAX);
+  const initial = {
+    lastUdpMs: -Infinity,
+    isOneWay: false,
+    lastTunnelMs: -Infinity,
     awaitedUntilMs: undefined,
   };
   return new Map(
     peers.map(({ id, destination }) => [
       id,
-      { ...unheard, attempts: new Map(), ...previous?.get(id), destination, silentMs },
+      { ...initial, attempts: new Map(), ...previous?.get(id), destination, timeoutMs },
     ]),
   );
 }
 
+/** Returns the route that currently works, preferring UDP. */
 export function chooseRoute(
-  { udpMs, isDeaf, tunnelMs, silentMs }: PeerRoute,
+  { lastUdpMs, isOneWay, lastTunnelMs, timeoutMs }: PeerRoute,
   nowMs: number,
 ): Route {
-  if (!isDeaf && nowMs - udpMs < silentMs) return 'udp';
-  return nowMs - tunnelMs < silentMs ? 'ssh' : 'none';
+  if (!isOneWay && nowMs - lastUdpMs < timeoutMs) return 'udp';
+  return nowMs - lastTunnelMs < timeoutMs ? 'ssh' : 'none';
 }
 
-/** @param check its place in `udpChecks`; -1 for any other datagram. */
-export function noteDatagram(route: PeerRoute, check: number, nowMs: number): void {
-  route.udpMs = nowMs;
-  if (check >= 0) route.isDeaf = check === 0;
-  if (check > 0) noteReached(route);
+/**
+ * Records that a datagram arrived from the peer.
+ *
+ * @param handshakeStep The datagram's step in the UDP handshake (its index in `udpHandshakeMessages`), or -1
+ *   for any other datagram.
+ */
+export function recordDatagram(route: PeerRoute, handshakeStep: number, nowMs: number): void {
+  route.lastUdpMs = nowMs;
+  if (handshakeStep >= 0) route.isOneWay = handshakeStep === 0;
+  if (handshakeStep > 0) markReached(route);
 }
 
-export function noteTunnelPacket(route: PeerRoute, nowMs: number): void {
-  route.tunnelMs = nowMs;
-  noteReached(route);
+/** Records that a valid packet arrived from the peer through a tunnel. */
+export function recordTunnelPacket(route: PeerRoute, nowMs: number): void {
+  route.lastTunnelMs = nowMs;
+  markReached(route);
 }
 
-function noteReached(route: PeerRoute): void {
+function markReached(route: PeerRoute): void {
   route.awaitedUntilMs = -Infinity;
   if (route.attempts.size > 0) route.attempts.clear();
 }
 
-/** The destinations to which this caller should open tunnels now. Notes that it does. */
-export function planTunnels(routes: Routes, caller: string, nowMs: number): readonly string[] {
-  const isAlone = [...routes.values()].every((route) => chooseRoute(route, nowMs) === 'none');
+/**
+ * Returns the ssh destinations to which a user's process should open tunnels now, and records the
+ * attempts with exponential backoff.
+ *
+ * @param loginId An opaque string that identifies the user and their ssh setup. Each login ID has
+ *   its own backoff.
+ */
+export function planTunnels(routes: Routes, loginId: string, nowMs: number): readonly string[] {
+  const isIsolated = [...routes.values()].every((route) => chooseRoute(route, nowMs) === 'none');
   return [...routes.values()].flatMap((route) => {
-    const { atMs = -Infinity, pauseMs = 0 } = route.attempts.get(caller) ?? {};
-    if (chooseRoute(route, nowMs) !== 'none' || nowMs < atMs + pauseMs) return [];
-    if (route.attempts.size === CALLERS_MAX) route.attempts.clear();
-    const nextMs = Math.min(PAUSE_MS_MAX, Math.max(PAUSE_MS_MIN, 2 * pauseMs));
-    route.attempts.set(caller, { atMs: nowMs, pauseMs: nextMs });
-    const isFirst = route.awaitedUntilMs === undefined || (isAlone && pauseMs === 0);
-    if (isFirst) route.awaitedUntilMs = nowMs + FIRST_WAIT_MS;
+    const { atMs = -Infinity, backoffMs = 0 } = route.attempts.get(loginId) ?? {};
+    if (chooseRoute(route, nowMs) !== 'none' || nowMs < atMs + backoffMs) return [];
+    if (route.attempts.size === LOGIN_IDS_MAX) route.attempts.clear();
+    const nextBackoffMs = Math.min(BACKOFF_MS_MAX, Math.max(BACKOFF_MS_MIN, 2 * backoffMs));
+    route.attempts.set(loginId, { atMs: nowMs, backoffMs: nextBackoffMs });
+    const shouldWait = route.awaitedUntilMs === undefined || (isIsolated && backoffMs === 0);
+    if (shouldWait) route.awaitedUntilMs = nowMs + TUNNEL_WAIT_MS;
     return [route.destination];
   });
 }
 
+/** Returns whether commands should still wait for a tunnel that is being opened. */
 export function isTunnelAwaited(routes: Routes, nowMs: number): boolean {
   return [...routes.values()].some(({ awaitedUntilMs = -Infinity }) => nowMs < awaitedUntilMs);
 }

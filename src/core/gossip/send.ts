@@ -1,11 +1,15 @@
-/** Adds this daemon's header to a packet body, authenticates the packet and queues it. */
+/** Builds outgoing packets. */
 import type { Context } from '../daemon-state.ts';
 import type { PacketBody } from '../wire/packet.ts';
 import { encodePacket } from '../wire/packet-codec.ts';
 
+/**
+ * Adds the header to a packet body, authenticates the packet, and appends it to `effects`, the I/O
+ * that dshd will perform. `to` is the recipient's node ID.
+ */
 export function sendPacket({ state, nowMs, effects }: Context, to: number, body: PacketBody): void {
-  // The counter follows the clock, so that a daemon that has just started can recognise old
-  // packets.
+  // The counter follows the clock, so that a recipient that has just started can recognize old
+  // packets (`replay-protection.ts`).
   const elapsedMs = Math.floor(nowMs - state.startedMs);
   state.packetCounter = Math.max(state.packetCounter + 1, elapsedMs);
   const bytes = encodePacket({

@@ -1,162 +1,198 @@
 /**
- * The cluster table: the newest record of every node that was heard recently.
+ * The report table: the newest load report of every node that was seen recently.
  *
- * A record's age starts at its origin and travels with it, so clocks are never compared. A dead
- * node disappears from all tables at the same moment, without any message about it.
+ * A report carries its age instead of a timestamp, so the clocks of different nodes are never
+ * compared. A failed node therefore expires from all tables at the same moment, without any
+ * message.
  *
- * The table is stored in columns, with a row for each slot of the roster. Records stay as they came
- * over the network. Ten thousand nodes take 500 kB, and a relayed record that is already known
- * costs only a look at its number.
+ * The table is stored in columns, with one row per node index (the node's position in the `Roster`,
+ * the list of all nodes). Reports stay in their wire encoding, so 10,000 nodes take 500 kB, and
+ * discarding a duplicate costs only a comparison of sequence numbers.
  */
 import type { Roster } from '../cluster/cluster.ts';
 import {
-  decodeRecord,
-  type NodeRecord,
-  RECORD_BYTES,
-  recordAgeMs,
-  recordId,
-  recordSequence,
+  decodeLoadReport,
+  type LoadReport,
+  LOAD_REPORT_BYTES,
+  readAgeMs,
+  readNodeId,
+  readSequence,
   writeAge,
 } from '../wire/load-report.ts';
 import { NO_VERSION } from '../wire/packet.ts';
 
+/** The columns of the report table, by node index. */
 export interface Table {
   readonly roster: Roster;
-  /** RECORD_BYTES for each slot, also of nodes that are gone. The ages in them are void; `bornMs` counts. */
-  readonly records: Uint8Array;
   /**
-   * When the last record was measured, on the local monotonic clock in whole ms; also of nodes that
-   * are gone. -Infinity: there was none.
+   * The encoded reports, LOAD_REPORT_BYTES per node. A node's report remains after the node is
+   * dropped. The ages encoded in the reports are stale; use `measuredMs` instead.
    */
-  readonly bornMs: Float64Array;
-  /** 1: the slot has a record that counts. */
+  readonly reports: Uint8Array;
+  /**
+   * When the last report was measured, in whole milliseconds on the local monotonic clock, or
+   * -Infinity if there was none. Retained for dropped nodes.
+   */
+  readonly measuredMs: Float64Array;
+  /** 1 if the node is currently in the table, 0 if it was dropped or never seen. */
   readonly known: Uint8Array;
-  /** Versions that the nodes stated themselves; NO_VERSION if a node was never heard directly. */
+  /**
+   * The dsh version that each node announced, or NO_VERSION if no STATE packet has come directly
+   * from that node.
+   */
   readonly versions: Uint32Array;
+  /** The number of nodes that are currently in the table. */
   size: number;
 }
 
-/** As in the original, each node sends its record about every 1.5 s. */
+/** The gossip interval. As in the original dsh, each node sends its report about every 1.5 s. */
 export const TICK_MS = 1500;
-/** How much a record's number rises in a tick (`wire/record.ts`). */
+/** How much a report's sequence number increases per tick (see `wire/load-report.ts`). */
 const TICK_SEQUENCES = 4 * TICK_MS;
 
-/** Keeps the rows of nodes that are in `previous` too. */
+/** Returns a table for `roster`, preserving the rows of nodes that are also in `previous`. */
 export function createTable(roster: Roster, previous?: Table): Table {
   const count = roster.nodes.length;
   const table: Table = {
     roster,
-    records: new Uint8Array(count * RECORD_BYTES),
-    bornMs: new Float64Array(count).fill(-Infinity),
+    reports: new Uint8Array(count * LOAD_REPORT_BYTES),
+    measuredMs: new Float64Array(count).fill(-Infinity),
     known: new Uint8Array(count),
     versions: new Uint32Array(count),
     size: 0,
   };
   if (!previous) return table;
-  for (const [slot, { id }] of roster.nodes.entries()) {
-    const old = previous.roster.slotOfId.get(id);
+  for (const [nodeIndex, { id }] of roster.nodes.entries()) {
+    const old = previous.roster.indexById.get(id);
     if (old === undefined) continue;
-    const at = old * RECORD_BYTES;
-    table.records.set(previous.records.subarray(at, at + RECORD_BYTES), slot * RECORD_BYTES);
-    table.bornMs[slot] = previous.bornMs[old]!;
+    const at = old * LOAD_REPORT_BYTES;
+    table.reports.set(
+      previous.reports.subarray(at, at + LOAD_REPORT_BYTES),
+      nodeIndex * LOAD_REPORT_BYTES,
+    );
+    table.measuredMs[nodeIndex] = previous.measuredMs[old]!;
     if (previous.known[old] === 0) continue;
-    table.versions[slot] = previous.versions[old]!;
-    table.known[slot] = 1;
+    table.versions[nodeIndex] = previous.versions[old]!;
+    table.known[nodeIndex] = 1;
     table.size += 1;
   }
   return table;
 }
 
 /**
- * Takes the record at `at` in `bytes` if it is newer than the slot's known one. `isLatest`: the
- * record came in the latest STATE of the node itself. A known record that then seems newer by more
- * than a tick dates from before a restart, when the node's clock was ahead.
+ * Stores the report at offset `at` of `bytes` if it is newer than the node's current one. Returns
+ * whether it was stored.
+ *
+ * @param isLatest True if the report is known to be the node's latest, because it came directly
+ *   from the node in a STATE packet. In that case it even replaces a stored report that seems newer
+ *   by more than a tick. Such a stored report can only date from before the node restarted, when
+ *   its clock was ahead.
  */
-export function mergeRecord(
+export function mergeReport(
   table: Table,
-  slot: number,
+  nodeIndex: number,
   bytes: Uint8Array,
   at: number,
   nowMs: number,
   isLatest = false,
 ): boolean {
-  const row = slot * RECORD_BYTES;
-  const isKnown = table.known[slot] === 1;
-  const sequence = recordSequence(bytes, at);
-  if (isKnown && !isNewer(sequence, recordSequence(table.records, row), isLatest)) return false;
-  for (let index = 0; index < RECORD_BYTES; index += 1) {
-    table.records[row + index] = bytes[at + index]!;
+  const row = nodeIndex * LOAD_REPORT_BYTES;
+  const isKnown = table.known[nodeIndex] === 1;
+  const sequence = readSequence(bytes, at);
+  if (isKnown && !isNewer(sequence, readSequence(table.reports, row), isLatest)) return false;
+  for (let index = 0; index < LOAD_REPORT_BYTES; index += 1) {
+    table.reports[row + index] = bytes[at + index]!;
   }
-  table.bornMs[slot] = Math.floor(nowMs - recordAgeMs(bytes, at));
+  table.measuredMs[nodeIndex] = Math.floor(nowMs - readAgeMs(bytes, at));
   if (!isKnown) table.size += 1;
-  table.known[slot] = 1;
+  table.known[nodeIndex] = 1;
   return true;
 }
 
-/** Merges the records of several nodes, from `at` on. Skips nodes that are not in this daemon's cluster file. */
+/**
+ * Merges all reports from offset `at` onward. Skips the reports of the local node and of nodes that
+ * are not in the roster.
+ */
 export function mergeRelayed(
-  { table, selfSlot }: { readonly table: Table; readonly selfSlot: number },
-  records: Uint8Array,
+  { table, selfIndex }: { readonly table: Table; readonly selfIndex: number },
+  reports: Uint8Array,
   at: number,
   nowMs: number,
 ): void {
-  for (let next = at; next < records.byteLength; next += RECORD_BYTES) {
-    const slot = table.roster.slotOfId.get(recordId(records, next));
-    if (slot !== undefined && slot !== selfSlot) mergeRecord(table, slot, records, next, nowMs);
+  for (let offset = at; offset < reports.byteLength; offset += LOAD_REPORT_BYTES) {
+    const nodeIndex = table.roster.indexById.get(readNodeId(reports, offset));
+    if (nodeIndex !== undefined && nodeIndex !== selfIndex)
+      mergeReport(table, nodeIndex, reports, offset, nowMs);
   }
 }
 
-/** Time since the slot's record was measured; Infinity if there is none, or the node is gone. */
-export function ageOf(table: Table, slot: number, nowMs: number): number {
-  return table.known[slot] === 0 ? Infinity : lastAgeOf(table, slot, nowMs);
+/**
+ * Returns the age of a node's report in milliseconds, or Infinity if the node was dropped or never
+ * seen.
+ */
+export function ageOf(table: Table, nodeIndex: number, nowMs: number): number {
+  return table.known[nodeIndex] === 0 ? Infinity : msSinceLastSeen(table, nodeIndex, nowMs);
 }
 
-/** The same, also of a node that is gone. */
-export function lastAgeOf(table: Table, slot: number, nowMs: number): number {
-  return Math.floor(nowMs) - table.bornMs[slot]!;
+/**
+ * Returns the time in milliseconds since a node was last seen, even if it was dropped, or Infinity
+ * if it was never seen.
+ */
+export function msSinceLastSeen(table: Table, nodeIndex: number, nowMs: number): number {
+  return Math.floor(nowMs) - table.measuredMs[nodeIndex]!;
 }
 
-/** The record with its present age. */
-export function recordOf(table: Table, slot: number, nowMs: number): NodeRecord | undefined {
-  if (table.known[slot] === 0) return undefined;
-  const record = decodeRecord(table.records, slot * RECORD_BYTES);
-  return { ...record, ageMs: ageOf(table, slot, nowMs) };
+/**
+ * Returns a node's decoded report with its current age, or undefined if the node is not in the
+ * table.
+ */
+export function getReport(table: Table, nodeIndex: number, nowMs: number): LoadReport | undefined {
+  if (table.known[nodeIndex] === 0) return undefined;
+  const report = decodeLoadReport(table.reports, nodeIndex * LOAD_REPORT_BYTES);
+  return { ...report, ageMs: ageOf(table, nodeIndex, nowMs) };
 }
 
-/** Copies the records of `slots` to `target`, with their present ages. */
-export function copyRecords(
+/** Copies the encoded reports of the given nodes to `target`, with their current ages. */
+export function copyReports(
   table: Table,
-  slots: readonly number[],
+  nodeIndexes: readonly number[],
   target: Uint8Array,
   nowMs: number,
 ): void {
-  for (const [index, slot] of slots.entries()) {
-    const row = slot * RECORD_BYTES;
-    target.set(table.records.subarray(row, row + RECORD_BYTES), index * RECORD_BYTES);
-    writeAge(target, index * RECORD_BYTES, ageOf(table, slot, nowMs));
+  for (const [index, nodeIndex] of nodeIndexes.entries()) {
+    const row = nodeIndex * LOAD_REPORT_BYTES;
+    target.set(table.reports.subarray(row, row + LOAD_REPORT_BYTES), index * LOAD_REPORT_BYTES);
+    writeAge(target, index * LOAD_REPORT_BYTES, ageOf(table, nodeIndex, nowMs));
   }
 }
 
-/** Removes the nodes whose record is older than `memberMs`, and returns their slots. */
-export function dropOld(table: Table, nowMs: number, memberMs: number): number[] {
+/** Drops the nodes whose report is older than `timeoutMs`, and returns their indexes. */
+export function dropExpired(table: Table, nowMs: number, timeoutMs: number): number[] {
   const dropped: number[] = [];
-  for (let slot = 0; slot < table.known.length; slot += 1) {
-    if (table.known[slot] === 0 || ageOf(table, slot, nowMs) <= memberMs) continue;
-    forgetRecord(table, slot);
-    dropped.push(slot);
+  for (let nodeIndex = 0; nodeIndex < table.known.length; nodeIndex += 1) {
+    if (table.known[nodeIndex] === 0 || ageOf(table, nodeIndex, nowMs) <= timeoutMs) continue;
+    dropNode(table, nodeIndex);
+    dropped.push(nodeIndex);
   }
   return dropped;
 }
 
-export function forgetRecord(table: Table, slot: number): void {
-  if (table.known[slot] === 0) return;
-  table.known[slot] = 0;
-  table.versions[slot] = NO_VERSION;
+/**
+ * Drops a node from the table. Its last report remains readable, for capacity checks and the
+ * last-seen time.
+ */
+export function dropNode(table: Table, nodeIndex: number): void {
+  if (table.known[nodeIndex] === 0) return;
+  table.known[nodeIndex] = 0;
+  table.versions[nodeIndex] = NO_VERSION;
   table.size -= 1;
 }
 
-/** Sequence numbers are compared modulo 2^32 (RFC 1982). */
-function isNewer(sequence: number, than: number, isLatest: boolean): boolean {
-  if (isLatest && (than - sequence) >>> 0 > TICK_SEQUENCES) return true;
-  return sequence !== than && (sequence - than) >>> 0 < 0x80000000;
+/**
+ * Returns whether a report with `sequence` replaces the one whose sequence number is `stored`. The
+ * comparison is modulo 2^32 (serial number arithmetic, RFC 1982). See `mergeReport` for `isLatest`.
+ */
+function isNewer(sequence: number, stored: number, isLatest: boolean): boolean {
+  if (isLatest && (stored - sequence) >>> 0 > TICK_SEQUENCES) return true;
+  return sequence !== stored && (sequence - stored) >>> 0 < 0x80000000;
 }

@@ -1,54 +1,72 @@
-/** What clients of the local socket report about their jobs. */
+/**
+ * The lifecycle of the jobs that this daemon placed: handles the starts and exits that clients
+ * report, and notifies each job's node.
+ */
 import type { Backoff, Client, Context, PlacedJob } from '../daemon-state.ts';
 import { sendPacket } from '../gossip/send.ts';
-import { markEnded, markStarted, reserve, shareOf } from '../load/reservation-table.ts';
-import { hashJob, noJobs, type Statement } from '../load/reconcile.ts';
-import { placeJob } from '../placement/responses.ts';
-import { withdraw } from '../queue/pending-jobs.ts';
+import { markFinished, markStarted, reserve, toAllocation } from '../load/reservation-table.ts';
+import { addJobToHash, emptyDigest, type JobDigest } from '../load/reconcile.ts';
+import { recordPlacement } from '../placement/responses.ts';
+import { withdrawJob } from '../queue/pending-jobs.ts';
 import type { ControlRequest } from '../wire/control-request.ts';
-import { noWishes } from '../wire/constraints.ts';
-import { registerEnd, registerStart } from './job-registry.ts';
+import { defaultConstraints } from '../wire/constraints.ts';
+import { registerFinish, registerStart } from './job-registry.ts';
 
+/** Registers a new connection to the control socket. */
 export function openClient({ state }: Context, client: number): void {
-  state.clients.set(client, { jobs: new Set(), turns: [], unreachable: new Map() });
+  state.clients.set(client, { jobs: new Set(), retainedQueueTimes: [], unreachable: new Map() });
 }
 
-/** The connection is the lease of the client's jobs, so those that are left end with it. */
+/**
+ * Removes a client and finishes its remaining jobs, because jobs last only as long as their
+ * client's connection.
+ */
 export function closeClient(context: Context, client: number): void {
   const { jobs } = context.state.clients.get(client) ?? { jobs: [] };
-  for (const job of jobs) endJob(context, client, job);
+  for (const job of jobs) finishJob(context, client, job);
   context.state.clients.delete(client);
 }
 
 /**
- * So many jobs run or wait at a time. The list of them must fit into one answer, and each tick goes
- * through all.
+ * The limit on running and pending jobs. The job list must fit in one response, and every tick
+ * iterates over that list.
  */
 const JOBS_MAX = 16_000;
 
 /**
- * Why the client cannot have another job; undefined: it can. Each client may have as many as are still
- * free, so that none can keep the others out.
+ * Returns an error message if the client may not submit another job, or undefined if it may. A
+ * client may submit a job only while it has fewer jobs than there is room left under JOBS_MAX. One
+ * client can therefore use only half of the limit, and cannot lock out the others.
  */
-export function findExcess({ state }: Context, client: number): string | undefined {
-  const { jobs, requests, choices, clients } = state;
-  const own = clients.get(client)?.jobs.size ?? 0;
-  if (own < JOBS_MAX - jobs.size - requests.size - choices.size) return undefined;
-  return `dshd keeps no more jobs at a time, and you have ${own}: wait until some have ended`;
+export function checkJobLimit({ state }: Context, client: number): string | undefined {
+  const { jobs, pendingJobs, selections, clients } = state;
+  const count = clients.get(client)?.jobs.size ?? 0;
+  if (count < JOBS_MAX - jobs.size - pendingJobs.size - selections.size) return undefined;
+  return `dshd's job limit is reached: you have ${count} jobs; wait for some to finish`;
 }
 
-export function startJob(context: Context, client: number, job: number, pid?: number): void {
+/**
+ * Marks a client's job as started, and notifies the job's node. That node is evidently reachable,
+ * so the client stops avoiding it (see `Backoff`).
+ */
+export function markJobStarted(context: Context, client: number, job: number, pid?: number): void {
   const placed = ownedJob(context, client, job);
   if (!placed) return;
   const { state, nowMs } = context;
   state.clients.get(client)?.unreachable.delete(placed.node);
-  registerStart(state.register, job, pid, nowMs);
-  if (placed.node === state.cluster.self.id) markStarted(state.ledger, placed.node, job, nowMs);
+  registerStart(state.registry, job, pid, nowMs);
+  if (placed.node === state.cluster.self.id)
+    markStarted(state.reservations, placed.node, job, nowMs);
   else sendPacket(context, placed.node, { type: 'started', job });
 }
 
-/** @param pid of a command that ended before its start was reported. */
-export function endJob(
+/**
+ * Finishes a client's job and releases its reservation. A job that is still pending is withdrawn
+ * from the queue.
+ *
+ * @param pid The process ID of a command that exited before its start was reported.
+ */
+export function finishJob(
   context: Context,
   client: number,
   job: number,
@@ -57,69 +75,85 @@ export function endJob(
 ): void {
   const placed = ownedJob(context, client, job);
   if (!placed) {
-    withdraw(context, client, job);
+    withdrawJob(context, client, job);
     return;
   }
   const { state, nowMs } = context;
   if (pid !== undefined) {
     state.clients.get(client)?.unreachable.delete(placed.node);
-    registerStart(state.register, job, pid, nowMs);
+    registerStart(state.registry, job, pid, nowMs);
   }
-  if (outcome === 'not started') keepTurn(state.clients.get(client), placed);
+  if (outcome === 'not started') retainQueueTime(state.clients.get(client), placed);
   state.jobs.delete(job);
-  registerEnd(state.register, job, outcome, nowMs);
+  registerFinish(state.registry, job, outcome, nowMs);
   state.clients.get(client)?.jobs.delete(job);
-  if (placed.node === state.cluster.self.id) markEnded(state.ledger, placed.node, job, nowMs);
-  else sendPacket(context, placed.node, { type: 'ended', job });
+  if (placed.node === state.cluster.self.id)
+    markFinished(state.reservations, placed.node, job, nowMs);
+  else sendPacket(context, placed.node, { type: 'release', job });
 }
 
-const TURNS_MAX = 64;
+const RETAINED_QUEUE_TIMES_MAX = 64;
 
-/** The client will ask again, and others must not come before it. */
-function keepTurn(client: Client | undefined, { waitingSinceMs }: PlacedJob): void {
-  if (!client || waitingSinceMs === undefined || client.turns.length === TURNS_MAX) return;
-  client.turns.push(waitingSinceMs);
+/**
+ * Saves the time at which a job entered the queue, after the job failed to start. The client's
+ * retry then keeps that position in the queue.
+ */
+function retainQueueTime(client: Client | undefined, { queuedMs }: PlacedJob): void {
+  if (
+    !client ||
+    queuedMs === undefined ||
+    client.retainedQueueTimes.length === RETAINED_QUEUE_TIMES_MAX
+  )
+    return;
+  client.retainedQueueTimes.push(queuedMs);
 }
 
-/** The node could not be reached: ends the job, and avoids the node for this client for a while. */
-export function failJob(context: Context, client: number, job: number): void {
+/** Finishes a job whose node was unreachable, and makes the client avoid that node for a while. */
+export function finishUnreachableJob(context: Context, client: number, job: number): void {
   const placed = ownedJob(context, client, job);
   if (!placed) return;
   const unreachable = context.state.clients.get(client)?.unreachable;
   unreachable?.set(placed.node, extendBackoff(unreachable.get(placed.node), context.nowMs));
-  endJob(context, client, job, 'not started');
+  finishJob(context, client, job, 'not started');
 }
 
-const FIRST_PAUSE_MS = 1500;
-const PAUSE_MS_MAX = 60_000;
+const BACKOFF_MS_MIN = 1500;
+const BACKOFF_MS_MAX = 60_000;
 
-/** The pause doubles with each consecutive failure, from one tick to a minute. */
+/** Doubles the backoff with each consecutive failure, from one tick up to a minute. */
 function extendBackoff(previous: Backoff | undefined, nowMs: number): Backoff {
   const failures = (previous?.failures ?? 0) + 1;
-  const pauseMs = Math.min(PAUSE_MS_MAX, FIRST_PAUSE_MS * 2 ** (failures - 1));
-  return { failures, untilMs: nowMs + pauseMs };
+  const backoffMs = Math.min(BACKOFF_MS_MAX, BACKOFF_MS_MIN * 2 ** (failures - 1));
+  return { failures, untilMs: nowMs + backoffMs };
 }
 
-/** For each node with reservations of this daemon: what to state about them. */
-export function listStatements(jobs: ReadonlyMap<number, PlacedJob>): Map<number, Statement> {
-  const statements = new Map<number, Statement>();
+/**
+ * Returns a digest (count, hash and reserved memory) of this daemon's jobs on each node that has
+ * any, by node ID.
+ */
+export function buildDigests(jobs: ReadonlyMap<number, PlacedJob>): Map<number, JobDigest> {
+  const digests = new Map<number, JobDigest>();
   for (const [job, { node, memoryBytes }] of jobs) {
-    const before = statements.get(node) ?? noJobs;
-    statements.set(node, {
+    const before = digests.get(node) ?? emptyDigest;
+    digests.set(node, {
       liveJobs: before.liveJobs + 1,
-      jobsHash: hashJob(before.jobsHash, job),
+      jobsHash: addJobToHash(before.jobsHash, job),
       memoryBytes: before.memoryBytes + memoryBytes,
     });
   }
-  return statements;
+  return digests;
 }
 
-/** A statement does not say which CPUs are held, and their node may have restarted. Call this in each tick. */
-export function renewHolds(context: Context): void {
+/**
+ * Resends the reservation of every remote job that has dedicated CPUs. Call this on every tick. A
+ * node that has restarted rebuilds its reservations from job digests (`buildDigests`), but a digest
+ * does not say which jobs have dedicated CPUs.
+ */
+export function renewDedicatedReservations(context: Context): void {
   const { jobs, cluster } = context.state;
   for (const [job, placed] of jobs) {
-    if (!placed.isHeld || placed.node === cluster.self.id) continue;
-    sendPacket(context, placed.node, { type: 'reserve', nonce: 0, job, ...shareOf(placed) });
+    if (!placed.hasDedicatedCpus || placed.node === cluster.self.id) continue;
+    sendPacket(context, placed.node, { type: 'reserve', nonce: 0, job, ...toAllocation(placed) });
   }
 }
 
@@ -130,8 +164,8 @@ function ownedJob({ state }: Context, client: number, job: number): PlacedJob | 
 }
 
 /**
- * A job outlives a restart of the daemon that placed it. Its client then tells the new daemon of it, so
- * that its place at the node stays taken and `dshctl jobs` shows it.
+ * Registers a job that outlived the daemon that placed it. The client reports the job to the
+ * restarted daemon, so that the job's reservation is restored and `dshctl jobs` lists the job.
  */
 export function resumeJob(
   context: Context,
@@ -140,21 +174,27 @@ export function resumeJob(
 ): void {
   const { id, node: name, runMs, pid, label } = request;
   const { state, nowMs, effects } = context;
-  const slot = state.roster.slotOfName.get(name);
-  if (slot === undefined) {
-    const reason = `${name} is not in the cluster file any more`;
+  const nodeIndex = state.roster.indexByName.get(name);
+  if (nodeIndex === undefined) {
+    const reason = `${name} is no longer in the cluster file`;
     effects.push({ type: 'reply', client, reply: { op: 'refused', id, reason } });
     return;
   }
-  state.lastJob += 1;
-  const job = state.lastJob;
-  const node = state.roster.nodes[slot]!.id;
-  const reservation = { job, ...shareOf(request) };
-  if (slot === state.selfSlot) reserve(state.ledger, { origin: node, ...reservation }, nowMs);
+  state.lastJobId += 1;
+  const job = state.lastJobId;
+  const node = state.roster.nodes[nodeIndex]!.id;
+  const reservation = { job, ...toAllocation(request) };
+  if (nodeIndex === state.selfIndex)
+    reserve(state.reservations, { dispatcher: node, ...reservation }, nowMs);
   else sendPacket(context, node, { type: 'reserve', nonce: 0, ...reservation });
-  const wishes = { ...noWishes, ...shareOf(request) };
-  const placement = placeJob(context, { client, wishes, ...(label && { label }) }, slot, job);
-  registerStart(state.register, job, pid, nowMs - runMs);
-  startJob(context, client, job, pid);
+  const constraints = { ...defaultConstraints, ...toAllocation(request) };
+  const placement = recordPlacement(
+    context,
+    { client, constraints, ...(label && { label }) },
+    nodeIndex,
+    job,
+  );
+  registerStart(state.registry, job, pid, nowMs - runMs);
+  markJobStarted(context, client, job, pid);
   effects.push({ type: 'reply', client, reply: { op: 'placed', id, ...placement } });
 }

@@ -1,18 +1,21 @@
 /**
- * The jobs that this daemon has placed: the running ones, and the last that ended. This is for
- * display only and costs one object per job; the ledger keeps the reservations.
+ * The registry of running and recently finished jobs that this daemon placed. It is for display
+ * only and costs one object per job. Reservations are in `../load/reservation-table.ts`.
  */
 import type { JobReport } from '../wire/control-report.ts';
 import type { JobLabel } from '../wire/control-request.ts';
 
-export interface JobRegister {
-  readonly running: Map<number, RegisteredJob>;
-  /** A ring buffer: the next job to end replaces the oldest one, at `next`. */
-  readonly ended: RegisteredJob[];
-  next: number;
+/** The jobs that `dshctl jobs` lists. */
+export interface JobRegistry {
+  /** Running and pending jobs, by job ID. */
+  readonly unfinished: Map<number, RegisteredJob>;
+  /** A ring buffer. The next job to finish replaces the oldest one, at `nextIndex`. */
+  readonly finished: RegisteredJob[];
+  nextIndex: number;
 }
 
-export const ENDED_JOBS_MAX = 1000;
+/** How many finished jobs the registry retains. */
+export const FINISHED_JOBS_MAX = 1000;
 
 interface RegisteredJob {
   readonly job: number;
@@ -21,81 +24,88 @@ interface RegisteredJob {
   readonly cpus: number;
   readonly placedMs: number;
   startedMs: number | undefined;
-  endedMs: number | undefined;
-  /** Process id on the job's node. */
+  finishedMs: number | undefined;
+  /** The process ID on the job's node. */
   pid: number | undefined;
   outcome: string | undefined;
 }
 
-export function createJobRegister(): JobRegister {
-  return { running: new Map(), ended: [], next: 0 };
+/** Returns an empty registry. */
+export function createJobRegistry(): JobRegistry {
+  return { unfinished: new Map(), finished: [], nextIndex: 0 };
 }
 
+/** Adds a placed or pending job, replacing any entry with the same ID. */
 export function registerJob(
-  { running }: JobRegister,
+  { unfinished }: JobRegistry,
   placed: Pick<RegisteredJob, 'job' | 'node' | 'cpus' | 'placedMs'>,
   label: JobLabel = noLabel,
 ): void {
-  running.set(placed.job, {
+  unfinished.set(placed.job, {
     job: placed.job,
     node: placed.node,
     label,
     cpus: placed.cpus,
     placedMs: placed.placedMs,
     startedMs: undefined,
-    endedMs: undefined,
+    finishedMs: undefined,
     pid: undefined,
     outcome: undefined,
   });
 }
 
+/** Records a job's process ID and, on the first call, its start time. Ignores unknown jobs. */
 export function registerStart(
-  { running }: JobRegister,
+  { unfinished }: JobRegistry,
   job: number,
   pid: number | undefined,
   nowMs: number,
 ): void {
-  const entry = running.get(job);
+  const entry = unfinished.get(job);
   if (!entry) return;
   entry.startedMs ??= nowMs;
   entry.pid = pid;
 }
 
-export function registerEnd(
-  register: JobRegister,
+/** Moves a job to the list of finished jobs and records its outcome. Ignores unknown jobs. */
+export function registerFinish(
+  registry: JobRegistry,
   job: number,
   outcome: string | undefined,
   nowMs: number,
 ): void {
-  const entry = register.running.get(job);
+  const entry = registry.unfinished.get(job);
   if (!entry) return;
-  register.running.delete(job);
-  entry.endedMs = nowMs;
+  registry.unfinished.delete(job);
+  entry.finishedMs = nowMs;
   entry.outcome = outcome;
-  register.ended[register.next] = entry;
-  register.next = (register.next + 1) % ENDED_JOBS_MAX;
+  registry.finished[registry.nextIndex] = entry;
+  registry.nextIndex = (registry.nextIndex + 1) % FINISHED_JOBS_MAX;
 }
 
-/** The running jobs, then those that ended; the newest first in each group. */
-export function listJobs({ running, ended, next }: JobRegister, nowMs: number): JobReport[] {
-  const live = [...running.values()].toReversed();
-  const past = [...ended.slice(next), ...ended.slice(0, next)].toReversed();
-  return [...live, ...past].map((entry) => reportJob(entry, nowMs));
+/** Returns the running and pending jobs followed by the finished ones, each group newest first. */
+export function listJobs(
+  { unfinished, finished, nextIndex }: JobRegistry,
+  nowMs: number,
+): JobReport[] {
+  const live = [...unfinished.values()].toReversed();
+  const past = [...finished.slice(nextIndex), ...finished.slice(0, nextIndex)].toReversed();
+  return [...live, ...past].map((entry) => toJobReport(entry, nowMs));
 }
 
 const noLabel: JobLabel = { user: '', command: '' };
 
-function reportJob(entry: RegisteredJob, nowMs: number): JobReport {
-  const { job, node, label, cpus, placedMs, startedMs, endedMs, outcome, pid } = entry;
-  const ago = (ms: number): number => (nowMs - ms) / 1000;
+function toJobReport(entry: RegisteredJob, nowMs: number): JobReport {
+  const { job, node, label, cpus, placedMs, startedMs, finishedMs, outcome, pid } = entry;
+  const secondsAgo = (ms: number): number => (nowMs - ms) / 1000;
   return {
     job,
     node,
     ...label,
     cpus,
-    placedSecondsAgo: ago(placedMs),
-    ...(startedMs === undefined ? {} : { startedSecondsAgo: ago(startedMs) }),
-    ...(endedMs === undefined ? {} : { endedSecondsAgo: ago(endedMs) }),
+    placedSecondsAgo: secondsAgo(placedMs),
+    ...(startedMs === undefined ? {} : { startedSecondsAgo: secondsAgo(startedMs) }),
+    ...(finishedMs === undefined ? {} : { finishedSecondsAgo: secondsAgo(finishedMs) }),
     ...(outcome === undefined ? {} : { outcome }),
     ...(pid === undefined ? {} : { pid }),
   };

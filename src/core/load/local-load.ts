@@ -1,46 +1,54 @@
-/** This node's own record: the last measurement, corrected by its ledger. */
+/** Builds the local node's load report from its last measurement and its reservation table. */
 import type { Context, DaemonState } from '../daemon-state.ts';
-import type { NodeRecord } from '../wire/load-report.ts';
+import type { LoadReport } from '../wire/load-report.ts';
 import {
-  countLive,
+  countLiveJobs,
   LOAD_TAU_MS,
   LOADAVG_TAU_MS,
-  spareMemoryBytes,
-  unseenLoad,
+  availableMemoryBytes,
+  unmeasuredLoad,
 } from './reservation-table.ts';
 
 /**
- * If processes lose more than this share of time to memory (PSI `full`), more jobs only make it
- * worse.
+ * If processes are stalled on memory for more than this fraction of the time (PSI `full`), further
+ * jobs would only add to the thrashing.
  */
 const MEMORY_PRESSURE_MAX = 0.1;
 
-export function ownRecord(state: DaemonState, nowMs: number): NodeRecord {
-  const { measurement, ledger } = state;
+/** Returns the local node's current load report, including reservations. */
+export function localReport(state: DaemonState, nowMs: number): LoadReport {
+  const { measurement, reservations } = state;
   return {
     id: state.cluster.self.id,
     sequence: state.sequence % 2 ** 32,
     ageMs: 0,
-    load: ownLoad(state),
-    loadavg: Math.max(0, measurement.loadavg + unseenLoad(ledger, LOADAVG_TAU_MS)),
+    load: localLoad(state),
+    loadavg: Math.max(0, measurement.loadavg + unmeasuredLoad(reservations, LOADAVG_TAU_MS)),
     cpus: state.cluster.self.cpus ?? measurement.cpus,
-    freeBytes: spareMemoryBytes(ledger, measurement, nowMs),
+    freeBytes: availableMemoryBytes(reservations, measurement, nowMs),
     totalBytes: measurement.totalBytes,
-    jobs: countLive(ledger),
+    jobs: countLiveJobs(reservations),
     draining: state.draining || measurement.isDrained === true,
-    pressed: measurement.memoryPressure > MEMORY_PRESSURE_MAX,
+    hasMemoryPressure: measurement.memoryPressure > MEMORY_PRESSURE_MAX,
     hasGpus: (measurement.gpus?.length ?? 0) > 0,
   };
 }
 
-/** Nobody can tell whose processes the measured ones are. So while CPUs are held, each job counts in full. */
-export function ownLoad({ estimate, ledger }: DaemonState): number {
-  const least = ledger.heldCpus > 0 ? ledger.liveCpus : 0;
-  return Math.max(least, estimate.runnable + unseenLoad(ledger, LOAD_TAU_MS));
+/**
+ * Returns the local node's load: runnable processes plus reservations. Dedicated CPUs must count as
+ * busy even while idle, but the measurement does not show which job is using the CPUs. So while any
+ * job has dedicated CPUs, the load is at least the sum of all reservations.
+ */
+export function localLoad({ estimate, reservations }: DaemonState): number {
+  const minLoad = reservations.dedicatedCpus > 0 ? reservations.liveCpus : 0;
+  return Math.max(minLoad, estimate.runnable + unmeasuredLoad(reservations, LOAD_TAU_MS));
 }
 
-/** Call this before a record is sent; `wire/record.ts` says why the sequence follows the time. */
-export function nextSequence({ state, nowMs }: Context): void {
-  const quarters = Math.floor(4 * (state.epoch + nowMs - state.startedMs));
-  state.sequence = Math.max(state.sequence + 1, quarters);
+/**
+ * Advances the report sequence number. Call this before sending a report. `wire/load-report.ts`
+ * explains why the number follows the clock.
+ */
+export function advanceSequence({ state, nowMs }: Context): void {
+  const quarterMilliseconds = Math.floor(4 * (state.epoch + nowMs - state.startedMs));
+  state.sequence = Math.max(state.sequence + 1, quarterMilliseconds);
 }

@@ -1,104 +1,128 @@
 /**
- * Corrects the ledger by what a dispatcher states about its jobs here. RESERVE, STARTED and
- * ENDED can be lost; the statement in each tick corrects that.
+ * Repairs a node's reservation table after packet loss. RESERVE, STARTED and RELEASE packets can be
+ * lost, so on every tick a dispatcher sends each node a digest (summary) of the jobs that it placed
+ * on that node, and the node corrects its table to match.
  */
 import {
-  type Ledger,
-  type LedgerEntry,
-  markEnded,
+  type ReservationTable,
+  type ReservationEntry,
+  markFinished,
   markStarted,
-  promiseMemory,
+  setReservedMemory,
   reserve,
 } from './reservation-table.ts';
 
-/** How many jobs, a 16-bit sum that identifies them, and the memory that they were promised. */
-export interface Statement {
+/**
+ * A summary of one dispatcher's jobs on one node: their count, a 16-bit hash of their IDs, and
+ * their reserved memory.
+ */
+export interface JobDigest {
   readonly liveJobs: number;
   readonly jobsHash: number;
   readonly memoryBytes: number;
 }
 
-export const noJobs: Statement = { liveJobs: 0, jobsHash: 0, memoryBytes: 0 };
+/** The digest of a dispatcher that has no jobs on the node. */
+export const emptyDigest: JobDigest = { liveJobs: 0, jobsHash: 0, memoryBytes: 0 };
 
-/** Adds a job to the sum; the order of the jobs does not matter. */
-export function hashJob(sum: number, job: number): number {
+/**
+ * Adds a job ID to a digest's hash. The hash is a sum, so the order of the jobs does not matter.
+ */
+export function addJobToHash(sum: number, job: number): number {
   return (sum + (Math.imul(job + 1, 0x9e3779b1) >>> 16)) & 0xffff;
 }
 
 /**
- * Adjusts the jobs of `origin` to the stated ones. Entries younger than `graceMs` are kept: their RESERVE may have
- * overtaken the statement.
+ * Makes the table match a dispatcher's digest: releases surplus entries, and adds a placeholder
+ * entry, with a negative job ID, for each job that is missing. Real entries younger than `graceMs`
+ * are never released, because their RESERVE may have overtaken the digest.
  */
 export function reconcile(
-  ledger: Ledger,
-  origin: number,
-  statement: Statement,
+  reservations: ReservationTable,
+  dispatcher: number,
+  digest: JobDigest,
   nowMs: number,
   graceMs: number,
 ): void {
-  const known = ledger.jobs.get(origin);
-  // The most common case: no jobs stated and none known.
-  if (statement.liveJobs === 0 && known === undefined) return;
-  const live = [...(known?.values() ?? [])];
-  // Entries with negative numbers came from a statement, so no RESERVE of theirs is on its way.
-  const settled = live.filter(({ job, reservedMs }) => job < 0 || nowMs - reservedMs > graceMs);
-  for (const { job } of findUnstated(live, settled, statement)) {
-    markEnded(ledger, origin, job, nowMs);
+  const entries = reservations.jobs.get(dispatcher);
+  // Fast path: neither side knows of any jobs.
+  if (digest.liveJobs === 0 && entries === undefined) return;
+  const live = [...(entries?.values() ?? [])];
+  // Negative IDs are placeholders created from a digest, so they need no grace period.
+  const releasable = live.filter(({ job, reservedMs }) => job < 0 || nowMs - reservedMs > graceMs);
+  for (const { job } of findStaleEntries(live, releasable, digest)) {
+    markFinished(reservations, dispatcher, job, nowMs);
   }
-  const left = ledger.jobs.get(origin)?.size ?? 0;
-  for (let missing = statement.liveJobs - left; missing > 0; missing -= 1) {
-    if (!addUnnamed(ledger, origin, nowMs)) break;
+  const remaining = reservations.jobs.get(dispatcher)?.size ?? 0;
+  for (let missing = digest.liveJobs - remaining; missing > 0; missing -= 1) {
+    if (!addPlaceholder(reservations, dispatcher, nowMs)) break;
   }
-  keepMemory(ledger, origin, statement.memoryBytes);
+  reconcileMemory(reservations, dispatcher, digest.memoryBytes);
 }
 
-/** The entries to end, because the dispatcher does not state these jobs any more. */
-function findUnstated(
-  live: readonly LedgerEntry[],
-  settled: readonly LedgerEntry[],
-  { liveJobs, jobsHash }: Statement,
-): readonly LedgerEntry[] {
+/** Returns the entries to release because the digest no longer includes them. */
+function findStaleEntries(
+  live: readonly ReservationEntry[],
+  releasable: readonly ReservationEntry[],
+  { liveJobs, jobsHash }: JobDigest,
+): readonly ReservationEntry[] {
   const surplus = live.length - liveJobs;
   if (surplus === 0) {
-    // With the right number but another hash, both an ENDED and a RESERVE were lost. Nobody can tell which
-    // job is wrong, so all are replaced by unnamed ones.
-    const isSure = settled.length === live.length && live.every(({ job }) => job >= 0);
-    return isSure && hashOf(live) !== jobsHash ? live : [];
+    // If the count matches but the hash does not, both a RELEASE and a RESERVE were lost. The wrong
+    // entry cannot be identified, so all entries are replaced by placeholders.
+    const isConclusive = releasable.length === live.length && live.every(({ job }) => job >= 0);
+    return isConclusive && hashOf(live) !== jobsHash ? live : [];
   }
-  const ended = surplus === 1 ? findEnded(live, settled, jobsHash) : undefined;
-  return ended ? [ended] : settled.slice(0, Math.max(0, surplus));
+  const finished = surplus === 1 ? findFinishedEntry(live, releasable, jobsHash) : undefined;
+  return finished ? [finished] : releasable.slice(0, Math.max(0, surplus));
 }
 
-/** One of the unnamed jobs gets the memory that no named one has: after a restart, that is all of it. */
-function keepMemory(ledger: Ledger, origin: number, memoryBytes: number): void {
-  let unnamed: LedgerEntry | undefined;
-  let keptBytes = 0;
-  for (const entry of ledger.jobs.get(origin)?.values() ?? []) {
-    if (entry.job < 0 && !unnamed) unnamed = entry;
-    else keptBytes += entry.memoryBytes;
+/**
+ * Makes the dispatcher's reserved memory match its digest. Any memory that the known entries do not
+ * account for is assigned to one placeholder. After the local daemon restarts, no entries are
+ * known, so that placeholder gets all the memory in the digest.
+ */
+function reconcileMemory(
+  reservations: ReservationTable,
+  dispatcher: number,
+  memoryBytes: number,
+): void {
+  let placeholder: ReservationEntry | undefined;
+  let assignedBytes = 0;
+  for (const entry of reservations.jobs.get(dispatcher)?.values() ?? []) {
+    if (entry.job < 0 && !placeholder) placeholder = entry;
+    else assignedBytes += entry.memoryBytes;
   }
-  if (unnamed) promiseMemory(ledger, unnamed, Math.max(0, memoryBytes - keptBytes));
+  if (placeholder)
+    setReservedMemory(reservations, placeholder, Math.max(0, memoryBytes - assignedBytes));
 }
 
-/** The only entry without which the hash is right. */
-function findEnded(
-  live: readonly LedgerEntry[],
-  settled: readonly LedgerEntry[],
+/** Returns the entry whose removal makes the hash match, if there is one. */
+function findFinishedEntry(
+  live: readonly ReservationEntry[],
+  releasable: readonly ReservationEntry[],
   jobsHash: number,
-): LedgerEntry | undefined {
-  const tooMuch = (hashOf(live) - jobsHash) & 0xffff;
-  return settled.find(({ job }) => hashJob(0, job) === tooMuch);
+): ReservationEntry | undefined {
+  const difference = (hashOf(live) - jobsHash) & 0xffff;
+  return releasable.find(({ job }) => addJobToHash(0, job) === difference);
 }
 
-function hashOf(entries: readonly LedgerEntry[]): number {
-  return entries.reduce((sum, { job }) => hashJob(sum, job), 0);
+function hashOf(entries: readonly ReservationEntry[]): number {
+  return entries.reduce((sum, { job }) => addJobToHash(sum, job), 0);
 }
 
-/** False: there is no room for more. */
-function addUnnamed(ledger: Ledger, origin: number, nowMs: number): boolean {
-  ledger.unnamed -= 1;
-  const job = ledger.unnamed;
-  if (!reserve(ledger, { origin, job, cpus: 1, memoryBytes: 0 }, nowMs)) return false;
-  markStarted(ledger, origin, job, nowMs);
+/**
+ * Adds a placeholder, which stands for an unknown running job with one CPU. Returns false if the
+ * dispatcher has reached its entry limit.
+ */
+function addPlaceholder(
+  reservations: ReservationTable,
+  dispatcher: number,
+  nowMs: number,
+): boolean {
+  reservations.lastPlaceholderId -= 1;
+  const job = reservations.lastPlaceholderId;
+  if (!reserve(reservations, { dispatcher, job, cpus: 1, memoryBytes: 0 }, nowMs)) return false;
+  markStarted(reservations, dispatcher, job, nowMs);
   return true;
 }

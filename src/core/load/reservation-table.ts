@@ -1,271 +1,338 @@
 /**
- * The ledger of a node: what is reserved on it, by whom, and how much of that the measured load
- * does not show yet.
+ * The reservation table of a node: its reservations by dispatcher, and how much of their load the
+ * measured average does not reflect yet. A job is live from its reservation until it finishes.
  *
- * With `r` an exponential average of time constant tau, a CPU-bound job that started at t_j shows
- * 1 - e^(-(t-t_j)/tau) of itself in r. So
+ * Let r be an exponential moving average of the run queue with time constant tau. A CPU-bound job
+ * that started at t_j contributes 1 - e^(-(t-t_j)/tau) to r. With e_j as the time at which a job
+ * finished,
  *
- *     n(t) = r(t) + sum over live jobs   e^(-(t-t_j)/tau)
- *                 - sum over ended jobs (1 - e^(-(e_j-t_j)/tau)) e^(-(t-e_j)/tau)
+ *     n(t) = r(t) + sum over live jobs      e^(-(t-t_j)/tau)
+ *                 - sum over finished jobs (1 - e^(-(e_j-t_j)/tau)) e^(-(t-e_j)/tau)
  *
- * counts each job as exactly 1 from reservation to end: no gap before r shows it, nothing counted
- * twice, nothing left after its end. A sleeping job fades out; a parallel one grows to its real
- * load. Until the job has started, t_j is "now". r is as old as its last sample, so t is the time
- * of that sample, and later starts and ends count in full.
+ * counts each job as exactly 1 from its reservation until it finishes: there is no gap before r
+ * reflects it, no double counting, and no residue afterward. A sleeping job decays to 0, and a
+ * parallel job converges to its real load. Until a job starts, t_j is the current time. r is only
+ * as fresh as its last sample, so t is the time of that sample, and later starts and finishes count
+ * in full.
  *
- * Rewritten, these sums are an impulse of +1 at each start and one of -1 at each end, which all
- * fade alike. So one number for each tau covers all jobs that ever ran.
+ * The sums are equivalent to an impulse of +1 at each start and -1 at each finish, all decaying at
+ * the same rate. One number per tau therefore covers every job that ever ran.
  */
 import type { GrantedGpu } from '../gpus.ts';
 
-/** Measured free memory reflects a new job after about this long. */
+/**
+ * Measured free memory is assumed to catch up with a new job's reservation exponentially, with this
+ * time constant.
+ */
 const MEMORY_TAU_MS = 5000;
 const ENTRIES_MAX = 65_536;
 
-/** What a job takes of its node. */
-export interface Share {
+/** The CPUs and memory that a job reserves on its node. */
+export interface Allocation {
   readonly cpus: number;
   readonly memoryBytes: number;
-  /** The CPUs count as busy until the job ends. */
-  readonly isHeld?: true;
+  /**
+   * The CPUs are dedicated to the job (`--cpus`): they count as busy until it finishes, even while
+   * it is idle.
+   */
+  readonly hasDedicatedCpus?: true;
 }
 
-/** Leaves out all other fields. */
-export function shareOf({ cpus, memoryBytes, isHeld }: Share): Share {
-  return { cpus, memoryBytes, ...(isHeld && { isHeld }) };
+/** Copies the fields of an `Allocation` from a larger object. */
+export function toAllocation({ cpus, memoryBytes, hasDedicatedCpus }: Allocation): Allocation {
+  return { cpus, memoryBytes, ...(hasDedicatedCpus && { hasDedicatedCpus }) };
 }
 
-export interface Reservation extends Share {
-  readonly origin: number;
+/**
+ * An allocation for one job, which is identified by the node ID of its dispatcher and by the job ID
+ * that the dispatcher assigned.
+ */
+export interface Reservation extends Allocation {
+  readonly dispatcher: number;
   readonly job: number;
   readonly gpus?: readonly GrantedGpu[];
 }
 
-/** A job that was reserved and has not ended. */
-export interface LedgerEntry extends Reservation {
+/** A reservation and the progress of its job. */
+export interface ReservationEntry extends Reservation {
   readonly reservedMs: number;
   memoryBytes: number;
-  /** When the job started; undefined before that. */
+  /** Undefined until the job starts. */
   startedMs: number | undefined;
-  hasEnded: boolean;
+  isFinished: boolean;
 }
 
+/** A sudden change in the load: positive `cpus` when a job starts, negative when it finishes. */
 interface Impulse {
   readonly atMs: number;
   readonly cpus: number;
 }
 
-export interface Ledger {
-  /** By origin, then by job. */
-  readonly jobs: Map<number, Map<number, LedgerEntry>>;
-  live: number;
-  /** CPUs of the live jobs. */
+/** The reservations on the local node, with running totals. */
+export interface ReservationTable {
+  /** By the dispatcher's node ID, then by job ID. */
+  readonly jobs: Map<number, Map<number, ReservationEntry>>;
+  /** The number of entries in `jobs`. */
+  liveJobCount: number;
+  /** CPUs reserved by all live jobs. */
   liveCpus: number;
-  /** Those of them that are held. */
-  heldCpus: number;
-  /** CPUs of jobs that are reserved but have not started. */
-  cpusOnTheWay: number;
-  /** Starts (+) and ends (-) since the last sample of the load. */
-  recent: Impulse[];
-  cpusRecent: number;
-  /** Earlier starts and ends, for each of the two averages. */
-  readonly faded: readonly [Fading, Fading];
-  /** Live jobs that were promised memory. */
-  readonly withMemory: Set<LedgerEntry>;
+  /** CPUs that are dedicated to jobs, rounded up per job. */
+  dedicatedCpus: number;
+  /** CPUs reserved by jobs that have not started yet. */
+  startingCpus: number;
+  /** Starts and finishes since the last load sample. */
+  recentImpulses: Impulse[];
+  /** The sum of the CPUs in `recentImpulses`. */
+  recentCpus: number;
+  /**
+   * The starts and finishes before the last load sample. One sum decays at the rate of dsh's run
+   * queue average, and the other at the rate of the kernel's load average.
+   */
+  readonly decayingSums: readonly [DecayingSum, DecayingSum];
+  /** Live jobs that have reserved memory. */
+  readonly withMemory: Set<ReservationEntry>;
   /** Jobs that have GPUs, or had some when the node was last sampled. */
-  readonly withGpus: Set<LedgerEntry>;
-  /** Numbers the entries for jobs whose RESERVE was lost. */
-  unnamed: number;
+  readonly withGpus: Set<ReservationEntry>;
+  /**
+   * Counts down from 0 to assign IDs to placeholder entries, which represent jobs whose RESERVE
+   * packet was lost (`reconcile.ts`).
+   */
+  lastPlaceholderId: number;
 }
 
-export function createLedger(tauMs: number, loadavgTauMs: number): Ledger {
+/**
+ * Returns an empty table. The arguments are the time constants of the two averages that the table
+ * corrects: dsh's run queue average and the kernel's load average.
+ */
+export function createReservationTable(tauMs: number, loadavgTauMs: number): ReservationTable {
   return {
     jobs: new Map(),
-    live: 0,
+    liveJobCount: 0,
     liveCpus: 0,
-    heldCpus: 0,
-    cpusOnTheWay: 0,
-    recent: [],
-    cpusRecent: 0,
-    faded: [createFading(tauMs), createFading(loadavgTauMs)],
+    dedicatedCpus: 0,
+    startingCpus: 0,
+    recentImpulses: [],
+    recentCpus: 0,
+    decayingSums: [createDecayingSum(tauMs), createDecayingSum(loadavgTauMs)],
     withMemory: new Set(),
     withGpus: new Set(),
-    unnamed: 0,
+    lastPlaceholderId: 0,
   };
 }
 
 /**
- * Adds a reservation; repeating one changes nothing. False: the ledger has no room for this origin. Each
- * origin may have as many entries as are still free, so that none can keep the others out.
+ * Adds a reservation. The call is idempotent.
+ *
+ * @returns False if the dispatcher has reached its limit. A dispatcher may add an entry only while
+ *   it has fewer entries than there is room left in the table, so it cannot lock out the others.
  */
-export function reserve(ledger: Ledger, reservation: Reservation, nowMs: number): boolean {
-  const { origin, job, cpus } = reservation;
-  const own = ledger.jobs.get(origin) ?? new Map<number, LedgerEntry>();
-  if (own.has(job)) return true;
-  if (own.size >= ENTRIES_MAX - ledger.live) return false;
-  ledger.jobs.set(origin, own);
-  const entry = { ...reservation, reservedMs: nowMs, startedMs: undefined, hasEnded: false };
-  own.set(job, entry);
-  ledger.live += 1;
-  ledger.liveCpus += cpus;
-  if (entry.isHeld) ledger.heldCpus += Math.ceil(cpus);
-  ledger.cpusOnTheWay += cpus;
-  promiseMemory(ledger, entry, reservation.memoryBytes);
-  if (reservation.gpus) ledger.withGpus.add(entry);
+export function reserve(
+  reservations: ReservationTable,
+  reservation: Reservation,
+  nowMs: number,
+): boolean {
+  const { dispatcher, job, cpus } = reservation;
+  const entries = reservations.jobs.get(dispatcher) ?? new Map<number, ReservationEntry>();
+  if (entries.has(job)) return true;
+  if (entries.size >= ENTRIES_MAX - reservations.liveJobCount) return false;
+  reservations.jobs.set(dispatcher, entries);
+  const entry = { ...reservation, reservedMs: nowMs, startedMs: undefined, isFinished: false };
+  entries.set(job, entry);
+  reservations.liveJobCount += 1;
+  reservations.liveCpus += cpus;
+  if (entry.hasDedicatedCpus) reservations.dedicatedCpus += Math.ceil(cpus);
+  reservations.startingCpus += cpus;
+  setReservedMemory(reservations, entry, reservation.memoryBytes);
+  if (reservation.gpus) reservations.withGpus.add(entry);
   return true;
 }
 
-export function markStarted(ledger: Ledger, origin: number, job: number, nowMs: number): void {
-  const entry = ledger.jobs.get(origin)?.get(job);
-  if (!entry || entry.startedMs !== undefined) return;
-  entry.startedMs = nowMs;
-  ledger.cpusOnTheWay -= entry.cpus;
-  strike(ledger, entry.cpus, nowMs);
-}
-
-export function markEnded(ledger: Ledger, origin: number, job: number, nowMs: number): void {
-  const own = ledger.jobs.get(origin);
-  const entry = own?.get(job);
-  if (!own || !entry) return;
-  own.delete(job);
-  if (own.size === 0) ledger.jobs.delete(origin);
-  ledger.live -= 1;
-  ledger.liveCpus -= entry.cpus;
-  if (entry.isHeld) ledger.heldCpus -= Math.ceil(entry.cpus);
-  ledger.withMemory.delete(entry);
-  entry.hasEnded = true;
-  // A job that never ran left no trace in the measured load.
-  if (entry.startedMs === undefined) ledger.cpusOnTheWay -= entry.cpus;
-  else strike(ledger, -entry.cpus, nowMs);
-}
-
-/** Ends a job that nobody has tried to start, so its GPUs are free at once. */
-export function cancelReservation(
-  ledger: Ledger,
-  origin: number,
+/** Marks a reserved job as started. Ignores jobs that are unknown or already started. */
+export function markStarted(
+  reservations: ReservationTable,
+  dispatcher: number,
   job: number,
   nowMs: number,
 ): void {
-  const entry = ledger.jobs.get(origin)?.get(job);
-  markEnded(ledger, origin, job, nowMs);
-  if (entry) ledger.withGpus.delete(entry);
+  const entry = reservations.jobs.get(dispatcher)?.get(job);
+  if (!entry || entry.startedMs !== undefined) return;
+  entry.startedMs = nowMs;
+  reservations.startingCpus -= entry.cpus;
+  queueImpulse(reservations, entry.cpus, nowMs);
 }
 
-export function promiseMemory(ledger: Ledger, entry: LedgerEntry, memoryBytes: number): void {
+/**
+ * Releases a job's reservation. The job's GPUs stay allocated until the next load sample. Ignores
+ * unknown jobs.
+ */
+export function markFinished(
+  reservations: ReservationTable,
+  dispatcher: number,
+  job: number,
+  nowMs: number,
+): void {
+  const entries = reservations.jobs.get(dispatcher);
+  const entry = entries?.get(job);
+  if (!entries || !entry) return;
+  entries.delete(job);
+  if (entries.size === 0) reservations.jobs.delete(dispatcher);
+  reservations.liveJobCount -= 1;
+  reservations.liveCpus -= entry.cpus;
+  if (entry.hasDedicatedCpus) reservations.dedicatedCpus -= Math.ceil(entry.cpus);
+  reservations.withMemory.delete(entry);
+  entry.isFinished = true;
+  // A job that never ran left no trace in the measured load.
+  if (entry.startedMs === undefined) reservations.startingCpus -= entry.cpus;
+  else queueImpulse(reservations, -entry.cpus, nowMs);
+}
+
+/** Releases the reservation of a job that was never launched, so its GPUs are free immediately. */
+export function cancelReservation(
+  reservations: ReservationTable,
+  dispatcher: number,
+  job: number,
+  nowMs: number,
+): void {
+  const entry = reservations.jobs.get(dispatcher)?.get(job);
+  markFinished(reservations, dispatcher, job, nowMs);
+  if (entry) reservations.withGpus.delete(entry);
+}
+
+/** Changes how much memory an entry reserves. */
+export function setReservedMemory(
+  reservations: ReservationTable,
+  entry: ReservationEntry,
+  memoryBytes: number,
+): void {
   entry.memoryBytes = memoryBytes;
-  if (memoryBytes > 0) ledger.withMemory.add(entry);
-  else ledger.withMemory.delete(entry);
+  if (memoryBytes > 0) reservations.withMemory.add(entry);
+  else reservations.withMemory.delete(entry);
 }
 
-/** Ends all jobs of a node that was dropped or has restarted. */
-export function endOrigin(ledger: Ledger, origin: number, nowMs: number): void {
-  for (const job of ledger.jobs.get(origin)?.keys() ?? []) {
-    markEnded(ledger, origin, job, nowMs);
+/**
+ * Releases all reservations of a dispatcher that is down, has restarted or has left the cluster.
+ */
+export function releaseDispatcherReservations(
+  reservations: ReservationTable,
+  dispatcher: number,
+  nowMs: number,
+): void {
+  for (const job of reservations.jobs.get(dispatcher)?.keys() ?? []) {
+    markFinished(reservations, dispatcher, job, nowMs);
   }
 }
 
 /**
- * Call this when the load was sampled: the sample shows earlier starts and ends, so they begin
- * to fade.
+ * Advances the table to a new load sample. The sample reflects earlier starts and finishes, so
+ * their impulses begin to decay.
  */
-export function foldLedger(ledger: Ledger, sampledMs: number): void {
-  for (const fading of ledger.faded) {
-    advance(fading, sampledMs);
-    for (const { atMs, cpus } of ledger.recent) addImpulse(fading, cpus, Math.min(atMs, sampledMs));
+export function decayReservations(reservations: ReservationTable, sampledMs: number): void {
+  for (const decaying of reservations.decayingSums) {
+    decayTo(decaying, sampledMs);
+    for (const { atMs, cpus } of reservations.recentImpulses)
+      addImpulse(decaying, cpus, Math.min(atMs, sampledMs));
   }
-  ledger.recent = [];
-  ledger.cpusRecent = 0;
-  for (const entry of ledger.withGpus) if (entry.hasEnded) ledger.withGpus.delete(entry);
-}
-
-/** What to add to the last sample of the load average with time constant `tauMs`. */
-export function unseenLoad(ledger: Ledger, tauMs: number): number {
-  const fading = ledger.faded.find((each) => each.tauMs === tauMs);
-  return (fading?.sum ?? 0) + ledger.cpusRecent + ledger.cpusOnTheWay;
+  reservations.recentImpulses = [];
+  reservations.recentCpus = 0;
+  for (const entry of reservations.withGpus)
+    if (entry.isFinished) reservations.withGpus.delete(entry);
 }
 
 /**
- * The memory that is left for further jobs. A job may take what it was promised at once or after hours,
- * so all together are never promised more than there is.
+ * Returns the load that a moving average did not yet reflect at its last sample. `tauMs` selects
+ * the average by its time constant. The result is negative if the average still counts jobs that
+ * have finished.
  */
-export function spareMemoryBytes(
-  { withMemory }: Ledger,
+export function unmeasuredLoad(reservations: ReservationTable, tauMs: number): number {
+  const decaying = reservations.decayingSums.find((each) => each.tauMs === tauMs);
+  return (decaying?.sum ?? 0) + reservations.recentCpus + reservations.startingCpus;
+}
+
+/**
+ * Returns the memory that new jobs can reserve, which is the lower of two amounts. The first is the
+ * free memory, minus what recently started jobs are expected to allocate. The second is the total
+ * memory minus all reservations, because a job may run for hours before it allocates the memory
+ * that it reserved.
+ */
+export function availableMemoryBytes(
+  { withMemory }: ReservationTable,
   { freeBytes, totalBytes }: { readonly freeBytes: number; readonly totalBytes: number },
   nowMs: number,
 ): number {
-  let unseenBytes = 0;
-  let promisedBytes = 0;
+  let unmeasuredBytes = 0;
+  let reservedBytes = 0;
   for (const { memoryBytes, startedMs } of withMemory) {
     const runMs = Math.max(0, nowMs - (startedMs ?? nowMs));
-    unseenBytes += memoryBytes * Math.exp(-runMs / MEMORY_TAU_MS);
-    promisedBytes += memoryBytes;
+    unmeasuredBytes += memoryBytes * Math.exp(-runMs / MEMORY_TAU_MS);
+    reservedBytes += memoryBytes;
   }
-  return Math.max(0, Math.min(freeBytes - unseenBytes, totalBytes - promisedBytes));
+  return Math.max(0, Math.min(freeBytes - unmeasuredBytes, totalBytes - reservedBytes));
 }
 
-export function countLive(ledger: Ledger): number {
-  return ledger.live;
+/** Returns the number of jobs that have a reservation. */
+export function countLiveJobs(reservations: ReservationTable): number {
+  return reservations.liveJobCount;
 }
 
-function strike(ledger: Ledger, cpus: number, atMs: number): void {
-  ledger.recent.push({ atMs, cpus });
-  ledger.cpusRecent += cpus;
+function queueImpulse(reservations: ReservationTable, cpus: number, atMs: number): void {
+  reservations.recentImpulses.push({ atMs, cpus });
+  reservations.recentCpus += cpus;
 }
 
-/**
- * A sum of terms that all fade by e^(-t/tau), kept as one number. A new impulse is added to what
- * is left of the earlier ones.
- */
-export interface Fading {
+/** A sum of impulses that all decay by e^(-t/tau), stored as a single number. */
+export interface DecayingSum {
   readonly tauMs: number;
-  /** The sum at `atMs`. */
+  /** The value of the sum at `atMs`. */
   sum: number;
   atMs: number;
 }
 
-function createFading(tauMs: number): Fading {
+function createDecayingSum(tauMs: number): DecayingSum {
   return { tauMs, sum: 0, atMs: 0 };
 }
 
-/** Moves the sum to `toMs`; earlier times change nothing. */
-function advance(fading: Fading, toMs: number): void {
-  if (toMs <= fading.atMs) return;
-  fading.sum *= Math.exp(-(toMs - fading.atMs) / fading.tauMs);
-  // Tiny remainders mean no load, and calculating with such small numbers is slow.
-  if (Math.abs(fading.sum) < 1e-9) fading.sum = 0;
-  fading.atMs = toMs;
+/** Decays the sum to the time `toMs`. An earlier time has no effect. */
+function decayTo(decaying: DecayingSum, toMs: number): void {
+  if (toMs <= decaying.atMs) return;
+  decaying.sum *= Math.exp(-(toMs - decaying.atMs) / decaying.tauMs);
+  // Tiny remainders are meaningless as load, and arithmetic on very small numbers is slow.
+  if (Math.abs(decaying.sum) < 1e-9) decaying.sum = 0;
+  decaying.atMs = toMs;
 }
 
-/** Adds an impulse at `atMs`, which must not be later than the sum's own time. */
-function addImpulse(fading: Fading, amount: number, atMs: number): void {
-  fading.sum += amount * Math.exp(-(fading.atMs - atMs) / fading.tauMs);
+/** Adds an impulse that occurred at `atMs`, which must not be later than the sum's own time. */
+function addImpulse(decaying: DecayingSum, amount: number, atMs: number): void {
+  decaying.sum += amount * Math.exp(-(decaying.atMs - atMs) / decaying.tauMs);
 }
 
 /**
- * The run queue is averaged over about a second. The kernel's load average is too slow for placement: one sample shows 8 % of a new job, and a
- * minute 63 % (kernel/sched/loadavg.c). An average with tau = 1 s over samples every 200 ms
- * shows 63 % after a second, and the ledger adds what is still missing.
+ * The time constant of dsh's own run queue average.
+ *
+ * The kernel's load average is too slow for placement: it reflects 8% of a new job after one sample
+ * and 63% after a minute (kernel/sched/loadavg.c). With tau = 1 s and a sample every 200 ms, this
+ * average reflects 63% after a second, and reservations add the rest.
  */
 export const LOAD_TAU_MS = 1000;
 /** The time constant of the kernel's one-minute load average. */
 export const LOADAVG_TAU_MS = 60_000;
 
+/** An exponential moving average of the run queue. */
 export interface LoadEstimate {
-  /** Average number of runnable processes, at `sampledMs`. */
+  /** The average number of runnable processes at `sampledMs`. */
   readonly runnable: number;
   readonly sampledMs: number;
 }
 
-/** Adds a sample to the average; the first one is taken as it is. */
-export function foldSample(
+/** Adds a sample to the moving average. The first sample initializes it. */
+export function updateLoadEstimate(
   estimate: LoadEstimate | undefined,
   runnable: number,
   nowMs: number,
 ): LoadEstimate {
   if (!estimate) return { runnable, sampledMs: nowMs };
-  const share = 1 - Math.exp(-(nowMs - estimate.sampledMs) / LOAD_TAU_MS);
+  const weight = 1 - Math.exp(-(nowMs - estimate.sampledMs) / LOAD_TAU_MS);
   return {
-    runnable: estimate.runnable + share * (runnable - estimate.runnable),
+    runnable: estimate.runnable + weight * (runnable - estimate.runnable),
     sampledMs: nowMs,
   };
 }

@@ -1,105 +1,146 @@
-/** Which nodes a choice looks at, and which of them it asks. */
-import { type Judge, judgeNode } from './evaluate.ts';
-import type { Judgement } from './placement-state.ts';
+/**
+ * Samples the nodes to evaluate for a job, and draws the shortlist of nodes to probe (ask for their
+ * current load).
+ *
+ * A node is _eligible_ if its cost is finite. It is _preferred_ if it is also not a _last resort_,
+ * such as a node that is draining or low on memory. The _candidates_ for a job are the preferred
+ * nodes or, if there are none, the eligible nodes. Messages and JSON output call the candidates
+ * "usable".
+ */
+import { type EvaluationContext, evaluateNode } from './evaluate.ts';
+import type { Evaluation } from './placement-state.ts';
 
 /**
- * In a large cluster, a choice looks at this many nodes, different ones each time, ... The best of some hundred
- * random nodes is nearly as good as the best of all, and the cost of a choice does not grow with the cluster.
+ * In a large cluster, each placement evaluates a new sample of at least this many nodes. The best
+ * of a few hundred random nodes is nearly as good as the best of all, and the work does not grow
+ * with the cluster.
  */
-const LOOK_MIN = 256;
-/** ... and continues until it has found this many usable ones. */
-const USABLE_MIN = 64;
+const SAMPLE_MIN = 256;
+/** Sampling continues until it has found this many preferred nodes. */
+const PREFERRED_MIN = 64;
 /**
- * Step from node to node. Neighbours in the cluster file are often alike, so the search jumps. It is a prime,
- * so that every node is reached.
+ * The step between sampled node indexes. Neighbors in the cluster file are often alike, so the
+ * sample skips ahead. The step is a prime number, so that repeated steps eventually reach every
+ * node.
  */
-const LEAP = 7919;
-/** How many nodes are asked: half of them the cheapest ones, half drawn by their size. */
-const SHORTLIST = 6;
+const STRIDE = 7919;
+/**
+ * How many nodes are drawn for the shortlist. Half are the cheapest, and half are drawn at random,
+ * in proportion to `weightedCpusOf`.
+ */
+const SHORTLIST_SIZE = 6;
 
-export function judgeNodes(judge: Judge, random: () => number): Judgement[] {
-  const judged: Judgement[] = [];
-  let usable = 0;
-  for (const slot of slotsToLookAt(judge, random)) {
-    if (judged.length >= LOOK_MIN && usable >= USABLE_MIN) break;
-    const judgement = judgeNode(judge, slot);
-    judged.push(judgement);
-    if (judgement.cost < Infinity && judgement.lastResort === undefined) usable += 1;
+/**
+ * Evaluates nodes by their last load reports. If the job is restricted to certain nodes
+ * (`constraints.only`), evaluates those. Otherwise, evaluates a sample of the cluster.
+ */
+export function evaluateNodes(
+  evaluationContext: EvaluationContext,
+  random: () => number,
+): Evaluation[] {
+  const evaluations: Evaluation[] = [];
+  let preferredCount = 0;
+  for (const nodeIndex of sampleNodes(evaluationContext, random)) {
+    if (evaluations.length >= SAMPLE_MIN && preferredCount >= PREFERRED_MIN) break;
+    const evaluation = evaluateNode(evaluationContext, nodeIndex);
+    evaluations.push(evaluation);
+    if (evaluation.cost < Infinity && evaluation.lastResort === undefined) preferredCount += 1;
   }
-  return judged;
-}
-
-/** The nodes that can be chosen. Last resorts are among them only if there are no others. */
-export function usableOf(judged: readonly Judgement[]): readonly Judgement[] {
-  const usable = judged.filter(({ cost }) => cost < Infinity);
-  const normal = usable.filter(({ lastResort }) => lastResort === undefined);
-  return normal.length > 0 ? normal : usable;
+  return evaluations;
 }
 
 /**
- * The nodes to ask. If all daemons asked the few cheapest nodes, they would all ask the same ones. Random nodes alone
- * would miss the large idle ones (docs/internals/decisions/0002-probe-and-reserve.md).
+ * Returns the candidates: the preferred nodes, or all eligible nodes if none is preferred. A last
+ * resort, such as a draining node, is therefore a candidate only if no other kind of node is
+ * eligible.
  */
-export function drawShortlist(usable: readonly Judgement[], random: () => number): Judgement[] {
-  const left = [...usable];
-  const drawn: Judgement[] = [];
-  while (left.length > 0 && drawn.length < SHORTLIST) {
+export function selectCandidates(evaluations: readonly Evaluation[]): readonly Evaluation[] {
+  const eligible = evaluations.filter(({ cost }) => cost < Infinity);
+  const preferred = eligible.filter(({ lastResort }) => lastResort === undefined);
+  return preferred.length > 0 ? preferred : eligible;
+}
+
+/**
+ * Draws the shortlist of nodes to probe. If every daemon probed only the cheapest nodes, all
+ * daemons would converge on the same few nodes, while a purely random draw would miss large idle
+ * nodes.
+ *
+ * @see "How a node is chosen" in docs/internals/placement.md.
+ */
+export function drawShortlist(
+  candidates: readonly Evaluation[],
+  random: () => number,
+): Evaluation[] {
+  const remaining = [...candidates];
+  const drawn: Evaluation[] = [];
+  while (remaining.length > 0 && drawn.length < SHORTLIST_SIZE) {
     const next =
-      drawn.length < SHORTLIST / 2
-        ? findCheapest(left, random)!
-        : left[drawWeighted(left.map(capacityOf), random)]!;
-    left.splice(left.indexOf(next), 1);
+      drawn.length < SHORTLIST_SIZE / 2
+        ? findCheapest(remaining, random)!
+        : remaining[drawWeighted(remaining.map(weightedCpusOf), random)]!;
+    remaining.splice(remaining.indexOf(next), 1);
     drawn.push(next);
   }
   return drawn;
 }
 
 /**
- * Ties are broken at random, so that equal nodes share the work, unless one of them is in slot `preferred`.
- * Undefined: none can be chosen.
+ * Returns the candidate with the lowest cost, or undefined if no node is eligible. The node at
+ * `tieWinnerIndex` wins a tie. Other ties are broken at random, so that equal nodes share the work.
  */
 export function findCheapest(
-  judged: readonly Judgement[],
+  evaluations: readonly Evaluation[],
   random: () => number,
-  preferred?: number,
-): Judgement | undefined {
-  const usable = usableOf(judged);
-  const least = usable.reduce((cost, node) => Math.min(cost, node.cost), Infinity);
-  const best = usable.filter(({ cost }) => cost === least);
-  return best.find(({ slot }) => slot === preferred) ?? best[Math.floor(random() * best.length)];
+  tieWinnerIndex?: number,
+): Evaluation | undefined {
+  const candidates = selectCandidates(evaluations);
+  const minCost = candidates.reduce((cost, node) => Math.min(cost, node.cost), Infinity);
+  const best = candidates.filter(({ cost }) => cost === minCost);
+  return (
+    best.find(({ nodeIndex }) => nodeIndex === tieWinnerIndex) ??
+    best[Math.floor(random() * best.length)]
+  );
 }
 
-/** Position of a random draw by weight; -1 if no weight is above zero. */
+/**
+ * Draws an index with probability proportional to its weight. Returns -1 if no weight is positive.
+ */
 export function drawWeighted(weights: readonly number[], random: () => number): number {
-  let left = random() * weights.reduce((sum, weight) => sum + weight, 0);
+  let remaining = random() * weights.reduce((sum, weight) => sum + weight, 0);
   let last = -1;
   for (const [index, weight] of weights.entries()) {
     if (weight <= 0) continue;
     last = index;
-    left -= weight;
-    if (left < 0) break;
+    remaining -= weight;
+    if (remaining < 0) break;
   }
   return last;
 }
 
-/** How slowly jobs raise the cost of the node. */
-function capacityOf({ node: { cpus, speed, loadWeight } }: Judgement): number {
+/**
+ * Returns the node's CPU count, multiplied by its speed and divided by its load weight. The higher
+ * the result, the less one more job raises the node's cost.
+ */
+function weightedCpusOf({ node: { cpus, speed, loadWeight } }: Evaluation): number {
   return (cpus * speed) / loadWeight;
 }
 
-function* slotsToLookAt({ state, wishes }: Judge, random: () => number): Generator<number> {
-  const { nodes, slotOfName } = state.roster;
-  if (wishes.only.length > 0) {
-    for (const name of new Set(wishes.only)) {
-      const slot = slotOfName.get(name);
-      if (slot !== undefined) yield slot;
+function* sampleNodes(
+  { state, constraints }: EvaluationContext,
+  random: () => number,
+): Generator<number> {
+  const { nodes, indexByName } = state.roster;
+  if (constraints.only.length > 0) {
+    for (const name of new Set(constraints.only)) {
+      const nodeIndex = indexByName.get(name);
+      if (nodeIndex !== undefined) yield nodeIndex;
     }
     return;
   }
-  const leap = nodes.length % LEAP === 0 ? 1 : LEAP;
-  let slot = Math.floor(random() * nodes.length);
+  const stride = nodes.length % STRIDE === 0 ? 1 : STRIDE;
+  let nodeIndex = Math.floor(random() * nodes.length);
   for (let count = 0; count < nodes.length; count += 1) {
-    yield slot;
-    slot = (slot + leap) % nodes.length;
+    yield nodeIndex;
+    nodeIndex = (nodeIndex + stride) % nodes.length;
   }
 }

@@ -1,225 +1,284 @@
 /**
- * How a node is chosen for a job:
+ * Chooses the node for a job. This process is called a _selection_:
  *
- *  1. The daemon knows the load of the others from their last records, and the jobs that it has sent there since.
- *  2. Each node has a cost (`cost.ts`). The lowest wins.
- *  3. Old records mislead, so the daemon asks. It compares itself with up to six nodes (`candidates.ts`).
- *  4. It reserves a place on the cheapest one. That node's answer contains its load now. If it has a free CPU, the
- *     choice is made.
- *  5. If not, or after 4 ms, the daemon asks the others as well. It waits for 20 ms in all. If nobody who has answered
- *     has a free CPU, it waits for up to 100 ms.
- *  6. The lowest cost among the answers wins. If that is another node, the reservation moves there.
- *  7. The answer of that node shows whether other daemons were faster. If so, step 6 is repeated once.
+ * 1. The daemon estimates each node's load from its last report, plus the jobs sent to it since.
+ * 2. The policy gives each node a cost (`cost.ts`). The lowest cost wins.
+ * 3. Stale reports mislead, so the daemon draws a shortlist of up to six nodes (`candidates.ts`),
+ *    and adds the local node to it.
+ * 4. It sends a reservation to the cheapest node, whose reply contains its current load. If that
+ *    node has a free CPU, it is chosen.
+ * 5. Otherwise, or after 4 ms without a reply, the daemon _probes_ the rest of the shortlist: it
+ *    asks those nodes for their current load. It waits 20 ms in total, or up to 100 ms if no node
+ *    that has replied has a free CPU.
+ * 6. The cheapest node that replied wins. If that is a different node, the reservation moves to it.
+ * 7. The winner's reply shows whether other dispatchers have just reserved its free CPUs. If so,
+ *    step 6 repeats once.
  *
- * A node to which there is no alternative is not asked first. With `--wait`, the choice ends after step 4, and the
- * command waits if there is no free CPU. Then the nodes choose, as for `--gpus`: see `waiting/`.
+ * If there is only one candidate, it is chosen without waiting for a reply. With `--wait`, the
+ * selection stops after step 4, and the job is queued if no CPU is free. The nodes then make
+ * offers, as for `--gpus`; see `../queue/`.
+ *
+ * @see "How a node is chosen" in docs/internals/placement.md, for the measurements behind this
+ *   rule.
  */
 import type { Context } from '../daemon-state.ts';
 import { sendPacket } from '../gossip/send.ts';
 import { TICK_MS } from '../gossip/table.ts';
-import { cancelReservation, reserve, shareOf } from '../load/reservation-table.ts';
-import { explainRefusal, placeJob, refuse } from './responses.ts';
-import { drawShortlist, findCheapest, judgeNodes, usableOf } from './candidates.ts';
-import { keepReport } from './explain.ts';
-import { createJudge, hasRoom, type Judge, judgeNode } from './evaluate.ts';
-import type { Choice, Question } from './placement-state.ts';
+import { cancelReservation, reserve, toAllocation } from '../load/reservation-table.ts';
+import { explainRefusal, recordPlacement, refuse } from './responses.ts';
+import { drawShortlist, findCheapest, evaluateNodes, selectCandidates } from './candidates.ts';
+import { recordDecision } from './explain.ts';
+import {
+  createEvaluationContext,
+  hasFreeCpu,
+  type EvaluationContext,
+  evaluateNode,
+} from './evaluate.ts';
+import type { NodeSelection, PlacementRequest } from './placement-state.ts';
 
-/** The first node is asked alone for this long; on a LAN an answer takes less than 1 ms. */
-const ALONE_MS = 4;
-/** How long nodes may take to answer: ample on any LAN, and too short for users to notice. */
-const ANSWER_MS = 20;
-/** The period of the kernel's CPU quota. If a container has used up its quota, its dshd stops for so long, too. */
-const PATIENCE_MS = 100;
+/**
+ * The daemon first contacts only the cheapest node on the shortlist. That node has this long to
+ * reply before the others are probed too. On a LAN, a reply takes under 1 ms.
+ */
+const HEDGE_DELAY_MS = 4;
+/** How long nodes have to reply. This is ample on any LAN, and too short for users to notice. */
+const PROBE_TIMEOUT_MS = 20;
+/**
+ * The longer timeout that applies if every node that has replied is busy. In a container that has
+ * used up its CPU quota, the kernel suspends dshd until the next quota period, and a period lasts
+ * this long.
+ */
+const EXTENDED_TIMEOUT_MS = 100;
 
-export function beginChoice(context: Context, question: Question): void {
+/**
+ * Starts choosing a node for a job. The client gets its response either immediately, or once the
+ * nodes have replied or timed out.
+ */
+export function beginSelection(context: Context, request: PlacementRequest): void {
   const { state, nowMs, random } = context;
-  const judged = judgeNodes(createJudge(state, question, nowMs), random);
-  const usable = usableOf(judged);
-  // This node's own metrics are always fresh, so it always takes part.
-  const self = usable.find(({ node }) => node.self);
-  const compared = new Set([...drawShortlist(usable, random), ...(self ? [self] : [])]);
-  const first = findCheapest([...compared], random);
-  const isFree = first !== undefined && hasRoom(first, question.wishes);
-  if (question.wishes.wait && !isFree) {
-    state.full.push(question);
+  const evaluations = evaluateNodes(createEvaluationContext(state, request, nowMs), random);
+  const candidates = selectCandidates(evaluations);
+  // The local node's metrics are always fresh, so it is always on the shortlist.
+  const self = candidates.find(({ node }) => node.self);
+  const shortlist = new Set([...drawShortlist(candidates, random), ...(self ? [self] : [])]);
+  const cheapest = findCheapest([...shortlist], random);
+  const isFree = cheapest !== undefined && hasFreeCpu(cheapest, request.constraints);
+  if (request.constraints.wait && !isFree) {
+    state.requestsToEnqueue.push(request);
     return;
   }
-  if (!first) {
-    refuse(context, question, explainRefusal(context, question));
+  if (!cheapest) {
+    refuse(context, request, explainRefusal(context, request));
     return;
   }
-  const others = [...compared].filter((node) => node !== first && node !== self);
-  const choice: Choice = {
-    question,
+  const others = [...shortlist].filter((node) => node !== cheapest && node !== self);
+  const selection: NodeSelection = {
+    request,
     nonce: Math.floor(random() * 2 ** 32),
-    judged,
-    compared: [...compared].map(({ slot }) => slot),
-    later: others.map(({ slot }) => slot),
-    waiting: new Set(),
-    answered: new Map(self && [[self.slot, 0]]),
-    askedMs: nowMs,
-    deadlineMs: nowMs + ALONE_MS,
-    place: undefined,
+    evaluations,
+    shortlist: [...shortlist].map(({ nodeIndex }) => nodeIndex),
+    unprobed: others.map(({ nodeIndex }) => nodeIndex),
+    outstanding: new Set(),
+    latenciesMs: new Map(self && [[self.nodeIndex, 0]]),
+    sentMs: nowMs,
+    deadlineMs: nowMs + HEDGE_DELAY_MS,
+    reservation: undefined,
     hasMoved: false,
   };
-  if (usable.length === 1 || (first === self && isFree)) {
-    reservePlace(context, choice, first.slot);
-    answer(context, choice);
+  if (candidates.length === 1 || (cheapest === self && isFree)) {
+    reserveOn(context, selection, cheapest.nodeIndex);
+    completeSelection(context, selection);
     return;
   }
-  state.choices.set(choice.nonce, choice);
-  if (first !== self) reservePlace(context, choice, first.slot);
-  if (!isFree || others.length === 0) askOthers(context, choice);
+  state.selections.set(selection.nonce, selection);
+  if (cheapest !== self) reserveOn(context, selection, cheapest.nodeIndex);
+  if (!isFree || others.length === 0) probeOthers(context, selection);
 }
 
-/** Takes a REPLY to a probe or a reservation. Its record is in the table already. */
-export function receiveAnswer(context: Context, slot: number, nonce: number): void {
+/**
+ * Handles the REPLY to a probe or reservation. The load report in the reply must already be in the
+ * report table.
+ */
+export function receiveReply(context: Context, nodeIndex: number, nonce: number): void {
   const { state, nowMs } = context;
-  // The record shows the job.
-  if (state.promises.get(nonce)?.node === state.roster.nodes[slot]!.id)
-    state.promises.delete(nonce);
-  const choice = state.choices.get(nonce);
-  if (!choice?.waiting.delete(slot)) return;
-  choice.answered.set(slot, nowMs - choice.askedMs);
-  const isFree = hasRoom(judgeNode(judgeFor(context, choice), slot), choice.question.wishes);
-  if (isFree && choice.place?.slot === slot) answer(context, choice);
-  else if (choice.question.wishes.wait) leaveToQueue(context, choice);
-  else if (choice.later.length > 0) askOthers(context, choice);
-  else if (isFree || choice.waiting.size === 0) decide(context, choice);
+  // The node's report now includes the job, so this daemon no longer has to add the job's load.
+  if (state.virtualLoads.get(nonce)?.node === state.roster.nodes[nodeIndex]!.id)
+    state.virtualLoads.delete(nonce);
+  const selection = state.selections.get(nonce);
+  if (!selection?.outstanding.delete(nodeIndex)) return;
+  selection.latenciesMs.set(nodeIndex, nowMs - selection.sentMs);
+  const isFree = hasFreeCpu(
+    evaluateNode(evaluationContextFor(context, selection), nodeIndex),
+    selection.request.constraints,
+  );
+  if (isFree && selection.reservation?.nodeIndex === nodeIndex)
+    completeSelection(context, selection);
+  else if (selection.request.constraints.wait) deferToQueue(context, selection);
+  else if (selection.unprobed.length > 0) probeOthers(context, selection);
+  else if (isFree || selection.outstanding.size === 0) decide(context, selection);
 }
 
-/** Continues the choices whose deadline has passed. */
-export function expireChoices(context: Context): void {
+/** Advances the selections whose deadline has passed. */
+export function handleSelectionTimeouts(context: Context): void {
   const { state, nowMs } = context;
-  for (const choice of state.choices.values()) {
-    if (choice.deadlineMs > nowMs) continue;
-    if (choice.question.wishes.wait) leaveToQueue(context, choice);
-    else if (choice.later.length > 0) askOthers(context, choice);
-    else if (isWorthWaiting(context, choice)) choice.deadlineMs = choice.askedMs + PATIENCE_MS;
+  for (const selection of state.selections.values()) {
+    if (selection.deadlineMs > nowMs) continue;
+    if (selection.request.constraints.wait) deferToQueue(context, selection);
+    else if (selection.unprobed.length > 0) probeOthers(context, selection);
+    else if (shouldExtendDeadline(context, selection))
+      selection.deadlineMs = selection.sentMs + EXTENDED_TIMEOUT_MS;
     else {
-      for (const slot of choice.waiting) {
+      for (const nodeIndex of selection.outstanding) {
         state.counters.probesMissed += 1;
-        state.unanswered.add(slot);
-        choice.answered.delete(slot);
+        state.unresponsive.add(nodeIndex);
+        selection.latenciesMs.delete(nodeIndex);
       }
-      decide(context, choice);
+      decide(context, selection);
     }
   }
 }
 
-export function nextChoiceDeadline(choices: ReadonlyMap<number, Choice>): number {
+/** Returns the earliest deadline of the given selections, or Infinity if there are none. */
+export function nextSelectionDeadline(selections: ReadonlyMap<number, NodeSelection>): number {
   let deadlineMs = Infinity;
-  for (const choice of choices.values()) deadlineMs = Math.min(deadlineMs, choice.deadlineMs);
+  for (const selection of selections.values())
+    deadlineMs = Math.min(deadlineMs, selection.deadlineMs);
   return deadlineMs;
 }
 
 /**
- * Cancels all choices. Call this before the slots change. Returns their questions, to be asked again with the
- * new slots.
+ * Cancels all selections in progress and returns their requests, so that they can be restarted.
+ * Call this before the node indexes change.
  */
-export function cancelChoices(context: Context): Question[] {
-  const choices = [...context.state.choices.values()];
-  for (const choice of choices) cancelPlace(context, choice);
-  context.state.choices.clear();
-  return choices.map(({ question }) => question);
+export function cancelSelections(context: Context): PlacementRequest[] {
+  const selections = [...context.state.selections.values()];
+  for (const selection of selections) releaseReservation(context, selection);
+  context.state.selections.clear();
+  return selections.map(({ request }) => request);
 }
 
-/** The first node has no free CPU after all. */
-function leaveToQueue(context: Context, choice: Choice): void {
+/**
+ * Abandons the selection and queues the `--wait` job, because the cheapest node did not confirm
+ * that it has a free CPU.
+ */
+function deferToQueue(context: Context, selection: NodeSelection): void {
   const { state } = context;
-  state.choices.delete(choice.nonce);
-  cancelPlace(context, choice);
-  if (state.clients.has(choice.question.client)) state.full.push(choice.question);
+  state.selections.delete(selection.nonce);
+  releaseReservation(context, selection);
+  if (state.clients.has(selection.request.client)) state.requestsToEnqueue.push(selection.request);
 }
 
-function askOthers(context: Context, choice: Choice): void {
-  const { nonce, later, waiting } = choice;
-  for (const slot of later) {
-    waiting.add(slot);
-    sendPacket(context, context.state.roster.nodes[slot]!.id, { type: 'probe', nonce });
+function probeOthers(context: Context, selection: NodeSelection): void {
+  const { nonce, unprobed, outstanding } = selection;
+  for (const nodeIndex of unprobed) {
+    outstanding.add(nodeIndex);
+    sendPacket(context, context.state.roster.nodes[nodeIndex]!.id, { type: 'probe', nonce });
   }
-  choice.later = [];
-  choice.deadlineMs = choice.askedMs + ANSWER_MS;
+  selection.unprobed = [];
+  selection.deadlineMs = selection.sentMs + PROBE_TIMEOUT_MS;
 }
 
-/** Whether all who have answered are busy, and one of the others answered before. */
-function isWorthWaiting(context: Context, choice: Choice): boolean {
-  const { waiting, answered, deadlineMs, askedMs, question } = choice;
-  if (deadlineMs >= askedMs + PATIENCE_MS) return false;
-  if ([...waiting].every((slot) => context.state.unanswered.has(slot))) return false;
-  const judge = judgeFor(context, choice);
-  return ![...answered.keys()].some((slot) => hasRoom(judgeNode(judge, slot), question.wishes));
+/**
+ * Returns whether to wait longer for replies. Waiting is worthwhile if every node that has replied
+ * is busy, and at least one of the remaining nodes is not already known to be unresponsive.
+ */
+function shouldExtendDeadline(context: Context, selection: NodeSelection): boolean {
+  const { outstanding, latenciesMs, deadlineMs, sentMs, request } = selection;
+  if (deadlineMs >= sentMs + EXTENDED_TIMEOUT_MS) return false;
+  if ([...outstanding].every((nodeIndex) => context.state.unresponsive.has(nodeIndex)))
+    return false;
+  const evaluationContext = evaluationContextFor(context, selection);
+  return ![...latenciesMs.keys()].some((nodeIndex) =>
+    hasFreeCpu(evaluateNode(evaluationContext, nodeIndex), request.constraints),
+  );
 }
 
-/** Takes the best of the nodes that have answered, or of those that were not asked. */
-function decide(context: Context, choice: Choice): void {
+/**
+ * Chooses the cheapest node that replied, and moves the reservation to it if necessary. If none of
+ * those nodes is eligible, chooses by the last load reports instead.
+ */
+function decide(context: Context, selection: NodeSelection): void {
   const { random, state, nowMs } = context;
-  const { answered, judged, waiting, place } = choice;
-  const judge = judgeFor(context, choice);
-  const fresh = [...answered.keys()].map((slot) => judgeNode(judge, slot));
-  const unasked = judged.filter(({ slot }) => !state.unanswered.has(slot));
-  const best = findCheapest(fresh, random, place?.slot) ?? findCheapest(unasked, random);
-  const slot = best?.slot ?? place!.slot;
-  if (slot === place?.slot) {
-    answer(context, choice);
+  const { latenciesMs, evaluations, outstanding, reservation } = selection;
+  const evaluationContext = evaluationContextFor(context, selection);
+  const replied = [...latenciesMs.keys()].map((nodeIndex) =>
+    evaluateNode(evaluationContext, nodeIndex),
+  );
+  const responsive = evaluations.filter(({ nodeIndex }) => !state.unresponsive.has(nodeIndex));
+  const best =
+    findCheapest(replied, random, reservation?.nodeIndex) ?? findCheapest(responsive, random);
+  const nodeIndex = best?.nodeIndex ?? reservation!.nodeIndex;
+  if (nodeIndex === reservation?.nodeIndex) {
+    completeSelection(context, selection);
     return;
   }
-  cancelPlace(context, choice);
-  reservePlace(context, choice, slot);
-  if (slot === state.selfSlot || choice.hasMoved) {
-    answer(context, choice);
+  releaseReservation(context, selection);
+  reserveOn(context, selection, nodeIndex);
+  if (nodeIndex === state.selfIndex || selection.hasMoved) {
+    completeSelection(context, selection);
     return;
   }
-  choice.hasMoved = true;
-  choice.askedMs = nowMs;
-  choice.deadlineMs = nowMs + ANSWER_MS;
-  waiting.clear();
-  waiting.add(slot);
+  selection.hasMoved = true;
+  selection.sentMs = nowMs;
+  selection.deadlineMs = nowMs + PROBE_TIMEOUT_MS;
+  outstanding.clear();
+  outstanding.add(nodeIndex);
 }
 
-/** On this node at once, on others by a packet that they answer. */
-function reservePlace(context: Context, choice: Choice, slot: number): void {
+/**
+ * Reserves resources on a node: directly if it is the local node, otherwise with a RESERVE packet,
+ * to which the node replies.
+ */
+function reserveOn(context: Context, selection: NodeSelection, nodeIndex: number): void {
   const { state, nowMs } = context;
-  const { nonce, question, waiting } = choice;
-  const { cpus, memoryBytes } = question.wishes;
-  const { id: node } = state.roster.nodes[slot]!;
-  state.lastJob += 1;
-  const job = state.lastJob;
-  choice.place = { slot, job };
-  if (slot === state.selfSlot) {
-    reserve(state.ledger, { origin: node, job, ...shareOf(question.wishes) }, nowMs);
+  const { nonce, request, outstanding } = selection;
+  const { cpus, memoryBytes } = request.constraints;
+  const { id: node } = state.roster.nodes[nodeIndex]!;
+  state.lastJobId += 1;
+  const job = state.lastJobId;
+  selection.reservation = { nodeIndex, job };
+  if (nodeIndex === state.selfIndex) {
+    reserve(
+      state.reservations,
+      { dispatcher: node, job, ...toAllocation(request.constraints) },
+      nowMs,
+    );
     return;
   }
-  waiting.add(slot);
-  state.promises.set(nonce, { node, cpus, memoryBytes, untilMs: nowMs + TICK_MS });
-  sendPacket(context, node, { type: 'reserve', nonce, job, ...shareOf(question.wishes) });
+  outstanding.add(nodeIndex);
+  state.virtualLoads.set(nonce, { node, cpus, memoryBytes, untilMs: nowMs + TICK_MS });
+  sendPacket(context, node, { type: 'reserve', nonce, job, ...toAllocation(request.constraints) });
 }
 
-function cancelPlace(context: Context, { place, nonce }: Choice): void {
+function releaseReservation(context: Context, { reservation, nonce }: NodeSelection): void {
   const { state, nowMs } = context;
-  if (!place) return;
-  const node = state.roster.nodes[place.slot]!.id;
-  state.promises.delete(nonce);
-  if (place.slot === state.selfSlot) cancelReservation(state.ledger, node, place.job, nowMs);
-  else sendPacket(context, node, { type: 'ended', job: place.job });
+  if (!reservation) return;
+  const node = state.roster.nodes[reservation.nodeIndex]!.id;
+  state.virtualLoads.delete(nonce);
+  if (reservation.nodeIndex === state.selfIndex)
+    cancelReservation(state.reservations, node, reservation.job, nowMs);
+  else sendPacket(context, node, { type: 'release', job: reservation.job });
 }
 
-function answer(context: Context, choice: Choice): void {
+function completeSelection(context: Context, selection: NodeSelection): void {
   const { state, effects } = context;
-  const { question, nonce, place } = choice;
-  const { client, id } = question;
-  state.choices.delete(nonce);
+  const { request, nonce, reservation } = selection;
+  const { client, id } = request;
+  state.selections.delete(nonce);
   if (!state.clients.has(client)) {
-    // The client disconnected before the answer.
-    cancelPlace(context, choice);
+    // The client disconnected during the selection.
+    releaseReservation(context, selection);
     return;
   }
   state.counters.placements += 1;
-  keepReport(context, choice);
-  const placement = placeJob(context, question, place!.slot, place!.job);
+  recordDecision(context, selection);
+  const placement = recordPlacement(context, request, reservation!.nodeIndex, reservation!.job);
   effects.push({ type: 'reply', client, reply: { op: 'placed', id, ...placement } });
 }
 
-function judgeFor({ state, nowMs }: Context, { question, place }: Choice): Judge {
-  return createJudge(state, question, nowMs, place?.slot);
+function evaluationContextFor(
+  { state, nowMs }: Context,
+  { request, reservation }: NodeSelection,
+): EvaluationContext {
+  return createEvaluationContext(state, request, nowMs, reservation?.nodeIndex);
 }

@@ -1,74 +1,89 @@
 /**
- * What one more job costs on a node. The lowest cost wins, and ties are broken at random. A policy says
- * how it is computed: `fresh`, or a module of the user (`dshd --policy FILE`).
+ * Placement policies, which compute the cost of running one more job on a node. The lowest cost
+ * wins, and ties are broken at random. `dshd --policy` selects a built-in policy or a user's
+ * module.
  */
-import type { Wishes } from '../wire/constraints.ts';
+import type { JobConstraints } from '../wire/constraints.ts';
 
-/** A node as a policy sees it. */
+/** A node as a policy sees it. `types/policy.d.ts` publishes the same type. */
 export interface Candidate {
   readonly name: string;
   readonly tags: readonly string[];
-  /** Runnable processes, averaged over a second, including jobs on their way to the node. */
+  /** Runnable processes, averaged over a second, including jobs that are about to start. */
   readonly load: number;
-  /** The kernel's one-minute load average, with reservations. */
+  /** The kernel's one-minute load average, plus the node's reservations. */
   readonly loadavg: number;
   readonly cpus: number;
+  /** The node's relative CPU speed, from the cluster file. */
   readonly speed: number;
   readonly freeBytes: number;
   readonly totalBytes: number;
-  /** Live jobs of dsh on it. */
+  /** The number of dsh jobs on the node. */
   readonly jobs: number;
+  /** From the cluster file. A higher value makes the node's load cost more. */
   readonly loadWeight: number;
+  /** From the cluster file. A higher value makes the node's memory cost less. */
   readonly memoryWeight: number;
   /** Time since the metrics were measured. */
   readonly ageMs: number;
-  /** This is the node whose daemon makes the choice. */
+  /** True for the local node, whose daemon is placing the job. */
   readonly self: boolean;
 }
 
+/** A rule that ranks the nodes for a job. */
 export interface Policy {
   readonly name: string;
-  /** Cost of one more job on this node; NaN or Infinity: do not use it. */
-  cost(candidate: Candidate, wishes: Needs): number;
-  /** The parts of the cost, to explain a choice. */
-  terms?(candidate: Candidate, wishes: Needs): { readonly [name: string]: number };
+  /** Returns the cost of one more job on the node. NaN or Infinity excludes the node. */
+  cost(candidate: Candidate, resources: JobResources): number;
+  /** Returns the named terms of the cost, to explain a decision. */
+  terms?(candidate: Candidate, resources: JobResources): { readonly [name: string]: number };
 }
 
-export type Needs = Pick<Wishes, 'cpus' | 'memoryBytes'>;
+/** The resources that a job requests, as a policy sees them. */
+export type JobResources = Pick<JobConstraints, 'cpus' | 'memoryBytes'>;
 
+/**
+ * The built-in policies: `fresh` uses dsh's one-second load average, and `loadavg` uses the
+ * kernel's.
+ */
 export const builtinPolicies: { readonly [name: string]: Policy } = {
-  fresh: createPricing('fresh', ({ load }) => load),
-  loadavg: createPricing('loadavg', ({ loadavg }) => loadavg),
+  fresh: createPolicy('fresh', ({ load }) => load),
+  loadavg: createPolicy('loadavg', ({ loadavg }) => loadavg),
 };
 
-/** The cost is a price for load plus a price for memory. */
-function createPricing(name: string, loadOf: (candidate: Candidate) => number): Policy {
-  const price = (candidate: Candidate, needs: Needs): number =>
-    loadPrice(candidate, loadOf(candidate), needs.cpus);
+/** Returns a policy whose cost is a load term plus a memory term. */
+function createPolicy(name: string, getLoad: (candidate: Candidate) => number): Policy {
+  const loadTerm = (candidate: Candidate, resources: JobResources): number =>
+    loadCost(candidate, getLoad(candidate), resources.cpus);
   return {
     name,
-    cost: (candidate, needs) => price(candidate, needs) + memoryPrice(candidate, needs.memoryBytes),
-    terms: (candidate, needs) => ({
-      load: price(candidate, needs),
-      memory: memoryPrice(candidate, needs.memoryBytes),
+    cost: (candidate, resources) =>
+      loadTerm(candidate, resources) + memoryCost(candidate, resources.memoryBytes),
+    terms: (candidate, resources) => ({
+      load: loadTerm(candidate, resources),
+      memory: memoryCost(candidate, resources.memoryBytes),
     }),
   };
 }
 
 /**
- * How much slower than alone the job will run: processes per CPU, including the job, times the
- * weight.
+ * Estimates the job's slowdown on the node: processes per CPU, including the job, scaled by the
+ * node's weight and speed.
  */
-function loadPrice(candidate: Candidate, load: number, cpus: number): number {
+function loadCost(candidate: Candidate, load: number, cpus: number): number {
   return (candidate.loadWeight * (load + cpus)) / (candidate.cpus * candidate.speed);
 }
 
 /**
- * Doubles with each further tenth of the memory in use; full memory costs as much as one job per
- * CPU. This is the opportunity cost of Amir et al., TPDS 2000. A higher weight means faster
- * memory, as on the original's page, and so a lower price.
+ * Returns the opportunity cost of the job's memory. The cost doubles with each additional tenth of
+ * the node's memory in use. With default weights, full memory costs 1, which is as much as a load
+ * of one process per CPU. As in the original dsh, a higher `memoryWeight` means faster memory and
+ * so a lower cost.
+ *
+ * @see Amir et al., "An Opportunity Cost Approach for Job Assignment in a Scalable Computing
+ *   Cluster", IEEE TPDS, 2000.
  */
-function memoryPrice(candidate: Candidate, neededBytes: number): number {
-  const used = 1 - (candidate.freeBytes - neededBytes) / candidate.totalBytes;
-  return 2 ** (10 * (used - 1)) / candidate.memoryWeight;
+function memoryCost(candidate: Candidate, requestedBytes: number): number {
+  const usedFraction = 1 - (candidate.freeBytes - requestedBytes) / candidate.totalBytes;
+  return 2 ** (10 * (usedFraction - 1)) / candidate.memoryWeight;
 }

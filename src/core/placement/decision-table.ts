@@ -1,9 +1,15 @@
-/** The text form of a placement decision. It is apart from `explain.ts`, so that dshd loads no table library. */
-import { formatTable, type Sheet } from '../text/text-table.ts';
+/**
+ * Formats a placement decision as text. It is separate from `explain.ts`, so that dshd does not
+ * load the table library.
+ */
+import { formatTable, type OutputTarget } from '../text/text-table.ts';
 import type { DecisionReport } from '../wire/control-report.ts';
-import { comparedColumns, describeChoice } from './explain.ts';
+import { shortlistColumns, summarizeDecision } from './explain.ts';
 
-/** Returns what `dsh -vv` and `dshctl jobs JOB` print: sentences, and a table of the compared nodes. */
-export function explainChoice(report: DecisionReport, sheet?: Sheet): string[] {
-  return [...describeChoice(report), ...formatTable(comparedColumns, report.shortlist, sheet)];
+/**
+ * Returns the lines that `dsh -vv` and `dshctl jobs JOB` print: a summary, then a table of the
+ * shortlisted nodes.
+ */
+export function formatDecision(report: DecisionReport, output?: OutputTarget): string[] {
+  return [...summarizeDecision(report), ...formatTable(shortlistColumns, report.shortlist, output)];
 }

@@ -1,98 +1,133 @@
-/** Judges a node as the place for one more job: what that costs, or why the node cannot be used. */
+/** Evaluates a node for one more job: computes its cost, or determines why it is excluded. */
 import type { DaemonState } from '../daemon-state.ts';
-import { ageOf, lastAgeOf, type Table } from '../gossip/table.ts';
-import { usableMs } from '../gossip/peers.ts';
-import { ownRecord } from '../load/local-load.ts';
+import { ageOf, msSinceLastSeen, type Table } from '../gossip/table.ts';
+import { usableAgeMs } from '../gossip/peers.ts';
+import { localReport } from '../load/local-load.ts';
 import { formatDuration } from '../text/quantity.ts';
-import { decodeRecord, encodeRecord, type NodeRecord, RECORD_BYTES } from '../wire/load-report.ts';
-import type { Wishes } from '../wire/constraints.ts';
-import type { Candidate, Needs } from './cost.ts';
+import {
+  decodeLoadReport,
+  encodeLoadReport,
+  type LoadReport,
+  LOAD_REPORT_BYTES,
+} from '../wire/load-report.ts';
+import type { JobConstraints } from '../wire/constraints.ts';
+import type { Candidate, JobResources } from './cost.ts';
 import {
   type Exclusion,
   exclusionNotes,
-  type Judgement,
+  type Evaluation,
   type LastResort,
   lastResortNotes,
 } from './placement-state.ts';
 
-/** A node with a smaller share of free memory is used only if there is no other. */
-const FREE_MEMORY_SHARE_MIN = 0.05;
+/**
+ * If the job would leave less than this fraction of a node's memory free, the node is a _last
+ * resort_: it is chosen only if every other eligible node is a last resort too.
+ */
+const FREE_MEMORY_FRACTION_MIN = 0.05;
 
-/** What all judgements of one moment have in common. */
-export interface Judge {
+/** The inputs shared by all evaluations of one request at one moment. */
+export interface EvaluationContext {
   readonly state: DaemonState;
-  readonly wishes: Wishes;
+  readonly constraints: JobConstraints;
   readonly nowMs: number;
-  readonly own: NodeRecord;
-  /** By node id: jobs that were sent there and that no record shows yet. */
-  readonly promised: ReadonlyMap<number, Needs>;
-  /** By node id: nodes that the client's remote shell could not reach, and until when they are avoided. */
+  /** The local node's current load report. */
+  readonly local: LoadReport;
+  /** By node ID: the resources of jobs that were sent to the node but are not in its report yet. */
+  readonly virtualLoad: ReadonlyMap<number, JobResources>;
+  /**
+   * The nodes that the client's remote shell (normally ssh) could not reach, by node ID. Each is
+   * avoided until its `untilMs`.
+   */
   readonly unreachable: ReadonlyMap<number, { readonly untilMs: number }>;
-  /** The slot where the job already has a place. It must not count against itself. */
-  readonly placeSlot: number | undefined;
+  /**
+   * The index of the node on which the job already has a reservation. That reservation is
+   * subtracted from the node's load, so that the job does not compete with itself.
+   */
+  readonly reservedIndex: number | undefined;
 }
 
-export function createJudge(
+/** Prepares to evaluate nodes for a client's request at the time `nowMs`. */
+export function createEvaluationContext(
   state: DaemonState,
-  { client, wishes }: { readonly client: number; readonly wishes: Wishes },
+  { client, constraints }: { readonly client: number; readonly constraints: JobConstraints },
   nowMs: number,
-  placeSlot?: number,
-): Judge {
+  reservedIndex?: number,
+): EvaluationContext {
   return {
     state,
-    wishes,
+    constraints,
     nowMs,
-    // Round this node's metrics as in a record; with more exact ones it would win or lose every tie.
-    own: decodeRecord(encodeRecord(ownRecord(state, nowMs)), 0),
-    promised: sumPromises(state, nowMs),
+    // Round the local metrics as the wire format rounds those of remote nodes. Without this, the
+    // rounding error would decide every tie between the local node and a remote one.
+    local: decodeLoadReport(encodeLoadReport(localReport(state, nowMs)), 0),
+    virtualLoad: sumVirtualLoads(state, nowMs),
     unreachable: state.clients.get(client)?.unreachable ?? new Map(),
-    placeSlot,
+    reservedIndex,
   };
 }
 
-export function judgeNode(judge: Judge, slot: number): Judgement {
-  const { state, nowMs, wishes, own } = judge;
-  const isSelf = slot === state.selfSlot;
-  const record = isSelf ? own : readRecord(state.table, slot);
-  const ageMs = isSelf ? nowMs - state.estimate.sampledMs : ageOf(state.table, slot, nowMs);
-  const node = describeCandidate(judge, slot, record, ageMs);
-  const exclusion = findExclusion(judge, slot, node);
-  const lastResort = findLastResort(judge, slot, node, record);
-  if (exclusion !== undefined) return { slot, node, cost: Infinity, exclusion, lastResort };
-  const cost = state.policy.cost(node, wishes);
-  if (Number.isFinite(cost)) return { slot, node, cost, exclusion, lastResort };
-  return { slot, node, cost: Infinity, exclusion: 'policy', lastResort };
+/**
+ * Returns a node's cost under the current policy, with any reason to exclude it or to use it only
+ * as a last resort.
+ */
+export function evaluateNode(evaluationContext: EvaluationContext, nodeIndex: number): Evaluation {
+  const { state, nowMs, constraints, local } = evaluationContext;
+  const isSelf = nodeIndex === state.selfIndex;
+  const report = isSelf ? local : readReport(state.table, nodeIndex);
+  const ageMs = isSelf ? nowMs - state.estimate.sampledMs : ageOf(state.table, nodeIndex, nowMs);
+  const node = toCandidate(evaluationContext, nodeIndex, report, ageMs);
+  const exclusion = findExclusion(evaluationContext, nodeIndex, node);
+  const lastResort = findLastResort(evaluationContext, nodeIndex, node, report);
+  if (exclusion !== undefined) return { nodeIndex, node, cost: Infinity, exclusion, lastResort };
+  const cost = state.policy.cost(node, constraints);
+  if (Number.isFinite(cost)) return { nodeIndex, node, cost, exclusion, lastResort };
+  return { nodeIndex, node, cost: Infinity, exclusion: 'policy', lastResort };
 }
 
-function readRecord({ records, known }: Table, slot: number): NodeRecord {
-  return known[slot] === 1 ? decodeRecord(records, slot * RECORD_BYTES) : nothing;
+function readReport({ reports, known }: Table, nodeIndex: number): LoadReport {
+  return known[nodeIndex] === 1
+    ? decodeLoadReport(reports, nodeIndex * LOAD_REPORT_BYTES)
+    : emptyReport;
 }
 
-const nothing: NodeRecord = { ...decodeRecord(new Uint8Array(RECORD_BYTES), 0), cpus: 0 };
+const emptyReport: LoadReport = {
+  ...decodeLoadReport(new Uint8Array(LOAD_REPORT_BYTES), 0),
+  cpus: 0,
+};
 
-/** Whether the node has a free CPU for the job, so that it could not run faster elsewhere. */
-export function hasRoom({ node, cost, lastResort }: Judgement, { cpus }: Needs): boolean {
+/**
+ * Returns whether the node has a free CPU for the job, so that the job would not run faster
+ * elsewhere.
+ */
+export function hasFreeCpu(
+  { node, cost, lastResort }: Evaluation,
+  { cpus }: JobResources,
+): boolean {
   return (
     cost < Infinity && lastResort === undefined && node.load + cpus <= Math.max(node.cpus, cpus)
   );
 }
 
-/** Why the node cannot be chosen, or only as a last resort; otherwise empty. */
-export function describeObstacle(
-  { state, nowMs, unreachable }: Judge,
-  { slot, exclusion, lastResort }: Judgement,
+/** Describes why a node is excluded or a last resort. Returns an empty string if it is neither. */
+export function describeExclusion(
+  { state, nowMs, unreachable }: EvaluationContext,
+  { nodeIndex, exclusion, lastResort }: Evaluation,
 ): string {
-  if (exclusion === 'never-heard' || exclusion === 'stale') {
-    const ageMs = lastAgeOf(state.table, slot, nowMs);
-    return ageMs === Infinity ? 'not heard from yet' : `silent for ${formatDuration(ageMs)}`;
+  if (exclusion === 'never-seen' || exclusion === 'stale') {
+    const ageMs = msSinceLastSeen(state.table, nodeIndex, nowMs);
+    return ageMs === Infinity ? 'never seen' : `last seen ${formatDuration(ageMs)} ago`;
   }
-  if (exclusion !== 'unreachable') return summarizeObstacle(exclusion, lastResort);
-  const { untilMs } = unreachable.get(state.roster.nodes[slot]!.id)!;
-  return `${exclusionNotes.unreachable}; tried again in ${formatDuration(untilMs - nowMs)}`;
+  if (exclusion !== 'unreachable') return summarizeExclusion(exclusion, lastResort);
+  const { untilMs } = unreachable.get(state.roster.nodes[nodeIndex]!.id)!;
+  return `${exclusionNotes.unreachable}, retrying in ${formatDuration(untilMs - nowMs)}`;
 }
 
-/** The same for several nodes, so without times. */
-export function summarizeObstacle(
+/**
+ * Like `describeExclusion`, but omits details such as "last seen 5s ago", so that the text can
+ * apply to a group of nodes.
+ */
+export function summarizeExclusion(
   exclusion: Exclusion | undefined,
   lastResort: LastResort | undefined,
 ): string {
@@ -100,15 +135,21 @@ export function summarizeObstacle(
   return lastResort === undefined ? '' : lastResortNotes[lastResort];
 }
 
-/** What the user said against the node. */
-export function findUserExclusion({ exclude, only }: Wishes, name: string): Exclusion | undefined {
+/**
+ * Returns why the user's options rule out a node: `-x` excludes it, or `-H` selects only other
+ * nodes. Returns undefined if the options allow the node.
+ */
+export function findUserExclusion(
+  { exclude, only }: JobConstraints,
+  name: string,
+): Exclusion | undefined {
   if (exclude.length > 0 && exclude.includes(name)) return 'excluded';
   return only.length > 0 && !only.includes(name) ? 'not-named' : undefined;
 }
 
-function sumPromises({ promises }: DaemonState, nowMs: number): Map<number, Needs> {
-  const sums = new Map<number, Needs>();
-  for (const { node, cpus, memoryBytes, untilMs } of promises.values()) {
+function sumVirtualLoads({ virtualLoads }: DaemonState, nowMs: number): Map<number, JobResources> {
+  const sums = new Map<number, JobResources>();
+  for (const { node, cpus, memoryBytes, untilMs } of virtualLoads.values()) {
     if (untilMs <= nowMs) continue;
     const sum = sums.get(node) ?? { cpus: 0, memoryBytes: 0 };
     sums.set(node, { cpus: sum.cpus + cpus, memoryBytes: sum.memoryBytes + memoryBytes });
@@ -116,53 +157,58 @@ function sumPromises({ promises }: DaemonState, nowMs: number): Map<number, Need
   return sums;
 }
 
-function describeCandidate(
-  { state, promised, placeSlot, wishes }: Judge,
-  slot: number,
-  record: NodeRecord,
+function toCandidate(
+  { state, virtualLoad, reservedIndex, constraints }: EvaluationContext,
+  nodeIndex: number,
+  report: LoadReport,
   ageMs: number,
 ): Candidate {
-  const { id, name, tags, speed, loadWeight, memoryWeight, cpus } = state.roster.nodes[slot]!;
-  const sent = promised.get(id);
-  const extraCpus = (sent?.cpus ?? 0) - (slot === placeSlot ? wishes.cpus : 0);
-  const extraBytes = (sent?.memoryBytes ?? 0) - (slot === placeSlot ? wishes.memoryBytes : 0);
+  const { id, name, tags, speed, loadWeight, memoryWeight, cpus } = state.roster.nodes[nodeIndex]!;
+  const virtual = virtualLoad.get(id);
+  const extraCpus = (virtual?.cpus ?? 0) - (nodeIndex === reservedIndex ? constraints.cpus : 0);
+  const extraBytes =
+    (virtual?.memoryBytes ?? 0) - (nodeIndex === reservedIndex ? constraints.memoryBytes : 0);
   return {
     name,
     tags,
-    load: record.load + extraCpus,
-    loadavg: record.loadavg + extraCpus,
-    cpus: cpus ?? record.cpus,
+    load: report.load + extraCpus,
+    loadavg: report.loadavg + extraCpus,
+    cpus: cpus ?? report.cpus,
     speed,
-    freeBytes: record.freeBytes - extraBytes,
-    totalBytes: record.totalBytes,
-    jobs: record.jobs,
+    freeBytes: report.freeBytes - extraBytes,
+    totalBytes: report.totalBytes,
+    jobs: report.jobs,
     loadWeight,
     memoryWeight,
     ageMs,
-    self: slot === state.selfSlot,
+    self: nodeIndex === state.selfIndex,
   };
 }
 
-function findExclusion(judge: Judge, slot: number, node: Candidate): Exclusion | undefined {
-  const { wishes, unreachable, nowMs, state } = judge;
-  if (!node.self && state.table.known[slot] === 0) return 'never-heard';
-  if (!node.self && node.ageMs > usableMs(state)) return 'stale';
-  const avoided = unreachable.get(state.roster.nodes[slot]!.id);
-  if (avoided && avoided.untilMs > nowMs) return 'unreachable';
-  const userExclusion = findUserExclusion(wishes, node.name);
+function findExclusion(
+  evaluationContext: EvaluationContext,
+  nodeIndex: number,
+  node: Candidate,
+): Exclusion | undefined {
+  const { constraints, unreachable, nowMs, state } = evaluationContext;
+  if (!node.self && state.table.known[nodeIndex] === 0) return 'never-seen';
+  if (!node.self && node.ageMs > usableAgeMs(state)) return 'stale';
+  const backoff = unreachable.get(state.roster.nodes[nodeIndex]!.id);
+  if (backoff && backoff.untilMs > nowMs) return 'unreachable';
+  const userExclusion = findUserExclusion(constraints, node.name);
   if (userExclusion !== undefined) return userExclusion;
-  return wishes.memoryBytes > node.freeBytes ? 'too-little-memory' : undefined;
+  return constraints.memoryBytes > node.freeBytes ? 'too-little-memory' : undefined;
 }
 
 function findLastResort(
-  { state, wishes }: Judge,
-  slot: number,
+  { state, constraints }: EvaluationContext,
+  nodeIndex: number,
   { freeBytes, totalBytes }: Candidate,
-  { draining, pressed }: NodeRecord,
+  { draining, hasMemoryPressure }: LoadReport,
 ): LastResort | undefined {
-  if (state.unanswered.has(slot)) return 'unanswered';
+  if (state.unresponsive.has(nodeIndex)) return 'unresponsive';
   if (draining) return 'draining';
-  if (pressed) return 'memory-pressure';
-  const isLow = freeBytes - wishes.memoryBytes < FREE_MEMORY_SHARE_MIN * totalBytes;
+  if (hasMemoryPressure) return 'memory-pressure';
+  const isLow = freeBytes - constraints.memoryBytes < FREE_MEMORY_FRACTION_MIN * totalBytes;
   return isLow ? 'low-memory' : undefined;
 }

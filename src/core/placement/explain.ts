@@ -1,58 +1,67 @@
-/** Why a job got its node: the daemon keeps reports of its last choices, and `describeChoice` puts one into words. */
+/**
+ * Records the daemon's recent placement decisions, and explains why a job was placed on a
+ * particular node or why it is still pending.
+ */
 import prettyMilliseconds from 'pretty-ms';
-import { describeKind } from '../queue/capacity.ts';
+import { computeJobClass } from '../queue/capacity.ts';
 import { listHolders } from '../queue/pending-reasons.ts';
-import { needOf } from '../queue/resource-request.ts';
-import type { WaitingRequest } from '../queue/queue-state.ts';
+import { toResourceRequest } from '../queue/resource-request.ts';
+import type { PendingJob } from '../queue/queue-state.ts';
 import type { Context, DaemonState } from '../daemon-state.ts';
 import { formatSize } from '../text/quantity.ts';
 import type { TextColumn } from '../text/text-table.ts';
 import type { ControlReply } from '../wire/control.ts';
 import type { DecisionReport, ExcludedNodes, ShortlistedNode } from '../wire/control-report.ts';
-import { usableOf } from './candidates.ts';
+import { selectCandidates } from './candidates.ts';
 import {
-  createJudge,
-  describeObstacle,
-  hasRoom,
-  type Judge,
-  judgeNode,
-  summarizeObstacle,
+  createEvaluationContext,
+  describeExclusion,
+  hasFreeCpu,
+  type EvaluationContext,
+  evaluateNode,
+  summarizeExclusion,
 } from './evaluate.ts';
-import type { Choice, Judgement, KeptReport, Question } from './placement-state.ts';
+import type {
+  NodeSelection,
+  Evaluation,
+  StoredDecision,
+  PlacementRequest,
+} from './placement-state.ts';
 
-/** So many choices are kept. */
-const REPORTS_MAX = 256;
-/** So many nodes are named for each reason that excludes nodes. */
-const NAMES_MAX = 8;
+/** How many decisions are retained. */
+const DECISIONS_MAX = 256;
+/** How many node names are listed for each exclusion reason. */
+const LISTED_NAMES_MAX = 8;
 
-/** Returns the sentences that precede the table of `comparedColumns`. */
-export function describeChoice(report: DecisionReport): string[] {
-  const { job, node, reason, policy, usable, looked } = report;
+/** Returns the summary lines that precede the table of shortlisted nodes. */
+export function summarizeDecision(report: DecisionReport): string[] {
+  const { job, node, reason, policy, usable, evaluated } = report;
   return [
-    `job ${job} got ${node}: ${reason}`,
-    ...describeWishes(report),
-    `${usable} of ${looked} nodes usable, compared by policy ${policy}${describeExcluded(report)}`,
+    `job ${job} placed on ${node}: ${reason}`,
+    ...describeConstraints(report),
+    `${usable} of ${evaluated} nodes usable, compared by policy ${policy}${describeExcluded(report)}`,
   ];
 }
 
-export const comparedColumns: readonly TextColumn<ShortlistedNode>[] = [
+/** The columns of the table of shortlisted nodes. */
+export const shortlistColumns: readonly TextColumn<ShortlistedNode>[] = [
   { title: 'node', isNumber: false, text: ({ node }) => node },
   { title: 'cost', isNumber: true, text: ({ cost }) => cost?.toFixed(3) ?? '-' },
   { title: 'load', isNumber: true, text: ({ load }) => load.toFixed(2) },
   { title: 'cpus', isNumber: true, text: ({ cpus }) => String(cpus) },
   { title: 'free', isNumber: true, text: ({ freeBytes }) => formatSize(freeBytes) },
   {
-    title: 'metrics',
+    title: 'load source',
     isNumber: false,
-    text: ({ source, answerMs }) =>
-      source === 'answer'
-        ? `answered in ${prettyMilliseconds(answerMs!, { millisecondsDecimalDigits: 1 })}`
-        : sources[source],
+    text: ({ source, latencyMs }) =>
+      source === 'probe'
+        ? `responded in ${prettyMilliseconds(latencyMs!, { millisecondsDecimalDigits: 1 })}`
+        : loadSources[source],
   },
   {
-    title: 'cost of',
+    title: 'cost terms',
     isNumber: false,
-    rank: 1,
+    dropPriority: 1,
     text: ({ terms }) =>
       Object.entries(terms)
         .map(([name, value]) => `${name} ${value.toFixed(3)}`)
@@ -61,22 +70,23 @@ export const comparedColumns: readonly TextColumn<ShortlistedNode>[] = [
   { title: 'note', isNumber: false, text: ({ note }) => note },
 ];
 
-const sources: { readonly [S in ShortlistedNode['source']]: string } = {
-  self: 'this node',
-  answer: 'answered',
-  table: 'last known',
-  unanswered: 'no answer in time',
+/** Where a node's load figures came from, as the table shows it. */
+const loadSources: { readonly [S in ShortlistedNode['source']]: string } = {
+  self: 'local node',
+  probe: 'responded',
+  table: 'last load report',
+  timeout: 'probe timed out',
 };
 
-function describeWishes({ wishes }: DecisionReport): string[] {
-  const { only, exclude, cpus, memoryBytes } = wishes;
+function describeConstraints({ constraints }: DecisionReport): string[] {
+  const { only, exclude, cpus, memoryBytes } = constraints;
   const parts = [
     ...(only.length > 0 ? [`only ${only.join(', ')}`] : []),
     ...(exclude.length > 0 ? [`not ${exclude.join(', ')}`] : []),
     ...(cpus === 1 ? [] : [`${cpus} cpus`]),
     ...(memoryBytes > 0 ? [`${formatSize(memoryBytes)} of memory`] : []),
   ];
-  return parts.length > 0 ? [`wanted: ${parts.join('; ')}`] : [];
+  return parts.length > 0 ? [`constraints: ${parts.join('; ')}`] : [];
 }
 
 function describeExcluded({ excluded }: DecisionReport): string {
@@ -84,129 +94,140 @@ function describeExcluded({ excluded }: DecisionReport): string {
     const more = count > names.length ? ', ...' : '';
     return `${count} ${reason} (${names.join(', ')}${more})`;
   });
-  return groups.length > 0 ? `; left out: ${groups.join(', ')}` : '';
+  return groups.length > 0 ? `; skipped: ${groups.join(', ')}` : '';
 }
 
-/** Keeps what led to a choice. */
-export function keepReport({ state, nowMs }: Context, choice: Choice): void {
-  const { question, judged, compared } = choice;
-  const { slot, job } = choice.place!;
-  const usable = new Set(usableOf(judged));
-  const judge = createJudge(state, question, nowMs, slot);
-  keep(state, {
+/** Records how a job's node was chosen, for later `explain` requests. */
+export function recordDecision({ state, nowMs }: Context, selection: NodeSelection): void {
+  const { request, evaluations, shortlist } = selection;
+  const { nodeIndex, job } = selection.reservation!;
+  const candidates = new Set(selectCandidates(evaluations));
+  const evaluationContext = createEvaluationContext(state, request, nowMs, nodeIndex);
+  storeDecision(state, {
     job,
-    node: state.roster.nodes[slot]!.name,
+    node: state.roster.nodes[nodeIndex]!.name,
     policy: state.policy.name,
-    wishes: question.wishes,
+    constraints: request.constraints,
     chosenMs: nowMs,
-    usable: usable.size,
-    looked: judged.length,
-    excluded: groupExcluded(judged.filter((node) => !usable.has(node))),
-    shortlist: [...new Set([...compared, slot])]
-      .map((each) => judgeNode(judge, each))
+    usable: candidates.size,
+    evaluated: evaluations.length,
+    excluded: groupExcluded(evaluations.filter((node) => !candidates.has(node))),
+    shortlist: [...new Set([...shortlist, nodeIndex])]
+      .map((each) => evaluateNode(evaluationContext, each))
       .sort((a, b) => a.cost - b.cost)
-      .map((node) => describeCompared(judge, choice, node)),
-    reason: usable.size === 1 ? 'the only usable node' : findReason(choice, judgeNode(judge, slot)),
+      .map((node) => describeShortlisted(evaluationContext, selection, node)),
+    reason:
+      candidates.size === 1
+        ? 'the only usable node'
+        : describeChoiceReason(selection, evaluateNode(evaluationContext, nodeIndex)),
   });
 }
 
-/** Keeps that a node has offered what a command waited for. */
-export function keepOfferReport(
+/** Records that a pending job was placed by accepting a node's offer. */
+export function recordOfferDecision(
   { state, nowMs }: Context,
-  { wishes }: Question,
-  slot: number,
+  { constraints }: PlacementRequest,
+  nodeIndex: number,
   job: number,
 ): void {
-  keep(state, {
+  storeDecision(state, {
     job,
-    node: state.roster.nodes[slot]!.name,
+    node: state.roster.nodes[nodeIndex]!.name,
     policy: state.policy.name,
-    wishes,
+    constraints,
     chosenMs: nowMs,
     usable: 1,
-    looked: 1,
+    evaluated: 1,
     excluded: [],
     shortlist: [],
-    reason: 'the first node that had what the command needs',
+    reason: 'the first node to offer the requested resources',
   });
 }
 
-function keep({ reports }: DaemonState, report: KeptReport): void {
-  reports.push(report);
-  if (reports.length > REPORTS_MAX) reports.shift();
+function storeDecision({ decisions }: DaemonState, decision: StoredDecision): void {
+  decisions.push(decision);
+  if (decisions.length > DECISIONS_MAX) decisions.shift();
 }
 
-/** Answers `explain`. */
-export function findReport(
+/**
+ * Returns the response to an `explain` request. For a placed job, the response contains the
+ * placement decision. Otherwise it is a refusal, which says what the job is waiting for or that the
+ * daemon has no record of the job.
+ */
+export function explainJob(
   context: Context,
   { id, job }: { readonly id: number; readonly job: number },
 ): ControlReply {
   const { state, nowMs } = context;
-  const found = state.reports.findLast((report) => report.job === job);
+  const found = state.decisions.findLast((report) => report.job === job);
   if (found) {
     const { chosenMs, ...report } = found;
     const secondsAgo = (nowMs - chosenMs) / 1000;
     return { op: 'explained', id, decision: { ...report, secondsAgo } };
   }
-  const waiting = state.requests.get(job);
-  const reason = waiting
-    ? explainWait(context, waiting)
-    : `job ${job}: not among the last ${REPORTS_MAX} that this daemon placed`;
+  const pending = state.pendingJobs.get(job);
+  const reason = pending
+    ? explainPending(context, pending)
+    : `job ${job} is not among the last ${DECISIONS_MAX} jobs that this daemon placed`;
   return { op: 'refused', id, reason };
 }
 
-function explainWait(context: Context, { job, reason, question }: WaitingRequest): string {
-  const { slots } = describeKind(context, question);
-  const holders = listHolders(context, slots, needOf(question.wishes));
-  return [`job ${job} waits for ${reason}`, ...holders].join('\n');
+function explainPending(context: Context, { job, reason, request }: PendingJob): string {
+  const { nodeIndexes } = computeJobClass(context, request);
+  const holders = listHolders(context, nodeIndexes, toResourceRequest(request.constraints));
+  return [`job ${job} is waiting for ${reason}`, ...holders].join('\n');
 }
 
-function findReason({ question, answered, waiting, later }: Choice, node: Judgement): string {
-  if (!answered.has(node.slot))
-    return 'the best by its last metrics, since no node answered in time';
-  const isEarly = hasRoom(node, question.wishes) && waiting.size + later.length > 0;
-  return isEarly
-    ? 'the best node heard so far; it had a free CPU, so dshd did not wait for others'
-    : 'the best of the nodes that answered in time';
+function describeChoiceReason(
+  { request, latenciesMs, outstanding, unprobed }: NodeSelection,
+  node: Evaluation,
+): string {
+  if (!latenciesMs.has(node.nodeIndex))
+    return 'no node responded in time, so dshd chose from the last load reports';
+  const wasChosenEarly =
+    hasFreeCpu(node, request.constraints) && outstanding.size + unprobed.length > 0;
+  return wasChosenEarly
+    ? 'the best node to respond so far; it had a free CPU, so dshd did not wait for others'
+    : 'the best of the nodes that responded in time';
 }
 
-function describeCompared(
-  judge: Judge,
-  { answered }: Choice,
-  judgement: Judgement,
+function describeShortlisted(
+  evaluationContext: EvaluationContext,
+  { latenciesMs }: NodeSelection,
+  evaluation: Evaluation,
 ): ShortlistedNode {
-  const { slot, node, cost } = judgement;
-  const answerMs = answered.get(slot);
-  const isAnswer = answerMs !== undefined && !node.self;
+  const { nodeIndex, node, cost } = evaluation;
+  const latencyMs = latenciesMs.get(nodeIndex);
+  const hasReplied = latencyMs !== undefined && !node.self;
   return {
     node: node.name,
     source: node.self
       ? 'self'
-      : isAnswer
-        ? 'answer'
-        : judge.state.unanswered.has(slot)
-          ? 'unanswered'
+      : hasReplied
+        ? 'probe'
+        : evaluationContext.state.unresponsive.has(nodeIndex)
+          ? 'timeout'
           : 'table',
-    ...(isAnswer && { answerMs }),
+    ...(hasReplied && { latencyMs }),
     ageSeconds: node.ageMs / 1000,
     load: node.load,
     cpus: node.cpus,
     freeBytes: node.freeBytes,
     cost: cost < Infinity ? cost : null,
-    terms: judge.state.policy.terms?.(node, judge.wishes) ?? {},
-    note: describeObstacle(judge, judgement),
+    terms: evaluationContext.state.policy.terms?.(node, evaluationContext.constraints) ?? {},
+    note: describeExclusion(evaluationContext, evaluation),
   };
 }
 
-function groupExcluded(judged: readonly Judgement[]): ExcludedNodes[] {
+function groupExcluded(evaluations: readonly Evaluation[]): ExcludedNodes[] {
   const groups = new Map<string, string[]>();
-  for (const { node, exclusion, lastResort } of judged) {
-    const reason = summarizeObstacle(exclusion, lastResort);
+  for (const { node, exclusion, lastResort } of evaluations) {
+    const reason = summarizeExclusion(exclusion, lastResort);
     groups.set(reason, [...(groups.get(reason) ?? []), node.name]);
   }
   return [...groups].map(([reason, names]) => ({
     reason,
     count: names.length,
-    names: names.slice(0, NAMES_MAX),
+    names: names.slice(0, LISTED_NAMES_MAX),
   }));
 }

@@ -1,86 +1,118 @@
-/** What the daemon remembers of its choices, and how it judges nodes. */
+/**
+ * The types that the placement modules share: requests, selections in progress, and node
+ * evaluations.
+ */
 import type { DecisionReport } from '../wire/control-report.ts';
-import type { Wishes } from '../wire/constraints.ts';
+import type { JobConstraints } from '../wire/constraints.ts';
 import type { JobLabel } from '../wire/control-request.ts';
-import type { Candidate, Needs } from './cost.ts';
+import type { Candidate, JobResources } from './cost.ts';
 
-/** A client's request for a node to run a job on. */
-export interface Question {
+/** A client's request to choose a node for a job. */
+export interface PlacementRequest {
+  /** The daemon's ID for the client's connection. */
   readonly client: number;
+  /** The ID of the request, which the response repeats. */
   readonly id: number;
-  readonly wishes: Wishes;
+  readonly constraints: JobConstraints;
   readonly label?: JobLabel | undefined;
 }
 
-/** An unfinished choice. Nodes are known by their slots. */
-export interface Choice {
-  readonly question: Question;
-  /** The answers of the nodes contain it. */
+/**
+ * The state of a _selection_: a placement in progress (`choose-node.ts`). Nodes are identified by
+ * their index.
+ */
+export interface NodeSelection {
+  readonly request: PlacementRequest;
+  /** A random number that the nodes echo in their replies. */
   readonly nonce: number;
-  /** The nodes that were looked at, as they seemed at the beginning. */
-  readonly judged: readonly Judgement[];
-  readonly compared: readonly number[];
-  /** Nodes to ask if the first one has no free CPU. */
-  later: readonly number[];
-  /** Nodes that have not answered yet. */
-  readonly waiting: Set<number>;
-  /** Nodes with fresh metrics, and how long each took to answer. */
-  readonly answered: Map<number, number>;
-  askedMs: number;
+  /** The sampled nodes, as evaluated at the start. */
+  readonly evaluations: readonly Evaluation[];
+  /** The nodes among which the choice is made, including the local node if it is a candidate. */
+  readonly shortlist: readonly number[];
+  /** The nodes to probe if the cheapest node on the shortlist has no free CPU. */
+  unprobed: readonly number[];
+  /** The nodes whose reply has not arrived yet. */
+  readonly outstanding: Set<number>;
+  /**
+   * How long each node that has replied took to do so, by node index. The local node counts as
+   * having replied in 0 ms.
+   */
+  readonly latenciesMs: Map<number, number>;
+  /**
+   * When the first packet was sent or, if the reservation has moved, when it moved. Timeouts count
+   * from this time.
+   */
+  sentMs: number;
   deadlineMs: number;
-  place: Place | undefined;
+  reservation: SelectionReservation | undefined;
+  /** The reservation has already moved to another node once, so the next choice is final. */
   hasMoved: boolean;
 }
 
-/** A reservation for the job. */
-interface Place {
-  readonly slot: number;
+/**
+ * The node that currently holds the job's reservation, and the job ID that the reservation uses.
+ */
+interface SelectionReservation {
+  readonly nodeIndex: number;
   readonly job: number;
 }
 
-/** A job that was sent to a node and that no record of it shows yet, or a virtual load. */
-export interface Promised extends Needs {
-  /** The id of the node. */
+/**
+ * Load that this daemon adds to a node's reported load. No other daemon sees it. It stands for a
+ * job that the node's reports do not include yet. That is either a job that this daemon has just
+ * sent to the node, or one that a client is expected to start there after asking for the best node
+ * (a `best` request).
+ */
+export interface VirtualLoad extends JobResources {
+  /** The node ID. */
   readonly node: number;
   readonly untilMs: number;
 }
 
-export interface Judgement {
-  readonly slot: number;
+/** The result of evaluating one node for a job. */
+export interface Evaluation {
+  readonly nodeIndex: number;
   readonly node: Candidate;
-  /** Infinity: the node cannot be chosen. */
+  /** Infinity if the node cannot be chosen. */
   readonly cost: number;
-  /** Why it cannot be chosen. */
+  /** Why the node cannot be chosen. */
   readonly exclusion: Exclusion | undefined;
-  /** Why it is chosen only if there is no other node. */
+  /**
+   * If set, the node is a _last resort_ for this reason. It is then chosen only if every other
+   * eligible node is a last resort too.
+   */
   readonly lastResort: LastResort | undefined;
 }
 
+/** A reason why a node cannot be chosen. */
 export type Exclusion = keyof typeof exclusionNotes;
+/** A reason why a node is a last resort (see `Evaluation.lastResort`). */
 export type LastResort = keyof typeof lastResortNotes;
 
 /**
- * `never-heard`: there is no record of the node, and users see it as `unknown`. `stale`: the record is too old to use,
- * and users see `silent`.
+ * The user-visible text of each exclusion. `never-seen` means that this daemon has no load report
+ * from the node (node state `unknown`), and `stale` that the report is too old to use (node state
+ * `down`).
  */
 export const exclusionNotes = {
-  'never-heard': 'not heard from',
-  stale: 'silent for too long',
-  unreachable: 'its remote shell cannot be reached',
-  excluded: 'excluded by -x or a failed try',
-  'not-named': 'not named by -H',
+  'never-seen': 'no load report',
+  stale: 'down',
+  unreachable: 'unreachable by the remote shell',
+  excluded: 'excluded by -x or a failed attempt',
+  'not-named': 'not selected by -H',
   'too-little-memory': 'too little free memory for --mem',
-  policy: 'refused by the policy',
+  policy: 'rejected by the policy',
 };
 
+/** The user-visible text of each last-resort reason. */
 export const lastResortNotes = {
-  unanswered: 'did not answer',
+  unresponsive: 'did not respond',
   draining: 'draining',
-  'memory-pressure': 'waiting for memory',
+  'memory-pressure': 'under memory pressure',
   'low-memory': 'low on memory',
 };
 
-/** A choice that was made, so that `explainChoice` can show it afterwards. */
-export interface KeptReport extends Omit<DecisionReport, 'secondsAgo'> {
+/** A past decision, retained for `explain` requests. */
+export interface StoredDecision extends Omit<DecisionReport, 'secondsAgo'> {
   readonly chosenMs: number;
 }

@@ -1,114 +1,144 @@
-/** What clients are told: the node of a job, the best node, all nodes, or why there is none. */
+/**
+ * Builds the responses to placement requests: a job's placement, the best node, the ranked node
+ * list, and refusals.
+ */
 import type { Context, DaemonState } from '../daemon-state.ts';
 import { registerJob } from '../jobs/job-registry.ts';
-import { shareOf } from '../load/reservation-table.ts';
-import { gpusOf } from '../queue/free-resources.ts';
-import type { NodeView, NodeViewState, Placement } from '../wire/control.ts';
+import { toAllocation } from '../load/reservation-table.ts';
+import { listReportedGpus } from '../queue/free-resources.ts';
+import type { NodeStatus, NodeState, Placement } from '../wire/control.ts';
 import { decodeVersion } from '../wire/packet.ts';
-import type { Wishes } from '../wire/constraints.ts';
-import { findCheapest, judgeNodes } from './candidates.ts';
-import { createJudge, describeObstacle, type Judge, judgeNode } from './evaluate.ts';
-import type { Judgement, Question } from './placement-state.ts';
+import type { JobConstraints } from '../wire/constraints.ts';
+import { findCheapest, evaluateNodes } from './candidates.ts';
+import {
+  createEvaluationContext,
+  describeExclusion,
+  type EvaluationContext,
+  evaluateNode,
+} from './evaluate.ts';
+import type { Evaluation, PlacementRequest } from './placement-state.ts';
 
-/** The job belongs to the client from now on. */
-export function placeJob(
+/**
+ * Records that a client's job is placed on a node, and returns the placement to send to the client.
+ *
+ * @param queuedMs When the job entered the queue, if it was pending.
+ */
+export function recordPlacement(
   { state, nowMs: placedMs }: Context,
-  { client, wishes, label }: Omit<Question, 'id'>,
-  slot: number,
+  { client, constraints, label }: Omit<PlacementRequest, 'id'>,
+  nodeIndex: number,
   job: number,
-  waitingSinceMs?: number,
+  queuedMs?: number,
 ): Placement {
-  const { id: node, name, destination, nice } = state.roster.nodes[slot]!;
+  const { id: node, name, destination, nice } = state.roster.nodes[nodeIndex]!;
   state.clients.get(client)?.jobs.add(job);
-  state.jobs.set(job, { client, node, ...shareOf(wishes), waitingSinceMs });
-  registerJob(state.register, { job, node: name, cpus: wishes.cpus, placedMs }, label);
+  state.jobs.set(job, { client, node, ...toAllocation(constraints), queuedMs });
+  registerJob(state.registry, { job, node: name, cpus: constraints.cpus, placedMs }, label);
   return {
     job,
     node: name,
     destination,
-    here: slot === state.selfSlot,
+    isLocal: nodeIndex === state.selfIndex,
     ...(nice !== undefined && { nice }),
   };
 }
 
+/** Sends a `refused` response to the client and counts the refusal. */
 export function refuse(
   { state, effects }: Context,
-  { client, id }: Pick<Question, 'client' | 'id'>,
+  { client, id }: Pick<PlacementRequest, 'client' | 'id'>,
   reason: string,
 ): void {
   state.counters.refusals += 1;
   effects.push({ type: 'reply', client, reply: { op: 'refused', id, reason } });
 }
 
-/** How many nodes a refusal names. */
-const REASONS_MAX = 8;
+/** How many nodes a refusal lists. */
+const LISTED_NODES_MAX = 8;
 
-export function explainRefusal({ state, nowMs }: Context, question: Question): string {
-  const nodes = listNodes(state, question, nowMs);
-  const reasons = nodes.slice(0, REASONS_MAX).map(({ name, note }) => `${name} ${note}`);
-  const more = nodes.length > REASONS_MAX ? ', ...' : '';
-  return `no node can take the command: ${reasons.join(', ')}${more}`;
+/** Returns an error message that lists why each node cannot run the job. */
+export function explainRefusal({ state, nowMs }: Context, request: PlacementRequest): string {
+  const nodes = listNodes(state, request, nowMs);
+  const reasons = nodes.slice(0, LISTED_NODES_MAX).map(({ name, note }) => `${name}: ${note}`);
+  const more = nodes.length > LISTED_NODES_MAX ? '; ...' : '';
+  return `no node can run the command (${reasons.join('; ')}${more})`;
 }
 
-/** The "small time" of the original, whose length is not known. */
+/**
+ * How long `respondWithBestNode` adds a virtual load (see `VirtualLoad`) to the node that it names.
+ * The original dsh specifies only "a small time".
+ */
 const VIRTUAL_LOAD_MS = 5000;
-/** With so many, all nodes look full anyway. */
-const PROMISES_MAX = 4096;
+/**
+ * The limit on the number of virtual loads (see `VirtualLoad`). With this many, all nodes already
+ * look full, so further ones would change nothing.
+ */
+const VIRTUAL_LOADS_MAX = 4096;
 
 /**
- * Names the best node for a client that does not say what it does there. As in the original, the node then
- * seems busier for a while, to this daemon alone. So whoever can reach the port misleads no other daemon.
+ * Responds with the best node, for a client that will not report its job's progress.
+ *
+ * As in the original dsh, the daemon then adds a temporary virtual load to that node, which stands
+ * for the expected job. Only this daemon sees that load, so a client of the unauthenticated TCP
+ * port cannot mislead other daemons.
  */
-export function nameBest(context: Context, question: Question): void {
+export function respondWithBestNode(context: Context, request: PlacementRequest): void {
   const { state, nowMs, random, effects } = context;
-  const { client, id, wishes } = question;
-  const judge = createJudge(state, question, nowMs);
-  const best = findCheapest(judgeNodes(judge, random), random);
+  const { client, id, constraints } = request;
+  const evaluationContext = createEvaluationContext(state, request, nowMs);
+  const best = findCheapest(evaluateNodes(evaluationContext, random), random);
   if (!best) {
-    refuse(context, question, explainRefusal(context, question));
+    refuse(context, request, explainRefusal(context, request));
     return;
   }
   state.counters.placements += 1;
-  effects.push({ type: 'reply', client, reply: { op: 'best', id, node: viewNode(judge, best) } });
-  if (state.promises.size >= PROMISES_MAX) return;
-  const { cpus, memoryBytes } = wishes;
-  const node = state.roster.nodes[best.slot]!.id;
+  effects.push({
+    type: 'reply',
+    client,
+    reply: { op: 'best', id, node: toNodeStatus(evaluationContext, best) },
+  });
+  if (state.virtualLoads.size >= VIRTUAL_LOADS_MAX) return;
+  const { cpus, memoryBytes } = constraints;
+  const node = state.roster.nodes[best.nodeIndex]!.id;
   const nonce = Math.floor(random() * 2 ** 32);
-  state.promises.set(nonce, { node, cpus, memoryBytes, untilMs: nowMs + VIRTUAL_LOAD_MS });
+  state.virtualLoads.set(nonce, { node, cpus, memoryBytes, untilMs: nowMs + VIRTUAL_LOAD_MS });
 }
 
-/** Every node, best first: first the normal ones, then last resorts, then those that cannot be chosen. */
+/**
+ * Returns the status of every node, best first. Nodes that are a last resort come after the other
+ * eligible nodes, and excluded nodes come last.
+ */
 export function listNodes(
   state: DaemonState,
-  question: { readonly client: number; readonly wishes: Wishes },
+  request: { readonly client: number; readonly constraints: JobConstraints },
   nowMs: number,
-): NodeView[] {
-  const judge = createJudge(state, question, nowMs);
-  const rank = ({ exclusion, lastResort }: Judgement): number =>
+): NodeStatus[] {
+  const evaluationContext = createEvaluationContext(state, request, nowMs);
+  const rank = ({ exclusion, lastResort }: Evaluation): number =>
     exclusion !== undefined ? 2 : lastResort !== undefined ? 1 : 0;
   return state.roster.nodes
-    .map((_, slot) => judgeNode(judge, slot))
+    .map((_, nodeIndex) => evaluateNode(evaluationContext, nodeIndex))
     .sort((a, b) => rank(a) - rank(b) || compareCosts(a, b))
-    .map((judgement) => viewNode(judge, judgement));
+    .map((evaluation) => toNodeStatus(evaluationContext, evaluation));
 }
 
-function compareCosts(a: Judgement, b: Judgement): number {
+function compareCosts(a: Evaluation, b: Evaluation): number {
   if (a.cost !== b.cost) return a.cost - b.cost;
   return a.node.name < b.node.name ? -1 : 1;
 }
 
-function viewNode(judge: Judge, judgement: Judgement): NodeView {
-  const { state, wishes } = judge;
-  const { slot, node, cost, exclusion } = judgement;
+function toNodeStatus(evaluationContext: EvaluationContext, evaluation: Evaluation): NodeStatus {
+  const { state, constraints } = evaluationContext;
+  const { nodeIndex, node, cost, exclusion } = evaluation;
   const { name, load, loadavg, cpus, freeBytes, totalBytes, jobs, self } = node;
-  const isUsable = exclusion === undefined;
-  const version = decodeVersion(self ? state.version : state.table.versions[slot]!);
-  const gpus = gpusOf(state, slot);
-  const route = state.routeOf?.(state.roster.nodes[slot]!.id);
+  const isEligible = exclusion === undefined;
+  const version = decodeVersion(self ? state.version : state.table.versions[nodeIndex]!);
+  const gpus = listReportedGpus(state, nodeIndex);
+  const route = state.routeOf?.(state.roster.nodes[nodeIndex]!.id);
   return {
     name,
-    state: stateOf(judgement),
-    destination: state.roster.nodes[slot]!.destination,
+    state: stateOf(evaluation),
+    destination: state.roster.nodes[nodeIndex]!.destination,
     load,
     loadavg,
     cpus,
@@ -118,20 +148,20 @@ function viewNode(judge: Judge, judgement: Judgement): NodeView {
     loadWeight: node.loadWeight,
     memoryWeight: node.memoryWeight,
     ageSeconds: node.ageMs / 1000,
-    cost: isUsable ? cost : null,
-    ...(isUsable && state.policy.terms && { terms: state.policy.terms(node, wishes) }),
+    cost: isEligible ? cost : null,
+    ...(isEligible && state.policy.terms && { terms: state.policy.terms(node, constraints) }),
     self,
     ...(route && { route }),
     ...(version !== undefined && { version }),
     ...(gpus.length > 0 && { gpus }),
-    note: describeObstacle(judge, judgement),
+    note: describeExclusion(evaluationContext, evaluation),
   };
 }
 
-function stateOf({ exclusion, lastResort }: Judgement): NodeViewState {
-  if (exclusion === 'never-heard') return 'unknown';
-  if (exclusion === 'stale') return 'silent';
+function stateOf({ exclusion, lastResort }: Evaluation): NodeState {
+  if (exclusion === 'never-seen') return 'unknown';
+  if (exclusion === 'stale') return 'down';
   if (exclusion === 'unreachable') return 'unreachable';
   if (lastResort === 'draining') return 'draining';
-  return lastResort === undefined || lastResort === 'unanswered' ? 'ok' : 'low-memory';
+  return lastResort === undefined || lastResort === 'unresponsive' ? 'ok' : 'low-memory';
 }

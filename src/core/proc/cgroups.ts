@@ -1,41 +1,53 @@
 /**
- * The limits that cgroups of v1 and v2 set for a process. /proc/self/cgroup names its group, and
- * /proc/self/mountinfo says where groups are mounted. There are several cases:
+ * Determines the CPU and memory limits that cgroups v1 and v2 impose on a process.
  *
- *     host            group /user.slice/a.scope, mounted from its root `/`
+ * /proc/self/cgroup names the process's group, and /proc/self/mountinfo says where groups are
+ * mounted. The cases are:
+ *
+ *     host            group /user.slice/a.scope, mounted from the root `/`
  *     namespace       group `/`, mounted from `/`: the mount is the container's own group
- *     docker v1       group /docker/ID, of which the same /docker/ID is mounted
- *     foreign mount   group `/`, mounted from `/../..`: a namespace over the host's mount
+ *     docker v1       group /docker/ID, and the same /docker/ID is mounted
+ *     foreign mount   group `/`, mounted from `/../..`: a container sees the host's mount
  *
- * Hybrid machines also have v1 hierarchies for `cpu` and `memory`, besides a v2 mount without
- * them.
+ * Hybrid hosts have v1 hierarchies for `cpu` and `memory`, next to a v2 mount without those
+ * controllers.
+ *
+ * @see cgroups(7), cgroup_namespaces(7).
  */
-import { findNumber, type HostMemory, parseNumber, parsePressure } from './proc-files.ts';
+import { findNamedNumber, type HostMemory, parseNumber, parsePressure } from './proc-files.ts';
 
-/** Directories as mounted, the process's own group first, then its ancestors. */
-interface CgroupPlaces {
+/**
+ * For each hierarchy, the directory of a process's cgroup, followed by the directories of that
+ * cgroup's ancestors.
+ */
+interface CgroupPaths {
   readonly unified: readonly string[];
   readonly cpu: readonly string[];
   readonly memory: readonly string[];
 }
 
-/** The kind of hierarchy: cgroup v2, or one controller of v1. */
-type Hierarchy = keyof CgroupPlaces;
+/** The unified hierarchy of cgroup v2, or one v1 controller. */
+type Hierarchy = keyof CgroupPaths;
 
-/** A list is empty if its directories cannot be found. `sysfs` replaces /sys in mount points. */
-export function placeCgroups(
+/**
+ * Finds a process's cgroup directories from its /proc/PID/cgroup and mountinfo. A hierarchy that
+ * cannot be located gets an empty list.
+ *
+ * @param sysfs The directory to substitute for /sys in mount points.
+ */
+export function locateCgroups(
   cgroupText: string,
   mountinfoText: string,
   sysfs: string,
-): CgroupPlaces {
+): CgroupPaths {
   const mounts = parseMounts(mountinfoText, sysfs);
   const groups = parseMembership(cgroupText);
-  const place = (hierarchy: Hierarchy): string[] =>
+  const locate = (hierarchy: Hierarchy): string[] =>
     findDirectories(
       groups.get(hierarchy),
       mounts.filter((mount) => mount.hierarchies.includes(hierarchy)),
     );
-  return { unified: place('unified'), cpu: place('cpu'), memory: place('memory') };
+  return { unified: locate('unified'), cpu: locate('cpu'), memory: locate('memory') };
 }
 
 interface CgroupMount {
@@ -45,12 +57,15 @@ interface CgroupMount {
   readonly mountPoint: string;
 }
 
-/** Lines `35 31 0:32 / /sys/fs/cgroup/memory rw shared:9 - cgroup cgroup rw,memory`. */
+/**
+ * Parses mountinfo lines such as `35 31 0:32 / /sys/fs/cgroup/memory rw shared:9 - cgroup cgroup
+ * rw,memory`.
+ */
 function parseMounts(text: string, sysfs: string): CgroupMount[] {
   return text.split('\n').flatMap((line) => {
-    const [mount, system] = line.split(' - ', 2);
+    const [mount, filesystem] = line.split(' - ', 2);
     const [, , , root, mountPoint] = mount!.split(' ');
-    const [type, , options = ''] = system?.split(' ') ?? [];
+    const [type, , options = ''] = filesystem?.split(' ') ?? [];
     if (!root?.startsWith('/') || !mountPoint?.startsWith('/')) return [];
     if (type !== 'cgroup' && type !== 'cgroup2') return [];
     const hierarchies = type === 'cgroup2' ? ['unified' as const] : parseControllers(options);
@@ -59,7 +74,7 @@ function parseMounts(text: string, sysfs: string): CgroupMount[] {
   });
 }
 
-/** Lines `ID:CONTROLLER,CONTROLLER:PATH`; v2 is the one without controllers. */
+/** Parses `ID:CONTROLLER,CONTROLLER:PATH` lines. The v2 line has no controllers. */
 function parseMembership(text: string): Map<Hierarchy, string> {
   const groups = new Map<Hierarchy, string>();
   for (const line of text.split('\n')) {
@@ -77,11 +92,12 @@ function parseControllers(list: string): ('cpu' | 'memory')[] {
 
 function findDirectories(group: string | undefined, mounts: readonly CgroupMount[]): string[] {
   if (group === undefined || mounts.length === 0) return [];
-  // The mount from the shortest root shows the most ancestors.
+  // The mount with the shortest root exposes the most ancestors.
   const mount = mounts
     .filter(({ root }) => isWithin(group, root))
     .sort((one, other) => one.root.length - other.root.length)[0];
-  // A foreign mount has no path to our group, but its own limits hold for all groups below.
+  // The process's own group is not below any mount (the "foreign mount" case above). Use the group
+  // at the mount point instead, because its limits apply to all groups below it.
   if (!mount) return [mounts[0]!.mountPoint];
   const directories = [mount.mountPoint];
   for (const name of group.slice(mount.root.length).split('/')) {
@@ -95,17 +111,20 @@ function isWithin(group: string, root: string): boolean {
   return root === '/' || group === root || group.startsWith(`${root}/`);
 }
 
-/** Spaces and some other characters are written as three octal digits. */
+/** Decodes the octal escapes that mountinfo uses for spaces and some other characters. */
 function unescapePath(path: string): string {
   return path.replace(/\\([0-7]{3})/g, (_, digits: string) =>
     String.fromCharCode(Number.parseInt(digits, 8)),
   );
 }
 
-/** Returns undefined for a file that is missing or unreadable, which then sets no limit. */
+/**
+ * Returns a file's contents, or undefined if it is missing or unreadable. A missing limit file
+ * means that there is no limit.
+ */
 type ReadText = (path: string) => string | undefined;
 
-/** A group that may use less memory than the machine has. */
+/** A cgroup whose memory limit is below the host's memory. */
 export interface MemoryGroup {
   readonly directory: string;
   readonly version: 1 | 2;
@@ -114,102 +133,119 @@ export interface MemoryGroup {
 
 interface MemoryUsage {
   readonly limitBytes: number;
-  /** Without the page cache that the kernel frees first when memory is short. */
+  /** Excludes the inactive page cache, which the kernel reclaims first. */
   readonly usedBytes: number;
-  /** 0 to 1, as from `parsePressure`. */
+  /** From 0 to 1, as `parsePressure` returns it. */
   readonly pressure: number;
 }
 
-/** How many CPUs the process may use by the quotas of its groups: the lowest one counts. */
-export function readQuota(read: ReadText, places: CgroupPlaces): number {
-  const unified = places.unified.map((directory) => parseCpuMax(read(`${directory}/cpu.max`)));
-  const cpu = places.cpu.map((directory) =>
-    divide(read(`${directory}/cpu.cfs_quota_us`), read(`${directory}/cpu.cfs_period_us`)),
+/**
+ * Returns the lowest CPU quota of the process's groups, in CPUs, or Infinity if none has a quota.
+ */
+export function readCpuQuota(read: ReadText, paths: CgroupPaths): number {
+  const unified = paths.unified.map((directory) => parseCpuMax(read(`${directory}/cpu.max`)));
+  const cpu = paths.cpu.map((directory) =>
+    quotaToCpus(read(`${directory}/cpu.cfs_quota_us`), read(`${directory}/cpu.cfs_period_us`)),
   );
   return Math.min(...unified, ...cpu, Infinity);
 }
 
 /**
- * The groups whose limit is below `totalBytes`, the machine's memory. Without a limit, v1 shows
- * a number near 2^63 that depends on the kernel. It is larger than any memory, so such groups
- * are left out.
+ * Returns the groups whose memory limit is below `totalBytes`, the host's memory. This omits
+ * unlimited v1 groups, which report a kernel-dependent number near 2^63.
  */
 export function findMemoryGroups(
   read: ReadText,
-  places: CgroupPlaces,
+  paths: CgroupPaths,
   totalBytes: number,
 ): MemoryGroup[] {
-  const unified = places.unified.map((directory) => ({
+  const unified = paths.unified.map((directory) => ({
     directory,
     version: 2 as const,
-    limitBytes: parseLimit(read(`${directory}/memory.max`)),
+    limitBytes: parseBytes(read(`${directory}/memory.max`)),
   }));
-  const memory = places.memory.map((directory) => ({
+  const memory = paths.memory.map((directory) => ({
     directory,
     version: 1 as const,
-    limitBytes: parseLimit(read(`${directory}/memory.limit_in_bytes`)),
+    limitBytes: parseBytes(read(`${directory}/memory.limit_in_bytes`)),
   }));
   return [...unified, ...memory].filter(
     (group) => group.limitBytes > 0 && group.limitBytes < totalBytes,
   );
 }
 
+/** Reads a group's memory usage and pressure. A missing file counts as 0. */
 export function readMemoryUsage(read: ReadText, group: MemoryGroup): MemoryUsage {
   const files = memoryFiles[group.version];
-  const used = parseLimit(read(`${group.directory}/${files.usage}`), 0);
+  const used = parseBytes(read(`${group.directory}/${files.usage}`), 0);
   const stat = read(`${group.directory}/memory.stat`) ?? '';
-  const cached = findNumber(stat, files.inactive) ?? 0;
+  const inactiveCache = findNamedNumber(stat, files.inactive) ?? 0;
   const pressure = parsePressure(read(`${group.directory}/memory.pressure`) ?? '') ?? 0;
-  return { limitBytes: group.limitBytes, usedBytes: Math.max(0, used - cached), pressure };
+  return { limitBytes: group.limitBytes, usedBytes: Math.max(0, used - inactiveCache), pressure };
 }
 
-/** In v1 the values named `total_` include child groups, as all values in v2 do. */
+/**
+ * For each cgroup version: the file that holds the memory usage, and the memory.stat key of the
+ * inactive page cache. In v1, only the `total_` keys include child groups. In v2, all keys do.
+ */
 const memoryFiles = {
   1: { usage: 'memory.usage_in_bytes', inactive: 'total_inactive_file ' },
   2: { usage: 'memory.current', inactive: 'inactive_file ' },
 } as const;
 
-/** `50000 100000` is half a CPU, `max 100000` no limit. */
+/** Parses cpu.max: `50000 100000` is half a CPU, and `max 100000` is unlimited. */
 function parseCpuMax(text: string | undefined): number {
   const [quota, period] = text?.trim().split(' ') ?? [];
-  return divide(quota, period);
+  return quotaToCpus(quota, period);
 }
 
-/** No limit is `max` in v2 and -1 in v1. The kernel's default period is 100 ms. */
-function divide(quotaUs: string | undefined, periodUs: string | undefined): number {
+/**
+ * Converts a quota to a number of CPUs, or to Infinity if the quota is unlimited (`max` in v2, -1
+ * in v1). The default period is 100 ms.
+ */
+function quotaToCpus(quotaUs: string | undefined, periodUs: string | undefined): number {
   const [quota, period = 100_000] = [parseNumber(quotaUs?.trim()), parseNumber(periodUs?.trim())];
   return quota && period ? quota / period : Infinity;
 }
 
-function parseLimit(text: string | undefined, fallback = Infinity): number {
+function parseBytes(text: string | undefined, fallback = Infinity): number {
   return parseNumber(text?.trim()) ?? fallback;
 }
 
-/** With a quota below this, the load per CPU would mean nothing. */
+/** The floor for a node's CPU count. Below it, load per CPU would be meaningless. */
 export const QUOTA_CPUS_MIN = 0.01;
 
-/** Usable CPUs; may be a fraction, but never 0. */
-export function combineCpus(affinity: number, quota: number): number {
-  return Math.max(QUOTA_CPUS_MIN, Math.min(affinity, quota));
+/**
+ * Returns how many CPUs the process can use: the number of CPUs in its affinity mask, or its CPU
+ * quota if that is lower. The result may be fractional, but is never 0.
+ */
+export function effectiveCpus(affinityCpus: number, quotaCpus: number): number {
+  return Math.max(QUOTA_CPUS_MIN, Math.min(affinityCpus, quotaCpus));
 }
 
 interface MemoryCapacity {
   readonly totalBytes: number;
   readonly freeBytes: number;
-  /** The highest value of the machine and of the groups with limits, 0 to 1. */
+  /**
+   * The highest memory pressure among the host and the cgroups that have a memory limit, from 0 to
+   * 1.
+   */
   readonly memoryPressure: number;
 }
 
-/** Each group with a limit leaves that limit minus its usage. The lowest value counts. */
-export function combineMemory(
+/**
+ * Returns the memory that the process can use. It compares the host and each cgroup that has a
+ * memory limit, and takes the smallest total and the smallest free amount.
+ */
+export function effectiveMemory(
   host: HostMemory,
-  pressure: number,
+  hostPressure: number,
   groups: readonly MemoryUsage[],
 ): MemoryCapacity {
-  const left = groups.map(({ limitBytes, usedBytes }) => limitBytes - usedBytes);
+  const headroom = groups.map(({ limitBytes, usedBytes }) => limitBytes - usedBytes);
   return {
     totalBytes: Math.min(host.totalBytes, ...groups.map(({ limitBytes }) => limitBytes)),
-    freeBytes: Math.max(0, Math.min(host.availableBytes, ...left)),
-    memoryPressure: Math.max(pressure, ...groups.map((group) => group.pressure)),
+    freeBytes: Math.max(0, Math.min(host.availableBytes, ...headroom)),
+    memoryPressure: Math.max(hostPressure, ...groups.map((group) => group.pressure)),
   };
 }

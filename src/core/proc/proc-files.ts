@@ -1,13 +1,18 @@
-/** Reads the texts of /proc. A text of another form gives `undefined`, never an error. */
+/**
+ * Parsers for files in /proc. They never throw; malformed input yields `undefined`.
+ *
+ * @see proc(5).
+ */
 
+/** The fields of /proc/loadavg that dsh uses. */
 export interface LoadAverage {
-  /** The average over one minute of runnable and uninterruptible threads. */
+  /** The one-minute average of runnable and uninterruptible threads. */
   readonly oneMinute: number;
-  /** Threads that run or wait for a CPU now, on the whole machine, the reader of the file too. */
+  /** Currently runnable threads on the whole host, including the reader of the file. */
   readonly runnable: number;
 }
 
-/** Reads /proc/loadavg: `0.20 0.18 0.12 1/80 11206`. */
+/** Parses /proc/loadavg, such as `0.20 0.18 0.12 1/80 11206`. */
 export function parseLoadavg(text: string): LoadAverage | undefined {
   const [, oneMinute, runnable] = LOADAVG.exec(text) ?? [];
   if (runnable === undefined) return undefined;
@@ -16,40 +21,42 @@ export function parseLoadavg(text: string): LoadAverage | undefined {
 
 const LOADAVG = /^(\d{1,9}(?:\.\d{1,9})?) [\d.]+ [\d.]+ (\d{1,9})\/\d/;
 
+/** The host's memory, without regard to cgroup limits. */
 export interface HostMemory {
   readonly totalBytes: number;
-  /** Memory that programs can still get without swapping. */
+  /** Memory that programs can still allocate without swapping. */
   readonly availableBytes: number;
 }
 
-/** Reads /proc/meminfo. */
+/** Parses /proc/meminfo, estimating MemAvailable if it is missing. */
 export function parseMeminfo(text: string): HostMemory | undefined {
-  const total = findNumber(text, 'MemTotal:');
-  const available = findNumber(text, 'MemAvailable:') ?? guessAvailable(text);
+  const total = findNamedNumber(text, 'MemTotal:');
+  const available = findNamedNumber(text, 'MemAvailable:') ?? estimateAvailable(text);
   if (!total || available === undefined) return undefined;
-  // The file says kB and means 1024 bytes.
+  // The file's "kB" means 1024 bytes.
   return { totalBytes: total * 1024, availableBytes: Math.min(total, available) * 1024 };
 }
 
 /**
- * Linux before 3.14 and some containers have no MemAvailable. The kernel can free the page cache
- * and the reclaimable slab, but not shared memory, which Cached includes.
+ * Estimates MemAvailable, which Linux before 3.14 and some containers lack. The kernel can reclaim
+ * the page cache and the reclaimable slab. Shared memory is subtracted, because it counts toward
+ * Cached but cannot be reclaimed.
  */
-function guessAvailable(text: string): number | undefined {
-  const free = findNumber(text, 'MemFree:');
+function estimateAvailable(text: string): number | undefined {
+  const free = findNamedNumber(text, 'MemFree:');
   if (free === undefined) return undefined;
   const [buffers = 0, cached = 0, slab = 0, shared = 0] = [
     'Buffers:',
     'Cached:',
     'SReclaimable:',
     'Shmem:',
-  ].map((name) => findNumber(text, name));
+  ].map((name) => findNamedNumber(text, name));
   return free + Math.max(0, buffers + cached + slab - shared);
 }
 
 /**
- * The share of the last ten seconds, 0 to 1, in which every thread that had work waited for memory:
- * the `full` line of /proc/pressure/memory or of a cgroup's memory.pressure.
+ * Parses /proc/pressure/memory or a cgroup's memory.pressure. Returns the fraction of the last ten
+ * seconds, from 0 to 1, in which all non-idle threads were stalled on memory (`full avg10`).
  */
 export function parsePressure(text: string): number | undefined {
   const percent = FULL_AVG10.exec(text)?.[1];
@@ -58,16 +65,18 @@ export function parsePressure(text: string): number | undefined {
 
 const FULL_AVG10 = /^full avg10=(\d{1,3}(?:\.\d{1,6})?)(?: |$)/m;
 
+/** The fields of /proc/PID/stat that dsh uses. */
 export interface TaskStat {
-  /** One letter of proc(5): `R` runs or waits for a CPU, `D` waits for a disk, `S` sleeps… */
+  /** The state letter, such as `R` (runnable), `D` (uninterruptible sleep) or `S` (sleeping). */
   readonly state: string;
-  /** Threads of the process, this one counted. */
+  /** The number of threads in the process. */
   readonly threads: number;
 }
 
-/** Reads /proc/PID/stat, or that of one thread. */
+/** Parses the stat file of a process or thread. */
 export function parseTaskStat(text: string): TaskStat | undefined {
-  // The name in parentheses is the program's choice: it may hold blanks, newlines and parentheses.
+  // The field in parentheses is the program's name. The program can set it freely, so it may
+  // contain spaces, newlines and parentheses.
   const end = text.lastIndexOf(') ');
   const fields = end < 0 ? [] : text.slice(end + 2).split(' ', THREADS_FIELD + 1);
   const threads = parseNumber(fields[THREADS_FIELD]);
@@ -75,17 +84,19 @@ export function parseTaskStat(text: string): TaskStat | undefined {
   return threads === undefined || !/^[A-Za-z]$/.test(state) ? undefined : { state, threads };
 }
 
-/** `num_threads` is field 20 of proc(5), and the state, the first after the name, is field 3. */
+/** The index of `num_threads` (field 20 in proc(5)), counted from the state (field 3). */
 const THREADS_FIELD = 17;
 
-/** How many CPUs a process may run on, from its /proc/PID/status. */
-export function parseAffinity(statusText: string): number | undefined {
+/** Returns how many CPUs a process may run on, given its /proc/PID/status. */
+export function parseAffinityCount(statusText: string): number | undefined {
   const list = /^Cpus_allowed_list:[ \t]*([\d,-]+)[ \t]*$/m.exec(statusText)?.[1];
-  return list === undefined ? undefined : countList(list);
+  return list === undefined ? undefined : countCpuList(list);
 }
 
-/** Counts a kernel list such as `0-3,8,10-11`, whose ranges are in order and do not overlap. */
-function countList(list: string): number | undefined {
+/**
+ * Counts the members of a kernel list such as `0-3,8,10-11`, whose ranges are sorted and disjoint.
+ */
+function countCpuList(list: string): number | undefined {
   let count = 0;
   for (const range of list.split(',')) {
     const [, first, last = first] = /^(\d{1,6})(?:-(\d{1,6}))?$/.exec(range) ?? [];
@@ -95,13 +106,16 @@ function countList(list: string): number | undefined {
   return count;
 }
 
-/** A number without a sign. Twenty digits hold the largest 64-bit number. */
+/** Parses an unsigned decimal number of up to 20 digits, which is enough for any 64-bit value. */
 export function parseNumber(text: string | undefined): number | undefined {
   return text !== undefined && /^\d{1,20}(\.\d{1,20})?$/.test(text) ? Number(text) : undefined;
 }
 
-/** The number that follows `name` at the start of a line; `undefined` without such a line. */
-export function findNumber(text: string, name: string): number | undefined {
+/**
+ * Returns the number that follows `name` at the start of a line, or `undefined` if there is no such
+ * line.
+ */
+export function findNamedNumber(text: string, name: string): number | undefined {
   const start = `\n${text}`.indexOf(`\n${name}`);
   if (start < 0) return undefined;
   return parseNumber(/^[ \t]*([^ \t\n]+)/.exec(text.slice(start + name.length))?.[1]);

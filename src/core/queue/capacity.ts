@@ -1,113 +1,172 @@
-/** Which nodes have what a request needs, whether it is free or not. */
+/**
+ * Determines which nodes have the capacity for a resource request, whether or not that capacity is
+ * free now.
+ */
 import type { Context, DaemonState } from '../daemon-state.ts';
 import { TICK_MS } from '../gossip/table.ts';
 import type { Gpu } from '../gpus.ts';
 import { explainRefusal } from '../placement/responses.ts';
-import type { Question } from '../placement/placement-state.ts';
-import { createJudge, findUserExclusion, type Judge, judgeNode } from '../placement/evaluate.ts';
+import type { PlacementRequest } from '../placement/placement-state.ts';
+import {
+  createEvaluationContext,
+  findUserExclusion,
+  type EvaluationContext,
+  evaluateNode,
+} from '../placement/evaluate.ts';
 import {
   HAS_GPUS,
-  RECORD_BYTES,
-  recordCpus,
-  recordFlags,
-  recordId,
-  recordTotalBytes,
+  LOAD_REPORT_BYTES,
+  readCpus,
+  readFlags,
+  readNodeId,
+  readTotalBytes,
 } from '../wire/load-report.ts';
-import { describeNeed, describePlaces } from './pending-reasons.ts';
-import { listEmptiest, sizedGpusOf } from './free-resources.ts';
-import { type Need, needOf } from './resource-request.ts';
-import type { WaitingRequest } from './queue-state.ts';
+import { describeResources, describeAvailability } from './pending-reasons.ts';
+import { listEmptiestSharedGpus, listNodeGpus } from './free-resources.ts';
+import { type ResourceRequest, toResourceRequest } from './resource-request.ts';
+import type { PendingJob } from './queue-state.ts';
 
-/** After so many ticks, daemons that have started know their GPUs. */
-const ACQUAINTED_TICKS = 3;
-/** Machines that are switched on together start within this time of each other. */
-const BOOT_MS = 300_000;
+/** A daemon that has just started knows the cluster's GPUs after this many ticks. */
+const GPU_DISCOVERY_TICKS = 3;
+/** Nodes that are powered on together are assumed to boot within this time of each other. */
+const BOOT_WINDOW_MS = 300_000;
 
-/** The node can be reached, takes jobs, and has what is needed. */
-export function canServe(judge: Judge, slot: number, need: Need): boolean {
-  const { exclusion, lastResort } = judgeNode(judge, slot);
-  // Users drain their machine to have it for themselves.
+/** Returns whether a node is reachable, accepts jobs, and has the capacity for the request. */
+export function canServe(
+  evaluationContext: EvaluationContext,
+  nodeIndex: number,
+  resources: ResourceRequest,
+): boolean {
+  const { exclusion, lastResort } = evaluateNode(evaluationContext, nodeIndex);
+  // A drain by an administrator (`state.draining`) blocks all jobs. A drain by the node's user
+  // still admits jobs that were submitted on that node, because users drain their node to have it
+  // for themselves.
   const isDraining =
-    slot === judge.state.selfSlot ? judge.state.draining : lastResort === 'draining';
-  const isOpen = exclusion === undefined && !isDraining;
-  return isOpen && hasCapacity(judge.state, slot, need);
+    nodeIndex === evaluationContext.state.selfIndex
+      ? evaluationContext.state.draining
+      : lastResort === 'draining';
+  const isAccepting = exclusion === undefined && !isDraining;
+  return isAccepting && hasCapacity(evaluationContext.state, nodeIndex, resources);
 }
 
-/** Why no node could ever serve the request; undefined: one can, or may. */
-export function findLack(context: Context, question: Question): string | undefined {
+/**
+ * Returns an error message if no node could satisfy the request even when idle. Returns undefined
+ * if some node can, or if it is too early to tell.
+ */
+export function unsatisfiableReason(
+  context: Context,
+  request: PlacementRequest,
+): string | undefined {
   const { state, nowMs } = context;
-  const { wishes } = question;
-  const ageMs = nowMs - state.startedMs;
-  const need = needOf(wishes);
-  if (need.gpus > 0 && ageMs < ACQUAINTED_TICKS * TICK_MS) return undefined;
+  const { constraints } = request;
+  const uptimeMs = nowMs - state.startedMs;
+  const resources = toResourceRequest(constraints);
+  if (resources.gpus > 0 && uptimeMs < GPU_DISCOVERY_TICKS * TICK_MS) return undefined;
   const { nodes } = state.roster;
   const allowed = nodes
-    .map((_, slot) => slot)
-    .filter((slot) => findUserExclusion(wishes, nodes[slot]!.name) === undefined);
-  const heard = allowed.filter((slot) => wasHeard(state, slot));
-  if (heard.some((slot) => hasCapacity(state, slot, need))) return undefined;
-  // The others may still start.
-  if (heard.length < allowed.length && ageMs < BOOT_MS) return undefined;
-  if (heard.length === 0) return explainRefusal(context, question);
-  const place = wishes.only.length > 0 ? wishes.only.join(' or ') : 'any node';
-  return `${describeNeed(need)}: more than ${place} has`;
+    .map((_, nodeIndex) => nodeIndex)
+    .filter((nodeIndex) => findUserExclusion(constraints, nodes[nodeIndex]!.name) === undefined);
+  const reported = allowed.filter((nodeIndex) => hasReported(state, nodeIndex));
+  if (reported.some((nodeIndex) => hasCapacity(state, nodeIndex, resources))) return undefined;
+  // The nodes that have not reported yet may still be booting.
+  if (reported.length < allowed.length && uptimeMs < BOOT_WINDOW_MS) return undefined;
+  if (reported.length === 0) return explainRefusal(context, request);
+  const subject = constraints.only.length > 0 ? constraints.only.join(' or ') : 'any node';
+  return `unsatisfiable request for ${describeResources(resources)}: more than ${subject} has`;
 }
 
-/** Free memory does not count here: the node waits until it has enough. */
-export function judgeForWait({ state, nowMs }: Context, { client, wishes }: Question): Judge {
-  return createJudge(state, { client, wishes: { ...wishes, memoryBytes: 0 } }, nowMs);
+/**
+ * Returns an evaluation context that ignores the job's memory request, because a pending job can
+ * wait until a node has enough free memory.
+ */
+export function createQueueEvaluationContext(
+  { state, nowMs }: Context,
+  { client, constraints }: PlacementRequest,
+): EvaluationContext {
+  return createEvaluationContext(
+    state,
+    { client, constraints: { ...constraints, memoryBytes: 0 } },
+    nowMs,
+  );
 }
 
-/** Since this daemon has started. */
-function wasHeard({ selfSlot, table }: DaemonState, slot: number): boolean {
-  return slot === selfSlot || recordId(table.records, slot * RECORD_BYTES) !== 0;
+/** Returns whether a report from the node has arrived since this daemon started. */
+function hasReported({ selfIndex, table }: DaemonState, nodeIndex: number): boolean {
+  return nodeIndex === selfIndex || readNodeId(table.reports, nodeIndex * LOAD_REPORT_BYTES) !== 0;
 }
 
-/** What a node has does not change while it is silent, so its last record counts, however old it is. */
-function hasCapacity(state: DaemonState, slot: number, need: Need): boolean {
-  const { measurement, roster, selfSlot } = state;
-  const { records } = state.table;
-  const at = slot * RECORD_BYTES;
-  const isSelf = slot === selfSlot;
-  const cpus = roster.nodes[slot]!.cpus ?? (isSelf ? measurement.cpus : recordCpus(records, at));
-  const totalBytes = isSelf ? measurement.totalBytes : recordTotalBytes(records, at);
-  if (need.cpus > Math.ceil(cpus) || need.memoryBytes > totalBytes) return false;
-  const gpus = sizedGpusOf(state, slot);
-  // In a large cluster, a node may send its list only when it is asked.
-  if (!isSelf && gpus.length === 0 && (recordFlags(records, at) & HAS_GPUS) !== 0) return true;
-  const isEnough = (gpu: Gpu): boolean =>
-    gpu.state !== 'unusable' && gpu.totalBytes >= need.gpuMemoryBytes;
-  return gpus.filter(isEnough).length >= need.gpus;
+/**
+ * Returns whether the node could meet the request when idle. Capacity does not change while a node
+ * is down, so this uses the node's last report, however old.
+ */
+function hasCapacity(state: DaemonState, nodeIndex: number, resources: ResourceRequest): boolean {
+  const { measurement, roster, selfIndex } = state;
+  const { reports } = state.table;
+  const at = nodeIndex * LOAD_REPORT_BYTES;
+  const isSelf = nodeIndex === selfIndex;
+  const cpus = roster.nodes[nodeIndex]!.cpus ?? (isSelf ? measurement.cpus : readCpus(reports, at));
+  const totalBytes = isSelf ? measurement.totalBytes : readTotalBytes(reports, at);
+  if (resources.cpus > Math.ceil(cpus) || resources.memoryBytes > totalBytes) return false;
+  const gpus = listNodeGpus(state, nodeIndex);
+  // The node's report says that it has GPUs, but its GPU list has not arrived. Assume that the GPUs
+  // suffice, because in a large cluster, a node may send the list only after this daemon has
+  // announced a pending job to it.
+  if (!isSelf && gpus.length === 0 && (readFlags(reports, at) & HAS_GPUS) !== 0) return true;
+  const isSuitable = (gpu: Gpu): boolean =>
+    gpu.state !== 'unusable' && gpu.totalBytes >= resources.gpuMemoryBytes;
+  return gpus.filter(isSuitable).length >= resources.gpus;
 }
 
-/** What is the same for all requests with one key. Thousands may wait, but they are of few kinds. */
-export interface Kind {
-  /** The nodes that could serve them. */
-  readonly slots: readonly number[];
-  /** Where GPUs are free, as text. */
-  readonly places: string;
-  /** If they need one GPU: the node whose shared GPU is nearest to having room. */
-  readonly emptiest?: number | undefined;
+/**
+ * A _job class_ consists of all pending jobs with the same client and constraints. This type holds
+ * what those jobs have in common. Thousands of jobs may be pending, but they fall into few classes.
+ */
+export interface JobClass {
+  /** The nodes that could run these jobs. */
+  readonly nodeIndexes: readonly number[];
+  /** A description of where GPUs are free, for the pending reason. */
+  readonly availability: string;
+  /**
+   * Set only for single-GPU jobs. Among the shared GPUs that are large enough for the job, the
+   * _emptiest_ has the least reserved memory. This is the index of that GPU's node.
+   */
+  readonly emptiestGpuNodeIndex?: number | undefined;
 }
 
-/** By key, for one moment. */
-export type Kinds = Map<string, Kind>;
+/**
+ * Job classes by `PendingJob.classKey`. The entries are valid only while the daemon handles one
+ * event.
+ */
+export type JobClassCache = Map<string, JobClass>;
 
-export function kindOf(context: Context, kinds: Kinds, { key, question }: WaitingRequest): Kind {
-  const kind = kinds.get(key) ?? describeKind(context, question);
-  kinds.set(key, kind);
-  return kind;
+/** Returns the class of a pending job, computing each class at most once. */
+export function getJobClass(
+  context: Context,
+  classes: JobClassCache,
+  { classKey, request }: PendingJob,
+): JobClass {
+  const jobClass = classes.get(classKey) ?? computeJobClass(context, request);
+  classes.set(classKey, jobClass);
+  return jobClass;
 }
 
-export function describeKind(context: Context, question: Question): Kind {
+/** Finds the nodes that could run a request, and summarizes their free GPUs. */
+export function computeJobClass(context: Context, request: PlacementRequest): JobClass {
   const { state } = context;
-  const judge = judgeForWait(context, question);
-  const need = needOf(question.wishes);
-  const slots = state.roster.nodes
-    .map((_, slot) => slot)
-    .filter((slot) => canServe(judge, slot, need));
-  if (need.gpus === 0) return { slots, places: '' };
-  const gpus = slots.flatMap((slot) => sizedGpusOf(state, slot).map((gpu) => ({ ...gpu, slot })));
-  const emptiest = need.gpus === 1 ? listEmptiest(gpus, need)[0]?.slot : undefined;
-  return { slots, places: describePlaces(context, slots, need), emptiest };
+  const evaluationContext = createQueueEvaluationContext(context, request);
+  const resources = toResourceRequest(request.constraints);
+  const nodeIndexes = state.roster.nodes
+    .map((_, nodeIndex) => nodeIndex)
+    .filter((nodeIndex) => canServe(evaluationContext, nodeIndex, resources));
+  if (resources.gpus === 0) return { nodeIndexes, availability: '' };
+  const gpus = nodeIndexes.flatMap((nodeIndex) =>
+    listNodeGpus(state, nodeIndex).map((gpu) => ({ ...gpu, nodeIndex })),
+  );
+  const emptiestGpuNodeIndex =
+    resources.gpus === 1 ? listEmptiestSharedGpus(gpus, resources)[0]?.nodeIndex : undefined;
+  return {
+    nodeIndexes,
+    availability: describeAvailability(context, nodeIndexes, resources),
+    emptiestGpuNodeIndex,
+  };
 }

@@ -1,151 +1,217 @@
-/** What is free on a node, and what a request takes of it. */
+/** Computes a node's free CPUs, memory and GPUs, and fits resource requests into them. */
 import type { DaemonState } from '../daemon-state.ts';
 import {
   type Gpu,
   type GrantedGpu,
-  hasOnlyJobs,
+  hasNoExternalUse,
   MEBIBYTE,
-  type OwnGpu,
-  spareBytes,
+  type LocalGpu,
+  shareableBytes,
 } from '../gpus.ts';
-import { ownRecord } from '../load/local-load.ts';
-import { RECORD_BYTES, recordTotalBytes } from '../wire/load-report.ts';
-import type { Need } from './resource-request.ts';
+import { localReport } from '../load/local-load.ts';
+import { LOAD_REPORT_BYTES, readTotalBytes } from '../wire/load-report.ts';
+import type { ResourceRequest } from './resource-request.ts';
 
 /**
- * So many processes more than CPUs keep the CPUs busy while others wait for files or start, as with
- * `make -j$(($(nproc) + 1))`.
+ * A node may run this many more processes than it has CPUs. That keeps the CPUs busy while a
+ * process starts or waits for I/O, as with `make -j$(($(nproc) + 1))`.
  */
-const SPARE_CPUS = 1;
+const OVERSUBSCRIBED_CPUS = 1;
 
-interface Room {
+interface FreeResources {
+  /** How many more processes the node can run, counting OVERSUBSCRIBED_CPUS as extra CPUs. */
   cpus: number;
-  /** Of these there is none to spare. */
-  unheldCpus: number;
+  /** The node's actual CPUs, minus those that are dedicated to jobs. */
+  undedicatedCpus: number;
   memoryBytes: number;
-  /** The smallest first, so that the large ones stay for those who need them. */
-  gpus: readonly OwnGpu[];
-  /** The ids of those that give no new parts. */
-  readonly closed: Set<string>;
+  /** Smallest first, so that large GPUs remain for the jobs that need them. */
+  gpus: readonly LocalGpu[];
+  /**
+   * The GPUs that are _closed_: they accept no new _fractional jobs_, which are jobs that reserve
+   * only part of a GPU's memory.
+   */
+  readonly closedGpuIds: Set<string>;
 }
 
-export function roomOf(state: DaemonState, nowMs: number): Room {
-  const { cpus, load, freeBytes, totalBytes } = ownRecord(state, nowMs);
+/**
+ * Returns a scratch copy of the local node's free resources, for `tryFit` and `subtractRequest`.
+ */
+export function getFreeResources(state: DaemonState, nowMs: number): FreeResources {
+  const { cpus, load, freeBytes, totalBytes } = localReport(state, nowMs);
   return {
-    cpus: Math.ceil(cpus) + SPARE_CPUS - load,
-    unheldCpus: Math.ceil(cpus) - state.ledger.heldCpus,
+    cpus: Math.ceil(cpus) + OVERSUBSCRIBED_CPUS - load,
+    undedicatedCpus: Math.ceil(cpus) - state.reservations.dedicatedCpus,
     memoryBytes: freeBytes,
-    gpus: ownGpus(state)
-      .map((gpu) => withSize(gpu, totalBytes))
+    gpus: localGpus(state)
+      .map((gpu) => fillInUnifiedMemorySize(gpu, totalBytes))
       .toSorted((a, b) => a.totalBytes - b.totalBytes || a.index - b.index),
-    closed: new Set(),
+    closedGpuIds: new Set(),
   };
 }
 
-/** The GPUs of a node, as this daemon knows them. */
-export function gpusOf(state: DaemonState, slot: number): readonly Gpu[] {
-  if (slot === state.selfSlot) return ownGpus(state);
-  return state.gpus.get(state.roster.nodes[slot]!.id) ?? [];
-}
-
-/** The same, but a GPU that uses the memory of its host has the size of that. */
-export function sizedGpusOf(state: DaemonState, slot: number): readonly Gpu[] {
-  const hostBytes =
-    slot === state.selfSlot
-      ? state.measurement.totalBytes
-      : recordTotalBytes(state.table.records, slot * RECORD_BYTES);
-  return gpusOf(state, slot).map((gpu) => withSize(gpu, hostBytes));
-}
-
-function withSize<Kind extends Gpu>(gpu: Kind, hostBytes: number): Kind {
-  return gpu.totalBytes > 0 ? gpu : { ...gpu, totalBytes: hostBytes };
+/**
+ * Returns a node's GPUs as they were reported. A GPU with unified memory has `totalBytes` 0;
+ * `listNodeGpus` fills in its size.
+ */
+export function listReportedGpus(state: DaemonState, nodeIndex: number): readonly Gpu[] {
+  if (nodeIndex === state.selfIndex) return localGpus(state);
+  return state.gpus.get(state.roster.nodes[nodeIndex]!.id) ?? [];
 }
 
 /**
- * The GPUs of this node. Those of a job that is about to start are taken. Later its lock shows that,
- * which ends with the job whatever this daemon knows. A job may have ended because another cluster has the
- * GPU, so the next sample decides whether it is free.
+ * Returns all of a node's GPUs. A GPU with unified memory uses the node's main memory, so its
+ * `totalBytes` is set to the size of that memory.
  */
-export function ownGpus({ measurement, ledger, estimate }: DaemonState): readonly OwnGpu[] {
-  const { gpus = [] } = measurement;
-  if (ledger.withGpus.size === 0) return gpus;
-  const unsampled = [...ledger.withGpus].filter(
-    ({ startedMs = Infinity, hasEnded }) => hasEnded || startedMs >= estimate.sampledMs,
+export function listNodeGpus(state: DaemonState, nodeIndex: number): readonly Gpu[] {
+  const nodeMemoryBytes =
+    nodeIndex === state.selfIndex
+      ? state.measurement.totalBytes
+      : readTotalBytes(state.table.reports, nodeIndex * LOAD_REPORT_BYTES);
+  return listReportedGpus(state, nodeIndex).map((gpu) =>
+    fillInUnifiedMemorySize(gpu, nodeMemoryBytes),
   );
-  return unsampled.flatMap((entry) => entry.gpus ?? []).reduce(book, gpus);
 }
 
-function book(gpus: readonly OwnGpu[], { id, part }: GrantedGpu): readonly OwnGpu[] {
+function fillInUnifiedMemorySize<AnyGpu extends Gpu>(gpu: AnyGpu, nodeMemoryBytes: number): AnyGpu {
+  return gpu.totalBytes > 0 ? gpu : { ...gpu, totalBytes: nodeMemoryBytes };
+}
+
+/**
+ * Returns the local GPUs as last sampled, plus the allocations that the sample may not show yet.
+ *
+ * A job holds a kernel lock on each of its GPUs. For a job that started before the last sample, the
+ * sampled lock is authoritative, because the kernel releases the lock when the job exits,
+ * regardless of this daemon's state.
+ *
+ * A finished job's GPUs stay allocated until the next sample. This is because the job may have
+ * failed on finding its GPU locked by another dsh cluster on this node, and only the next sample
+ * would show that lock.
+ */
+export function localGpus({
+  measurement,
+  reservations,
+  estimate,
+}: DaemonState): readonly LocalGpu[] {
+  const { gpus = [] } = measurement;
+  if (reservations.withGpus.size === 0) return gpus;
+  const unsampled = [...reservations.withGpus].filter(
+    ({ startedMs = Infinity, isFinished }) => isFinished || startedMs >= estimate.sampledMs,
+  );
+  return unsampled.flatMap((entry) => entry.gpus ?? []).reduce(applyGrant, gpus);
+}
+
+/** Returns the GPU list with the given GPU marked as allocated, or with a share of it reserved. */
+function applyGrant(gpus: readonly LocalGpu[], { id, share }: GrantedGpu): readonly LocalGpu[] {
   return gpus.map((gpu) => {
     if (gpu.id !== id || !['free', 'shared', 'used'].includes(gpu.state)) return gpu;
-    if (!part) return { ...gpu, state: 'taken' };
-    return { ...gpu, state: 'shared', partBytes: gpu.partBytes + part.bytes };
+    if (!share) return { ...gpu, state: 'allocated' };
+    return { ...gpu, state: 'shared', reservedBytes: gpu.reservedBytes + share.bytes };
   });
 }
 
 /**
- * The GPUs that the request would get; undefined: it does not fit. A program on a GPU often keeps
- * several CPUs busy, so busy CPUs keep no GPU idle.
+ * Returns the GPUs that a request would get (an empty list if it needs none), or undefined if the
+ * request does not fit.
+ *
+ * GPU jobs skip the CPU check. They often keep several CPUs busy, and busy CPUs should not leave a
+ * GPU idle.
  */
-export function fit(room: Room, need: Need): readonly GrantedGpu[] | undefined {
-  // Rounded, or one process that never rests would keep out a job that holds all CPUs.
-  const cpus = need.isHeld ? Math.min(Math.round(room.cpus), room.unheldCpus) : room.cpus;
-  if (need.gpus === 0 && need.cpus > cpus) return undefined;
-  if (need.memoryBytes > room.memoryBytes) return undefined;
-  const gpus = chooseGpus(room, need);
-  return gpus.length === need.gpus ? gpus : undefined;
-}
-
-/** Subtracts what a request gets, or what is kept for it although it does not fit yet. */
-export function subtract(room: Room, need: Need, gpus: readonly GrantedGpu[] | undefined): void {
-  const taken = gpus ?? chooseGpus(room, need);
-  if (need.gpus === 0) room.cpus -= need.cpus;
-  if (need.isHeld) room.unheldCpus -= need.cpus;
-  room.memoryBytes -= need.memoryBytes;
-  room.gpus = taken.reduce(book, room.gpus);
-  closeShared(room, need, need.gpus - taken.length);
-}
-
-/** So many shared GPUs give no new parts, so that their jobs make room for the request. */
-export function closeShared(room: Room, need: Need, count: number): void {
-  for (const { id } of listEmptiest(room.gpus, need).slice(0, count)) room.closed.add(id);
+export function tryFit(
+  free: FreeResources,
+  resources: ResourceRequest,
+): readonly GrantedGpu[] | undefined {
+  // Round the free CPUs, so that a single process that is always busy cannot block a job that
+  // requests all CPUs.
+  const cpus = resources.hasDedicatedCpus
+    ? Math.min(Math.round(free.cpus), free.undedicatedCpus)
+    : free.cpus;
+  if (resources.gpus === 0 && resources.cpus > cpus) return undefined;
+  if (resources.memoryBytes > free.memoryBytes) return undefined;
+  const gpus = chooseGpus(free, resources);
+  return gpus.length === resources.gpus ? gpus : undefined;
 }
 
 /**
- * The shared GPUs that will have room for the request when their jobs end, the emptiest first. A closed GPU only gets
- * emptier, so all requests agree on the same one, and the others stay open.
+ * Subtracts a request from the free resources.
+ *
+ * @param gpus The result of `tryFit`. Undefined means that the request does not fit yet, in which
+ *   case whatever is available is set aside for the request.
  */
-export function listEmptiest<Kind extends Gpu>(gpus: readonly Kind[], need: Need): Kind[] {
-  const isEnough = (gpu: Gpu): boolean =>
-    need.isPart
-      ? gpu.totalBytes - gpu.outsideBytes >= need.gpuMemoryBytes
-      : gpu.totalBytes >= need.gpuMemoryBytes && hasOnlyJobs(gpu);
-  return gpus
-    .filter((gpu) => gpu.state === 'shared' && isEnough(gpu))
-    .toSorted((a, b) => a.partBytes - b.partBytes);
+export function subtractRequest(
+  free: FreeResources,
+  resources: ResourceRequest,
+  gpus: readonly GrantedGpu[] | undefined,
+): void {
+  const granted = gpus ?? chooseGpus(free, resources);
+  if (resources.gpus === 0) free.cpus -= resources.cpus;
+  if (resources.hasDedicatedCpus) free.undedicatedCpus -= resources.cpus;
+  free.memoryBytes -= resources.memoryBytes;
+  free.gpus = granted.reduce(applyGrant, free.gpus);
+  closeSharedGpus(free, resources, resources.gpus - granted.length);
 }
 
-/** As many as there are, if they are too few. */
-function chooseGpus({ gpus, closed }: Room, need: Need): readonly GrantedGpu[] {
-  if (!need.isPart) {
-    return gpus
-      .filter(({ state, totalBytes }) => state === 'free' && totalBytes >= need.gpuMemoryBytes)
-      .slice(0, need.gpus);
-  }
-  const bytes = Math.max(1, Math.ceil(need.gpuMemoryBytes / MEBIBYTE)) * MEBIBYTE;
+/**
+ * Closes up to `count` shared GPUs to new fractional jobs, so that the request fits once the
+ * current jobs on those GPUs finish.
+ */
+export function closeSharedGpus(
+  free: FreeResources,
+  resources: ResourceRequest,
+  count: number,
+): void {
+  for (const { id } of listEmptiestSharedGpus(free.gpus, resources).slice(0, count))
+    free.closedGpuIds.add(id);
+}
+
+/**
+ * Returns the shared GPUs that will be able to hold the request once their jobs finish. The
+ * _emptiest_ GPU, which has the least reserved memory, comes first. Once that GPU is closed to new
+ * fractional jobs, it can only get emptier. All pending requests therefore choose that same GPU,
+ * and the other GPUs stay open.
+ */
+export function listEmptiestSharedGpus<AnyGpu extends Gpu>(
+  gpus: readonly AnyGpu[],
+  resources: ResourceRequest,
+): AnyGpu[] {
+  const isSuitable = (gpu: Gpu): boolean =>
+    resources.isFractional
+      ? gpu.totalBytes - gpu.externalBytes >= resources.gpuMemoryBytes
+      : gpu.totalBytes >= resources.gpuMemoryBytes && hasNoExternalUse(gpu);
   return gpus
-    .filter((gpu) => !closed.has(gpu.id) && spareBytes(gpu) >= bytes)
-    .toSorted((a, b) => costOfPart(a) - costOfPart(b))
+    .filter((gpu) => gpu.state === 'shared' && isSuitable(gpu))
+    .toSorted((a, b) => a.reservedBytes - b.reservedBytes);
+}
+
+/** Picks GPUs for a request. Returns fewer than requested if not enough are available. */
+function chooseGpus(
+  { gpus, closedGpuIds }: FreeResources,
+  resources: ResourceRequest,
+): readonly GrantedGpu[] {
+  if (!resources.isFractional) {
+    return gpus
+      .filter(({ state, totalBytes }) => state === 'free' && totalBytes >= resources.gpuMemoryBytes)
+      .slice(0, resources.gpus);
+  }
+  const bytes = Math.max(1, Math.ceil(resources.gpuMemoryBytes / MEBIBYTE)) * MEBIBYTE;
+  return gpus
+    .filter((gpu) => !closedGpuIds.has(gpu.id) && shareableBytes(gpu) >= bytes)
+    .toSorted((a, b) => gpuShareCost(a) - gpuShareCost(b))
     .slice(0, 1)
     .map(({ index, kind, id, totalBytes }) => {
-      return { index, kind, id, part: { bytes, ofBytes: totalBytes - (totalBytes % MEBIBYTE) } };
+      return {
+        index,
+        kind,
+        id,
+        share: { bytes, capacityBytes: totalBytes - (totalBytes % MEBIBYTE) },
+      };
     });
 }
 
 /**
- * A part goes to the fullest GPU, so that others stay whole. One that somebody uses without dsh comes last, since
- * nobody knows how much that program will need.
+ * Ranks a GPU for a new fractional job; lower is better. The fullest GPU wins (best fit), so that
+ * other GPUs stay completely free. A GPU that is in use outside dsh comes last, because the future
+ * memory use of the other program is unknown.
  */
-export function costOfPart(gpu: Gpu): number {
-  return spareBytes(gpu) + (hasOnlyJobs(gpu) ? 0 : 2 ** 50);
+export function gpuShareCost(gpu: Gpu): number {
+  return shareableBytes(gpu) + (hasNoExternalUse(gpu) ? 0 : 2 ** 50);
 }

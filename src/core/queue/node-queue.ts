@@ -1,115 +1,154 @@
 /**
- * The queue of a node: who waits for something that it has. What becomes free is offered to the request
- * that has waited longest, and reserved for a moment. The dispatcher accepts by RESERVE, or declines by
- * ENDED if the job got another node first.
+ * A node's queue of the pending jobs that are waiting for its resources. Each entry is a _pending
+ * request_: a job's resource request, as announced by the job's dispatcher.
+ *
+ * The node offers free resources to the job that has been pending longest, and reserves them
+ * briefly. The job's dispatcher accepts with a RESERVE packet, or declines with RELEASE if the job
+ * was placed elsewhere first.
  */
 import type { Context } from '../daemon-state.ts';
-import { cancelReservation, reserve, shareOf } from '../load/reservation-table.ts';
-import { ownRecord } from '../load/local-load.ts';
-import type { Ticket } from './resource-request.ts';
-import type { Offer, Queue, Waiter } from './queue-state.ts';
-import { closeShared, fit, roomOf, subtract } from './free-resources.ts';
+import { cancelReservation, reserve, toAllocation } from '../load/reservation-table.ts';
+import { localReport } from '../load/local-load.ts';
+import type { PendingRequest } from './resource-request.ts';
+import type { Offer, Queue, QueueEntry } from './queue-state.ts';
+import { closeSharedGpus, tryFit, getFreeResources, subtractRequest } from './free-resources.ts';
 
-/** An answer takes less than 1 ms on a LAN; a busy dispatcher may need longer. */
-const OFFER_MS = 1000;
-/** If a dispatcher leaves an offer unanswered, others come before it for so long. */
-const LAST_MS = 5000;
-/** A restarted node waits for so long, until it knows the old requests again. */
-const RECALL_MS = 3000;
-/** Requests that their dispatcher does not name any more are forgotten after five ticks. */
-const NAMED_MS = 7500;
-/** The GPU that is kept for a request may have a job that runs for days. So after this time no part overtakes it anywhere. */
-const OVERDUE_MS = 3_600_000;
+/**
+ * How long a dispatcher has to accept or decline an offer. That takes under 1 ms on a LAN, but a
+ * busy dispatcher may need longer.
+ */
+const OFFER_TIMEOUT_MS = 1000;
+/**
+ * If a dispatcher lets an offer expire, it is _demoted_ for this long: its jobs go to the back of
+ * the queue.
+ */
+const DEMOTION_MS = 5000;
+/**
+ * A restarted node makes no offers for this long, so that the dispatchers can first resend their
+ * pending requests.
+ */
+const STARTUP_DELAY_MS = 3000;
+/** A pending request expires after five ticks unless its dispatcher sends it again. */
+const PENDING_REQUEST_TTL_MS = 7500;
+/**
+ * A pending job normally _closes_ only one shared GPU, which then accepts no new fractional jobs
+ * (jobs that reserve part of a GPU). But a job that is already on that GPU may run for days. Once a
+ * job has been pending for this long, it therefore closes every suitable shared GPU to the
+ * fractional jobs that were queued after it.
+ */
+const STARVATION_MS = 3_600_000;
 
-/** These are all the requests of this dispatcher that the node needs to know. */
-export function receiveTickets(
+/** Replaces all queue entries of a dispatcher with the given pending requests. */
+export function receivePendingRequests(
   { state, nowMs }: Context,
-  origin: number,
-  tickets: readonly Ticket[],
+  dispatcher: number,
+  pendingRequests: readonly PendingRequest[],
 ): void {
   const { queue } = state;
-  if (tickets.length > 0) state.lastAskedMs = nowMs;
-  const others = queue.waiters.filter((waiter) => waiter.origin !== origin);
-  const own = tickets.map((ticket) => ({
-    ...ticket,
-    origin,
-    sinceMs: nowMs - ticket.waitedMs,
-    namedMs: nowMs,
+  if (pendingRequests.length > 0) state.lastRequestMs = nowMs;
+  const others = queue.entries.filter((entry) => entry.dispatcher !== dispatcher);
+  const refreshed = pendingRequests.map((pendingRequest) => ({
+    ...pendingRequest,
+    dispatcher,
+    sinceMs: nowMs - pendingRequest.waitedMs,
+    refreshedMs: nowMs,
   }));
-  queue.waiters = [...others, ...own].toSorted(byAge);
+  queue.entries = [...others, ...refreshed].toSorted(byAge);
 }
 
-/** Reserves what is free for those who are next, and returns the offers for them. */
+/**
+ * Reserves free resources for the jobs at the front of the queue, and returns the offers to send. A
+ * job that does not fit is skipped. If the dispatcher has asked this node to set resources aside
+ * for the skipped job (`hasClaim`), later jobs cannot take the resources that the skipped job
+ * needs.
+ */
 export function makeOffers({ state, nowMs }: Context): readonly Offer[] {
-  const { queue, ledger, startedMs } = state;
-  if (queue.waiters.length === 0 || nowMs < startedMs + RECALL_MS) return [];
-  const { pressed, draining } = ownRecord(state, nowMs);
-  if (pressed || state.draining) return [];
-  const room = roomOf(state, nowMs);
-  const made: Offer[] = [];
-  for (const { origin, job, need, isClaim, sinceMs } of listByTurn(queue)) {
-    if (ledger.jobs.get(origin)?.has(job)) continue;
-    if (draining && origin !== state.cluster.self.id) continue;
-    const gpus = fit(room, need);
+  const { queue, reservations, startedMs } = state;
+  if (queue.entries.length === 0 || nowMs < startedMs + STARTUP_DELAY_MS) return [];
+  const { hasMemoryPressure, draining } = localReport(state, nowMs);
+  if (hasMemoryPressure || state.draining) return [];
+  const free = getFreeResources(state, nowMs);
+  const newOffers: Offer[] = [];
+  for (const { dispatcher, job, resources, hasClaim, sinceMs } of listByPriority(queue)) {
+    if (reservations.jobs.get(dispatcher)?.has(job)) continue;
+    // A node that its user has drained still runs locally submitted jobs (see `canServe`).
+    if (draining && dispatcher !== state.cluster.self.id) continue;
+    const gpus = tryFit(free, resources);
     if (gpus) {
-      const reservation = { origin, job, ...shareOf(need), ...(gpus.length > 0 && { gpus }) };
-      // Without a reservation, the same offer would be made again and again.
-      if (!reserve(ledger, reservation, nowMs)) continue;
-      made.push({ origin, job, gpus, untilMs: nowMs + OFFER_MS });
+      const reservation = {
+        dispatcher,
+        job,
+        ...toAllocation(resources),
+        ...(gpus.length > 0 && { gpus }),
+      };
+      // Without a reservation, the same offer would be repeated endlessly.
+      if (!reserve(reservations, reservation, nowMs)) continue;
+      newOffers.push({ dispatcher, job, gpus, untilMs: nowMs + OFFER_TIMEOUT_MS });
     }
-    if (gpus || isClaim) subtract(room, need, gpus);
-    if (!gpus && need.gpus > 0 && nowMs - sinceMs > OVERDUE_MS) closeShared(room, need, Infinity);
+    if (gpus || hasClaim) subtractRequest(free, resources, gpus);
+    if (!gpus && resources.gpus > 0 && nowMs - sinceMs > STARVATION_MS)
+      closeSharedGpus(free, resources, Infinity);
   }
-  if (made.length > 0) queue.offers = [...queue.offers, ...made];
-  return made;
+  if (newOffers.length > 0) queue.offers = [...queue.offers, ...newOffers];
+  return newOffers;
 }
 
-/** The dispatcher has answered: the job comes to this node, or not. False: there was no such offer. */
-export function closeOffer(queue: Queue, origin: number, job: number): boolean {
-  queue.unanswered.delete(origin);
-  const left = queue.offers.filter((offer) => offer.origin !== origin || offer.job !== job);
-  const wasOpen = left.length < queue.offers.length;
-  queue.offers = left;
+/**
+ * Removes an open offer that its dispatcher has accepted or declined, and lifts any demotion of
+ * that dispatcher. Returns false if no such offer was open.
+ */
+export function removeOffer(queue: Queue, dispatcher: number, job: number): boolean {
+  queue.demotedUntilMs.delete(dispatcher);
+  const remaining = queue.offers.filter(
+    (offer) => offer.dispatcher !== dispatcher || offer.job !== job,
+  );
+  const wasOpen = remaining.length < queue.offers.length;
+  queue.offers = remaining;
   return wasOpen;
 }
 
-/** This dispatcher has restarted or left the cluster. */
-export function forgetOrigin(queue: Queue, origin: number): void {
-  const isOther = (each: Waiter | Offer): boolean => each.origin !== origin;
-  queue.waiters = queue.waiters.filter(isOther);
+/** Removes the entries and offers of a dispatcher that has restarted or left the cluster. */
+export function removeDispatcherFromQueue(queue: Queue, dispatcher: number): void {
+  const isOther = (each: QueueEntry | Offer): boolean => each.dispatcher !== dispatcher;
+  queue.entries = queue.entries.filter(isOther);
   queue.offers = queue.offers.filter(isOther);
-  queue.unanswered.delete(origin);
+  queue.demotedUntilMs.delete(dispatcher);
 }
 
-/** Frees what was offered in vain, and forgets requests that nobody names any more. */
+/**
+ * Releases the reservations of expired offers, lifts expired demotions, and removes pending
+ * requests that were not refreshed.
+ */
 export function expireQueue({ state, nowMs }: Context): void {
   const { queue } = state;
   const isOpen = ({ untilMs }: Offer): boolean => untilMs > nowMs;
   if (!queue.offers.every(isOpen)) {
     for (const offer of queue.offers) {
       if (isOpen(offer)) continue;
-      cancelReservation(state.ledger, offer.origin, offer.job, nowMs);
-      queue.unanswered.set(offer.origin, nowMs + LAST_MS);
+      cancelReservation(state.reservations, offer.dispatcher, offer.job, nowMs);
+      queue.demotedUntilMs.set(offer.dispatcher, nowMs + DEMOTION_MS);
     }
     queue.offers = queue.offers.filter(isOpen);
   }
-  for (const [origin, untilMs] of queue.unanswered) {
-    if (untilMs <= nowMs) queue.unanswered.delete(origin);
+  for (const [dispatcher, untilMs] of queue.demotedUntilMs) {
+    if (untilMs <= nowMs) queue.demotedUntilMs.delete(dispatcher);
   }
-  const isNamed = ({ namedMs }: Waiter): boolean => namedMs > nowMs - NAMED_MS;
-  if (!queue.waiters.every(isNamed)) queue.waiters = queue.waiters.filter(isNamed);
+  const isFresh = ({ refreshedMs }: QueueEntry): boolean =>
+    refreshedMs > nowMs - PENDING_REQUEST_TTL_MS;
+  if (!queue.entries.every(isFresh)) queue.entries = queue.entries.filter(isFresh);
 }
 
+/** Returns when the next open offer expires, or Infinity if there is none. */
 export function nextQueueDeadline({ offers }: Queue): number {
   return offers.reduce((first, { untilMs }) => Math.min(first, untilMs), Infinity);
 }
 
-function listByTurn({ waiters, unanswered }: Queue): readonly Waiter[] {
-  if (unanswered.size === 0) return waiters;
-  const isLast = ({ origin }: Waiter): boolean => unanswered.has(origin);
-  return [...waiters.filter((waiter) => !isLast(waiter)), ...waiters.filter(isLast)];
+function listByPriority({ entries, demotedUntilMs }: Queue): readonly QueueEntry[] {
+  if (demotedUntilMs.size === 0) return entries;
+  const isDemoted = ({ dispatcher }: QueueEntry): boolean => demotedUntilMs.has(dispatcher);
+  return [...entries.filter((entry) => !isDemoted(entry)), ...entries.filter(isDemoted)];
 }
 
-function byAge(a: Waiter, b: Waiter): number {
-  return a.sinceMs - b.sinceMs || a.origin - b.origin || a.job - b.job;
+function byAge(a: QueueEntry, b: QueueEntry): number {
+  return a.sinceMs - b.sinceMs || a.dispatcher - b.dispatcher || a.job - b.job;
 }

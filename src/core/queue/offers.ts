@@ -1,71 +1,87 @@
 /**
- * The offers for a request, on the side of its dispatcher. Several nodes may have free GPUs. The one
- * that keeps the fewest gets the job, so that large jobs find enough on the others.
+ * The dispatcher's handling of offers. If several nodes offer GPUs, the job goes to the node that
+ * would have the fewest free GPUs left (best fit), so that large jobs find enough GPUs on the other
+ * nodes.
  */
 import type { Context, DaemonState } from '../daemon-state.ts';
 import type { GrantedGpu } from '../gpus.ts';
 import { sendPacket } from '../gossip/send.ts';
-import { cancelReservation, shareOf } from '../load/reservation-table.ts';
-import { closeOffer } from './node-queue.ts';
-import { costOfPart, sizedGpusOf } from './free-resources.ts';
-import type { WaitingRequest } from './queue-state.ts';
+import { cancelReservation, toAllocation } from '../load/reservation-table.ts';
+import { removeOffer } from './node-queue.ts';
+import { gpuShareCost, listNodeGpus } from './free-resources.ts';
+import type { PendingJob } from './queue-state.ts';
 
-/** Nodes of a LAN answer within this time of each other. */
-const CHOOSE_MS = 2;
+/** How long to collect competing offers. Nodes on a LAN respond within this time of each other. */
+const OFFER_WINDOW_MS = 2;
 
+/** Records a node's offer for a pending job, and schedules the choice among its offers. */
 export function addOffer(
-  request: WaitingRequest,
+  pending: PendingJob,
   node: number,
   gpus: readonly GrantedGpu[],
   nowMs: number,
 ): void {
-  request.offers.set(node, gpus);
-  // Any CPU is as good as another.
-  const chooseMs = gpus.length === 0 ? nowMs : nowMs + CHOOSE_MS;
-  request.chooseMs = Math.min(request.chooseMs, chooseMs);
+  pending.offers.set(node, gpus);
+  // All CPUs are equivalent, so there is no better offer to wait for.
+  const chooseAtMs = gpus.length === 0 ? nowMs : nowMs + OFFER_WINDOW_MS;
+  pending.chooseAtMs = Math.min(pending.chooseAtMs, chooseAtMs);
 }
 
-/** The id of the node that keeps the fewest GPUs, or has the best GPU for a part. */
-export function findBestOffer(state: DaemonState, { offers }: WaitingRequest): number {
-  const spare = (node: number): number => {
-    const slot = state.roster.slotOfId.get(node)!;
-    const gpus = sizedGpusOf(state, slot);
+/**
+ * Returns the ID of the node that made the best offer. For whole GPUs, that is the node that would
+ * have the fewest free GPUs left. For a fractional GPU, it is the node whose offered GPU has the
+ * lowest `gpuShareCost`.
+ */
+export function findBestOffer(state: DaemonState, { offers }: PendingJob): number {
+  const offerCost = (node: number): number => {
+    const nodeIndex = state.roster.indexById.get(node)!;
+    const gpus = listNodeGpus(state, nodeIndex);
     const [offered] = offers.get(node)!;
-    if (offered?.part) {
+    if (offered?.share) {
       const gpu = gpus.find(({ index }) => index === offered.index);
-      return gpu ? costOfPart(gpu) + (slot === state.selfSlot ? offered.part.bytes : 0) : Infinity;
+      return gpu
+        ? gpuShareCost(gpu) + (nodeIndex === state.selfIndex ? offered.share.bytes : 0)
+        : Infinity;
     }
     const free = gpus.filter((gpu) => gpu.state === 'free').length;
-    // This node has subtracted its own offer.
-    return slot === state.selfSlot ? free : free - offers.get(node)!.length;
+    // The local GPU list already reflects the local offer.
+    return nodeIndex === state.selfIndex ? free : free - offers.get(node)!.length;
   };
-  return [...offers.keys()].reduce((best, node) => (spare(node) < spare(best) ? node : best));
+  return [...offers.keys()].reduce((best, node) =>
+    offerCost(node) < offerCost(best) ? node : best,
+  );
 }
 
-/** After a change of the cluster: some nodes may be gone. The others will repeat their offers. */
-export function forgetOffers({ requests }: DaemonState): void {
-  for (const request of requests.values()) {
-    request.offers.clear();
-    request.chooseMs = Infinity;
+/**
+ * Discards all offers after the cluster's list of nodes has changed, because some of the offering
+ * nodes may be gone. The remaining nodes will repeat their offers.
+ */
+export function clearOffers({ pendingJobs }: DaemonState): void {
+  for (const pending of pendingJobs.values()) {
+    pending.offers.clear();
+    pending.chooseAtMs = Infinity;
   }
 }
 
-export function acceptOffer(
-  context: Context,
-  node: number,
-  { job, question }: WaitingRequest,
-): void {
+/** Accepts a node's offer, so that its reservation no longer expires. */
+export function acceptOffer(context: Context, node: number, { job, request }: PendingJob): void {
   const { state } = context;
-  if (node === state.cluster.self.id) closeOffer(state.queue, node, job);
+  if (node === state.cluster.self.id) removeOffer(state.queue, node, job);
   else {
-    sendPacket(context, node, { type: 'reserve', nonce: 0, job, ...shareOf(question.wishes) });
+    sendPacket(context, node, {
+      type: 'reserve',
+      nonce: 0,
+      job,
+      ...toAllocation(request.constraints),
+    });
   }
 }
 
+/** Declines a node's offer, which releases its reservation. */
 export function declineOffer(context: Context, node: number, job: number): void {
   const { state, nowMs } = context;
   if (node === state.cluster.self.id) {
-    closeOffer(state.queue, node, job);
-    cancelReservation(state.ledger, node, job, nowMs);
-  } else sendPacket(context, node, { type: 'ended', job });
+    removeOffer(state.queue, node, job);
+    cancelReservation(state.reservations, node, job, nowMs);
+  } else sendPacket(context, node, { type: 'release', job });
 }

@@ -1,262 +1,356 @@
 /**
- * What clients of this daemon wait for. It names their requests to the nodes that have what they need
- * (WANT), at once and then each tick. One offer is accepted, and the others are declined.
+ * The dispatcher's side of queueing: the pending jobs of local clients.
+ *
+ * The dispatcher announces a job's resource request to the nodes that have the capacity for it.
+ * This _pending request_ goes out in a PENDING packet, immediately and then on every tick. The
+ * dispatcher accepts one of the resulting offers and declines the rest.
  */
 import { formatDuration } from '../text/quantity.ts';
 import { sendPacket } from '../gossip/send.ts';
 import type { Context, DaemonState } from '../daemon-state.ts';
 import type { GrantedGpu } from '../gpus.ts';
-import { registerEnd, registerJob } from '../jobs/job-registry.ts';
-import { placeJob, refuse } from '../placement/responses.ts';
-import { keepOfferReport } from '../placement/explain.ts';
-import type { Question } from '../placement/placement-state.ts';
-import { encodeTickets, TICKETS_MAX } from '../wire/queue-packets.ts';
-import type { Wishes } from '../wire/constraints.ts';
-import { canServe, describeKind, findLack, judgeForWait, kindOf, type Kinds } from './capacity.ts';
+import { registerFinish, registerJob } from '../jobs/job-registry.ts';
+import { recordPlacement, refuse } from '../placement/responses.ts';
+import { recordOfferDecision } from '../placement/explain.ts';
+import type { PlacementRequest } from '../placement/placement-state.ts';
+import { encodePendingRequests, PENDING_REQUESTS_MAX } from '../wire/queue-packets.ts';
+import type { JobConstraints } from '../wire/constraints.ts';
+import {
+  canServe,
+  computeJobClass,
+  unsatisfiableReason,
+  createQueueEvaluationContext,
+  getJobClass,
+  type JobClassCache,
+} from './capacity.ts';
 import { acceptOffer, addOffer, declineOffer, findBestOffer } from './offers.ts';
-import { receiveTickets } from './node-queue.ts';
-import { describeNeed, describeWait } from './pending-reasons.ts';
-import { isLarge, needOf, type Ticket } from './resource-request.ts';
-import type { WaitingRequest } from './queue-state.ts';
-
-/** In a large cluster, each tick goes to so many of the nodes that could serve a request. */
-const NODES_MAX = 32;
-/** The other tickets are for further kinds of requests, which may fit where the oldest do not. */
-const OLDEST_MAX = TICKETS_MAX - 24;
-/** Agents notice within a second that their daemon has restarted. */
-const LEARN_MS = 10_000;
+import { receivePendingRequests } from './node-queue.ts';
+import { describeResources, describePendingReason } from './pending-reasons.ts';
+import { isLarge, toResourceRequest, type PendingRequest } from './resource-request.ts';
+import type { PendingJob } from './queue-state.ts';
 
 /**
- * Whether the nodes decide who is next. If nobody waits, a command that holds nothing is placed as if it did not wait,
- * which takes a fraction of the packets. It waits only if that finds no free CPU.
+ * In a large cluster, the pending requests of each _job class_ (jobs with the same client and
+ * constraints) go to a sample of this many suitable nodes per tick.
  */
-export function mustQueue({ requests }: DaemonState, { wait, isHeld }: Wishes): boolean {
-  return wait !== undefined && (wait.gpus > 0 || isHeld || requests.size > 0);
+const SAMPLED_NODES_MAX = 32;
+/**
+ * How many entries of a PENDING packet are filled with the oldest jobs. The remaining entries are
+ * filled with one job from each class that the packet does not include yet, because such a job may
+ * fit where the oldest jobs do not.
+ */
+const OLDEST_JOBS_MAX = PENDING_REQUESTS_MAX - 24;
+/**
+ * For this long after startup, the daemon trusts what clients say about how long their jobs have
+ * already waited. That is long enough, because agents notice within a second that the daemon has
+ * restarted.
+ */
+const RECOVERY_MS = 10_000;
+
+/**
+ * Returns whether a job must go through the queue rather than through direct placement
+ * (`choose-node.ts`).
+ *
+ * While nothing is pending, a `--wait` job without GPUs or dedicated CPUs is placed directly, which
+ * needs far fewer packets. The job is queued only if direct placement finds no free CPU.
+ */
+export function mustQueue(
+  { pendingJobs }: DaemonState,
+  { wait, hasDedicatedCpus }: JobConstraints,
+): boolean {
+  return wait !== undefined && (wait.gpus > 0 || hasDedicatedCpus || pendingJobs.size > 0);
 }
 
-export function beginRequest(context: Context, question: Question): void {
+/**
+ * Queues a job and sends the client its pending reason, or refuses the job if its request is
+ * unsatisfiable.
+ */
+export function enqueueJob(context: Context, request: PlacementRequest): void {
   const { state, nowMs, effects } = context;
-  const { client, id, wishes, label } = question;
-  const lack = findLack(context, question);
-  if (lack !== undefined) {
-    refuse(context, question, lack);
+  const { client, id, constraints, label } = request;
+  const unsatisfiable = unsatisfiableReason(context, request);
+  if (unsatisfiable !== undefined) {
+    refuse(context, request, unsatisfiable);
     return;
   }
-  const { waitedMs = 0, limitMs = Infinity } = wishes.wait ?? {};
-  state.lastJob += 1;
-  const job = state.lastJob;
-  const sinceMs = findTurn(context, client, waitedMs);
-  const { places } = describeKind(context, question);
-  const reason = describeWait(needOf(wishes), state.requests.size, places);
-  // Also the client: its remote shell may not reach all nodes.
-  const key = JSON.stringify([client, { ...wishes, wait: needOf(wishes) }]);
-  // Nodes that have served a request hear of the next ones, so they need to know only one of each kind.
-  const isKnown =
-    state.requests.size > TICKETS_MAX ||
-    [...state.requests.values()].some((request) => request.key === key);
-  state.requests.set(job, {
-    question,
-    key,
+  const { waitedMs = 0, limitMs = Infinity } = constraints.wait ?? {};
+  state.lastJobId += 1;
+  const job = state.lastJobId;
+  const sinceMs = resolveQueueTime(context, client, waitedMs);
+  const { availability } = computeJobClass(context, request);
+  const reason = describePendingReason(
+    toResourceRequest(constraints),
+    state.pendingJobs.size,
+    availability,
+  );
+  // The class includes the client, because that client's remote shell may not reach every node.
+  const classKey = JSON.stringify([
+    client,
+    { ...constraints, wait: toResourceRequest(constraints) },
+  ]);
+  // A node gets a fresh list of pending requests after each of its offers, so only the first job of
+  // a class has to be announced now.
+  const canDeferAnnouncement =
+    state.pendingJobs.size > PENDING_REQUESTS_MAX ||
+    [...state.pendingJobs.values()].some((pending) => pending.classKey === classKey);
+  state.pendingJobs.set(job, {
+    request,
+    classKey,
     job,
     sinceMs,
     untilMs: nowMs - waitedMs + limitMs,
-    claimed: undefined,
+    claimedNode: undefined,
     reason,
     offers: new Map(),
-    chooseMs: Infinity,
+    chooseAtMs: Infinity,
   });
   state.clients.get(client)?.jobs.add(job);
-  registerJob(state.register, { job, node: '', cpus: wishes.cpus, placedMs: sinceMs }, label);
-  effects.push({ type: 'reply', client, reply: { op: 'waiting', id, job, reason } });
-  if (!isKnown) tellNodes(context, new Map());
+  registerJob(state.registry, { job, node: '', cpus: constraints.cpus, placedMs: sinceMs }, label);
+  effects.push({ type: 'reply', client, reply: { op: 'pending', id, job, reason } });
+  if (!canDeferAnnouncement) sendPendingRequests(context, new Map());
 }
 
 /**
- * Since when the request counts as waiting. Clients could say anything, so they are believed only while a
- * new daemon learns who waits. A job that was not started gives its turn to the next request of its client.
+ * Returns the time from which a job counts as queued.
+ *
+ * A client could lie about how long it has waited, so `waitedMs` is trusted only while a restarted
+ * daemon rebuilds its queue. After that, a job keeps an earlier time only if it is a retry: when a
+ * queued job is placed but fails to start, the daemon retains that job's queue time for the same
+ * client.
  */
-function findTurn({ state, nowMs }: Context, client: number, waitedMs: number): number {
-  if (nowMs - state.startedMs < LEARN_MS) return nowMs - waitedMs;
-  return (waitedMs > 0 && state.clients.get(client)!.turns.shift()) || nowMs;
+function resolveQueueTime({ state, nowMs }: Context, client: number, waitedMs: number): number {
+  if (nowMs - state.startedMs < RECOVERY_MS) return nowMs - waitedMs;
+  return (waitedMs > 0 && state.clients.get(client)!.retainedQueueTimes.shift()) || nowMs;
 }
 
-/** The client is gone, or does not wait any longer. False: there is no such request. */
-export function withdraw(context: Context, client: number, job: number): boolean {
-  const request = context.state.requests.get(job);
-  if (request?.question.client !== client) return false;
-  end(context, request, 'the request was withdrawn');
+/**
+ * Removes a pending job because its client disconnected or canceled it. Returns false if the client
+ * has no such job.
+ */
+export function withdrawJob(context: Context, client: number, job: number): boolean {
+  const pending = context.state.pendingJobs.get(job);
+  if (pending?.request.client !== client) return false;
+  dequeueAndRefuse(context, pending, 'the request was withdrawn');
   return true;
 }
 
-/** A node has reserved something for a request. */
+/** Handles a node's offer of resources for a job, declining it if the job is no longer pending. */
 export function receiveOffer(
   context: Context,
-  slot: number,
+  nodeIndex: number,
   job: number,
   gpus: readonly GrantedGpu[],
 ): void {
   const { state, nowMs } = context;
-  const { id: node } = state.roster.nodes[slot]!;
-  const request = state.requests.get(job);
-  if (request) addOffer(request, node, gpus, nowMs);
+  const { id: node } = state.roster.nodes[nodeIndex]!;
+  const pending = state.pendingJobs.get(job);
+  if (pending) addOffer(pending, node, gpus, nowMs);
   else if (state.jobs.get(job)?.node !== node) declineOffer(context, node, job);
   chooseOffers(context);
-  // So that the node knows who is next.
-  tellNode(context, slot);
+  // Resend the pending requests to the node, so that the node knows which job is next.
+  sendPendingRequestsTo(context, nodeIndex);
 }
 
-/** Places the requests whose offers have all come. */
+/** Places each pending job that has finished collecting offers, and declines its other offers. */
 export function chooseOffers(context: Context): void {
   const { state, nowMs } = context;
-  for (const request of state.requests.values()) {
-    if (request.chooseMs > nowMs) continue;
-    const best = findBestOffer(state, request);
-    place(context, request, best);
-    for (const node of request.offers.keys()) {
-      if (node !== best) declineOffer(context, node, request.job);
+  for (const pending of state.pendingJobs.values()) {
+    if (pending.chooseAtMs > nowMs) continue;
+    const best = findBestOffer(state, pending);
+    placePendingJob(context, pending, best);
+    for (const node of pending.offers.keys()) {
+      if (node !== best) declineOffer(context, node, pending.job);
     }
   }
 }
 
-function place(context: Context, request: WaitingRequest, node: number): void {
+function placePendingJob(context: Context, pending: PendingJob, node: number): void {
   const { state, effects } = context;
-  const { question, job } = request;
-  const { client, id } = question;
-  const slot = state.roster.slotOfId.get(node)!;
-  state.requests.delete(job);
-  acceptOffer(context, node, request);
+  const { request, job } = pending;
+  const { client, id } = request;
+  const nodeIndex = state.roster.indexById.get(node)!;
+  state.pendingJobs.delete(job);
+  acceptOffer(context, node, pending);
   state.counters.placements += 1;
-  const placement = placeJob(context, question, slot, job, request.sinceMs);
-  keepOfferReport(context, question, slot, job);
-  const gpus = request.offers.get(node)!;
+  const placement = recordPlacement(context, request, nodeIndex, job, pending.sinceMs);
+  recordOfferDecision(context, request, nodeIndex, job);
+  const gpus = pending.offers.get(node)!;
   const granted = gpus.length > 0 && { gpus };
   const reply = { op: 'placed', id, ...placement, ...granted } as const;
   effects.push({ type: 'reply', client, reply });
 }
 
-/** Names the requests again, and tells clients how their wait goes on. Call this in each tick. */
-export function restateRequests(context: Context): void {
-  const kinds: Kinds = new Map();
-  tellNodes(context, kinds);
-  reportWaits(context, kinds);
+/**
+ * Resends the requests of all pending jobs and updates their pending reasons. Call this on every
+ * tick.
+ */
+export function refreshPendingJobs(context: Context): void {
+  const classes: JobClassCache = new Map();
+  sendPendingRequests(context, classes);
+  reportPendingReasons(context, classes);
 }
 
-/** Names the requests to the nodes that could serve them. */
-function tellNodes(context: Context, kinds: Kinds): void {
+/**
+ * Sends pending requests to the nodes that could run the jobs. Also updates the nodes whose queues
+ * still hold earlier requests from this dispatcher.
+ */
+function sendPendingRequests(context: Context, classes: JobClassCache): void {
   const { state, random } = context;
-  if (state.requests.size === 0 && state.toldOfRequests.size === 0) return;
-  const wanted = new Set<number>();
-  for (const request of state.requests.values()) kindOf(context, kinds, request);
-  for (const { slots } of kinds.values()) {
-    for (const slot of draw(slots, NODES_MAX, random)) wanted.add(slot);
+  if (state.pendingJobs.size === 0 && state.nodesWithPendingRequests.size === 0) return;
+  const targets = new Set<number>();
+  for (const pending of state.pendingJobs.values()) getJobClass(context, classes, pending);
+  for (const { nodeIndexes } of classes.values()) {
+    for (const nodeIndex of sample(nodeIndexes, SAMPLED_NODES_MAX, random)) targets.add(nodeIndex);
   }
-  for (const id of claimNodes(context, kinds)) wanted.add(state.roster.slotOfId.get(id)!);
-  for (const id of state.toldOfRequests) {
-    const slot = state.roster.slotOfId.get(id);
-    if (slot === undefined) state.toldOfRequests.delete(id);
-    else wanted.add(slot);
+  for (const id of assignClaims(context, classes)) targets.add(state.roster.indexById.get(id)!);
+  for (const id of state.nodesWithPendingRequests) {
+    const nodeIndex = state.roster.indexById.get(id);
+    if (nodeIndex === undefined) state.nodesWithPendingRequests.delete(id);
+    else targets.add(nodeIndex);
   }
-  for (const slot of wanted) tellNode(context, slot);
+  for (const nodeIndex of targets) sendPendingRequestsTo(context, nodeIndex);
 }
 
-/** Refuses requests whose time is over, and says what has changed for the others. */
-export function expireRequests(context: Context): void {
+/** Refuses the pending jobs whose time limit has passed. */
+export function expirePendingJobs(context: Context): void {
   const { state, nowMs } = context;
-  for (const request of state.requests.values()) {
-    if (request.untilMs > nowMs) continue;
-    const { wishes } = request.question;
-    const limit = formatDuration(wishes.wait!.limitMs!);
-    const need = describeNeed(needOf(wishes));
-    end(context, request, `gave up after ${limit}: no node had ${need} free`);
+  for (const pending of state.pendingJobs.values()) {
+    if (pending.untilMs > nowMs) continue;
+    const { constraints } = pending.request;
+    const limit = formatDuration(constraints.wait!.limitMs!);
+    const resources = describeResources(toResourceRequest(constraints));
+    dequeueAndRefuse(context, pending, `timed out after ${limit}: no node had ${resources} free`);
   }
 }
 
 /**
- * Tells clients how their wait goes on, if that has changed. Whoever was accepted once goes on waiting, though
- * no node has the GPUs for a while: a driver may be updated, or a machine may start again.
+ * Sends each GPU job's pending reason to its client, if the reason has changed.
+ *
+ * A queued job stays pending even if the GPUs that it needs disappear for a while, because a driver
+ * update or a reboot may be in progress.
  */
-function reportWaits(context: Context, kinds: Kinds): void {
+function reportPendingReasons(context: Context, classes: JobClassCache): void {
   const { state, effects } = context;
-  let ahead = 0;
-  for (const request of state.requests.values()) {
-    const { question, job } = request;
-    const { client, id, wishes } = question;
-    // Whoever waits for a CPU waits for a short time, and there may be hundreds.
-    if (wishes.wait?.gpus === 0) continue;
-    const reason = describeWait(needOf(wishes), ahead, kindOf(context, kinds, request).places);
-    ahead += 1;
-    if (reason === request.reason) continue;
-    request.reason = reason;
-    effects.push({ type: 'reply', client, reply: { op: 'waiting', id, job, reason } });
+  let jobsAhead = 0;
+  for (const pending of state.pendingJobs.values()) {
+    const { request, job } = pending;
+    const { client, id, constraints } = request;
+    // Jobs without GPUs get no updates, because they wait only briefly and hundreds of them may be
+    // pending.
+    if (constraints.wait?.gpus === 0) continue;
+    const reason = describePendingReason(
+      toResourceRequest(constraints),
+      jobsAhead,
+      getJobClass(context, classes, pending).availability,
+    );
+    jobsAhead += 1;
+    if (reason === pending.reason) continue;
+    pending.reason = reason;
+    effects.push({ type: 'reply', client, reply: { op: 'pending', id, job, reason } });
   }
 }
 
-export function nextRequestDeadline(requests: ReadonlyMap<number, WaitingRequest>): number {
+/**
+ * Returns the next time at which a pending job times out or the dispatcher must choose among a
+ * job's offers. Returns Infinity if there is no such time.
+ */
+export function nextPendingDeadline(pendingJobs: ReadonlyMap<number, PendingJob>): number {
   let deadlineMs = Infinity;
-  for (const { untilMs, chooseMs } of requests.values()) {
-    deadlineMs = Math.min(deadlineMs, untilMs, chooseMs);
+  for (const { untilMs, chooseAtMs } of pendingJobs.values()) {
+    deadlineMs = Math.min(deadlineMs, untilMs, chooseAtMs);
   }
   return deadlineMs;
 }
 
-function end(context: Context, { job, question, offers }: WaitingRequest, reason: string): void {
+function dequeueAndRefuse(
+  context: Context,
+  { job, request, offers }: PendingJob,
+  reason: string,
+): void {
   const { state, nowMs } = context;
-  state.requests.delete(job);
-  state.clients.get(question.client)?.jobs.delete(job);
+  state.pendingJobs.delete(job);
+  state.clients.get(request.client)?.jobs.delete(job);
   for (const node of offers.keys()) declineOffer(context, node, job);
-  registerEnd(state.register, job, 'not started', nowMs);
-  refuse(context, question, reason);
-}
-
-/** Names the oldest requests that this node could serve, or says that there is none. */
-function tellNode(context: Context, slot: number): void {
-  const { state, nowMs } = context;
-  const { id } = state.roster.nodes[slot]!;
-  const answers = new Map<string, boolean>();
-  const tickets: Ticket[] = [];
-  for (const { question, key, job, sinceMs, claimed } of state.requests.values()) {
-    if (tickets.length === TICKETS_MAX) break;
-    if (tickets.length >= OLDEST_MAX && answers.has(key)) continue;
-    const need = needOf(question.wishes);
-    const isServed = answers.get(key) ?? canServe(judgeForWait(context, question), slot, need);
-    answers.set(key, isServed);
-    if (!isServed) continue;
-    tickets.push({ job, need, waitedMs: nowMs - sinceMs, isClaim: claimed === id });
-  }
-  if (tickets.length === 0) state.toldOfRequests.delete(id);
-  else state.toldOfRequests.add(id);
-  if (slot === state.selfSlot) receiveTickets(context, id, tickets);
-  else sendPacket(context, id, { type: 'want', list: encodeTickets(tickets) });
+  registerFinish(state.registry, job, 'not started', nowMs);
+  refuse(context, request, reason);
 }
 
 /**
- * Several releases may have to be collected for a large request, so one node does that. Returns the ids of
- * these nodes.
+ * Sends a node the pending requests of the oldest jobs that it could run. An empty list removes
+ * this dispatcher's jobs from the node's queue.
  */
-function claimNodes(context: Context, kinds: Kinds): Iterable<number> {
-  const { roster, requests } = context.state;
-  const claims = new Map<number, number>();
-  const add = (id: number): unknown => claims.set(id, (claims.get(id) ?? 0) + 1);
-  const open: WaitingRequest[] = [];
-  for (const request of requests.values()) {
-    const { slots, emptiest } = kindOf(context, kinds, request);
-    if (emptiest !== undefined) request.claimed = roster.nodes[emptiest]!.id;
-    else if (!isLarge(needOf(request.question.wishes))) continue;
-    const slot = request.claimed === undefined ? undefined : roster.slotOfId.get(request.claimed);
-    if (slot !== undefined && slots.includes(slot)) add(request.claimed!);
-    else open.push(request);
+function sendPendingRequestsTo(context: Context, nodeIndex: number): void {
+  const { state, nowMs } = context;
+  const { id } = state.roster.nodes[nodeIndex]!;
+  const isServableByClass = new Map<string, boolean>();
+  const pendingRequests: PendingRequest[] = [];
+  for (const {
+    request,
+    classKey,
+    job,
+    sinceMs,
+    claimedNode: claimed,
+  } of state.pendingJobs.values()) {
+    if (pendingRequests.length === PENDING_REQUESTS_MAX) break;
+    if (pendingRequests.length >= OLDEST_JOBS_MAX && isServableByClass.has(classKey)) continue;
+    const resources = toResourceRequest(request.constraints);
+    const isServable =
+      isServableByClass.get(classKey) ??
+      canServe(createQueueEvaluationContext(context, request), nodeIndex, resources);
+    isServableByClass.set(classKey, isServable);
+    if (!isServable) continue;
+    pendingRequests.push({ job, resources, waitedMs: nowMs - sinceMs, hasClaim: claimed === id });
   }
-  for (const request of open) {
-    const ids = kindOf(context, kinds, request).slots.map((slot) => roster.nodes[slot]!.id);
-    const [first] = ids.toSorted((a, b) => (claims.get(a) ?? 0) - (claims.get(b) ?? 0));
-    request.claimed = first;
-    if (first !== undefined) add(first);
-  }
-  return claims.keys();
+  if (pendingRequests.length === 0) state.nodesWithPendingRequests.delete(id);
+  else state.nodesWithPendingRequests.add(id);
+  if (nodeIndex === state.selfIndex) receivePendingRequests(context, id, pendingRequests);
+  else
+    sendPacket(context, id, { type: 'pending', encoded: encodePendingRequests(pendingRequests) });
 }
 
-function draw(slots: readonly number[], count: number, random: () => number): readonly number[] {
-  const left = [...slots];
-  while (left.length > count) left.splice(Math.floor(random() * left.length), 1);
-  return left;
+/**
+ * Gives each job that could starve a _claim_ on one node, and returns the IDs of the claimed nodes.
+ * As other jobs finish on a claimed node, the node sets their resources aside until the claiming
+ * job fits.
+ *
+ * A job could starve if it must wait for several other jobs to finish: either its request is large
+ * (`isLarge`), or it is waiting for a shared GPU.
+ */
+function assignClaims(context: Context, classes: JobClassCache): Iterable<number> {
+  const { roster, pendingJobs } = context.state;
+  const claimCounts = new Map<number, number>();
+  const countClaim = (id: number): unknown => claimCounts.set(id, (claimCounts.get(id) ?? 0) + 1);
+  const unclaimed: PendingJob[] = [];
+  for (const pending of pendingJobs.values()) {
+    const { nodeIndexes, emptiestGpuNodeIndex } = getJobClass(context, classes, pending);
+    if (emptiestGpuNodeIndex !== undefined)
+      pending.claimedNode = roster.nodes[emptiestGpuNodeIndex]!.id;
+    else if (!isLarge(toResourceRequest(pending.request.constraints))) continue;
+    const nodeIndex =
+      pending.claimedNode === undefined ? undefined : roster.indexById.get(pending.claimedNode);
+    if (nodeIndex !== undefined && nodeIndexes.includes(nodeIndex))
+      countClaim(pending.claimedNode!);
+    else unclaimed.push(pending);
+  }
+  for (const pending of unclaimed) {
+    const ids = getJobClass(context, classes, pending).nodeIndexes.map(
+      (nodeIndex) => roster.nodes[nodeIndex]!.id,
+    );
+    const [leastClaimed] = ids.toSorted(
+      (a, b) => (claimCounts.get(a) ?? 0) - (claimCounts.get(b) ?? 0),
+    );
+    pending.claimedNode = leastClaimed;
+    if (leastClaimed !== undefined) countClaim(leastClaimed);
+  }
+  return claimCounts.keys();
+}
+
+function sample(
+  nodeIndexes: readonly number[],
+  count: number,
+  random: () => number,
+): readonly number[] {
+  const remaining = [...nodeIndexes];
+  while (remaining.length > count) remaining.splice(Math.floor(random() * remaining.length), 1);
+  return remaining;
 }

@@ -1,17 +1,28 @@
-/** Why a request waits, as users read it. */
+/** Formats pending reasons: the text that tells users why a job has not started. */
 import type { Context } from '../daemon-state.ts';
-import { type Gpu, spareBytes } from '../gpus.ts';
-import { countText, formatDuration, formatSize } from '../text/quantity.ts';
-import { sizedGpusOf } from './free-resources.ts';
-import type { Need } from './resource-request.ts';
+import { type Gpu, shareableBytes } from '../gpus.ts';
+import { formatCount, formatDuration, formatSize } from '../text/quantity.ts';
+import { listNodeGpus } from './free-resources.ts';
+import type { ResourceRequest } from './resource-request.ts';
 
-const NODES_MAX = 3;
-const HOLDERS_MAX = 64;
+const LISTED_NODES_MAX = 3;
+const LISTED_HOLDERS_MAX = 64;
 
-/** `2 GPUs of 40G`, `8G of a GPU`, `16 CPUs and 64G of memory`, or just `a CPU`. */
-export function describeNeed({ cpus, memoryBytes, gpus, gpuMemoryBytes, isPart }: Need): string {
-  const of = gpuMemoryBytes > 0 ? ` of ${formatSize(gpuMemoryBytes)}` : '';
-  const gpu = isPart ? `${formatSize(gpuMemoryBytes)} of a GPU` : `${countText(gpus, 'GPU')}${of}`;
+/**
+ * Describes a resource request, as in `2 GPUs of 40GiB`, `8GiB of GPU memory`, `16 CPUs and 64GiB
+ * of memory` or `a CPU`.
+ */
+export function describeResources({
+  cpus,
+  memoryBytes,
+  gpus,
+  gpuMemoryBytes,
+  isFractional,
+}: ResourceRequest): string {
+  const size = gpuMemoryBytes > 0 ? ` of ${formatSize(gpuMemoryBytes)}` : '';
+  const gpu = isFractional
+    ? `${formatSize(gpuMemoryBytes)} of GPU memory`
+    : `${formatCount(gpus, 'GPU')}${size}`;
   const parts = [
     ...(gpus > 0 ? [gpu] : []),
     ...(cpus > 1 ? [`${cpus} CPUs`] : []),
@@ -20,62 +31,84 @@ export function describeNeed({ cpus, memoryBytes, gpus, gpuMemoryBytes, isPart }
   return parts.length === 0 ? 'a CPU' : parts.join(' and ');
 }
 
-/** @param ahead how many requests of this node came first. */
-export function describeWait(need: Need, ahead: number, places: string): string {
-  const line = ahead === 0 ? '' : `, behind ${countText(ahead, 'other request')} from this machine`;
-  return `${describeNeed(need)}${need.gpus === 0 ? '' : line}${places}`;
+/**
+ * Describes what a job is waiting for. For a GPU job, adds its position in the queue and where GPUs
+ * are free.
+ *
+ * @param jobsAhead How many jobs that were submitted on the local node were queued earlier.
+ */
+export function describePendingReason(
+  resources: ResourceRequest,
+  jobsAhead: number,
+  availability: string,
+): string {
+  const position =
+    jobsAhead === 0 ? '' : `, behind ${formatCount(jobsAhead, 'other job')} from this node`;
+  return `${describeResources(resources)}${resources.gpus === 0 ? '' : position}${availability}`;
 }
 
-/** What is free of the GPUs of these nodes. */
-export function describePlaces({ state }: Context, slots: readonly number[], need: Need): string {
-  if (slots.length === 0) return ': no node has that now';
-  const free = slots.flatMap((slot) => {
-    const { name } = state.roster.nodes[slot]!;
-    const gpus = sizedGpusOf(state, slot);
+/** Describes the free GPUs of the given nodes, as a suffix for a pending reason. */
+export function describeAvailability(
+  { state }: Context,
+  nodeIndexes: readonly number[],
+  resources: ResourceRequest,
+): string {
+  if (nodeIndexes.length === 0) return ': no suitable node is available';
+  const descriptions = nodeIndexes.flatMap((nodeIndex) => {
+    const { name } = state.roster.nodes[nodeIndex]!;
+    const gpus = listNodeGpus(state, nodeIndex);
     if (gpus.length === 0) return [];
-    if (gpus.some((gpu) => gpu.state === 'silent')) return `the driver does not answer at ${name}`;
-    if (need.isPart) return `${formatSize(Math.max(...gpus.map(spareBytes)))} free at ${name}`;
-    return `${gpus.filter((gpu) => gpu.state === 'free').length} of ${gpus.length} free at ${name}`;
+    if (gpus.some((gpu) => gpu.state === 'unresponsive'))
+      return `the GPU driver is not responding on ${name}`;
+    if (resources.isFractional)
+      return `${formatSize(Math.max(...gpus.map(shareableBytes)))} free on ${name}`;
+    return `${gpus.filter((gpu) => gpu.state === 'free').length} of ${gpus.length} free on ${name}`;
   });
-  return free.length === 0 ? '' : `: ${shorten(free, NODES_MAX).join(', ')}`;
+  return descriptions.length === 0 ? '' : `: ${shorten(descriptions, LISTED_NODES_MAX).join(', ')}`;
 }
 
-/** Who has what is needed on these nodes, and since when: a line for each GPU or job. */
+/**
+ * Lists who is using the requested resources on the given nodes, and for how long. Returns one line
+ * per GPU or job.
+ */
 export function listHolders(
   { state, nowMs }: Context,
-  slots: readonly number[],
-  need: Need,
+  nodeIndexes: readonly number[],
+  resources: ResourceRequest,
 ): readonly string[] {
-  const names = slots.map((slot) => state.roster.nodes[slot]!.name);
-  if (need.gpus > 0) {
-    const gpus = slots.flatMap((slot, at) =>
-      sizedGpusOf(state, slot).map((gpu) => `${names[at]}:${gpu.index} ${describeGpu(gpu)}`),
+  const names = nodeIndexes.map((nodeIndex) => state.roster.nodes[nodeIndex]!.name);
+  if (resources.gpus > 0) {
+    const gpus = nodeIndexes.flatMap((nodeIndex, at) =>
+      listNodeGpus(state, nodeIndex).map((gpu) => `${names[at]}:${gpu.index} ${describeGpu(gpu)}`),
     );
-    return shorten(gpus, HOLDERS_MAX);
+    return shorten(gpus, LISTED_HOLDERS_MAX);
   }
-  const jobs = [...state.register.running.values()]
+  const jobs = [...state.registry.unfinished.values()]
     .filter(({ node }) => names.includes(node))
     .map(({ label, cpus, node, startedMs = nowMs }) => {
-      const span = formatDuration(nowMs - startedMs);
-      return `${label.user} has had ${countText(cpus, 'CPU')} of ${node} for ${span}: ${label.command}`;
+      const elapsed = formatDuration(nowMs - startedMs);
+      return `${label.user} has held ${formatCount(cpus, 'CPU')} on ${node} for ${elapsed}: ${label.command}`;
     });
-  return [...shorten(jobs, HOLDERS_MAX), 'dshctl jobs --all adds the jobs of other machines'];
+  return [
+    ...shorten(jobs, LISTED_HOLDERS_MAX),
+    'run dshctl jobs --all to include jobs from other nodes',
+  ];
 }
 
 function describeGpu(gpu: Gpu): string {
   const by = gpu.user === '' ? '' : ` by ${gpu.user}`;
   const held = `has been ${gpu.state}${by} for ${formatDuration(gpu.heldSeconds * 1000)}`;
-  const spare = `${formatSize(spareBytes(gpu))} of ${formatSize(gpu.totalBytes)} are left`;
+  const available = `${formatSize(shareableBytes(gpu))} of ${formatSize(gpu.totalBytes)} available`;
   return {
-    free: `is free; ${spare}`,
-    taken: held,
-    shared: `${held}; ${spare}`,
-    used: `is used${by} without dsh; ${spare}`,
-    unusable: 'is divided, or needs a reset',
-    silent: 'has a driver that does not answer',
+    free: `is free; ${available}`,
+    allocated: held,
+    shared: `${held}; ${available}`,
+    used: `is used${by} outside dsh; ${available}`,
+    unusable: 'is partitioned (MIG) or needs a reset',
+    unresponsive: 'has an unresponsive driver',
   }[gpu.state];
 }
 
-function shorten(texts: readonly string[], most: number): readonly string[] {
-  return texts.length > most ? [...texts.slice(0, most), '...'] : texts;
+function shorten(texts: readonly string[], maxCount: number): readonly string[] {
+  return texts.length > maxCount ? [...texts.slice(0, maxCount), '...'] : texts;
 }

@@ -1,48 +1,63 @@
-/** Who waits for this node, and what the clients of this daemon wait for. */
+/** The state of queueing: the local node's queue, and the pending jobs of local clients. */
 import type { GrantedGpu } from '../gpus.ts';
-import type { Question } from '../placement/placement-state.ts';
-import type { Ticket } from './resource-request.ts';
+import type { PlacementRequest } from '../placement/placement-state.ts';
+import type { PendingRequest } from './resource-request.ts';
 
+/** The local node's queue: the jobs that are waiting for its resources, from all dispatchers. */
 export interface Queue {
-  /** The one that has waited longest comes first. */
-  waiters: readonly Waiter[];
-  /** Offers without an answer. */
+  /** Oldest first. */
+  entries: readonly QueueEntry[];
+  /** Offers that have been neither accepted nor declined. */
   offers: readonly Offer[];
-  /** Dispatchers that left an offer unanswered, and until when their requests come last. */
-  readonly unanswered: Map<number, number>;
+  /**
+   * Maps the node ID of each dispatcher that let an offer expire to a time. Until that time, the
+   * dispatcher's jobs go to the back of the queue.
+   */
+  readonly demotedUntilMs: Map<number, number>;
 }
 
-export interface Waiter extends Ticket {
-  readonly origin: number;
+/** A pending request in the local queue, with the node ID of its dispatcher. */
+export interface QueueEntry extends PendingRequest {
+  readonly dispatcher: number;
+  /** When the job became pending, on the local clock. */
   readonly sinceMs: number;
-  /** When its dispatcher last named it. */
-  readonly namedMs: number;
+  /** When the dispatcher last sent the request. */
+  readonly refreshedMs: number;
 }
 
+/** A provisional reservation for a pending job, which expires at `untilMs`. */
 export interface Offer {
-  readonly origin: number;
+  readonly dispatcher: number;
   readonly job: number;
   readonly gpus: readonly GrantedGpu[];
   readonly untilMs: number;
 }
 
-export interface WaitingRequest {
-  readonly question: Question;
-  /** Requests with the same key can be served by the same nodes. */
-  readonly key: string;
+/** A local client's job that has been pending since `sinceMs` and times out at `untilMs`. */
+export interface PendingJob {
+  readonly request: PlacementRequest;
+  /** Identifies the job's class (`JobClass`). Jobs of one class can run on the same nodes. */
+  readonly classKey: string;
   readonly job: number;
   readonly sinceMs: number;
   readonly untilMs: number;
-  /** The id of the node that keeps for it what is freed. */
-  claimed: number | undefined;
-  /** What the client was told last. */
+  /**
+   * The ID of the node on which this job has a _claim_, if any. As other jobs finish, that node
+   * sets their resources aside until this job fits, so that smaller jobs cannot starve this one.
+   */
+  claimedNode: number | undefined;
+  /** The pending reason that was last sent to the client. */
   reason: string;
-  /** By the id of the node: what it has reserved. A node repeats an offer that got no answer in time. */
+  /**
+   * The offers received so far. Maps the ID of each offering node to the GPUs that it offers, if
+   * any. A repeated offer from a node replaces the earlier one.
+   */
   readonly offers: Map<number, readonly GrantedGpu[]>;
-  /** When one of the offers is chosen. */
-  chooseMs: number;
+  /** When to choose among the offers. Infinity until the first one arrives. */
+  chooseAtMs: number;
 }
 
+/** Returns an empty queue. */
 export function createQueue(): Queue {
-  return { waiters: [], offers: [], unanswered: new Map() };
+  return { entries: [], offers: [], demotedUntilMs: new Map() };
 }

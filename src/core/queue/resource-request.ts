@@ -1,40 +1,57 @@
-/** A waiting request: what it needs, as nodes know it. */
-import type { Wishes } from '../wire/constraints.ts';
+/** Resource requests, and the pending requests that represent jobs in a node's queue. */
+import type { JobConstraints } from '../wire/constraints.ts';
 
-/** What a request needs from one node, all at the same time. */
-export interface Need {
+/** The resources that a job needs from one node, all at the same time. */
+export interface ResourceRequest {
   readonly cpus: number;
   readonly memoryBytes: number;
-  readonly isHeld?: true;
+  /** The CPUs stay reserved even while the job is idle (`--cpus`). */
+  readonly hasDedicatedCpus?: true;
   readonly gpus: number;
-  /** Memory that each of the GPUs must have. */
+  /** The memory that each GPU must have. */
   readonly gpuMemoryBytes: number;
-  /** It takes only that memory of one GPU, beside other jobs. */
-  readonly isPart?: true;
+  /** The job reserves only `gpuMemoryBytes` of one GPU, which it shares with other jobs. */
+  readonly isFractional?: true;
 }
 
-export interface Ticket {
-  /** The number of its dispatcher for the job. */
+/** The resource request of a pending job, as the job's dispatcher announces it to a node. */
+export interface PendingRequest {
+  /** The ID that the dispatcher gave the job. */
   readonly job: number;
-  readonly need: Need;
-  /** A duration, so that no clocks are compared. */
+  readonly resources: ResourceRequest;
+  /**
+   * How long the job has been pending. Sending a duration instead of a time avoids comparing the
+   * clocks of two nodes.
+   */
   readonly waitedMs: number;
-  /** What this node frees is kept for the request until it has enough. */
-  readonly isClaim: boolean;
+  /**
+   * True if the job has a _claim_ on the receiving node. As other jobs finish, the node must then
+   * set their resources aside until this job fits.
+   */
+  readonly hasClaim: boolean;
 }
 
-export function needOf({ cpus, memoryBytes, isHeld, wait }: Wishes): Need {
+/** Extracts the resource request from a job's constraints. */
+export function toResourceRequest({
+  cpus,
+  memoryBytes,
+  hasDedicatedCpus,
+  wait,
+}: JobConstraints): ResourceRequest {
   return {
     cpus,
     memoryBytes,
     gpus: wait?.gpus ?? 0,
     gpuMemoryBytes: wait?.gpuMemoryBytes ?? 0,
-    ...(wait?.isPart && { isPart: true }),
-    ...(isHeld && { isHeld }),
+    ...(wait?.isFractional && { isFractional: true }),
+    ...(hasDedicatedCpus && { hasDedicatedCpus }),
   };
 }
 
-/** Whether several releases may be needed for it. Others get the next thing that is freed. */
-export function isLarge({ cpus, memoryBytes, gpus }: Need): boolean {
+/**
+ * Returns whether a request may have to wait for several jobs to finish before it fits. A request
+ * that is not large fits as soon as one CPU or GPU is released.
+ */
+export function isLarge({ cpus, memoryBytes, gpus }: ResourceRequest): boolean {
   return gpus > 1 || cpus > 1 || memoryBytes > 0;
 }

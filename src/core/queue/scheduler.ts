@@ -1,34 +1,49 @@
-/** Brings the queue of this node and the requests of its clients together, in each step. */
+/**
+ * Drives the daemon's two roles in queueing. As a node, it has a queue of requests for its
+ * resources (`node-queue.ts`). As a dispatcher, it has the pending jobs that its own clients
+ * submitted (`pending-jobs.ts`).
+ */
 import type { Context, DaemonState } from '../daemon-state.ts';
 import { sendPacket } from '../gossip/send.ts';
-import { encodeGrant } from '../wire/queue-packets.ts';
+import { encodeOffer } from '../wire/queue-packets.ts';
 import { expireQueue, makeOffers, nextQueueDeadline } from './node-queue.ts';
 import {
-  beginRequest,
+  enqueueJob,
   chooseOffers,
-  expireRequests,
-  nextRequestDeadline,
+  expirePendingJobs,
+  nextPendingDeadline,
   receiveOffer,
 } from './pending-jobs.ts';
 
-export function serveWaiting(context: Context): void {
+/**
+ * Queues the jobs that found no free CPU, handles timeouts, and makes and accepts offers. Call this
+ * after every event that the daemon handles.
+ */
+export function runScheduler(context: Context): void {
   const { state } = context;
-  for (const question of state.full.splice(0)) beginRequest(context, question);
+  for (const request of state.requestsToEnqueue.splice(0)) enqueueJob(context, request);
   chooseOffers(context);
-  expireRequests(context);
+  expirePendingJobs(context);
   expireQueue(context);
-  // A request of this node that is served makes room for the next one in the list of its queue.
+  // The local queue holds only the oldest jobs of each dispatcher. Placing a local job makes room
+  // in that queue for another job, so repeat until there are no new offers.
   for (let offers = makeOffers(context); offers.length > 0; offers = makeOffers(context)) {
-    for (const { origin, job, gpus } of offers) {
-      if (origin === state.cluster.self.id) receiveOffer(context, state.selfSlot, job, gpus);
+    for (const { dispatcher, job, gpus } of offers) {
+      if (dispatcher === state.cluster.self.id) receiveOffer(context, state.selfIndex, job, gpus);
       else {
-        const epoch = state.freshness.epochs[state.roster.slotOfId.get(origin)!]!;
-        sendPacket(context, origin, { type: 'offer', list: encodeGrant({ epoch, job, gpus }) });
+        // Job IDs start over when a daemon restarts, so the offer also carries the dispatcher's
+        // epoch.
+        const epoch = state.replayState.epochs[state.roster.indexById.get(dispatcher)!]!;
+        sendPacket(context, dispatcher, {
+          type: 'offer',
+          encoded: encodeOffer({ epoch, job, gpus }),
+        });
       }
     }
   }
 }
 
-export function nextWaitingDeadline({ queue, requests }: DaemonState): number {
-  return Math.min(nextQueueDeadline(queue), nextRequestDeadline(requests));
+/** Returns when `runScheduler` next has a deadline to handle, or Infinity if it has none. */
+export function nextSchedulerDeadline({ queue, pendingJobs }: DaemonState): number {
+  return Math.min(nextQueueDeadline(queue), nextPendingDeadline(pendingJobs));
 }

@@ -1,11 +1,16 @@
+/** Sanitizes untrusted text for display. */
+
 /**
- * Text that is safe for a terminal, a page or a log: one line of limited length, without
- * controls.
+ * Truncates a text and replaces its control characters with `?`, so that it is one line and safe
+ * for a terminal, web page or log.
  */
 export function cleanText(text: string, charactersMax: number): string {
-  // Cut first, so that cleaning a long text takes no long time.
-  return text.slice(0, charactersMax).replace(unshowable, '?');
+  // Truncate first, so that the cost does not depend on the length of the input.
+  return text.slice(0, charactersMax).replace(unprintable, '?');
 }
 
-/** Control characters, characters that reverse the text direction, and lone surrogates. */
-const unshowable = /[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/gu;
+/**
+ * Control characters, format characters such as bidirectional overrides, line separators, and lone
+ * surrogates.
+ */
+const unprintable = /[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/gu;

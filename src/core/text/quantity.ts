@@ -1,10 +1,10 @@
-/** Durations, sizes and counts, as users write and read them. */
+/** Formats and parses durations, sizes and counts. */
 import prettyBytes from 'pretty-bytes';
 import prettyMilliseconds from 'pretty-ms';
 
 /**
- * Formats a duration as `400ms`, `2.5s`, `40s`, `3m5s` or `2d4h`. Like a size, it has no spaces, so
- * that awk sees one field in a table. A negative duration counts as 0.
+ * Formats a duration as `400ms`, `2.5s`, `40s`, `3m5s` or `2d4h`. The result has no spaces, so that
+ * awk sees one field in a table. A negative duration counts as 0.
  */
 export function formatDuration(ms: number): string {
   if (!Number.isFinite(ms)) return '-';
@@ -22,7 +22,10 @@ export function formatCpus(cpus: number): string {
   return String(Number(cpus.toFixed(2)));
 }
 
-/** Returns `2.5s behind` or `50d ahead of`; the caller adds the name of the other clock. */
+/**
+ * Formats a clock skew as `2.5s behind` or `50d ahead of`, to be followed by the name of the other
+ * clock.
+ */
 export function describeSkew(skewMs: number): string {
   return `${formatDuration(Math.abs(skewMs))} ${skewMs > 0 ? 'ahead of' : 'behind'}`;
 }
@@ -37,8 +40,9 @@ const DURATION_MS_MAX = 2 ** 31 - 1;
  */
 export function parseDurationMs(text: string): number | undefined {
   const parts = [...text.matchAll(/(\d+\.?\d*|\.\d+)(ms|[smhd]?)/gy)];
-  const isWhole = text !== '' && parts.map(([part]) => part).join('') === text;
-  if (!isWhole || (parts.length > 1 && parts.some(([, , unit]) => unit === ''))) return undefined;
+  const isFullMatch = text !== '' && parts.map(([part]) => part).join('') === text;
+  if (!isFullMatch || (parts.length > 1 && parts.some(([, , unit]) => unit === '')))
+    return undefined;
   const ms = parts.reduce(
     (sum, [, count, unit]) => sum + Math.ceil(Number(count) * unitMs[unit as 's']),
     0,
@@ -46,12 +50,15 @@ export function parseDurationMs(text: string): number | undefined {
   return ms <= DURATION_MS_MAX ? ms : undefined;
 }
 
-/** No program needs less, so a smaller size, such as `50`, lacks its unit. */
+/**
+ * The smallest nonzero size that is accepted. No program needs less memory than this, so a smaller
+ * size such as `50` means that the user forgot the unit.
+ */
 const SIZE_BYTES_MIN = 2 ** 20;
 
 /**
  * Parses a size such as `512M`, `1.5G` or `8GiB` into bytes, rounding up. Units are powers of 1024
- * and case-insensitive. Returns undefined for any other text, and for sizes between 0 and 1 MiB.
+ * and case-insensitive. Returns undefined for any other text, and for a nonzero size below 1 MiB.
  */
 export function parseSizeBytes(text: string): number | undefined {
   const match = /^([0-9]+\.?[0-9]*|\.[0-9]+)(?:([kmgt])(?:i?b)?)?$/.exec(text.toLowerCase());
@@ -62,7 +69,7 @@ export function parseSizeBytes(text: string): number | undefined {
   return isPlausible && Number.isSafeInteger(bytes) ? bytes : undefined;
 }
 
-/** `1 job`, `2 jobs`. */
-export function countText(count: number, noun: string): string {
+/** Formats a count with a regular English noun: `1 job`, `2 jobs`. */
+export function formatCount(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? '' : 's'}`;
 }

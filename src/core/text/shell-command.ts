@@ -1,56 +1,73 @@
-/** Words as a shell reads them, and the command that starts a program of dsh on another node. */
+/**
+ * Shell quoting and argument splitting, and the command lines that start dsh's programs on a remote
+ * node.
+ */
 import type { Result } from '../result.ts';
-import { OPEN_OWN_FUNCTION } from './private-directory-shell.ts';
+import { PRIVATE_DIRECTORY_FUNCTION } from './private-directory-shell.ts';
 
-/** Splits at spaces, except in 'single' and "double" quotes, as a shell does. */
-export function splitWords(text: string): Result<readonly string[]> {
-  const words: string[] = [];
-  let word: string | undefined;
+/**
+ * Splits a command line at whitespace, honoring single and double quotes. Backslashes and
+ * expansions are not interpreted. Fails on an unclosed quote or an empty command.
+ */
+export function splitArguments(text: string): Result<readonly string[]> {
+  const argv: string[] = [];
+  let argument: string | undefined;
   let quote = '';
   for (const character of text) {
     if (quote !== '') {
       if (character === quote) quote = '';
-      else word += character;
+      else argument += character;
     } else if (character === "'" || character === '"') {
       quote = character;
-      word ??= '';
+      argument ??= '';
     } else if (/[ \t\n\v\f\r]/.test(character)) {
-      if (word !== undefined) words.push(word);
-      word = undefined;
+      if (argument !== undefined) argv.push(argument);
+      argument = undefined;
     } else {
-      word = (word ?? '') + character;
+      argument = (argument ?? '') + character;
     }
   }
   if (quote !== '') return { ok: false, reason: `the quote ${quote} is not closed` };
-  if (word !== undefined) words.push(word);
-  if (words.length === 0) return { ok: false, reason: 'expected a command such as ssh' };
-  return { ok: true, value: words };
-}
-
-/** Quotes a word for any POSIX shell; it may be a byte string. */
-export function quoteForShell(word: string): string {
-  return `'${word.replaceAll("'", String.raw`'\''`)}'`;
+  if (argument !== undefined) argv.push(argument);
+  if (argv.length === 0) return { ok: false, reason: 'expected a command such as ssh' };
+  return { ok: true, value: argv };
 }
 
 /**
- * The command that starts dshexec on a node: text for the login shell there, to which arguments are
- * added. `given` is $DSH_EXEC.
- *
- * A login shell that ssh starts for a command reads few start-up files. So programs that users
- * installed for themselves are often not in its PATH. The login shell may also be csh or fish,
- * which set variables differently, so the text runs sh.
+ * Quotes an argument for any POSIX shell. The argument may also be a byte string, in which each
+ * character stands for one raw byte.
  */
-export function dshexecCommand(given: string | undefined): string {
-  return given || ownProgramCommand('dshexec');
+export function quoteForShell(argument: string): string {
+  return `'${argument.replaceAll("'", String.raw`'\''`)}'`;
 }
 
-/** The same for another program of dsh. */
-export function ownProgramCommand(name: string): string {
-  // A reboot removes what dshctl up has copied to /tmp.
-  const lack = `${name} is not installed there, or no longer: run dshctl up NODE`;
-  const check = `command -v ${name} >/dev/null || { echo "${lack}" >&2; exit 127; }`;
-  return `sh -c '${OWN_PROGRAMS}; ${check}; exec ${name} "$@"' sh`;
+/**
+ * Returns the command line that starts the runner, `dshexec`, through a remote node's login shell.
+ * Arguments can be appended to the command line.
+ *
+ * @param override A command line to use instead, unless it is undefined or empty.
+ */
+export function dshexecCommand(override: string | undefined): string {
+  return override || remoteProgramCommand('dshexec');
 }
 
-/** The programs that `dshctl up` has installed for this user take precedence. */
-const OWN_PROGRAMS = `${OPEN_OWN_FUNCTION}; PATH=$PATH:$HOME/.local/bin; open_own temporary && PATH=$own/bin:$PATH; export PATH`;
+/**
+ * Returns the command line that finds and starts one of dsh's programs on a remote node.
+ *
+ * When ssh runs a command, the login shell reads few startup files, so programs in the user's own
+ * installation are often missing from PATH. The command line therefore extends PATH. It does so in
+ * sh, because the login shell may be csh or fish, which set environment variables differently.
+ */
+export function remoteProgramCommand(name: string): string {
+  // The message also fits a node that has rebooted, because a reboot removes the programs that
+  // `dshctl up` copied to /tmp.
+  const message = `${name} is not installed on that node: run dshctl up NODE`;
+  const check = `command -v ${name} >/dev/null || { echo "${message}" >&2; exit 127; }`;
+  return `sh -c '${PATH_SETUP}; ${check}; exec ${name} "$@"' sh`;
+}
+
+/**
+ * Shell code that appends ~/.local/bin to PATH, and prepends the private directory into which
+ * `dshctl up` installs programs for this user.
+ */
+const PATH_SETUP = `${PRIVATE_DIRECTORY_FUNCTION}; PATH=$PATH:$HOME/.local/bin; find_private_directory temporary && PATH=$private/bin:$PATH; export PATH`;

@@ -1,8 +1,8 @@
+/** Bounds-checked reading and writing of big-endian fields, shared by all wire formats. */
+
 /**
- * Bounded reading and writing of big-endian fields, shared by all wire formats.
- *
- * A reader never throws: past the end it returns zeros and remembers that it failed, so a decoder
- * reads all its fields straight through and asks `isExhausted` or `hasFailed` once, at the end.
+ * A cursor that never throws. Past the end of its input it returns zeros and records the failure,
+ * so a decoder can read all its fields and then check `isExhausted` or `hasFailed` once.
  */
 interface ByteReader {
   u8(): number;
@@ -15,7 +15,7 @@ interface ByteReader {
   bytes(length: number): Uint8Array;
   remaining(): number;
   hasFailed(): boolean;
-  /** True when every byte was read, and none beyond the end. */
+  /** Returns true if the whole input has been read and no read has failed. */
   isExhausted(): boolean;
 }
 
@@ -26,16 +26,21 @@ interface ByteWriter {
   u48(value: number): void;
   u64(value: number): void;
   bytes(value: Uint8Array): void;
-  /** The bytes written so far, as a view of the writer's buffer: copy it before writing on. */
+  /**
+   * Returns the bytes written so far. They alias the writer's buffer, so copy them before writing
+   * more.
+   */
   finish(): Uint8Array;
 }
 
+/** Returns a reader positioned at the start of `input`. */
 export function createReader(input: Uint8Array): ByteReader {
   const view = new DataView(input.buffer, input.byteOffset, input.byteLength);
   let offset = 0;
   let failed = false;
 
-  function skip(length: number): number {
+  /** Advances by `length` bytes. Returns the offset at which they start, or -1 on failure. */
+  function consume(length: number): number {
     if (failed || length > input.byteLength - offset) {
       failed = true;
       return -1;
@@ -46,23 +51,23 @@ export function createReader(input: Uint8Array): ByteReader {
 
   return {
     u8() {
-      const at = skip(1);
+      const at = consume(1);
       return at < 0 ? 0 : view.getUint8(at);
     },
     u16() {
-      const at = skip(2);
+      const at = consume(2);
       return at < 0 ? 0 : view.getUint16(at);
     },
     u32() {
-      const at = skip(4);
+      const at = consume(4);
       return at < 0 ? 0 : view.getUint32(at);
     },
     u48() {
-      const at = skip(6);
+      const at = consume(6);
       return at < 0 ? 0 : view.getUint16(at) * 2 ** 32 + view.getUint32(at + 2);
     },
     u64() {
-      const at = skip(8);
+      const at = consume(8);
       if (at < 0) return 0;
       const value = view.getUint32(at) * 2 ** 32 + view.getUint32(at + 4);
       if (Number.isSafeInteger(value)) return value;
@@ -70,7 +75,7 @@ export function createReader(input: Uint8Array): ByteReader {
       return 0;
     },
     bytes(length) {
-      const at = skip(length);
+      const at = consume(length);
       return at < 0 ? new Uint8Array(0) : input.subarray(at, at + length);
     },
     remaining: () => input.byteLength - offset,
@@ -79,6 +84,7 @@ export function createReader(input: Uint8Array): ByteReader {
   };
 }
 
+/** Returns a writer whose buffer grows as needed. */
 export function createWriter(initialBytes = 256): ByteWriter {
   let buffer = new Uint8Array(initialBytes);
   let view = new DataView(buffer.buffer);
@@ -127,32 +133,38 @@ export function createWriter(initialBytes = 256): ByteWriter {
   };
 }
 
-// The same fields at a given offset, without a reader. Past the end of `bytes` they read as zeros.
+// Direct access at an offset, for hot paths. Bytes past the end of `bytes` read as zeros.
 
+/** Reads an unsigned big-endian 16-bit integer at offset `at`. */
 export function readU16(bytes: Uint8Array, at: number): number {
   return (bytes[at]! << 8) | bytes[at + 1]!;
 }
 
+/** Reads an unsigned big-endian 32-bit integer at offset `at`. */
 export function readU32(bytes: Uint8Array, at: number): number {
   return (
     ((bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!) >>> 0
   );
 }
 
+/** Reads an unsigned big-endian 48-bit integer at offset `at`. */
 export function readU48(bytes: Uint8Array, at: number): number {
   return readU16(bytes, at) * 2 ** 32 + readU32(bytes, at + 2);
 }
 
+/** Writes an unsigned big-endian 16-bit integer at offset `at`. */
 export function writeU16(bytes: Uint8Array, at: number, value: number): void {
   bytes[at] = value >> 8;
   bytes[at + 1] = value;
 }
 
+/** Writes an unsigned big-endian 32-bit integer at offset `at`. */
 export function writeU32(bytes: Uint8Array, at: number, value: number): void {
   writeU16(bytes, at, value >>> 16);
   writeU16(bytes, at + 2, value & 0xffff);
 }
 
+/** Writes an unsigned big-endian 48-bit integer at offset `at`. */
 export function writeU48(bytes: Uint8Array, at: number, value: number): void {
   writeU16(bytes, at, Math.floor(value / 2 ** 32));
   writeU32(bytes, at + 2, value % 2 ** 32);

@@ -1,7 +1,6 @@
 /**
- * A command for the runner: the fields of START, tags 1 to 31 (`field-list.ts`).
- *
- * New tags are appended; old ones never get a new meaning. 18 is no longer used.
+ * The payload of a START frame, which describes a command to the runner. It is a field list
+ * (`field-list.ts`) with tags 1 to 31.
  */
 import type { Result } from '../result.ts';
 import {
@@ -12,141 +11,191 @@ import {
   readFields,
 } from './field-list.ts';
 
+/**
+ * The tags that identify the fields of a START frame, mirrored in `native/common/frame.h`. A field
+ * that has no comment here is described in `Command`. Append new tags and never reuse old ones. Tag
+ * 18 is retired.
+ */
 export const commandTags = {
   argument: 1,
   /** `NAME=value`, repeated. */
-  variable: 2,
+  environment: 2,
   directory: 3,
   umask: 4,
-  /** The value plus 20, so that it is not negative. */
+  /** The nice value plus 20, so that it is not negative. */
   nice: 5,
-  /** Repeated: resource 1 byte, zero 1, soft limit 8, hard limit 8; all ones means "unlimited". */
+  /**
+   * An rlimit, repeated: resource (1 byte), zero (1), soft limit (8), hard limit (8). A limit of 2^64 - 1
+   * means unlimited.
+   */
   limit: 6,
   terminals: 7,
   closed: 8,
-  /** Rows, columns, and both in pixels: 2 bytes each. */
+  /** Rows, columns, width and height in pixels: 2 bytes each. */
   window: 9,
   modes: 10,
   timeoutMs: 11,
-  keepOutput: 12,
+  waitForEof: 12,
   devNull: 13,
   ignoredSignals: 14,
-  /** How long to wait for files to match; 0: no limit. If absent, files are not checked. */
+  /**
+   * The timeout of the coherence barrier, or 0 for no timeout. If both this field and
+   * `coherenceOnNetworkMs` are absent, there is no barrier.
+   */
   coherenceMs: 15,
-  /** A file report, repeated: how the client sees the files that the arguments name. */
-  knownFile: 16,
-  /** Inode of the directory, as the client sees it. */
+  /**
+   * The client's version of a file that the command's arguments name, encoded as in
+   * `file-report.ts`. Repeated for each such file.
+   */
+  argumentFile: 16,
+  /** The inode number of the working directory on the local node. */
   directoryInode: 17,
-  /** Grows whenever the agent compares the node's directories again (`src/agent/filesystem/shared-filesystems.ts`). */
-  proof: 19,
-  /** As coherenceMs, but only if the directory is on a network file system at the node. */
+  /**
+   * A sequence number that identifies the shared filesystem check that this command relies on. It
+   * increases whenever the agent rechecks which filesystems the two nodes share. The runner rejects
+   * the command if the remote node's mounts have changed since that check.
+   */
+  mountGeneration: 19,
+  /**
+   * The same timeout as `coherenceMs`, sent in its place to make the barrier conditional. The
+   * runner then applies the barrier only if the working directory is on a network filesystem on the
+   * remote node.
+   */
   coherenceOnNetworkMs: 20,
-  /** The process of `dsh-files mount` whose view of the files the command joins. */
-  view: 21,
-  /** The id of a GPU that is for this command alone; repeated. */
+  /**
+   * With file forwarding, the PID of the `dsh-files mount` process. The command joins the mount
+   * namespace of that process.
+   */
+  namespacePid: 21,
+  /** A GPU lock to acquire (see `formatGpuLock`), repeated. */
   gpu: 22,
-  /** Replaces the caller's variable of the same name; repeated. */
-  ownVariable: 23,
-  /** The most memory in bytes that the command and its children may take together. */
+  /** `NAME=value`, repeated. Replaces the caller's environment variable of the same name. */
+  environmentOverride: 23,
+  /** The memory limit in bytes for the command and its children together. */
   memoryLimit: 25,
-  search: 26,
-  /** The caller's further groups, 4 bytes each. They count only where the caller's files travel. */
+  /**
+   * If set, no program runs. Instead, the runner reports on a directory, so that the agent can tell
+   * whether both nodes share it (`native/runner/directory-check.h`).
+   */
+  directoryCheck: 26,
+  /** The caller's supplementary groups, 4 bytes each. Used only with file forwarding. */
   groups: 27,
-  oneOutput: 28,
-  /** 0 to 19 (`native/runner/priority.h`). If absent, the node decides. */
-  guestNice: 29,
+  mergedOutput: 28,
+  /** The minimum nice value, from 0 to 19. If absent, the remote node decides. */
+  minNice: 29,
 } as const;
 
-/** A bit for each of the descriptors 0, 1 and 2. */
+/** One bit for each of the file descriptors 0, 1 and 2. */
 type DescriptorMask = number;
 
-/** The fields that every way of starting a command supports. */
-export interface PlainCommand {
+/**
+ * The fields that every command has, however it is started. Strings are raw bytes, because they
+ * need not be UTF-8.
+ */
+export interface BaseCommand {
   readonly arguments: readonly Uint8Array[];
-  readonly variables: readonly Uint8Array[];
+  readonly environment: readonly Uint8Array[];
   readonly directory: Uint8Array;
   readonly umask: number;
 }
 
-export interface Command extends PlainCommand {
-  /** -20 to 19; undefined: keep the node's value. */
+/** A command, with the parts of the caller's process state that the runner reproduces. */
+export interface Command extends BaseCommand {
+  /** From -20 to 19. If undefined, the runner's own value is inherited. */
   readonly nice: number | undefined;
   readonly limits: readonly Limit[];
-  /** Descriptors that are a terminal at the client; they share one terminal on the node. */
+  /**
+   * The client's descriptors that are a terminal. They share one pseudoterminal on the remote node.
+   */
   readonly terminals: DescriptorMask;
+  /** The client's descriptors that are closed. */
   readonly closed: DescriptorMask;
-  /** Descriptors that are /dev/null at the client; no stream is sent for them. */
+  /** The client's descriptors that are /dev/null. No stream is sent for them. */
   readonly devNull: DescriptorMask;
-  /** Descriptor 2 is the same file as 1, unless one of them is in a mask above. */
-  readonly oneOutput: boolean;
-  readonly window: Window | undefined;
-  /** The terminal's modes: c_iflag, c_oflag, c_cflag, c_lflag (4 bytes each), c_line, 32 of c_cc. */
+  /**
+   * True if stderr is the same file as stdout, as after `2>&1`. Does not apply if either one is a
+   * terminal, closed or /dev/null.
+   */
+  readonly mergedOutput: boolean;
+  readonly window: WindowSize | undefined;
+  /**
+   * The termios settings: c_iflag, c_oflag, c_cflag, c_lflag (4 bytes each), c_line, and 32 bytes
+   * of c_cc.
+   */
   readonly modes: Uint8Array | undefined;
-  /** 0: no limit. */
+  /** 0 means no time limit. */
   readonly timeoutMs: number;
-  /** The command ends only when no process holds stdout or stderr any more. */
-  readonly keepOutput: boolean;
-  /** Signals that the caller ignores: a bit for each, from signal 1 to 31. */
+  /**
+   * If true, the command counts as finished only once no process has the command's stdout or stderr
+   * open.
+   */
+  readonly waitForEof: boolean;
+  /** The signals that the caller ignores, one bit each for signals 1 to 31. */
   readonly ignoredSignals: number;
-  /** undefined: the command's files are not checked. */
+  /** Undefined if there is no coherence barrier. */
   readonly coherence: Coherence | undefined;
 }
 
 /**
- * The file sync check: files must match on both nodes before the command starts and after it
- * ends.
+ * The settings of the coherence barrier, which waits until both nodes see the same file versions,
+ * before the command starts and after it exits.
  */
 export interface Coherence {
-  /** How long to wait for files to match; 0: no limit. */
+  /** How long to wait for files to match, or 0 for no limit. */
   readonly limitMs: number;
   /**
-   * True: check only if the directory is on a network file system at the node. It is local at
-   * the client.
+   * True if the barrier applies only when the remote node mounts the working directory over the
+   * network. The flag is set if that directory is on a local filesystem on the local node.
    */
   readonly isOnNetworkOnly: boolean;
-  /** Inode of the directory, to notice if another one has taken its name; 0: not known. */
+  /**
+   * The inode number of the working directory, which lets the runner detect that the directory was
+   * replaced. 0 if unknown.
+   */
   readonly directoryInode: number;
-  /** Encoded file reports. */
-  readonly knownFiles: readonly Uint8Array[];
+  /** The client's version of each file that the arguments name, encoded as in `file-report.ts`. */
+  readonly argumentFiles: readonly Uint8Array[];
 }
 
-/** A resource limit, with Linux's number of the resource. Infinity: unlimited. */
+/** A resource limit as in getrlimit(2), with Linux's resource number. Infinity means unlimited. */
 export interface Limit {
   readonly resource: number;
   readonly soft: number;
   readonly hard: number;
 }
 
-interface Window {
+interface WindowSize {
   readonly rows: number;
   readonly columns: number;
   readonly widthPixels: number;
   readonly heightPixels: number;
 }
 
-/** The fields of a command without special requirements. */
-export const nothingSpecial: Omit<Command, keyof PlainCommand> = {
+/** Default values for the fields that `Command` adds to `BaseCommand`. */
+export const commandDefaults: Omit<Command, keyof BaseCommand> = {
   nice: undefined,
   limits: [],
   terminals: 0,
   closed: 0,
   devNull: 0,
-  oneOutput: false,
+  mergedOutput: false,
   window: undefined,
   modes: undefined,
   timeoutMs: 0,
-  keepOutput: false,
+  waitForEof: false,
   ignoredSignals: 0,
   coherence: undefined,
 };
 
+/** The size of encoded termios settings (see `Command.modes`). */
 export const MODES_BYTES = 49;
 
+/** Encodes a command as the payload of START. */
 export function encodeCommand(command: Command): Uint8Array {
   const { nice, window, modes, coherence } = command;
   return encodeFields([
     ...command.arguments.map((argument) => [commandTags.argument, argument] as const),
-    ...command.variables.map((variable) => [commandTags.variable, variable] as const),
+    ...command.environment.map((variable) => [commandTags.environment, variable] as const),
     [commandTags.directory, command.directory],
     [commandTags.umask, command.umask],
     [commandTags.nice, nice === undefined ? undefined : nice + 20],
@@ -154,16 +203,20 @@ export function encodeCommand(command: Command): Uint8Array {
     [commandTags.terminals, command.terminals || undefined],
     [commandTags.closed, command.closed || undefined],
     [commandTags.devNull, command.devNull || undefined],
-    [commandTags.oneOutput, command.oneOutput ? 1 : undefined],
+    [commandTags.mergedOutput, command.mergedOutput ? 1 : undefined],
     [commandTags.window, window && encodeWindow(window)],
     [commandTags.modes, modes],
     [commandTags.timeoutMs, command.timeoutMs || undefined],
-    [commandTags.keepOutput, command.keepOutput ? 1 : undefined],
+    [commandTags.waitForEof, command.waitForEof ? 1 : undefined],
     [commandTags.ignoredSignals, command.ignoredSignals || undefined],
     ...(coherence ? coherenceFields(coherence) : []),
   ]);
 }
 
+/**
+ * Decodes the payload of START. Fails if the field list is malformed, there are no arguments, or
+ * the directory is not absolute.
+ */
 export function decodeCommand(bytes: Uint8Array): Result<Command> {
   const fields = readFields(bytes);
   if (!fields.ok) return fields;
@@ -173,7 +226,7 @@ export function decodeCommand(bytes: Uint8Array): Result<Command> {
   const modes = all(commandTags.modes)[0];
   const command: Command = {
     arguments: all(commandTags.argument),
-    variables: all(commandTags.variable),
+    environment: all(commandTags.environment),
     directory: all(commandTags.directory)[0] ?? new Uint8Array(0),
     umask: number(commandTags.umask) ?? 0o022,
     nice: nice === undefined ? undefined : nice - 20,
@@ -181,11 +234,11 @@ export function decodeCommand(bytes: Uint8Array): Result<Command> {
     terminals: number(commandTags.terminals) ?? 0,
     closed: number(commandTags.closed) ?? 0,
     devNull: number(commandTags.devNull) ?? 0,
-    oneOutput: number(commandTags.oneOutput) === 1,
+    mergedOutput: number(commandTags.mergedOutput) === 1,
     window: window && decodeWindow(window),
     modes: modes?.byteLength === MODES_BYTES ? modes : undefined,
     timeoutMs: number(commandTags.timeoutMs) ?? 0,
-    keepOutput: number(commandTags.keepOutput) === 1,
+    waitForEof: number(commandTags.waitForEof) === 1,
     ignoredSignals: number(commandTags.ignoredSignals) ?? 0,
     coherence: readCoherence(fields.value),
   };
@@ -196,19 +249,22 @@ export function decodeCommand(bytes: Uint8Array): Result<Command> {
   return { ok: true, value: command };
 }
 
-/** The first arguments of an encoded command, until their length reaches `bytesMax`, for display. */
+/**
+ * Returns the leading arguments of an encoded command for display, stopping once their total length
+ * reaches `bytesMax`.
+ */
 export function peekArguments(bytes: Uint8Array, bytesMax: number): Uint8Array[] {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  const words: Uint8Array[] = [];
+  const argv: Uint8Array[] = [];
   let length = 0;
   for (let at = 0; length < bytesMax && at + FIELD_HEADER_BYTES <= bytes.byteLength; ) {
     const start = at + FIELD_HEADER_BYTES;
     at = start + view.getUint32(at + 2);
     if (view.getUint16(start - FIELD_HEADER_BYTES) !== commandTags.argument) break;
-    words.push(bytes.subarray(start, at));
+    argv.push(bytes.subarray(start, at));
     length += at - start;
   }
-  return words;
+  return argv;
 }
 
 const SLASH = 0x2f;
@@ -216,11 +272,11 @@ const LIMIT_BYTES = 18;
 const UNLIMITED = 2n ** 64n - 1n;
 
 function coherenceFields(coherence: Coherence): Field[] {
-  const { isOnNetworkOnly, limitMs, directoryInode, knownFiles } = coherence;
+  const { isOnNetworkOnly, limitMs, directoryInode, argumentFiles } = coherence;
   return [
     [isOnNetworkOnly ? commandTags.coherenceOnNetworkMs : commandTags.coherenceMs, limitMs],
     [commandTags.directoryInode, directoryInode],
-    ...knownFiles.map((file) => [commandTags.knownFile, file] as const),
+    ...argumentFiles.map((file) => [commandTags.argumentFile, file] as const),
   ];
 }
 
@@ -232,7 +288,7 @@ function readCoherence({ all, number }: FieldReader): Coherence | undefined {
     limitMs: limitMs ?? onNetworkMs!,
     isOnNetworkOnly: limitMs === undefined,
     directoryInode: number(commandTags.directoryInode) ?? 0,
-    knownFiles: all(commandTags.knownFile),
+    argumentFiles: all(commandTags.argumentFile),
   };
 }
 
@@ -247,7 +303,7 @@ function encodeLimit({ resource, soft, hard }: Limit): Uint8Array {
 function decodeLimit(bytes: Uint8Array): Limit[] {
   if (bytes.byteLength !== LIMIT_BYTES) return [];
   const view = new DataView(bytes.buffer, bytes.byteOffset);
-  // A number too large to be exact is beyond any real limit.
+  // A number too large to represent exactly is beyond any real limit.
   const [soft, hard] = [2, 10].map((at) => {
     const value = Number(view.getBigUint64(at));
     return Number.isSafeInteger(value) ? value : Infinity;
@@ -255,12 +311,12 @@ function decodeLimit(bytes: Uint8Array): Limit[] {
   return [{ resource: bytes[0]!, soft: soft!, hard: hard! }];
 }
 
-function encodeWindow({ rows, columns, widthPixels, heightPixels }: Window): Uint8Array {
+function encodeWindow({ rows, columns, widthPixels, heightPixels }: WindowSize): Uint8Array {
   const values = [rows, columns, widthPixels, heightPixels];
   return new Uint8Array(values.flatMap((value) => [value >> 8, value]));
 }
 
-function decodeWindow(bytes: Uint8Array): Window | undefined {
+function decodeWindow(bytes: Uint8Array): WindowSize | undefined {
   if (bytes.byteLength !== 8) return undefined;
   const view = new DataView(bytes.buffer, bytes.byteOffset);
   const [rows, columns, widthPixels, heightPixels] = [0, 2, 4, 6].map((at) => view.getUint16(at));

@@ -1,48 +1,75 @@
-/** A job's resource request and node constraints, and the limits of its label. */
+/**
+ * Defines a job's constraints: its allowed nodes and its resource request. Also defines the size
+ * limits of a job's _label_: the user name and command line that `dshctl jobs` shows for the job.
+ */
 import * as v from 'valibot';
 import { type Infer, unsigned } from '../schema.ts';
 import { GPUS_MAX } from './gpu-list.ts';
 
-export type Wishes = Infer<typeof wishesSchema>;
-export type WaitWishes = Infer<typeof waitSchema>;
+/** The conditions that a node must meet to run a job. */
+export type JobConstraints = Infer<typeof constraintsSchema>;
+/**
+ * The `wait` field of a job that may be queued. It holds both the job's GPU request and how long
+ * the job may stay pending.
+ */
+export type QueueOptions = Infer<typeof queueOptionsSchema>;
 
-/** The least that a packet can state. Jobs without weight could fill a node's memory unseen. */
+/**
+ * The smallest CPU request that a packet can encode. A request for 0 CPUs is not allowed, because
+ * jobs that add no load could fill a node's memory unnoticed.
+ */
 export const CPUS_MIN = 0.125;
+/** The largest CPU request. */
 export const CPUS_MAX = 4096;
-const NAMES_MAX = 4096;
+const NODE_NAMES_MAX = 4096;
 
+/** The schema of a CPU request, which may be fractional. */
 export const cpusSchema = v.pipe(v.number(), v.minValue(CPUS_MIN), v.maxValue(CPUS_MAX));
-const nodeNames = v.pipe(v.array(v.string()), v.maxLength(NAMES_MAX));
+const nodeNames = v.pipe(v.array(v.string()), v.maxLength(NODE_NAMES_MAX));
 
-const waitSchema = v.object({
+const queueOptionsSchema = v.object({
   gpus: v.pipe(unsigned, v.maxValue(GPUS_MAX)),
   gpuMemoryBytes: v.pipe(unsigned, v.description('Memory that each GPU must have.')),
-  isPart: v.exactOptional(
-    v.pipe(v.literal(true), v.description('The job reserves only that memory, on a shared GPU.')),
+  isFractional: v.exactOptional(
+    v.pipe(v.literal(true), v.description('The job shares a GPU and reserves gpuMemoryBytes.')),
   ),
-  limitMs: v.exactOptional(v.pipe(unsigned, v.description('Timeout; missing if there is none.'))),
+  limitMs: v.exactOptional(
+    v.pipe(unsigned, v.description('Longest time to stay pending; missing if unlimited.')),
+  ),
   waitedMs: v.pipe(unsigned, v.description('Time already spent pending in earlier attempts.')),
 });
 
-export const wishesSchema = v.pipe(
+/** The schema of `JobConstraints`. */
+export const constraintsSchema = v.pipe(
   v.object({
     only: v.pipe(nodeNames, v.description('Use only these nodes; empty means all.')),
     exclude: nodeNames,
     cpus: v.pipe(cpusSchema, v.description('CPUs that the job needs.')),
     memoryBytes: v.pipe(unsigned, v.description('Memory that the job needs.')),
-    isHeld: v.exactOptional(
+    hasDedicatedCpus: v.exactOptional(
       v.pipe(v.literal(true), v.description('The CPUs stay reserved even while the job is idle.')),
     ),
     wait: v.exactOptional(
-      v.pipe(waitSchema, v.description('Present if the job waits until its resources are free.')),
+      v.pipe(
+        queueOptionsSchema,
+        v.description('Present if the job may be queued. Also holds its GPU request.'),
+      ),
     ),
   }),
-  v.metadata({ ref: 'Wishes' }),
+  v.metadata({ ref: 'JobConstraints' }),
 );
 
-/** The request of a client that only looks for the best node. */
-export const noWishes: Wishes = { only: [], exclude: [], cpus: 1, memoryBytes: 0 };
+/** One CPU on any node. Used to rank nodes when there is no particular job. */
+export const defaultConstraints: JobConstraints = {
+  only: [],
+  exclude: [],
+  cpus: 1,
+  memoryBytes: 0,
+};
 
+/** The maximum length of the user name in a job's label. Longer values are truncated. */
 export const LABEL_USER_MAX = 32;
+/** The maximum length of the command line in a job's label. */
 export const LABEL_COMMAND_MAX = 120;
+/** The maximum length of a job's outcome, such as an exit status or `timed out`. */
 export const LABEL_OUTCOME_MAX = 24;

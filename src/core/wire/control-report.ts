@@ -1,44 +1,64 @@
-/** What the daemon reports on its Unix socket and over HTTP: jobs, decisions, counters, settings. */
+/**
+ * The schemas of what the daemon reports on its control socket and over HTTP: jobs, decisions,
+ * counters and settings.
+ */
 import * as v from 'valibot';
 import { type Infer, nonNegative, unsigned } from '../schema.ts';
 import { costSchema, costTermsSchema } from './control.ts';
 import { refusalKinds } from './packet.ts';
-import { wishesSchema } from './constraints.ts';
+import { constraintsSchema } from './constraints.ts';
 
+/** A pending, running or recently finished job. */
 export type JobReport = Infer<typeof jobReportSchema>;
+/** The record of how a job's node was chosen. */
 export type DecisionReport = Infer<typeof decisionSchema>;
+/** The nodes that a placement excluded for the same reason. */
 export type ExcludedNodes = Infer<typeof excludedNodesSchema>;
+/**
+ * A node on a placement's shortlist (the few nodes among which the final choice was made), with its
+ * metrics at that time.
+ */
 export type ShortlistedNode = Infer<typeof shortlistedNodeSchema>;
-/** Mutable, because the daemon counts in place. */
+/**
+ * Packet and placement counts since the daemon started. Mutable, because the daemon increments them
+ * in place.
+ */
 export type Counters = v.InferOutput<typeof countersSchema>;
-export type About = Infer<typeof aboutSchema>;
+/** A daemon's version and settings. */
+export type DaemonInfo = Infer<typeof daemonInfoSchema>;
 
-/** Times are relative, so that clocks need not agree. */
+/** The schema of `JobReport`. Times are relative, so that clocks need not agree. */
 export const jobReportSchema = v.pipe(
   v.object({
-    job: v.pipe(unsigned, v.description('ID of the job at this daemon, from 1.')),
-    node: v.pipe(v.string(), v.description('The node that got the job; empty while pending.')),
+    job: v.pipe(unsigned, v.description('Job ID. Each daemon numbers its jobs from 1.')),
+    node: v.pipe(v.string(), v.description('The node that runs the job; empty while pending.')),
     user: v.pipe(v.string(), v.description('User name as dsh reports it; empty if hidden.')),
     command: v.pipe(v.string(), v.description('Start of the command line; empty if hidden.')),
-    callerPid: v.optional(v.pipe(unsigned, v.description('Process ID of dsh on this node.'))),
+    clientPid: v.optional(
+      v.pipe(unsigned, v.description('Process ID of dsh on the submitting node.')),
+    ),
     detached: v.optional(v.pipe(v.string(), v.description('ID of a detached job, such as d3.'))),
     isDismissed: v.exactOptional(
       v.pipe(v.boolean(), v.description('Set by dshctl: the user killed or reran the job.')),
     ),
     cpus: v.pipe(nonNegative, v.description('CPUs reserved for the job.')),
-    placedSecondsAgo: v.pipe(nonNegative, v.description('Time since it was placed or queued.')),
-    startedSecondsAgo: v.exactOptional(v.pipe(nonNegative, v.description('Time since its start.'))),
-    endedSecondsAgo: v.exactOptional(v.pipe(nonNegative, v.description('Time since its end.'))),
+    placedSecondsAgo: v.pipe(nonNegative, v.description('Time since placement or queueing.')),
+    startedSecondsAgo: v.exactOptional(
+      v.pipe(nonNegative, v.description('Time since the job started.')),
+    ),
+    finishedSecondsAgo: v.exactOptional(
+      v.pipe(nonNegative, v.description('Time since the job finished.')),
+    ),
     outcome: v.exactOptional(
       v.pipe(
         v.string(),
         v.description(
-          'Exit status, name of a signal, lost, not started, timed out or cancelled. ' +
-            'Missing if the command replaced its dsh, or if that dsh was killed.',
+          'An exit status, a signal name, "lost", "not started", "timed out" or "canceled". ' +
+            'Missing if dsh was killed, or replaced itself with the command (exec).',
         ),
       ),
     ),
-    pid: v.exactOptional(v.pipe(unsigned, v.description('Process ID, if the node is remote.'))),
+    pid: v.exactOptional(v.pipe(unsigned, v.description('Process ID of a remote command.'))),
   }),
   v.description('A pending, running or recent job that this daemon placed.'),
   v.metadata({ ref: 'JobReport' }),
@@ -54,42 +74,50 @@ const shortlistedNodeSchema = v.pipe(
   v.object({
     node: v.string(),
     source: v.pipe(
-      v.picklist(['self', 'answer', 'table', 'unanswered']),
+      v.picklist(['self', 'probe', 'table', 'timeout']),
       v.description(
-        'Source of its metrics. self: this node. answer: it responded to a probe. ' +
-          'table: last known. unanswered: last known, because the probe timed out.',
+        'Source of the metrics. self: measured locally. probe: queried for this placement. ' +
+          'table: the last load report. timeout: the last load report, because the query timed out.',
       ),
     ),
-    answerMs: v.exactOptional(v.pipe(nonNegative, v.description('Latency of the probe.'))),
+    latencyMs: v.exactOptional(v.pipe(nonNegative, v.description('Latency of the probe.'))),
     ageSeconds: v.pipe(nonNegative, v.description('Age of its metrics.')),
     load: nonNegative,
     cpus: nonNegative,
     freeBytes: v.number(),
     cost: costSchema,
     terms: costTermsSchema,
-    note: v.pipe(v.string(), v.description('Why it was unusable or came last; otherwise empty.')),
+    note: v.pipe(
+      v.string(),
+      v.description('Why it was excluded or was only a last resort. May be empty.'),
+    ),
   }),
-  v.description('A candidate, with its metrics at the time of the decision.'),
+  v.description('A shortlisted node, with its metrics at the time of the decision.'),
   v.metadata({ ref: 'ShortlistedNode' }),
 );
 
+/** The schema of `DecisionReport`. */
 export const decisionSchema = v.pipe(
   v.object({
     job: unsigned,
-    node: v.pipe(v.string(), v.description('The node that got the job.')),
+    node: v.pipe(v.string(), v.description('The chosen node.')),
     policy: v.pipe(v.string(), v.description('The policy that made the decision.')),
-    wishes: wishesSchema,
+    constraints: constraintsSchema,
     secondsAgo: v.pipe(nonNegative, v.description('Time since the decision.')),
     usable: v.pipe(unsigned, v.description('Number of nodes that could be chosen.')),
-    looked: v.pipe(unsigned, v.description('Number of nodes checked.')),
+    evaluated: v.pipe(unsigned, v.description('Number of nodes evaluated.')),
     excluded: v.array(excludedNodesSchema),
-    shortlist: v.pipe(v.array(shortlistedNodeSchema), v.description('Candidates, best first.')),
+    shortlist: v.pipe(
+      v.array(shortlistedNodeSchema),
+      v.description('Shortlisted nodes, best first.'),
+    ),
     reason: v.pipe(v.string(), v.description('Why this node was chosen, in one phrase.')),
   }),
   v.description('How a node was chosen.'),
   v.metadata({ ref: 'Decision' }),
 );
 
+/** The schema of `Counters`. */
 export const countersSchema = v.object({
   packetsSent: unsigned,
   packetsReceived: unsigned,
@@ -101,31 +129,38 @@ export const countersSchema = v.object({
     v.description('Refused packets by reason.'),
   ),
   placements: unsigned,
-  refusals: v.pipe(unsigned, v.description('Requests that got no node.')),
+  refusals: v.pipe(unsigned, v.description('Placement requests that were refused.')),
+  /** The number of probes (queries for a node's current load) that timed out. */
   probesMissed: unsigned,
 });
 
-/** A daemon's settings. They contain no secrets. */
-export const aboutSchema = v.object({
+/** The schema of `DaemonInfo`. None of its fields is secret. */
+export const daemonInfoSchema = v.object({
   version: v.string(),
   /** The daemon's own node. */
   node: v.string(),
   pid: unsigned,
   uid: unsigned,
-  /** The given path or the default one; the file may be missing. */
+  /** The configured or default path of the cluster file. The file might not exist. */
   clusterFile: v.string(),
   keyFile: v.string(),
   /**
-   * The first key authenticates outgoing packets. `print` is the first 8 hexadecimal digits of the
-   * secret's SHA-256, to compare keys between nodes.
+   * The cluster keys. The first one authenticates outgoing packets. `fingerprint` is the first 8
+   * hexadecimal digits of the key's SHA-256, for comparing keys between nodes.
    */
-  keys: v.array(v.object({ id: unsigned, print: v.string() })),
-  /** `loopback`: there is no key, so the daemon only talks to peers on loopback addresses. */
+  keys: v.array(v.object({ id: unsigned, fingerprint: v.string() })),
+  /**
+   * Which peers the daemon trusts. `key`: peers that have the cluster key. `none`: authentication
+   * is off, so no peer needs a key. `loopback`: there is no key, so the daemon only talks to peers
+   * on loopback addresses.
+   */
   trust: v.picklist(['key', 'none', 'loopback']),
   clusterName: v.string(),
   udpPort: unsigned,
+  /** The TCP port that lists all nodes. */
   statusPort: unsigned,
+  /** The TCP port that reports the best node. */
   bestPort: unsigned,
-  /** `null`: TCP on loopback, UDP on all addresses. */
+  /** The listen address. `null` means TCP on loopback and UDP on all addresses. */
   listen: v.nullable(v.string()),
 });

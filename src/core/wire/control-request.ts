@@ -1,4 +1,7 @@
-/** The requests of the control protocol (`control.ts`), which any local user can send. */
+/**
+ * Validates the requests of the control protocol (`control.ts`). Any local user can send them, so
+ * they are untrusted.
+ */
 import * as v from 'valibot';
 import { type Infer, parseJson, unsigned, validate } from '../schema.ts';
 import { cleanText } from '../text/clean-text.ts';
@@ -7,53 +10,65 @@ import {
   LABEL_COMMAND_MAX,
   LABEL_OUTCOME_MAX,
   LABEL_USER_MAX,
-  type Wishes,
-  wishesSchema,
+  type JobConstraints,
+  constraintsSchema,
 } from './constraints.ts';
 
+/** A valid request, or the reason why it was rejected. */
 export type DecodedRequest =
   | { readonly ok: true; readonly request: ControlRequest }
   | { readonly ok: false; readonly reason: string; readonly id?: number };
 
-/** Decodes one line. A failure has the request's `id`, if that is valid, so that it can be answered. */
+/**
+ * Decodes one request line. If the request is rejected but has a valid `id`, the result includes
+ * that `id`, so that the error response can refer to the request.
+ */
 export function decodeControlRequest(line: string): DecodedRequest {
   const value = parseJson(line);
   if (value === undefined) return { ok: false, reason: 'not a line of JSON' };
   const result = validate(requestSchema, value);
   if (result.ok) return { ok: true, request: result.value };
   const reason = `malformed request: ${result.reason}`;
-  return v.is(withId, value) ? { ok: false, reason, id: value.id } : { ok: false, reason };
+  return v.is(objectWithId, value) ? { ok: false, reason, id: value.id } : { ok: false, reason };
 }
 
+/** A request from a client to the daemon. */
 export type ControlRequest =
   | Infer<typeof requestSchema>
-  /** Internal: dshd makes this request for its port 8282, and the socket does not accept it. */
-  | { readonly op: 'best'; readonly id: number; readonly wishes: Wishes };
+  /**
+   * Internal: dshd creates this request when someone asks for the best node on TCP port 8282. The
+   * control socket does not accept it.
+   */
+  | { readonly op: 'best'; readonly id: number; readonly constraints: JobConstraints };
 
 /**
- * Who started a job and what it runs, for display. The client's claim is not verified, so no
- * decision may depend on it.
+ * Who started a job and what it runs, for display. The client supplies these values and nothing
+ * verifies them, so no decision may depend on them.
  */
 export type JobLabel = Infer<typeof labelSchema>;
 
+/** A request ID. The client chooses it, and the response repeats it. */
 const id = unsigned;
 const job = unsigned;
-const withId = v.object({ id });
+const objectWithId = v.object({ id });
 
 /** Linux process IDs go up to 2^22. */
 const pid = ignoreIfInvalid(v.pipe(unsigned, v.minValue(1), v.maxValue(2 ** 22)));
 
 const labelSchema = v.object({
   user: v.fallback(displayText(LABEL_USER_MAX), ''),
-  /** The command line, or the part that its user wants to show; may be empty. */
+  /** The command line, or as much of it as the job's owner chooses to show. May be empty. */
   command: v.fallback(displayText(LABEL_COMMAND_MAX), ''),
-  /** The job's `dsh` on the daemon's node, which may have become the command. */
-  callerPid: pid,
+  /**
+   * The process ID of the job's client, which runs on the same node as the daemon. The client may
+   * since have replaced itself with the command (exec).
+   */
+  clientPid: pid,
   /** The ID of a detached job, such as `d3`. */
   detached: ignoreIfInvalid(displayText(LABEL_USER_MAX)),
 });
 
-/** `v.object` takes an array for an object without fields. */
+/** Rejects arrays explicitly, because `v.object` accepts one as an object without fields. */
 const label = ignoreIfInvalid(
   v.pipe(
     v.unknown(),
@@ -62,38 +77,45 @@ const label = ignoreIfInvalid(
   ),
 );
 
-/** The options are tried in order, so the requests that every job makes come first. */
+/** The variants are tried in order, so the requests that every job makes come first. */
 const requestSchema = v.variant('op', [
   v.object({
     op: v.literal('place'),
     id,
-    wishes: v.pipe(wishesSchema, v.transform(dropInapplicableFlags)),
+    constraints: v.pipe(constraintsSchema, v.transform(dropInapplicableFractionalFlag)),
     label,
   }),
-  /** `outcome` is as in `JobReport`. `pid` is given if the start was not reported. */
+  /** `outcome` is as in `JobReport`. `pid` is present if the client sent no `started` request. */
   v.object({
-    op: v.literal('ended'),
+    op: v.literal('finished'),
     job,
     outcome: ignoreIfInvalid(v.pipe(displayText(LABEL_OUTCOME_MAX), v.nonEmpty())),
     pid,
   }),
   /** `pid` is the command's process ID on its node. */
   v.object({ op: v.literal('started'), job, pid }),
-  /** The job did not start because its node is unreachable. The client avoids that node for a while. */
+  /**
+   * The job did not start because its node is unreachable. For a while, the daemon avoids that node
+   * when it places jobs that were requested over the same control connection.
+   */
   v.object({ op: v.literal('unreachable'), job }),
-  /** Registers a job that started before the daemon did. The response is `placed`, with a new job ID. */
+  /**
+   * Registers a job that is already running, after the daemon has restarted. The response is
+   * `placed`, with a new job ID. This is unrelated to `dshctl resume`, which sends `undrain`.
+   */
   v.object({
     op: v.literal('resume'),
     id,
     node: v.string(),
     cpus: cpusSchema,
     memoryBytes: unsigned,
-    isHeld: v.exactOptional(v.literal(true)),
+    hasDedicatedCpus: v.exactOptional(v.literal(true)),
+    /** How long the job has been running. */
     runMs: unsigned,
     pid,
     label,
   }),
-  /** How the node of a job was chosen; only for recent jobs that this daemon placed. */
+  /** Asks how the node was chosen for a job that this daemon placed recently. */
   v.object({ op: v.literal('explain'), id, job }),
   v.object({ op: v.literal('nodes'), id }),
   v.object({ op: v.literal('jobs'), id }),
@@ -103,12 +125,15 @@ const requestSchema = v.variant('op', [
   v.object({ op: v.literal('undrain'), id }),
 ]);
 
-/** Makes a field optional and discards an invalid value. A job must not fail over what is only displayed. */
+/**
+ * Makes a field optional and discards an invalid value. A job must not fail because of a
+ * display-only field.
+ */
 function ignoreIfInvalid<Schema extends v.GenericSchema>(schema: Schema) {
   return v.fallback(v.optional(schema), () => undefined);
 }
 
-/** A string that is truncated and stripped of control characters. */
+/** Returns a schema for a string that is truncated and stripped of control characters. */
 function displayText(charactersMax: number) {
   return v.pipe(
     v.string(),
@@ -116,8 +141,10 @@ function displayText(charactersMax: number) {
   );
 }
 
-/** Only a single GPU can be shared. */
-function dropInapplicableFlags(wishes: v.InferOutput<typeof wishesSchema>): Wishes {
-  if (wishes.wait?.gpus !== 1) delete wishes.wait?.isPart;
-  return wishes;
+/** Drops `isFractional` unless the job requests exactly one GPU. */
+function dropInapplicableFractionalFlag(
+  constraints: v.InferOutput<typeof constraintsSchema>,
+): JobConstraints {
+  if (constraints.wait?.gpus !== 1) delete constraints.wait?.isFractional;
+  return constraints;
 }

@@ -1,56 +1,72 @@
 /**
- * The protocol on the daemon's Unix socket: one JSON object a line, in both directions.
+ * The control protocol on the daemon's Unix socket: one JSON object per line, in both directions.
  *
- * Each request (`control-request.ts`) has an `op`. `started`, `ended` and `unreachable` get no answer. The others carry
- * an `id` and get one line with the same `id`, in any order. `place` may get `waiting` lines first. A malformed line gets an `error`.
- * When a connection closes, its unfinished jobs end: the connection is the lease of its jobs.
+ * Every request (`control-request.ts`) has an `op`. The requests `started`, `finished` and
+ * `unreachable` get no response. Every other request carries an `id` and gets one response with the
+ * same `id`. Responses may arrive in any order. A `place` request may get `pending` responses
+ * before its final one. A malformed line gets an `error` response. Closing the connection releases
+ * all jobs that were placed through it.
  *
- * There are two sockets. Every user of this host may use SOCKET. SOCKET.admin also accepts
- * `drain` and `undrain`; only root and the daemon's own user can open it.
+ * There are two sockets. Any local user may connect to the control socket. The administrator's
+ * socket has the same path plus `.admin`. Only root and the user that the daemon runs as can open
+ * that socket, which additionally accepts `drain` and `undrain`.
  */
 import * as v from 'valibot';
 import { gpuSchema, grantedGpuSchema } from '../gpus.ts';
 import { type Infer, nonNegative, parseJson, unsigned } from '../schema.ts';
-import type { About, Counters, DecisionReport, JobReport } from './control-report.ts';
+import type { DaemonInfo, Counters, DecisionReport, JobReport } from './control-report.ts';
 import type { ControlRequest } from './control-request.ts';
 
+/** The maximum length of a request line. */
 export const CONTROL_REQUEST_BYTES_MAX = 65_536;
-/** Enough for a list of more nodes than a cluster file may have. */
+/**
+ * The maximum length of a response line. It is enough for the node list of the largest allowed
+ * cluster.
+ */
 export const CONTROL_REPLY_BYTES_MAX = 16 * 1024 * 1024;
 
-/** The suffix of the administrator's socket. */
+/** The suffix that turns the control socket's path into that of the administrator's socket. */
 export const ADMIN_SUFFIX = '.admin';
 
-/** Operations for root and the daemon's own user only. */
+/** The operations that only the administrator's socket accepts. */
 export const administratorOps: readonly ControlRequest['op'][] = ['drain', 'undrain'];
 
-/** Decodes a line that the daemon sent. Returns undefined if it is not a valid reply. */
+/** Decodes a line that the daemon sent. Returns undefined if it is not a valid response. */
 export function decodeControlReply(line: string): ControlReply | undefined {
   const result = v.safeParse(replySchema, parseJson(line), { abortEarly: true });
   return result.success ? result.output : undefined;
 }
 
+/** A response from the daemon to a client. */
 export type ControlReply = Infer<typeof replySchema>;
 /** Where a job was placed. */
 export type Placement = Omit<Extract<ControlReply, { op: 'placed' }>, 'op' | 'id'>;
-/** One row of the ranked table; also one line of the status port. */
-export type NodeView = Infer<typeof nodeViewSchema>;
-export type NodeViewState = NodeView['state'];
-export type Route = NonNullable<NodeView['route']>;
+/**
+ * A node's metrics and cost: one row of the ranked node list, or one line of the text that dshd
+ * serves over TCP (`status-line.ts`).
+ */
+export type NodeStatus = Infer<typeof nodeStatusSchema>;
+/** Whether a node can take jobs. */
+export type NodeState = NodeStatus['state'];
+/** How packets reach a peer: by UDP, through an ssh tunnel, or not at all. */
+export type Route = NonNullable<NodeStatus['route']>;
 
 const id = unsigned;
 
-/** A destination becomes an argument of ssh, which must never take it for an option. */
+/** A destination becomes an argument of ssh, so it must never look like an option. */
 const destination = v.pipe(v.string(), v.regex(/^[^-]/));
-const withDestination = v.object({ destination });
-const report = v.object({});
+const objectWithDestination = v.object({ destination });
+const anyObject = v.object({});
 
 /**
- * Reports are passed on unchanged, because the daemon is trusted: it decides anyway where ssh sends
- * a command. So a newer daemon can add fields and states, and the agent needs no report schemas.
+ * Accepts any object, so that the reports of `control-report.ts` pass through unvalidated. This is
+ * safe, because clients already trust the daemon to decide which node runs a command. Skipping
+ * validation lets a newer daemon add fields and states, and saves the agent from loading the report
+ * schemas.
  */
-const isReport = (input: unknown): boolean => v.is(report, input);
-const nodeReport = v.custom<NodeView>((input) => v.is(withDestination, input));
+const isObject = (input: unknown): boolean => v.is(anyObject, input);
+/** Accepts a `NodeStatus` after validating only its ssh destination. */
+const uncheckedNodeStatus = v.custom<NodeStatus>((input) => v.is(objectWithDestination, input));
 
 const replySchema = v.variant('op', [
   v.object({
@@ -59,62 +75,67 @@ const replySchema = v.variant('op', [
     job: unsigned,
     node: v.string(),
     destination,
-    /** The chosen node is the daemon's own. */
-    here: v.boolean(),
-    /** The node's `nice=` in the cluster file. */
+    /** True if the chosen node is the daemon's own. */
+    isLocal: v.boolean(),
+    /** The node's `nice=` attribute in the cluster file. */
     nice: v.exactOptional(unsigned),
     /** The only GPUs that the job may use. */
     gpus: v.exactOptional(v.array(grantedGpuSchema)),
   }),
   /**
-   * The request is pending; `placed` or `refused` follows with the same id. It is repeated when the
-   * reason changes. `ended` with this job withdraws the request.
+   * The job is pending, and `placed` or `refused` will follow with the same `id`. The daemon
+   * repeats this response whenever the reason changes. The client can withdraw the job by sending
+   * `finished`.
    */
-  v.object({ op: v.literal('waiting'), id, job: unsigned, reason: v.string() }),
+  v.object({ op: v.literal('pending'), id, job: unsigned, reason: v.string() }),
   v.object({ op: v.literal('refused'), id, reason: v.string() }),
-  v.object({ op: v.literal('best'), id, node: nodeReport }),
-  v.object({ op: v.literal('nodes'), id, nodes: v.array(nodeReport) }),
-  v.object({ op: v.literal('explained'), id, decision: v.custom<DecisionReport>(isReport) }),
-  v.object({ op: v.literal('counters'), id, counters: v.custom<Counters>(isReport) }),
-  v.object({ op: v.literal('jobs'), id, jobs: v.array(v.custom<JobReport>(isReport)) }),
-  v.object({ op: v.literal('about'), id, about: v.custom<About>(isReport) }),
+  v.object({ op: v.literal('best'), id, node: uncheckedNodeStatus }),
+  v.object({ op: v.literal('nodes'), id, nodes: v.array(uncheckedNodeStatus) }),
+  v.object({ op: v.literal('explained'), id, decision: v.custom<DecisionReport>(isObject) }),
+  v.object({ op: v.literal('counters'), id, counters: v.custom<Counters>(isObject) }),
+  v.object({ op: v.literal('jobs'), id, jobs: v.array(v.custom<JobReport>(isObject)) }),
+  v.object({ op: v.literal('about'), id, about: v.custom<DaemonInfo>(isObject) }),
   v.object({ op: v.literal('done'), id }),
-  /** Has the request's `id`, if that was valid. */
+  /** Includes the request's `id` if that was valid. */
   v.object({ op: v.literal('error'), id: v.exactOptional(id), reason: v.string() }),
 ]);
 
-export const nodeViewStates = [
+/** All values of `NodeState`. */
+export const nodeStates = [
   'ok',
   'low-memory',
   'draining',
-  'silent',
+  'down',
   'unknown',
   'unreachable',
 ] as const;
 
+/** The schema of a node's cost under the current policy. */
 export const costSchema = v.pipe(
   v.nullable(v.number()),
   v.description('Cost of one more job; null if the node cannot be chosen.'),
 );
 
+/** The schema of a cost's breakdown into named terms. */
 export const costTermsSchema = v.pipe(
   v.record(v.string(), v.number()),
   v.description('Terms of the cost, named by the policy.'),
 );
 
-export const nodeViewSchema = v.pipe(
+/** The schema of `NodeStatus`. */
+export const nodeStatusSchema = v.pipe(
   v.object({
-    name: v.pipe(v.string(), v.description('Its name in the cluster file.')),
+    name: v.pipe(v.string(), v.description('Name in the cluster file.')),
     state: v.pipe(
-      v.picklist(nodeViewStates),
+      v.picklist(nodeStates),
       v.description(
-        'low-memory, draining: chosen only if there is no other node. silent: its metrics are ' +
-          'too old. unknown: it has not reported. unreachable: the remote shell could not connect.',
+        'low-memory, draining: chosen only as a last resort. down: its load report is too old. ' +
+          'unknown: no load report. unreachable: the remote shell could not connect.',
       ),
     ),
-    destination: v.pipe(v.string(), v.description('Its ssh destination.')),
-    load: v.pipe(nonNegative, v.description('Runnable processes, with jobs about to start.')),
-    loadavg: v.pipe(nonNegative, v.description('One-minute load average, with reservations.')),
+    destination: v.pipe(v.string(), v.description('The ssh destination.')),
+    load: v.pipe(nonNegative, v.description('Runnable processes, plus jobs about to start.')),
+    loadavg: v.pipe(nonNegative, v.description('One-minute load average, plus reservations.')),
     cpus: v.pipe(nonNegative, v.description('CPUs that jobs may use; 0 if unknown.')),
     freeBytes: v.pipe(v.number(), v.description('Memory for jobs; negative if overcommitted.')),
     totalBytes: v.pipe(nonNegative, v.description('Total memory.')),
@@ -128,13 +149,18 @@ export const nodeViewSchema = v.pipe(
     route: v.exactOptional(
       v.pipe(
         v.picklist(['udp', 'ssh', 'none']),
-        v.description('How packets reach it. Missing for this node, and if only UDP is possible.'),
+        v.description(
+          'How packets reach the node. Missing for the local node, or if tunnels are unused.',
+        ),
       ),
     ),
     version: v.exactOptional(v.pipe(v.string(), v.description('Version of its dshd, if known.'))),
     gpus: v.exactOptional(v.pipe(v.array(gpuSchema), v.description('Missing if it has none.'))),
-    note: v.pipe(v.string(), v.description('Why it is unusable or chosen last; otherwise empty.')),
+    note: v.pipe(
+      v.string(),
+      v.description('Why it is excluded or is a last resort. May be empty.'),
+    ),
   }),
   v.description('A node as this daemon sees it now.'),
-  v.metadata({ ref: 'NodeView' }),
+  v.metadata({ ref: 'NodeStatus' }),
 );

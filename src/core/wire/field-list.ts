@@ -1,28 +1,33 @@
 /**
- * Lists of fields, the format of START and REQUEST. A field is
+ * The tag-length-value encoding of the payloads of START and REQUEST frames. Each field is:
  *
  *     tag     2 bytes, big endian
  *     length  4 bytes
  *     value
  *
- * A tag may be repeated; readers skip unknown tags. Numbers take 8 bytes. Texts are bytes, since
- * names and arguments need not be UTF-8.
+ * A tag may repeat, and readers skip unknown tags. Numbers take 8 bytes. Strings are raw bytes,
+ * because file names and arguments need not be UTF-8.
  */
 import type { Result } from '../result.ts';
 
 const FIELDS_MAX = 2_000_000;
+/** The size of a field's tag and length. */
 export const FIELD_HEADER_BYTES = 6;
 const NUMBER_BYTES = 8;
 
 const utf8Encoder = new TextEncoder();
 const utf8Decoder = new TextDecoder();
 
-/** If the value is undefined, the field is left out. */
+/** A field to encode. It is omitted if its value is undefined. */
 export type Field = readonly [tag: number, value: Uint8Array | string | number | undefined];
 
+/**
+ * Encodes fields in the given order. Strings become UTF-8, and numbers become unsigned 64-bit
+ * integers.
+ */
 export function encodeFields(fields: readonly Field[]): Uint8Array {
   const encoded: (readonly [tag: number, value: Uint8Array])[] = [];
-  let bytesInAll = 0;
+  let totalBytes = 0;
   for (const [tag, value] of fields) {
     if (value === undefined) continue;
     let bytes = typeof value === 'string' ? utf8Encoder.encode(value) : value;
@@ -32,27 +37,37 @@ export function encodeFields(fields: readonly Field[]): Uint8Array {
       bytes = new Uint8Array(view.buffer);
     }
     encoded.push([tag, bytes]);
-    bytesInAll += FIELD_HEADER_BYTES + bytes.byteLength;
+    totalBytes += FIELD_HEADER_BYTES + bytes.byteLength;
   }
-  const whole = new Uint8Array(bytesInAll);
-  const view = new DataView(whole.buffer);
+  const list = new Uint8Array(totalBytes);
+  const view = new DataView(list.buffer);
   let at = 0;
   for (const [tag, bytes] of encoded) {
     view.setUint16(at, tag);
     view.setUint32(at + 2, bytes.byteLength);
-    whole.set(bytes, at + FIELD_HEADER_BYTES);
+    list.set(bytes, at + FIELD_HEADER_BYTES);
     at += FIELD_HEADER_BYTES + bytes.byteLength;
   }
-  return whole;
+  return list;
 }
 
+/** Looks up the values of a decoded field list by tag. */
 export interface FieldReader {
+  /** Returns all values with the tag, in order. */
   all(tag: number): readonly Uint8Array[];
+  /** Returns all values with the tag, decoded as UTF-8. */
   texts(tag: number): readonly string[];
-  /** Undefined also if the number is too large to be exact. */
+  /**
+   * Returns the first value with the tag as a number, or undefined if that value is missing,
+   * malformed or not a safe integer.
+   */
   number(tag: number): number | undefined;
 }
 
+/**
+ * Indexes a field list by tag, without copying the values. Fails if a field is truncated or there
+ * are too many fields.
+ */
 export function readFields(bytes: Uint8Array): Result<FieldReader> {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const values = new Map<number, Uint8Array[]>();

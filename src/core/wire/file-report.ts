@@ -1,38 +1,45 @@
 /**
- * How one node sees a file, so that another can check whether it sees the same. START's
- * `knownFile` carries the client's view before the command; CHANGED carries the node's view after
- * it.
+ * A _file report_ is a snapshot of a file's size and timestamps. The coherence barrier compares
+ * reports to check that two nodes see the same version of a file. Before a command runs, the
+ * `argumentFile` fields of the START frame describe each file that the arguments name, as the
+ * client sees it. Afterward, the CHANGED frame describes each file that the command changed, as the
+ * remote node sees it. A report has these fields:
  *
- *     kind    1 byte: a FileKind number
- *     bytes   8 bytes, big endian
+ *     kind    1 byte: a number from `fileKinds`
+ *     bytes   8 bytes, big endian: the file's size
  *     mtime   8 bytes: nanoseconds since 1970
- *     ctime   8 bytes: the same, by the file server's clock; nobody can set it back. For an
- *             absent file: the ctime of the directory in which it was not found
- *     length  2 bytes, at most REPORT_PATH_BYTES_MAX
- *     path    relative to the command's directory, or absolute
+ *     ctime   8 bytes: nanoseconds since 1970 by the NFS server's clock. Users cannot set a ctime
+ *             back. For an absent file, this is the ctime of the directory that was searched
+ *     length  2 bytes: the size of the path, at most REPORT_PATH_BYTES_MAX
+ *     path    absolute, or relative to the command's working directory
  *
- * CHANGED holds any number of complete reports, one after the other. An `absent` file is gone, and
- * a `directory` exists. `within` means that any file below may have changed, too many to list.
- * `unknown` means that the changes are not known, since the file system did not answer.
+ * A CHANGED frame holds any number of complete reports. The kind `absent` means that the file is
+ * gone, and `directory` means that the path is a directory. `subtree-changed` means that too many
+ * files below the path changed to list them. `unknown` means that the changes are not known,
+ * because the filesystem did not respond.
  *
- * A `stamp` is not a file. It comes alone, only on NFS, and is meant for the agent. Its ctime is
- * that of the last file that the command created or wrote.
+ * A `newest-ctime` report describes no file. It is a reading of the NFS server's clock, taken from
+ * the ctime of the last file that the command created or wrote. The runner sends this report only
+ * on NFS, in a separate frame. The agent uses the reading to detect clock skew.
  */
 import { createWriter } from './bytes.ts';
 
-const REPORT_HEAD_BYTES = 27;
+const REPORT_HEADER_BYTES = 27;
 const REPORT_PATH_BYTES_MAX = 4000;
 
+/** The kinds of file report, with their numbers on the wire. */
 export const fileKinds = {
   absent: 0,
   file: 1,
   directory: 2,
-  within: 3,
+  'subtree-changed': 3,
   unknown: 4,
-  stamp: 5,
+  'newest-ctime': 5,
 } as const;
+/** What a file report says about its path. */
 export type FileKind = keyof typeof fileKinds;
 
+/** The version of a file as one node sees it. */
 export interface FileReport {
   readonly kind: FileKind;
   readonly bytes: bigint;
@@ -41,8 +48,9 @@ export interface FileReport {
   readonly path: Uint8Array;
 }
 
+/** Encodes one report. Reports can be concatenated. */
 export function encodeFileReport(report: FileReport): Uint8Array {
-  const writer = createWriter(REPORT_HEAD_BYTES + report.path.byteLength);
+  const writer = createWriter(REPORT_HEADER_BYTES + report.path.byteLength);
   writer.u8(fileKinds[report.kind]);
   for (const value of [report.bytes, report.mtimeNs, report.ctimeNs]) {
     writer.u32(Number((value >> 32n) & LOW_32));
@@ -53,30 +61,33 @@ export function encodeFileReport(report: FileReport): Uint8Array {
   return writer.finish();
 }
 
-/** Decodes reports until the end or the first invalid one. */
+/** Decodes concatenated reports, stopping at the first invalid one. */
 export function decodeFileReports(bytes: Uint8Array): FileReport[] {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const reports: FileReport[] = [];
   let at = 0;
-  while (at + REPORT_HEAD_BYTES <= bytes.byteLength) {
+  while (at + REPORT_HEADER_BYTES <= bytes.byteLength) {
     const kind = kindNames.get(view.getUint8(at));
     const length = view.getUint16(at + 25);
-    const end = at + REPORT_HEAD_BYTES + length;
-    const path = bytes.subarray(at + REPORT_HEAD_BYTES, end);
+    const end = at + REPORT_HEADER_BYTES + length;
+    const path = bytes.subarray(at + REPORT_HEADER_BYTES, end);
     if (kind === undefined || length === 0 || length > REPORT_PATH_BYTES_MAX) break;
     if (end > bytes.byteLength || path.includes(0)) break;
-    const number = (offset: number): bigint => view.getBigUint64(at + offset);
-    reports.push({ kind, bytes: number(1), mtimeNs: number(9), ctimeNs: number(17), path });
+    const readU64 = (offset: number): bigint => view.getBigUint64(at + offset);
+    reports.push({ kind, bytes: readU64(1), mtimeNs: readU64(9), ctimeNs: readU64(17), path });
     at = end;
   }
   return reports;
 }
 
-/** The stamp of a CHANGED, in ms since 1970; undefined: it holds files. */
-export function readStampMs(bytes: Uint8Array): number | undefined {
-  if (bytes[0] !== fileKinds.stamp) return undefined;
-  const [stamp] = decodeFileReports(bytes);
-  return stamp && Number(stamp.ctimeNs / 1_000_000n);
+/**
+ * Returns the time of the `newest-ctime` report in a CHANGED payload, in milliseconds since 1970,
+ * or undefined if the payload describes files.
+ */
+export function readNewestCtimeMs(bytes: Uint8Array): number | undefined {
+  if (bytes[0] !== fileKinds['newest-ctime']) return undefined;
+  const [report] = decodeFileReports(bytes);
+  return report && Number(report.ctimeNs / 1_000_000n);
 }
 
 const LOW_32 = 0xffffffffn;

@@ -1,10 +1,10 @@
-/** Encodes the frames that `frame.ts` describes, and splits a stream of bytes into them. */
+/** Encodes the frames that `frame.ts` specifies, and splits a byte stream into them. */
 import { MODES_BYTES } from './command.ts';
 import { type FailureReason, failureReasons } from '../outcome.ts';
 import {
   DATA_BYTES_MAX,
-  type EndFrame,
-  endFrames,
+  type FinalFrame,
+  finalFrameTypes,
   type Frame,
   FRAME_HEADER_BYTES,
   FRAME_PAYLOAD_BYTES_MAX,
@@ -12,20 +12,24 @@ import {
   frameTypes,
 } from './frame.ts';
 
-/** A number of so many bytes, or what takes the rest of the payload. `end`: a type and its payload. */
-type Kind = 1 | 2 | 4 | 8 | 'text' | 'bytes' | 'end';
+/**
+ * How a field is encoded. A number means an integer of that many bytes. A field of any other kind
+ * occupies the rest of the payload. The kind `frame` consists of the type byte and payload of a
+ * nested frame.
+ */
+type FieldKind = 1 | 2 | 4 | 8 | 'text' | 'bytes' | 'frame';
 
-/** The fields of each payload, in their order. */
-const layouts: { readonly [T in FrameType]: { readonly [field: string]: Kind } } = {
+/** The fields of each payload, in wire order. */
+const layouts: { readonly [T in FrameType]: { readonly [field: string]: FieldKind } } = {
   hello: { version: 4, capabilities: 4 },
   request: { fields: 'bytes' },
   start: { fields: 'bytes' },
   placed: { node: 'text' },
-  'run-here': { node: 'text' },
+  'run-local': { node: 'text' },
   started: { pid: 4 },
   failed: { reason: 1, message: 'text' },
   exited: { status: 1 },
-  signalled: { signal: 1 },
+  signaled: { signal: 1 },
   lost: { pid: 4, message: 'text' },
   data: { stream: 1, bytes: 'bytes' },
   eof: { stream: 1 },
@@ -39,7 +43,7 @@ const layouts: { readonly [T in FrameType]: { readonly [field: string]: Kind } }
   pong: {},
   stopped: { signal: 1 },
   'timed-out': {},
-  ending: { end: 'end' },
+  'exit-pending': { final: 'frame' },
   changed: { fields: 'bytes' },
   keys: {},
   clock: { timeMs: 8 },
@@ -49,44 +53,49 @@ const layouts: { readonly [T in FrameType]: { readonly [field: string]: Kind } }
   background: {},
 };
 
-/** By the number of the type. */
-const formats = new Map(
+/** The layouts by frame type number. */
+const layoutsByNumber = new Map(
   Object.entries(frameTypes).map(([type, number]) => [
     number,
     { type: type as FrameType, fields: Object.entries(layouts[type as FrameType]) },
   ]),
 );
 
-const TYPE_AT = 8;
+const TYPE_OFFSET = 8;
 const TEXT_BYTES_MAX = 4096;
 const utf8Encoder = new TextEncoder();
 const utf8Decoder = new TextDecoder();
 
+/**
+ * Encodes a frame with its header. Text fields are truncated to 4,096 bytes.
+ *
+ * @throws RangeError if the payload exceeds FRAME_PAYLOAD_BYTES_MAX.
+ */
 export function encodeFrame(job: number, frame: Frame): Uint8Array {
   const values = frame as unknown as { readonly [field: string]: unknown };
-  const numbers: number[] = [];
+  const integerBytes: number[] = [];
   let rest: Uint8Array = new Uint8Array(0);
-  for (const [field, kind] of formats.get(frameTypes[frame.type])!.fields) {
+  for (const [field, kind] of layoutsByNumber.get(frameTypes[frame.type])!.fields) {
     const value =
       field === 'reason' ? failureReasons[values[field] as FailureReason] : values[field];
     if (kind === 'text') rest = utf8Encoder.encode(value as string).subarray(0, TEXT_BYTES_MAX);
     else if (kind === 'bytes') rest = value as Uint8Array;
-    else if (kind === 'end') rest = encodeFrame(0, value as EndFrame).subarray(TYPE_AT);
+    else if (kind === 'frame') rest = encodeFrame(0, value as FinalFrame).subarray(TYPE_OFFSET);
     else {
       for (let unit = 256 ** (kind - 1); unit >= 1; unit /= 256) {
-        numbers.push(Math.floor((value as number) / unit) % 256);
+        integerBytes.push(Math.floor((value as number) / unit) % 256);
       }
     }
   }
-  const payloadBytes = numbers.length + rest.byteLength;
+  const payloadBytes = integerBytes.length + rest.byteLength;
   if (payloadBytes > FRAME_PAYLOAD_BYTES_MAX) throw new RangeError('frame payload too large');
   const bytes = new Uint8Array(FRAME_HEADER_BYTES + payloadBytes);
   const view = new DataView(bytes.buffer);
   view.setUint32(0, payloadBytes);
   view.setUint32(4, job);
-  view.setUint8(TYPE_AT, frameTypes[frame.type]);
-  bytes.set(numbers, FRAME_HEADER_BYTES);
-  bytes.set(rest, FRAME_HEADER_BYTES + numbers.length);
+  view.setUint8(TYPE_OFFSET, frameTypes[frame.type]);
+  bytes.set(integerBytes, FRAME_HEADER_BYTES);
+  bytes.set(rest, FRAME_HEADER_BYTES + integerBytes.length);
   return bytes;
 }
 
@@ -96,31 +105,35 @@ interface JobFrame {
 }
 
 interface FrameSplitter {
-  /** Why the stream is unusable, if it is; `push` returns nothing more then. */
+  /**
+   * The protocol error that made the stream unusable, if any. After an error, `push` returns no
+   * frames.
+   */
   readonly error: string | undefined;
   /**
-   * Takes the next piece, of any size, and returns the frames that it completes. Their bytes are
-   * views of the pieces: copy what outlives the call.
+   * Consumes a chunk of any size and returns the frames that the chunk completes. The byte fields
+   * of these frames share memory with the chunks, so copy any field that must outlive the call.
    */
-  push(piece: Uint8Array): JobFrame[];
+  push(chunk: Uint8Array): JobFrame[];
 }
 
+/** Returns an incremental frame decoder for one direction of a connection. */
 export function createFrameSplitter(): FrameSplitter {
   let pending: Uint8Array[] = [];
   let pendingBytes = 0;
-  let wantedBytes = FRAME_HEADER_BYTES;
+  let neededBytes = FRAME_HEADER_BYTES;
   const splitter = {
     error: undefined as string | undefined,
-    push(piece: Uint8Array): JobFrame[] {
+    push(chunk: Uint8Array): JobFrame[] {
       const frames: JobFrame[] = [];
       if (splitter.error !== undefined) return frames;
-      pending.push(piece);
-      pendingBytes += piece.byteLength;
-      if (pendingBytes < wantedBytes) return frames;
-      const bytes = pending.length === 1 ? piece : join(pending, pendingBytes);
+      pending.push(chunk);
+      pendingBytes += chunk.byteLength;
+      if (pendingBytes < neededBytes) return frames;
+      const bytes = pending.length === 1 ? chunk : concatChunks(pending, pendingBytes);
       const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
       let at = 0;
-      wantedBytes = FRAME_HEADER_BYTES;
+      neededBytes = FRAME_HEADER_BYTES;
       while (bytes.byteLength - at >= FRAME_HEADER_BYTES) {
         const payloadBytes = view.getUint32(at);
         const end = at + FRAME_HEADER_BYTES + payloadBytes;
@@ -129,10 +142,10 @@ export function createFrameSplitter(): FrameSplitter {
           return frames;
         }
         if (end > bytes.byteLength) {
-          wantedBytes = end - at;
+          neededBytes = end - at;
           break;
         }
-        const frame = decodeFrame(bytes.subarray(at + TYPE_AT, end));
+        const frame = decodeFrame(bytes.subarray(at + TYPE_OFFSET, end));
         if (typeof frame === 'string') {
           splitter.error = frame;
           return frames;
@@ -148,58 +161,64 @@ export function createFrameSplitter(): FrameSplitter {
   return splitter;
 }
 
-/** Only when a whole frame is there, so that a large one is copied once. */
-function join(pieces: readonly Uint8Array[], byteCount: number): Uint8Array {
-  const whole = new Uint8Array(byteCount);
+/**
+ * Concatenates chunks. It is called only once a frame is complete, so a large frame is copied only
+ * once.
+ */
+function concatChunks(chunks: readonly Uint8Array[], byteCount: number): Uint8Array {
+  const joined = new Uint8Array(byteCount);
   let at = 0;
-  for (const piece of pieces) {
-    whole.set(piece, at);
-    at += piece.byteLength;
+  for (const chunk of chunks) {
+    joined.set(chunk, at);
+    at += chunk.byteLength;
   }
-  return whole;
+  return joined;
 }
 
 /**
- * @param bytes the type and the payload.
- * @returns undefined for a type that this version does not know; a text says what is wrong.
+ * Decodes a frame's type byte and payload. Returns undefined for an unknown type, or an error
+ * message if the frame is malformed.
  */
 function decodeFrame(bytes: Uint8Array): Frame | string | undefined {
-  const format = formats.get(bytes[0]!);
-  if (!format) return undefined;
-  const values: { [field: string]: unknown } = { type: format.type };
+  const layout = layoutsByNumber.get(bytes[0]!);
+  if (!layout) return undefined;
+  const values: { [field: string]: unknown } = { type: layout.type };
   let at = 1;
-  for (const [field, kind] of format.fields) {
+  for (const [field, kind] of layout.fields) {
     if (typeof kind === 'number') {
       let value = 0;
-      // Past the end this is not a number.
+      // Reading past the end yields NaN, and the length check below rejects the frame.
       for (const end = at + kind; at < end; at += 1) value = value * 256 + bytes[at]!;
       values[field] = value;
     } else {
       const rest = bytes.subarray(at);
       at = bytes.byteLength;
       if (kind === 'text') values[field] = utf8Decoder.decode(rest.subarray(0, TEXT_BYTES_MAX));
-      else values[field] = kind === 'bytes' ? rest : decodeEnd(rest);
+      else values[field] = kind === 'bytes' ? rest : decodeFinalFrame(rest);
     }
   }
-  if (format.type === 'failed') values['reason'] = reasonNames.get(values['reason'] as number);
+  if (layout.type === 'failed') values['reason'] = reasonNames.get(values['reason'] as number);
   const frame = values as unknown as Frame;
-  if (at === bytes.byteLength && isSound(frame)) return frame;
-  return `malformed ${format.type} frame of ${bytes.byteLength - 1} bytes`;
+  if (at === bytes.byteLength && isValid(frame)) return frame;
+  return `malformed ${layout.type} frame of ${bytes.byteLength - 1} bytes`;
 }
 
-/** Looks at the type first, since a hostile frame could contain a million others, one in the other. */
-function decodeEnd(bytes: Uint8Array): Frame | string | undefined {
-  const type = formats.get(bytes[0]!)?.type;
-  return type && endFrames.has(type) ? decodeFrame(bytes) : undefined;
+/**
+ * Decodes the final frame that is nested in EXIT_PENDING. The nested frame's type is checked before
+ * decoding, because a hostile peer could otherwise nest EXIT_PENDING frames a million deep.
+ */
+function decodeFinalFrame(bytes: Uint8Array): Frame | string | undefined {
+  const type = layoutsByNumber.get(bytes[0]!)?.type;
+  return type && finalFrameTypes.has(type) ? decodeFrame(bytes) : undefined;
 }
 
-function isSound(frame: Frame): boolean {
+function isValid(frame: Frame): boolean {
   if ('stream' in frame && frame.stream > 3) return false;
   if (frame.type === 'data') return frame.bytes.byteLength <= DATA_BYTES_MAX;
   if (frame.type === 'modes') return frame.fields.byteLength === MODES_BYTES;
   if (frame.type === 'clock') return Number.isSafeInteger(frame.timeMs);
   if (frame.type === 'failed') return frame.reason !== undefined;
-  return frame.type !== 'ending' || typeof frame.end === 'object';
+  return frame.type !== 'exit-pending' || typeof frame.final === 'object';
 }
 
 const reasonNames = new Map<number, FailureReason>(

@@ -1,69 +1,90 @@
 /**
- * The stream protocol between `dsh`, its agent and the runner (`dshexec --serve`).
+ * The stream protocol between the client (`dsh`), the agent and the runner (`dshexec --serve`).
  *
  * A connection is a sequence of frames in each direction:
  *
  *     length  4 bytes, big endian: size of the payload, at most FRAME_PAYLOAD_BYTES_MAX
- *     job     4 bytes: which command the frame is about; 0 is the connection itself
+ *     job     4 bytes: the command that the frame belongs to, or 0 for the connection itself
  *     type    1 byte: a FrameType number
  *     payload
  *
- * Between dsh and the agent, a connection carries one command, job 1. Between the agent and a
- * runner, a connection (a channel) carries many. The agent numbers them from 1 and never reuses a
- * number. Both ends start with HELLO. A runner prints RUNNER_PREAMBLE before it, since a login
- * shell's start-up files may print anything first.
+ * A connection between client and agent carries one command, whose job number is 1. A channel
+ * between agent and runner multiplexes many commands. The agent numbers them from 1, and never
+ * reuses a number. Both sides start with HELLO. Before its HELLO, the runner prints RUNNER_PREAMBLE,
+ * so that the agent can skip any text that the login shell's startup files have printed.
  *
- * The life of a command, seen by dsh:   REQUEST -> (NOTICE) -> RUN_HERE (-> end, sent by dsh)
- *                                       REQUEST -> (NOTICE) -> PLACED -> STARTED -> streams -> end
- *                      by the runner:   START -> STARTED -> streams -> end
- * where an end is exactly one of FAILED, EXITED, SIGNALLED, TIMED_OUT or LOST, and nothing follows
- * it. If the command's files are checked, any number of CHANGED may come before the end. RUN_HERE
- * may come at any time before STARTED, so dsh reads no input for the command until then. CLOCK
- * comes with STARTED and is for the agent alone: the node's wall clock.
+ * The frames of one command are:
  *
- * If a channel is cut after START, the outcome is unknown: LOST. If the request allows retries,
- * the command runs again on another node instead. That is only possible if no stream frame came
- * from it, since output would appear twice. And no DATA or SIGNAL may have gone to it, since those
- * are lost. dsh then sees NOTICE and PLACED again, but STARTED at most once.
+ *     client, local command    REQUEST -> (NOTICE) -> RUN_LOCAL (-> final frame from the client)
+ *     client, remote command   REQUEST -> (NOTICE) -> PLACED -> STARTED -> streams -> final frame
+ *     runner                   START -> STARTED -> streams -> final frame
  *
- * Streams are numbered as file descriptors: 0 flows to the command, 1 and 2 from it. Stream 3
- * carries what is typed at the client's terminal. The client sends KEYS when something was typed,
- * and passes it on when the runner answers with KEYS: a process waits for it. MODES says that the
- * command has changed the modes of its terminal. USAGE comes before the end: the CPU time that the
- * command has taken.
+ * Each command ends with exactly one _final frame_: FAILED, EXITED, SIGNALED, TIMED_OUT or LOST.
+ * With a coherence barrier, any number of CHANGED frames may precede the final frame. RUN_LOCAL may
+ * arrive at any time before STARTED, so the client reads no input for the command until STARTED.
+ * CLOCK accompanies STARTED and gives the agent the remote node's wall clock.
  *
- * A sender may have STREAM_WINDOW_BYTES of a stream in flight, and each CREDIT allows more. So a
- * slow reader only stops its own stream and costs a limited amount of memory. EOF ends the input;
- * the outputs end with the command. BROKEN goes in the opposite direction and says that the reader
- * is gone.
+ * If a channel breaks after START, the outcome is unknown and the client gets LOST. If the request
+ * allows retries, the command is instead rerun on another node, under two conditions. First, the
+ * command has not yet sent any frame on its streams, because a rerun would duplicate its output.
+ * Second, no DATA or SIGNAL frame has been sent to the command, because a rerun would not receive
+ * those frames. After a rerun, the client sees NOTICE and PLACED again, but STARTED at most once.
  *
- * Numbers are part of the protocol: append, never renumber. Frames of unknown types are ignored,
- * so that newer peers may send them. A malformed frame of a known type ends the connection.
+ * Streams are numbered like file descriptors: 0 flows to the command, and 1 and 2 from it. Stream 3
+ * carries keyboard input from the client's terminal. The client sends KEYS when keystrokes are
+ * available. The runner responds with KEYS once a process is waiting to read them, and only then
+ * does the client forward the keystrokes. MODES reports that the command changed its terminal
+ * settings. USAGE precedes the final frame and reports the command's CPU time.
+ *
+ * Flow control is credit-based. A sender may have STREAM_WINDOW_BYTES of a stream in flight, and
+ * each CREDIT allows more, so a slow reader blocks only its own stream and costs bounded memory.
+ * EOF closes the input stream; the output streams close when the command finishes. A stream's
+ * receiver sends BROKEN to the sender when no process reads the stream anymore (a broken pipe).
+ *
+ * Type numbers are part of the protocol: append, and never renumber. Unknown types are ignored, so
+ * that newer peers may send them. A malformed frame of a known type closes the connection.
  */
 import type { FailureReason } from '../outcome.ts';
 
+/**
+ * The protocol version that HELLO carries. Both sides must have the same version. The version is
+ * also part of the name of the agent's socket, so incrementing it keeps new clients from using an
+ * agent that was started before an upgrade.
+ */
 export const PROTOCOL_VERSION = 2;
+/** The marker that separates a login shell's output from the runner's first frame. */
 export const RUNNER_PREAMBLE = '\0dsh-runner-1\n';
-/** How much output of a login shell is skipped before the channel is closed. */
+/** How much login shell output may precede the preamble before the channel is closed. */
 export const PREAMBLE_NOISE_BYTES_MAX = 65_536;
+/** The size of a frame's length, job and type. */
 export const FRAME_HEADER_BYTES = 9;
-/** Enough for the largest argument list and environment that Linux accepts (6 MiB). */
+/**
+ * The maximum size of a payload. It is enough for the largest argument list and environment that
+ * Linux accepts (6 MiB).
+ */
 export const FRAME_PAYLOAD_BYTES_MAX = 8 * 1024 * 1024;
-/** Bits of HELLO's capabilities. Agents support heartbeats: `agent/heartbeat.ts`. */
+/** The capability bits of HELLO. An agent sets `heartbeats` if it sends PING while commands run. */
 export const capabilities = { heartbeats: 32 } as const;
+/** The maximum number of stream bytes in one DATA frame. */
 export const DATA_BYTES_MAX = 65_536;
+/** The flow control window: how many bytes of a stream may be sent before a CREDIT is needed. */
 export const STREAM_WINDOW_BYTES = 1_048_576;
 
+/** stdin, stdout, stderr, or keyboard input. */
 export type Stream = 0 | 1 | 2 | 3;
 
+/**
+ * A decoded frame, without its job number. `fields` is the whole payload, still encoded. In
+ * `credit`, `bytes` is a byte count.
+ */
 export type Frame =
   | { readonly type: 'hello'; readonly version: number; readonly capabilities: number }
   | { readonly type: 'request' | 'start' | 'changed' | 'modes'; readonly fields: Uint8Array }
-  | { readonly type: 'placed' | 'run-here' | 'accepted'; readonly node: string }
+  | { readonly type: 'placed' | 'run-local' | 'accepted'; readonly node: string }
   | { readonly type: 'started'; readonly pid: number }
   | { readonly type: 'failed'; readonly reason: FailureReason; readonly message: string }
   | { readonly type: 'exited'; readonly status: number }
-  | { readonly type: 'signalled'; readonly signal: number }
+  | { readonly type: 'signaled'; readonly signal: number }
   | { readonly type: 'lost'; readonly pid: number; readonly message: string }
   | { readonly type: 'data'; readonly stream: Stream; readonly bytes: Uint8Array }
   | { readonly type: 'eof' | 'broken'; readonly stream: Stream }
@@ -73,24 +94,27 @@ export type Frame =
   | { readonly type: 'notice'; readonly message: string }
   | { readonly type: 'abandon' | 'ping' | 'pong' | 'keys' | 'background' }
   | { readonly type: 'timed-out' }
-  | { readonly type: 'ending'; readonly end: EndFrame }
+  | { readonly type: 'exit-pending'; readonly final: FinalFrame }
   | { readonly type: 'clock'; readonly timeMs: number }
   | { readonly type: 'usage'; readonly cpuMs: number };
 
-export type EndFrame = Extract<Frame, { readonly type: (typeof endTypes)[number] }>;
+/** A frame that reports a command's outcome. No other frame of that command follows it. */
+export type FinalFrame = Extract<Frame, { readonly type: (typeof finalTypes)[number] }>;
 
+/** The name of a frame's type. */
 export type FrameType = Frame['type'];
 
+/** The wire number of each frame type, mirrored in `native/common/frame.h`. */
 export const frameTypes: { readonly [T in FrameType]: number } = {
   hello: 1,
   request: 2,
   start: 3,
   placed: 4,
-  'run-here': 5,
+  'run-local': 5,
   started: 6,
   failed: 7,
   exited: 8,
-  signalled: 9,
+  signaled: 9,
   lost: 10,
   data: 11,
   eof: 12,
@@ -98,42 +122,53 @@ export const frameTypes: { readonly [T in FrameType]: number } = {
   credit: 14,
   signal: 15,
   resize: 16,
-  /** The client is gone: end the command and all its processes; nobody reads the outcome. */
+  /**
+   * Tells the runner to kill the command and all its processes, because the client is gone. Nobody
+   * will read the command's outcome.
+   */
   abandon: 17,
-  /** A line for the user's stderr, shown as `dsh: message`. */
+  /** A line for the user's stderr, printed as `dsh: message`. */
   notice: 18,
   ping: 19,
   pong: 20,
   /**
-   * The command was stopped (^Z). The client stops too, and sends SIGNAL CONT when it continues.
+   * The command was stopped (^Z). The client then stops itself too. When the client is continued,
+   * it sends a SIGNAL frame with SIGCONT.
    */
   stopped: 21,
-  /** An end: the command reached its time limit and was killed. */
+  /** Final: the command reached its time limit and was killed. */
   'timed-out': 22,
   /**
-   * The end (its type and payload) of a command that has exited but whose output waits for
-   * credit.
+   * The command has exited, but some of its output cannot be sent until more CREDIT arrives. This
+   * frame carries the type and payload of the final frame that will follow the output.
    */
-  ending: 23,
-  /** Files that the command has changed; see `file-report.ts`. */
+  'exit-pending': 23,
+  /** The files that the command changed (`file-report.ts`). */
   changed: 24,
-  /** To the runner: something was typed. To the client: a process waits for that. */
+  /** To the runner: keyboard input is available. To the client: a process is waiting to read it. */
   keys: 25,
-  /** Milliseconds since 1970, 8 bytes. */
+  /** The remote node's wall clock, in milliseconds since 1970. */
   clock: 26,
-  /** As in `command.ts`. */
+  /** Terminal settings, encoded like `Command.modes`. */
   modes: 27,
   usage: 28,
-  /** A detached job runs or waits. It has the name of the client's node. */
+  /**
+   * A detached job was accepted, and is now running or pending. Carries the name of the client's
+   * node.
+   */
   accepted: 29,
-  /** To the agent, before the end: the command has left processes running in a view. */
+  /**
+   * To the agent, before the final frame: the command left processes running in its mount
+   * namespace.
+   */
   background: 30,
 };
 
-/** Whether a frame ends its command: no frame follows it. */
-export function isEndFrame(frame: Frame): frame is EndFrame {
-  return endFrames.has(frame.type);
+/** Returns whether a frame is the last one of its command. */
+export function isFinalFrame(frame: Frame): frame is FinalFrame {
+  return finalFrameTypes.has(frame.type);
 }
 
-const endTypes = ['failed', 'exited', 'signalled', 'timed-out', 'lost'] as const;
-export const endFrames: ReadonlySet<FrameType> = new Set(endTypes);
+const finalTypes = ['failed', 'exited', 'signaled', 'timed-out', 'lost'] as const;
+/** The types of `FinalFrame`. */
+export const finalFrameTypes: ReadonlySet<FrameType> = new Set(finalTypes);

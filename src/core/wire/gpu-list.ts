@@ -1,55 +1,57 @@
 /**
- * The GPUs of a node in its GPUS packet, each as
+ * The body of a GPUS packet, which lists a node's GPUs. Each entry has these fields, with sizes in
+ * bytes:
  *
- *     index   1
- *     kind    1  0: NVIDIA, 1: AMD
- *     state   1  its position in `gpuStates`
- *     busy    1  percent; 255: unknown
- *     total   2  memory, as in a record
- *     used    2
- *     parts   2
- *     outside 2
- *     held    4  seconds
- *     model   1 and its length
- *     user    1 and its length
+ *     index     1
+ *     kind      1  0: NVIDIA, 1: AMD
+ *     state     1  index into `gpuStates`
+ *     busy      1  utilization in percent; 255: unknown
+ *     total     2  total memory; this and the next three fields are encoded by `encodeMemory`
+ *     used      2  memory in use
+ *     reserved  2  memory reserved by the jobs that share the GPU
+ *     external  2  memory used by programs outside dsh
+ *     held      4  how long the oldest job on the GPU has held it, in seconds
+ *     model     1  length, followed by the text
+ *     user      1  length, followed by the text
  */
 import { type Gpu, gpuStates } from '../gpus.ts';
 import { cleanText } from '../text/clean-text.ts';
 import { createReader, createWriter } from './bytes.ts';
 import { decodeMemory, encodeMemory } from './load-report.ts';
 
-/** So many fit into a packet. */
+/** The maximum number of GPUs per node. More would not fit in one packet. */
 export const GPUS_MAX = 16;
 const TEXT_BYTES_MAX = 32;
-const UNKNOWN = 255;
+const UNKNOWN_UTILIZATION = 255;
 
+/** Encodes up to GPUS_MAX GPUs. Their IDs are omitted, and long strings are truncated. */
 export function encodeGpus(gpus: readonly Gpu[]): Uint8Array {
   const writer = createWriter();
-  const text = (value: string): void => {
+  const writeText = (value: string): void => {
     const bytes = new TextEncoder().encode(value).subarray(0, TEXT_BYTES_MAX);
     writer.u8(bytes.byteLength);
     writer.bytes(bytes);
   };
   for (const gpu of gpus.slice(0, GPUS_MAX)) {
-    const { index, kind, model, busyShare, state, user } = gpu;
+    const { index, kind, model, utilization, state, user } = gpu;
     writer.u8(index);
     writer.u8(kind === 'amd' ? 1 : 0);
     writer.u8(gpuStates.indexOf(state));
-    writer.u8(busyShare === undefined ? UNKNOWN : Math.round(100 * busyShare));
-    for (const bytes of [gpu.totalBytes, gpu.usedBytes, gpu.partBytes, gpu.outsideBytes]) {
+    writer.u8(utilization === undefined ? UNKNOWN_UTILIZATION : Math.round(100 * utilization));
+    for (const bytes of [gpu.totalBytes, gpu.usedBytes, gpu.reservedBytes, gpu.externalBytes]) {
       writer.u16(encodeMemory(bytes));
     }
     writer.u32(gpu.heldSeconds);
-    text(model);
-    text(user);
+    writeText(model);
+    writeText(user);
   }
   return writer.finish();
 }
 
-/** Undefined: malformed. */
+/** Decodes a GPU list and sanitizes its strings. Returns undefined if it is malformed. */
 export function decodeGpus(bytes: Uint8Array): Gpu[] | undefined {
   const reader = createReader(bytes);
-  const text = (): string =>
+  const readText = (): string =>
     cleanText(new TextDecoder().decode(reader.bytes(reader.u8())), TEXT_BYTES_MAX);
   const gpus: Gpu[] = [];
   while (reader.remaining() > 0 && !reader.hasFailed() && gpus.length < GPUS_MAX) {
@@ -59,13 +61,13 @@ export function decodeGpus(bytes: Uint8Array): Gpu[] | undefined {
       kind: kind === 1 ? 'amd' : 'nvidia',
       totalBytes: decodeMemory(reader.u16()),
       usedBytes: decodeMemory(reader.u16()),
-      partBytes: decodeMemory(reader.u16()),
-      outsideBytes: decodeMemory(reader.u16()),
+      reservedBytes: decodeMemory(reader.u16()),
+      externalBytes: decodeMemory(reader.u16()),
       heldSeconds: reader.u32(),
-      model: text(),
-      ...(busy !== UNKNOWN && { busyShare: busy / 100 }),
+      model: readText(),
+      ...(busy !== UNKNOWN_UTILIZATION && { utilization: busy / 100 }),
       state: gpuStates[state] ?? 'unusable',
-      user: text(),
+      user: readText(),
     });
   }
   return reader.isExhausted() ? gpus : undefined;

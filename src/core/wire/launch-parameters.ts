@@ -1,34 +1,57 @@
-/** The fields of START (`command.ts`) that come from the agent. */
+/**
+ * Encodes the launch parameters: the fields of the START frame (`command.ts`) that the agent adds
+ * once it has chosen a node.
+ */
 import { commandTags } from './command.ts';
 import { encodeFields } from './field-list.ts';
 
-/** What the agent adds to a command for the node that it has found. */
-export interface Placing {
-  /** The command starts only if nothing was mounted on the node since this comparison. */
-  readonly proof?: number;
-  /** The view of the files that the command joins. */
-  readonly view?: number;
-  /** The locks of the GPUs that the command gets, and the variables that name them to programs. */
+/** The node-specific settings of a command. */
+export interface LaunchParameters {
+  /**
+   * A sequence number that identifies the agent's last check of which filesystems the node shares.
+   * The command starts only if the node's mounts have not changed since that check.
+   */
+  readonly mountGeneration?: number;
+  /**
+   * With file forwarding, the PID of the `dsh-files mount` process. The command joins the mount
+   * namespace of that process.
+   */
+  readonly namespacePid?: number;
+  /** The GPU locks to acquire, as `formatGpuLock` returns them. */
   readonly gpus?: readonly string[];
-  readonly ownVariables?: readonly string[];
-  /** No program runs: the node describes a directory (`native/runner/directory-check.h`). */
-  readonly isSearch?: boolean;
-  readonly guestNice?: number | undefined;
+  /**
+   * `NAME=value` entries that replace the caller's environment variables of the same name, such as
+   * the variables that select GPUs.
+   */
+  readonly environmentOverrides?: readonly string[];
+  /**
+   * If true, no program runs. Instead, the runner examines a directory, so that the agent can tell
+   * whether both nodes share that directory (`native/runner/directory-check.h`).
+   */
+  readonly isDirectoryCheck?: boolean;
+  /** The minimum nice value, from 0 to 19. If absent, the remote node decides. */
+  readonly minNice?: number | undefined;
 }
 
-/** @param command is encoded, and is not decoded. */
-export function encodePlaced(command: Uint8Array, placing: Placing): Uint8Array {
-  const { gpus = [], ownVariables = [] } = placing;
+/**
+ * Appends the launch parameters to an encoded command, without decoding the command, and returns
+ * the result.
+ */
+export function appendLaunchParameters(
+  command: Uint8Array,
+  parameters: LaunchParameters,
+): Uint8Array {
+  const { gpus = [], environmentOverrides = [] } = parameters;
   const fields = encodeFields([
-    [commandTags.proof, placing.proof],
-    [commandTags.view, placing.view],
+    [commandTags.mountGeneration, parameters.mountGeneration],
+    [commandTags.namespacePid, parameters.namespacePid],
     ...gpus.map((lock) => [commandTags.gpu, lock] as const),
-    ...ownVariables.map((variable) => [commandTags.ownVariable, variable] as const),
-    [commandTags.guestNice, placing.guestNice],
-    [commandTags.search, placing.isSearch ? 1 : undefined],
+    ...environmentOverrides.map((variable) => [commandTags.environmentOverride, variable] as const),
+    [commandTags.minNice, parameters.minNice],
+    [commandTags.directoryCheck, parameters.isDirectoryCheck ? 1 : undefined],
   ]);
-  const whole = new Uint8Array(command.byteLength + fields.byteLength);
-  whole.set(command);
-  whole.set(fields, command.byteLength);
-  return whole;
+  const combined = new Uint8Array(command.byteLength + fields.byteLength);
+  combined.set(command);
+  combined.set(fields, command.byteLength);
+  return combined;
 }

@@ -1,188 +1,228 @@
 /**
- * A node's record of itself, in 19 bytes, big endian:
+ * The wire encoding of a node's load report, in 19 big-endian bytes:
  *
- *     id            4
- *     sequence      4   quarter milliseconds since 1970, modulo 2^32, or one more than the last
- *     age          12 bits, in 4 ms, rounded up
- *     free memory  12 bits, in 1/4095 of the total, rounded down
- *     load         12 bits, in 1/64
- *     load average 12 bits, in 1/64
- *     CPUs         12 bits, in 1/8
- *     flags         4 bits: 1 draining, 2 processes wait for memory, 4 has GPUs
- *     total memory  2   11 bits and a 5-bit power of two, in KiB, rounded down
- *     jobs          1   5 bits and a 3-bit power of two, rounded down
+ *     id            4 bytes
+ *     sequence      4 bytes  see below
+ *     age          12 bits   in units of 4 ms, rounded up
+ *     free memory  12 bits   in 1/4095 of the total, rounded down
+ *     load         12 bits   in 1/64
+ *     load average 12 bits   in 1/64
+ *     CPUs         12 bits   in 1/8
+ *     flags         4 bits   1: draining, 2: memory pressure, 4: has GPUs
+ *     total memory  2 bytes  in KiB; 11-bit mantissa and 5-bit exponent, rounded down
+ *     jobs          1 byte   5-bit mantissa and 3-bit exponent, rounded down
  *
- * Values of 12 bits have 9 bits and a 3-bit power of two: exact up to 511 units, then to 1 in 256.
- * Larger values are cut to the maximum. So 64 relayed records fit into an unfragmented datagram. A
- * table of 10,000 nodes takes 190 kB, since it keeps the records in this form.
+ * Age, loads and CPUs are minifloats with a 9-bit mantissa and a 3-bit exponent: exact up to 511
+ * units, then accurate to 1 in 256, and saturating at the maximum. At this size, 64 relayed reports
+ * fit in an unfragmented datagram, and the reports of 10,000 nodes take 190 kB.
  *
- * The sequence follows the time, so that a restarted node's record is newer than its old ones.
- * Nodes that only get relayed records never see its epoch. The sequence wraps after 12 days, but
- * tables keep records for minutes only.
+ * The sequence number is the time since 1970 in quarter milliseconds, modulo 2^32, or the previous
+ * number plus 1 if the clock has not advanced. Because the number follows the clock, the reports of
+ * a restarted node count as newer than its old reports. This holds even at peers that never learn
+ * of the restart, because they get the node's reports only as relayed by other daemons. The number
+ * wraps after 12 days, but reports expire within minutes.
  */
 import { readU32, writeU16, writeU32 } from './bytes.ts';
 
-export const RECORD_BYTES = 19;
+/** The size of an encoded load report. */
+export const LOAD_REPORT_BYTES = 19;
 
-export interface NodeRecord {
+/** The metrics that a node gossips about itself. */
+export interface LoadReport {
+  /** The ID of the node that the report describes. */
   readonly id: number;
   readonly sequence: number;
-  /** Time since the record was measured, at the time of sending. */
+  /** The time between measuring and sending the report. */
   readonly ageMs: number;
-  /** Runnable processes, averaged over a second, with reservations. */
+  /** Runnable processes, averaged over a second, plus the node's reservations. */
   readonly load: number;
-  /** The kernel's load average over a minute, with reservations. */
+  /** The kernel's one-minute load average, plus the node's reservations. */
   readonly loadavg: number;
   readonly cpus: number;
   readonly freeBytes: number;
   readonly totalBytes: number;
-  /** Live jobs of dsh on it. */
+  /** The number of dsh jobs on the node. */
   readonly jobs: number;
   readonly draining: boolean;
-  /** Processes wait because memory is short. */
-  readonly pressed: boolean;
-  /** Their list comes in a packet of its own. */
+  /** Processes are stalling because memory is short. */
+  readonly hasMemoryPressure: boolean;
+  /** The GPU list itself is sent in a GPUS packet. */
   readonly hasGpus: boolean;
 }
 
-/** An older record would seem younger than it is after a relay. */
+/**
+ * The largest age that can be encoded. If a daemon relayed an older report, the report would seem
+ * younger than it is.
+ */
 export const AGE_MS_MAX = 511 * 2 ** 7 * 4;
 
-export function encodeRecord(record: NodeRecord): Uint8Array {
-  const bytes = new Uint8Array(RECORD_BYTES);
-  const total = encodeMemory(record.totalBytes);
-  writeU32(bytes, 0, record.id);
-  writeU32(bytes, 4, record.sequence);
-  writePair(bytes, 8, encodeAge(record.ageMs), encodeShare(record.freeBytes, decodeMemory(total)));
-  const load = encodeSmall(record.load * 64, FIGURE, Math.round);
-  writePair(bytes, 11, load, encodeSmall(record.loadavg * 64, FIGURE, Math.round));
-  const cpus = encodeSmall(Math.max(1, record.cpus * 8), FIGURE, Math.round);
+/** Encodes a report, rounding each metric as the file header describes. */
+export function encodeLoadReport(report: LoadReport): Uint8Array {
+  const bytes = new Uint8Array(LOAD_REPORT_BYTES);
+  const total = encodeMemory(report.totalBytes);
+  writeU32(bytes, 0, report.id);
+  writeU32(bytes, 4, report.sequence);
+  writeTwo12BitValues(
+    bytes,
+    8,
+    encodeAge(report.ageMs),
+    encodeFraction(report.freeBytes, decodeMemory(total)),
+  );
+  const load = encodeMinifloat(report.load * 64, METRIC_FORMAT, Math.round);
+  writeTwo12BitValues(
+    bytes,
+    11,
+    load,
+    encodeMinifloat(report.loadavg * 64, METRIC_FORMAT, Math.round),
+  );
+  const cpus = encodeMinifloat(Math.max(1, report.cpus * 8), METRIC_FORMAT, Math.round);
   const flags =
-    (record.draining ? DRAINING : 0) |
-    (record.pressed ? PRESSED : 0) |
-    (record.hasGpus ? HAS_GPUS : 0);
+    (report.draining ? DRAINING : 0) |
+    (report.hasMemoryPressure ? MEMORY_PRESSURE : 0) |
+    (report.hasGpus ? HAS_GPUS : 0);
   writeU16(bytes, 14, (cpus << 4) | flags);
   writeU16(bytes, 16, total);
-  bytes[18] = encodeSmall(record.jobs, COUNT, Math.floor);
+  bytes[18] = encodeMinifloat(report.jobs, COUNT_FORMAT, Math.floor);
   return bytes;
 }
 
-/** Any 20 bytes are a valid record. */
-export function decodeRecord(bytes: Uint8Array, at: number): NodeRecord {
-  const flags = recordFlags(bytes, at);
+/**
+ * Decodes the report at offset `at`. Every sequence of LOAD_REPORT_BYTES bytes is a valid report.
+ */
+export function decodeLoadReport(bytes: Uint8Array, at: number): LoadReport {
+  const flags = readFlags(bytes, at);
   return {
-    id: recordId(bytes, at),
-    sequence: recordSequence(bytes, at),
-    ageMs: recordAgeMs(bytes, at),
-    load: recordLoad(bytes, at),
-    loadavg: recordLoadavg(bytes, at),
-    cpus: recordCpus(bytes, at),
-    freeBytes: recordFreeBytes(bytes, at),
-    totalBytes: recordTotalBytes(bytes, at),
-    jobs: recordJobs(bytes, at),
+    id: readNodeId(bytes, at),
+    sequence: readSequence(bytes, at),
+    ageMs: readAgeMs(bytes, at),
+    load: readLoad(bytes, at),
+    loadavg: readLoadavg(bytes, at),
+    cpus: readCpus(bytes, at),
+    freeBytes: readFreeBytes(bytes, at),
+    totalBytes: readTotalBytes(bytes, at),
+    jobs: readJobs(bytes, at),
     draining: (flags & DRAINING) !== 0,
-    pressed: (flags & PRESSED) !== 0,
+    hasMemoryPressure: (flags & MEMORY_PRESSURE) !== 0,
     hasGpus: (flags & HAS_GPUS) !== 0,
   };
 }
 
-// A choice looks at hundreds of records but needs few fields of each, so each can be read alone.
+// Placement scans hundreds of reports but needs few fields of each, so fields can be read singly.
 
-export function recordId(bytes: Uint8Array, at: number): number {
+/** Returns the node ID of the encoded report at offset `at`. */
+export function readNodeId(bytes: Uint8Array, at: number): number {
   return readU32(bytes, at);
 }
 
-export function recordSequence(bytes: Uint8Array, at: number): number {
+/** Returns the sequence number of the encoded report at offset `at`. */
+export function readSequence(bytes: Uint8Array, at: number): number {
   return readU32(bytes, at + 4);
 }
 
-export function recordAgeMs(bytes: Uint8Array, at: number): number {
-  return decodeSmall((bytes[at + 8]! << 4) | (bytes[at + 9]! >> 4), FIGURE) * 4;
+/** Returns the age of the encoded report at offset `at`. */
+export function readAgeMs(bytes: Uint8Array, at: number): number {
+  return decodeMinifloat((bytes[at + 8]! << 4) | (bytes[at + 9]! >> 4), METRIC_FORMAT) * 4;
 }
 
-export function recordFreeBytes(bytes: Uint8Array, at: number): number {
-  const share = ((bytes[at + 9]! & 0xf) << 8) | bytes[at + 10]!;
-  return decodeShare(share, recordTotalBytes(bytes, at));
+/** Returns the free memory in the encoded report at offset `at`. */
+export function readFreeBytes(bytes: Uint8Array, at: number): number {
+  const fraction = ((bytes[at + 9]! & 0xf) << 8) | bytes[at + 10]!;
+  return decodeFraction(fraction, readTotalBytes(bytes, at));
 }
 
-export function recordLoad(bytes: Uint8Array, at: number): number {
-  return decodeSmall((bytes[at + 11]! << 4) | (bytes[at + 12]! >> 4), FIGURE) / 64;
+/** Returns the one-second load in the encoded report at offset `at`. */
+export function readLoad(bytes: Uint8Array, at: number): number {
+  return decodeMinifloat((bytes[at + 11]! << 4) | (bytes[at + 12]! >> 4), METRIC_FORMAT) / 64;
 }
 
-function recordLoadavg(bytes: Uint8Array, at: number): number {
-  return decodeSmall(((bytes[at + 12]! & 0xf) << 8) | bytes[at + 13]!, FIGURE) / 64;
+function readLoadavg(bytes: Uint8Array, at: number): number {
+  return decodeMinifloat(((bytes[at + 12]! & 0xf) << 8) | bytes[at + 13]!, METRIC_FORMAT) / 64;
 }
 
-export function recordCpus(bytes: Uint8Array, at: number): number {
+/** Returns the CPU count in the encoded report at offset `at`. The count is at least 1/8. */
+export function readCpus(bytes: Uint8Array, at: number): number {
   const code = (bytes[at + 14]! << 4) | (bytes[at + 15]! >> 4);
-  return Math.max(1, decodeSmall(code, FIGURE)) / 8;
+  return Math.max(1, decodeMinifloat(code, METRIC_FORMAT)) / 8;
 }
 
-export function recordFlags(bytes: Uint8Array, at: number): number {
+/** Returns the flag bits of the encoded report at offset `at`. */
+export function readFlags(bytes: Uint8Array, at: number): number {
   return bytes[at + 15]! & 0xf;
 }
 
-export function recordTotalBytes(bytes: Uint8Array, at: number): number {
+/** Returns the total memory in the encoded report at offset `at`. */
+export function readTotalBytes(bytes: Uint8Array, at: number): number {
   return decodeMemory((bytes[at + 16]! << 8) | bytes[at + 17]!);
 }
 
-function recordJobs(bytes: Uint8Array, at: number): number {
-  return decodeSmall(bytes[at + 18]!, COUNT);
+function readJobs(bytes: Uint8Array, at: number): number {
+  return decodeMinifloat(bytes[at + 18]!, COUNT_FORMAT);
 }
 
 const DRAINING = 1;
-const PRESSED = 2;
+/** The flag bit of a node whose processes are stalling on memory. */
+const MEMORY_PRESSURE = 2;
+/** The flag bit of a node that has GPUs. */
 export const HAS_GPUS = 4;
 
-/** Changes the age in a relayed record: adds the time for which the relay held it. */
+/**
+ * Overwrites the age of an encoded report. A daemon that relays a report uses this to add the time
+ * for which it held the report.
+ */
 export function writeAge(bytes: Uint8Array, at: number, ageMs: number): void {
   const code = encodeAge(ageMs);
   bytes[at + 8] = code >> 4;
   bytes[at + 9] = ((code & 0xf) << 4) | (bytes[at + 9]! & 0xf);
 }
 
-interface SmallFloat {
+interface MinifloatFormat {
   readonly mantissaBits: number;
   readonly exponentMax: number;
 }
 
-const FIGURE: SmallFloat = { mantissaBits: 9, exponentMax: 7 };
-const COUNT: SmallFloat = { mantissaBits: 5, exponentMax: 7 };
-const MEMORY: SmallFloat = { mantissaBits: 11, exponentMax: 31 };
-const SHARE_MAX = 4095;
+const METRIC_FORMAT: MinifloatFormat = { mantissaBits: 9, exponentMax: 7 };
+const COUNT_FORMAT: MinifloatFormat = { mantissaBits: 5, exponentMax: 7 };
+const MEMORY_FORMAT: MinifloatFormat = { mantissaBits: 11, exponentMax: 31 };
+const FRACTION_MAX = 4095;
 
-/** Rounds up, so that no record seems younger than it is. */
+/** Rounds up, so that no report looks younger than it is. */
 function encodeAge(ageMs: number): number {
-  return encodeSmall(ageMs / 4, FIGURE, Math.ceil);
-}
-
-/** Rounds down, so that no node promises memory that it does not have. */
-export function encodeMemory(bytes: number): number {
-  return encodeSmall(bytes / 1024, MEMORY, Math.floor);
-}
-
-export function decodeMemory(code: number): number {
-  return decodeSmall(code, MEMORY) * 1024;
+  return encodeMinifloat(ageMs / 4, METRIC_FORMAT, Math.ceil);
 }
 
 /**
- * Decoding rounds down, so almost a byte is added here. Near a pebibyte a double cannot hold
- * that fraction, and the decoded value could be a byte too large; the last line corrects that.
+ * Encodes a memory size in 16 bits. Rounds down, so that no node advertises memory that it does not
+ * have.
  */
-function encodeShare(freeBytes: number, totalBytes: number): number {
+export function encodeMemory(bytes: number): number {
+  return encodeMinifloat(bytes / 1024, MEMORY_FORMAT, Math.floor);
+}
+
+/** Returns the size in bytes that `encodeMemory` encoded as `code`. */
+export function decodeMemory(code: number): number {
+  return decodeMinifloat(code, MEMORY_FORMAT) * 1024;
+}
+
+/**
+ * Encodes free memory as a fraction of the total. Decoding rounds down to a whole byte, so this
+ * function first adds almost one byte; a decoded value then encodes to the same fraction again.
+ * Near a pebibyte, floating-point error can make the result decode to one byte more than
+ * `freeBytes`. The last line corrects this case.
+ */
+function encodeFraction(freeBytes: number, totalBytes: number): number {
   if (totalBytes === 0) return 0;
-  const wanted = Math.floor((SHARE_MAX * (Math.floor(freeBytes) + 0.9999)) / totalBytes);
-  const share = Math.max(0, Math.min(SHARE_MAX, wanted));
-  return share > 0 && decodeShare(share, totalBytes) > freeBytes ? share - 1 : share;
+  const unclamped = Math.floor((FRACTION_MAX * (Math.floor(freeBytes) + 0.9999)) / totalBytes);
+  const fraction = Math.max(0, Math.min(FRACTION_MAX, unclamped));
+  return fraction > 0 && decodeFraction(fraction, totalBytes) > freeBytes ? fraction - 1 : fraction;
 }
 
-function decodeShare(share: number, totalBytes: number): number {
-  return Math.floor((share * totalBytes) / SHARE_MAX);
+function decodeFraction(fraction: number, totalBytes: number): number {
+  return Math.floor((fraction * totalBytes) / FRACTION_MAX);
 }
 
-function encodeSmall(
+function encodeMinifloat(
   units: number,
-  { mantissaBits, exponentMax }: SmallFloat,
+  { mantissaBits, exponentMax }: MinifloatFormat,
   round: (value: number) => number,
 ): number {
   const mantissaMax = 2 ** mantissaBits - 1;
@@ -195,11 +235,12 @@ function encodeSmall(
   return (exponent << mantissaBits) | Math.min(mantissa, mantissaMax);
 }
 
-function decodeSmall(code: number, { mantissaBits }: SmallFloat): number {
+function decodeMinifloat(code: number, { mantissaBits }: MinifloatFormat): number {
   return (code & ((1 << mantissaBits) - 1)) * 2 ** (code >> mantissaBits);
 }
 
-function writePair(bytes: Uint8Array, at: number, first: number, second: number): void {
+/** Packs two 12-bit values into three bytes. */
+function writeTwo12BitValues(bytes: Uint8Array, at: number, first: number, second: number): void {
   bytes[at] = first >> 4;
   bytes[at + 1] = ((first & 0xf) << 4) | (second >> 8);
   bytes[at + 2] = second;

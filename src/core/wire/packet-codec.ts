@@ -1,9 +1,8 @@
 /**
- * Writes and reads the packets of packet.ts. Reading returns a value or the reason; it never
- * throws.
+ * Encodes and decodes the packets that `packet.ts` specifies. Decoding never throws.
  *
- * This is most of the work of an idle daemon. So fields are read at fixed offsets: the closures
- * of a reader would double the cost.
+ * Encoding and decoding are most of an idle daemon's work, so fields are accessed at fixed offsets.
+ * The closures of a `ByteReader` would double the cost.
  */
 import { readU16, readU32, readU48, writeU16, writeU32, writeU48 } from './bytes.ts';
 import {
@@ -17,22 +16,24 @@ import {
   packetTypes,
   PAGES_MAX,
   type RefusalKind,
-  RELAYED_MAX,
-  WELCOME_RECORDS,
+  RELAYED_REPORTS_MAX,
+  WELCOME_REPORTS_MAX,
 } from './packet.ts';
 import {
   decodeMemory,
-  decodeRecord,
+  decodeLoadReport,
   encodeMemory,
-  encodeRecord,
-  RECORD_BYTES,
+  encodeLoadReport,
+  LOAD_REPORT_BYTES,
 } from './load-report.ts';
 
+/** Encodes a packet with a zero key ID and MAC, which an `Authenticator` then fills in. */
 export function encodePacket({ sender, epoch, counter, body }: Packet): Uint8Array {
   const bytes = new Uint8Array(PACKET_HEADER_BYTES + bodyLength(body));
   writeU16(bytes, 0, PACKET_MAGIC);
   bytes[packetOffsets.version] = PACKET_VERSION;
-  bytes[packetOffsets.type] = packetTypes['isHeld' in body ? 'hold' : body.type];
+  bytes[packetOffsets.type] =
+    packetTypes['hasDedicatedCpus' in body ? 'reserveDedicated' : body.type];
   writeU32(bytes, packetOffsets.sender, sender);
   writeU48(bytes, packetOffsets.epoch, epoch);
   writeU48(bytes, packetOffsets.counter, counter);
@@ -40,15 +41,21 @@ export function encodePacket({ sender, epoch, counter, body }: Packet): Uint8Arr
   return bytes;
 }
 
-/** Checks a datagram before its MAC; undefined: it may be a packet. */
-export function findFault(bytes: Uint8Array): RefusalKind | undefined {
+/**
+ * Checks a datagram's size, magic number and version, before its MAC is verified. Returns the
+ * reason for refusing the datagram, or undefined if the checks pass.
+ */
+export function checkPacketHeader(bytes: Uint8Array): RefusalKind | undefined {
   if (bytes.byteLength > PACKET_BYTES_MAX) return 'oversized';
   if (bytes.byteLength < PACKET_HEADER_BYTES) return 'truncated';
   if (((bytes[0]! << 8) | bytes[1]!) !== PACKET_MAGIC) return 'foreign';
   return bytes[packetOffsets.version] === PACKET_VERSION ? undefined : 'version';
 }
 
-/** Undefined: the packet is malformed. Call this only if `findFault` found nothing. */
+/**
+ * Decodes a datagram that has passed `checkPacketHeader`. Returns undefined if its body is
+ * malformed or its type unknown.
+ */
 export function decodePacket(bytes: Uint8Array): Packet | undefined {
   const body = readBody(bytes[packetOffsets.type]!, bytes, PACKET_HEADER_BYTES);
   if (!body) return undefined;
@@ -60,50 +67,50 @@ export function decodePacket(bytes: Uint8Array): Packet | undefined {
   };
 }
 
-/** Lengths of the bodies, without the records in them. */
-const lengths = {
+/** Body lengths, excluding load reports. */
+const fixedBodyBytes = {
   state: 9,
   probe: 4,
   reply: 4,
   reserve: 12,
   started: 4,
-  ended: 4,
+  release: 4,
   hello: 6,
   welcome: 8,
 } as const;
 
 function bodyLength(body: PacketBody): number {
-  if ('list' in body) return body.list.byteLength;
-  if (body.type === 'reply') return lengths.reply + RECORD_BYTES;
-  const hasRecords = body.type === 'state' || body.type === 'welcome';
-  return lengths[body.type] + (hasRecords ? body.records.byteLength : 0);
+  if ('encoded' in body) return body.encoded.byteLength;
+  if (body.type === 'reply') return fixedBodyBytes.reply + LOAD_REPORT_BYTES;
+  const hasReports = body.type === 'state' || body.type === 'welcome';
+  return fixedBodyBytes[body.type] + (hasReports ? body.reports.byteLength : 0);
 }
 
 function writeBody(bytes: Uint8Array, at: number, body: PacketBody): void {
   switch (body.type) {
     case 'state':
-      writeU16(bytes, at, saturate(body.liveJobs));
+      writeU16(bytes, at, clampToU16(body.liveJobs));
       writeU16(bytes, at + 2, body.jobsHash);
       writeU16(bytes, at + 4, body.version >>> 8);
       bytes[at + 6] = body.version;
       writeU16(bytes, at + 7, encodeMemory(body.memoryBytes));
-      bytes.set(body.records, at + lengths.state);
+      bytes.set(body.reports, at + fixedBodyBytes.state);
       return;
     case 'probe':
       writeU32(bytes, at, body.nonce);
       return;
     case 'reply':
       writeU32(bytes, at, body.nonce);
-      bytes.set(encodeRecord(body.record), at + lengths.reply);
+      bytes.set(encodeLoadReport(body.report), at + fixedBodyBytes.reply);
       return;
     case 'reserve':
       writeU32(bytes, at, body.nonce);
       writeU32(bytes, at + 4, body.job);
-      writeU16(bytes, at + 8, saturate(body.cpus * 8));
+      writeU16(bytes, at + 8, clampToU16(body.cpus * 8));
       writeU16(bytes, at + 10, encodeMemory(body.memoryBytes));
       return;
     case 'started':
-    case 'ended':
+    case 'release':
       writeU32(bytes, at, body.job);
       return;
     case 'hello':
@@ -114,12 +121,12 @@ function writeBody(bytes: Uint8Array, at: number, body: PacketBody): void {
       writeU32(bytes, at, body.nonce);
       writeU16(bytes, at + 4, body.page);
       writeU16(bytes, at + 6, body.pages);
-      bytes.set(body.records, at + lengths.welcome);
+      bytes.set(body.reports, at + fixedBodyBytes.welcome);
       return;
     case 'gpus':
-    case 'want':
+    case 'pending':
     case 'offer':
-      bytes.set(body.list, at);
+      bytes.set(body.encoded, at);
       return;
   }
 }
@@ -128,72 +135,78 @@ function readBody(type: number, bytes: Uint8Array, at: number): PacketBody | und
   const length = bytes.byteLength - at;
   switch (type) {
     case packetTypes.state: {
-      const records = readRecords(bytes, at + lengths.state, 1, 1 + RELAYED_MAX);
-      if (!records) return undefined;
+      const reports = readReports(bytes, at + fixedBodyBytes.state, 1, 1 + RELAYED_REPORTS_MAX);
+      if (!reports) return undefined;
       return {
         type: 'state',
         liveJobs: readU16(bytes, at),
         jobsHash: readU16(bytes, at + 2),
         version: (readU16(bytes, at + 4) << 8) | bytes[at + 6]!,
         memoryBytes: decodeMemory(readU16(bytes, at + 7)),
-        records,
+        reports,
       };
     }
     case packetTypes.probe:
-      return length === lengths.probe ? { type: 'probe', nonce: readU32(bytes, at) } : undefined;
+      return length === fixedBodyBytes.probe
+        ? { type: 'probe', nonce: readU32(bytes, at) }
+        : undefined;
     case packetTypes.reply: {
-      if (length !== lengths.reply + RECORD_BYTES) return undefined;
-      const record = decodeRecord(bytes, at + lengths.reply);
-      return { type: 'reply', nonce: readU32(bytes, at), record };
+      if (length !== fixedBodyBytes.reply + LOAD_REPORT_BYTES) return undefined;
+      const report = decodeLoadReport(bytes, at + fixedBodyBytes.reply);
+      return { type: 'reply', nonce: readU32(bytes, at), report };
     }
     case packetTypes.reserve:
-    case packetTypes.hold:
-      if (length !== lengths.reserve) return undefined;
+    case packetTypes.reserveDedicated:
+      if (length !== fixedBodyBytes.reserve) return undefined;
       return {
         type: 'reserve',
         nonce: readU32(bytes, at),
         job: readU32(bytes, at + 4),
         cpus: readU16(bytes, at + 8) / 8,
         memoryBytes: decodeMemory(readU16(bytes, at + 10)),
-        ...(type === packetTypes.hold && { isHeld: true }),
+        ...(type === packetTypes.reserveDedicated && { hasDedicatedCpus: true }),
       };
     case packetTypes.started:
-      return length === lengths.started ? { type: 'started', job: readU32(bytes, at) } : undefined;
-    case packetTypes.ended:
-      return length === lengths.ended ? { type: 'ended', job: readU32(bytes, at) } : undefined;
+      return length === fixedBodyBytes.started
+        ? { type: 'started', job: readU32(bytes, at) }
+        : undefined;
+    case packetTypes.release:
+      return length === fixedBodyBytes.release
+        ? { type: 'release', job: readU32(bytes, at) }
+        : undefined;
     case packetTypes.hello:
-      if (length !== lengths.hello) return undefined;
+      if (length !== fixedBodyBytes.hello) return undefined;
       return { type: 'hello', nonce: readU32(bytes, at), page: readU16(bytes, at + 4) };
     case packetTypes.welcome: {
-      const records = readRecords(bytes, at + lengths.welcome, 0, WELCOME_RECORDS);
+      const reports = readReports(bytes, at + fixedBodyBytes.welcome, 0, WELCOME_REPORTS_MAX);
       const pages = readU16(bytes, at + 6);
-      if (!records || pages > PAGES_MAX) return undefined;
+      if (!reports || pages > PAGES_MAX) return undefined;
       const nonce = readU32(bytes, at);
-      return { type: 'welcome', nonce, page: readU16(bytes, at + 4), pages, records };
+      return { type: 'welcome', nonce, page: readU16(bytes, at + 4), pages, reports };
     }
     case packetTypes.gpus:
-      return { type: 'gpus', list: bytes.subarray(at) };
-    case packetTypes.want:
-      return { type: 'want', list: bytes.subarray(at) };
+      return { type: 'gpus', encoded: bytes.subarray(at) };
+    case packetTypes.pending:
+      return { type: 'pending', encoded: bytes.subarray(at) };
     case packetTypes.offer:
-      return { type: 'offer', list: bytes.subarray(at) };
+      return { type: 'offer', encoded: bytes.subarray(at) };
     default:
       return undefined;
   }
 }
 
-/** All bytes from `at` on, if they are a whole and allowed number of records. */
-function readRecords(
+/** Returns the bytes from `at` onward if they hold a whole number of reports within the limits. */
+function readReports(
   bytes: Uint8Array,
   at: number,
-  least: number,
-  most: number,
+  minCount: number,
+  maxCount: number,
 ): Uint8Array | undefined {
-  const count = (bytes.byteLength - at) / RECORD_BYTES;
-  if (!Number.isInteger(count) || count < least || count > most) return undefined;
+  const count = (bytes.byteLength - at) / LOAD_REPORT_BYTES;
+  if (!Number.isInteger(count) || count < minCount || count > maxCount) return undefined;
   return bytes.subarray(at);
 }
 
-function saturate(value: number): number {
+function clampToU16(value: number): number {
   return Math.max(0, Math.min(0xffff, Math.round(value)));
 }

@@ -1,104 +1,124 @@
 /**
- * The datagrams between daemons. Every packet is
+ * The datagram protocol between daemons. Every packet starts with this big-endian header, with
+ * sizes in bytes:
  *
  *     magic    2  "dS"
  *     version  1  PACKET_VERSION
- *     type     1  a number of `packetTypes`
- *     key id   1  0: not authenticated
- *     sender   4  node id
- *     epoch    6  milliseconds since 1970 at which the sender started
- *     counter  6  milliseconds since then, or one more than the last packet's
- *     mac     16  zeros without a key; see `Authenticator`
+ *     type     1  a number from `packetTypes`
+ *     key ID   1  0: not authenticated
+ *     sender   4  node ID
+ *     epoch    6  the sender's start time, in milliseconds since 1970
+ *     counter  6  milliseconds since the epoch above, but at least the previous counter plus 1
+ *     MAC     16  zeros without a key; see `Authenticator`
  *
- * big endian, followed by
+ * The body depends on the type. Each field name below is followed by its size in bytes:
  *
- *     STATE    live jobs 2, their hash 2, version 3, memory promised to those jobs 2, then records:
- *              the sender's own, up to 64 relayed
- *     PROBE    nonce 4
- *     REPLY    nonce 4, one record; answers PROBE and RESERVE
- *     RESERVE  nonce 4, job 4, CPUs 2 (eighths), memory 2
- *     HOLD     as RESERVE, for CPUs that count as busy until the job ends; repeated each tick
+ *     STATE    live jobs 2, hash 2, version 3, memory 2, then load reports: the sender's own and
+ *              up to 64 relayed ones
+ *     PROBE    nonce 4; requests the receiver's current load report
+ *     REPLY    nonce 4, one load report; the response to PROBE and RESERVE
+ *     RESERVE  nonce 4, job 4, CPUs 2 (in eighths), memory 2
+ *     RESERVE_DEDICATED
+ *              like RESERVE, for CPUs that count as busy until the job finishes; sent every tick
  *     STARTED  job 4
- *     ENDED    job 4
- *     HELLO    nonce 4, page 2; asks for a page of the receiver's table and for proof of its epoch
- *     WELCOME  nonce 4, page 2, pages 2, up to 64 records; the nonce is that of the HELLO
- *     GPUS     the sender's GPUs: gpu-list.ts
- *     WANT     the sender's requests that wait for something of the receiver: queue-packets.ts
- *     OFFER    what the sender has reserved for a request of the receiver: queue-packets.ts
+ *     RELEASE  job 4; the job has finished, or its reservation or offer is not needed
+ *     HELLO    nonce 4, page 2; requests one page (up to 64) of the load reports that the receiver
+ *              holds. By repeating the nonce in WELCOME, the receiver proves its current epoch
+ *     WELCOME  nonce 4 (that of the HELLO), page 2, pages 2, up to 64 load reports
+ *     GPUS     the sender's GPUs; see gpu-list.ts
+ *     PENDING  the sender's pending jobs that the receiver could run; see queue-packets.ts
+ *     OFFER    what the sender has reserved for one of the receiver's jobs; see queue-packets.ts
  *
- * STATE's `live jobs` is the number of the sender's jobs that run on the receiver, and `hash`
- * identifies them. Both are absolute, so that errors from lost packets are corrected within a
- * tick. `version` is that of the sender's dsh, a byte for each part.
+ * In STATE, `live jobs` counts the unfinished jobs that the sender placed on the receiver, `hash` is
+ * a hash of their IDs, and `memory` is their reserved memory. These fields describe the whole set
+ * rather than a change to it, so the effect of a lost packet is corrected within a tick. `version`
+ * is the sender's dsh version, one byte per component.
  *
- * `record.ts` describes a record. A STATE with one record is 65 bytes, or 93 with IPv4 and UDP
- * headers (113 with IPv6). One with 65 records is 1281 bytes.
+ * `load-report.ts` specifies a load report. A STATE with one report is 65 bytes, or 93 with IPv4
+ * and UDP headers (113 with IPv6). One with 65 reports is 1,281 bytes.
  */
-import type { NodeRecord } from './load-report.ts';
+import type { LoadReport } from './load-report.ts';
 
 /**
- * Daemons refuse packets of other versions, so a new one splits the cluster until all nodes have it. To accept
- * the version before would not help: the old daemons would still refuse ours. So add new types of packets
- * instead, which old daemons leave alone, and change this only for a release that cannot do without.
+ * The version of the datagram protocol.
+ *
+ * Daemons refuse packets of other versions, so a new version partitions the cluster until every
+ * node is upgraded. It would not help if new daemons accepted the previous version, because old
+ * daemons would still refuse the new one. Prefer adding packet types, which old daemons ignore.
  */
 export const PACKET_VERSION = 7;
+/** The maximum size of a packet. */
 export const PACKET_BYTES_MAX = 1400;
+/** The size of the header, including the MAC. */
 export const PACKET_HEADER_BYTES = 37;
-/** This many relayed records fit into an unfragmented datagram, even with IPv6 and a tunnel. */
-export const RELAYED_MAX = 64;
-export const WELCOME_RECORDS = 64;
-/** Enough pages for the largest cluster. */
+/**
+ * The most relayed reports per STATE. That many fit in an unfragmented datagram, even with IPv6
+ * inside an IP tunnel.
+ */
+export const RELAYED_REPORTS_MAX = 64;
+/** The most reports per WELCOME. That many reports make up one page. */
+export const WELCOME_REPORTS_MAX = 64;
+/** The most pages of load reports that a daemon holds, enough for the largest allowed cluster. */
 export const PAGES_MAX = 256;
 
+/**
+ * The body of RESERVE and RESERVE_DEDICATED, which reserve resources for one of the sender's jobs.
+ */
 export interface ReserveBody {
   readonly type: 'reserve';
-  /** 0: the answer is not awaited. */
+  /** 0 if no reply is expected. */
   readonly nonce: number;
   readonly job: number;
   readonly cpus: number;
   readonly memoryBytes: number;
-  /** It is sent as HOLD. */
-  readonly isHeld?: true;
+  /** If true, the packet is sent as RESERVE_DEDICATED. */
+  readonly hasDedicatedCpus?: true;
 }
 
+/** The body of STATE, the periodic gossip packet. */
 export interface StateBody {
   readonly type: 'state';
   readonly liveJobs: number;
   readonly jobsHash: number;
   readonly memoryBytes: number;
   readonly version: VersionNumber;
-  /** Encoded records, RECORD_BYTES each: first the sender's own, then the relayed ones. */
-  readonly records: Uint8Array;
+  /** Encoded load reports, LOAD_REPORT_BYTES each: the sender's own, then the relayed ones. */
+  readonly reports: Uint8Array;
 }
 
+/** The body of a packet of any type. */
 export type PacketBody =
   | StateBody
   | { readonly type: 'probe'; readonly nonce: number }
-  | { readonly type: 'reply'; readonly nonce: number; readonly record: NodeRecord }
+  | { readonly type: 'reply'; readonly nonce: number; readonly report: LoadReport }
   | ReserveBody
   | { readonly type: 'started'; readonly job: number }
-  | { readonly type: 'ended'; readonly job: number }
+  | { readonly type: 'release'; readonly job: number }
   | { readonly type: 'hello'; readonly nonce: number; readonly page: number }
   | {
       readonly type: 'welcome';
       readonly nonce: number;
       readonly page: number;
       readonly pages: number;
-      readonly records: Uint8Array;
+      readonly reports: Uint8Array;
     }
-  | { readonly type: 'gpus' | 'want' | 'offer'; readonly list: Uint8Array };
+  | { readonly type: 'gpus' | 'pending' | 'offer'; readonly encoded: Uint8Array };
 
+/** The header fields that identify a packet and protect it against replay. */
 export interface PacketHeader {
   readonly sender: number;
   readonly epoch: number;
   readonly counter: number;
 }
 
+/** A decoded packet. */
 export interface Packet extends PacketHeader {
   readonly body: PacketBody;
 }
 
+/** The first two bytes of every packet, "dS". */
 export const PACKET_MAGIC = 0x6453;
-/** Offsets of the header's fields. */
+/** The byte offsets of the header fields. */
 export const packetOffsets = {
   version: 2,
   type: 3,
@@ -108,91 +128,110 @@ export const packetOffsets = {
   counter: 15,
   mac: 21,
 } as const;
+/** The size of the truncated HMAC. */
 export const MAC_BYTES = 16;
-/** The numbers are part of the protocol: only append. */
+/** The wire number of each packet type. Append new types and never renumber. */
 export const packetTypes = {
   state: 1,
   probe: 2,
   reply: 3,
   reserve: 4,
   started: 5,
-  ended: 6,
+  release: 6,
   hello: 7,
   welcome: 8,
-  /** 9 had a list without parts. */
+  /**
+   * The GPUS packet had the type number 9 before GPU sharing changed its format. Do not reuse 9.
+   */
   gpus: 13,
-  want: 10,
+  pending: 10,
   offer: 11,
-  hold: 12,
+  reserveDedicated: 12,
 } as const;
 
 /**
- * Authenticates packets. The MAC is HMAC-SHA256, cut to 128 bits, over
+ * Authenticates packets. The MAC is HMAC-SHA256, truncated to 128 bits, of:
  *
- *     receiver 4  node id
+ *     the receiver's node ID (4 bytes)
  *     the packet without its MAC
  *
- * The receiver is included so that a packet recorded on its way to one node is useless at another.
- * The MAC's key is HKDF-SHA256 of the secret in the key file, with the info "dsh2|" and the
- * cluster's name. The core contains no cryptography: its caller passes an `Authenticator`.
+ * Because the MAC covers the receiver's ID, a packet that is captured on its way to one node is
+ * useless at any other. The MAC key is derived from the secret in the key file with HKDF-SHA256,
+ * using "dsh2|" and the cluster name as the `info` parameter. `src/core` contains no cryptography,
+ * so dshd supplies the implementation.
+ *
+ * @see RFC 2104 (HMAC), RFC 5869 (HKDF).
  */
 export interface Authenticator {
-  /** Writes key id and MAC into an encoded packet for the node `receiver`. */
+  /** Writes the key ID and MAC into an encoded packet addressed to the node ID `receiver`. */
   seal(packet: Uint8Array, receiver: number): void;
   /**
-   * Returns why the packet cannot be trusted; undefined: a holder of the key wrote it for
-   * `receiver`.
+   * Verifies that the packet was written for `receiver` by someone who has the key. Returns
+   * undefined if it was, or else the reason for refusing the packet.
    */
   open(packet: Uint8Array, receiver: number): RefusalKind | undefined;
 }
 
-/** Without a key, packets are not authenticated, and those that are cannot be checked. */
-export const withoutKey: Authenticator = {
+/**
+ * The authenticator of a daemon without a key. It signs nothing and refuses authenticated packets,
+ * which it cannot verify.
+ */
+export const nullAuthenticator: Authenticator = {
   seal: () => {},
   open: (packet) => (packet[packetOffsets.keyId] === 0 ? undefined : 'unknown-key'),
 };
 
-/** Why a datagram was refused, in the order of the checks. */
+/** The reasons for refusing a datagram, in the order of the checks. */
 export const refusalKinds = [
   /** Longer than any packet. */
   'oversized',
   /** Shorter than the header. */
   'truncated',
-  /** Not a packet of dshd. */
+  /** Not a dshd packet. */
   'foreign',
-  /** Has a version that this daemon does not support. */
+  /** An unsupported protocol version. */
   'version',
-  /** Comes from an address of no node, or of another node than its stated sender. */
+  /** The source address belongs to no node, or not to the claimed sender. */
   'wrong-source',
-  /** One node sent more than any daemon does. */
+  /** The node sends packets faster than a working daemon would. */
   'rate-limited',
   /** Authenticated with an unknown key, or not authenticated although this daemon has a key. */
   'unknown-key',
-  /** The MAC is wrong: another key, cluster or receiver, or the packet was changed on its way. */
+  /**
+   * The MAC is wrong: the key, cluster or receiver differs, or the packet was modified in transit.
+   */
   'forged',
   'malformed',
-  /** From before a restart of the sender. */
+  /** Sent before the sender's last restart. */
   'stale-epoch',
-  /** The sender seems to have restarted and must prove that first; it is asked to. */
+  /**
+   * The packet has a newer epoch, so the sender seems to have restarted. The sender must first
+   * prove that epoch by answering a HELLO.
+   */
   'unproven-epoch',
-  /** Seen before, or older than a packet that was already taken. */
+  /** A duplicate, or older than a packet that was already accepted. */
   'replayed',
 ] as const;
 
+/** Why a datagram was refused. */
 export type RefusalKind = (typeof refusalKinds)[number];
 
-/** A version of dsh in three bytes. */
+/** A dsh version packed into three bytes. */
 export type VersionNumber = number;
 
-/** No version is known. */
+/** The value for an unknown version. */
 export const NO_VERSION: VersionNumber = 0;
 
-/** Encodes `1.2.3` and ignores what follows; each part is cut to 255. */
+/**
+ * Packs a version such as `1.2.3`, ignoring any suffix and capping each component at 255. Returns
+ * NO_VERSION if it is malformed.
+ */
 export function encodeVersion(text: string): VersionNumber {
   const [, ...parts] = /^(\d+)\.(\d+)\.(\d+)/.exec(text) ?? [];
   return parts.reduce((sum, part) => sum * 256 + Math.min(255, Number(part)), NO_VERSION);
 }
 
+/** Formats a packed version as `1.2.3`. Returns undefined for NO_VERSION. */
 export function decodeVersion(version: VersionNumber): string | undefined {
   if (version === NO_VERSION) return undefined;
   return `${version >>> 16}.${(version >>> 8) & 0xff}.${version & 0xff}`;

@@ -1,105 +1,120 @@
 /**
- * The bodies of WANT and OFFER packets. WANT has the tickets of waiting requests, the oldest first, each as
+ * The bodies of the PENDING and OFFER packets, with sizes in bytes.
+ *
+ * PENDING lists the resource requests of a dispatcher's pending jobs, oldest first:
  *
  *     job         4
- *     waited      4  ms
- *     CPUs        2  eighths
- *     memory      2  as in a record
+ *     waited      4  milliseconds
+ *     CPUs        2  in eighths
+ *     memory      2  encoded by `encodeMemory`
  *     GPUs        1
- *     flags       1  1: keep for it what is freed; 2: it holds its CPUs; 4: it takes a part of a GPU
- *     GPU memory  2  of each
+ *     flags       1  1: claim (the receiver must set freed resources aside until the job fits),
+ *                    2: dedicated CPUs, 4: fractional GPU
+ *     GPU memory  2  per GPU
  *
- * OFFER says what a node has reserved for such a request: the epoch of the dispatcher (6 bytes) and the job (4),
- * then for each GPU
+ * OFFER says what a node has reserved for a pending job. It has the dispatcher's epoch (its start
+ * time, 6 bytes) and the job ID (4), followed by an entry for each GPU:
  *
- *     index  1
- *     kind   1  0: NVIDIA, 1: AMD
- *     part   4  mebibytes; 0: the whole GPU
- *     of     4  mebibytes
- *     id     1 and its length
+ *     index     1
+ *     kind      1  0: NVIDIA, 1: AMD
+ *     share     4  MiB; 0: the whole GPU
+ *     capacity  4  MiB; the GPU's total memory
+ *     id        1  length, followed by the text
  */
 import { type GrantedGpu, MEBIBYTE } from '../gpus.ts';
-import type { Ticket } from '../queue/resource-request.ts';
+import type { PendingRequest } from '../queue/resource-request.ts';
 import { createReader, createWriter } from './bytes.ts';
 import { decodeMemory, encodeMemory } from './load-report.ts';
 
-const TICKET_BYTES = 16;
+const PENDING_REQUEST_BYTES = 16;
 const CLAIM = 1;
-const HELD = 2;
-const PART = 4;
-export const TICKETS_MAX = 64;
+const DEDICATED_CPUS = 2;
+const FRACTIONAL = 4;
+/** The most pending requests in one PENDING packet. */
+export const PENDING_REQUESTS_MAX = 64;
 
-export function encodeTickets(tickets: readonly Ticket[]): Uint8Array {
-  const writer = createWriter(tickets.length * TICKET_BYTES);
-  for (const { job, need, waitedMs, isClaim } of tickets) {
+/** Encodes the body of a PENDING packet. */
+export function encodePendingRequests(pendingRequests: readonly PendingRequest[]): Uint8Array {
+  const writer = createWriter(pendingRequests.length * PENDING_REQUEST_BYTES);
+  for (const { job, resources, waitedMs, hasClaim } of pendingRequests) {
     writer.u32(job);
     writer.u32(Math.min(2 ** 32 - 1, Math.max(0, Math.round(waitedMs))));
-    writer.u16(Math.min(0xffff, Math.round(need.cpus * 8)));
-    writer.u16(encodeMemory(need.memoryBytes));
-    writer.u8(need.gpus);
-    writer.u8((isClaim ? CLAIM : 0) | (need.isHeld ? HELD : 0) | (need.isPart ? PART : 0));
-    writer.u16(encodeMemory(need.gpuMemoryBytes));
+    writer.u16(Math.min(0xffff, Math.round(resources.cpus * 8)));
+    writer.u16(encodeMemory(resources.memoryBytes));
+    writer.u8(resources.gpus);
+    writer.u8(
+      (hasClaim ? CLAIM : 0) |
+        (resources.hasDedicatedCpus ? DEDICATED_CPUS : 0) |
+        (resources.isFractional ? FRACTIONAL : 0),
+    );
+    writer.u16(encodeMemory(resources.gpuMemoryBytes));
   }
   return writer.finish();
 }
 
-/** Undefined: malformed. */
-export function decodeTickets(bytes: Uint8Array): Ticket[] | undefined {
-  const count = bytes.byteLength / TICKET_BYTES;
-  if (!Number.isInteger(count) || count > TICKETS_MAX) return undefined;
+/** Decodes the body of a PENDING packet. Returns undefined if it is malformed. */
+export function decodePendingRequests(bytes: Uint8Array): PendingRequest[] | undefined {
+  const count = bytes.byteLength / PENDING_REQUEST_BYTES;
+  if (!Number.isInteger(count) || count > PENDING_REQUESTS_MAX) return undefined;
   const reader = createReader(bytes);
   return Array.from({ length: count }, () => {
     const [job, waitedMs] = [reader.u32(), reader.u32()];
     const [cpus, memoryBytes] = [reader.u16() / 8, decodeMemory(reader.u16())];
     const [gpus, flags, gpuMemoryBytes] = [reader.u8(), reader.u8(), decodeMemory(reader.u16())];
-    const need = {
+    const resources = {
       cpus,
       memoryBytes,
       gpus,
       gpuMemoryBytes,
-      ...((flags & HELD) !== 0 && { isHeld: true as const }),
-      ...((flags & PART) !== 0 && { isPart: true as const }),
+      ...((flags & DEDICATED_CPUS) !== 0 && { hasDedicatedCpus: true as const }),
+      ...((flags & FRACTIONAL) !== 0 && { isFractional: true as const }),
     };
-    return { job, need, waitedMs, isClaim: (flags & CLAIM) !== 0 };
+    return { job, resources, waitedMs, hasClaim: (flags & CLAIM) !== 0 };
   });
 }
 
-interface Grant {
-  /** A dispatcher that has restarted counts its jobs anew. */
+interface OfferBody {
+  /**
+   * The dispatcher's epoch (its start time). It is needed because a restarted dispatcher reuses job
+   * IDs.
+   */
   readonly epoch: number;
   readonly job: number;
   readonly gpus: readonly GrantedGpu[];
 }
 
-export function encodeGrant({ epoch, job, gpus }: Grant): Uint8Array {
+/** Encodes the body of an OFFER packet. */
+export function encodeOffer({ epoch, job, gpus }: OfferBody): Uint8Array {
   const writer = createWriter(10 + gpus.length * 56);
   writer.u48(epoch);
   writer.u32(job);
-  for (const { index, kind, id, part } of gpus) {
+  for (const { index, kind, id, share } of gpus) {
     const bytes = new TextEncoder().encode(id);
     writer.u8(index);
     writer.u8(kind === 'amd' ? 1 : 0);
-    writer.u32((part?.bytes ?? 0) / MEBIBYTE);
-    writer.u32((part?.ofBytes ?? 0) / MEBIBYTE);
+    writer.u32((share?.bytes ?? 0) / MEBIBYTE);
+    writer.u32((share?.capacityBytes ?? 0) / MEBIBYTE);
     writer.u8(bytes.byteLength);
     writer.bytes(bytes);
   }
   return writer.finish();
 }
 
-/** Undefined: malformed. */
-export function decodeGrant(bytes: Uint8Array): Grant | undefined {
+/**
+ * Decodes the body of an OFFER packet. Returns undefined if it is malformed or a GPU ID is unsafe.
+ */
+export function decodeOffer(bytes: Uint8Array): OfferBody | undefined {
   const reader = createReader(bytes);
   const epoch = reader.u48();
   const job = reader.u32();
   const gpus: GrantedGpu[] = [];
   while (reader.remaining() > 0 && !reader.hasFailed()) {
     const [index, kind] = [reader.u8(), reader.u8() === 1 ? 'amd' : 'nvidia'] as const;
-    const part = { bytes: reader.u32() * MEBIBYTE, ofBytes: reader.u32() * MEBIBYTE };
+    const share = { bytes: reader.u32() * MEBIBYTE, capacityBytes: reader.u32() * MEBIBYTE };
     const id = new TextDecoder().decode(reader.bytes(reader.u8()));
-    gpus.push({ index, kind, id, ...(part.bytes > 0 && { part }) });
+    gpus.push({ index, kind, id, ...(share.bytes > 0 && { share }) });
   }
-  // The id becomes a part of a name, and the whole goes through other programs.
-  const isSound = gpus.every(({ id }) => /^[\w:.-]{1,64}$/.test(id));
-  return reader.isExhausted() && isSound ? { epoch, job, gpus } : undefined;
+  // The ID becomes part of a lock name and is passed to other programs.
+  const hasValidIds = gpus.every(({ id }) => /^[\w:.-]{1,64}$/.test(id));
+  return reader.isExhausted() && hasValidIds ? { epoch, job, gpus } : undefined;
 }

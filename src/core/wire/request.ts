@@ -1,91 +1,124 @@
 /**
- * A command and where it may run: the fields of REQUEST, tags from 32 on (`field-list.ts`). One
- * of them contains all fields of START, so that the agent can pass a command on without reading
- * it.
- *
- * New tags are appended and never get a new meaning. 35, 41, 43, 45, 47, 48 and 50 are no longer used.
+ * The payload of a REQUEST frame: a command and its placement options. It is a field list
+ * (`field-list.ts`) with tags from 32 up. One field holds the whole START payload, so that the
+ * agent can forward a command without decoding it.
  */
 import type { Result } from '../result.ts';
-import type { WaitWishes } from './constraints.ts';
+import type { QueueOptions } from './constraints.ts';
 import { readFields } from './field-list.ts';
 
+/**
+ * The tags of REQUEST. A field that has no comment here is described in `Request`. Append new tags
+ * and never reuse old ones. Tags 35, 41, 43, 45, 47, 48 and 50 are retired.
+ */
 export const requestTags = {
   command: 32,
-  /** -H: only these nodes; repeated. */
+  /** `-H`: a node that may be used, repeated. */
   only: 33,
-  /** -x: none of these; repeated. */
+  /** `-x`: a node to exclude, repeated. */
   exclude: 34,
   cpus: 36,
   memoryBytes: 37,
-  /** The session id of the caller, so that a notice appears only once in a session. */
+  /** The caller's session ID, so that a notice is printed only once per session. */
   session: 38,
   verbosity: 39,
   requireCluster: 40,
-  /** How often to run a command again if its outcome is unknown. */
+  /** How many times to rerun a command whose outcome is unknown. */
   retries: 42,
-  /** Variables for a new ssh, such as SSH_AUTH_SOCK, and DSH_SHOW; repeated. */
-  shellVariable: 44,
-  /** The process id of `dsh`. */
-  callerPid: 46,
-  /** -e as the user typed it. */
+  /**
+   * An environment variable, such as DSH_SHOW or SSH_AUTH_SOCK, for the agent or for a remote shell
+   * (normally ssh) that the agent starts. The field may repeat.
+   */
+  remoteShellEnvironment: 44,
+  /** The client's process ID. */
+  clientPid: 46,
+  /** The value of `-e`, as the user typed it. */
   remoteShell: 49,
-  /** Memory with `gpus` is `--min-gpu-mem`; without, it is `--gpu-mem`. */
   gpus: 51,
+  /** The value of `--min-gpu-mem` if the `gpus` field is set, or of `--gpu-mem` if it is not. */
   gpuMemoryBytes: 52,
-  /** Present if the command queues. 0: no limit. */
+  /** Present if the job may be queued: how long it may stay pending, or 0 for no limit. */
   waitMs: 53,
-  /** --detach=NODE. */
-  isIndependent: 54,
+  /** Set for the command that implements `--detach=NODE`; see `Request.handsOverDetachedJob`. */
+  handsOverDetachedJob: 54,
   detached: 62,
-  /** The current directory without links. */
+  /** The working directory, with symbolic links resolved. */
   realDirectory: 55,
-  /** --node-dir: the command uses the node's own; repeated. */
+  /** `--node-dir`: a node-local path, repeated. */
   nodeDirectory: 56,
-  /** --node-system. */
+  /** `--node-system`. */
   usesNodeSystem: 57,
-  isLine: 58,
-  /** --cpus, as opposed to --load. */
-  isHeld: 59,
-  /** --fallback=local. */
-  mayRunHere: 60,
+  isRecipe: 58,
+  /** `--cpus`, as opposed to `--load`: the CPUs stay reserved even while the job is idle. */
+  hasDedicatedCpus: 59,
+  /** `--fallback=local`. */
+  allowsLocalFallback: 60,
   isUnderMake: 61,
 } as const;
 
+/** A client's request to run a command. */
 export interface Request {
-  /** The fields of a `Command`, encoded. */
+  /** An encoded `Command`. */
   readonly command: Uint8Array;
   readonly only: readonly string[];
   readonly exclude: readonly string[];
   readonly cpus: number;
   readonly memoryBytes: number;
+  /** The caller's session ID, as getsid(2) returns it. */
   readonly session: number;
   readonly verbosity: number;
+  /** If no daemon is running, the command is refused instead of running locally. */
   readonly requireCluster: boolean;
-  /** The remote shell with its options. */
+  /** The remote shell command, with its options. */
   readonly remoteShell: string;
   readonly retries: number;
-  readonly shellVariables: readonly string[];
-  /** 0: unknown. */
-  readonly callerPid: number;
-  /** The current directory without links; empty if the client does not know it. */
+  /**
+   * `NAME=value` entries for the agent and for the remote shell that the agent starts. They do not
+   * affect the command's environment.
+   */
+  readonly remoteShellEnvironment: readonly string[];
+  /** The client's process ID, or 0 if unknown. */
+  readonly clientPid: number;
+  /**
+   * The working directory with symbolic links resolved, or empty if the client does not know it.
+   */
   readonly directory: string;
-  /** Absolute paths of which the command uses the node's own. */
+  /**
+   * Absolute paths for which the command uses the remote node's files instead of forwarded ones.
+   */
   readonly nodeDirectories: readonly string[];
-  /** The same for directories with programs, libraries and settings. */
+  /**
+   * The command uses the remote node's system directories (programs, libraries and settings)
+   * instead of forwarded ones.
+   */
   readonly usesNodeSystem: boolean;
-  readonly wait?: Omit<WaitWishes, 'waitedMs'>;
-  /** What the command starts outlives its connection, so it cannot use files of the caller's machine. */
-  readonly isIndependent: boolean;
-  /** The name of the detached job on this machine, such as `d3`. */
+  /** Present if the job may be queued. Also holds its GPU request. */
+  readonly wait?: Omit<QueueOptions, 'waitedMs'>;
+  /**
+   * True for the command that implements `--detach=NODE` by running `dsh --detach` on NODE. The
+   * resulting detached job must keep running without the local node, so the command cannot use file
+   * forwarding.
+   */
+  readonly handsOverDetachedJob: boolean;
+  /** For a detached job, its ID without the node prefix: `d3` rather than `newton:d3`. */
   readonly detached?: string;
-  /** A line of a Makefile. */
-  readonly isLine: boolean;
-  /** The command runs here if it gets no place. */
-  readonly mayRunHere: boolean;
+  /** The command is a recipe command from `dsh-make`. */
+  readonly isRecipe: boolean;
+  /** The command runs locally if it cannot be placed. */
+  readonly allowsLocalFallback: boolean;
+  /**
+   * The command may be queued and runs under `make` (MAKELEVEL is set). By default, dsh then does
+   * not print why the command is pending.
+   */
   readonly isUnderMake: boolean;
-  readonly isHeld?: true;
+  /** The CPUs stay reserved even while the job is idle (`--cpus`). */
+  readonly hasDedicatedCpus?: true;
 }
 
+/**
+ * Decodes the payload of REQUEST, applying defaults for missing fields. Fails if it is malformed or
+ * has no command.
+ */
 export function decodeRequest(bytes: Uint8Array): Result<Request> {
   const fields = readFields(bytes);
   if (!fields.ok) return fields;
@@ -99,7 +132,7 @@ export function decodeRequest(bytes: Uint8Array): Result<Request> {
   const wait = limitMs !== undefined && {
     gpus,
     gpuMemoryBytes,
-    ...(gpus === 0 && gpuMemoryBytes > 0 && { gpus: 1, isPart: true as const }),
+    ...(gpus === 0 && gpuMemoryBytes > 0 && { gpus: 1, isFractional: true as const }),
     ...(limitMs > 0 && { limitMs }),
   };
   return {
@@ -115,18 +148,18 @@ export function decodeRequest(bytes: Uint8Array): Result<Request> {
       requireCluster: number(requestTags.requireCluster) === 1,
       remoteShell: texts(requestTags.remoteShell)[0] ?? 'ssh',
       retries: number(requestTags.retries) ?? 0,
-      shellVariables: texts(requestTags.shellVariable),
-      callerPid: number(requestTags.callerPid) ?? 0,
+      remoteShellEnvironment: texts(requestTags.remoteShellEnvironment),
+      clientPid: number(requestTags.clientPid) ?? 0,
       directory: texts(requestTags.realDirectory)[0] ?? '',
       nodeDirectories: texts(requestTags.nodeDirectory),
       usesNodeSystem: number(requestTags.usesNodeSystem) === 1,
       ...(wait && { wait }),
-      isIndependent: number(requestTags.isIndependent) === 1,
+      handsOverDetachedJob: number(requestTags.handsOverDetachedJob) === 1,
       ...(detached !== undefined && { detached }),
-      isLine: number(requestTags.isLine) === 1,
-      mayRunHere: number(requestTags.mayRunHere) === 1,
+      isRecipe: number(requestTags.isRecipe) === 1,
+      allowsLocalFallback: number(requestTags.allowsLocalFallback) === 1,
       isUnderMake: number(requestTags.isUnderMake) === 1,
-      ...(number(requestTags.isHeld) === 1 && { isHeld: true }),
+      ...(number(requestTags.hasDedicatedCpus) === 1 && { hasDedicatedCpus: true }),
     },
   };
 }

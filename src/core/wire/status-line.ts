@@ -1,47 +1,47 @@
 /**
- * The lines that the daemon prints on its TCP ports: one for each node on 8181, and one for the
- * best node on 8282. A line has these columns, separated by spaces:
+ * The text format of the daemon's TCP ports: one line per node on port 8181, and one line for the
+ * best node on port 8282. The columns are separated by spaces:
  *
  *      1 name
- *      2 state           ok, low-memory, draining, silent, unknown or unreachable
- *      3 load            runnable processes, jobs on their way included
- *      4 cpus            CPUs that the node may use
- *      5 loadavg         the kernel's average over one minute
- *      6 free            free memory, MiB
- *      7 total           memory, MiB
- *      8 load weight     of the cluster file
- *      9 memory weight
- *     10 jobs            placed by dsh and not ended
- *     11 age             seconds since the node was measured
- *     12 cost            of one more job; `-` where the node cannot be chosen
- *     13 destination     what to call ssh with
+ *      2 state           ok, low-memory, draining, down, unknown or unreachable
+ *      3 load            runnable processes, including jobs that are about to start
+ *      4 cpus            CPUs that jobs may use
+ *      5 loadavg         the kernel's one-minute load average
+ *      6 free            free memory in MiB
+ *      7 total           total memory in MiB
+ *      8 load weight     from the cluster file
+ *      9 memory weight   from the cluster file
+ *     10 jobs            unfinished dsh jobs
+ *     11 age             seconds since the metrics were measured
+ *     12 cost            of one more job, or `-` if the node cannot be chosen
+ *     13 destination     the ssh destination
  *
- * New columns are only ever appended, so readers should skip unknown ones.
+ * New columns are only ever appended, so readers should ignore extra ones.
  */
-import type { NodeView } from './control.ts';
+import type { NodeStatus } from './control.ts';
 
 const MEBIBYTE = 1024 * 1024;
 
-/** The line of a node, without a newline. */
-export function formatStatusLine(view: NodeView): string {
+/** Formats a node's status line, without a trailing newline. */
+export function formatStatusLine(node: NodeStatus): string {
   return [
-    view.name,
-    view.state,
-    formatFigure(view.load, 2),
-    formatFigure(view.cpus, 2),
-    formatFigure(view.loadavg, 2),
-    formatFigure(view.freeBytes / MEBIBYTE, 0),
-    formatFigure(view.totalBytes / MEBIBYTE, 0),
-    formatFigure(view.loadWeight, 3),
-    formatFigure(view.memoryWeight, 3),
-    formatFigure(view.jobs, 0),
-    formatFigure(view.ageSeconds, 1),
-    view.cost === null ? '-' : formatFigure(view.cost, 4),
-    view.destination,
+    node.name,
+    node.state,
+    formatNumber(node.load, 2),
+    formatNumber(node.cpus, 2),
+    formatNumber(node.loadavg, 2),
+    formatNumber(node.freeBytes / MEBIBYTE, 0),
+    formatNumber(node.totalBytes / MEBIBYTE, 0),
+    formatNumber(node.loadWeight, 3),
+    formatNumber(node.memoryWeight, 3),
+    formatNumber(node.jobs, 0),
+    formatNumber(node.ageSeconds, 1),
+    node.cost === null ? '-' : formatNumber(node.cost, 4),
+    node.destination,
   ].join(' ');
 }
 
-/** At most `digits` decimals and no trailing zeros: `2`, `0.25`. */
-function formatFigure(value: number, digits: number): string {
+/** Formats a number with at most `digits` decimals and no trailing zeros: `2`, `0.25`. */
+function formatNumber(value: number, digits: number): string {
   return String(Number(value.toFixed(digits)));
 }

@@ -1,36 +1,48 @@
 /**
- * How packets travel where UDP does not pass.
+ * The protocols for ssh-only networks: detecting that UDP is blocked, and tunneling packets over
+ * ssh.
  *
- * Daemons find that out by three datagrams, which are the texts of `udpChecks`. Each answers the one before. After the
- * second, the first daemon knows that both directions work, and after the third, so does the other.
+ * Daemons test UDP with a three-way handshake whose datagrams are the strings in
+ * `udpHandshakeMessages`. After the second datagram the initiator knows that both directions work,
+ * and after the third its peer does too.
  *
- * A tunnel is a user's ssh between the sockets SOCKET.ssh of two daemons. Both send these lines:
+ * A tunnel is a user's ssh connection that joins two daemons. Each end of it connects to a daemon's
+ * _tunnel socket_, a Unix socket next to the control socket. Both daemons send these lines:
  *
- *     dsh-node ID       the sender's node id: at the start, and as the answer to the first such line
- *     dsh-packet DATA   a packet of `packet.ts`, in base64
+ *     dsh-node ID       the sender's node ID; sent at the start, and again once the peer's ID arrives
+ *     dsh-packet DATA   a packet (`packet.ts`) in base64
  *
- * The user's side adds these:
+ * The user's process that runs ssh also sends these lines to the local daemon:
  *
- *     dsh-again         the ssh has ended, and a new one may follow
- *     dsh-ask CALLER    instead of a tunnel: which ones should this caller open now? The daemon answers `dsh-open
- *                       DESTINATION` for each, and closes the connection when they are no longer worth waiting for
+ *     dsh-again            the ssh process has exited, and a new one may follow
+ *     dsh-query LOGIN_ID  asks which tunnels this user should open. LOGIN_ID is an opaque string
+ *                          that identifies the user and their ssh setup. The daemon responds with
+ *                          `dsh-open DESTINATION` for each tunnel. The user's commands then wait for
+ *                          those tunnels to open, until the daemon closes this connection
  *
- * Other lines are ignored, since a login shell may print anything.
+ * Other lines are ignored, because a login shell may print anything.
  */
 
-export const udpChecks: readonly string[] = ['dsh-udp-1', 'dsh-udp-2', 'dsh-udp-3'];
+/** The three datagrams of the UDP handshake, in order. */
+export const udpHandshakeMessages: readonly string[] = ['dsh-udp-1', 'dsh-udp-2', 'dsh-udp-3'];
 
+/** The suffix that turns the control socket's path into that of the tunnel socket. */
 export const TUNNEL_SUFFIX = '.ssh';
+/** The maximum length of a tunnel line. */
 export const TUNNEL_LINE_BYTES_MAX = 4096;
 
-type TunnelWord = 'node' | 'packet' | 'again' | 'ask' | 'open';
+type TunnelKeyword = 'node' | 'packet' | 'again' | 'query' | 'open';
 
-export function encodeTunnelLine(word: TunnelWord, value: string | number): string {
-  return `dsh-${word} ${value}\n`;
+/** Returns a line of the tunnel protocol, including its newline. */
+export function encodeTunnelLine(keyword: TunnelKeyword, value: string | number): string {
+  return `dsh-${keyword} ${value}\n`;
 }
 
-/** Undefined: the line is to be ignored. What was before it may have ended without a line break. */
-export function decodeTunnelLine(line: string): readonly [TunnelWord, string] | undefined {
-  const [, word, value = ''] = /dsh-(node|packet|again|ask|open)(?: (\S+))?$/.exec(line) ?? [];
-  return word === undefined ? undefined : [word as TunnelWord, value];
+/**
+ * Returns a line's keyword and value, or undefined if the line must be ignored. Any text before
+ * `dsh-` is skipped, because the login shell's earlier output may lack a final newline.
+ */
+export function decodeTunnelLine(line: string): readonly [TunnelKeyword, string] | undefined {
+  const [, keyword, value = ''] = /dsh-(node|packet|again|query|open)(?: (\S+))?$/.exec(line) ?? [];
+  return keyword === undefined ? undefined : [keyword as TunnelKeyword, value];
 }

@@ -1,74 +1,94 @@
 /**
  * The JSON bodies that dshd serves under /api/v1. `src/dshd/http/routes.ts` maps paths to them, and
- * docs/reference/openapi.json is generated from both. Fields may be added, but never change their meaning.
+ * docs/reference/openapi.json is generated from that file and this one. Later versions may add
+ * fields, but must not change the meaning of existing ones.
  */
 import * as v from 'valibot';
 import { type Infer, nonNegative } from '../schema.ts';
 import { countersSchema, decisionSchema, jobReportSchema } from './control-report.ts';
-import { nodeViewSchema } from './control.ts';
+import { nodeStatusSchema } from './control.ts';
 
-export type NodesAnswer = Infer<typeof nodesAnswerSchema>;
-export type JobsAnswer = Infer<typeof jobsAnswerSchema>;
-export type NewsAnswer = Infer<typeof newsAnswerSchema>;
-export type ExplainAnswer = Infer<typeof explainAnswerSchema>;
-export type CountersAnswer = Infer<typeof countersAnswerSchema>;
-export type HistoryAnswer = Infer<typeof historyAnswerSchema>;
-export type RefusedAnswer = Infer<typeof refusedAnswerSchema>;
+/** The ranked list of all nodes. */
+export type NodesResponse = Infer<typeof nodesResponseSchema>;
+/** The jobs that this daemon placed. */
+export type JobsResponse = Infer<typeof jobsResponseSchema>;
+/**
+ * One message of the event stream. It lists either all nodes and jobs, or only those that changed.
+ */
+export type ClusterUpdate = Infer<typeof clusterUpdateSchema>;
+/** The placement decision of one job. */
+export type ExplainResponse = Infer<typeof explainResponseSchema>;
+/** The daemon's packet and placement counters. */
+export type CountersResponse = Infer<typeof countersResponseSchema>;
+/** The last hour of load and memory use, for one node or the whole cluster. */
+export type HistoryResponse = Infer<typeof historyResponseSchema>;
+/** The body of an HTTP error. */
+export type ErrorResponse = Infer<typeof errorResponseSchema>;
 
 const self = v.pipe(v.string(), v.description('The node whose daemon responds.'));
 
-export const nodesAnswerSchema = v.pipe(
+/** The schema of `NodesResponse`. */
+export const nodesResponseSchema = v.pipe(
   v.object({
     self,
-    nodes: v.pipe(v.array(nodeViewSchema), v.description('All nodes of the cluster, best first.')),
+    nodes: v.pipe(
+      v.array(nodeStatusSchema),
+      v.description('All nodes of the cluster, best first.'),
+    ),
   }),
-  v.metadata({ ref: 'NodesAnswer' }),
+  v.metadata({ ref: 'NodesResponse' }),
 );
 
-export const jobsAnswerSchema = v.pipe(
+/** The schema of `JobsResponse`. */
+export const jobsResponseSchema = v.pipe(
   v.object({
     jobs: v.pipe(
       v.array(jobReportSchema),
-      v.description('Running jobs, then those that ended, each newest first.'),
+      v.description('Running jobs, then finished ones, each newest first.'),
     ),
   }),
-  v.metadata({ ref: 'JobsAnswer' }),
+  v.metadata({ ref: 'JobsResponse' }),
 );
 
-export const newsAnswerSchema = v.pipe(
-  v.object({ self, nodes: v.array(nodeViewSchema), jobs: v.array(jobReportSchema) }),
+/** The schema of `ClusterUpdate`. */
+export const clusterUpdateSchema = v.pipe(
+  v.object({ self, nodes: v.array(nodeStatusSchema), jobs: v.array(jobReportSchema) }),
   v.description('A snapshot has all nodes and jobs; a change has only those that changed.'),
-  v.metadata({ ref: 'NewsAnswer' }),
+  v.metadata({ ref: 'ClusterUpdate' }),
 );
 
-export const explainAnswerSchema = v.pipe(
+/** The schema of `ExplainResponse`. */
+export const explainResponseSchema = v.pipe(
   v.object({ decision: decisionSchema }),
-  v.metadata({ ref: 'ExplainAnswer' }),
+  v.metadata({ ref: 'ExplainResponse' }),
 );
 
-export const countersAnswerSchema = v.pipe(
+/** The schema of `CountersResponse`. */
+export const countersResponseSchema = v.pipe(
   v.object({ counters: countersSchema }),
-  v.metadata({ ref: 'CountersAnswer' }),
+  v.metadata({ ref: 'CountersResponse' }),
 );
 
 const series = v.array(v.nullable(nonNegative));
 
-export const historyAnswerSchema = v.pipe(
+/** The schema of `HistoryResponse`. */
+export const historyResponseSchema = v.pipe(
   v.object({
     node: v.pipe(v.nullable(v.string()), v.description('null for the whole cluster.')),
     stepSeconds: v.pipe(nonNegative, v.description('Time between two points.')),
     ageSeconds: v.pipe(nonNegative, v.description('Age of the newest point.')),
     load: v.pipe(series, v.description('Runnable processes, averaged over the step.')),
     cpus: v.pipe(series, v.description('CPUs that jobs may use.')),
-    memory: v.pipe(series, v.description('Share of memory in use, from 0 to 1.')),
+    memory: v.pipe(series, v.description('Fraction of memory in use, from 0 to 1.')),
   }),
   v.description('Time series, oldest point first. A point is null if nothing was reported.'),
-  v.metadata({ ref: 'HistoryAnswer' }),
+  v.metadata({ ref: 'HistoryResponse' }),
 );
 
-export const refusedAnswerSchema = v.pipe(
+/** The schema of `ErrorResponse`. */
+export const errorResponseSchema = v.pipe(
   v.object({
     error: v.pipe(v.string(), v.description('One line: what is wrong, and what was expected.')),
   }),
-  v.metadata({ ref: 'RefusedAnswer' }),
+  v.metadata({ ref: 'ErrorResponse' }),
 );

@@ -1,24 +1,26 @@
-/** Definitions of the commands that set up and check a cluster. */
+/** Defines the commands that set up and check a cluster. */
 import type { Command } from '@commander-js/extra-typings';
 import { formatExamples } from '../../cli/program.ts';
 import { hostTimeoutOption, jsonOption, rshOption } from './options.ts';
 
+/** Adds `dshctl up` to the program. */
 export function defineUp(program: Command): void {
   program
     .command('up')
     .summary('create a cluster, or add hosts to it')
     .description(
-      'Create a cluster of this machine and the given hosts, or add hosts to it. On each host, ' +
-        'install dsh over ssh, write the cluster file and the key, and start dshd. Then run ' +
-        'dshctl doctor. It is safe to run again, for example after an error.\n\n' +
-        'Hosts need sshd, sh, FUSE and user namespaces, but no other open port. A cluster that ' +
-        'root creates serves all users and starts at boot. Any other cluster is private, and ' +
-        'lasts until dshctl down or a reboot.\n\n' +
-        'Without HOST, the first run creates a single-node cluster. Inside a Slurm job, it uses ' +
-        'the allocated nodes until the job ends.',
+      'Create a cluster of the local host and the given hosts, or add hosts to it. On each host, ' +
+        'this command installs dsh over ssh, writes the cluster file and the cluster key, and ' +
+        'starts dshd. It finishes with the checks of dshctl doctor. You can safely repeat ' +
+        'dshctl up, for example after an error.\n\n' +
+        'Hosts need sshd, sh, FUSE and user namespaces, but no open port other than ssh. If you ' +
+        'are root, you get a system-wide cluster, which serves all users and starts at boot. ' +
+        'Other users get a single-user cluster, which lasts until dshctl down or a reboot.\n\n' +
+        'Without HOST, the first run creates a single-node cluster. Inside a Slurm job, it ' +
+        'creates a cluster of the allocated nodes, which lasts until the Slurm job finishes.',
     )
     .argument('[HOST...]', 'ssh destination, such as newton or ann@newton')
-    .option('--name <NAME>', 'node name of this machine (default: its host name)')
+    .option('--name <NAME>', 'name of the local node (default: its host name)')
     .option('-n, --dry-run', 'inspect the hosts and print what would be done')
     .addOption(jsonOption('{"hosts": [...], "findings": [...]}'))
     .addOption(rshOption())
@@ -36,6 +38,7 @@ export function defineUp(program: Command): void {
     });
 }
 
+/** Adds `dshctl down` to the program. */
 export function defineDown(program: Command): void {
   program
     .command('down')
@@ -43,16 +46,17 @@ export function defineDown(program: Command): void {
     .description(
       'Stop dshd on all nodes of the cluster that dshctl up created, or remove only the given ' +
         'nodes from it.\n\n' +
-        "In a private cluster, this kills your jobs and deletes the cluster's files, except the " +
-        "logs of detached jobs. In root's cluster, jobs continue and the files remain, so " +
-        'dshctl up can start it again.',
+        'In a single-user cluster, this kills your foreground jobs and, with --force, your ' +
+        "detached jobs. It also deletes the cluster's files, except the logs of detached jobs. " +
+        'In a system-wide cluster, jobs continue and the files remain, so dshctl up can start ' +
+        'the cluster again.',
     )
-    .argument('[NODE...]', 'node to remove (default: stop all)')
+    .argument('[NODE...]', 'node to remove (default: stop the whole cluster)')
     .option(
       '--force',
       'also kill detached jobs\n\n' +
-        'Without this option, `down` refuses to stop a private cluster that has detached jobs, ' +
-        'and lists them.',
+        'If detached jobs are running in a single-user cluster and you omit this option, `down` ' +
+        'lists those jobs and refuses to stop the cluster.',
     )
     .addOption(rshOption())
     .addOption(hostTimeoutOption('30s'))
@@ -69,13 +73,14 @@ export function defineDown(program: Command): void {
     });
 }
 
+/** Adds `dshctl doctor` to the program. */
 export function defineDoctor(program: Command): void {
   program
     .command('doctor')
     .summary('diagnose problems and suggest fixes')
     .description(
-      'Check the nodes over ssh, and suggest a fix for each problem. Nothing is changed, apart ' +
-        'from a temporary file in DIR. The exit status is 1 if there are problems.',
+      'Check the nodes over ssh, and suggest a fix for each problem. The checks change nothing, ' +
+        'apart from creating temporary files in DIR. The exit status is 1 if there are problems.',
     )
     .argument('[NODE...]', 'node to check (default: all)')
     .option(

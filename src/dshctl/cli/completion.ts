@@ -1,23 +1,27 @@
-/** Definitions of `dshctl completion`, and of the hidden command that its scripts call. */
+/** Defines `dshctl completion`, and the hidden command that its scripts call. */
 import { Argument, type Command } from '@commander-js/extra-typings';
 import { formatExamples } from '../../cli/program.ts';
 
+/** Adds `dshctl completion` and `dshctl __complete` to the program. */
 export function defineCompletion(program: Command): void {
   program
     .command('completion')
     .summary('print a completion script for your shell')
     .description(
-      'Print a script that completes the commands, options, nodes and jobs of dshctl and dsh, and ' +
-        'the command after dsh. An installation already has these scripts in the directories ' +
-        'that the shells search. bash needs the bash-completion package.',
+      'Print a shell completion script for dsh and dshctl. It completes subcommands, options, ' +
+        'node names, job IDs, and the command that dsh is to run. Installing dsh already puts ' +
+        'these scripts where the shells find them. bash needs the bash-completion package.',
     )
     .addArgument(new Argument('<SHELL>', 'the shell').choices(['bash', 'zsh', 'fish'] as const))
     .addHelpText(
       'after',
       formatExamples(
-        ['Enable completion in this bash', 'source <(dshctl completion bash)'],
-        ['Enable completion in this zsh, after compinit', 'source <(dshctl completion zsh)'],
-        ['Enable completion in this fish', 'dshctl completion fish | source'],
+        ['Enable completion in the current bash session', 'source <(dshctl completion bash)'],
+        [
+          'Enable completion in the current zsh session, after compinit',
+          'source <(dshctl completion zsh)',
+        ],
+        ['Enable completion in the current fish session', 'dshctl completion fish | source'],
       ),
     )
     .action(async (shell) => {

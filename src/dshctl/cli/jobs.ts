@@ -1,4 +1,4 @@
-/** Definitions of the commands that list and control jobs. */
+/** Defines the commands that list and control jobs. */
 import { type Command, InvalidArgumentError, Option } from '@commander-js/extra-typings';
 import { formatExamples } from '../../cli/program.ts';
 import { durationMs, integer } from '../../cli/option-values.ts';
@@ -6,19 +6,22 @@ import { parseSignal } from '../../system/signals.ts';
 import { type JobId, parseJobId } from '../jobs/job-id.ts';
 import { hostTimeoutOption, jsonOption, rshOption } from './options.ts';
 
+/** Adds `dshctl jobs` to the program. */
 export function defineJobs(program: Command): void {
   program
     .command('jobs')
     .summary('list jobs, or explain the placement of one')
     .description(
-      'List the running and pending jobs that were submitted from this machine.\n\n' +
-        'With JOB, show its state and explain its placement: what it requested, which nodes ' +
-        'were excluded and why, and what the others would have cost. For a pending job, show ' +
-        'who holds the resources that it needs.',
+      'List the running and pending jobs that were submitted from the local node.\n\n' +
+        "With JOB, show that job's state and explain its placement: what it requested, which " +
+        'nodes were excluded and why, and the placement cost of each eligible node. For a ' +
+        'pending job, show who holds the resources that it needs.',
     )
-    .argument('[JOB]', 'job ID, such as 17, newton:17 or newton:d3', jobId)
+    .argument('[JOB]', 'job ID, such as 17, newton:17 or newton:d3', parseJobArgument)
     .optionsGroup('Filters:')
-    .option('--ended', 'list finished jobs, with their outcomes')
+    .option('--finished', 'list finished jobs, with their outcomes')
+    // The option's former name, for scripts that use it.
+    .addOption(new Option('--ended').implies({ finished: true }).hideHelp())
     .option(
       '--failed',
       'list failed jobs\n\nA detached job that you have killed or rerun does not count as failed.',
@@ -27,7 +30,7 @@ export function defineJobs(program: Command): void {
     .option('--node <NODE>', 'list only the jobs placed on NODE')
     .option(
       '-n, --limit <N>',
-      'list only the last N jobs (default: 20 with --ended)',
+      'list only the last N jobs (default: 20 with --finished)',
       integer(1, 999_999),
     )
     .optionsGroup('Options:')
@@ -43,13 +46,16 @@ export function defineJobs(program: Command): void {
     .addHelpText(
       'after',
       formatExamples(
-        ['List what runs on kepler, whoever submitted it', 'dshctl jobs --all --node kepler'],
-        ['Explain why job 17 got its node, or why it is pending', 'dshctl jobs 17'],
+        [
+          'List the jobs on kepler, wherever they were submitted',
+          'dshctl jobs --all --node kepler',
+        ],
+        ['Explain the placement of job 17, or why it is pending', 'dshctl jobs 17'],
       ),
     )
     .action(async (job, options, command) => {
-      const { ended, failed, user, node, limit, all } = options;
-      if (job && (ended || failed || user || node || limit || all)) {
+      const { finished, failed, user, node, limit, all } = options;
+      if (job && (finished || failed || user || node || limit || all)) {
         command.error('JOB cannot be used with --all or a filter');
       }
       const { explainJob, showJobs } = await import('../jobs/command.ts');
@@ -57,19 +63,20 @@ export function defineJobs(program: Command): void {
     });
 }
 
+/** Adds `dshctl logs` to the program. */
 export function defineLogs(program: Command): void {
   program
     .command('logs')
     .summary('print the output of detached jobs')
     .description(
       'Print the combined standard output and standard error of jobs started with dsh --detach. ' +
-        'Logs are kept for 30 days, up to 1 GiB per job and 4 GiB for all finished jobs.',
+        'Logs are retained for 30 days, up to 1 GiB per job and 4 GiB for all finished jobs.',
     )
-    .argument('<JOB...>', DETACHED_ID_HELP, jobIds)
+    .argument('<JOB...>', DETACHED_ID_HELP, collectJobArguments)
     .option(
       '-f, --follow',
-      'keep printing until the job ends, and exit with its status\n\n' +
-        'The exit status is that of `dshctl wait`. Ctrl-C leaves the job running.',
+      'print new output until the job finishes, and exit with its exit status\n\n' +
+        'The exit status is the same as for `dshctl wait`. Ctrl-C leaves the job running.',
     )
     .addHelpText(
       'after',
@@ -81,16 +88,18 @@ export function defineLogs(program: Command): void {
     });
 }
 
+/** Adds `dshctl wait` to the program. */
 export function defineWait(program: Command): void {
   program
     .command('wait')
     .summary('wait for detached jobs to finish')
     .description(
       'Wait until all given detached jobs have finished. Ctrl-C leaves them running.\n\n' +
-        'The exit status is 0 if all succeeded, and otherwise that of the first one listed that ' +
-        'failed: its own status, 128+N if signal N killed it, or 123 if it was lost.',
+        'The exit status is 0 if all jobs succeeded. If any failed, the first failed job on the ' +
+        "command line determines the exit status: it is that job's own exit status, 128+N if " +
+        'signal N killed the job, or 123 if dsh lost track of the job, as when its node goes down.',
     )
-    .argument('<JOB...>', DETACHED_ID_HELP, jobIds)
+    .argument('<JOB...>', DETACHED_ID_HELP, collectJobArguments)
     .option(
       '--timeout <DURATION>',
       'give up after DURATION, and exit with status 124\n\n' +
@@ -111,21 +120,23 @@ export function defineWait(program: Command): void {
     });
 }
 
+/** Adds `dshctl kill` to the program. */
 export function defineKill(program: Command): void {
   program
     .command('kill')
     .summary('send a signal to jobs')
     .description(
       'Send a signal to jobs, wherever they run. Only root can signal the jobs of other users. ' +
-        'For a job that was submitted from another node, use NODE:JOB.',
+        'For a job submitted from another node, put the name of that node before the ID, as in ' +
+        'newton:17.',
     )
-    .argument('<JOB...>', 'job ID, such as 17, newton:17 or newton:d3', jobIds)
+    .argument('<JOB...>', 'job ID, such as 17, newton:17 or newton:d3', collectJobArguments)
     .addOption(
       new Option(
         '-s, --signal <SIGNAL>',
         'signal to send, by name or number\n\nKILL also kills all descendants of the command.',
       )
-        .argParser(signal)
+        .argParser(parseSignalArgument)
         .default('SIGTERM' as const, 'TERM'),
     )
     .addHelpText(
@@ -141,19 +152,20 @@ export function defineKill(program: Command): void {
     });
 }
 
+/** Adds `dshctl rerun` to the program. */
 export function defineRerun(program: Command): void {
   program
     .command('rerun')
     .summary('run finished detached jobs again')
     .description(
       'Run finished detached jobs again, with their original options, working directory and ' +
-        'environment, and print the new job IDs. An original job keeps its log, and no longer ' +
+        'environment, and print the new job IDs. The original job retains its log, and no longer ' +
         'counts as failed.',
     )
-    .argument('[JOB...]', DETACHED_ID_HELP, jobIds)
+    .argument('[JOB...]', DETACHED_ID_HELP, collectJobArguments)
     .option(
       '--failed',
-      'rerun all failed jobs started in or below this directory\n\n' +
+      'rerun all failed jobs started in or below the current directory\n\n' +
         'Jobs that you have killed or already rerun are skipped.',
     )
     .addOption(jsonOption('{"jobs": [{"id": ..., "rerunOf": ...}]}'))
@@ -175,17 +187,17 @@ export function defineRerun(program: Command): void {
 
 const DETACHED_ID_HELP = 'ID of a detached job, such as d3 or newton:d3';
 
-function jobId(text: string): JobId {
+function parseJobArgument(text: string): JobId {
   const id = parseJobId(text);
   if (id) return id;
   throw new InvalidArgumentError('expected a job ID such as 17, newton:17 or newton:d3');
 }
 
-function jobIds(text: string, previous: readonly JobId[] = []): readonly JobId[] {
-  return [...previous, jobId(text)];
+function collectJobArguments(text: string, previous: readonly JobId[] = []): readonly JobId[] {
+  return [...previous, parseJobArgument(text)];
 }
 
-function signal(text: string): NodeJS.Signals {
+function parseSignalArgument(text: string): NodeJS.Signals {
   const name = parseSignal(text);
   if (name) return name;
   throw new InvalidArgumentError('expected a signal such as TERM, KILL or 15');

@@ -1,24 +1,27 @@
-/** Definitions of the commands that show and drain nodes. */
+/** Defines the commands that show and drain nodes. */
 import { type Command, Option } from '@commander-js/extra-typings';
 import { formatExamples } from '../../cli/program.ts';
 import { type SortField, sortFields } from '../node-order.ts';
 import { durationBetween, jsonOption } from './options.ts';
 
+/** Adds `dshctl status` to the program. */
 export function defineStatus(program: Command): void {
   program
     .command('status')
     .summary('show the state, load and memory of each node')
     .description(
       'Show the state, load, free memory, jobs and GPUs of each node. A * marks the local node. ' +
-        'Load covers the last second and includes jobs that are about to start. Age is the age ' +
-        'of the metrics, and cost is the placement cost of one more job.',
+        'Load is the number of runnable processes, averaged over the last second, plus jobs that ' +
+        "are about to start. Age is the time since the node's last load report. Cost is the " +
+        'placement cost of one more job; the node with the lowest cost gets that job.',
     )
     .addOption(sortOption('name'))
     .addOption(
       new Option(
         '--names',
-        'print only the ssh destinations of usable nodes\n\n' +
-          'They are printed one per line, as GNU parallel and pdsh expect.',
+        'print only the ssh destinations of available nodes\n\n' +
+          'These are the nodes in the state ok or low-memory. They are printed one per line, ' +
+          'as GNU parallel and pdsh expect.',
       ).conflicts('json'),
     )
     .addOption(jsonOption('{"nodes": [...]}'))
@@ -35,13 +38,14 @@ export function defineStatus(program: Command): void {
     });
 }
 
+/** Adds `dshctl top` to the program. */
 export function defineTop(program: Command): void {
   program
     .command('top')
     .summary('monitor nodes and running jobs')
     .description(
-      'Monitor the nodes, and the jobs submitted from this machine. The history column shows the ' +
-        'load per CPU. Use the arrow keys and Enter to select a node, s to change the order, / ' +
+      'Monitor the nodes, and the jobs submitted from the local node. The history column shows the ' +
+        'recent load per CPU. Use the arrow keys and Enter to select a node, s to sort, / ' +
         'to filter, ? to list all keys, and q to quit.',
     )
     .addOption(
@@ -60,20 +64,25 @@ export function defineTop(program: Command): void {
     });
 }
 
+/** Adds `dshctl drain` to the program. */
 export function defineDrain(program: Command): void {
   program
     .command('drain')
     .summary('stop placing new jobs on a node')
     .description(
-      'Stop placing new jobs on a node, unless no other node is usable. Running jobs continue.\n\n' +
-        'Any user of a machine may drain it, for all clusters on it. Such a drain expires after ' +
-        'four hours, or when the user logs out. A drain by root, or by the owner of a private ' +
-        'cluster who names the NODE, lasts until dshctl resume or a restart of dshd.',
+      'Stop placing new jobs on a node, unless no other node can take them. Jobs that are ' +
+        'already running continue.\n\n' +
+        'A drain is normally temporary: it expires after four hours or the time given with ' +
+        '--for, or when you log out of the node. Any user of a node may drain it in this way, ' +
+        'and the drain applies to all clusters that include the node.\n\n' +
+        'Without --for, a drain is indefinite if you are root, or if you own the single-user ' +
+        'cluster and specify NODE. An indefinite drain lasts until dshd restarts or you run ' +
+        'dshctl resume.',
     )
-    .argument('[NODE]', 'node to drain (default: this machine)')
+    .argument('[NODE]', 'node to drain (default: the local node)')
     .option(
       '--for <DURATION>',
-      'resume automatically after DURATION, at most 1d',
+      'resume automatically after DURATION (at most 1d)',
       durationBetween('0.001s', '1d'),
     )
     .addHelpText(
@@ -89,6 +98,7 @@ export function defineDrain(program: Command): void {
     });
 }
 
+/** Adds `dshctl resume` to the program. */
 export function defineResume(program: Command): void {
   program
     .command('resume')
@@ -97,7 +107,7 @@ export function defineResume(program: Command): void {
       'Undo dshctl drain. If another user has also drained the node, it stays drained and the ' +
         'exit status is 1.',
     )
-    .argument('[NODE]', 'node to resume (default: this machine)')
+    .argument('[NODE]', 'node to resume (default: the local node)')
     .addHelpText('after', formatExamples(['Return a node to service', 'dshctl resume kepler']))
     .action(async (node) => {
       const { resume } = await import('../drain.ts');

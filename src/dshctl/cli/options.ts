@@ -1,8 +1,9 @@
-/** Options and value parsers that several commands of dshctl share. */
+/** Options and value parsers that several dshctl commands share. */
 import { InvalidArgumentError, Option } from '@commander-js/extra-typings';
 import { durationMs } from '../../cli/option-values.ts';
 import { parseDurationMs } from '../../core/text/quantity.ts';
 
+/** Returns the `--json` option. Its help lists `shapes` as the possible outputs. */
 export function jsonOption(...shapes: readonly string[]) {
   const shape = shapes.map((each) => `\`${each}\``).join(' or ');
   return new Option(
@@ -11,6 +12,7 @@ export function jsonOption(...shapes: readonly string[]) {
   );
 }
 
+/** Returns the `--rsh` option, which selects the remote shell. */
 export function rshOption() {
   return new Option(
     '-e, --rsh <SHELL>',
@@ -18,6 +20,7 @@ export function rshOption() {
   ).helpGroup(CONNECTION_GROUP);
 }
 
+/** Returns the per-host `--timeout` option. Its parsed value is in milliseconds. */
 export function hostTimeoutOption(defaultDuration: string) {
   return new Option('--timeout <DURATION>', 'give up on a host after DURATION')
     .argParser(durationBetween('0.001s', '24d'))
@@ -27,7 +30,7 @@ export function hostTimeoutOption(defaultDuration: string) {
 
 const CONNECTION_GROUP = 'Connection options:';
 
-/** Returns a parser for a DURATION from `min` to `max`, inclusive. It returns milliseconds. */
+/** Returns a parser that accepts a DURATION from `min` to `max` and yields milliseconds. */
 export function durationBetween(min: string, max: string): (text: string) => number {
   return (text) => {
     const ms = durationMs(text);

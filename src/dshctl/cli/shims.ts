@@ -1,4 +1,4 @@
-/** Definitions of `dshctl shims` and its subcommands. */
+/** Defines `dshctl shims` and its subcommands. */
 import { Argument, type Command, InvalidArgumentError, Option } from '@commander-js/extra-typings';
 import { formatExamples } from '../../cli/program.ts';
 import { integer, sizeBytes } from '../../cli/option-values.ts';
@@ -6,15 +6,16 @@ import { CPUS_MAX } from '../../core/wire/constraints.ts';
 import { shimKinds } from '../shims/kinds.ts';
 import { jsonOption } from './options.ts';
 
+/** Adds `dshctl shims` and its subcommands to the program. */
 export function defineShims(program: Command): void {
   const shims = program
     .command('shims')
     .summary('route compilers, builds or Slurm commands to dsh')
     .description(
-      'Manage shims: links with the names of other programs, which run those programs through ' +
-        'dsh when their directory comes first in PATH.\n\n' +
-        'Shims keep working when dsh is upgraded. dshctl records what it creates in ' +
-        '~/.local/share/dsh-shims, and never overwrites or deletes any other file.',
+      "Manage shims. A shim is a symbolic link that is named after another program. If the shim's " +
+        'directory comes first in PATH, calls to that program go through dsh.\n\n' +
+        'Shims keep working when dsh is upgraded. In ~/.local/share/dsh-shims, dshctl records ' +
+        'which files it has created. It never overwrites or deletes any other file.',
     )
     .helpCommand(false)
     .addHelpText(
@@ -24,7 +25,13 @@ export function defineShims(program: Command): void {
         ['Remove them again', 'dshctl shims remove compilers'],
       ),
     );
-  for (const define of [defineCompilers, defineAgents, defineSlurm, defineList, defineRemove]) {
+  for (const define of [
+    defineCompilers,
+    defineCodingAgents,
+    defineSlurm,
+    defineList,
+    defineRemove,
+  ]) {
     define(shims);
   }
 }
@@ -35,15 +42,16 @@ function defineCompilers(shims: Command): void {
     .summary('distribute a build by changing only PATH')
     .description(
       'Create shims that run compilers on the best node, like the masquerade mode of distcc. ' +
-        'A shim removes its own directory from PATH, and runs the next program of its name. If ' +
-        'there is none, it exits with status 127. Run this again after installing a compiler.\n\n' +
-        'With ccache, set CCACHE_PREFIX=dsh instead. Behind a shim, ccache does not notice an ' +
-        'upgraded compiler and returns stale objects.',
+        'A shim such as gcc removes its own directory from PATH, and then runs the real gcc ' +
+        'through dsh. If PATH has no real gcc, the shim exits with status 127. Run this command ' +
+        'again after installing a compiler.\n\n' +
+        'Do not combine these shims with ccache: they hide compiler upgrades from ccache, which ' +
+        'then returns stale object files. To use ccache with dsh, set CCACHE_PREFIX=dsh.',
     )
     .argument(
       '[NAME...]',
-      'program to add (default: the C and C++ compilers in PATH)',
-      programNames,
+      'program to create a shim for (default: the C and C++ compilers in PATH)',
+      collectProgramNames,
     )
     .addOption(directoryOption('compilers'))
     .addHelpText(
@@ -63,19 +71,20 @@ function defineCompilers(shims: Command): void {
     });
 }
 
-function defineAgents(shims: Command): void {
+function defineCodingAgents(shims: Command): void {
   shims
     .command('agents')
     .summary('queue the builds and tests of coding agents')
     .description(
       'Create shims for make, cargo, pytest, npm and other build tools, and put them first in ' +
-        'the PATH of Claude Code and Codex. Their builds and tests then wait for free CPUs. ' +
-        'Other commands run directly. Run this again after installing a build tool.\n\n' +
+        'the PATH of the coding agents Claude Code and Codex. When a coding agent starts a build ' +
+        'or a test, dsh queues that command until CPUs are free. Other commands run directly. Run ' +
+        'dshctl shims agents again after installing a build tool.\n\n' +
         'To choose which commands are queued, edit ~/.local/share/dsh-shims/agents/commands.',
     )
     .option(
       '--cpus <N>',
-      'reserve N CPUs per build (default: half, but at least 2)',
+      'reserve N CPUs per build (default: half of the local CPUs, but at least 2)',
       integer(1, CPUS_MAX),
     )
     .option('--mem <SIZE>', 'reserve SIZE of memory per build', sizeBytes)
@@ -93,8 +102,8 @@ function defineAgents(shims: Command): void {
       ]),
     )
     .action(async (options) => {
-      const { createAgentShims } = await import('../shims/agents.ts');
-      await createAgentShims(options);
+      const { createCodingAgentShims } = await import('../shims/agents.ts');
+      await createCodingAgentShims(options);
     });
 }
 
@@ -103,9 +112,10 @@ function defineSlurm(shims: Command): void {
     .command('slurm')
     .summary("provide Slurm's commands")
     .description(
-      'Create sbatch, srun, squeue, scancel, sacct, sinfo and scontrol, so that scripts and ' +
-        'tools written for Slurm run their jobs through dsh. If PATH also has a real Slurm, the ' +
-        'shims run that instead, unless DSH_SLURM=1. See man dsh-slurm.',
+      'Create shims for sbatch, srun, squeue, scancel, sacct, sinfo and scontrol, so that ' +
+        'scripts and tools written for Slurm run their jobs through dsh. If the real Slurm ' +
+        'commands are also in PATH, the shims run those, unless you set DSH_SLURM=1. ' +
+        'See man dsh-slurm.',
     )
     .addOption(directoryOption('slurm'))
     .addHelpText(
@@ -139,8 +149,8 @@ function defineRemove(shims: Command): void {
     .command('remove')
     .summary('remove shims')
     .description(
-      'Remove shims, and for agents also their entries in the settings of Claude Code and Codex. ' +
-        'Files that you have added or modified are kept.',
+      'Remove shims. Removing the shims for coding agents also removes their entries from the ' +
+        'Claude Code and Codex settings. Files that you have added or modified are kept.',
     )
     .addArgument(new Argument('[KIND...]', 'kind of shims to remove').choices(shimKinds))
     .option('--dir <DIR>', 'remove only the shims in DIR')
@@ -167,11 +177,11 @@ function directoryOption(kind: string) {
     `create the shims in DIR (default: ~/.local/share/dsh-shims/${kind})`,
   ).argParser((text) => {
     if (text !== '' && !text.includes(':')) return text;
-    throw new InvalidArgumentError('expected a directory that PATH can hold, without a colon');
+    throw new InvalidArgumentError('expected a directory without a colon, for use in PATH');
   });
 }
 
-function programNames(name: string, previous: readonly string[] = []): readonly string[] {
+function collectProgramNames(name: string, previous: readonly string[] = []): readonly string[] {
   if (!name.includes('/') && !['', '.', '..', 'dsh'].includes(name)) return [...previous, name];
   throw new InvalidArgumentError(
     'expected the name of a program other than dsh, without a directory',

@@ -1,220 +1,269 @@
-/** What the doctor makes of the facts: one finding, with its fix, for each problem of a node. */
+/**
+ * The checks of `dshctl doctor`. They turn the facts that the probe program (`probe.ts`) has
+ * collected on each node into findings with fixes.
+ */
 import { describeSkew } from '../../core/text/quantity.ts';
-import type { About } from '../../core/wire/control-report.ts';
+import type { DaemonInfo } from '../../core/wire/control-report.ts';
 import type { Host } from '../remote-command.ts';
 import type { NodeFacts } from './facts.ts';
 
-/** In the order in which to fix what they find. The text describes the state without a problem. */
+/**
+ * Maps each check to a description of the healthy state. The checks are listed in the order in
+ * which the user should fix their problems.
+ */
 export const checks = {
   connection: 'ssh can connect to the nodes',
   'host-key': 'ssh knows the host keys of the nodes',
-  login: 'ssh logs in without a password, and fast',
+  login: 'ssh logs in quickly and without a password',
   runner: 'dsh is installed',
   version: 'all nodes have the same version',
-  daemon: 'dshd runs',
+  daemon: 'dshd is running',
   'cluster-file': 'nodes list each other in their cluster files',
   key: 'all nodes have the same key, cluster name and port',
   firewall: 'packets pass between all nodes',
   clock: 'the clocks agree',
-  gpus: 'the drivers of all GPUs answer',
+  gpus: 'all GPU drivers respond',
   files: 'commands on all nodes can use your files',
   user: 'you have the same user ID on nodes that share your files',
 } as const;
 
+/** A problem that one check has found on one node. */
 export interface Finding {
   readonly check: keyof typeof checks;
   readonly node: string;
-  /** What is wrong, and how to fix it, in one line each. */
-  readonly what: string;
+  /** The problem and its fix, one line each. */
+  readonly problem: string;
   readonly fix: string;
 }
 
-export interface Examined extends Host {
+/** A node whose probe has succeeded. */
+export interface ExaminedNode extends Host {
   readonly facts: NodeFacts;
-  /** Its clock minus ours, as far as that is certain. */
+  /**
+   * The node's clock minus the local clock. This is a conservative estimate: the true skew may be
+   * larger in magnitude, but not smaller.
+   */
   readonly skewMs: number;
 }
 
 /**
- * @param version of this dshctl.
- * @param directory that all nodes should be able to use.
+ * Runs all checks that are based on probe results.
+ *
+ * @param version The version of the running dshctl.
+ * @param directory The directory that all nodes should be able to use.
  */
 export function findProblems(
-  nodes: readonly Examined[],
+  nodes: readonly ExaminedNode[],
   version: string,
   directory: string,
 ): readonly Finding[] {
-  const ownUid = nodes.find(({ isHere }) => isHere)?.facts.uid;
+  const localUid = nodes.find(({ isLocal }) => isLocal)?.facts.uid;
   return [
     ...nodes.flatMap((node) => checkVersion(node, version)),
     ...nodes.flatMap(checkDaemon),
     ...nodes.flatMap((node) => checkClusterFile(node, nodes)),
-    ...settings.flatMap(([name, valueOf]) =>
-      compare('key', nodes, aboutDaemon(valueOf), ({ usualNode }) => ({
-        what: `its dshd has another ${name} than that of ${usualNode}, so they ignore each other`,
-        fix: `run dshctl up; or give it the ${name} of ${usualNode}, and run systemctl restart dshd`,
+    ...sharedSettings.flatMap(([name, valueOf]) =>
+      findOutliers('key', nodes, fromDaemonInfo(valueOf), ({ majorityNode }) => ({
+        problem: `its ${name} differs from that of ${majorityNode}, so their daemons ignore each other`,
+        fix: `run dshctl up; or give it the ${name} of ${majorityNode}, and run systemctl restart dshd`,
       })),
     ),
     ...nodes.flatMap((node) => checkFirewall(node, nodes)),
     ...nodes.flatMap(checkClock),
     ...nodes.flatMap(checkGpus),
-    ...nodes.flatMap((node) => checkFiles(node, directory, ownUid)),
-    ...compare('user', nodes, sharingUser, ({ node, value, usual, usualNode }) => ({
-      what: `you have user ID ${value} (${node.facts.user}) there, and ${usual} on ${usualNode}`,
-      fix: `log in as the user with ID ${usual} there: ssh=USER@${node.name} in the cluster file`,
-    })),
+    ...nodes.flatMap((node) => checkFiles(node, directory, localUid)),
+    ...findOutliers(
+      'user',
+      nodes,
+      uidOnSharedFilesystem,
+      ({ node, value, majority, majorityNode }) => ({
+        problem: `your user ID is ${value} (${node.facts.user}) on this node, but ${majority} on ${majorityNode}`,
+        fix: `log in as the user with ID ${majority}: set ssh=USER@${node.name} in the cluster file`,
+      }),
+    ),
   ];
 }
 
-function checkVersion({ name, facts }: Examined, version: string): Finding[] {
+function checkVersion({ name, facts }: ExaminedNode, version: string): Finding[] {
   const installed = facts.dshVersion ?? version;
   const running = facts.daemon.about?.version ?? installed;
   if (installed === version && running === installed) return [];
-  const what =
+  const problem =
     installed === version
-      ? `it has dsh ${installed}, but its dshd still runs ${running}`
-      : `it has dsh ${installed}, this node has ${version}`;
-  return [{ check: 'version', node: name, what, fix: `run dshctl up ${name}` }];
+      ? `dsh ${installed} is installed, but the running dshd is ${running}`
+      : `dsh ${installed} is installed, but the local node has ${version}`;
+  return [{ check: 'version', node: name, problem, fix: `run dshctl up ${name}` }];
 }
 
-function checkDaemon({ name, facts }: Examined): Finding[] {
+function checkDaemon({ name, facts }: ExaminedNode): Finding[] {
   const { state, sockets } = facts.daemon;
-  const where = sockets.join(' or ');
-  if (state === 'answers') return [];
-  const [what, fix] =
+  const locations = sockets.join(' or ');
+  if (state === 'running') return [];
+  const [problem, fix] =
     state === 'absent'
-      ? [`no dshd answers at ${where}`, `run dshctl up ${name}, or systemctl start dshd there`]
+      ? [
+          `dshd is not running at ${locations}`,
+          `run dshctl up ${name}, or systemctl start dshd on ${name}`,
+        ]
       : [
-          `dshd at ${where} does not answer`,
-          'dshd hangs, or the node is short of memory: run systemctl restart dshd',
+          `dshd at ${locations} is not responding`,
+          'dshd is hung, or the node is low on memory: run systemctl restart dshd',
         ];
-  return [{ check: 'daemon', node: name, what, fix }];
+  return [{ check: 'daemon', node: name, problem, fix }];
 }
 
-/** A file may list only the node's neighbours, but a daemon ignores the nodes that its file omits. */
-function checkClusterFile(node: Examined, nodes: readonly Examined[]): Finding[] {
-  const ignored = nodes.filter((other) => lists(other, node) && lists(node, other) === false);
+/**
+ * Finds the nodes that list `node` in their cluster file, but that `node` does not list in return.
+ * A node's file need not list the whole cluster. But a daemon ignores the nodes that its file
+ * omits, so two nodes can communicate only if each lists the other.
+ */
+function checkClusterFile(node: ExaminedNode, nodes: readonly ExaminedNode[]): Finding[] {
+  const ignored = nodes.filter(
+    (other) => listsInClusterFile(other, node) && listsInClusterFile(node, other) === false,
+  );
   if (ignored.length === 0) return [];
   const names = ignored.map(({ name }) => name).join(', ');
   return [
     {
       check: 'cluster-file',
       node: node.name,
-      what: `it is in the cluster file of ${names}, but its own dshd does not list ${names}`,
-      fix: `add ${names} to the cluster file of ${node.name}, and run systemctl reload dshd there`,
+      problem: `listed in the cluster file of ${names}, but its own cluster file omits ${names}`,
+      fix: `add ${names} to the cluster file of ${node.name}, and run systemctl reload dshd on that node`,
     },
   ];
 }
 
-/** Whether the daemon of `node` has `other` in its cluster file; undefined if it does not answer. */
-function lists(node: Examined, other: Examined): boolean | undefined {
+/**
+ * Returns whether the cluster file of `node` lists `other`, or undefined if the daemon on `node` is
+ * down.
+ */
+function listsInClusterFile(node: ExaminedNode, other: ExaminedNode): boolean | undefined {
   return node.facts.daemon.nodes?.some(({ name }) => name === other.name);
 }
 
-/** Daemons of which one of these differs ignore each other. */
-const settings: readonly (readonly [string, (about: About) => string | number | undefined])[] = [
-  // During a change of keys a daemon has two and accepts both, so it is not compared.
-  ['key', ({ keys }) => (keys.length > 1 ? undefined : `${keys[0]?.id} ${keys[0]?.print}`)],
+/**
+ * The settings that must be the same on all nodes. Daemons with different values ignore each other.
+ */
+const sharedSettings: readonly (readonly [
+  string,
+  (about: DaemonInfo) => string | number | undefined,
+])[] = [
+  // During key rotation a daemon accepts two keys, so its keys are not compared.
+  ['key', ({ keys }) => (keys.length > 1 ? undefined : `${keys[0]?.id} ${keys[0]?.fingerprint}`)],
   ['cluster name', ({ clusterName }) => clusterName],
   ['UDP port', ({ udpPort }) => udpPort],
 ];
 
-function aboutDaemon<Value>(read: (about: About) => Value) {
-  return ({ facts: { daemon } }: Examined): Value | undefined => daemon.about && read(daemon.about);
+/**
+ * Wraps a function that takes a `DaemonInfo`, so that it takes an `ExaminedNode` instead. The
+ * wrapper returns undefined if the node's daemon did not respond.
+ */
+function fromDaemonInfo<Value>(read: (about: DaemonInfo) => Value) {
+  return ({ facts: { daemon } }: ExaminedNode): Value | undefined =>
+    daemon.about && read(daemon.about);
 }
 
-/** Daemons that do not hear this one, though no other check explains it: something drops its packets. */
-function checkFirewall(speaker: Examined, nodes: readonly Examined[]): Finding[] {
-  const isAlike = (other: Examined): boolean =>
-    lists(speaker, other) === true &&
-    settings.every(([, read]) => aboutDaemon(read)(other) === aboutDaemon(read)(speaker));
-  // Two other nodes get a tunnel when somebody uses dsh on one of them.
-  const deaf = nodes.filter(({ facts, isHere }) =>
+/**
+ * Finds daemons that receive nothing from `sender`, although the cluster files and shared settings
+ * are correct. In that case, the network must be dropping the packets of `sender`.
+ */
+function checkFirewall(sender: ExaminedNode, nodes: readonly ExaminedNode[]): Finding[] {
+  const isCompatible = (other: ExaminedNode): boolean =>
+    listsInClusterFile(sender, other) === true &&
+    sharedSettings.every(
+      ([, read]) => fromDaemonInfo(read)(other) === fromDaemonInfo(read)(sender),
+    );
+  // Two remote nodes get a tunnel between them only when dsh is used on one of them, so the lack of
+  // a route between them is not a problem.
+  const unreachedNodes = nodes.filter(({ facts, isLocal }) =>
     facts.daemon.nodes?.some(
       ({ name, state, route }) =>
-        name === speaker.name &&
-        (route !== 'none' || isHere || speaker.isHere) &&
-        (state === 'silent' || state === 'unknown'),
+        name === sender.name &&
+        (route !== 'none' || isLocal || sender.isLocal) &&
+        (state === 'down' || state === 'unknown'),
     ),
   );
-  const names = deaf.filter(isAlike).map(({ name }) => name);
+  const names = unreachedNodes.filter(isCompatible).map(({ name }) => name);
   if (names.length === 0) return [];
-  const port = speaker.facts.daemon.about?.udpPort;
+  const port = sender.facts.daemon.about?.udpPort;
   return [
     {
       check: 'firewall',
-      node: speaker.name,
-      what: `its packets to UDP port ${port} do not reach ${names.join(', ')}`,
-      fix: `open UDP port ${port} on all of them, for example: ufw allow ${port}/udp, or firewall-cmd --add-port=${port}/udp`,
+      node: sender.name,
+      problem: `its packets to UDP port ${port} do not reach ${names.join(', ')}`,
+      fix: `open UDP port ${port} on these nodes, for example: ufw allow ${port}/udp, or firewall-cmd --add-port=${port}/udp`,
     },
   ];
 }
 
-/** A larger difference misleads make and other programs that compare the times of files. */
+/** A larger skew misleads make and other programs that compare file timestamps. */
 const SKEW_MS_MAX = 500;
 
-function checkClock({ name, skewMs }: Examined): Finding[] {
+function checkClock({ name, skewMs }: ExaminedNode): Finding[] {
   if (Math.abs(skewMs) <= SKEW_MS_MAX) return [];
   return [
     {
       check: 'clock',
       node: name,
-      what: `its clock is ${describeSkew(skewMs)} this one, so make may build too much or too little`,
-      fix: 'synchronize it by NTP: apt-get install chrony, or timedatectl set-ntp true',
+      problem: `its clock is ${describeSkew(skewMs)} the local clock, so make may rebuild too much or too little`,
+      fix: 'synchronize it with NTP: apt-get install chrony, or timedatectl set-ntp true',
     },
   ];
 }
 
-function checkGpus({ name, facts }: Examined): Finding[] {
-  const own = facts.daemon.nodes?.find(({ self }) => self);
-  const silent = own?.gpus?.filter(({ state }) => state === 'silent') ?? [];
-  if (silent.length === 0) return [];
-  const what = `no answer from GPU ${silent.map(({ index }) => index).join(', ')}`;
-  return [{ check: 'gpus', node: name, what, fix: 'run nvidia-smi there, which says why' }];
+function checkGpus({ name, facts }: ExaminedNode): Finding[] {
+  const ownStatus = facts.daemon.nodes?.find(({ self }) => self);
+  const unresponsive = ownStatus?.gpus?.filter(({ state }) => state === 'unresponsive') ?? [];
+  if (unresponsive.length === 0) return [];
+  const problem = `no response from GPU ${unresponsive.map(({ index }) => index).join(', ')}`;
+  return [{ check: 'gpus', node: name, problem, fix: 'run nvidia-smi on that node for details' }];
 }
 
 function checkFiles(
-  { name, facts }: Examined,
+  { name, facts }: ExaminedNode,
   directory: string,
-  ownUid: number | undefined,
+  localUid: number | undefined,
 ): Finding[] {
-  const { directoryError, filesRefusal, uid } = facts;
-  if (filesRefusal !== '') {
+  const { directoryError, forwardingError, uid } = facts;
+  if (forwardingError !== '') {
     const fix = 'enable FUSE and user namespaces on that node; see NODE REQUIREMENTS in man dsh';
-    return [{ check: 'files', node: name, what: filesRefusal, fix }];
+    return [{ check: 'files', node: name, problem: forwardingError, fix }];
   }
-  // Another user may lack access to the directory, which the next check reports.
-  if (directoryError === '' || directoryError === 'ENOENT' || uid !== (ownUid ?? uid)) return [];
-  const what = `${directory} is not writable there (${directoryError})`;
-  const fix = 'mount it there with rw, and export it to that node with rw';
-  return [{ check: 'files', node: name, what, fix }];
+  // ENOENT only means that the node does not share the directory, which is not a problem. A write
+  // error is also ignored if the user has a different ID on the node, because the `user` check
+  // reports that cause.
+  if (directoryError === '' || directoryError === 'ENOENT' || uid !== (localUid ?? uid)) return [];
+  const problem = `${directory} is not writable (${directoryError})`;
+  const fix = 'export it to that node with rw, and mount it with rw';
+  return [{ check: 'files', node: name, problem, fix }];
 }
 
 /**
- * If the user has a different ID on a node that shares the directory, the user's files belong to
- * someone else there. Files that travel keep their owner.
+ * Returns the user's ID on a node that shares the directory, or undefined on any other node. If the
+ * ID differs between such nodes, the user's files appear to belong to someone else. Nodes that use
+ * file forwarding do not have that problem.
  */
-function sharingUser({ facts }: Examined): number | undefined {
+function uidOnSharedFilesystem({ facts }: ExaminedNode): number | undefined {
   return facts.directoryError === 'ENOENT' ? undefined : facts.uid;
 }
 
 /** A node whose value differs from the most common one. */
-interface Difference<Value> {
-  readonly node: Examined;
+interface Outlier<Value> {
+  readonly node: ExaminedNode;
   readonly value: Value;
-  readonly usual: Value;
-  readonly usualNode: string;
+  readonly majority: Value;
+  readonly majorityNode: string;
 }
 
 /**
- * The most common value counts as correct. If two are equally common, this node's value does. Nodes
- * without a value are left out.
+ * Returns a finding for each node whose value differs from the most common one. The local node's
+ * value breaks a tie. Nodes without a value are skipped.
  */
-export function compare<Value extends string | number>(
+export function findOutliers<Value extends string | number>(
   check: Finding['check'],
-  nodes: readonly Examined[],
-  valueOf: (node: Examined) => Value | undefined,
-  describe: (difference: Difference<Value>) => Pick<Finding, 'what' | 'fix'>,
+  nodes: readonly ExaminedNode[],
+  valueOf: (node: ExaminedNode) => Value | undefined,
+  describe: (outlier: Outlier<Value>) => Pick<Finding, 'problem' | 'fix'>,
 ): readonly Finding[] {
   const known = nodes.flatMap((node) => {
     const value = valueOf(node);
@@ -223,12 +272,17 @@ export function compare<Value extends string | number>(
   const votes = (wanted: Value): number =>
     known
       .filter(({ value }) => value === wanted)
-      .reduce((sum, { node }) => sum + (node.isHere ? 1.5 : 1), 0);
-  const [best] = known.toSorted((a, b) => votes(b.value) - votes(a.value));
+      .reduce((sum, { node }) => sum + (node.isLocal ? 1.5 : 1), 0);
+  const [mostCommon] = known.toSorted((a, b) => votes(b.value) - votes(a.value));
   return known
-    .filter(({ value }) => value !== best?.value)
+    .filter(({ value }) => value !== mostCommon?.value)
     .map(({ node, value }) => {
-      const difference = { node, value, usual: best!.value, usualNode: best!.node.name };
-      return { check, node: node.name, ...describe(difference) };
+      const outlier = {
+        node,
+        value,
+        majority: mostCommon!.value,
+        majorityNode: mostCommon!.node.name,
+      };
+      return { check, node: node.name, ...describe(outlier) };
     });
 }

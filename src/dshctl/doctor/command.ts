@@ -1,49 +1,62 @@
-/** `dshctl doctor`: finds problems in the cluster, and suggests fixes. */
+/** Implements `dshctl doctor`, which finds problems in the cluster and suggests fixes. */
 import { explainUnknownNode } from '../../core/cluster/cluster.ts';
 import { connectDaemon } from '../../system/control-client.ts';
-import { exitStatuses, failure, readShell, type ShellOptions } from '../exit-status.ts';
+import { exitError, exitStatuses } from '../exit-status.ts';
+import { resolveRemoteShell, type ShellOptions } from '../remote-shell.ts';
 import type { Host } from '../remote-command.ts';
 import { print, printJson } from '../output.ts';
-import { findOwnName, listMembers, readIfThere, readOwnCluster } from '../up/cluster-files.ts';
+import { findLocalName, listMembers, readIfExists, readClusterFiles } from '../up/cluster-files.ts';
 import { checks } from './checks.ts';
-import { describeFindings, examine } from './diagnose.ts';
+import { formatFindings, diagnose } from './diagnose.ts';
 
 interface DoctorOptions extends ShellOptions {
   readonly directory?: string;
   readonly json?: boolean;
 }
 
+/**
+ * Checks the named nodes, or all nodes if none is named, and prints the findings. Returns the exit
+ * status, which is 1 if there are findings.
+ */
 export async function doctor(nodes: readonly string[], options: DoctorOptions): Promise<number> {
-  const shell = readShell(options);
+  const shell = resolveRemoteShell(options);
   const hosts = await findHosts(nodes);
-  const findings = await examine(hosts, shell, options.directory);
+  const findings = await diagnose(hosts, shell, options.directory);
   const names = hosts.map(({ name }) => name);
   if (options.json) printJson({ nodes: names, checks: Object.keys(checks), findings });
-  else print(describeFindings(findings, hosts.length));
-  return findings.length === 0 ? exitStatuses.done : exitStatuses.failed;
+  else print(formatFindings(findings, hosts.length));
+  return findings.length === 0 ? exitStatuses.success : exitStatuses.failure;
 }
 
-/** This node, and those with these names, or all. Throws an Error of one line. */
+/**
+ * Returns the local node and the named ones, or all nodes if `names` is empty.
+ *
+ * @throws A usage error if a name is unknown.
+ */
 async function findHosts(names: readonly string[]): Promise<readonly Host[]> {
-  const file = readOwnCluster().cluster || readIfThere('/etc/dsh/cluster');
-  const all = (await askDaemon()) ?? listMembers([], findOwnName(file), file);
+  const clusterFileText = readClusterFiles().cluster || readIfExists('/etc/dsh/cluster');
+  const all =
+    (await queryDaemonHosts()) ?? listMembers([], findLocalName(clusterFileText), clusterFileText);
   const known = all.map(({ name }) => name);
-  const stranger = names.find((name) => !known.includes(name));
-  if (stranger !== undefined) {
-    throw failure(explainUnknownNode(stranger, known), exitStatuses.misuse);
+  const unknownName = names.find((name) => !known.includes(name));
+  if (unknownName !== undefined) {
+    throw exitError(explainUnknownNode(unknownName, known), exitStatuses.usage);
   }
   return names.length === 0
     ? all
-    : all.filter(({ name, isHere }) => isHere || names.includes(name));
+    : all.filter(({ name, isLocal }) => isLocal || names.includes(name));
 }
 
-/** If the daemon does not answer, a check reports that, so it is not an error here. */
-async function askDaemon(): Promise<readonly Host[] | undefined> {
+/**
+ * Returns the daemon's node list, or undefined on failure. The `daemon` check reports the failure
+ * later.
+ */
+async function queryDaemonHosts(): Promise<readonly Host[] | undefined> {
   const daemon = await connectDaemon();
   try {
     const nodes = await daemon?.nodes();
     return nodes
-      ?.map(({ name, destination, self }) => ({ name, destination, isHere: self }))
+      ?.map(({ name, destination, self }) => ({ name, destination, isLocal: self }))
       .toSorted((a, b) => (a.name < b.name ? -1 : 1));
   } catch {
     return undefined;

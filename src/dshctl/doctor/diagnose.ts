@@ -1,4 +1,7 @@
-/** The whole examination: sends the probe to all nodes at once, and judges what it finds. */
+/**
+ * Runs the probe program (`probe.ts`) on all nodes concurrently, and passes the facts that it
+ * collects to the checks of `dshctl doctor`.
+ */
 import { randomBytes } from 'node:crypto';
 import { accessSync, constants, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { homedir } from 'node:os';
@@ -6,49 +9,59 @@ import { validate } from '../../core/schema.ts';
 import { dshexecCommand, quoteForShell } from '../../core/text/shell-command.ts';
 import { connectDaemon } from '../../system/control-client.ts';
 import { openTunnels } from '../../system/open-tunnels.ts';
-import { exitStatuses, failure, type RemoteShell } from '../exit-status.ts';
-import { forAll, type Host, parseAnswer, runOn } from '../remote-command.ts';
-import { countText } from '../../core/text/quantity.ts';
-import { ownRoot } from '../up/installation.ts';
-import { checks, type Examined, type Finding, findProblems } from './checks.ts';
+import { exitError, exitStatuses } from '../exit-status.ts';
+import type { RemoteShell } from '../remote-shell.ts';
+import { mapWithProgress, type Host, parseRemoteJson, runOnHost } from '../remote-command.ts';
+import { formatCount } from '../../core/text/quantity.ts';
+import { installationRoot } from '../up/installation.ts';
+import { checks, type ExaminedNode, type Finding, findProblems } from './checks.ts';
 import {
-  FACTS_MARK,
+  FACTS_PREFIX,
   type NodeFacts,
   nodeFactsSchema,
   type ProbeRequest,
-  readRoot,
+  readRootDirectoryId,
 } from './facts.ts';
-import { explainFailure } from './ssh-errors.ts';
+import { diagnoseSshFailure } from './ssh-errors.ts';
 
-/** The build defines this. */
+/** Defined by the build. */
 declare const DSH_VERSION: string;
 
 /**
- * Throws an Error of one line if the directory cannot be used.
- * @param directory that all nodes should be able to use; undefined: do not check it.
+ * Probes the hosts and returns all findings.
+ *
+ * @param directory The directory that all nodes should be able to use. The default is the current
+ *   directory, or the home directory if the current one is not writable. If neither is writable, no
+ *   directory is checked.
+ * @throws A usage error if the directory is not writable on the local node.
  */
-export async function examine(
+export async function diagnose(
   hosts: readonly Host[],
   shell: RemoteShell,
-  directory = findOwnDirectory(),
+  directory = findWritableDirectory(),
 ): Promise<readonly Finding[]> {
   const daemon = await connectDaemon();
   daemon?.close();
-  const caller = { shell: shell.words, environment: process.env, isInsistent: true };
-  if (daemon) await openTunnels(daemon.path, caller);
-  const place = directory && makePlace(directory);
+  const tunnelOptions = { shell: shell.argv, environment: process.env, retriesFailedNodes: true };
+  if (daemon) await openTunnels(daemon.path, tunnelOptions);
+  const sentinel = directory && createSentinelDirectory(directory);
   try {
-    const answers = await forAll('checking nodes', hosts, (host) => askHost(host, shell, place));
-    const failures = answers.filter((answer) => 'fix' in answer);
-    const examined = answers.filter((answer) => 'facts' in answer);
+    const results = await mapWithProgress('checking nodes', hosts, (host) =>
+      probeNode(host, shell, sentinel),
+    );
+    const failures = results.filter((result) => 'fix' in result);
+    const examined = results.filter((result) => 'facts' in result);
     return [...failures, ...findProblems(examined, DSH_VERSION, directory ?? '')];
   } finally {
-    if (place !== undefined) rmSync(place, { recursive: true, force: true });
+    if (sentinel !== undefined) rmSync(sentinel, { recursive: true, force: true });
   }
 }
 
-/** The current directory, or the home directory if the user can write only there. */
-function findOwnDirectory(): string | undefined {
+/**
+ * Returns the current directory if it is writable, or else the home directory. Returns undefined if
+ * neither is writable.
+ */
+function findWritableDirectory(): string | undefined {
   return [process.cwd(), homedir()].find((directory) => {
     try {
       accessSync(directory, constants.W_OK);
@@ -59,60 +72,73 @@ function findOwnDirectory(): string | undefined {
   });
 }
 
-/** Makes a directory that exists only on nodes that share `directory`. */
-function makePlace(directory: string): string {
-  const place = `${directory}/.dsh-doctor-${randomBytes(8).toString('hex')}`;
+/**
+ * Creates a temporary subdirectory of `directory`. Any node that can see the subdirectory shares
+ * the filesystem with the local node.
+ */
+function createSentinelDirectory(directory: string): string {
+  const sentinel = `${directory}/.dsh-doctor-${randomBytes(8).toString('hex')}`;
   try {
-    mkdirSync(place, { mode: 0o700 });
-    return place;
+    mkdirSync(sentinel, { mode: 0o700 });
+    return sentinel;
   } catch (error) {
     const reason = (error as NodeJS.ErrnoException).code;
-    const fix = 'name a directory of yours with --directory';
-    throw failure(`cannot write in ${directory} (${reason}): ${fix}`, exitStatuses.misuse);
+    const fix = 'choose a writable directory with --directory';
+    throw exitError(`cannot write to ${directory} (${reason}): ${fix}`, exitStatuses.usage);
   }
 }
 
-async function askHost(
+async function probeNode(
   host: Host,
   shell: RemoteShell,
-  directory: string | undefined,
-): Promise<Examined | Finding> {
+  sentinelDirectory: string | undefined,
+): Promise<ExaminedNode | Finding> {
   const request: ProbeRequest = {
     dshexec: dshexecCommand(process.env['DSH_EXEC']),
-    directory,
-    root: process.env['DSH_NODE_SYSTEM'] ? undefined : readRoot(),
+    directory: sentinelDirectory,
+    rootDirectoryId: process.env['DSH_NODE_SYSTEM'] ? undefined : readRootDirectoryId(),
   };
-  const program = readFileSync(`${ownRoot()}/dist/doctor-probe.js`, 'utf8');
+  const program = readFileSync(`${installationRoot()}/dist/doctor-probe.js`, 'utf8');
   const input = `globalThis.dshDoctorRequest = ${JSON.stringify(request)};\n${program}`;
-  const dshexec = host.isHere ? quoteForShell(`${ownRoot()}/bin/dshexec`) : request.dshexec;
+  const dshexec = host.isLocal
+    ? quoteForShell(`${installationRoot()}/bin/dshexec`)
+    : request.dshexec;
   const sentMs = Date.now();
-  const result = await runOn(host, shell, `exec ${dshexec} --probe`, input);
-  const answeredMs = Date.now();
-  const [, line = ''] = result.stdout.split(FACTS_MARK);
-  const output = parseAnswer(line);
-  if (output === undefined) return explainFailure(host, result);
+  const result = await runOnHost(host, shell, `exec ${dshexec} --probe`, input);
+  const receivedMs = Date.now();
+  const [, line = ''] = result.stdout.split(FACTS_PREFIX);
+  const output = parseRemoteJson(line);
+  if (output === undefined) return diagnoseSshFailure(host, result);
   const parsed = validate(nodeFactsSchema, output);
   if (!parsed.ok) {
-    const what = `its dshd reports in an unknown format (${parsed.reason})`;
-    return { check: 'version', node: host.name, what, fix: `run dshctl up ${host.name}` };
+    const problem = `its dshd responded in an unknown format (${parsed.reason})`;
+    return { check: 'version', node: host.name, problem, fix: `run dshctl up ${host.name}` };
   }
   const facts = parsed.value;
-  return { ...host, facts, skewMs: findSkew(facts, sentMs, answeredMs) };
+  return { ...host, facts, skewMs: estimateMinSkewMs(facts, sentMs, receivedMs) };
 }
 
-/** The probe read its clock at some time between these two, so only a time outside them is an error. */
-function findSkew({ clockMs, tookMs }: NodeFacts, sentMs: number, answeredMs: number): number {
-  const earliestMs = sentMs + tookMs;
+/**
+ * Returns a lower bound on a node's clock skew. The probe read the node's clock at some time
+ * between the request and the response. If the reading lies outside that interval on the local
+ * clock, the skew is at least the distance from the reading to the interval.
+ */
+function estimateMinSkewMs(
+  { clockMs, elapsedMs }: NodeFacts,
+  sentMs: number,
+  receivedMs: number,
+): number {
+  const earliestMs = sentMs + elapsedMs;
   if (clockMs < earliestMs) return clockMs - earliestMs;
-  return Math.max(0, clockMs - answeredMs);
+  return Math.max(0, clockMs - receivedMs);
 }
 
-/** A line for each finding and its fix, and one for the sum. */
-export function describeFindings(findings: readonly Finding[], nodes: number): string {
-  const all = `${countText(nodes, 'node')}, ${countText(Object.keys(checks).length, 'check')}`;
-  if (findings.length === 0) return `${all}: no problems\n`;
+/** Formats each finding with its fix, followed by a summary line. */
+export function formatFindings(findings: readonly Finding[], nodeCount: number): string {
+  const totals = `${formatCount(nodeCount, 'node')}, ${formatCount(Object.keys(checks).length, 'check')}`;
+  if (findings.length === 0) return `${totals}: no problems\n`;
   const lines = findings.map(
-    ({ node, check, what, fix }) => `${node}: ${what} [${check}]\n    fix: ${fix}\n`,
+    ({ node, check, problem, fix }) => `${node}: ${problem} [${check}]\n    fix: ${fix}\n`,
   );
-  return `${lines.join('')}${all}: ${countText(findings.length, 'finding')}\n`;
+  return `${lines.join('')}${totals}: ${formatCount(findings.length, 'finding')}\n`;
 }

@@ -1,32 +1,50 @@
-/** What `probe.ts` finds out on a node, and prints as one line of JSON. */
+/**
+ * The input and output of `probe.ts`, the program that `dshctl doctor` runs on each node. The
+ * output is one line of JSON.
+ */
 import { readFileSync, statSync } from 'node:fs';
 import * as v from 'valibot';
 import { type Infer, unsigned } from '../../core/schema.ts';
-import { aboutSchema } from '../../core/wire/control-report.ts';
+import { daemonInfoSchema } from '../../core/wire/control-report.ts';
 
-/** Before the line, since start-up files of the login shell may print other text. */
-export const FACTS_MARK = 'dsh-doctor-facts:';
+/** Precedes the JSON line, because the login shell's startup files may print other text. */
+export const FACTS_PREFIX = 'dsh-doctor-facts:';
 
-/** The input of the probe, which is put before its program text. */
+/** The probe's input. dshctl prepends it to the probe's source text. */
 export interface ProbeRequest {
-  /** The shell command that starts dshexec there. */
+  /** The shell command that starts dshexec on the probed node. */
   readonly dshexec: string;
-  /** Only nodes that share your files have this directory. Undefined: do not look for it. */
+  /**
+   * A temporary directory that dshctl has created. The probed node sees it only if that node shares
+   * the filesystem. The probe tries to write a file there, and skips that check if this is
+   * undefined.
+   */
   readonly directory: string | undefined;
-  /** The caller's readRoot(). Undefined: commands use the node's own system. */
-  readonly root: string | undefined;
+  /**
+   * The result of `readRootDirectoryId()` on the node where dshctl runs, or undefined if remote
+   * commands use the system files of the node that they run on (`DSH_NODE_SYSTEM`).
+   */
+  readonly rootDirectoryId: string | undefined;
 }
 
-/** Equal on nodes that have the same root directory, as containers of one machine can. */
-export function readRoot(): string {
+/**
+ * Returns an ID that is equal on nodes with the same root directory, such as containers on one
+ * host.
+ */
+export function readRootDirectoryId(): string {
   const { dev, ino } = statSync('/');
   return `${readFileSync('/proc/sys/kernel/random/boot_id', 'utf8')} ${dev} ${ino}`;
 }
 
+/** The facts that the probe has collected about a node. */
 export type NodeFacts = Infer<typeof nodeFactsSchema>;
+/** The facts that the probe has collected about a node's daemon. */
 export type DaemonFacts = NodeFacts['daemon'];
 
-/** Only what the checks read, with any state, because the daemon may be of another version. */
+/**
+ * A node as the daemon lists it. The daemon's version may differ from that of dshctl, so this
+ * schema has only the fields that the checks read, and accepts any string as a state.
+ */
 const nodeSchema = v.object({
   name: v.string(),
   self: v.boolean(),
@@ -35,24 +53,31 @@ const nodeSchema = v.object({
   gpus: v.exactOptional(v.array(v.object({ index: unsigned, state: v.string() }))),
 });
 
+/** Validates the probe's output. */
 export const nodeFactsSchema = v.object({
   uid: unsigned,
   user: v.string(),
   /** `null` if dshexec does not print its version. */
   dshVersion: v.nullable(v.string()),
   daemon: v.object({
-    /** `absent`: no daemon listens; `mute`: one listens but does not answer in time. */
-    state: v.picklist(['answers', 'mute', 'absent']),
-    /** The socket at which it answers, or all that were tried. */
+    /**
+     * `absent`: no daemon is listening. `unresponsive`: a daemon is listening but did not respond
+     * in time.
+     */
+    state: v.picklist(['running', 'unresponsive', 'absent']),
+    /** The socket on which the daemon listens, or all sockets that were tried. */
     sockets: v.array(v.string()),
-    about: v.exactOptional(aboutSchema),
+    about: v.exactOptional(daemonInfoSchema),
     nodes: v.exactOptional(v.array(nodeSchema)),
   }),
-  /** Why the probe could not write in the directory, such as `ENOENT`; '' if it could. */
+  /**
+   * The error code from writing to `ProbeRequest.directory`, or empty on success. `ENOENT` means
+   * that the node does not share the filesystem.
+   */
   directoryError: v.string(),
-  /** Why commands there cannot see your files; '' if they can. */
-  filesRefusal: v.string(),
-  /** The node's wall clock at the end of the probe, and how long the probe has run by then. */
+  /** Why file forwarding to the node is impossible. Empty if it works or is not needed. */
+  forwardingError: v.string(),
+  /** The node's wall clock when the probe finished, and the probe's run time. */
   clockMs: v.number(),
-  tookMs: v.number(),
+  elapsedMs: v.number(),
 });

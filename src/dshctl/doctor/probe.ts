@@ -1,105 +1,116 @@
 /**
- * The doctor's probe: a separate program in one file, which ssh sends to `dshexec --probe` on a node. So it
- * works even if dsh is of another version there. It changes nothing, except that it writes one file in the
- * directory to test.
+ * The probe of `dshctl doctor`: a self-contained program that is piped over ssh to `dshexec
+ * --probe` on each node, so that it works with any installed version of dsh. It changes nothing,
+ * apart from writing one file to the directory under test.
  */
 import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { hostname } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
-import type { About } from '../../core/wire/control-report.ts';
-import type { ControlReply, NodeView } from '../../core/wire/control.ts';
-import { daemonSocketPath, isTrustedSocket } from '../../system/control-client.ts';
+import type { DaemonInfo } from '../../core/wire/control-report.ts';
+import type { ControlReply, NodeStatus } from '../../core/wire/control.ts';
+import { daemonSocketPaths, isTrustedSocket } from '../../system/control-client.ts';
 import { readUser } from '../../system/user.ts';
 import {
   type DaemonFacts,
-  FACTS_MARK,
+  FACTS_PREFIX,
   type NodeFacts,
   type ProbeRequest,
-  readRoot,
+  readRootDirectoryId,
 } from './facts.ts';
 
-const ANSWER_MS = 10_000;
-const HEARD_MS = 4500;
-const LOOK_AGAIN_MS = 250;
-const TOOL_MS = 15_000;
+const RESPONSE_TIMEOUT_MS = 10_000;
+const PEER_WAIT_MS = 4500;
+const POLL_INTERVAL_MS = 250;
+const TOOL_TIMEOUT_MS = 15_000;
 
-async function probe({ dshexec, directory, root }: ProbeRequest): Promise<NodeFacts> {
-  const daemon = await askDaemon();
+async function probe({ dshexec, directory, rootDirectoryId }: ProbeRequest): Promise<NodeFacts> {
+  const daemon = await queryDaemon();
   const version = runTool(['sh', '-c', `${dshexec} --version`]);
-  const directoryError = directory === undefined ? '' : writeIn(directory);
-  const hasSystem = root === undefined || root === readRoot() || isEqualByName();
+  const directoryError = directory === undefined ? '' : checkWritable(directory);
+  const hasSameSystemFiles =
+    rootDirectoryId === undefined ||
+    rootDirectoryId === readRootDirectoryId() ||
+    areSystemFilesDeclaredIdentical();
   return {
     uid: process.getuid!(),
     user: readUser().name,
     dshVersion: /^dshexec (\S+)$/m.exec(version.stdout)?.[1] ?? null,
     daemon,
     directoryError,
-    filesRefusal: hasSystem && directoryError !== 'ENOENT' ? '' : tryFiles(dshexec),
+    forwardingError:
+      hasSameSystemFiles && directoryError !== 'ENOENT' ? '' : checkForwarding(dshexec),
     clockMs: Date.now(),
-    tookMs: performance.now(),
+    elapsedMs: performance.now(),
   };
 }
 
-async function askDaemon(): Promise<DaemonFacts> {
-  const sockets = daemonSocketPath(process.env);
-  for (const path of sockets.filter((each) => isTrustedSocket(each, process.env))) {
-    const answers = await ask(path, ['about', 'nodes']);
-    if (answers === undefined) continue;
-    const about = answers.find((reply) => reply.op === 'about')?.about;
-    const nodes = await waitForSilent(path, nodesIn(answers));
-    const state = answers.length > 0 ? 'answers' : 'mute';
+async function queryDaemon(): Promise<DaemonFacts> {
+  const socketPaths = daemonSocketPaths(process.env);
+  for (const path of socketPaths.filter((each) => isTrustedSocket(each, process.env))) {
+    const responses = await sendRequests(path, ['about', 'nodes']);
+    if (responses === undefined) continue;
+    const about = responses.find((reply) => reply.op === 'about')?.about;
+    const nodes = await waitForPeers(path, nodesIn(responses));
+    const state = responses.length > 0 ? 'running' : 'unresponsive';
     return { state, sockets: [path], ...(about && { about }), ...(nodes && { nodes }) };
   }
-  return { state: 'absent', sockets };
+  return { state: 'absent', sockets: socketPaths };
 }
 
-/** A daemon that was started just now has three ticks to be heard. */
-async function waitForSilent(path: string, first: Nodes): Promise<Nodes> {
-  let nodes = first;
-  const end = performance.now() + HEARD_MS;
+/**
+ * Waits for load reports from all peers, for up to three gossip intervals, because a daemon may
+ * have just started. Returns the latest node list.
+ */
+async function waitForPeers(path: string, initial: OptionalNodeList): Promise<OptionalNodeList> {
+  let nodes = initial;
+  const deadlineMs = performance.now() + PEER_WAIT_MS;
   while (
-    performance.now() < end &&
-    nodes?.some(({ state }) => state === 'silent' || state === 'unknown')
+    performance.now() < deadlineMs &&
+    nodes?.some(({ state }) => state === 'down' || state === 'unknown')
   ) {
-    await delay(LOOK_AGAIN_MS);
-    nodes = nodesIn((await ask(path, ['nodes'])) ?? []) ?? nodes;
+    await delay(POLL_INTERVAL_MS);
+    nodes = nodesIn((await sendRequests(path, ['nodes'])) ?? []) ?? nodes;
   }
   return nodes;
 }
 
-type Nodes = readonly NodeView[] | undefined;
+type OptionalNodeList = readonly NodeStatus[] | undefined;
 
-function nodesIn(answers: readonly Answer[]): Nodes {
-  return answers.find((reply) => reply.op === 'nodes')?.nodes;
+function nodesIn(responses: readonly DaemonResponse[]): OptionalNodeList {
+  return responses.find((reply) => reply.op === 'nodes')?.nodes;
 }
 
-interface Answer {
+interface DaemonResponse {
   readonly op: ControlReply['op'];
-  readonly about?: About;
-  readonly nodes?: readonly NodeView[];
+  readonly about?: DaemonInfo;
+  readonly nodes?: readonly NodeStatus[];
 }
 
 /**
- * Answers to requests without parameters; undefined if no daemon listens. The daemon may be of another
- * version, so this does not use the client of this one.
+ * Sends parameterless requests and returns the responses, or undefined if no daemon is listening.
+ * This does not use system/control-client.ts for the exchange, because the daemon and this probe
+ * may come from different versions of dsh.
  */
-function ask(path: string, ops: readonly string[]): Promise<readonly Answer[] | undefined> {
+function sendRequests(
+  path: string,
+  ops: readonly string[],
+): Promise<readonly DaemonResponse[] | undefined> {
   return new Promise((resolve) => {
     let text = '';
     const socket = connect(path);
-    const end = (): void => {
+    const finish = (): void => {
       socket.destroy();
       const lines = text.split('\n').slice(0, -1);
-      resolve(lines.map((line) => JSON.parse(line) as Answer));
+      resolve(lines.map((line) => JSON.parse(line) as DaemonResponse));
     };
     socket.on('connect', () => {
       socket.end(ops.map((op, id) => `${JSON.stringify({ op, id })}\n`).join(''));
     });
-    socket.setTimeout(ANSWER_MS, end);
-    socket.on('data', (piece) => (text += piece.toString()));
-    socket.on('end', end);
+    socket.setTimeout(RESPONSE_TIMEOUT_MS, finish);
+    socket.on('data', (chunk) => (text += chunk.toString()));
+    socket.on('end', finish);
     socket.on('error', () => resolve(undefined));
   });
 }
@@ -109,29 +120,34 @@ function runTool([file, ...rest]: readonly string[]): {
   readonly stdout: string;
   readonly stderr: string;
 } {
-  // Without input, `dshexec --files` ends when it has made a view.
+  // stdin is empty so that `dshexec --files` (see `checkForwarding`) exits once it has set up the
+  // mount namespace.
   const { status, stdout, stderr } = spawnSync(file!, rest, {
     encoding: 'utf8',
     input: '',
-    timeout: TOOL_MS,
+    timeout: TOOL_TIMEOUT_MS,
   });
   return { status, stdout: stdout ?? '', stderr: stderr ?? '' };
 }
 
-/** Its administrator says that all nodes have the same software. */
-function isEqualByName(): boolean {
+/**
+ * Returns whether the administrator has declared that all nodes have the same system files
+ * (programs, libraries and settings), by listing `/` in /etc/dsh/directories.
+ */
+function areSystemFilesDeclaredIdentical(): boolean {
   return runTool(['grep', '-qx', '/', '/etc/dsh/directories']).status === 0;
 }
 
-/** Why it cannot show the caller's files; '' if it can. */
-function tryFiles(dshexec: string): string {
+/** Returns why the node cannot mount forwarded files, or '' if it can. */
+function checkForwarding(dshexec: string): string {
   const { status, stderr } = runTool(['sh', '-c', `${dshexec} --files`]);
   if (status === 0) return '';
   const reason = stderr.trim().split('\n').at(-1)!.replace('dsh-files: ', '');
   return reason || `dshexec --files: status ${status}`;
 }
 
-function writeIn(directory: string): string {
+/** Creates a file in the directory. Returns the error code if that fails, and otherwise ''. */
+function checkWritable(directory: string): string {
   try {
     writeFileSync(`${directory}/${hostname()}-${process.pid}`, '');
     return '';
@@ -140,6 +156,6 @@ function writeIn(directory: string): string {
   }
 }
 
-/** The doctor puts this variable before the program text. */
+/** dshctl prepends the definition of this variable to the program text. */
 declare const dshDoctorRequest: ProbeRequest;
-process.stdout.write(`${FACTS_MARK}${JSON.stringify(await probe(dshDoctorRequest))}\n`);
+process.stdout.write(`${FACTS_PREFIX}${JSON.stringify(await probe(dshDoctorRequest))}\n`);

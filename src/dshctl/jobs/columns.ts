@@ -1,36 +1,43 @@
-/** The columns of tables of jobs. */
+/** The columns of the job tables in `dshctl jobs` and `dshctl top`. */
 import { formatCpus, formatDuration } from '../../core/text/quantity.ts';
 import type { Color, TextColumn } from '../../core/text/text-table.ts';
 import type { JobReport } from '../../core/wire/control-report.ts';
-import { formatClock } from '../output.ts';
-import type { JobFrom } from './list.ts';
+import { formatTimeOfDay } from '../output.ts';
+import type { JobWithSubmittingNode } from './list.ts';
 
-export function nameOf({ job, detached }: JobReport): string {
+/** Returns a job's ID: `newton:d3` for a detached job, and otherwise its number. */
+export function jobIdOf({ job, detached }: JobReport): string {
   return detached ?? String(job);
 }
 
-export function isRunning({ endedSecondsAgo }: JobReport): boolean {
-  return endedSecondsAgo === undefined;
+/** Returns whether a job has finished, as opposed to being pending or running. */
+export function isFinished({ finishedSecondsAgo }: JobReport): boolean {
+  return finishedSecondsAgo !== undefined;
 }
 
+/**
+ * Returns whether a job counts as failed. A canceled job does not count. Neither does a dismissed
+ * job, which is one that the user has killed with dshctl or has rerun.
+ */
 export function isFailure({ outcome = '0', isDismissed }: JobReport): boolean {
-  return outcome !== '0' && outcome !== 'cancelled' && !isDismissed;
+  return outcome !== '0' && outcome !== 'canceled' && !isDismissed;
 }
 
-/** The node on which a job was started. */
-export const fromColumn: TextColumn<JobFrom> = {
+/** The column for the node from which a job was submitted. */
+export const fromColumn: TextColumn<JobWithSubmittingNode> = {
   title: 'from',
   isNumber: false,
   text: ({ from = '' }) => from,
 };
 
-export const runningColumns: readonly TextColumn<JobReport>[] = [
-  { title: 'job', isNumber: true, text: nameOf },
-  { title: 'user', isNumber: false, text: ({ user }) => user, rank: 2 },
-  { title: 'node', isNumber: false, text: ({ node }) => node || 'waiting' },
-  { title: 'cpus', isNumber: true, text: ({ cpus }) => formatCpus(cpus), rank: 4 },
+/** The columns for running and pending jobs. */
+export const unfinishedColumns: readonly TextColumn<JobReport>[] = [
+  { title: 'job', isNumber: true, text: jobIdOf },
+  { title: 'user', isNumber: false, text: ({ user }) => user, dropPriority: 2 },
+  { title: 'node', isNumber: false, text: ({ node }) => node || 'pending' },
+  { title: 'cpus', isNumber: true, text: ({ cpus }) => formatCpus(cpus), dropPriority: 4 },
   {
-    title: 'for',
+    title: 'elapsed',
     isNumber: true,
     text: ({ placedSecondsAgo }) => formatDuration(placedSecondsAgo * 1000),
   },
@@ -38,36 +45,37 @@ export const runningColumns: readonly TextColumn<JobReport>[] = [
     title: 'pid',
     isNumber: true,
     text: ({ pid }) => (pid === undefined ? '-' : String(pid)),
-    rank: 3,
+    dropPriority: 3,
   },
   { title: 'command', isNumber: false, text: ({ command }) => command },
 ];
 
-export const endedColumns: readonly TextColumn<JobReport>[] = [
+/** The columns for finished jobs. */
+export const finishedColumns: readonly TextColumn<JobReport>[] = [
   {
-    title: 'when',
+    title: 'started',
     isNumber: false,
-    text: ({ placedSecondsAgo }) => formatClock(Date.now() - placedSecondsAgo * 1000),
+    text: ({ placedSecondsAgo }) => formatTimeOfDay(Date.now() - placedSecondsAgo * 1000),
   },
-  { title: 'job', isNumber: true, text: nameOf, rank: 3 },
-  { title: 'user', isNumber: false, text: ({ user }) => user, rank: 2 },
+  { title: 'job', isNumber: true, text: jobIdOf, dropPriority: 3 },
+  { title: 'user', isNumber: false, text: ({ user }) => user, dropPriority: 2 },
   { title: 'node', isNumber: false, text: ({ node }) => node || '-' },
-  { title: 'took', isNumber: true, text: tookText },
+  { title: 'elapsed', isNumber: true, text: elapsedText },
   { title: 'outcome', isNumber: false, text: outcomeText, color: outcomeColor },
   { title: 'command', isNumber: false, text: ({ command }) => command },
 ];
 
-/** The time from placement to the end, or until now. */
-function tookText({ placedSecondsAgo, endedSecondsAgo = 0 }: JobReport): string {
-  return formatDuration((placedSecondsAgo - endedSecondsAgo) * 1000);
+/** Formats the time from a job's placement until it finished, or until now. */
+function elapsedText({ placedSecondsAgo, finishedSecondsAgo = 0 }: JobReport): string {
+  return formatDuration((placedSecondsAgo - finishedSecondsAgo) * 1000);
 }
 
 function outcomeText(job: JobReport): string {
-  if (isRunning(job)) return job.node === '' ? 'waiting' : 'running';
+  if (!isFinished(job)) return job.node === '' ? 'pending' : 'running';
   return job.outcome ?? '-';
 }
 
 function outcomeColor(job: JobReport): Color | undefined {
-  if (isRunning(job)) return 'cyan';
+  if (!isFinished(job)) return 'cyan';
   return job.outcome === undefined || job.outcome === '0' ? undefined : 'red';
 }

@@ -1,26 +1,27 @@
-/** `dshctl jobs`: lists running jobs or the last that ended, or explains one. */
-import { explainChoice } from '../../core/placement/decision-table.ts';
+/** Implements `dshctl jobs`, which lists running or finished jobs, or explains one placement. */
+import { formatDecision } from '../../core/placement/decision-table.ts';
 import { quoteForShell } from '../../core/text/shell-command.ts';
 import { formatTable } from '../../core/text/text-table.ts';
 import type { JobReport } from '../../core/wire/control-report.ts';
-import { exitStatuses, readShell, type ShellOptions } from '../exit-status.ts';
+import { exitStatuses } from '../exit-status.ts';
+import { resolveRemoteShell, type ShellOptions } from '../remote-shell.ts';
 import { findNode, withDaemon } from '../daemon-client.ts';
 import { printJson, printLines } from '../output.ts';
-import { describeScreen } from '../screen.ts';
+import { detectScreen } from '../screen.ts';
 import { isDetached, type JobId } from './job-id.ts';
-import { gatherJobs, listJobs } from './list.ts';
-import { onNodesOf } from './submitting-node.ts';
+import { listClusterJobs, listJobs } from './list.ts';
+import { runOnSubmittingNodes } from './submitting-node.ts';
 import {
-  endedColumns,
+  finishedColumns,
   fromColumn,
   isFailure,
-  isRunning,
-  nameOf,
-  runningColumns,
+  isFinished,
+  jobIdOf,
+  unfinishedColumns,
 } from './columns.ts';
 
 interface JobsOptions extends ShellOptions {
-  readonly ended?: boolean;
+  readonly finished?: boolean;
   readonly failed?: boolean;
   readonly user?: string;
   readonly node?: string;
@@ -29,28 +30,31 @@ interface JobsOptions extends ShellOptions {
   readonly json?: boolean;
 }
 
-const ENDED_LIMIT_DEFAULT = 20;
+const FINISHED_LIMIT_DEFAULT = 20;
 
 /** Lists the jobs that match the filters. Returns 1 if a node did not respond. */
 export async function showJobs(options: JobsOptions): Promise<number> {
-  const { ended, failed, node, all, json } = options;
-  const shell = readShell(options);
+  const { finished, failed, node, all, json } = options;
+  const shell = resolveRemoteShell(options);
   const found = await withDaemon(async (daemon) => {
     if (node !== undefined) await findNode(daemon, node);
-    if (all) return gatherJobs(daemon, shell, remoteFilters(options));
-    return { jobs: await listJobs(daemon), isWhole: true };
+    if (all) return listClusterJobs(daemon, shell, remoteFilterArgs(options));
+    return { jobs: await listJobs(daemon), isComplete: true };
   });
   const jobs = filterJobs(found.jobs, options);
-  const columns = ended || failed ? endedColumns : runningColumns;
+  const columns = finished || failed ? finishedColumns : unfinishedColumns;
   if (json) printJson({ jobs });
-  else printLines(formatTable(all ? [fromColumn, ...columns] : columns, jobs, describeScreen()));
-  return found.isWhole ? exitStatuses.done : exitStatuses.failed;
+  else printLines(formatTable(all ? [fromColumn, ...columns] : columns, jobs, detectScreen()));
+  return found.isComplete ? exitStatuses.success : exitStatuses.failure;
 }
 
-/** Returns the arguments that make another node send every job that `filterJobs` may select. */
-function remoteFilters({ ended, failed, user, node, limit }: JobsOptions): string[] {
+/**
+ * Returns the filter options for `dshctl jobs` on a remote node. Its output then includes every job
+ * that `filterJobs` may select.
+ */
+function remoteFilterArgs({ finished, failed, user, node, limit }: JobsOptions): string[] {
   return [
-    ...(failed ? ['--failed'] : ended ? ['--ended'] : []),
+    ...(failed ? ['--failed'] : finished ? ['--finished'] : []),
     ...(user === undefined ? [] : [quoteForShell(`--user=${user}`)]),
     ...(node === undefined ? [] : [quoteForShell(`--node=${node}`)]),
     ...(limit === undefined ? [] : [`--limit=${limit}`]),
@@ -58,40 +62,44 @@ function remoteFilters({ ended, failed, user, node, limit }: JobsOptions): strin
 }
 
 function filterJobs(jobs: readonly JobReport[], options: JobsOptions): readonly JobReport[] {
-  const { failed = false, ended = failed, user, node } = options;
-  const { limit = ended && !failed ? ENDED_LIMIT_DEFAULT : Infinity } = options;
+  const { failed = false, finished = failed, user, node } = options;
+  const { limit = finished && !failed ? FINISHED_LIMIT_DEFAULT : Infinity } = options;
   const matching = jobs.filter(
     (job) =>
-      isRunning(job) !== ended &&
+      isFinished(job) === finished &&
       (!failed || isFailure(job)) &&
       (user === undefined || job.user === user) &&
       (node === undefined || job.node === node),
   );
-  return (ended ? matching.toSorted(compareEnds) : matching).slice(-limit);
+  return (finished ? matching.toSorted(compareFinishTimes) : matching).slice(-limit);
 }
 
-function compareEnds(a: JobReport, b: JobReport): number {
-  return b.endedSecondsAgo! - a.endedSecondsAgo!;
+function compareFinishTimes(a: JobReport, b: JobReport): number {
+  return b.finishedSecondsAgo! - a.finishedSecondsAgo!;
 }
 
-/** Prints where a job runs or how it ended, and why it got its node. */
+/** Prints a job's state or outcome, and explains its placement. */
 export function explainJob(id: JobId, { json = false }): Promise<number> {
-  return onNodesOf([id], json ? ['jobs', '--json'] : ['jobs'], (number, self) =>
+  return runOnSubmittingNodes([id], json ? ['jobs', '--json'] : ['jobs'], (localId, localNode) =>
     withDaemon(async (daemon) => {
-      const name = isDetached(number) ? `${self}:${number}` : number;
-      const job = (await listJobs(daemon)).find((each) => nameOf(each) === name);
-      if (!job) throw new Error(`there is no job ${name} here; see dshctl jobs --all`);
+      const name = isDetached(localId) ? `${localNode}:${localId}` : localId;
+      const job = (await listJobs(daemon)).find((each) => jobIdOf(each) === name);
+      if (!job)
+        throw new Error(`no job ${name} was submitted from this node; see dshctl jobs --all`);
+      // The daemon's job number, `job.job`, is 0 for a detached job of which the daemon has no
+      // record.
       const reply = job.job === 0 ? undefined : await daemon.explain(job.job);
       const decision = reply?.op === 'explained' ? reply.decision : undefined;
       if (json) printJson({ job, ...(decision && { decision }) });
       else {
-        const screen = describeScreen();
-        const why = decision ? explainChoice(decision, screen) : [];
-        // It waits for a node, or was placed too long ago.
-        if (reply?.op === 'refused') why.push(reply.reason.replace(/^job \d+/, `job ${name}`));
-        printLines([...formatTable(endedColumns, [job], screen), ...why]);
+        const screen = detectScreen();
+        const explanation = decision ? formatDecision(decision, screen) : [];
+        // The daemon has no explanation if the job is still pending, or was placed too long ago.
+        if (reply?.op === 'refused')
+          explanation.push(reply.reason.replace(/^job \d+/, `job ${name}`));
+        printLines([...formatTable(finishedColumns, [job], screen), ...explanation]);
       }
-      return exitStatuses.done;
+      return exitStatuses.success;
     }),
   );
 }

@@ -1,114 +1,122 @@
 /**
- * `dshctl kill`: ends the user's own jobs.
+ * Implements `dshctl kill`, which sends a signal to jobs.
  *
- * It signals the local `dsh` of the job, as a shell's `kill` would. That process passes the signal
- * on to another node, or it is the command itself if that runs here. If SIGKILL ends it, its agent
- * notices and ends the command. So one way works for both cases. The kernel checks permissions, and
- * neither the daemon nor the agent needs a request for it.
+ * dshctl signals the job's client process, as a shell's `kill` would. For a remote job, the client
+ * forwards the signal; for a local job, the client has replaced itself with the command by calling
+ * exec. If SIGKILL kills a client, its agent notices and kills the remote command. One mechanism
+ * therefore covers local and remote jobs, the kernel checks permissions, and neither the daemon nor
+ * the agent needs a kill request. Going through the agent would not suffice: the agent knows its
+ * user's jobs, but cannot signal a local command.
  *
- * The alternative was to ask the agent. It knows its user's jobs, but it cannot signal a command that
- * runs here.
- *
- * After a process has ended, another one may get its process id. So dshctl checks two things. A
- * process that started after the job was placed cannot be the job's, and neither can one of another
- * user.
+ * PIDs are reused, so dshctl first verifies the target. A process cannot be the job's client if it
+ * started after the job was placed, or if it belongs to another user.
  */
 import { readFileSync, statSync } from 'node:fs';
 import { cleanText } from '../../core/text/clean-text.ts';
 import { LABEL_USER_MAX } from '../../core/wire/constraints.ts';
 import type { JobReport } from '../../core/wire/control-report.ts';
-import { findTree, signalProcess, type TreeProcess } from '../../system/process-tree.ts';
+import { listProcessTree, signalProcess, type ProcessIdentity } from '../../system/process-tree.ts';
 import { exitStatuses } from '../exit-status.ts';
 import { withDaemon } from '../daemon-client.ts';
-import { say } from '../output.ts';
+import { printDiagnostic } from '../output.ts';
 import { dismiss, readDetachedJob, signalDetached } from '../../system/detached-jobs.ts';
 import { isDetached, type JobId } from './job-id.ts';
-import { onNodesOf } from './submitting-node.ts';
-import { isRunning } from './columns.ts';
+import { runOnSubmittingNodes } from './submitting-node.ts';
+import { isFinished } from './columns.ts';
 
+/** Sends a signal to each job, and returns the first nonzero exit status. */
 export function kill(ids: readonly JobId[], signal: NodeJS.Signals): Promise<number> {
-  return onNodesOf(ids, ['kill', '-s', signal], async (job, localNode) => {
+  return runOnSubmittingNodes(ids, ['kill', '-s', signal], async (job, localNode) => {
     const reason = isDetached(job)
       ? killDetached(job, signal)
-      : await killJob(await withDaemon((daemon) => daemon.jobs()), Number(job), signal);
-    if (reason === undefined) return exitStatuses.done;
+      : await killForegroundJob(await withDaemon((daemon) => daemon.jobs()), Number(job), signal);
+    if (reason === undefined) return exitStatuses.success;
     const name = isDetached(job) ? `${localNode}:${job}` : job;
-    say(`job ${name}: ${reason}`);
-    return exitStatuses.failed;
+    printDiagnostic(`job ${name}: ${reason}`);
+    return exitStatuses.failure;
   });
 }
 
-/** The process that now has the process id of a job's `dsh`. */
-export interface Suspect {
+/** The process that currently has the PID of a job's client. */
+export interface KillTarget {
   readonly ageSeconds: number;
+  /** The user ID of the process. */
   readonly owner: number | undefined;
   readonly ownerName: string | undefined;
 }
 
-/** Why that process must not be signalled for the job; undefined if it may. */
-export function findObjection(
+/** Returns why `target` must not be signaled for the job, or undefined if signaling it is safe. */
+export function validateKillTarget(
   job: JobReport,
-  suspect: Suspect | undefined,
-  myself: number,
+  target: KillTarget | undefined,
+  ownUid: number,
 ): string | undefined {
-  const { callerPid, placedSecondsAgo, user } = job;
-  if (!isRunning(job)) return 'it has ended';
-  if (callerPid === undefined)
-    return 'the program that placed it did not say which process to signal';
-  if (!suspect || suspect.ageSeconds < placedSecondsAgo - TICK_SECONDS) {
-    return `its process ${callerPid} is gone, or runs in another container`;
+  const { clientPid, placedSecondsAgo, user } = job;
+  if (isFinished(job)) return 'already finished';
+  if (clientPid === undefined) return 'its client did not report a process to signal';
+  if (!target || target.ageSeconds < placedSecondsAgo - CLOCK_TICK_SECONDS) {
+    return `its process ${clientPid} is gone, or runs in another container`;
   }
-  if (myself !== 0 && suspect.owner !== myself) return `it belongs to ${user}`;
-  // The daemon does not verify a job's data, which must not make root signal another user's
-  // process.
-  if (myself === 0 && suspect.ownerName !== user) {
-    return `its process ${callerPid} belongs to ${suspect.ownerName}, not to ${user}`;
+  if (ownUid !== 0 && target.owner !== ownUid) return `it belongs to ${user}`;
+  // The daemon does not verify the PID that a client reports, so a user could forge a job. Root
+  // must not be tricked into signaling another user's process that way.
+  if (ownUid === 0 && target.ownerName !== user) {
+    return `its process ${clientPid} belongs to ${target.ownerName}, not to ${user}`;
   }
   return undefined;
 }
 
-/** Returns undefined if the job was signalled, else the reason why not. */
-async function killJob(
+/** Signals a foreground job. Returns why that failed, or undefined on success. */
+async function killForegroundJob(
   jobs: readonly JobReport[],
-  number: number,
+  jobNumber: number,
   signal: NodeJS.Signals,
 ): Promise<string | undefined> {
-  const job = jobs.find((each) => each.job === number);
-  if (!job) return 'dshd knows no such job; see dshctl jobs --all';
-  const tree = job.callerPid === undefined ? [] : findTree(job.callerPid);
-  const [top] = tree;
-  const owner = top && ownerOf(top);
-  const suspect = top && { ageSeconds: ageSeconds(top), owner, ownerName: await nameOf(owner) };
-  const objection = findObjection(job, suspect, process.getuid!());
-  if (objection !== undefined) return objection;
-  // SIGKILL ends the whole process tree, the same as on another node.
+  const job = jobs.find((each) => each.job === jobNumber);
+  if (!job) return 'no such job; see dshctl jobs --all';
+  const tree = job.clientPid === undefined ? [] : listProcessTree(job.clientPid);
+  const [client] = tree;
+  const owner = client && readOwnerUid(client);
+  const killTarget = client && {
+    ageSeconds: readAgeSeconds(client),
+    owner,
+    ownerName: await userNameOf(owner),
+  };
+  const reason = validateKillTarget(job, killTarget, process.getuid!());
+  if (reason !== undefined) return reason;
+  // SIGKILL kills the whole process tree, as it does on a remote node.
   const targets = signal === 'SIGKILL' ? tree : tree.slice(0, 1);
   for (const target of targets) signalProcess(target, signal);
   return undefined;
 }
 
-function killDetached(name: string, signal: NodeJS.Signals): string | undefined {
-  const job = readDetachedJob(name);
-  if (!job) return 'there is no such job; see dshctl jobs';
-  if (!signalDetached(job, signal)) return 'it has ended';
+/** Signals a detached job. Returns why that failed, or undefined on success. */
+function killDetached(jobId: string, signal: NodeJS.Signals): string | undefined {
+  const job = readDetachedJob(jobId);
+  if (!job) return 'no such job; see dshctl jobs';
+  if (!signalDetached(job, signal)) return 'already finished';
+  // Dismiss a job that the user has killed, so that it does not count as failed.
   if (['SIGINT', 'SIGTERM', 'SIGKILL'].includes(signal)) dismiss(job);
   return undefined;
 }
 
-/** Linux reports the start of a process in hundredths of a second since boot, whatever its timer rate. */
-const TICK_SECONDS = 0.01;
+/**
+ * Linux reports process start times in hundredths of a second since boot, regardless of the
+ * kernel's HZ setting.
+ */
+const CLOCK_TICK_SECONDS = 0.01;
 
-function ageSeconds({ startTicks }: TreeProcess): number {
+function readAgeSeconds({ startTicks }: ProcessIdentity): number {
   const [uptime = ''] = readFileSync('/proc/uptime', 'latin1').split(' ');
-  return Number(uptime) - Number(startTicks) * TICK_SECONDS;
+  return Number(uptime) - Number(startTicks) * CLOCK_TICK_SECONDS;
 }
 
-function ownerOf({ pid }: TreeProcess): number | undefined {
+function readOwnerUid({ pid }: ProcessIdentity): number | undefined {
   return statSync(`/proc/${pid}`, { throwIfNoEntry: false })?.uid;
 }
 
-/** The user's name as dsh reports it: the number if the user has no name. */
-async function nameOf(owner: number | undefined): Promise<string | undefined> {
+/** Returns a user's name as dsh reports it, which is the numeric ID if the user has no name. */
+async function userNameOf(owner: number | undefined): Promise<string | undefined> {
   if (owner === undefined) return undefined;
   const { execa } = await import('execa');
   const { failed, stdout } = await execa({ reject: false, cleanup: false })`id -nu ${owner}`;

@@ -1,77 +1,91 @@
 /**
- * Collects jobs: those that this node's daemon placed, the user's detached ones here, and those of other
- * nodes.
+ * Collects jobs from the local daemon, from the directories of the user's detached jobs, and from
+ * remote nodes.
  *
- * Daemons do not share their lists, since users without a login there must not see other users'
- * commands. So dshctl runs on each node through the user's own remote shell.
+ * Daemons do not share their job lists, because users must not see the commands on a node where
+ * they have no login. To list a remote node's jobs, dshctl therefore logs in as the user and runs
+ * `dshctl jobs` on that node.
  */
 import { constants } from 'node:os';
 import * as v from 'valibot';
-import type { NodeView } from '../../core/wire/control.ts';
+import type { NodeStatus } from '../../core/wire/control.ts';
 import { type JobReport, jobReportSchema } from '../../core/wire/control-report.ts';
 import type { DaemonLink } from '../../system/control-client.ts';
 import { readUser } from '../../system/user.ts';
-import type { RemoteShell } from '../exit-status.ts';
+import type { RemoteShell } from '../remote-shell.ts';
 import { findNode } from '../daemon-client.ts';
-import { dshctlCommand, forAll, parseAnswer, reasonOf, runOn } from '../remote-command.ts';
+import {
+  dshctlCommand,
+  mapWithProgress,
+  parseRemoteJson,
+  failureReason,
+  runOnHost,
+} from '../remote-command.ts';
 import { compareNames } from '../node-order.ts';
-import { say } from '../output.ts';
+import { printDiagnostic } from '../output.ts';
 import {
   type DetachedJob,
   type JobState,
   listDetachedJobs,
-  readWords,
+  readJobStrings,
 } from '../../system/detached-jobs.ts';
 
-export interface JobFrom extends JobReport {
-  /** The node on which the job was started, if the list covers several nodes. */
+/** A job in a list that may cover several nodes. */
+export interface JobWithSubmittingNode extends JobReport {
+  /** The submitting node. Present only if the list covers several nodes. */
   readonly from?: string;
 }
 
-/** The jobs that this machine's daemon placed, and the user's detached jobs here. */
+/**
+ * Returns the jobs that the local daemon placed, and the user's detached jobs on the local node.
+ */
 export async function listJobs(daemon: DaemonLink): Promise<readonly JobReport[]> {
   const { name } = await findNode(daemon, undefined);
   const user = readUser().name;
-  const placed = await daemon.jobs();
-  // Their folders know more, and for longer. The newest attempt comes first.
-  const isOwn = (job: JobReport): boolean => job.detached !== undefined && job.user === user;
-  const attempts = new Map(
-    placed
-      .filter(isOwn)
+  const daemonJobs = await daemon.jobs();
+  // The daemon also lists the user's detached jobs, but the directory in which each detached job is
+  // recorded holds more data and outlasts the daemon's entry. So only the job number, CPUs and PID
+  // come from the daemon. The daemon may list a job once for each placement attempt, newest first,
+  // and the newest attempt is used.
+  const isOwnDetachedJob = (job: JobReport): boolean =>
+    job.detached !== undefined && job.user === user;
+  const newestAttempts = new Map(
+    daemonJobs
+      .filter(isOwnDetachedJob)
       .toReversed()
       .map((job) => [job.detached, job]),
   );
   const detached = listDetachedJobs().map((job) => {
-    const { job: number = 0, cpus = 1, pid } = attempts.get(job.name) ?? {};
-    const known = { job: number, cpus, ...(pid !== undefined && { pid }) };
-    return { ...known, detached: `${name}:${job.name}`, user, ...reportJob(job) };
+    const { job: number = 0, cpus = 1, pid } = newestAttempts.get(job.id) ?? {};
+    const fromDaemon = { job: number, cpus, ...(pid !== undefined && { pid }) };
+    return { ...fromDaemon, detached: `${name}:${job.id}`, user, ...toJobReport(job) };
   });
-  const others = placed.filter((job) => !isOwn(job)).map(byNumber);
+  const others = daemonJobs.filter((job) => !isOwnDetachedJob(job)).map(withoutDetachedId);
   return [...others, ...detached];
 }
 
-/** The name of a detached job means something only to its user. */
-function byNumber(job: JobReport): JobReport {
+/** Removes the detached job ID, which is meaningful only to the job's owner. */
+function withoutDetachedId(job: JobReport): JobReport {
   const { detached: _, ...rest } = job;
   return rest;
 }
 
-function reportJob(job: DetachedJob): Omit<JobReport, 'job' | 'cpus' | 'user'> {
-  const { node, calledMs, startedMs, endedMs, state, isDismissed } = job;
+function toJobReport(job: DetachedJob): Omit<JobReport, 'job' | 'cpus' | 'user'> {
+  const { node, submittedMs, startedMs, finishedMs, state, isDismissed } = job;
   const secondsAgo = (ms: number): number => Math.max(0, Date.now() - ms) / 1000;
   return {
     node,
-    command: readWords(job, 'command').join(' '),
-    placedSecondsAgo: secondsAgo(startedMs ?? calledMs),
+    command: readJobStrings(job, 'command').join(' '),
+    placedSecondsAgo: secondsAgo(startedMs ?? submittedMs),
     ...(startedMs !== undefined && { startedSecondsAgo: secondsAgo(startedMs) }),
-    ...(endedMs !== undefined && { endedSecondsAgo: secondsAgo(endedMs) }),
-    ...(state.kind !== 'running' && { outcome: describeState(state) }),
+    ...(finishedMs !== undefined && { finishedSecondsAgo: secondsAgo(finishedMs) }),
+    ...(state.kind !== 'running' && { outcome: formatOutcome(state) }),
     ...(isDismissed && { isDismissed }),
   };
 }
 
-/** As the daemon describes the end of other jobs. */
-function describeState(state: Exclude<JobState, { kind: 'running' }>): string {
+/** Formats the outcome of a detached job as the daemon does for other jobs. */
+function formatOutcome(state: Exclude<JobState, { kind: 'running' }>): string {
   if (state.kind === 'unknown') return 'lost';
   if (state.kind === 'exited') return String(state.status);
   if (state.kind !== 'killed') return state.kind.replace('-', ' ');
@@ -79,45 +93,53 @@ function describeState(state: Exclude<JobState, { kind: 'running' }>): string {
   return names.find(([, number]) => number === state.signal)?.[0] ?? `signal ${state.signal}`;
 }
 
-/** States in which a node's daemon is gone or not reachable. */
-const deadStates: ReadonlySet<NodeView['state']> = new Set(['silent', 'unknown', 'unreachable']);
+/** The states in which a node's daemon is down or unreachable. */
+const downStates: ReadonlySet<NodeStatus['state']> = new Set(['down', 'unknown', 'unreachable']);
 
 /**
- * The jobs of all nodes, sorted by the node on which they were started. A line on stderr names each node
- * that did not answer.
- * @param words the options for dshctl there.
+ * Returns the jobs of all nodes, sorted by the node from which they were submitted. Each node that
+ * does not respond is reported on stderr.
+ *
+ * @param filterArgs The filter options for the remote dshctl.
  */
-export async function gatherJobs(
+export async function listClusterJobs(
   daemon: DaemonLink,
   shell: RemoteShell,
-  words: readonly string[],
-): Promise<{ readonly jobs: readonly JobFrom[]; readonly isWhole: boolean }> {
-  const nodes = (await daemon.nodes()).filter(({ self, state }) => self || !deadStates.has(state));
-  let isWhole = true;
-  const lists = await forAll('asking nodes', nodes.toSorted(compareNames), async (node) => {
-    const { name, self } = node;
-    const answer = await (self ? listJobs(daemon) : askNode(node, shell, words));
-    if (typeof answer !== 'string') return answer.map((job) => ({ ...job, from: name }));
-    isWhole = false;
-    say(`${name}: ${answer}`);
-    return [];
-  });
-  return { jobs: lists.flat(), isWhole };
+  filterArgs: readonly string[],
+): Promise<{ readonly jobs: readonly JobWithSubmittingNode[]; readonly isComplete: boolean }> {
+  const nodes = (await daemon.nodes()).filter(({ self, state }) => self || !downStates.has(state));
+  let isComplete = true;
+  const lists = await mapWithProgress(
+    'querying nodes',
+    nodes.toSorted(compareNames),
+    async (node) => {
+      const { name, self } = node;
+      const response = await (self ? listJobs(daemon) : queryNodeJobs(node, shell, filterArgs));
+      if (typeof response !== 'string') return response.map((job) => ({ ...job, from: name }));
+      isComplete = false;
+      printDiagnostic(`${name}: ${response}`);
+      return [];
+    },
+  );
+  return { jobs: lists.flat(), isComplete };
 }
 
-/** Returns why it failed, or the jobs. */
-async function askNode(
-  { name, destination }: NodeView,
+/** Returns the jobs of a remote node, or the reason why the query failed. */
+async function queryNodeJobs(
+  { name, destination }: NodeStatus,
   shell: RemoteShell,
-  words: readonly string[],
+  filterArgs: readonly string[],
 ): Promise<readonly JobReport[] | string> {
-  const host = { name, destination, isHere: false };
-  const result = await runOn(host, shell, dshctlCommand(['jobs', '--json', ...words]));
-  return (result.status === 0 && readJobs(result.stdout)) || reasonOf(result);
+  const host = { name, destination, isLocal: false };
+  const result = await runOnHost(host, shell, dshctlCommand(['jobs', '--json', ...filterArgs]));
+  return (result.status === 0 && parseJobList(result.stdout)) || failureReason(result);
 }
 
-/** Undefined: the text is no list of jobs. It comes from another machine, which may have another version. */
-export function readJobs(text: string): readonly JobReport[] | undefined {
-  const result = v.safeParse(v.object({ jobs: v.array(jobReportSchema) }), parseAnswer(text));
+/**
+ * Parses the output of `dshctl jobs --json` from a remote node, which may run a different version
+ * of dsh. Returns undefined if the output is not a valid job list.
+ */
+export function parseJobList(text: string): readonly JobReport[] | undefined {
+  const result = v.safeParse(v.object({ jobs: v.array(jobReportSchema) }), parseRemoteJson(text));
   return result.success ? result.output.jobs : undefined;
 }

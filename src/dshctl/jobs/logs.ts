@@ -1,73 +1,77 @@
-/** `dshctl logs`: prints the output of detached jobs. */
+/** Implements `dshctl logs`, which prints the output of detached jobs. */
 import { closeSync, openSync, readSync, statSync, watch } from 'node:fs';
-import { type DetachedJob, watchEnd } from '../../system/detached-jobs.ts';
+import { type DetachedJob, watchExit } from '../../system/detached-jobs.ts';
 import { exitStatuses } from '../exit-status.ts';
-import { printBytes, say } from '../output.ts';
+import { printBytes, printDiagnostic } from '../output.ts';
 import type { JobId } from './job-id.ts';
-import { onNodesOf } from './submitting-node.ts';
-import { explainResults, findDetachedJob, readResult } from './wait.ts';
+import { runOnSubmittingNodes } from './submitting-node.ts';
+import { explainResults, findDetachedJob, readWaitResult } from './wait.ts';
 
-/** With `follow`, returns the status of the first job that failed. */
+/** Prints the log of each job. With `follow`, returns the status of the first job that failed. */
 export function logs(ids: readonly JobId[], { follow = false }): Promise<number> {
-  return onNodesOf(ids, follow ? ['logs', '-f'] : ['logs'], async (name, localNode) => {
-    await printOutput(findDetachedJob(localNode, name), follow);
-    const result = readResult(localNode, name);
-    // A followed job is still running only if the reader has closed the pipe.
-    if (!follow || result.status === null) return exitStatuses.done;
-    // The log itself explains any other failure.
+  return runOnSubmittingNodes(ids, follow ? ['logs', '-f'] : ['logs'], async (jobId, localNode) => {
+    await printLog(findDetachedJob(localNode, jobId), follow);
+    const result = readWaitResult(localNode, jobId);
+    // With --follow, the job can still be running at this point only if the reader of stdout has
+    // closed the pipe.
+    if (!follow || result.status === null) return exitStatuses.success;
+    // A failed job's log normally explains the failure, so only an unknown exit status needs a
+    // message.
     if (result.state === 'unknown') explainResults([result]);
     return result.status;
   });
 }
 
-/** @param isFollowed print on until the job ends. */
-async function printOutput(job: DetachedJob, isFollowed: boolean): Promise<void> {
-  const changes = watchFolder(job.folder);
-  let hasEnded = !isFollowed;
-  const end = watchEnd(job, () => {
-    hasEnded = true;
-    changes.note();
+/** Prints a job's log. With `shouldFollow`, continues until the job finishes. */
+async function printLog(job: DetachedJob, shouldFollow: boolean): Promise<void> {
+  const changes = watchDirectory(job.directory);
+  let isFinished = !shouldFollow;
+  const exitWatcher = watchExit(job, () => {
+    isFinished = true;
+    changes.notify();
   });
-  let at = 0;
+  let offset = 0;
   try {
     for (;;) {
-      // Asked first, so that what the job prints last is not missed.
-      const isLast = hasEnded;
-      const copied = copyFrom(job.folder, at);
-      if (copied === undefined) return;
-      if (isLast) return tellLoss(job);
-      at = copied;
+      // Read `isFinished` before the log, so that the job's last output is not missed.
+      const isLastPass = isFinished;
+      const newOffset = copyLog(job.directory, offset);
+      if (newOffset === undefined) return;
+      if (isLastPass) return warnIfTruncated(job);
+      offset = newOffset;
       await changes.next();
     }
   } finally {
     changes.close();
-    end.close();
+    exitWatcher.close();
   }
 }
 
-function tellLoss({ name, folder }: DetachedJob): void {
-  // The keeper takes away the right to write.
-  if ((statSync(`${folder}/output`).mode & 0o200) !== 0) return;
-  say(`${name}: some of its output is lost: the disk was full, or there was too much of it`);
+function warnIfTruncated({ id, directory }: DetachedJob): void {
+  // The supervisor marks a truncated log by removing its write permission.
+  if ((statSync(`${directory}/output`).mode & 0o200) !== 0) return;
+  printDiagnostic(
+    `${id}: the log is incomplete, because the disk was full or the size limit was reached`,
+  );
 }
 
-interface Changes {
-  note(): void;
-  /** Resolves at once if something has changed since the last call. */
+interface DirectoryWatcher {
+  notify(): void;
+  /** Resolves on the next change, or immediately if there was one since the previous call. */
   next(): Promise<void>;
   close(): void;
 }
 
-function watchFolder(folder: string): Changes {
+function watchDirectory(directory: string): DirectoryWatcher {
   let hasChanged = false;
   let wake: () => void = () => {};
-  const note = (): void => {
+  const notify = (): void => {
     hasChanged = true;
     wake();
   };
-  const watcher = watch(folder, note);
+  const watcher = watch(directory, notify);
   return {
-    note,
+    notify,
     async next() {
       if (!hasChanged) await new Promise<void>((resolve) => (wake = resolve));
       hasChanged = false;
@@ -76,20 +80,23 @@ function watchFolder(folder: string): Changes {
   };
 }
 
-const PIECE_BYTES = 65_536;
+const CHUNK_BYTES = 65_536;
 
-/** Returns the offset behind the last byte; undefined if nobody reads it. */
-function copyFrom(folder: string, from: number): number | undefined {
-  const piece = Buffer.alloc(PIECE_BYTES);
-  const file = openSync(`${folder}/output`, 'r');
-  let at = from;
+/**
+ * Copies the log to stdout from an offset. Returns the new offset, or undefined if stdout is
+ * closed.
+ */
+function copyLog(directory: string, startOffset: number): number | undefined {
+  const chunk = Buffer.alloc(CHUNK_BYTES);
+  const file = openSync(`${directory}/output`, 'r');
+  let offset = startOffset;
   let length = -1;
-  let isRead = true;
-  while (length !== 0 && isRead) {
-    length = readSync(file, piece, 0, PIECE_BYTES, at);
-    isRead = printBytes(piece.subarray(0, length));
-    at += length;
+  let hasReader = true;
+  while (length !== 0 && hasReader) {
+    length = readSync(file, chunk, 0, CHUNK_BYTES, offset);
+    hasReader = printBytes(chunk.subarray(0, length));
+    offset += length;
   }
   closeSync(file);
-  return isRead ? at : undefined;
+  return hasReader ? offset : undefined;
 }

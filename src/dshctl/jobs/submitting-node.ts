@@ -4,32 +4,34 @@ import * as v from 'valibot';
 import { validate } from '../../core/schema.ts';
 import { connectDaemon } from '../../system/control-client.ts';
 import { ReportedFailure } from '../exit-status.ts';
-import { parseAnswer, runDshctlOn } from '../remote-command.ts';
+import { parseRemoteJson, runDshctlOn } from '../remote-command.ts';
 import type { JobId } from './job-id.ts';
 
 /**
- * Handles the jobs in order. Calls `handleLocal` for a job of the local node, and runs
- * `dshctl ARGS JOB` on the node of any other. Returns the first exit status that is not 0.
+ * Handles the jobs in order. For a job that was submitted from the local node, calls `handleLocal`.
+ * For any other job, runs `dshctl ARGS JOB` on the job's submitting node. Returns the first nonzero
+ * exit status.
  */
-export async function onNodesOf(
+export async function runOnSubmittingNodes(
   ids: readonly JobId[],
   args: readonly string[],
   handleLocal: (job: string, localNode: string) => Promise<number>,
 ): Promise<number> {
   const localNode = await findLocalNodeName();
-  let firstFailure = 0;
+  let firstNonzeroStatus = 0;
   for (const { node = localNode, job } of ids) {
     const status = await (node === localNode
       ? handleLocal(job, localNode)
       : runDshctlOn(node, [...args, job]));
-    firstFailure ||= status;
+    firstNonzeroStatus ||= status;
   }
-  return firstFailure;
+  return firstNonzeroStatus;
 }
 
 /**
- * Runs `dshctl ARGS --json` on another node, and returns its `jobs`. If it prints none, it has
- * reported the reason on stderr, and this throws a ReportedFailure.
+ * Runs `dshctl ARGS --json` on a remote node, and returns the `jobs` field of its output.
+ *
+ * @throws ReportedFailure if the remote dshctl failed. That process has already printed the reason.
  */
 export async function queryJobsOn<Job>(
   node: string,
@@ -39,14 +41,14 @@ export async function queryJobsOn<Job>(
   let output = '';
   const status = await runDshctlOn(node, [...args, '--json'], (text) => (output += text));
   const schema = v.object({ jobs: v.pipe(v.array(jobSchema), v.nonEmpty()) });
-  const response = validate(schema, parseAnswer(output));
+  const response = validate(schema, parseRemoteJson(output));
   if (response.ok) return response.value.jobs;
   throw status === 0
     ? new Error(`${node}: invalid response from dshctl ${args[0]}: ${response.reason}`)
     : new ReportedFailure(status);
 }
 
-/** Returns this machine's node name. Without a daemon, job IDs use the host name. */
+/** Returns the local node's name, or the host name if no daemon is running. */
 export async function findLocalNodeName(): Promise<string> {
   const daemon = await connectDaemon();
   const nodes = await daemon?.nodes();

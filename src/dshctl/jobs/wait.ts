@@ -1,4 +1,4 @@
-/** `dshctl wait`: waits for detached jobs, and exits with their status. */
+/** Implements `dshctl wait`, which waits for detached jobs and exits with their status. */
 import * as v from 'valibot';
 import { exitStatuses as dshStatuses } from '../../core/outcome.ts';
 import { type Infer, unsigned } from '../../core/schema.ts';
@@ -6,9 +6,9 @@ import {
   type DetachedJob,
   type JobState,
   readDetachedJob,
-  watchEnd,
+  watchExit,
 } from '../../system/detached-jobs.ts';
-import { printJson, say } from '../output.ts';
+import { printJson, printDiagnostic } from '../output.ts';
 import type { JobId } from './job-id.ts';
 import { findLocalNodeName, queryJobsOn } from './submitting-node.ts';
 
@@ -28,7 +28,7 @@ const waitResultSchema = v.object({
   status: v.nullable(unsigned),
 });
 
-/** Returns 124 if the timeout expired, and otherwise the status of the first job that failed. */
+/** Waits for the jobs. Returns 124 on timeout, and otherwise the status of the first failed job. */
 export async function wait(ids: readonly JobId[], { timeout, json }: WaitOptions): Promise<number> {
   const deadlineMs = performance.now() + (timeout ?? Infinity);
   const localNode = await findLocalNodeName();
@@ -46,36 +46,40 @@ export async function wait(ids: readonly JobId[], { timeout, json }: WaitOptions
   return results.find(({ status }) => status !== 0)?.status ?? 0;
 }
 
-/** Returns a detached job of the local node. Throws an Error of one line if there is none. */
-export function findDetachedJob(localNode: string, name: string): DetachedJob {
-  const job = readDetachedJob(name);
+/**
+ * Returns a detached job of the local node.
+ *
+ * @throws If there is no such job.
+ */
+export function findDetachedJob(localNode: string, jobId: string): DetachedJob {
+  const job = readDetachedJob(jobId);
   if (job) return job;
-  throw new Error(`there is no detached job ${localNode}:${name}; see dshctl jobs --all`);
+  throw new Error(`there is no detached job ${localNode}:${jobId}; see dshctl jobs --all`);
 }
 
-async function waitLocal(node: string, name: string, timeoutMs: number): Promise<WaitResult> {
-  const job = findDetachedJob(node, name);
+async function waitLocal(node: string, jobId: string, timeoutMs: number): Promise<WaitResult> {
+  const job = findDetachedJob(node, jobId);
   let timer: NodeJS.Timeout | undefined;
   let watcher: { close(): void } | undefined;
   await new Promise<void>((resolve) => {
-    watcher = watchEnd(job, resolve);
+    watcher = watchExit(job, resolve);
     if (timeoutMs < Infinity) timer = setTimeout(resolve, timeoutMs);
   });
   clearTimeout(timer);
   watcher?.close();
-  return readResult(node, name);
+  return readWaitResult(node, jobId);
 }
 
-async function waitRemote(node: string, name: string, timeoutMs: number): Promise<WaitResult> {
-  const limit = timeoutMs < Infinity ? ['--timeout', (timeoutMs / 1000).toFixed(3)] : [];
-  const [result] = await queryJobsOn(node, ['wait', ...limit, name], waitResultSchema);
+async function waitRemote(node: string, jobId: string, timeoutMs: number): Promise<WaitResult> {
+  const timeoutArgs = timeoutMs < Infinity ? ['--timeout', (timeoutMs / 1000).toFixed(3)] : [];
+  const [result] = await queryJobsOn(node, ['wait', ...timeoutArgs, jobId], waitResultSchema);
   return result!;
 }
 
 /** Returns the current state and exit status of a detached job of the local node. */
-export function readResult(localNode: string, name: string): WaitResult {
-  const state = readDetachedJob(name)?.state ?? { kind: 'unknown' };
-  return { id: `${localNode}:${name}`, state: state.kind, status: exitStatusOf(state) };
+export function readWaitResult(localNode: string, jobId: string): WaitResult {
+  const state = readDetachedJob(jobId)?.state ?? { kind: 'unknown' };
+  return { id: `${localNode}:${jobId}`, state: state.kind, status: exitStatusOf(state) };
 }
 
 function exitStatusOf(state: JobState): number | null {
@@ -84,14 +88,22 @@ function exitStatusOf(state: JobState): number | null {
   return state.kind === 'killed' ? 128 + state.signal : state.status;
 }
 
-/** Says on stderr what the exit status alone would not. */
+/**
+ * Prints a line to stderr for each job that is still running, never started, was lost, or has an
+ * unknown exit status. If there are several jobs, also prints a line for each job that exited with
+ * a nonzero status.
+ */
 export function explainResults(results: readonly WaitResult[]): void {
   for (const { id, state, status } of results) {
-    if (state === 'running') say(`timed out waiting for ${id}, which is still running`);
+    if (state === 'running') printDiagnostic(`timed out waiting for ${id}, which is still running`);
     else if (state === 'unknown') {
-      say(`${id}: exit status unknown: the machine was restarted, or the supervisor was killed`);
-    } else if (state === 'not-started') say(`${id} never started; see dshctl logs ${id}`);
-    else if (state === 'lost') say(`${id} was lost; see dshctl logs ${id}`);
-    else if (status !== 0 && results.length > 1) say(`${id} failed with status ${status}`);
+      printDiagnostic(
+        `${id}: exit status unknown: the node was rebooted, or the supervisor was killed`,
+      );
+    } else if (state === 'not-started')
+      printDiagnostic(`${id} never started; see dshctl logs ${id}`);
+    else if (state === 'lost') printDiagnostic(`${id} was lost; see dshctl logs ${id}`);
+    else if (status !== 0 && results.length > 1)
+      printDiagnostic(`${id} failed with status ${status}`);
   }
 }

@@ -1,7 +1,7 @@
 /**
- * Puts the shims in the PATH of coding agents, by editing their settings. A hook could rewrite each
- * command line instead, but then the user's permission rules would no longer match
- * (docs/internals/decisions/0023-agent-shims.md).
+ * Puts the shims on the PATH of coding agents by editing their settings. A coding agent's hook
+ * could rewrite each command line instead, but then the user's permission rules in the coding agent
+ * would no longer match the commands (docs/internals/decisions/0023-agent-shims.md).
  */
 import {
   existsSync,
@@ -19,40 +19,56 @@ import { replaceFile } from './files.ts';
 
 interface CodingAgent {
   readonly name: string;
+  /** The coding agent's configuration directory. */
   readonly directory: string;
-  readonly file: string;
-  /** The setting that lets dsh out of the agent's sandbox. */
-  readonly sandbox: string;
-  /** Returns the file's text with the shims below `root`, or without any. Throws if it is malformed. */
+  /** The name of the settings file in that directory. */
+  readonly settingsFile: string;
+  /**
+   * The setting that the user must enable so that dsh can reach its sockets from the coding agent's
+   * sandbox.
+   */
+  readonly sandboxSetting: string;
+  /**
+   * Returns the settings with the shims enabled, or with the shims disabled if `root` is undefined.
+   * `root` is the directory that holds the shim directory, `bin`, and the `activate` script, which
+   * adds `bin` to PATH.
+   *
+   * @throws If the settings are malformed.
+   */
   edit(text: string, root: string | undefined): string;
 }
 
-/** Ends each line that dshctl adds. */
+/**
+ * dshctl appends this comment to each line that it adds, so that it can recognize those lines
+ * later.
+ */
 const MARKER = '# dshctl shims';
 
 const codingAgents: readonly CodingAgent[] = [
   {
     name: 'Claude Code',
     directory: process.env['CLAUDE_CONFIG_DIR'] || `${homedir()}/.claude`,
-    file: 'settings.json',
-    sandbox: 'sandbox.network.allowAllUnixSockets',
-    edit: editHooks,
+    settingsFile: 'settings.json',
+    sandboxSetting: 'sandbox.network.allowAllUnixSockets',
+    edit: editClaudeSettings,
   },
   {
     name: 'Codex',
     directory: process.env['CODEX_HOME'] || `${homedir()}/.codex`,
-    file: '.env',
-    sandbox: 'sandbox_workspace_write.network_access',
-    edit: editVariables,
+    settingsFile: '.env',
+    sandboxSetting: 'sandbox_workspace_write.network_access',
+    edit: editCodexEnvFile,
   },
 ];
 
 /**
- * Prepares the edits that enable the shims below `root`, or disable them if it is undefined. Throws
- * an Error of one line if any settings are malformed. The returned function writes the files, and
- * returns lines for the user.
+ * Prepares the edits to the coding agents' settings that enable the shims in `root`. If `root` is
+ * undefined, the edits disable the shims instead.
+ *
+ * @returns A function that writes the files and returns messages for the user.
+ * @throws If any settings file is malformed.
  */
-export function planAgentSettings(root: string | undefined): () => readonly string[] {
+export function planCodingAgentSettings(root: string | undefined): () => readonly string[] {
   const installed = codingAgents.filter(({ directory }) => existsSync(directory));
   if (installed.length === 0 && root !== undefined) {
     const directories = codingAgents.map(({ directory }) => directory).join(' or ');
@@ -66,16 +82,20 @@ export function planAgentSettings(root: string | undefined): () => readonly stri
     });
 }
 
-function planEdit({ name, directory, file, sandbox, edit }: CodingAgent, root: string | undefined) {
-  const path = `${directory}/${file}`;
+function planEdit(
+  { name, directory, settingsFile, sandboxSetting, edit }: CodingAgent,
+  root: string | undefined,
+) {
+  const path = `${directory}/${settingsFile}`;
   const before = existsSync(path) ? readFileSync(path, 'utf8') : '';
   if (root === undefined && !before.includes(MARKER)) return undefined;
   const message =
     root === undefined
       ? `${name}: removed the shims from ${path}`
-      : `${name}: enabled in ${path} from its next start; its sandbox needs ${sandbox}`;
+      : `${name}: enabled in ${path} (effective at its next start); its sandbox needs ${sandboxSetting}`;
   try {
-    // Writing the text back would lose these bytes.
+    // Decoding has replaced any invalid bytes with U+FFFD, so writing the text back would lose
+    // them.
     if (before.includes('\uFFFD')) throw new Error('it is not UTF-8');
     return { path, before, after: edit(before, root), message };
   } catch (error) {
@@ -85,32 +105,39 @@ function planEdit({ name, directory, file, sandbox, edit }: CodingAgent, root: s
   }
 }
 
-/** Keeps the file's mode, and writes through a symbolic link, since many keep settings in a repository. */
+/**
+ * Writes a settings file, or removes it if `text` is empty. Preserves the file's mode, and writes
+ * through a symbolic link, because many users keep their settings in a repository.
+ */
 function writeSettings(path: string, text: string): void {
   if (!existsSync(path)) writeFileSync(path, text, { mode: 0o600 });
   else if (text === '' && !lstatSync(path).isSymbolicLink()) rmSync(path);
   else replaceFile(realpathSync(path), text, statSync(path).mode);
 }
 
-/** Before each command, Claude Code's shell sources the file that this hook appends to. */
-function editHooks(text: string, root: string | undefined): string {
+/**
+ * Edits Claude Code's settings to add or remove a SessionStart hook. The hook appends the
+ * `activate` script to $CLAUDE_ENV_FILE, which Claude Code's shell sources before each command.
+ */
+function editClaudeSettings(text: string, root: string | undefined): string {
   const command = root && `cat ${quoteForShell(`${root}/activate`)} >>"$CLAUDE_ENV_FILE" ${MARKER}`;
   return setSessionHook(text, MARKER, command);
 }
 
 /**
- * Codex runs commands in a login shell, which may reset PATH. bash sources BASH_ENV after that, so
- * that is set too, unless the user has another use for it.
+ * Edits Codex's .env file. Codex runs commands in a login shell, whose startup files may reset
+ * PATH. bash sources $BASH_ENV after those files, so besides setting PATH, this function points
+ * BASH_ENV at the `activate` script, unless the user has set BASH_ENV for another purpose.
  */
-function editVariables(text: string, root: string | undefined): string {
-  const others = text.replaceAll(new RegExp(`^.* ${MARKER}\n`, 'gm'), '');
-  if (root === undefined) return others;
+function editCodexEnvFile(text: string, root: string | undefined): string {
+  const userLines = text.replaceAll(new RegExp(`^.* ${MARKER}\n`, 'gm'), '');
+  if (root === undefined) return userLines;
   const quoted = root.replaceAll(/["$\\]/g, '\\$&');
-  const isTaken =
-    others.includes('BASH_ENV=') || !(process.env['BASH_ENV'] || root).startsWith(root);
+  const isBashEnvInUse =
+    userLines.includes('BASH_ENV=') || !(process.env['BASH_ENV'] || root).startsWith(root);
   const lines = [
     `PATH="${quoted}/bin:\${PATH}"`,
-    ...(isTaken ? [] : [`BASH_ENV="${quoted}/activate"`]),
+    ...(isBashEnvInUse ? [] : [`BASH_ENV="${quoted}/activate"`]),
   ];
-  return others.replace(/[^\n]$/, '$&\n') + lines.map((line) => `${line} ${MARKER}\n`).join('');
+  return userLines.replace(/[^\n]$/, '$&\n') + lines.map((line) => `${line} ${MARKER}\n`).join('');
 }

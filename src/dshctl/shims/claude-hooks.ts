@@ -14,11 +14,17 @@ import {
   visit,
 } from 'jsonc-parser';
 
+/**
+ * The location of the SessionStart hooks in the settings. It holds an array of groups, each of the
+ * form `{ "hooks": [...] }`.
+ */
 const GROUPS_PATH = ['hooks', 'SessionStart'];
 
 /**
- * Returns the settings with `command` as the only hook that ends with `marker`, or with no such
- * hook if `command` is undefined. Throws an Error of one line if the settings are malformed.
+ * Returns the edited settings. Removes every hook whose command ends with `marker`, and then,
+ * unless `command` is undefined, adds one hook that runs `command`.
+ *
+ * @throws If the settings are malformed.
  */
 export function setSessionHook(
   settings: string,
@@ -57,16 +63,23 @@ function parseSettings(text: string): Node {
   return root;
 }
 
-/** Refuses a duplicate key: jsonc-parser would edit the first one, but JSON.parse keeps the last. */
+/**
+ * Returns the value of a property, and throws if its key occurs twice: jsonc-parser would edit the
+ * first occurrence, but JSON.parse uses the last.
+ */
 function findUniqueProperty(object: Node, key: string): Node | undefined {
   const matches = object.children!.filter(({ children }) => children![0]!.value === key);
   if (matches.length > 1) throw new Error(`duplicate key "${key}"`);
   return matches[0]?.children![1];
 }
 
-/** Formats only the inserted text: `modify` would also reformat the rest of the lines that it touches. */
+/**
+ * Appends a hook group, and formats only the inserted text. The formatting option of jsonc-parser's
+ * `modify` is not used, because it would also reformat the existing text on the affected lines.
+ */
 function appendGroup(text: string, group: object): string {
-  // As the first property, the new one does not come between another and its trailing comment.
+  // If the edit adds a property, make it the first in its object, so that it cannot come between an
+  // existing property and that property's trailing comment.
   const [edit] = modify(text, [...GROUPS_PATH, -1], group, { getInsertionIndex: () => 0 });
   const inserted = applyEdits(text, [edit!]);
   if (text.trim() === '{}') return `${JSON.stringify(JSON.parse(inserted), null, 2)}\n`;
@@ -92,27 +105,28 @@ function removeHook(text: string, path: JSONPath): string {
 }
 
 /**
- * Returns the edits that delete a property or an array element, and one comma. `modify` would also
- * delete the comments next to it, and corrupts an array that has no space before its `]`.
+ * Returns the edits that delete a property or an array element, and one comma. This avoids
+ * jsonc-parser's `modify`, which also deletes the adjacent comments, and corrupts an array that has
+ * no space before its `]`.
  */
 function deleteMember(text: string, member: Node, { commas, commentEnds }: Punctuation): Edit[] {
   const parent = member.parent!;
   const siblings = parent.children!;
-  const limit = siblings[siblings.indexOf(member) + 1]?.offset ?? endOf(parent);
+  const nextMemberOffset = siblings[siblings.indexOf(member) + 1]?.offset ?? endOf(parent);
   const comma =
-    commas.find((offset) => offset >= endOf(member) && offset < limit) ??
+    commas.find((offset) => offset >= endOf(member) && offset < nextMemberOffset) ??
     commas.findLast((offset) => offset > parent.offset && offset < member.offset);
-  const blankStart = text.slice(0, member.offset).trimEnd().length;
-  // The line break after a comment must stay, unless another one follows the member.
-  const isBreakNeeded =
-    commentEnds.some((offset) => offset >= blankStart && offset <= member.offset) &&
+  const whitespaceStart = text.slice(0, member.offset).trimEnd().length;
+  // The line break after a comment must stay, unless another line break follows the member.
+  const mustKeepLineBreak =
+    commentEnds.some((offset) => offset >= whitespaceStart && offset <= member.offset) &&
     !/^,?\r?\n/.test(text.slice(endOf(member)));
-  const start = isBreakNeeded ? member.offset : blankStart;
+  const start = mustKeepLineBreak ? member.offset : whitespaceStart;
   const edits = [{ offset: start, length: endOf(member) - start, content: '' }];
   return comma === undefined ? edits : [...edits, { offset: comma, length: 1, content: '' }];
 }
 
-/** Offsets of what the syntax tree omits. */
+/** The offsets of the tokens that the syntax tree omits. */
 interface Punctuation {
   readonly commas: number[];
   readonly commentEnds: number[];

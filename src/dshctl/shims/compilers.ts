@@ -1,18 +1,27 @@
-/** `dshctl shims compilers`: distributes a build that does not know dsh. */
-import { printLines, say } from '../output.ts';
+/**
+ * Implements `dshctl shims compilers`, which creates shims that distribute a build's compiler calls
+ * without any change to the build files.
+ */
+import { printLines, printDiagnostic } from '../output.ts';
 import { findManifest } from './manifest.ts';
-import { describeActivation, listPrograms } from './search-path.ts';
-import { installShims, listCommands, locateShims, stablePath } from './shim-set.ts';
+import { formatPathHint, listPrograms } from './search-path.ts';
+import { installShims, listCommands, resolveShimLocation, stablePath } from './shim-set.ts';
 
-/** The names that distcc covers, also with a version (gcc-12) or a target (x86_64-linux-gnu-gcc). */
-const compilerName = /^(cc|c\+\+|c89|c99|((.+-)?(gcc|g\+\+)|clang(\+\+)?)(-\d.*)?)$/;
+/**
+ * Matches the compiler names that distcc also wraps, with an optional version (gcc-12) or target
+ * (x86_64-linux-gnu-gcc).
+ */
+const compilerNamePattern = /^(cc|c\+\+|c89|c99|((.+-)?(gcc|g\+\+)|clang(\+\+)?)(-\d.*)?)$/;
 
-/** Adds shims for the named programs, or for all compilers in PATH, to those already in the directory. */
+/**
+ * Creates shims for the named programs, or for all compilers in PATH. Shims that are already in the
+ * directory remain.
+ */
 export function createCompilerShims(names: readonly string[], dir: string | undefined): void {
-  const location = locateShims('compilers', dir);
+  const location = resolveShimLocation('compilers', dir);
   const { directory } = location;
   const added =
-    names.length > 0 ? names : listPrograms(directory, (name) => compilerName.test(name));
+    names.length > 0 ? names : listPrograms(directory, (name) => compilerNamePattern.test(name));
   if (added.length === 0) throw new Error('no compiler found in PATH; install one, or name it');
   const all = [...new Set([...listCommands(findManifest(location)), ...added])].toSorted();
   const target = stablePath('packaging/shims/dsh-compiler');
@@ -22,8 +31,8 @@ export function createCompilerShims(names: readonly string[], dir: string | unde
   );
   const found = listPrograms(directory, (name) => all.includes(name));
   for (const name of added.filter((each) => !found.includes(each))) {
-    say(`warning: ${name} is not in PATH; its shim fails until it is installed`);
+    printDiagnostic(`warning: ${name} is not in PATH; its shim fails until it is installed`);
   }
   if (found.length > 0) printLines([`These programs now run on the best node: ${found.join(' ')}`]);
-  printLines([describeActivation(directory)]);
+  printLines([formatPathHint(directory)]);
 }

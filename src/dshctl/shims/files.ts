@@ -1,6 +1,6 @@
 /**
- * File operations that throw Errors of one line. Replacement is atomic: a full disk leaves the old
- * file, and no reader sees a partial one.
+ * File operations with one-line error messages. Replacement is atomic: if the disk is full, the old
+ * file remains, and no reader ever sees a partial file.
  */
 import { randomUUID } from 'node:crypto';
 import {
@@ -18,7 +18,7 @@ import {
 import { basename, dirname, join, resolve } from 'node:path';
 import { getSystemErrorMap } from 'node:util';
 
-/** Creates or replaces a file, with exactly this mode whatever the umask. */
+/** Creates or replaces a file, and gives it exactly `mode`, regardless of the umask. */
 export function replaceFile(path: string, text: string, mode: number): void {
   replace(path, (temporary) => {
     writeFileSync(temporary, text, { mode, flag: 'wx' });
@@ -26,7 +26,10 @@ export function replaceFile(path: string, text: string, mode: number): void {
   });
 }
 
-/** Creates or replaces a symbolic link. A running build never finds the link missing. */
+/**
+ * Creates or replaces a symbolic link atomically, so that a running build never finds the link
+ * missing.
+ */
 export function replaceLink(path: string, target: string): void {
   replace(path, (temporary) => symlinkSync(target, temporary));
 }
@@ -45,8 +48,11 @@ export function listMissingDirectories(directory: string): readonly string[] {
   return existsSync(directory) ? [] : [directory, ...listMissingDirectories(dirname(directory))];
 }
 
-/** Like `mkdir -p`. Node's `recursive` option loops forever below /proc. */
-export function makeDirectories(directory: string): void {
+/**
+ * Creates a directory like `mkdir -p`. This avoids the `recursive` option of mkdirSync, which loops
+ * forever on a path below /proc.
+ */
+export function createDirectories(directory: string): void {
   for (const path of listMissingDirectories(directory).toReversed()) {
     try {
       mkdirSync(path);
@@ -58,15 +64,19 @@ export function makeDirectories(directory: string): void {
   if (!statSync(directory).isDirectory()) throw new Error(`${directory} is not a directory`);
 }
 
+/** Removes a directory if it is empty, and ignores all errors. */
 export function removeIfEmpty(directory: string): void {
   try {
     rmdirSync(directory);
   } catch {
-    // It has other files, or is already gone.
+    // It contains other files, or is already gone.
   }
 }
 
-/** Returns the absolute path, with symbolic links resolved as far as it exists. */
+/**
+ * Returns the absolute path with its symbolic links resolved. Trailing components that do not exist
+ * are kept as they are.
+ */
 export function resolveLinks(path: string): string {
   try {
     return realpathSync(path);
@@ -89,7 +99,8 @@ export function fileError(action: string, path: string, cause: unknown): Error {
 }
 
 function replace(path: string, create: (temporary: string) => void): void {
-  // A suffix to the file's own name could exceed NAME_MAX.
+  // The temporary name is not derived from the file's name, because adding a suffix could exceed
+  // NAME_MAX.
   const temporary = `${dirname(path)}/.dsh-${randomUUID()}`;
   try {
     create(temporary);

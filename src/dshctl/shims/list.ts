@@ -1,7 +1,7 @@
-/** `dshctl shims list`. */
+/** Implements `dshctl shims list`, which lists the user's shim directories. */
 import { formatTable, type TextColumn } from '../../core/text/text-table.ts';
 import { printJson, printLines } from '../output.ts';
-import { describeScreen } from '../screen.ts';
+import { detectScreen } from '../screen.ts';
 import { shimKinds } from './kinds.ts';
 import { type ShimLocation, visitManifests } from './manifest.ts';
 import { listCommands } from './shim-set.ts';
@@ -22,6 +22,6 @@ export function listShims({ json = false }): number {
     shims.push({ kind, directory, commands: listCommands(manifest) });
   });
   if (json) printJson({ shims });
-  else printLines(formatTable(columns, shims, describeScreen()));
+  else printLines(formatTable(columns, shims, detectScreen()));
   return status;
 }

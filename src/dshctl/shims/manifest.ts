@@ -1,11 +1,12 @@
 /**
- * The record of what `dshctl shims` has created. Each set of shims has its own manifest, so that
- * concurrent commands for different sets cannot lose each other's changes.
+ * Reads and writes the manifests that record what `dshctl shims` has created. Each set of shims
+ * (the shims of one kind in one directory) has a separate manifest, so that concurrent commands for
+ * different sets cannot lose each other's changes.
  */
 import { createHash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import * as v from 'valibot';
-import { openOwnDirectory, ownPaths } from '../../system/private-directory.ts';
+import { verifyPrivateDirectory, privatePaths } from '../../system/private-directory.ts';
 import { listNames } from '../../system/read-files.ts';
 import { exitStatuses } from '../exit-status.ts';
 import { reportError } from '../output.ts';
@@ -14,34 +15,44 @@ import { type ShimKind, shimKinds } from './kinds.ts';
 
 const manifestSchema = v.object({
   kind: v.picklist(shimKinds),
-  /** The absolute path that belongs in PATH. */
+  /** The absolute path of the directory that holds the shims, which the user adds to PATH. */
   directory: v.string(),
-  /** Links and files. An entry is dshctl's only as long as it has the recorded fingerprint. */
+  /**
+   * The links and files that dshctl created. A fingerprint is a link's target or a file's hash. If
+   * the link or file on disk no longer matches its fingerprint, the user has modified it, and
+   * dshctl leaves it alone.
+   */
   entries: v.array(v.object({ path: v.string(), fingerprint: v.string() })),
-  /** The directories that did not exist before, deepest first. */
+  /** The directories that dshctl had to create for the shims, deepest first. */
   createdDirectories: v.array(v.string()),
 });
 
+/** The record of the files and directories that make up one set of shims. */
 export type Manifest = v.InferOutput<typeof manifestSchema>;
 
 /** Identifies a set of shims. */
 export type ShimLocation = Pick<Manifest, 'kind' | 'directory'>;
 
 /**
- * Calls `visit` with each manifest of these kinds. If one is corrupt or `visit` throws, reports that
- * and goes on. Returns the exit status. Throws an Error of one line if their directory is unsafe.
+ * Calls `visit` with each manifest of the given kinds, and returns the exit status. If a manifest
+ * is corrupt or `visit` throws, reports the error and continues.
+ *
+ * @throws If the manifest directory is not private to this user.
  */
 export function visitManifests(
   kinds: readonly ShimKind[],
   visit: (manifest: Manifest) => void,
 ): number {
-  const home = openOwnDirectory(ownPaths.shims());
+  const manifestDirectory = verifyPrivateDirectory(privatePaths.shims());
   const pattern = new RegExp(`^(${kinds.join('|')})-[0-9a-f]{16}\\.json$`);
-  const names = home === undefined ? [] : listNames(home).filter((name) => pattern.test(name));
-  let status: number = exitStatuses.done;
+  const names =
+    manifestDirectory === undefined
+      ? []
+      : listNames(manifestDirectory).filter((name) => pattern.test(name));
+  let status: number = exitStatuses.success;
   for (const name of names.toSorted()) {
     try {
-      visit(readManifest(`${home}/${name}`));
+      visit(readManifest(`${manifestDirectory}/${name}`));
     } catch (error) {
       status = reportError(error);
     }
@@ -49,20 +60,28 @@ export function visitManifests(
   return status;
 }
 
-/** Throws an Error of one line if this manifest is corrupt or its directory is unsafe. */
+/**
+ * Returns the manifest of a set of shims, or undefined if there is none.
+ *
+ * @throws If the manifest is corrupt, or its directory is not private to this user.
+ */
 export function findManifest(location: ShimLocation): Manifest | undefined {
   const path = manifestPath(location);
-  return openOwnDirectory(ownPaths.shims()) && existsSync(path) ? readManifest(path) : undefined;
+  return verifyPrivateDirectory(privatePaths.shims()) && existsSync(path)
+    ? readManifest(path)
+    : undefined;
 }
 
+/** Writes a manifest atomically, creating the manifest directory if necessary. */
 export function writeManifest(manifest: Manifest): void {
-  openOwnDirectory(ownPaths.shims(), { create: true });
+  verifyPrivateDirectory(privatePaths.shims(), { create: true });
   replaceFile(manifestPath(manifest), `${JSON.stringify(manifest, null, 2)}\n`, 0o600);
 }
 
+/** Deletes a manifest, and the manifest directory if that leaves it empty. */
 export function deleteManifest(manifest: Manifest): void {
   removeFile(manifestPath(manifest));
-  removeIfEmpty(ownPaths.shims());
+  removeIfEmpty(privatePaths.shims());
 }
 
 function readManifest(path: string): Manifest {
@@ -76,5 +95,5 @@ function readManifest(path: string): Manifest {
 
 function manifestPath({ kind, directory }: ShimLocation): string {
   const digest = createHash('sha256').update(directory).digest('hex');
-  return `${ownPaths.shims()}/${kind}-${digest.slice(0, 16)}.json`;
+  return `${privatePaths.shims()}/${kind}-${digest.slice(0, 16)}.json`;
 }

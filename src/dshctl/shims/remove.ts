@@ -1,15 +1,16 @@
-/** `dshctl shims remove`. */
+/** Implements `dshctl shims remove`, which removes shims and their coding agent settings. */
 import { exitStatuses } from '../exit-status.ts';
 import { printLines, reportError } from '../output.ts';
-import { planAgentSettings } from './agent-settings.ts';
+import { planCodingAgentSettings } from './agent-settings.ts';
 import { resolveLinks } from './files.ts';
 import type { ShimKind } from './kinds.ts';
 import { type Manifest, visitManifests } from './manifest.ts';
 import { uninstallShims } from './shim-set.ts';
 
 /**
- * Removes the shims of these kinds, or only those in `dir`, and returns the exit status. One failure
- * does not stop the rest. Finding none is not an error.
+ * Removes the shims of the given kinds, and returns the exit status. If `dir` is given, only the
+ * shims in that directory are removed. One failure does not stop the other removals, and finding no
+ * shims is not an error.
  */
 export function removeShims(kinds: readonly ShimKind[], dir: string | undefined): number {
   const wanted = dir === undefined ? undefined : resolveLinks(dir);
@@ -18,14 +19,15 @@ export function removeShims(kinds: readonly ShimKind[], dir: string | undefined)
     if (wanted === undefined || resolveLinks(manifest.directory) === wanted)
       selected.push(manifest);
   });
-  const steps = selected.map((manifest) => () => removeSet(manifest));
-  // The settings may still refer to shims whose manifest the user has deleted.
+  const steps = selected.map((manifest) => () => removeShimSet(manifest));
+  // If the user has deleted the manifest (dshctl's record of the shims), the coding agents'
+  // settings may still refer to those shims.
   if (
     dir === undefined &&
     kinds.includes('agents') &&
     !selected.some(({ kind }) => kind === 'agents')
   ) {
-    steps.push(disableAgents);
+    steps.push(removeShimsFromCodingAgents);
   }
   const lines: string[] = [];
   for (const step of steps) {
@@ -35,14 +37,15 @@ export function removeShims(kinds: readonly ShimKind[], dir: string | undefined)
       status = reportError(error);
     }
   }
-  const isNothingFound = lines.length === 0 && status === exitStatuses.done;
+  const isNothingFound = lines.length === 0 && status === exitStatuses.success;
   printLines(isNothingFound ? ['There are no such shims; see dshctl shims list'] : lines);
   return status;
 }
 
-function removeSet(manifest: Manifest): readonly string[] {
-  // Settings first: if they cannot be edited, the files that they refer to must stay.
-  const settingsLines = manifest.kind === 'agents' ? disableAgents() : [];
+function removeShimSet(manifest: Manifest): readonly string[] {
+  // Edit the coding agents' settings first. If that fails, the settings still refer to the shims,
+  // so the shims must stay.
+  const settingsLines = manifest.kind === 'agents' ? removeShimsFromCodingAgents() : [];
   const kept = uninstallShims(manifest);
   return [
     ...settingsLines,
@@ -51,6 +54,6 @@ function removeSet(manifest: Manifest): readonly string[] {
   ];
 }
 
-function disableAgents(): readonly string[] {
-  return planAgentSettings(undefined)();
+function removeShimsFromCodingAgents(): readonly string[] {
+  return planCodingAgentSettings(undefined)();
 }

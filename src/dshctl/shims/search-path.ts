@@ -1,12 +1,12 @@
-/** PATH, in which shims and the programs behind them are found. */
+/** Searches PATH for the real programs behind shims. */
 import { accessSync, constants } from 'node:fs';
 import { quoteForShell } from '../../core/text/shell-command.ts';
 import { listNames } from '../../system/read-files.ts';
 import { resolveLinks } from './files.ts';
 
 /**
- * Returns the sorted names of the wanted programs in PATH. It ignores `shimDirectory`, and the shims
- * for compilers and Slurm in any other directory.
+ * Returns the sorted names of the programs in PATH for which `isWanted` is true. Ignores everything
+ * in `shimDirectory`, and also compiler and Slurm shims in any other directory.
  */
 export function listPrograms(shimDirectory: string, isWanted: (name: string) => boolean): string[] {
   const ignored = resolveLinks(shimDirectory);
@@ -22,7 +22,7 @@ export function listPrograms(shimDirectory: string, isWanted: (name: string) => 
 }
 
 /** Returns the line that tells the user how to put the shims in PATH. */
-export function describeActivation(directory: string): string {
+export function formatPathHint(directory: string): string {
   return `To use them in this shell: export PATH=${quoteForShell(directory)}:$PATH`;
 }
 

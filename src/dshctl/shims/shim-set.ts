@@ -1,14 +1,17 @@
-/** Installs and uninstalls a set of shims, without touching any file that dshctl did not create. */
+/**
+ * Installs and uninstalls a set of shims (the shims of one kind in one directory), without touching
+ * any file that dshctl did not create.
+ */
 import { createHash } from 'node:crypto';
 import { lstatSync, readFileSync, readlinkSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
-import { openOwnDirectory, ownPaths } from '../../system/private-directory.ts';
-import { ownPrefix, ownRoot } from '../up/installation.ts';
+import { verifyPrivateDirectory, privatePaths } from '../../system/private-directory.ts';
+import { installationPrefix, installationRoot } from '../up/installation.ts';
 import {
   fileError,
   isAbsent,
   listMissingDirectories,
-  makeDirectories,
+  createDirectories,
   removeFile,
   removeIfEmpty,
   replaceFile,
@@ -23,7 +26,10 @@ import {
   writeManifest,
 } from './manifest.ts';
 
-/** A symbolic link or a file to create. If the user has changed an editable file, that version stays. */
+/**
+ * A symbolic link or a file to create. If a file has `isEditable` set, the user may edit it, and
+ * dshctl then keeps the edited version.
+ */
 export type Entry =
   | { readonly path: string; readonly target: string }
   | {
@@ -34,14 +40,17 @@ export type Entry =
     };
 
 /**
- * Makes `entries` the contents of a set of shims, and removes its earlier entries. Throws an Error
- * of one line if a foreign file is in the way or a write fails, and then leaves no new files.
+ * Installs `entries` as a set of shims, and removes the set's previous entries that are not among
+ * them.
+ *
+ * @throws If a foreign file (one that dshctl did not create, or that the user has modified) is in
+ *   the way, or if a write fails. No new files are left behind.
  */
 export function installShims(location: ShimLocation, entries: readonly Entry[]): void {
   const previous = findManifest(location);
   const owned = listIntactEntries(previous);
-  const wanted = selectWritable(entries, owned);
-  openOwnDirectory(ownPaths.shims(), { create: true });
+  const wanted = selectEntriesToWrite(entries, owned);
+  verifyPrivateDirectory(privatePaths.shims(), { create: true });
   const newDirectories = listMissingDirectories(location.directory);
   const newEntries = wanted.filter(({ path }) => readFingerprint(path) === undefined);
   const manifest = {
@@ -50,8 +59,9 @@ export function installShims(location: ShimLocation, entries: readonly Entry[]):
     createdDirectories: [...new Set([...newDirectories, ...(previous?.createdDirectories ?? [])])],
   };
   try {
-    makeDirectories(location.directory);
-    // Record both versions first, so that an interrupted run leaves nothing that looks foreign.
+    createDirectories(location.directory);
+    // Record the old and the new entries before writing any. If dshctl is interrupted, its next run
+    // then does not mistake them for foreign files.
     writeManifest({ ...manifest, entries: [...owned, ...manifest.entries] });
     for (const entry of wanted) writeEntry(entry);
   } catch (error) {
@@ -80,24 +90,34 @@ export function listCommands(manifest: Manifest | undefined): readonly string[] 
     .map(({ path }) => basename(path));
 }
 
-/** Returns the location for `--dir`, or the default one. */
-export function locateShims(kind: ShimKind, directory?: string): ShimLocation {
-  return { kind, directory: resolve(directory ?? `${ownPaths.shims()}/${kind}`) };
+/** Returns the location that `--dir` selects, or the default location for the kind. */
+export function resolveShimLocation(kind: ShimKind, directory?: string): ShimLocation {
+  return { kind, directory: resolve(directory ?? `${privatePaths.shims()}/${kind}`) };
 }
 
-/** Returns the path of an installed file. Unlike the path of this version, it survives upgrades. */
+/**
+ * Returns the path of a file in the dsh installation. The path goes through PREFIX/lib/dsh rather
+ * than the directory of this version, so it remains valid after an upgrade.
+ */
 export function stablePath(file: string): string {
-  return `${ownPrefix() === '' ? ownRoot() : `${ownPrefix()}/lib/dsh`}/${file}`;
+  return `${installationPrefix() === '' ? installationRoot() : `${installationPrefix()}/lib/dsh`}/${file}`;
 }
 
+/** Returns the entries that still exist and that the user has not modified. */
 function listIntactEntries(manifest: Manifest | undefined): Manifest['entries'] {
   return (
     manifest?.entries.filter(({ path, fingerprint }) => readFingerprint(path) === fingerprint) ?? []
   );
 }
 
-/** Omits the editable files that the user has changed. Throws if any other foreign file is in the way. */
-function selectWritable(entries: readonly Entry[], owned: Manifest['entries']): readonly Entry[] {
+/**
+ * Returns `entries` without the editable files that the user has changed. Throws if any other
+ * foreign file (see `installShims`) is in the way.
+ */
+function selectEntriesToWrite(
+  entries: readonly Entry[],
+  owned: Manifest['entries'],
+): readonly Entry[] {
   const foreign = entries.filter((entry) => isForeign(entry, owned));
   const conflict = foreign.find((entry) => !('isEditable' in entry && entry.isEditable));
   if (!conflict) return entries.filter((entry) => !foreign.includes(entry));
@@ -106,7 +126,10 @@ function selectWritable(entries: readonly Entry[], owned: Manifest['entries']): 
   );
 }
 
-/** A file that is exactly what would be created is adopted, so that a lost manifest does no harm. */
+/**
+ * Returns whether a file that dshctl does not own is at the entry's path. A file that is identical
+ * to the entry counts as owned, so that a lost manifest does no harm.
+ */
 function isForeign(entry: Entry, owned: Manifest['entries']): boolean {
   const actual = readFingerprint(entry.path);
   const isOwned = owned.some(({ path }) => path === entry.path);
@@ -122,7 +145,7 @@ function fingerprintOf(entry: Entry): string {
   return 'target' in entry ? `link:${entry.target}` : hash(entry.text);
 }
 
-/** Returns undefined if nothing exists at the path. */
+/** Returns the fingerprint of a file or link, or undefined if nothing exists at the path. */
 function readFingerprint(path: string): string | undefined {
   try {
     const stats = lstatSync(path);

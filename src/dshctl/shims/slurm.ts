@@ -1,12 +1,15 @@
-/** `dshctl shims slurm`: provides Slurm's commands. */
-import { printLines, say } from '../output.ts';
-import { describeActivation, listPrograms } from './search-path.ts';
-import { installShims, locateShims, stablePath } from './shim-set.ts';
+/** Implements `dshctl shims slurm`, which provides Slurm-compatible commands. */
+import { printLines, printDiagnostic } from '../output.ts';
+import { formatPathHint, listPrograms } from './search-path.ts';
+import { installShims, resolveShimLocation, stablePath } from './shim-set.ts';
 
 const commands = ['sbatch', 'srun', 'squeue', 'scancel', 'sacct', 'sinfo', 'scontrol'];
 
+/**
+ * Creates the Slurm shims in `dir` or the default directory, and warns if a real Slurm is in PATH.
+ */
 export function createSlurmShims(dir: string | undefined): void {
-  const location = locateShims('slurm', dir);
+  const location = resolveShimLocation('slurm', dir);
   const target = stablePath('packaging/shims/dsh-slurm');
   installShims(
     location,
@@ -14,11 +17,13 @@ export function createSlurmShims(dir: string | undefined): void {
   );
   printLines([
     `Created ${commands.join(', ')}.`,
-    describeActivation(location.directory),
-    'Running jobs are lost if this machine is switched off or suspended.',
+    formatPathHint(location.directory),
+    'Running jobs are lost if this node is powered off or suspended.',
   ]);
   const real = listPrograms(location.directory, (name) => commands.includes(name));
   if (real.length > 0) {
-    say(`warning: PATH has a real Slurm (${real.join(', ')}); the shims run it unless DSH_SLURM=1`);
+    printDiagnostic(
+      `warning: PATH has a real Slurm (${real.join(', ')}); the shims run it unless DSH_SLURM=1`,
+    );
   }
 }

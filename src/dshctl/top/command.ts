@@ -1,13 +1,15 @@
-/** `dshctl top`: shows the cluster and refreshes it until the user quits. */
+/**
+ * Implements `dshctl top`, which shows the cluster and refreshes the display until the user quits.
+ */
 import { readUser } from '../../system/user.ts';
-import { exitStatuses, failure } from '../exit-status.ts';
+import { exitStatuses, exitError } from '../exit-status.ts';
 import { withDaemon } from '../daemon-client.ts';
-import { openLiveTerminal } from './terminal.ts';
+import { openFullScreenTerminal } from './terminal.ts';
 import type { SortField } from '../node-order.ts';
-import { describeScreen } from '../screen.ts';
-import { formatClock } from '../output.ts';
-import { createTopState, pressKey, updateTop, type TopState } from './state.ts';
-import { countNodeRows, drawTop, type TopFrame } from './view.ts';
+import { detectScreen } from '../screen.ts';
+import { formatTimeOfDay } from '../output.ts';
+import { createTopState, handleKey, applyPollResult, type TopState } from './state.ts';
+import { countFittingNodeRows, renderTop, type TopFrame } from './view.ts';
 
 interface TopOptions {
   /** In milliseconds. */
@@ -15,54 +17,59 @@ interface TopOptions {
   readonly sort: SortField;
 }
 
+/**
+ * Runs the full-screen monitor until the user quits.
+ *
+ * @throws If stdin or stdout is not a terminal, or no daemon is running.
+ */
 export async function top({ interval, sort }: TopOptions): Promise<void> {
   if (!process.stdin.isTTY || !process.stdout.isTTY) {
-    throw failure(
-      'top needs a terminal; programs can use dshctl status --json',
-      exitStatuses.misuse,
+    throw exitError(
+      'top needs a terminal; in scripts, use dshctl status --json',
+      exitStatuses.usage,
     );
   }
-  // If there is no daemon at the start, report that before switching the screen.
+  // Report a missing daemon before switching to the alternate screen.
   await withDaemon((daemon) => daemon.counters());
-  await watch(createTopState(sort), interval);
+  await runEventLoop(createTopState(sort), interval);
 }
 
-/** Resolves when the user quits. */
-async function watch(initial: TopState, intervalMs: number): Promise<void> {
+/** Runs the event loop, and resolves when the user quits. */
+async function runEventLoop(initial: TopState, intervalMs: number): Promise<void> {
   const user = readUser().name;
   let state = initial;
-  let isLooking = false;
+  let isPolling = false;
   let finish: () => void;
   const finished = new Promise<void>((resolve) => {
     finish = resolve;
   });
 
-  function frame(): TopFrame {
+  function currentFrame(): TopFrame {
     const { rows, columns } = terminal.size();
-    const screen = describeScreen(process.env, { isTTY: true, columns });
-    return { rows, screen, clock: formatClock(Date.now()), user };
+    const screen = detectScreen(process.env, { isTTY: true, columns });
+    return { rows, screen, timeOfDay: formatTimeOfDay(Date.now()), user };
   }
   function draw(): void {
-    terminal.draw(drawTop(state, frame()));
+    terminal.draw(renderTop(state, currentFrame()));
   }
   async function refresh(): Promise<void> {
-    // Do not ask again while the daemon has not answered yet.
-    if (isLooking) return;
-    isLooking = true;
-    const change = await look();
-    isLooking = false;
-    if (!state.isPaused) state = change(state);
+    // Skip this update if the previous request is still outstanding.
+    if (isPolling) return;
+    isPolling = true;
+    const applyResult = await pollDaemon();
+    isPolling = false;
+    if (!state.isPaused) state = applyResult(state);
     draw();
   }
 
-  const terminal = openLiveTerminal({
+  const terminal = openFullScreenTerminal({
     onKey(key) {
-      state = pressKey(state, key, countNodeRows(state, frame()));
-      if (state.isOver) finish();
+      state = handleKey(state, key, countFittingNodeRows(state, currentFrame()));
+      if (state.shouldQuit) finish();
       else draw();
     },
-    onChange: draw,
-    onEnd: () => finish(),
+    onRedraw: draw,
+    onQuit: () => finish(),
   });
   void refresh();
   const timer = setInterval(() => void refresh(), intervalMs);
@@ -74,12 +81,12 @@ async function watch(initial: TopState, intervalMs: number): Promise<void> {
   }
 }
 
-/** Asks the daemon, and returns what that changes. */
-async function look(): Promise<(state: TopState) => TopState> {
+/** Queries the daemon, and returns a function that applies the result, or the error, to a state. */
+async function pollDaemon(): Promise<(state: TopState) => TopState> {
   try {
     return await withDaemon(async (daemon) => {
       const [nodes, jobs] = await Promise.all([daemon.nodes(), daemon.jobs()]);
-      return (state) => updateTop(state, nodes, jobs);
+      return (state) => applyPollResult(state, nodes, jobs);
     });
   } catch (error) {
     return (state) => ({ ...state, problem: (error as Error).message });

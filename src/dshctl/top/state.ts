@@ -1,35 +1,39 @@
-/** The state of `dshctl top` and the effect of its keys, without a terminal or a clock. */
-import type { NodeView } from '../../core/wire/control.ts';
+/**
+ * The state of `dshctl top` and its key bindings, as pure functions without a terminal or clock.
+ */
+import type { NodeStatus } from '../../core/wire/control.ts';
 import type { JobReport } from '../../core/wire/control-report.ts';
-import { isRunning } from '../jobs/columns.ts';
-import { compareBy, loadShare, type SortField, sortFields } from '../node-order.ts';
+import { isFinished } from '../jobs/columns.ts';
+import { compareBy, loadPerCpu, type SortField, sortFields } from '../node-order.ts';
 
+/** Everything that `dshctl top` displays, and its current modes. */
 export interface TopState {
-  readonly nodes: readonly NodeView[];
-  /** The running jobs. */
+  readonly nodes: readonly NodeStatus[];
+  /** The running and pending jobs. */
   readonly jobs: readonly JobReport[];
-  /** The last load values per CPU of each node, newest last. */
+  /** The recent load per CPU of each node, newest last. */
   readonly history: ReadonlyMap<string, readonly number[]>;
   readonly order: SortField;
   readonly filter: string;
-  /** Keys now go into the filter. */
-  readonly isTyping: boolean;
-  /** The node at the cursor. */
+  /** Whether key presses currently edit the filter. */
+  readonly isEditingFilter: boolean;
+  /** The node under the cursor. */
   readonly selected: string | undefined;
-  /** Show only that node and its jobs. */
-  readonly isAlone: boolean;
-  readonly isMine: boolean;
-  /** Show the GPUs instead of the jobs. */
+  /** Whether only the selected node and its jobs are shown. */
+  readonly isZoomed: boolean;
+  readonly showsOwnJobsOnly: boolean;
+  /** Whether GPUs are shown instead of jobs. */
   readonly showsGpus: boolean;
   readonly isPaused: boolean;
-  readonly isHelp: boolean;
-  readonly isOver: boolean;
-  /** Why the metrics are out of date; empty if they are current. */
+  readonly showsHelp: boolean;
+  readonly shouldQuit: boolean;
+  /** The error message of the last poll of the daemon, or empty if that poll succeeded. */
   readonly problem: string;
 }
 
 const HISTORY_MAX = 60;
 
+/** Returns the initial state, which has no data yet. */
 export function createTopState(order: SortField): TopState {
   return {
     nodes: [],
@@ -37,116 +41,126 @@ export function createTopState(order: SortField): TopState {
     history: new Map(),
     order,
     filter: '',
-    isTyping: false,
+    isEditingFilter: false,
     selected: undefined,
-    isAlone: false,
-    isMine: false,
+    isZoomed: false,
+    showsOwnJobsOnly: false,
     showsGpus: false,
     isPaused: false,
-    isHelp: false,
-    isOver: false,
+    showsHelp: false,
+    shouldQuit: false,
     problem: '',
   };
 }
 
-export function updateTop(
+/** Returns the state after a successful poll of the daemon. */
+export function applyPollResult(
   state: TopState,
-  nodes: readonly NodeView[],
+  nodes: readonly NodeStatus[],
   jobs: readonly JobReport[],
 ): TopState {
   const history = new Map(
     nodes.map((node) => {
       const before = state.history.get(node.name) ?? [];
-      return [node.name, [...before.slice(1 - HISTORY_MAX), loadShare(node)]];
+      return [node.name, [...before.slice(1 - HISTORY_MAX), loadPerCpu(node)]];
     }),
   );
-  return { ...state, nodes, jobs: jobs.filter(isRunning), history, problem: '' };
+  return { ...state, nodes, jobs: jobs.filter((job) => !isFinished(job)), history, problem: '' };
 }
 
-/** The nodes to show, in order. */
-export function listNodes(state: TopState): readonly NodeView[] {
-  const { nodes, jobs, filter, order, isAlone, selected } = state;
-  if (isAlone) return nodes.filter(({ name }) => name === selected);
-  const busy = new Set(jobs.filter((job) => isAbout(job, filter)).map(({ node }) => node));
+/** Returns the visible nodes in display order. */
+export function listVisibleNodes(state: TopState): readonly NodeStatus[] {
+  const { nodes, jobs, filter, order, isZoomed, selected } = state;
+  if (isZoomed) return nodes.filter(({ name }) => name === selected);
+  const nodesWithMatchingJobs = new Set(
+    jobs.filter((job) => matchesJob(job, filter)).map(({ node }) => node),
+  );
   return nodes
-    .filter((node) => matchesNode(node, filter) || busy.has(node.name))
+    .filter((node) => matchesNode(node, filter) || nodesWithMatchingJobs.has(node.name))
     .toSorted(compareBy(order));
 }
 
-/** The jobs to show, newest first. */
-export function listJobs(state: TopState, user: string): readonly JobReport[] {
-  const { jobs, nodes, filter, isMine, isAlone, selected } = state;
-  const wanted = jobs.filter((job) => !isMine || job.user === user);
-  if (isAlone) return wanted.filter(({ node }) => node === selected);
-  const named = new Set(nodes.filter((each) => matchesNode(each, filter)).map(({ name }) => name));
-  return wanted.filter((job) => isAbout(job, filter) || named.has(job.node));
+/** Returns the visible jobs, newest first. */
+export function listVisibleJobs(state: TopState, user: string): readonly JobReport[] {
+  const { jobs, nodes, filter, showsOwnJobsOnly, isZoomed, selected } = state;
+  const wanted = jobs.filter((job) => !showsOwnJobsOnly || job.user === user);
+  if (isZoomed) return wanted.filter(({ node }) => node === selected);
+  const matchingNodes = new Set(
+    nodes.filter((each) => matchesNode(each, filter)).map(({ name }) => name),
+  );
+  return wanted.filter((job) => matchesJob(job, filter) || matchingNodes.has(job.node));
 }
 
-/** @param page how many rows a page has. */
-export function pressKey(state: TopState, key: string, page: number): TopState {
-  if (state.isTyping) return typeFilter(state, key);
-  if (state.isHelp) return { ...state, isHelp: false, isOver: key === 'q' };
-  const step = moves[key];
-  if (step) return select(state, step, page);
+/**
+ * Returns the state after a key press.
+ *
+ * @param pageRows The number of rows that Page Up and Page Down move.
+ */
+export function handleKey(state: TopState, key: string, pageRows: number): TopState {
+  if (state.isEditingFilter) return editFilter(state, key);
+  if (state.showsHelp) return { ...state, showsHelp: false, shouldQuit: key === 'q' };
+  const move = cursorMovesByKey[key];
+  if (move) return moveCursor(state, move, pageRows);
   switch (key) {
     case 'q':
-      return { ...state, isOver: true };
+      return { ...state, shouldQuit: true };
     case 's':
       return { ...state, order: nextOf(sortFields, state.order) };
     case '/':
-      return { ...state, isTyping: true, isAlone: false };
+      return { ...state, isEditingFilter: true, isZoomed: false };
     case 'return':
-      return { ...state, isAlone: !state.isAlone && state.selected !== undefined };
+      return { ...state, isZoomed: !state.isZoomed && state.selected !== undefined };
     case 'escape':
-      return { ...state, isAlone: false, filter: state.isAlone ? state.filter : '' };
+      return { ...state, isZoomed: false, filter: state.isZoomed ? state.filter : '' };
     case 'u':
-      return { ...state, isMine: !state.isMine };
+      return { ...state, showsOwnJobsOnly: !state.showsOwnJobsOnly };
     case 'g':
       return { ...state, showsGpus: !state.showsGpus };
     case 'p':
       return { ...state, isPaused: !state.isPaused };
     case '?':
     case 'h':
-      return { ...state, isHelp: true };
+      return { ...state, showsHelp: true };
     default:
       return state;
   }
 }
 
-type Step = (at: number, page: number, last: number) => number;
+/** Computes the cursor's new position in the node list from its current one. */
+type CursorMove = (index: number, pageRows: number, lastIndex: number) => number;
 
-const moves: Readonly<Record<string, Step | undefined>> = {
-  up: (at) => at - 1,
-  k: (at) => at - 1,
-  down: (at) => at + 1,
-  j: (at) => at + 1,
-  pageup: (at, page) => at - page,
-  pagedown: (at, page) => at + page,
+const cursorMovesByKey: Readonly<Record<string, CursorMove | undefined>> = {
+  up: (index) => index - 1,
+  k: (index) => index - 1,
+  down: (index) => index + 1,
+  j: (index) => index + 1,
+  pageup: (index, pageRows) => index - pageRows,
+  pagedown: (index, pageRows) => index + pageRows,
   home: () => 0,
-  end: (_, __, last) => last,
+  end: (_, __, lastIndex) => lastIndex,
 };
 
-function select(state: TopState, step: Step, page: number): TopState {
-  // Even if only one node is shown, the keys move to its neighbours.
-  const nodes = listNodes({ ...state, isAlone: false });
-  const last = nodes.length - 1;
-  const at = nodes.findIndex(({ name }) => name === state.selected);
-  const next = at < 0 ? 0 : Math.min(last, Math.max(0, step(at, page, last)));
+function moveCursor(state: TopState, move: CursorMove, pageRows: number): TopState {
+  // Even when zoomed in on one node, the keys move through the list of all matching nodes.
+  const nodes = listVisibleNodes({ ...state, isZoomed: false });
+  const lastIndex = nodes.length - 1;
+  const index = nodes.findIndex(({ name }) => name === state.selected);
+  const next = index < 0 ? 0 : Math.min(lastIndex, Math.max(0, move(index, pageRows, lastIndex)));
   return { ...state, selected: nodes[next]?.name };
 }
 
-function typeFilter(state: TopState, key: string): TopState {
-  if (key === 'return') return { ...state, isTyping: false };
-  if (key === 'escape') return { ...state, isTyping: false, filter: '' };
+function editFilter(state: TopState, key: string): TopState {
+  if (key === 'return') return { ...state, isEditingFilter: false };
+  if (key === 'escape') return { ...state, isEditingFilter: false, filter: '' };
   if (key === 'backspace') return { ...state, filter: state.filter.replace(/.$/u, '') };
   return /^.$/u.test(key) ? { ...state, filter: state.filter + key } : state;
 }
 
-function matchesNode({ name, state }: NodeView, filter: string): boolean {
+function matchesNode({ name, state }: NodeStatus, filter: string): boolean {
   return name.includes(filter) || state === filter;
 }
 
-function isAbout({ user, command }: JobReport, filter: string): boolean {
+function matchesJob({ user, command }: JobReport, filter: string): boolean {
   return filter !== '' && (user.includes(filter) || command.includes(filter));
 }
 

@@ -1,34 +1,38 @@
 /**
- * A terminal for full-screen programs: it uses the alternate screen and reads single keys. It
- * restores the terminal when the program ends, stops, or gets a signal. It needs only plain ECMA-48
- * and xterm's private modes, no library.
+ * Drives a terminal for a full-screen program: it uses the alternate screen and reads single key
+ * presses, and restores the terminal on exit, suspend or a signal. ECMA-48 and xterm's private
+ * modes suffice for this, so no library is used.
  */
 import { writeSync } from 'node:fs';
 import { emitKeypressEvents, type Key } from 'node:readline';
 
-interface LiveTerminal {
-  /** Replaces the whole screen; lines must not be wider than the terminal. */
+interface FullScreenTerminal {
+  /** Replaces the whole screen. Lines must not be wider than the terminal. */
   draw(lines: readonly string[]): void;
   size(): { readonly rows: number; readonly columns: number };
   /** Restores the terminal. A second call does nothing. */
   close(): void;
 }
 
-interface LiveTerminalHandlers {
-  /** @param key the character, or a name such as `pageup`. */
+interface TerminalHandlers {
+  /** Called with a character, or a key name such as `pageup`. */
   onKey(key: string): void;
-  /** The terminal has a new size, or the program continues after a stop. */
-  onChange(): void;
-  /** A signal is to end the program. */
-  onEnd(): void;
+  /** Called when the screen must be redrawn, as after a resize or SIGCONT. */
+  onRedraw(): void;
+  /** Called on Ctrl-C or a termination signal. */
+  onQuit(): void;
 }
 
 const ESCAPE = '\u001b';
-/** Long lines do not wrap, since the terminal may become narrower before this program knows. */
-const ENTER = `${ESCAPE}[?1049h${ESCAPE}[?25l${ESCAPE}[?7l${ESCAPE}[2J`;
-const LEAVE = `${ESCAPE}[?7h${ESCAPE}[?25h${ESCAPE}[?1049l`;
+/**
+ * Switches to the alternate screen and hides the cursor. Disables line wrapping too, because the
+ * terminal may shrink before this program notices.
+ */
+const ENTER_FULL_SCREEN = `${ESCAPE}[?1049h${ESCAPE}[?25l${ESCAPE}[?7l${ESCAPE}[2J`;
+const LEAVE_FULL_SCREEN = `${ESCAPE}[?7h${ESCAPE}[?25h${ESCAPE}[?1049l`;
 
-export function openLiveTerminal(handlers: LiveTerminalHandlers): LiveTerminal {
+/** Switches the terminal to raw mode and the alternate screen, until `close` is called. */
+export function openFullScreenTerminal(handlers: TerminalHandlers): FullScreenTerminal {
   const { stdin, stdout } = process;
   let isActive = false;
 
@@ -36,43 +40,43 @@ export function openLiveTerminal(handlers: LiveTerminalHandlers): LiveTerminal {
     if (isActive) return;
     isActive = true;
     stdin.setRawMode(true);
-    writeOut(ENTER);
+    writeOut(ENTER_FULL_SCREEN);
   }
 
   function leave(): void {
     if (!isActive) return;
     isActive = false;
     stdin.setRawMode(false);
-    writeOut(LEAVE);
+    writeOut(LEAVE_FULL_SCREEN);
   }
 
   function suspend(): void {
     leave();
-    // The handler for SIGTSTP prevents the default stop, so send SIGSTOP.
+    // This program handles SIGTSTP, so that signal no longer stops the process. SIGSTOP does.
     process.kill(process.pid, 'SIGSTOP');
   }
 
   function resume(): void {
     enter();
-    handlers.onChange();
+    handlers.onRedraw();
   }
 
   function onKeypress(_: unknown, { ctrl, name = '', sequence = '' }: Key): void {
-    // Node.js takes Escape and a key soon after it for one.
-    const isBoth = sequence.startsWith(ESCAPE) && sequence.length === 2;
-    if (isBoth || sequence.startsWith(ESCAPE + ESCAPE)) handlers.onKey('escape');
+    // If a key follows Escape closely, Node.js reports both as one key press.
+    const isEscapePrefixed = sequence.startsWith(ESCAPE) && sequence.length === 2;
+    if (isEscapePrefixed || sequence.startsWith(ESCAPE + ESCAPE)) handlers.onKey('escape');
     const text = sequence.replace(ESCAPE, '');
-    if (ctrl && name === 'c') handlers.onEnd();
+    if (ctrl && name === 'c') handlers.onQuit();
     else if (ctrl && name === 'z') suspend();
-    else if (ctrl && name === 'l') handlers.onChange();
+    else if (ctrl && name === 'l') handlers.onRedraw();
     else handlers.onKey(/^\P{Cc}$/u.test(text) ? text : name);
   }
 
-  const signals = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'] as const;
-  for (const signal of signals) process.on(signal, handlers.onEnd);
+  const quitSignals = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'] as const;
+  for (const signal of quitSignals) process.on(signal, handlers.onQuit);
   process.on('SIGTSTP', suspend);
   process.on('SIGCONT', resume);
-  stdout.on('resize', handlers.onChange);
+  stdout.on('resize', handlers.onRedraw);
   emitKeypressEvents(stdin);
   stdin.on('keypress', onKeypress).resume();
   // Restores the terminal even after an unexpected error.
@@ -89,14 +93,17 @@ export function openLiveTerminal(handlers: LiveTerminalHandlers): LiveTerminal {
     close() {
       leave();
       stdin.off('keypress', onKeypress).pause();
-      stdout.off('resize', handlers.onChange);
+      stdout.off('resize', handlers.onRedraw);
       process.off('SIGTSTP', suspend).off('SIGCONT', resume).off('exit', leave);
-      for (const signal of signals) process.off(signal, handlers.onEnd);
+      for (const signal of quitSignals) process.off(signal, handlers.onQuit);
     },
   };
 }
 
-/** If the terminal is gone, writing fails, and SIGHUP ends the program soon. */
+/**
+ * Writes to the terminal. Errors are ignored, because if the terminal is gone, SIGHUP will
+ * terminate the program shortly.
+ */
 function writeOut(text: string): void {
   try {
     writeSync(1, text);

@@ -1,11 +1,12 @@
-/** `dshctl up`: makes a cluster of this machine and others, or adds others to it. */
+/** Implements `dshctl up`, which creates a cluster or adds hosts to it. */
 import { randomBytes, randomInt } from 'node:crypto';
-import { exitStatuses, readShell, type ShellOptions } from '../exit-status.ts';
-import { describeFindings, examine } from '../doctor/diagnose.ts';
+import { exitStatuses } from '../exit-status.ts';
+import { resolveRemoteShell, type ShellOptions } from '../remote-shell.ts';
+import { formatFindings, diagnose } from '../doctor/diagnose.ts';
 import { print, printJson } from '../output.ts';
-import { findOwnName, listMembers, readOwnCluster } from './cluster-files.ts';
+import { findLocalName, listMembers, readClusterFiles } from './cluster-files.ts';
 import { findSlurmJob } from './slurm.ts';
-import { bringUp, describeResults } from './steps.ts';
+import { bringUp, formatResults } from './steps.ts';
 
 interface UpOptions extends ShellOptions {
   readonly name?: string;
@@ -13,31 +14,34 @@ interface UpOptions extends ShellOptions {
   readonly json?: boolean;
 }
 
+/**
+ * Sets up the hosts and runs the checks of `dshctl doctor` on them. Returns 1 if any host failed.
+ */
 export async function up(destinations: readonly string[], options: UpOptions): Promise<number> {
-  const shell = readShell(options);
-  const { cluster, key } = readOwnCluster();
-  const job =
+  const shell = resolveRemoteShell(options);
+  const { cluster, key } = readClusterFiles();
+  const slurmJob =
     destinations.length === 0 && cluster === '' ? await findSlurmJob(process.env) : undefined;
-  const ownName = options.name ?? job?.own ?? findOwnName(cluster);
-  const hosts = listMembers(job?.destinations ?? destinations, ownName, cluster);
+  const localName = options.name ?? slurmJob?.localName ?? findLocalName(cluster);
+  const hosts = listMembers(slurmJob?.destinations ?? destinations, localName, cluster);
   const isDryRun = options.dryRun ?? false;
-  const results = await bringUp({ hosts, shell, cluster, key: key || makeKey(), isDryRun });
-  if (!options.json) print(describeResults(results));
-  const done = results.filter(({ isDone }) => isDone).map(({ name }) => name);
-  const present = hosts.filter(({ name }) => done.includes(name));
-  const isChecked = !isDryRun && present.some(({ isHere }) => !isHere);
-  const findings = isChecked ? await examine(present, shell) : [];
+  const results = await bringUp({ hosts, shell, cluster, key: key || generateKey(), isDryRun });
+  if (!options.json) print(formatResults(results));
+  const succeededNames = results.filter(({ isDone }) => isDone).map(({ name }) => name);
+  const succeeded = hosts.filter(({ name }) => succeededNames.includes(name));
+  const shouldDiagnose = !isDryRun && succeeded.some(({ isLocal }) => !isLocal);
+  const findings = shouldDiagnose ? await diagnose(succeeded, shell) : [];
   if (options.json) printJson({ hosts: results, findings });
-  else if (isChecked) print(describeFindings(findings, present.length));
-  else if (!isDryRun && hosts.length === 1 && done.length === 1) print(ALONE);
-  return done.length === results.length ? exitStatuses.done : exitStatuses.failed;
+  else if (shouldDiagnose) print(formatFindings(findings, succeeded.length));
+  else if (!isDryRun && hosts.length === 1 && succeededNames.length === 1) print(SINGLE_NODE_HINT);
+  return succeededNames.length === results.length ? exitStatuses.success : exitStatuses.failure;
 }
 
-const ALONE = `Commands take turns here with dsh --wait --cpus N COMMAND, and those of coding agents
-after dshctl shims agents. To add a machine: dshctl up HOST
+const SINGLE_NODE_HINT = `Queue commands on this node with dsh --wait --cpus N COMMAND, and the builds of
+coding agents with dshctl shims agents. To add a node: dshctl up HOST
 `;
 
-/** The same format as `dshd keygen` prints. */
-function makeKey(): string {
+/** Returns a new cluster key in the format of `dshd keygen`. */
+function generateKey(): string {
   return `${randomInt(1, 256)} ${randomBytes(32).toString('hex')}\n`;
 }

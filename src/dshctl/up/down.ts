@@ -1,125 +1,148 @@
-/** `dshctl down`: ends the cluster that `dshctl up` has made, or takes machines out of it. */
+/** Implements `dshctl down`, which stops the cluster or removes nodes from it. */
 import { explainUnknownNode } from '../../core/cluster/cluster.ts';
 import { listDetachedJobs } from '../../system/detached-jobs.ts';
-import {
-  exitStatuses,
-  failure,
-  readShell,
-  type RemoteShell,
-  type ShellOptions,
-} from '../exit-status.ts';
-import { forAll, type Host } from '../remote-command.ts';
-import { countText } from '../../core/text/quantity.ts';
+import { exitError, exitStatuses } from '../exit-status.ts';
+import { type RemoteShell, resolveRemoteShell, type ShellOptions } from '../remote-shell.ts';
+import { mapWithProgress, type Host } from '../remote-command.ts';
+import { formatCount } from '../../core/text/quantity.ts';
 import { print } from '../output.ts';
-import { findOwnName, listMembers, readOwnCluster, removeNodes } from './cluster-files.ts';
-import { requestShutdown } from './run-setup.ts';
-import type { InspectRequest, ServiceResponse } from './setup/protocol.ts';
-import { bringUp, describeResults } from './steps.ts';
+import { findLocalName, listMembers, readClusterFiles, removeNodes } from './cluster-files.ts';
+import { sendInspectOrStop } from './run-setup.ts';
+import type { InspectRequest, SetupResponse } from './setup/protocol.ts';
+import { bringUp, formatResults } from './steps.ts';
 
 interface DownOptions extends ShellOptions {
   readonly force?: boolean;
 }
 
-export async function down(words: readonly string[], options: DownOptions): Promise<number> {
-  const shell = readShell(options);
-  const { cluster, key } = readOwnCluster();
+/** Stops dshd on the named nodes, or on all nodes, and returns the exit status. */
+export async function down(nodeNames: readonly string[], options: DownOptions): Promise<number> {
+  const shell = resolveRemoteShell(options);
+  const { cluster, key } = readClusterFiles();
   if (cluster === '') {
-    throw failure('there is no cluster of yours: nothing to end', exitStatuses.failed);
+    throw exitError('you have no cluster to stop', exitStatuses.failure);
   }
-  const members = listMembers([], findOwnName(cluster), cluster);
-  const leaving = words.length === 0 ? members : findLeaving(words, members);
-  const answers = await endAll(leaving, members[0]!.name, options.force ?? false, shell);
-  print(describeAnswers(answers));
-  let isDone = answers.every(({ reason }) => reason === undefined);
-  if (words.length > 0) {
+  const members = listMembers([], findLocalName(cluster), cluster);
+  const leaving = nodeNames.length === 0 ? members : findMembersToRemove(nodeNames, members);
+  const responses = await stopAll(leaving, members[0]!.name, options.force ?? false, shell);
+  print(formatResponses(responses));
+  let hasSucceeded = responses.every(({ reason }) => reason === undefined);
+  if (nodeNames.length > 0) {
     const hosts = members.filter((member) => !leaving.includes(member));
-    const rest = removeNodes(cluster, words);
-    const results = await bringUp({ hosts, shell, cluster: rest, key, isDryRun: false });
-    print(describeResults(results));
-    isDone &&= results.every((result) => result.isDone);
+    const remainingCluster = removeNodes(cluster, nodeNames);
+    const results = await bringUp({
+      hosts,
+      shell,
+      cluster: remainingCluster,
+      key,
+      isDryRun: false,
+    });
+    print(formatResults(results));
+    hasSucceeded &&= results.every((result) => result.isDone);
   }
-  return isDone ? exitStatuses.done : exitStatuses.failed;
+  return hasSucceeded ? exitStatuses.success : exitStatuses.failure;
 }
 
-function findLeaving(words: readonly string[], members: readonly Host[]): readonly Host[] {
-  return words.map((word) => {
-    const found = members.find(({ name }) => name === word);
-    if (found?.isHere) {
-      const reason = `${word} is this machine; run dshctl down ${word} on another one`;
-      throw failure(reason, exitStatuses.misuse);
+function findMembersToRemove(
+  nodeNames: readonly string[],
+  members: readonly Host[],
+): readonly Host[] {
+  return nodeNames.map((nodeName) => {
+    const found = members.find(({ name }) => name === nodeName);
+    if (found?.isLocal) {
+      const reason = `${nodeName} is the local node; run dshctl down ${nodeName} on another node`;
+      throw exitError(reason, exitStatuses.usage);
     }
     if (found) return found;
     const names = members.map(({ name }) => name);
-    throw failure(explainUnknownNode(word, names), exitStatuses.misuse);
+    throw exitError(explainUnknownNode(nodeName, names), exitStatuses.usage);
   });
 }
 
-interface Answer extends ServiceResponse {
+interface NodeResponse extends SetupResponse {
   readonly member: Host;
-  /** Why it failed. */
+  /** Why the request failed. */
   readonly reason?: string;
 }
 
-/** Throws an Error of one line if detached jobs run. Then nothing has ended. */
-async function endAll(
+/**
+ * Stops dshd on the members.
+ *
+ * @throws If detached jobs are running and `isForced` is false. Nothing is stopped in that case.
+ */
+async function stopAll(
   members: readonly Host[],
-  caller: string,
+  localNode: string,
   isForced: boolean,
   shell: RemoteShell,
-): Promise<readonly Answer[]> {
-  const inspected = await runOnAll(members, shell, { op: 'inspect', caller });
-  const jobs = listEndangered(inspected, caller);
+): Promise<readonly NodeResponse[]> {
+  const inspected = await sendToAll(members, shell, { op: 'inspect', requestingNode: localNode });
+  const jobs = listAffectedJobs(inspected, localNode);
   if (jobs.length > 0 && !isForced) {
     const names = jobs.join(', ');
-    const fix = 'wait for them, or end them with --force';
-    throw failure(`there are detached jobs: ${names}; ${fix}`, exitStatuses.failed);
+    const fix = 'wait for them, or kill them with --force';
+    throw exitError(`there are detached jobs: ${names}; ${fix}`, exitStatuses.failure);
   }
-  const isReady = (answer: Answer): boolean => answer.reason === undefined && !answer.isSeparate;
-  const ready = inspected.filter(isReady).map(({ member }) => member);
-  const ended: Answer[] = [];
-  // This machine is the last, because dshctl may be among the files to remove.
-  for (const isHere of [false, true]) {
-    const next = ready.filter((member) => member.isHere === isHere);
-    ended.push(...(await runOnAll(next, shell, { op: 'stop' })));
+  const canStop = (response: NodeResponse): boolean =>
+    response.reason === undefined && !response.isInOtherCluster;
+  const stoppable = inspected.filter(canStop).map(({ member }) => member);
+  const stopped: NodeResponse[] = [];
+  // The local node goes last, because stopping it may delete the installation from which this
+  // dshctl is running.
+  for (const isLocal of [false, true]) {
+    const next = stoppable.filter((member) => member.isLocal === isLocal);
+    stopped.push(...(await sendToAll(next, shell, { op: 'stop' })));
   }
-  return [...inspected.filter((answer) => !isReady(answer)), ...ended];
+  return [...inspected.filter((response) => !canStop(response)), ...stopped];
 }
 
-/** The detached jobs that these machines keep, or run for this one. In root's cluster, they go on. */
-function listEndangered(inspected: readonly Answer[], caller: string): readonly string[] {
+/**
+ * Returns the detached jobs that would be killed by stopping the inspected nodes. These are the
+ * jobs that were submitted from those nodes, and the jobs that run on those nodes but were
+ * submitted from the local node. Stopping a system-wide cluster, as root does, kills no jobs.
+ */
+function listAffectedJobs(
+  inspected: readonly NodeResponse[],
+  localNode: string,
+): readonly string[] {
   if (process.getuid!() === 0) return [];
-  const kept = inspected.flatMap(({ jobs = [], member }) =>
-    jobs.map((name) => `${member.name}:${name}`),
+  const submittedFromInspected = inspected.flatMap(({ jobs = [], member }) =>
+    jobs.map((id) => `${member.name}:${id}`),
   );
-  const own = listDetachedJobs().filter(
+  const locallySubmittedJobs = listDetachedJobs().filter(
     ({ state, node }) =>
       state.kind === 'running' && inspected.some(({ member }) => member.name === node),
   );
-  return [...new Set([...kept, ...own.map(({ name }) => `${caller}:${name}`)])];
+  return [
+    ...new Set([
+      ...submittedFromInspected,
+      ...locallySubmittedJobs.map(({ id }) => `${localNode}:${id}`),
+    ]),
+  ];
 }
 
-function runOnAll(
+function sendToAll(
   members: readonly Host[],
   shell: RemoteShell,
   request: InspectRequest | { readonly op: 'stop' },
-): Promise<readonly Answer[]> {
-  return forAll('stopping dshd', members, async (member) => {
+): Promise<readonly NodeResponse[]> {
+  return mapWithProgress('stopping dshd', members, async (member) => {
     try {
-      return { ...(await requestShutdown(member, shell, request)), member };
+      return { ...(await sendInspectOrStop(member, shell, request)), member };
     } catch (error) {
       return { member, reason: (error as Error).message };
     }
   });
 }
 
-function describeAnswers(answers: readonly Answer[]): string {
-  const failed = answers.filter(({ reason }) => reason !== undefined);
-  const separate = answers.filter(({ isSeparate }) => isSeparate);
-  const ended = answers.length - failed.length - separate.length;
+function formatResponses(responses: readonly NodeResponse[]): string {
+  const failed = responses.filter(({ reason }) => reason !== undefined);
+  const skipped = responses.filter(({ isInOtherCluster }) => isInOtherCluster);
+  const stopped = responses.length - failed.length - skipped.length;
   return [
     ...failed.map(({ member, reason }) => `${member.name}  FAILED: ${reason}`),
-    ...separate.map(({ member }) => `${member.name}  goes on: this machine is not in its cluster`),
-    `dshd has ended on ${countText(ended, 'machine')}`,
+    ...skipped.map(({ member }) => `${member.name}  skipped: it belongs to another cluster`),
+    `stopped dshd on ${formatCount(stopped, 'node')}`,
   ]
     .map((line) => `${line}\n`)
     .join('');

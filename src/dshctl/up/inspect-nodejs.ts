@@ -1,7 +1,11 @@
 /**
- * Prints `self-contained PATH` or `shared PATH` for the Node.js that runs it, or exits with status 1 if
- * that is too old. `packaging/install` uses the result to copy or link the runtime. Old versions must
- * be able to parse this program, so it avoids recent syntax.
+ * Prints `self-contained PATH`, where PATH is the Node.js executable that runs this program. Prints
+ * `shared PATH` instead if that executable depends on shared libraries. Exits with status 1 if the
+ * Node.js version is too old.
+ *
+ * `packaging/install` uses the output: it copies a self-contained Node.js, and creates a symbolic
+ * link to any other. Old versions of Node.js must be able to parse this program, so it avoids
+ * recent syntax.
  */
 import { isSelfContained, isVersionAtLeast, NODE_VERSION_MIN } from '../../core/nodejs-version.ts';
 

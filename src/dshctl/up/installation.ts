@@ -1,51 +1,59 @@
-/** The files of this installation, as `dshctl up` copies them to other hosts. */
+/** Locates the files of the running dsh installation, and packs them for other hosts. */
 import { existsSync, readFileSync, realpathSync } from 'node:fs';
-import { machine as readMachine } from 'node:os';
+import { machine as localArchitecture } from 'node:os';
 import { basename, dirname } from 'node:path';
 import { execa } from 'execa';
 import { isSelfContained } from '../../core/nodejs-version.ts';
 
-/** The directory that has `dist`, where dshctl is. */
-export function ownRoot(): string {
+/** Returns the top directory of the running installation, which is the parent of `dist`. */
+export function installationRoot(): string {
   return dirname(dirname(realpathSync(process.argv[1]!)));
 }
 
-/** PREFIX, if packaging/install has put these files there; '' for a build tree or npm's package. */
-export function ownPrefix(): string {
-  return /^(.*)\/lib\/dsh-[0-9a-f]+$/.exec(ownRoot())?.[1] ?? '';
+/** Returns the PREFIX that packaging/install used, or '' for a build tree or the npm package. */
+export function installationPrefix(): string {
+  return /^(.*)\/lib\/dsh-[0-9a-f]+$/.exec(installationRoot())?.[1] ?? '';
 }
 
-/** The same for the same files. */
-export function ownDigest(): string {
-  return readFileSync(`${ownRoot()}/dist/digest`, 'latin1');
+/**
+ * Returns the digest that identifies this build. Builds with identical files have the same digest.
+ */
+export function installationDigest(): string {
+  return readFileSync(`${installationRoot()}/dist/digest`, 'latin1');
 }
 
 /** Returns whether there are native programs for an architecture, as `uname -m` names it. */
-export function hasProgramsFor(machine: string): boolean {
-  return existsSync(`${ownRoot()}/dist/${machine}/dsh`);
+export function hasProgramsFor(architecture: string): boolean {
+  return existsSync(`${installationRoot()}/dist/${architecture}/dsh`);
 }
 
 /** Returns whether there is a Node.js that can be copied to a host of that architecture. */
-export function canSendRuntime(machine: string): boolean {
-  if (machine === readMachine()) return isSelfContained(process.config.variables);
-  return existsSync(`${ownRoot()}/dist/${machine}/node.gz`);
+export function canSendNodejs(architecture: string): boolean {
+  if (architecture === localArchitecture()) return isSelfContained(process.config.variables);
+  return existsSync(`${installationRoot()}/dist/${architecture}/node.gz`);
 }
 
-/** Returns a compressed tar file of what packaging/install needs on a host. The runtime is most of it. */
-export async function packFor(machine: string, withRuntime: boolean): Promise<Uint8Array> {
-  const excluded = ['dist/*/node', ...(withRuntime ? [] : ['dist/*/node.gz'])];
-  const members = ['-C', ownRoot(), 'bin', 'dist', 'man', 'packaging', 'package.json'];
-  if (withRuntime && machine === readMachine()) {
+/**
+ * Returns a gzipped tar archive of the files that packaging/install needs on a host. With
+ * `withNodejs`, the archive includes Node.js, which then accounts for most of the archive's size.
+ */
+export async function packInstallation(
+  architecture: string,
+  withNodejs: boolean,
+): Promise<Uint8Array> {
+  const excluded = ['dist/*/node', ...(withNodejs ? [] : ['dist/*/node.gz'])];
+  const tarOperands = ['-C', installationRoot(), 'bin', 'dist', 'man', 'packaging', 'package.json'];
+  if (withNodejs && architecture === localArchitecture()) {
     const name = basename(process.execPath);
-    members.push(
-      `--transform=s|^${name}$|dist/${machine}/node|`,
+    tarOperands.push(
+      `--transform=s|^${name}$|dist/${architecture}/node|`,
       '-C',
       dirname(process.execPath),
       name,
     );
   }
   const exclusions = excluded.map((pattern) => `--exclude=${pattern}`);
-  const tar = await execa('tar', ['-I', 'gzip -1', '-cf', '-', ...exclusions, ...members], {
+  const tar = await execa('tar', ['-I', 'gzip -1', '-cf', '-', ...exclusions, ...tarOperands], {
     encoding: 'buffer',
     cleanup: false,
     maxBuffer: PACKED_BYTES_MAX,

@@ -1,107 +1,140 @@
-/** Examines a host before anything is changed there, and decides how dsh is installed. */
+/** Inspects a host before anything on it is changed, and decides how to install dsh. */
 import { createHash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { formatSize } from '../../core/text/quantity.ts';
-import { OPEN_OWN_FUNCTION } from '../../core/text/private-directory-shell.ts';
+import { PRIVATE_DIRECTORY_FUNCTION } from '../../core/text/private-directory-shell.ts';
 import { quoteForShell } from '../../core/text/shell-command.ts';
-import type { RemoteShell } from '../exit-status.ts';
-import { explainFailure } from '../doctor/ssh-errors.ts';
-import { type Host, runOn } from '../remote-command.ts';
-import { canSendRuntime, hasProgramsFor, ownDigest, ownPrefix, ownRoot } from './installation.ts';
-import { chooseRuntime, type HostNode } from './runtime.ts';
+import type { RemoteShell } from '../remote-shell.ts';
+import { diagnoseSshFailure } from '../doctor/ssh-errors.ts';
+import { type Host, runOnHost } from '../remote-command.ts';
+import {
+  canSendNodejs,
+  hasProgramsFor,
+  installationDigest,
+  installationPrefix,
+  installationRoot,
+} from './installation.ts';
+import { chooseNodejs, type HostNodejs } from './runtime.ts';
 
+/** The result of a successful preflight check. */
 export interface ProbedHost {
   readonly host: Host;
-  /** The architecture, as `uname -m` names it. */
-  readonly machine: string;
-  /** The host's $SSH_CONNECTION: the addresses and ports of both ends. */
-  readonly connection: string;
-  /** PREFIX of the installation that is there, or will be. */
+  /** The architecture, as `uname -m` prints it. */
+  readonly architecture: string;
+  /** The host's $SSH_CONNECTION: the address and port of the ssh client, then those of sshd. */
+  readonly sshConnection: string;
+  /** The installation prefix, such as /usr/local, of the existing or planned installation. */
   readonly prefix: string;
   readonly isInstalled: boolean;
-  /** The path of the host's Node.js to install from; undefined if the local one is to be sent. */
-  readonly nodePath: string | undefined;
+  /**
+   * The path of the host's own Node.js, which the new installation will use. Undefined if the local
+   * Node.js must be sent to the host, or if dsh is already installed.
+   */
+  readonly nodejsPath: string | undefined;
 }
 
-/** The values of each fact that packaging/probe-host.sh has printed. */
-type Facts = (name: string) => readonly string[];
+/**
+ * Returns all values of a fact about the host. packaging/probe-host.sh prints each value as a line
+ * `dsh-NAME VALUE`.
+ */
+type FactLookup = (name: string) => readonly string[];
 
-/** Room for the files, and for a second copy while they are unpacked. */
-const FREE_MIB_MIN = { withRuntime: 300, withoutRuntime: 50 };
+/**
+ * The free disk space that an installation needs, with and without its own copy of Node.js. This is
+ * enough for the installed files, plus a temporary second copy during unpacking.
+ */
+const FREE_MIB_MIN = { withNodejs: 300, withoutNodejs: 50 };
 
-/** Rejects with one line that says what is wrong and how to fix it. */
+/**
+ * Checks that dsh can be installed on a host, and plans the installation.
+ *
+ * @throws With a one-line message that says what is wrong and how to fix it.
+ */
 export async function probeHost(host: Host, shell: RemoteShell): Promise<ProbedHost> {
   const facts = await collectFacts(host, shell);
-  const fact = (name: string): string => facts(name)[0] ?? '';
-  if (fact('stranger')) {
-    throw new Error(`${fact('stranger')} is not a directory of yours with mode 0700; remove it`);
+  const firstValue = (name: string): string => facts(name)[0] ?? '';
+  if (firstValue('unsafe')) {
+    throw new Error(
+      `${firstValue('unsafe')} is not a directory that you own with mode 0700; remove it`,
+    );
   }
-  if (fact('foreign')) {
-    throw new Error(`${fact('foreign')} was not written by dshctl up; move it away to replace it`);
+  if (firstValue('foreign')) {
+    throw new Error(
+      `${firstValue('foreign')} was not written by dshctl up; move it aside and run dshctl up again`,
+    );
   }
-  const [machine, installed] = [fact('machine'), fact('installed')];
-  const common = { host, machine, connection: fact('connection') };
-  if (installed) return { ...common, prefix: installed, isInstalled: true, nodePath: undefined };
+  const [architecture, installedPrefix] = [firstValue('arch'), firstValue('installed')];
+  const common = { host, architecture, sshConnection: firstValue('connection') };
+  if (installedPrefix)
+    return { ...common, prefix: installedPrefix, isInstalled: true, nodejsPath: undefined };
 
-  checkArchitecture(machine);
-  const nodePath = chooseRuntime({
-    nodes: facts('node').map(parseNode),
-    libc: fact('libc'),
-    canSend: canSendRuntime(machine) && !process.env['DSH_NODEJS'],
+  checkArchitecture(architecture);
+  const nodejsPath = chooseNodejs({
+    runtimes: facts('node').map(parseHostNodejs),
+    libc: firstValue('libc'),
+    canSend: canSendNodejs(architecture) && !process.env['DSH_NODEJS'],
     localVersion: process.version,
   });
-  checkFreeSpace(fact('target'), Number(fact('free')), nodePath === undefined);
-  return { ...common, prefix: fact('target'), isInstalled: false, nodePath };
+  checkFreeSpace(firstValue('target'), Number(firstValue('free')), nodejsPath === undefined);
+  return { ...common, prefix: firstValue('target'), isInstalled: false, nodejsPath };
 }
 
-async function collectFacts(host: Host, shell: RemoteShell): Promise<Facts> {
-  const variables = {
-    prefix: host.isHere ? ownPrefix() : '',
-    digest: ownDigest(),
-    copies: hashLocalFiles(),
-    given_node: host.isHere ? '' : (process.env['DSH_NODEJS'] ?? ''),
-    local_node: process.execPath,
-    is_local: host.isHere ? 'yes' : '',
+async function collectFacts(host: Host, shell: RemoteShell): Promise<FactLookup> {
+  const shellVariables = {
+    prefix: host.isLocal ? installationPrefix() : '',
+    digest: installationDigest(),
+    local_checksums: hashLocalFiles(),
+    given_nodejs: host.isLocal ? '' : (process.env['DSH_NODEJS'] ?? ''),
+    local_nodejs: process.execPath,
+    is_local: host.isLocal ? 'yes' : '',
   };
   const script = [
-    ...Object.entries(variables).map(([name, value]) => `${name}=${quoteForShell(value)}`),
-    OPEN_OWN_FUNCTION,
-    readFileSync(`${ownRoot()}/packaging/probe-host.sh`, 'utf8'),
+    ...Object.entries(shellVariables).map(([name, value]) => `${name}=${quoteForShell(value)}`),
+    PRIVATE_DIRECTORY_FUNCTION,
+    readFileSync(`${installationRoot()}/packaging/probe-host.sh`, 'utf8'),
   ];
-  // The script is passed as input, since all users on the host can see a command's arguments.
-  const result = await runOn(host, shell, 'exec sh -s', script.join('\n'));
+  // Pass the script on stdin, because all users of the host can see a command's arguments.
+  const result = await runOnHost(host, shell, 'exec sh -s', script.join('\n'));
   const lines = [...result.stdout.matchAll(/^dsh-(\w+) (.*)$/gm)];
-  const facts: Facts = (wanted) =>
+  const facts: FactLookup = (wanted) =>
     lines.flatMap(([, name, value]) => (name === wanted ? value! : []));
+  // The script prints the free space last, so if that line is present, the script ran to
+  // completion.
   if (facts('free').length > 0) return facts;
-  const { what, fix } = explainFailure(host, result);
-  throw new Error(`${what}; ${fix}`);
+  const { problem, fix } = diagnoseSshFailure(host, result);
+  throw new Error(`${problem}; ${fix}`);
 }
 
-/** Returns the SHA-256 sums of this node's cluster file and key, and of the unit file as it is shipped. */
+/**
+ * Returns the SHA-256 sums of the local cluster file, the cluster key and the systemd unit that
+ * ships with dsh. With these sums, probe-host.sh recognizes identical files on a host. Returns ''
+ * unless the user is root.
+ */
 function hashLocalFiles(): string {
   if (process.getuid!() !== 0) return '';
-  return ['/etc/dsh/cluster', '/etc/dsh/key', `${ownRoot()}/packaging/init/dshd.service`]
+  return ['/etc/dsh/cluster', '/etc/dsh/key', `${installationRoot()}/packaging/init/dshd.service`]
     .filter((path) => existsSync(path))
     .map((path) => createHash('sha256').update(readFileSync(path)).digest('hex'))
     .join(' ');
 }
 
-function checkArchitecture(machine: string): void {
-  if (hasProgramsFor(machine)) return;
+function checkArchitecture(architecture: string): void {
+  if (hasProgramsFor(architecture)) return;
   const fix = 'install dsh locally from the release archive, which supports x86_64 and aarch64';
-  throw new Error(`this installation has no programs for its architecture, ${machine}; ${fix}`);
+  throw new Error(
+    `this installation has no programs for the host's architecture, ${architecture}; ${fix}`,
+  );
 }
 
 /** Parses `VERSION PATH`, where VERSION may be empty. */
-function parseNode(line: string): HostNode {
+function parseHostNodejs(line: string): HostNodejs {
   const [version = '', ...path] = line.split(' ');
   return { version, path: path.join(' ') };
 }
 
-function checkFreeSpace(prefix: string, freeKib: number, withRuntime: boolean): void {
+function checkFreeSpace(prefix: string, freeKib: number, withNodejs: boolean): void {
   const free = freeKib * 1024;
-  const needed = FREE_MIB_MIN[withRuntime ? 'withRuntime' : 'withoutRuntime'] * 2 ** 20;
+  const needed = FREE_MIB_MIN[withNodejs ? 'withNodejs' : 'withoutNodejs'] * 2 ** 20;
   if (free < needed) {
     throw new Error(
       `only ${formatSize(free)} is free for ${prefix}; dsh needs ${formatSize(needed)}`,

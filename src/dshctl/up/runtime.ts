@@ -1,48 +1,62 @@
-/** Decides which Node.js a host gets: the local one, or one that it already has. */
+/**
+ * Decides which Node.js runtime a host uses: a copy of the local one, or one that the host already
+ * has.
+ */
 import { isVersionAtLeast, NODE_VERSION_MIN } from '../../core/nodejs-version.ts';
 
-/** A Node.js that the probe found on a host. */
-export interface HostNode {
+/** A Node.js installation that was found on a host. */
+export interface HostNodejs {
   readonly path: string;
-  /** As `node --version` prints it; empty if the program does not run. */
+  /** As `node --version` prints it, or empty if the program does not run. */
   readonly version: string;
 }
 
-export interface RuntimeFacts {
-  /** The host's builds of Node.js, in order of preference. */
-  readonly nodes: readonly HostNode[];
-  /** The host's C library, such as `glibc 2.36`; empty if it is another one. */
+/** The inputs of `chooseNodejs`. */
+export interface NodejsFacts {
+  /** The host's Node.js installations, in order of preference. */
+  readonly runtimes: readonly HostNodejs[];
+  /** The host's C library, such as `glibc 2.36`. Empty if it is not glibc. */
   readonly libc: string;
-  /** Whether this installation has a self-contained Node.js for the host's architecture. */
+  /**
+   * Whether the local dsh installation has a self-contained Node.js that it can send to a host of
+   * this architecture.
+   */
   readonly canSend: boolean;
   /** The version of the local Node.js. */
   readonly localVersion: string;
 }
 
-/** What the official builds of Node.js need. */
+/** The oldest glibc that the official Node.js builds support. */
 const GLIBC_MIN = '2.28';
 
 /**
- * Returns the path of the host's Node.js to install from, or undefined if the local one is to be sent.
- * Sending is preferred, so that all nodes run the same version, unless the host already has that version.
- * Throws an Error of one line if neither is possible.
+ * Returns the path of the host's own Node.js that dsh should use, or undefined to send the local
+ * Node.js. All nodes should run the same version, so the order of preference is:
+ *
+ *   1. A Node.js on the host with the same version as the local one.
+ *   2. A copy of the local Node.js.
+ *   3. Any supported version on the host.
+ *
+ * @throws If the host has no supported Node.js and none can be sent.
  */
-export function chooseRuntime(facts: RuntimeFacts): string | undefined {
-  const { nodes, libc, canSend, localVersion } = facts;
-  const same = nodes.find(({ version }) => version === localVersion);
-  if (same) return same.path;
+export function chooseNodejs(facts: NodejsFacts): string | undefined {
+  const { runtimes, libc, canSend, localVersion } = facts;
+  const sameVersion = runtimes.find(({ version }) => version === localVersion);
+  if (sameVersion) return sameVersion.path;
   if (canSend && isVersionAtLeast(libc.replace('glibc ', ''), GLIBC_MIN)) return undefined;
-  const usable = nodes.find(({ version }) => isVersionAtLeast(version, NODE_VERSION_MIN));
-  if (usable) return usable.path;
-  const install = `install Node.js ${NODE_VERSION_MIN} or later there`;
+  const supported = runtimes.find(({ version }) => isVersionAtLeast(version, NODE_VERSION_MIN));
+  if (supported) return supported.path;
+  const fix = `install Node.js ${NODE_VERSION_MIN} or later on the host`;
   if (canSend) {
-    const problem = `it has ${libc || 'no glibc'}; dsh needs ${GLIBC_MIN} or later to copy its Node.js`;
-    throw new Error(`${problem}, so ${install}`);
+    const problem = `the host has ${libc || 'no glibc'}; the Node.js that dsh would copy needs glibc ${GLIBC_MIN} or later`;
+    throw new Error(`${problem}, so ${fix}`);
   }
-  throw new Error(`${describeLack(nodes)}; ${install}, or set DSH_NODEJS to its path on that host`);
+  throw new Error(
+    `${describeMissingNodejs(runtimes)}; ${fix}, or set DSH_NODEJS to its path on that host`,
+  );
 }
 
-function describeLack([first]: readonly HostNode[]): string {
+function describeMissingNodejs([first]: readonly HostNodejs[]): string {
   if (!first) return 'Node.js is not on the PATH of a non-interactive login';
   if (first.version === '') return `${first.path} does not run`;
   return `${first.path} is Node.js ${first.version}, which is too old`;

@@ -2,51 +2,63 @@
 import { hostname } from 'node:os';
 import { execa } from 'execa';
 import { formatDuration } from '../../core/text/quantity.ts';
-import { remoteWords } from '../../system/remote-shell.ts';
-import { exitStatuses, failure, type RemoteShell } from '../exit-status.ts';
+import { remoteArgv } from '../../system/remote-shell.ts';
+import { exitError, exitStatuses } from '../exit-status.ts';
+import type { RemoteShell } from '../remote-shell.ts';
 import type { Host } from '../remote-command.ts';
 import { RESPONSE_PREFIX } from './setup/protocol.ts';
 
 interface SlurmJob {
-  /** This node's name. */
-  readonly own: string;
+  /** The local node's name. */
+  readonly localName: string;
+  /** The job's nodes, each as `slurm:JOB@NODE`. */
   readonly destinations: readonly string[];
 }
 
-/** The job in which this command runs, if it does. Root's cluster outlives jobs, so it is not for them. */
+/**
+ * Returns the Slurm job in which dshctl is running, if any. Returns undefined for root, because a
+ * system-wide cluster must outlive any Slurm job. Also returns undefined inside a job of dsh's own
+ * Slurm emulation, dsh-slurm, which sets DSH_SLURM_SPOOL.
+ */
 export async function findSlurmJob(environment: NodeJS.ProcessEnv): Promise<SlurmJob | undefined> {
-  const { SLURM_JOB_ID: id, SLURM_JOB_NODELIST: list } = environment;
-  if (!id || !list || environment['DSH_SLURM_SPOOL'] || process.getuid!() === 0) return undefined;
-  // Slurm abbreviates: `node[1-3,7]`.
-  const listing = await execa({ reject: false, cleanup: false })`scontrol show hostnames ${list}`;
+  const { SLURM_JOB_ID: id, SLURM_JOB_NODELIST: hostlist } = environment;
+  if (!id || !hostlist || environment['DSH_SLURM_SPOOL'] || process.getuid!() === 0)
+    return undefined;
+  // Expand Slurm's hostlist syntax, such as `node[1-3,7]`.
+  const listing = await execa({
+    reject: false,
+    cleanup: false,
+  })`scontrol show hostnames ${hostlist}`;
   const nodes = listing.failed ? [] : listing.stdout.split('\n').filter(Boolean);
   if (nodes.length === 0) {
     const reason = listing.stderr || listing.originalMessage;
-    throw failure(`cannot list the nodes of the job: ${reason}`, exitStatuses.failed);
+    throw exitError(`cannot list the nodes of the job: ${reason}`, exitStatuses.failure);
   }
-  const own = environment['SLURMD_NODENAME'] ?? hostname();
-  if (!nodes.includes(own)) {
+  const localName = environment['SLURMD_NODENAME'] ?? hostname();
+  if (!nodes.includes(localName)) {
     const fix = `run dshctl up on one of them: srun --overlap --pty -w ${nodes[0]} $SHELL`;
-    throw failure(`${own} is not a node of job ${id}; ${fix}`, exitStatuses.misuse);
+    throw exitError(`${localName} is not a node of job ${id}; ${fix}`, exitStatuses.usage);
   }
-  return { own, destinations: nodes.map((node) => `slurm:${id}@${node}`) };
+  return { localName, destinations: nodes.map((node) => `slurm:${id}@${node}`) };
 }
 
 /**
- * Runs the service program as a job step, and returns its response line. The step keeps running after
- * that, even on the local node, because Slurm kills dshd with the step that started it. Throws an Error of
- * one line.
+ * Runs the setup program (`setup/main.ts`) as a Slurm job step, and returns the step's output as
+ * soon as the output contains the response. The step then keeps running, because Slurm kills dshd
+ * when the step that started dshd exits. This applies to the local node too.
+ *
+ * @throws If the step exits or times out before it responds.
  */
 export async function startSlurmStep(
   { destination }: Host,
-  { deadlineMs }: RemoteShell,
+  { timeoutMs }: RemoteShell,
   command: string,
   input: string,
 ): Promise<string> {
-  const [program, ...args] = remoteWords([], destination, command);
+  const [program, ...args] = remoteArgv([], destination, command);
   const step = execa(program, args, { input, detached: true, all: true, reject: false });
-  // execa's own timeout cannot be cancelled, and would kill the step later.
-  const timer = setTimeout(() => step.kill('SIGKILL'), deadlineMs);
+  // execa's own timeout cannot be canceled, and would kill the step later.
+  const timer = setTimeout(() => step.kill('SIGKILL'), timeoutMs);
   try {
     let output = '';
     const responded = new Promise<string>((resolve) => {
@@ -55,12 +67,12 @@ export async function startSlurmStep(
         if (output.includes(RESPONSE_PREFIX) && output.endsWith('\n')) resolve(output);
       });
     });
-    const first = await Promise.race([responded, step]);
-    if (typeof first === 'string') return first;
-    const exit = first.isTerminated
-      ? `no answer within ${formatDuration(deadlineMs)}`
-      : first.originalMessage || `it ended with status ${first.exitCode}`;
-    throw new Error(first.all?.trim().split('\n').at(-1) || exit);
+    const outputOrExit = await Promise.race([responded, step]);
+    if (typeof outputOrExit === 'string') return outputOrExit;
+    const exitReason = outputOrExit.isTerminated
+      ? `no response within ${formatDuration(timeoutMs)}`
+      : outputOrExit.originalMessage || `exited with status ${outputOrExit.exitCode}`;
+    throw new Error(outputOrExit.all?.trim().split('\n').at(-1) || exitReason);
   } finally {
     clearTimeout(timer);
     step.unref();

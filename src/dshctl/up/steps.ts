@@ -1,38 +1,43 @@
 /**
- * The steps of `dshctl up`. It probes all hosts, installs dsh where it is missing, gives them the
- * same cluster file and key, and starts their daemons. If a host fails, it is reported and left out:
- * it does not get into the cluster file, unless it was there before. A second call does only what is
- * left to do.
+ * The steps of `dshctl up`: probe all hosts, install dsh where it is missing, distribute the
+ * cluster file and key, and start the daemons.
+ *
+ * A host that fails is reported and skipped. It is not added to the cluster file, but stays there
+ * if it was already listed. Running the steps again does only what remains to be done.
  */
-import { OPEN_OWN_FUNCTION } from '../../core/text/private-directory-shell.ts';
+import { PRIVATE_DIRECTORY_FUNCTION } from '../../core/text/private-directory-shell.ts';
 import { quoteForShell } from '../../core/text/shell-command.ts';
 import { cleanText } from '../../core/text/clean-text.ts';
-import type { RemoteShell } from '../exit-status.ts';
-import { expectSuccess, forAll, type Host, runOn } from '../remote-command.ts';
-import { addNodes, type NewNode, ownPort } from './cluster-files.ts';
-import { packFor } from './installation.ts';
+import type { RemoteShell } from '../remote-shell.ts';
+import { expectSuccess, mapWithProgress, type Host, runOnHost } from '../remote-command.ts';
+import { addNodes, type NewNode, singleUserClusterPort } from './cluster-files.ts';
+import { packInstallation } from './installation.ts';
 import { type ProbedHost, probeHost } from './preflight.ts';
 import { startDaemon } from './run-setup.ts';
 
 interface Plan {
-  /** The first one is this host. */
+  /** The local host comes first. */
   readonly hosts: readonly Host[];
   readonly shell: RemoteShell;
-  /** The text of this host's cluster file; empty if there is none. */
+  /** The contents of the local cluster file, or empty if there is none. */
   readonly cluster: string;
   readonly key: string;
   readonly isDryRun: boolean;
 }
 
-/** The result for one host, in a line. */
-export interface Result {
+/** The outcome of `dshctl up` for one host. */
+export interface HostResult {
   readonly name: string;
+  /** Whether all steps succeeded. */
   readonly isDone: boolean;
+  /** What was done, or why it failed. */
   readonly text: string;
 }
 
-/** The texts quote what other machines have said, so they are cleaned for the terminal. */
-export function describeResults(results: readonly Result[]): string {
+/**
+ * Formats one line per host. The lines may quote the output of other hosts, so they are sanitized.
+ */
+export function formatResults(results: readonly HostResult[]): string {
   const width = Math.max(...results.map(({ name }) => name.length));
   const lines = results.map(({ name, isDone, text }) => {
     const line = `${name.padEnd(width)}  ${isDone ? '' : 'FAILED: '}${text}`;
@@ -42,18 +47,20 @@ export function describeResults(results: readonly Result[]): string {
 }
 
 /**
- * Throws an Error of one line if the cluster file is invalid. Until then, hosts have only got new
- * programs.
+ * Runs all steps on the plan's hosts, and returns the outcome for each.
+ *
+ * @throws If the cluster file is invalid. By then dsh may have been installed, but no configuration
+ *   has been written.
  */
-export async function bringUp(plan: Plan): Promise<readonly Result[]> {
-  const failed: Result[] = [];
-  /** Returns what comes of the hosts that succeed, and notes the others. */
-  async function step<In extends Host | ProbedHost, Out>(
+export async function bringUp(plan: Plan): Promise<readonly HostResult[]> {
+  const failed: HostResult[] = [];
+  /** Runs one step on all hosts. Returns the successful results, and records the failures. */
+  async function runStep<In extends Host | ProbedHost, Out>(
     title: string,
     list: readonly In[],
     work: (each: In) => Promise<Out>,
   ): Promise<readonly Out[]> {
-    const results = await forAll(title, list, async (each) => {
+    const results = await mapWithProgress(title, list, async (each) => {
       try {
         return [await work(each)];
       } catch (error) {
@@ -65,64 +72,76 @@ export async function bringUp(plan: Plan): Promise<readonly Result[]> {
     return results.flat();
   }
 
-  const probed = await step('probing hosts', plan.hosts, (host) => probeHost(host, plan.shell));
+  const probed = await runStep('probing hosts', plan.hosts, (host) => probeHost(host, plan.shell));
   const pack = createPacker();
-  const ready = await step('installing dsh', probed, (each) => install(each, plan, pack));
-  if (plan.cluster === '' && failed.length > 0 && ready.every(({ host }) => host.isHere)) {
+  const ready = await runStep('installing dsh', probed, (each) => installOnHost(each, plan, pack));
+  if (plan.cluster === '' && failed.length > 0 && ready.every(({ host }) => host.isLocal)) {
     const text = 'unchanged: no other host is ready';
     return [...ready.map(({ host }) => ({ name: host.name, isDone: true, text })), ...failed];
   }
-  const cluster = addNodes(plan.cluster, ready.map(toNode));
-  const started = await step('starting dshd', ready, (each) => start(each, plan, cluster));
+  const cluster = addNodes(plan.cluster, ready.map(toClusterEntry));
+  const started = await runStep('starting dshd', ready, (each) => startOnHost(each, plan, cluster));
   return [...started, ...failed];
 }
 
 type Packer = (probed: ProbedHost) => Promise<Uint8Array>;
 
-/** Packs once for all hosts that lack the same. */
+/**
+ * Returns a function that packs the installation archive for a host. Each distinct archive is built
+ * only once, and is reused for all hosts that need it.
+ */
 function createPacker(): Packer {
   const packed = new Map<string, Promise<Uint8Array>>();
-  return ({ machine, nodePath }) => {
-    const withRuntime = nodePath === undefined;
-    const key = `${machine} ${withRuntime}`;
-    const bytes = packed.get(key) ?? packFor(machine, withRuntime);
+  return ({ architecture, nodejsPath }) => {
+    const withNodejs = nodejsPath === undefined;
+    const key = `${architecture} ${withNodejs}`;
+    const bytes = packed.get(key) ?? packInstallation(architecture, withNodejs);
     packed.set(key, bytes);
     return bytes;
   };
 }
 
-async function install(probed: ProbedHost, plan: Plan, pack: Packer): Promise<ProbedHost> {
-  const { host, prefix, isInstalled, nodePath = '' } = probed;
+async function installOnHost(probed: ProbedHost, plan: Plan, pack: Packer): Promise<ProbedHost> {
+  const { host, prefix, isInstalled, nodejsPath = '' } = probed;
   if (plan.isDryRun || isInstalled) return probed;
-  // In one line, because the login shell may be tcsh, which knows no others between quotes.
+  // Use a single line, because the login shell may be tcsh, which rejects newlines in quotes.
   const script = [
-    `set -e; umask 077; part=$(mktemp -d); trap 'rm -rf "$part"' EXIT`,
-    `said=$(tar -xzf - -C "$part" 2>&1) || { echo "$said" | head -n 1 >&2; exit 1; }`,
-    OPEN_OWN_FUNCTION,
-    `[ "$(id -u)" -eq 0 ] || open_own temporary create`,
-    `PREFIX=${quoteForShell(prefix)} DSH_NODEJS=${quoteForShell(nodePath)} sh "$part/packaging/install"`,
+    `set -e; umask 077; stage=$(mktemp -d); trap 'rm -rf "$stage"' EXIT`,
+    `errors=$(tar -xzf - -C "$stage" 2>&1) || { echo "$errors" | head -n 1 >&2; exit 1; }`,
+    PRIVATE_DIRECTORY_FUNCTION,
+    `[ "$(id -u)" -eq 0 ] || find_private_directory temporary create`,
+    `PREFIX=${quoteForShell(prefix)} DSH_NODEJS=${quoteForShell(nodejsPath)} sh "$stage/packaging/install"`,
   ].join('; ');
-  expectSuccess(await runOn(host, plan.shell, script, await pack(probed)));
+  expectSuccess(await runOnHost(host, plan.shell, script, await pack(probed)));
   return probed;
 }
 
-/** The other hosts get the address at which ssh reached them, and this host the one that ssh came from. */
-function toNode({ host, connection }: ProbedHost, _: number, all: readonly ProbedHost[]): NewNode {
-  const { name, destination, isHere } = host;
-  const ends = all.map((each) => each.connection.split(' '));
-  const ours = ends.find((words) => words.length === 4)?.[0];
-  return { name, destination, address: isHere ? ours : connection.split(' ')[2] };
+/**
+ * Returns a host's cluster file entry. A remote host gets the address at which ssh reached it. The
+ * local host gets the address from which one of those ssh connections came.
+ */
+function toClusterEntry(
+  { host, sshConnection }: ProbedHost,
+  _index: number,
+  all: readonly ProbedHost[],
+): NewNode {
+  const { name, destination, isLocal } = host;
+  const endpoints = all.map((each) => each.sshConnection.split(' '));
+  const localAddress = endpoints.find((fields) => fields.length === 4)?.[0];
+  return { name, destination, address: isLocal ? localAddress : sshConnection.split(' ')[2] };
 }
 
-async function start(probed: ProbedHost, plan: Plan, cluster: string): Promise<Result> {
+async function startOnHost(probed: ProbedHost, plan: Plan, cluster: string): Promise<HostResult> {
   const { host, prefix, isInstalled } = probed;
   const { name } = host;
   if (plan.isDryRun) {
-    const what = isInstalled ? 'would start dshd' : `would install dsh in ${prefix} and start dshd`;
-    return { name, isDone: true, text: what };
+    const action = isInstalled
+      ? 'would start dshd'
+      : `would install dsh in ${prefix} and start dshd`;
+    return { name, isDone: true, text: action };
   }
-  const settings = { name, prefix, cluster, key: plan.key, port: ownPort() };
-  const done = await startDaemon(host, plan.shell, settings);
-  const how = isInstalled ? 'has dsh in' : 'got dsh in';
-  return { name, isDone: true, text: `${how} ${prefix}; ${done}` };
+  const settings = { name, prefix, cluster, key: plan.key, port: singleUserClusterPort() };
+  const summary = await startDaemon(host, plan.shell, settings);
+  const installation = isInstalled ? 'found dsh in' : 'installed dsh in';
+  return { name, isDone: true, text: `${installation} ${prefix}; ${summary}` };
 }

@@ -4,12 +4,20 @@ import { getRequestListener, RequestError } from '@hono/node-server';
 import { Hono } from 'hono';
 import { HTTPException } from 'hono/http-exception';
 import { describeError, type Log } from '../log.ts';
-import { createPage } from './static-files.ts';
+import { createStaticRoutes } from './static-files.ts';
 import { errorResponse } from './responses.ts';
-import { createRoutes, type Sources } from './routes.ts';
+import { createRoutes, type RouteSources } from './routes.ts';
 
-/** Returns the application as a listener for `node:http`. Throws if a file of the page is unreadable. */
-export function createListener(sources: Sources, pageDirectory: string, log: Log): RequestListener {
+/**
+ * Returns the application as a request listener for `node:http`.
+ *
+ * @throws If a file of the web page is unreadable.
+ */
+export function createListener(
+  sources: RouteSources,
+  pageDirectory: string,
+  log: Log,
+): RequestListener {
   function handleError(error: unknown): Response {
     if (error instanceof HTTPException) return errorResponse(error.status, error.message);
     if (error instanceof RequestError) return errorResponse(400, error.message);
@@ -19,7 +27,7 @@ export function createListener(sources: Sources, pageDirectory: string, log: Log
 
   const app = new Hono()
     .route('/', createRoutes(sources))
-    .route('/', createPage(pageDirectory))
+    .route('/', createStaticRoutes(pageDirectory))
     .notFound(() => errorResponse(404, 'no such path; try /, /metrics or /api/v1/nodes'))
     .onError(handleError);
   const listener = getRequestListener(app.fetch, { errorHandler: handleError });

@@ -1,47 +1,52 @@
 /**
- * Decides which requests to answer. The port listens on loopback only, so requests come from this
- * host. But a browser on this host also sends requests for the pages that it shows:
+ * Decides which HTTP requests to accept. The server listens on loopback only, so every request is
+ * local. However, a local browser also sends requests on behalf of the pages that it displays:
  *
- * - A site may let its own name resolve to 127.0.0.1 (DNS rebinding). Its page then counts as of
- *   the same origin. The Host header reveals this, so only loopback names and addresses are accepted.
- * - A page of another site may load data from here, though it cannot read it. That costs work and
- *   streams, so the daemon refuses it if the browser reports it. Following a link is harmless.
+ * - A site can make its own name resolve to 127.0.0.1 (DNS rebinding), so that its page counts as
+ *   same-origin. The Host header reveals this, so only loopback names and addresses are accepted.
+ * - A cross-site page can request data, although it cannot read the response. That wastes CPU time
+ *   and event streams, so requests that the browser marks as cross-site are rejected. Following a
+ *   link is harmless.
  *
- * HTTP requests cannot change anything; only the administrator's Unix socket can.
+ * HTTP requests cannot change any state; that requires one of the daemon's Unix sockets.
  */
 import type { IncomingMessage } from 'node:http';
 import { isLoopback } from '../address-resolver.ts';
 
-export interface Refusal {
+/** The error response to a rejected request. */
+export interface Rejection {
   readonly status: number;
-  /** One line: what is wrong, and what was expected. */
+  /** A one-line message that says what is wrong and what was expected. */
   readonly error: string;
   readonly headers?: Readonly<Record<string, string>>;
 }
 
-/** Returns why the request must be refused, or undefined if it may be answered. */
-export function findRefusal(request: IncomingMessage): Refusal | undefined {
+/** Returns why the request must be rejected, or undefined if it is acceptable. */
+export function checkRequest(request: IncomingMessage): Rejection | undefined {
   const { method, headers, url = '/' } = request;
-  // With several Host headers, a proxy may use a different one than Node.js.
-  const [host = '', ...more] = request.headersDistinct['host'] ?? [];
-  if (more.length > 0 || !isLoopbackHost(host)) {
-    const error = `host '${host}': expected localhost or a loopback address, as in an ssh -L`;
+  // If there are several Host headers, a proxy and Node.js might each use a different one.
+  const [host = '', ...extraHosts] = request.headersDistinct['host'] ?? [];
+  if (extraHosts.length > 0 || !isLoopbackHost(host)) {
+    const error = `host '${host}': expected localhost or a loopback address, as with ssh -L`;
     return { status: 421, error };
   }
   if (headers['sec-fetch-site'] === 'cross-site' && headers['sec-fetch-mode'] !== 'navigate') {
-    const error = 'the request came from a page of another site: expected this page, or a program';
+    const error = 'cross-site request: expected a request from the dsh web page or from a program';
     return { status: 403, error };
   }
   if (method !== 'GET' && method !== 'HEAD') {
     const error = `method ${method}: expected GET or HEAD; to change something, use dshctl`;
     return { status: 405, error, headers: { Allow: 'GET, HEAD' } };
   }
-  // An absolute URL names a host of its own, which would bypass the check above.
+  // An absolute URL names its own host, which would bypass the Host check.
   if (!url.startsWith('/')) return { status: 404, error: `target '${url}': expected a path` };
   return undefined;
 }
 
-/** `host` as in the header, with or without a port. Any port is fine, since a tunnel has its own. */
+/**
+ * Returns whether a Host header names localhost or a loopback address. Any port is accepted,
+ * because a forwarded port may differ from the daemon's.
+ */
 export function isLoopbackHost(host: string): boolean {
   const [, name] = /^(\[[^\]]*\]|[^:]*)(?::\d{1,5})?$/.exec(host.toLowerCase()) ?? [];
   if (name === undefined) return false;
@@ -49,8 +54,8 @@ export function isLoopbackHost(host: string): boolean {
 }
 
 /**
- * Sent with every response. The page may load only what this daemon serves, and other sites may not
- * embed it. There is no CORS header, so other sites cannot read the responses.
+ * Headers sent with every response. The page may load only what this daemon serves, and other sites
+ * may not embed it. There is no CORS header, so other sites cannot read the responses.
  */
 export const securityHeaders = {
   'Content-Security-Policy':
@@ -59,6 +64,6 @@ export const securityHeaders = {
   'Referrer-Policy': 'no-referrer',
   'Cross-Origin-Resource-Policy': 'same-origin',
   'Cross-Origin-Opener-Policy': 'same-origin',
-  // The files of the page override this.
+  // The static files of the web page override this.
   'Cache-Control': 'no-store',
 } as const;

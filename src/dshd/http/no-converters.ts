@@ -1,6 +1,7 @@
 /**
- * Replaces the JSON Schema converters of hono-openapi in the bundle (rolldown.config.mjs). Only the
- * generator of docs/reference/openapi.json needs them, and they import zod and other optional libraries.
+ * A stub that replaces the JSON Schema converters of hono-openapi in the bundle
+ * (rolldown.config.mjs). The converters import zod and other optional libraries, and only the
+ * generator of docs/reference/openapi.json needs them.
  */
 function unavailable(): never {
   throw new Error('the JSON Schema converters are not bundled');

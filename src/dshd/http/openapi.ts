@@ -1,11 +1,11 @@
 /**
- * Describes the routes for hono-openapi. test/unit/dshd/http/openapi.test.ts generates docs/reference/openapi.json
- * from these descriptions; the daemon does not serve the document.
+ * Describes the HTTP routes for hono-openapi. test/unit/dshd/http/openapi.test.ts generates
+ * docs/reference/openapi.json from these descriptions; the daemon does not serve the document.
  */
 import type { MiddlewareHandler } from 'hono';
 import { describeRoute, type GenerateSpecOptions, resolver } from 'hono-openapi';
 import type * as v from 'valibot';
-import { refusedAnswerSchema } from '../../core/wire/web-api.ts';
+import { errorResponseSchema } from '../../core/wire/web-api.ts';
 
 interface Operation {
   readonly operationId: string;
@@ -13,20 +13,26 @@ interface Operation {
   readonly description?: string;
   /** The body of a successful response. */
   readonly schema: v.GenericSchema;
-  /** Its media type; JSON by default. */
-  readonly type?: string;
+  /** The media type of that body. Default: JSON. */
+  readonly mediaType?: string;
   /** The meaning of each error status that is specific to the route. */
   readonly errors?: Readonly<Record<number, string>>;
 }
 
-export function describe({ schema, type, errors, ...operation }: Operation): MiddlewareHandler {
+/** Returns middleware that attaches an OpenAPI description to a route. */
+export function describeOperation({
+  schema,
+  mediaType,
+  errors,
+  ...operation
+}: Operation): MiddlewareHandler {
   const failures = Object.entries(errors ?? {}).map(
-    ([status, meaning]) => [status, describeBody(meaning, refusedAnswerSchema)] as const,
+    ([status, meaning]) => [status, describeBody(meaning, errorResponseSchema)] as const,
   );
   return describeRoute({
     ...operation,
     responses: {
-      200: describeBody('Success.', schema, type),
+      200: describeBody('Success.', schema, mediaType),
       ...Object.fromEntries(failures),
       default: { $ref: '#/components/responses/Refused' },
     },
@@ -37,12 +43,13 @@ function describeBody(description: string, schema: v.GenericSchema, type = 'appl
   return { description, content: { [type]: { schema: resolver(schema) } } };
 }
 
+/** The parts of the OpenAPI document that are common to all routes. */
 export const documentation: GenerateSpecOptions['documentation'] = {
   info: {
     title: 'dshd',
     summary: 'The read-only API of the dsh daemon.',
     description:
-      'Served only on loopback. The Host header must be localhost or a loopback address. See docs/reference/http.md.',
+      'Served only on loopback. The Host header must be localhost or a loopback address.',
     version: '1',
     license: { name: 'GPL-2.0-or-later', identifier: 'GPL-2.0-or-later' },
   },
@@ -50,9 +57,9 @@ export const documentation: GenerateSpecOptions['documentation'] = {
   components: {
     responses: {
       Refused: describeBody(
-        '403: a page of another site sent the request. 405: the method is not GET or HEAD. ' +
+        '403: the request is cross-site. 405: the method is not GET or HEAD. ' +
           '421: the Host header names another host. 503: the daemon is stopping, or needs a restart.',
-        refusedAnswerSchema,
+        errorResponseSchema,
       ),
     },
   },

@@ -1,4 +1,4 @@
-/** The routes of the API and of monitoring, each with its description, validation and handler. */
+/** Defines the API and monitoring routes, each with its description, validation and handler. */
 import type { HttpBindings } from '@hono/node-server';
 import { Hono } from 'hono';
 import { validator } from 'hono-openapi';
@@ -7,23 +7,25 @@ import * as v from 'valibot';
 import * as api from '../../core/wire/web-api.ts';
 import type { Engine } from '../engine.ts';
 import { createEventStreams, type EventStreams } from './events.ts';
-import { METRICS_TYPE, renderMetrics } from './metrics.ts';
-import { describe } from './openapi.ts';
+import { METRICS_CONTENT_TYPE, renderMetrics } from './metrics.ts';
+import { describeOperation } from './openapi.ts';
 import { errorResponse, jsonResponse, textResponse } from './responses.ts';
 
-/** Where the routes get their data. */
-export interface Sources {
+/** The data sources of the routes. */
+export interface RouteSources {
+  /** The local node's name. */
   readonly self: string;
   readonly version: string;
-  readonly engine: Pick<Engine, 'ask' | 'tellHistory'>;
+  readonly engine: Pick<Engine, 'request' | 'getHistory'>;
 }
 
 type Routes = Hono<{ Bindings: HttpBindings }>;
 
-export function createRoutes(sources: Sources): Routes {
+/** Returns the routes for /api/v1, /metrics and /healthz. */
+export function createRoutes(sources: RouteSources): Routes {
   const routes: Routes = new Hono();
-  const streams = createEventStreams(() => readNews(sources));
-  addStateRoutes(routes, sources);
+  const streams = createEventStreams(() => readSnapshot(sources));
+  addClusterStateRoutes(routes, sources);
   addExplainRoute(routes, sources);
   addHistoryRoute(routes, sources);
   addEventsRoute(routes, streams);
@@ -32,36 +34,40 @@ export function createRoutes(sources: Sources): Routes {
 }
 
 /** Returns all nodes and jobs, or undefined if the daemon is stopping. */
-function readNews({ engine, self }: Sources): api.NewsAnswer | undefined {
-  const [nodes, jobs] = [engine.ask({ op: 'nodes' }), engine.ask({ op: 'jobs' })];
+function readSnapshot({ engine, self }: RouteSources): api.ClusterUpdate | undefined {
+  const [nodes, jobs] = [engine.request({ op: 'nodes' }), engine.request({ op: 'jobs' })];
   if (nodes.op !== 'nodes' || jobs.op !== 'jobs') return undefined;
   return { self, nodes: nodes.nodes, jobs: jobs.jobs };
 }
 
-function addStateRoutes(routes: Routes, { engine, self }: Sources): void {
+function addClusterStateRoutes(routes: Routes, { engine, self }: RouteSources): void {
   routes.get(
     '/api/v1/nodes',
-    describe({ operationId: 'getNodes', summary: 'All nodes', schema: api.nodesAnswerSchema }),
-    () => jsonResponse({ self, nodes: query(engine, 'nodes').nodes } satisfies api.NodesAnswer),
+    describeOperation({
+      operationId: 'getNodes',
+      summary: 'All nodes',
+      schema: api.nodesResponseSchema,
+    }),
+    () => jsonResponse({ self, nodes: query(engine, 'nodes').nodes } satisfies api.NodesResponse),
   );
   routes.get(
     '/api/v1/jobs',
-    describe({
+    describeOperation({
       operationId: 'getJobs',
       summary: 'Running and recent jobs that this daemon placed',
-      schema: api.jobsAnswerSchema,
+      schema: api.jobsResponseSchema,
     }),
-    () => jsonResponse({ jobs: query(engine, 'jobs').jobs } satisfies api.JobsAnswer),
+    () => jsonResponse({ jobs: query(engine, 'jobs').jobs } satisfies api.JobsResponse),
   );
   routes.get(
     '/api/v1/counters',
-    describe({
+    describeOperation({
       operationId: 'getCounters',
       summary: 'Packets and placements since the daemon started',
-      schema: api.countersAnswerSchema,
+      schema: api.countersResponseSchema,
     }),
     () =>
-      jsonResponse({ counters: query(engine, 'counters').counters } satisfies api.CountersAnswer),
+      jsonResponse({ counters: query(engine, 'counters').counters } satisfies api.CountersResponse),
   );
 }
 
@@ -76,21 +82,21 @@ const explainParameters = v.object({
   ),
 });
 
-function addExplainRoute(routes: Routes, { engine }: Sources): void {
+function addExplainRoute(routes: Routes, { engine }: RouteSources): void {
   routes.get(
     '/api/v1/explain/:job',
-    describe({
+    describeOperation({
       operationId: 'explainJob',
-      summary: 'How the node of a job was chosen',
-      schema: api.explainAnswerSchema,
-      errors: { 400: 'The job is not a number.', 404: 'The job is unknown or too old.' },
+      summary: 'The placement decision for a job',
+      schema: api.explainResponseSchema,
+      errors: { 400: 'The job ID is not a number.', 404: 'The job is unknown or too old.' },
     }),
-    validator('param', explainParameters, rejectInvalid),
+    validator('param', explainParameters, throwIfInvalid),
     (c) => {
-      const reply = engine.ask({ op: 'explain', job: c.req.valid('param').job });
+      const reply = engine.request({ op: 'explain', job: c.req.valid('param').job });
       if (reply.op === 'refused') return errorResponse(404, reply.reason);
-      if (reply.op !== 'explained') throw stopping();
-      return jsonResponse({ decision: reply.decision } satisfies api.ExplainAnswer);
+      if (reply.op !== 'explained') throw shuttingDownError();
+      return jsonResponse({ decision: reply.decision } satisfies api.ExplainResponse);
     },
   );
 }
@@ -107,19 +113,19 @@ const historyQuery = v.strictObject(
   ({ input }) => `parameter '${String(input)}': expected node=NAME, or none`,
 );
 
-function addHistoryRoute(routes: Routes, { engine }: Sources): void {
+function addHistoryRoute(routes: Routes, { engine }: RouteSources): void {
   routes.get(
     '/api/v1/history',
-    describe({
+    describeOperation({
       operationId: 'getHistory',
-      summary: 'Load and memory of the last hour',
-      schema: api.historyAnswerSchema,
+      summary: 'Load and memory over the last hour',
+      schema: api.historyResponseSchema,
       errors: { 400: 'A parameter is unknown or repeated.', 404: 'There is no such node.' },
     }),
-    validator('query', historyQuery, rejectInvalid),
+    validator('query', historyQuery, throwIfInvalid),
     (c) => {
       const { node } = c.req.valid('query');
-      const history = engine.tellHistory(node);
+      const history = engine.getHistory(node);
       if (history) return jsonResponse(history);
       return errorResponse(404, `node '${node}': not in the cluster file of this daemon`);
     },
@@ -129,15 +135,15 @@ function addHistoryRoute(routes: Routes, { engine }: Sources): void {
 function addEventsRoute(routes: Routes, streams: EventStreams): void {
   routes.get(
     '/api/v1/events',
-    describe({
+    describeOperation({
       operationId: 'getEvents',
       summary: 'Server-sent events: a snapshot, then changes',
-      description: 'The events are named snapshot and change. The data of each is a NewsAnswer.',
-      schema: api.newsAnswerSchema,
-      type: 'text/event-stream',
+      description: 'The events are named snapshot and change. The data of each is a ClusterUpdate.',
+      schema: api.clusterUpdateSchema,
+      mediaType: 'text/event-stream',
       errors: { 503: 'Too many streams are open.' },
     }),
-    // Hono passes HEAD to the handler of GET and discards the body, which would leak the stream.
+    // Hono passes HEAD to the GET handler and discards the body, which would leak the stream.
     (c) =>
       c.req.method === 'HEAD'
         ? errorResponse(405, 'method HEAD: expected GET for an event stream', { Allow: 'GET' })
@@ -145,38 +151,50 @@ function addEventsRoute(routes: Routes, streams: EventStreams): void {
   );
 }
 
-function addMonitoringRoutes(routes: Routes, sources: Sources, streams: EventStreams): void {
+function addMonitoringRoutes(routes: Routes, sources: RouteSources, streams: EventStreams): void {
   const { engine, self, version } = sources;
-  const text = { schema: v.string(), type: 'text/plain' };
+  const plainTextBody = { schema: v.string(), mediaType: 'text/plain' };
   routes.get(
     '/metrics',
-    describe({ operationId: 'getMetrics', summary: 'Metrics for Prometheus', ...text }),
+    describeOperation({
+      operationId: 'getMetrics',
+      summary: 'Metrics for Prometheus',
+      ...plainTextBody,
+    }),
     async () => {
       const { nodes } = query(engine, 'nodes');
       const { counters } = query(engine, 'counters');
-      const figures = { self, version, nodes, counters, streams: streams.count() };
-      return textResponse(await renderMetrics(figures), METRICS_TYPE);
+      const input = { self, version, nodes, counters, streams: streams.count() };
+      return textResponse(await renderMetrics(input), METRICS_CONTENT_TYPE);
     },
   );
   routes.get(
     '/healthz',
-    describe({ operationId: 'getHealth', summary: 'Whether the daemon responds', ...text }),
+    describeOperation({
+      operationId: 'getHealth',
+      summary: 'Whether the daemon responds',
+      ...plainTextBody,
+    }),
     () => textResponse('ok\n', 'text/plain; charset=utf-8'),
   );
 }
 
-type Reply<Op> = Extract<ReturnType<Engine['ask']>, { op: Op }>;
+type Reply<Op> = Extract<ReturnType<Engine['request']>, { op: Op }>;
 
-function query<Op extends 'nodes' | 'jobs' | 'counters'>(engine: Sources['engine'], op: Op) {
-  const reply = engine.ask({ op });
-  if (reply.op !== op) throw stopping();
+function query<Op extends 'nodes' | 'jobs' | 'counters'>(engine: RouteSources['engine'], op: Op) {
+  const reply = engine.request({ op });
+  if (reply.op !== op) throw shuttingDownError();
   return reply as Reply<Op>;
 }
 
-function stopping(): HTTPException {
+function shuttingDownError(): HTTPException {
   return new HTTPException(503, { message: 'dshd is shutting down' });
 }
 
-function rejectInvalid(result: { success: boolean; error?: readonly { message: string }[] }): void {
+/** Throws a 400 error with the first validation message, if validation has failed. */
+function throwIfInvalid(result: {
+  success: boolean;
+  error?: readonly { message: string }[];
+}): void {
   if (result.error) throw new HTTPException(400, { message: result.error[0]!.message });
 }

@@ -1,6 +1,6 @@
 /**
- * Serves the built web page from memory. Each file has its own route, so no request path reaches the
- * file system.
+ * Serves the built web page from memory. Each file has its own route, so no request path ever
+ * reaches the filesystem.
  */
 import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
@@ -10,22 +10,26 @@ import { etag } from 'hono/etag';
 import { getMimeType } from 'hono/utils/mime';
 import { errorResponse } from './responses.ts';
 
-/** @param directory contains each file, and a compressed copy with the suffix `.gz`. */
-export function createPage(directory: string): Hono {
+/**
+ * Loads the files of the web page and returns their routes.
+ *
+ * @param directory Contains each file, and a compressed copy with the suffix `.gz`.
+ */
+export function createStaticRoutes(directory: string): Hono {
   const page = new Hono();
   if (!existsSync(join(directory, 'index.html'))) {
     return page.get('/', () => errorResponse(404, 'the web page is not built; run npm run build'));
   }
   for (const name of readdirSync(directory).filter((each) => !each.endsWith('.gz'))) {
     const paths = name === 'index.html' ? ['/', '/index.html'] : [`/${name}`];
-    page.on('GET', paths, etag(), serveFile(join(directory, name)));
+    page.on('GET', paths, etag(), createFileHandler(join(directory, name)));
   }
   return page;
 }
 
-function serveFile(path: string): Handler {
-  const plain = readVariant(path);
-  const compressed = readVariant(`${path}.gz`);
+function createFileHandler(path: string): Handler {
+  const plain = readWithEtag(path);
+  const compressed = readWithEtag(`${path}.gz`);
   return (c) => {
     const acceptsGzip = /\bgzip\b(?!;\s*q=0(\.0*)?(,|$))/.test(
       c.req.header('Accept-Encoding') ?? '',
@@ -43,7 +47,7 @@ function serveFile(path: string): Handler {
   };
 }
 
-function readVariant(path: string): { bytes: Uint8Array<ArrayBuffer>; tag: string } {
+function readWithEtag(path: string): { bytes: Uint8Array<ArrayBuffer>; tag: string } {
   const bytes = new Uint8Array(readFileSync(path));
   return { bytes, tag: `"${createHash('sha256').update(bytes).digest('base64url').slice(0, 22)}"` };
 }

@@ -1,23 +1,26 @@
-/** sacct: all jobs, also those that have ended. It lists no steps. */
-import { describeRuns, type Facts, selectRuns } from '../job-listing.ts';
-import { type OptionLists, readOptions } from '../options.ts';
-import { readCurrent } from '../scheduler-requests.ts';
-import { parseMoment } from '../value-formats.ts';
+/**
+ * Implements sacct, which lists jobs, including finished ones. It prints one line per _run_, which
+ * is an ordinary job or one index of a job array. It does not list steps.
+ */
+import { describeRuns, type RunFields, selectRuns } from '../job-listing.ts';
+import { type OptionTable, parseOptions } from '../options.ts';
+import { readCurrentSpool } from '../scheduler-requests.ts';
+import { parseTimestamp } from '../value-formats.ts';
 
-const options: OptionLists = {
-  known: `j|jobs= u|user= name= r|partition= s|states= N|nodelist= S|starttime= E|endtime= o|format= b|brief
+const optionTable: OptionTable = {
+  supported: `j|jobs= u|user= name= r|partition= s|states= N|nodelist= S|starttime= E|endtime= o|format= b|brief
     n|noheader p|parsable P|parsable2 delimiter=`,
   ignored:
     'X|allocations a|allusers A|accounts= M|clusters= L|allclusters D|duplicates array noconvert',
   example: ['Show how job 12 exited', 'sacct -j 12 -o JobID,State,ExitCode'],
 };
 
-/** With a negative width, it is aligned to the left. */
-type Column = readonly [title: string, width: number, key: keyof Facts];
+/** An output column. A negative width aligns it to the left. */
+type Column = readonly [title: string, width: number, key: keyof RunFields];
 
-const fields: readonly Column[] = [
+const availableColumns: readonly Column[] = [
   ['JobID', -12, 'id'],
-  ['JobIDRaw', -12, 'number'],
+  ['JobIDRaw', -12, 'rawId'],
   ['JobName', 10, 'name'],
   ['User', 9, 'user'],
   ['Partition', 10, 'partition'],
@@ -26,7 +29,7 @@ const fields: readonly Column[] = [
   ['Reason', 22, 'reason'],
   ['ExitCode', 8, 'exitCode'],
   ['NodeList', 15, 'node'],
-  ['NNodes', 8, 'nodes'],
+  ['NNodes', 8, 'nodeCount'],
   ['NTasks', 8, 'tasks'],
   ['NCPUS', 10, 'cpus'],
   ['AllocCPUS', 10, 'cpus'],
@@ -38,51 +41,56 @@ const fields: readonly Column[] = [
   ['Start', 19, 'start'],
   ['End', 19, 'end'],
   ['Elapsed', 10, 'elapsed'],
-  ['ElapsedRaw', 10, 'seconds'],
+  ['ElapsedRaw', 10, 'elapsedSeconds'],
   ['CPUTime', 10, 'cpuTime'],
-  ['Timelimit', 10, 'limit'],
+  ['Timelimit', 10, 'timeLimit'],
   ['WorkDir', 20, 'directory'],
   ...['Account', 'QOS', 'TotalCPU', 'MaxRSS', 'AveRSS', 'MaxVMSize'].map(
-    (title): Column => [title, 10, 'none'],
+    (title): Column => [title, 10, 'emptyPlaceholder'],
   ),
 ];
 
-export async function sacct(words: readonly string[]): Promise<readonly string[]> {
-  const given = readOptions('sacct', options, words);
-  const usual = given.has('brief')
+/** Runs sacct and returns the lines to print. */
+export async function sacct(args: readonly string[]): Promise<readonly string[]> {
+  const options = parseOptions('sacct', optionTable, args);
+  const defaultFormat = options.has('brief')
     ? 'JobID,State,ExitCode'
     : process.env['SACCT_FORMAT'] || 'JobID,JobName,Partition,Account,AllocCPUS,State,ExitCode';
-  const columns = (given.has('format') ? given.list('format') : usual.split(',')).map(readColumn);
-  const moment = (name: string): number | undefined =>
-    given.read(name, parseMoment, 'a time such as now-2days or 2027-01-20');
-  const ids = [...given.list('jobs'), ...given.rest].map((id) => id.replace(/\.\w+$/, ''));
-  const fromMs = moment('starttime') ?? (ids.length > 0 ? 0 : parseMoment('today')!);
-  const toMs = moment('endtime') ?? Infinity;
-  const queue = await readCurrent();
-  const runs = selectRuns(queue, ids, given).filter(
-    ({ job, run }) => job.submittedMs <= toMs && (run.endedMs ?? Infinity) >= fromMs,
+  const columns = (options.has('format') ? options.list('format') : defaultFormat.split(',')).map(
+    parseColumn,
   );
-  const rows = describeRuns(runs, queue).map((facts) =>
-    columns.map(([, , key]) => facts[key] || (key === 'node' ? 'None assigned' : '')),
+  const readTimeOption = (name: string): number | undefined =>
+    options.read(name, parseTimestamp, 'a time such as now-2days or 2027-01-20');
+  const ids = [...options.list('jobs'), ...options.operands].map((id) => id.replace(/\.\w+$/, ''));
+  const fromMs = readTimeOption('starttime') ?? (ids.length > 0 ? 0 : parseTimestamp('today')!);
+  const toMs = readTimeOption('endtime') ?? Infinity;
+  const contents = await readCurrentSpool();
+  const runs = selectRuns(contents, ids, options).filter(
+    ({ job, run }) => job.submittedMs <= toMs && (run.finishedMs ?? Infinity) >= fromMs,
   );
-  const head = given.has('noheader') ? [] : [columns.map(([title]) => title)];
-  if (given.has('parsable') || given.has('parsable2')) {
-    const bar = given.get('delimiter') ?? '|';
-    return [...head, ...rows].map((row) => row.join(bar) + (given.has('parsable2') ? '' : bar));
+  const rows = describeRuns(runs, contents).map((row) =>
+    columns.map(([, , key]) => row[key] || (key === 'node' ? 'None assigned' : '')),
+  );
+  const header = options.has('noheader') ? [] : [columns.map(([title]) => title)];
+  if (options.has('parsable') || options.has('parsable2')) {
+    const delimiter = options.get('delimiter') ?? '|';
+    return [...header, ...rows].map(
+      (row) => row.join(delimiter) + (options.has('parsable2') ? '' : delimiter),
+    );
   }
-  const rule = head.map(() => columns.map(([, width]) => '-'.repeat(Math.abs(width))));
-  return [...head, ...rule, ...rows].map((row) =>
-    row.map((text, at) => `${align(text, columns[at]![1])} `).join(''),
+  const underline = header.map(() => columns.map(([, width]) => '-'.repeat(Math.abs(width))));
+  return [...header, ...underline, ...rows].map((row) =>
+    row.map((text, index) => `${align(text, columns[index]![1])} `).join(''),
   );
 }
 
-/** `JobName%30`. The beginning of a name is enough. */
-function readColumn(word: string): Column {
-  const [name = '', width] = word.trim().toLowerCase().split('%');
-  const field = fields.find(([title]) => title.toLowerCase().startsWith(name));
-  if (field) return [field[0], Number(width) || field[1], field[2]];
+/** Parses a column such as `JobName%30`. A prefix of the name suffices. */
+function parseColumn(specifier: string): Column {
+  const [name = '', width] = specifier.trim().toLowerCase().split('%');
+  const column = availableColumns.find(([title]) => title.toLowerCase().startsWith(name));
+  if (column) return [column[0], Number(width) || column[1], column[2]];
   throw new Error(
-    `there is no field ${word}; expected one of ${fields.map(([title]) => title).join(' ')}`,
+    `unknown field ${specifier}; expected one of ${availableColumns.map(([title]) => title).join(' ')}`,
   );
 }
 

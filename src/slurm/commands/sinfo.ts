@@ -1,21 +1,21 @@
-/** sinfo: the nodes, as one partition. */
+/** Implements sinfo, which lists the cluster's nodes as a single partition. */
 import { MEBIBYTE } from '../../core/gpus.ts';
-import type { NodeView } from '../../core/wire/control.ts';
-import { type Field, readFormat } from '../output-format.ts';
-import { type OptionLists, readOptions } from '../options.ts';
+import type { NodeStatus } from '../../core/wire/control.ts';
+import { type Field, createRowFormatter } from '../output-format.ts';
+import { type OptionTable, parseOptions } from '../options.ts';
 import { listNodes } from '../resources.ts';
 import { parseHosts } from '../value-formats.ts';
 
-const options: OptionLists = {
-  known: 'o|format= O|Format= h|noheader N|Node n|nodes= t|states=',
+const optionTable: OptionTable = {
+  supported: 'o|format= O|Format= h|noheader N|Node n|nodes= t|states=',
   ignored: 'p|partition= a|all e|exact l|long M|clusters= local noconvert',
   example: ['List one node per line', 'sinfo -N'],
 };
 
-type Row = ReturnType<typeof describeNode> & ReturnType<typeof sumUp>;
+type Row = ReturnType<typeof describeNode> & ReturnType<typeof summarizeNodes>;
 
 const fields: readonly Field<keyof Row>[] = [
-  ['P', 'partition', 'PARTITION', 'marked'],
+  ['P', 'partition', 'PARTITION', 'partitionWithAsterisk'],
   ['R', 'partitionname', 'PARTITION', 'partition'],
   ['a', 'available', 'AVAIL', 'available'],
   ['l', 'time', 'TIMELIMIT', 'limit'],
@@ -34,49 +34,60 @@ const fields: readonly Field<keyof Row>[] = [
   ['f', 'features', 'AVAIL_FEATURES', 'features'],
 ];
 
-const codes = { idle: 'idle', mixed: 'mix', allocated: 'alloc', drained: 'drain', down: 'down' };
+const stateAbbreviations = {
+  idle: 'idle',
+  mixed: 'mix',
+  allocated: 'alloc',
+  drained: 'drain',
+  down: 'down',
+};
 
-export async function sinfo(words: readonly string[]): Promise<readonly string[]> {
-  const given = readOptions('sinfo', options, words);
-  const names = given.read('nodes', parseHosts, 'nodes such as a,b[1-3]');
-  const states = given.list('states').map((state) => state.toLowerCase());
+/** Runs sinfo and returns the lines to print. */
+export async function sinfo(args: readonly string[]): Promise<readonly string[]> {
+  const options = parseOptions('sinfo', optionTable, args);
+  const names = options.read('nodes', parseHosts, 'nodes such as a,b[1-3]');
+  const states = options.list('states').map((state) => state.toLowerCase());
   const nodes = (await listNodes(process.env))
     .filter(({ name }) => names?.includes(name) ?? true)
     .filter(
-      (node) => states.length === 0 || states.some((state) => stateOf(node).startsWith(state)),
+      (node) => states.length === 0 || states.some((state) => slurmStateOf(node).startsWith(state)),
     )
     .toSorted((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
   const width = Math.max(9, ...nodes.map(({ name }) => name.length));
-  const usual = given.has('Node') ? `%${width}N %.6D %.9P %6t` : '%9P %.5a %.10l %.6D %.6t %N';
-  const format = readFormat(given, usual, fields);
-  // Nodes whose lines would look alike share one.
-  const groups = new Map<string, NodeView[]>();
+  const defaultFormat = options.has('Node')
+    ? `%${width}N %.6D %.9P %6t`
+    : '%9P %.5a %.10l %.6D %.6t %N';
+  const formatRow = createRowFormatter(options, defaultFormat, fields);
+  // Nodes whose lines would be identical share one line.
+  const groups = new Map<string, NodeStatus[]>();
   for (const node of nodes) {
-    const key = given.has('Node') ? node.name : format({ ...describeNode(node), ...sumUp([]) });
+    const key = options.has('Node')
+      ? node.name
+      : formatRow({ ...describeNode(node), ...summarizeNodes([]) });
     if (!groups.get(key)?.push(node)) groups.set(key, [node]);
   }
   const lines = [...groups.values()].map((group) =>
-    format({ ...describeNode(group[0]!), ...sumUp(group) }),
+    formatRow({ ...describeNode(group[0]!), ...summarizeNodes(group) }),
   );
-  return given.has('noheader') ? lines : [format(), ...lines];
+  return options.has('noheader') ? lines : [formatRow(), ...lines];
 }
 
-function stateOf({ state, jobs, cpus }: NodeView): keyof typeof codes {
+function slurmStateOf({ state, jobs, cpus }: NodeStatus): keyof typeof stateAbbreviations {
   if (state === 'draining') return 'drained';
   if (state !== 'ok' && state !== 'low-memory') return 'down';
   return jobs === 0 ? 'idle' : jobs < cpus ? 'mixed' : 'allocated';
 }
 
-function describeNode(node: NodeView) {
+function describeNode(node: NodeStatus) {
   return {
-    marked: 'dsh*',
+    partitionWithAsterisk: 'dsh*',
     partition: 'dsh',
     available: 'up',
     limit: 'infinite',
     features: '(null)',
     name: node.name,
-    state: stateOf(node),
-    code: codes[stateOf(node)],
+    state: slurmStateOf(node),
+    code: stateAbbreviations[slurmStateOf(node)],
     cpus: String(Math.ceil(node.cpus)),
     load: node.load.toFixed(2),
     memory: String(Math.floor(node.totalBytes / MEBIBYTE)),
@@ -86,18 +97,18 @@ function describeNode(node: NodeView) {
   };
 }
 
-function sumUp(nodes: readonly NodeView[]) {
-  let [busy, other, all] = [0, 0, 0];
+function summarizeNodes(nodes: readonly NodeStatus[]) {
+  let [busy, unavailable, total] = [0, 0, 0];
   for (const node of nodes) {
     const cpus = Math.ceil(node.cpus);
-    all += cpus;
-    if (['down', 'drained'].includes(stateOf(node))) other += cpus;
+    total += cpus;
+    if (['down', 'drained'].includes(slurmStateOf(node))) unavailable += cpus;
     else busy += Math.min(cpus, node.jobs);
   }
   const names = nodes.map(({ name }) => name).join(',');
   return {
     count: String(nodes.length),
     names,
-    cpuStates: `${busy}/${all - busy - other}/${other}/${all}`,
+    cpuStates: `${busy}/${total - busy - unavailable}/${unavailable}/${total}`,
   };
 }

@@ -1,93 +1,101 @@
-import type { Row } from '../case.ts';
+/** Conformance cases for command-line arguments. */
+import type { Case } from '../case.ts';
 
-const show = String.raw`exec $dsh printf '<%s>\n'`;
+const printArgs = String.raw`exec $dsh printf '<%s>\n'`;
 
-/** The kernel's MAX_ARG_STRLEN, 32 pages, less the NUL. */
-const WORD_BYTES_MAX = 131_071;
+/** The kernel's MAX_ARG_STRLEN (32 pages), minus the terminating NUL. */
+const ARGUMENT_BYTES_MAX = 131_071;
 
-export const argumentRows: readonly Row[] = [
-  { name: 'no arguments', run: 'exec $dsh hostname' },
-  { name: 'a word', run: `${show} word`, shows: { stdout: '<word>\n' } },
-  { name: 'blanks and tabs', run: `${show} 'two  words' ' ' $'\\t' ' x '` },
-  { name: 'newlines', run: `${show} $'a\\nb' $'\\n' $'x\\n\\n'` },
-  { name: 'carriage returns and control characters', run: `${show} $'a\\rb' $'\\e[1m\\a\\b\\x7f'` },
+/** Cases in which unusual, long or numerous arguments must reach the command unchanged. */
+export const argumentCases: readonly Case[] = [
+  { name: 'runs a command without arguments', run: 'exec $dsh hostname' },
+  { name: 'passes a plain argument', run: `${printArgs} word`, expected: { stdout: '<word>\n' } },
+  { name: 'preserves spaces and tabs', run: `${printArgs} 'two  words' ' ' $'\\t' ' x '` },
+  { name: 'preserves newlines', run: `${printArgs} $'a\\nb' $'\\n' $'x\\n\\n'` },
   {
-    name: 'quotes',
-    run: `${show} \\' '"' "it's" '"a" b' '\`' "'\\''"`,
-    shows: { stdout: "<'>\n<\">\n<it's>\n<\"a\" b>\n<`>\n<'\\''>\n" },
-  },
-  { name: 'backslashes', run: String.raw`${show} '\' '\\' 'a\nb' 'c\' '\0'` },
-  {
-    name: 'what a shell would expand',
-    run: `${show} '$HOME' '*' '~' '{a,b}' '?' '[a-z]' '!!' '$(id)'`,
+    name: 'preserves carriage returns and control characters',
+    run: `${printArgs} $'a\\rb' $'\\e[1m\\a\\b\\x7f'`,
   },
   {
-    name: 'what a shell would act on',
-    run: `${show} ';' '|' '&' '&&' '>x' '<x' '(' ')' '#' '^' '%s'`,
+    name: 'preserves quotes',
+    run: `${printArgs} \\' '"' "it's" '"a" b' '\`' "'\\''"`,
+    expected: { stdout: "<'>\n<\">\n<it's>\n<\"a\" b>\n<`>\n<'\\''>\n" },
   },
-  { name: 'equals signs', run: `${show} A=1 = == =x 'B=two words'` },
+  { name: 'preserves backslashes', run: String.raw`${printArgs} '\' '\\' 'a\nb' 'c\' '\0'` },
   {
-    name: 'empty words',
-    run: `${show} '' a '' '' b ''`,
-    shows: { stdout: '<>\n<a>\n<>\n<>\n<b>\n<>\n' },
+    name: 'does not perform shell expansions',
+    run: `${printArgs} '$HOME' '*' '~' '{a,b}' '?' '[a-z]' '!!' '$(id)'`,
   },
-  { name: 'one empty word alone', run: `${show} ''` },
-  { name: 'leading dashes', run: 'exec $dsh echo - -n -- --help -H h9 --version -x' },
   {
-    name: 'two dashes first',
+    name: 'does not interpret shell operators',
+    run: `${printArgs} ';' '|' '&' '&&' '>x' '<x' '(' ')' '#' '^' '%s'`,
+  },
+  { name: 'preserves equals signs', run: `${printArgs} A=1 = == =x 'B=two words'` },
+  {
+    name: 'preserves empty arguments',
+    run: `${printArgs} '' a '' '' b ''`,
+    expected: { stdout: '<>\n<a>\n<>\n<>\n<b>\n<>\n' },
+  },
+  { name: 'preserves a single empty argument', run: `${printArgs} ''` },
+  {
+    name: 'does not parse arguments with leading dashes',
+    run: 'exec $dsh echo - -n -- --help -H h9 --version -x',
+  },
+  {
+    name: 'preserves a leading double dash',
     run: "exec $dsh printf -- '<%s>' -- -v --",
-    shows: { stdout: '<--><-v><-->' },
+    expected: { stdout: '<--><-v><-->' },
   },
-  { name: 'UTF-8', run: `${show} 'é' '日本語' '👩‍👩‍👧' $'e\\u0301' $'\\ufeff'` },
+  { name: 'preserves UTF-8', run: `${printArgs} 'é' '日本語' '👩‍👩‍👧' $'e\\u0301' $'\\ufeff'` },
   {
-    name: 'invalid UTF-8',
-    run: `${show} $'\\xff' $'a\\x80b' $'\\xc3' $'\\xed\\xa0\\x80' $'\\xf8\\x88'`,
+    name: 'preserves invalid UTF-8',
+    run: `${printArgs} $'\\xff' $'a\\x80b' $'\\xc3' $'\\xed\\xa0\\x80' $'\\xf8\\x88'`,
   },
   {
-    name: 'every byte but NUL in one word',
-    run: `word=$(printf '\\\\x%02x' {1..255}); printf -v word "$word"; ${show} "$word"`,
-    shows: {
+    name: 'preserves every byte except NUL in one argument',
+    run: `word=$(printf '\\\\x%02x' {1..255}); printf -v word "$word"; ${printArgs} "$word"`,
+    expected: {
       stdout: `<${Array.from({ length: 255 }, (_, index) => String.fromCharCode(index + 1)).join('')}>\n`,
     },
   },
   {
-    name: 'the longest word that the kernel takes',
-    run: `printf -v word %${WORD_BYTES_MAX}s; exec $dsh expr length "$word"`,
-    shows: { stdout: `${WORD_BYTES_MAX}\n` },
+    name: 'passes the longest argument that the kernel accepts',
+    run: `printf -v word %${ARGUMENT_BYTES_MAX}s; exec $dsh expr length "$word"`,
+    expected: { stdout: `${ARGUMENT_BYTES_MAX}\n` },
   },
   {
-    name: 'a word longer than the kernel takes',
-    run: `printf -v word %${WORD_BYTES_MAX + 1}s; $dsh echo "$word" 2>&1 | sed 's/.*: //'; echo $PIPESTATUS`,
-    shows: { stdout: 'Argument list too long\n126\n' },
+    name: 'fails with status 126 if an argument exceeds the kernel limit',
+    run: `printf -v word %${ARGUMENT_BYTES_MAX + 1}s; $dsh echo "$word" 2>&1 | sed 's/.*: //'; echo $PIPESTATUS`,
+    expected: { stdout: 'Argument list too long\n126\n' },
   },
   {
-    name: 'a hundred thousand arguments',
+    name: 'passes 100,000 arguments',
     run: "exec $dsh sh -c 'echo $#; eval echo \\${$#}' sh {1..100000}",
-    shows: { stdout: '100000\n100000\n' },
+    expected: { stdout: '100000\n100000\n' },
   },
   {
-    name: 'a hundred thousand arguments that are not UTF-8',
+    name: 'passes 100,000 arguments that are not UTF-8',
     run: "printf -v words '\\xff%d ' {1..100000}; exec $dsh sh -c 'echo $#; printf %s \"$*\" | sha256sum' sh $words",
-    shows: { stdout: /^100000\n/ },
+    expected: { stdout: /^100000\n/ },
   },
   {
-    name: 'more arguments than the usual limit, under a larger stack',
+    name: 'passes more arguments than the default limit if the stack limit is raised',
     run: 'ulimit -s 65536; exec $dsh true {1..300000}',
-    shows: { stdout: '' },
+    expected: { stdout: '' },
   },
   {
-    name: 'more arguments than any limit',
+    name: 'fails with status 126 if the argument list exceeds every limit',
     run: '$dsh true {1..600000} 2>&1 | sed "s/.*: //"; echo $PIPESTATUS',
-    shows: { stdout: 'Argument list too long\n126\n' },
+    expected: { stdout: 'Argument list too long\n126\n' },
   },
   {
-    name: 'too many arguments for what the command starts',
+    name: 'applies the argument limit to children of the command',
     run: `exec $dsh sh -c 'ulimit -s 256; /bin/echo $(seq 100000)'`,
-    shows: { end: 126, stderr: 'sh: 1: /bin/echo: Argument list too long\n' },
+    expected: { exit: 126, stderr: 'sh: 1: /bin/echo: Argument list too long\n' },
   },
   {
-    name: 'the name of the program is its first word',
+    name: 'passes the program name as argv[0]',
     run: "exec $dsh sh -c 'echo $0'",
-    shows: { stdout: 'sh\n' },
+    expected: { stdout: 'sh\n' },
   },
 ];

@@ -1,21 +1,22 @@
-import type { Row } from '../case.ts';
+/** Conformance cases for inherited process attributes. */
+import type { Case } from '../case.ts';
 
-const umaskRows: readonly Row[] = ['000', '022', '027', '077'].map((mask) => ({
-  name: `umask ${mask}`,
-  run: `umask ${mask}; exec $dsh sh -c 'umask; >file; mkdir folder; ln -s file link'`,
-  shows: { stdout: `0${mask}\n` },
+const umaskCases: readonly Case[] = ['000', '022', '027', '077'].map((mask) => ({
+  name: `inherits umask ${mask}`,
+  run: `umask ${mask}; exec $dsh sh -c 'umask; >file; mkdir dir; ln -s file link'`,
+  expected: { stdout: `0${mask}\n` },
 }));
 
-const limitRows: readonly Row[] = (
+const limitCases: readonly Case[] = (
   [
     ['open files', '-S -n 77'],
-    ['open files, hard as well', '-n 4444'],
-    ['size of files', '-S -f 12345'],
+    ['open files (soft and hard)', '-n 4444'],
+    ['file size', '-S -f 12345'],
     ['CPU time', '-S -t 3600'],
-    ['CPU time, hard as well', '-t 7200'],
-    ['size of core files', '-S -c 100'],
-    ['size of the stack', '-S -s 4096'],
-    ['size of data', '-S -d 40000000'],
+    ['CPU time (soft and hard)', '-t 7200'],
+    ['core file size', '-S -c 100'],
+    ['stack size', '-S -s 4096'],
+    ['data segment size', '-S -d 40000000'],
     ['address space', '-S -v 400000000'],
     ['locked memory', '-S -l 4'],
     ['processes', '-S -u 5000'],
@@ -24,81 +25,84 @@ const limitRows: readonly Row[] = (
     ['message queues', '-S -q 4096'],
   ] as const
 ).map(([name, limit]) => ({
-  name: `limit of ${name}`,
+  name: `inherits the limit on ${name}`,
   run: `ulimit ${limit}; $dsh bash -c 'ulimit -S ${option(limit)}; ulimit -H ${option(limit)}'`,
-  shows: { stdout: new RegExp(`^${limit.replace(/.* /, '')}\n`) },
+  expected: { stdout: new RegExp(`^${limit.replace(/.* /, '')}\n`) },
 }));
 
-/** `-n` of `-S -n 77`. */
+/** Extracts the resource option from ulimit arguments, such as `-n` from `-S -n 77`. */
 function option(limit: string): string {
   return limit.split(' ').at(-2)!;
 }
 
-export const attributeRows: readonly Row[] = [
-  ...umaskRows,
+/**
+ * Cases for the umask, nice value, resource limits, session, file descriptors and ignored signals.
+ */
+export const attributeCases: readonly Case[] = [
+  ...umaskCases,
   {
-    name: 'umask 777',
-    run: `umask 777; exec $dsh sh -c 'umask; >file; mkdir folder'`,
+    name: 'inherits umask 777',
+    run: `umask 777; exec $dsh sh -c 'umask; >file; mkdir dir'`,
   },
-  { name: 'niceness', run: 'exec nice -n 7 $dsh nice', shows: { stdout: '7\n' } },
+  { name: 'inherits the nice value', run: 'exec nice -n 7 $dsh nice', expected: { stdout: '7\n' } },
   {
-    name: 'the greatest niceness',
+    name: 'inherits the maximum nice value',
     run: 'exec nice -n 19 $dsh nice',
-    shows: { stdout: '19\n' },
+    expected: { stdout: '19\n' },
   },
-  ...limitRows,
+  ...limitCases,
   {
-    name: 'all limits at once',
+    name: 'inherits all limits at once',
     run: `ulimit -n 900; ulimit -S -f 100000; $dsh bash -c 'ulimit -S -a; ulimit -H -a'`,
   },
   {
-    name: 'more open files than allowed',
+    name: 'enforces the open-file limit',
     run: `ulimit -n 64; $dsh perl -e '
       while (open(my $next, "<", "/dev/null")) { push @all, $next }
       print "$!\n"'`,
-    shows: { stdout: 'Too many open files\n' },
+    expected: { stdout: 'Too many open files\n' },
   },
   {
-    name: 'more CPU time than allowed',
+    name: 'enforces the CPU time limit',
     run: `ulimit -S -t 1; exec $dsh sh -c 'while :; do :; done'`,
-    shows: { end: 'SIGXCPU' },
+    expected: { exit: 'SIGXCPU' },
   },
   {
-    name: 'a larger file than allowed',
+    name: 'enforces the file size limit',
     run: `ulimit -f 8; exec $dsh sh -c 'exec head -c 100000 /dev/zero >file'`,
-    shows: { end: 'SIGXFSZ' },
+    expected: { exit: 'SIGXFSZ' },
   },
   {
-    name: 'a deeper stack than allowed',
+    name: 'enforces the stack limit',
     run: `ulimit -S -s 2048; exec $dsh bash -c 'deep() { deep; }; deep'`,
-    shows: { end: 'SIGSEGV' },
+    expected: { exit: 'SIGSEGV' },
   },
   {
-    name: 'a session of its own, without a terminal',
+    name: 'has no controlling terminal if the caller has none',
     run: `exec $dsh sh -c 'ps -o tty= -p $$; : </dev/tty' 2>/dev/null`,
-    shows: { end: 2, stdout: '?\n' },
+    expected: { exit: 2, stdout: '?\n' },
   },
   {
-    name: 'no descriptors but the three',
+    name: 'has only descriptors 0, 1 and 2 open',
     run: `exec $dsh sh -c 'exec ls /proc/self/fd'`,
-    shows: { stdout: '0\n1\n2\n3\n' },
-    differs: { on: ['local'], stdout: '0\n1\n100\n2\n3\n', because: 'the lease' },
+    expected: { stdout: '0\n1\n2\n3\n' },
+    difference: { on: ['local'], stdout: '0\n1\n100\n2\n3\n', reason: 'agent connection' },
   },
   {
-    name: 'a descriptor beyond the three',
+    name: 'reads an inherited descriptor above 2',
     run: `echo five >file; exec $dsh cat /dev/fd/5 5<file`,
-    shows: { stdout: 'five\n' },
-    differs: {
+    expected: { stdout: 'five\n' },
+    difference: {
       on: ['remote'],
-      end: 1,
+      exit: 1,
       stdout: '',
       stderr: 'cat: /dev/fd/5: No such file or directory\n',
-      because: 'other descriptors',
+      reason: 'extra descriptors',
     },
   },
   {
-    name: 'a signal that the caller ignores',
+    name: 'inherits an ignored signal',
     run: `trap '' USR1; exec $dsh perl -e 'kill USR1 => $$; print "alive\\n"'`,
-    shows: { stdout: 'alive\n' },
+    expected: { stdout: 'alive\n' },
   },
 ];

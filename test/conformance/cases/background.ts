@@ -1,59 +1,64 @@
-import type { Row } from '../case.ts';
+/** Conformance cases for background processes. */
+import type { Case } from '../case.ts';
 
-/** Waits in the background until the file `go` exists. */
-const waiting = 'until [ -e go ]; do sleep 0.01; done';
+/** Shell code that polls until the file `go` exists. */
+const waitForGo = 'until [ -e go ]; do sleep 0.01; done';
 
-const endedThere = {
+const killedRemotely = {
   on: ['remote'],
-  because: 'what a command leaves behind in its session on another node is ended',
-} as const satisfies Row['leftOut'];
+  reason: 'on a remote node, processes left in the session are killed when the command exits',
+} as const satisfies Case['skip'];
 
 /**
- * setsid -f ends before its child has left the session, and until then the child is one of those that
- * are ended: so the command lives until the daemon has said that it is one.
+ * Shell code that keeps the command alive until its daemon has created the file `daemon`. `setsid
+ * -f` exits before its child has left the session, and until then the child would be killed with
+ * the command.
  */
-const untilDaemon = 'until [ -e daemon ]; do sleep 0.01; done; rm daemon';
+const waitForDaemon = 'until [ -e daemon ]; do sleep 0.01; done; rm daemon';
 
-export const backgroundRows: readonly Row[] = [
+/**
+ * Cases in which the command starts children that may outlive it, or runs in the background itself.
+ */
+export const backgroundCases: readonly Case[] = [
   {
-    name: 'a child for which the command waits',
+    name: 'waits for a background child',
     run: "exec $dsh sh -c '(echo child; exit 3) & wait $!; echo $?'",
-    shows: { stdout: 'child\n3\n' },
+    expected: { stdout: 'child\n3\n' },
   },
   {
-    name: 'a child that is left behind with its own output',
-    run: `$dsh sh -c '{ ${waiting}; } >/dev/null 2>&1 & echo left'; echo $?; >go`,
-    shows: { stdout: 'left\n0\n' },
+    name: 'returns while a child with redirected output is still running',
+    run: `$dsh sh -c '{ ${waitForGo}; } >/dev/null 2>&1 & echo left'; echo $?; >go`,
+    expected: { stdout: 'left\n0\n' },
   },
   {
-    name: 'a child that is left behind with our output',
-    run: `$dsh sh -c '{ ${waiting}; } & echo left; exit 5' >out 2>&1; echo $?; >go; cat out`,
-    shows: { stdout: '5\nleft\n' },
+    name: 'returns while a child still holds stdout',
+    run: `$dsh sh -c '{ ${waitForGo}; } & echo left; exit 5' >out 2>&1; echo $?; >go; cat out`,
+    expected: { stdout: '5\nleft\n' },
   },
   {
-    name: 'a child that is left behind goes on',
-    run: `$dsh sh -c '{ ${waiting}; echo late >late; } >/dev/null 2>&1 </dev/null &'; >go; await [ -s late ]`,
-    leftOut: endedThere,
+    name: 'leaves a background child running',
+    run: `$dsh sh -c '{ ${waitForGo}; echo late >late; } >/dev/null 2>&1 </dev/null &'; >go; await [ -s late ]`,
+    skip: killedRemotely,
   },
   {
-    name: 'nohup',
-    run: `$dsh sh -c 'nohup sh -c "${waiting}; echo late >late" >/dev/null 2>&1 </dev/null &'; >go; await [ -s late ]`,
-    leftOut: endedThere,
+    name: 'leaves a nohup child running',
+    run: `$dsh sh -c 'nohup sh -c "${waitForGo}; echo late >late" >/dev/null 2>&1 </dev/null &'; >go; await [ -s late ]`,
+    skip: killedRemotely,
   },
   {
-    name: 'a daemon in a session of its own',
-    run: `$dsh sh -c 'setsid -f sh -c ">daemon; ${waiting}; echo late >late" >/dev/null 2>&1 </dev/null; ${untilDaemon}'; echo $?; >go; await [ -s late ]`,
-    shows: { stdout: '0\n' },
+    name: 'leaves a daemon in its own session running',
+    run: `$dsh sh -c 'setsid -f sh -c ">daemon; ${waitForGo}; echo late >late" >/dev/null 2>&1 </dev/null; ${waitForDaemon}'; echo $?; >go; await [ -s late ]`,
+    expected: { stdout: '0\n' },
   },
   {
-    name: 'what a daemon writes to our output after the end',
-    run: `$dsh sh -c 'setsid -f sh -c "trap : PIPE; >daemon; ${waiting}; echo late 2>/dev/null; >done"; ${untilDaemon}' >out; >go; await [ -e done ]; cat out; rm out`,
-    shows: { stdout: 'late\n' },
-    differs: { on: ['remote'], stdout: '', because: 'output after the end' },
+    name: 'delivers output that a daemon writes after the command exits',
+    run: `$dsh sh -c 'setsid -f sh -c "trap : PIPE; >daemon; ${waitForGo}; echo late 2>/dev/null; >done"; ${waitForDaemon}' >out; >go; await [ -e done ]; cat out; rm out`,
+    expected: { stdout: 'late\n' },
+    difference: { on: ['remote'], stdout: '', reason: 'output after exit' },
   },
   {
-    name: 'many at once from here',
+    name: 'runs many background commands concurrently',
     run: 'for i in {1..8}; do $dsh sh -c "echo $i; exit $i" & done >out; for i in %{1..8}; do wait $i; echo $?; done; sort -n out; rm out',
-    shows: { stdout: '1\n2\n3\n4\n5\n6\n7\n8\n1\n2\n3\n4\n5\n6\n7\n8\n' },
+    expected: { stdout: '1\n2\n3\n4\n5\n6\n7\n8\n1\n2\n3\n4\n5\n6\n7\n8\n' },
   },
 ];

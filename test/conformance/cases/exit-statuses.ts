@@ -1,29 +1,38 @@
-import type { Row } from '../case.ts';
+/** Conformance cases for exit statuses. */
+import type { Case } from '../case.ts';
 
 const statuses = [
   0, 1, 2, 3, 42, 64, 77, 100, 123, 124, 125, 126, 127, 128, 129, 130, 137, 143, 255,
 ];
 
-export const exitRows: readonly Row[] = [
+/**
+ * Cases in which the caller must see the command's exit status, including the statuses that dsh
+ * also uses.
+ */
+export const exitStatusCases: readonly Case[] = [
   ...statuses.map((status) => ({
-    name: `status ${status}`,
+    name: `propagates status ${status}`,
     run: `exec $dsh sh -c 'exit ${status}'`,
-    shows: { end: status },
+    expected: { exit: status },
   })),
-  { name: 'a status beyond a byte', run: 'exec $dsh perl -e "exit 258"', shows: { end: 2 } },
   {
-    name: 'a status with output on both streams',
+    name: 'truncates the status to 8 bits',
+    run: 'exec $dsh perl -e "exit 258"',
+    expected: { exit: 2 },
+  },
+  {
+    name: 'propagates the status along with stdout and stderr',
     run: "exec $dsh sh -c 'echo out; echo err >&2; exit 3'",
-    shows: { end: 3, stdout: 'out\n', stderr: 'err\n' },
+    expected: { exit: 3, stdout: 'out\n', stderr: 'err\n' },
   },
   {
-    name: 'in an if, a loop and a list of a shell',
+    name: 'works in shell conditionals, loops and lists',
     run: 'if $dsh false; then echo a; fi; until $dsh true; do echo b; done; $dsh false || echo c; ! $dsh true; echo $?',
-    shows: { stdout: 'c\n1\n' },
+    expected: { stdout: 'c\n1\n' },
   },
   {
-    name: 'under set -e',
+    name: 'aborts a script under set -e',
     run: 'set -e; $dsh true; echo on; $dsh false; echo never',
-    shows: { end: 1, stdout: 'on\n' },
+    expected: { exit: 1, stdout: 'on\n' },
   },
 ];

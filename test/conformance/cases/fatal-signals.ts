@@ -1,4 +1,5 @@
-import type { Row } from '../case.ts';
+/** Conformance cases for commands that are terminated by a signal. */
+import type { Case } from '../case.ts';
 
 const names = [
   'HUP',
@@ -26,38 +27,39 @@ const names = [
   'SYS',
 ] as const;
 
-const realTimeRows: readonly Row[] = [34, 35, 50, 64].map((signal) => ({
-  name: `by real-time signal ${signal}`,
+const realTimeCases: readonly Case[] = [34, 35, 50, 64].map((signal) => ({
+  name: `reports termination by real-time signal ${signal}`,
   run: `exec 2>/dev/null; $dsh perl -e 'kill ${signal} => $$; sleep 60'; echo $?`,
-  shows: { stdout: `${128 + signal}\n` },
+  expected: { stdout: `${128 + signal}\n` },
 }));
 
-export const deathRows: readonly Row[] = [
+/** Cases in which the command kills itself, and the caller must see the same signal. */
+export const fatalSignalCases: readonly Case[] = [
   ...names.map((name) => ({
-    name: `by SIG${name}`,
+    name: `reports termination by SIG${name}`,
     // Perl ignores SIGFPE.
     run: `exec $dsh perl -e '$SIG{FPE} = "DEFAULT"; kill ${name} => $$; sleep 60'`,
-    shows: { end: `SIG${name}` as NodeJS.Signals },
+    expected: { exit: `SIG${name}` as NodeJS.Signals },
   })),
-  ...realTimeRows,
+  ...realTimeCases,
   {
-    name: 'as a shell sees it',
+    name: 'gives the calling shell status 128 plus the signal number',
     run: "exec 2>/dev/null; $dsh sh -c 'kill -TERM $$'; echo $?; $dsh sh -c 'kill -KILL $$'; echo $?",
-    shows: { stdout: '143\n137\n' },
+    expected: { stdout: '143\n137\n' },
   },
   {
-    name: 'with output before it',
+    name: 'delivers the output written before the signal',
     run: "exec $dsh sh -c 'echo out; echo err >&2; kill -KILL $$'",
-    shows: { end: 'SIGKILL', stdout: 'out\n', stderr: 'err\n' },
+    expected: { exit: 'SIGKILL', stdout: 'out\n', stderr: 'err\n' },
   },
   {
-    name: 'of a child, which a shell turns into a status',
+    name: 'lets a shell command report the signal of its child as a status',
     run: "exec $dsh bash -c '(kill -TERM $BASHPID); echo $?' 2>/dev/null",
-    shows: { stdout: '143\n' },
+    expected: { stdout: '143\n' },
   },
   {
-    name: 'without a core file',
+    name: 'leaves no core file if the core limit is 0',
     run: "exec $dsh sh -c 'ulimit -c 0; kill -SEGV $$'",
-    shows: { end: 'SIGSEGV', files: {} },
+    expected: { exit: 'SIGSEGV', files: {} },
   },
 ];

@@ -1,37 +1,39 @@
-/** The table: its rows by theme. */
-import type { Row } from '../case.ts';
-import { argumentRows } from './arguments.ts';
-import { attributeRows } from './attributes.ts';
-import { backgroundRows } from './background.ts';
-import { deathRows } from './fatal-signals.ts';
-import { directoryRows } from './directory.ts';
-import { environmentRows } from './environment.ts';
-import { exitRows } from './exit-statuses.ts';
-import { fileRows } from './files.ts';
-import { inputRows } from './input.ts';
-import { outputRows } from './output.ts';
-import { programRows } from './programs.ts';
-import { recursionRows } from './nesting.ts';
-import { shellRows } from './shell.ts';
-import { signalRows } from './signals.ts';
-import { timeLimitRows } from './time-limits.ts';
+/** Collects all conformance cases. */
+import type { Case } from '../case.ts';
+import { argumentCases } from './arguments.ts';
+import { attributeCases } from './attributes.ts';
+import { backgroundCases } from './background.ts';
+import { fatalSignalCases } from './fatal-signals.ts';
+import { directoryCases } from './directory.ts';
+import { environmentCases } from './environment.ts';
+import { exitStatusCases } from './exit-statuses.ts';
+import { fileCases } from './files.ts';
+import { inputCases } from './input.ts';
+import { outputCases } from './output.ts';
+import { programCases } from './programs.ts';
+import { nestingCases } from './nesting.ts';
+import { shellCases } from './shell.ts';
+import { signalCases } from './signals.ts';
+import { timeLimitCases } from './time-limits.ts';
 
-export const themes: Readonly<Record<string, readonly Row[]>> = {
-  arguments: argumentRows,
-  environment: environmentRows,
-  directory: directoryRows,
-  attributes: attributeRows,
-  programs: programRows,
-  input: inputRows,
-  output: outputRows,
-  exits: exitRows,
-  deaths: deathRows,
-  signals: signalRows,
-  background: backgroundRows,
-  'time limits': timeLimitRows,
-  shell: shellRows,
-  files: fileRows,
-  recursion: recursionRows,
+/** The cases by category. Each category becomes a `describe` block. */
+export const categories: Readonly<Record<string, readonly Case[]>> = {
+  arguments: argumentCases,
+  environment: environmentCases,
+  directory: directoryCases,
+  'process attributes': attributeCases,
+  programs: programCases,
+  input: inputCases,
+  output: outputCases,
+  'exit statuses': exitStatusCases,
+  'fatal signals': fatalSignalCases,
+  'signal forwarding': signalCases,
+  'background processes': backgroundCases,
+  'time limits': timeLimitCases,
+  shell: shellCases,
+  files: fileCases,
+  'nested dsh': nestingCases,
 };
 
-export const rows: readonly Row[] = Object.values(themes).flat();
+/** The cases of all categories. */
+export const cases: readonly Case[] = Object.values(categories).flat();

@@ -1,66 +1,75 @@
-import type { Row } from '../case.ts';
+/** Conformance cases for finding and executing the program. */
+import type { Case } from '../case.ts';
 
-/** Writes these lines to an executable file `tool`. */
+/** Returns shell code that writes `lines` to an executable file named `tool`. */
 const script = (...lines: readonly string[]): string =>
   `printf '%s\\n' ${lines.map((line) => `'${line}'`).join(' ')} >tool; chmod +x tool;`;
 
 /**
- * Each program that starts another one has its own message if that fails: nice(1) in the direct
- * run, or dsh. The system's reason and the exit status are the same.
+ * Returns the expectations for a program that cannot be executed. The exit status and the system
+ * error are the same in both runs, but the message comes from nice(1) in the direct run and from
+ * dsh otherwise.
+ *
+ * @param dshError A regular expression for the error text in dsh's message.
  */
-function failure(
-  end: 126 | 127,
+function execFailure(
+  exit: 126 | 127,
   program: string,
-  reason: string,
-  dshReason = reason,
-): Partial<Row> {
+  systemError: string,
+  dshError = systemError,
+): Partial<Case> {
   const name = program.replaceAll('.', String.raw`\.`);
-  const because = 'dsh speaks for itself where a program cannot start';
-  const stderr = new RegExp(`^dsh: (h2: )?${name}: (${dshReason})\n$`);
+  const reason = 'exec error messages';
+  const stderr = new RegExp(`^dsh: (h2: )?${name}: (${dshError})\n$`);
   return {
-    shows: { end, stderr: new RegExp(`: ${reason}\n$`) },
-    differs: { stderr, because },
+    expected: { exit, stderr: new RegExp(`: ${systemError}\n$`) },
+    difference: { stderr, reason },
   };
 }
 
-export const programRows: readonly Row[] = [
-  { name: 'by its path', run: 'exec $dsh /bin/echo x', shows: { stdout: 'x\n' } },
-  { name: 'by its name', run: 'exec $dsh echo x', shows: { stdout: 'x\n' } },
+/** Cases for PATH lookup, interpreters, unusual program names, and exit statuses 126 and 127. */
+export const programCases: readonly Case[] = [
   {
-    name: 'by a path from here',
+    name: 'runs a program by its absolute path',
+    run: 'exec $dsh /bin/echo x',
+    expected: { stdout: 'x\n' },
+  },
+  { name: 'finds a program in PATH', run: 'exec $dsh echo x', expected: { stdout: 'x\n' } },
+  {
+    name: 'runs a program by a relative path',
     run: `${script('#!/bin/sh', 'echo "$0"')} exec $dsh ./tool`,
-    shows: { stdout: './tool\n' },
+    expected: { stdout: './tool\n' },
   },
   {
-    name: 'by a path through the parent',
+    name: 'runs a program by a path through the parent directory',
     run: `${script('#!/bin/sh', 'echo "$0"')} mkdir a; cd a; exec $dsh ../tool`,
-    shows: { stdout: '../tool\n' },
+    expected: { stdout: '../tool\n' },
   },
   {
-    name: 'a script with an interpreter and a word for it',
-    run: `${script('#!/bin/sh -e', 'false', 'echo not here')} exec $dsh ./tool`,
-    shows: { end: 1 },
+    name: 'passes the argument of a #! line to the interpreter',
+    run: `${script('#!/bin/sh -e', 'false', 'echo unreachable')} exec $dsh ./tool`,
+    expected: { exit: 1 },
   },
   {
-    name: 'a script found by its name gets its whole path',
+    name: 'passes the full path to a script found in PATH',
     run: `${script('#!/bin/sh', 'echo "$0" "$@"')} PATH=$PWD:$PATH; exec $dsh tool a 'b c'`,
-    shows: { stdout: '@/tool a b c\n' },
+    expected: { stdout: '@/tool a b c\n' },
   },
   {
-    name: 'a script without an interpreter',
+    name: 'runs a script without a #! line',
     run: `${script('echo "$0 $# $1"')} exec $dsh ./tool 'a b'`,
-    shows: { stdout: './tool 1 a b\n' },
+    expected: { stdout: './tool 1 a b\n' },
   },
   {
-    name: 'a script without an interpreter, found by its name',
+    name: 'runs a script without a #! line that is found in PATH',
     run: `${script('echo "$0" "$@"')} PATH=$PWD:$PATH; exec $dsh tool x`,
-    shows: { stdout: '@/tool x\n' },
+    expected: { stdout: '@/tool x\n' },
   },
-  { name: 'an empty file', run: '>tool; chmod +x tool; exec $dsh ./tool' },
+  { name: 'runs an empty executable file', run: '>tool; chmod +x tool; exec $dsh ./tool' },
   {
-    name: 'a script whose interpreter is missing',
+    name: 'fails with status 127 if the interpreter is missing',
     run: `${script('#!/nowhere/sh')} exec $dsh ./tool`,
-    ...failure(
+    ...execFailure(
       127,
       './tool',
       'No such file or directory',
@@ -68,49 +77,49 @@ export const programRows: readonly Row[] = [
     ),
   },
   {
-    name: 'a script whose interpreter is a script',
+    name: 'runs a script whose interpreter is a script',
     run: `${script('#!@/inner')} sed -i "s|@|$PWD|" tool; printf '#!/bin/sh\\necho inner "$1"\\n' >inner; chmod +x inner; exec $dsh ./tool`,
-    shows: { stdout: 'inner ./tool\n' },
+    expected: { stdout: 'inner ./tool\n' },
   },
   {
-    name: 'a name that is nowhere',
+    name: 'fails with status 127 if the program is not in PATH',
     run: 'exec $dsh no-such-program x',
-    ...failure(127, 'no-such-program', 'No such file or directory', 'command not found'),
+    ...execFailure(127, 'no-such-program', 'No such file or directory', 'command not found'),
   },
   {
-    name: 'a path that is nowhere',
+    name: 'fails with status 127 if the path does not exist',
     run: 'exec $dsh ./nowhere',
-    ...failure(127, './nowhere', 'No such file or directory'),
+    ...execFailure(127, './nowhere', 'No such file or directory'),
   },
   {
-    name: 'an empty name',
+    name: 'fails with status 127 for an empty program name',
     run: "exec $dsh ''",
-    ...failure(127, '', 'No such file or directory', 'command not found'),
+    ...execFailure(127, '', 'No such file or directory', 'command not found'),
   },
   {
-    name: 'a file that is not executable',
+    name: 'fails with status 126 for a file that is not executable',
     run: '>tool; exec $dsh ./tool',
-    ...failure(126, './tool', 'Permission denied'),
+    ...execFailure(126, './tool', 'Permission denied'),
   },
   {
-    name: 'a directory',
+    name: 'fails with status 126 for a directory',
     run: 'mkdir tool; exec $dsh ./tool',
-    ...failure(126, './tool', 'Permission denied', 'Is a directory|Permission denied'),
+    ...execFailure(126, './tool', 'Permission denied', 'Is a directory|Permission denied'),
   },
   {
-    name: 'a path through a file',
+    name: 'fails with status 126 if a path component is a file',
     run: '>file; exec $dsh ./file/tool',
-    ...failure(126, './file/tool', 'Not a directory'),
+    ...execFailure(126, './file/tool', 'Not a directory'),
   },
   {
-    name: 'a path that is too long',
+    name: 'fails with status 126 if the name is too long',
     run: 'exec $dsh ./$(printf %0300d)',
-    ...failure(126, `./${'0'.repeat(300)}`, 'File name too long', '(File ?n|N)ame too long'),
+    ...execFailure(126, `./${'0'.repeat(300)}`, 'File name too long', '(File ?n|N)ame too long'),
   },
   {
-    name: 'a link that leads to itself',
+    name: 'fails with status 126 for a symlink loop',
     run: 'ln -s tool tool; exec $dsh ./tool',
-    ...failure(
+    ...execFailure(
       126,
       './tool',
       'Too many levels of symbolic links',
@@ -118,38 +127,38 @@ export const programRows: readonly Row[] = [
     ),
   },
   {
-    name: 'a link to a program, which sees the name of the link',
+    name: 'passes the name of a symlink as argv[0]',
     run: 'ln -s /bin/bash rbash; exec $dsh ./rbash -c "echo $0; cd /"',
-    shows: { end: 1, stderr: /restricted/ },
+    expected: { exit: 1, stderr: /restricted/ },
   },
   {
-    name: 'a file of the name that may not run comes first in PATH',
+    name: 'skips a non-executable file earlier in PATH',
     run: `mkdir a b; >a/tool; printf '#!/bin/sh\\necho b\\n' >b/tool; chmod +x b/tool; PATH=$PWD/a:$PWD/b:$PATH; exec $dsh tool`,
-    shows: { stdout: 'b\n' },
+    expected: { stdout: 'b\n' },
   },
   {
-    name: 'a name with an equals sign',
+    name: 'runs a program whose name contains an equals sign',
     run: `${script('#!/bin/sh', 'echo "$0 $1"')} mv tool a=b; exec $dsh ./a=b c=d`,
-    shows: { stdout: './a=b c=d\n' },
+    expected: { stdout: './a=b c=d\n' },
   },
   {
-    name: 'a name with blanks, quotes and a newline',
+    name: 'runs a program whose name contains spaces, quotes and a newline',
     run: `${script('#!/bin/sh', 'echo ran')} mv tool $'it\\'s a "tool"\\n'; exec $dsh $'./it\\'s a "tool"\\n'`,
-    shows: { stdout: 'ran\n' },
+    expected: { stdout: 'ran\n' },
   },
   {
-    name: 'a name with a leading dash',
+    name: 'runs a program whose name starts with a dash',
     run: `${script('#!/bin/sh', 'echo ran')} mv tool ./-v; PATH=$PWD:$PATH; exec $dsh -v`,
-    shows: { stdout: 'ran\n' },
+    expected: { stdout: 'ran\n' },
   },
   {
-    name: 'a name that is not UTF-8',
+    name: 'runs a program whose name is not UTF-8',
     run: `${script('#!/bin/sh', 'echo ran')} mv tool $'\\xff'; exec $dsh $'./\\xff'`,
-    shows: { stdout: 'ran\n' },
+    expected: { stdout: 'ran\n' },
   },
   {
-    name: 'a program made a moment ago',
+    name: 'runs a program that was just created',
     run: `cp /bin/echo tool; exec $dsh ./tool x; `,
-    shows: { stdout: 'x\n' },
+    expected: { stdout: 'x\n' },
   },
 ];

@@ -1,10 +1,11 @@
+/** Conformance cases for signals that are sent to dsh. */
 import { constants } from 'node:os';
-import { type Row, type Step, stuckPipe } from '../case.ts';
+import { type Case, type Step, unreadPipe } from '../case.ts';
 
-type Name = keyof typeof constants.signals;
+type SignalName = keyof typeof constants.signals;
 
-/** Signals that end a process by default. */
-const deadly = [
+/** Signals whose default action terminates the process. */
+const fatalSignals = [
   'SIGHUP',
   'SIGINT',
   'SIGQUIT',
@@ -18,63 +19,74 @@ const deadly = [
   'SIGPWR',
 ] as const;
 
-/** dsh uses these signals itself, or handles them as signals of its terminal. */
-const kept = ['SIGPIPE', 'SIGWINCH', 'SIGURG', 'SIGCHLD'] as const;
+/**
+ * Signals that dsh does not forward, because it uses them itself or treats them as terminal events.
+ */
+const unforwardedSignals = ['SIGPIPE', 'SIGWINCH', 'SIGURG', 'SIGCHLD'] as const;
 
-/** A program that is one process: a signal to dsh goes to the whole group of the command. */
+/**
+ * Returns a script that runs `prepare` in Perl, prints `ready`, and then runs `then`. The command
+ * must be a single process, because dsh forwards a signal to the command's whole process group.
+ */
 function perl(prepare: string, then = 'sleep 30'): string {
   return `exec $dsh perl -e '$| = 1; ${prepare}; print "ready\\n"; ${then}'`;
 }
 
-function send(signal: Name): readonly Step[] {
+function sendWhenReady(signal: SignalName): readonly Step[] {
   return [{ after: 'ready\n', signal }];
 }
 
-/** Stops a command once it is ready, and wakes it: bash would be at times too slow to see the stop. */
+/**
+ * A Perl program that stops a command once it is ready and then continues it. Bash is sometimes too
+ * slow to observe the stop.
+ */
 const jobControl = String.raw`use POSIX ":sys_wait_h"; pipe(our $out, our $in); my $pid = fork;
   if (!$pid) { setpgrp; open(STDOUT, ">&", $in); close $in; exec @ARGV }
   close $in; <$out>; kill TSTP => $pid; waitpid($pid, WUNTRACED);
   print "stopped by ", WSTOPSIG(${'${^CHILD_ERROR_NATIVE}'}), "
 "; kill CONT => $pid; print <$out>;
-  waitpid($pid, 0); print "ended with ", $? >> 8, "
+  waitpid($pid, 0); print "exited with ", $? >> 8, "
 ";`;
 
-const bare = (signal: string): string => signal.slice('SIG'.length);
+const withoutPrefix = (signal: string): string => signal.slice('SIG'.length);
 
-export const signalRows: readonly Row[] = [
-  ...[...deadly, 'SIGCONT' as const].map((signal) => ({
-    name: `${signal} that is caught`,
-    run: perl(`$SIG{${bare(signal)}} = sub { print "caught\\n"; exit 3 }`),
-    steps: send(signal),
-    shows: { end: 3, stdout: 'ready\ncaught\n' },
+/**
+ * Cases in which the command catches, ignores, or is stopped or terminated by a forwarded signal.
+ */
+export const signalCases: readonly Case[] = [
+  ...[...fatalSignals, 'SIGCONT' as const].map((signal) => ({
+    name: `delivers ${signal} to a handler`,
+    run: perl(`$SIG{${withoutPrefix(signal)}} = sub { print "caught\\n"; exit 3 }`),
+    steps: sendWhenReady(signal),
+    expected: { exit: 3, stdout: 'ready\ncaught\n' },
   })),
-  ...kept.map((signal) => ({
-    name: `${signal} that is caught`,
-    run: perl(`$SIG{${bare(signal)}} = sub { print "caught\\n"; exit 3 }`, 'sleep 3'),
-    steps: send(signal),
-    shows: { end: 3, stdout: 'ready\ncaught\n' },
-    differs: {
+  ...unforwardedSignals.map((signal) => ({
+    name: `delivers ${signal} to a handler`,
+    run: perl(`$SIG{${withoutPrefix(signal)}} = sub { print "caught\\n"; exit 3 }`, 'sleep 3'),
+    steps: sendWhenReady(signal),
+    expected: { exit: 3, stdout: 'ready\ncaught\n' },
+    difference: {
       on: ['remote'],
-      end: 0,
+      exit: 0,
       stdout: 'ready\n',
-      because: 'signals that dsh keeps',
+      reason: 'signals that are not forwarded',
     },
   })),
-  ...deadly.map((signal) => ({
-    name: `${signal} that is not`,
+  ...fatalSignals.map((signal) => ({
+    name: `terminates on ${signal} without a handler`,
     run: perl('0'),
-    steps: send(signal),
-    shows: { end: signal, stdout: 'ready\n' },
+    steps: sendWhenReady(signal),
+    expected: { exit: signal, stdout: 'ready\n' },
   })),
-  ...deadly.map((signal) => ({
-    name: `${signal} that is ignored`,
-    run: perl(`$SIG{${bare(signal)}} = "IGNORE"`, '<STDIN>; print "on\\n"; exit 4'),
-    // The end of the input follows the signal.
-    steps: send(signal),
-    shows: { end: 4, stdout: 'ready\non\n' },
+  ...fatalSignals.map((signal) => ({
+    name: `keeps running if ${signal} is ignored`,
+    run: perl(`$SIG{${withoutPrefix(signal)}} = "IGNORE"`, '<STDIN>; print "on\\n"; exit 4'),
+    // Stdin is closed right after the signal.
+    steps: sendWhenReady(signal),
+    expected: { exit: 4, stdout: 'ready\non\n' },
   })),
   {
-    name: 'one signal after the other',
+    name: 'delivers consecutive signals in order',
     run: perl(
       '$SIG{$_} = sub { print "$_[0]\\n" } for qw(HUP USR1 USR2); $SIG{TERM} = sub { exit 5 }',
       'sleep 30 while 1',
@@ -85,10 +97,10 @@ export const signalRows: readonly Row[] = [
       { after: 'USR2\n', signal: 'SIGHUP' },
       { after: 'HUP\n', signal: 'SIGTERM' },
     ],
-    shows: { end: 5, stdout: 'ready\nUSR1\nUSR2\nHUP\n' },
+    expected: { exit: 5, stdout: 'ready\nUSR1\nUSR2\nHUP\n' },
   },
   {
-    name: 'SIGTERM to a command that ignores it, then its end',
+    name: 'delivers SIGHUP after an ignored SIGTERM',
     run: perl(
       '$SIG{TERM} = "IGNORE"; $SIG{HUP} = sub { print "hung up\\n"; exit 6 }',
       'sleep 30 while 1',
@@ -97,50 +109,50 @@ export const signalRows: readonly Row[] = [
       { after: 'ready\n', signal: 'SIGTERM' },
       { after: 'ready\n', signal: 'SIGHUP' },
     ],
-    shows: { end: 6, stdout: 'ready\nhung up\n' },
+    expected: { exit: 6, stdout: 'ready\nhung up\n' },
   },
   {
-    name: 'a trap of a shell that cleans up',
+    name: 'lets a shell trap clean up on SIGTERM',
     run: `exec $dsh sh -c '>temporary; trap "rm temporary; echo clean; exit 1" TERM; echo ready; read line; echo end'`,
     // The input stays open until the trap has run.
     steps: [{ after: 'ready\n', signal: 'SIGTERM' }, { after: 'clean\n' }],
-    shows: { end: 1, files: {} },
+    expected: { exit: 1, files: {} },
   },
   {
-    name: 'a stop that the command catches',
+    name: 'delivers SIGTSTP to a handler',
     run: perl('$SIG{TSTP} = sub { print "stopping\\n"; exit 8 }'),
-    steps: send('SIGTSTP'),
-    shows: { end: 8, stdout: 'ready\nstopping\n' },
+    steps: sendWhenReady('SIGTSTP'),
+    expected: { exit: 8, stdout: 'ready\nstopping\n' },
   },
   {
-    name: 'a stop that comes before the command has time for it',
+    name: 'delivers a SIGTSTP that arrives while it is blocked',
     run: perl(
       `use POSIX; my ($tstp, $got) = (POSIX::SigSet->new(SIGTSTP), POSIX::SigSet->new);
         sigprocmask(SIG_BLOCK, $tstp); $SIG{TSTP} = sub { print "stopping\n"; exit 8 }`,
       `do { select(undef, undef, undef, 0.1); sigpending($got) } until $got->ismember(SIGTSTP);
         select(undef, undef, undef, 0.1); sigprocmask(SIG_UNBLOCK, $tstp); sleep 30`,
     ),
-    steps: send('SIGTSTP'),
-    shows: { end: 8, stdout: 'ready\nstopping\n' },
+    steps: sendWhenReady('SIGTSTP'),
+    expected: { exit: 8, stdout: 'ready\nstopping\n' },
   },
   {
-    name: 'a stop, and on again',
+    name: 'stops on SIGTSTP and continues on SIGCONT',
     run: `exec perl -e '${jobControl}' $dsh perl -e '$| = 1; $SIG{CONT} = sub { print "on\n"; exit 9 }; print "ready\n"; sleep 30 while 1'`,
-    shows: { stdout: 'stopped by 20\non\nended with 9\n' },
+    expected: { stdout: 'stopped by 20\non\nexited with 9\n' },
   },
   {
-    name: 'SIGTERM while the reader takes nothing',
-    run: `${stuckPipe}; $dsh yes >&5 & await isFull; kill $!; wait $! 2>/dev/null; echo $?`,
-    shows: { stdout: '143\n' },
+    name: 'terminates on SIGTERM while the output pipe is full',
+    run: `${unreadPipe}; $dsh yes >&5 & await isFull; kill $!; wait $! 2>/dev/null; echo $?`,
+    expected: { stdout: '143\n' },
   },
   {
-    name: 'timeout(1), which sends SIGTERM',
+    name: 'terminates on SIGTERM from timeout(1)',
     run: 'timeout 0.5 $dsh sleep 30; echo $?',
-    shows: { stdout: '124\n' },
+    expected: { stdout: '124\n' },
   },
   {
-    name: 'timeout(1) with SIGINT',
+    name: 'terminates on SIGINT from timeout(1)',
     run: 'timeout -s INT 0.5 $dsh sleep 30; echo $?',
-    shows: { stdout: '124\n' },
+    expected: { stdout: '124\n' },
   },
 ];

@@ -1,37 +1,39 @@
-import { type Row, stuckPipe } from '../case.ts';
+/** Conformance cases for time limits. */
+import { type Case, unreadPipe } from '../case.ts';
 
-export const timeLimitRows: readonly Row[] = [
+/** Cases in which `dsh --timeout` must behave like timeout(1). */
+export const timeLimitCases: readonly Case[] = [
   {
-    name: 'one that is reached',
+    name: 'exits with status 124 when the limit expires',
     run: 'exec $on --timeout 0.3 -- sleep 60',
-    directly: 'timeout 0.3 sleep 60; exit $?',
-    shows: { end: 124 },
+    directRun: 'timeout 0.3 sleep 60; exit $?',
+    expected: { exit: 124 },
   },
   {
-    name: 'one that is not reached',
+    name: 'propagates the status of a command that finishes in time',
     run: "exec $on --timeout 50 -- sh -c 'echo done; exit 3'",
-    directly: "timeout 50 sh -c 'echo done; exit 3'; exit $?",
-    shows: { end: 3, stdout: 'done\n' },
+    directRun: "timeout 50 sh -c 'echo done; exit 3'; exit $?",
+    expected: { exit: 3, stdout: 'done\n' },
   },
   {
-    name: 'one that lets the command clean up',
+    name: 'lets the command clean up on SIGTERM',
     run: `exec $on --timeout 2 -- perl -e '$| = 1; $SIG{TERM} = sub { print "cleaned\\n"; exit 9 }; sleep 60'`,
-    directly: `timeout 2 perl -e '$| = 1; $SIG{TERM} = sub { print "cleaned\\n"; exit 9 }; sleep 60'; exit $?`,
-    shows: { end: 124, stdout: 'cleaned\n' },
+    directRun: `timeout 2 perl -e '$| = 1; $SIG{TERM} = sub { print "cleaned\\n"; exit 9 }; sleep 60'; exit $?`,
+    expected: { exit: 124, stdout: 'cleaned\n' },
   },
   {
-    name: 'one that the command ignores',
+    name: 'kills a command that ignores SIGTERM',
     run: `$on --timeout 2 -- perl -e '$SIG{TERM} = "IGNORE"; sleep 60'; echo $?`,
-    // timeout(1) would tell of its SIGKILL.
-    directly: `exec 2>/dev/null; timeout -k 2 2 perl -e '$SIG{TERM} = "IGNORE"; sleep 60'; echo 124`,
-    shows: { stdout: '124\n' },
+    // timeout(1) would report its SIGKILL instead of status 124.
+    directRun: `exec 2>/dev/null; timeout -k 2 2 perl -e '$SIG{TERM} = "IGNORE"; sleep 60'; echo 124`,
+    expected: { stdout: '124\n' },
   },
   {
-    name: 'one whose reader takes nothing',
-    run: `${stuckPipe}; $on --timeout 1 -- yes >&5; echo $?
+    name: 'expires while the output pipe is full',
+    run: `${unreadPipe}; $on --timeout 1 -- yes >&5; echo $?
       $on --timeout 1 -- sh -c 'trap "" TERM; yes' >&5; echo $?`,
-    // timeout(1) would tell of its SIGKILL.
-    directly: `${stuckPipe}; timeout 1 yes >&5; echo $?; echo 124`,
-    shows: { stdout: '124\n124\n' },
+    // timeout(1) would report its SIGKILL instead of status 124.
+    directRun: `${unreadPipe}; timeout 1 yes >&5; echo $?; echo 124`,
+    expected: { stdout: '124\n124\n' },
   },
 ];

@@ -1,4 +1,6 @@
-/** docs/guide/builds.md: what starts commands by dsh, run as it is printed, with the real tools. */
+/**
+ * Runs the documented recipes that submit commands through dsh, verbatim and with the real tools.
+ */
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname } from 'node:path';
@@ -7,33 +9,37 @@ import type { Lab } from '../../../tools/lab/cluster.ts';
 import { writeProgram } from '../../../tools/lab/demo-program.ts';
 import { startLoopbackLab } from '../../../tools/lab/loopback.ts';
 import { projectDirectory } from '../../../tools/lab/project-paths.ts';
-import { readRecipe } from '../../fixtures/doc-section.ts';
-import { createTemporaryFolder } from '../../fixtures/temporary-directory.ts';
+import { readDocSection } from '../../fixtures/doc-section.ts';
+import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
 
 const PROGRAM_OUTPUT = 'eight small files were compiled and linked together \n';
 
-describe('a recipe', { tags: ['full-suite', 'openssh-server', 'gcc', 'libc6-dev', 'make'] }, () => {
-  const folder = createTemporaryFolder();
+describe('documented recipes', {
+  tags: ['full-suite', 'openssh-server', 'gcc', 'libc6-dev', 'make'],
+}, () => {
+  const root = createTemporaryDirectory();
   let lab: Lab;
   let directory: string;
   beforeAll(async () => {
     lab = await startLoopbackLab({ hosts: 2 });
-    mkdirSync(`${folder}/bin`);
-    // Programs that are only examples: each writes down its arguments.
+    mkdirSync(`${root}/bin`);
+    // Stubs for the example programs. Each logs its arguments.
     for (const name of ['flac', 'Rscript', 'run-tests.sh']) {
       const text = '#!/bin/sh\ncat >/dev/null\necho "$@" >>"$LOG"\n';
-      writeFileSync(`${folder}/bin/${name}`, text, { mode: 0o755 });
+      writeFileSync(`${root}/bin/${name}`, text, { mode: 0o755 });
     }
   });
   afterAll(async () => lab.close());
 
-  /** Runs lines of bash in a new directory with the demo's program; returns what they print. */
+  /**
+   * Runs a bash script in a new directory that contains the demo program, and returns its stdout.
+   */
   async function run(
     name: string,
     script: string,
     files: Readonly<Record<string, string>> = {},
   ): Promise<string> {
-    directory = `${folder}/${name}`;
+    directory = `${root}/${name}`;
     writeProgram(directory);
     for (const [path, text] of Object.entries(files)) {
       mkdirSync(dirname(`${directory}/${path}`), { recursive: true });
@@ -41,25 +47,27 @@ describe('a recipe', { tags: ['full-suite', 'openssh-server', 'gcc', 'libc6-dev'
     }
     const environment = {
       HOME: directory,
-      // Where rustup has installed cargo, it looks there for the real one.
+      // A cargo installed by rustup is a proxy that needs RUSTUP_HOME to find the real one.
       RUSTUP_HOME: process.env.RUSTUP_HOME ?? `${homedir()}/.rustup`,
       LOG: `${directory}/log`,
-      PATH: `${folder}/bin:${projectDirectory}/bin:${lab.environment('h1').PATH}`,
+      PATH: `${root}/bin:${projectDirectory}/bin:${lab.environment('h1').PATH}`,
     };
-    const made = await lab.runFrom('h1', ['bash', '-ec', script], {
+    const result = await lab.runFrom('h1', ['bash', '-ec', script], {
       directory,
       environment,
-      deadlineMs: 200_000,
+      timeoutMs: 200_000,
     });
-    expect({ status: made.status }, made.stderr + made.stdout).toEqual({ status: 0 });
-    return made.stdout;
+    expect({ status: result.status }, result.stderr + result.stdout).toEqual({ status: 0 });
+    return result.stdout;
   }
 
   const logged = (): readonly string[] =>
     readFileSync(`${directory}/log`, 'utf8').trim().split('\n').toSorted();
 
-  test('for make builds by dsh-make, by a variable and by PATH', async () => {
-    const builds = readRecipe('make').blocks.map((block) => `${block}./program\nrm program *.o\n`);
+  test('make builds with dsh-make, with a CC override and with shims in PATH', async () => {
+    const builds = readDocSection('docs/guide/builds.md', 'make').blocks.map(
+      (block) => `${block}./program\nrm program *.o\n`,
+    );
     const printed = await run('make', builds.join(''));
     expect(builds).toHaveLength(3);
     expect(printed.split(PROGRAM_OUTPUT)).toHaveLength(4);
@@ -67,23 +75,32 @@ describe('a recipe', { tags: ['full-suite', 'openssh-server', 'gcc', 'libc6-dev'
     expect(readdirSync(`${directory}/.local/share/dsh-shims/compilers`)).toContain('gcc');
   });
 
-  test('for CI runners runs the tests', async () => {
-    const { blocks } = readRecipe('CI runners');
-    await run('ci', `cp ${folder}/bin/run-tests.sh .\n${blocks.join('')}`);
+  test('a CI runner runs the tests through dsh', async () => {
+    const { blocks } = readDocSection('docs/guide/builds.md', 'CI runners');
+    await run('ci', `cp ${root}/bin/run-tests.sh .\n${blocks.join('')}`);
     expect(logged()).toEqual(['']);
   });
 
-  test('for a sweep runs every value', async () => {
-    // The nodes may have less memory than the example wants.
-    await run('sweep', readRecipe('A parameter sweep').blocks.join('').replace('4G', '64M'));
+  test('a parameter sweep runs every value', async () => {
+    // The nodes may have less memory than the example requests.
+    await run(
+      'sweep',
+      readDocSection('docs/guide/jobs.md', 'Run a parameter sweep')
+        .blocks.join('')
+        .replace('4G', '64M'),
+    );
     expect(logged()).toHaveLength(20);
     expect(logged()[0]).toBe('fit.R 0.1 result-0.1.rds');
   });
 
-  describe('for many files', { tags: ['parallel'] }, () => {
-    test('runs a command for each', async () => {
+  describe('batch file processing', { tags: ['parallel'] }, () => {
+    test('runs one command per file', async () => {
       const files = { 'a.wav': '', 'b c.wav': '' };
-      await run('files', readRecipe('Many files').blocks.join(''), files);
+      await run(
+        'files',
+        readDocSection('docs/guide/jobs.md', 'Process many files').blocks.join(''),
+        files,
+      );
       expect(logged()).toEqual([
         '--best ./a.wav',
         '--best ./b c.wav',
@@ -93,9 +110,9 @@ describe('a recipe', { tags: ['full-suite', 'openssh-server', 'gcc', 'libc6-dev'
     });
   });
 
-  describe('for ccache', { tags: ['ccache'] }, () => {
-    test('compiles by dsh what is not in the cache, and all again with another compiler', async () => {
-      const build = `${readRecipe('ccache').blocks.join('')}ccache -s\n./program\nrm program *.o\n`;
+  describe('ccache', { tags: ['ccache'] }, () => {
+    test('sends cache misses through dsh, and recompiles everything after a compiler change', async () => {
+      const build = `${readDocSection('docs/guide/builds.md', 'ccache').blocks.join('')}ccache -s\n./program\nrm program *.o\n`;
       const upgrade = `mkdir new; printf '#!/bin/sh\\nexec %s "$@"\\n' $(command -v gcc) >new/gcc
 chmod +x new/gcc; PATH=$PWD/new:$PATH\n`;
       const script = `export CCACHE_DIR=$PWD/.ccache\n${build}${build}${upgrade}${build}`;
@@ -106,10 +123,10 @@ chmod +x new/gcc; PATH=$PWD/new:$PATH\n`;
     });
   });
 
-  /** What ran by dsh, here or elsewhere. */
-  const jobs = (printed: string): string => printed.split(/^when .*/m)[1] ?? '';
+  /** Extracts the job table from the output: the commands that ran through dsh, on any node. */
+  const jobs = (printed: string): string => printed.split(/^started +job .*/m)[1] ?? '';
 
-  describe('for CMake', { tags: ['cmake', 'ninja-build'] }, () => {
+  describe('CMake', { tags: ['cmake', 'ninja-build'] }, () => {
     const lists = `cmake_minimum_required(VERSION 3.13)
 project(program C)
 file(GLOB sources *.c)
@@ -117,8 +134,8 @@ add_executable(program \${sources})
 enable_testing()
 add_test(NAME one COMMAND program)
 `;
-    test.each(['', ' -G Ninja'])('builds and tests with the generator%s', async (generator) => {
-      const { blocks, spans } = readRecipe('CMake and ninja');
+    test.each(['', ' -G Ninja'])('builds and tests through dsh with cmake%s', async (generator) => {
+      const { blocks, spans } = readDocSection('docs/guide/builds.md', 'CMake and ninja');
       const build = blocks[0]!.replace('\n', `${generator}\n`);
       const older = build.replace(
         'CMAKE_TEST_LAUNCHER',
@@ -128,7 +145,7 @@ add_test(NAME one COMMAND program)
 ${build}else
 ${older}fi
 build/program
-dshctl jobs --ended
+dshctl jobs --finished
 `;
       const printed = await run(`cmake${generator}`, script, { 'CMakeLists.txt': lists });
       expect(printed).toContain(PROGRAM_OUTPUT);
@@ -139,8 +156,8 @@ dshctl jobs --ended
     });
   });
 
-  describe('for Meson', { tags: ['meson'] }, () => {
-    test('builds and tests', async () => {
+  describe('Meson', { tags: ['meson'] }, () => {
+    test('builds and tests through dsh', async () => {
       const project = `project('program', 'c')
 words = ['main', 'eight', 'small', 'files', 'were', 'compiled', 'and', 'linked', 'together']
 sources = []
@@ -149,7 +166,7 @@ foreach word : words
 endforeach
 test('one', executable('program', sources))
 `;
-      const script = `${readRecipe('Meson').blocks.join('')}dshctl jobs --ended\n`;
+      const script = `${readDocSection('docs/guide/builds.md', 'Meson').blocks.join('')}dshctl jobs --finished\n`;
       const printed = await run('meson', script, { 'meson.build': project });
       expect(printed).toMatch(/Ok: +1/);
       expect(jobs(printed)).toContain('gcc -Iprogram.p');
@@ -157,8 +174,8 @@ test('one', executable('program', sources))
     });
   });
 
-  describe('for Snakemake', { tags: ['snakemake'] }, () => {
-    test('runs each job by dsh', async () => {
+  describe('Snakemake', { tags: ['snakemake'] }, () => {
+    test('runs each job through dsh', async () => {
       const rules = `rule all:
     input: expand("{n}.out", n=range(2))
 rule one:
@@ -166,16 +183,19 @@ rule one:
     threads: 2
     shell: "echo {wildcards.n} >{output}"
 `;
-      const script = `${readRecipe('Snakemake').blocks.join('')}cat *.out\ndshctl jobs --ended\n`;
+      const script = `${readDocSection('docs/guide/integrations.md', 'Snakemake').blocks.join('')}cat *.out\ndshctl jobs --finished\n`;
       const printed = await run('snakemake', script, { Snakefile: rules });
       expect(printed).toContain('0\n1\n');
       expect(printed.match(/ sh .*snakejob/g)).toHaveLength(2);
     });
   });
 
-  describe('for coding agents', { tags: ['python3-pytest'] }, () => {
-    test('has commands that an agent can copy', async () => {
-      const commands = readRecipe('Coding agents').spans.filter((span) => /^dsh -n ./.test(span));
+  describe('coding agents', { tags: ['python3-pytest'] }, () => {
+    test('the suggested commands run as written', async () => {
+      const commands = readDocSection(
+        'docs/guide/coding-agents.md',
+        'Let coding agents call dsh',
+      ).spans.filter((span) => /^dsh -n ./.test(span));
       const printed = await run('agents', `${commands.join('\n')}\n`, projects);
       expect(commands).toHaveLength(4);
       expect(printed).toContain('1 passed');
@@ -184,45 +204,48 @@ rule one:
     });
   });
 
-  describe('for Rust', { tags: ['cargo'] }, () => {
-    test('compiles without a warning', async () => {
-      const [build] = readRecipe('Rust and Go').blocks;
-      const printed = await run('rust', `{ ${build}} 2>&1\ndshctl jobs --ended\n`, projects);
+  describe('Rust', { tags: ['cargo'] }, () => {
+    test('compiles through dsh without warnings', async () => {
+      const [build] = readDocSection('docs/guide/builds.md', 'Rust and Go').blocks;
+      const printed = await run('rust', `{ ${build}} 2>&1\ndshctl jobs --finished\n`, projects);
       expect(printed).not.toContain('warning');
       expect(jobs(printed)).toContain('rustc --crate-name sample');
     });
 
-    test('runs tests', async () => {
-      const line = readRecipe('Rust and Go').blocks[2];
-      const printed = await run('rust-tests', `${line}dshctl jobs --ended\n`, projects);
+    test('runs tests through dsh', async () => {
+      const line = readDocSection('docs/guide/builds.md', 'Rust and Go').blocks[2];
+      const printed = await run('rust-tests', `${line}dshctl jobs --finished\n`, projects);
       expect(jobs(printed)).toContain('/rust-tests/target/debug/');
     });
   });
 
-  describe('for Python functions', { tags: ['python3-pytest-xdist'] }, () => {
-    test('gets their results', async () => {
-      const files = { 'sum.py': readRecipe('Python functions').blocks[0]! };
+  describe('Python functions', { tags: ['python3-pytest-xdist'] }, () => {
+    test('run through dsh and return their results', async () => {
+      const files = {
+        'sum.py': readDocSection('docs/guide/integrations.md', 'Python functions').blocks[0]!,
+      };
       expect(await run('execnet', '/usr/bin/python3 sum.py', files)).toBe(
         '[499999500000, 499999500000]\n',
       );
     });
   });
 
-  describe('for Go', { tags: ['golang-go'] }, () => {
-    test('compiles', async () => {
-      const [, build] = readRecipe('Rust and Go').blocks;
-      const printed = await run('go', `rm *.c\n${build}dshctl jobs --ended\n`, projects);
+  describe('Go', { tags: ['golang-go'] }, () => {
+    test('compiles through dsh', async () => {
+      const [, build] = readDocSection('docs/guide/builds.md', 'Rust and Go').blocks;
+      const printed = await run('go', `rm *.c\n${build}dshctl jobs --finished\n`, projects);
       expect(jobs(printed)).toContain('/compile -o');
     });
   });
 
-  for (const [requirement, tool, result, job] of spreadSuites) {
-    describe(`for the tests of one project: ${tool}`, { tags: [requirement] }, () => {
-      test('runs them on all machines', async () => {
-        const [block] = readRecipe('Test suites').blocks;
+  for (const [requirement, tool, result, job] of distributedSuites) {
+    describe(`distributing a test suite with ${tool}`, { tags: [requirement] }, () => {
+      test('runs the tests through dsh', async () => {
+        const [block] = readDocSection('docs/guide/builds.md', 'Test suites').blocks;
         const line = block!.split('\n').find((each) => each.startsWith(tool))!;
-        // Debian's pytest has the plugin; another one in PATH may not. Sixteen would be slow on a small machine.
-        const script = `PATH=/usr/bin:$PATH\nrm *.c\n${line.replace('16*', '2*')}\ndshctl jobs --ended\n`;
+        // Debian's pytest has the xdist plugin, but another pytest in PATH may not. Sixteen workers
+        // would be slow on a small host.
+        const script = `PATH=/usr/bin:$PATH\nrm *.c\n${line.replace('16*', '2*')}\ndshctl jobs --finished\n`;
         const printed = await run(`${tool}-spread`, script, projects);
         expect(printed).toContain(result);
         expect(jobs(printed)).toMatch(job);
@@ -231,15 +254,15 @@ rule one:
   }
 
   for (const [requirement, command, result] of suites) {
-    describe(`for test suites: ${command}`, { tags: [requirement] }, () => {
-      test('runs by dsh', async () => {
-        const { blocks, spans } = readRecipe('Test suites');
+    describe(`offloading ${command}`, { tags: [requirement] }, () => {
+      test('runs the whole suite as one job', async () => {
+        const { blocks, spans } = readDocSection('docs/guide/builds.md', 'Test suites');
         expect(spans).toContain(command);
-        // Go refuses a directory with C files as well.
-        const script = `rm *.c\n${blocks[1]}${command}\ndshctl jobs --ended\n`;
+        // Go rejects a directory that also contains C files.
+        const script = `rm *.c\n${blocks[1]}${command}\ndshctl jobs --finished\n`;
         const printed = await run(command.replace(/\W.*/, '-suite'), script, projects);
         expect(printed).toContain(result);
-        expect(printed.split('when ')[1]).toContain(` ${command}\n`);
+        expect(printed.split(/^started +job /m)[1]).toContain(` ${command}\n`);
       });
     });
   }
@@ -252,14 +275,17 @@ const suites = [
   ['golang-go', 'go test ./...', 'ok  \tsample'],
 ] as const;
 
-/** The package that has the tool, the tool, what it prints, and what runs by dsh. */
-const spreadSuites = [
+/**
+ * The required package, the tool, its expected output, and a pattern for the job that dsh must have
+ * run.
+ */
+const distributedSuites = [
   ['python3-pytest-xdist', 'pytest', '1 passed', /python3 -u -c/],
   ['golang-go', 'go', 'ok  \tsample', /sample\.test /],
   ['perl', 'prove', 'All tests successful', /perl t\/sample\.t$/m],
 ] as const;
 
-/** A test for each tool, all in one directory. */
+/** A minimal project with one test for each tool, all in one directory. */
 const projects = {
   'test_sample.py': 'def test_sample():\n    assert True\n',
   'package.json': '{ "scripts": { "test": "echo tested by npm" } }\n',

@@ -1,15 +1,15 @@
-/** Programs that check formats find nothing wrong with the manual pages and the metrics. */
+/** Validates the man pages and the Prometheus metrics with third-party linters. */
 import { readdirSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { runCommand } from '../../../tools/lab/run-command.ts';
 import { projectDirectory } from '../../../tools/lab/project-paths.ts';
-import { madeUpMetrics } from '../../fixtures/fake-metrics.ts';
+import { fakeMetrics } from '../../fixtures/fake-metrics.ts';
 
 const directory = `${projectDirectory}/man`;
 const pages = readdirSync(directory);
 
 describe('man --warnings', { tags: ['man-db'] }, () => {
-  it.each(pages)('has nothing to say against %s', async (page) => {
+  it.each(pages)('reports no warnings for %s', async (page) => {
     const [, name, section] = /(.*)\.(\d)$/.exec(page)!;
     const stdout: unknown = expect.stringContaining(`${name!.toUpperCase()}(${section})`);
     const result = await runCommand(['man', '--warnings', '-l', page], { directory });
@@ -18,7 +18,7 @@ describe('man --warnings', { tags: ['man-db'] }, () => {
 });
 
 describe('mandoc', { tags: ['mandoc'] }, () => {
-  it.each(pages)('has nothing to say against %s', async (page) => {
+  it.each(pages)('reports no warnings for %s', async (page) => {
     const result = await runCommand(['mandoc', '-Tlint', '-Wwarning', page], { directory });
     expect(result).toMatchObject({ status: 0, stdout: '' });
   });
@@ -26,10 +26,10 @@ describe('mandoc', { tags: ['mandoc'] }, () => {
 
 describe('promtool', { tags: ['prometheus'] }, () => {
   it.each([[['n1']], [['a"b\\c\nd', 'größe']], [[]]])(
-    'finds nothing wrong with %j',
+    'accepts the metrics for the node names %j',
     async (names) => {
       const result = await runCommand(['promtool', 'check', 'metrics'], {
-        input: await madeUpMetrics(names),
+        input: await fakeMetrics(names),
       });
       expect(result).toMatchObject({ status: 0, stdout: '', stderr: '' });
     },

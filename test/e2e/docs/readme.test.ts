@@ -1,18 +1,21 @@
-/** README.md as a new user follows it, on three hosts that share nothing. The commands come from its text. */
+/**
+ * Runs the commands in README.md as a new user would, on three hosts without a shared filesystem.
+ */
 import { realpathSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { unpackSource } from '../../../tools/bench/source-tree.ts';
 import { runCommand } from '../../../tools/lab/run-command.ts';
-import { builtPrograms, projectDirectory } from '../../../tools/lab/project-paths.ts';
+import { nativeProgramDirectory, projectDirectory } from '../../../tools/lab/project-paths.ts';
 import { waitUntil } from '../../../tools/lab/wait.ts';
 import { type FreshHosts, startFreshHosts } from '../../fixtures/fresh-hosts.ts';
-import { readRecipe } from '../../fixtures/doc-section.ts';
+import { readDocSection } from '../../fixtures/doc-section.ts';
 
 const hosts = ['newton', 'kepler', 'curie'];
 const CLONE = '/home/anna/my dsh';
-const readBlocks = (heading: string): readonly string[] => readRecipe(heading, 'README.md').blocks;
+const readBlocks = (heading: string): readonly string[] =>
+  readDocSection('README.md', heading).blocks;
 
 let fresh: FreshHosts;
 
@@ -21,32 +24,32 @@ describe('an ordinary user who follows the README', {
 }, () => {
   let installOutput: string;
   beforeAll(async () => {
-    // curie has another release of Debian and no compiler.
+    // curie runs a different Debian release and has no compiler.
     fresh = await startFreshHosts(hosts, 'curie');
-    await addProgram('kepler', 'nvidia-smi', scriptedGpu);
+    await addProgram('kepler', 'nvidia-smi', fakeNvidiaSmi);
     await provideNodeJs();
     await provideClone();
-    installOutput = await follow(`umask 077; cd '${CLONE}'\n${readBlocks('Install').join('')}`);
+    installOutput = await runScript(`umask 077; cd '${CLONE}'\n${readBlocks('Install').join('')}`);
   });
   afterAll(async () => fresh.close());
 
-  test('gets a cluster from the install section', () => {
+  test('gets a working cluster from the installation commands', () => {
     expect(installOutput).toMatch(/^3 nodes, \d+ checks: no problems$/m);
     expect(installOutput).toMatch(/^(newton|kepler|curie)$/m);
   });
 
-  test('builds Lua with dsh-make, partly on other nodes, and gets the objects of make', async () => {
+  test('builds Lua with dsh-make, partly on remote nodes, with the same object files as make', async () => {
     await unpackSource('lua5.4', `${fresh.shared}/lua`);
     const [dshMake] = readBlocks('dsh')[0]!.split('\n');
-    await follow(`cp -r ${fresh.shared}/lua lua`);
-    await follow('cd lua/src; make -s -j2; mkdir ~/expected; cp *.o ~/expected; make -s clean');
+    await runScript(`cp -r ${fresh.shared}/lua lua`);
+    await runScript('cd lua/src; make -s -j2; mkdir ~/expected; cp *.o ~/expected; make -s clean');
 
-    await follow(`cd lua/src; ${dshMake}`);
+    await runScript(`cd lua/src; ${dshMake}`);
 
-    const sumsIn = (directory: string) => follow(`cd ${directory}; sha256sum *.o`);
+    const sumsIn = (directory: string) => runScript(`cd ${directory}; sha256sum *.o`);
     expect(await sumsIn('lua/src')).toBe(await sumsIn('expected'));
-    expect(await follow("cd lua/src; make -q all; ./lua -e 'print(6 * 7)'")).toBe('42\n');
-    const jobs = await follow('dshctl jobs --ended -n 100');
+    expect(await runScript("cd lua/src; make -q all; ./lua -e 'print(6 * 7)'")).toBe('42\n');
+    const jobs = await runScript('dshctl jobs --finished -n 100');
     expect(jobs).toMatch(/ anna +(kepler|curie) +\S+ +0 +gcc .* -c /);
   });
 
@@ -55,7 +58,7 @@ describe('an ordinary user who follows the README', {
     const project = `mkdir p; cd p; echo 'int main(void) {}' >a.c; echo 'a: a.o' >Makefile
         printf '#!/bin/sh\necho simulated' >simulate; chmod +x simulate`;
     const [examples] = readBlocks('dsh');
-    const printed = await follow(`${project}\n${examples}`);
+    const printed = await runScript(`${project}\n${examples}`);
     expect(printed).toMatch(/^cc +a\.o +-o a$/m);
     expect(printed).toContain('simulated\n');
     expect(printed).toContain('train.py on GPU 0\n');
@@ -63,12 +66,12 @@ describe('an ordinary user who follows the README', {
 
   test('runs the demo in the clone', async () => {
     const [demo, tests] = readBlocks('dsh')[1]!.split('\n');
-    const printed = await follow(`umask 077; cd '${CLONE}'; ${demo}`);
+    const printed = await runScript(`umask 077; cd '${CLONE}'; ${demo}`);
     expect(printed).toMatch(/^(beta|gamma) compiled \w+\.c$/m);
     expect(tests).toMatch(/^npm test /);
   });
 
-  test('can use the original workflow that root has set up', async () => {
+  test('can use the original workflow after root has set it up', async () => {
     const [clusterFile, commands] = readBlocks('The original workflow');
     const [keygen, start, listLoads, printBest, run] = commands!.split('\n');
     const staged = `${fresh.shared}/root`;
@@ -82,36 +85,36 @@ describe('an ordinary user who follows the README', {
     for (const host of hosts) await asRoot(host, start!);
 
     await waitUntil('newton to list all nodes', async () => {
-      const loads = await follow(listLoads!, 'ben');
+      const loads = await runScript(listLoads!, 'ben');
       return hosts.every((host) => loads.includes(`${host} ok `));
     });
-    expect(await follow(printBest!, 'ben')).toMatch(/^(newton|kepler|curie) .*\n$/);
-    expect(await follow(run!, 'ben')).toMatch(/^(newton|kepler|curie)\n$/);
-    expect(await follow('dsh -H kepler hostname', 'ben')).toBe('kepler\n');
+    expect(await runScript(printBest!, 'ben')).toMatch(/^(newton|kepler|curie) .*\n$/);
+    expect(await runScript(run!, 'ben')).toMatch(/^(newton|kepler|curie)\n$/);
+    expect(await runScript('dsh -H kepler hostname', 'ben')).toBe('kepler\n');
   });
 });
 
 /** Runs a script in a login shell, expects every command to succeed, and returns stdout and stderr. */
-async function follow(
+async function runScript(
   script: string,
   user: 'anna' | 'ben' | 'root' = 'anna',
   host = 'newton',
 ): Promise<string> {
-  const options = { user, deadlineMs: 450_000 };
+  const options = { user, timeoutMs: 450_000 };
   const { status, stdout, stderr } = await fresh.run(host, `set -e\n${script}`, options);
   expect({ status }, stderr + stdout).toEqual({ status: 0 });
   return stdout + stderr;
 }
 
 function asRoot(host: string, script: string): Promise<string> {
-  return follow(script, 'root', host);
+  return runScript(script, 'root', host);
 }
 
 /** Installs Node.js and npm on newton, laid out as in the official tarball. */
 async function provideNodeJs(): Promise<void> {
   const { stdout: npm } = await runCommand(['sh', '-c', 'command -v npm']);
   const npmPackage = dirname(dirname(realpathSync(npm.trim())));
-  await execa('cp', ['-RL', `${builtPrograms}/node`, npmPackage, fresh.shared]);
+  await execa('cp', ['-RL', `${nativeProgramDirectory}/node`, npmPackage, fresh.shared]);
   await asRoot(
     'newton',
     `cd /usr/local; mv ${fresh.shared}/node bin; mv ${fresh.shared}/npm lib; chmod -R a+rX bin lib
@@ -119,11 +122,14 @@ async function provideNodeJs(): Promise<void> {
   );
 }
 
-/** Copies the sources, with nothing built. The hosts cannot reach a registry, so node_modules comes along. */
+/**
+ * Copies the unbuilt source tree to newton. It includes node_modules, because the hosts cannot
+ * reach a registry.
+ */
 async function provideClone(): Promise<void> {
   const pack = 'tar -c --exclude=./.git --exclude=./build --exclude=./dist .';
   const unpack = `mkdir "$0" && tar -x -C "$0" && chown -R anna: "$0"`;
-  const onNewton = fresh.lab.host('newton').words(['sh', '-c', unpack, CLONE]);
+  const onNewton = fresh.lab.host('newton').wrapCommand(['sh', '-c', unpack, CLONE]);
   await execa('sh', ['-c', `${pack} | "$@"`, 'sh', ...onNewton], { cwd: projectDirectory });
 }
 
@@ -132,7 +138,7 @@ async function addProgram(host: string, name: string, text: string): Promise<voi
   await asRoot(host, `cat >${path} <<'END'\n#!/bin/sh\n${text}\nEND\nchmod 755 ${path}`);
 }
 
-/** A host with this nvidia-smi seems to have an idle GPU. */
-const scriptedGpu = `case $1 in --query-gpu=*)
+/** A fake nvidia-smi that reports one idle GPU. */
+const fakeNvidiaSmi = `case $1 in --query-gpu=*)
   while echo '0, GPU-1, NVIDIA H200, 143771, 0, 0'; do sleep 0.5; done ;;
 esac`;

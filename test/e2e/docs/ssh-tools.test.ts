@@ -1,4 +1,7 @@
-/** Recipes for tools that connect to the nodes themselves: nodes from `dsh-classic` and `dshctl status --names`. */
+/**
+ * Runs the documented recipes for tools that open their own ssh connections and get node names from
+ * `dsh-classic` or `dshctl status --names`.
+ */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Lab } from '../../../tools/lab/cluster.ts';
@@ -6,26 +9,29 @@ import type { CommandResult } from '../../../tools/lab/run-command.ts';
 import { writeProgram } from '../../../tools/lab/demo-program.ts';
 import { startLoopbackLab } from '../../../tools/lab/loopback.ts';
 import { ports } from '../../../tools/lab/network.ts';
-import { readRecipe } from '../../fixtures/doc-section.ts';
-import { createTemporaryFolder } from '../../fixtures/temporary-directory.ts';
+import { readDocSection } from '../../fixtures/doc-section.ts';
+import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
 
-const folder = createTemporaryFolder();
-/** Not below the home: GNU parallel would look for it below that of the login, which is another one here. */
-const directory = `${folder}/work`;
-const home = `${folder}/home`;
+const root = createTemporaryDirectory();
+/**
+ * Outside HOME, because GNU parallel would map it into the remote login's home directory, which
+ * differs in the lab.
+ */
+const directory = `${root}/work`;
+const home = `${root}/home`;
 let lab: Lab;
 
-/** As on h1, where `ssh` is the user's, with a configuration that finds the lab's hosts. */
+/** Runs a script on h1, with an `ssh` in PATH that is configured to reach the lab's hosts. */
 function sh(text: string): Promise<CommandResult> {
   const environment = {
-    PATH: `${folder}/bin:${lab.environment('h1')['PATH']}`,
+    PATH: `${root}/bin:${lab.environment('h1')['PATH']}`,
     HOME: home,
     PARALLEL_HOME: home,
     DISTCC_DIR: home,
     DISTCC_FALLBACK: '0',
     DISTCC_VERBOSE: '1',
   };
-  return lab.runFrom('h1', ['sh', '-ec', text], { directory, environment, deadlineMs: 110_000 });
+  return lab.runFrom('h1', ['sh', '-ec', text], { directory, environment, timeoutMs: 110_000 });
 }
 
 async function output(text: string): Promise<string> {
@@ -34,7 +40,9 @@ async function output(text: string): Promise<string> {
   return stdout;
 }
 
-/** The address by which each line's command was reached, as sshd tells it: its node. */
+/**
+ * Maps each `$SSH_CONNECTION` line in the output to the name of the node with that server address.
+ */
 function nodesOf(connections: string): string[] {
   const names = new Map(lab.hosts.map(({ name, address }) => [address, name]));
   return [...connections.matchAll(/^\S+ \d+ (127\S+) \d+$/gm)].map(
@@ -42,59 +50,71 @@ function nodesOf(connections: string): string[] {
   );
 }
 
-/** The line of 'Tools with a list of hosts' for this tool. */
+/** Returns the documented command line for a tool that takes a list of hosts. */
 function lineFor(tool: string): string {
-  const [block] = readRecipe('Tools with a list of hosts').blocks;
+  const [block] = readDocSection(
+    'docs/guide/integrations.md',
+    'Tools that take a host list',
+  ).blocks;
   const line = block!.split('\n').find((each) => each.includes(tool));
-  if (line === undefined) throw new Error(`docs/guide/builds.md has no line for ${tool}`);
+  if (line === undefined) throw new Error(`docs/guide/integrations.md has no line for ${tool}`);
   return line;
 }
 
 /**
- * All hosts of this lab are one machine, which has one `localhost` for all of them: `-W localhost:22` becomes the
- * address of the node that is asked for.
+ * Writes the `ssh` wrapper and its configuration. All lab hosts share one `localhost`, so the
+ * wrapper rewrites `-W localhost:22` to the address of the destination node.
  */
-function writeShell(): void {
-  const addresses = lab.hosts.map(({ name, address }) => `${name}) own=${address} ;;`).join(' ');
+function writeSshWrapper(): void {
+  const addresses = lab.hosts
+    .map(({ name, address }) => `${name}) address=${address} ;;`)
+    .join(' ');
   const script = `#!/bin/sh
 for last; do :; done
 case $last in ${addresses} esac
-if [ "$1 $2" = '-W localhost:22' ]; then shift 2; set -- -W "$own:${ports.ssh}" "$@"; fi
+if [ "$1 $2" = '-W localhost:22' ]; then shift 2; set -- -W "$address:${ports.ssh}" "$@"; fi
 exec /usr/bin/ssh -F ${home}/.ssh/config "$@"
 `;
-  for (const name of ['bin', 'home/.ssh']) mkdirSync(`${folder}/${name}`, { recursive: true });
-  writeFileSync(`${folder}/bin/ssh`, script, { mode: 0o755 });
-  const own = readFileSync(`${lab.directory}/ssh_config`, 'utf8');
-  const best = readRecipe('ssh and rsync').blocks.find((block) => block.startsWith('Host best\n'));
-  writeFileSync(`${home}/.ssh/config`, best! + own);
+  for (const name of ['bin', 'home/.ssh']) mkdirSync(`${root}/${name}`, { recursive: true });
+  writeFileSync(`${root}/bin/ssh`, script, { mode: 0o755 });
+  const labConfig = readFileSync(`${lab.directory}/ssh_config`, 'utf8');
+  const best = readDocSection('docs/guide/integrations.md', 'ssh and rsync').blocks.find((block) =>
+    block.startsWith('Host best\n'),
+  );
+  writeFileSync(`${home}/.ssh/config`, best! + labConfig);
 }
 
-describe('the nodes for', { tags: ['full-suite', 'openssh-server', 'openssh-client'] }, () => {
+describe('recipes for tools that use ssh directly', {
+  tags: ['full-suite', 'openssh-server', 'openssh-client'],
+}, () => {
   beforeAll(async () => {
     lab = await startLoopbackLab({ hosts: 3 });
     writeProgram(directory);
-    writeShell();
+    writeSshWrapper();
   });
   afterAll(() => lab.close());
 
-  test('ssh: the best one, by its name and by Host best', async () => {
-    const { blocks } = readRecipe('ssh and rsync');
-    expect(await output(`${blocks[0]!.trim()} echo there`)).toBe('there\n');
-    const ask = 'ssh best "echo \\$SSH_CONNECTION"';
-    expect(nodesOf(await output(ask))).toHaveLength(1);
+  test('ssh reaches the best node by name and through "Host best"', async () => {
+    const { blocks } = readDocSection('docs/guide/integrations.md', 'ssh and rsync');
+    expect(await output(`${blocks[0]!.trim()} echo remote`)).toBe('remote\n');
+    const query = 'ssh best "echo \\$SSH_CONNECTION"';
+    expect(nodesOf(await output(query))).toHaveLength(1);
     await sh('dshctl drain h1; dshctl drain h2');
     try {
-      expect(nodesOf(await output(ask))).toEqual(['h3']);
+      expect(nodesOf(await output(query))).toEqual(['h3']);
     } finally {
       await sh('dshctl resume h1; dshctl resume h2');
     }
   });
 
   describe('rsync', { tags: ['rsync'] }, () => {
-    test('copies to the best one', async () => {
-      const copy = readRecipe('ssh and rsync').blocks[2]!.replace('/scratch', folder);
+    test('copies files to the best node', async () => {
+      const copy = readDocSection('docs/guide/integrations.md', 'ssh and rsync').blocks[2]!.replace(
+        '/scratch',
+        root,
+      );
       await output(`mkdir results; echo bread >results/data; ${copy}`);
-      expect(readFileSync(`${folder}/results/data`, 'utf8')).toBe('bread\n');
+      expect(readFileSync(`${root}/results/data`, 'utf8')).toBe('bread\n');
     });
   });
 
@@ -110,10 +130,10 @@ describe('the nodes for', { tags: ['full-suite', 'openssh-server', 'openssh-clie
   });
 
   describe('pdsh', { tags: ['pdsh'] }, () => {
-    test('runs a command on each', async () => {
+    test('runs a command on every node', async () => {
       const line = lineFor('pdsh').replace('uptime', "'echo $SSH_CONNECTION'");
-      const printed = await output(`export PDSH_SSH_ARGS_APPEND=-q; ${line}`);
-      expect(nodesOf(printed.replace(/^\S+: /gm, '')).toSorted()).toEqual(['h1', 'h2', 'h3']);
+      const stdout = await output(`export PDSH_SSH_ARGS_APPEND=-q; ${line}`);
+      expect(nodesOf(stdout.replace(/^\S+: /gm, '')).toSorted()).toEqual(['h1', 'h2', 'h3']);
     });
   });
 
@@ -126,7 +146,7 @@ describe('the nodes for', { tags: ['full-suite', 'openssh-server', 'openssh-clie
   });
 
   describe('Ansible', { tags: ['ansible-core'] }, () => {
-    test('reaches each of them', async () => {
+    test('reaches every node', async () => {
       const ping = `export ANSIBLE_HOST_KEY_CHECKING=False; ${lineFor('ansible')}`;
       expect((await output(ping)).match(/"ping": "pong"/g)).toHaveLength(3);
     });

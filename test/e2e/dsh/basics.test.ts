@@ -1,4 +1,4 @@
-/** dsh as its users see it, over real ssh and rsh: loops, pipes, crowds and failures. */
+/** Tests everyday use of dsh over real ssh: loops, pipelines, concurrency and error reporting. */
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -16,7 +16,7 @@ function sh(text: string, environment: NodeJS.ProcessEnv = {}): Promise<CommandR
   return lab.runFrom('h1', ['sh', '-c', text], { directory, environment });
 }
 
-/** One line of dsh's own, and its exit status. */
+/** Expects a script to exit with `status` and print exactly one error line from dsh. */
 async function expectFailure(text: string, status: number, message: RegExp): Promise<void> {
   const result = await sh(text);
   expect(result).toMatchObject({ status, stdout: '' });
@@ -37,21 +37,21 @@ describe('dsh over ssh', { tags: ['openssh-server', 'openssh-client'] }, () => {
     rmSync(directory, { recursive: true });
   });
 
-  test('runs where it is told, in the same directory, with the same umask and environment', async () => {
+  test("runs on the requested node with the caller's directory, umask and environment", async () => {
     const report = 'echo $SSH_CONNECTION | cut -d" " -f3; pwd; umask; echo "$GREETING"';
     const result = await sh(`umask 027; GREETING='a "b" c' dsh -H h2 sh -c '${report}'`);
     const { address } = lab.host('h2');
     expect(result.stdout).toBe(`${address}\n${directory}\n0027\na "b" c\n`);
   });
 
-  test('in a while loop with -n leaves the input to the loop', async () => {
+  test('does not consume the input of a while loop with -n', async () => {
     writeFileSync(join(directory, 'list'), 'one\ntwo\nthree\n');
     const loop = 'while read word; do dsh -n -x h1 echo "$word"; done <list';
     expect(await sh(loop)).toMatchObject({ status: 0, stdout: 'one\ntwo\nthree\n', stderr: '' });
   });
 
   test.each(['h1', 'h2'])(
-    '--mem-limit on %s ends what takes more, and nothing else',
+    '--mem-limit on %s terminates only a command that exceeds the limit',
     async (node) => {
       const allocate = 'dd if=/dev/zero of=/dev/null bs=100M count=1';
       expect((await sh(`dsh --mem-limit 200M -H ${node} ${allocate}`)).status).toBe(0);
@@ -59,7 +59,7 @@ describe('dsh over ssh', { tags: ['openssh-server', 'openssh-client'] }, () => {
     },
   );
 
-  test('in the middle of a pipe passes on what it is given', async () => {
+  test('passes data through in the middle of a pipeline', async () => {
     for (let index = 0; index < 100; index += 1) {
       writeFileSync(join(directory, `file-${index}`), 'x'.repeat(10_000));
     }
@@ -67,11 +67,11 @@ describe('dsh over ssh', { tags: ['openssh-server', 'openssh-client'] }, () => {
     expect(direct.stdout.split('\n').length).toBeGreaterThan(100);
     expect(await sh('tar c . | dsh -H h2 tar t | sort')).toEqual(direct);
     const sum = await sh('tar c . | dsh -H h3 cat | dsh -H h2 cksum; tar c . | cksum');
-    const [through, plain] = sum.stdout.trim().split('\n');
-    expect(through).toBe(plain);
+    const [piped, unpiped] = sum.stdout.trim().split('\n');
+    expect(piped).toBe(unpiped);
   });
 
-  test('200 at once all run, each with its own output and status', async () => {
+  test('runs 200 concurrent commands, each with its own output and exit status', async () => {
     const each = 'dsh sh -c "echo out \\$1; exit \\$((\\$1 % 3))" sh $1; echo $1 $?';
     const { stdout, stderr } = await sh(`seq 200 | xargs -P200 -n1 sh -c '${each}' sh`);
     expect(stderr).toBe('');
@@ -80,29 +80,31 @@ describe('dsh over ssh', { tags: ['openssh-server', 'openssh-client'] }, () => {
     const statuses = lines.filter((line) => !line.startsWith('out')).map((line) => line.split(' '));
     expect(statuses.length).toBe(200);
     for (const [number, status] of statuses) expect(Number(status)).toBe(Number(number) % 3);
-    await waitUntil('no job to be left in the tables', async () => {
+    await waitUntil('all job counts to drop to 0', async () => {
       const table = await lab.host('h1').statusTable();
       return table.split('\n').every((line) => line === '' || line.split(' ')[9] === '0');
     });
   });
 
-  test('shows where and why', async () => {
+  test('prints the chosen node with -v and explains the placement with -vv', async () => {
     expect(await sh('dsh -v -H h3 true')).toMatchObject({ status: 0, stderr: 'dsh: h3\n' });
-    const why = await sh('dsh -vv -x h1 true');
-    expect(why.stderr).toMatch(
-      /^dsh: job \d+ got h[23]: the best (node heard so far; |of the nodes that )/m,
+    const explanation = await sh('dsh -vv -x h1 true');
+    expect(explanation.stderr).toMatch(
+      /^dsh: job \d+ placed on h[23]: the best (node to respond so far; |of the nodes that )/m,
     );
-    expect(why.stderr).toMatch(/nodes usable, .*; left out: 1 excluded by -x .* \(h1\)$/m);
-    expect(why.stderr).toMatch(/^dsh: node +cost +load +cpus +free +metrics +cost of +note$/m);
+    expect(explanation.stderr).toMatch(/nodes usable, .*; skipped: 1 excluded by -x .* \(h1\)$/m);
+    expect(explanation.stderr).toMatch(
+      /^dsh: node +cost +load +cpus +free +load source +cost terms +note$/m,
+    );
     for (const host of ['h2', 'h3']) {
-      expect(why.stderr).toMatch(
+      expect(explanation.stderr).toMatch(
         new RegExp(String.raw`^dsh: ${host} +[\d.]+ .* load [\d.]+, memory`, 'm'),
       );
     }
-    expect(why.stderr).toMatch(/^dsh: h[23]$/m);
+    expect(explanation.stderr).toMatch(/^dsh: h[23]$/m);
   });
 
-  test('a directory that is not there is an error and no run elsewhere', async () => {
+  test('fails in a deleted working directory instead of running in another one', async () => {
     mkdirSync(join(directory, 'gone'));
     const text = `cd gone; rmdir ../gone; dsh -H h2 touch ${directory}/ran`;
     await expectFailure(text, 125, /directory/);
@@ -111,7 +113,7 @@ describe('dsh over ssh', { tags: ['openssh-server', 'openssh-client'] }, () => {
 
   test.each([
     ['dsh -H nowhere true', 125, /nowhere/],
-    ['dsh -H "$UNSET" true', 125, /--host '': expected names of nodes/],
+    ['dsh -H "$UNSET" true', 125, /--host '': expected node names/],
     ['dsh -H h2 no-such-program', 127, /h2: no-such-program: command not found/],
     ['dsh -H h1 status', 127, /status: command not found; did you mean dshctl status\?/],
     ['dsh -H h2 jobs', 127, /jobs: command not found; did you mean dshctl jobs\?/],
@@ -123,16 +125,16 @@ describe('dsh over ssh', { tags: ['openssh-server', 'openssh-client'] }, () => {
     ['dsh --cpus many true', 125, /--cpus.*many/],
     ['dsh --mem 1Z true', 125, /--mem.*1Z/],
     ['dsh --mem 900T true', 125, /too little free memory/],
-    ['dsh --colour true', 125, /--colour.*dsh --help/],
+    ['dsh --color true', 125, /--color.*dsh --help/],
     ['dsh', 125, /command/],
     ['dsh -x h1,h2,h3 true', 125, /excluded by -x/],
     ['dsh -e /no/such/shell -H h2 true', 125, /\/no\/such\/shell/],
     ['DSH_AGENT=/proc/agent.sock dsh true', 125, /\/proc\/agent.sock/],
-  ])('%s fails with %i', async (text, status, message) => {
+  ])('%s fails with status %i', async (text, status, message) => {
     await expectFailure(text, status, message);
   });
 
-  test('without a daemon runs here and says so once, or fails if told to', async () => {
+  test('without a daemon, runs locally with a single notice, or fails with --fallback=fail', async () => {
     const text = 'dsh echo 1; dsh echo 2; dsh --fallback=fail echo 3; echo $?';
     const result = await sh(text, {
       DSH_SOCKET: join(directory, 'nowhere.sock'),
@@ -140,20 +142,20 @@ describe('dsh over ssh', { tags: ['openssh-server', 'openssh-client'] }, () => {
       DSH_AGENT_IDLE: '1',
     });
     expect(result.stdout).toBe('1\n2\n125\n');
-    expect(result.stderr.match(/running here/g)).toHaveLength(1);
-    await waitUntil('the agent to end', () => !existsSync(join(directory, 'agent.sock')));
+    expect(result.stderr.match(/running locally/g)).toHaveLength(1);
+    await waitUntil('the agent to exit', () => !existsSync(join(directory, 'agent.sock')));
   });
 
-  test('a dead agent’s socket is replaced', async () => {
+  test('replaces the stale socket of a killed agent', async () => {
     expect((await sh('dsh -H h2 echo 1')).stdout).toBe('1\n');
     const agentSocket = join(lab.host('h1').directory, 'agent.sock');
-    const [agent] = findByArguments((words) => words.includes(agentSocket));
+    const [agent] = findByArguments((argv) => argv.includes(agentSocket));
     process.kill(agent!.pid, 'SIGKILL');
     expect(existsSync(agentSocket)).toBe(true);
     expect(await sh('dsh -H h2 echo 2')).toMatchObject({ status: 0, stdout: '2\n', stderr: '' });
   });
 
-  test('takes the next best node when sshd of the best does not answer', async () => {
+  test('falls back to the next best node if sshd is down on the best one', async () => {
     await lab.host('h3').kill('sshd');
     try {
       const text = 'for i in 1 2 3 4 5 6; do dsh -x h1 sh -c "echo \\$SSH_CONNECTION"; done';
@@ -163,13 +165,13 @@ describe('dsh over ssh', { tags: ['openssh-server', 'openssh-client'] }, () => {
       const addresses = result.stdout.trim().split('\n');
       expect(addresses).toHaveLength(6);
       for (const line of addresses) expect(line).toContain(lab.host('h2').address);
-      await waitUntil('the agent to end', () => !existsSync(join(directory, 'agent.sock')));
+      await waitUntil('the agent to exit', () => !existsSync(join(directory, 'agent.sock')));
     } finally {
       await lab.host('h3').start();
     }
   });
 
-  test('does not seem to have succeeded when its output could not be written', async () => {
+  test("exits with status 1 if the command's output cannot be written", async () => {
     const result = await sh('dsh -H h2 echo hi >/dev/full; echo $? >&2');
     expect(result.stderr).toMatch(/^dsh: standard output: [^\n]*\n1\n$/);
   });

@@ -1,12 +1,14 @@
-/** People at a terminal see the same with dsh on another node as without it. */
+/**
+ * Replays interactive scenarios directly and on a remote node, and compares the terminal screens.
+ */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { see, situations } from '../../fixtures/terminal-scenarios.ts';
+import { runScenario, scenarios } from '../../fixtures/terminal-scenarios.ts';
 import type { Lab } from '../../../tools/lab/cluster.ts';
 import { startLoopbackLab } from '../../../tools/lab/loopback.ts';
 
 let lab: Lab;
 
-describe('a terminal shows and does the same:', {
+describe('a remote command leaves the same screen as a local one', {
   tags: [
     'openssh-server',
     'openssh-client',
@@ -23,10 +25,10 @@ describe('a terminal shows and does the same:', {
   });
   afterAll(() => lab.close());
 
-  test.each(Object.keys(situations))('%s', async (name) => {
-    const situation = situations[name]!;
-    const here = await see(situation, '', lab.environment('h1'));
-    const there = await see(situation, 'dsh -H h2', lab.environment('h1'));
-    expect(there.screen).toBe(here.screen);
+  test.each(Object.keys(scenarios))('%s', async (name) => {
+    const scenario = scenarios[name]!;
+    const local = await runScenario(scenario, '', lab.environment('h1'));
+    const remote = await runScenario(scenario, 'dsh -H h2', lab.environment('h1'));
+    expect(remote.screen).toBe(local.screen);
   });
 });

@@ -1,4 +1,7 @@
-/** dsh at a real terminal: keys, sizes, stops, and the terminal's state afterwards. */
+/**
+ * Tests dsh on a real terminal: control keys, window size, job control, and restoration of terminal
+ * modes.
+ */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, test } from 'vitest';
@@ -6,22 +9,22 @@ import type { Lab } from '../../../tools/lab/cluster.ts';
 import { startLoopbackLab } from '../../../tools/lab/loopback.ts';
 import { waitUntil } from '../../../tools/lab/wait.ts';
 import { isAlive, parentOf } from '../../native/processes.ts';
-import { createTemporaryFolder } from '../../fixtures/temporary-directory.ts';
+import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
 import { openScreen, type Screen } from '../../../tools/lab/tmux.ts';
 
-const directory = createTemporaryFolder();
+const directory = createTemporaryDirectory();
 let lab: Lab;
 let screen: Screen;
 
-/** The shell has the terminal again, with the modes of the beginning. */
-async function expectModesOfBefore(): Promise<void> {
+/** Expects the shell to be back in the foreground, with the original terminal modes restored. */
+async function expectTerminalRestored(): Promise<void> {
   await screen.enter('clear; stty -g | cmp - before && echo as "before"');
-  await screen.shows(/^as before$/m);
+  await screen.waitFor(/^as before$/m);
 }
 
 const requirements = ['openssh-server', 'openssh-client', 'gcc', 'libc6-dev', 'make', 'tmux'];
 
-describe('a terminal, for a command on', { tags: requirements }, () => {
+describe('dsh on a terminal', { tags: requirements }, () => {
   beforeAll(async () => {
     lab = await startLoopbackLab({ hosts: 2 });
   });
@@ -33,144 +36,146 @@ describe('a terminal, for a command on', { tags: requirements }, () => {
   afterEach(() => screen.close());
 
   describe.each([
-    ['another node', 'h2'],
-    ['this node', 'h1'],
-  ])('%s', (_, node) => {
+    ['a remote node', 'h2'],
+    ['the local node', 'h1'],
+  ])('with a command on %s', (_, node) => {
     const dsh = `dsh -H ${node}`;
 
-    test('is a terminal where it is one here, and only there', async () => {
+    test('gives the command a terminal on exactly the streams where the caller has one', async () => {
       const text = 'for fd in 0 1 2; do [ -t $fd ] && echo tty $fd >&2; done\n';
       writeFileSync(join(directory, 'probe'), text);
       await screen.enter(`${dsh} sh probe`);
-      await screen.shows(/^tty 0\ntty 1\ntty 2$/m);
+      await screen.waitFor(/^tty 0\ntty 1\ntty 2$/m);
       await screen.enter(`clear; ${dsh} sh probe | cat`);
-      await screen.shows(/^tty 0\ntty 2\nhere>$/m);
+      await screen.waitFor(/^tty 0\ntty 2\nlocal>$/m);
     });
 
-    test('has the modes and the size that it has here, and follows it', async () => {
-      // The terminal there leaves to the one here what is typed. Only this shows it.
+    test('passes on the terminal modes and size, and follows resizes', async () => {
+      // The remote terminal leaves input processing to the local one, which shows only in the
+      // extproc flag.
       const modes = `stty -a | sed "s/ extproc/ -extproc/"`;
-      const follow = 'until [ "$(stty size)" = "31 93" ]; do sleep 0.1; done; echo as wide';
+      const waitForResize = 'until [ "$(stty size)" = "31 93" ]; do sleep 0.1; done; echo as wide';
       await screen.enter(
-        `stty intr ^A; stty -a >own; ${dsh} sh -c '${modes} | cmp - own && stty size; ${follow}'`,
+        `stty intr ^A; stty -a >modes; ${dsh} sh -c '${modes} | cmp - modes && stty size; ${waitForResize}'`,
       );
-      await screen.shows(/^24 80$/m);
+      await screen.waitFor(/^24 80$/m);
       await screen.resize(93, 31);
-      await screen.shows(/^as wide$/m);
+      await screen.waitFor(/^as wide$/m);
     });
 
-    test('that was stopped by ^S does not keep SIGTERM from ending a command', async () => {
+    test('exits on SIGTERM while output is suspended by ^S', async () => {
       await screen.enter(`sh -c 'echo $$ >pid; exec ${dsh} yes' </dev/null`);
-      await screen.shows(/^y\ny\n/m);
+      await screen.waitFor(/^y\ny\n/m);
       await screen.press('C-s');
       const pid = Number(readFileSync(join(directory, 'pid'), 'latin1'));
       process.kill(pid, 'SIGTERM');
-      await waitUntil('the end of dsh', () => !isAlive(pid));
+      await waitUntil('dsh to exit', () => !isAlive(pid));
       await screen.press('C-q');
-      await screen.shows(/Terminated\nhere>$/m);
-      await expectModesOfBefore();
+      await screen.waitFor(/Terminated\nlocal>$/m);
+      await expectTerminalRestored();
     });
 
-    test('^C ends a command by SIGINT', async () => {
+    test('terminates the command with SIGINT on ^C', async () => {
       await screen.enter(`${dsh} sh -c 'echo ready; exec sleep 1000'; echo status $?`);
-      await screen.shows(/^ready$/m);
+      await screen.waitFor(/^ready$/m);
       await screen.press('C-c');
-      // What is typed before dsh has given the terminal back goes to the command, dead as it is.
-      await screen.shows(/^here>\s*$/m);
+      // Wait for the prompt: until dsh releases the terminal, input still goes to the terminated
+      // command.
+      await screen.waitFor(/^local>\s*$/m);
       await screen.enter('echo status $?');
-      await screen.shows(/^status 130$/m);
-      await expectModesOfBefore();
+      await screen.waitFor(/^status 130$/m);
+      await expectTerminalRestored();
     });
 
-    test('^Z stops it, fg lets it go on, and the terminal changes hands', async () => {
+    test('stops on ^Z and continues on fg, releasing and reacquiring the terminal', async () => {
       await screen.enter(`${dsh} sh -c 'echo ready; read x; echo "<$x>"'`);
-      await screen.shows(/^ready$/m);
+      await screen.waitFor(/^ready$/m);
       await screen.press('C-z');
-      await screen.shows(/Stopped/);
-      await expectModesOfBefore();
+      await screen.waitFor(/Stopped/);
+      await expectTerminalRestored();
       await screen.enter('fg');
       await screen.enter('line');
-      await screen.shows(/^<line>$/m);
-      await expectModesOfBefore();
+      await screen.waitFor(/^<line>$/m);
+      await expectTerminalRestored();
     });
 
-    test('^Z and bg: it goes on, and leaves the terminal alone', async () => {
+    test('continues on bg after ^Z without reading from the terminal', async () => {
       const pipe = join(directory, `pipe-${node}`);
       await screen.enter(`mkfifo ${pipe}`);
       await screen.enter(`${dsh} sh -c 'echo ready; read x <${pipe}; echo "<$x>"'`);
-      await screen.shows(/^ready$/m);
+      await screen.waitFor(/^ready$/m);
       await screen.press('C-z');
-      await screen.shows(/Stopped/);
+      await screen.waitFor(/Stopped/);
       await screen.enter('bg');
       await screen.enter('echo the shell "reads"');
-      await screen.shows(/^the shell reads$/m);
+      await screen.waitFor(/^the shell reads$/m);
       await screen.enter(`echo word >${pipe}`);
-      await screen.shows(/<word>$/m);
-      await expectModesOfBefore();
+      await screen.waitFor(/<word>$/m);
+      await expectTerminalRestored();
     });
   });
 
-  test('this node: modes that it sets stay set', async () => {
+  test('keeps the terminal modes that a local command sets', async () => {
     await screen.enter('dsh -H h1 stty intr ^B; dsh -H h1 true; stty -a');
-    await screen.shows(/^intr = \^B;/m);
+    await screen.waitFor(/^intr = \^B;/m);
   });
 
-  test('a whole shell job stops and goes on, not dsh alone', async () => {
+  test('stops and continues the whole shell job, not only dsh', async () => {
     await screen.enter(`sh -c 'dsh -H h2 sh -c "echo ready; read x"; echo after $?'`);
-    await screen.shows(/^ready$/m);
+    await screen.waitFor(/^ready$/m);
     await screen.press('C-z');
-    await screen.shows(/Stopped/);
+    await screen.waitFor(/Stopped/);
     await screen.enter('fg');
     await screen.press('Enter');
-    await screen.shows(/^after 0$/m);
+    await screen.waitFor(/^after 0$/m);
   });
 
-  test('in the background it reads nothing until it is the foreground’s', async () => {
+  test('reads no input in the background until it moves to the foreground', async () => {
     await screen.enter(`dsh -H h2 sh -c 'echo ready; read x; echo "<$x>"' &`);
-    await screen.shows(/ready$/m);
+    await screen.waitFor(/ready$/m);
     await screen.enter('echo for the "shell"');
-    await screen.shows(/^for the shell$/m);
+    await screen.waitFor(/^for the shell$/m);
     await screen.enter('fg');
     await screen.enter('for it');
-    await screen.shows(/^<for it>$/m);
-    await expectModesOfBefore();
+    await screen.waitFor(/^<for it>$/m);
+    await expectTerminalRestored();
   });
 
-  test('in a pipeline the others keep the terminal that they had', async () => {
+  test('leaves the terminal modes unchanged for the other commands of a pipeline', async () => {
     await screen.enter(
       'dsh -H h2 tr a b | { read x; echo "<$x>"; stty -g </dev/tty | cmp - before; }',
     );
     await screen.enter('banana');
     await screen.press('C-d');
-    await screen.shows(/^<bbnbnb>\nhere>$/m);
+    await screen.waitFor(/^<bbnbnb>\nlocal>$/m);
   });
 
-  test('an interactive shell has job control of its own', async () => {
-    await screen.enter(`dsh -H h2 env PS1='there> ' bash --norc --noprofile -i`);
-    await screen.shows(/^there>$/m);
+  test('gives an interactive remote shell its own job control', async () => {
+    await screen.enter(`dsh -H h2 env PS1='remote> ' bash --norc --noprofile -i`);
+    await screen.waitFor(/^remote>$/m);
     await screen.enter(`sh -c 'echo ready; exec sleep 1000'`);
-    await screen.shows(/^ready$/m);
+    await screen.waitFor(/^ready$/m);
     await screen.press('C-z');
-    await screen.shows(/Stopped/);
+    await screen.waitFor(/Stopped/);
     await screen.enter('jobs');
     await screen.enter('fg');
     await screen.press('C-c');
     await screen.enter('exit 5');
-    await screen.shows(/^here>$/m);
+    await screen.waitFor(/^local>$/m);
     await screen.enter('echo status $?');
-    await screen.shows(/^status 5$/m);
-    await expectModesOfBefore();
+    await screen.waitFor(/^status 5$/m);
+    await expectTerminalRestored();
   });
 
-  test('is as before when the runner is killed, which is told with node and process', async () => {
+  test('restores the terminal and reports the node and PID if the runner is killed', async () => {
     await screen.enter(`dsh -H h2 sh -c 'echo "ready $$ $PPID."; exec sleep 1000'`);
-    const shown = await screen.shows(/^ready \d+ \d+\.$/m);
-    const [command, supervisor] = /^ready (\d+) (\d+)/m.exec(shown)!.slice(1).map(Number);
+    const output = await screen.waitFor(/^ready \d+ \d+\.$/m);
+    const [command, supervisor] = /^ready (\d+) (\d+)/m.exec(output)!.slice(1).map(Number);
     process.kill(parentOf(supervisor!), 'SIGKILL');
-    await screen.shows(new RegExp(`^dsh: h2: contact was lost: .*process ${command}`, 'm'));
-    await waitUntil('the command to be gone', () => !isAlive(command!));
+    await screen.waitFor(new RegExp(`^dsh: h2: connection lost: .*process ${command}`, 'm'));
+    await waitUntil('the command to exit', () => !isAlive(command!));
     await screen.enter('echo status $?');
-    await screen.shows(/^status 123$/m);
-    await expectModesOfBefore();
+    await screen.waitFor(/^status 123$/m);
+    await expectTerminalRestored();
   });
 });

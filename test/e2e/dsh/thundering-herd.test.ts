@@ -1,9 +1,9 @@
 /**
- * A herd: many `dsh` calls that start at one instant from all hosts, when no daemon knows the choices of the
- * others yet.
+ * Tests placement under a thundering herd: all nodes invoke `dsh` at the same instant, before any
+ * daemon knows the other daemons' choices.
  *
- * The hosts share the machine's /proc, so each gets a simulated one. There the herd's commands count as
- * running processes, as if they computed.
+ * The lab's hosts share the real /proc, so each gets a simulated one, in which the test's commands
+ * count as runnable processes.
  */
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -13,12 +13,12 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import type { Lab } from '../../../tools/lab/cluster.ts';
-import { startEmbeddedLab } from '../../../tools/lab/loopback.ts';
+import { startLabWithoutSsh } from '../../../tools/lab/loopback.ts';
 import { writeProcfs } from '../../../tools/lab/procfs.ts';
 import { settleAll } from '../../../tools/lab/wait.ts';
 
 const names = ['h1', 'h2', 'h3', 'h4', 'h5', 'h6', 'h7', 'h8'];
-const CALLS = 64;
+const CLIENTS = 64;
 
 let directory: string;
 let lab: Lab;
@@ -32,108 +32,121 @@ afterEach(async () => {
   rmSync(directory, { recursive: true });
 });
 
-/** How many of the calls run on each host while `busy` other processes run there. */
-async function herd(busy: (host: string) => number): Promise<Readonly<Record<string, number>>> {
+/**
+ * Runs the herd with `busy(host)` other runnable processes on each host. Returns the number of
+ * commands per host.
+ */
+async function runHerd(busy: (host: string) => number): Promise<Readonly<Record<string, number>>> {
   const procfs = (host: string): string => join(directory, host);
-  const show = (host: string, commands: number): void => {
-    // The load average does not show the herd yet: that takes a minute.
-    const figures = { cpus: 4, runnable: busy(host) + commands, loadavg: busy(host) };
-    writeProcfs(procfs(host), figures);
+  const setLoad = (host: string, commands: number): void => {
+    // The load average takes a minute to reflect the herd.
+    const metrics = { cpus: 4, runnable: busy(host) + commands, loadavg: busy(host) };
+    writeProcfs(procfs(host), metrics);
   };
-  for (const name of names) show(name, 0);
-  lab = await startEmbeddedLab({ hosts: names, procfs });
-  // An agent for each, so that the calls and not the agents' starts are what comes together.
+  for (const name of names) setLoad(name, 0);
+  lab = await startLabWithoutSsh({ hosts: names, procfs });
+  // Start the agents first, so that the test measures concurrent placements rather than agent
+  // startup.
   await Promise.all(names.map((name) => lab.runFrom(name, ['dsh', '-H', name, 'true'])));
-  return startCalls(show);
+  return startClients(setLoad);
 }
 
-test('64 calls from 8 equal nodes: none has more than twice its share', async () => {
-  const counts = await herd(() => 0);
-  expect(Object.values(counts).reduce((sum, count) => sum + count, 0)).toBe(CALLS);
-  expect(Math.max(...Object.values(counts))).toBeLessThanOrEqual((2 * CALLS) / names.length);
+test('64 simultaneous commands on 8 equal nodes give no node more than twice its share', async () => {
+  const counts = await runHerd(() => 0);
+  expect(Object.values(counts).reduce((sum, count) => sum + count, 0)).toBe(CLIENTS);
+  expect(Math.max(...Object.values(counts))).toBeLessThanOrEqual((2 * CLIENTS) / names.length);
 });
 
-test('64 calls while one node is free: it has no more than twice its share', async () => {
-  const { h1 } = await herd((host) => (host === 'h1' ? 0 : 4));
-  // Beside seven with four processes each, it is level with them when it has eleven and a half.
-  expect(h1).toBeLessThanOrEqual((2 * (CALLS + 7 * 4)) / 8);
+test('64 simultaneous commands give the only idle node no more than twice its share', async () => {
+  const { h1 } = await runHerd((host) => (host === 'h1' ? 0 : 4));
+  // The other seven nodes run four processes each, so the load is even when h1 has 11.5 commands.
+  expect(h1).toBeLessThanOrEqual((2 * (CLIENTS + 7 * 4)) / 8);
 });
 
-/** Returns after all commands have ended. `show` is told how many a host has, whenever it gets one. */
-async function startCalls(
-  show: (host: string, commands: number) => void,
+/**
+ * Starts all commands at once and returns the number per host after they have exited. Calls
+ * `setLoad` with a host's new count after each placement.
+ */
+async function startClients(
+  setLoad: (host: string, commands: number) => void,
 ): Promise<Readonly<Record<string, number>>> {
-  const gate = `${directory}/gate`;
-  const end = `${directory}/end`;
-  execFileSync('mkfifo', [gate]);
+  const barrier = `${directory}/barrier`;
+  const stopFile = `${directory}/stop`;
+  execFileSync('mkfifo', [barrier]);
   const counts = Object.fromEntries(names.map((name) => [name, 0]));
-  const ready = counter(CALLS);
-  const placed = counter(CALLS);
+  const ready = createLatch(CLIENTS);
+  const placed = createLatch(CLIENTS);
 
-  async function follow(name: string): Promise<void> {
+  async function watchClient(name: string): Promise<void> {
     const errors: string[] = [];
-    const { lines, ended } = startCall(name, gate, end);
+    const { lines, exited } = startClient(name, barrier, stopFile);
     for await (const line of lines) {
       const host = /^dsh: (\S+)$/.exec(line)?.[1];
-      if (line === READY) ready.add();
+      if (line === READY) ready.countDown();
       else if (host === undefined) errors.push(line);
       else {
-        // If the daemon is too busy to answer, dsh prints no node name and runs the command locally.
+        // If the daemon is too busy to respond, dsh prints no node name and runs the command
+        // locally.
         const node = host in counts ? host : name;
         counts[node]! += 1;
-        show(node, counts[node]!);
-        placed.add();
+        setLoad(node, counts[node]!);
+        placed.countDown();
       }
     }
-    const status = await ended;
+    const status = await exited;
     if (status === 0) return;
-    // Count a failed call as placed, or the others would wait for it forever.
-    placed.add();
+    // Count a failed command as placed, or the others would wait for it forever.
+    placed.countDown();
     throw new Error(`dsh on ${name}: status ${status}: ${errors.join('; ')}`);
   }
 
-  const calls = Array.from({ length: CALLS }, (_, index) => follow(names[index % names.length]!));
-  await ready.full;
-  // Opening the fifo for writing releases all calls that wait to read. While it is open, none waits.
-  const opened = openSync(gate, 'r+');
-  await placed.full;
-  writeFileSync(end, '');
-  await settleAll(calls);
+  const clients = Array.from({ length: CLIENTS }, (_, index) =>
+    watchClient(names[index % names.length]!),
+  );
+  await ready.done;
+  // Opening the FIFO for writing releases all blocked readers, and no later reader blocks while it
+  // stays open.
+  const opened = openSync(barrier, 'r+');
+  await placed.done;
+  writeFileSync(stopFile, '');
+  await settleAll(clients);
   closeSync(opened);
   return counts;
 }
 
 const READY = 'ready';
 
-interface Call {
-  /** Its stderr: READY, then the node's name as `dsh -v` prints it. */
+interface Client {
+  /** The lines of stderr: READY, then the node name as `dsh -v` prints it. */
   readonly lines: AsyncIterable<string>;
-  readonly ended: Promise<number | null>;
+  readonly exited: Promise<number | null>;
 }
 
-/** A call that waits at the gate; its command runs until the file `end` exists. */
-function startCall(name: string, gate: string, end: string): Call {
-  const stay = 'until [ -e "$0" ]; do sleep 0.1; done';
+/** Starts a client that blocks on the FIFO `barrier`. Its command runs until `stopFile` exists. */
+function startClient(name: string, barrier: string, stopFile: string): Client {
+  const script = 'until [ -e "$0" ]; do sleep 0.1; done';
   const start = `echo ${READY} >&2; : <"$1"; exec dsh -v sh -c "$2" "$3"`;
-  const [program, ...words] = lab.host(name).words(['sh', '-c', start, 'sh', gate, stay, end]);
+  const [program, ...args] = lab
+    .host(name)
+    .wrapCommand(['sh', '-c', start, 'sh', barrier, script, stopFile]);
   const env = lab.environment(name);
-  const child = spawn(program!, words, { env, stdio: ['ignore', 'ignore', 'pipe'] });
-  const ended = once(child, 'exit').then(([status]) => status as number | null);
-  return { lines: createInterface({ input: child.stderr }), ended };
+  const child = spawn(program!, args, { env, stdio: ['ignore', 'ignore', 'pipe'] });
+  const exited = once(child, 'exit').then(([status]) => status as number | null);
+  return { lines: createInterface({ input: child.stderr }), exited };
 }
 
-/** `full` resolves when `add` has been called `count` times. */
-function counter(count: number): { add(): void; readonly full: Promise<void> } {
-  let left = count;
-  let settle: () => void;
-  const full = new Promise<void>((resolve) => {
-    settle = resolve;
+/** Creates a countdown latch: `done` resolves when `countDown` has been called `count` times. */
+function createLatch(count: number): { countDown(): void; readonly done: Promise<void> } {
+  let remaining = count;
+  let release: () => void;
+  const done = new Promise<void>((resolve) => {
+    release = resolve;
   });
   return {
-    full,
-    add() {
-      left -= 1;
-      if (left === 0) settle();
+    done,
+    countDown() {
+      remaining -= 1;
+      if (remaining === 0) release();
     },
   };
 }

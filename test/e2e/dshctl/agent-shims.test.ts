@@ -1,4 +1,6 @@
-/** `dshctl shims agents` on a machine with two CPUs, used as coding agents use it. */
+/**
+ * Tests `dshctl shims agents` on a node with two CPUs, invoking builds the way coding agents do.
+ */
 import {
   chmodSync,
   existsSync,
@@ -16,7 +18,7 @@ import type { Lab } from '../../../tools/lab/cluster.ts';
 import { startLoopbackLab } from '../../../tools/lab/loopback.ts';
 import { writeProcfs } from '../../../tools/lab/procfs.ts';
 import { waitUntil } from '../../../tools/lab/wait.ts';
-import { createTemporaryFolder } from '../../fixtures/temporary-directory.ts';
+import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
 
 const settings = {
   model: 'x',
@@ -34,7 +36,7 @@ long: ; @touch ../started; until [ -e ../stop ]; do sleep 0.1; done
 server: ; @sleep 1000 >/dev/null 2>&1 &
 `;
 
-const lines = [
+const commandLines = [
   'make 2>&1 | tail -n 1; make fail | cat; echo ${PIPESTATUS[*]}',
   `make X="it's  a" && make 'X=*' || echo failed`,
   'mkdir -p "a b" && cd "a b" && make -f ../Makefile; export Y=1',
@@ -51,8 +53,8 @@ const lines = [
 ];
 
 describe('the shims for coding agents', { tags: ['openssh-server', 'make'] }, () => {
-  const folder = createTemporaryFolder();
-  const home = `${folder}/it's home`;
+  const directory = createTemporaryDirectory();
+  const home = `${directory}/it's home`;
   const file = `${home}/.claude/settings.json`;
   let lab: Lab;
 
@@ -62,7 +64,7 @@ describe('the shims for coding agents', { tags: ['openssh-server', 'make'] }, ()
       XDG_DATA_HOME: '',
       CLAUDE_CONFIG_DIR: '',
       CODEX_HOME: '',
-      CLAUDE_ENV_FILE: `${folder}/env`,
+      CLAUDE_ENV_FILE: `${directory}/env`,
     };
     const { status, stdout, stderr } = await lab.runFrom('h1', ['bash', '-c', line], {
       directory: `${home}/work`,
@@ -73,8 +75,8 @@ describe('the shims for coding agents', { tags: ['openssh-server', 'make'] }, ()
   const withShims = (line: string) => run(`. "$CLAUDE_ENV_FILE"; ${line}`);
 
   beforeAll(async () => {
-    writeProcfs(`${folder}/proc`, { cpus: 2 });
-    lab = await startLoopbackLab({ hosts: 1, procfs: () => `${folder}/proc` });
+    writeProcfs(`${directory}/proc`, { cpus: 2 });
+    lab = await startLoopbackLab({ hosts: 1, procfs: () => `${directory}/proc` });
     for (const name of ['.claude', '.codex', 'work'])
       mkdirSync(`${home}/${name}`, { recursive: true });
     writeFileSync(`${home}/work/Makefile`, makefile);
@@ -82,7 +84,7 @@ describe('the shims for coding agents', { tags: ['openssh-server', 'make'] }, ()
   });
   afterAll(() => lab.close());
 
-  test('changes nothing if settings cannot be read', async () => {
+  test('change nothing if the settings file cannot be parsed', async () => {
     writeFileSync(file, '{ "model": ');
     expect(await run('dshctl shims agents')).toMatchObject({
       status: 1,
@@ -93,9 +95,9 @@ describe('the shims for coding agents', { tags: ['openssh-server', 'make'] }, ()
   });
 
   test.each([
-    ['--cpus 3', '--cpus 3: this machine has only 2'],
-    ['--mem 9T', '--mem 9TiB: this machine has only 8GiB'],
-  ])('refuses %s, which no build could get', async (option, message) => {
+    ['--cpus 3', '--cpus 3: the local node has only 2'],
+    ['--mem 9T', '--mem 9TiB: the local node has only 8GiB'],
+  ])('reject %s, which exceeds the capacity of the node', async (option, message) => {
     writeFileSync(file, '{}');
     expect(await run(`dshctl shims agents ${option}`)).toMatchObject({
       status: 2,
@@ -104,7 +106,7 @@ describe('the shims for coding agents', { tags: ['openssh-server', 'make'] }, ()
     expect(existsSync(`${home}/.local`)).toBe(false);
   });
 
-  test('is installed once, beside other hooks', async () => {
+  test('are installed idempotently and preserve other hooks', async () => {
     renameSync(file, `${home}/dotfile`);
     symlinkSync('../dotfile', file);
     writeFileSync(file, JSON.stringify(settings));
@@ -120,47 +122,47 @@ describe('the shims for coding agents', { tags: ['openssh-server', 'make'] }, ()
     expect((await run('set -a; . ~/.codex/.env; bash -lc "make held"')).stdout).toBe('1\n');
   });
 
-  test.each(lines)('gives the same result: %s', async (line) => {
-    const whole = `${line}\necho $? $PWD $Y`;
-    expect(await withShims(whole)).toEqual(await run(whole));
+  test.each(commandLines)('do not change the result of: %s', async (line) => {
+    const script = `${line}\necho $? $PWD $Y`;
+    expect(await withShims(script)).toEqual(await run(script));
   });
 
-  test('lets one of eight builds run at a time, although they use no CPU', async () => {
+  test('run only one of eight builds at a time, even if the builds use no CPU', async () => {
     expect(await withShims('seq 8 | xargs -P8 -I{} make alone')).toMatchObject({
       status: 0,
       stderr: '',
     });
   });
 
-  test('lets quick commands pass, and tells a build that waits, also after a restart of dshd', async () => {
+  test('let quick commands bypass the queue, and keep later builds pending across a restart of dshd', async () => {
     const first = withShims('make long');
     await waitUntil('the build', () => existsSync(`${home}/started`));
     expect(await withShims('make -n && make --version')).toMatchObject({ status: 0 });
     await lab.host('h1').kill('dshd');
     await lab.host('h1').startDaemon();
     const late = await run('dsh --wait=8 --cpus 2 true 2>&1');
-    expect(late.stdout).toMatch(/^dsh: waiting for 2 CPUs\ndsh: gave up after 8s/);
+    expect(late.stdout).toMatch(/^dsh: waiting for 2 CPUs\ndsh: timed out after 8s/);
     writeFileSync(`${home}/stop`, '');
     expect(await first).toMatchObject({ status: 0 });
   });
 
-  test('queues behind the CPUs of a command that did not queue itself', async () => {
+  test('share the queue with commands that reserve CPUs without --wait', async () => {
     const { stdout } = await run(
       `dsh --cpus 2 sh -c 'env -u DSH_HOLDS_CPUS dsh --wait=8 --cpus 2 true 2>&1'`,
     );
-    expect(stdout).toMatch(/gave up after 8s/);
+    expect(stdout).toMatch(/timed out after 8s/);
   });
 
   test.each(['SIGKILL', 'SIGTERM'])(
-    'holds nothing for an agent that gets %s, and what waited runs',
+    'release the reservation and run the pending build if the dsh agent receives %s',
     async (signal) => {
       await run('rm -f ../started ../stop');
       const first = withShims('make long');
       await waitUntil('the build', () => existsSync(`${home}/started`));
-      const second = withShims('make held 2>said');
+      const second = withShims('make held 2>notices');
       await waitUntil(
         'the notice',
-        async () => (await run('grep waiting said && rm said')).status === 0,
+        async () => (await run('grep waiting notices && rm notices')).status === 0,
       );
       for (const { pid } of findAgents(lab.host('h1'))) process.kill(pid, signal);
       expect(await second).toMatchObject({ status: 0, stdout: '1\n' });
@@ -170,24 +172,24 @@ describe('the shims for coding agents', { tags: ['openssh-server', 'make'] }, ()
     },
   );
 
-  test('does not wait for its own CPUs', async () => {
+  test('do not wait for CPUs that an enclosing job has reserved', async () => {
     const dsh = 'dsh --wait --cpus 2';
     expect((await withShims(`${dsh} ${dsh} make held`)).stdout).toBe('1\n');
   });
 
   test.each(['DSH_SOCKET', 'DSH_AGENT'])(
-    'runs a build with one notice if %s cannot be used',
+    'run the build with a single notice if %s is unusable',
     async (name) => {
-      const end = await withShims(`${name}=/proc/none make held`);
-      expect(end).toEqual({
+      const result = await withShims(`${name}=/proc/none make held`);
+      expect(result).toEqual({
         status: 0,
         stdout: '1\n',
-        stderr: expect.stringMatching(/^dsh: .*; running here\n$/),
+        stderr: expect.stringMatching(/^dsh: .*; running locally\n$/),
       });
     },
   );
 
-  test('is removed without a trace, and running agents go on', async () => {
+  test('are removed completely, without breaking coding agents that are still running', async () => {
     expect(await run('dshctl shims remove agents')).toMatchObject({ status: 0, stderr: '' });
     expect(readFileSync(file, 'utf8')).toBe(JSON.stringify(settings));
     expect([readlinkSync(file), statSync(file).mode & 0o777]).toEqual(['../dotfile', 0o664]);

@@ -1,4 +1,7 @@
-/** dshctl as its users see it, in a cluster with real daemons, ssh and jobs. */
+/**
+ * Tests the status, jobs, kill and drain commands of dshctl in a cluster with real daemons, ssh and
+ * jobs.
+ */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -9,7 +12,7 @@ import type { Lab } from '../../../tools/lab/cluster.ts';
 import type { CommandResult } from '../../../tools/lab/run-command.ts';
 import { startLoopbackLab } from '../../../tools/lab/loopback.ts';
 import { waitUntil } from '../../../tools/lab/wait.ts';
-import type { NodeView } from '../../../src/core/wire/control.ts';
+import type { NodeStatus } from '../../../src/core/wire/control.ts';
 import type { JobReport } from '../../../src/core/wire/control-report.ts';
 
 let lab: Lab;
@@ -26,40 +29,40 @@ async function json<T>(text: string): Promise<T> {
   return JSON.parse(stdout) as T;
 }
 
-async function listJobs(option: '' | '--ended'): Promise<readonly JobReport[]> {
+async function listJobs(option: '' | '--finished'): Promise<readonly JobReport[]> {
   return (await json<{ readonly jobs: JobReport[] }>(`dshctl jobs ${option} --json`)).jobs;
 }
 
-/** Commands of the current test; they must end even if it fails. */
+/** The clients of the current test, which must be killed even if the test fails. */
 const started: ChildProcess[] = [];
 
 interface RunningJob {
   readonly job: JobReport;
-  readonly ended: Promise<readonly [number | null, NodeJS.Signals | null]>;
+  readonly exited: Promise<readonly [number | null, NodeJS.Signals | null]>;
 }
 
-/** Starts `dsh WORDS`, and waits until it is in the list. */
-async function runJob(words: readonly string[]): Promise<RunningJob> {
-  const child = spawn('dsh', words, {
+/** Starts dsh with `args` and waits until `dshctl jobs` lists the job as running. */
+async function runJob(args: readonly string[]): Promise<RunningJob> {
+  const child = spawn('dsh', args, {
     cwd: directory,
     env: lab.environment('h1'),
     stdio: 'ignore',
   });
-  const ended = once(child, 'exit') as Promise<[number | null, NodeJS.Signals | null]>;
+  const exited = once(child, 'exit') as Promise<[number | null, NodeJS.Signals | null]>;
   started.push(child);
   let job: JobReport | undefined;
   await waitUntil('the job to run', async () => {
     const jobs = await listJobs('');
     job = jobs.find(
-      ({ callerPid, startedSecondsAgo }) =>
-        callerPid === child.pid && startedSecondsAgo !== undefined,
+      ({ clientPid, startedSecondsAgo }) =>
+        clientPid === child.pid && startedSecondsAgo !== undefined,
     );
     return job !== undefined;
   });
-  return { job: job!, ended };
+  return { job: job!, exited };
 }
 
-/** One line of its own, and its exit status. */
+/** Expects a script to exit with `status` and print exactly one error line from dshctl. */
 async function expectFailure(text: string, status: number, message: RegExp): Promise<void> {
   const result = await sh(text);
   expect(result).toMatchObject({ status, stdout: '' });
@@ -80,7 +83,7 @@ describe('dshctl', { tags: ['openssh-server', 'openssh-client'] }, () => {
     rmSync(directory, { recursive: true });
   });
 
-  test('status shows each node, in order, without colours where no terminal is', async () => {
+  test('status lists every node in order, without colors if stdout is not a terminal', async () => {
     const { stdout } = await sh('dshctl status');
     const lines = stdout.trimEnd().split('\n');
     expect(lines[0]).toMatch(
@@ -94,7 +97,7 @@ describe('dshctl', { tags: ['openssh-server', 'openssh-client'] }, () => {
     expect(lines[4]).toMatch(
       /^3 of 3 nodes usable, load [\d.]+ on \d+ cpus, [\d.]+[MGT]iB free, 0 jobs$/,
     );
-    const { nodes } = await json<{ nodes: NodeView[] }>('dshctl status --json --sort cost');
+    const { nodes } = await json<{ nodes: NodeStatus[] }>('dshctl status --json --sort cost');
     const costs = nodes.map(({ cost }) => cost!);
     expect(costs).toEqual(costs.toSorted((a, b) => a - b));
     await expectFailure(
@@ -106,80 +109,88 @@ describe('dshctl', { tags: ['openssh-server', 'openssh-client'] }, () => {
 
   describe('a job', () => {
     test.each([
-      ['on another node', ['-H', 'h2', 'sleep', '600'], 'h2'],
-      ['here, where it takes the place of its dsh', ['-H', 'h1', 'sleep', '600'], 'h1'],
-      ['here, as a child of its dsh', ['--timeout', '500', '-H', 'h1', 'sleep', '600'], 'h1'],
-    ])('%s is listed, explained, ended, and remembered', async (_title, words, node) => {
-      const { job, ended } = await runJob(words);
-      expect(job).toMatchObject({ node, user, command: 'sleep 600', cpus: 1 });
-      expect((await sh(`dshctl jobs --node ${node} -u ${user}`)).stdout).toMatch(
-        new RegExp(`^ *${job.job}  ${user} +${node} .* sleep 600$`, 'm'),
-      );
-      const why = await sh(`dshctl jobs ${job.job}`);
-      expect(why.stdout).toMatch(
-        new RegExp(`^job ${job.job} got ${node}: the only usable node$`, 'm'),
-      );
-      expect(why.stdout).toMatch(new RegExp(`^wanted: only ${node}$`, 'm'));
-      expect(await sh(`dshctl kill ${job.job}`)).toMatchObject({
-        status: 0,
-        stdout: '',
-        stderr: '',
-      });
-      expect(await ended).toEqual([null, 'SIGTERM']);
-      await waitUntil('it to have ended', async () => (await listJobs('')).length === 0);
-      const after = (await listJobs('--ended')).find((each) => each.job === job.job);
-      expect(after).toHaveProperty('endedSecondsAgo');
-      await expectFailure(`dshctl kill ${job.job}`, 1, /^dshctl: job \d+: it has ended\n$/);
-    });
+      ['on a remote node', ['-H', 'h2', 'sleep', '600'], 'h2'],
+      ['that the client execs locally', ['-H', 'h1', 'sleep', '600'], 'h1'],
+      [
+        'that runs locally as a child of the client',
+        ['--timeout', '500', '-H', 'h1', 'sleep', '600'],
+        'h1',
+      ],
+    ])(
+      '%s can be listed, explained and killed, and then appears in the history',
+      async (_title, args, node) => {
+        const { job, exited } = await runJob(args);
+        expect(job).toMatchObject({ node, user, command: 'sleep 600', cpus: 1 });
+        expect((await sh(`dshctl jobs --node ${node} -u ${user}`)).stdout).toMatch(
+          new RegExp(`^ *${job.job}  ${user} +${node} .* sleep 600$`, 'm'),
+        );
+        const explanation = await sh(`dshctl jobs ${job.job}`);
+        expect(explanation.stdout).toMatch(
+          new RegExp(`^job ${job.job} placed on ${node}: the only usable node$`, 'm'),
+        );
+        expect(explanation.stdout).toMatch(new RegExp(`^constraints: only ${node}$`, 'm'));
+        expect(await sh(`dshctl kill ${job.job}`)).toMatchObject({
+          status: 0,
+          stdout: '',
+          stderr: '',
+        });
+        expect(await exited).toEqual([null, 'SIGTERM']);
+        await waitUntil('the job to exit', async () => (await listJobs('')).length === 0);
+        const after = (await listJobs('--finished')).find((each) => each.job === job.job);
+        expect(after).toHaveProperty('finishedSecondsAgo');
+        await expectFailure(`dshctl kill ${job.job}`, 1, /^dshctl: job \d+: already finished\n$/);
+      },
+    );
 
-    test('that takes no signal but SIGKILL is ended by that, with all below it', async () => {
+    test('that ignores SIGTERM is killed by SIGKILL along with its descendants', async () => {
       const script = `trap "" TERM; sh -c 'trap "" TERM; sleep 601; :' & wait; wait`;
       for (const node of ['h1', 'h2']) {
-        const { job, ended } = await runJob(['-H', node, 'sh', '-c', script]);
+        const { job, exited } = await runJob(['-H', node, 'sh', '-c', script]);
         expect(await sh(`dshctl kill -s KILL ${job.job}`)).toMatchObject({ status: 0 });
-        expect(await ended).toEqual([null, 'SIGKILL']);
-        await waitUntil('nothing of it to be left', async () => {
-          const left = await sh('pgrep -f "[s]leep 601"');
-          return left.stdout === '';
+        expect(await exited).toEqual([null, 'SIGKILL']);
+        await waitUntil('all processes of the job to exit', async () => {
+          const remaining = await sh('pgrep -f "[s]leep 601"');
+          return remaining.stdout === '';
         });
       }
     });
 
-    test('that has ended is listed with its outcome', async () => {
+    test('that has finished is listed with its outcome', async () => {
       await sh('dsh -H h2 sh -c "exit 3"; dsh -H h2 sh -c "kill -9 \\$\\$"; dsh -H h2 /no/such');
-      const jobs = (await listJobs('--ended')).slice(-3);
+      const jobs = (await listJobs('--finished')).slice(-3);
       expect(jobs.map(({ outcome }) => outcome)).toEqual(['3', 'SIGKILL', 'not started']);
-      const { stdout } = await sh('dshctl jobs --ended -n 3');
-      expect(stdout).toMatch(/^when +job +user +node +took +outcome +command\n/);
+      const { stdout } = await sh('dshctl jobs --finished -n 3');
+      expect(stdout).toMatch(/^started +job +user +node +elapsed +outcome +command\n/);
       expect(stdout).toMatch(
         /^\d\d:\d\d:\d\d +\d+ +\S+ +h2 +[\d.]+m?s +SIGKILL +sh -c kill -9 \$\$$/m,
       );
       expect(stdout.trimEnd().split('\n')).toHaveLength(4);
+      expect((await sh('dshctl jobs --ended -n 3')).stdout, 'the former name').toMatch(/ SIGKILL /);
     });
 
-    test.each(['1x', '-1'])('is named by a number, not %s', async (word) => {
+    test.each(['1x', '-1'])('ID of %s is rejected as malformed', async (id) => {
       for (const command of ['jobs', 'kill', 'logs', 'wait', 'rerun'])
-        await expectFailure(`dshctl ${command} -- ${word}`, 2, /expected a job ID such as/);
+        await expectFailure(`dshctl ${command} -- ${id}`, 2, /expected a job ID such as/);
     });
 
-    test('that nobody knows is an error', async () => {
-      await expectFailure('dshctl kill 999999', 1, /knows no such job/);
-      await expectFailure('dshctl jobs 999999', 1, /there is no job 999999 here/);
+    test('ID that is unknown, or an unknown signal, is an error', async () => {
+      await expectFailure('dshctl kill 999999', 1, /no such job/);
+      await expectFailure('dshctl jobs 999999', 1, /no job 999999 was submitted from this node/);
       await expectFailure('dshctl kill -s LOUD 1', 2, /expected a signal/);
     });
   });
 
-  test('drain leaves a node alone, this one and another over ssh', async () => {
+  test('drain and resume work on the local node and, over ssh, on a remote node', async () => {
     for (const node of ['h1', 'h2']) {
       expect((await sh(`dshctl drain ${node}`)).stdout).toMatch(`${node}: draining: new jobs`);
-      await waitUntil('it to be known', async () => {
-        const { nodes } = await json<{ nodes: NodeView[] }>('dshctl status --json');
+      await waitUntil('the node to be listed as draining', async () => {
+        const { nodes } = await json<{ nodes: NodeStatus[] }>('dshctl status --json');
         return nodes.some(({ name, state }) => name === node && state === 'draining');
       });
       expect((await sh('dshctl status --names')).stdout).not.toContain(node);
-      expect((await sh(`dshctl resume ${node}`)).stdout).toBe(`${node}: in use again\n`);
+      expect((await sh(`dshctl resume ${node}`)).stdout).toBe(`${node}: resumed\n`);
     }
-    await expectFailure('dshctl drain h9', 2, /no node is called h9;/);
+    await expectFailure('dshctl drain h9', 2, /unknown node h9;/);
     const broken = await sh('DSH_RSH=false dshctl drain h2');
     expect(broken).toMatchObject({
       status: 125,
@@ -194,15 +205,15 @@ describe('dshctl', { tags: ['openssh-server', 'openssh-client'] }, () => {
     ['dshctl status h1', 2, /too many arguments for 'status'/],
     ['dshctl kill', 2, /missing required argument 'JOB'; see dshctl kill --help/],
     ['dshctl jobs --bogus', 2, /unknown option '--bogus'; see dshctl jobs --help/],
-    ['dshctl jobs 1 --ended', 2, /JOB cannot be used with --all or a filter/],
+    ['dshctl jobs 1 --finished', 2, /JOB cannot be used with --all or a filter/],
     ['dshctl status --names --json', 2, /'--names' cannot be used with option '--json'/],
     ['dshctl drain --for 2d', 2, /expected a duration from 0.001s to 1d/],
-    ['DSH_SOCKET=/nowhere dshctl status', 3, /no dshd answers at \/nowhere; .*dshctl up HOST/],
-  ] as const)('%s ends with %i and one line', (text, status, message) =>
+    ['DSH_SOCKET=/nowhere dshctl status', 3, /dshd is not running at \/nowhere; .*dshctl up HOST/],
+  ] as const)('%s exits with status %i and a one-line error', (text, status, message) =>
     expectFailure(text, status, message),
   );
 
-  test('a reader that has seen enough is no error', async () => {
+  test('reports no error if the reader closes the pipe early', async () => {
     expect(await sh('dshctl status | head -1 | wc -l')).toMatchObject({
       stdout: '1\n',
       stderr: '',

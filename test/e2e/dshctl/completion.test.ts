@@ -1,41 +1,44 @@
-/** Completion of dsh and dshctl at the prompt of real shells. */
+/** Tests tab completion for dsh and dshctl in real interactive shells. */
 import { readFileSync } from 'node:fs';
 import { describe, expect, test as baseTest } from 'vitest';
 import { runCommand } from '../../../tools/lab/run-command.ts';
-import { startEmbeddedLab } from '../../../tools/lab/loopback.ts';
+import { startLabWithoutSsh } from '../../../tools/lab/loopback.ts';
 import { projectDirectory } from '../../../tools/lab/project-paths.ts';
 import { openScreen } from '../../../tools/lab/tmux.ts';
-import { createTemporaryFolder } from '../../fixtures/temporary-directory.ts';
+import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
 
 // oxlint-disable-next-line no-empty-pattern -- vitest reads a fixture's dependencies from this pattern.
 const labTest = baseTest.extend('lab', { scope: 'file' }, async ({}, { onCleanup }) => {
-  const lab = await startEmbeddedLab({ hosts: ['node-one', 'node-two'] });
+  const lab = await startLabWithoutSsh({ hosts: ['node-one', 'node-two'] });
   onCleanup(() => lab.close());
   return lab;
 });
 
 const scripts = `${projectDirectory}/packaging/completion`;
 
-/** How a shell without any configuration of its own is started, and finds the script. */
+/**
+ * For each shell: the command that starts it without user configuration, and the one that loads the
+ * completion script.
+ */
 const shells = {
   bash: [
-    'PS1="here> " exec bash --norc --noprofile',
+    'PS1="local> " exec bash --norc --noprofile',
     `. /usr/share/bash-completion/bash_completion; . ${scripts}/bash`,
   ],
   zsh: [
-    'PS1="here> " exec zsh -f',
+    'PS1="local> " exec zsh -f',
     `fpath=(~ $fpath); ln -s ${scripts}/zsh ~/_dsh; autoload -U compinit; compinit -u -D`,
   ],
   fish: [
     'exec fish --no-config',
-    `. ${scripts}/fish; functions -e fish_prompt; function fish_prompt; echo "here> "; end`,
+    `. ${scripts}/fish; functions -e fish_prompt; function fish_prompt; echo "local> "; end`,
   ],
 } as const;
 
-describe('completion in', { tags: ['tmux', 'bash-completion', 'zsh', 'fish'] }, () => {
-  describe.each(['bash', 'zsh', 'fish'] as const)('%s', (shell) => {
+describe('shell completion', { tags: ['tmux', 'bash-completion', 'zsh', 'fish'] }, () => {
+  describe.each(['bash', 'zsh', 'fish'] as const)('in %s', (shell) => {
     const test = labTest.extend('screen', async ({ lab }, { onCleanup }) => {
-      const home = createTemporaryFolder();
+      const home = createTemporaryDirectory();
       const screen = await openScreen(home, {
         ...lab.environment('node-one'),
         HOME: home,
@@ -45,7 +48,7 @@ describe('completion in', { tags: ['tmux', 'bash-completion', 'zsh', 'fish'] }, 
       const [start, load] = shells[shell];
       await screen.enter(start);
       await screen.enter(`${load}; clear; echo rea''dy`);
-      await screen.shows(/ready(.*\n)*here>/);
+      await screen.waitFor(/ready(.*\n)*local>/);
       return screen;
     });
 
@@ -70,9 +73,9 @@ describe('completion in', { tags: ['tmux', 'bash-completion', 'zsh', 'fish'] }, 
       ['dsh -x node-one,node-t', 'dsh -x node-one,node-two,?'],
       ['dsh --wait=5m --cpus 2 --detach mkfi', 'dsh --wait=5m --cpus 2 --detach mkfifo'],
       ['dsh --mem=1G dshctl status --js', 'dsh --mem=1G dshctl status --json'],
-    ] as const)('%s becomes %s', async ([typed, completed], { screen }) => {
+    ] as const)('completes "%s" to "%s"', async ([typed, completed], { screen }) => {
       await screen.press(typed, 'Tab');
-      await screen.shows(new RegExp(`here> +${completed} *$`, 'm'));
+      await screen.waitFor(new RegExp(`local> +${completed} *$`, 'm'));
     });
 
     test('dshctl completion prints the installed script', async () => {
@@ -80,7 +83,7 @@ describe('completion in', { tags: ['tmux', 'bash-completion', 'zsh', 'fish'] }, 
       expect(stdout).toBe(readFileSync(`${scripts}/${shell}`, 'utf8'));
     });
 
-    test('finds no fault in the script', async () => {
+    test("the script passes the shell's syntax check", async () => {
       const check = await runCommand([shell, '-n', `${scripts}/${shell}`]);
       expect(check).toMatchObject({ status: 0, stdout: '', stderr: '' });
     });

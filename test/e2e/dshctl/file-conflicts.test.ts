@@ -1,4 +1,7 @@
-/** Set-up commands leave foreign files alone, and shims do not depend on PATH to find dsh. */
+/**
+ * Tests that the installer and `dshctl shims` never modify files that they did not create, and that
+ * shims find dsh without PATH.
+ */
 import {
   existsSync,
   mkdirSync,
@@ -13,14 +16,14 @@ import { dirname } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Lab } from '../../../tools/lab/cluster.ts';
 import { runCommand } from '../../../tools/lab/run-command.ts';
-import { startEmbeddedLab } from '../../../tools/lab/loopback.ts';
+import { startLabWithoutSsh } from '../../../tools/lab/loopback.ts';
 import { prepareInstallation } from '../../fixtures/installation.ts';
-import { createTemporaryFolder } from '../../fixtures/temporary-directory.ts';
+import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
 
 let lab: Lab;
 
 beforeAll(async () => {
-  lab = await startEmbeddedLab({ hosts: 1 });
+  lab = await startLabWithoutSsh({ hosts: 1 });
 });
 afterAll(() => lab.close());
 
@@ -29,22 +32,25 @@ function write(path: string, text: string): void {
   writeFileSync(path, text, { mode: 0o755 });
 }
 
-/** Each creates a foreign file, and returns a function that reads it back as `mine`. */
+/**
+ * Each function creates a conflicting file and returns a reader, which yields `mine` while the file
+ * is intact.
+ */
 const foreignFiles = Object.entries({
   'a file': (path: string) => {
     write(path, 'mine');
     return () => readFileSync(path, 'utf8');
   },
-  'a dangling link': (path: string) => {
+  'a dangling symlink': (path: string) => {
     mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
     symlinkSync('mine', path);
     return () => readlinkSync(path);
   },
 });
 
-function runShims(home: string, ...words: string[]): ReturnType<Lab['runFrom']> {
+function runShims(home: string, ...args: string[]): ReturnType<Lab['runFrom']> {
   const environment = { HOME: home, XDG_DATA_HOME: home, CLAUDE_CONFIG_DIR: '', CODEX_HOME: '' };
-  return lab.runFrom('h1', ['dshctl', 'shims', ...words], { environment });
+  return lab.runFrom('h1', ['dshctl', 'shims', ...args], { environment });
 }
 
 async function listFiles(directory: string): Promise<string[]> {
@@ -52,22 +58,22 @@ async function listFiles(directory: string): Promise<string[]> {
   return stdout.split('\n').filter(Boolean).toSorted();
 }
 
-describe.each(foreignFiles)('%s in the way', (_, create) => {
+describe.each(foreignFiles)('%s at the target path', (_, create) => {
   test.each([
     ['compilers', ['cc', 'pytest'], 'pytest'],
     ['slurm', [], 'squeue'],
-  ])('stops shims %s before it creates a link', async (kind, names, taken) => {
-    const folder = createTemporaryFolder();
-    const read = create(`${folder}/${taken}`);
-    expect(await runShims(folder, kind, '--dir', folder, ...names)).toMatchObject({
+  ])('aborts "shims %s" before any shim is created', async (kind, names, conflicting) => {
+    const directory = createTemporaryDirectory();
+    const read = create(`${directory}/${conflicting}`);
+    expect(await runShims(directory, kind, '--dir', directory, ...names)).toMatchObject({
       status: 1,
-      stderr: `dshctl: ${folder}/${taken} was not created by dshctl shims, or was modified; move it away\n`,
+      stderr: `dshctl: ${directory}/${conflicting} was not created by dshctl shims, or was modified; move it away\n`,
     });
-    expect([readdirSync(folder), read()]).toEqual([[taken], 'mine']);
+    expect([readdirSync(directory), read()]).toEqual([[conflicting], 'mine']);
   });
 
   test.each(['bin/dsh', 'share/man/man1/dsh.1', 'share/zsh/site-functions/_dsh', 'lib/dsh'])(
-    'at %s stops the installer before it changes anything',
+    'aborts the installer before any change, if the path is %s',
     async (name) => {
       const installation = prepareInstallation();
       const path = `${installation.prefix}/${name}`;
@@ -81,32 +87,32 @@ describe.each(foreignFiles)('%s in the way', (_, create) => {
     },
   );
 
-  test.each(['bin/make', 'activate'])('at %s stops shims agents', async (name) => {
-    const home = createTemporaryFolder();
+  test.each(['bin/make', 'activate'])('aborts "shims agents", if the path is %s', async (name) => {
+    const home = createTemporaryDirectory();
     const read = create(`${home}/dsh-shims/agents/${name}`);
     expect(await runShims(home, 'agents')).toMatchObject({ status: 1 });
     expect(read()).toBe('mine');
   });
 });
 
-test('shims agents keeps the files that a user has added or edited', async () => {
-  const home = createTemporaryFolder();
+test('"shims agents" preserves files that the user has added or edited', async () => {
+  const home = createTemporaryDirectory();
   expect(await runShims(home, 'agents')).toMatchObject({ status: 0 });
-  const mine = ['bin/my-tool', 'commands', 'notes'].map(
+  const userFiles = ['bin/my-tool', 'commands', 'notes'].map(
     (name) => `${home}/dsh-shims/agents/${name}`,
   );
-  for (const path of mine) write(path, 'sleep');
+  for (const path of userFiles) write(path, 'sleep');
   expect(await runShims(home, 'agents', '--mem', '1.5G')).toMatchObject({
     status: 0,
     stdout: expect.stringContaining('--mem 1536M -H h1: sleep\n'),
   });
   expect(readdirSync(`${home}/dsh-shims/agents/bin`)).toEqual(['my-tool', 'sleep']);
   expect(await runShims(home, 'remove', 'agents')).toMatchObject({ status: 0 });
-  expect(await listFiles(home)).toEqual(mine);
+  expect(await listFiles(home)).toEqual(userFiles);
 });
 
-test('shims are listed, and only those that are selected and unmodified are removed', async () => {
-  const home = createTemporaryFolder();
+test('"shims list" shows all shims, and "shims remove" deletes only the selected, unmodified ones', async () => {
+  const home = createTemporaryDirectory();
   const list = async (): Promise<unknown> =>
     JSON.parse((await runShims(home, 'list', '--json')).stdout).shims;
   await runShims(home, 'compilers', 'one');
@@ -129,12 +135,12 @@ test('shims are listed, and only those that are selected and unmodified are remo
 });
 
 test('a compiler shim ignores an unrelated dsh in PATH', async () => {
-  const folder = createTemporaryFolder();
-  write(`${folder}/other/dsh`, `#!/bin/sh\ntouch ${folder}/wrong\n`);
-  write(`${folder}/other/mycc`, '#!/bin/sh\necho compiled "$@"\n');
-  await runShims(folder, 'compilers', '--dir', `${folder}/shims`, 'mycc');
-  const PATH = `${folder}/shims:${folder}/other:${lab.environment('h1').PATH}`;
+  const directory = createTemporaryDirectory();
+  write(`${directory}/other/dsh`, `#!/bin/sh\ntouch ${directory}/wrong\n`);
+  write(`${directory}/other/mycc`, '#!/bin/sh\necho compiled "$@"\n');
+  await runShims(directory, 'compilers', '--dir', `${directory}/shims`, 'mycc');
+  const PATH = `${directory}/shims:${directory}/other:${lab.environment('h1').PATH}`;
   const result = await lab.runFrom('h1', ['mycc', 'a.c'], { environment: { PATH } });
   expect(result).toMatchObject({ status: 0, stdout: 'compiled a.c\n' });
-  expect(existsSync(`${folder}/wrong`)).toBe(false);
+  expect(existsSync(`${directory}/wrong`)).toBe(false);
 });

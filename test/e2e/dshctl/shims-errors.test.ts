@@ -1,14 +1,14 @@
-/** `dshctl shims` with bad arguments and damaged files. No daemon is needed. */
+/** Tests `dshctl shims` with invalid arguments and corrupt files. These tests need no daemon. */
 import { existsSync, mkdirSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { beforeEach, expect, test } from 'vitest';
 import { runCommand } from '../../../tools/lab/run-command.ts';
 import { projectDirectory } from '../../../tools/lab/project-paths.ts';
-import { createTemporaryFolder } from '../../fixtures/temporary-directory.ts';
+import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
 
 let home: string;
 
 beforeEach(() => {
-  home = createTemporaryFolder();
+  home = createTemporaryDirectory();
   mkdirSync(`${home}/bin`);
   writeFileSync(`${home}/bin/gcc`, '', { mode: 0o755 });
 });
@@ -24,8 +24,8 @@ const success = { status: 0, stderr: '' };
 
 test.each([
   ['a file', (path: string) => writeFileSync(path, '')],
-  ['a link to itself', (path: string) => symlinkSync(path, path)],
-])('shims whose directory was replaced by %s count as absent', async (_, create) => {
+  ['a symlink loop', (path: string) => symlinkSync(path, path)],
+])('shims whose directory was replaced by %s are treated as absent', async (_, create) => {
   await shims('compilers', '--dir', 'gone/x', 'gcc');
   rmSync(`${home}/gone`, { recursive: true });
   create(`${home}/gone`);
@@ -42,7 +42,7 @@ test.each([
   ['/sys/x', /^dshctl: cannot create directory \/sys\/x: [a-z -]+\n$/],
   ['bin/gcc', /^dshctl: \S+\/bin\/gcc is not a directory\n$/],
   ['bin/gcc/x', /^dshctl: cannot create directory \S+\/gcc\/x: not a directory\n$/],
-])('--dir %s is refused in one line', async (directory, message) => {
+])('--dir %s is rejected with a one-line error', async (directory, message) => {
   expect(await shims('compilers', '--dir', directory, 'gcc')).toMatchObject({
     status: 1,
     stderr: expect.stringMatching(message),
@@ -50,7 +50,7 @@ test.each([
   expect(readdirSync(home)).toEqual(['bin']);
 });
 
-test('a corrupt manifest is reported, and does not block other shims', async () => {
+test('a corrupt manifest is reported and does not block other shims', async () => {
   const corrupt = `${home}/dsh-shims/compilers-${'0'.repeat(16)}.json`;
   const reported = {
     status: 1,
@@ -68,7 +68,7 @@ test('a corrupt manifest is reported, and does not block other shims', async () 
   expect(existsSync(`${home}/links`)).toBe(false);
 });
 
-test('settings with a duplicate key are refused, and do not block other shims', async () => {
+test('settings with a duplicate key are rejected and do not block other shims', async () => {
   await shims('slurm');
   mkdirSync(`${home}/.claude`);
   writeFileSync(
@@ -81,7 +81,7 @@ test('settings with a duplicate key are refused, and do not block other shims', 
   expect(existsSync(`${home}/dsh-shims`)).toBe(false);
 });
 
-test('a name may be as long as a file name, and a failed installation is rolled back', async () => {
+test('a shim name may have the maximum file name length, and a failed installation is rolled back', async () => {
   const [longest, tooLong] = ['x'.repeat(255), 'x'.repeat(256)];
   const failed = {
     status: 1,
@@ -107,7 +107,7 @@ test.each([
   expect(readdirSync(`${home}/real`)).toEqual([]);
 });
 
-test('a real Slurm in PATH causes a warning, and other shims do not', async () => {
+test('a real Slurm in PATH causes a warning, but another set of Slurm shims does not', async () => {
   await shims('slurm', '--dir', 'links');
   expect(await shims('slurm')).toMatchObject(success);
   writeFileSync(`${home}/bin/sbatch`, '', { mode: 0o755 });

@@ -1,12 +1,12 @@
-/** `dshctl top` on a real terminal, of a few nodes and of a thousand. */
+/** Tests `dshctl top` on a real terminal, with 4 nodes and with 1,000. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { appendFileSync, readFileSync } from 'node:fs';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { inventNodes, startNodes } from '../../fixtures/simulated-nodes.ts';
+import { generateNodes, startSimulatedNodes } from '../../fixtures/simulated-nodes.ts';
 import type { Lab } from '../../../tools/lab/cluster.ts';
-import { keyFile } from '../../../tools/lab/configuration.ts';
-import { startEmbeddedLab } from '../../../tools/lab/loopback.ts';
+import { clusterKeyPath } from '../../../tools/lab/configuration.ts';
+import { startLabWithoutSsh } from '../../../tools/lab/loopback.ts';
 import { findByArguments } from '../../../tools/lab/process-table.ts';
 import { waitUntil } from '../../../tools/lab/wait.ts';
 import { openScreen, type Screen } from '../../../tools/lab/tmux.ts';
@@ -14,12 +14,12 @@ import { openScreen, type Screen } from '../../../tools/lab/tmux.ts';
 let lab: Lab;
 let screen: Screen;
 
-const isTop = (words: readonly string[]): boolean =>
-  words.some((word) => word.endsWith('/dshctl.js')) && words.includes('top');
+const isTop = (argv: readonly string[]): boolean =>
+  argv.some((arg) => arg.endsWith('/dshctl.js')) && argv.includes('top');
 
 describe('dshctl top', { tags: ['tmux'] }, () => {
   beforeAll(async () => {
-    lab = await startEmbeddedLab({ hosts: 4 });
+    lab = await startLabWithoutSsh({ hosts: 4 });
   });
   afterAll(() => lab.close());
   beforeEach(async () => {
@@ -28,12 +28,12 @@ describe('dshctl top', { tags: ['tmux'] }, () => {
   });
   afterEach(() => screen.close());
 
-  test('shows nodes, and jobs as they come and go', async () => {
+  test('shows nodes and jobs, filters them, and updates as jobs start and exit', async () => {
     await screen.enter('dshctl top --sort name');
-    const quiet = await screen.shows(/4 of 4 nodes usable.*\n(.*\n)+0 jobs started/);
-    expect(quiet).toMatch(/^ +node +load +state +load +cpus +free +jobs +history/m);
+    const idleScreen = await screen.waitFor(/4 of 4 nodes usable.*\n(.*\n)+0 jobs submitted/);
+    expect(idleScreen).toMatch(/^ +node +load +state +load +cpus +free +jobs +history/m);
     for (const name of ['h1\\*', 'h2', 'h3', 'h4']) {
-      expect(quiet).toMatch(
+      expect(idleScreen).toMatch(
         new RegExp(`^  ${name} +[█░]{10} +ok +[\\d.]+ +\\d+ +[\\d.]+[MGT]iB `, 'm'),
       );
     }
@@ -41,110 +41,110 @@ describe('dshctl top', { tags: ['tmux'] }, () => {
       env: lab.environment('h1'),
       stdio: 'ignore',
     });
-    await screen.shows(/^1 job started on this machine$(.*\n)+.* h3 .* sleep 63$/m);
+    await screen.waitFor(/^1 job submitted from this node$(.*\n)+.* h3 .* sleep 63$/m);
     await screen.press('/', 'h', '2', 'Enter');
-    await screen.shows(/filter h2;(.*\n)+0 jobs started/);
+    await screen.waitFor(/filter h2;(.*\n)+0 jobs submitted/);
     await screen.press('Escape', 'Down', 'Down', 'Down', 'Enter');
-    const alone = await screen.shows(/node h3 alone(.*\n)+.*sleep 63/);
-    expect(alone).not.toMatch(/^ +h2 /m);
+    const nodeScreen = await screen.waitFor(/node h3 only(.*\n)+.*sleep 63/);
+    expect(nodeScreen).not.toMatch(/^ +h2 /m);
     job.kill();
     await once(job, 'exit');
-    await screen.shows(/^0 jobs started/m);
+    await screen.waitFor(/^0 jobs submitted/m);
   });
 
   test.each([
     ['', true],
     ['NO_COLOR=1', false],
-  ])('with %j, the use of colours is %s', async (variable, hasColors) => {
+  ])('with the environment %j, color output is %s', async (variable, hasColors) => {
     const file = `${lab.directory}/top-${hasColors}`;
-    await screen.enter(`${variable} script -qc 'dshctl top' ${file}; echo ended $?`);
-    await screen.shows(/4 of 4 nodes usable/);
+    await screen.enter(`${variable} script -qc 'dshctl top' ${file}; echo exited $?`);
+    await screen.waitFor(/4 of 4 nodes usable/);
     await screen.press('q');
-    await screen.shows(/^ended 0/m);
+    await screen.waitFor(/^exited 0/m);
     expect(/\[\d+m/.test(readFileSync(file, 'utf8'))).toBe(hasColors);
   });
 
-  test('fills a screen of another size, and a narrow one', async () => {
+  test('adapts its columns to wide and narrow terminals', async () => {
     await screen.enter('dshctl top');
-    await screen.shows(/4 of 4 nodes usable/);
+    await screen.waitFor(/4 of 4 nodes usable/);
     await screen.resize(200, 60);
-    await screen.shows(/^ +node +load +state +load +cpus +free +jobs +history +age +cost/m);
-    // With the bars it would take 49 columns at least.
+    await screen.waitFor(/^ +node +load +state +load +cpus +free +jobs +history +age +cost/m);
+    // With the load bars, the table needs at least 49 columns.
     await screen.resize(44, 12);
-    await screen.shows(/^ +node +state +load +free +jobs +note$/m);
+    await screen.waitFor(/^ +node +state +load +free +jobs +note$/m);
     await screen.press('?');
-    await screen.shows(/^any key goes on\n(.*\n)*.* quit$/m);
+    await screen.waitFor(/^press any key to return\n(.*\n)*.* quit$/m);
   });
 
-  describe('gives the terminal back', () => {
-    const echo = async (): Promise<void> => {
-      await screen.enter('stty -a | grep -cw "icanon isig" ; echo still here');
-      await screen.shows(/^1\n?still here$|^still here$/m);
+  describe('restores the terminal', () => {
+    const expectTerminalRestored = async (): Promise<void> => {
+      await screen.enter('stty -a | grep -cw "icanon isig" ; echo still alive');
+      await screen.waitFor(/^1\n?still alive$|^still alive$/m);
     };
 
     test.each([
-      ['by q', () => screen.press('q')],
-      ['by ^C', () => screen.press('C-c')],
-      ['by SIGTERM', async () => void findByArguments(isTop).map(({ pid }) => process.kill(pid))],
-    ])('when it is ended %s', async (_title, end) => {
+      ['q', () => screen.press('q')],
+      ['^C', () => screen.press('C-c')],
+      ['SIGTERM', async () => void findByArguments(isTop).map(({ pid }) => process.kill(pid))],
+    ])('when it exits on %s', async (_title, quit) => {
       await screen.enter('echo before; dshctl top');
-      await screen.shows(/4 of 4 nodes usable/);
-      await end();
-      const after = await screen.shows(/^before$(.*\n)*here>$/m);
+      await screen.waitFor(/4 of 4 nodes usable/);
+      await quit();
+      const after = await screen.waitFor(/^before$(.*\n)*local>$/m);
       expect(after).not.toContain('nodes usable');
-      await echo();
+      await expectTerminalRestored();
     });
 
-    test('when it is stopped, and takes it again', async () => {
+    test('when it is suspended, and redraws when it is resumed', async () => {
       await screen.enter('echo before; dshctl top');
-      await screen.shows(/4 of 4 nodes usable/);
+      await screen.waitFor(/4 of 4 nodes usable/);
       await screen.press('C-z');
-      await screen.shows(/^before$(.*\n)*.*Stopped(.*\n)*here>$/m);
-      await echo();
+      await screen.waitFor(/^before$(.*\n)*.*Stopped(.*\n)*local>$/m);
+      await expectTerminalRestored();
       await screen.enter('fg');
-      await screen.shows(/4 of 4 nodes usable/);
+      await screen.waitFor(/4 of 4 nodes usable/);
       await screen.press('q');
-      await screen.shows(/^here>$/m);
+      await screen.waitFor(/^local>$/m);
     });
   });
 
-  test('goes on when its daemon does', async () => {
+  test('reconnects after the daemon restarts', async () => {
     await screen.enter('dshctl top');
-    await screen.shows(/4 of 4 nodes usable/);
+    await screen.waitFor(/4 of 4 nodes usable/);
     await lab.host('h1').kill('dshd');
-    await screen.shows(/no dshd answers at/);
+    await screen.waitFor(/dshd is not running at/);
     await lab.host('h1').startDaemon();
-    await screen.shows(/4 of 4 nodes usable/);
+    await screen.waitFor(/4 of 4 nodes usable/);
   });
 
-  test('is for terminals', async () => {
+  test('fails if stdout is not a terminal', async () => {
     await screen.enter('dshctl top | cat; echo "<${PIPESTATUS[0]}>"');
-    await screen.shows(/^dshctl: top needs a terminal; .*\n<2>$/m);
+    await screen.waitFor(/^dshctl: top needs a terminal; .*\n<2>$/m);
   });
 
-  describe('of a thousand nodes', () => {
-    test('shows a part of them, scrolls, and finds one', async () => {
+  describe('with 1,000 nodes', () => {
+    test('shows one page of nodes, scrolls and filters', async () => {
       const listener = lab.host('h1');
-      const nodes = inventNodes(996, listener.address);
+      const nodes = generateNodes(996, listener.address);
       const lines = nodes.map(({ name, address }) => `${name} address=${address}\n`);
       appendFileSync(`${lab.directory}/cluster`, lines.join(''));
       await listener.kill('dshd', 'SIGHUP');
-      const speaking = await startNodes(nodes, listener, keyFile(lab.directory));
+      const simulation = await startSimulatedNodes(nodes, listener, clusterKeyPath(lab.directory));
       try {
-        await waitUntil('all to be known', async () => {
+        await waitUntil('all nodes to be up', async () => {
           const table = await listener.statusTable();
           return (table.match(/^\S+ ok /gm) ?? []).length === 1000;
         });
         await screen.enter('dshctl top --sort name');
-        await screen.shows(/1000 of 1000 nodes usable(.*\n)+.*nodes 1 to 1\d of 1000$/m);
+        await screen.waitFor(/1000 of 1000 nodes usable(.*\n)+.*nodes 1 to 1\d of 1000$/m);
         await screen.press('Down', 'End');
-        await screen.shows(/^> made-up-996 (.*\n)+.*nodes 98\d to 1000 of 1000$/m);
+        await screen.waitFor(/^> sim-996 (.*\n)+.*nodes 98\d to 1000 of 1000$/m);
         await screen.resize(200, 60);
-        await screen.shows(/nodes 94\d to 1000 of 1000$/m);
-        await screen.press('/', 'made-up-500', 'Enter');
-        await screen.shows(/^ +made-up-500 .*\n0 jobs/m);
+        await screen.waitFor(/nodes 94\d to 1000 of 1000$/m);
+        await screen.press('/', 'sim-500', 'Enter');
+        await screen.waitFor(/^ +sim-500 .*\n0 jobs/m);
       } finally {
-        speaking.close();
+        simulation.close();
       }
     });
   });

@@ -1,6 +1,6 @@
 /**
- * `dshctl up` and `down` on hosts that share nothing and have never seen dsh. They have Node.js, which makes
- * each installation cheap; runtime.test.ts covers hosts without it.
+ * Tests `dshctl up` and `dshctl down` on hosts without dsh or a shared filesystem. The hosts have
+ * Node.js, which keeps each installation fast; runtime.test.ts covers hosts without it.
  */
 import { writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -8,12 +8,12 @@ import { type FreshHosts, startFreshHosts } from '../../fixtures/fresh-hosts.ts'
 
 const requirements = ['namespaces', 'iproute2', 'openssh-server', 'debian-root'];
 
-describe('dshctl up, by users', { tags: requirements }, () => {
+describe('dshctl up as an ordinary user', { tags: requirements }, () => {
   let fresh: FreshHosts;
   beforeAll(async () => {
     fresh = await startFreshHosts(['h1', 'h2', 'h3']);
     await fresh.addNodeJs();
-    // Like csh, this login shell accepts no line break between quotes.
+    // Like csh, this login shell rejects a newline inside quotes.
     const shell = `${fresh.shared}/one-line-shell`;
     const script = `#!/bin/bash\n[[ $2 != *$'\\n'* ]] || exit 1\nexec bash "$@"\n`;
     writeFileSync(shell, script, { mode: 0o755 });
@@ -22,97 +22,97 @@ describe('dshctl up, by users', { tags: requirements }, () => {
   });
   afterAll(async () => fresh.close());
 
-  /** What users have left on a host: processes, and files outside of their homes. */
+  /** Lists the users' processes on a host, and the files outside their home directories. */
   async function listLeftovers(host: string): Promise<string> {
     const line = `ps -eo user,args --no-headers | grep -E '^(anna|ben)'; ls -A /tmp /var/tmp /run /etc`;
     return (await fresh.run(host, line)).stdout;
   }
 
-  test('makes a cluster for each of two, which down removes', async () => {
+  test('creates independent clusters for two users, which dshctl down removes', async () => {
     const before = await listLeftovers('h2');
-    const made = await fresh.run('h1', 'dshctl up h2 h3', { user: 'anna' });
-    expect(made, made.stdout).toMatchObject({ status: 0, stderr: '' });
-    expect(made.stdout).toMatch(
-      /^h1 +has dsh in \/home\/anna\/\.local; wrote cluster, key; dshd was started\nh2 +got dsh in \/tmp\/dsh-\d+; /,
+    const created = await fresh.run('h1', 'dshctl up h2 h3', { user: 'anna' });
+    expect(created, created.stdout).toMatchObject({ status: 0, stderr: '' });
+    expect(created.stdout).toMatch(
+      /^h1 +found dsh in \/home\/anna\/\.local; wrote cluster, key; dshd was started\nh2 +installed dsh in \/tmp\/dsh-\d+; /,
     );
 
     await fresh.install('h2', 'ben');
     const other = await fresh.run('h2', 'dshctl up h1 h3', { user: 'ben' });
     expect(other, other.stdout).toMatchObject({ status: 0, stderr: '' });
-    const where = `cd ${fresh.shared}; dsh -vH`;
-    expect(await fresh.run('h1', `${where} h2 sh -c "hostname; id -un"`, { user: 'anna' })).toEqual(
+    const dshOn = `cd ${fresh.shared}; dsh -vH`;
+    expect(await fresh.run('h1', `${dshOn} h2 sh -c "hostname; id -un"`, { user: 'anna' })).toEqual(
       expect.objectContaining({ stdout: 'h2\nanna\n', stderr: 'dsh: h2\n' }),
     );
-    expect(await fresh.run('h2', `${where} h1 sh -c "hostname; id -un"`, { user: 'ben' })).toEqual(
+    expect(await fresh.run('h2', `${dshOn} h1 sh -c "hostname; id -un"`, { user: 'ben' })).toEqual(
       expect.objectContaining({ stdout: 'h1\nben\n', stderr: 'dsh: h1\n' }),
     );
     const again = await fresh.run('h1', 'dshctl up', { user: 'anna' });
-    expect(again.stdout).toMatch(/^h1 +has .*; dshd runs\nh2 +has .*; dshd runs\nh3 +has .*; /);
+    expect(again.stdout).toMatch(
+      /^h1 +found .*; dshd is running\nh2 +found .*; dshd is running\nh3 +found .*; /,
+    );
 
     for (const [host, user] of [
       ['h1', 'anna'],
       ['h2', 'ben'],
     ] as const) {
-      const ended = await fresh.run(host, 'dshctl down', { user });
-      expect(ended).toMatchObject({
+      const shutdown = await fresh.run(host, 'dshctl down', { user });
+      expect(shutdown).toMatchObject({
         status: 0,
-        stdout: 'dshd has ended on 3 machines\n',
+        stdout: 'stopped dshd on 3 nodes\n',
         stderr: '',
       });
     }
     expect(await listLeftovers('h2')).toBe(before);
     expect((await fresh.run('h1', 'dshctl down', { user: 'anna' })).stderr).toBe(
-      'dshctl: there is no cluster of yours: nothing to end\n',
+      'dshctl: you have no cluster to stop\n',
     );
   });
 
-  test('says what to do if no other host is ready, or one has rebooted', async () => {
+  test('explains what to do if no other host is ready or a node has rebooted', async () => {
     const alone = await fresh.run('h1', 'dshctl up nowhere.invalid', { user: 'anna' });
     expect(alone).toMatchObject({ status: 1, stderr: '' });
-    // Nothing more: there is no cluster that could have problems.
+    // No doctor report follows, because no cluster was created.
     expect(alone.stdout).toMatch(
       /^h1 +unchanged: no other host is ready\nnowhere\.invalid +FAILED: .*\n$/,
     );
-    // Users cannot write in /.
-    const made = await fresh.run('h1', 'cd /; dshctl up h2', { user: 'anna' });
-    expect(made, made.stdout).toMatchObject({ status: 0, stderr: '' });
+    // Users cannot write to /.
+    const created = await fresh.run('h1', 'cd /; dshctl up h2', { user: 'anna' });
+    expect(created, created.stdout).toMatchObject({ status: 0, stderr: '' });
     await fresh.run('h2', 'pkill -KILL -u anna; rm -r /tmp/dsh-*');
     const lost = await fresh.run('h1', 'dsh -H h2 true', { user: 'anna' });
     expect(lost).toMatchObject({
       status: 125,
-      stderr: expect.stringContaining(
-        'h2: dshexec is not installed there, or no longer: run dshctl up',
-      ),
+      stderr: expect.stringContaining('h2: dshexec is not installed on that node: run dshctl up'),
     });
     expect(await fresh.run('h1', 'dshctl down', { user: 'anna' })).toMatchObject({ status: 0 });
   });
 
-  test('finds the others after a restart, and ends only what is dsh', async () => {
+  test("rejoins the cluster after a reboot, and never kills a process that reused the daemon's PID", async () => {
     const user = 'anna';
-    const own = '/tmp/dsh-$(id -u)';
+    const privateDirectory = '/tmp/dsh-$(id -u)';
     const crash = 'pkill -9 -u anna -f dshd[.]js';
     await fresh.run('h1', 'dshctl up h2', { user });
-    await fresh.run('h1', `${crash}; rm -r ${own}`, { user });
+    await fresh.run('h1', `${crash}; rm -r ${privateDirectory}`, { user });
     const again = await fresh.run('h1', 'dshctl up h2', { user });
     expect(again.stdout).toMatch(/^h1 .*; dshd was started\nh2 .*\n2 nodes, .*: no problems\n$/);
-    // The number of the old daemon belongs to another program now.
-    const reuse = `${crash}; setsid sleep 1000 >/dev/null 2>&1 & echo $! >${own}/dshd.pid`;
+    // Simulate another program reusing the PID of the old daemon.
+    const reuse = `${crash}; setsid sleep 1000 >/dev/null 2>&1 & echo $! >${privateDirectory}/dshd.pid`;
     await fresh.run('h1', reuse, { user });
     expect((await fresh.run('h1', 'dshctl up', { user })).stdout).toMatch(
       /^h1 .*; dshd was started\n/,
     );
     await fresh.run('h1', reuse, { user });
-    // So systemd-tmpfiles leaves it alone.
-    const clean = await fresh.run('h2', `flock -n ${own} true`, { user });
+    // The lock keeps systemd-tmpfiles from cleaning the directory.
+    const clean = await fresh.run('h2', `flock -n ${privateDirectory} true`, { user });
     expect(clean, 'the directory is locked').toMatchObject({ status: 1 });
-    const ended = await fresh.run('h2', `${own}/bin/dshctl down`, { user });
-    expect(ended).toMatchObject({ stdout: 'dshd has ended on 2 machines\n', stderr: '' });
+    const shutdown = await fresh.run('h2', `${privateDirectory}/bin/dshctl down`, { user });
+    expect(shutdown).toMatchObject({ stdout: 'stopped dshd on 2 nodes\n', stderr: '' });
     expect((await fresh.run('h2', 'ls /tmp; pgrep -u anna')).stdout).toBe('');
-    const left = await fresh.run('h1', 'ls /tmp; pkill -c -u anna sleep', { user });
-    expect(left.stdout).toBe('2\n');
+    const remaining = await fresh.run('h1', 'ls /tmp; pkill -c -u anna sleep', { user });
+    expect(remaining.stdout).toBe('2\n');
   });
 
-  test('lets go of a machine, and does not end detached jobs unasked', async () => {
+  test('removes a node, but requires --force to kill detached jobs', async () => {
     const user = 'anna';
     await fresh.run('h1', 'dshctl up h2', { user });
     const detach = `cd /; dsh -q --detach -H h2 sleep 1000; dsh -q --detach=h2 -H h2 sleep 1000
@@ -120,18 +120,18 @@ describe('dshctl up, by users', { tags: requirements }, () => {
       dshctl logs -f h2:d2; echo $?`;
     const detached = await fresh.run('h1', detach, { user });
     expect(detached).toMatchObject({ stdout: 'h1:d1\nh2:d1\nh2:d2\nout\n3\n', stderr: '' });
-    for (const words of ['', 'h2']) {
-      expect(await fresh.run('h1', `dshctl down ${words}`, { user })).toMatchObject({
+    for (const target of ['', 'h2']) {
+      expect(await fresh.run('h1', `dshctl down ${target}`, { user })).toMatchObject({
         status: 1,
-        stderr: `dshctl: there are detached jobs: ${words ? 'h2:d1, h1:d1' : 'h1:d1, h2:d1'}; wait for them, or end them with --force\n`,
+        stderr: `dshctl: there are detached jobs: ${target ? 'h2:d1, h1:d1' : 'h1:d1, h2:d1'}; wait for them, or kill them with --force\n`,
       });
     }
     const removed = await fresh.run('h1', 'dshctl down --force h2', { user });
-    expect(removed.stdout).toMatch(/^dshd has ended on 1 machine\nh1 .*wrote cluster; .*\n$/);
+    expect(removed.stdout).toMatch(/^stopped dshd on 1 node\nh1 .*wrote cluster; .*\n$/);
     expect((await fresh.run('h2', 'ls /tmp; pgrep -u anna')).stdout).toBe('');
     expect((await fresh.run('h1', 'dshctl logs -f d1', { user })).status).toBe(123);
     expect((await fresh.run('h1', 'dshctl down', { user })).stdout).toBe(
-      'dshd has ended on 1 machine\n',
+      'stopped dshd on 1 node\n',
     );
   });
 
@@ -144,7 +144,7 @@ describe('dshctl up, by users', { tags: requirements }, () => {
     expect((await fresh.run('h1', 'pgrep -au anna; ls ~anna | grep second')).stdout).toBe('');
   });
 
-  test('runs no program that another user has planted on a host', async () => {
+  test('never runs a program that another user has planted on a host', async () => {
     const programs = '/tmp/dsh-$(id -u anna)/lib/dsh/dist/$(uname -m)';
     const plant = `mkdir -p ${programs}; echo 'touch /tmp/ran' >${programs}/node; chmod 755 ${programs}/node`;
     await fresh.run('h3', plant, { user: 'ben' });
@@ -154,11 +154,15 @@ describe('dshctl up, by users', { tags: requirements }, () => {
   });
 
   test.each([
-    ['another architecture', 'fake uname mips', /no programs for its architecture, mips; /],
+    [
+      'an unsupported architecture',
+      'fake uname mips',
+      /no programs for the host's architecture, mips; /,
+    ],
     [
       'an old glibc',
       'fake getconf "glibc 2.17"; fake node v16.20.2',
-      /it has glibc 2\.17; dsh needs 2\.28 or later/,
+      /the host has glibc 2\.17; .* needs glibc 2\.28 or later/,
     ],
     [
       'a full /tmp',
@@ -166,27 +170,29 @@ describe('dshctl up, by users', { tags: requirements }, () => {
       /only [\d.]+MiB is free for \/tmp/,
     ],
     [
-      'a /tmp without programs',
+      'a /tmp mounted noexec',
       'mount -t tmpfs -o noexec,mode=1777 t /tmp',
       /programs do not run in \/tmp\/dsh-\d+\/lib: .*Permission denied/,
     ],
     [
-      'the directory of somebody else',
+      'a private directory owned by another user',
       'mkdir /tmp/dsh-$(id -u anna)',
-      /\/tmp\/dsh-\d+ is not a directory of yours with mode 0700; remove it/,
+      /\/tmp\/dsh-\d+ is not a directory that you own with mode 0700; remove it/,
     ],
-  ])('names %s, and leaves that host out', async (_, line, message) => {
+  ])('reports %s and skips that host', async (_, line, message) => {
     const fake = `fake() { printf '#!/bin/sh\\necho "%s"\\n' "$2" >/usr/local/bin/$1; chmod 755 /usr/local/bin/$1; }`;
     await fresh.run('h3', `${fake}; ${line}`);
     const { status, stdout } = await fresh.run('h1', 'dshctl up h2 h3', { user: 'anna' });
     await fresh.run('h3', 'umount /tmp; rm -rf /usr/local/bin/* /tmp/dsh-*');
     expect(status).toBe(1);
-    expect(stdout).toMatch(/^h1 +has dsh .*\nh2 +(?:got|has) dsh .*\nh3 +FAILED: .*\n(?!h3)/);
+    expect(stdout).toMatch(
+      /^h1 +found dsh .*\nh2 +(?:installed|found) dsh .*\nh3 +FAILED: .*\n(?!h3)/,
+    );
     expect(stdout).toMatch(message);
   });
 });
 
-describe('dshctl up, by root', { tags: requirements }, () => {
+describe('dshctl up as root', { tags: requirements }, () => {
   let fresh: FreshHosts;
   beforeAll(async () => {
     fresh = await startFreshHosts(['h1', 'h2', 'h3']);
@@ -195,7 +201,7 @@ describe('dshctl up, by root', { tags: requirements }, () => {
   });
   afterAll(async () => fresh.close());
 
-  test('says what it would do, and does nothing', async () => {
+  test('prints the plan and changes nothing with --dry-run', async () => {
     const { status, stdout, stderr } = await fresh.run('h1', 'dshctl up --dry-run h2');
     expect({ status, stderr }).toEqual({ status: 0, stderr: '' });
     expect(stdout).toMatch(/^h1 +would start dshd\nh2 +would install dsh in \/usr\/local and /);
@@ -205,33 +211,35 @@ describe('dshctl up, by root', { tags: requirements }, () => {
   test.each(['cluster', 'key'])('does not replace a hand-written /etc/dsh/%s', async (name) => {
     await fresh.run('h2', `mkdir /etc/dsh; echo mine >/etc/dsh/${name}`);
     const { status, stdout } = await fresh.run('h1', 'dshctl up h2');
-    const left = await fresh.run('h2', 'cat /etc/dsh/*; rm -r /etc/dsh');
-    expect({ status, left: left.stdout }).toEqual({ status: 1, left: 'mine\n' });
+    const remaining = await fresh.run('h2', 'cat /etc/dsh/*; rm -r /etc/dsh');
+    expect({ status, left: remaining.stdout }).toEqual({ status: 1, left: 'mine\n' });
     expect(stdout).toContain(`FAILED: /etc/dsh/${name} was not written by dshctl up`);
   });
 
-  test('makes a cluster for all users', async () => {
+  test('creates a cluster for all users', async () => {
     const { status, stdout, stderr } = await fresh.run('h1', 'dshctl up h2');
     expect({ status, stderr }, stdout).toEqual({ status: 0, stderr: '' });
-    expect(stdout).toMatch(/h2 +got dsh in \/usr\/local; wrote cluster, key; dshd was started/);
+    expect(stdout).toMatch(
+      /h2 +installed dsh in \/usr\/local; wrote cluster, key; dshd was started/,
+    );
     const line = `cd ${fresh.shared}; stat -c "%U %a" /etc/dsh/key; dsh -H h1 hostname`;
-    const there = await fresh.run('h2', line, { user: 'ben' });
-    expect(there).toMatchObject({ stdout: 'nobody 600\nh1\n', stderr: '' });
+    const remote = await fresh.run('h2', line, { user: 'ben' });
+    expect(remote).toMatchObject({ stdout: 'nobody 600\nh1\n', stderr: '' });
     const licenses = await fresh.run('h2', 'ls /usr/local/share/doc/dsh-cluster/licenses/');
     expect(licenses.stdout).toMatch(/LICENSE\.dsh\n[^]*LICENSE\.node\n/);
   });
 
-  test('adds a host to all, and keeps what was written into the cluster file', async () => {
+  test('adds a host on all nodes and preserves manual edits to the cluster file', async () => {
     await fresh.run('h1', 'sed -i "s/^h2 /h2 2 /" /etc/dsh/cluster');
     const { stdout } = await fresh.run('h1', 'dshctl up h3 nowhere.invalid');
-    expect(stdout).toMatch(/h2 +has dsh in .*; wrote cluster; dshd runs\n/);
+    expect(stdout).toMatch(/h2 +found dsh in .*; wrote cluster; dshd is running\n/);
     expect(stdout).toMatch(/nowhere\.invalid +FAILED: ssh cannot find the host 'nowhere\.invalid'/);
     expect((await fresh.run('h2', 'cat /etc/dsh/cluster')).stdout).toMatch(
       /^#.*\nh1 address=10\.77\.0\.11\nh2 2 address=10\.77\.0\.12\nh3 address=10\.77\.0\.13\n$/,
     );
   });
 
-  test('brings a new version to all, while commands go on', async () => {
+  test('upgrades all nodes while commands keep running', async () => {
     const job = `cd ${fresh.shared}; dsh -H h2 sh -c 'echo >begun; until [ -e end ]; do sleep 0.1; done; echo done'`;
     const running = fresh.run('h1', job);
     const upgrade = `until [ -e ${fresh.shared}/begun ]; do sleep 0.1; done
@@ -239,37 +247,38 @@ describe('dshctl up, by root', { tags: requirements }, () => {
       cp -r /usr/local/lib/dsh/ new; printf bbbbbbbbbbbb >new/dist/digest; new/packaging/install`;
     expect(await fresh.run('h1', upgrade)).toMatchObject({ status: 0, stderr: '' });
     const { stdout } = await fresh.run('h1', 'dshctl up');
-    expect(stdout).toMatch(/^h1 +has dsh .*; dshd was started.*\nh2 +got dsh .*; dshd was started/);
+    expect(stdout).toMatch(
+      /^h1 +found dsh .*; dshd was started.*\nh2 +installed dsh .*; dshd was started/,
+    );
     await fresh.run('h1', `touch ${fresh.shared}/end`);
     expect(await running).toMatchObject({ status: 0, stdout: 'done\n', stderr: '' });
-    const left = await fresh.run('h1', 'cd /usr/local/lib; ls -d dsh-backup dsh-aaaaaaaaaaaa');
-    expect(left.stdout, 'only old versions are removed').toBe('dsh-backup\n');
+    const remaining = await fresh.run('h1', 'cd /usr/local/lib; ls -d dsh-backup dsh-aaaaaaaaaaaa');
+    expect(remaining.stdout, 'only old versions are removed').toBe('dsh-backup\n');
     expect((await fresh.run('h2', 'readlink /usr/local/lib/dsh')).stdout).toBe(
       'dsh-bbbbbbbbbbbb\n',
     );
   });
 
-  test('a machine that was taken out ends only itself', async () => {
+  test('dshctl down on a node that was removed from the cluster stops only that node', async () => {
     await fresh.run('h1', 'sed -i /^h2/d /etc/dsh/cluster; dshctl up');
     expect((await fresh.run('h2', 'dshctl down')).stdout).toBe(
-      ['h1', 'h3']
-        .map((name) => `${name}  goes on: this machine is not in its cluster\n`)
-        .join('') + 'dshd has ended on 1 machine\n',
+      ['h1', 'h3'].map((name) => `${name}  skipped: it belongs to another cluster\n`).join('') +
+        'stopped dshd on 1 node\n',
     );
     expect((await fresh.run('h1', 'pgrep -f dshd.js')).stdout).not.toBe('');
   });
 
-  test('down ends it, and up starts it again', async () => {
+  test('restarts the cluster after dshctl down', async () => {
     await fresh.run('h1', 'dshctl up h2');
     expect(await fresh.run('h1', 'dshctl down')).toMatchObject({ status: 0 });
     expect((await fresh.run('h2', 'pgrep -f dshd.js')).stdout).toBe('');
     expect((await fresh.run('h3', 'dshctl up')).stdout).toMatch(
-      /^h3 +has dsh .*; dshd was started/,
+      /^h3 +found dsh .*; dshd was started/,
     );
   });
 });
 
-describe('dshctl up, in a home that machines share', {
+describe('dshctl up with a shared home directory', {
   tags: ['full-suite', ...requirements],
 }, () => {
   let fresh: FreshHosts;
@@ -283,11 +292,11 @@ describe('dshctl up, in a home that machines share', {
   });
   afterAll(async () => fresh.close());
 
-  test('copies nothing', async () => {
+  test('uses the existing installation instead of copying it', async () => {
     await fresh.install('h1', 'anna');
     const { stdout } = await fresh.run('h1', 'dshctl up h2 h3', { user: 'anna' });
     const line = (name: string): string =>
-      `${name}  has dsh in /home/anna/.local; wrote cluster, key; dshd was started\n`;
+      `${name}  found dsh in /home/anna/.local; wrote cluster, key; dshd was started\n`;
     expect(stdout).toMatch(/\n3 nodes, \d+ checks: no problems\n$/);
     expect(stdout.startsWith(['h1', 'h2', 'h3'].map(line).join(''))).toBe(true);
     expect(await fresh.run('h1', 'dsh -H h3 hostname', { user: 'anna' })).toMatchObject({

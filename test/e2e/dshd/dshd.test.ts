@@ -1,4 +1,4 @@
-/** dshd as its administrator sees it: options, the background, bad input, hostile clients. */
+/** Tests the dshd program: options, configuration errors, daemonization and misbehaving clients. */
 import { spawn } from 'node:child_process';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
@@ -8,8 +8,8 @@ import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { Lab } from '../../../tools/lab/cluster.ts';
 import { type CommandResult, runCommand } from '../../../tools/lab/run-command.ts';
-import { startEmbeddedLab } from '../../../tools/lab/loopback.ts';
-import { claimNetwork, type Network, ports } from '../../../tools/lab/network.ts';
+import { startLabWithoutSsh } from '../../../tools/lab/loopback.ts';
+import { reserveLoopbackNetwork, type Network, ports } from '../../../tools/lab/network.ts';
 import { isAlive, readProcess } from '../../../tools/lab/process-table.ts';
 import { projectDirectory } from '../../../tools/lab/project-paths.ts';
 import { waitUntil } from '../../../tools/lab/wait.ts';
@@ -20,7 +20,7 @@ let network: Network;
 
 beforeEach(async () => {
   directory = mkdtempSync(join(tmpdir(), 'dshd-'));
-  network = await claimNetwork(1);
+  network = await reserveLoopbackNetwork(1);
 });
 
 afterEach(async () => {
@@ -28,40 +28,40 @@ afterEach(async () => {
   rmSync(directory, { recursive: true });
 });
 
-function dshd(...words: readonly string[]): Promise<CommandResult> {
-  const place = ['--listen', network.address(1), '--socket', join(directory, 'dshd.sock')];
-  return runCommand([process.execPath, program, ...place, ...words]);
+function dshd(...args: readonly string[]): Promise<CommandResult> {
+  const listenArgs = ['--listen', network.address(1), '--socket', join(directory, 'dshd.sock')];
+  return runCommand([process.execPath, program, ...listenArgs, ...args]);
 }
 
-async function endByPid(pid: number): Promise<void> {
+async function terminate(pid: number): Promise<void> {
   const identity = readProcess(pid)!;
   process.kill(pid, 'SIGTERM');
-  await waitUntil(`process ${pid} to end`, () => !isAlive(identity));
+  await waitUntil(`process ${pid} to exit`, () => !isAlive(identity));
 }
 
-describe('bad input', () => {
-  const clusterFiles: [text: string, complaint: RegExp][] = [
+describe('dshd with invalid input', () => {
+  const clusterFiles: [text: string, message: RegExp][] = [
     ['h1\nh2 fast\n', /cluster, line 2: weight 'fast': expected a number above 0, as in/],
     ['h1 1 1 1\n', /cluster, line 1: '1': expected at most two weights/],
-    ['h1\nh1\n', /cluster, line 2: node 'h1' is named twice, first on line 1/],
-    ['h1 colour=red\n', /line 1: attribute 'colour': expected one of address, ssh, cpus/],
+    ['h1\nh1\n', /cluster, line 2: node 'h1' is listed twice, first on line 1/],
+    ['h1 color=red\n', /line 1: attribute 'color': expected one of address, ssh, cpus/],
   ];
-  test.each(clusterFiles)('cluster file %j', async (content, complaint) => {
+  test.each(clusterFiles)('rejects the cluster file %j', async (content, message) => {
     writeFileSync(join(directory, 'cluster'), content);
     const result = await dshd('-f', join(directory, 'cluster'));
     expect(result).toMatchObject({ status: 1, stdout: '' });
     expect(result.stderr).toMatch(/^dshd: .*\n$/);
-    expect(result.stderr).toMatch(complaint);
+    expect(result.stderr).toMatch(message);
   });
 
-  const commandLines: [words: string[], status: number, complaint: RegExp][] = [
-    [['--colour'], 2, /unknown option '--colour'.*; see dshd --help/],
+  const commandLines: [args: string[], status: number, message: RegExp][] = [
+    [['--color'], 2, /unknown option '--color'.*; see dshd --help/],
     [['-t', 'http'], 2, /--status-port.*'http'.*: expected an integer from 1 to 65535/],
     [['-r', '70000'], 2, /--best-port.*'70000'/],
     [['--http-port', '70000'], 2, /--http-port.*'70000'.*: expected an integer from 0 to 65535/],
     [['-f'], 2, /--file <FILE>' argument missing/],
     [['cluster'], 2, /too many arguments/],
-    [['--listen', 'here'], 2, /--listen.*'here'.*: expected an IP address/],
+    [['--listen', 'bogus'], 2, /--listen.*'bogus'.*: expected an IP address/],
     [['--config', '/nonexistent'], 2, /cannot read configuration file \/nonexistent: no such file/],
     [['--socket', ''], 2, /--socket.*''.*: expected a value/],
     [['-f', '/dev/zero'], 1, /cannot read cluster file \/dev\/zero: longer than 16 MiB/],
@@ -80,48 +80,49 @@ describe('bad input', () => {
     ],
     [['--auth', 'key'], 2, /--auth.*'key'.*: allowed choices are none/],
     [['--auth', 'none', '--key', 'k'], 2, /--auth.* cannot be used with option '--key/],
-    [['keygen'], 2, /keygen takes no options of the daemon/],
+    [['keygen'], 2, /keygen does not accept daemon options/],
     [['--pid-file', '/nonexistent/pid'], 1, /cannot write pid file/],
   ];
-  test.each(commandLines)('dshd %j', async (words, status, complaint) => {
-    const result = await dshd(...words);
+  test.each(commandLines)('rejects the arguments %j', async (args, status, message) => {
+    const result = await dshd(...args);
     expect(result).toMatchObject({ status, stdout: '' });
     expect(result.stderr).toMatch(/^dshd: [^\n]*\n$/);
-    expect(result.stderr).toMatch(complaint);
+    expect(result.stderr).toMatch(message);
     expect(readdirSync(directory)).toEqual([]);
   });
 
   test.each([
     ['status port 80', /line 4: 'status port 80': expected name = /],
     ['udp-port = x', /line 4: 'udp-port = x': expected an integer/],
-    ['colour = red', /line 4: 'colour = red': unknown option/],
+    ['color = red', /line 4: 'color = red': unknown option/],
     ['background = no', /line 4: 'background = no': expected no value/],
     ['log', /line 4: 'log': expected a value/],
-    ['config = other', /line 4: 'config = other': expected on the command line only/],
+    ['config = other', /line 4: 'config = other': allowed only on the command line/],
     ['auth = none', /--auth.* cannot be used with option '--key/],
-  ])('a configuration file with the line %s', async (line, complaint) => {
+  ])('rejects the configuration line "%s"', async (line, message) => {
     const config = join(directory, 'dshd.conf');
     writeFileSync(config, `# all\n\nkey = k\n${line}\n`);
     const result = await dshd('--config', config);
     expect(result.status).toBe(2);
-    expect(result.stderr).toMatch(complaint);
+    expect(result.stderr).toMatch(message);
   });
 });
 
-describe('in the background', () => {
-  test('it goes there once all is set up, prints its pid, and SIGTERM ends it cleanly', async () => {
+describe('dshd in the background', () => {
+  test('daemonizes after setup, prints its PID and exits cleanly on SIGTERM', async () => {
     const started = await dshd('-b', '-p', '--pid-file', join(directory, 'pid'));
     expect(started).toMatchObject({ status: 0, stderr: '' });
     const pid = Number(started.stdout);
     expect(readFileSync(join(directory, 'pid'), 'utf8')).toBe(`${pid}\n`);
     const files = ['dshd.sock', 'dshd.sock.admin', 'dshd.sock.epoch', 'dshd.sock.ssh', 'pid'];
     expect(readdirSync(directory).toSorted()).toEqual(files);
-    await endByPid(pid);
-    // The time of its last packet stays, so that the next start is later whatever the clock says.
+    await terminate(pid);
+    // The epoch file persists, so that the next start has a later epoch even if the clock goes
+    // backwards.
     expect(readdirSync(directory)).toEqual(['dshd.sock.epoch']);
   });
 
-  test('a second one says what is in its way, and the first one stays', async () => {
+  test('reports the port or socket conflict with a running daemon and leaves that daemon running', async () => {
     const pid = Number((await dshd('-b', '-p')).stdout);
     const second = await dshd('-b', '-p');
     expect(second).toMatchObject({ status: 1, stdout: '' });
@@ -129,11 +130,11 @@ describe('in the background', () => {
       /^dshd: cannot use UDP port 8181 of [0-9.]+: address already in use: .*--udp-port/,
     );
     const third = await dshd('--udp-port', '18181');
-    expect(third.stderr).toMatch(/^dshd: .*dshd.sock.ssh: another dshd answers there/);
-    await endByPid(pid);
+    expect(third.stderr).toMatch(/^dshd: .*dshd.sock.ssh: another dshd is listening on it/);
+    await terminate(pid);
   });
 
-  test('an unexpected error ends the daemon, so that a whole one can take its place', async () => {
+  test('exits on an unexpected error, so that it can be restarted in a clean state', async () => {
     const policy = join(directory, 'late.mjs');
     writeFileSync(
       policy,
@@ -141,35 +142,35 @@ describe('in the background', () => {
     );
     const result = await dshd('--policy', policy);
     expect(result.status).toBe(3);
-    expect(result.stderr).toContain('ends after an unexpected error: Error: late\n');
+    expect(result.stderr).toContain('exiting after an unexpected error: Error: late\n');
   });
 
-  test('a socket that a killed daemon left is no hindrance', async () => {
+  test('starts despite the stale socket of a killed daemon', async () => {
     const pid = Number((await dshd('-b', '-p')).stdout);
     const identity = readProcess(pid)!;
     process.kill(pid, 'SIGKILL');
-    await waitUntil('the daemon to be dead', () => !isAlive(identity));
+    await waitUntil('the daemon to exit', () => !isAlive(identity));
     expect(existsSync(join(directory, 'dshd.sock'))).toBe(true);
     const next = await dshd('-b', '-p');
     expect(next).toMatchObject({ status: 0, stderr: '' });
-    await endByPid(Number(next.stdout));
+    await terminate(Number(next.stdout));
   });
 
-  test('options come from a configuration file too, and the command line has the last word', async () => {
+  test('reads options from a configuration file, which the command line overrides', async () => {
     const config = join(directory, 'dshd.conf');
     writeFileSync(config, 'background\nprint-pid\nmax-loops = 7\n');
     const started = await dshd('--config', config, '--max-loops', '9');
     expect(started).toMatchObject({ status: 0, stderr: '' });
-    await endByPid(Number(started.stdout));
+    await terminate(Number(started.stdout));
   });
 });
 
-describe('clients of the ports', () => {
+describe('the TCP ports of dshd', () => {
   let lab: Lab;
   const clients: Socket[] = [];
 
   beforeEach(async () => {
-    lab = await startEmbeddedLab({ hosts: 2 });
+    lab = await startLabWithoutSsh({ hosts: 2 });
   });
 
   afterEach(async () => {
@@ -188,12 +189,15 @@ describe('clients of the ports', () => {
     return text(client);
   }
 
-  test.each([ports.status, ports.best])('1,000 at once are served on %i', async (port) => {
-    const texts = await Promise.all(Array.from({ length: 1000 }, () => readAll(open(port))));
-    for (const lines of texts) expect(lines).toMatch(/^h[12] ok /);
-  });
+  test.each([ports.status, ports.best])(
+    'serve 1,000 concurrent clients on port %i',
+    async (port) => {
+      const texts = await Promise.all(Array.from({ length: 1000 }, () => readAll(open(port))));
+      for (const lines of texts) expect(lines).toMatch(/^h[12] ok /);
+    },
+  );
 
-  test('those that say nothing, send garbage or never read cost nobody else anything', async () => {
+  test('keep serving while other clients stay idle, send garbage or never read', async () => {
     const memoryBytes = residentBytes(lab.host('h1').pid('dshd'));
     const garbage = Buffer.alloc(65_536, 'garbage\n');
     for (let index = 0; index < 300; index += 1) {
@@ -204,7 +208,7 @@ describe('clients of the ports', () => {
     const lines = await readAll(open(ports.status));
     expect(lines.split('\n')).toHaveLength(3);
     expect(residentBytes(lab.host('h1').pid('dshd')) - memoryBytes).toBeLessThan(64 * 2 ** 20);
-    // dshd disconnects them after five seconds at most.
+    // dshd disconnects such clients after at most five seconds.
     await waitUntil('all sockets of the daemon to be closed', () => {
       const pid = lab.host('h1').pid('dshd');
       return readdirSync(`/proc/${pid}/fd`).length < 40;
@@ -212,15 +216,15 @@ describe('clients of the ports', () => {
   });
 });
 
-describe('the test clients of old', { tags: ['netcat-openbsd', 'telnet'] }, () => {
-  test('nc and telnet print the lines and end', async () => {
-    const lab = await startEmbeddedLab({ hosts: 2 });
+describe('the original test clients', { tags: ['netcat-openbsd', 'telnet'] }, () => {
+  test('nc and telnet print the response and exit', async () => {
+    const lab = await startLabWithoutSsh({ hosts: 2 });
     try {
       const { address } = lab.host('h1');
       const nc = await runCommand(['nc', address, String(ports.status)]);
-      // On a busy machine, a peer may be `silent` for a moment.
-      expect(nc.stdout).toMatch(/^h[12] (ok|silent) .*\nh[12] (ok|silent) .*\n$/);
-      // telnet ends at the end of its input too, so that is left open.
+      // On a busy host, a peer may briefly be reported as down.
+      expect(nc.stdout).toMatch(/^h[12] (ok|down) .*\nh[12] (ok|down) .*\n$/);
+      // telnet also exits at EOF on stdin, so stdin stays open.
       const telnet = spawn('telnet', [address, String(ports.best)]);
       expect(await text(telnet.stdout)).toMatch(/^h[12] ok /m);
       expect(await text(telnet.stderr)).toContain('closed by foreign host');

@@ -1,37 +1,50 @@
-/** `dshctl doctor` and faults of a login on a node: each is planted, found, and reported with its fix. */
+/**
+ * Injects faults into the ssh login on a node, and checks that `dshctl doctor` reports each with
+ * its fix.
+ */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { projectDirectory } from '../../../tools/lab/project-paths.ts';
-import { type Clinic, finding, openClinic } from '../../fixtures/doctor-fixture.ts';
-import { createTemporaryFolder } from '../../fixtures/temporary-directory.ts';
+import {
+  type DoctorFixture,
+  expectedFinding,
+  startDoctorFixture,
+} from '../../fixtures/doctor-fixture.ts';
+import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
 
-const folder = createTemporaryFolder();
+const directory = createTemporaryDirectory();
 const COMMAND = 'exec sh -c "$SSH_ORIGINAL_COMMAND"';
-/** Options of setpriv. The checkout may be below a directory that other users cannot enter. */
+/**
+ * setpriv options that retain read access, because the checkout may be below a directory that other
+ * users cannot enter.
+ */
 const READ_ANYTHING =
   '--securebits +no_setuid_fixup --inh-caps +dac_read_search --ambient-caps +dac_read_search';
 
 describe('dshctl doctor', { tags: ['root', 'openssh-server', 'gcc'] }, () => {
-  let clinic: Clinic;
+  let fixture: DoctorFixture;
   beforeAll(async () => {
-    clinic = await openClinic(folder);
+    fixture = await startDoctorFixture(directory);
   });
-  afterAll(async () => clinic.lab.close());
+  afterAll(async () => fixture.lab.close());
 
-  /** A file that a Node.js of the login loads before it does anything else. */
+  /** Returns a shell command that makes every Node.js process of the login run `text` first. */
   function preload(text: string): string {
-    const file = `${folder}/preload-${text.length}.cjs`;
+    const file = `${directory}/preload-${text.length}.cjs`;
     writeFileSync(file, text);
     return `export NODE_OPTIONS=--require=${file}`;
   }
 
-  /** A directory, first in the PATH of the login, with a program that is a line of shell. */
+  /**
+   * Creates a fake program that runs `line`, and returns a shell command that puts it first in the
+   * login's PATH.
+   */
   function fakeProgram(name: string, line: string): string {
-    mkdirSync(`${folder}/fake-${name}`, { recursive: true });
-    writeFileSync(`${folder}/fake-${name}/${name}`, `#!/bin/sh\n${line}\n`, {
+    mkdirSync(`${directory}/fake-${name}`, { recursive: true });
+    writeFileSync(`${directory}/fake-${name}/${name}`, `#!/bin/sh\n${line}\n`, {
       mode: 0o755,
     });
-    return `export PATH=${folder}/fake-${name}:$PATH`;
+    return `export PATH=${directory}/fake-${name}:$PATH`;
   }
 
   const logins: readonly [string, () => string, string, RegExp, RegExp][] = [
@@ -39,69 +52,69 @@ describe('dshctl doctor', { tags: ['root', 'openssh-server', 'gcc'] }, () => {
       'a clock that is ahead',
       () => preload('const real = Date.now; Date.now = () => real() + 90_000; // ahead'),
       'clock',
-      /1m(2[5-9]|30)s ahead of this one/,
+      /1m(2[5-9]|30)s ahead of the local clock/,
       /NTP/,
     ],
     [
-      'another user',
+      'a login with a different user ID',
       () =>
         `exec setpriv --reuid 65534 --clear-groups ${READ_ANYTHING} sh -c "$SSH_ORIGINAL_COMMAND"`,
       'user',
-      /you have user ID 65534 \(nobody\) there, and 0 on h1/,
-      /user with ID 0 there: ssh=USER@h2/,
+      /your user ID is 65534 \(nobody\) on this node, but 0 on h1/,
+      /user with ID 0: set ssh=USER@h2/,
     ],
     [
-      'a directory that is not shared, and files that cannot travel',
+      'an unshared directory on a node without FUSE',
       () =>
-        `exec unshare --mount sh -c 'mount -t tmpfs none ${folder}/shared; mount --bind /dev/null /dev/fuse; ${COMMAND}'`,
+        `exec unshare --mount sh -c 'mount -t tmpfs none ${directory}/shared; mount --bind /dev/null /dev/fuse; ${COMMAND}'`,
       'files',
-      /^cannot show your files there: mount/,
+      /^cannot mount the remote filesystem: mount/,
       /NODE REQUIREMENTS in man dsh/,
     ],
     [
-      'a directory that is read-only',
+      'a read-only directory',
       () =>
-        `exec unshare --mount sh -c 'mount --bind -o ro ${folder}/shared ${folder}/shared; mount -o remount,bind,ro ${folder}/shared; ${COMMAND}'`,
+        `exec unshare --mount sh -c 'mount --bind -o ro ${directory}/shared ${directory}/shared; mount -o remount,bind,ro ${directory}/shared; ${COMMAND}'`,
       'files',
-      /not writable there \(EROFS\)/,
-      /mount it there with rw/,
+      /not writable \(EROFS\)/,
+      /mount it with rw/,
     ],
-    ['a slow login', () => 'sleep 60', 'login', /no answer within 4s/, /start-up files/],
+    ['a slow login', () => 'sleep 60', 'login', /no response within 4s/, /startup files/],
     [
-      'a login that prints without end',
+      'a login that prints endless output',
       () => 'exec yes',
       'login',
-      /it printed more than 8MiB/,
-      /start-up files/,
+      /output exceeded 8MiB/,
+      /startup files/,
     ],
     [
-      'an answer that ends too early',
+      'a truncated probe response',
       () => `printf 'dsh-doctor-facts:{"user":'; exit 0`,
       'login',
       /ssh h2 failed/,
-      /start-up files/,
+      /startup files/,
     ],
     [
       'a login that fails',
       () => 'echo "Account expired" >&2; exit 3',
       'login',
       /Account expired/,
-      /start-up files/,
+      /startup files/,
     ],
   ];
-  test.each(logins)('finds %s', async (title, gate, check, what, fix) => {
-    clinic.setGate('h2', gate());
+  test.each(logins)('reports %s', async (title, loginScript, check, problem, fix) => {
+    fixture.setLoginScript('h2', loginScript());
     if (title === 'a slow login') {
-      const { stdout } = await clinic.callDoctor(['--timeout', '4']);
-      expect(stdout).toMatch(what);
+      const { stdout } = await fixture.runDoctor(['--timeout', '4']);
+      expect(stdout).toMatch(problem);
       expect(stdout).toMatch(fix);
     } else {
-      expect(await clinic.findings()).toEqual([finding(check, 'h2', what, fix)]);
+      expect(await fixture.findings()).toEqual([expectedFinding(check, 'h2', problem, fix)]);
     }
-    clinic.setGate('h2', undefined);
+    fixture.setLoginScript('h2', undefined);
   });
 
-  test('finds a dshexec of another version, and one that is missing', async () => {
+  test('reports a dshexec that has a different version or is missing', async () => {
     const real = `${projectDirectory}/bin/dshexec`;
     const other = fakeProgram(
       'dshexec',
@@ -109,19 +122,19 @@ describe('dshctl doctor', { tags: ['root', 'openssh-server', 'gcc'] }, () => {
     );
     const call = async (): Promise<string> =>
       (
-        await clinic.lab.runFrom('h1', ['dshctl', 'doctor'], {
-          directory: `${folder}/shared`,
+        await fixture.lab.runFrom('h1', ['dshctl', 'doctor'], {
+          directory: `${directory}/shared`,
           environment: { DSH_EXEC: 'dshexec' },
         })
       ).stdout;
-    clinic.setGate('h2', other);
+    fixture.setLoginScript('h2', other);
     expect(await call()).toMatch(
-      /^h2: it has dsh 0\.1\.9, this node has .* \[version\]\n {4}fix: run dshctl up h2\n/,
+      /^h2: dsh 0\.1\.9 is installed, but the local node has .* \[version\]\n {4}fix: run dshctl up h2\n/,
     );
-    clinic.setGate('h2', 'export PATH=/usr/bin:/bin');
+    fixture.setLoginScript('h2', 'export PATH=/usr/bin:/bin');
     expect(await call()).toMatch(
-      /^h2: a login there does not find dshexec.*\[runner\]\n {4}fix: run dshctl up h2/,
+      /^h2: the login shell cannot find dshexec.*\[runner\]\n {4}fix: run dshctl up h2/,
     );
-    clinic.setGate('h2', undefined);
+    fixture.setLoginScript('h2', undefined);
   });
 });

@@ -1,34 +1,41 @@
-/** `dshctl doctor` with planted faults: it reports each with its fix, and nothing else. */
+/**
+ * Injects ssh and daemon faults, and checks that `dshctl doctor` reports each with its fix and
+ * nothing else.
+ */
 import { appendFileSync, chmodSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { type Clinic, finding, openClinic } from '../../fixtures/doctor-fixture.ts';
-import { createTemporaryFolder } from '../../fixtures/temporary-directory.ts';
+import {
+  type DoctorFixture,
+  expectedFinding,
+  startDoctorFixture,
+} from '../../fixtures/doctor-fixture.ts';
+import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
 
-const folder = createTemporaryFolder();
+const directory = createTemporaryDirectory();
 
 describe('dshctl doctor', { tags: ['root', 'openssh-server', 'gcc'] }, () => {
-  let clinic: Clinic;
+  let fixture: DoctorFixture;
   beforeAll(async () => {
-    clinic = await openClinic(folder);
+    fixture = await startDoctorFixture(directory);
   });
-  afterAll(async () => clinic.lab.close());
+  afterAll(async () => fixture.lab.close());
 
-  /** Without the planted fault, there are no findings. */
-  async function expectFinding(...words: Parameters<typeof finding>): Promise<void> {
-    expect(await clinic.findings()).toEqual([finding(...words)]);
+  /** Expects exactly one finding. */
+  async function expectFinding(...args: Parameters<typeof expectedFinding>): Promise<void> {
+    expect(await fixture.findings()).toEqual([expectedFinding(...args)]);
   }
 
-  test('finds nothing in a sound cluster, and leaves nothing behind', async () => {
-    expect(await clinic.callDoctor()).toMatchObject({
+  test('reports no problems in a healthy cluster and leaves no files behind', async () => {
+    expect(await fixture.runDoctor()).toMatchObject({
       status: 0,
       stdout: expect.stringMatching(/^3 nodes, \d+ checks: no problems\n$/),
       stderr: '',
     });
-    expect(readdirSync(`${folder}/shared`)).toEqual([]);
+    expect(readdirSync(`${directory}/shared`)).toEqual([]);
   });
 
-  test('finds what keeps ssh out', async () => {
-    const { lab } = clinic;
+  test('diagnoses ssh failures: host keys, authentication, name resolution and a stopped sshd', async () => {
+    const { lab } = fixture;
     const known = readFileSync(`${lab.directory}/known_hosts`, 'utf8');
     const change = (text: string): void => writeFileSync(`${lab.directory}/known_hosts`, text);
     const [first, second, third] = known.split('\n');
@@ -43,7 +50,7 @@ describe('dshctl doctor', { tags: ['root', 'openssh-server', 'gcc'] }, () => {
 
     const key = readFileSync(`${lab.directory}/key.pub`, 'utf8');
     writeFileSync(`${lab.directory}/key.pub`, '');
-    expect((await clinic.findings()).map(({ check, node }) => `${node} ${check}`)).toEqual([
+    expect((await fixture.findings()).map(({ check, node }) => `${node} ${check}`)).toEqual([
       'h2 login',
       'h3 login',
     ]);
@@ -60,103 +67,103 @@ describe('dshctl doctor', { tags: ['root', 'openssh-server', 'gcc'] }, () => {
     await lab.host('h2').startSshd();
   });
 
-  test('accepts cluster files that list only neighbours', async () => {
+  test("accepts cluster files that list only a node's neighbors", async () => {
     for (const [host, other] of [
       ['h2', 'h3'],
       ['h3', 'h2'],
     ] as const) {
-      const file = clinic.file(host, 'cluster');
+      const file = fixture.file(host, 'cluster');
       writeFileSync(file, withoutLine(file, other));
-      await clinic.stopDaemon(host);
-      await clinic.startDaemon(host);
+      await fixture.stopDaemon(host);
+      await fixture.startDaemon(host);
     }
     for (const host of ['h2', 'h3']) {
-      await clinic.waitFor('h1', host, ['ok', 'low-memory']);
-      await clinic.waitFor(host, 'h1', ['ok', 'low-memory']);
+      await fixture.waitForState('h1', host, ['ok', 'low-memory']);
+      await fixture.waitForState(host, 'h1', ['ok', 'low-memory']);
     }
-    expect(await clinic.findings()).toEqual([]);
-    await clinic.heal();
+    expect(await fixture.findings()).toEqual([]);
+    await fixture.restore();
   });
 
-  test('finds a daemon that is gone, and one that hangs', async () => {
-    await clinic.stopDaemon('h2');
-    await expectFinding('daemon', 'h2', /no dshd answers at/, /^run dshctl up h2, or /);
-    await clinic.startDaemon('h2');
-    await clinic.stopDaemon('h2', 'SIGSTOP');
-    await expectFinding('daemon', 'h2', /does not answer/, /restart/);
-    await clinic.stopDaemon('h2', 'SIGCONT');
-    await clinic.waitFor('h1', 'h2', ['ok', 'low-memory']);
+  test('reports a daemon that is not running or hangs', async () => {
+    await fixture.stopDaemon('h2');
+    await expectFinding('daemon', 'h2', /dshd is not running at/, /^run dshctl up h2, or /);
+    await fixture.startDaemon('h2');
+    await fixture.stopDaemon('h2', 'SIGSTOP');
+    await expectFinding('daemon', 'h2', /is not responding/, /restart/);
+    await fixture.stopDaemon('h2', 'SIGCONT');
+    await fixture.waitForState('h1', 'h2', ['ok', 'low-memory']);
   });
 
   const settings: readonly [string, () => void, string, RegExp, RegExp][] = [
     [
-      'another cluster file',
+      'a cluster file that omits the local node',
       () =>
         writeFileSync(
-          clinic.file('h2', 'cluster'),
-          withoutLine(clinic.file('h2', 'cluster'), 'h1'),
+          fixture.file('h2', 'cluster'),
+          withoutLine(fixture.file('h2', 'cluster'), 'h1'),
         ),
       'cluster-file',
-      /its own dshd does not list h1$/,
+      /its own cluster file omits h1$/,
       /^add h1 to the cluster file of h2/,
     ],
     [
-      'another key',
+      'a different key',
       () => {
-        chmodSync(clinic.file('h2', 'key'), 0o600);
-        writeFileSync(clinic.file('h2', 'key'), `7 ${'ab'.repeat(32)}\n`);
+        chmodSync(fixture.file('h2', 'key'), 0o600);
+        writeFileSync(fixture.file('h2', 'key'), `7 ${'ab'.repeat(32)}\n`);
       },
       'key',
-      /has another key than that of h1/,
+      /key differs from that of h1/,
       /give it the key of h1/,
     ],
     [
-      'no key',
+      'a daemon without a key',
       () =>
         writeFileSync(
-          clinic.file('h2', 'dshd.conf'),
-          readFileSync(clinic.file('h2', 'dshd.conf'), 'utf8').replace(
+          fixture.file('h2', 'dshd.conf'),
+          readFileSync(fixture.file('h2', 'dshd.conf'), 'utf8').replace(
             /^key = .*$/m,
             'auth = none',
           ),
         ),
       'key',
-      /has another key than that of h1/,
+      /key differs from that of h1/,
       /give it the key of h1/,
     ],
     [
-      'another cluster name',
-      () => appendFileSync(clinic.file('h2', 'dshd.conf'), 'cluster-name = blue\n'),
+      'a different cluster name',
+      () => appendFileSync(fixture.file('h2', 'dshd.conf'), 'cluster-name = blue\n'),
       'key',
-      /has another cluster name than that of h1/,
+      /cluster name differs from that of h1/,
       /give it the cluster name of h1/,
     ],
     [
-      'another port',
-      () => appendFileSync(clinic.file('h2', 'dshd.conf'), 'udp-port = 8191\n'),
+      'a different UDP port',
+      () => appendFileSync(fixture.file('h2', 'dshd.conf'), 'udp-port = 8191\n'),
       'key',
-      /has another UDP port than that of h1/,
+      /UDP port differs from that of h1/,
       /give it the UDP port of h1/,
     ],
   ];
-  test.each(settings)('finds %s', async (_, plant, check, what, fix) => {
-    // Daemons that have just started remember nothing of h2, so nobody waits until its record is old.
-    await clinic.restart(plant);
-    await clinic.waitFor('h1', 'h3', ['ok', 'low-memory']);
-    await clinic.waitFor('h3', 'h1', ['ok', 'low-memory']);
-    await clinic.waitFor('h1', 'h2', ['silent', 'unknown']);
-    await expectFinding(check, 'h2', what, fix);
+  test.each(settings)('reports %s', async (_, injectFault, check, problem, fix) => {
+    // Restarted daemons have no record of h2, so the test need not wait for its record to expire.
+    await fixture.restart(injectFault);
+    await fixture.waitForState('h1', 'h3', ['ok', 'low-memory']);
+    await fixture.waitForState('h3', 'h1', ['ok', 'low-memory']);
+    await fixture.waitForState('h1', 'h2', ['down', 'unknown']);
+    await expectFinding(check, 'h2', problem, fix);
   });
 
-  test('says what it was asked wrongly', async () => {
-    expect(await clinic.callDoctor(['h9'])).toMatchObject({
+  test('rejects an unknown node and an unwritable directory', async () => {
+    expect(await fixture.runDoctor(['h9'])).toMatchObject({
       status: 2,
-      stderr: 'dshctl: no node is called h9; dshctl status lists all nodes\n',
+      stderr: 'dshctl: unknown node h9; run dshctl status to list the nodes\n',
     });
-    expect(await clinic.callDoctor(['--directory', '/proc'])).toMatchObject({
+    expect(await fixture.runDoctor(['--directory', '/proc'])).toMatchObject({
       status: 2,
       stderr: expect.stringMatching(
-        /^dshctl: cannot write in \/proc \(.*\): name a directory of yours with --directory/,
+        /^dshctl: cannot write to \/proc \(.*\): choose a writable directory with --directory/,
       ),
     });
   });

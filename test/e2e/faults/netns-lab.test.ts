@@ -1,4 +1,7 @@
-/** The netns tier of the lab: hosts with their own network, names, processes and CPU quota. */
+/**
+ * Tests the lab's netns tier, in which each host has its own network, hostname, PID namespace and
+ * CPU quota.
+ */
 import { spawn, spawnSync } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { networkInterfaces, tmpdir } from 'node:os';
@@ -6,12 +9,12 @@ import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
 import { type CommandResult, runCommand } from '../../../tools/lab/run-command.ts';
 import { LAB_VARIABLE } from '../../../tools/lab/configuration.ts';
-import { namesInTable } from '../../../tools/lab/dshd.ts';
-import { endLab } from '../../../tools/lab/teardown.ts';
+import { parseNodeNames } from '../../../tools/lab/dshd.ts';
+import { destroyLab } from '../../../tools/lab/teardown.ts';
 import { type NetnsLab, type NetnsOptions, startNetnsLab } from '../../../tools/lab/netns.ts';
-import { findByVariable, listProcesses, namespaceOf } from '../../../tools/lab/process-table.ts';
+import { findByEnvironment, listProcesses, namespaceOf } from '../../../tools/lab/process-table.ts';
 import { projectDirectory } from '../../../tools/lab/project-paths.ts';
-import { readRecord } from '../../../tools/lab/state-file.ts';
+import { readLabState } from '../../../tools/lab/state-file.ts';
 import { waitUntil } from '../../../tools/lab/wait.ts';
 
 const labs: NetnsLab[] = [];
@@ -36,9 +39,9 @@ const requirements = [
 ];
 const namespaces = ['net', 'pid', 'uts', 'mnt'] as const;
 
-/** The names of the lab hosts' namespaces. */
+/** Returns the identifiers of the namespaces of a lab's hosts. */
 function namespacesOf(directory: string): readonly string[] {
-  const holders = readRecord(directory)!.processes.filter(({ program }) => program === 'machine');
+  const holders = readLabState(directory)!.processes.filter(({ role }) => role === 'host');
   return holders.flatMap(({ pid }) => namespaces.map((each) => namespaceOf(pid, each)!));
 }
 
@@ -50,23 +53,24 @@ function namespacesInUse(): ReadonlySet<string | undefined> {
   );
 }
 
-/** What a lab could leave on the machine, by the words in which its directory occurs. */
+/** Lists the cgroups, mounts, processes and files that still refer to a lab's directory. */
 function tracesOf(directory: string): readonly string[] {
   const name = directory.replace(/^\//, '').replaceAll('/', '-');
-  // Groups of other labs come and go meanwhile, at which readdir would fail.
+  // Uses find, because a recursive readdir fails if another lab's cgroup disappears during the
+  // scan.
   const groups = spawnSync('find', ['/sys/fs/cgroup', '-name', `*${name}*`], { encoding: 'utf8' });
   return [
     ...groups.stdout.split('\n').filter(Boolean),
     ...readFileSync('/proc/self/mountinfo', 'utf8')
       .split('\n')
       .filter((line) => line.includes(directory)),
-    ...findByVariable(`${LAB_VARIABLE}=${directory}`).map(({ pid }) => `process ${pid}`),
+    ...findByEnvironment(`${LAB_VARIABLE}=${directory}`).map(({ pid }) => `process ${pid}`),
     ...(existsSync(directory) ? [directory] : []),
   ];
 }
 
 describe('a netns lab', { tags: requirements }, () => {
-  test('has hosts with names, addresses and processes of their own', async () => {
+  test('gives each host its own name, address and processes', async () => {
     const before = { links: networkInterfaces(), hosts: readFileSync('/etc/hosts', 'utf8') };
     const lab = await start({ hosts: 3 });
     for (const { name, address } of lab.hosts) {
@@ -77,7 +81,7 @@ describe('a netns lab', { tags: requirements }, () => {
       expect(connection!.split(' ')[2]).toBe(address);
       expect((await lab.runFrom('h2', ['getent', 'hosts', name])).stdout).toMatch(address);
     }
-    // The shell, which is the second process of its host, and no process of another.
+    // A host sees only its own processes, so exactly one sshd.
     const { stdout } = await lab.runFrom('h3', ['sh', '-c', 'cat /proc/[0-9]*/comm']);
     expect(stdout.split('\n').filter((name) => name === 'sshd')).toHaveLength(1);
     expect({ links: networkInterfaces(), hosts: readFileSync('/etc/hosts', 'utf8') }).toEqual(
@@ -85,7 +89,7 @@ describe('a netns lab', { tags: requirements }, () => {
     );
   });
 
-  test('runs commands in the directory, with the words, and ends as they do', async () => {
+  test('runs a command with the given directory and arguments, and propagates its termination', async () => {
     const lab = await start({ hosts: 1, daemons: false });
     const script = 'pwd; printf "%s." "$@"; kill -TERM $$';
     const result = await lab.runFrom('h1', ['sh', '-c', script, 'sh', "it's", '', 'a  b'], {
@@ -94,9 +98,9 @@ describe('a netns lab', { tags: requirements }, () => {
     expect(result).toMatchObject({ signal: 'SIGTERM', stdout: `${tmpdir()}\nit's..a  b.` });
   });
 
-  test('gives dshd its own host to measure', async () => {
+  test('lets each dshd measure only the load of its own host', async () => {
     const lab = await start({ hosts: 2 });
-    const busy = spawn('nice', lab.host('h2').words(['sh', '-c', 'while :; do :; done']));
+    const busy = spawn('nice', lab.host('h2').wrapCommand(['sh', '-c', 'while :; do :; done']));
     const loadOf = async (host: string): Promise<number> => {
       const table = await lab.host('h1').statusTable();
       return Number(
@@ -111,50 +115,51 @@ describe('a netns lab', { tags: requirements }, () => {
     expect(lab.host('h1').processes()).toEqual([]);
     const [loop] = lab.host('h2').processes();
     process.kill(loop!.pid, 'SIGKILL');
-    await waitUntil('the busy process to be gone', () => busy.signalCode === 'SIGKILL');
+    await waitUntil('the busy process to exit', () => busy.signalCode === 'SIGKILL');
     expect(lab.host('h2').processes()).toEqual([]);
   });
 
-  test('keeps its hosts to their quota', async () => {
+  test('enforces the CPU quota of a host', async () => {
     const lab = await start({ hosts: 1, quotaPercent: 20 });
-    // Records have eighths of a CPU, and a node shows itself as the others see it.
+    // Load reports encode CPUs in eighths, and a node reports the same rounded value about itself.
     expect((await lab.host('h1').statusTable()).split(' ')[3]).toBe('0.25');
-    // Says how long it took, and how much of that it ran, both in hundredths of a second.
+    // Spins for up to two seconds and then prints its own CPU time, in hundredths of a second.
     const script = `read -r up _ </proc/uptime; end=$((\${up%.*} + 2))
       while read -r up _ </proc/uptime && [ \${up%.*} -lt $end ]; do :; done; cat /proc/$$/stat`;
-    const began = performance.now();
+    const startMs = performance.now();
     const { stdout } = await lab.runFrom('h1', ['sh', '-c', script]);
-    const wallMs = performance.now() - began;
+    const wallMs = performance.now() - startMs;
     const [user, system] = stdout
       .slice(stdout.lastIndexOf(')') + 2)
       .split(' ')
       .slice(11);
     const share = ((Number(user) + Number(system)) * 10) / wallMs;
     console.log(`share of a CPU under a quota of 20 %: ${(share * 100).toFixed(1)} %`);
-    // A tick of accounting may be given to whoever happens to run; without a quota it is near 1.
+    // Tick-based accounting may charge a tick to the wrong process. Without a quota, the share is
+    // close to 1.
     expect(share).toBeLessThan(0.35);
   });
 
-  test('has cables that can be cut and mended', async () => {
+  test('can disconnect a host from the network and reconnect it', async () => {
     const lab = await start({ hosts: 3 });
     const known = async (host: string): Promise<string> =>
-      namesInTable(await lab.host(host).statusTable())
+      parseNodeNames(await lab.host(host).statusTable())
         .toSorted()
         .join(' ');
-    await lab.host('h3').cut();
-    await waitUntil('h1 and h2 to miss h3', async () => {
+    await lab.host('h3').disconnect();
+    await waitUntil('h1 and h2 to lose h3', async () => {
       const tables = await Promise.all(['h1', 'h2', 'h3'].map(known));
       return tables.join() === 'h1 h2,h1 h2,h3';
     });
     expect(lab.host('h3').isRunning('dshd')).toBe(true);
-    await lab.host('h3').mend();
-    await waitUntil('all to know all', async () => {
+    await lab.host('h3').reconnect();
+    await waitUntil('all nodes to know each other', async () => {
       const tables = await Promise.all(['h1', 'h2', 'h3'].map(known));
       return tables.every((table) => table === 'h1 h2 h3');
     });
   });
 
-  test('has hosts that lose all at one blow, and come back', async () => {
+  test('can crash a host and restart it', async () => {
     const lab = await start({ hosts: 2 });
     const escaped = ['sh', '-c', 'setsid sleep 1000 </dev/null >/dev/null 2>&1 & echo up'];
     expect((await lab.runFrom('h2', escaped)).stdout).toBe('up\n');
@@ -164,10 +169,10 @@ describe('a netns lab', { tags: requirements }, () => {
     expect(lab.host('h2').isRunning('sshd')).toBe(false);
     expect(lab.host('h1').isRunning('sshd')).toBe(true);
     await lab.host('h2').start();
-    expect(namesInTable(await lab.host('h2').statusTable())).toContain('h2');
+    expect(parseNodeNames(await lab.host('h2').statusTable())).toContain('h2');
   });
 
-  test('leaves nothing, whatever runs on it', async () => {
+  test('leaves nothing behind on close, even with processes that ignore signals', async () => {
     const [lab, other] = await Promise.all([
       start({ hosts: 2, quotaPercent: 50 }),
       start({ hosts: 1 }),
@@ -175,21 +180,21 @@ describe('a netns lab', { tags: requirements }, () => {
     const inUse = namespacesOf(lab.directory);
     expect(inUse).toHaveLength(8);
     const busy = 'trap "" TERM HUP INT; setsid sleep 1000 & while :; do :; done';
-    const child = spawn('nice', lab.host('h2').words(['sh', '-c', busy]));
-    await waitUntil('it to run', () => lab.host('h2').processes().length === 2);
+    const child = spawn('nice', lab.host('h2').wrapCommand(['sh', '-c', busy]));
+    await waitUntil('both processes to run', () => lab.host('h2').processes().length === 2);
     expect(tracesOf(lab.directory)).toContain(lab.directory);
 
     await lab.close();
     expect(tracesOf(lab.directory)).toEqual([]);
     expect([...namespacesInUse()].filter((each) => inUse.includes(each!))).toEqual([]);
     await waitUntil(
-      'its way in to end',
+      'the process that entered the namespaces to exit',
       () => child.exitCode !== null || child.signalCode !== null,
     );
     expect((await other.runFrom('h1', ['uname', '-n'])).stdout).toBe('h1\n');
   });
 
-  test('that cannot start says why and leaves nothing', async () => {
+  test('reports why it failed to start and leaves nothing behind', async () => {
     const directory = join(mkdtempSync(join(tmpdir(), 'dsh-failing-')), 'lab');
     const attempt = startNetnsLab({
       hosts: 2,
@@ -197,7 +202,7 @@ describe('a netns lab', { tags: requirements }, () => {
       quotaPercent: 50,
       dshdOptions: () => ['--no'],
     });
-    await expect(attempt).rejects.toThrow(/it ended; it said:\n.*--no/);
+    await expect(attempt).rejects.toThrow(/exited during startup; its log ends with:\n.*--no/);
     expect(tracesOf(directory)).toEqual([]);
     rmSync(join(directory, '..'), { recursive: true });
   });
@@ -206,7 +211,7 @@ describe('a netns lab', { tags: requirements }, () => {
 describe('npm run lab -- up --netns', { tags: requirements }, () => {
   async function withRuntime(
     action: (
-      lab: (...words: readonly string[]) => Promise<CommandResult>,
+      lab: (...args: readonly string[]) => Promise<CommandResult>,
       directory: string,
     ) => Promise<void>,
   ): Promise<void> {
@@ -215,17 +220,17 @@ describe('npm run lab -- up --netns', { tags: requirements }, () => {
     const environment = { ...process.env, XDG_RUNTIME_DIR: runtime };
     try {
       await action(
-        (...words) =>
-          runCommand(['node', `${projectDirectory}/build/tools/lab.js`, ...words], { environment }),
+        (...args) =>
+          runCommand(['node', `${projectDirectory}/build/tools/lab.js`, ...args], { environment }),
         directory,
       );
     } finally {
-      await endLab(directory);
+      await destroyLab(directory);
       rmSync(runtime, { recursive: true });
     }
   }
 
-  test('takes the same commands as the other tier, and two more', async () => {
+  test('supports the commands of the loopback tier, and can also disconnect and reconnect a host', async () => {
     await withRuntime(async (lab, directory) => {
       expect(await lab('up', '2', '--quota', '20')).toMatchObject({ status: 2 });
       expect(await lab('up', '2', '--netns', '--quota', '50')).toMatchObject({
@@ -233,8 +238,8 @@ describe('npm run lab -- up --netns', { tags: requirements }, () => {
         stderr: '',
       });
       expect((await lab('status')).stdout).toMatch(/^h1 .*\nh2 .*\n\nnode .*\nh1/);
-      const answer = await lab('exec', 'h2', 'sh', '-c', 'uname -n; exit 7');
-      expect(answer).toMatchObject({ status: 7, stdout: 'h2\n' });
+      const result = await lab('exec', 'h2', 'sh', '-c', 'uname -n; exit 7');
+      expect(result).toMatchObject({ status: 7, stdout: 'h2\n' });
       const { stdout } = await lab('env', 'h2');
       const shell = await runCommand([
         'sh',
@@ -250,14 +255,14 @@ describe('npm run lab -- up --netns', { tags: requirements }, () => {
       expect(await lab('mend', 'h2')).toMatchObject({ status: 0, stderr: '' });
       expect(await lab('cut', 'h3')).toMatchObject({
         status: 1,
-        stderr: 'lab: no host h3: there are h1, h2\n',
+        stderr: 'lab: unknown host h3: the hosts are h1, h2\n',
       });
       expect(await lab('down')).toMatchObject({ status: 0, stdout: '', stderr: '' });
       expect(tracesOf(directory)).toEqual([]);
     });
   });
 
-  test('can be ended after its starter was killed half-way', async () => {
+  test('can be shut down after the process that started it was killed midway', async () => {
     await withRuntime(async (lab, directory) => {
       const environment = { ...process.env, XDG_RUNTIME_DIR: join(directory, '..') };
       const starter = spawn(
@@ -268,11 +273,11 @@ describe('npm run lab -- up --netns', { tags: requirements }, () => {
           stdio: 'ignore',
         },
       );
-      await waitUntil('the first host to stand', () =>
-        (readRecord(directory)?.processes ?? []).some(({ program }) => program === 'machine'),
+      await waitUntil('the first host to start', () =>
+        (readLabState(directory)?.processes ?? []).some(({ role }) => role === 'host'),
       );
       starter.kill('SIGKILL');
-      await waitUntil('the starter to end', () => starter.signalCode !== null);
+      await waitUntil('the starting process to exit', () => starter.signalCode !== null);
       expect(tracesOf(directory)).not.toEqual([]);
       expect(await lab('down')).toMatchObject({ status: 0, stderr: '' });
       expect(tracesOf(directory)).toEqual([]);

@@ -1,6 +1,7 @@
 /**
- * What dsh says when a node vanishes, for each point in a command's life, and that a command which
- * may have started is not started again unless --retry says so. docs/internals/failures.md is the table.
+ * Tests the outcome that dsh reports if a node fails at each point in a command's life cycle, and
+ * that a command that may have started is rerun only with --retry. docs/internals/failures.md has
+ * the table.
  */
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -9,25 +10,28 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } fr
 import type { Lab } from '../../../tools/lab/cluster.ts';
 import type { CommandResult } from '../../../tools/lab/run-command.ts';
 import { startLoopbackLab } from '../../../tools/lab/loopback.ts';
-import { findByVariable } from '../../../tools/lab/process-table.ts';
+import { findByEnvironment } from '../../../tools/lab/process-table.ts';
 import { projectDirectory } from '../../../tools/lab/project-paths.ts';
 import { waitUntil } from '../../../tools/lab/wait.ts';
 import { exitStatuses } from '../../../src/core/outcome.ts';
 
-const cuttingShell = `${projectDirectory}/test/e2e/faults/fixtures/dropping-shell.mjs`;
+const droppingShell = `${projectDirectory}/test/e2e/faults/fixtures/dropping-shell.mjs`;
 const append = 'echo ran >>log';
-/** Its output can be seen while it runs. */
-const callDsh = 'dsh "$@" >output; status=$?; cat output; exit $status';
-/** To h3 first, then to h2, however late h3 answers on a busy machine: its weight is least. */
+/** Redirects the output to a file, so that a test can read it while the command runs. */
+const dshScript = 'dsh "$@" >output; status=$?; cat output; exit $status';
+/**
+ * Excluding h1 makes dsh try h3 and then h2. Because h3 has the lower weight, this holds however
+ * late it responds on a busy host.
+ */
 const h3First = ['-x', 'h1'];
 
 let lab: Lab;
 let directory: string;
 let count = 0;
 
-/** How often the command has run; waits until none of its processes runs any more. */
+/** Waits until all processes of the command have exited, and returns how many times it ran. */
 async function countRuns(variable: string): Promise<number> {
-  await waitUntil('the command to be gone', () => findByVariable(variable).length === 0);
+  await waitUntil('the command to exit', () => findByEnvironment(variable).length === 0);
   return countLines();
 }
 
@@ -44,25 +48,28 @@ interface Run extends CommandResult {
   readonly runs: number;
 }
 
-async function dsh(words: readonly string[], environment: NodeJS.ProcessEnv = {}): Promise<Run> {
+async function dsh(args: readonly string[], environment: NodeJS.ProcessEnv = {}): Promise<Run> {
   count += 1;
   const [name, value] = ['TEST_RUN', `${process.pid}-${count}`];
-  const result = await lab.runFrom('h1', ['sh', '-c', callDsh, 'sh', ...words], {
+  const result = await lab.runFrom('h1', ['sh', '-c', dshScript, 'sh', ...args], {
     directory,
     environment: { ...environment, [name]: value },
   });
   return { ...result, runs: await countRuns(`${name}=${value}`) };
 }
 
-/** The first connection is lost at that point, those after it are not. */
-function losing(point: string): NodeJS.ProcessEnv {
+/**
+ * Returns an environment in which the first connection is dropped at `point`. Later connections are
+ * unaffected.
+ */
+function dropConnectionAt(point: string): NodeJS.ProcessEnv {
   const flag = join(directory, 'flag');
   writeFileSync(flag, '');
-  const words = [process.execPath, cuttingShell, `"${point}"`, flag, lab.remoteShell];
-  return { DSH_RSH: words.join(' ') };
+  const args = [process.execPath, droppingShell, `"${point}"`, flag, lab.remoteShell];
+  return { DSH_RSH: args.join(' ') };
 }
 
-async function h3ToBeKnown(): Promise<void> {
+async function waitForH3(): Promise<void> {
   await waitUntil('h1 to know h3', async () =>
     (await lab.host('h1').statusTable()).includes('h3 ok '),
   );
@@ -71,31 +78,31 @@ async function h3ToBeKnown(): Promise<void> {
 const oneLine = (text: string): unknown =>
   expect.stringMatching(new RegExp(`^dsh: h3: .*${text}.*\n$`));
 
-describe('a node that vanishes', { tags: ['openssh-server', 'openssh-client'] }, () => {
+describe('when a node fails', { tags: ['openssh-server', 'openssh-client'] }, () => {
   beforeAll(async () => {
     lab = await startLoopbackLab({ hosts: 3, weights: [1, 50, 1] });
   });
   afterAll(() => lab.close());
   beforeEach(() => {
-    directory = mkdtempSync(join(tmpdir(), 'dsh-verdicts-'));
+    directory = mkdtempSync(join(tmpdir(), 'dsh-node-failure-'));
   });
   afterEach(() => rmSync(directory, { recursive: true }));
 
-  describe('before the connection', () => {
-    // Its daemon still offers it, and no connection is left from before.
+  describe('before the connection is made', () => {
+    // The daemon still advertises h3, but its sshd is down and no earlier channel remains.
     beforeEach(async () => {
       await lab.host('h3').kill('all');
       await lab.host('h3').startDaemon();
     });
     afterEach(async () => {
       await lab.host('h3').start();
-      // The daemon leaves out for a while what could not be reached; a new one has not heard of it.
+      // The daemon excludes an unreachable node for a while. Restarting it clears that state.
       await lab.host('h1').kill('dshd');
       await lab.host('h1').startDaemon();
-      await h3ToBeKnown();
+      await waitForH3();
     });
 
-    test('is not-started where no other node may run it', async () => {
+    test('the command is reported as not started if no other node is eligible', async () => {
       expect(await dsh(['-H', 'h3', 'sh', '-c', append])).toMatchObject({
         status: exitStatuses.notStarted,
         stderr: oneLine('Connection refused'),
@@ -103,24 +110,24 @@ describe('a node that vanishes', { tags: ['openssh-server', 'openssh-client'] },
       });
     });
 
-    test('is passed over where another may', async () => {
+    test('the command runs on another eligible node', async () => {
       const result = await dsh(['-v', ...h3First, 'sh', '-c', append]);
       expect(result).toMatchObject({ status: 0, runs: 1 });
       expect(result.stderr).toMatch(/^dsh: h3: .*; trying another node\ndsh: h2\n$/);
     });
   });
 
-  test('after the connection, and the command has its turn: it is connected to anew', async () => {
+  test('and restarts while its channel is idle, the next command reconnects', async () => {
     await dsh(['-H', 'h3', 'true']);
     await lab.host('h3').kill('all');
     await lab.host('h3').start();
-    await h3ToBeKnown();
+    await waitForH3();
     expect(await dsh(['-H', 'h3', 'sh', '-c', append])).toMatchObject({ status: 0, runs: 1 });
   });
 
-  test('while it is asked about the directory: another runs the command', async () => {
-    const words = ['-v', ...h3First, 'sh', '-c', append];
-    const result = await dsh(words, losing('before the end of a search'));
+  test('during the directory probe, the command runs on another node', async () => {
+    const args = ['-v', ...h3First, 'sh', '-c', append];
+    const result = await dsh(args, dropConnectionAt('before probe exit'));
     expect(result).toMatchObject({ status: 0, runs: 1 });
     expect(result.stderr).toMatch(
       /^dsh: h3: the connection was lost; trying another node\ndsh: h2\n$/,
@@ -128,70 +135,80 @@ describe('a node that vanishes', { tags: ['openssh-server', 'openssh-client'] },
   });
 
   const points = [
-    { point: 'before START', what: 'START was sent and did not arrive', runs: 0, again: 1 },
-    { point: 'before STARTED', what: 'it started and nobody heard of it', runs: 1, again: 2 },
-    // It has given output, so it cannot be repeated: that would come twice.
     {
-      point: 'before the end',
-      what: 'it ended and nobody heard of it',
+      point: 'before START',
+      when: 'after START was sent but before it arrived',
+      runs: 0,
+      runsWithRetry: 1,
+    },
+    {
+      point: 'before STARTED',
+      when: 'after the command started but before the agent was notified',
       runs: 1,
-      again: 1,
+      runsWithRetry: 2,
+    },
+    // The command has produced output, which a rerun would duplicate.
+    {
+      point: 'before exit',
+      when: 'after the command exited but before the agent was notified',
+      runs: 1,
+      runsWithRetry: 1,
       output: 'out\n',
     },
   ];
-  describe.each(points)('when $what', ({ point, runs, again, output = '' }) => {
+  describe.each(points)('$when', ({ point, runs, runsWithRetry, output = '' }) => {
     const script = output === '' ? append : `${append}; echo out`;
-    test('is lost, and the command is not run again', async () => {
-      const result = await dsh([...h3First, 'sh', '-c', script], losing(point));
+    test('the command is reported as lost and is not rerun', async () => {
+      const result = await dsh([...h3First, 'sh', '-c', script], dropConnectionAt(point));
       expect(result).toMatchObject({
         status: exitStatuses.lost,
         stdout: output,
-        stderr: oneLine('contact was lost'),
+        stderr: oneLine('connection lost'),
         runs,
       });
     });
 
-    test('is lost, and --retry runs it again where that can be done', async () => {
-      const words = ['--retry', '1', ...h3First, 'sh', '-c', script];
-      const result = await dsh(words, losing(point));
-      expect(result.runs).toBe(again);
-      expect(result.status).toBe(again > runs ? 0 : exitStatuses.lost);
+    test('--retry reruns the command unless it has produced output', async () => {
+      const args = ['--retry', '1', ...h3First, 'sh', '-c', script];
+      const result = await dsh(args, dropConnectionAt(point));
+      expect(result.runs).toBe(runsWithRetry);
+      expect(result.status).toBe(runsWithRetry > runs ? 0 : exitStatuses.lost);
     });
   });
 
-  describe('while it runs', () => {
-    const stay = `${append}; exec sleep 1000`;
+  describe('while the command runs', () => {
+    const runForever = `${append}; exec sleep 1000`;
 
     async function loseWhileRunning(
-      words: readonly string[],
+      args: readonly string[],
       script: string,
       output = '',
     ): Promise<Run> {
-      const running = dsh([...words, ...h3First, 'sh', '-c', script]);
-      await waitUntil('it to run', () => countLines() > 0 && read('output') === output);
+      const running = dsh([...args, ...h3First, 'sh', '-c', script]);
+      await waitUntil('the command to start', () => countLines() > 0 && read('output') === output);
       await lab.host('h3').kill('all');
       const result = await running;
       await lab.host('h3').start();
-      await h3ToBeKnown();
+      await waitForH3();
       return result;
     }
 
-    test('is lost, and the command is not run again', async () => {
-      expect(await loseWhileRunning([], stay)).toMatchObject({
+    test('the command is reported as lost and is not rerun', async () => {
+      expect(await loseWhileRunning([], runForever)).toMatchObject({
         status: exitStatuses.lost,
-        stderr: oneLine('contact was lost'),
+        stderr: oneLine('connection lost'),
         runs: 1,
       });
     });
 
-    test('is lost, and --retry runs it again', async () => {
-      const once = `if [ -e log ]; then ${append}; else ${stay}; fi`;
+    test('--retry reruns the command', async () => {
+      const once = `if [ -e log ]; then ${append}; else ${runForever}; fi`;
       const result = await loseWhileRunning(['--retry', '1'], once);
-      expect(result).toMatchObject({ status: 0, stderr: oneLine('running it again'), runs: 2 });
+      expect(result).toMatchObject({ status: 0, stderr: oneLine('retrying the command'), runs: 2 });
     });
 
-    test('is lost, and --retry does not run again what has given output', async () => {
-      const result = await loseWhileRunning(['--retry', '1'], `echo out; ${stay}`, 'out\n');
+    test('--retry does not rerun a command that has produced output', async () => {
+      const result = await loseWhileRunning(['--retry', '1'], `echo out; ${runForever}`, 'out\n');
       expect(result).toMatchObject({ status: exitStatuses.lost, stdout: 'out\n', runs: 1 });
     });
   });

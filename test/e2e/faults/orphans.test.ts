@@ -1,12 +1,12 @@
 /**
- * No process of a job outlives the processes that it depends on. Tests each process that can die,
- * with each kind of command. docs/internals/failures.md describes the rules.
+ * Tests that no process of a job outlives the dsh processes that it depends on. Kills each of them
+ * in turn, for each kind of command. docs/internals/failures.md describes the guarantees.
  */
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import type { Lab } from '../../../tools/lab/cluster.ts';
 import type { NetnsLab } from '../../../tools/lab/netns.ts';
 import {
-  findByVariable,
+  findByEnvironment,
   type ProcessIdentity,
   readArguments,
   signalProcess,
@@ -14,28 +14,31 @@ import {
 import { waitUntil } from '../../../tools/lab/wait.ts';
 import { exitStatuses } from '../../../src/core/outcome.ts';
 import {
-  type Call,
-  callDsh,
-  findParty,
-  type Party,
-  readJobs,
-  SILENCE_MS_MAX,
+  type Invocation,
+  startDsh,
+  findComponent,
+  type Component,
+  countJobs,
+  HEARTBEAT_TIMEOUT_MS,
   startTwoHosts,
   warmUp,
 } from './fixtures/two-hosts.ts';
 
-/** What docs promise from the moment when the node can know. Printed beside what was seen. */
-const GONE_GOAL_MS = 2000;
-/** A deadline, not an expectation: the machine may be busy. */
-const GONE_DEADLINE_MS = 30_000;
+/**
+ * The documented cleanup time, from the moment the node can detect the failure. It is printed, not
+ * asserted.
+ */
+const CLEANUP_GOAL_MS = 2000;
+/** A generous deadline, because the test host may be busy. */
+const CLEANUP_TIMEOUT_MS = 30_000;
 const forever = 'sleep 1000';
 
-/** Kinds of commands; each prints `up` when it is ready. */
+/** Scripts for the kinds of command. Each prints `up` when it is ready. */
 const commands = {
   sleeps: `echo up; exec ${forever}`,
-  'has children in the background': `${forever} & ${forever} & echo up; wait`,
-  'has become a daemon': `(setsid sh -c 'echo up; exec ${forever} <&- >&- 2>&-' &); exec ${forever}`,
-  'has a child with a session of its own': `setsid sh -c 'echo up; exec ${forever}' & wait`,
+  'has background children': `${forever} & ${forever} & echo up; wait`,
+  'has daemonized': `(setsid sh -c 'echo up; exec ${forever} <&- >&- 2>&-' &); exec ${forever}`,
+  'has a child in its own session': `setsid sh -c 'echo up; exec ${forever}' & wait`,
   'has a grandchild that holds stdout': `(${forever} &); echo up; exec ${forever}`,
   'ignores TERM and HUP': `trap '' TERM HUP INT; echo up; while :; do ${forever}; done`,
   'is stopped': `${forever} & echo up; wait`,
@@ -43,8 +46,8 @@ const commands = {
   'has 50 children that fork': `for i in $(seq 50); do
       (while :; do sleep 0.5; done) & done; echo up; wait`,
 } as const;
-type What = keyof typeof commands;
-const whats = Object.keys(commands) as What[];
+type CommandKind = keyof typeof commands;
+const commandKinds = Object.keys(commands) as CommandKind[];
 
 let lab: Lab | NetnsLab;
 let before: readonly ProcessIdentity[];
@@ -52,14 +55,14 @@ let jobNumber = 0;
 let slowestMs = 0;
 
 interface Job {
-  readonly call: Call;
+  readonly invocation: Invocation;
   readonly variable: string;
 }
 
-/** Starts a command on h2 and returns when it has done what it does. */
-async function startJob(what: What): Promise<Job> {
-  const job = await startScript(commands[what]);
-  if (what === 'is stopped') {
+/** Starts a command on h2 and returns once it is ready. */
+async function startJob(kind: CommandKind): Promise<Job> {
+  const job = await startScript(commands[kind]);
+  if (kind === 'is stopped') {
     for (const each of processesOf(job)) signalProcess(each, 'SIGSTOP');
   }
   return job;
@@ -69,19 +72,19 @@ async function startScript(script: string): Promise<Job> {
   jobNumber += 1;
   const variable = `DSH_TEST_JOB=${process.pid}-${jobNumber}`;
   const [name, value] = variable.split('=');
-  const call = callDsh(lab, ['-H', 'h2', 'sh', '-c', script], { [name!]: value });
-  await waitUntil('the command to be up', () => call.output() === 'up\n');
-  return { call, variable };
+  const invocation = startDsh(lab, ['-H', 'h2', 'sh', '-c', script], { [name!]: value });
+  await waitUntil('the command to start', () => invocation.output() === 'up\n');
+  return { invocation, variable };
 }
 
-/** The processes of a job on its node, wherever they hang. */
-function processesOf({ call, variable }: Job): readonly ProcessIdentity[] {
-  const client = [call.child.pid, call.client()?.pid];
-  return findByVariable(variable).filter(({ pid }) => !client.includes(pid));
+/** Returns the job's processes on its node, including reparented ones. */
+function processesOf({ invocation, variable }: Job): readonly ProcessIdentity[] {
+  const client = [invocation.child.pid, invocation.client()?.pid];
+  return findByEnvironment(variable).filter(({ pid }) => !client.includes(pid));
 }
 
-/** All new processes on the node, whatever they are. */
-function newcomers(): readonly ProcessIdentity[] {
+/** Returns every process that has appeared on h2 since the test began. */
+function findNewProcesses(): readonly ProcessIdentity[] {
   const known = new Set(before.map(({ pid }) => pid));
   return lab
     .host('h2')
@@ -89,41 +92,38 @@ function newcomers(): readonly ProcessIdentity[] {
     .filter(({ pid }) => !known.has(pid));
 }
 
-/** Merges both lists without duplicates. */
-function remains(jobs: readonly Job[]): readonly ProcessIdentity[] {
-  const found = [...newcomers(), ...jobs.flatMap(processesOf)];
+/** Returns the new processes on h2 and the processes of `jobs`, without duplicates. */
+function findLeftovers(jobs: readonly Job[]): readonly ProcessIdentity[] {
+  const found = [...findNewProcesses(), ...jobs.flatMap(processesOf)];
   return [...new Map(found.map((each) => [each.pid, each])).values()];
 }
 
-async function expectGone(job: Job): Promise<void> {
-  const beganMs = performance.now();
-  await expectNothingLeft([job], GONE_DEADLINE_MS);
-  slowestMs = Math.max(slowestMs, performance.now() - beganMs);
+async function expectCleanup(job: Job): Promise<void> {
+  const startMs = performance.now();
+  await expectNothingLeft([job], CLEANUP_TIMEOUT_MS);
+  slowestMs = Math.max(slowestMs, performance.now() - startMs);
 }
 
-async function expectNothingLeft(jobs: readonly Job[], deadlineMs: number): Promise<void> {
-  const end = performance.now() + deadlineMs;
+async function expectNothingLeft(jobs: readonly Job[], timeoutMs: number): Promise<void> {
+  const deadlineAtMs = performance.now() + timeoutMs;
+  await waitUntil("the job's processes to exit", () => findLeftovers(jobs).length === 0, timeoutMs);
   await waitUntil(
-    'the processes of the job to be gone',
-    () => remains(jobs).length === 0,
-    deadlineMs,
-  );
-  await waitUntil(
-    'its reservation to be gone',
-    async () => (await readJobs(lab.host('h2'))) === 0,
-    Math.max(0, end - performance.now()),
+    "the job's reservation to be released",
+    async () => (await countJobs(lab.host('h2'))) === 0,
+    Math.max(0, deadlineAtMs - performance.now()),
   );
 }
 
-async function expectLost({ call }: Job): Promise<void> {
-  // Who stopped with its command reads the news when it is woken, as by a shell's `fg`.
-  call.wake();
-  const { status, stderr } = await call.end;
+async function expectLost({ invocation }: Job): Promise<void> {
+  // A client that stopped along with its command notices the loss only when it is continued, as by
+  // `fg`.
+  invocation.resume();
+  const { status, stderr } = await invocation.result;
   expect(stderr).toMatch(/^dsh: [^\n]+\n$/);
   expect(status).toBe(exitStatuses.lost);
 }
 
-describe('nothing is left of a job', {
+describe('no process of a job survives', {
   tags: ['openssh-server', 'openssh-client', 'iproute2'],
 }, () => {
   beforeAll(async () => {
@@ -131,7 +131,7 @@ describe('nothing is left of a job', {
     lab = await startTwoHosts();
   });
   afterAll(async () => {
-    console.log(`gone after ${slowestMs.toFixed(0)} ms, goal ${GONE_GOAL_MS} ms`);
+    console.log(`slowest cleanup: ${slowestMs.toFixed(0)} ms, goal ${CLEANUP_GOAL_MS} ms`);
     await lab.close();
   });
 
@@ -140,72 +140,83 @@ describe('nothing is left of a job', {
     before = lab.host('h2').processes();
   });
 
-  describe('after SIGKILL of dsh', () => {
-    test.each(whats)('when the command %s', async (what) => {
-      const job = await startJob(what);
-      signalProcess(job.call.client(), 'SIGKILL');
-      await expectGone(job);
-      job.call.wake();
-      expect(await job.call.end).toMatchObject({ signal: 'SIGKILL', stderr: '' });
+  describe('SIGKILL of the client', () => {
+    test.each(commandKinds)('when the command %s', async (kind) => {
+      const job = await startJob(kind);
+      signalProcess(job.invocation.client(), 'SIGKILL');
+      await expectCleanup(job);
+      job.invocation.resume();
+      expect(await job.invocation.result).toMatchObject({ signal: 'SIGKILL', stderr: '' });
     });
   });
 
-  const killed: readonly Party[] = ['agent', 'ssh client', 'connection', 'runner', 'supervisor'];
-  describe.each(killed)('after SIGKILL of the %s', (party) => {
-    test.each(rowsOf(party))('when the command %s', async (what) => {
-      const job = await startJob(what);
-      signalProcess(findParty(lab, party), 'SIGKILL');
-      await expectGone(job);
+  const killed: readonly Component[] = [
+    'agent',
+    'ssh client',
+    'connection',
+    'runner',
+    'supervisor',
+  ];
+  describe.each(killed)('SIGKILL of the %s', (component) => {
+    test.each(guaranteedKinds(component))('when the command %s', async (kind) => {
+      const job = await startJob(kind);
+      signalProcess(findComponent(lab, component), 'SIGKILL');
+      await expectCleanup(job);
       await expectLost(job);
     });
   });
 
-  describe('after its own end', () => {
+  describe('the exit of the command', () => {
     test.each([
       ['with a status', 'exit 7', { status: 7, signal: null }],
       ['by a signal', 'kill -KILL $$', { status: null, signal: 'SIGKILL' as const }],
-    ])('%s, save what has a session of its own', async (_, ending, expected) => {
-      // The children hold stdout open, and one of them does not care for SIGTERM.
+    ])('%s, except a process in its own session', async (_, lastCommand, expected) => {
+      // The children hold stdout open, and one of them ignores SIGTERM.
       const script = `${forever} & (trap '' TERM; exec ${forever}) &
-        (setsid sh -c 'echo up; exec ${forever}' &); read line; ${ending}`;
+        (setsid sh -c 'echo up; exec ${forever}' &); read line; ${lastCommand}`;
       const job = await startScript(script);
-      job.call.child.stdin!.end('\n');
-      expect(await job.call.end).toMatchObject({ ...expected, stderr: '' });
+      job.invocation.child.stdin!.end('\n');
+      expect(await job.invocation.result).toMatchObject({ ...expected, stderr: '' });
       await waitUntil(
-        'the daemon alone to be left',
-        () => remains([job]).length === 1,
-        GONE_DEADLINE_MS,
+        'only the daemon to remain',
+        () => findLeftovers([job]).length === 1,
+        CLEANUP_TIMEOUT_MS,
       );
-      const [daemon] = remains([job]);
+      const [daemon] = findLeftovers([job]);
       expect(readArguments(daemon!.pid)).toEqual(forever.split(' '));
       signalProcess(daemon!, 'SIGKILL');
-      await expectGone(job);
+      await expectCleanup(job);
     });
   });
 
-  // All commands at once: it takes its time to find out.
-  test('after its cable was cut', { tags: ['root', 'namespaces'] }, async () => {
-    const jobs = await Promise.all(whats.map(startJob));
+  // Runs all kinds of command at once, because detecting a network outage is slow.
+  test('a network outage', { tags: ['root', 'namespaces'] }, async () => {
+    const jobs = await Promise.all(commandKinds.map(startJob));
     const node = (lab as NetnsLab).host('h2');
-    await node.cut();
+    await node.disconnect();
     try {
-      const cutMs = performance.now();
-      await expectNothingLeft(jobs, SILENCE_MS_MAX + GONE_DEADLINE_MS);
-      for (const { call } of jobs) call.wake();
+      const outageStartMs = performance.now();
+      await expectNothingLeft(jobs, HEARTBEAT_TIMEOUT_MS + CLEANUP_TIMEOUT_MS);
+      for (const { invocation } of jobs) invocation.resume();
       await waitUntil(
-        'dsh to have a verdict',
-        () => jobs.every(({ call }) => call.hasEnded()),
-        cutMs + SILENCE_MS_MAX + GONE_DEADLINE_MS - performance.now(),
+        'every client to exit',
+        () => jobs.every(({ invocation }) => invocation.hasExited()),
+        outageStartMs + HEARTBEAT_TIMEOUT_MS + CLEANUP_TIMEOUT_MS - performance.now(),
       );
       for (const job of jobs) await expectLost(job);
     } finally {
-      await node.mend();
+      await node.reconnect();
     }
   });
 });
 
-/** Not all of it can be promised: a supervisor that is killed leaves what has a session of its own. */
-function rowsOf(party: Party): readonly What[] {
-  const escaped: readonly What[] = ['has become a daemon', 'has a child with a session of its own'];
-  return party === 'supervisor' ? whats.filter((what) => !escaped.includes(what)) : whats;
+/**
+ * Returns the kinds of command whose cleanup is guaranteed if `component` is killed. A killed
+ * supervisor cannot clean up processes that are in their own session.
+ */
+function guaranteedKinds(component: Component): readonly CommandKind[] {
+  const escaped: readonly CommandKind[] = ['has daemonized', 'has a child in its own session'];
+  return component === 'supervisor'
+    ? commandKinds.filter((kind) => !escaped.includes(kind))
+    : commandKinds;
 }

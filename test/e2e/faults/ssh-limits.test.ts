@@ -1,4 +1,7 @@
-/** Many commands under the default limits of sshd, and connections that hang. */
+/**
+ * Tests many concurrent commands under the default limits of sshd, and recovery from a hung
+ * connection.
+ */
 import { execFileSync } from 'node:child_process';
 import { closeSync, mkdtempSync, openSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -10,19 +13,28 @@ import {
   childrenOf,
   type ProcessIdentity,
   signalProcess,
-  waitUntilGone,
+  waitUntilExited,
 } from '../../../tools/lab/process-table.ts';
 import { waitUntil } from '../../../tools/lab/wait.ts';
 import { exitStatuses } from '../../../src/core/outcome.ts';
-import { type Call, callDsh, findParty, type Party, SILENCE_MS_MAX } from './fixtures/two-hosts.ts';
+import {
+  type Invocation,
+  startDsh,
+  findComponent,
+  type Component,
+  HEARTBEAT_TIMEOUT_MS,
+} from './fixtures/two-hosts.ts';
 
-/** sshd_config(5), OpenSSH 9.2. */
+/** The defaults in sshd_config(5) of OpenSSH 9.2. */
 const defaultLimits = ['MaxSessions 10', 'MaxStartups 10:30:100'];
-const CROWD = 300;
-/** Each starts a Node.js here, which takes 100 ms of a CPU that may be shared. */
-const CROWD_DEADLINE_MS = 200_000;
-/** A channel that was silent for longer is asked before it is used: agent/heartbeat.ts. */
-const TRUSTED_MS = 2000;
+const CONCURRENT_COMMANDS = 300;
+/** Each command starts a local Node.js process, which takes 100 ms on a CPU that may be shared. */
+const BURST_TIMEOUT_MS = 200_000;
+/**
+ * After this much idle time, the agent pings a channel before it uses it (see the agent's
+ * heartbeat).
+ */
+const PING_AFTER_IDLE_MS = 2000;
 
 let lab: Lab;
 let directory: string;
@@ -40,26 +52,35 @@ describe('under the default limits of sshd', {
   afterEach(() => rmSync(directory, { recursive: true }));
 
   test(
-    `${CROWD} commands at a time all succeed, over one connection a node`,
+    `${CONCURRENT_COMMANDS} concurrent commands all succeed over one connection per node`,
     async () => {
-      const gate = join(directory, 'gate');
-      execFileSync('mkfifo', [gate]);
-      // Each reports that it has started, then blocks until the gate is opened for writing.
-      const each = 'dsh -n -x h1 sh -c ": >at-$1; : <gate; echo $1" sh $1';
-      const crowd = lab.runFrom(
+      const barrier = join(directory, 'barrier');
+      execFileSync('mkfifo', [barrier]);
+      // Each command records that it has started, and then blocks until the FIFO is opened for
+      // writing.
+      const each = 'dsh -n -x h1 sh -c ": >at-$1; : <barrier; echo $1" sh $1';
+      const burst = lab.runFrom(
         'h1',
-        ['sh', '-c', `seq ${CROWD} | xargs -P${CROWD} -n1 sh -c '${each}' sh`],
+        [
+          'sh',
+          '-c',
+          `seq ${CONCURRENT_COMMANDS} | xargs -P${CONCURRENT_COMMANDS} -n1 sh -c '${each}' sh`,
+        ],
         {
           directory,
-          deadlineMs: CROWD_DEADLINE_MS,
+          timeoutMs: BURST_TIMEOUT_MS,
         },
       );
-      const present = (): number =>
+      const countStarted = (): number =>
         readdirSync(directory).filter((name) => name.startsWith('at-')).length;
-      await waitUntil('all of them to run at a time', () => present() === CROWD, CROWD_DEADLINE_MS);
-      const connections = childrenOf(findParty(lab, 'agent'));
-      const opener = openSync(gate, 'r+');
-      const { status, stdout, stderr } = await crowd;
+      await waitUntil(
+        'all commands to run concurrently',
+        () => countStarted() === CONCURRENT_COMMANDS,
+        BURST_TIMEOUT_MS,
+      );
+      const connections = childrenOf(findComponent(lab, 'agent'));
+      const opener = openSync(barrier, 'r+');
+      const { status, stdout, stderr } = await burst;
       closeSync(opener);
       expect({ status, stderr }).toEqual({ status: 0, stderr: '' });
       const numbers = stdout
@@ -67,60 +88,67 @@ describe('under the default limits of sshd', {
         .split('\n')
         .map(Number)
         .toSorted((a, b) => a - b);
-      expect(numbers).toEqual(Array.from({ length: CROWD }, (_, index) => index + 1));
+      expect(numbers).toEqual(Array.from({ length: CONCURRENT_COMMANDS }, (_, index) => index + 1));
       expect(connections).toHaveLength(2);
     },
-    2 * CROWD_DEADLINE_MS,
+    2 * BURST_TIMEOUT_MS,
   );
 
-  const hanging: readonly Party[] = ['ssh client', 'connection', 'runner'];
-  describe.each(hanging)('when the %s to a node hangs', (party) => {
-    let other: Call;
+  const hanging: readonly Component[] = ['ssh client', 'connection', 'runner'];
+  describe.each(hanging)('when the %s for a node hangs', (component) => {
+    let other: Invocation;
     let client: ProcessIdentity;
     let hung: ProcessIdentity;
 
-    /** A command on another node, over a channel of its own. */
+    /** Starts a command on another node, whose channel must be unaffected. */
     beforeEach(async () => {
-      other = callDsh(lab, ['-H', 'h3', 'sh', '-c', 'echo up; exec sleep 1000']);
-      await waitUntil('it to run', () => other.output() === 'up\n');
+      other = startDsh(lab, ['-H', 'h3', 'sh', '-c', 'echo up; exec sleep 1000']);
+      await waitUntil('the command to start', () => other.output() === 'up\n');
     });
     afterEach(async () => {
       signalProcess(hung, 'SIGCONT');
-      await waitUntilGone([hung]);
-      expect(other.hasEnded()).toBe(false);
-      // It is ended through that very channel.
+      await waitUntilExited([hung]);
+      expect(other.hasExited()).toBe(false);
+      // Forwarding the signal proves that the other channel still works.
       other.child.kill('SIGTERM');
-      expect(await other.end).toMatchObject({ signal: 'SIGTERM', stderr: '' });
+      expect(await other.result).toMatchObject({ signal: 'SIGTERM', stderr: '' });
     });
 
     function hang(): void {
-      client = findParty(lab, 'ssh client');
-      hung = findParty(lab, party);
+      client = findComponent(lab, 'ssh client');
+      hung = findComponent(lab, component);
       signalProcess(hung, 'SIGSTOP');
     }
 
     async function expectNewConnection(): Promise<void> {
-      const result = await lab.runFrom('h1', ['dsh', '-H', 'h2', 'echo', 'here']);
-      expect(result).toMatchObject({ status: 0, stdout: 'here\n', stderr: '' });
-      await waitUntilGone([client]);
+      const result = await lab.runFrom('h1', ['dsh', '-H', 'h2', 'echo', 'ok']);
+      expect(result).toMatchObject({ status: 0, stdout: 'ok\n', stderr: '' });
+      await waitUntilExited([client]);
     }
 
-    test('and nothing runs there, the next command gets a new connection', async () => {
+    test('the next command gets a new connection if the channel was idle', async () => {
       await lab.runFrom('h1', ['dsh', '-H', 'h2', 'true']);
-      const heardMs = performance.now();
+      const lastSeenMs = performance.now();
       hang();
-      await waitUntil('it to be trusted no more', () => performance.now() - heardMs > TRUSTED_MS);
+      await waitUntil(
+        'the channel to require a ping',
+        () => performance.now() - lastSeenMs > PING_AFTER_IDLE_MS,
+      );
       await expectNewConnection();
     });
 
-    test('what runs there is lost in time, and then there is a new connection', async () => {
-      const call = callDsh(lab, ['-H', 'h2', 'sh', '-c', 'echo up; exec sleep 1000']);
-      await waitUntil('it to run', () => call.output() === 'up\n');
+    test('a running command is reported as lost in time, and the next one gets a new connection', async () => {
+      const invocation = startDsh(lab, ['-H', 'h2', 'sh', '-c', 'echo up; exec sleep 1000']);
+      await waitUntil('the command to start', () => invocation.output() === 'up\n');
       hang();
-      await waitUntil('a verdict', () => call.hasEnded(), SILENCE_MS_MAX + 30_000);
-      const { status, stderr } = await call.end;
+      await waitUntil(
+        'the client to exit',
+        () => invocation.hasExited(),
+        HEARTBEAT_TIMEOUT_MS + 30_000,
+      );
+      const { status, stderr } = await invocation.result;
       expect(status).toBe(exitStatuses.lost);
-      expect(stderr).toMatch(/^dsh: h2: contact was lost: nothing came from it for 15s.*\n$/);
+      expect(stderr).toMatch(/^dsh: h2: connection lost: no response for 15s.*\n$/);
       await expectNewConnection();
     });
   });

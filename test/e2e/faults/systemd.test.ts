@@ -1,48 +1,61 @@
-/** The unit that an installation brings, under a real systemd in a kernel of its own. */
+/** Tests the installed systemd unit under a real systemd, booted in a User-Mode Linux guest. */
 import { chmodSync, copyFileSync, cpSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { runCommand } from '../../../tools/lab/run-command.ts';
-import { createTemporaryFolder } from '../../fixtures/temporary-directory.ts';
+import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
 
-const support = new URL('../../fixtures/', import.meta.url).pathname;
+const fixtures = new URL('../../fixtures/', import.meta.url).pathname;
 const project = new URL('../../../', import.meta.url).pathname;
-const DEADLINE_MS = 400_000;
-/** Nobody logs in there. They take most of the time of a boot, as all that talks to others. */
+const TIMEOUT_MS = 400_000;
+/**
+ * Login services, which the guest does not need. Like all services that communicate with others,
+ * they dominate the boot time.
+ */
 const unneeded = ['getty.target', 'systemd-logind.service', 'systemd-user-sessions.service'];
 
 describe('dshd under systemd', { tags: ['root', 'user-mode-linux', 'systemd', 'make'] }, () => {
-  const folder = createTemporaryFolder();
+  const directory = createTemporaryDirectory();
   let facts: readonly string[];
 
   beforeAll(async () => {
     await install();
     configure();
-    const words = ['root=/dev/root', 'rootfstype=hostfs', 'rootflags=/', 'ro', 'mem=768M', 'quiet'];
-    const own = ['con=null', 'con0=null,fd:1', `uml_dir=${folder}/`, `init=${folder}/init`];
-    const { stdout, stderr } = await runCommand(['linux.uml', ...words, ...own, '--', folder], {
-      deadlineMs: DEADLINE_MS,
-    });
+    const args = ['root=/dev/root', 'rootfstype=hostfs', 'rootflags=/', 'ro', 'mem=768M', 'quiet'];
+    const guestArgs = [
+      'con=null',
+      'con0=null,fd:1',
+      `uml_dir=${directory}/`,
+      `init=${directory}/init`,
+    ];
+    const { stdout, stderr } = await runCommand(
+      ['linux.uml', ...args, ...guestArgs, '--', directory],
+      {
+        timeoutMs: TIMEOUT_MS,
+      },
+    );
     try {
-      facts = readFileSync(`${folder}/guest/facts`, 'utf8').trimEnd().split('\n');
+      facts = readFileSync(`${directory}/guest/facts`, 'utf8').trimEnd().split('\n');
     } catch {
-      throw new Error(`the kernel left nothing:\n${stdout}${stderr}`);
+      throw new Error(`the guest wrote no results:\n${stdout}${stderr}`);
     }
-  }, DEADLINE_MS);
+  }, TIMEOUT_MS);
 
   async function install(): Promise<void> {
-    const words = ['make', '-s', '-C', project, 'install', `DESTDIR=${folder}/stage`];
-    expect(await runCommand(words)).toMatchObject({ status: 0 });
-    cpSync(`${folder}/stage/usr/local`, `${folder}/local`, {
+    const args = ['make', '-s', '-C', project, 'install', `DESTDIR=${directory}/stage`];
+    expect(await runCommand(args)).toMatchObject({ status: 0 });
+    cpSync(`${directory}/stage/usr/local`, `${directory}/local`, {
       recursive: true,
       verbatimSymlinks: true,
     });
   }
 
-  /** This machine's /etc, but for the services that would be started with it. */
+  /**
+   * Gives the guest a copy of the test host's /etc, without the services that are enabled in it.
+   */
   function configure(): void {
-    const etc = `${folder}/etc`;
-    cpSync('/etc', etc, { recursive: true, verbatimSymlinks: true, filter: isPlain });
+    const etc = `${directory}/etc`;
+    cpSync('/etc', etc, { recursive: true, verbatimSymlinks: true, filter: shouldCopy });
     rmSync(`${etc}/systemd/system`, { recursive: true });
     for (const name of readdirSync(etc)) {
       if (/^rc.\.d$/.test(name)) rmSync(`${etc}/${name}`, { recursive: true });
@@ -59,14 +72,14 @@ describe('dshd under systemd', { tags: ['root', 'user-mode-linux', 'systemd', 'm
     writeFileSync(`${units}/guest.service`, unit);
     symlinkSync('../guest.service', `${units}/default.target.wants/guest.service`);
     for (const name of unneeded) symlinkSync('/dev/null', `${units}/${name}`);
-    copyFileSync(`${folder}/local/lib/dsh/packaging/init/dshd.service`, `${units}/dshd.service`);
-    // As `systemctl enable` makes it, which is tested later.
+    copyFileSync(`${directory}/local/lib/dsh/packaging/init/dshd.service`, `${units}/dshd.service`);
+    // Creates the same symlink as `systemctl enable`, which is tested later.
     mkdirSync(`${units}/multi-user.target.wants`);
     symlinkSync('../dshd.service', `${units}/multi-user.target.wants/dshd.service`);
-    mkdirSync(`${folder}/guest`);
-    copyFileSync(`${support}systemd-guest`, `${folder}/guest/run`);
-    copyFileSync(`${support}systemd-init`, `${folder}/init`);
-    chmodSync(`${folder}/init`, 0o755);
+    mkdirSync(`${directory}/guest`);
+    copyFileSync(`${fixtures}systemd-guest`, `${directory}/guest/run`);
+    copyFileSync(`${fixtures}systemd-init`, `${directory}/init`);
+    chmodSync(`${directory}/init`, 0o755);
   }
 
   function fact(name: string): string | undefined {
@@ -74,43 +87,43 @@ describe('dshd under systemd', { tags: ['root', 'user-mode-linux', 'systemd', 'm
     return facts.find((line) => line.startsWith(start))?.slice(start.length);
   }
 
-  test('starts with the machine, as nobody, and places commands', () => {
+  test('starts at boot as the user nobody and places commands', () => {
     expect(fact('state')).toBe('active enabled');
     expect(fact('user')).toBe('nobody');
     expect(fact('placed')).toBe('it runs');
   });
 
-  test('comes back after a kill, as another process', () => {
+  test('is restarted with a new PID after it is killed', () => {
     const [before, after] = fact('killed')!.split(' ');
     expect(Number(after)).toBeGreaterThan(1);
     expect(after).not.toBe(before);
   });
 
-  test('lets a job take no more memory than it may', () => {
-    expect([fact('limit-30M'), fact('limit-90M')]).toEqual(['ended 0', 'fits 0']);
+  test('enforces the memory limit of a job', () => {
+    expect([fact('limit-30M'), fact('limit-90M')]).toEqual(['killed 0', 'fits 0']);
   });
 
-  test('reloads in the same process', () => {
+  test('keeps its PID on reload', () => {
     const [state, process, before] = fact('reloaded')!.split(' ');
     expect({ state, process }).toEqual({ state: 'active', process: before });
   });
 
-  test('stops, and leaves no socket', () => {
+  test('removes its sockets when it stops', () => {
     expect(fact('stopped')).toBe('inactive 0');
   });
 
-  test('starts when it is enabled, for the next start of the machine as well', () => {
+  test('is started, and enabled for the next boot, when the unit is enabled', () => {
     expect(fact('enabled')).toBe('1');
     expect(fact('again')).toBe('active enabled');
   });
 
   test('is restarted, then reloaded by dshctl up, and disabled by dshctl down', () => {
     expect(fact('up')).toMatch(/; dshd was started by systemd$/);
-    expect(fact('up-again')).toMatch(/; dshd runs$/);
+    expect(fact('up-again')).toMatch(/; dshd is running$/);
     expect(fact('down')).toBe('inactive disabled');
   });
 });
 
-function isPlain(path: string): boolean {
+function shouldCopy(path: string): boolean {
   return !/^\/etc\/(dsh|ssl\/private|slurm|munge)(\/|$)/.test(path);
 }

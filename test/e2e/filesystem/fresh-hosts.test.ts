@@ -1,13 +1,16 @@
-/** Commands use the caller's files on hosts as they are before dsh is on them. */
+/**
+ * Tests file forwarding as an ordinary user, on freshly installed hosts without a shared
+ * filesystem.
+ */
 import { cpSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { unpackSource } from '../../../tools/bench/source-tree.ts';
 import { type FreshHosts, startFreshHosts } from '../../fixtures/fresh-hosts.ts';
 
-/** DSH_FILES_ROUNDS=20 builds twenty times. */
+/** The number of builds. Set DSH_FILES_ROUNDS=20 for a longer run. */
 const ROUNDS = Number(process.env['DSH_FILES_ROUNDS'] ?? 1);
 
-describe('files travel to hosts that share nothing', {
+describe('file forwarding on fresh hosts', {
   tags: [
     'full-suite',
     'namespaces',
@@ -39,24 +42,24 @@ describe('files travel to hosts that share nothing', {
     return stdout;
   }
 
-  test('and back', async () => {
+  test("lets a remote command read and write the caller's files", async () => {
     const line = `mkdir work; cd work; echo in >in; dsh -H h2 sh -c 'hostname; cat in; echo out >out; ls'; cat out`;
     expect(await run(line)).toBe('h2\nin\nin\nout\nout\n');
   });
 
-  test('from places that many write to', async () => {
+  test('works in group-writable and world-writable directories', async () => {
     const line = `cd /srv/team; dsh -H h2 sh -c 'echo from $(hostname) >a; mkdir b'; stat -c '%n %G' *; cat a
         dsh -H h2 mktemp | grep -c ^/tmp; dsh -H h2 cp a /tmp/a; cmp a /tmp/a; cd /tmp; dsh -H h2 rm a; ls a 2>&1 | wc -l`;
     expect(await run(line)).toBe('a team\nb team\nfrom h2\n1\n1\n');
   });
 
-  test('as they are now, not as they were', async () => {
+  test('serves the current contents of a directory that was replaced', async () => {
     const replaced = `mkdir /tmp/p; cd /tmp/p; echo old >f; dsh -H h2 cat f
         cd; rm -r /tmp/p; mkdir /tmp/p; cd /tmp/p; echo new >f; dsh -H h2 cat f; dsh -H h2 cp f g; cat g`;
     expect(await run(replaced)).toBe('old\nnew\nnew\n');
   });
 
-  test('but no secrets, and not from the memory of this machine', async () => {
+  test('exports neither credentials nor /dev/shm, and rejects a path with a newline', async () => {
     const secret = `mkdir .aws /tmp/agent; chmod 700 /tmp/agent; echo key >.aws/credentials
         HOME=/tmp DSH_AGENT=/tmp/agent/socket dsh -H h2 cat .aws/credentials`;
     expect(await fresh.run('h1', secret, { user })).toMatchObject({ status: 1, stdout: '' });
@@ -68,27 +71,28 @@ describe('files travel to hosts that share nothing', {
     expect(await run('cd /dev/shm; dsh hostname')).toBe('h1\n');
   });
 
-  test('but the GPU drivers are the node’s', async () => {
+  test('leaves the GPU drivers node-local', async () => {
     const line = `dsh -H h2 python3 -c 'import ctypes; print(ctypes.CDLL("libcuda.so.1").cuInit(0))'; dsh -H h2 nvidia-smi`;
     expect(await run(line)).toBe('42\nh2\n');
   });
 
-  test('and a build makes the same objects, again and again', async () => {
+  test('produces identical object files in repeated builds', async () => {
     const source = await unpackSource('lua5.4', `${fresh.lab.directory}/lua`);
     cpSync(source, `${fresh.shared}/lua`, { recursive: true });
     const options = `AR='ar rc' MYLIBS= SYSLIBS='-Wl,-E -ldl' SYSCFLAGS=-DLUA_USE_LINUX`;
     const make = `make -s linux ${options}`;
     await run(`cp -r ${fresh.shared}/lua lua; cd lua/src; ${make}; md5sum *.o *.a lua >../sums`);
     for (let round = 0; round < ROUNDS; round += 1) {
-      // A header changes between two builds, and back: the same size within the same second.
-      const printed = await run(`cd lua/src; make -s clean
+      // Change a header and change it back, keeping the size and the second of the modification
+      // time.
+      const output = await run(`cd lua/src; make -s clean
           ${make} -j8 CC='dsh gcc -std=gnu99'; md5sum --quiet -c ../sums
           ${make} -j8 CC='dsh -v gcc -std=gnu99' 2>&1
           sed -i 's/LUAI_MAXSTACK.*1000000/LUAI_MAXSTACK 2000000/' luaconf.h
           dsh -H h2 grep -c 'LUAI_MAXSTACK 2000000' luaconf.h
           sed -i 's/LUAI_MAXSTACK 2000000/LUAI_MAXSTACK 1000000/' luaconf.h
           dsh -H h2 grep -c 'LUAI_MAXSTACK 1000000' luaconf.h`);
-      expect(printed).toBe('1\n1\n');
+      expect(output).toBe('1\n1\n');
     }
   });
 });

@@ -1,11 +1,14 @@
-/** Real work on a node that has none of the caller's files: what it makes is what it makes here. */
+/**
+ * Runs real workloads on a node that has none of the caller's files, and checks that the results
+ * match a local run.
+ */
 import { writeFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { unpackSource } from '../../../tools/bench/source-tree.ts';
-import { prepareTravelling, travellingNeeds } from '../../fixtures/forwarding-lab.ts';
+import { useForwardingLab, forwardingTags } from '../../fixtures/forwarding-lab.ts';
 
-describe('on files that travel', { tags: ['full-suite', ...travellingNeeds] }, () => {
-  const { lab, run: runLine } = prepareTravelling();
+describe('on the remote filesystem', { tags: ['full-suite', ...forwardingTags] }, () => {
+  const { lab, run: runLine } = useForwardingLab();
 
   async function run(script: string): Promise<string> {
     const { status, stdout, stderr } = await runLine(`set -e; ${script}`);
@@ -14,19 +17,19 @@ describe('on files that travel', { tags: ['full-suite', ...travellingNeeds] }, (
   }
 
   describe('zlib', { tags: ['source:zlib', 'dpkg-dev', 'gcc', 'libc6-dev', 'make'] }, () => {
-    test('builds the same objects, and passes its own tests', async () => {
+    test('builds the same object files and passes its tests', async () => {
       const source = await unpackSource('zlib', `${lab().directory}/zlib`);
-      const printed = await run(`cp -r ${source} zlib; cd zlib; ./configure >/dev/null
+      const output = await run(`cp -r ${source} zlib; cd zlib; ./configure >/dev/null
         make -s; md5sum *.o *.lo *.so.* *.a >../sums; make -s clean
         make -s -j8 CC='dsh gcc'; md5sum --quiet -c ../sums; make -q CC='dsh gcc'
         dsh -H h2 make test`);
-      expect(printed).toMatch(/\*\*\* zlib test OK \*\*\*/);
+      expect(output).toMatch(/\*\*\* zlib test OK \*\*\*/);
     });
   });
 
-  describe('a virtual environment of Python', { tags: ['python3-pytest', 'python3'] }, () => {
-    test('runs a test suite, whose caches come here', async () => {
-      const printed = await run(`mkdir suite; cd suite; unset PYTHONDONTWRITEBYTECODE
+  describe('a Python virtual environment', { tags: ['python3-pytest', 'python3'] }, () => {
+    test('runs a test suite and writes its caches to the local node', async () => {
+      const output = await run(`mkdir suite; cd suite; unset PYTHONDONTWRITEBYTECODE
         dsh -H h2 python3 -m venv --without-pip --system-site-packages venv
         echo 'def twice(n): return 2 * n' >$(echo venv/lib/python3*/site-packages)/own.py
         echo 'from own import twice
@@ -36,73 +39,79 @@ def test_twice(tmp_path):
         dsh -H h2 venv/bin/python -m pytest -q
         dsh -H h3 venv/bin/python -m pytest -q --last-failed
         ls -d .pytest_cache __pycache__`);
-      expect(printed.match(/1 passed/g)).toHaveLength(2);
-      expect(printed).toMatch(/\.pytest_cache\n__pycache__\n$/);
+      expect(output.match(/1 passed/g)).toHaveLength(2);
+      expect(output).toMatch(/\.pytest_cache\n__pycache__\n$/);
     });
   });
 
   describe('CTest', { tags: ['cmake', 'gcc', 'libc6-dev', 'make'] }, () => {
-    test('runs what another node has built', async () => {
+    test('runs tests that another node has built', async () => {
       const lists = `cmake_minimum_required(VERSION 3.13)
 project(p C)
 enable_testing()
 add_executable(p p.c)
 add_test(NAME p COMMAND p)`;
-      const printed = await run(`mkdir ctest; cd ctest; echo '${lists}' >CMakeLists.txt
+      const output = await run(`mkdir ctest; cd ctest; echo '${lists}' >CMakeLists.txt
         echo 'int main(void) { return 0; }' >p.c
         dsh -H h2 cmake -B build; dsh -H h3 cmake --build build; cd build; dsh -H h2 ctest
         ls Testing/Temporary/LastTest.log`);
-      expect(printed).toContain('100% tests passed');
+      expect(output).toContain('100% tests passed');
     });
   });
 
   describe('stress-ng', { tags: ['stress-ng'] }, () => {
-    test('finds nothing wrong with the file system', async () => {
-      // Nothing about files, and extended attributes, which are not there.
-      const leftOut = 'binderfs,dup,eventfd,ioprio,procfs,xattr';
-      const printed = await run(`mkdir stress; cd stress
-        dsh -H h2 stress-ng --class filesystem -x ${leftOut} --sequential 1 -t 1 --verify \\
+    test('reports no filesystem failures', async () => {
+      // Stressors that do not test files, and xattr, because extended attributes are not supported.
+      const excluded = 'binderfs,dup,eventfd,ioprio,procfs,xattr';
+      const output = await run(`mkdir stress; cd stress
+        dsh -H h2 stress-ng --class filesystem -x ${excluded} --sequential 1 -t 1 --verify \\
           --temp-path . 2>&1; cd ..; rmdir stress`);
-      expect(printed).not.toMatch(/fail:/);
-      expect(printed).toContain('successful run completed');
+      expect(output).not.toMatch(/fail:/);
+      expect(output).toContain('successful run completed');
     });
   });
 
-  describe('a database', { tags: ['python3'] }, () => {
-    test('counts right from several nodes at once', async () => {
+  describe('an SQLite database', { tags: ['python3'] }, () => {
+    test('stays consistent under concurrent transactions from three nodes', async () => {
       writeFileSync(`${lab().directory}/count.py`, countInDatabase);
       const count = `python3 ${lab().directory}/count.py`;
-      const printed = await run(`${count} 0
+      const output = await run(`${count} 0
         ${count} 50 & dsh -H h2 ${count} 50 & dsh -H h3 ${count} 50; wait; ${count} 0`);
-      expect(printed).toMatch(/^150 ok\n$/m);
+      expect(output).toMatch(/^150 ok\n$/m);
     });
   });
 
-  describe('one file', { tags: ['python3'] }, () => {
-    test.each([1, 2, 3, 4, 5])('has what was written, cut and mapped (seed %i)', async (seed) => {
-      writeFileSync(`${lab().directory}/any-access.py`, anyAccess);
-      const printed = await run(`dsh -H h2 python3 ${lab().directory}/any-access.py ${seed}
+  describe('a single file', { tags: ['python3'] }, () => {
+    test.each([1, 2, 3, 4, 5])(
+      'matches a model after random writes, truncations and mmap stores (seed %i)',
+      async (seed) => {
+        writeFileSync(`${lab().directory}/random-access.py`, randomAccess);
+        const output = await run(`dsh -H h2 python3 ${lab().directory}/random-access.py ${seed}
         md5sum <file; rm file`);
-      const [there, here] = printed.split('\n');
-      expect(here).toBe(`${there}  -`);
-    });
+        const [remoteSum, localSum] = output.split('\n');
+        expect(localSum).toBe(`${remoteSum}  -`);
+      },
+    );
   });
 });
 
-/** Compares each access with a copy in memory. */
-const anyAccess = `import hashlib, mmap, os, random, sys
+/**
+ * A Python program that accesses a file randomly, and compares it with an in-memory copy after each
+ * step.
+ */
+const randomAccess = `import hashlib, mmap, os, random, sys
 random.seed(int(sys.argv[1]))
 file = os.open('file', os.O_RDWR | os.O_CREAT)
 copy = bytearray()
 for step in range(2000):
     start, length = random.randrange(200000), random.randrange(1, 20000)
     data = random.randbytes(length)
-    kind = random.choice(['read', 'write', 'cut', 'map', 'open'])
+    kind = random.choice(['read', 'write', 'truncate', 'map', 'open'])
     if kind == 'write':
         os.pwrite(file, data, start)
         copy.extend(bytes(max(0, start - len(copy))))
         copy[start:start + length] = data
-    elif kind == 'cut':
+    elif kind == 'truncate':
         os.ftruncate(file, start)
         copy.extend(bytes(max(0, start - len(copy))))
         del copy[start:]

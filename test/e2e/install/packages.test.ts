@@ -1,4 +1,7 @@
-/** Each way to install dsh, as users do it: the installed programs work, and can be removed again. */
+/**
+ * Tests every way to install dsh: the installed programs must work, and uninstalling must remove
+ * them completely.
+ */
 import {
   copyFileSync,
   existsSync,
@@ -15,24 +18,27 @@ import { startLoopbackLab } from '../../../tools/lab/loopback.ts';
 import { projectDirectory } from '../../../tools/lab/project-paths.ts';
 import { type FreshHosts, makeArchive, startFreshHosts } from '../../fixtures/fresh-hosts.ts';
 import { expectFullRelro, expectLicenses, nativePrograms } from '../../fixtures/release-checks.ts';
-import { createTemporaryFolder } from '../../fixtures/temporary-directory.ts';
+import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
 
-const folder = createTemporaryFolder();
+const directory = createTemporaryDirectory();
 const { version } = JSON.parse(readFileSync(`${projectDirectory}/package.json`, 'utf8')) as {
   version: string;
 };
 const programs = ['dsh', 'dsh-classic', 'dsh-make', 'dshctl', 'dshd', 'dshexec'];
 
-// Packages are large, and a busy machine needs minutes for one.
+// Packages are large, and building one takes minutes on a busy host.
 vi.setConfig({ testTimeout: 600_000 });
 
-/** Runs a command in the project. If it fails, the test fails with its output. */
-async function run(...words: string[]): Promise<string> {
-  const { status, stdout, stderr } = await runCommand(words, {
+/**
+ * Runs a command in the project directory and returns its stdout. If it fails, the test fails with
+ * its stderr.
+ */
+async function run(...argv: string[]): Promise<string> {
+  const { status, stdout, stderr } = await runCommand(argv, {
     directory: projectDirectory,
-    deadlineMs: 600_000,
+    timeoutMs: 600_000,
   });
-  expect(status, `${words.join(' ')}: ${stderr}`).toBe(0);
+  expect(status, `${argv.join(' ')}: ${stderr}`).toBe(0);
   return stdout;
 }
 
@@ -43,9 +49,9 @@ describe('an installation', { tags: ['openssh-server'] }, () => {
   });
   afterAll(async () => lab.close());
 
-  /** From h1 to h2, with nothing of this tree: all programs are those of `bin`. */
-  function runFromInstalled(bin: string, words: readonly string[]): Promise<CommandResult> {
-    return lab.runFrom('h1', words, {
+  /** Runs a command on h1 that uses only the programs in `bin`, on both nodes. */
+  function runFromInstalled(bin: string, argv: readonly string[]): Promise<CommandResult> {
+    return lab.runFrom('h1', argv, {
       environment: {
         PATH: `${bin}:${process.env.PATH}`,
         DSH_AGENT: `${lab.directory}/h1/${bin.length}.sock`,
@@ -62,39 +68,39 @@ describe('an installation', { tags: ['openssh-server'] }, () => {
     expect(dispatched).toMatchObject({ status: 7, stderr: 'dsh: h2\n' });
   }
 
-  test('by make install works, and make uninstall leaves no file', async () => {
-    const prefix = `${folder}/prefix`;
+  test('from make install works, and make uninstall removes only its files', async () => {
+    const prefix = `${directory}/prefix`;
     await run('make', '-s', 'install', `PREFIX=${prefix}`);
     expect(readdirSync(`${prefix}/bin`).toSorted()).toEqual(programs);
     await expectToWork(`${prefix}/bin`);
-    const strange = `${prefix}/lib/dsh-data`;
-    writeFileSync(strange, '');
+    const unrelated = `${prefix}/lib/dsh-data`;
+    writeFileSync(unrelated, '');
     await run('make', '-s', 'uninstall', `PREFIX=${prefix}`);
-    expect(await run('find', prefix, '-not', '-type', 'd')).toBe(`${strange}\n`);
+    expect(await run('find', prefix, '-not', '-type', 'd')).toBe(`${unrelated}\n`);
   });
 
-  test('from the archive has the licences and hardened programs', async () => {
-    await run('tar', '-xf', await makeArchive(), '-C', folder);
-    const dist = `${folder}/dsh-${version}/dist`;
+  test('from the archive has the licenses and hardened programs', async () => {
+    await run('tar', '-xf', await makeArchive(), '-C', directory);
+    const dist = `${directory}/dsh-${version}/dist`;
     expectLicenses(`${dist}/licenses`);
     for (const name of nativePrograms) expectFullRelro(`${dist}/${machine()}/${name}`);
   });
 
-  test('by npm works without scripts, on the Node.js that installed it', async () => {
+  test('from npm works without install scripts and uses the Node.js that installed it', async () => {
     const packed = (await run('node', 'packaging/npm.mjs', await makeArchive())).trim();
-    const options = ['--ignore-scripts', '--prefer-offline', '--prefix', `${folder}/npm`];
+    const options = ['--ignore-scripts', '--prefer-offline', '--prefix', `${directory}/npm`];
     await run('npm', 'install', '--silent', '--global', ...options, `./${packed}`);
-    expect(readdirSync(`${folder}/npm/bin`).toSorted()).toEqual(programs);
-    await expectToWork(`${folder}/npm/bin`);
-    const root = `${folder}/npm/lib/node_modules/dsh-cluster`;
+    expect(readdirSync(`${directory}/npm/bin`).toSorted()).toEqual(programs);
+    await expectToWork(`${directory}/npm/bin`);
+    const root = `${directory}/npm/lib/node_modules/dsh-cluster`;
     expectLicenses(`${root}/dist/licenses`);
     expect(existsSync(`${root}/node_modules`), 'the libraries are bundled').toBe(false);
-    // As with nvm, which keeps Node.js in npm's prefix.
-    writeFileSync(`${folder}/npm/bin/node`, '#!/bin/sh\necho beside npm\n', { mode: 0o755 });
-    expect(await run(`${folder}/npm/bin/dshctl`)).toBe('beside npm\n');
-    rmSync(`${folder}/npm/bin/node`);
+    // Simulates nvm, which keeps Node.js in npm's prefix.
+    writeFileSync(`${directory}/npm/bin/node`, '#!/bin/sh\necho beside npm\n', { mode: 0o755 });
+    expect(await run(`${directory}/npm/bin/dshctl`)).toBe('beside npm\n');
+    rmSync(`${directory}/npm/bin/node`);
     await run('npm', 'uninstall', '--silent', '--global', ...options, 'dsh-cluster');
-    expect(await run('find', `${folder}/npm`, '-not', '-type', 'd')).toBe('');
+    expect(await run('find', `${directory}/npm`, '-not', '-type', 'd')).toBe('');
   });
 });
 
@@ -107,9 +113,9 @@ describe('on a fresh host', {
   });
   afterAll(async () => fresh.close());
 
-  /** Everything that is no directory, without what dpkg and ldconfig write. */
+  /** Lists all files except directories and those that dpkg and ldconfig write. */
   const listFiles = `find /etc /opt /root /usr /var -xdev -not -type d | grep -vE '/var/(lib/dpkg|cache|log)/|ld.so.cache' | sort`;
-  const useAll = 'for name in dsh dshctl dshd dshexec; do $name --version; done';
+  const printVersions = 'for name in dsh dshctl dshd dshexec; do $name --version; done';
   const versions = ['dsh', 'dshctl', 'dshd', 'dshexec']
     .map((name) => `${name} ${version}\n`)
     .join('');
@@ -117,9 +123,10 @@ describe('on a fresh host', {
   test('the archive installs, upgrades and removes itself', async () => {
     const before = await fresh.run('h1', listFiles);
     await fresh.install('h1');
-    expect(await fresh.run('h1', useAll)).toMatchObject({ status: 0, stdout: versions });
+    expect(await fresh.run('h1', printVersions)).toMatchObject({ status: 0, stdout: versions });
     await fresh.install('h1');
-    // AppArmor 4 forbids the namespaces in which files travel, unless a profile allows them.
+    // AppArmor 4 forbids the user namespaces that file forwarding needs, unless a profile allows
+    // them.
     const parse = 'apparmor_parser --skip-kernel-load --skip-cache /etc/apparmor.d/dsh-files';
     const allowed = await fresh.run('h1', `[ ! -e /etc/apparmor.d/abi/4.0 ] || ${parse}`);
     expect(allowed.status).toBe(0);
@@ -128,7 +135,7 @@ describe('on a fresh host', {
     expect((await fresh.run('h1', listFiles)).stdout).toBe(before.stdout);
   });
 
-  test('the installer leaves a foreign AppArmor profile alone', async () => {
+  test('the installer does not touch an AppArmor profile that it did not create', async () => {
     const profile = '/etc/apparmor.d/dsh-files';
     await fresh.run(
       'h1',
@@ -142,14 +149,14 @@ describe('on a fresh host', {
     expect(removed.stdout).toBe('mine\n');
   });
 
-  test('the Debian package installs, upgrades, and leaves nothing after its purge', async () => {
+  test('the Debian package installs and upgrades, and a purge leaves nothing behind', async () => {
     const file = (await run('make', '-s', 'deb')).trim();
     copyFileSync(`${projectDirectory}/${file}`, `${fresh.shared}/dsh.deb`);
     const before = await fresh.run('h2', listFiles);
     const install = `dpkg -i ${fresh.shared}/dsh.deb >/dev/null`;
     const { stdout, stderr } = await fresh.run(
       'h2',
-      `${install}; ${install}; dpkg -L dsh-cluster | grep ^/usr/bin/; ${useAll}
+      `${install}; ${install}; dpkg -L dsh-cluster | grep ^/usr/bin/; ${printVersions}
       dpkg -L dsh-cluster | while read -r file; do [ -e "$file" ] || echo missing: "$file"; done
       dshd keygen /etc/dsh/key; echo "$(hostname)" >/etc/dsh/cluster
       dpkg -r dsh-cluster >/dev/null; ls /etc/dsh; dpkg -P dsh-cluster >/dev/null`,
@@ -160,7 +167,7 @@ describe('on a fresh host', {
     expect((await fresh.run('h2', listFiles)).stdout).toBe(before.stdout);
   });
 
-  test('the Debian package has the licences, and its upgrade keeps a version that is in use', async () => {
+  test('the Debian package has the licenses, and an upgrade retains a version that is in use', async () => {
     const { stdout, stderr } = await fresh.run(
       'h2',
       `set -e; dpkg-deb -R ${fresh.shared}/dsh.deb next
@@ -183,7 +190,7 @@ describe('on a fresh host', {
     });
   });
 
-  test('the Debian package does not replace the dsh of Debian, which has the same command', async () => {
+  test("the Debian package conflicts with Debian's unrelated dsh package", async () => {
     const { status, stderr } = await fresh.run(
       'h2',
       `mkdir -p /tmp/other/DEBIAN
@@ -197,7 +204,7 @@ describe('on a fresh host', {
   });
 });
 
-test('a Debian package of a shared-library Node.js depends on nodejs', {
+test('a Debian package built with a shared-library Node.js depends on nodejs', {
   tags: ['conda-node', 'dpkg'],
 }, async () => {
   const node = `${process.env['DSH_TEST_CONDA_NODE']}/bin/node`;

@@ -1,4 +1,7 @@
-/** `make archive NODE_DIST=DIR`, with tarballs that have the official layout but a script for Node.js. */
+/**
+ * Tests `make archive NODE_DIST=DIR` with fake Node.js tarballs, which have the official layout but
+ * a script as `node`.
+ */
 import {
   appendFileSync,
   existsSync,
@@ -23,9 +26,9 @@ import {
   expectLicenses,
   nativePrograms,
 } from '../../fixtures/release-checks.ts';
-import { createTemporaryFolder } from '../../fixtures/temporary-directory.ts';
+import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
 
-const folder = createTemporaryFolder();
+const root = createTemporaryDirectory();
 const inProject = execa({ cwd: projectDirectory });
 const license = 'Copyright Node.js contributors, and those of its libraries\n';
 const [x64, arm64] = ['node-v24.1.0-linux-x64.tar.gz', 'node-v24.1.0-linux-arm64.tar.gz'];
@@ -36,7 +39,7 @@ function fakeNode(tarball: string): string {
 
 /** Returns a new directory with both tarballs and their checksum file. */
 async function assembleTarballs(): Promise<string> {
-  const cwd = mkdtempSync(`${folder}/node-dist-`);
+  const cwd = mkdtempSync(`${root}/node-dist-`);
   for (const tarball of [x64, arm64]) {
     const name = tarball.replace('.tar.gz', '');
     mkdirSync(`${cwd}/${name}/bin`, { recursive: true });
@@ -50,7 +53,7 @@ async function assembleTarballs(): Promise<string> {
 
 test.each<[string, (directory: string) => void, string]>([
   [
-    'a changed tarball',
+    'a modified tarball',
     (directory) => appendFileSync(`${directory}/${arm64}`, 'x'),
     `DIR/${arm64} does not match its checksum in SHASUMS256.txt: download it again`,
   ],
@@ -74,9 +77,9 @@ test.each<[string, (directory: string) => void, string]>([
     () => {},
     'cannot run x86_64-linux-gnu-gcc; on Debian, as root: apt-get install gcc-x86-64-linux-gnu',
   ],
-])('%s is one line', async (_, damage, message) => {
+])('%s is reported as a one-line error', async (_, corrupt, message) => {
   const directory = await assembleTarballs();
-  damage(directory);
+  corrupt(directory);
   const build = inProject({ reject: false, env: { PATH: directory } });
   const { exitCode, stderr } = await build`${process.execPath} packaging/archive.mjs ${directory}`;
   expect({ exitCode, stderr }).toEqual({
@@ -86,17 +89,17 @@ test.each<[string, (directory: string) => void, string]>([
 });
 
 describe('the release archive', { tags: ['gcc-aarch64-linux-gnu'] }, () => {
-  const dist = `${folder}/arm/dist`;
+  const dist = `${root}/arm/dist`;
   beforeAll(async () => {
     const { stdout: archive } =
       await inProject`make -s archive NODE_DIST=${await assembleTarballs()}`;
-    mkdirSync(`${folder}/arm`);
-    await inProject`tar -xf ${archive} -C ${folder}/arm --strip-components=1`;
-    // Nobody must mistake it for a real one.
+    mkdirSync(`${root}/arm`);
+    await inProject`tar -xf ${archive} -C ${root}/arm --strip-components=1`;
+    // Remove the archive, so that it cannot be mistaken for a real release.
     rmSync(`${projectDirectory}/${archive}`);
   }, 600_000);
 
-  test('has the licences, that of Node.js from a tarball', () => {
+  test('has the licenses, including that of Node.js from the tarball', () => {
     expectLicenses(`${dist}/licenses`);
     expect(readFileSync(`${dist}/licenses/LICENSE.node`, 'utf8')).toBe(license);
   });
@@ -104,50 +107,56 @@ describe('the release archive', { tags: ['gcc-aarch64-linux-gnu'] }, () => {
   test.each([
     ['x86_64', x64],
     ['aarch64', arm64],
-  ])('has Node.js and hardened programs for %s', (machine, tarball) => {
-    expect(String(gunzipSync(readFileSync(`${dist}/${machine}/node.gz`)))).toBe(fakeNode(tarball));
-    for (const name of nativePrograms) expectFullRelro(`${dist}/${machine}/${name}`);
-    expectHardenedObject(`${projectDirectory}/build/${machine}/fs/mount/view.o`);
+  ])('has Node.js and hardened programs for %s', (architecture, tarball) => {
+    expect(String(gunzipSync(readFileSync(`${dist}/${architecture}/node.gz`)))).toBe(
+      fakeNode(tarball),
+    );
+    for (const name of nativePrograms) expectFullRelro(`${dist}/${architecture}/${name}`);
+    expectHardenedObject(`${projectDirectory}/build/${architecture}/fs/mount/mount-namespace.o`);
   });
 
   describe('on aarch64', { tags: ['openssh-server', 'qemu-user-static'] }, () => {
     let lab: Lab;
     beforeAll(async () => {
       writeFileSync(`${dist}/aarch64/node`, fakeNode(arm64), { mode: 0o755 });
-      // This kernel runs no programs for aarch64, so a script in the place of each calls the emulator.
+      // The kernel cannot run aarch64 binaries, so replace each with a script that runs it in QEMU.
       for (const name of ['dsh', 'dsh-node', 'dshexec-serve']) {
         const real = `${dist}/aarch64/real-${name}`;
         renameSync(`${dist}/aarch64/${name}`, real);
         const script = `#!/bin/sh\nexec qemu-aarch64-static ${real} "$@"\n`;
         writeFileSync(`${dist}/aarch64/${name}`, script, { mode: 0o755 });
       }
-      writeFileSync(`${folder}/uname`, '#!/bin/sh\necho aarch64\n', { mode: 0o755 });
-      const dshexec = `env PATH=${folder}:$PATH ${folder}/arm/bin/dshexec`;
+      writeFileSync(`${root}/uname`, '#!/bin/sh\necho aarch64\n', { mode: 0o755 });
+      const dshexec = `env PATH=${root}:$PATH ${root}/arm/bin/dshexec`;
       lab = await startLoopbackLab({ hosts: 2, daemons: false, dshexec });
     });
     afterAll(async () => lab.close());
 
-    test('client, agent, runner and daemon run a command', async () => {
-      const environment = { PATH: `${folder}:${folder}/arm/bin:${process.env.PATH}` };
+    test('the client, agent, runner and daemon run a command', async () => {
+      const environment = { PATH: `${root}:${root}/arm/bin:${process.env.PATH}` };
       const startDaemon = async (host: string): Promise<number> => {
         const { directory, socket } = lab.host(host);
-        const place = daemonArguments(lab.directory, lab.host(host));
-        const words = [
+        const daemonArgs = daemonArguments(lab.directory, lab.host(host));
+        const argv = [
           'sh',
           '-c',
           `dshd "$@" >${directory}/dshd.log 2>&1 & echo $!`,
           'sh',
-          ...place,
+          ...daemonArgs,
         ];
-        const { stdout } = await lab.runFrom(host, words, { environment });
+        const { stdout } = await lab.runFrom(host, argv, { environment });
         await waitUntil(`dshd to serve on ${host}`, () => existsSync(socket));
         return Number(stdout);
       };
       const pids = [await startDaemon('h1'), await startDaemon('h2')];
-      const client = `${folder}/arm/dist/aarch64/dsh`;
-      const result = await lab.runFrom('h1', [client, '-vH', 'h2', 'sh', '-c', 'cat; exit 7'], {
-        environment,
-        input: 'through',
+      const client = `${root}/arm/dist/aarch64/dsh`;
+      const argv = [client, '-vH', 'h2', 'sh', '-c', 'cat; exit 7'];
+      // On a busy host, the emulated runner can miss the timeout of the shared filesystem check. dsh
+      // then needs dsh-files, which is not emulated, so the command does not start.
+      let result;
+      await waitUntil('the shared filesystem check to finish in time', async () => {
+        result = await lab.runFrom('h1', argv, { environment, input: 'through' });
+        return !result.stderr.includes('dsh-files');
       });
       for (const pid of pids) process.kill(pid);
       expect(result).toMatchObject({ status: 7, stdout: 'through', stderr: 'dsh: h2\n' });

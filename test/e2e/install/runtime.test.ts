@@ -1,4 +1,7 @@
-/** A cluster runs on a self-contained Node.js, which is copied, and on a shared-library one, which is linked. */
+/**
+ * Tests clusters with a self-contained Node.js, which dsh copies, and with a shared-library
+ * Node.js, which dsh symlinks.
+ */
 import { machine } from 'node:os';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { execa } from 'execa';
@@ -12,14 +15,14 @@ const remoteRuntime = `/tmp/dsh-$(id -u)/lib/dsh/dist/${machine()}/node`;
 let fresh: FreshHosts;
 
 /** Runs a script as the user, expects it to succeed, and returns its output. */
-async function read(host: string, script: string): Promise<string> {
+async function runOk(host: string, script: string): Promise<string> {
   const { status, stdout, stderr } = await fresh.run(host, `set -e; ${script}`, { user });
   expect(status, stdout + stderr).toBe(0);
   return stdout;
 }
 
 async function expectBuildOnH2(): Promise<void> {
-  const output = await read(
+  const output = await runOk(
     'h1',
     `cd "$(mktemp -d -p ~)"; echo 'int main(void) { return 42; }' >a.c; echo 'a: a.o' >Makefile
     make -s CC='dsh -vH h2 cc' 2>&1; ./a || echo $?`,
@@ -28,14 +31,15 @@ async function expectBuildOnH2(): Promise<void> {
 }
 
 /** Runs `dshctl up h2`, expects it to fail, and returns the reason. */
-async function failToAddH2(variables = ''): Promise<string | undefined> {
-  const { status, stdout, stderr } = await fresh.run('h1', `${variables} dshctl up h2`, { user });
+async function failToAddH2(environment = ''): Promise<string | undefined> {
+  const { status, stdout, stderr } = await fresh.run('h1', `${environment} dshctl up h2`, { user });
   expect({ status, stderr }).toEqual({ status: 1, stderr: '' });
-  expect(await read('h2', 'ls -A /tmp'), 'h2 is unchanged').toBe('');
+  expect(await runOk('h2', 'ls -A /tmp'), 'h2 is unchanged').toBe('');
   return /^h1 .*\nh2 +FAILED: (.*)\n$/.exec(stdout)?.[1];
 }
 
-const fix = 'install Node.js 20.19 or later there, or set DSH_NODEJS to its path on that host';
+const fix =
+  'install Node.js 20.19 or later on the host, or set DSH_NODEJS to its path on that host';
 
 describe('a self-contained Node.js', { tags }, () => {
   beforeAll(async () => {
@@ -44,26 +48,26 @@ describe('a self-contained Node.js', { tags }, () => {
   });
   afterAll(async () => fresh.close());
 
-  test('is not sent if DSH_NODEJS names another one, even a missing one', async () => {
+  test('is not copied if DSH_NODEJS names another one, even one that is missing', async () => {
     expect(await failToAddH2('DSH_NODEJS=/no/node')).toBe(`/no/node does not run; ${fix}`);
   });
 
   test('is copied to a host without Node.js, which then runs a build', async () => {
-    expect(await read('h1', 'dshctl up h2')).toMatch(/no problems\n$/);
-    expect(await read('h1', `stat -c %F ${localRuntime}`)).toBe('regular file\n');
-    expect(await read('h2', `stat -c %F ${remoteRuntime}`)).toBe('regular file\n');
+    expect(await runOk('h1', 'dshctl up h2')).toMatch(/no problems\n$/);
+    expect(await runOk('h1', `stat -c %F ${localRuntime}`)).toBe('regular file\n');
+    expect(await runOk('h2', `stat -c %F ${remoteRuntime}`)).toBe('regular file\n');
     await expectBuildOnH2();
   });
 
-  test('is not sent again with a new version of dsh', async () => {
+  test('is not copied again with a new version of dsh', async () => {
     const identify = `readlink /tmp/dsh-$(id -u)/lib/dsh; stat -c %i ${remoteRuntime}`;
-    const [, inode] = (await read('h2', identify)).split('\n');
-    await read(
+    const [, inode] = (await runOk('h2', identify)).split('\n');
+    await runOk(
       'h1',
       `cp -r ~/.local/lib/dsh/ new; printf bbbbbbbbbbbb >new/dist/digest; new/packaging/install
       dshctl up`,
     );
-    expect(await read('h2', identify)).toBe(`dsh-bbbbbbbbbbbb\n${inode}\n`);
+    expect(await runOk('h2', identify)).toBe(`dsh-bbbbbbbbbbbb\n${inode}\n`);
   });
 });
 
@@ -78,28 +82,31 @@ describe('a shared-library Node.js', { tags: [...tags, 'conda-node'] }, () => {
   });
   afterAll(async () => fresh.close());
 
-  test('is linked by the installer', async () => {
-    expect(await read('h1', `readlink ${localRuntime}`)).toBe(`${node}\n`);
+  test('is symlinked by the installer', async () => {
+    expect(await runOk('h1', `readlink ${localRuntime}`)).toBe(`${node}\n`);
   });
 
   test.each([
     ['is missing', '', 'Node.js is not on the PATH of a non-interactive login'],
     ['is too old', 'echo v18.20.4', '/usr/bin/node is Node.js v18.20.4, which is too old'],
     ['is broken', 'exit 127', '/usr/bin/node does not run'],
-  ])('stops dshctl up with one line if that of the host %s', async (_, script, problem) => {
-    if (script) await fresh.run('h2', `echo '${script}' >/usr/bin/node; chmod 755 /usr/bin/node`);
-    expect(await failToAddH2()).toBe(`${problem}; ${fix}`);
-  });
+  ])(
+    "makes dshctl up fail with a one-line error if the host's Node.js %s",
+    async (_, script, problem) => {
+      if (script) await fresh.run('h2', `echo '${script}' >/usr/bin/node; chmod 755 /usr/bin/node`);
+      expect(await failToAddH2()).toBe(`${problem}; ${fix}`);
+    },
+  );
 
-  test("uses the host's own, even outside its PATH, and runs a build", async () => {
+  test('is used on a host even if it is outside PATH, and runs a build', async () => {
     await fresh.run('h2', `cp -a ${fresh.shared}/bin ${fresh.shared}/lib /opt`);
-    expect(await read('h1', 'DSH_NODEJS=/opt/bin/node dshctl up h2')).toMatch(/no problems\n$/);
-    expect(await read('h2', `readlink ${remoteRuntime}`)).toBe('/opt/bin/node\n');
+    expect(await runOk('h1', 'DSH_NODEJS=/opt/bin/node dshctl up h2')).toMatch(/no problems\n$/);
+    expect(await runOk('h2', `readlink ${remoteRuntime}`)).toBe('/opt/bin/node\n');
     await expectBuildOnH2();
-    expect(await read('h1', 'dsh -H h2 dshctl --version'), 'inside a job').toMatch(/^dshctl /);
+    expect(await runOk('h1', 'dsh -H h2 dshctl --version'), 'inside a job').toMatch(/^dshctl /);
   });
 
-  test('that was removed is named in one line by each program', async () => {
+  test('that was removed causes a one-line error in each program', async () => {
     await fresh.run('h2', 'mv /opt/bin/node /opt/bin/moved');
     for (const line of ['dsh true', 'dshd --version', 'dshctl status']) {
       const { status, stderr } = await fresh.run('h2', `/tmp/dsh-$(id -u)/bin/${line}`, { user });
@@ -110,19 +117,19 @@ describe('a shared-library Node.js', { tags: [...tags, 'conda-node'] }, () => {
     }
   });
 
-  test('that was removed makes dshctl down name the fix, which works', async () => {
+  test('that was removed makes dshctl down suggest a fix that works', async () => {
     expect(await fresh.run('h1', 'dshctl down', { user })).toMatchObject({
       status: 1,
       stdout: expect.stringContaining(
-        'h2  FAILED: dsh or its Node.js is missing there; repair it with dshctl up h2, then run dshctl down again\n',
+        'h2  FAILED: dsh or its Node.js is missing on that node; repair it with dshctl up h2, then run dshctl down again\n',
       ),
     });
     await fresh.run('h2', 'ln -sf /opt/bin/moved /usr/bin/node');
-    await read('h1', 'dshctl up h2; dshctl down');
+    await runOk('h1', 'dshctl up h2; dshctl down');
     expect((await fresh.run('h2', 'ls -A /tmp; pgrep -u anna')).stdout).toBe('');
   });
 
-  test('in a home directory is refused for a system-wide installation', async () => {
+  test('in a home directory is rejected for a system-wide installation', async () => {
     await fresh.run('h1', `cp -a ${fresh.shared}/bin ${fresh.shared}/lib /root`);
     await expect(fresh.install('h1', 'root', { DSH_NODEJS: '/root/bin/node' })).rejects.toThrow(
       'install: a system-wide installation cannot link to /root/bin/node in a home directory; ',

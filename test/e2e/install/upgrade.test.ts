@@ -1,4 +1,7 @@
-/** An upgrade keeps each version that a process uses, and removes the others. */
+/**
+ * Tests that an upgrade retains every installed version that a process still uses, and removes the
+ * others.
+ */
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, readdirSync, renameSync, writeFileSync } from 'node:fs';
@@ -7,22 +10,22 @@ import { hostname } from 'node:os';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { Lab } from '../../../tools/lab/cluster.ts';
 import { daemonArguments } from '../../../tools/lab/configuration.ts';
-import { startEmbeddedLab } from '../../../tools/lab/loopback.ts';
+import { startLabWithoutSsh } from '../../../tools/lab/loopback.ts';
 import { writeProcfs } from '../../../tools/lab/procfs.ts';
-import { builtPrograms, projectDirectory } from '../../../tools/lab/project-paths.ts';
+import { nativeProgramDirectory, projectDirectory } from '../../../tools/lab/project-paths.ts';
 import { waitUntil } from '../../../tools/lab/wait.ts';
-import { endAgents } from '../../native/client/running-agents.ts';
+import { killAgents } from '../../native/client/running-agents.ts';
 import { prepareInstallation } from '../../fixtures/installation.ts';
 import { unprivileged } from '../../fixtures/temporary-directory.ts';
 
 const installation = prepareInstallation();
-const { folder, prefix } = installation;
+const { directory, prefix } = installation;
 let version = 0;
 let lab: Lab;
 
 beforeAll(async () => {
   await installation.install(version);
-  lab = await startEmbeddedLab({ hosts: 1, daemons: false });
+  lab = await startLabWithoutSsh({ hosts: 1, daemons: false });
 });
 afterAll(() => lab.close());
 
@@ -31,40 +34,43 @@ async function upgrade(): Promise<void> {
   expect(await installation.install(version)).toMatchObject({ status: 0, stderr: '' });
 }
 
-async function run(program: string, words: readonly string[], environment = {}): Promise<string> {
-  const result = await lab.runFrom('h1', [`${prefix}/bin/${program}`, ...words], { environment });
+async function run(program: string, args: readonly string[], environment = {}): Promise<string> {
+  const result = await lab.runFrom('h1', [`${prefix}/bin/${program}`, ...args], { environment });
   expect(result, result.stderr).toMatchObject({ status: 0 });
   return result.stdout;
 }
 
-/** Upgrades twice while the current version is in use, and again after `release` has ended that use. */
-async function expectKeptUntil(release: () => unknown): Promise<void> {
+/**
+ * Expects the current version to survive two upgrades while it is in use, and to be removed by an
+ * upgrade after `release`.
+ */
+async function expectRetainedUntil(release: () => unknown): Promise<void> {
   const used = installation.rootOf(version);
   await upgrade();
   await upgrade();
-  const isKept = existsSync(`${used}/dist/agent.cjs`);
+  const isRetained = existsSync(`${used}/dist/agent.cjs`);
   await release();
-  expect(isKept, 'the version in use is kept').toBe(true);
+  expect(isRetained, 'the version in use is retained').toBe(true);
   await waitUntil('the removal of the unused version', async () => {
     await installation.install(version);
     return !existsSync(used);
   });
 }
 
-test('keeps the version of the agent', async () => {
-  const socket = `${folder}/agent.sock`;
+test('an upgrade retains the version of a running agent', async () => {
+  const socket = `${directory}/agent.sock`;
   await run('dsh', ['--fallback=local', 'true'], { DSH_AGENT: socket });
-  // An agent without any connection exits soon.
+  // Hold a connection, because an agent without one soon exits.
   const connection = connect(socket);
   await once(connection, 'connect');
-  await expectKeptUntil(() => connection.destroy() && endAgents(socket));
+  await expectRetainedUntil(() => connection.destroy() && killAgents(socket));
 });
 
-test('keeps the version of a client whose agent has another version', async () => {
-  const socket = `${folder}/other-agent.sock`;
+test('an upgrade retains the version of a client whose agent has another version', async () => {
+  const socket = `${directory}/other-agent.sock`;
   const env = { ...lab.environment('h1'), DSH_AGENT: socket };
   async function start(dsh: string): Promise<ChildProcessWithoutNullStreams> {
-    // The time limit makes the client stay as the command's parent.
+    // With a time limit, the client stays alive as the command's parent instead of exec'ing it.
     const client = spawn(dsh, ['--fallback=local', '--timeout', '1h', 'sh', '-c', 'echo; cat'], {
       env,
     });
@@ -72,54 +78,54 @@ test('keeps the version of a client whose agent has another version', async () =
     await once(client.stdout, 'data');
     return client;
   }
-  await start(`${builtPrograms}/dsh`);
+  await start(`${nativeProgramDirectory}/dsh`);
   const client = await start(`${prefix}/bin/dsh`);
-  await expectKeptUntil(() => client.stdin.end());
+  await expectRetainedUntil(() => client.stdin.end());
 });
 
-test('keeps the version of a daemon in the background', async () => {
+test('an upgrade retains the version of a background daemon', async () => {
   const pid = await run('dshd', ['-b', '-p', ...daemonArguments(lab.directory, lab.host('h1'))]);
-  await expectKeptUntil(() => process.kill(Number(pid)));
+  await expectRetainedUntil(() => process.kill(Number(pid)));
 });
 
-test('dsh -vv still runs its command if the code for the explanation is gone', async () => {
-  const chunk = `${installation.rootOf(version)}/dist/chunks/choice-table.cjs`;
-  const socket = `${folder}/verbose-agent.sock`;
+test('dsh -vv still runs its command if the code that explains the placement was removed', async () => {
+  const chunk = `${installation.rootOf(version)}/dist/chunks/decision-table.cjs`;
+  const socket = `${directory}/verbose-agent.sock`;
   const pid = await run('dshd', ['-b', '-p', ...daemonArguments(lab.directory, lab.host('h1'))]);
   renameSync(chunk, `${chunk}.old`);
   const output = await run('dsh', ['-vv', '--fallback=fail', 'echo', 'ran'], { DSH_AGENT: socket });
   renameSync(`${chunk}.old`, chunk);
-  await expectKeptUntil(() => {
-    endAgents(socket);
+  await expectRetainedUntil(() => {
+    killAgents(socket);
     process.kill(Number(pid));
   });
   expect(output).toBe('ran\n');
 });
 
-test('keeps the version of a runner, which as root belongs to another user', async () => {
+test("an upgrade retains the version of a runner, even another user's if it is run as root", async () => {
   const runner = spawn(`${prefix}/bin/dshexec`, ['--serve'], { cwd: '/', ...unprivileged });
   onTestFinished(() => void runner.kill());
   await once(runner.stdout, 'data');
-  await expectKeptUntil(() => runner.kill());
+  await expectRetainedUntil(() => runner.kill());
 });
 
-test('keeps the version of the Slurm scheduler, so that a pending job still starts', async () => {
+test('an upgrade retains the version of the Slurm scheduler, so that a pending job still starts', async () => {
   // Batch jobs wait for a free CPU, so the node must look idle.
-  writeProcfs(`${folder}/proc`, { cpus: 2 });
-  const dshd = [`${projectDirectory}/bin/dshd`, '-b', '--path.procfs', `${folder}/proc`];
+  writeProcfs(`${directory}/proc`, { cpus: 2 });
+  const dshd = [`${projectDirectory}/bin/dshd`, '-b', '--path.procfs', `${directory}/proc`];
   await lab.runFrom('h1', [...dshd, ...daemonArguments(lab.directory, lab.host('h1'))]);
-  const environment = { DSH_SLURM: '1', DSH_SLURM_SPOOL: `${folder}/slurm/${hostname()}` };
-  await run('dshctl', ['shims', 'slurm', '--dir', `${prefix}/bin`], { XDG_DATA_HOME: folder });
-  const submit = (...words: string[]): Promise<string> =>
-    run('sbatch', ['--parsable', '-o', '/dev/null', ...words], environment);
-  const first = await submit('--wrap', `until [ -e ${folder}/go ]; do sleep 0.1; done`);
-  await submit('-d', `afterok:${first.trim()}`, '--wrap', `touch ${folder}/second`);
-  await expectKeptUntil(async () => {
-    writeFileSync(`${folder}/go`, '');
-    await waitUntil('the second job', () => existsSync(`${folder}/second`));
-    endAgents(lab.environment('h1')['DSH_AGENT']!);
+  const environment = { DSH_SLURM: '1', DSH_SLURM_SPOOL: `${directory}/slurm/${hostname()}` };
+  await run('dshctl', ['shims', 'slurm', '--dir', `${prefix}/bin`], { XDG_DATA_HOME: directory });
+  const submit = (...args: string[]): Promise<string> =>
+    run('sbatch', ['--parsable', '-o', '/dev/null', ...args], environment);
+  const first = await submit('--wrap', `until [ -e ${directory}/go ]; do sleep 0.1; done`);
+  await submit('-d', `afterok:${first.trim()}`, '--wrap', `touch ${directory}/second`);
+  await expectRetainedUntil(async () => {
+    writeFileSync(`${directory}/go`, '');
+    await waitUntil('the second job', () => existsSync(`${directory}/second`));
+    killAgents(lab.environment('h1')['DSH_AGENT']!);
   });
   expect(readdirSync(`${prefix}/lib`)).toHaveLength(2);
-  // The shims have outlived the version that created them.
+  // The shims must still work after the version that created them was removed.
   expect(await run('squeue', ['--help'], environment)).toContain('is part of dsh');
 });

@@ -1,4 +1,7 @@
-/** A detached training from the laptop of an ordinary user. The machine with the GPU shares nothing with it. */
+/**
+ * Tests detached GPU jobs that an ordinary user submits from a laptop. The GPU node shares no
+ * filesystem with the laptop.
+ */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { CommandResult } from '../../../tools/lab/run-command.ts';
 import { type FreshHosts, startFreshHosts } from '../../fixtures/fresh-hosts.ts';
@@ -10,12 +13,12 @@ echo 1 >$1.checkpoint
 until [ -e $1.enough ]; do sleep 0.1; done
 echo trained >$1.model`;
 
-describe('from a laptop', {
+describe('detached jobs without a shared filesystem', {
   tags: ['full-suite', 'namespaces', 'iproute2', 'openssh-server', 'debian-root'],
 }, () => {
   let fresh: FreshHosts;
   const sh = (line: string): Promise<CommandResult> => fresh.run('h1', line, { user: 'anna' });
-  const awaitStart = (name: string): Promise<unknown> =>
+  const waitForStart = (name: string): Promise<unknown> =>
     sh(`until [ -s ${name}.checkpoint ]; do sleep 0.1; done`);
 
   beforeAll(async () => {
@@ -28,38 +31,38 @@ describe('from a laptop', {
   });
   afterAll(() => fresh.close());
 
-  test('jobs run and wait after the logout, and their results are here', async () => {
+  test('keep running or pending after logout, and write their results to the local node', async () => {
     const login =
       'export XDG_RUNTIME_DIR=$(mktemp -d); for name in a b; do ~/.local/bin/dsh --detach --gpus 1 sh train $name; done; rm -r $XDG_RUNTIME_DIR';
     const { stdout } = await sh(`ssh -tt h1 '${login}'`);
     expect(stdout).toContain(
-      'h1:d2\r\ndsh: you may log out, but the job is lost if h1 is switched off or goes to sleep',
+      'h1:d2\r\ndsh: you may log out, but the job is lost if h1 is shut down or suspended',
     );
-    await awaitStart('a');
-    const back = await sh(
+    await waitForStart('a');
+    const result = await sh(
       'touch a.enough b.enough; dshctl logs -f d1 d2 >/dev/null && cat a.model b.model',
     );
-    expect(back.stdout).toBe('trained\ntrained\n');
+    expect(result.stdout).toBe('trained\ntrained\n');
   });
 
-  test('after a sleep, a job is lost, one with --retry resumes from its checkpoint, and one that waited runs', async () => {
+  test('after the laptop sleeps, a running job is lost, a --retry job resumes from its checkpoint, and a pending job runs', async () => {
     const start = async (options: string, name: string): Promise<string> =>
       (await sh(`dsh -q --detach ${options} --gpu-mem 60G sh train ${name}`)).stdout;
     const [lost, retried] = [await start('', 'c'), await start('--retry 3', 'd')];
-    await Promise.all(['c', 'd'].map(awaitStart));
-    const waiting = await start('', 'e');
-    // Each host has processes of its own.
+    await Promise.all(['c', 'd'].map(waitForStart));
+    const pending = await start('', 'e');
+    // Simulates sleep. pgrep sees only h1's processes, because each host has its own PID namespace.
     await fresh.run('h1', 'kill -STOP $(pgrep -u anna)');
-    await fresh.lab.host('h1').cut();
+    await fresh.lab.host('h1').disconnect();
     await fresh.run('h2', `while pgrep -f '^sh train'; do sleep 0.5; done`);
-    await fresh.lab.host('h1').mend();
+    await fresh.lab.host('h1').reconnect();
     await fresh.run('h1', 'kill -CONT $(pgrep -u anna)');
     await sh('touch c.enough d.enough e.enough');
     expect((await sh(`dshctl logs -f ${lost}`)).status).toBe(123);
     expect((await sh(`dshctl logs -f ${retried}`)).stdout).toMatch(
       /^from epoch 0 on h2, GPU 0\n[^]*\nfrom epoch 1 on h2/,
     );
-    const late = await sh(`dshctl logs -f ${waiting}`);
+    const late = await sh(`dshctl logs -f ${pending}`);
     expect(late.status, late.stdout).toBe(0);
     expect((await sh('dshctl logs -f $(dshctl rerun --failed)')).stdout).toContain(
       'from epoch 1 on h2, GPU 0\n',
@@ -67,17 +70,21 @@ describe('from a laptop', {
     expect((await sh('cat [cde].model')).stdout).toBe('trained\n'.repeat(3));
   });
 
-  test('a node without the files cannot keep the job', async () => {
+  test('cannot be supervised by a node that lacks the files', async () => {
     const { status, stderr } = await sh('dsh --detach=h2 true');
-    expect(stderr).toContain('h2: it does not share your directory, so it cannot keep the job');
+    expect(stderr).toContain(
+      'h2: the node does not share your working directory, so the job cannot be detached on it',
+    );
     expect(status).toBe(125);
   });
 
-  test('nor can a command there start one', async () => {
-    expect((await sh('dsh -H h2 dsh --detach true')).stderr).toContain('files of another machine');
+  test('cannot be submitted by a remote command that uses forwarded files', async () => {
+    expect((await sh('dsh -H h2 dsh --detach true')).stderr).toContain(
+      'forwarded from another node',
+    );
   });
 
-  test('a batch job runs there, and submits the next one from there', async () => {
+  test('include batch jobs, which can submit further jobs from the remote node', async () => {
     const inner =
       'srun -n2 printenv CUDA_VISIBLE_DEVICES; sbatch -QW -o next --gres=gpumem:8G --wrap hostname; squeue -ho %N';
     const { stdout, stderr } =

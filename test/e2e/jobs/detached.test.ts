@@ -1,13 +1,16 @@
-/** `dsh --detach`: jobs that go on in the background, on hosts that share their files. */
+/**
+ * Tests `dsh --detach` and the dshctl commands for detached jobs, on hosts with a shared
+ * filesystem.
+ */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { CommandResult } from '../../../tools/lab/run-command.ts';
 import { type NetnsLab, startNetnsLab } from '../../../tools/lab/netns.ts';
 import { waitUntil } from '../../../tools/lab/wait.ts';
 import { writeIdleGpus } from '../../fixtures/scripted-gpus.ts';
-import { createTemporaryFolder } from '../../fixtures/temporary-directory.ts';
+import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
 
 describe('dsh --detach', { tags: ['root', 'iproute2', 'openssh-server', 'openssh-client'] }, () => {
-  const directory = createTemporaryFolder();
+  const directory = createTemporaryDirectory();
   let lab: NetnsLab;
 
   beforeAll(async () => {
@@ -15,13 +18,13 @@ describe('dsh --detach', { tags: ['root', 'iproute2', 'openssh-server', 'openssh
     lab = await startNetnsLab({
       hosts: 3,
       attributes: () => 'cpus=16',
-      daemonPrograms: (host) => `${directory}/${host}`,
+      daemonPath: (host) => `${directory}/${host}`,
     });
   });
   afterAll(() => lab.close());
 
   const sh = (text: string, from = 'h1'): Promise<CommandResult> =>
-    lab.runFrom(from, ['sh', '-c', text], { directory, deadlineMs: 200_000 });
+    lab.runFrom(from, ['sh', '-c', text], { directory, timeoutMs: 200_000 });
 
   async function detach(options: string, script: string, from = 'h1'): Promise<string> {
     const { status, stdout, stderr } = await sh(
@@ -33,50 +36,58 @@ describe('dsh --detach', { tags: ['root', 'iproute2', 'openssh-server', 'openssh
     return stdout.trim();
   }
 
-  test.each(['h1', 'h2'])('returns at once, and any node shows the job on %s', async (node) => {
-    const job = await detach(
-      `-H ${node}`,
-      'echo begun; until [ -e go ]; do sleep 0.1; done; exit 3',
-    );
-    const listed = await sh('dshctl jobs');
-    expect(listed.stdout).toMatch(new RegExp(`^ *${job} +root +${node} .* sh -c echo begun;`, 'm'));
-    expect(listed.stdout.match(/begun/g)).toHaveLength(1);
-    await sh(`until dshctl logs ${job} | grep begun; do sleep 0.1; done`);
-    const followed = ['h1', 'h2', 'h3'].map((from) => sh(`dshctl logs -f ${job}`, from));
-    expect(await sh(`dshctl logs ${job}`)).toMatchObject({ status: 0, stdout: 'begun\n' });
-    await sh('touch go');
-    for (const each of followed) expect(await each).toMatchObject({ status: 3, stdout: 'begun\n' });
-    expect((await sh('dshctl jobs')).stdout).not.toContain(job);
-    const ended = await sh('dshctl jobs --ended');
-    expect(ended.stdout).toMatch(new RegExp(`${job} .* 3 +sh -c echo begun`));
-    await sh('rm go');
-  });
+  test.each(['h1', 'h2'])(
+    'returns immediately, and every node can follow the output of a job on %s',
+    async (node) => {
+      const job = await detach(
+        `-H ${node}`,
+        'echo begun; until [ -e go ]; do sleep 0.1; done; exit 3',
+      );
+      const listed = await sh('dshctl jobs');
+      expect(listed.stdout).toMatch(
+        new RegExp(`^ *${job} +root +${node} .* sh -c echo begun;`, 'm'),
+      );
+      expect(listed.stdout.match(/begun/g)).toHaveLength(1);
+      await sh(`until dshctl logs ${job} | grep begun; do sleep 0.1; done`);
+      const followed = ['h1', 'h2', 'h3'].map((from) => sh(`dshctl logs -f ${job}`, from));
+      expect(await sh(`dshctl logs ${job}`)).toMatchObject({ status: 0, stdout: 'begun\n' });
+      await sh('touch go');
+      for (const each of followed)
+        expect(await each).toMatchObject({ status: 3, stdout: 'begun\n' });
+      expect((await sh('dshctl jobs')).stdout).not.toContain(job);
+      const history = await sh('dshctl jobs --finished');
+      expect(history.stdout).toMatch(new RegExp(`${job} .* 3 +sh -c echo begun`));
+      await sh('rm go');
+    },
+  );
 
-  test('needs neither a daemon nor dsh in PATH to run here', async () => {
-    const own = `DSH_SOCKET=/none DSH_AGENT=${directory}/own.sock DSH_AGENT_IDLE=1 PATH=/usr/bin:/bin`;
-    const started = await sh(`dsh=$(command -v dsh); env -u DSH_EXEC ${own} $dsh -q --detach true`);
+  test('runs locally without a daemon and without dsh in PATH', async () => {
+    const environment = `DSH_SOCKET=/none DSH_AGENT=${directory}/own.sock DSH_AGENT_IDLE=1 PATH=/usr/bin:/bin`;
+    const started = await sh(
+      `dsh=$(command -v dsh); env -u DSH_EXEC ${environment} $dsh -q --detach true`,
+    );
     expect(started).toMatchObject({ status: 0, stderr: '' });
   });
 
-  test('a clean-up of /var/tmp leaves running jobs alone, and does no harm to the list', async () => {
+  test('protects a running job from /var/tmp cleanup, and still lists a partly cleaned one', async () => {
     const job = await detach('-H h1', 'until [ -e go ]; do sleep 0.1; done');
-    const folder = `/var/tmp/dsh-0/jobs/${job.split(':')[1]}`;
-    // So systemd-tmpfiles leaves it alone.
-    expect((await sh(`flock -n ${folder} true`)).status).toBe(1);
+    const jobDirectory = `/var/tmp/dsh-0/jobs/${job.split(':')[1]}`;
+    // The lock keeps systemd-tmpfiles from cleaning the directory.
+    expect((await sh(`flock -n ${jobDirectory} true`)).status).toBe(1);
     await sh(`touch go; dshctl logs -f ${job}; rm go`);
-    expect((await sh(`flock ${folder} rm ${folder}/command`)).status).toBe(0);
-    expect((await sh('dshctl jobs --ended')).stdout).toContain(`${job} `);
+    expect((await sh(`flock ${jobDirectory} rm ${jobDirectory}/command`)).status).toBe(0);
+    expect((await sh('dshctl jobs --finished')).stdout).toContain(`${job} `);
   });
 
-  test('its place there keeps no agent alive here', async () => {
+  test('lets the local agent exit after a remote job', async () => {
     const agent = `${directory}/idle.sock`;
     const started = await sh(`DSH_AGENT=${agent} DSH_AGENT_IDLE=1 dsh -q --detach -H h2 true`);
     expect(started).toMatchObject({ status: 0, stderr: '' });
     const isRunning = `pgrep -f '[a]gent.cjs --agent ${agent}'`;
-    await waitUntil('the agent to end', async () => (await sh(isRunning)).status !== 0);
+    await waitUntil('the agent to exit', async () => (await sh(isRunning)).status !== 0);
   });
 
-  test('a job that another node keeps goes on though the machine that started it is gone, with its agent', async () => {
+  test('keeps a job running on its supervising node after the submitting node crashes', async () => {
     const script = 'for i in $(seq 200); do echo line $i; sleep 0.02; done; touch finished; exit 7';
     const job = await detach('--detach=h2 -x h3', script, 'h3');
     await lab.host('h3').kill('all');
@@ -87,12 +98,12 @@ describe('dsh --detach', { tags: ['root', 'iproute2', 'openssh-server', 'openssh
     await lab.host('h3').start();
   });
 
-  test('ends by a signal, or by the reset of its own machine', async () => {
-    const ended = await detach('-H h2', 'sleep 60 & wait');
-    expect(await sh(`dshctl kill ${ended}`)).toMatchObject({ status: 0, stderr: '' });
-    expect((await sh(`dshctl logs -f ${ended}`)).status).toBe(143);
-    const again = await sh(`dshctl kill ${ended}`);
-    expect(again).toMatchObject({ status: 1, stderr: `dshctl: job ${ended}: it has ended\n` });
+  test('reports a job that was killed, and an unknown status after its node crashes', async () => {
+    const killed = await detach('-H h2', 'sleep 60 & wait');
+    expect(await sh(`dshctl kill ${killed}`)).toMatchObject({ status: 0, stderr: '' });
+    expect((await sh(`dshctl logs -f ${killed}`)).status).toBe(143);
+    const again = await sh(`dshctl kill ${killed}`);
+    expect(again).toMatchObject({ status: 1, stderr: `dshctl: job ${killed}: already finished\n` });
 
     const lost = await detach('-H h3', 'sleep 60', 'h3');
     await lab.host('h3').kill('all');
@@ -103,7 +114,7 @@ describe('dsh --detach', { tags: ['root', 'iproute2', 'openssh-server', 'openssh
     expect(status).toBe(123);
   });
 
-  test('keeps its GPU, and nobody else gets it', async () => {
+  test('reserves a GPU exclusively until the job exits', async () => {
     const job = await detach('--gpus 1', 'until [ -e enough ]; do sleep 0.1; done');
     const refused = await sh('dsh --wait=2 --gpus 1 true');
     expect(refused.status).toBe(125);
@@ -112,51 +123,52 @@ describe('dsh --detach', { tags: ['root', 'iproute2', 'openssh-server', 'openssh
     expect((await sh('dsh --gpus 1 true')).status).toBe(0);
   });
 
-  test('waits for a GPU while nobody is there', async () => {
+  test('queues a job for a GPU without a foreground client', async () => {
     const queued = '--gpus 1';
     const first = await detach(queued, 'touch first; until [ -e free ]; do sleep 0.1; done');
     await sh('until [ -e first ]; do sleep 0.1; done');
     const [second, third] = [await detach(queued, 'echo 2'), await detach(queued, 'echo 3')];
-    await waitUntil('both to wait', async () => {
+    await waitUntil('both jobs to be pending', async () => {
       const { stdout } = await sh('dshctl jobs');
-      return stdout.match(/ waiting /g)?.length === 2;
+      return stdout.match(/ pending /g)?.length === 2;
     });
-    expect((await sh(`dshctl jobs ${third}`)).stdout).toContain('waits for 1 GPU');
+    expect((await sh(`dshctl jobs ${third}`)).stdout).toContain('is waiting for 1 GPU');
     expect((await sh(`dshctl kill ${second}; dshctl logs -f ${second}`)).status).toBe(143);
     await sh('touch free');
     expect((await sh(`dshctl logs -f ${first} ${third}`)).status).toBe(0);
     expect((await sh(`dshctl logs ${third}`)).stdout).toMatch(/^3$/m);
   });
 
-  test('ends if its keeper is killed', async () => {
+  test('kills the command if its supervisor is killed', async () => {
     const job = await detach('-H h1', 'echo $$ >process; exec sleep 60');
     await sh('until [ -s process ]; do sleep 0.1; done');
-    const keeper = 'ps -o ppid= -p $(ps -o ppid= -p $(cat process))';
-    expect((await sh(`kill -9 $(${keeper}); dshctl logs -f ${job}`)).status).toBe(123);
+    const supervisor = 'ps -o ppid= -p $(ps -o ppid= -p $(cat process))';
+    expect((await sh(`kill -9 $(${supervisor}); dshctl logs -f ${job}`)).status).toBe(123);
     const gone = await sh('while kill -0 $(cat process); do sleep 0.1; done; rm process');
     expect(gone.status).toBe(0);
   });
 
-  test('says that some of the output found no room', async () => {
+  test('reports that output was lost because the disk was full', async () => {
     const jobs = '/var/tmp/dsh-0/jobs';
     await sh(
       `mkdir -p ${jobs}; mount -t tmpfs -o size=1m,mode=700 none ${jobs}; echo >${jobs}/other`,
       'h3',
     );
-    // There is room again for a moment. If the path were plain, h3 would need the same directory.
+    // The script briefly frees some space. The glob hides the path from dsh, which would otherwise
+    // require h3 to share that directory.
     const script = `yes | head -c 3000000; rm /var/tmp/dsh-?/jobs/other; yes | head -c 100000; exit 5`;
     const job = await detach('-H h3', script, 'h3');
     expect((await sh(`dshctl logs -f ${job}`)).status).toBe(5);
     const { stdout, stderr } = await sh(`dshctl logs ${job}`);
     expect(stderr).toBe(
-      'dshctl: d1: some of its output is lost: the disk was full, or there was too much of it\n',
+      'dshctl: d1: the log is incomplete, because the disk was full or the size limit was reached\n',
     );
     expect(stdout.length).toBeGreaterThan(500_000);
     expect(stdout.length).toBeLessThan(1_100_000);
     await sh(`umount -l ${jobs}`, 'h3');
   });
 
-  test('keeps jobs for 30 days, and the newest 4 GiB of their outputs', async () => {
+  test('retains jobs for 30 days, and the newest 4 GiB of their output', async () => {
     const script = `cd /; rm -rf /var/tmp/dsh-0/jobs; run() { dshctl logs -f $(dsh -q --detach -H h3 echo hello) >/dev/null; }
       for i in 1 2 3 4; do run; done; cd /var/tmp/dsh-0/jobs; for job in *; do flock $job true; done
       touch -d '31 days ago' d1; truncate -s 3G d3/output d4/output; run; flock d5 stat -c '%n %s' d[2-5]/output; ls`;
@@ -165,7 +177,7 @@ describe('dsh --detach', { tags: ['root', 'iproute2', 'openssh-server', 'openssh
     );
   });
 
-  test('wait reports several jobs, local and remote, and prints none of their output', async () => {
+  test('dshctl wait reports on several local and remote jobs without printing their output', async () => {
     const local = await detach('', 'echo hello');
     const failing = await detach('', 'echo hello; exit 7', 'h2');
     const blocked = await detach('', 'until [ -e unblocked ]; do sleep 0.1; done; exit 9', 'h2');
@@ -197,43 +209,46 @@ describe('dsh --detach', { tags: ['root', 'iproute2', 'openssh-server', 'openssh
     expect((await sh(`dshctl wait ${jobs[0].id} ${jobs[1].id}`)).status).toBe(7);
   });
 
-  test('has a time limit like any command', async () => {
+  test('enforces --timeout', async () => {
     const job = await detach('--timeout 0.2', 'sleep 60');
     expect((await sh(`dshctl logs -f ${job}`)).status).toBe(124);
     expect((await sh(`dshctl jobs ${job}`)).stdout).toContain(' timed out ');
   });
 
-  test('goes on waiting if its agent is killed', async () => {
+  test('keeps a job pending if its agent is killed', async () => {
     const first = await detach('--gpus 1', 'touch held; exec sleep 60', 'h2');
     await sh('until [ -e held ]; do sleep 0.1; done');
     const agent = `${directory}/killed.sock`;
     const { stdout: job } = await sh(`DSH_AGENT=${agent} dsh --detach --gpus 1 echo ran`);
     await sh(`kill -9 $(pgrep -f '[a]gent.cjs --agent ${agent}'); dshctl kill ${first}`);
-    expect((await sh(`dshctl logs -f ${job}`)).stdout).toMatch(/trying again in 5 s\n[^]*ran\n$/);
+    expect((await sh(`dshctl logs -f ${job}`)).stdout).toMatch(/retrying in 5 s\n[^]*ran\n$/);
   });
 
-  test('of 200 runs, one line lists those that failed, and one line repeats them', async () => {
-    const run = `'[ $(($1 % 9)) != 0 ] || [ -e mended ] || exit 3; echo "$1 $2 $RATE" >>results'`;
+  test('lists the failures of a 200-job sweep with one command, and reruns them with another', async () => {
+    const run = `'[ $(($1 % 9)) != 0 ] || [ -e fixed ] || exit 3; echo "$1 $2 $RATE" >>results'`;
     await sh(`mkdir sweep; cd sweep
       dshctl logs -f $(for i in $(seq 200); do RATE=a=1 dsh -q --detach --wait --sh ${run} $i 'x  y'; done)`);
-    const failed = 'dshctl jobs --failed | grep -c mended';
+    const failed = 'dshctl jobs --failed | grep -c fixed';
     expect((await sh(failed)).stdout).toBe('22\n');
     const repeated = await sh(
-      'cd sweep; touch mended; dshctl logs -f $(dshctl rerun --failed) && sort -n results',
+      'cd sweep; touch fixed; dshctl logs -f $(dshctl rerun --failed) && sort -n results',
     );
     expect(repeated.stdout).toBe(
-      Array.from({ length: 200 }, (_, at) => `${at + 1} x  y a=1\n`).join(''),
+      Array.from({ length: 200 }, (_, index) => `${index + 1} x  y a=1\n`).join(''),
     );
     expect((await sh(failed)).stdout).toBe('0\n');
   });
 
-  test('the list also has commands that failed here in the foreground', async () => {
+  test('dshctl jobs --failed also lists local foreground commands', async () => {
     await sh(`seq 0 2 | xargs -n1 dsh -H h1 sh -c 'exit $1' foreground`);
     const outcomes = `dshctl jobs --failed | awk '/foreground/ { print $4, $6 }'`;
-    await waitUntil('both', async () => (await sh(outcomes)).stdout === 'h1 1\nh1 2\n');
+    await waitUntil(
+      'both failures to be listed',
+      async () => (await sh(outcomes)).stdout === 'h1 1\nh1 2\n',
+    );
   });
 
-  test('such a command gets a signal for its process group once', async () => {
+  test('a local foreground command receives a signal to its process group exactly once', async () => {
     const count =
       '$SIG{USR1} = sub { $n++ }; for (1..20) { kill USR1 => 0; select undef, undef, undef, 0.02 } print $n';
     const ready = 'select undef, undef, undef, 0.02 while getpgrp(getppid) == getpgrp';
@@ -243,14 +258,14 @@ describe('dsh --detach', { tags: ['root', 'iproute2', 'openssh-server', 'openssh
     expect(stdout).toBe('20');
   });
 
-  test('works under any umask, which the command keeps', async () => {
+  test('works under any umask and passes it to the command', async () => {
     const { stdout } = await sh('umask 777; dsh --detach -H h2 sh -c umask');
     expect((await sh(`dshctl logs -f ${stdout}`)).status).toBe(0);
     expect((await sh(`dshctl logs ${stdout}`)).stdout).toBe('0777\n');
     expect((await sh(`dshctl logs -f $(dshctl rerun ${stdout})`)).stdout).toBe('0777\n');
   });
 
-  test('does not read the list of a loop', async () => {
+  test('does not consume the input of a loop', async () => {
     const { stdout } = await sh('seq 3 | while read n; do dsh --detach echo $n; done');
     expect(stdout.trim().split('\n')).toHaveLength(3);
   });
@@ -266,7 +281,7 @@ describe('dsh --detach', { tags: ['root', 'iproute2', 'openssh-server', 'openssh
     ['dshctl logs 46', 'there is no detached job h1:46; see dshctl jobs --all'],
     ['dshctl logs h1:d999', 'there is no detached job h1:d999; see dshctl jobs --all'],
     ['dshctl logs h2:d999', 'there is no detached job h2:d999; see dshctl jobs --all'],
-  ])('%s: %s', async (line, reason) => {
+  ])('%s fails with "%s"', async (line, reason) => {
     const { status, stderr } = await sh(line);
     expect(stderr).toContain(reason);
     expect(status).toBeGreaterThan(0);

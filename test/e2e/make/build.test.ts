@@ -1,7 +1,8 @@
 /**
- * The main job: a real build over real ssh, on four hosts. dsh compiles itself, and all files must equal
- * those of a direct build to the byte, even when a host dies in the middle. These tests have
- * no requirements, so they cannot be skipped. Without an sshd, the build uses the embedded transport.
+ * Tests dsh's main use: a real build over real ssh on four hosts. dsh compiles itself, and every
+ * output file must be byte-identical to that of a direct build, even if a host dies during the
+ * build. The basic tests have no requirements, so they are never skipped. Without an sshd, they use
+ * a lab without ssh.
  */
 import { createHash } from 'node:crypto';
 import { chmodSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -11,12 +12,12 @@ import type { Lab } from '../../../tools/lab/cluster.ts';
 import { projectDirectory } from '../../../tools/lab/project-paths.ts';
 import { waitUntil } from '../../../tools/lab/wait.ts';
 import { startLab, transport } from '../../fixtures/ssh-lab.ts';
-import { createTemporaryFolder } from '../../fixtures/temporary-directory.ts';
+import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
 
-const BUILD_DEADLINE_MS = 240_000;
-const usualMake = ['make', '-j8'];
-const directory = createTemporaryFolder();
-const made = join(directory, 'made');
+const BUILD_TIMEOUT_MS = 240_000;
+const plainMake = ['make', '-j8'];
+const directory = createTemporaryDirectory();
+const buildDirectory = join(directory, 'build');
 let lab: Lab;
 let direct: Record<string, string>;
 
@@ -30,16 +31,20 @@ describe(`a build on four hosts ${transport}`, () => {
 
   test.each([
     { make: ['dsh-make', '-j100'], prefix: '' },
-    { make: usualMake, prefix: 'dsh ' },
-  ])('by $make.0 and "$prefix" has the same files as a direct one', async ({ make, prefix }) => {
-    const { counted, workers } = countingCompiler();
+    { make: plainMake, prefix: 'dsh ' },
+  ])(
+    'with $make.0 and the compiler prefix "$prefix" produces the same files as a direct build',
+    async ({ make, prefix }) => {
+      const { counted, workers } = countingCompiler();
 
-    expect(await build(`${prefix}${counted}`, make)).toEqual(direct);
-    // All of them share this machine, whose load each has measured at another moment.
-    expect(new Set(workers()).size).toBeGreaterThan(1);
-  });
+      expect(await build(`${prefix}${counted}`, make)).toEqual(direct);
+      // The hosts share one real load, but each samples it at a different time, so expect only that
+      // more than one was used.
+      expect(new Set(workers()).size).toBeGreaterThan(1);
+    },
+  );
 
-  test('ends well when sshd and dshd of a host are killed in the middle', {
+  test('succeeds if sshd and dshd on a host are killed during the build', {
     tags: ['openssh-server'],
   }, async () => {
     const building = build('dsh gcc');
@@ -49,7 +54,7 @@ describe(`a build on four hosts ${transport}`, () => {
     await lab.host('h3').start();
   });
 
-  test('ends well with --retry when a host dies with all that runs on it', {
+  test('succeeds with --retry if a host crashes with all its jobs', {
     tags: ['openssh-server'],
   }, async () => {
     const building = build('dsh --retry 3 gcc');
@@ -60,22 +65,31 @@ describe(`a build on four hosts ${transport}`, () => {
   });
 });
 
-/** Builds the client anew, always in the same place; returns the digests of all files. */
-async function build(compiler: string, make = usualMake): Promise<Record<string, string>> {
-  rmSync(made, { recursive: true, force: true });
-  // Without optimization: where the compilers run matters here, not what they make of the code.
-  const settings = [`BUILD=${made}`, 'CFLAGS=-O0', 'WARNINGS=', 'STATIC=', `CC=${compiler}`];
-  const words = [...make, ...settings, `${made}/dsh`];
-  const place = { directory: `${projectDirectory}/native`, deadlineMs: BUILD_DEADLINE_MS };
-  expect(await lab.runFrom('h1', words, place)).toMatchObject({ status: 0 });
-  const again = await lab.runFrom('h1', ['make', '-q', ...words.slice(2)], place);
+/**
+ * Builds the client from scratch, always in the same directory, and returns the digests of all
+ * output files.
+ */
+async function build(compiler: string, make = plainMake): Promise<Record<string, string>> {
+  rmSync(buildDirectory, { recursive: true, force: true });
+  // Compile without optimization, because the test is about where the compilers run.
+  const settings = [
+    `BUILD=${buildDirectory}`,
+    'CFLAGS=-O0',
+    'WARNINGS=',
+    'STATIC=',
+    `CC=${compiler}`,
+  ];
+  const argv = [...make, ...settings, `${buildDirectory}/dsh`];
+  const options = { directory: `${projectDirectory}/native`, timeoutMs: BUILD_TIMEOUT_MS };
+  expect(await lab.runFrom('h1', argv, options)).toMatchObject({ status: 0 });
+  const again = await lab.runFrom('h1', ['make', '-q', ...argv.slice(2)], options);
   expect(again).toMatchObject({ status: 0, stdout: '' });
-  return Object.fromEntries(madeFiles().map((path) => [path, digest(path)]));
+  return Object.fromEntries(listOutputFiles().map((path) => [path, digest(path)]));
 }
 
-function madeFiles(): string[] {
-  if (!existsSync(made)) return [];
-  return readdirSync(made, { recursive: true, withFileTypes: true })
+function listOutputFiles(): string[] {
+  if (!existsSync(buildDirectory)) return [];
+  return readdirSync(buildDirectory, { recursive: true, withFileTypes: true })
     .filter((entry) => entry.isFile())
     .map((entry) => join(entry.parentPath, entry.name))
     .toSorted();
@@ -87,20 +101,23 @@ function digest(path: string): string {
 
 async function waitForObjects(count: number): Promise<void> {
   await waitUntil(`${count} objects`, () => {
-    return madeFiles().filter((path) => path.endsWith('.o')).length >= count;
+    return listOutputFiles().filter((path) => path.endsWith('.o')).length >= count;
   });
 }
 
-/** A compiler that records its host: the address of the ssh connection, or the name from `direct-shell`. */
+/**
+ * Creates a compiler wrapper that logs its host: the server address of the ssh connection, or the
+ * name that tools/lab/direct-shell sets.
+ */
 function countingCompiler(): { counted: string; workers(): string[] } {
   const counted = join(directory, 'counting-cc');
-  const notes = `${counted}.notes`;
-  const note = `echo "\${SSH_CONNECTION:-\${HOSTNAME:-here}}" | cut -d' ' -f3 >>${notes}`;
-  rmSync(notes, { force: true });
-  writeFileSync(counted, `#!/bin/sh\n${note}\nexec gcc "$@"\n`);
+  const log = `${counted}.log`;
+  const logHost = `echo "\${SSH_CONNECTION:-\${HOSTNAME:-local}}" | cut -d' ' -f3 >>${log}`;
+  rmSync(log, { force: true });
+  writeFileSync(counted, `#!/bin/sh\n${logHost}\nexec gcc "$@"\n`);
   chmodSync(counted, 0o755);
   return {
     counted,
-    workers: () => readFileSync(notes, 'utf8').split('\n').filter(Boolean),
+    workers: () => readFileSync(log, 'utf8').split('\n').filter(Boolean),
   };
 }

@@ -1,4 +1,4 @@
-/** `dshctl shims compilers`: distributes a build that does not know dsh, by PATH alone. */
+/** Tests `dshctl shims compilers`, which distributes an unmodified build through PATH alone. */
 import {
   mkdirSync,
   readdirSync,
@@ -12,19 +12,19 @@ import { writeProgram } from '../../../tools/lab/demo-program.ts';
 import { type CommandResult } from '../../../tools/lab/run-command.ts';
 import type { Lab } from '../../../tools/lab/cluster.ts';
 import { startLoopbackLab } from '../../../tools/lab/loopback.ts';
-import { builtPrograms } from '../../../tools/lab/project-paths.ts';
-import { createTemporaryFolder } from '../../fixtures/temporary-directory.ts';
+import { nativeProgramDirectory } from '../../../tools/lab/project-paths.ts';
+import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
 
 describe('compiler shims', { tags: ['openssh-server', 'gcc', 'libc6-dev', 'make'] }, () => {
-  const folder = createTemporaryFolder();
-  const links = `${folder}/links`;
+  const root = createTemporaryDirectory();
+  const shimDirectory = `${root}/links`;
   let lab: Lab;
 
   beforeAll(async () => {
     // A compiler that records the program that started it, and then runs gcc.
-    mkdirSync(`${folder}/bin`);
-    const compiler = `readlink /proc/$PPID/exe >>${folder}/parents; exec gcc "$@"`;
-    writeFileSync(`${folder}/bin/mycc`, `#!/bin/sh\n${compiler}\n`, { mode: 0o755 });
+    mkdirSync(`${root}/bin`);
+    const compiler = `readlink /proc/$PPID/exe >>${root}/parents; exec gcc "$@"`;
+    writeFileSync(`${root}/bin/mycc`, `#!/bin/sh\n${compiler}\n`, { mode: 0o755 });
     lab = await startLoopbackLab({
       hosts: 2,
       attributes: (host) => (host === 'h1' ? 'speed=0.001' : ''),
@@ -32,54 +32,57 @@ describe('compiler shims', { tags: ['openssh-server', 'gcc', 'libc6-dev', 'make'
   });
   afterAll(async () => lab.close());
 
-  function runFromH1(path: string, words: readonly string[]): Promise<CommandResult> {
-    const PATH = `${path}:${folder}/bin:${lab.environment('h1').PATH}`;
-    return lab.runFrom('h1', words, { directory: `${folder}/source`, environment: { PATH } });
+  function runFromH1(path: string, argv: readonly string[]): Promise<CommandResult> {
+    const PATH = `${path}:${root}/bin:${lab.environment('h1').PATH}`;
+    return lab.runFrom('h1', argv, { directory: `${root}/source`, environment: { PATH } });
   }
 
   function createShims(directory: string, ...names: string[]): Promise<CommandResult> {
-    const words = ['dshctl', 'shims', 'compilers', '--dir', directory, ...names];
-    return lab.runFrom('h1', words, { environment: { XDG_DATA_HOME: folder } });
+    const argv = ['dshctl', 'shims', 'compilers', '--dir', directory, ...names];
+    return lab.runFrom('h1', argv, { environment: { XDG_DATA_HOME: root } });
   }
 
-  test('makes links for the compilers of this machine, or those that are named', async () => {
-    const all = await createShims(`${folder}/all`);
+  test('are created for the installed compilers, or for the named ones', async () => {
+    const all = await createShims(`${root}/all`);
     expect(all).toMatchObject({ status: 0, stderr: '' });
-    expect(readdirSync(`${folder}/all`)).toEqual(expect.arrayContaining(['cc', 'gcc']));
-    const named = await createShims(links, 'mycc');
-    expect(named.stdout).toContain(`To use them in this shell: export PATH='${links}':$PATH\n`);
-    expect(readdirSync(links)).toEqual(['mycc']);
-    expect(await createShims(links, 'mycc')).toMatchObject({ status: 0 });
+    expect(readdirSync(`${root}/all`)).toEqual(expect.arrayContaining(['cc', 'gcc']));
+    const named = await createShims(shimDirectory, 'mycc');
+    expect(named.stdout).toContain(
+      `To use them in this shell: export PATH='${shimDirectory}':$PATH\n`,
+    );
+    expect(readdirSync(shimDirectory)).toEqual(['mycc']);
+    expect(await createShims(shimDirectory, 'mycc')).toMatchObject({ status: 0 });
   });
 
-  test('has a real make compile on the other node, by PATH alone', async () => {
-    writeProgram(`${folder}/source`);
-    const made = await runFromH1(links, ['make', '-j4', 'CC=mycc']);
-    expect(made).toMatchObject({ status: 0, stderr: '' });
-    const parents = readFileSync(`${folder}/parents`, 'utf8').trim().split('\n');
-    // Nine files and the link. h1 takes a job only when h2, the much faster one, did not answer in time.
+  test('make an unmodified build compile on the remote node', async () => {
+    writeProgram(`${root}/source`);
+    const result = await runFromH1(shimDirectory, ['make', '-j4', 'CC=mycc']);
+    expect(result).toMatchObject({ status: 0, stderr: '' });
+    const parents = readFileSync(`${root}/parents`, 'utf8').trim().split('\n');
+    // Nine compilations and one link. h1 gets a job only if the much faster h2 does not respond in
+    // time.
     expect(parents).toHaveLength(10);
-    expect(parents).toContain(realpathSync(`${builtPrograms}/dshexec-serve`));
-    const built = await runFromH1(links, ['./program']);
+    expect(parents).toContain(realpathSync(`${nativeProgramDirectory}/dshexec-serve`));
+    const built = await runFromH1(shimDirectory, ['./program']);
     expect(built.stdout).toBe('eight small files were compiled and linked together \n');
   });
 
-  test('does not call itself, however many directories of links there are', async () => {
-    symlinkSync(links, `${folder}/links-again`);
-    const path = `${links}:${folder}/links-again:${links}/`;
+  test('do not invoke themselves, however often their directory appears in PATH', async () => {
+    symlinkSync(shimDirectory, `${root}/links-again`);
+    const path = `${shimDirectory}:${root}/links-again:${shimDirectory}/`;
     expect(await runFromH1(path, ['mycc', '--version'])).toMatchObject({
       status: 0,
       stdout: expect.stringContaining('gcc'),
     });
   });
 
-  test('says what is missing', async () => {
-    await createShims(links, 'no-such-cc');
-    expect(await runFromH1(links, ['no-such-cc'])).toMatchObject({
+  test('report a missing compiler and reject invalid arguments', async () => {
+    await createShims(shimDirectory, 'no-such-cc');
+    expect(await runFromH1(shimDirectory, ['no-such-cc'])).toMatchObject({
       status: 127,
-      stderr: `dsh: no other no-such-cc in PATH: expected the real compiler after ${links}\n`,
+      stderr: `dsh: no other no-such-cc in PATH: expected the real compiler after ${shimDirectory}\n`,
     });
     expect(await createShims('')).toMatchObject({ status: 2 });
-    expect(await createShims(links, 'a/b')).toMatchObject({ status: 2 });
+    expect(await createShims(shimDirectory, 'a/b')).toMatchObject({ status: 2 });
   });
 });

@@ -1,17 +1,20 @@
-/** A make that a recipe of another calls through dsh. */
+/** Tests the job server of a sub-make that a recipe invokes through dsh. */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Lab } from '../../../tools/lab/cluster.ts';
 import { startLoopbackLab } from '../../../tools/lab/loopback.ts';
-import { createTemporaryFolder } from '../../fixtures/temporary-directory.ts';
+import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
 
 const outer = `all:
 \t+@./job-server >outer
 \t+@dsh -H $(HOST) $(MAKE) --no-print-directory -C sub
 `;
 
-/** Opening a named pipe waits for the other side: neither recipe ends before both have begun. */
+/**
+ * Opening a named pipe blocks until the other end is opened, so both recipes must run concurrently
+ * to finish.
+ */
 const inner = `all: one other
 one other: | pipe
 pipe:
@@ -23,14 +26,19 @@ other:
 \t+@../job-server >../inner
 `;
 
-/** Says which it is: by descriptors, whose pipe must be named too, or by the path of a named pipe. */
+/**
+ * Prints the identity of the job server: the path of its named pipe, or its descriptors and the
+ * pipe that they refer to.
+ */
 const jobServer = `#!/bin/sh
 echo "$MAKEFLAGS" | grep -o 'jobserver-auth=[^ ]*'
 readlink /proc/self/fd/3
 `;
 
-describe('make -j3 of dsh make', { tags: ['openssh-server', 'openssh-client', 'make'] }, () => {
-  const directory = createTemporaryFolder();
+describe('a sub-make that make -j3 runs through dsh', {
+  tags: ['openssh-server', 'openssh-client', 'make'],
+}, () => {
+  const directory = createTemporaryDirectory();
   const read = (name: string): string => readFileSync(join(directory, name), 'utf8');
   let lab: Lab;
 
@@ -44,12 +52,13 @@ describe('make -j3 of dsh make', { tags: ['openssh-server', 'openssh-client', 'm
   afterAll(() => lab.close());
 
   test.each([
-    { host: 'h1', where: 'here, by the same job server', isSame: true },
-    { host: 'h2', where: 'on a node, by one of its own', isSame: false },
-  ])('runs recipes at the same time $where', async ({ host, isSame }) => {
-    // It ends them all, while a deadline of runCommand would end the outer make alone.
-    const words = ['timeout', '100', 'make', '-j3', `HOST=${host}`];
-    const result = await lab.runFrom('h1', words, { directory, deadlineMs: 200_000 });
+    { host: 'h1', where: 'locally, sharing the job server', isSame: true },
+    { host: 'h2', where: 'remotely, with its own job server', isSame: false },
+  ])('runs recipes concurrently $where', async ({ host, isSame }) => {
+    // timeout(1) kills the whole process group, whereas the deadline of runCommand would kill only
+    // the outer make.
+    const argv = ['timeout', '100', 'make', '-j3', `HOST=${host}`];
+    const result = await lab.runFrom('h1', argv, { directory, timeoutMs: 200_000 });
     expect(result).toMatchObject({ status: 0, stdout: 'met\n', stderr: '' });
     expect(read('outer')).toMatch(/^jobserver-auth=/);
     expect(read('inner') === read('outer')).toBe(isSame);

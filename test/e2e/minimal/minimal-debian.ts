@@ -1,4 +1,7 @@
-/** A throwaway Debian with only Node.js, npm, git, gcc and make, and a clone of this project's HEAD. */
+/**
+ * Runs commands in a throwaway Debian system that has only Node.js, npm, git, gcc, make and a clone
+ * of this project's HEAD.
+ */
 import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
@@ -6,20 +9,24 @@ import { type CommandResult, runCommand } from '../../../tools/lab/run-command.t
 import { shellQuote } from '../../../tools/lab/configuration.ts';
 import { projectDirectory } from '../../../tools/lab/project-paths.ts';
 import { ensureDebianRoot } from '../../../tools/provision/debian-root.mjs';
-import { createTemporaryFolder } from '../../fixtures/temporary-directory.ts';
+import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
 
+/** The configuration of a throwaway system. */
 export interface Variant {
   readonly user: 'root' | 'anna';
-  /** The clone is below a directory of mode 700 with a space in its name, and the umask is 077. */
+  /**
+   * Puts the clone below a mode 700 directory with a space in its name, and sets the umask to 077.
+   */
   readonly isPrivate?: boolean;
-  /** Debian 13 if this machine has 12, and the reverse. */
+  /** Uses Debian 13 if the test host runs Debian 12, and vice versa. */
   readonly isOtherRelease?: boolean;
-  /** Without CAP_SYS_ADMIN, as in a container. */
+  /** Drops CAP_SYS_ADMIN, as in a container. */
   readonly isConfined?: boolean;
-  /** apt has no archives, so that OpenSSH cannot be had. */
+  /** Leaves apt without package sources, so that OpenSSH cannot be installed. */
   readonly isWithoutArchives?: boolean;
 }
 
+/** The result of a command, and its side effects on the system. */
 export interface Outcome extends CommandResult {
   /** Every file outside the clone that was created, changed or removed. */
   readonly changes: readonly string[];
@@ -28,14 +35,17 @@ export interface Outcome extends CommandResult {
 const UID = 1000;
 const DEADLINE_SECONDS = 1500;
 
-/** Runs a shell line in the clone. Its stderr is merged into its stdout, and copied to `log`. Needs root. */
+/**
+ * Runs a shell command in the clone of a new throwaway system. Its stderr is merged into its
+ * stdout, which is also copied to `log`. Requires root.
+ */
 export async function runOnMinimalDebian(
   variant: Variant,
   line: string,
   log = '/dev/null',
 ): Promise<Outcome> {
   const image = await ensureImage(variant);
-  const directory = createTemporaryFolder();
+  const directory = createTemporaryDirectory();
   const extra = `${directory}/extra`;
   addNode(extra);
   addNetworkSettings(extra, variant);
@@ -57,7 +67,7 @@ export async function runOnMinimalDebian(
   const result = await runCommand(
     [...tee, ...unshare, ...enter, ...login(variant), 'sh', '-c', script],
     {
-      deadlineMs: (DEADLINE_SECONDS + 60) * 1000,
+      timeoutMs: (DEADLINE_SECONDS + 60) * 1000,
     },
   );
   const changed = read('find', `${directory}/changes`, '-mindepth', '1', '-printf', '/%P\n');
@@ -70,12 +80,14 @@ export async function runOnMinimalDebian(
 async function ensureImage({ isOtherRelease = false }: Variant): Promise<string> {
   const name = isOtherRelease ? 'debian-minimal-other' : 'debian-minimal';
   if (!(await ensureDebianRoot(name, ['git', 'gcc', 'libc6-dev', 'make'], { isOtherRelease }))) {
-    throw new Error(`cannot make build/${name}`);
+    throw new Error(`cannot create build/${name}`);
   }
   return `${projectDirectory}/build/${name}`;
 }
 
-/** Copies this machine's npm, and the Node.js that runs it, which must be a self-contained build. */
+/**
+ * Copies the test host's npm and the Node.js that runs it, which must be a self-contained build.
+ */
 function addNode(extra: string): void {
   const npm = realpathSync(read('sh', '-c', 'command -v npm'));
   const bin = `${extra}/usr/local/bin`;
@@ -86,7 +98,7 @@ function addNode(extra: string): void {
   }
 }
 
-/** Lets npm and apt reach the registries in the way that this machine does. */
+/** Copies the test host's network settings, so that npm and apt can reach their registries. */
 function addNetworkSettings(extra: string, { isWithoutArchives }: Variant): void {
   const settings = ['registry', 'proxy', 'https-proxy', 'cafile']
     .map((name) => [name, read('npm', 'config', 'get', name)] as const)
@@ -107,7 +119,9 @@ function addNetworkSettings(extra: string, { isWithoutArchives }: Variant): void
   write(`${extra}/etc/apt/apt.conf.d/99network`, `${apt}\n`);
 }
 
-/** Adds the ordinary account as well. Returns the path of the clone inside the machine. */
+/**
+ * Adds the clone and the ordinary user's account. Returns the path of the clone inside the system.
+ */
 function addClone(extra: string, image: string, variant: Variant): string {
   const accounts = read('cat', `${image}/etc/passwd`);
   write(`${extra}/etc/passwd`, `${accounts}\nanna:x:${UID}:${UID}::/home/anna:/bin/bash\n`);
@@ -148,6 +162,6 @@ function write(file: string, text: string): void {
   writeFileSync(file, text);
 }
 
-function read(program: string, ...words: readonly string[]): string {
-  return execFileSync(program, words, { encoding: 'utf8', maxBuffer: 2 ** 28 }).trimEnd();
+function read(program: string, ...args: readonly string[]): string {
+  return execFileSync(program, args, { encoding: 'utf8', maxBuffer: 2 ** 28 }).trimEnd();
 }

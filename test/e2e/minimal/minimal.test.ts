@@ -1,6 +1,6 @@
 /**
- * The README's two commands on a new machine that has no sshd and no ssh client. These tests use the
- * last commit, not the working tree, and keep their output in `build/minimal-*.log`.
+ * Runs `npm run demo` and `npm test` on a fresh system without an sshd or an ssh client. These
+ * tests use the last commit, not the working tree, and save their output in `build/minimal-*.log`.
  */
 import { stripVTControlCharacters } from 'node:util';
 import { describe, expect, test } from 'vitest';
@@ -22,7 +22,7 @@ const variants: Readonly<Record<string, Variant>> = {
   'without-ssh': { user: 'anna', isPrivate: true, isWithoutArchives: true },
 };
 
-describe('npm run demo and npm test pass and change nothing', {
+describe('npm run demo and npm test pass and change nothing outside the clone', {
   tags: ['full-suite', 'root', 'privileged-namespaces', 'mmdebstrap'],
 }, () => {
   test.each(Object.entries(variants))('%s', async (name, variant) => {
@@ -31,12 +31,14 @@ describe('npm run demo and npm test pass and change nothing', {
     const { status, stdout, stderr, changes } = await runOnMinimalDebian(variant, line, log);
 
     expect.soft(status, stdout.slice(-3000) + stderr).toBe(0);
-    // Without ssh, the main job runs over the embedded transport and skips only what needs an sshd.
+    // Without ssh, the build test runs commands directly and skips only the tests that need an
+    // sshd.
     const report = stripVTControlCharacters(stdout);
-    expect.soft(report).toMatch(/^ ✓ .*test\/e2e\/build\.test\.ts \(\d+ tests/m);
-    const reason = /^ ↓ test\/e2e\/build\.test\.ts .*?: (needs \w+)/m.exec(report)?.[1];
+    expect.soft(report).toMatch(/^ ✓ .*test\/e2e\/make\/build\.test\.ts \(\d+ tests/m);
+    const reason = /^ ↓ test\/e2e\/make\/build\.test\.ts .*?: (needs \w+)/m.exec(report)?.[1];
     expect.soft(reason).toBe(variant.isWithoutArchives ? 'needs ssh' : undefined);
-    // npm caches compiled code in /tmp, and a compiler leaves its file there when its host is killed.
+    // npm caches compiled code in /tmp, and a compiler leaves its temporary file behind when its
+    // host is killed.
     const harmless = /^\/tmp($|\/node-compile-cache|\/cc\w{6}\.s$)/;
     expect(changes.filter((path) => !harmless.test(path))).toEqual([]);
   });

@@ -1,4 +1,4 @@
-/** `npm run provision` on a throwaway machine. */
+/** Tests `npm run provision` on a throwaway Debian system. */
 import { describe, expect, test } from 'vitest';
 import { runOnMinimalDebian } from './minimal-debian.ts';
 
@@ -8,7 +8,7 @@ describe('provisioning', {
   tags: ['full-suite', 'root', 'privileged-namespaces', 'mmdebstrap'],
 }, () => {
   test('installs a server without starting it', async () => {
-    // This stands for an init system that would obey.
+    // A fake init system that records any request to start a service.
     const init = `printf '#!/bin/sh\\ntouch /started\\n' >/usr/sbin/invoke-rc.d`;
     const line = `${init} && ${provision}`;
     const { status, stdout, changes } = await runOnMinimalDebian({ user: 'root' }, line);
@@ -17,8 +17,8 @@ describe('provisioning', {
     expect(changes).not.toContain('/started');
   });
 
-  test('leaves no policy-rc.d if it is killed', async () => {
-    // When this shell exits, the kernel kills all other processes of the machine.
+  test('leaves no policy-rc.d behind if it is killed', async () => {
+    // When this shell exits, the kernel kills all other processes in its PID namespace.
     const line = `{ ${provision} & until [ -e /usr/bin/ssh ]; do kill -0 $! || exit; sleep 0.1; done; }`;
     const { changes } = await runOnMinimalDebian({ user: 'root' }, line);
     expect(changes).toContain('/usr/bin/ssh');

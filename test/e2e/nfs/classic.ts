@@ -1,10 +1,11 @@
-/** dsh-classic on the file system for which its lock file was made. */
+/** NFS tests for dsh-classic, whose lock file was designed for this filesystem. */
 import { expect, test } from 'vitest';
 import type { Hosts } from './fixtures/hosts.ts';
 
+/** Registers the dsh-classic tests. */
 export function testClassic({ read }: Hosts): void {
-  test('each command finds what the one before it has written on another node', async () => {
-    // Few of them, since each starts Node.js and an ssh: three seconds in these kernels.
+  test('lets each command read what the previous one wrote on another node', async () => {
+    // Only six steps, because each starts Node.js and ssh, which takes three seconds under UML.
     const script = `
       echo 0 >step0
       for k in 1 2 3 4 5 6; do

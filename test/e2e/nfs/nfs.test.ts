@@ -1,28 +1,31 @@
-/** What only real NFS shows. All parts use the same hosts, since their kernels take 40 s to start. */
+/**
+ * Runs the tests that need real NFS. All of them share one set of hosts, because the UML kernels
+ * take 40 s to boot.
+ */
 import { describe } from 'vitest';
 import { testBuilds } from './build.ts';
 import { testClassic } from './classic.ts';
 import { testClocks } from './clock.ts';
-import { testFiles } from './coherence.ts';
+import { testCoherence } from './coherence.ts';
 import { testSteps } from './steps.ts';
 import { prepareHosts } from './fixtures/hosts.ts';
-import { testTrouble } from './failures.ts';
+import { testFailures } from './failures.ts';
 
 const packages = ['user-mode-linux', 'nfs-kernel-server', 'nfs-common', 'kmod'];
 
-describe('on a directory that three hosts share by NFS', {
+describe('in a directory that three hosts share over NFS', {
   tags: ['root', ...packages, 'openssh-server', 'openssh-client', 'gcc'],
 }, () => {
   const hosts = prepareHosts();
-  describe('a node', () => testFiles(hosts));
-  describe('steps that depend on each other', { tags: ['full-suite'] }, () => testSteps(hosts));
+  describe('coherence', () => testCoherence(hosts));
+  describe('dependent steps', { tags: ['full-suite'] }, () => testSteps(hosts));
   describe(
-    'make -j6 CC="dsh gcc" of Lua',
+    'building Lua with make -j6 CC="dsh gcc"',
     { tags: ['full-suite', 'libc6-dev', 'make', 'dpkg-dev', 'xz-utils', 'source:lua5.4'] },
     () => testBuilds(hosts),
   );
   describe('dsh-classic', () => testClassic(hosts));
-  describe('with trouble', { tags: ['full-suite'] }, () => testTrouble(hosts));
-  // This one sets a clock.
-  describe('a clock that is wrong', { tags: ['full-suite'] }, () => testClocks(hosts));
+  describe('failures', { tags: ['full-suite'] }, () => testFailures(hosts));
+  // This must come last, because it changes a clock.
+  describe('clock skew', { tags: ['full-suite'] }, () => testClocks(hosts));
 });

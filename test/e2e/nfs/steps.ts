@@ -1,33 +1,38 @@
-/** A thousand steps on two nodes in turn, each of which needs what the one before it has written. */
+/**
+ * NFS tests with 1,000 steps that alternate between two nodes. Each step reads what the previous
+ * one wrote.
+ */
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { runCommand } from '../../../tools/lab/run-command.ts';
 import { projectDirectory } from '../../../tools/lab/project-paths.ts';
 import type { Hosts } from './fixtures/hosts.ts';
 
-/** DSH_NFS_STEPS=20: for a look at it. */
+/** The number of steps. Set DSH_NFS_STEPS=20 for a quick run. */
 const steps = Number(process.env['DSH_NFS_STEPS'] || 1000);
-const support = join(projectDirectory, 'test/e2e/nfs/support');
+const fixtures = join(projectDirectory, 'test/e2e/nfs/fixtures');
 
+/** Registers the tests of dependent steps, with and without the coherence barrier. */
 export function testSteps({ lab, read }: Hosts): void {
-  async function takeSteps(coherence: 'auto' | 'off'): Promise<string> {
+  async function runSteps(coherence: 'auto' | 'off'): Promise<string> {
     const step = join(lab().directory, 'step');
-    const compiled = await runCommand(['gcc', '-O2', '-static', '-o', step, `${support}/step.c`]);
+    const compiled = await runCommand(['gcc', '-O2', '-static', '-o', step, `${fixtures}/step.c`]);
     expect(compiled).toMatchObject({ status: 0, stderr: '' });
-    const line = await read(`${support}/steps ${steps} ${step} h2 h3`, {
+    const line = await read(`${fixtures}/steps ${steps} ${step} h2 h3`, {
       DSH_COHERENCE: coherence,
     });
     console.log(`coherence ${coherence}: ${line}`);
     return line;
   }
 
-  test('find everything', async () => {
-    expect(await takeSteps('auto')).toBe(`steps ${steps} missing 0 stale 0 other 0`);
+  test('never see a missing or stale file', async () => {
+    expect(await runSteps('auto')).toBe(`steps ${steps} missing 0 stale 0 other 0`);
   });
 
-  test('miss most files without file sync checks', async () => {
-    // A stale size shows only in the few steps that find their file, so there may be none.
-    const [, missing] = /missing (\d+) stale \d+ other 0/.exec(await takeSteps('off'))!;
+  test('miss most files without the coherence barrier', async () => {
+    // A stale size can show only in the few steps that find their file, so the stale count may be
+    // 0.
+    const [, missing] = /missing (\d+) stale \d+ other 0/.exec(await runSteps('off'))!;
     expect(Number(missing)).toBeGreaterThan(steps / 2);
   });
 }

@@ -1,18 +1,24 @@
-/** SIGUSR1 neither opens the debugger of a Node.js process of dsh nor terminates it, even during start-up. */
+/**
+ * Tests that SIGUSR1 neither opens the inspector of a dsh Node.js process nor terminates it, even
+ * during startup.
+ */
 import { readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { machine } from 'node:os';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Lab } from '../../../tools/lab/cluster.ts';
 import { daemonArguments } from '../../../tools/lab/configuration.ts';
-import { startEmbeddedLab } from '../../../tools/lab/loopback.ts';
-import { builtPrograms } from '../../../tools/lab/project-paths.ts';
+import { startLabWithoutSsh } from '../../../tools/lab/loopback.ts';
+import { nativeProgramDirectory } from '../../../tools/lab/project-paths.ts';
 import { prepareInstallation } from '../../fixtures/installation.ts';
 
 const installation = prepareInstallation();
-const { folder, prefix } = installation;
-const report = `${folder}/report`;
+const { directory, prefix } = installation;
+const report = `${directory}/report`;
 
-/** Runs before any code of dsh. A debugger that stays closed gives no event, so the wait has a limit. */
+/**
+ * Runs before any dsh code. An inspector that stays closed produces no event, so the wait has a
+ * time limit.
+ */
 const preload = `
   const { url } = require('node:inspector');
   process.kill(process.pid, 'SIGUSR1');
@@ -22,12 +28,13 @@ const preload = `
 
 beforeAll(async () => {
   await installation.install();
-  writeFileSync(`${folder}/preload.cjs`, preload);
+  writeFileSync(`${directory}/preload.cjs`, preload);
 });
 
 const condaNode = `${process.env['DSH_TEST_CONDA_NODE']}/bin/node`;
 
-describe('on the Node.js of the build', () => testOn(realpathSync(`${builtPrograms}/node`)));
+describe('on the Node.js of the build', () =>
+  testOn(realpathSync(`${nativeProgramDirectory}/node`)));
 describe("on conda's Node.js", { tags: ['conda-node'] }, () => testOn(condaNode));
 
 function testOn(node: string): void {
@@ -35,17 +42,18 @@ function testOn(node: string): void {
   beforeAll(async () => {
     const runtime = `${prefix}/lib/dsh/dist/${machine()}/node`;
     rmSync(runtime);
-    // With the default port, one open debugger would hide all others.
-    const wrapper = `#!/bin/sh\nexec '${node}' --inspect-port=0 --require '${folder}/preload.cjs' "$@"\n`;
+    // Use a random port, because with the default one, a single open inspector would mask all
+    // others.
+    const wrapper = `#!/bin/sh\nexec '${node}' --inspect-port=0 --require '${directory}/preload.cjs' "$@"\n`;
     writeFileSync(runtime, wrapper, { mode: 0o755 });
-    lab = await startEmbeddedLab({ hosts: 1, daemons: false });
+    lab = await startLabWithoutSsh({ hosts: 1, daemons: false });
   });
   afterAll(() => lab.close());
 
-  async function run([program, ...words]: readonly string[]): Promise<[string, string]> {
+  async function run([program, ...args]: readonly string[]): Promise<[string, string]> {
     writeFileSync(report, '');
-    const environment = { DSH_SLURM_SPOOL: `${folder}/spool` };
-    const result = await lab.runFrom('h1', [`${prefix}/bin/${program}`, ...words], { environment });
+    const environment = { DSH_SLURM_SPOOL: `${directory}/spool` };
+    const result = await lab.runFrom('h1', [`${prefix}/bin/${program}`, ...args], { environment });
     expect(result, result.stderr).toMatchObject({ status: 0 });
     return [readFileSync(report, 'utf8'), result.stdout];
   }
@@ -56,11 +64,11 @@ function testOn(node: string): void {
     ['dsh-classic --help', 'dsh-classic.js'],
     ['../lib/dsh/packaging/shims/dsh-slurm --run squeue', 'slurm.js'],
     ['dshexec --probe', '-'],
-  ])('%s keeps its debugger closed', async (line, script) => {
+  ])('%s keeps its inspector closed', async (line, script) => {
     expect((await run(line.split(' ')))[0]).toBe(`${script} closed\n`);
   });
 
-  test('NODE_OPTIONS cannot open it', async () => {
+  test('NODE_OPTIONS cannot open the inspector', async () => {
     const environment = { NODE_OPTIONS: '--inspect=127.0.0.1:0' };
     const { stderr } = await lab.runFrom('h1', [`${prefix}/bin/dshctl`, '--version'], {
       environment,
@@ -68,7 +76,7 @@ function testOn(node: string): void {
     expect(stderr).toMatch(/^Starting inspector on ff02::1:0 failed/);
   });
 
-  test('dshd and its background child keep it closed, and the daemon survives the signal', async () => {
+  test('dshd and its background child keep the inspector closed, and the daemon survives the signal', async () => {
     const [seen, pid] = await run([
       'dshd',
       '-b',

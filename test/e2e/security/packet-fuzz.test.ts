@@ -1,22 +1,28 @@
-/** A million packets from a sender without the key: no crash, no answer, no change. */
+/**
+ * Fuzzes the daemon's packet handling. Packets from a sender without the key must cause no crash,
+ * no response and no change of state.
+ */
 import { randomBytes } from 'node:crypto';
 import { serialize } from 'node:v8';
 import { expect, test } from 'vitest';
-import { plainNode } from '../../../src/core/cluster/cluster.ts';
+import { defaultNode } from '../../../src/core/cluster/cluster.ts';
 import { createDaemonState, type DaemonState } from '../../../src/core/daemon-state.ts';
 import { type DaemonEvent, step } from '../../../src/core/daemon.ts';
 import { builtinPolicies } from '../../../src/core/placement/cost.ts';
-import { PACKET_BYTES_MAX, withoutKey } from '../../../src/core/wire/packet.ts';
+import { PACKET_BYTES_MAX, nullAuthenticator } from '../../../src/core/wire/packet.ts';
 import { createAuthenticator } from '../../../src/dshd/authenticator.ts';
 import { createRandom } from '../../../tools/sim/random.ts';
 import { idle } from '../../fixtures/virtual-cluster.ts';
 
 const PACKETS = 1_000_000;
 const NOW_MS = 10_000;
-/** Well below what one node may send in a tick, which would hide what comes after. */
+/**
+ * Well below the per-node rate limit of one tick, which would otherwise reject packets before they
+ * are parsed.
+ */
 const PACKETS_PER_ROUND = 10_000;
 
-const nodes = ['h1', 'h2', 'h3'].map(plainNode);
+const nodes = ['h1', 'h2', 'h3'].map(defaultNode);
 const authenticator = createAuthenticator([{ id: 1, secret: randomBytes(32) }], 'dsh');
 
 function createNode(index: number, epoch = 1_700_000_000_000): DaemonState {
@@ -27,7 +33,7 @@ function createNode(index: number, epoch = 1_700_000_000_000): DaemonState {
     epoch,
     cluster,
     policy,
-    maxLoops: 5,
+    dropAfterTicks: 5,
     measurement: idle,
     authenticator,
     version: 1,
@@ -35,12 +41,12 @@ function createNode(index: number, epoch = 1_700_000_000_000): DaemonState {
   return createDaemonState(options, 0);
 }
 
-/** Packets of all types that h2 sends to h1, as somebody on the way would record them. */
+/** Records packets of every type that h2 sends to h1, as an eavesdropper would. */
 function recordPackets(target: DaemonState, random: () => number): Uint8Array[] {
   const sender = createNode(1);
   const recorded: Uint8Array[] = [];
   const request = { op: 'place', id: 1 } as const;
-  const wishes = { only: ['h1'], exclude: [], cpus: 1, memoryBytes: 1e9 };
+  const constraints = { only: ['h1'], exclude: [], cpus: 1, memoryBytes: 1e9 };
   const feed = (state: DaemonState, event: DaemonEvent, nowMs: number): void => {
     for (const effect of step(state, event, nowMs, random)) {
       if (effect.type !== 'send') continue;
@@ -55,13 +61,13 @@ function recordPackets(target: DaemonState, random: () => number): Uint8Array[] 
   for (const nowMs of [2000, 4000, 6000]) {
     feed(target, { type: 'wakeup' }, nowMs);
     feed(sender, { type: 'wakeup' }, nowMs);
-    feed(sender, { type: 'request', client: 1, request: { ...request, wishes } }, nowMs + 100);
+    feed(sender, { type: 'request', client: 1, request: { ...request, constraints } }, nowMs + 100);
   }
   for (const job of sender.jobs.keys()) {
     feed(sender, { type: 'request', client: 1, request: { op: 'started', job } }, 7000);
   }
   const [first] = sender.jobs.keys();
-  feed(sender, { type: 'request', client: 1, request: { op: 'ended', job: first! } }, 7000);
+  feed(sender, { type: 'request', client: 1, request: { op: 'finished', job: first! } }, 7000);
   return recorded;
 }
 
@@ -89,15 +95,23 @@ function mutate(packet: Uint8Array, random: () => number): Uint8Array {
   }
 }
 
-/** All state of a daemon, except the packet counters. */
+/** Serializes the daemon's entire state, except for the packet counters. */
 function snapshot(state: DaemonState): Buffer {
   const { roster: _nodes, ...table } = state.table;
-  const { packets: _packets, ...freshness } = state.freshness;
-  const plain = { ...state, table, freshness, cluster: 0, roster: 0, policy: 0, authenticator: 0 };
+  const { packetsThisTick: _packets, ...replayState } = state.replayState;
+  const plain = {
+    ...state,
+    table,
+    replayState,
+    cluster: 0,
+    roster: 0,
+    policy: 0,
+    authenticator: 0,
+  };
   return serialize({ ...plain, counters: 0 });
 }
 
-test('a million random, changed, cut, lengthened and repeated packets leave a daemon as it is', {
+test('a million random, modified, truncated, extended and replayed packets leave the daemon unchanged', {
   tags: ['full-suite'],
   timeout: 300_000,
 }, () => {
@@ -105,26 +119,26 @@ test('a million random, changed, cut, lengthened and repeated packets leave a da
   const target = createNode(0);
   const recorded = recordPackets(target, random);
   expect(recorded.length).toBeGreaterThan(8);
-  expect(target.ledger.live).toBeGreaterThan(0);
+  expect(target.reservations.liveJobCount).toBeGreaterThan(0);
   target.nextTickMs = Infinity;
   step(target, { type: 'wakeup' }, NOW_MS, random);
   target.nextPushMs = undefined;
   const before = snapshot(target);
   const refused = target.counters.packetsRefused;
-  let answers = 0;
+  let responses = 0;
   for (let count = 0; count < PACKETS; count += 1) {
     const bytes = mutate(recorded[count % recorded.length]!, random);
     const from = nodes[1 + (count % 7 === 0 ? 1 : 0)]!.id;
-    answers += step(target, { type: 'datagram', from, bytes }, NOW_MS, random).length;
-    if (count % PACKETS_PER_ROUND === 0) target.freshness.packets.fill(0);
+    responses += step(target, { type: 'datagram', from, bytes }, NOW_MS, random).length;
+    if (count % PACKETS_PER_ROUND === 0) target.replayState.packetsThisTick.fill(0);
   }
-  expect(answers).toBe(0);
+  expect(responses).toBe(0);
   expect(target.counters.packetsRefused - refused).toBe(PACKETS);
   expect(target.counters.refused['rate-limited']).toBe(0);
   expect(snapshot(target).equals(before)).toBe(true);
 });
 
-test('a sender that passes authentication can lie, but breaks nothing', () => {
+test('an authenticated sender can report false data but cannot break the daemon', () => {
   const random = createRandom(2, 'test');
   const target = createNode(0);
   const recorded = recordPackets(target, random).map((bytes) => {
@@ -132,7 +146,7 @@ test('a sender that passes authentication can lie, but breaks nothing', () => {
     open[4] = 0;
     return open;
   });
-  target.authenticator = withoutKey;
+  target.authenticator = nullAuthenticator;
   let nowMs = NOW_MS;
   for (let count = 0; count < PACKETS / 10; count += 1) {
     nowMs += 0.1;
@@ -140,11 +154,11 @@ test('a sender that passes authentication can lie, but breaks nothing', () => {
     step(target, { type: 'datagram', from: nodes[1]!.id, bytes }, nowMs, random);
   }
   expect(target.table.size).toBeLessThanOrEqual(2);
-  expect(Number.isFinite(target.ledger.live)).toBe(true);
-  // It still serves: a choice is answered.
+  expect(Number.isFinite(target.reservations.liveJobCount)).toBe(true);
+  // The daemon must still respond to a placement request.
   step(target, { type: 'client-opened', client: 1 }, nowMs, random);
-  const wishes = { only: ['h1'], exclude: [], cpus: 1, memoryBytes: 0 };
-  const request = { op: 'place', id: 1, wishes } as const;
+  const constraints = { only: ['h1'], exclude: [], cpus: 1, memoryBytes: 0 };
+  const request = { op: 'place', id: 1, constraints } as const;
   const effects = step(target, { type: 'request', client: 1, request }, nowMs, random);
   expect(effects.filter(({ type }) => type === 'reply')).toHaveLength(1);
 }, 300_000);

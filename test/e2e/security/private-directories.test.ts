@@ -1,4 +1,7 @@
-/** Another local user has prepared a per-user directory. Every program that reads or writes there refuses it. */
+/**
+ * Tests that every program rejects a private directory that another local user has planted or can
+ * access.
+ */
 import { spawnSync } from 'node:child_process';
 import {
   chmodSync,
@@ -15,16 +18,16 @@ import { dirname } from 'node:path';
 import { afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { prepareInstallation } from '../../fixtures/installation.ts';
 
-/** Neither exists on this machine. */
+/** Neither UID exists on the test host. */
 const victim = 54_323;
 const attacker = 54_324;
 const temporary = `/tmp/dsh-${victim}`;
 const persistent = `/var/tmp/dsh-${victim}`;
 
-describe('a per-user directory', { tags: ['root'] }, () => {
+describe('a private directory', { tags: ['root'] }, () => {
   const installation = prepareInstallation();
-  const home = `${installation.folder}/home`;
-  const decoy = `${installation.folder}/decoy`;
+  const home = `${installation.directory}/home`;
+  const decoy = `${installation.directory}/decoy`;
 
   beforeAll(() => installation.install());
   afterEach(() => {
@@ -73,7 +76,7 @@ describe('a per-user directory', { tags: ['root'] }, () => {
       ['dsh-slurm --run squeue', `${home}/.local/state/dsh/slurm/${hostname()}`],
       ['dshctl shims remove --all', `${home}/.local/share/dsh-shims`],
       ['dshctl shims slurm', `${home}/.local/share/dsh-shims`],
-    ])('is refused by %s', (line, path) => {
+    ])('is rejected by %s', (line, path) => {
       attack(path);
       const { status, output } = run(line);
       expect(output.split('\n')).toEqual([expect.stringContaining(`${path} `), '']);
@@ -82,7 +85,7 @@ describe('a per-user directory', { tags: ['root'] }, () => {
     });
   });
 
-  test('of another user cannot make dshctl rerun run a planted command', () => {
+  test('planted by another user cannot make dshctl rerun run a command', () => {
     const job = `${persistent}/jobs/d1`;
     make(job, attacker, 0o777);
     make(persistent, attacker, 0o777);

@@ -1,8 +1,9 @@
 /**
- * Any user may connect to the socket of dshd. One who sends random but valid requests must not keep the
- * daemons from answering others, and must not fill their memory.
+ * Fuzzes the control socket of dshd, to which any user may connect. A client that sends random but
+ * valid requests must not keep the daemons from serving other clients, and must not exhaust their
+ * memory.
  *
- * DSH_REQUESTS_SECONDS=600 runs longer, and DSH_TEST_SEED repeats a run.
+ * Set DSH_REQUESTS_SECONDS=600 for a longer run, and DSH_TEST_SEED to reproduce one.
  */
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
@@ -11,58 +12,69 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { Lab } from '../../../tools/lab/cluster.ts';
-import { startEmbeddedLab } from '../../../tools/lab/loopback.ts';
+import { startLabWithoutSsh } from '../../../tools/lab/loopback.ts';
 import type { ControlReply } from '../../../src/core/wire/control.ts';
-import { noWishes } from '../../../src/core/wire/constraints.ts';
+import { defaultConstraints } from '../../../src/core/wire/constraints.ts';
 import { createLineSplitter } from '../../../src/system/line-splitter.ts';
-import { createOddRequests } from '../../../tools/sim/faults/request-fuzzer.ts';
-import { askControl } from '../../fixtures/control-socket.ts';
+import { createRequestFuzzer } from '../../../tools/sim/faults/request-fuzzer.ts';
+import { sendControlRequest } from '../../fixtures/control-socket.ts';
 import { createRandom } from '../../../tools/sim/random.ts';
 import { writeIdleGpus } from '../../fixtures/scripted-gpus.ts';
 import { testSeed } from '../../fixtures/seed.ts';
-import { createTemporaryFolder } from '../../fixtures/temporary-directory.ts';
+import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
 
 const SECONDS = Number(process.env['DSH_REQUESTS_SECONDS'] || 20);
-/** An idle daemon takes a quarter of it. */
+/** An idle daemon uses a quarter of this limit. */
 const MEMORY_BYTES_MAX = 256 * 2 ** 20;
-/** A daemon that takes so long does not answer any more. */
-const SILENT_MS = 30_000;
+/** A daemon that takes this long to respond is considered hung. */
+const RESPONSE_TIMEOUT_MS = 30_000;
 const REPLY_BYTES_MAX = 16 * 2 ** 20;
 
 const names = ['h1', 'h2', 'h3'];
-const directory = createTemporaryFolder();
+const directory = createTemporaryDirectory();
 let lab: Lab;
 
 beforeAll(async () => {
   writeIdleGpus(directory, { h2: 2 });
-  lab = await startEmbeddedLab({ hosts: names, daemonPrograms: (host) => join(directory, host) });
+  lab = await startLabWithoutSsh({ hosts: names, daemonPath: (host) => join(directory, host) });
 });
 afterAll(() => lab.close());
 
-test('daemons answer others while a client sends random requests', async () => {
+test('daemons keep serving other clients while one sends random requests', async () => {
   const endMs = performance.now() + SECONDS * 1000;
-  const guests = names.map((name, index) => sendOddRequests(name, testSeed + index, endMs));
+  const fuzzers = names.map((name, index) => sendRandomRequests(name, testSeed + index, endMs));
   const op = 'place';
   for (let isOver = false; !isOver; ) {
     isOver = performance.now() > endMs;
     for (const name of names) {
-      const answer = askControl(lab.host(name).socket, { op, id: 1, wishes: noWishes });
-      const reply = await Promise.race([answer, sleep(SILENT_MS, 'nothing', { ref: false })]);
-      expect(reply, `the answer of ${name}`).toMatchObject({ op: 'placed', id: 1 });
+      const response = sendControlRequest(lab.host(name).socket, {
+        op,
+        id: 1,
+        constraints: defaultConstraints,
+      });
+      const reply = await Promise.race([
+        response,
+        sleep(RESPONSE_TIMEOUT_MS, 'timeout', { ref: false }),
+      ]);
+      expect(reply, `the response of ${name}`).toMatchObject({ op: 'placed', id: 1 });
     }
   }
-  // Every request was a valid one, or this test would show little.
-  expect((await Promise.all(guests)).flat()).toEqual([]);
+  // All requests must have been valid, or the test would exercise little more than validation.
+  expect((await Promise.all(fuzzers)).flat()).toEqual([]);
   for (const name of names)
     expect(peakBytes(lab.host(name).pid('dshd'))).toBeLessThan(MEMORY_BYTES_MAX);
 });
 
-/** Returns the errors that the daemon has answered. */
-async function sendOddRequests(name: string, seed: number, endMs: number): Promise<ControlReply[]> {
-  const draw = createOddRequests({
+/** Sends random requests to a daemon until `endMs`, and returns its error responses. */
+async function sendRandomRequests(
+  name: string,
+  seed: number,
+  endMs: number,
+): Promise<ControlReply[]> {
+  const generate = createRequestFuzzer({
     random: createRandom(seed, 'test'),
     nodes: names,
-    repeatsMax: 2000,
+    burstLengthMax: 2000,
     gpusMax: 3,
   });
   const errors: ControlReply[] = [];
@@ -75,7 +87,7 @@ async function sendOddRequests(name: string, seed: number, endMs: number): Promi
   const closed = once(socket, 'close');
   setTimeout(() => socket.destroy(), endMs - performance.now());
   while (!socket.destroyed) {
-    const lines = draw().map((request) => `${JSON.stringify(request)}\n`);
+    const lines = generate().map((request) => `${JSON.stringify(request)}\n`);
     if (!socket.write(lines.join(''))) await Promise.race([once(socket, 'drain'), closed]);
   }
   return errors;

@@ -1,11 +1,17 @@
-/** Programs and scripts that were written for Slurm, with the commands of `dshctl shims slurm`. */
+/**
+ * Runs programs and job scripts that were written for Slurm against the commands of `dshctl shims
+ * slurm`.
+ */
 import { describe, test } from 'vitest';
-import { batchNeeds, useBatchLab } from '../../fixtures/batch-lab.ts';
+import { batchTags, useBatchLab } from '../../fixtures/batch-lab.ts';
 
 const index = '$SLURM_ARRAY_TASK_ID';
 
-/** The options and habits of public scripts, with small sizes: directives, the work, and all files with their lines. */
-const labs = [
+/**
+ * Job scripts modeled on public ones, with smaller sizes. Each entry has the source, the
+ * directives, the script body, and the expected `FILE:LINE` pairs.
+ */
+const publicScripts = [
   [
     'Princeton',
     [
@@ -97,12 +103,12 @@ print(job.result())
 executor.update_parameters(tasks_per_node=2)
 print(executor.submit(lambda: submitit.JobEnvironment().global_rank).results())`;
 
-describe('clients of Slurm', { tags: ['full-suite', ...batchNeeds, 'snakemake'] }, () => {
+describe('Slurm clients', { tags: ['full-suite', ...batchTags, 'snakemake'] }, () => {
   const { sh } = useBatchLab();
   const write = (file: string, text: string): string => `cat >${file} <<'END'\n${text}\nEND\n`;
 
-  // Debian has no Nextflow. These are the calls of its SlurmExecutor.
-  test.concurrent('the calls of Nextflow, with a job that reaches its time limit', async ({
+  // Debian does not package Nextflow, so this test replays the commands of its SlurmExecutor.
+  test.concurrent("Nextflow's commands work, including for a job that reaches its time limit", async ({
     expect,
   }) => {
     const directives = [
@@ -117,14 +123,14 @@ describe('clients of Slurm', { tags: ['full-suite', ...batchNeeds, 'snakemake'] 
     ];
     const script = toScript(directives, `trap 'echo warned' USR2; sleep 200 & wait; wait`);
     const { stdout } = await sh(`${write('.command.run', script)}
-      sbatch .command.run; sbatch <.command.run -o other; await '[ -e other ]'; scancel 2; ended 1
+      sbatch .command.run; sbatch <.command.run -o other; await '[ -e other ]'; scancel 2; wait_job 1
       squeue --noheader -o '%i %t' -t all -p long -u root; cat .command.log`);
     expect(stdout).toMatch(
       /^Submitted batch job 1\n.* 2\n1 TO\n2 CA\nwarned\n.* DUE TO TIME LIMIT \*\*\*\n$/,
     );
   });
 
-  test.concurrent('Snakemake sees which of its jobs succeed', async ({ expect }) => {
+  test.concurrent('Snakemake detects which of its jobs succeed', async ({ expect }) => {
     const { stdout, stderr } = await sh(
       `${write('Snakefile', snakefile)} snakemake --slurm -k -j2 >&2; echo $?; cat *.txt`,
     );
@@ -133,9 +139,9 @@ describe('clients of Slurm', { tags: ['full-suite', ...batchNeeds, 'snakemake'] 
     expect(stderr).toContain('1 of 3 steps');
   });
 
-  // Debian has no submitit either. The variable names a Python that has it.
+  // Debian does not package submitit either. The variable names a Python interpreter that has it.
   const python = process.env['DSH_TEST_SUBMITIT'];
-  test.concurrent('submitit runs arrays and tasks, and goes on from a checkpoint', async ({
+  test.concurrent('submitit runs arrays and multi-task jobs, and resumes from a checkpoint', async ({
     expect,
     skip,
   }) => {
@@ -144,17 +150,17 @@ describe('clients of Slurm', { tags: ['full-suite', ...batchNeeds, 'snakemake'] 
     expect(stdout, stderr).toBe('slurm [4, 9, 16]\n2\n[0, 1]\n');
   });
 
-  test.concurrent.for(labs)(
-    'a script as at %s',
-    async ([, directives, work, lines], { expect }) => {
+  test.concurrent.for(publicScripts)(
+    'a job script modeled on one from %s writes the expected files',
+    async ([, directives, body, lines], { expect }) => {
       const { stdout, stderr } = await sh(
-        `${write('.job', toScript(directives, work))} sbatch -QW .job && grep -rH . * | sort | xargs`,
+        `${write('.job', toScript(directives, body))} sbatch -QW .job && grep -rH . * | sort | xargs`,
       );
       expect(stdout, stderr).toBe(`${lines}\n`);
     },
   );
 });
 
-function toScript(directives: readonly string[], work: string): string {
-  return ['#!/bin/bash', ...directives.map((each) => `#SBATCH ${each}`), work].join('\n');
+function toScript(directives: readonly string[], body: string): string {
+  return ['#!/bin/bash', ...directives.map((each) => `#SBATCH ${each}`), body].join('\n');
 }

@@ -1,23 +1,26 @@
-/** The commands of `dshctl shims slurm` print what those of a real Slurm on the same hosts print. */
+/**
+ * Tests the commands of `dshctl shims slurm`, and compares their output with that of a real Slurm
+ * on the same hosts.
+ */
 import { beforeAll, describe, test } from 'vitest';
 import { startSlurm } from '../../../tools/lab/slurm.ts';
-import { batchNeeds, useBatchLab } from '../../fixtures/batch-lab.ts';
+import { batchTags, useBatchLab } from '../../fixtures/batch-lab.ts';
 
-const variables = `env | grep -E "^SLURM_(NTASKS|NPROCS|NNODES|JOB_NUM_NODES|JOB_NODELIST|CPUS_PER_TASK|TASKS_PER_NODE|PROCID|LOCALID|NODEID|JOB_NAME|ARRAY_TASK_.*|STEP_ID)=" | sort`;
+const printSlurmEnvironment = `env | grep -E "^SLURM_(NTASKS|NPROCS|NNODES|JOB_NUM_NODES|JOB_NODELIST|CPUS_PER_TASK|TASKS_PER_NODE|PROCID|LOCALID|NODEID|JOB_NAME|ARRAY_TASK_.*|STEP_ID)=" | sort`;
 
 const scripts = {
-  'directives, arguments and files': `printf '%s\\n' '#!/bin/sh' '#SBATCH -J "a b" # c' '##SBATCH -N9' '' '#SBATCH --out=%x-%3t.o -e no' \\
+  'directives, arguments and output files': `printf '%s\\n' '#!/bin/sh' '#SBATCH -J "a b" # c' '##SBATCH -N9' '' '#SBATCH --out=%x-%3t.o -e no' \\
       'echo "$2"; echo e >&2; umask; exit 3' '#SBATCH -N9' >job
     umask 027; sbatch -W -e %u.e job 1 '-2  3' | tr -s 0-9 N; echo \${PIPESTATUS[0]}; head *.[oe]`,
-  variables: `sbatch -QW -w h2 -n2 -c2 -a 3-7:2 -o %a --wrap '${variables}; srun -n1 ${variables}'; cat 5`,
+  'environment variables': `sbatch -QW -w h2 -n2 -c2 -a 3-7:2 -o %a --wrap '${printSlurmEnvironment}; srun -n1 ${printSlurmEnvironment}'; cat 5`,
   '--export': `export A=1 B=2; for e in ALL,C=3 A,C=4; do sbatch -QW --export=$e -o o --wrap 'echo $A/$B/$C'; cat o; done`,
-  'the ends of jobs': `for j in $(for end in true 'exit 7' 'kill -9 $$'; do submit --wrap "$end"; done); do outcome $j; done`,
+  'job outcomes': `for j in $(for end in true 'exit 7' 'kill -9 $$'; do submit --wrap "$end"; done); do outcome $j; done`,
   dependencies: `a=$(submit -H --wrap false); for kind in ok notok any; do all=$all\${all:+,}$(submit -J $kind -d after$kind:$a -o $kind --wrap true); done
     squeue -hj $a -o '%t %r'; scontrol release $a
     await '[ "$(squeue -hj $all -o "%j %r")" = "ok DependencyNeverSatisfied" ]'; ls [a-o]*; scancel -n ok; outcome \${all%%,*}`,
-  'an array with a limit': `j=$(submit -a 0-3%1 --wrap 'mkdir one && echo $SLURM_ARRAY_TASK_ID >>order && sleep 0.3 && rmdir one')
-    ended $j; cat order; ls | sed s/-$j/-J/`,
-  'the formats of squeue': `j=$(submit -H -p all -J a-long-name -t 1-2 -c2 -a 1-4,9%2 --wrap true); scancel \${j}_2
+  'an array with a concurrency limit': `j=$(submit -a 0-3%1 --wrap 'mkdir one && echo $SLURM_ARRAY_TASK_ID >>order && sleep 0.3 && rmdir one')
+    wait_job $j; cat order; ls | sed s/-$j/-J/`,
+  'squeue formats': `j=$(submit -H -p all -J a-long-name -t 1-2 -c2 -a 1-4,9%2 --wrap true); scancel \${j}_2
     { squeue -j $j; squeue -j $j -o 'x%.5j|%12T|%l|%C|%K'; squeue -j $j -O name,state:.9; squeue -hrj $j -o %i; } | sed "s/ *\${j}_/J_/"; scancel $j`,
   sinfo: `sinfo | head -n 1; sinfo -o '%n %a %l'; scontrol show hostnames 'a[08-10,3],b'`,
   signals: `echo 'trap "echo $1 >>got" USR1; touch $1; until [ -e over ]; do sleep 0.1; done' >catch
@@ -25,19 +28,19 @@ const scripts = {
     scancel -s USR1 $j; await '[ -s got ]'; scancel -b -s USR1 $j; await 'grep -q script got'; cat got; scancel $j; outcome $j | cut -d' ' -f1`,
   srun: `echo in | srun -Q -l -n2 -w h3 sh -c 'cat; hostname; exit $((4 + SLURM_PROCID))' 2>/dev/null | sort; echo \${PIPESTATUS[1]}`,
   'srun as a job': `srun -Q -J front -w h2 sh -c 'sbatch -QW -o o --wrap "echo inner"; touch runs; exec sleep 200' 2>/dev/null &
-    await '[ -e runs ]'; cat o; squeue -hn front -o '%t %N'; scancel -n front; wait $! || echo ended`,
+    await '[ -e runs ]'; cat o; squeue -hn front -o '%t %N'; scancel -n front; wait $! || echo canceled`,
   'exported functions': `export name=1 self=2; module() { echo loaded $name $self; }; export -f module; printf '#!/bin/bash\\nmodule; srun bash -c module\\n' | sbatch -QW -o o; cat o`,
-  'steps that take turns': `sbatch -QW -n1 -o o --wrap 'for i in 1 2 3; do srun -Q --exclusive -n1 sh -c "mkdir one && sleep 0.3 && rmdir one && echo alone" & done; wait'; grep -c alone o`,
+  'exclusive steps': `sbatch -QW -n1 -o o --wrap 'for i in 1 2 3; do srun -Q --exclusive -n1 sh -c "mkdir one && sleep 0.3 && rmdir one && echo alone" & done; wait'; grep -c alone o`,
 };
 
-describe('as in a real Slurm:', { tags: [...batchNeeds, 'slurm-wlm'] }, () => {
+describe('compared with a real Slurm', { tags: [...batchTags, 'slurm-wlm'] }, () => {
   const { lab, sh } = useBatchLab();
   let real: Record<string, string>;
   beforeAll(async () => {
     real = { SLURM_CONF: await startSlurm(lab(), ['h1', 'h2', 'h3']) };
   });
 
-  test('the links leave their names to the real one', async ({ expect }) => {
+  test('the shims defer to it and do not overwrite its commands', async ({ expect }) => {
     expect((await sh('sinfo -ho %P', real)).stdout).toBe('all*\n');
     expect((await sh('sinfo -ho %P')).stdout).toBe('dsh*\n');
     expect(await sh('touch srun; dshctl shims slurm --dir .; echo $?; ls')).toMatchObject({
@@ -45,24 +48,27 @@ describe('as in a real Slurm:', { tags: [...batchNeeds, 'slurm-wlm'] }, () => {
     });
   });
 
-  test.concurrent.for(Object.entries(scripts))('%s', async ([, script], { expect }) => {
-    const [ours, theirs] = await Promise.all([sh(script), sh(script, real)]);
-    expect(theirs.stdout, theirs.stderr).not.toBe('');
-    expect(ours).toMatchObject({ status: theirs.status, stdout: theirs.stdout, stderr: '' });
-  });
+  test.concurrent.for(Object.entries(scripts))(
+    'the output is the same for %s',
+    async ([, script], { expect }) => {
+      const [ours, theirs] = await Promise.all([sh(script), sh(script, real)]);
+      expect(theirs.stdout, theirs.stderr).not.toBe('');
+      expect(ours).toMatchObject({ status: theirs.status, stdout: theirs.stdout, stderr: '' });
+    },
+  );
 });
 
-describe('batch jobs', { tags: batchNeeds }, () => {
+describe('batch jobs', { tags: batchTags }, () => {
   const { lab, sh } = useBatchLab();
 
   test.for([
-    ['-N2', '--nodes=2: expected 1, since a job of dsh has one node'],
+    ['-N2', '--nodes=2: expected 1, because a dsh job runs on one node'],
     ['-c99', '99 CPUs: more than any node has'],
-    ['--gres=gpu:h20:1', 'no node has only GPUs of the model h20'],
-    ['-C fast', 'nodes have no features here'],
-    ['-d afterok:77', 'there is no job 77'],
+    ['--gres=gpu:h20:1', 'no node has only GPUs of model h20'],
+    ['-C fast', 'dsh does not support node features'],
+    ['-d afterok:77', 'no such job 77'],
     ['-D /none', 'the directory /none does not exist'],
-  ])('sbatch refuses %s in one line', async ([options, reason], { expect }) => {
+  ])('sbatch rejects %s with a one-line error', async ([options, reason], { expect }) => {
     const { stdout, stderr } = await sh(`sbatch ${options} --wrap true; echo $?; sacct -n`);
     expect(stderr).toMatch(new RegExp(`^sbatch: error: .*${reason}.*\n$`));
     expect(stdout).toBe('1\n');
@@ -75,7 +81,7 @@ describe('batch jobs', { tags: batchNeeds }, () => {
     expect(stdout).toBe('0: 0\n1: 1\n');
   });
 
-  test('requeue themselves, and leave no process behind', async ({ expect }) => {
+  test('can requeue themselves and leave no process behind', async ({ expect }) => {
     const job =
       'echo run $SLURM_RESTART_COUNT; setsid sleep 7777 & [ "$SLURM_RESTART_COUNT" ] || scontrol requeue $SLURM_JOB_ID';
     const { stdout } = await sh(
@@ -86,13 +92,13 @@ describe('batch jobs', { tags: batchNeeds }, () => {
 
   test.for([
     [
-      'a task that reads nothing',
+      'a task that never reads stdin',
       `seq 300000 | srun -n2 sh -c '[ $SLURM_PROCID = 1 ] || wc -l'`,
       '300000',
     ],
-    ['a reader that leaves', 'srun -w h1 -l yes | head -n 1', '0: y'],
+    ['a reader that exits early', 'srun -w h1 -l yes | head -n 1', '0: y'],
     [
-      'a scheduler that a holder of GPUs starts',
+      'a scheduler started by a process that holds GPU locks',
       `exec 100>lock; flock 100; sbatch -Qb now+1hour --wrap true; exec 100>&-; flock lock scancel 1; echo free`,
       'free',
     ],
@@ -108,19 +114,27 @@ describe('batch jobs', { tags: batchNeeds }, () => {
       'gone',
     ],
     [
-      'a full home',
+      'a full home directory',
       `mkdir small; mount -t tmpfs -o size=200k none small; HOME=$PWD/small
       sbatch -Qw h1 --wrap 'exec 3>lock; flock 3; sleep 999'; await '[ -e lock ]'; yes >small/fill
       scancel 1 && flock lock rm small/fill && outcome 1; umount -l small`,
       'JobState=CANCELLED ExitCode=0:15',
     ],
     ['an exported function', scripts['exported functions'], 'loaded 1 2\nloaded 1 2'],
-  ])('cope with %s', async ([, script, line], { expect }) => {
+  ])('tolerate %s', async ([, script, line], { expect }) => {
     const { stdout, stderr } = await sh(script!);
     expect(stdout, stderr).toBe(`${line}\n`);
   });
 
-  test('after a crash of this machine, those that ran have failed and those that waited run', async ({
+  test('are rejected with the remedy if the spool has an invalid record', async ({ expect }) => {
+    const { stdout, stderr } = await sh(`spool=.local/state/dsh/slurm/h1
+      sbatch -QW -w h1 --wrap true; printf '\\n{}' >>$spool/1/runs
+      flock $spool/lock true; sbatch --wrap true; echo $?; flock $spool/lock echo exited`);
+    expect(stdout).toBe('1\nexited\n');
+    expect(stderr).toMatch(/^sbatch: .*\/1\/runs is damaged .*, then remove \S+\/h1\n$/);
+  });
+
+  test('fail if they were running when the local node crashed, and start if they were pending', async ({
     expect,
   }) => {
     const before = await sh(`sbatch -Q -w h2 -G2 --wrap 'touch runs; sleep 200'; await '[ -e runs ]'
@@ -128,9 +142,9 @@ describe('batch jobs', { tags: batchNeeds }, () => {
     await lab().host('h1').kill('all');
     await lab().host('h1').start();
     await lab().host('h1').kill('dshd');
-    await sh(`HOME=${before.stdout}; await 'squeue | grep "PD .*no dshd answers"'`);
+    await sh(`HOME=${before.stdout}; await 'squeue | grep "PD .*dshd is not running"'`);
     await lab().host('h1').startDaemon();
-    const { stdout } = await sh(`HOME=${before.stdout}; ended 2,3; sacct -nP -j 1,2,3 -o state`);
+    const { stdout } = await sh(`HOME=${before.stdout}; wait_job 2,3; sacct -nP -j 1,2,3 -o state`);
     expect(stdout).toBe('NODE_FAIL\nCOMPLETED\nCOMPLETED\n');
   });
 });

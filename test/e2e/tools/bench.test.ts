@@ -1,4 +1,4 @@
-/** Checks that the benchmarks run. No test checks how fast anything is. */
+/** Checks that the benchmarks run. No test asserts how fast anything is. */
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -16,25 +16,25 @@ beforeEach(() => {
 
 afterEach(() => rmSync(directory, { recursive: true }));
 
-/** Its own temporary folder, to detect any file that is left behind. */
-function bench(words: readonly string[]): Promise<CommandResult> {
-  return runCommand([process.execPath, `${projectDirectory}/build/tools/bench.js`, ...words], {
+/** Runs a benchmark with its own TMPDIR, so that leftover files can be detected. */
+function bench(args: readonly string[]): Promise<CommandResult> {
+  return runCommand([process.execPath, `${projectDirectory}/build/tools/bench.js`, ...args], {
     environment: { ...process.env, TMPDIR: directory },
   });
 }
 
-/** Only the rows are left, and no process. */
+/** Expects the results file to be all that remains, with no processes left. */
 function expectNothingElse(): void {
   expect(readdirSync(directory)).toEqual(['rows.json']);
-  expect(
-    findByArguments((words) => words.some((word) => word.startsWith(`${directory}/`))),
-  ).toEqual([]);
+  expect(findByArguments((argv) => argv.some((arg) => arg.startsWith(`${directory}/`)))).toEqual(
+    [],
+  );
 }
 
 describe('npm run bench', {
   tags: ['openssh-server', 'openssh-client', 'gcc', 'libc6-dev'],
 }, () => {
-  test('dispatch --quick gives rows, and leaves nothing behind', async () => {
+  test('dispatch --quick records its results and leaves nothing behind', async () => {
     const file = join(directory, 'rows.json');
     const result = await bench(['dispatch', '--quick', '--json', file]);
     expect(result).toMatchObject({ status: 0 });
@@ -44,26 +44,24 @@ describe('npm run bench', {
       name: expect.any(String),
       value: expect.any(Number),
       unit: 'ms',
-      goal: expect.stringMatching(/^<= \d/),
-      met: expect.any(Boolean),
       samples: 10,
-      peers: {
+      baselines: {
         'ssh, ControlMaster': expect.any(Number),
         ssh: expect.any(Number),
         'no dispatch': expect.any(Number),
       },
       spread: expect.toSatisfy((spread) => spread === null || spread.length === 2),
-      peerSpreads: expect.any(Object),
+      baselineSpreads: expect.any(Object),
       run: expect.stringContaining('npm run bench -- dispatch --quick'),
     };
-    const careless = { ...row, peers: { '--coherence off': expect.any(Number) } };
-    const here = { ...row, peers: { 'no dispatch': expect.any(Number) } };
-    expect(rows).toEqual([row, row, careless, here]);
+    const coherenceRow = { ...row, baselines: { '--coherence off': expect.any(Number) } };
+    const localRow = { ...row, baselines: { 'no dispatch': expect.any(Number) } };
+    expect(rows).toEqual([row, row, coherenceRow, localRow]);
     expect(result.stdout).toContain(rows[0]!.name);
     expectNothingElse();
   });
 
-  test('an unknown name is answered by those that there are', async () => {
+  test('rejects an unknown benchmark and lists the valid ones', async () => {
     const result = await bench(['speed']);
     expect(result).toMatchObject({ status: 2, stdout: '' });
     expect(result.stderr).toContain("'speed' is invalid");

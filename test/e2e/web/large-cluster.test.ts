@@ -1,22 +1,22 @@
-/** The page of a daemon that knows a thousand nodes. */
+/** Tests the web page of a daemon that knows 1,000 nodes. */
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { findBarriers } from './fixtures/axe.ts';
+import { findAccessibilityViolations } from './fixtures/axe.ts';
 import { openPage, startBrowser, takeScreenshot } from './fixtures/browser.ts';
 import { type LargeCluster, startLargeCluster } from './fixtures/large-cluster.ts';
 
 const NODES = 1000;
-/** Number of nodes that never answer; on a busy machine others may be late too. */
-const SILENT = 20;
-/** The smallest target that people can hit reliably (WCAG 2.2, 2.5.8). */
+/** The number of nodes that never respond. On a busy host, others may be late too. */
+const DOWN_NODES = 20;
+/** The minimum size of a pointer target (WCAG 2.2, success criterion 2.5.8). */
 const TARGET_PX = 24;
 
-describe('the page of a cluster of a thousand', { tags: ['chromium'] }, () => {
+describe('the web page of a cluster with 1,000 nodes', { tags: ['chromium'] }, () => {
   let cluster: LargeCluster;
   let browser: Browser;
 
   beforeAll(async () => {
-    cluster = await startLargeCluster(NODES, SILENT);
+    cluster = await startLargeCluster(NODES, DOWN_NODES);
     browser = await startBrowser();
   });
 
@@ -25,8 +25,8 @@ describe('the page of a cluster of a thousand', { tags: ['chromium'] }, () => {
     await cluster.close();
   });
 
-  test('shows all of them, on a wide screen at once', async () => {
-    const { page, complaints } = await openPage(browser, cluster.url, { height: 940 });
+  test('shows all nodes without scrolling on a wide screen', async () => {
+    const { page, errors } = await openPage(browser, cluster.url, { height: 940 });
     await page.getByText(/^\d+ of 1,000$/).waitFor();
     const cells = page.locator('.map a');
     expect(await cells.count()).toBe(NODES);
@@ -37,17 +37,17 @@ describe('the page of a cluster of a thousand', { tags: ['chromium'] }, () => {
     const last = await cells.last().boundingBox();
     expect(last!.y + last!.height).toBeLessThan(940);
     expect((await takeScreenshot(page, 'page-thousand')).length).toBeLessThan(150 * 1024);
-    expect(await findBarriers(page)).toEqual([]);
-    expect(complaints).toEqual([]);
+    expect(await findAccessibilityViolations(page)).toEqual([]);
+    expect(errors).toEqual([]);
   });
 
-  test('can be used while all of them change', async () => {
+  test('stays usable while all nodes are updating', async () => {
     const { page } = await openPage(browser, cluster.url, { width: 390, height: 844 });
     await page.getByText(/^\d+ of 1,000$/).waitFor();
     await page.locator('.map a').first().focus();
     await page.keyboard.press('End');
     const name = await page.locator('.map a:focus').getAttribute('data-node');
-    expect(name).toBe(`made-up-${NODES - 1}`);
+    expect(name).toBe(`sim-${NODES - 1}`);
     await page.getByRole('button', { name: 'table' }).click();
     await page.locator('thead button', { hasText: 'memory' }).click();
     expect(await page.locator('.nodes tbody tr').count()).toBe(NODES);

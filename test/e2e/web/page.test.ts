@@ -1,39 +1,41 @@
-/** The page of dshd in a real browser, with four nodes that run jobs, die and come back. */
+/**
+ * Tests the web page of dshd in a real browser, with four nodes that run jobs, fail and recover.
+ */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import type { Lab } from '../../../tools/lab/cluster.ts';
 import type { CommandResult } from '../../../tools/lab/run-command.ts';
-import { startEmbeddedLab } from '../../../tools/lab/loopback.ts';
+import { startLabWithoutSsh } from '../../../tools/lab/loopback.ts';
 import { ports } from '../../../tools/lab/network.ts';
-import { type ProcfsFigures, writeProcfs } from '../../../tools/lab/procfs.ts';
-import { createTemporaryFolder } from '../../fixtures/temporary-directory.ts';
-import { findBarriers } from './fixtures/axe.ts';
+import { type ProcfsValues, writeProcfs } from '../../../tools/lab/procfs.ts';
+import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
+import { findAccessibilityViolations } from './fixtures/axe.ts';
 import { openPage, type PageOptions, startBrowser } from './fixtures/browser.ts';
 
 const FIRST_PAINT_BYTES_MAX = 100 * 1024;
 const GIBIBYTE = 2 ** 30;
 
-const figures: Readonly<Record<string, ProcfsFigures>> = {
+const metrics: Readonly<Record<string, ProcfsValues>> = {
   kepler: { runnable: 2, cpus: 8, totalBytes: 32 * GIBIBYTE },
   newton: { runnable: 0, cpus: 8, totalBytes: 64 * GIBIBYTE },
   galileo: { runnable: 7, cpus: 8, totalBytes: 32 * GIBIBYTE },
   curie: { runnable: 3, cpus: 4, totalBytes: 8 * GIBIBYTE, freeBytes: GIBIBYTE / 4 },
 };
 
-describe('the page of a cluster of four', { tags: ['chromium'] }, () => {
-  const folder = createTemporaryFolder();
+describe('the web page of a cluster with four nodes', { tags: ['chromium'] }, () => {
+  const directory = createTemporaryDirectory();
   let lab: Lab;
   let browser: Browser;
   let url: string;
   let stops = 0;
 
   beforeAll(async () => {
-    for (const [name, each] of Object.entries(figures)) writeProcfs(join(folder, name), each);
-    lab = await startEmbeddedLab({
-      hosts: Object.keys(figures),
-      procfs: (name) => join(folder, name),
+    for (const [name, each] of Object.entries(metrics)) writeProcfs(join(directory, name), each);
+    lab = await startLabWithoutSsh({
+      hosts: Object.keys(metrics),
+      procfs: (name) => join(directory, name),
     });
     url = `http://${lab.host('kepler').address}:${ports.http}/`;
     browser = await startBrowser();
@@ -52,10 +54,10 @@ describe('the page of a cluster of four', { tags: ['chromium'] }, () => {
     return (await openPage(browser, url, options)).page;
   }
 
-  /** Runs a command on a node until it is told to stop. */
+  /** Runs a command on a node until `stop` is called. */
   function start(node: string, text = ''): { stop(): Promise<CommandResult> } {
     stops += 1;
-    const file = join(folder, `stop-${stops}`);
+    const file = join(directory, `stop-${stops}`);
     const script = `: ${text}; until [ -e ${file} ]; do sleep 0.1; done`;
     const result = lab.runFrom('kepler', ['dsh', '-H', node, 'sh', '-c', script]);
     return {
@@ -66,13 +68,13 @@ describe('the page of a cluster of four', { tags: ['chromium'] }, () => {
     };
   }
 
-  test('a node dies, and comes back', async () => {
+  test('shows a node going down and recovering', async () => {
     const page = await open();
     const cell = page.locator('[data-node=newton]');
     await page.locator('[data-node=newton][data-state=ok]').waitFor();
     await lab.host('newton').kill('dshd');
-    await page.locator('[data-node=newton][data-state=silent]').waitFor();
-    expect(await page.locator('#announcement').textContent()).toMatch(/newton: silent, no longer/);
+    await page.locator('[data-node=newton][data-state=down]').waitFor();
+    expect(await page.locator('#announcement').textContent()).toMatch(/newton: down, no longer/);
     expect(await cell.getAttribute('data-heat')).toBeNull();
     await page.getByText('3 of 4').waitFor();
     await page.locator('[data-node=newton][data-state=unknown]').waitFor();
@@ -82,7 +84,7 @@ describe('the page of a cluster of four', { tags: ['chromium'] }, () => {
     expect(await page.locator('#announcement').textContent()).toMatch(/newton: back/);
   });
 
-  test('a job moves in, is explained, and ends', async () => {
+  test('shows a job starting, explains its placement, and shows its exit', async () => {
     const page = await open();
     const job = start('newton', 'building-the-moon');
     await page.locator('[data-node=newton][data-jobs="1"]').waitFor();
@@ -90,14 +92,14 @@ describe('the page of a cluster of four', { tags: ['chromium'] }, () => {
     await row.locator('td', { hasText: 'running' }).waitFor();
     await page.locator('.bar[data-live]').waitFor();
 
-    await row.getByRole('link', { name: 'why there?' }).click();
+    await row.getByRole('link', { name: 'explain placement' }).click();
     const chosen = page.locator('tr.chosen');
     await chosen.waitFor();
     expect(await chosen.locator('th').textContent()).toBe('newton');
     expect(await page.locator('.verdict').textContent()).toMatch(
-      /^job \d+ got newton: the only usable node$/,
+      /^job \d+ placed on newton: the only usable node$/,
     );
-    expect(await page.locator('main').textContent()).toContain('wanted: only newton');
+    expect(await page.locator('main').textContent()).toContain('constraints: only newton');
     expect(await page.title()).toMatch(/^dsh: job \d+$/);
 
     await page.goBack();
@@ -105,19 +107,19 @@ describe('the page of a cluster of four', { tags: ['chromium'] }, () => {
     await row.locator('td', { hasText: 'exit 0' }).waitFor();
     await page.locator('[data-node=newton]:not([data-jobs])').waitFor();
     await page.locator('.bar:not([data-live])').first().click();
-    await page.getByRole('heading', { name: 'Why there?' }).waitFor();
+    await page.getByRole('heading', { name: 'Placement' }).waitFor();
   });
 
-  test('what users call their commands is text and no more', async () => {
-    const { page, complaints } = await openPage(browser, url);
+  test('renders command lines as text, not as HTML', async () => {
+    const { page, errors } = await openPage(browser, url);
     const job = start('newton', '"<img src=x onerror=alert(1)>"');
     await page.getByText('<img src=x onerror=alert(1)>').first().waitFor();
     expect(await page.locator('main img').count()).toBe(0);
-    expect(complaints).toEqual([]);
+    expect(errors).toEqual([]);
     await job.stop();
   });
 
-  test('the keyboard is enough', async () => {
+  test('can be operated with the keyboard alone', async () => {
     const page = await open();
     const focused = (): Promise<string> => page.evaluate('document.activeElement.textContent');
     for (let presses = 0; (await page.locator('.map a:focus').count()) === 0; presses += 1) {
@@ -138,7 +140,7 @@ describe('the page of a cluster of four', { tags: ['chromium'] }, () => {
     expect(await page.title()).toBe('dsh: node kepler');
   });
 
-  test('a table shows the same nodes, sorted by any column', async () => {
+  test('shows the nodes in a table that can be sorted by column', async () => {
     const page = await open();
     await page.getByRole('button', { name: 'table' }).click();
     const names = page.getByRole('table', { name: 'Nodes;' }).locator('tbody th');
@@ -150,15 +152,15 @@ describe('the page of a cluster of four', { tags: ['chromium'] }, () => {
     expect(await page.locator('th[aria-sort]').getAttribute('aria-sort')).toBe('descending');
   });
 
-  test('the page shows that its daemon has ended, and reconnects', async () => {
+  test('reports that its daemon has exited, and reconnects', async () => {
     const page = await open();
     await lab.host('kepler').kill('dshd');
-    await page.getByText('the daemon does not answer').waitFor();
+    await page.getByText('connection to dshd lost').waitFor();
     await lab.host('kepler').start();
     await page.getByText('live').waitFor();
   });
 
-  test('the first paint takes at most 100 KiB, and nobody else is asked', async () => {
+  test('loads at most 100 KiB for the first paint, all from its own origin', async () => {
     const page = await browser.newPage();
     const sizes: Promise<number>[] = [];
     const hosts = new Set<string>();
@@ -171,36 +173,36 @@ describe('the page of a cluster of four', { tags: ['chromium'] }, () => {
     const bytes = (await Promise.all(sizes)).reduce((sum, size) => sum + size, 0);
     const paints = await page.evaluate("performance.getEntriesByName('first-paint').length");
     expect(paints).toBe(1);
-    console.log(`until the page stands, ${sizes.length} answers of ${bytes} bytes in all`);
+    console.log(`first paint: ${sizes.length} responses, ${bytes} bytes in total`);
     expect(bytes).toBeGreaterThan(10_000);
     expect(bytes).toBeLessThanOrEqual(FIRST_PAINT_BYTES_MAX);
     expect([...hosts]).toEqual([new URL(url).origin]);
   });
 
   const settings: [name: string, options: PageOptions][] = [
-    ['light', {}],
-    ['dark', { colorScheme: 'dark' }],
-    ['a phone', { width: 390, height: 844 }],
+    ['the light theme', {}],
+    ['the dark theme', { colorScheme: 'dark' }],
+    ['a phone-sized screen', { width: 390, height: 844 }],
   ];
-  test.each(settings)('axe finds nothing serious: %s', async (_name, options) => {
-    const { page, complaints } = await openPage(browser, url, options);
+  test.each(settings)('has no serious accessibility violations with %s', async (_name, options) => {
+    const { page, errors } = await openPage(browser, url, options);
     const job = start('newton');
     await page.locator('tr[data-live]').waitFor();
-    expect(await findBarriers(page)).toEqual([]);
+    expect(await findAccessibilityViolations(page)).toEqual([]);
     await page.getByRole('button', { name: 'table' }).click();
-    expect(await findBarriers(page)).toEqual([]);
+    expect(await findAccessibilityViolations(page)).toEqual([]);
     await page.getByRole('rowheader', { name: 'newton' }).getByRole('link').click();
     await page.getByRole('heading', { name: 'newton', level: 1 }).waitFor();
-    expect(await findBarriers(page)).toEqual([]);
+    expect(await findAccessibilityViolations(page)).toEqual([]);
     await page.goBack();
-    await page.getByRole('link', { name: 'why there?' }).first().click();
+    await page.getByRole('link', { name: 'explain placement' }).first().click();
     await page.locator('tr.chosen').waitFor();
-    expect(await findBarriers(page)).toEqual([]);
+    expect(await findAccessibilityViolations(page)).toEqual([]);
     // Only tables may be wider than the screen.
     expect(await page.evaluate('document.documentElement.scrollWidth - innerWidth')).toBeLessThan(
       1,
     );
-    expect(complaints).toEqual([]);
+    expect(errors).toEqual([]);
     await job.stop();
   });
 });

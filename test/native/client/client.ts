@@ -1,4 +1,4 @@
-/** Runs the real client as a process. */
+/** Runs the real client as a child process, in an isolated environment. */
 import { type ChildProcess, spawn, type SpawnOptions } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync } from 'node:fs';
@@ -6,20 +6,26 @@ import { getPriority } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { buildClient } from '../../fixtures/build-client.ts';
-import { createTemporaryFolder } from '../../fixtures/temporary-directory.ts';
+import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
 
-export interface ClientEnd {
+/** The exit status and output of a finished process. */
+export interface ClientResult {
   readonly status: number | null;
   readonly signal: NodeJS.Signals | null;
   readonly stdout: string;
   readonly stderr: string;
 }
 
-/** What the name of an agent's socket ends with if its user has no other limits: the tests may run under nice. */
-export const priorityMark = getPriority() > 0 ? `-e${getPriority()}` : '';
+/**
+ * The suffix that the client appends to the agent's socket path if the tests run under nice,
+ * assuming that they inherit no other limits.
+ */
+export const niceSuffix = getPriority() > 0 ? `-e${getPriority()}` : '';
 
-/** What a finished process left, its output as Latin-1, in which no byte is lost. */
-export async function ending(child: ChildProcess): Promise<ClientEnd> {
+/**
+ * Waits for a process to exit and collects its output, decoded as Latin-1 so that no byte is lost.
+ */
+export async function waitForExit(child: ChildProcess): Promise<ClientResult> {
   const [stdout, stderr, [status, signal]] = await Promise.all([
     child.stdout ? text(child.stdout.setEncoding('latin1')) : '',
     child.stderr ? text(child.stderr.setEncoding('latin1')) : '',
@@ -28,32 +34,32 @@ export async function ending(child: ChildProcess): Promise<ClientEnd> {
   return { status, signal, stdout, stderr };
 }
 
+/** A client that is installed in a temporary directory. */
 export interface ClientProgram {
   readonly path: string;
   readonly directory: string;
   readonly environment: NodeJS.ProcessEnv;
-  /** Starts `dsh WORDS…` with pipes. */
-  start(words: readonly string[], more?: { cwd?: string; env?: NodeJS.ProcessEnv }): ChildProcess;
+  /** Starts the client with these arguments and with pipes as its standard streams. */
+  start(args: readonly string[], options?: { cwd?: string; env?: NodeJS.ProcessEnv }): ChildProcess;
   readonly agentPath: string;
-  /** Starts bash, with the client as `$DSH`, for cases that need a shell to set up. */
+  /** Runs a bash script with the client's path in `$DSH`, for cases that need shell setup. */
   shell(script: string, options?: SpawnOptions): ChildProcess;
 }
 
 /**
- * Call this once per file, outside its tests.
- *
- * @param program another build of the client.
+ * Installs the client, or the build at `program`, in a temporary directory. Call it once per file,
+ * outside the tests.
  */
 export async function prepareClient(program?: string): Promise<ClientProgram> {
-  const directory = createTemporaryFolder();
+  const directory = createTemporaryDirectory();
   const path = await buildClient(directory, program);
   const environment = isolatedEnvironment(directory);
   return {
     path,
     directory,
     environment,
-    start: (words, { cwd = directory, env = {} } = {}) =>
-      spawn(path, words, { cwd, env: { ...environment, ...env } }),
+    start: (args, { cwd = directory, env = {} } = {}) =>
+      spawn(path, args, { cwd, env: { ...environment, ...env } }),
     agentPath: environment['DSH_AGENT']!,
     shell: (script, { env, ...options } = {}) =>
       spawn('/bin/bash', ['-c', script], {
@@ -64,7 +70,7 @@ export async function prepareClient(program?: string): Promise<ClientProgram> {
   };
 }
 
-/** An environment that hides any dsh installed on this machine. */
+/** Returns an environment that hides any dsh installed on this host. */
 function isolatedEnvironment(directory: string): NodeJS.ProcessEnv {
   const runtime = join(directory, 'runtime');
   mkdirSync(runtime, { recursive: true, mode: 0o700 });
@@ -74,7 +80,7 @@ function isolatedEnvironment(directory: string): NodeJS.ProcessEnv {
     XDG_RUNTIME_DIR: runtime,
     DSH_SOCKET: join(directory, 'dshd.sock'),
     DSH_AGENT: join(directory, 'agent.sock'),
-    // An agent that nobody uses ends after seconds, and a busy test may look for it later.
+    // By default an idle agent exits within seconds, but a slow test may need to find it later.
     DSH_AGENT_IDLE: '600',
   };
 }

@@ -1,4 +1,6 @@
-/** An agent played by the test: a real socket that exchanges frames. */
+/**
+ * A fake agent that exchanges frames with real clients over a Unix socket, as directed by the test.
+ */
 import { once } from 'node:events';
 import { createServer, type Socket } from 'node:net';
 import { type Command, decodeCommand } from '../../../src/core/wire/command.ts';
@@ -6,30 +8,32 @@ import { decodeRequest, type Request } from '../../../src/core/wire/request.ts';
 import { type Frame, PROTOCOL_VERSION } from '../../../src/core/wire/frame.ts';
 import { createFrameLink, type FrameLink } from '../../../src/agent/transport/frame-link.ts';
 
-/** The agent's end of one client. */
-export interface Client {
+/** The agent's side of the connection to one client. */
+export interface ClientConnection {
   send(frame: Frame): void;
-  /** The next frame of that type; skips others. */
+  /** Waits for the next frame of this type, skipping others. */
   expect<T extends Frame['type']>(type: T): Promise<Extract<Frame, { type: T }>>;
-  /** Frames seen so far, in order. */
+  /** The frames received so far, in order, without HELLO and REQUEST. */
   readonly frames: readonly Frame[];
   readonly request: Request;
   readonly command: Command;
   readonly closed: Promise<void>;
-  /** Cuts the connection. */
+  /** Closes the connection abruptly. */
   destroy(): void;
-  /** Stops reading from the client, so that back-pressure reaches it. */
+  /** The raw socket. Pause it to apply backpressure to the client. */
   readonly socket: Socket;
 }
 
-export interface TestAgent {
-  /** The next client, once its request is here. */
-  accept(): Promise<Client>;
+/** A listening fake agent. */
+export interface FakeAgent {
+  /** Waits for the next client whose request has arrived. */
+  accept(): Promise<ClientConnection>;
   close(): Promise<void>;
 }
 
-export async function startTestAgent(path: string): Promise<TestAgent> {
-  const clients = createQueue<Client>();
+/** Starts a fake agent on the socket at `path`. It sends HELLO to each client by itself. */
+export async function startFakeAgent(path: string): Promise<FakeAgent> {
+  const clients = createQueue<ClientConnection>();
   const sockets = new Set<Socket>();
   const server = createServer((socket) => {
     sockets.add(socket);
@@ -38,7 +42,7 @@ export async function startTestAgent(path: string): Promise<TestAgent> {
   server.listen(path);
   await once(server, 'listening');
   return {
-    accept: () => clients.take(),
+    accept: () => clients.shift(),
     async close() {
       for (const socket of sockets) socket.destroy();
       server.close();
@@ -47,41 +51,41 @@ export async function startTestAgent(path: string): Promise<TestAgent> {
   };
 }
 
-function serve(socket: Socket, onRequest: (client: Client) => void): void {
+function serve(socket: Socket, onRequest: (client: ClientConnection) => void): void {
   const frames: Frame[] = [];
-  const waiting: { type: string; resolve: (frame: Frame) => void }[] = [];
+  const expectations: { type: string; resolve: (frame: Frame) => void }[] = [];
   let markClosed: () => void;
   const closed = new Promise<void>((resolve) => {
     markClosed = resolve;
   });
   let next = 0;
 
-  function satisfy(): void {
-    while (waiting.length > 0 && next < frames.length) {
+  function resolveExpectations(): void {
+    while (expectations.length > 0 && next < frames.length) {
       const frame = frames[next]!;
       next += 1;
-      if (frame.type === waiting[0]!.type) waiting.shift()!.resolve(frame);
+      if (frame.type === expectations[0]!.type) expectations.shift()!.resolve(frame);
     }
   }
 
   const link: FrameLink = createFrameLink(socket, socket, {
-    onFrame(_job, lent) {
+    onFrame(_job, borrowed) {
       const frame =
-        'bytes' in lent && lent.type === 'data'
-          ? { ...lent, bytes: Buffer.from(lent.bytes) }
-          : lent;
+        'bytes' in borrowed && borrowed.type === 'data'
+          ? { ...borrowed, bytes: Buffer.from(borrowed.bytes) }
+          : borrowed;
       if (frame.type === 'request') {
-        const request = value(decodeRequest(frame.fields.slice()));
+        const request = unwrap(decodeRequest(frame.fields.slice()));
         onRequest({
           send: (reply) => link.send(1, reply),
           expect: (type) =>
             new Promise((resolve) => {
-              waiting.push({ type, resolve: resolve as (found: Frame) => void });
-              satisfy();
+              expectations.push({ type, resolve: resolve as (found: Frame) => void });
+              resolveExpectations();
             }),
           frames,
           request,
-          command: value(decodeCommand(request.command)),
+          command: unwrap(decodeCommand(request.command)),
           closed,
           destroy: () => link.destroy(),
           socket,
@@ -90,31 +94,31 @@ function serve(socket: Socket, onRequest: (client: Client) => void): void {
       }
       if (frame.type === 'hello') return;
       frames.push(frame);
-      satisfy();
+      resolveExpectations();
     },
     onClose: () => markClosed(),
   });
   link.send(0, { type: 'hello', version: PROTOCOL_VERSION, capabilities: 0 });
 }
 
-function value<T>(decoded: { ok: true; value: T } | { ok: false; reason: string }): T {
+function unwrap<T>(decoded: { ok: true; value: T } | { ok: false; reason: string }): T {
   if (!decoded.ok) throw new Error(decoded.reason);
   return decoded.value;
 }
 
-function createQueue<T>(): { push(item: T): void; take(): Promise<T> } {
+function createQueue<T>(): { push(item: T): void; shift(): Promise<T> } {
   const items: T[] = [];
-  const takers: ((item: T) => void)[] = [];
+  const consumers: ((item: T) => void)[] = [];
   return {
     push(item) {
-      const taker = takers.shift();
-      if (taker) taker(item);
+      const consumer = consumers.shift();
+      if (consumer) consumer(item);
       else items.push(item);
     },
-    take() {
+    shift() {
       const item = items.shift();
       return item === undefined
-        ? new Promise((resolve) => takers.push(resolve))
+        ? new Promise((resolve) => consumers.push(resolve))
         : Promise.resolve(item);
     },
   };

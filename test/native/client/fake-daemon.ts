@@ -1,29 +1,34 @@
-/** A daemon played by the test, which answers JSON on its Unix socket. */
+/** A fake daemon that responds to JSON requests on a Unix socket, as directed by the test. */
 import { once } from 'node:events';
 import { createServer, type Socket } from 'node:net';
 import type { ControlReply } from '../../../src/core/wire/control.ts';
 import type { ControlRequest } from '../../../src/core/wire/control-request.ts';
 import { createLineSplitter } from '../../../src/system/line-splitter.ts';
 
-export interface TestDaemon {
-  /** What clients told or asked, in order. */
+/** A listening fake daemon. */
+export interface FakeDaemon {
+  /** The requests received so far, in order. */
   readonly requests: readonly ControlRequest[];
   close(): Promise<void>;
 }
 
-export async function startControlDaemon(
+/**
+ * Starts a fake daemon on the socket at `path`. `respond` returns the response to a request, or
+ * undefined for none.
+ */
+export async function startFakeDaemon(
   path: string,
-  answer: (request: ControlRequest) => ControlReply | undefined,
-): Promise<TestDaemon> {
+  respond: (request: ControlRequest) => ControlReply | undefined,
+): Promise<FakeDaemon> {
   const requests: ControlRequest[] = [];
   const server = createServer((socket) => {
     const lines = createLineSplitter(65_536);
     socket.on('error', () => {});
-    socket.on('data', (piece: Buffer) => {
-      for (const line of lines.push(piece)) {
+    socket.on('data', (chunk: Buffer) => {
+      for (const line of lines.push(chunk)) {
         const request = JSON.parse(line) as ControlRequest;
         requests.push(request);
-        const reply = answer(request);
+        const reply = respond(request);
         if (reply) socket.write(`${JSON.stringify(reply)}\n`);
       }
     });

@@ -1,46 +1,52 @@
+/** Tests that the runner kills all of its jobs when its channel closes. */
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { nativeProgram } from '../program.ts';
-import { createLifeline } from '../../fixtures/liveness-pipe.ts';
+import { nativeRunner } from '../program.ts';
+import { createLivenessPipe } from '../../fixtures/liveness-pipe.ts';
 import { startRunner, type TestRunner, toBytes } from '../../fixtures/runner.ts';
-import { createTemporaryFolder } from '../../fixtures/temporary-directory.ts';
+import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
 
-const folder = createTemporaryFolder();
+const tempDirectory = createTemporaryDirectory();
 
-describe('the end of the channel', () => {
-  const ends: readonly [string, (own: TestRunner) => void][] = [
-    ['closed by the agent', (own) => own.link.end()],
-    ['cut', (own) => own.link.destroy()],
-    ['SIGTERM', (own) => process.kill(own.pid, 'SIGTERM')],
-    ['SIGHUP', (own) => process.kill(own.pid, 'SIGHUP')],
+describe('when the channel closes', () => {
+  const disconnections: readonly [string, (runner: TestRunner) => void][] = [
+    ['closed by the agent', (runner) => runner.link.end()],
+    ['connection lost', (runner) => runner.link.destroy()],
+    ['SIGTERM', (runner) => process.kill(runner.pid, 'SIGTERM')],
+    ['SIGHUP', (runner) => process.kill(runner.pid, 'SIGHUP')],
   ];
 
-  it.each(ends)('%s: every process is killed, none may clean up', async (name, endChannel) => {
-    const own = await startRunner(nativeProgram);
-    const lifeline = createLifeline(folder);
-    const file = join(folder, `${name}.o`);
-    writeFileSync(file, '');
-    const text = `trap 'rm "$0"' TERM EXIT; sleep 1000 >${lifeline.path} & wait`;
-    own.start({ arguments: toBytes('sh', '-c', text, file) });
-    own.start({ arguments: toBytes('sh', '-c', `trap '' TERM; sleep 1000 >${lifeline.path}`) });
-    await lifeline.opened;
-    endChannel(own);
-    expect(await own.ended).toEqual({ status: 0, stderr: '' });
-    await lifeline.closed;
-    expect(existsSync(file)).toBe(true);
-  });
+  it.each(disconnections)(
+    '%s: every process is killed without time to clean up',
+    async (name, disconnect) => {
+      const runner = await startRunner(nativeRunner);
+      const lifeline = createLivenessPipe(tempDirectory);
+      const file = join(tempDirectory, `${name}.o`);
+      writeFileSync(file, '');
+      const script = `trap 'rm "$0"' TERM EXIT; sleep 1000 >${lifeline.path} & wait`;
+      runner.start({ arguments: toBytes('sh', '-c', script, file) });
+      runner.start({
+        arguments: toBytes('sh', '-c', `trap '' TERM; sleep 1000 >${lifeline.path}`),
+      });
+      await lifeline.opened;
+      disconnect(runner);
+      expect(await runner.exited).toEqual({ status: 0, stderr: '' });
+      await lifeline.closed;
+      expect(existsSync(file)).toBe(true);
+    },
+  );
 
-  it('does not wait for an abandoned command', async () => {
-    const own = await startRunner(nativeProgram);
-    const lifeline = createLifeline(folder);
-    const job = own.start({
+  it('the runner does not wait for an abandoned command', async () => {
+    const runner = await startRunner(nativeRunner);
+    const lifeline = createLivenessPipe(tempDirectory);
+    const job = runner.start({
       arguments: toBytes('sh', '-c', `trap '' TERM; exec sleep 1000 >${lifeline.path}`),
     });
     await lifeline.opened;
     job.send({ type: 'abandon' });
-    own.link.end();
-    expect(await own.ended).toEqual({ status: 0, stderr: '' });
+    runner.link.end();
+    expect(await runner.exited).toEqual({ status: 0, stderr: '' });
     await lifeline.closed;
   });
 });

@@ -1,33 +1,33 @@
-/** The native decoders under AddressSanitizer, with invalid input. */
+/** Fuzzes the native frame and command decoders under AddressSanitizer. */
 import { spawnSync } from 'node:child_process';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { encodeCommand, nothingSpecial } from '../../../src/core/wire/command.ts';
+import { encodeCommand, commandDefaults } from '../../../src/core/wire/command.ts';
 import { encodeFrame } from '../../../src/core/wire/frame-codec.ts';
 import { toBytes } from '../../fixtures/runner.ts';
-import { makeNative } from '../program.ts';
+import { buildNativeTarget } from '../program.ts';
 
 const INPUTS = 5000;
-const program = makeNative('fuzz', 'fuzz-frames');
+const program = buildNativeTarget('fuzz', 'fuzz-frames');
 
 const text = fc.uint8Array({ minLength: 0, maxLength: 12 });
 const fields = fc
   .record({
     arguments: fc.array(text, { maxLength: 4 }),
-    variables: fc.array(text, { maxLength: 4 }),
+    environment: fc.array(text, { maxLength: 4 }),
     umask: fc.nat(0o777),
     nice: fc.option(fc.integer({ min: -20, max: 19 }), { nil: undefined }),
     terminals: fc.nat(7),
     modes: fc.option(fc.uint8Array({ minLength: 49, maxLength: 49 }), { nil: undefined }),
     timeoutMs: fc.nat(),
   })
-  .map((some) =>
+  .map((overrides) =>
     encodeCommand({
-      ...nothingSpecial,
+      ...commandDefaults,
       directory: Buffer.from('/'),
       limits: [{ resource: 7, soft: 10, hard: Infinity }],
       window: { rows: 24, columns: 80, widthPixels: 0, heightPixels: 0 },
-      ...some,
+      ...overrides,
     }),
   );
 const frames = fc.oneof(
@@ -41,7 +41,7 @@ const frames = fc.oneof(
   ),
 );
 
-/** Some bytes set to others, and an end cut off. */
+/** Valid input with some bytes overwritten, and sometimes truncated. */
 const mutated = fc
   .tuple(
     fc.oneof(
@@ -78,15 +78,15 @@ describe('the decoders', () => {
   });
 
   it.each([
-    ['what is right', undefined],
-    ['an empty report of a file', new Uint8Array()],
-  ])('find nothing wrong with %s', (_, report) => {
-    const knownFiles = report ? [report] : [];
+    ['a valid command', undefined],
+    ['an empty file report', new Uint8Array()],
+  ])('find no memory error in %s', (_, report) => {
+    const argumentFiles = report ? [report] : [];
     const command = {
-      ...nothingSpecial,
-      coherence: { limitMs: 1, isOnNetworkOnly: false, directoryInode: 0, knownFiles },
+      ...commandDefaults,
+      coherence: { limitMs: 1, isOnNetworkOnly: false, directoryInode: 0, argumentFiles },
       arguments: toBytes('true'),
-      variables: [],
+      environment: [],
       directory: Buffer.from('/'),
       umask: 0,
     };

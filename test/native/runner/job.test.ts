@@ -1,3 +1,7 @@
+/**
+ * Tests a job in the runner: its exit status, streams, flow control, leftover processes and
+ * signals.
+ */
 import { randomBytes } from 'node:crypto';
 import { existsSync, readdirSync } from 'node:fs';
 import { constants } from 'node:os';
@@ -5,29 +9,29 @@ import { join } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { waitUntil } from '../../../tools/lab/wait.ts';
 import { childrenOf } from '../processes.ts';
-import { nativeProgram } from '../program.ts';
+import { nativeRunner } from '../program.ts';
 import { STREAM_WINDOW_BYTES } from '../../../src/core/wire/frame.ts';
 import { isHostVariable } from '../../fixtures/host-variables.ts';
-import { createLifeline } from '../../fixtures/liveness-pipe.ts';
+import { createLivenessPipe } from '../../fixtures/liveness-pipe.ts';
 import { startRunner, type TestJob, type TestRunner, toBytes } from '../../fixtures/runner.ts';
-import { createTemporaryFolder } from '../../fixtures/temporary-directory.ts';
+import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
 
-const folder = createTemporaryFolder();
+const tempDirectory = createTemporaryDirectory();
 let runner: TestRunner;
 
 beforeAll(async () => {
-  // A desktop login has variables of this host that the runner would add.
+  // Remove host-specific variables, such as those of a desktop login, which the runner would add.
   const env = Object.entries(process.env).filter(([name]) => !isHostVariable(name));
-  runner = await startRunner(nativeProgram, { env: Object.fromEntries(env) });
+  runner = await startRunner(nativeRunner, { env: Object.fromEntries(env) });
   return () => runner.link.destroy();
 });
 
-function runShell(text: string, ...words: readonly string[]): TestJob {
-  return runner.start({ arguments: toBytes('sh', '-c', text, ...words) });
+function runShell(script: string, ...argv: readonly string[]): TestJob {
+  return runner.start({ arguments: toBytes('sh', '-c', script, ...argv) });
 }
 
 describe('a command', () => {
-  it('gets its words, variables, directory and umask', async () => {
+  it('gets its arguments, environment, working directory and umask', async () => {
     const job = runner.start({
       arguments: toBytes(
         'sh',
@@ -38,38 +42,38 @@ describe('a command', () => {
         "it's",
         'Zoë\n',
       ),
-      variables: toBytes('PATH=/usr/bin:/bin', 'EMPTY=', '1=a=b'),
-      directory: Buffer.from(folder),
+      environment: toBytes('PATH=/usr/bin:/bin', 'EMPTY=', '1=a=b'),
+      directory: Buffer.from(tempDirectory),
       umask: 0o027,
     });
-    expect(await job.end()).toEqual({ type: 'exited', status: 0 });
+    expect(await job.finalFrame()).toEqual({ type: 'exited', status: 0 });
     expect(job.output(1).toString()).toMatch(/^<zero><><it's><Zoë\n>\n/);
     const lines = job.output(1).toString().trimEnd().split('\n').slice(2);
-    expect(lines.slice(0, 2)).toEqual([folder, '0027']);
+    expect(lines.slice(0, 2)).toEqual([tempDirectory, '0027']);
     expect(lines.slice(2).sort()).toEqual(['1=a=b', 'EMPTY=', 'PATH=/usr/bin:/bin']);
   });
 
   it.each([0, 1, 42, 255])('exits with %i', async (status) => {
-    expect(await runShell(`exit ${status}`).end()).toEqual({ type: 'exited', status });
+    expect(await runShell(`exit ${status}`).finalFrame()).toEqual({ type: 'exited', status });
   });
 
-  it.each(['SIGHUP', 'SIGKILL', 'SIGSEGV'] as const)('dies of %s', async (name) => {
+  it.each(['SIGHUP', 'SIGKILL', 'SIGSEGV'] as const)('is killed by %s', async (name) => {
     const signal = constants.signals[name];
-    expect(await runShell(`kill -${signal} $$`).end()).toEqual({ type: 'signalled', signal });
+    expect(await runShell(`kill -${signal} $$`).finalFrame()).toEqual({ type: 'signaled', signal });
   });
 
-  it('is told apart from its neighbours, fifty at a time', async () => {
+  it('has its own output and exit status among 50 concurrent commands', async () => {
     const jobs = Array.from({ length: 50 }, (_, index) => runShell(`echo ${index}; exit ${index}`));
     for (const [index, job] of jobs.entries()) {
-      expect(await job.end()).toEqual({ type: 'exited', status: index });
+      expect(await job.finalFrame()).toEqual({ type: 'exited', status: index });
       expect(job.output(1).toString()).toBe(`${index}\n`);
     }
   });
 
-  it('ends with exactly one frame, after which nothing comes', async () => {
+  it('has exactly one final frame, and no frame after it', async () => {
     const job = runShell('exec <&-; echo out; echo err >&2');
     job.send({ type: 'data', stream: 0, bytes: randomBytes(1000) });
-    await job.end();
+    await job.finalFrame();
     job.send({ type: 'data', stream: 0, bytes: randomBytes(1000) });
     job.send({ type: 'signal', signal: 15 });
     job.send({ type: 'abandon' });
@@ -83,21 +87,21 @@ describe('a command', () => {
 });
 
 describe('streams', () => {
-  it('carries four windows through cat, whole', async () => {
+  it('carry four flow-control windows of data through cat intact', async () => {
     const bytes = randomBytes(4 * STREAM_WINDOW_BYTES);
     const job = runner.start({ arguments: toBytes('cat') });
     let sent = 0;
-    let answered = 0;
+    let received = 0;
     while (sent < bytes.length) {
-      const piece = bytes.subarray(sent, sent + 65_536);
-      job.send({ type: 'data', stream: 0, bytes: piece });
-      sent += piece.length;
-      await job.received(1, sent - STREAM_WINDOW_BYTES);
-      answered = job.output(1).length;
+      const chunk = bytes.subarray(sent, sent + 65_536);
+      job.send({ type: 'data', stream: 0, bytes: chunk });
+      sent += chunk.length;
+      await job.waitForBytes(1, sent - STREAM_WINDOW_BYTES);
+      received = job.output(1).length;
     }
     job.send({ type: 'eof', stream: 0 });
-    expect(await job.end()).toEqual({ type: 'exited', status: 0 });
-    expect(answered).toBeLessThanOrEqual(sent);
+    expect(await job.finalFrame()).toEqual({ type: 'exited', status: 0 });
+    expect(received).toBeLessThanOrEqual(sent);
     expect(job.output(1).equals(bytes)).toBe(true);
     const credit = job.frames.reduce(
       (total, frame) => total + (frame.type === 'credit' ? frame.bytes : 0),
@@ -106,24 +110,24 @@ describe('streams', () => {
     expect(credit).toBe(bytes.length);
   });
 
-  it('sends no more than a window without credit, and all the rest of a dead command with it', async () => {
-    // The rest fits into a pipe, so that the command can end.
+  it('send at most one window without credit, and the rest once credit arrives', async () => {
+    // The excess fits in a pipe, so the command can exit.
     const total = STREAM_WINDOW_BYTES + 50_000;
-    const lifeline = createLifeline(folder);
+    const lifeline = createLivenessPipe(tempDirectory);
     const job = runner.start(
       { arguments: toBytes('sh', '-c', `head -c ${total} /dev/zero; echo >${lifeline.path}`) },
       { withoutCredit: true },
     );
     await lifeline.closed;
-    await job.received(1, STREAM_WINDOW_BYTES);
-    // A neighbour's whole life shows that the runner has been round since.
-    await runShell('exit 0').end();
+    await job.waitForBytes(1, STREAM_WINDOW_BYTES);
+    // Running another job to completion ensures that the runner's event loop has run since.
+    await runShell('exit 0').finalFrame();
     expect(job.output(1)).toHaveLength(STREAM_WINDOW_BYTES);
     expect(job.frames.some(({ type }) => type === 'exited')).toBe(false);
     job.send({ type: 'credit', stream: 1, bytes: 10 });
-    await job.received(1, STREAM_WINDOW_BYTES + 10);
+    await job.waitForBytes(1, STREAM_WINDOW_BYTES + 10);
     job.send({ type: 'credit', stream: 1, bytes: STREAM_WINDOW_BYTES });
-    expect(await job.end()).toEqual({ type: 'exited', status: 0 });
+    expect(await job.finalFrame()).toEqual({ type: 'exited', status: 0 });
     expect(job.output(1)).toHaveLength(total);
   });
 
@@ -131,129 +135,131 @@ describe('streams', () => {
     ['yes', ['yes']],
     ['dd', ['dd', 'if=/dev/zero', 'bs=1M', 'status=none']],
     ['a pipeline', ['sh', '-c', 'yes | { cat; kill -PIPE $$; }']],
-  ])('give SIGPIPE to %s when their reader is gone', async (_, words) => {
-    const job = runner.start({ arguments: toBytes(...words) }, { withoutCredit: true });
-    await job.received(1, STREAM_WINDOW_BYTES);
+  ])('send SIGPIPE to %s when their reader closes', async (_, argv) => {
+    const job = runner.start({ arguments: toBytes(...argv) }, { withoutCredit: true });
+    await job.waitForBytes(1, STREAM_WINDOW_BYTES);
     job.send({ type: 'broken', stream: 1 });
-    expect(await job.end()).toEqual({ type: 'signalled', signal: constants.signals.SIGPIPE });
+    expect(await job.finalFrame()).toEqual({ type: 'signaled', signal: constants.signals.SIGPIPE });
     expect(job.output(2).toString()).toBe('');
   });
 
-  it('of output can be opened by name, as pipes can', async () => {
+  it('can be opened as /dev/stdout and /dev/stderr', async () => {
     const job = runShell('cat >/dev/stdout; echo err >/dev/stderr');
     job.send({ type: 'data', stream: 0, bytes: Buffer.from('in') });
     job.send({ type: 'eof', stream: 0 });
-    expect(await job.end()).toEqual({ type: 'exited', status: 0 });
+    expect(await job.finalFrame()).toEqual({ type: 'exited', status: 0 });
     expect([job.output(1).toString(), job.output(2).toString()]).toEqual(['in', 'err\n']);
   });
 
-  it('leave nothing open in the runner, and none of a neighbour in a command', async () => {
-    const own = await startRunner(nativeProgram);
-    // Each supervisor has one, also those that stay for the next commands.
+  it('leak no descriptors in the runner or into other commands', async () => {
+    const dedicatedRunner = await startRunner(nativeRunner);
+    // The runner holds one descriptor for each supervisor, including idle ones.
     const count = (): number =>
-      readdirSync(`/proc/${own.pid}/fd`).length - childrenOf(own.pid).length;
+      readdirSync(`/proc/${dedicatedRunner.pid}/fd`).length -
+      childrenOf(dedicatedRunner.pid).length;
     const listing = { arguments: toBytes('ls', '/proc/self/fd') };
     const tooLong = { arguments: toBytes('true', 'x'.repeat(200_000)) };
-    const neighbour = own.start({ arguments: toBytes('cat') });
-    await neighbour.frame('started');
+    const otherJob = dedicatedRunner.start({ arguments: toBytes('cat') });
+    await otherJob.frame('started');
     const before = count();
     for (let pair = 0; pair < 12; pair += 1) {
-      const job = own.start(listing);
-      await job.end();
+      const job = dedicatedRunner.start(listing);
+      await job.finalFrame();
       expect(job.output(1).toString()).toBe('0\n1\n2\n3\n');
-      await own.start(tooLong).end();
+      await dedicatedRunner.start(tooLong).finalFrame();
     }
-    await waitUntil('the runner to have closed all', () => count() === before);
-    own.link.destroy();
-    await own.ended;
+    await waitUntil('the runner to close all descriptors', () => count() === before);
+    dedicatedRunner.link.destroy();
+    await dedicatedRunner.exited;
   });
 
-  it('go on when another one is broken', async () => {
+  it('keep working when another stream is broken', async () => {
     const job = runner.start({ arguments: toBytes('cat') });
     await job.frame('started');
     job.send({ type: 'broken', stream: 2 });
     job.send({ type: 'broken', stream: 2 });
     job.send({ type: 'data', stream: 0, bytes: Buffer.from('still here') });
     job.send({ type: 'eof', stream: 0 });
-    expect(await job.end()).toEqual({ type: 'exited', status: 0 });
+    expect(await job.finalFrame()).toEqual({ type: 'exited', status: 0 });
     expect(job.output(1).toString()).toBe('still here');
   });
 
-  it('says that the command reads no more', async () => {
-    const lifeline = createLifeline(folder);
+  it('report BROKEN when the command closes its input', async () => {
+    const lifeline = createLivenessPipe(tempDirectory);
     const job = runShell(`exec <&-; exec sleep 1000 >${lifeline.path}`);
-    // Until STARTED, the supervisor may have the pipe open too. So a client sends nothing before that.
+    // The supervisor may hold the pipe open until STARTED, which is why a client sends no input
+    // before that frame.
     await Promise.all([lifeline.opened, job.frame('started')]);
     job.send({ type: 'data', stream: 0, bytes: Buffer.from('unread') });
     expect(await job.frame('broken')).toEqual({ type: 'broken', stream: 0 });
     job.send({ type: 'abandon' });
-    await job.end();
+    await job.finalFrame();
   });
 });
 
-describe('what a command leaves behind', () => {
-  it('does not delay the outcome or lose output, and ends with the command', async () => {
-    const lifeline = createLifeline(folder);
+describe('a leftover process', () => {
+  it('neither delays the final frame nor loses output, and is terminated with the job', async () => {
+    const lifeline = createLivenessPipe(tempDirectory);
     const job = runShell(`exec 3>${lifeline.path}; sleep 1000 & exec 3>&-
       head -c 200000 /dev/zero; exit 3`);
-    expect(await job.end()).toEqual({ type: 'exited', status: 3 });
+    expect(await job.finalFrame()).toEqual({ type: 'exited', status: 3 });
     expect(job.output(1)).toHaveLength(200_000);
     await lifeline.closed;
   });
 
-  it('does not delay the outcome from a session of its own', async () => {
-    const fifo = join(folder, 'in-session');
+  it('does not delay the final frame if it has its own session', async () => {
+    const fifo = join(tempDirectory, 'in-session');
     const job = runShell(`mkfifo ${fifo}; setsid sh -c 'echo $$ >${fifo}; exec sleep 1000' &
       read -r pid <${fifo}; echo $pid`);
-    expect(await job.end()).toEqual({ type: 'exited', status: 0 });
+    expect(await job.finalFrame()).toEqual({ type: 'exited', status: 0 });
     const pid = Number(job.output(1).toString());
-    // The process has left the group, so the runner cannot reach it.
+    // The process has its own session, so the runner leaves it running.
     expect(process.kill(pid, 'SIGKILL')).toBe(true);
   });
 });
 
 describe('signals', () => {
-  it('go to the whole process group', async () => {
-    const lifeline = createLifeline(folder);
+  it('are sent to the whole process group', async () => {
+    const lifeline = createLivenessPipe(tempDirectory);
     const job = runShell(`trap 'exit 5' USR1; sleep 1000 >${lifeline.path} & wait`);
     await lifeline.opened;
     job.send({ type: 'signal', signal: constants.signals.SIGUSR1 });
-    expect(await job.end()).toEqual({ type: 'exited', status: 5 });
+    expect(await job.finalFrame()).toEqual({ type: 'exited', status: 5 });
     await lifeline.closed;
   });
 
-  it('that this system does not know are ignored', async () => {
+  it('with an unknown number are ignored', async () => {
     const job = runner.start({ arguments: toBytes('cat') });
     await job.frame('started');
     job.send({ type: 'signal', signal: 200 });
     job.send({ type: 'eof', stream: 0 });
-    expect(await job.end()).toEqual({ type: 'exited', status: 0 });
+    expect(await job.finalFrame()).toEqual({ type: 'exited', status: 0 });
   });
 
-  it('of an abandoned command are SIGTERM, with time to clean up', async () => {
-    const lifeline = createLifeline(folder);
-    const file = join(folder, 'unfinished.o');
+  it('terminate an abandoned command with SIGTERM, so that it can clean up', async () => {
+    const lifeline = createLivenessPipe(tempDirectory);
+    const file = join(tempDirectory, 'unfinished.o');
     const job = runShell(`: >${file}; trap 'rm ${file}; exit 1' TERM
       sleep 1000 >${lifeline.path} & wait`);
     await lifeline.opened;
     job.send({ type: 'abandon' });
-    expect(await job.end()).toEqual({ type: 'exited', status: 1 });
+    expect(await job.finalFrame()).toEqual({ type: 'exited', status: 1 });
     expect(existsSync(file)).toBe(false);
   });
 
-  it('of an abandoned command are SIGKILL in the end', async () => {
-    const lifeline = createLifeline(folder);
+  it('escalate to SIGKILL if an abandoned command ignores SIGTERM', async () => {
+    const lifeline = createLivenessPipe(tempDirectory);
     const job = runShell(`trap '' TERM; exec sleep 1000 >${lifeline.path}`);
     await lifeline.opened;
     job.send({ type: 'abandon' });
-    expect(await job.end()).toEqual({ type: 'signalled', signal: constants.signals.SIGKILL });
+    expect(await job.finalFrame()).toEqual({ type: 'signaled', signal: constants.signals.SIGKILL });
     await lifeline.closed;
   });
 
-  it('end an abandoned command whose output nobody takes', async () => {
+  it('terminate an abandoned command whose output is not being read', async () => {
     const job = runner.start({ arguments: toBytes('yes') }, { withoutCredit: true });
-    await job.received(1, STREAM_WINDOW_BYTES);
+    await job.waitForBytes(1, STREAM_WINDOW_BYTES);
     job.send({ type: 'abandon' });
-    expect(await job.end()).toEqual({ type: 'signalled', signal: constants.signals.SIGTERM });
+    expect(await job.finalFrame()).toEqual({ type: 'signaled', signal: constants.signals.SIGTERM });
   });
 });

@@ -1,19 +1,19 @@
-/** Commands on a terminal of the native runner. */
+/** Tests commands that the runner runs on a pseudoterminal. */
 import { constants } from 'node:os';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { createTemporaryFolder } from '../../fixtures/temporary-directory.ts';
+import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
 import { type Command, MODES_BYTES } from '../../../src/core/wire/command.ts';
-import { createLifeline } from '../../fixtures/liveness-pipe.ts';
+import { createLivenessPipe } from '../../fixtures/liveness-pipe.ts';
 import { startRunner, type TestJob, type TestRunner, toBytes } from '../../fixtures/runner.ts';
-import { nativeProgram } from '../program.ts';
+import { nativeRunner } from '../program.ts';
 
-const folder = createTemporaryFolder();
+const tempDirectory = createTemporaryDirectory();
 const window = { rows: 33, columns: 101, widthPixels: 800, heightPixels: 600 };
 let runner: TestRunner;
 
-function onTerminal(text: string, changes: Partial<Command> = {}, zero = 'bash'): TestJob {
-  const words = toBytes('bash', '--norc', '--noprofile', '-c', text, zero);
-  return runner.start({ arguments: words, terminals: 7, window, ...changes });
+function onTerminal(script: string, changes: Partial<Command> = {}, argv0 = 'bash'): TestJob {
+  const argv = toBytes('bash', '--norc', '--noprofile', '-c', script, argv0);
+  return runner.start({ arguments: argv, terminals: 7, window, ...changes });
 }
 
 function type(job: TestJob, keys: string): void {
@@ -22,16 +22,16 @@ function type(job: TestJob, keys: string): void {
 
 describe('a terminal', () => {
   beforeAll(async () => {
-    runner = await startRunner(nativeProgram);
+    runner = await startRunner(nativeRunner);
     return () => runner.link.destroy();
   });
 
-  it('is what the command sees at 0, 1, 2 and as /dev/tty, with its size', async () => {
+  it('appears as descriptors 0, 1 and 2 and as /dev/tty, with the requested size', async () => {
     const job = onTerminal(
       'test -t 0 -a -t 1 -a -t 2 && stty size && echo typed >/dev/tty; tty <&2; cut -d" " -f8 /proc/$$/stat',
     );
     const { pid } = await job.frame('started');
-    expect(await job.end()).toEqual({ type: 'exited', status: 0 });
+    expect(await job.finalFrame()).toEqual({ type: 'exited', status: 0 });
     expect(job.output(1).toString()).toMatch(
       new RegExp(`^33 101\r\ntyped\r\n/dev/pts/\\d+\r\n *${pid}\r\n$`),
     );
@@ -44,10 +44,10 @@ describe('a terminal', () => {
     [ICRNL, ONLCR_OPOST, B38400_CS8_CREAD, ISIG_ICANON].forEach((flags, index) => {
       modes.writeUInt32BE(flags, index * 4);
     });
-    // ^X interrupts.
+    // VINTR is ^X.
     modes[17] = 0x18;
     const job = onTerminal('stty -a', { modes });
-    await job.end();
+    await job.finalFrame();
     const report = job.output(1).toString();
     expect(report).toMatch(/speed 38400 baud/);
     expect(report).toMatch(/intr = \^X; quit = <undef>/);
@@ -55,39 +55,39 @@ describe('a terminal', () => {
     expect(report).toMatch(/ icrnl .*-ixon/s);
   });
 
-  it('echoes, edits a line, and ends its input at ^D', async () => {
+  it('echoes, edits lines, and treats ^D as end of file', async () => {
     const job = onTerminal('cat; echo over');
     type(job, 'abX\u007fc\r');
-    await job.said(1, 'abc\r\n');
+    await job.waitForText(1, 'abc\r\n');
     job.send({ type: 'eof', stream: 0 });
     type(job, '\u0004');
-    expect(await job.end()).toEqual({ type: 'exited', status: 0 });
+    expect(await job.finalFrame()).toEqual({ type: 'exited', status: 0 });
     expect(job.output(1).toString()).toContain('abc\r\nover\r\n');
   });
 
-  it('is resized, and the command hears of it', async () => {
+  it('sends SIGWINCH to the command when it is resized', async () => {
     const job = onTerminal("trap 'stty size; kill $!; exit' WINCH; sleep 1000 & echo ready; wait");
-    await job.said(1, 'ready');
+    await job.waitForText(1, 'ready');
     job.send({ type: 'resize', rows: 50, columns: 132 });
-    expect(await job.end()).toEqual({ type: 'exited', status: 0 });
+    expect(await job.finalFrame()).toEqual({ type: 'exited', status: 0 });
     expect(job.output(1).toString()).toContain('50 132\r\n');
   });
 
   it.each([
     ['^C', '\u0003', 'SIGINT'],
     ['^\\', '\u001c', 'SIGQUIT'],
-  ] as const)('%s is %s', async (_, key, name) => {
-    // A shell would ignore SIGQUIT, so it is cat that says when it is there.
+  ] as const)('turns %s into a signal', async (_, key, name) => {
+    // A shell would ignore SIGQUIT, so wait until cat itself echoes the input.
     const job = onTerminal('ulimit -c 0; exec cat');
     type(job, 'ready\r');
-    await job.said(1, 'ready\r\nready');
+    await job.waitForText(1, 'ready\r\nready');
     type(job, key);
-    expect(await job.end()).toEqual({ type: 'signalled', signal: constants.signals[name] });
+    expect(await job.finalFrame()).toEqual({ type: 'signaled', signal: constants.signals[name] });
   });
 
-  it('^Z stops the command, and SIGCONT lets it go on', async () => {
+  it('stops the command on ^Z, and continues it on SIGCONT', async () => {
     const job = onTerminal('echo ready; cat');
-    await job.said(1, 'ready');
+    await job.waitForText(1, 'ready');
     type(job, '\u001a');
     expect(await job.frame('stopped')).toEqual({
       type: 'stopped',
@@ -95,85 +95,85 @@ describe('a terminal', () => {
     });
     job.send({ type: 'signal', signal: constants.signals.SIGCONT });
     type(job, 'again\r\u0004');
-    expect(await job.end()).toEqual({ type: 'exited', status: 0 });
+    expect(await job.finalFrame()).toEqual({ type: 'exited', status: 0 });
     expect(job.output(1).toString()).toContain('again\r\nagain\r\n');
   });
 
-  it('has a shell whose jobs stop and go on', async () => {
-    const words = toBytes('bash', '--norc', '--noprofile', '+o', 'history', '-i');
+  it('supports job control in an interactive shell', async () => {
+    const argv = toBytes('bash', '--norc', '--noprofile', '+o', 'history', '-i');
     const job = runner.start({
-      arguments: words,
+      arguments: argv,
       terminals: 7,
-      variables: toBytes('PATH=/usr/bin:/bin', 'PS1=prompt:', 'TERM=dumb'),
+      environment: toBytes('PATH=/usr/bin:/bin', 'PS1=prompt:', 'TERM=dumb'),
     });
-    await job.said(1, 'prompt:');
-    // What is typed before a program has set its modes may be taken otherwise.
+    await job.waitForText(1, 'prompt:');
+    // Wait between inputs, because keys typed before a program sets its modes may be misread.
     type(job, 'printf "r%s\\n" eady; cat\r');
-    await job.said(1, 'ready');
+    await job.waitForText(1, 'ready');
     type(job, 'hello\r');
-    await job.said(1, 'hello\r\nhello\r\n');
+    await job.waitForText(1, 'hello\r\nhello\r\n');
     type(job, '\u001a');
-    await job.said(1, 'Stopped                 cat\r\nprompt:');
+    await job.waitForText(1, 'Stopped                 cat\r\nprompt:');
     type(job, 'fg\r');
-    await job.said(1, 'fg\r\ncat\r\n');
+    await job.waitForText(1, 'fg\r\ncat\r\n');
     type(job, 'back\r');
-    await job.said(1, 'back\r\nback\r\n');
+    await job.waitForText(1, 'back\r\nback\r\n');
     type(job, '\u0003');
-    await job.said(1, '^C\r\nprompt:');
+    await job.waitForText(1, '^C\r\nprompt:');
     type(job, 'exit 7\r');
-    expect(await job.end()).toEqual({ type: 'exited', status: 7 });
+    expect(await job.finalFrame()).toEqual({ type: 'exited', status: 7 });
     expect(job.output(1).toString()).not.toContain('no job control');
     expect(job.frames.some((frame) => frame.type === 'stopped')).toBe(false);
   });
 
-  it('passes an interrupt of the client to the group in its foreground', async () => {
+  it("sends the client's SIGINT to the foreground process group", async () => {
     const foreground = `trap 'echo job; kill $!; exit 3' INT; sleep 1000 & echo ready; wait`;
     const job = onTerminal('set -m; trap "echo shell" INT; sh -c "$0"; echo $?', {}, foreground);
-    await job.said(1, 'ready');
+    await job.waitForText(1, 'ready');
     job.send({ type: 'signal', signal: constants.signals.SIGINT });
-    expect(await job.end()).toEqual({ type: 'exited', status: 0 });
+    expect(await job.finalFrame()).toEqual({ type: 'exited', status: 0 });
     expect(job.output(1).toString()).toBe('ready\r\njob\r\n3\r\n');
   });
 
-  it('that is only one of the outputs carries what goes to it', async () => {
+  it('carries only stderr if only stderr is a terminal', async () => {
     const job = onTerminal('echo out; echo err >&2; cat', { terminals: 4 });
     type(job, 'in');
     job.send({ type: 'eof', stream: 0 });
-    expect(await job.end()).toEqual({ type: 'exited', status: 0 });
+    expect(await job.finalFrame()).toEqual({ type: 'exited', status: 0 });
     expect(job.output(1).toString()).toBe('out\nin');
     expect(job.output(2).toString()).toBe('err\r\n');
   });
 
-  it('that is only the input says on stream 0 what it echoes', async () => {
+  it('echoes on stream 0 if only stdin is a terminal', async () => {
     const job = onTerminal('read -r line; echo "<$line>"', { terminals: 1 });
     type(job, 'typed\r');
-    expect(await job.end()).toEqual({ type: 'exited', status: 0 });
+    expect(await job.finalFrame()).toEqual({ type: 'exited', status: 0 });
     expect(job.output(0).toString()).toBe('typed\r\n');
     expect(job.output(1).toString()).toBe('<typed>\n');
   });
 
-  it('loses none of its output', async () => {
+  it('loses no output', async () => {
     const job = onTerminal('stty -opost; head -c 1000000 /dev/zero; printf end');
-    expect(await job.end()).toEqual({ type: 'exited', status: 0 });
+    expect(await job.finalFrame()).toEqual({ type: 'exited', status: 0 });
     expect(job.output(1)).toHaveLength(1_000_003);
     expect(job.output(1).subarray(-3).toString()).toBe('end');
   });
 
-  it('stays, even while the command has it not open', async () => {
-    const text = 'exec 1>&- 2>&-; echo closed >/dev/tty; read -r _; echo back >/dev/tty';
-    const job = onTerminal(text, { terminals: 6 });
-    await job.said(1, 'closed');
+  it('stays open while the command has no descriptor for it', async () => {
+    const script = 'exec 1>&- 2>&-; echo closed >/dev/tty; read -r _; echo back >/dev/tty';
+    const job = onTerminal(script, { terminals: 6 });
+    await job.waitForText(1, 'closed');
     type(job, '\n');
-    expect(await job.end()).toEqual({ type: 'exited', status: 0 });
+    expect(await job.finalFrame()).toEqual({ type: 'exited', status: 0 });
     expect(job.output(1).toString()).toBe('closed\r\nback\r\n');
   });
 
-  it('is hung up when its reader is gone', async () => {
-    const lifeline = createLifeline(folder);
+  it('hangs up when the reader of its output closes', async () => {
+    const lifeline = createLivenessPipe(tempDirectory);
     const job = onTerminal(`exec sleep 1000 3>${lifeline.path}`);
     await lifeline.opened;
     job.send({ type: 'broken', stream: 1 });
-    expect(await job.end()).toEqual({ type: 'signalled', signal: constants.signals.SIGHUP });
+    expect(await job.finalFrame()).toEqual({ type: 'signaled', signal: constants.signals.SIGHUP });
     await lifeline.closed;
   });
 });

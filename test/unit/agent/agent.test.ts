@@ -1,3 +1,4 @@
+/** Tests the agent's lifetime: its socket, competing agents, the idle timeout, and shutdown. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, lstatSync, readdirSync, rmSync } from 'node:fs';
@@ -6,30 +7,30 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { startAgent } from '../../../src/agent/agent.ts';
 import { bundleProgram } from './fixtures/bundle.ts';
 import { connectClient, requestShell } from './fixtures/client.ts';
-import { makePrograms, type Programs, type Scene, startScene } from './fixtures/harness.ts';
+import { createPrograms, type Programs, type Harness, startHarness } from './fixtures/harness.ts';
 import { eventually } from '../../fixtures/eventually.ts';
 
 let programs: Programs;
 beforeAll(async () => {
-  programs = await makePrograms();
+  programs = await createPrograms();
 });
 afterAll(() => programs.remove());
 
-async function startTestScene(nodes: readonly string[]): Promise<Scene> {
-  const scene = await startScene(programs, nodes);
-  onTestFinished(() => scene.close());
-  return scene;
+async function startTestHarness(nodes: readonly string[]): Promise<Harness> {
+  const harness = await startHarness(programs, nodes);
+  onTestFinished(() => harness.close());
+  return harness;
 }
 
 describe('the socket', () => {
-  test('is the user’s alone, and nothing else is left beside it', async () => {
-    const scene = await startTestScene(['h2']);
-    expect(lstatSync(scene.socketPath).mode & 0o777).toBe(0o600);
-    const hidden = readdirSync(dirname(scene.socketPath)).filter((name) => name.startsWith('.'));
+  test('is accessible only to the user, and leaves no temporary file behind', async () => {
+    const harness = await startTestHarness(['h2']);
+    expect(lstatSync(harness.socketPath).mode & 0o777).toBe(0o600);
+    const hidden = readdirSync(dirname(harness.socketPath)).filter((name) => name.startsWith('.'));
     expect(hidden).toEqual([]);
   });
 
-  test('that cannot be made is one clear line', async () => {
+  test('that cannot be created causes a one-line error', async () => {
     const socketPath = '/no/such/directory/agent.sock';
     await expect(startAgent({ socketPath, environment: {} })).rejects.toThrow(
       /^cannot listen at \/no\/such\/directory\/agent.sock: .*; set DSH_AGENT to another path$/,
@@ -38,91 +39,91 @@ describe('the socket', () => {
   });
 });
 
-describe('of two agents at one path', () => {
-  test('the later one serves, and the earlier one ends after its last command', async () => {
-    const scene = await startTestScene(['h2']);
-    const early = scene.run('read -r word; exit 4');
+describe('with two agents at one path', () => {
+  test('the later agent serves new clients, and the earlier agent exits after its last command', async () => {
+    const harness = await startTestHarness(['h2']);
+    const early = harness.run('read -r word; exit 4');
     await early.take('started');
-    const { socketPath } = scene;
+    const { socketPath } = harness;
     const second = await startAgent({ socketPath, environment: process.env });
-    expect(await run(scene, socketPath, 'exit 5')).toMatchObject({ status: 5 });
+    expect(await run(harness, socketPath, 'exit 5')).toMatchObject({ status: 5 });
     expect(second.counts().channels).toBe(1);
 
     early.send({ type: 'data', stream: 0, bytes: Buffer.from('go\n') });
-    expect(await early.takeEnd()).toMatchObject({ status: 4 });
-    await scene.agent.ended;
-    expect(await run(scene, socketPath, 'exit 6')).toMatchObject({ status: 6 });
-    second.end();
-    await second.ended;
+    expect(await early.takeFinalFrame()).toMatchObject({ status: 4 });
+    await harness.agent.stopped;
+    expect(await run(harness, socketPath, 'exit 6')).toMatchObject({ status: 6 });
+    second.stop();
+    await second.stopped;
   });
 
-  test('started at once, every client is served', async () => {
-    const scene = await startTestScene(['h2']);
+  test('every client is served even if the agents start simultaneously', async () => {
+    const harness = await startTestHarness(['h2']);
     const environment = process.env;
     const path = join(programs.directory, 'contended');
     const starts = Array.from({ length: 5 }, () => startAgent({ socketPath: path, environment }));
-    const ends = starts.map(async (start) => {
+    const outcomes = starts.map(async (start) => {
       await start;
-      return run(scene, path, 'true');
+      return run(harness, path, 'true');
     });
-    for (const end of await Promise.all(ends)) expect(end).toMatchObject({ status: 0 });
+    for (const outcome of await Promise.all(outcomes)) expect(outcome).toMatchObject({ status: 0 });
     const agents = await Promise.all(starts);
-    for (const agent of agents) agent.end();
-    await Promise.all(agents.map((agent) => agent.ended));
+    for (const agent of agents) agent.stop();
+    await Promise.all(agents.map((agent) => agent.stopped));
   });
 });
 
-describe('an agent ends', () => {
-  test('when it was idle, and not while somebody is served', async () => {
-    const scene = await startTestScene(['h2']);
+describe('an agent exits', () => {
+  test('after the idle timeout, but not while it serves a client', async () => {
+    const harness = await startTestHarness(['h2']);
     const socketPath = join(programs.directory, 'idle');
     const environment = { ...process.env, DSH_AGENT_IDLE: '0.2' };
     const agent = await startAgent({ socketPath, environment });
-    expect(await run(scene, socketPath, 'sleep 0.5; exit 7')).toMatchObject({ status: 7 });
-    await agent.ended;
+    expect(await run(harness, socketPath, 'sleep 0.5; exit 7')).toMatchObject({ status: 7 });
+    await agent.stopped;
     expect(existsSync(socketPath)).toBe(false);
     expect(agent.counts()).toEqual({ clients: 0, channels: 0, jobs: 0 });
   });
 
-  test('soon if it has no connection to keep', async () => {
-    const socketPath = join(programs.directory, 'alone');
+  test('soon if it has no open channel', async () => {
+    const socketPath = join(programs.directory, 'no-channels');
     const agent = await startAgent({ socketPath, environment: {} });
-    await agent.ended;
+    await agent.stopped;
     expect(existsSync(socketPath)).toBe(false);
   });
 
   test('when its socket was removed', async () => {
-    const scene = await startTestScene(['h2']);
-    rmSync(scene.socketPath);
-    await scene.agent.ended;
+    const harness = await startTestHarness(['h2']);
+    rmSync(harness.socketPath);
+    await harness.agent.stopped;
   });
 
-  test('at SIGTERM: running commands are lost, those not started have not started', async () => {
-    const scene = await startTestScene(['h2', 'hung', 'here']);
-    const runner = scene.run('echo "runner $PPID."; sleep 60');
-    const waiting = scene.run('true', { exclude: ['h2'] });
-    const local = scene.run('true', { exclude: ['h2', 'hung'] });
-    await local.take('run-here');
+  test('on SIGTERM, reporting running commands as lost and the others as not started', async () => {
+    const harness = await startTestHarness(['h2', 'hung', 'local']);
+    const runner = harness.run('echo "runner $PPID."; sleep 60');
+    const connecting = harness.run('true', { exclude: ['h2'] });
+    const local = harness.run('true', { exclude: ['h2', 'hung'] });
+    await local.take('run-local');
     const pid = Number(/runner (\d+)/.exec(await runner.takeOutput('.\n'))![1]);
-    await waiting.take('hello');
-    scene.agent.end();
-    const lost = await runner.takeEnd();
+    await connecting.take('hello');
+    harness.agent.stop();
+    const lost = await runner.takeFinalFrame();
     expect(lost).toMatchObject({ type: 'lost', pid: expect.any(Number) as number });
     expect(lost).toHaveProperty(
       'message',
       expect.stringMatching(
-        /^h2: the dsh agent was stopped; process [1-9][0-9]* may still have run$/,
+        /^h2: the dsh agent was stopped; process [1-9][0-9]* had started, and its outcome is unknown$/,
       ),
     );
-    expect(await waiting.takeEnd()).toMatchObject({ type: 'failed', reason: 'no-node' });
-    await scene.agent.ended;
+    expect(await connecting.takeFinalFrame()).toMatchObject({ type: 'failed', reason: 'no-node' });
+    await harness.agent.stopped;
     await eventually(() => expect(() => process.kill(pid, 0)).toThrow('ESRCH'));
-    expect(scene.daemon.liveJobs()).toBe(0);
+    expect(harness.daemon.liveJobs()).toBe(0);
   });
 });
 
-test('an agent that is killed leaves nothing that hinders the next one', async () => {
-  const scene = await startTestScene(['h2']);
+test('a killed agent leaves nothing that blocks the next one', async () => {
+  const harness = await startTestHarness(['h2']);
   const program = await bundleProgram(
     'test/unit/agent/fixtures/agent-process.ts',
     programs.directory,
@@ -137,7 +138,7 @@ test('an agent that is killed leaves nothing that hinders the next one', async (
 
   const first = await spawnAgent();
   const client = connectClient(socketPath);
-  client.send(requestShell('echo "runner $PPID."; sleep 60', scene.wishes));
+  client.send(requestShell('echo "runner $PPID."; sleep 60', harness.requestDefaults));
   const runner = Number(/runner (\d+)/.exec(await client.takeOutput('.\n'))![1]);
   first.kill('SIGKILL');
   await client.closed;
@@ -146,14 +147,14 @@ test('an agent that is killed leaves nothing that hinders the next one', async (
   const inode = lstatSync(socketPath).ino;
   const second = await spawnAgent();
   await eventually(() => expect(lstatSync(socketPath).ino).not.toBe(inode));
-  expect(await run(scene, socketPath, 'exit 8')).toMatchObject({ status: 8 });
+  expect(await run(harness, socketPath, 'exit 8')).toMatchObject({ status: 8 });
   second.kill('SIGTERM');
   expect(await once(second, 'exit')).toEqual([0, null]);
   expect(existsSync(socketPath)).toBe(false);
 });
 
-async function run({ wishes }: Scene, path: string, script: string): Promise<unknown> {
+async function run({ requestDefaults }: Harness, path: string, script: string): Promise<unknown> {
   const client = connectClient(path);
-  client.send(requestShell(script, wishes));
-  return client.takeEnd();
+  client.send(requestShell(script, requestDefaults));
+  return client.takeFinalFrame();
 }

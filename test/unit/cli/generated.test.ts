@@ -1,4 +1,7 @@
-/** Fails if a file that is generated from the definitions is stale. `npm run generate` updates them. */
+/**
+ * Checks that the files generated from the command-line definitions are up to date. `npm run
+ * generate` updates them.
+ */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { projectDirectory } from '../../../tools/lab/project-paths.ts';

@@ -1,4 +1,4 @@
-/** The conventions that all built programs share, and a snapshot of every help text. */
+/** Tests the command-line conventions of all built programs, and snapshots every help text. */
 import { execa } from 'execa';
 import { describe, expect, test } from 'vitest';
 import { projectDirectory } from '../../../tools/lab/project-paths.ts';
@@ -24,7 +24,7 @@ function expectHelpStyle(text: string): void {
 const commands = programs.flatMap(flattenCommands);
 
 test.for(commands)(
-  '$path has a help that fits 80 columns and ends with examples',
+  'the help of $path fits in 80 columns and ends with examples',
   async (command) => {
     const text = renderHelp(command);
     expectHelpStyle(text);
@@ -33,7 +33,7 @@ test.for(commands)(
 );
 
 test.for(['sbatch', 'srun', 'squeue', 'scancel', 'sacct', 'sinfo', 'scontrol'])(
-  '%s has such a help, too',
+  'the help of %s fits in 80 columns and ends with examples',
   async (name) => {
     const { stdout } = await execa('node', [`${projectDirectory}/dist/slurm.js`, name, '--help']);
     expectHelpStyle(`${stdout}\n`);
@@ -52,14 +52,14 @@ describe.for(programs)('$name', (program) => {
     expect(await run(program.name, '--version')).toMatchObject({ exitCode: 0, stdout });
   });
 
-  test('a help that cannot be written is a failure', async () => {
+  test('fails if the help cannot be written', async () => {
     const { exitCode } = await execa('sh', ['-c', '"$0" -h >/dev/full', pathOf(program.name)], {
       reject: false,
     });
     expect([1, 125]).toContain(exitCode);
   });
 
-  test('an unknown option is one line that points to the help', async () => {
+  test('reports an unknown option on one line that points to --help', async () => {
     const { exitCode, stdout, stderr } = await run(program.name, '--fnord\nx');
     const status = ['dshctl', 'dshd'].includes(program.name) ? 2 : 125;
     expect({ exitCode, stdout }).toEqual({ exitCode: status, stdout: '' });

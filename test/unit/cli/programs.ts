@@ -1,4 +1,4 @@
-/** The definitions of all programs that have their own command line. */
+/** Provides the command-line definitions of all programs to the CLI tests. */
 import { vi } from 'vitest';
 import { describeCommand } from '../../../src/cli/command-spec.ts';
 import { createDshClassic } from '../../../src/cli/programs/dsh-classic.ts';
@@ -7,13 +7,20 @@ import { createDshd } from '../../../src/cli/programs/dshd.ts';
 import { createDshexec } from '../../../src/cli/programs/dshexec.ts';
 import { createDshctl } from '../../../src/dshctl/program.ts';
 
-// The build defines it. Nothing that is generated contains the version.
+// The bundler normally defines this constant. Its value is irrelevant, because no generated file
+// contains the version.
 vi.stubGlobal('DSH_VERSION', '');
 
+/** The definition of the client. */
 export const dsh = describeCommand(createDsh());
+/** The definition of the administration tool, with its subcommands. */
 export const dshctl = describeCommand(createDshctl());
+/** The definition of the daemon. */
 export const dshd = describeCommand(createDshd().dshd);
+/** The definition of the 1998-compatible client. */
 export const dshClassic = describeCommand(createDshClassic());
+/** The definition of dshexec, which ssh starts on a remote node. */
 export const dshexec = describeCommand(createDshexec());
 
+/** All programs, in the order of the CLI reference. */
 export const programs = [dsh, dshctl, dshd, dshClassic, dshexec];

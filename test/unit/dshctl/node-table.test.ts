@@ -1,31 +1,32 @@
+/** Tests the node table, its sort orders, and the text table layout that it uses. */
 import { stripVTControlCharacters } from 'node:util';
 import fc from 'fast-check';
 import stringWidth from 'string-width';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import {
   formatTable,
-  plainSheet,
+  plainOutput,
   type TextColumn,
-  cutText,
+  truncateText,
 } from '../../../src/core/text/text-table.ts';
-import type { NodeView } from '../../../src/core/wire/control.ts';
-import { formatNodes, summarize } from '../../../src/dshctl/node-table.ts';
+import type { NodeStatus } from '../../../src/core/wire/control.ts';
+import { formatNodes, summarizeNodes } from '../../../src/dshctl/node-table.ts';
 import { compareBy, type SortField, sortFields } from '../../../src/dshctl/node-order.ts';
-import { describeScreen, type Screen } from '../../../src/dshctl/screen.ts';
+import { detectScreen, type Screen } from '../../../src/dshctl/screen.ts';
 import { makeNode } from './fixtures.ts';
 
-const nodes: readonly NodeView[] = [
+const nodes: readonly NodeStatus[] = [
   makeNode({ name: 'h10', load: 4, cpus: 2, note: 'a note that is long enough to be cut' }),
   makeNode({ name: 'h2', self: true, load: 0.5 }),
-  makeNode({ name: 'h1', state: 'silent', cost: null, note: 'silent for 5.0 s' }),
-  makeNode({ name: 'h3', state: 'unknown', cost: null, note: 'nothing heard from it' }),
+  makeNode({ name: 'h1', state: 'down', cost: null, note: 'last seen 5.0 s ago' }),
+  makeNode({ name: 'h3', state: 'unknown', cost: null, note: 'never seen' }),
 ];
 
 function terminal(columns: number, environment: NodeJS.ProcessEnv = {}): Screen {
-  return describeScreen({ LANG: 'C.UTF-8', ...environment }, { isTTY: true, columns });
+  return detectScreen({ LANG: 'C.UTF-8', ...environment }, { isTTY: true, columns });
 }
 
-describe('the table of nodes', () => {
+describe('the node table', () => {
   beforeAll(() => void vi.stubEnv('FORCE_COLOR', '1'));
   afterAll(() => void vi.unstubAllEnvs());
 
@@ -33,13 +34,13 @@ describe('the table of nodes', () => {
     const lines = formatNodes(nodes, terminal(columns)).map((line) =>
       stripVTControlCharacters(line),
     );
-    // Below 40 there is no room for the required columns.
-    const most = Math.max(columns, 40);
-    expect(lines.filter((line) => stringWidth(line) > most)).toEqual([]);
+    // The required columns do not fit into fewer than 40.
+    const maxWidth = Math.max(columns, 40);
+    expect(lines.filter((line) => stringWidth(line) > maxWidth)).toEqual([]);
     expect(lines).toHaveLength(5);
   });
 
-  test('has fewer columns where there is less room, and the first ones longest', () => {
+  test('drops the least important columns first on a narrow terminal', () => {
     const titles = (columns: number): string[] =>
       stripVTControlCharacters(formatNodes(nodes, terminal(columns))[0]!).split(/ +/);
     expect(titles(200)).toEqual(
@@ -49,28 +50,30 @@ describe('the table of nodes', () => {
     expect(titles(40)).toEqual('node state load free jobs'.split(' '));
   });
 
-  test('shows bars and colours on a terminal alone', () => {
+  test('shows bars and colors only on a terminal', () => {
     const rich = formatNodes(nodes, terminal(120)).join('\n');
     expect(rich).toContain('\u001b[31m██████████\u001b[39m');
     expect(rich).toContain('\u001b[1mh2*');
-    const plain = formatNodes(nodes, describeScreen({}, {})).join('\n');
+    const plain = formatNodes(nodes, detectScreen({}, {})).join('\n');
     expect(plain).toMatch(/^[\x20-\x7e\n]*$/);
     expect(formatNodes(nodes, terminal(120, { LC_ALL: 'C' })).join()).toContain('##########');
   });
 
-  test('has no figures of a node that was never heard', () => {
-    const lines = formatNodes(nodes, describeScreen({}, {}));
-    expect(lines[4]).toMatch(/^h3 +unknown( +-){8} +nothing heard from it$/);
+  test('shows no metrics for a node that has never reported', () => {
+    const lines = formatNodes(nodes, detectScreen({}, {}));
+    expect(lines[4]).toMatch(/^h3 +unknown( +-){8} +never seen$/);
     expect(lines[2]).toContain('-');
     expect(lines[2]!.split(/ +/)).toContain('h2*');
   });
 
-  test('is summed up over the nodes that can be used', () => {
-    expect(summarize(nodes)).toBe('2 of 4 nodes usable, load 4.5 on 6 cpus, 4GiB free, 0 jobs');
+  test('sums only the usable nodes in its summary', () => {
+    expect(summarizeNodes(nodes)).toBe(
+      '2 of 4 nodes usable, load 4.5 on 6 cpus, 4GiB free, 0 jobs',
+    );
   });
 });
 
-test('nodes stand in every order that has a name, and alike ones in that of their names', () => {
+test('nodes are sorted by each field, with ties broken by name', () => {
   const names = (field: SortField): string[] =>
     nodes.toSorted(compareBy(field)).map(({ name }) => name);
   expect(names('name')).toEqual(['h1', 'h2', 'h3', 'h10']);
@@ -87,7 +90,7 @@ describe('a table', () => {
     { title: 'c', isNumber: false, text: (row) => row },
   ];
 
-  test('is aligned by what a terminal shows', () => {
+  test('is aligned by display width', () => {
     expect(formatTable(columns, ['x', '日本', 'e\u0301'])).toEqual([
       'a     b  c',
       'x     1  x',
@@ -96,9 +99,9 @@ describe('a table', () => {
     ]);
   });
 
-  test('cuts its last column alone', () => {
-    const sheet = { ...plainSheet, columns: 24 };
-    expect(formatTable(columns, ['1234567890'], sheet)[1]).toBe('1234567890  10  1234567…');
+  test('truncates only its last column', () => {
+    const output = { ...plainOutput, columns: 24 };
+    expect(formatTable(columns, ['1234567890'], output)[1]).toBe('1234567890  10  1234567…');
   });
 
   test('replaces control characters', () => {
@@ -109,18 +112,21 @@ describe('a table', () => {
     expect(formatTable(columns, ['  x', 'four'])[1]).toBe('  x   3    x');
     fc.assert(
       fc.property(fc.array(fc.string({ unit: 'grapheme' })), fc.nat(60), (rows, width) => {
-        const ends: TextColumn<string>[] = [...columns, { ...columns[0]!, text: () => '|' }];
+        const withEndMarker: TextColumn<string>[] = [
+          ...columns,
+          { ...columns[0]!, text: () => '|' },
+        ];
         expect(
-          formatTable(ends, rows)
+          formatTable(withEndMarker, rows)
             .slice(1)
             .map((line) => line.at(-1)),
         ).toEqual(rows.map(() => '|'));
-        expect(() => formatTable(columns, rows, { ...plainSheet, columns: width })).not.toThrow();
+        expect(() => formatTable(columns, rows, { ...plainOutput, columns: width })).not.toThrow();
       }),
     );
   });
 
-  test('without rows is nothing', () => {
+  test('is empty if it has no rows', () => {
     expect(formatTable(columns, [])).toEqual([]);
   });
 });
@@ -132,6 +138,6 @@ test.each([
   ['日本語', 4, '日…'],
   ['abc', 1, '…'],
   ['abc', 0, ''],
-])('%s is cut to %i columns: %s', (text, columns, cut) => {
-  expect(cutText(text, columns)).toBe(cut);
+])('%s is truncated to %i columns: %s', (text, columns, truncated) => {
+  expect(truncateText(text, columns)).toBe(truncated);
 });

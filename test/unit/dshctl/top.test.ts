@@ -1,26 +1,30 @@
+/** Tests the rendering and key bindings of `dshctl top`, without a terminal. */
 import { stripVTControlCharacters } from 'node:util';
 import { describe, expect, test } from 'vitest';
 import stringWidth from 'string-width';
-import { describeScreen } from '../../../src/dshctl/screen.ts';
+import { detectScreen } from '../../../src/dshctl/screen.ts';
 import {
   createTopState,
-  pressKey,
-  updateTop,
+  handleKey,
+  applyPollResult,
   type TopState,
 } from '../../../src/dshctl/top/state.ts';
-import { countNodeRows, drawTop, type TopFrame } from '../../../src/dshctl/top/view.ts';
+import { countFittingNodeRows, renderTop, type TopFrame } from '../../../src/dshctl/top/view.ts';
 import { makeJob, makeNode } from './fixtures.ts';
 
 function frameOf(columns: number, rows: number): TopFrame {
-  const screen = describeScreen({ LANG: 'C.UTF-8' }, { isTTY: true, columns });
-  return { rows, screen, clock: '12:00:00', user: 'ann' };
+  const screen = detectScreen({ LANG: 'C.UTF-8' }, { isTTY: true, columns });
+  return { rows, screen, timeOfDay: '12:00:00', user: 'ann' };
 }
 
 const size = frameOf(80, 24);
 const draw = (state: TopState, frame = size): string[] =>
-  drawTop(state, frame).map(stripVTControlCharacters);
+  renderTop(state, frame).map(stripVTControlCharacters);
 const press = (state: TopState, ...keys: readonly string[]): TopState =>
-  keys.reduce((at, key) => pressKey(at, key, countNodeRows(at, size)), state);
+  keys.reduce(
+    (current, key) => handleKey(current, key, countFittingNodeRows(current, size)),
+    state,
+  );
 
 function cluster(count: number, jobCount = 0): TopState {
   const nodes = Array.from({ length: count }, (_, index) =>
@@ -29,7 +33,7 @@ function cluster(count: number, jobCount = 0): TopState {
   const jobs = Array.from({ length: jobCount }, (_, index) =>
     makeJob({ job: index + 1, node: `h${1 + (index % count)}`, user: index % 2 ? 'bob' : 'ann' }),
   );
-  return updateTop(createTopState('name'), nodes, jobs);
+  return applyPollResult(createTopState('name'), nodes, jobs);
 }
 
 const selectedOf = (state: TopState): string | undefined =>
@@ -43,11 +47,11 @@ describe('a screen', () => {
     [200, 60],
     [60, 10],
   ])(
-    'of %i columns and %i rows holds all that is drawn, however many nodes and jobs',
+    'of %i columns and %i rows never overflows, whatever the number of nodes and jobs',
     (columns, rows) => {
       for (const state of [cluster(4), cluster(4, 3), cluster(1000), cluster(1000, 500)]) {
-        for (const shown of [state, press(state, 'down', 'return'), press(state, '?')]) {
-          const lines = draw(shown, frameOf(columns, rows));
+        for (const variant of [state, press(state, 'down', 'return'), press(state, '?')]) {
+          const lines = draw(variant, frameOf(columns, rows));
           expect(lines.length).toBeLessThanOrEqual(rows);
           expect(lines.filter((line) => stringWidth(line) > columns)).toEqual([]);
         }
@@ -55,10 +59,10 @@ describe('a screen', () => {
     },
   );
 
-  test('shows all nodes and all jobs where there is room', () => {
+  test('shows all nodes and jobs if they fit', () => {
     const text = draw(cluster(4, 3)).join('\n');
     for (const name of ['h1*', 'h2', 'h3', 'h4']) expect(text).toMatch(`\n  ${name} `);
-    expect(text).toContain('\n3 jobs started on this machine\n');
+    expect(text).toContain('\n3 jobs submitted from this node\n');
     expect(text).toMatch(/\n +1 {2}ann {3}h1 +1 +3s +- {2}gcc -c a\.c(\n|$)/);
   });
 
@@ -68,39 +72,41 @@ describe('a screen', () => {
       model: 'H200',
       totalBytes: 2 ** 37,
       usedBytes: 0,
-      partBytes: 0,
-      outsideBytes: 0,
+      reservedBytes: 0,
+      externalBytes: 0,
       heldSeconds: 0,
     } as const;
     const gpus = [
-      { index: 0, state: 'taken', user: 'ann', ...gpu },
+      { index: 0, state: 'allocated', user: 'ann', ...gpu },
       { index: 1, state: 'free', user: '', ...gpu },
     ] as const;
-    const state = updateTop(createTopState('name'), [makeNode({ name: 'h1', gpus })], []);
+    const state = applyPollResult(createTopState('name'), [makeNode({ name: 'h1', gpus })], []);
     const text = draw(press(state, 'g')).join('\n');
-    expect(text).toMatch(/\n2 GPUs\n +gpu .*\n +h1:0 +taken +128GiB .* ann +H200\n +h1:1 +free /);
-    expect(draw(press(state, 'g', 'g')).join('\n')).toContain('0 jobs started');
+    expect(text).toMatch(
+      /\n2 GPUs\n +gpu .*\n +h1:0 +allocated +128GiB .* ann +H200\n +h1:1 +free /,
+    );
+    expect(draw(press(state, 'g', 'g')).join('\n')).toContain('0 jobs submitted');
   });
 
-  test('says which of many nodes it shows, and keeps room for jobs', () => {
+  test('shows the visible range of many nodes, and reserves rows for jobs', () => {
     expect(draw(cluster(1000, 50))).toContainEqual(
-      expect.stringMatching(/^50 jobs started on this machine; nodes 1 to 1\d of 1000$/),
+      expect.stringMatching(/^50 jobs submitted from this node; nodes 1 to 1\d of 1000$/),
     );
     expect(draw(cluster(1000, 50)).filter((line) => line.includes('gcc')).length).toBeGreaterThan(
       3,
     );
   });
 
-  test('has the history of the load, as high as the load per CPU', () => {
+  test('shows the history of the load per CPU as a sparkline', () => {
     let state = createTopState('name');
     for (const load of [0, 1, 2, 4, 9])
-      state = updateTop(state, [makeNode({ name: 'h1', load })], []);
+      state = applyPollResult(state, [makeNode({ name: 'h1', load })], []);
     expect(draw(state)[3]).toContain('  ▂▄██ ');
   });
 });
 
 describe('keys', () => {
-  test('move the cursor to the ends and no further', () => {
+  test('move the cursor, and stop at the first and last node', () => {
     const state = cluster(30);
     expect(selectedOf(state)).toBeUndefined();
     expect(selectedOf(press(state, 'down'))).toBe('h1*');
@@ -113,21 +119,21 @@ describe('keys', () => {
     expect(paged).toBeGreaterThan(10);
   });
 
-  test('sort', () => {
+  test('change the sort order', () => {
     const state = press(cluster(9), 's');
     expect(draw(state)[1]).toContain('sort load');
     expect(draw(state)[3]!.trim().split(/ +/)[0]).toBe('h6');
   });
 
-  test('show a node alone with its jobs, and all again', () => {
-    const alone = press(cluster(4, 8), 'down', 'down', 'return');
-    expect(draw(alone).join('\n')).not.toContain('h3');
-    expect(draw(alone)).toContain('2 jobs started on this machine');
-    expect(draw(press(alone, 'escape')).join('\n')).toContain('h3');
-    expect(draw(press(alone, 'down', 'return')).join('\n')).toContain('h3');
+  test('toggle between one node with its jobs and all nodes', () => {
+    const zoomed = press(cluster(4, 8), 'down', 'down', 'return');
+    expect(draw(zoomed).join('\n')).not.toContain('h3');
+    expect(draw(zoomed)).toContain('2 jobs submitted from this node');
+    expect(draw(press(zoomed, 'escape')).join('\n')).toContain('h3');
+    expect(draw(press(zoomed, 'down', 'return')).join('\n')).toContain('h3');
   });
 
-  test('filter by node, state, user and command, as they are typed', () => {
+  test('filter by node, state, user and command while typing', () => {
     const state = cluster(12, 3);
     const nodesOf = (text: string): string[] =>
       draw(press(state, '/', ...text.split(''), 'return'))
@@ -142,19 +148,19 @@ describe('keys', () => {
     expect(draw(press(state, '/', 'h', '2', 'escape'))[1]).not.toContain('filter');
   });
 
-  test('leave out the jobs of others, pause, explain and quit', () => {
+  test("hide other users' jobs, pause, show help and quit", () => {
     const state = cluster(4, 9);
-    expect(draw(press(state, 'u'))).toContain('5 jobs started on this machine');
+    expect(draw(press(state, 'u'))).toContain('5 jobs submitted from this node');
     expect(draw(press(state, 'p'))[1]).toContain('paused');
-    expect(draw(press(state, '?')).join('\n')).toContain('any key goes on');
+    expect(draw(press(state, '?')).join('\n')).toContain('press any key to return');
     expect(draw(press(state, '?', 'x'))).toEqual(draw(state));
-    expect(press(state, 'q').isOver).toBe(true);
-    expect(press(state, '/', 'q').isOver).toBe(false);
+    expect(press(state, 'q').shouldQuit).toBe(true);
+    expect(press(state, '/', 'q').shouldQuit).toBe(false);
   });
 });
 
-test('shows that the daemon does not answer, and keeps the last figures', () => {
-  const state = { ...cluster(4), problem: 'dshd no longer answers' };
-  expect(draw(state)[0]).toBe('dshctl top 12:00:00  dshd no longer answers');
+test('shows an error and retains the last metrics when the daemon stops responding', () => {
+  const state = { ...cluster(4), problem: 'dshd is not responding' };
+  expect(draw(state)[0]).toBe('dshctl top 12:00:00  dshd is not responding');
   expect(draw(state).join('\n')).toContain('h4');
 });

@@ -1,3 +1,4 @@
+/** Tests packet authentication against a known-answer vector. */
 import { expect, test } from 'vitest';
 import { MAC_BYTES, packetOffsets } from '../../../src/core/wire/packet.ts';
 import { createAuthenticator } from '../../../src/dshd/authenticator.ts';

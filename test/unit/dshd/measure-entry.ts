@@ -1,7 +1,9 @@
 /**
- * Measures the machine on which it runs. For each number in its arguments, it keeps that many
- * processes busy and waits until they show as runnable. It then prints the measurement as a line of
- * JSON. After ten seconds it prints the last measurement anyway.
+ * A helper program for measure-real.test.ts that measures the system on which it runs.
+ *
+ * For each number in its arguments, the program runs that many busy processes, waits until they are
+ * counted as runnable, and prints the measurement as a line of JSON. If that takes more than ten
+ * seconds, it prints the latest measurement anyway.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -16,20 +18,20 @@ const children: ChildProcess[] = [];
 for (const count of process.argv.slice(2).map(Number)) {
   const isFewer = count < children.length;
   while (children.length < count) children.push(startBusyProcess());
-  while (children.length > count) await end(children.pop()!);
+  while (children.length > count) await killChild(children.pop()!);
   const measurement = await sampleUntil(({ runnable }) =>
     isFewer ? runnable <= count : runnable >= count,
   );
   console.log(JSON.stringify(measurement));
 }
-while (children.length > 0) await end(children.pop()!);
+while (children.length > 0) await killChild(children.pop()!);
 
 function startBusyProcess(): ChildProcess {
-  // If this program is killed, the limit of CPU seconds ends the busy process.
+  // If this program is killed, the CPU time limit terminates the busy process.
   return spawn('sh', ['-c', 'ulimit -t 20; while :; do :; done'], { stdio: 'ignore' });
 }
 
-async function end(child: ChildProcess): Promise<void> {
+async function killChild(child: ChildProcess): Promise<void> {
   const closed = once(child, 'close');
   child.kill('SIGKILL');
   await closed;

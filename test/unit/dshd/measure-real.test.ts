@@ -1,4 +1,4 @@
-/** The measurements on a real system: this machine, a pid namespace, a cgroup. */
+/** Tests the measurer on the real system: directly, in a PID namespace and in a cgroup. */
 import { execFile } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir, totalmem } from 'node:os';
@@ -14,7 +14,7 @@ const LIMIT_BYTES = 512 * MIB;
 const TIMEOUT_MS = 120_000;
 const run = promisify(execFile);
 
-const ofProcesses = ['--pid', '--fork', '--kill-child', '--mount-proc'];
+const pidNamespaceOptions = ['--pid', '--fork', '--kill-child', '--mount-proc'];
 
 let directory: string;
 let program: string;
@@ -29,7 +29,7 @@ beforeAll(async () => {
 });
 afterAll(() => rmSync(directory, { recursive: true }));
 
-test('on this machine, busy processes are counted', { timeout: TIMEOUT_MS }, async () => {
+test('busy processes are counted on the real system', { timeout: TIMEOUT_MS }, async () => {
   const [busy] = await measureWithin([], [3]);
   expect(busy!.runnable).toBeGreaterThanOrEqual(3);
   expect(busy!.totalBytes).toBeLessThanOrEqual(totalmem());
@@ -37,7 +37,7 @@ test('on this machine, busy processes are counted', { timeout: TIMEOUT_MS }, asy
 
 describe('in a pid namespace', { tags: ['privileged-namespaces'] }, () => {
   test('only its own busy processes are counted', { timeout: TIMEOUT_MS }, async () => {
-    const measurements = await measureWithin(['unshare', ...ofProcesses], [2, 0]);
+    const measurements = await measureWithin(['unshare', ...pidNamespaceOptions], [2, 0]);
     expect(measurements.map(({ runnable }) => runnable)).toEqual([2, 0]);
   });
 });
@@ -57,7 +57,9 @@ describe('in a cgroup with a quota and a memory limit', { tags: ['cgroup-v1'] },
     rmdirSync(memory);
   });
 
-  test('its limits are measured, not the machine', { timeout: TIMEOUT_MS }, async () => {
+  test('the limits of the cgroup are measured, not those of the host', {
+    timeout: TIMEOUT_MS,
+  }, async () => {
     const enter = `echo $$ > ${cpu}/cgroup.procs && echo $$ > ${memory}/cgroup.procs`;
     const [inside] = await measureWithin(['sh', '-c', `${enter} && exec "$@"`, 'sh'], [0]);
     expect(inside!.cpus).toBe(0.5);
@@ -68,10 +70,10 @@ describe('in a cgroup with a quota and a memory limit', { tags: ['cgroup-v1'] },
   });
 });
 
-/** One measurement for each number of busy processes. */
+/** Runs the helper under `wrapper`, and returns one measurement per number of busy processes. */
 async function measureWithin(wrapper: string[], counts: number[]): Promise<Measurement[]> {
-  const [file, ...words] = [...wrapper, process.execPath, program, ...counts.map(String)];
-  const { stdout } = await run(file!, words, { timeout: TIMEOUT_MS - 5000 });
+  const [file, ...args] = [...wrapper, process.execPath, program, ...counts.map(String)];
+  const { stdout } = await run(file!, args, { timeout: TIMEOUT_MS - 5000 });
   return stdout
     .trim()
     .split('\n')

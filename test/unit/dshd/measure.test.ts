@@ -1,4 +1,4 @@
-/** The measurements on a procfs and a sysfs written by the test. */
+/** Tests the measurer on a fake procfs and sysfs. */
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, unlinkSync, writeFileSync } from 'node:fs';
 import { availableParallelism, tmpdir, totalmem } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -35,11 +35,11 @@ function measure(): Measurer {
   return createMeasurer({
     procfs: join(root, 'proc'),
     sysfs: join(root, 'sys'),
-    nowMs: () => nowMs,
+    readClockMs: () => nowMs,
   });
 }
 
-describe('a node with all its files', () => {
+describe('a node with complete procfs and cgroup files', () => {
   beforeEach(() => {
     writeMemory(3000);
     write('proc/pressure/memory', 'full avg10=25.00 avg60=0.00 avg300=0.00 total=1\n');
@@ -52,7 +52,7 @@ describe('a node with all its files', () => {
     write('sys/fs/cgroup/job/memory.stat', `inactive_file ${100 * MIB}\n`);
   });
 
-  test('says what they say', () => {
+  test('reports the values in those files', () => {
     expect(measure().sample()).toEqual({
       runnable: 2,
       loadavg: 1.5,
@@ -63,7 +63,7 @@ describe('a node with all its files', () => {
     });
   });
 
-  test('reads the load each time, memory every second, limits every ten', () => {
+  test('reads the load on every sample, memory every second and limits every ten seconds', () => {
     const { sample } = measure();
     sample();
     write('proc/loadavg', '2.50 0.18 0.12 9/80 11206\n');
@@ -84,7 +84,7 @@ describe('a node with all its files', () => {
     expect(sample()).toMatchObject({ cpus: 0.5 });
   });
 
-  test('keeps the last figures of a file that is empty or gone for a moment', () => {
+  test('retains the previous values if a file is briefly empty or missing', () => {
     const { sample } = measure();
     const before = sample();
     write('proc/loadavg', '');
@@ -94,7 +94,7 @@ describe('a node with all its files', () => {
   });
 });
 
-test('a node of which only the load is known takes the rest from the system, without limits', () => {
+test("a node with only loadavg falls back to the system's values, without limits", () => {
   const { freeBytes, ...sample } = measure().sample();
   expect(sample).toEqual({
     runnable: 2,
@@ -106,19 +106,19 @@ test('a node of which only the load is known takes the rest from the system, wit
   expect(freeBytes > 0 && freeBytes <= totalmem()).toBe(true);
 });
 
-test('a load without even the reader is not less than none', () => {
+test('the runnable count is never negative', () => {
   write('proc/loadavg', '0.00 0.00 0.00 0/80 11206\n');
   expect(measure().sample().runnable).toBe(0);
 });
 
-test('a root without loadavg is an error that names the file and the option', () => {
+test('a procfs without loadavg is an error that names the file and the option', () => {
   unlinkSync(join(root, 'proc/loadavg'));
   expect(measure).toThrow(
     `cannot read ${root}/proc/loadavg (ENOENT): --path.procfs must name a mounted /proc`,
   );
 });
 
-test('a root whose loadavg is something else is an error that shows it', () => {
+test('a malformed loadavg is an error that quotes its contents', () => {
   write('proc/loadavg', 'hello\nworld');
   expect(measure).toThrow(
     `${root}/proc/loadavg: expected a line such as "0.20 0.18 0.12 1/80 11206", not "hello\\nworld"`,
@@ -136,7 +136,7 @@ describe('a pid namespace', () => {
     writeTask('1', 'init', 'S', 1);
   });
 
-  test('counts runnable threads, not those that wait for a disk, and none of the daemon', () => {
+  test("counts runnable threads, except uninterruptible ones and the daemon's own", () => {
     writeTask('30', 'cc1', 'R', 1);
     writeTask('31', 'nfs) R 1', 'D', 1);
     writeTask('32', 'java', 'S', 3);
@@ -147,7 +147,7 @@ describe('a pid namespace', () => {
     expect(measure().sample().runnable).toBe(3);
   });
 
-  test('looks again the later the more there is to look at', () => {
+  test('pauses between scans in proportion to the number of threads', () => {
     for (let pid = 100; pid < 199; pid++) writeTask(`${pid}`, 'sleep', 'S', 1);
     const { sample } = measure();
     expect(sample().runnable).toBe(0);
@@ -158,13 +158,13 @@ describe('a pid namespace', () => {
     expect(sample().runnable).toBe(1);
   });
 
-  test('looks at the newest five hundred of very many', () => {
+  test('scans only the newest 500 threads', () => {
     for (let pid = 1000; pid < 1501; pid++) writeTask(`${pid}`, 'cc1', 'R', 1);
     writeTask('1500', 'cc1', 'S', 1);
     expect(measure().sample().runnable).toBe(499);
   });
 
-  test("of the machine's own number is none, and the load average counts", () => {
+  test('uses loadavg instead if it is the initial namespace', () => {
     unlinkSync(join(root, 'proc/20/ns/pid'));
     symlinkSync('pid:[4026531836]', join(root, 'proc/20/ns/pid'));
     writeTask('30', 'cc1', 'R', 1);

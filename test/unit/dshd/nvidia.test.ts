@@ -1,15 +1,15 @@
-/** A driver that stops answering, or never answers. */
+/** Tests the NVIDIA monitor with a driver that stops responding or never responds. */
 import { ChildProcess } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { type Nvidia, watchNvidia } from '../../../src/dshd/nvidia.ts';
+import { type NvidiaMonitor, startNvidiaMonitor } from '../../../src/dshd/nvidia.ts';
 import { eventually } from '../../fixtures/eventually.ts';
 import { idleGpu, writeGpus } from '../../fixtures/scripted-gpus.ts';
 
 let directory: string;
-let nvidia: Nvidia | undefined;
+let nvidia: NvidiaMonitor | undefined;
 beforeEach(() => {
   directory = mkdtempSync(join(tmpdir(), 'dsh-nvidia-'));
 });
@@ -19,25 +19,25 @@ afterEach(() => {
   rmSync(directory, { recursive: true });
 });
 
-function watch(): Nvidia {
+function watch(): NvidiaMonitor {
   const environment = { ...process.env, PATH: `${directory}:${process.env['PATH']}` };
-  return watchNvidia(environment, join(directory, 'sys'));
+  return startNvidiaMonitor(environment, join(directory, 'sys'));
 }
 
-test('GPUs that were seen stay in the list, as silent', async () => {
+test('known GPUs stay listed as unresponsive when their readings stop', async () => {
   writeGpus(directory, [idleGpu('h1', 0), idleGpu('h1', 1)]);
-  const own = (nvidia = watch());
-  await eventually(() => expect(own.readings()).toHaveLength(2));
-  expect(own.readings().some(({ isSilent }) => isSilent)).toBe(false);
+  const monitor = (nvidia = watch());
+  await eventually(() => expect(monitor.readings()).toHaveLength(2));
+  expect(monitor.readings().some(({ isUnresponsive }) => isUnresponsive)).toBe(false);
   const laterMs = performance.now() + 60_000;
   vi.spyOn(performance, 'now').mockReturnValue(laterMs);
-  expect(own.readings().map(({ index, isSilent }) => [index, isSilent])).toEqual([
+  expect(monitor.readings().map(({ index, isUnresponsive }) => [index, isUnresponsive])).toEqual([
     [0, true],
     [1, true],
   ]);
 });
 
-test('GPUs that the machine has are silent until their driver answers', () => {
+test('installed GPUs are unresponsive until their driver responds', () => {
   writeGpus(directory, []);
   const devices = {
     '0000:01:00.0': '0x030200',
@@ -52,13 +52,13 @@ test('GPUs that the machine has are silent until their driver answers', () => {
   }
   nvidia = watch();
   expect(nvidia.readings()).toMatchObject([
-    { index: 0, id: '0000:01:00.0', isSilent: true },
-    { index: 1, id: '0000:41:00.0', isSilent: true },
+    { index: 0, id: '0000:01:00.0', isUnresponsive: true },
+    { index: 1, id: '0000:41:00.0', isUnresponsive: true },
   ]);
 });
 
-test('a driver that never started gets no signal', () => {
+test('no signal is sent if nvidia-smi failed to start', () => {
   const kill = vi.spyOn(ChildProcess.prototype, 'kill').mockReturnValue(true);
-  watchNvidia({ PATH: directory }, directory).close();
+  startNvidiaMonitor({ PATH: directory }, directory).close();
   expect(kill).not.toHaveBeenCalled();
 });

@@ -1,14 +1,15 @@
+/** Tests the validation of user-supplied policy modules. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { loadPolicy } from '../../../src/dshd/policy-module.ts';
-import { createTemporaryFolder } from '../../fixtures/temporary-directory.ts';
+import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
 
-const directory = createTemporaryFolder();
+const directory = createTemporaryDirectory();
 
 test.each([
   ['none', 'export const cost = () => 1', 'missing'],
-  ['number', 'export default 7', 'expected a function cost(candidate, wishes)'],
+  ['number', 'export default 7', 'expected a function cost(candidate, constraints)'],
   ['no-cost', "export default { name: 'a' }", 'cost: missing'],
   ['terms', 'export default { cost: () => 1, terms: {} }', 'terms: Invalid type'],
 ])('a policy module with an invalid export is rejected: %s', async (name, text, reason) => {

@@ -1,24 +1,24 @@
-/** What a local user can and cannot do at the socket for tunnels. */
+/** Tests that a local user cannot hijack a tunnel, and that failed tunnels back off. */
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import { plainNode } from '../../../src/core/cluster/cluster.ts';
+import { defaultNode } from '../../../src/core/cluster/cluster.ts';
 import { createRoutes, isTunnelAwaited, planTunnels } from '../../../src/core/gossip/routes.ts';
 import { acceptTunnels } from '../../../src/dshd/tunnels.ts';
 import { eventually } from '../../fixtures/eventually.ts';
-import { createTemporaryFolder } from '../../fixtures/temporary-directory.ts';
+import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
 
-const folder = createTemporaryFolder();
-const peer = plainNode('h2');
+const directory = createTemporaryDirectory();
+const peer = defaultNode('h2');
 const packet = (text: string): string => `dsh-packet ${btoa(text)}\n`;
 
-test('a user who only names a node takes no packets away from it', async () => {
+test("a local user who impersonates a node does not receive that node's packets", async () => {
   const routes = new Map([
-    [peer.id, { ...createRoutes([peer]).get(peer.id)!, silentMs: Infinity }],
+    [peer.id, { ...createRoutes([peer]).get(peer.id)!, timeoutMs: Infinity }],
   ]);
   const received: string[] = [];
   const tunnels = await acceptTunnels({
-    socketPath: `${folder}/dshd`,
+    socketPath: `${directory}/dshd`,
     self: 1,
     routes: () => routes,
     onOpen() {},
@@ -29,28 +29,28 @@ test('a user who only names a node takes no packets away from it', async () => {
   });
   onTestFinished(tunnels.close);
   const open = async (text: string) => {
-    const end = { socket: connect(`${folder}/dshd.ssh`), text: '' };
-    end.socket.on('data', (piece) => (end.text += piece.toString()));
-    end.socket.write(`Welcome!\nno line breakdsh-node ${peer.id}\n${packet(text)}`);
+    const client = { socket: connect(`${directory}/dshd.ssh`), text: '' };
+    client.socket.on('data', (piece) => (client.text += piece.toString()));
+    client.socket.write(`Welcome!\nno line breakdsh-node ${peer.id}\n${packet(text)}`);
     await eventually(() => expect(received).toContain(text));
-    return end;
+    return client;
   };
-  const [real, liar] = [await open('valid'), await open('forged')];
-  tunnels.send(peer.id, Buffer.from('answer'));
-  await eventually(() => expect(real.text).toContain(packet('answer')));
-  liar.socket.write(packet('forged').repeat(500));
-  await once(liar.socket, 'close');
-  expect(liar.text).not.toContain('dsh-packet');
+  const [real, impostor] = [await open('valid'), await open('forged')];
+  tunnels.send(peer.id, Buffer.from('response'));
+  await eventually(() => expect(real.text).toContain(packet('response')));
+  impostor.socket.write(packet('forged').repeat(500));
+  await once(impostor.socket, 'close');
+  expect(impostor.text).not.toContain('dsh-packet');
 });
 
-test('a node that is off delays only the first command, and gets ever fewer logins', () => {
+test('a node that is down delays only the first command, and is retried with backoff', () => {
   const routes = createRoutes([peer]);
   const seconds = Array.from({ length: 1000 }, (_, second) => second);
-  const tries = seconds.flatMap((second) =>
+  const attempts = seconds.flatMap((second) =>
     planTunnels(routes, 'anna', 1000 * second).map(() =>
       isTunnelAwaited(routes, 1000 * second) ? 'awaited' : second,
     ),
   );
-  expect(tries).toEqual(['awaited', 10, 30, 70, 150, 310, 610, 910]);
+  expect(attempts).toEqual(['awaited', 10, 30, 70, 150, 310, 610, 910]);
   expect(planTunnels(routes, 'ben', 1_000_000)).toEqual(['h2']);
 });

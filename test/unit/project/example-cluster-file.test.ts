@@ -1,8 +1,9 @@
+/** Checks that the example cluster file that dsh ships is valid. */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { parseClusterFile } from '../../../src/core/cluster/cluster-file.ts';
 
-test('the example of a cluster file is one', () => {
+test('the example cluster file parses and lists its four nodes', () => {
   const text = readFileSync(new URL('../../../packaging/cluster.example', import.meta.url), 'utf8');
   const parsed = parseClusterFile(text);
   expect(parsed.ok && parsed.nodes.map(({ name }) => name)).toEqual([

@@ -1,4 +1,7 @@
-/** The manual says what the code does: the same attributes, variables and endings. */
+/**
+ * Checks the manual pages against the code: node attributes, environment variables and exit
+ * statuses.
+ */
 import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -12,8 +15,11 @@ const pages = readdirSync(join(root, 'man'));
 
 const dshHelp = execFileSync(nativeClient, ['--help'], { encoding: 'utf8' });
 
-/** The entries of a section's list: what stands beside `.It`, and the text below it. */
-function listOf(
+/**
+ * Returns the items of the first list in a section: the arguments of each `.It`, and the text below
+ * it.
+ */
+function readManualList(
   page: string,
   section: string,
 ): readonly { readonly tag: string; readonly text: string }[] {
@@ -26,10 +32,13 @@ function listOf(
   });
 }
 
-/** The rows of a Markdown table, below the line of dashes. */
-function rowsOf(path: string, heading: string): readonly (readonly string[])[] {
+/** Returns the cells of the Markdown table under a heading, without the header rows. */
+function readTableRows(path: string, heading: string): readonly (readonly string[])[] {
   const [, section] = read(path).split(`## ${heading}\n`);
-  const lines = section!.split('\n').filter((line) => line.startsWith('| '));
+  const lines = section!
+    .split('\n## ')[0]!
+    .split('\n')
+    .filter((line) => line.startsWith('| '));
   return lines.slice(2).map((line) =>
     line
       .split('|')
@@ -39,44 +48,46 @@ function rowsOf(path: string, heading: string): readonly (readonly string[])[] {
 }
 
 describe('dsh(1)', () => {
-  const endings = listOf('dsh.1', 'EXIT STATUS').map(({ tag, text }) => [tag, text]);
+  const statuses = readManualList('dsh.1', 'EXIT STATUS').map(({ tag, text }) => [tag, text]);
 
-  it('has the table of endings, as docs/reference/exit-status.md', () => {
-    const rows = rowsOf('docs/reference/exit-status.md', 'How a command can end');
+  it('lists the same exit statuses as docs/reference/exit-status.md', () => {
+    const rows = readTableRows('docs/reference/exit-status.md', 'dsh');
     const plain = rows.map(([status, meaning]) => [status, meaning!.replaceAll('`', '')]);
-    expect(plain).toEqual(endings);
+    expect(plain).toEqual(statuses);
   });
 
-  it('has the exit statuses of --help', () => {
-    const [, own] = dshHelp.split('COMMAND, or ');
-    const named = endings.map(([status]) => status!).filter((status) => /^\d/.test(status));
-    expect(own!.split('Examples')[0]!.match(/\b\d{3}\b/g)).toEqual(named);
+  it('lists the same exit statuses as --help', () => {
+    const [, statusHelp] = dshHelp.split('COMMAND, or ');
+    const documented = statuses.map(([status]) => status!).filter((status) => /^\d/.test(status));
+    expect(statusHelp!.split('Examples')[0]!.match(/\b\d{3}\b/g)).toEqual(documented);
   });
 
-  it('has all variables that dsh reads', () => {
-    const sources = ['src/agent', 'native/client'].flatMap((folder) =>
-      readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' })
+  it('documents every environment variable that dsh reads', () => {
+    const sources = ['src/agent', 'native/client'].flatMap((directory) =>
+      readdirSync(join(root, directory), { recursive: true, encoding: 'utf8' })
         .filter((path) => /\.(ts|c)$/.test(path))
-        .map((path) => read(`${folder}/${path}`)),
+        .map((path) => read(`${directory}/${path}`)),
     );
     const found = sources.flatMap(
-      (text) => text.match(/(?<=\['|read_variable\(")DSH_[A-Z_]+(?='\]|"\))/g) ?? [],
+      (text) => text.match(/(?<=\['|getenv_nonempty\(")DSH_[A-Z_]+(?='\]|"\))/g) ?? [],
     );
-    const named = listOf('dsh.1', 'ENVIRONMENT').map(({ tag }) => tag.replace('Ev ', ''));
-    expect(named).toEqual(expect.arrayContaining(found));
+    const documented = readManualList('dsh.1', 'ENVIRONMENT').map(({ tag }) =>
+      tag.replace('Ev ', ''),
+    );
+    expect(documented).toEqual(expect.arrayContaining(found));
     expect(found.length).toBeGreaterThan(3);
   });
 });
 
 describe('dsh-cluster(5)', () => {
-  it('has the attributes of a node, in the order of the parser', () => {
-    const tags = listOf('dsh-cluster.5', 'ATTRIBUTES').map(({ tag }) => tag.split(' ')[1]);
+  it('lists all node attributes in the same order as the parser', () => {
+    const tags = readManualList('dsh-cluster.5', 'ATTRIBUTES').map(({ tag }) => tag.split(' ')[1]);
     expect(tags).toEqual(attributeKeys);
   });
 });
 
 describe.each(pages)('%s', (page) => {
-  it('refers only to pages that are there, or are not of dsh', () => {
+  it('refers only to dsh manual pages that exist', () => {
     const others = [...read(`man/${page}`).matchAll(/^\.Xr (dsh\S*) (\d)/gm)];
     const names = others.map(([, name, section]) => `${name}.${section}`);
     expect(names.filter((name) => !pages.includes(name))).toEqual([]);

@@ -1,10 +1,13 @@
-/** Each language has one file that knows the per-user directories, so that no code can skip the check there. */
+/**
+ * Checks that only one file per language contains the paths of the private directories, so that no
+ * code can bypass that file's ownership check.
+ */
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 
 const root = join(import.meta.dirname, '../../..');
-const spelling =
+const privatePathPattern =
   /tmp\\?\/dsh-|XDG_RUNTIME_DIR['"\]}]*\/|getenv\("XDG_RUNTIME_DIR|state\/dsh|}\/dsh-shims/;
 
 function readCode(path: string): string {
@@ -13,7 +16,7 @@ function readCode(path: string): string {
     .replaceAll(/^\s*(?:\/\/|# ).*$/gm, '');
 }
 
-test('only one file in each language spells the per-user directories', () => {
+test('only one file per language contains the paths of the private directories', () => {
   const sources = ['bin', 'native', 'packaging', 'src']
     .flatMap((top) =>
       readdirSync(join(root, top), { recursive: true, encoding: 'utf8' }).map((name) =>
@@ -21,7 +24,7 @@ test('only one file in each language spells the per-user directories', () => {
       ),
     )
     .filter((path) => statSync(join(root, path)).isFile());
-  expect(sources.filter((path) => spelling.test(readCode(path))).toSorted()).toEqual([
+  expect(sources.filter((path) => privatePathPattern.test(readCode(path))).toSorted()).toEqual([
     'native/common/private-directory.c',
     'src/core/text/private-directory-shell.ts',
     'src/system/private-directory.ts',

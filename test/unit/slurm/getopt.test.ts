@@ -30,11 +30,9 @@ function parseWithLibc(args: readonly string[], stops: boolean): string[] | unde
     'mem:,mem-per-cpu:,nice::,wait,verbose',
   ];
   const { status, stdout } = spawnSync('getopt', [...tables, '--', ...args], { encoding: 'utf8' });
-  const toLong = (word: string) => specs.find(({ short }) => word === `-${short}`)?.name;
-  const words = stdout.trim().split(' ');
-  return status === 0
-    ? words.map((word) => (toLong(word) ? `--${toLong(word)}` : word))
-    : undefined;
+  const toLong = (arg: string) => specs.find(({ short }) => arg === `-${short}`)?.name;
+  const printed = stdout.trim().split(' ');
+  return status === 0 ? printed.map((arg) => (toLong(arg) ? `--${toLong(arg)}` : arg)) : undefined;
 }
 
 function parse(args: readonly string[], stops: boolean): string[] {
@@ -47,7 +45,7 @@ function parse(args: readonly string[], stops: boolean): string[] {
   ];
 }
 
-test('options, operands and errors are those of getopt_long', () => {
+test('options, operands and errors match those of getopt_long', () => {
   fc.assert(
     fc.property(commandLines, fc.boolean(), (args, stops) => {
       const expected = parseWithLibc(args, stops);

@@ -1,13 +1,19 @@
+/** Tests the scheduling rules: dependencies, state transitions and time limits. */
 import { expect, test } from 'vitest';
 import type { JobState } from '../../../src/system/detached-jobs.ts';
 import type { Job, Run, State } from '../../../src/slurm/job.ts';
-import { findDue, findObstacles, followRun } from '../../../src/slurm/scheduling-rules.ts';
-import { toQueue } from '../../../src/slurm/spool.ts';
+import {
+  findDueAction,
+  createPendingReasonLookup,
+  nextRunState,
+} from '../../../src/slurm/scheduling-rules.ts';
+import { toSpoolContents } from '../../../src/slurm/spool.ts';
 
-function jobOf(id: number, states: readonly State[], more: Partial<Job> = {}): Job {
-  const runs = states.map((state, at) => ({ at, state, restarts: 0 }));
-  const array = states.length > 1 ? { indices: runs.map(({ at }) => at), most: 0 } : undefined;
-  return { id, name: 'a', dependency: '', beginMs: 0, runs, array, ...more } as Job;
+function createJob(id: number, states: readonly State[], overrides: Partial<Job> = {}): Job {
+  const runs = states.map((state, position) => ({ position, state, restarts: 0 }));
+  const indices = runs.map(({ position }) => position);
+  const array = states.length > 1 ? { indices, concurrencyLimit: 0 } : undefined;
+  return { id, name: 'a', dependency: '', beginMs: 0, runs, array, ...overrides } as Job;
 }
 
 const [later, never] = ['Dependency', 'DependencyNeverSatisfied'];
@@ -25,28 +31,30 @@ test.each([
   ['afterok:3?afterok:2', later],
   ['afterok:3,afterok:2', never],
   ['singleton', later],
-])('--dependency=%s: %s', (dependency, obstacle) => {
-  const job = jobOf(6, ['PENDING', 'PENDING'], { dependency });
+])('--dependency=%s: %s', (dependency, pendingReason) => {
+  const job = createJob(6, ['PENDING', 'PENDING'], { dependency });
   const all = [
-    jobOf(1, ['COMPLETED']),
-    jobOf(2, ['RUNNING']),
-    jobOf(3, ['COMPLETED', 'FAILED']),
+    createJob(1, ['COMPLETED']),
+    createJob(2, ['RUNNING']),
+    createJob(3, ['COMPLETED', 'FAILED']),
     job,
   ];
-  expect(findObstacles(job, toQueue(all), 0)(job.runs[0]!)).toBe(obstacle);
+  expect(createPendingReasonLookup(job, toSpoolContents(all), 0)(job.runs[0]!)).toBe(pendingReason);
 });
 
 test.each<[JobState, Partial<Job & Run>, State]>([
   [{ kind: 'exited', status: 0 }, {}, 'COMPLETED'],
-  [{ kind: 'exited', status: 0 }, { ending: { state: 'TIMEOUT', sinceMs: 0 } }, 'TIMEOUT'],
+  [{ kind: 'exited', status: 0 }, { termination: { state: 'TIMEOUT', sinceMs: 0 } }, 'TIMEOUT'],
   [{ kind: 'exited', status: 123 }, {}, 'FAILED'],
   [{ kind: 'lost', status: 123 }, {}, 'NODE_FAIL'],
   [{ kind: 'unknown' }, { isRequeuedIfLost: true }, 'PENDING'],
   [{ kind: 'unknown' }, { isRequeuedIfLost: true, restarts: 5 }, 'NODE_FAIL'],
-])('after %j with %j, a run is %s', (state, more, expected) => {
-  const job = jobOf(1, ['PENDING'], more);
-  const seen = { state, node: 'h2', startedMs: 0, isDismissed: false };
-  expect(followRun({ job, run: { ...job.runs[0]!, ...more } }, seen, 1).state).toBe(expected);
+])('after %j with %j, a run is %s', (state, overrides, expected) => {
+  const job = createJob(1, ['PENDING'], overrides);
+  const observed = { state, node: 'h2', startedMs: 0, isDismissed: false };
+  expect(nextRunState({ job, run: { ...job.runs[0]!, ...overrides } }, observed, 1).state).toBe(
+    expected,
+  );
 });
 
 test.each<[number, Partial<Run>, string | undefined]>([
@@ -54,12 +62,12 @@ test.each<[number, Partial<Run>, string | undefined]>([
   [510, {}, 'warn'],
   [599, { isWarned: true }, undefined],
   [600, { isWarned: true }, 'time-out'],
-  [629, { ending: { state: 'TIMEOUT', sinceMs: 600_000 } }, undefined],
-  [631, { ending: { state: 'TIMEOUT', sinceMs: 600_000 } }, 'kill'],
-])('at %i of 600 s, with %j: %s', (seconds, more, due) => {
+  [629, { termination: { state: 'TIMEOUT', sinceMs: 600_000 } }, undefined],
+  [631, { termination: { state: 'TIMEOUT', sinceMs: 600_000 } }, 'kill'],
+])('%i s into a 600 s limit, with %j, the due action is %s', (seconds, overrides, due) => {
   const warning = { signal: 'SIGUSR2', target: 'steps', seconds: 90 } as const;
-  const job = jobOf(1, ['RUNNING'], { limitSeconds: 600, warning });
-  expect(findDue({ job, run: { ...job.runs[0]!, startedMs: 0, ...more } }, seconds * 1000)).toBe(
-    due,
-  );
+  const job = createJob(1, ['RUNNING'], { limitSeconds: 600, warning });
+  expect(
+    findDueAction({ job, run: { ...job.runs[0]!, startedMs: 0, ...overrides } }, seconds * 1000),
+  ).toBe(due);
 });

@@ -1,12 +1,13 @@
+/** Tests how the spool's JSON lines files are read. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { environmentSchema, runSchema } from '../../../src/slurm/job.ts';
-import { readLines } from '../../../src/slurm/spool.ts';
-import { createTemporaryFolder } from '../../fixtures/temporary-directory.ts';
+import { readJsonLines, spoolDirectory } from '../../../src/slurm/spool.ts';
+import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
 
-const directory = createTemporaryFolder();
-const run = { at: 0, state: 'RUNNING', restarts: 0 };
+const directory = createTemporaryDirectory();
+const run = { position: 0, state: 'RUNNING', restarts: 0 };
 
 function write(...lines: readonly string[]): string {
   const path = join(directory, 'records');
@@ -14,16 +15,25 @@ function write(...lines: readonly string[]): string {
   return path;
 }
 
-test('a line that a full disk has cut is skipped', () => {
-  expect(readLines(write('', '{"at":0,"sta', JSON.stringify(run)), runSchema)).toEqual([run]);
+test('a line that a full disk has truncated is skipped', () => {
+  expect(readJsonLines(write('', '{"position":0,"sta', JSON.stringify(run)), runSchema)).toEqual([
+    run,
+  ]);
 });
 
-test('an invalid record is an error that names the file and the field', () => {
+test('an invalid record is an error that names the file, the field and the remedy', () => {
   const path = write(JSON.stringify({ ...run, state: 'ASLEEP' }));
-  expect(() => readLines(path, runSchema)).toThrow(`${path} is damaged: state: `);
+  const read = () => readJsonLines(path, runSchema);
+  expect(read).toThrow(`${path} is damaged or was written by another version of dsh (state: `);
+  expect(read).toThrow(`then remove ${spoolDirectory}`);
 });
 
-test('an environment keeps variables of any name', () => {
+test('a run that lacks a required field is rejected, not read as unfinished', () => {
+  const path = write(JSON.stringify({ state: 'COMPLETED', restarts: 0 }));
+  expect(() => readJsonLines(path, runSchema)).toThrow('(position: missing)');
+});
+
+test('environment variables are preserved, whatever their names', () => {
   const text = '{"constructor":"a","prototype":"b","__proto__":"c"}';
-  expect(JSON.stringify(readLines(write(text), environmentSchema)[0])).toBe(text);
+  expect(JSON.stringify(readJsonLines(write(text), environmentSchema)[0])).toBe(text);
 });

@@ -1,11 +1,12 @@
+/** Tests the parsing and formatting of Slurm's time limits, sizes and index ranges. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   formatDuration,
   formatIndices,
   parseIndices,
-  parseLimit,
-  parseMemory,
+  parseTimeLimit,
+  parseMemoryMebibytes,
 } from '../../../src/slurm/value-formats.ts';
 
 test.each([
@@ -14,23 +15,32 @@ test.each([
   ['48:0:00', '2-00:00:00'],
   ['1-2', '1-02:00:00'],
   ['0-8:59', '08:59:00'],
-])('--time=%s is %s', (text, shown) => {
-  expect(formatDuration(parseLimit(text)!)).toBe(shown);
+])('--time=%s is %s', (text, formatted) => {
+  expect(formatDuration(parseTimeLimit(text)!)).toBe(formatted);
 });
 
-test('sizes are mebibytes, unless they have a unit', () => {
-  expect(['7', '2gb', '1K', '1.5G', ''].map(parseMemory)).toEqual([7, 2048, 1, 1536, undefined]);
+test('sizes are in mebibytes unless they have a unit', () => {
+  expect(['7', '2gb', '1K', '1.5G', ''].map(parseMemoryMebibytes)).toEqual([
+    7,
+    2048,
+    1,
+    1536,
+    undefined,
+  ]);
 });
 
-test('indices are read as they are printed', () => {
+test('indices survive formatting and parsing', () => {
   fc.assert(
-    fc.property(fc.uniqueArray(fc.nat(20), { minLength: 1 }), (drawn) => {
-      const indices = drawn.toSorted((a, b) => a - b);
+    fc.property(fc.uniqueArray(fc.nat(20), { minLength: 1 }), (generated) => {
+      const indices = generated.toSorted((a, b) => a - b);
       expect(parseIndices(formatIndices(indices))).toEqual(indices);
     }),
   );
 });
 
-test.each(['', '3-1', '1-9:0', '0-999999999', '1,'])('"%s" are no indices', (text) => {
-  expect(parseIndices(text)).toBeUndefined();
-});
+test.each(['', '3-1', '1-9:0', '0-999999999', '1,'])(
+  '"%s" is rejected as an index list',
+  (text) => {
+    expect(parseIndices(text)).toBeUndefined();
+  },
+);

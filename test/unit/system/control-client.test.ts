@@ -1,17 +1,18 @@
+/** Tests the control socket client against a scripted daemon. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { CONTROL_REPLY_BYTES_MAX, type ControlReply } from '../../../src/core/wire/control.ts';
-import type { Wishes } from '../../../src/core/wire/constraints.ts';
+import type { JobConstraints } from '../../../src/core/wire/constraints.ts';
 import {
   connectDaemon,
   type DaemonLink,
-  daemonSocketPath,
+  daemonSocketPaths,
 } from '../../../src/system/control-client.ts';
 
-const wishes: Wishes = { only: [], exclude: [], cpus: 1, memoryBytes: 0 };
+const constraints: JobConstraints = { only: [], exclude: [], cpus: 1, memoryBytes: 0 };
 
 let directory: string;
 beforeEach(() => {
@@ -26,12 +27,12 @@ interface Peer {
   readonly path: string;
   readonly link: DaemonLink;
   readonly socket: Socket;
-  /** The next piece that arrives, as text. */
+  /** Resolves with the next chunk that arrives, as text. */
   read(): Promise<string>;
   reply(reply: ControlReply): void;
 }
 
-/** A daemon that does what the test does, and a link to it. */
+/** Starts a fake daemon that the test controls, and connects to it. */
 async function startPeer(name = 'dshd.sock'): Promise<Peer> {
   const path = join(directory, name);
   const server = createServer();
@@ -48,104 +49,108 @@ async function startPeer(name = 'dshd.sock'): Promise<Peer> {
     path,
     link: link!,
     socket,
-    read: () => new Promise((resolve) => socket.once('data', (piece) => resolve(String(piece)))),
+    read: () => new Promise((resolve) => socket.once('data', (chunk) => resolve(String(chunk)))),
     reply: (reply) => void socket.write(`${JSON.stringify(reply)}\n`),
   };
 }
 
-describe('the search', () => {
-  test('goes from the user to the system, or to DSH_SOCKET alone', () => {
-    const own = `/tmp/dsh-${process.getuid!()}/dshd.sock`;
-    expect(daemonSocketPath({})).toEqual([own, '/run/dsh/dshd.sock']);
-    expect(daemonSocketPath({ DSH_SOCKET: '' })).toEqual([own, '/run/dsh/dshd.sock']);
-    expect(daemonSocketPath({ DSH_SOCKET: '/x' })).toEqual(['/x']);
+describe('socket discovery', () => {
+  test('tries the single-user socket before the system-wide one, or only DSH_SOCKET if it is set', () => {
+    const singleUser = `/tmp/dsh-${process.getuid!()}/dshd.sock`;
+    expect(daemonSocketPaths({})).toEqual([singleUser, '/run/dsh/dshd.sock']);
+    expect(daemonSocketPaths({ DSH_SOCKET: '' })).toEqual([singleUser, '/run/dsh/dshd.sock']);
+    expect(daemonSocketPaths({ DSH_SOCKET: '/x' })).toEqual(['/x']);
   });
 
-  test('passes over what does not listen and takes the first that does', async () => {
+  test('connects to the first path at which a daemon listens', async () => {
     expect((await startPeer()).link.path).toBe(join(directory, 'dshd.sock'));
   });
 
-  test('finds nobody', async () => {
+  test('returns undefined if no daemon listens', async () => {
     const file = join(directory, 'file');
     writeFileSync(file, '');
     expect(await connectDaemon([file, join(directory, 'none')])).toBeUndefined();
   });
 });
 
-test('questions under way are answered in any order', async () => {
+test('responses to concurrent requests may arrive in any order', async () => {
   const { link, read, reply } = await startPeer();
-  const answers = [link.place(wishes), link.nodes(), link.place(wishes)];
+  const responses = [link.place(constraints), link.nodes(), link.place(constraints)];
   const lines = (await read()).trimEnd().split('\n');
-  const asked = lines.map((line) => JSON.parse(line) as { id: number; op: string });
-  expect(asked.map(({ op }) => op)).toEqual(['place', 'nodes', 'place']);
-  reply({ id: asked[2]!.id, op: 'refused', reason: 'third' });
-  reply({ id: asked[1]!.id, op: 'nodes', nodes: [] });
-  reply({ id: asked[0]!.id, op: 'refused', reason: 'first' });
-  expect(await Promise.all(answers)).toMatchObject([{ reason: 'first' }, [], { reason: 'third' }]);
+  const requests = lines.map((line) => JSON.parse(line) as { id: number; op: string });
+  expect(requests.map(({ op }) => op)).toEqual(['place', 'nodes', 'place']);
+  reply({ id: requests[2]!.id, op: 'refused', reason: 'third' });
+  reply({ id: requests[1]!.id, op: 'nodes', nodes: [] });
+  reply({ id: requests[0]!.id, op: 'refused', reason: 'first' });
+  expect(await Promise.all(responses)).toMatchObject([
+    { reason: 'first' },
+    [],
+    { reason: 'third' },
+  ]);
 });
 
-test('everything that is said in one turn arrives in one piece, even before a close', async () => {
+test('messages from one event loop iteration are sent in one write, even just before closing', async () => {
   const { link, read } = await startPeer();
-  link.started(1);
-  link.unreachable(2);
-  link.ended(3);
+  link.reportStarted(1);
+  link.reportUnreachable(2);
+  link.reportFinished(3);
   link.close();
   expect(await read()).toBe(
-    '{"op":"started","job":1}\n{"op":"unreachable","job":2}\n{"op":"ended","job":3}\n',
+    '{"op":"started","job":1}\n{"op":"unreachable","job":2}\n{"op":"finished","job":3}\n',
   );
 });
 
-describe('an answer that does not come', () => {
-  test('is an error after the deadline, and a reservation that comes later is given back', async () => {
+describe('a missing response', () => {
+  test('is an error after the timeout, and a late reservation is released', async () => {
     const { path, link, read, reply } = await startPeer();
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
-    const answer = expect(link.place(wishes)).rejects.toThrow(
-      `dshd at ${path} did not answer within 10s`,
+    const rejection = expect(link.place(constraints)).rejects.toThrow(
+      `dshd at ${path} did not respond within 10s`,
     );
     const { id } = JSON.parse(await read()) as { id: number };
     vi.advanceTimersByTime(10_000);
-    await answer;
+    await rejection;
     const next = read();
-    reply({ id, op: 'placed', job: 9, node: 'h2', destination: 'h2', here: false });
-    expect(await next).toBe('{"op":"ended","job":9}\n');
+    reply({ id, op: 'placed', job: 9, node: 'h2', destination: 'h2', isLocal: false });
+    expect(await next).toBe('{"op":"finished","job":9}\n');
   });
 
-  test('is an error at once when the daemon dies', async () => {
+  test('is an immediate error when the daemon dies', async () => {
     const { path, link, read, socket } = await startPeer();
     const closed = new Promise<void>((resolve) => link.onClose(resolve));
-    const answer = expect(link.place(wishes)).rejects.toThrow(
+    const rejection = expect(link.place(constraints)).rejects.toThrow(
       `dshd at ${path}: the connection was closed`,
     );
     await read();
     socket.destroy();
-    await answer;
+    await rejection;
     await closed;
     await expect(link.nodes()).rejects.toThrow('the connection was closed');
   });
 });
 
-describe('a peer that is no daemon', () => {
+describe('a peer that violates the protocol causes an error', () => {
   test.each([
-    ['no JSON', 'HTTP/1.1 400 Bad Request\n', 'an invalid reply: HTTP/1.1 400 Bad Request'],
-    ['no object', '7\n', 'an invalid reply: 7'],
+    ['invalid JSON', 'HTTP/1.1 400 Bad Request\n', 'invalid response: HTTP/1.1 400 Bad Request'],
+    ['JSON that is not an object', '7\n', 'invalid response: 7'],
     [
-      'no end of line',
+      'an overlong line',
       'x'.repeat(CONTROL_REPLY_BYTES_MAX + 1),
       'a line of more than 16777216 bytes',
     ],
-    ['our own error', '{"op":"error","reason":"no"}\n', 'it refused our request: no'],
+    ['an error without a request ID', '{"op":"error","reason":"no"}\n', 'request rejected: no'],
     [
-      'another answer',
+      'a response of the wrong type',
       '{"op":"nodes","id":1,"nodes":[]}\n',
-      'it answered nodes instead of placed or',
+      'unexpected response nodes; expected placed or',
     ],
   ])('%s', async (_case, bytes, message) => {
     const { link, read, socket } = await startPeer();
-    // Sixteen MiB may take a busy machine longer than the link waits.
+    // On a loaded host, transferring 16 MiB may take longer than the response timeout.
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
-    const answer = expect(link.place(wishes)).rejects.toThrow(message);
+    const rejection = expect(link.place(constraints)).rejects.toThrow(message);
     await read();
     socket.write(bytes);
-    await answer;
+    await rejection;
   });
 });

@@ -1,7 +1,8 @@
+/** Tests the length limit of Unix socket paths. */
 import { expect, test } from 'vitest';
 import { checkSocketPath } from '../../../src/system/socket-path.ts';
 
-test('a socket path must fit into the kernel’s address', () => {
+test('a socket path must fit into sockaddr_un', () => {
   expect(checkSocketPath('x'.repeat(107)).ok).toBe(true);
   expect(checkSocketPath('x'.repeat(108))).toMatchObject({
     ok: false,

@@ -1,39 +1,50 @@
-/** icecc: a scheduler on h1 and an iceccd on every host of a lab in namespaces. */
+/**
+ * Starts icecream in a lab (a simulated cluster) with network namespaces: `icecc-scheduler` on host
+ * h1, and an iceccd on every host.
+ */
 import { chmodSync, mkdirSync, readFileSync } from 'node:fs';
 import type { Lab } from '../../lab/cluster.ts';
 import { waitUntil } from '../../lab/wait.ts';
 import { runOn } from '../bench-lab.ts';
-import { type CompileFarm, type Contender, waysOf } from '../build-comparison.ts';
+import { type CompileFarm, type Contender, variantsOf } from '../build-comparison.ts';
 
 /** The user that Debian's package creates. */
 const USER = 'icecc';
-const PER_NODE = 2;
-/** An iceccd retries only every few seconds. */
-const READY_MS = 60_000;
+const JOBS_PER_NODE = 2;
+/**
+ * The time limit for every iceccd to connect to `icecc-scheduler`. The limit is long, because an
+ * iceccd retries only every few seconds.
+ */
+const CONNECT_TIMEOUT_MS = 60_000;
 
+/**
+ * Starts icecream and waits until every iceccd has reached the scheduler. Returns icecream as a
+ * contender: an entry for `build-comparison.ts` to time.
+ */
 export async function startIcecc({ lab, nodes, jobCounts }: CompileFarm): Promise<Contender> {
   const directory = `${lab.directory}/icecc`;
   mkdirSync(directory);
-  // icecc's user must enter these directories. Secret files inside have their own modes.
+  // icecc's user must be able to enter these directories. The lab's secret keys in them stay
+  // protected by their own file modes.
   for (const each of [`${lab.directory}/..`, lab.directory]) chmodSync(each, 0o711);
   await runOn(lab, 'h1', ['chown', USER, directory]);
 
-  const log = ['-l', `${directory}/scheduler.log`];
-  const schedule = ['icecc-scheduler', '-d', '-n', 'bench', '-u', USER, ...log];
-  await runOn(lab, 'h1', schedule);
+  const logOptions = ['-l', `${directory}/scheduler.log`];
+  const schedulerCommand = ['icecc-scheduler', '-d', '-n', 'bench', '-u', USER, ...logOptions];
+  await runOn(lab, 'h1', schedulerCommand);
   for (const host of ['h1', ...nodes]) await startDaemon(lab, directory, host);
   const isConnected = (host: string): boolean =>
-    readFileSync(logOf(directory, host), 'utf8').includes('Connected to scheduler');
+    readFileSync(logPathOf(directory, host), 'utf8').includes('Connected to scheduler');
   await waitUntil(
     'every iceccd to find the scheduler',
     () => ['h1', ...nodes].every(isConnected),
-    READY_MS,
+    CONNECT_TIMEOUT_MS,
   );
   return {
     name: 'icecc',
-    ways: waysOf(jobCounts, {
-      prefix: 'icecc',
-      environment: { ICECC_TEST_SOCKET: socketOf(directory, 'h1') },
+    variants: variantsOf(jobCounts, {
+      compilerWrapper: 'icecc',
+      environment: { ICECC_TEST_SOCKET: socketPathOf(directory, 'h1') },
     }),
   };
 }
@@ -46,21 +57,21 @@ async function startDaemon(lab: Lab, directory: string, host: string): Promise<v
     ['-n', 'bench'],
     ['-N', host],
     ['-u', USER],
-    ['-m', `${PER_NODE}`],
+    ['-m', `${JOBS_PER_NODE}`],
     ['-b', `${directory}/${host}`],
-    ['-l', logOf(directory, host)],
+    ['-l', logPathOf(directory, host)],
     ['-vv'],
   ];
-  // The hosts share a file system, so the default socket path would be the same for all.
-  // It compiles in a file system of its own, where /tmp is the only folder for temporary files.
-  const environment = { ICECC_TEST_SOCKET: socketOf(directory, host), TMPDIR: '/tmp' };
+  // The hosts share a filesystem, so the default socket path would be the same for all of them.
+  // iceccd compiles in a chroot, whose only temporary directory is /tmp.
+  const environment = { ICECC_TEST_SOCKET: socketPathOf(directory, host), TMPDIR: '/tmp' };
   await runOn(lab, host, ['iceccd', '-d', ...options.flat()], { environment });
 }
 
-function socketOf(directory: string, host: string): string {
+function socketPathOf(directory: string, host: string): string {
   return `${directory}/${host}.sock`;
 }
 
-function logOf(directory: string, host: string): string {
+function logPathOf(directory: string, host: string): string {
   return `${directory}/${host}.log`;
 }

@@ -1,19 +1,25 @@
-/** Plain ssh, ssh with a master connection that is already open, and GNU parallel over both. */
+/**
+ * Builds the command lines of the ssh baselines: plain ssh, multiplexed ssh, and GNU parallel over
+ * both.
+ */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import type { Lab } from '../../lab/cluster.ts';
 import { runOn } from '../bench-lab.ts';
 
-/** Opens a connection for each command. */
+/** Returns an ssh command that opens a new connection each time. */
 export function plainSsh(lab: Lab): readonly string[] {
   return ['ssh', '-n', '-F', `${lab.directory}/ssh_config`];
 }
 
-/** Uses the master connections that `openMasters` has opened. */
+/** Returns an ssh command that reuses the connections from `openMasters`. */
 export function multiplexedSsh(lab: Lab): readonly string[] {
   return [...plainSsh(lab), '-o', `ControlPath=${controlPath(lab)}`];
 }
 
-/** Connects from host `from` to the other hosts; ControlPersist keeps the masters running. */
+/**
+ * Opens a ControlMaster connection from host `from` to each of `hosts`, and leaves the connections
+ * open.
+ */
 export async function openMasters(lab: Lab, from: string, hosts: readonly string[]): Promise<void> {
   for (const host of hosts) {
     const options = ['-o', 'ControlMaster=yes', '-o', 'ControlPersist=yes'];
@@ -21,31 +27,37 @@ export async function openMasters(lab: Lab, from: string, hosts: readonly string
   }
 }
 
-/** The master connections are processes of the lab and end with it. */
+/**
+ * Returns the ControlPath. The master connections run inside the lab (the simulated cluster), so
+ * destroying the lab also kills them.
+ */
 function controlPath(lab: Lab): string {
   return `${lab.directory}/%n.master`;
 }
 
-/** The shell words before the command; `atATime` slots are spread over the nodes. */
+/**
+ * Returns the shell code that invokes GNU parallel, with `concurrency` slots spread over the nodes.
+ */
 export function parallelCommand(
   lab: Lab,
   nodes: readonly string[],
-  atATime: number,
+  concurrency: number,
   isMultiplexed: boolean,
 ): string {
   const home = `${lab.directory}/parallel`;
   mkdirSync(home, { recursive: true });
-  // Without this file, each run prints a request to cite it.
+  // Without this file, GNU parallel prints its citation notice on every run.
   writeFileSync(`${home}/will-cite`, '');
-  // A single word, because parallel starts the master connection without a shell. With more words,
-  // the connection would silently be missing.
-  const ssh = `#!/bin/sh\nexec ssh -F ${lab.directory}/ssh_config "$@"\n`;
-  writeFileSync(`${home}/ssh`, ssh, { mode: 0o755 });
-  const slots = Math.ceil(atATime / nodes.length);
+  // GNU parallel starts the master connection without a shell, so the start fails if the ssh
+  // command has arguments. GNU parallel would then run without a master and print no warning. So
+  // put the arguments in a wrapper script.
+  const wrapperScript = `#!/bin/sh\nexec ssh -F ${lab.directory}/ssh_config "$@"\n`;
+  writeFileSync(`${home}/ssh`, wrapperScript, { mode: 0o755 });
+  const slotsPerNode = Math.ceil(concurrency / nodes.length);
   return [
     `PARALLEL_HOME=${home} parallel`,
     `--ssh ${home}/ssh`,
     isMultiplexed ? '--controlmaster' : '',
-    `-S ${nodes.map((node) => `${slots}/${node}`).join(',')}`,
+    `-S ${nodes.map((node) => `${slotsPerNode}/${node}`).join(',')}`,
   ].join(' ');
 }

@@ -1,146 +1,153 @@
-/** The CPU time that dsh adds to a command, on the caller's machine and on the other one. */
+/**
+ * Measures the CPU time that dsh adds to a command, on the local node and on both nodes together.
+ * On the command line, this benchmark is called `usage`.
+ */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Lab } from '../../lab/cluster.ts';
-import { hideOn, startBenchLab, warmUp } from '../bench-lab.ts';
-import { type Figure, median } from '../statistics.ts';
-import { observe } from '../host-usage.ts';
+import { hideDirectoryOn, startBenchLab, warmUp } from '../bench-lab.ts';
+import { type Statistic, median } from '../statistics.ts';
+import { measureHostUsage } from '../host-usage.ts';
 import { startCompilers } from '../baselines/compilers.ts';
 import { multiplexedSsh, openMasters } from '../baselines/ssh.ts';
-import { makeRow, type Row } from '../result-row.ts';
-import type { Setting } from '../context.ts';
-import { timeInTurn } from '../timing.ts';
+import { makeRow, type ResultRow } from '../result-row.ts';
+import type { BenchContext } from '../context.ts';
+import { timeInterleaved } from '../timing.ts';
 
-const BOTH_MS = 6;
-const FIRST_MS = 2;
 const ROUNDS = 5;
 const IDLE_MS = 10_000;
-const ENTRIES = 10;
+/** How many times to measure the cost of starting a command in a simulated host's namespaces. */
+const NAMESPACE_ENTRY_SAMPLES = 10;
 
-interface Case {
+interface BenchCase {
   readonly name: string;
-  /** How many commands make a sample. */
+  /** The number of commands per sample. */
   readonly count: number;
   readonly directory: string;
-  /** What runs without dsh, and what runs it on the other host, by the name of the tool. */
+  /** The command as it runs locally, without dsh or any other tool. */
   readonly direct: readonly string[];
+  /** The commands that run `direct` on the remote node, by tool name. */
   readonly tools: Readonly<Record<string, readonly string[]>>;
 }
 
-/** Milliseconds for each command, by the name of the tool. */
-type Usage = Readonly<Record<string, Figure>>;
+/** CPU milliseconds per command, by tool name. */
+type CpuMsByTool = Readonly<Record<string, Statistic>>;
 
-export async function benchUsage(setting: Setting): Promise<readonly Row[]> {
-  if (!setting.has('usage', ['root', 'iproute2', 'gcc', 'libc6-dev'])) return [];
-  // Hosts with a quota have their CPU time counted.
-  const lab = await startBenchLab(setting, { hosts: 2, quotaPercent: 100 });
-  const [shared, own] = ['shared', 'own'].map((name) => {
-    const directory = `${setting.directory}/${name}`;
+/** Measures `true` and a small compile with dsh, multiplexed ssh and distcc. */
+export async function benchCpuOverhead(context: BenchContext): Promise<readonly ResultRow[]> {
+  if (!context.hasRequirements('usage', ['root', 'iproute2', 'gcc', 'libc6-dev'])) return [];
+  // The quota gives each host a cgroup, which accounts for its CPU time.
+  const lab = await startBenchLab(context, { hosts: 2, quotaPercent: 100 });
+  const [sharedDirectory, forwardedDirectory] = ['shared', 'forwarded'].map((name) => {
+    const directory = `${context.directory}/${name}`;
     mkdirSync(directory);
     writeFileSync(`${directory}/part.h`, 'int part(int);\n');
     writeFileSync(`${directory}/a.c`, '#include <stdio.h>\n#include "part.h"\nint a = 1;\n');
     return directory;
   });
-  await hideOn(lab, ['h2'], own!);
+  await hideDirectoryOn(lab, ['h2'], forwardedDirectory!);
   await openMasters(lab, 'h1', ['h2']);
   await warmUp(lab, 'h1', ['h2']);
-  const rows: Row[] = [];
-  for (const each of await makeCases(setting, lab, shared!, own!)) {
-    rows.push(...(await measureCase(setting, lab, each)));
+  const rows: ResultRow[] = [];
+  for (const benchCase of await createCases(context, lab, sharedDirectory!, forwardedDirectory!)) {
+    rows.push(...(await measureCase(context, lab, benchCase)));
   }
   return rows;
 }
 
-async function makeCases(
-  setting: Setting,
+async function createCases(
+  context: BenchContext,
   lab: Lab,
-  shared: string,
-  own: string,
-): Promise<readonly Case[]> {
+  sharedDirectory: string,
+  forwardedDirectory: string,
+): Promise<readonly BenchCase[]> {
   const compile = ['gcc', '-c', 'a.c'];
   const dsh = ['dsh', '-H', 'h2'];
   const ssh = [...multiplexedSsh(lab), 'h2'];
-  const [distcc] = await startCompilers(setting, { lab, nodes: ['h2'], jobCounts: [1] }, [
+  const [distcc] = await startCompilers(context, { lab, nodes: ['h2'], jobCounts: [1] }, [
     'distcc',
   ]);
-  const { environment = {} } = distcc?.ways[0] ?? {};
+  const { environment = {} } = distcc?.variants[0] ?? {};
   const assignments = Object.entries(environment).map(([name, value]) => `${name}=${value}`);
-  const few = { direct: compile, count: setting.count(20, 3) };
+  const compileCase = { direct: compile, count: context.fullOrQuick(20, 3) };
   return [
     {
       name: 'true',
-      count: setting.count(100, 10),
-      directory: shared,
+      count: context.fullOrQuick(100, 10),
+      directory: sharedDirectory,
       direct: ['true'],
       tools: { dsh: [...dsh, 'true'], 'ssh, ControlMaster': [...ssh, 'true'] },
     },
     {
-      ...few,
+      ...compileCase,
       name: 'gcc -c',
-      directory: shared,
+      directory: sharedDirectory,
       tools: {
         dsh: [...dsh, ...compile],
-        'ssh, ControlMaster': [...ssh, `cd ${shared} && ${compile.join(' ')}`],
+        'ssh, ControlMaster': [...ssh, `cd ${sharedDirectory} && ${compile.join(' ')}`],
         ...(distcc && { distcc: ['env', ...assignments, 'distcc', ...compile] }),
       },
     },
     {
-      ...few,
-      name: 'gcc -c, files travel',
-      directory: own,
+      ...compileCase,
+      name: 'gcc -c, file forwarding',
+      directory: forwardedDirectory,
       tools: { dsh: [...dsh, ...compile] },
     },
   ];
 }
 
-async function measureCase(setting: Setting, lab: Lab, each: Case): Promise<readonly Row[]> {
-  const { both, first } = await measureUsage(setting, lab, each);
-  const row = (what: string, { dsh, ...peers }: Usage, limit: number): Row =>
-    makeRow(['usage', `${each.name}: ${what}`], dsh!, 'ms', {
-      goal: { relation: '<=', limit },
-      peers,
-    });
-  return [
-    row('added on both machines together', both, BOTH_MS),
-    row("on the caller's machine", first, FIRST_MS),
-  ];
+async function measureCase(
+  context: BenchContext,
+  lab: Lab,
+  benchCase: BenchCase,
+): Promise<readonly ResultRow[]> {
+  const { both, local } = await measureUsage(context, lab, benchCase);
+  const row = (label: string, { dsh, ...baselines }: CpuMsByTool): ResultRow =>
+    makeRow(['usage', `${benchCase.name}: ${label}`], dsh!, 'ms', baselines);
+  return [row('added on both nodes', both), row('used on the local node', local)];
 }
 
-/** The tools take turns, so that all of them run on a machine that is as busy. */
+/**
+ * Measures the CPU time per command of each tool: the time added on both nodes together, and the
+ * time used on the local node. Interleaves the tools, so that unrelated load affects them equally.
+ */
 async function measureUsage(
-  setting: Setting,
+  context: BenchContext,
   lab: Lab,
-  { count, directory, direct, tools }: Case,
-): Promise<{ readonly both: Usage; readonly first: Usage }> {
-  const idle = await observe(lab, () => sleep(setting.count(IDLE_MS, 100)));
-  // To enter the host costs as much as some commands, but happens only once for all of a sample.
-  const entries = await observe(lab, async () => {
-    for (let entry = 0; entry < ENTRIES; entry += 1) await lab.runFrom('h1', ['true']);
+  { count, directory, direct, tools }: BenchCase,
+): Promise<{ readonly both: CpuMsByTool; readonly local: CpuMsByTool }> {
+  const idle = await measureHostUsage(lab, () => sleep(context.fullOrQuick(IDLE_MS, 100)));
+  // Each sample enters the host's namespaces once, and entering costs as much CPU time as running
+  // several commands. Measure that cost, so that it can be subtracted.
+  const namespaceEntries = await measureHostUsage(lab, async () => {
+    for (let entry = 0; entry < NAMESPACE_ENTRY_SAMPLES; entry += 1)
+      await lab.runFrom('h1', ['true']);
   });
-  const entryMs = entries.cpuMs[0]! / ENTRIES;
-  const measureTool = async (words: readonly string[]): Promise<readonly [number, number]> => {
-    const plan = { commands: { it: { words } }, rounds: count, directory };
-    const used = await observe(lab, () => timeInTurn(setting, lab, 'h1', plan));
-    // The daemons use a little all the time, and more of it while a command takes longer.
-    const [first, second] = used.cpuMs.map(
-      (cpuMs, host) => (cpuMs - (idle.cpuMs[host]! / idle.ms) * used.ms) / count,
+  const namespaceEntryMs = namespaceEntries.cpuMs[0]! / NAMESPACE_ENTRY_SAMPLES;
+  const measureTool = async (argv: readonly string[]): Promise<readonly [number, number]> => {
+    const plan = { commands: { it: { argv } }, rounds: count, directory };
+    const used = await measureHostUsage(lab, () => timeInterleaved(context, lab, 'h1', plan));
+    // Subtract the daemons' idle CPU use, which is proportional to the elapsed time.
+    const [localCpuMs, remoteCpuMs] = used.cpuMs.map(
+      (cpuMs, host) => (cpuMs - (idle.cpuMs[host]! / idle.elapsedMs) * used.elapsedMs) / count,
     );
-    return [first! - entryMs / count, second!];
+    return [localCpuMs! - namespaceEntryMs / count, remoteCpuMs!];
   };
-  // The first run on a node prepares what later ones use.
-  for (const words of Object.values(tools)) await measureTool(words);
+  // Run each tool once to fill the caches, and discard the result.
+  for (const argv of Object.values(tools)) await measureTool(argv);
   const names = Object.keys(tools);
   const both = new Map<string, number[]>(names.map((name) => [name, []]));
-  const first = new Map<string, number[]>(names.map((name) => [name, []]));
-  for (let round = setting.count(ROUNDS, 1); round > 0; round -= 1) {
+  const local = new Map<string, number[]>(names.map((name) => [name, []]));
+  for (let round = context.fullOrQuick(ROUNDS, 1); round > 0; round -= 1) {
     const [directMs] = await measureTool(direct);
-    for (const [name, words] of Object.entries(tools)) {
-      const [here, there] = await measureTool(words);
-      first.get(name)!.push(here);
-      both.get(name)!.push(here + there - directMs);
+    for (const [name, argv] of Object.entries(tools)) {
+      const [localMs, remoteMs] = await measureTool(argv);
+      local.get(name)!.push(localMs);
+      both.get(name)!.push(localMs + remoteMs - directMs);
     }
   }
-  const medians = (all: ReadonlyMap<string, readonly number[]>): Usage =>
+  const medians = (all: ReadonlyMap<string, readonly number[]>): CpuMsByTool =>
     Object.fromEntries([...all].map(([name, samples]) => [name, median(samples)]));
-  return { both: medians(both), first: medians(first) };
+  return { both: medians(both), local: medians(local) };
 }

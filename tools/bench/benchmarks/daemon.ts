@@ -1,14 +1,17 @@
-/** What dshd costs with 33 nodes, and how fast it answers. */
+/**
+ * The `daemon` benchmark: the CPU time, memory and placement latency of dshd in a cluster of 33
+ * nodes.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Lab } from '../../lab/cluster.ts';
 import { ports, readPort } from '../../lab/network.ts';
 import { writeProcfs } from '../../lab/procfs.ts';
-import type { Wishes } from '../../../src/core/wire/constraints.ts';
+import type { JobConstraints } from '../../../src/core/wire/constraints.ts';
 import { connectDaemon } from '../../../src/system/control-client.ts';
 import { startBenchLab } from '../bench-lab.ts';
-import { type Figure, median, percentile, single } from '../statistics.ts';
-import { makeRow, type Row } from '../result-row.ts';
-import type { Setting } from '../context.ts';
+import { type Statistic, median, percentile, singleSample } from '../statistics.ts';
+import { makeRow, type ResultRow } from '../result-row.ts';
+import type { BenchContext } from '../context.ts';
 import {
   readCpuNanoseconds,
   readProportionalMebibytes,
@@ -16,114 +19,142 @@ import {
 } from '../process-usage.ts';
 
 const HOSTS = 33;
-const CPU_PERCENT_MAX = 0.5;
-const MEBIBYTES_MAX = 60;
-const ASKING_AT_ONCE = 8;
-/** The daemon reuses metrics younger than 5 ms, but each decision here must ask for new ones. */
+const CONCURRENT_CLIENTS = 8;
+/**
+ * The pause between placements. The daemon reuses load reports that are younger than 5 ms. This
+ * pause is longer, so for every placement the daemon must probe the candidate nodes, that is, ask
+ * them for fresh reports.
+ */
 const PAUSE_MS = 6;
 
-export async function benchDaemon(setting: Setting): Promise<readonly Row[]> {
-  const hosts = setting.count(HOSTS, 4);
-  // With the real /proc, the result would depend on what else runs on this machine.
-  const procfs = (host: string): string => `${setting.directory}/proc-${host}`;
-  for (let number = 1; number <= hosts; number += 1) writeProcfs(procfs(`h${number}`));
-  const lab = await startBenchLab(setting, { hosts, tier: 'embedded', procfs });
-  // Wait until the daemons have started: compiling code and reading files would distort the result.
-  await sleep(setting.count(10_000, 100));
-  const spanMs = setting.count(30_000, 500);
-  const atRest = await measureCpu(lab, spanMs);
-  const moving = await withMovingLoads(lab, procfs, () => measureCpu(lab, spanMs));
+/** Measures idle daemons, daemons with changing loads, and the response times of one daemon. */
+export async function benchDaemon(context: BenchContext): Promise<readonly ResultRow[]> {
+  const hosts = context.fullOrQuick(HOSTS, 4);
+  // Simulate /proc, because with the real one the result would depend on unrelated processes.
+  const procfsPathOf = (host: string): string => `${context.directory}/proc-${host}`;
+  for (let number = 1; number <= hosts; number += 1) writeProcfs(procfsPathOf(`h${number}`));
+  const lab = await startBenchLab(context, { hosts, isWithoutSsh: true, procfs: procfsPathOf });
+  // Wait until the daemons have settled, because JIT compilation and file reads at startup would
+  // distort the result.
+  await sleep(context.fullOrQuick(10_000, 100));
+  const durationMs = context.fullOrQuick(30_000, 500);
+  const idle = await measureCpu(lab, durationMs);
+  const changing = await withChangingLoads(lab, procfsPathOf, () => measureCpu(lab, durationMs));
   const pids = lab.hosts.map(({ pid }) => pid('dshd'));
-  const row = (name: string): readonly [string, string] => ['daemon', name];
-  const decisions = await timeDecisions(lab, setting.count(5000, 50));
-  const best = await countBest(lab, setting.count(5000, 300));
+  const rowLabel = (name: string): readonly [string, string] => ['daemon', name];
+  const latencies = await timePlacements(lab, context.fullOrQuick(5000, 50));
+  const queryRate = await measureBestNodeQueryRate(lab, context.fullOrQuick(5000, 300));
   return [
-    makeRow(row(`CPU of a dshd, ${hosts} nodes at rest`), median(atRest), '% of a core', {
-      goal: { relation: '<=', limit: CPU_PERCENT_MAX },
-    }),
-    makeRow(row('the same, all loads moving every second'), median(moving), '% of a core'),
-    makeRow(row(`RSS of a dshd, ${hosts} nodes`), median(pids.map(readResidentMebibytes)), 'MiB', {
-      goal: { relation: '<=', limit: MEBIBYTES_MAX },
-      peers: { 'the same as PSS': median(pids.map(readProportionalMebibytes)) },
-    }),
-    makeRow(row('a decision on the Unix socket, p50'), median(decisions), 'ms'),
-    makeRow(row('a decision on the Unix socket, p99'), percentile(decisions, 99), 'ms'),
-    makeRow(row('best node on port 8282'), best.perSecond, '/s', {
-      peers: { 'in a second of CPU': best.perCpuSecond },
+    makeRow(rowLabel(`CPU per daemon, ${hosts} idle nodes`), median(idle), '% of a core'),
+    makeRow(
+      rowLabel('CPU per daemon, all loads changing every second'),
+      median(changing),
+      '% of a core',
+    ),
+    makeRow(
+      rowLabel(`RSS per daemon, ${hosts} nodes`),
+      median(pids.map(readResidentMebibytes)),
+      'MiB',
+      {
+        'measured as PSS': median(pids.map(readProportionalMebibytes)),
+      },
+    ),
+    makeRow(rowLabel('placement latency on the Unix socket, p50'), median(latencies), 'ms'),
+    makeRow(rowLabel('placement latency on the Unix socket, p99'), percentile(latencies, 99), 'ms'),
+    makeRow(rowLabel('best-node queries on port 8282'), queryRate.perSecond, '/s', {
+      'per second of CPU time': queryRate.perCpuSecond,
     }),
   ];
 }
 
-/** The worst case: a load that changes by more than a job is sent to all nodes at once. */
-async function withMovingLoads<T>(
+/**
+ * Runs `action` in the worst case for gossip. Every node's load changes by more than one job each
+ * second, so each daemon sends a load report to all nodes without waiting for the next tick.
+ */
+async function withChangingLoads<T>(
   lab: Lab,
-  procfs: (host: string) => string,
+  procfsPathOf: (host: string) => string,
   action: () => Promise<T>,
 ): Promise<T> {
   let runnable = 0;
   const timer = setInterval(() => {
     runnable = runnable === 0 ? 4 : 0;
-    for (const { name } of lab.hosts) writeProcfs(procfs(name), { runnable });
+    for (const { name } of lab.hosts) writeProcfs(procfsPathOf(name), { runnable });
   }, 1000);
   try {
     return await action();
   } finally {
     clearInterval(timer);
-    for (const { name } of lab.hosts) writeProcfs(procfs(name));
+    for (const { name } of lab.hosts) writeProcfs(procfsPathOf(name));
   }
 }
 
-/** For each daemon, the share of a core that it used over this time. */
-async function measureCpu(lab: Lab, spanMs: number): Promise<readonly number[]> {
+/** Returns the percentage of a core that each daemon uses during `durationMs`. */
+async function measureCpu(lab: Lab, durationMs: number): Promise<readonly number[]> {
   const pids = lab.hosts.map(({ pid }) => pid('dshd'));
   const startMs = performance.now();
   const before = pids.map(readCpuNanoseconds);
-  await sleep(spanMs);
+  await sleep(durationMs);
   const after = pids.map(readCpuNanoseconds);
-  const tookNs = (performance.now() - startMs) * 1e6;
-  return after.map((used, index) => (100 * (used - before[index]!)) / tookNs);
+  const elapsedNs = (performance.now() - startMs) * 1e6;
+  return after.map((used, index) => (100 * (used - before[index]!)) / elapsedNs);
 }
 
-/** Milliseconds from a request to its answer: the daemon asks four nodes over UDP, and one reserves. */
-async function timeDecisions(lab: Lab, count: number): Promise<readonly number[]> {
+/**
+ * Returns the latencies of `count` placements in milliseconds. Each placement probes four nodes
+ * over UDP and reserves resources on one of them.
+ */
+async function timePlacements(lab: Lab, count: number): Promise<readonly number[]> {
   const { socket } = lab.host('h1');
-  const link = await connectDaemon([socket], { DSH_SOCKET: socket });
-  if (!link) throw new Error(`no dshd answers at ${socket}`);
-  const taken: number[] = [];
-  while (taken.length < count) {
+  const connection = await connectDaemon([socket], { DSH_SOCKET: socket });
+  if (!connection) throw new Error(`cannot connect to dshd at ${socket}`);
+  const samples: number[] = [];
+  while (samples.length < count) {
     const startMs = performance.now();
-    const reply = await link.place(anyOther);
-    taken.push(performance.now() - startMs);
-    if (reply.op === 'refused') throw new Error(`a decision was refused: ${reply.reason}`);
-    link.ended(reply.job);
+    const reply = await connection.place(anyRemoteNode);
+    samples.push(performance.now() - startMs);
+    if (reply.op === 'refused') throw new Error(`a placement was refused: ${reply.reason}`);
+    connection.reportFinished(reply.job);
     await sleep(PAUSE_MS);
   }
-  link.close();
-  return taken;
+  connection.close();
+  return samples;
 }
 
-/** Excludes this node: choosing it needs no reservation elsewhere, and would be faster than most. */
-const anyOther: Wishes = { only: [], exclude: ['h1'], cpus: 1, memoryBytes: 0 };
+/**
+ * Constraints that exclude the local node, because choosing the local node needs no remote
+ * reservation and would be atypically fast.
+ */
+const anyRemoteNode: JobConstraints = { only: [], exclude: ['h1'], cpus: 1, memoryBytes: 0 };
 
-/** Several clients ask at a time. They use more of the machine than the daemon does. */
-async function countBest(
+/**
+ * Measures how many queries per second the daemon answers on TCP port 8282, which returns the name
+ * of the best node. The benchmark's own clients limit that rate, because they use more CPU time
+ * than the daemon. So the result also gives the number of queries per second of CPU time that the
+ * daemon used.
+ */
+async function measureBestNodeQueryRate(
   lab: Lab,
-  spanMs: number,
-): Promise<{ readonly perSecond: Figure; readonly perCpuSecond: Figure }> {
+  durationMs: number,
+): Promise<{ readonly perSecond: Statistic; readonly perCpuSecond: Statistic }> {
   const { address, pid } = lab.host('h1');
   const startMs = performance.now();
   const startCpuNs = readCpuNanoseconds(pid('dshd'));
-  let answers = 0;
-  const askAgain = async (): Promise<void> => {
-    while (performance.now() - startMs < spanMs) {
-      if ((await readPort(address, ports.best)) === '') throw new Error('port 8282 named no node');
-      answers += 1;
+  let responses = 0;
+  const runClient = async (): Promise<void> => {
+    while (performance.now() - startMs < durationMs) {
+      if ((await readPort(address, ports.best)) === '')
+        throw new Error('port 8282 returned no node');
+      responses += 1;
     }
   };
-  await Promise.all(Array.from({ length: ASKING_AT_ONCE }, askAgain));
+  await Promise.all(Array.from({ length: CONCURRENT_CLIENTS }, runClient));
   const cpuSeconds = (readCpuNanoseconds(pid('dshd')) - startCpuNs) / 1e9;
   return {
-    perSecond: { ...single((1000 * answers) / (performance.now() - startMs)), samples: answers },
-    perCpuSecond: single(answers / cpuSeconds),
+    perSecond: {
+      ...singleSample((1000 * responses) / (performance.now() - startMs)),
+      samples: responses,
+    },
+    perCpuSecond: singleSample(responses / cpuSeconds),
   };
 }

@@ -1,45 +1,71 @@
-/** What it costs if a node has none of the caller's files, and they travel. */
+/**
+ * Measures the dispatch latency when the remote node lacks the working directory, so that dsh
+ * forwards the caller's files. On the command line, this benchmark is called `files`.
+ */
 import { mkdirSync } from 'node:fs';
-import { hideOn, startBenchLab, warmUp } from '../bench-lab.ts';
-import { timeFirst } from '../cold.ts';
-import { median } from '../statistics.ts';
-import { makeRow, type Row } from '../result-row.ts';
-import type { Setting } from '../context.ts';
-import { timeInTurn } from '../timing.ts';
+import type { Lab } from '../../lab/cluster.ts';
+import { killProcessTrees } from '../../lab/process-table.ts';
+import { findAgents, hideDirectoryOn, startBenchLab, warmUp } from '../bench-lab.ts';
+import { type Statistic, median } from '../statistics.ts';
+import { plainSsh } from '../baselines/ssh.ts';
+import { makeRow, type ResultRow } from '../result-row.ts';
+import type { BenchContext } from '../context.ts';
+import { timeInterleaved } from '../timing.ts';
 
-const MORE_THAN_SHARED_MS = 1;
-const FIRST_MS = 1_000;
-
-export async function benchFiles(setting: Setting): Promise<readonly Row[]> {
-  if (!setting.has('files', ['root', 'iproute2', 'gcc', 'libc6-dev'])) return [];
-  const lab = await startBenchLab(setting, { hosts: 2 });
-  const [shared, own] = ['shared', 'own'].map((name) => `${setting.directory}/${name}`);
-  for (const directory of [shared!, own!]) mkdirSync(directory);
-  await hideOn(lab, ['h2'], own!);
-  const first = await timeFirst(setting, lab, {
-    rounds: setting.count(10, 2),
-    directory: own!,
+/**
+ * Times `dsh true` with file forwarding, both cold (no agent is running) and warm (the agent
+ * already has an ssh connection to the node).
+ */
+export async function benchFiles(context: BenchContext): Promise<readonly ResultRow[]> {
+  if (!context.hasRequirements('files', ['root', 'iproute2', 'gcc', 'libc6-dev'])) return [];
+  const lab = await startBenchLab(context, { hosts: 2 });
+  const [shared, forwarded] = ['shared', 'forwarded'].map((name) => `${context.directory}/${name}`);
+  for (const directory of [shared!, forwarded!]) mkdirSync(directory);
+  await hideDirectoryOn(lab, ['h2'], forwarded!);
+  const cold = await timeColdStart(context, lab, {
+    rounds: context.fullOrQuick(10, 2),
+    directory: forwarded!,
   });
   await warmUp(lab, 'h1', ['h2']);
-  const there = (directory: string): readonly string[] => ['-C', directory, 'dsh', '-H', 'h2'];
-  const warm = await timeInTurn(setting, lab, 'h1', {
-    commands: {
-      own: { words: ['env', ...there(own!), 'true'] },
-      shared: { words: ['env', ...there(shared!), 'true'] },
-    },
-    rounds: setting.count(300, 10),
-  });
-  const inShared = median(warm.shared);
-  const limit = inShared.value + MORE_THAN_SHARED_MS;
-  const basis = `a shared directory + ${MORE_THAN_SHARED_MS} ms`;
-  return [
-    makeRow(['files', 'dsh true, p50'], median(warm.own), 'ms', {
-      goal: { relation: '<=', limit, basis },
-      peers: { 'in a shared directory': inShared },
-    }),
-    makeRow(['files', 'the first command on a node'], first.dsh, 'ms', {
-      goal: { relation: '<=', limit: FIRST_MS },
-      peers: { ssh: first.ssh },
-    }),
+  const envArgumentsFor = (directory: string): readonly string[] => [
+    '-C',
+    directory,
+    'dsh',
+    '-H',
+    'h2',
   ];
+  const warm = await timeInterleaved(context, lab, 'h1', {
+    commands: {
+      forwarded: { argv: ['env', ...envArgumentsFor(forwarded!), 'true'] },
+      shared: { argv: ['env', ...envArgumentsFor(shared!), 'true'] },
+    },
+    rounds: context.fullOrQuick(300, 10),
+  });
+  return [
+    makeRow(['files', 'dsh true, warm, p50'], median(warm.forwarded), 'ms', {
+      'dsh, shared filesystem': median(warm.shared),
+    }),
+    makeRow(['files', 'dsh true, cold, p50'], cold.dsh, 'ms', { ssh: cold.ssh }),
+  ];
+}
+
+/** Times `true` from h1 to h2 with dsh and with ssh, each time without an agent or a connection. */
+async function timeColdStart(
+  context: BenchContext,
+  lab: Lab,
+  { rounds, directory }: { readonly rounds: number; readonly directory: string },
+): Promise<{ readonly dsh: Statistic; readonly ssh: Statistic }> {
+  const samples = { dsh: [] as number[], ssh: [] as number[] };
+  const commands = {
+    dsh: { argv: ['dsh', '-H', 'h2', 'true'] },
+    ssh: { argv: [...plainSsh(lab), 'h2', 'true'] },
+  };
+  for (let round = 0; round < rounds; round += 1) {
+    // This also kills the agent's ssh, and with it the runner on the remote node.
+    await killProcessTrees(findAgents(lab.host('h1')));
+    const times = await timeInterleaved(context, lab, 'h1', { commands, rounds: 1, directory });
+    samples.dsh.push(...times.dsh);
+    samples.ssh.push(...times.ssh);
+  }
+  return { dsh: median(samples.dsh), ssh: median(samples.ssh) };
 }

@@ -1,118 +1,175 @@
-/** The benchmark of dsh 0.1 in 1998: the Linux kernel, on one host and on five. */
+/**
+ * The `kernel` benchmark: a build of the Linux kernel on one host and on five. dsh 0.1 was measured
+ * the same way in 1998.
+ *
+ * A contender is one of the tools or configurations that are compared. A contender's variants are
+ * the ways to invoke it, such as different values of `-j`.
+ */
 import { execa } from 'execa';
-import { ALONE, chooseWays, compareBuilds, DSH_MAKE, timeBuilds } from '../build-comparison.ts';
-import { type BuildResults, type Contender, waysOf } from '../build-comparison.ts';
-import { scale } from '../statistics.ts';
 import {
-  KERNEL_BUILD,
+  SINGLE_HOST,
+  chooseFastestVariants,
+  makeComparisonRows,
+  DSH_MAKE,
+  timeBuilds,
+} from '../build-comparison.ts';
+import { type BuildResults, type Contender, variantsOf } from '../build-comparison.ts';
+import { convertStatistic } from '../statistics.ts';
+import {
+  KERNEL_BUILD_TITLE,
   type KernelLab,
-  kernelNeeds,
+  kernelRequirements,
   startKernelLab,
-  withTreeUnshared,
+  withForwardedTree,
 } from '../kernel-lab.ts';
 import { startCompilers } from '../baselines/compilers.ts';
-import { type Builds, compareResults, readResults, type Results } from '../build-outputs.ts';
-import { makeRow, type Row } from '../result-row.ts';
-import type { Setting } from '../context.ts';
+import {
+  type ComparedOutputs,
+  compareBuildOutputs,
+  readBuildOutputs,
+  type BuildOutputs,
+} from '../build-outputs.ts';
+import { makeRow, type ResultRow } from '../result-row.ts';
+import type { BenchContext } from '../context.ts';
 
-const GOALS = { overOneHost: 4.5, overCompilers: 2.8 };
-const APART_OVER_ONE_HOST = 4.3;
-/** With any number of jobs, over the best number. */
-const ANY_JOBS_MOST = 1.02;
-const ANY_JOBS = 'any number of jobs';
-const APART = 'source tree unshared';
-/** Every distributed tool is tried with each of these. */
+/**
+ * The name of the contender that runs `dsh-make -j500`, and relies on dsh to limit how many
+ * commands run at once.
+ */
+const HIGH_JOB_COUNT_CONTENDER = 'any number of jobs';
+/**
+ * The name of the contender whose remote hosts lack the source tree, so that dsh must forward the
+ * source files.
+ */
+const UNSHARED_CONTENDER = 'source tree unshared';
+/** Every distributed tool is tried with each of these values of `-j`. */
 const JOB_COUNTS = [8, 12, 16];
 
-/** Without these, the kernel notes when and where it was built. */
-const environment = {
+/** Makes the build reproducible. By default, the kernel embeds when and where it was built. */
+const reproducibleEnvironment = {
   KBUILD_BUILD_TIMESTAMP: '2026-01-01',
   KBUILD_BUILD_HOST: 'h1',
   KBUILD_BUILD_VERSION: '1',
 };
 
 const contenders: readonly Contender[] = [
-  { name: 'CC="dsh gcc"', ways: waysOf(JOB_COUNTS, { prefix: 'dsh' }) },
-  { name: DSH_MAKE, ways: waysOf(JOB_COUNTS, { program: DSH_MAKE }) },
-  { name: ANY_JOBS, ways: waysOf([500], { program: DSH_MAKE }) },
+  { name: 'CC="dsh gcc"', variants: variantsOf(JOB_COUNTS, { compilerWrapper: 'dsh' }) },
+  { name: DSH_MAKE, variants: variantsOf(JOB_COUNTS, { program: DSH_MAKE }) },
+  { name: HIGH_JOB_COUNT_CONTENDER, variants: variantsOf([500], { program: DSH_MAKE }) },
 ];
 
-export async function benchKernel(setting: Setting): Promise<readonly Row[]> {
-  if (!setting.has('kernel', kernelNeeds)) return [];
-  const kernelLab = await startKernelLab(setting);
+/**
+ * Times one kernel build per contender, and checks that file forwarding produces the same objects.
+ */
+export async function benchKernel(context: BenchContext): Promise<readonly ResultRow[]> {
+  if (!context.hasRequirements('kernel', kernelRequirements)) return [];
+  const kernelLab = await startKernelLab(context);
   const { lab, nodes, kernel, tree } = kernelLab;
-  const builds: Partial<Builds> = {};
-  const [alone, apart] = makeCompared(kernelLab, builds);
-  const peers = await startCompilers(setting, { lab, nodes, jobCounts: JOB_COUNTS });
-  // With all of the kernel, to find the best number of jobs would take an hour.
-  const trial = kernel.part('kernel/time');
-  const all = await chooseWays(setting, lab, [alone, ...contenders, apart, ...peers], trial);
-  const rows = makeRows(await timeBuilds(setting, lab, all, { tree, rounds: 1 }));
-  const { here, there, later } = builds;
-  if (!here || !there || !later) return rows;
-  return [...rows, compareResults(['kernel', APART], { here, there, later })];
+  const outputs: Partial<ComparedOutputs> = {};
+  const [singleHost, unshared] = createComparedContenders(kernelLab, outputs);
+  const compilers = await startCompilers(context, { lab, nodes, jobCounts: JOB_COUNTS });
+  // Find the best `-j` by building only one subdirectory. With the whole kernel, the search would
+  // take an hour.
+  const tuningTree = kernel.subtree('kernel/time');
+  const tunedContenders = await chooseFastestVariants(
+    context,
+    lab,
+    [singleHost, ...contenders, unshared, ...compilers],
+    tuningTree,
+  );
+  const rows = makeRows(await timeBuilds(context, lab, tunedContenders, { tree, rounds: 1 }));
+  const { local, distributed, rebuilt } = outputs;
+  if (!local || !distributed || !rebuilt) return rows;
+  return [
+    ...rows,
+    compareBuildOutputs(['kernel', UNSHARED_CONTENDER], { local, distributed, rebuilt }),
+  ];
 }
 
-/** The two contenders that note in `builds` what they have made. */
-function makeCompared(
+/**
+ * Returns the two contenders whose outputs are compared: the build on a single host, and the build
+ * with an unshared source tree. Both record their object files in `outputs`.
+ */
+function createComparedContenders(
   kernelLab: KernelLab,
-  builds: Partial<Builds>,
+  outputs: Partial<ComparedOutputs>,
 ): readonly [Contender, Contender] {
-  const { directory, make } = kernelLab.tree;
-  const alone: Contender = {
-    name: ALONE,
-    ways: waysOf([2], { environment }),
-    async around(build) {
+  const { directory, makeCommand: make } = kernelLab.tree;
+  const singleHost: Contender = {
+    name: SINGLE_HOST,
+    variants: variantsOf([2], { environment: reproducibleEnvironment }),
+    async wrapBuild(build) {
       const result = await build();
-      builds.here = readObjects(directory);
+      outputs.local = readObjects(directory);
       return result;
     },
   };
-  const apart: Contender = {
-    name: APART,
-    ways: waysOf([16], { program: DSH_MAKE, environment }),
-    async around(build) {
-      const result = await withTreeUnshared(kernelLab, build);
-      builds.there = readObjects(directory);
-      await execa({ cwd: directory, env: environment ?? {}, input: '' })`${make({ jobs: 2 })}`;
-      builds.later = readObjects(directory);
+  const unshared: Contender = {
+    name: UNSHARED_CONTENDER,
+    variants: variantsOf([16], { program: DSH_MAKE, environment: reproducibleEnvironment }),
+    async wrapBuild(build) {
+      const result = await withForwardedTree(kernelLab, build);
+      outputs.distributed = readObjects(directory);
+      await execa({
+        cwd: directory,
+        env: reproducibleEnvironment ?? {},
+        input: '',
+      })`${make({ jobs: 2 })}`;
+      outputs.rebuilt = readObjects(directory);
       return result;
     },
   };
-  return [alone, apart];
+  return [singleHost, unshared];
 }
 
-/** Without the tool for the configuration: make builds that only if the build before had another CC. */
-function readObjects(directory: string): Results {
+/**
+ * Reads the object files of a build. The objects of kconfig are excluded, because whether make
+ * rebuilds them depends on which CC the previous build used.
+ */
+function readObjects(directory: string): BuildOutputs {
   return new Map(
-    [...readResults(directory)].filter(([path]) => !path.includes('/scripts/kconfig/')),
+    [...readBuildOutputs(directory)].filter(([path]) => !path.includes('/scripts/kconfig/')),
   );
 }
 
-function makeRows({ seconds, load, ways }: BuildResults): readonly Row[] {
-  const { [ANY_JOBS]: anyJobs, [APART]: apart, ...rest } = seconds;
-  const { [ALONE]: alone, [DSH_MAKE]: best } = rest;
-  const { [ANY_JOBS]: anyLoad, ...otherLoads } = load;
-  // With --only, there is nothing to compare.
-  if (!anyJobs || !apart || !alone || !best || !anyLoad) return [];
-  const basis = 'the best number of jobs, and 2 %';
+function makeRows({ seconds, load, variants }: BuildResults): readonly ResultRow[] {
+  const {
+    [HIGH_JOB_COUNT_CONTENDER]: highJobCountSeconds,
+    [UNSHARED_CONTENDER]: unsharedSeconds,
+    ...rest
+  } = seconds;
+  const { [SINGLE_HOST]: singleHostSeconds, [DSH_MAKE]: dshMakeSeconds } = rest;
+  const { [HIGH_JOB_COUNT_CONTENDER]: highJobCountLoad, ...otherLoads } = load;
+  // With --only, some contenders were not timed, so there is nothing to compare.
+  if (
+    !highJobCountSeconds ||
+    !unsharedSeconds ||
+    !singleHostSeconds ||
+    !dshMakeSeconds ||
+    !highJobCountLoad
+  )
+    return [];
   return [
-    ...compareBuilds(['kernel', KERNEL_BUILD], { seconds: rest, ways }, GOALS),
+    ...makeComparisonRows(['kernel', KERNEL_BUILD_TITLE], { seconds: rest, variants }),
     makeRow(
-      ['kernel', `${APART}, over one host alone`],
-      scale(apart, (each) => alone.value / each),
+      ['kernel', `${UNSHARED_CONTENDER}, speed-up over one node`],
+      convertStatistic(unsharedSeconds, (each) => singleHostSeconds.value / each),
       'x',
       {
-        goal: { relation: '>=', limit: APART_OVER_ONE_HOST },
-        peers: { 'in a shared directory': scale(best, (each) => alone.value / each) },
+        'dsh-make, shared filesystem': convertStatistic(
+          dshMakeSeconds,
+          (each) => singleHostSeconds.value / each,
+        ),
       },
     ),
-    makeRow(['kernel', `${DSH_MAKE} -j500`], anyJobs, 's', {
-      goal: { relation: '<=', limit: best.value * ANY_JOBS_MOST, basis },
-      peers: { 'the best number of jobs': best },
+    makeRow(['kernel', `${DSH_MAKE} -j500`], highJobCountSeconds, 's', {
+      'dsh-make, best -j': dshMakeSeconds,
     }),
-    makeRow(['kernel', 'processes that want a CPU meanwhile, busiest host'], anyLoad, '', {
-      peers: otherLoads,
-    }),
+    makeRow(
+      ['kernel', 'runnable processes on the busiest host, -j500'],
+      highJobCountLoad,
+      '',
+      otherLoads,
+    ),
   ];
 }

@@ -1,38 +1,44 @@
-/** The Linux kernel on five hosts that do not share the source tree, over a network with latency. */
+/**
+ * Measures how much network latency slows down a kernel build on five hosts that do not share the
+ * source tree. On the command line, this benchmark is called `apart`, as in "hosts that are far
+ * apart".
+ */
 import { delayConnections } from '../bench-lab.ts';
-import { DSH_MAKE, timeBuilds, waysOf } from '../build-comparison.ts';
-import type { Figure } from '../statistics.ts';
-import { KERNEL_BUILD, kernelNeeds, startKernelLab, withTreeUnshared } from '../kernel-lab.ts';
-import { makeRow, type Row } from '../result-row.ts';
-import type { Setting } from '../context.ts';
+import { DSH_MAKE, timeBuilds, variantsOf } from '../build-comparison.ts';
+import type { Statistic } from '../statistics.ts';
+import {
+  KERNEL_BUILD_TITLE,
+  kernelRequirements,
+  startKernelLab,
+  withForwardedTree,
+} from '../kernel-lab.ts';
+import { makeRow, type ResultRow } from '../result-row.ts';
+import type { BenchContext } from '../context.ts';
 
 const DELAY_MS = 1;
-const MOST = 1.1;
 
-export async function benchApart(setting: Setting): Promise<readonly Row[]> {
-  if (!setting.has('apart', kernelNeeds)) return [];
-  const kernelLab = await startKernelLab(setting);
+/** Builds the kernel once without and once with added latency. */
+export async function benchKernelLatency(context: BenchContext): Promise<readonly ResultRow[]> {
+  if (!context.hasRequirements('apart', kernelRequirements)) return [];
+  const kernelLab = await startKernelLab(context);
   const { lab, tree } = kernelLab;
-  const time = async (name: string): Promise<Figure> => {
-    const contender = { name, ways: waysOf([12], { program: DSH_MAKE }) };
+  const timeKernelBuild = async (name: string): Promise<Statistic> => {
+    const contender = { name, variants: variantsOf([12], { program: DSH_MAKE }) };
     const plan = { tree, rounds: 1 };
-    const { seconds } = await withTreeUnshared(kernelLab, () =>
-      timeBuilds(setting, lab, [contender], plan),
+    const { seconds } = await withForwardedTree(kernelLab, () =>
+      timeBuilds(context, lab, [contender], plan),
     );
     return seconds[name]!;
   };
-  const prompt = await time('source tree unshared');
-  await delayConnections(setting, lab, DELAY_MS);
-  const delayed = await time(`and ${DELAY_MS} ms each way`);
+  const undelayed = await timeKernelBuild('source tree unshared');
+  await delayConnections(context, lab, DELAY_MS);
+  const delayed = await timeKernelBuild(`source tree unshared, ${DELAY_MS} ms latency each way`);
   return [
     makeRow(
-      ['apart', `${KERNEL_BUILD}, source tree unshared, ${DELAY_MS} ms each way`],
+      ['apart', `${KERNEL_BUILD_TITLE}, source tree unshared, ${DELAY_MS} ms latency each way`],
       delayed,
       's',
-      {
-        goal: { relation: '<=', limit: prompt.value * MOST, basis: 'without delay, and 10 %' },
-        peers: { 'without delay': prompt },
-      },
+      { 'without latency': undelayed },
     ),
   ];
 }

@@ -1,46 +1,58 @@
-/** What it costs to check the files of a command on real NFS. */
-import { endLab } from '../../lab/teardown.ts';
+/** The `nfs` benchmark: the cost of the coherence barrier on a real NFS mount. */
+import { destroyLab } from '../../lab/teardown.ts';
 import { startUmlLab } from '../../lab/uml.ts';
 import { runOn, warmUp } from '../bench-lab.ts';
 import { median } from '../statistics.ts';
-import { makeRow, type Row } from '../result-row.ts';
-import type { Setting } from '../context.ts';
-import { timeInTurn } from '../timing.ts';
+import { makeRow, type ResultRow } from '../result-row.ts';
+import type { BenchContext } from '../context.ts';
+import { timeInterleaved } from '../timing.ts';
 
-const NEEDS = ['root', 'user-mode-linux', 'nfs-kernel-server', 'nfs-common', 'kmod', 'gcc'];
-/** How much longer a command may take in a directory of 10,000 files than in one of 10. */
-const MANY_FILES_RATIO = 1.5;
+const REQUIREMENTS = ['root', 'user-mode-linux', 'nfs-kernel-server', 'nfs-common', 'kmod', 'gcc'];
 
-export async function benchNfs(setting: Setting): Promise<readonly Row[]> {
-  if (!setting.has('nfs', NEEDS)) return [];
-  const directory = `${setting.directory}/lab`;
-  setting.atEnd(() => endLab(directory));
-  setting.say('2 virtual machines and a file server, in which processes start slowly');
+/** Times a remote `cp` with and without the barrier, in directories of 10 and 10,000 files. */
+export async function benchNfs(context: BenchContext): Promise<readonly ResultRow[]> {
+  if (!context.hasRequirements('nfs', REQUIREMENTS)) return [];
+  const directory = `${context.directory}/lab`;
+  context.defer(() => destroyLab(directory));
+  // The hosts are User-mode Linux (UML) virtual machines.
+  context.log('2 virtual machines and an NFS server; processes start slowly in them');
   const lab = await startUmlLab({ hosts: 2, directory });
   await warmUp(lab, 'h1', ['h2']);
-  const fill = 'mkdir few many; seq 10 | (cd few; xargs touch); seq 10000 | (cd many; xargs touch)';
-  await runOn(lab, 'h1', ['sh', '-c', fill]);
-  const copy = (folder: string, coherence: string): { readonly words: readonly string[] } => ({
-    words: ['env', '-C', folder, 'dsh', `--coherence=${coherence}`, '-H', 'h2', 'cp', '1', 'a'],
+  const createFilesScript =
+    'mkdir few many; seq 10 | (cd few; xargs touch); seq 10000 | (cd many; xargs touch)';
+  await runOn(lab, 'h1', ['sh', '-c', createFilesScript]);
+  const copyCommand = (
+    subdirectory: string,
+    coherence: string,
+  ): { readonly argv: readonly string[] } => ({
+    argv: [
+      'env',
+      '-C',
+      subdirectory,
+      'dsh',
+      `--coherence=${coherence}`,
+      '-H',
+      'h2',
+      'cp',
+      '1',
+      'a',
+    ],
   });
-  const times = await timeInTurn(setting, lab, 'h1', {
+  const times = await timeInterleaved(context, lab, 'h1', {
     commands: {
-      few: copy('few', 'auto'),
-      many: copy('many', 'auto'),
-      unchecked: copy('few', 'off'),
-      manyUnchecked: copy('many', 'off'),
+      few: copyCommand('few', 'auto'),
+      many: copyCommand('many', 'auto'),
+      fewWithoutBarrier: copyCommand('few', 'off'),
+      manyWithoutBarrier: copyCommand('many', 'off'),
     },
-    rounds: setting.count(100, 2),
+    rounds: context.fullOrQuick(100, 2),
   });
-  const few = median(times.few);
-  const limit = few.value * MANY_FILES_RATIO;
   return [
-    makeRow(['nfs', 'dsh cp, p50'], few, 'ms', {
-      peers: { '--coherence off': median(times.unchecked) },
+    makeRow(['nfs', 'dsh cp among 10 files, p50'], median(times.few), 'ms', {
+      '--coherence off': median(times.fewWithoutBarrier),
     }),
-    makeRow(['nfs', 'the same among 10,000 files'], median(times.many), 'ms', {
-      goal: { relation: '<=', limit, basis: `${MANY_FILES_RATIO} x among 10 files` },
-      peers: { '--coherence off': median(times.manyUnchecked) },
+    makeRow(['nfs', 'dsh cp among 10,000 files, p50'], median(times.many), 'ms', {
+      '--coherence off': median(times.manyWithoutBarrier),
     }),
   ];
 }

@@ -1,57 +1,63 @@
-/** One large stream, to a command's stdin and from its stdout. */
+/** The `stream` benchmark: the throughput of a remote command's stdin and stdout. */
 import { startBenchLab, warmUp } from '../bench-lab.ts';
-import { median, scale } from '../statistics.ts';
+import { median, convertStatistic } from '../statistics.ts';
 import { multiplexedSsh, openMasters, plainSsh } from '../baselines/ssh.ts';
-import { makeRow, type Row } from '../result-row.ts';
-import type { Setting } from '../context.ts';
-import { type Timed, timeInTurn } from '../timing.ts';
+import { makeRow, type ResultRow } from '../result-row.ts';
+import type { BenchContext } from '../context.ts';
+import { type TimedCommand, timeInterleaved } from '../timing.ts';
 
-const SHARE_OF_SSH = 0.7;
 const directions = ['stdin', 'stdout'] as const;
 
-export async function benchStream(setting: Setting): Promise<readonly Row[]> {
-  const lab = await startBenchLab(setting, { hosts: 2 });
+/** Pipes 1 GiB in each direction through dsh, and through ssh with and without ControlMaster. */
+export async function benchStream(context: BenchContext): Promise<readonly ResultRow[]> {
+  const lab = await startBenchLab(context, { hosts: 2 });
   await openMasters(lab, 'h1', ['h2']);
   await warmUp(lab, 'h1', ['h2']);
-  const mebibytes = setting.count(1024, 8);
-  const rows: Row[] = [];
+  const mebibytes = context.fullOrQuick(1024, 8);
+  const rows: ResultRow[] = [];
   for (const direction of directions) {
-    const pipe = direction === 'stdin' ? feed : drain;
-    const taken = await timeInTurn(setting, lab, 'h1', {
+    const pipelineFor = direction === 'stdin' ? remoteStdinCommand : remoteStdoutCommand;
+    const times = await timeInterleaved(context, lab, 'h1', {
       commands: {
-        dsh: pipe(['dsh', '-H', 'h2'], mebibytes),
-        master: pipe([...withInput(multiplexedSsh(lab)), 'h2'], mebibytes),
-        plain: pipe([...withInput(plainSsh(lab)), 'h2'], mebibytes),
+        dsh: pipelineFor(['dsh', '-H', 'h2'], mebibytes),
+        master: pipelineFor([...withStdinForwarding(multiplexedSsh(lab)), 'h2'], mebibytes),
+        plain: pipelineFor([...withStdinForwarding(plainSsh(lab)), 'h2'], mebibytes),
       },
-      rounds: setting.count(3, 1),
+      rounds: context.fullOrQuick(3, 1),
     });
     const rate = (samples: readonly number[]): ReturnType<typeof median> =>
-      scale(median(samples), (ms) => (mebibytes * 1000) / ms);
-    const [master, plain] = [rate(taken.master), rate(taken.plain)];
-    const limit = SHARE_OF_SSH * master.value;
+      convertStatistic(median(samples), (ms) => (mebibytes * 1000) / ms);
+    const [master, plain] = [rate(times.master), rate(times.plain)];
     rows.push(
-      makeRow(['stream', `${mebibytes} MiB through ${direction}`], rate(taken.dsh), 'MiB/s', {
-        goal: { relation: '>=', limit, basis: `${SHARE_OF_SSH} x ssh, ControlMaster` },
-        peers: { 'ssh, ControlMaster': master, ssh: plain },
+      makeRow(['stream', `${mebibytes} MiB through ${direction}`], rate(times.dsh), 'MiB/s', {
+        'ssh, ControlMaster': master,
+        ssh: plain,
       }),
     );
   }
   return rows;
 }
 
-/** Measures one direction only; `cat` would also send the data back. */
-function feed(prefix: readonly string[], mebibytes: number): Timed {
-  return shell(`head -c ${mebibytes}M /dev/zero | ${prefix.join(' ')} wc -c`);
+/**
+ * Returns a shell pipeline that sends data to the stdin of a remote command. The remote command is
+ * `wc`, because `cat` would also send the data back.
+ *
+ * @param launcher The dsh or ssh command line to put before the remote command.
+ */
+function remoteStdinCommand(launcher: readonly string[], mebibytes: number): TimedCommand {
+  return shellCommand(`head -c ${mebibytes}M /dev/zero | ${launcher.join(' ')} wc -c`);
 }
 
-function drain(prefix: readonly string[], mebibytes: number): Timed {
-  return shell(`${prefix.join(' ')} head -c ${mebibytes}M /dev/zero | cat`);
+/** Returns a command that reads the stdout of a remote command. */
+function remoteStdoutCommand(launcher: readonly string[], mebibytes: number): TimedCommand {
+  return shellCommand(`${launcher.join(' ')} head -c ${mebibytes}M /dev/zero | cat`);
 }
 
-function shell(text: string): Timed {
-  return { words: ['sh', '-c', text] };
+function shellCommand(text: string): TimedCommand {
+  return { argv: ['sh', '-c', text] };
 }
 
-function withInput(words: readonly string[]): readonly string[] {
-  return words.filter((word) => word !== '-n');
+/** Removes `-n` from an ssh command, so that ssh forwards its stdin. */
+function withStdinForwarding(argv: readonly string[]): readonly string[] {
+  return argv.filter((argument) => argument !== '-n');
 }

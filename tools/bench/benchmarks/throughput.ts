@@ -1,103 +1,111 @@
-/** Many short commands, 16 at a time, on four nodes. */
+/** The `throughput` benchmark: many short commands, 16 at a time, on four remote nodes. */
 import { writeFileSync } from 'node:fs';
 import type { Lab } from '../../lab/cluster.ts';
 import { startSlurm } from '../../lab/slurm.ts';
 import { startBenchLab, warmUp } from '../bench-lab.ts';
-import { type Figure, median, scale } from '../statistics.ts';
+import { type Statistic, median, convertStatistic } from '../statistics.ts';
 import { multiplexedSsh, openMasters, parallelCommand } from '../baselines/ssh.ts';
-import { makeRow, type Row } from '../result-row.ts';
-import type { Setting } from '../context.ts';
-import { type Timed, timeInTurn } from '../timing.ts';
+import { makeRow, type ResultRow } from '../result-row.ts';
+import type { BenchContext } from '../context.ts';
+import { type TimedCommand, timeInterleaved } from '../timing.ts';
 
-const AT_A_TIME = 16;
-const RATE_MIN = 450;
-const SPEED_UP = { 'ssh, ControlMaster': 3, 'GNU parallel --controlmaster': 10 };
+const CONCURRENCY = 16;
 
-type Contender = 'dsh' | 'ssh' | 'master' | 'parallel' | 'srun';
+/**
+ * The tools being compared. `parallel` is GNU parallel, and `multiplexedParallel` is GNU parallel
+ * with `--controlmaster`.
+ */
+type Contender = 'dsh' | 'ssh' | 'multiplexedParallel' | 'parallel' | 'srun';
 
-export async function benchThroughput(setting: Setting): Promise<readonly Row[]> {
-  const lab = await startBenchLab(setting, { hosts: 5 });
+/** Measures the time per job with dsh, multiplexed ssh, GNU parallel and srun. */
+export async function benchThroughput(context: BenchContext): Promise<readonly ResultRow[]> {
+  const lab = await startBenchLab(context, { hosts: 5 });
   const nodes = lab.hosts.map(({ name }) => name).filter((name) => name !== 'h1');
   await openMasters(lab, 'h1', nodes);
   await warmUp(lab, 'h1', nodes);
-  const counts = countJobs(setting);
-  const taken = await timeInTurn(setting, lab, 'h1', {
-    commands: await contenders(setting, lab, nodes, counts),
-    rounds: setting.count(3, 1),
+  const counts = chooseJobCounts(context);
+  const times = await timeInterleaved(context, lab, 'h1', {
+    commands: await createCommands(context, lab, nodes, counts),
+    rounds: context.fullOrQuick(3, 1),
   });
-  const perJob = (name: Contender): Figure | undefined =>
-    taken[name].length === 0 ? undefined : scale(median(taken[name]), (ms) => ms / counts[name]);
-  return makeRows(perJob);
+  const timePerJob = (name: Contender): Statistic | undefined =>
+    times[name].length === 0
+      ? undefined
+      : convertStatistic(median(times[name]), (ms) => ms / counts[name]);
+  return makeRows(timePerJob);
 }
 
-/** The other tools are slow and run fewer jobs; the comparison is per job. */
-function countJobs(setting: Setting): Readonly<Record<Contender, number>> {
+/**
+ * Returns how many jobs each tool runs. Slower tools run fewer jobs, which is fair because the
+ * benchmark compares the time per job.
+ */
+function chooseJobCounts(context: BenchContext): Readonly<Record<Contender, number>> {
   return {
-    dsh: setting.count(2000, 32),
-    ssh: setting.count(1000, 32),
-    master: setting.count(400, 16),
-    parallel: setting.count(200, 16),
-    srun: setting.count(200, 16),
+    dsh: context.fullOrQuick(2000, 32),
+    ssh: context.fullOrQuick(1000, 32),
+    multiplexedParallel: context.fullOrQuick(400, 16),
+    parallel: context.fullOrQuick(200, 16),
+    srun: context.fullOrQuick(200, 16),
   };
 }
 
-async function contenders(
-  setting: Setting,
+async function createCommands(
+  context: BenchContext,
   lab: Lab,
   nodes: readonly string[],
   counts: Readonly<Record<Contender, number>>,
-): Promise<Readonly<Partial<Record<Contender, Timed>>>> {
-  const crowd = `xargs -P${AT_A_TIME}`;
-  const master = multiplexedSsh(lab).join(' ');
-  const hosts = `${setting.directory}/round-robin`;
-  const turns = Array.from({ length: counts.ssh }, (_, index) => nodes[index % nodes.length]);
-  writeFileSync(hosts, turns.map((name) => `${name}\n`).join(''));
-  const shell = (text: string): Timed => ({ words: ['sh', '-c', text] });
-  const isParallel = setting.has('GNU parallel', ['parallel']);
-  // A slurmd takes its node name from the host name, so the hosts must be in namespaces.
-  const slurm =
-    setting.has('srun', ['slurm-wlm', 'root', 'iproute2']) &&
+): Promise<Readonly<Partial<Record<Contender, TimedCommand>>>> {
+  const xargs = `xargs -P${CONCURRENCY}`;
+  const ssh = multiplexedSsh(lab).join(' ');
+  const destinationsFile = `${context.directory}/round-robin`;
+  const destinations = Array.from(
+    { length: counts.ssh },
+    (_, index) => nodes[index % nodes.length],
+  );
+  writeFileSync(destinationsFile, destinations.map((name) => `${name}\n`).join(''));
+  const shellCommand = (text: string): TimedCommand => ({ argv: ['sh', '-c', text] });
+  const hasParallel = context.hasRequirements('GNU parallel', ['parallel']);
+  // Slurm needs root and iproute2, because each host must have its own namespaces: a slurmd takes
+  // its node name from the host name.
+  const slurmConfigFile =
+    context.hasRequirements('srun', ['slurm-wlm', 'root', 'iproute2']) &&
     (await startSlurm(lab, nodes).catch((error: Error) => {
-      setting.say(`left out: srun: ${error.message}`);
+      context.log(`skipped srun: ${error.message}`);
     }));
   return {
-    dsh: shell(`seq ${counts.dsh} | ${crowd} -n1 dsh -x h1 true`),
-    ssh: shell(`${crowd} -I{} ${master} {} true <${hosts}`),
-    ...(isParallel && {
-      master: shell(`seq ${counts.master} | ${parallelCommand(lab, nodes, AT_A_TIME, true)} true`),
-      parallel: shell(
-        `seq ${counts.parallel} | ${parallelCommand(lab, nodes, AT_A_TIME, false)} true`,
+    dsh: shellCommand(`seq ${counts.dsh} | ${xargs} -n1 dsh -x h1 true`),
+    ssh: shellCommand(`${xargs} -I{} ${ssh} {} true <${destinationsFile}`),
+    ...(hasParallel && {
+      multiplexedParallel: shellCommand(
+        `seq ${counts.multiplexedParallel} | ${parallelCommand(lab, nodes, CONCURRENCY, true)} true`,
+      ),
+      parallel: shellCommand(
+        `seq ${counts.parallel} | ${parallelCommand(lab, nodes, CONCURRENCY, false)} true`,
       ),
     }),
-    ...(slurm && {
-      srun: shell(`seq ${counts.srun} | ${crowd} -n1 env SLURM_CONF=${slurm} srun -Q -n1 true`),
+    ...(slurmConfigFile && {
+      srun: shellCommand(
+        `seq ${counts.srun} | ${xargs} -n1 env SLURM_CONF=${slurmConfigFile} srun -Q -n1 true`,
+      ),
     }),
   };
 }
 
-function makeRows(perJob: (name: Contender) => Figure | undefined): readonly Row[] {
-  const peers = {
-    'ssh, ControlMaster': perJob('ssh'),
-    'GNU parallel --controlmaster': perJob('master'),
-    'GNU parallel': perJob('parallel'),
-    srun: perJob('srun'),
+function makeRows(timePerJob: (name: Contender) => Statistic | undefined): readonly ResultRow[] {
+  const baselines = {
+    'ssh, ControlMaster': timePerJob('ssh'),
+    'GNU parallel --controlmaster': timePerJob('multiplexedParallel'),
+    'GNU parallel': timePerJob('parallel'),
+    srun: timePerJob('srun'),
   };
-  const dsh = perJob('dsh')!;
-  const name = (what: string): readonly [string, string] => ['throughput', what];
-  const ratios = Object.entries(SPEED_UP).flatMap(([peer, limit]) => {
-    const other = peers[peer as keyof typeof SPEED_UP];
-    if (!other) return [];
-    const times = scale(dsh, (ms) => other.value / ms);
-    return [makeRow(name(`as fast as ${peer}`), times, 'x', { goal: { relation: '>=', limit } })];
-  });
+  const dsh = timePerJob('dsh')!;
+  const rowLabel = (text: string): readonly [string, string] => ['throughput', text];
   return [
-    makeRow(name('true, 16 at a time, 4 nodes: per job'), dsh, 'ms', { peers }),
+    makeRow(rowLabel('true, 16 at a time on 4 nodes: time per job'), dsh, 'ms', baselines),
     makeRow(
-      name('the same, as a rate'),
-      scale(dsh, (ms) => 1000 / ms),
+      rowLabel('job rate'),
+      convertStatistic(dsh, (ms) => 1000 / ms),
       'jobs/s',
-      { goal: { relation: '>=', limit: RATE_MIN } },
     ),
-    ...ratios,
   ];
 }

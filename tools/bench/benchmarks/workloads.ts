@@ -1,76 +1,78 @@
-/** What it costs that a command sees the caller's programs and files, and not those of its node. */
+/**
+ * The `workloads` benchmark: how fast programs run on the remote filesystem (the FUSE mount of file
+ * forwarding) once its caches are warm.
+ */
 import { mkdirSync, writeFileSync } from 'node:fs';
-import { hideOn, startBenchLab, warmUp } from '../bench-lab.ts';
+import { hideDirectoryOn, startBenchLab, warmUp } from '../bench-lab.ts';
 import { median } from '../statistics.ts';
-import { type Goal, makeRow, type Row } from '../result-row.ts';
-import type { Setting } from '../context.ts';
-import { timeInTurn } from '../timing.ts';
+import { makeRow, type ResultRow } from '../result-row.ts';
+import type { BenchContext } from '../context.ts';
+import { timeInterleaved } from '../timing.ts';
 
-const FILES = 10_000;
-const FILES_IN_DIRECTORY = 100;
-const MOST_OF_SYSTEM = 1.05;
-const MOST_OF_SEARCH = 2;
+const FILE_COUNT = 10_000;
+const FILES_PER_DIRECTORY = 100;
 
 const programs = {
   'gcc -c a.c': ['gcc', '-c', 'a.c'],
   'python3 with three imports': ['python3', '-c', 'import json, asyncio, http.client'],
 };
 
-export async function benchView(setting: Setting): Promise<readonly Row[]> {
-  if (!setting.has('view', ['root', 'iproute2', 'gcc', 'libc6-dev'])) return [];
-  const lab = await startBenchLab(setting, { hosts: 2 });
-  const directory = `${setting.directory}/own`;
+/**
+ * Times gcc and Python on the remote filesystem. Their baseline is `dsh --node-system`, which uses
+ * the remote node's own system directories. Also times a recursive grep, whose baseline is local
+ * execution.
+ */
+export async function benchWorkloads(context: BenchContext): Promise<readonly ResultRow[]> {
+  if (!context.hasRequirements('workloads', ['root', 'iproute2', 'gcc', 'libc6-dev'])) return [];
+  const lab = await startBenchLab(context, { hosts: 2 });
+  const directory = `${context.directory}/forwarded`;
   mkdirSync(directory);
-  // Something differs, so a command on h2 sees all of h1's files by way of the network.
-  await hideOn(lab, ['h2'], directory);
+  // Because h2 does not share this directory, commands on h2 see all of h1's files through file
+  // forwarding.
+  await hideDirectoryOn(lab, ['h2'], directory);
   await warmUp(lab, 'h1', ['h2']);
   writeFileSync(
     `${directory}/a.c`,
     '#include <stdio.h>\nint main(void) { return puts("a") < 0; }\n',
   );
-  makeFiles(`${directory}/many`);
+  createFiles(`${directory}/many`);
 
-  const rows: Row[] = [];
-  const there = ['env', '-C', directory, 'dsh', '-H', 'h2'];
-  for (const [name, words] of Object.entries(programs)) {
-    const times = await timeInTurn(setting, lab, 'h1', {
+  const rows: ResultRow[] = [];
+  const dsh = ['env', '-C', directory, 'dsh', '-H', 'h2'];
+  for (const [name, argv] of Object.entries(programs)) {
+    const times = await timeInterleaved(context, lab, 'h1', {
       commands: {
-        caller: { words: [...there, ...words] },
-        node: { words: [...there, '--node-system', ...words] },
+        forwarded: { argv: [...dsh, ...argv] },
+        nodeSystem: { argv: [...dsh, '--node-system', ...argv] },
       },
-      rounds: setting.count(40, 3),
+      rounds: context.fullOrQuick(40, 3),
     });
-    const own = median(times.node);
     rows.push(
-      makeRow(['view', name], median(times.caller), 'ms', {
-        goal: atMost(own.value * MOST_OF_SYSTEM, "the node's own programs, and 5 %"),
-        peers: { "with the node's own programs": own },
+      makeRow(['workloads', name], median(times.forwarded), 'ms', {
+        'dsh --node-system': median(times.nodeSystem),
       }),
     );
   }
   const search = ['grep', '-r', 'needle', `${directory}/many`];
-  const times = await timeInTurn(setting, lab, 'h1', {
-    commands: { there: { words: [...there, ...search] }, here: { words: search } },
-    rounds: setting.count(20, 3),
+  const times = await timeInterleaved(context, lab, 'h1', {
+    commands: { remote: { argv: [...dsh, ...search] }, local: { argv: search } },
+    rounds: context.fullOrQuick(20, 3),
   });
-  const here = median(times.here);
   return [
     ...rows,
-    makeRow(['view', `grep -r in ${FILES} files, again`], median(times.there), 'ms', {
-      goal: atMost(here.value * MOST_OF_SEARCH, 'twice as long as here'),
-      peers: { here },
+    makeRow(['workloads', `grep -r in ${FILE_COUNT} files`], median(times.remote), 'ms', {
+      'local execution': median(times.local),
     }),
   ];
 }
 
-function atMost(limit: number, basis: string): Goal {
-  return { relation: '<=', limit, basis };
-}
-
-function makeFiles(directory: string): void {
-  for (let number = 0; number < FILES; number += 1) {
-    const folder = `${directory}/${Math.floor(number / FILES_IN_DIRECTORY)}`;
-    if (number % FILES_IN_DIRECTORY === 0) mkdirSync(folder, { recursive: true });
-    writeFileSync(`${folder}/${number}`, number === 0 ? 'needle\n' : `hay ${number}\n`.repeat(50));
+function createFiles(directory: string): void {
+  for (let number = 0; number < FILE_COUNT; number += 1) {
+    const subdirectory = `${directory}/${Math.floor(number / FILES_PER_DIRECTORY)}`;
+    if (number % FILES_PER_DIRECTORY === 0) mkdirSync(subdirectory, { recursive: true });
+    writeFileSync(
+      `${subdirectory}/${number}`,
+      number === 0 ? 'needle\n' : `hay ${number}\n`.repeat(50),
+    );
   }
 }

@@ -1,24 +1,30 @@
 /**
- * `npm run record`: builds when something has changed, and then runs `tools/bench/recording/main.ts`.
+ * Entry point of `npm run record`: rebuilds if needed, checks the requirements, and runs
+ * `tools/bench/recording/main.ts`.
  */
 import { ensureBuild, runTool } from '../../build/build.mjs';
-import { explainMissing, hostPackages, listMissing } from '../../provision/debian-packages.mjs';
+import {
+  formatMissingPackagesMessage,
+  labPackages,
+  listMissingPackages,
+} from '../../provision/debian-packages.mjs';
 import { ensureDebianSources } from '../../provision/debian-sources.mjs';
-import { exitWith } from '../../build/process.mjs';
+import { exitWithError } from '../../build/process.mjs';
 
 const packages = [
-  ...hostPackages,
+  ...labPackages,
   { name: 'dpkg-dev', program: 'dpkg-source' },
   { name: 'tmux', program: 'tmux' },
 ];
 
 try {
   ensureBuild();
-  const missing = listMissing(packages);
-  if (missing.length > 0) throw new Error(explainMissing(missing));
-  const sources = ensureDebianSources();
-  if (sources.length > 0) throw new Error(`cannot fetch the sources of ${sources.join(', ')}`);
+  const missing = listMissingPackages(packages);
+  if (missing.length > 0) throw new Error(formatMissingPackagesMessage(missing));
+  const missingSources = ensureDebianSources();
+  if (missingSources.length > 0)
+    throw new Error(`cannot fetch the sources of ${missingSources.join(', ')}`);
 } catch (error) {
-  exitWith('record', error);
+  exitWithError('record', error);
 }
 await runTool('record');

@@ -1,14 +1,14 @@
-/** `npm run record`: writes docs/recording.svg, which shows the README's readers a session. */
+/** `npm run record`: records the terminal session that the README shows, as docs/recording.svg. */
 import { writeFileSync } from 'node:fs';
 import { projectDirectory } from '../../lab/project-paths.ts';
 import { cleanUpOnSignal } from '../../lab/signal-cleanup.ts';
 import { createProgram, formatExamples } from '../../../src/cli/program.ts';
-import { openSetting } from '../context.ts';
-import { drawFilm } from './svg-animation.ts';
+import { createContext } from '../context.ts';
+import { renderAnimation } from './svg-animation.ts';
 import { recordSession } from './session.ts';
 
 const TITLE = 'The same build on one simulated node and on five, sped up';
-/** A page with a larger picture loads slowly. */
+/** A larger image would make the README slow to load. */
 const BYTES_MAX = 150_000;
 
 const program = createProgram('record')
@@ -18,17 +18,18 @@ const program = createProgram('record')
   .action(({ quick = false }) => record(quick));
 
 async function record(isQuick: boolean): Promise<void> {
-  const setting = openSetting({ isQuick, minutes: undefined }, []);
-  const cleanUp = cleanUpOnSignal(setting.close);
+  const context = createContext({ isQuick }, []);
+  const cleanup = cleanUpOnSignal(context.close);
   try {
-    const picture = drawFilm(TITLE, await recordSession(setting));
+    const svg = renderAnimation(TITLE, await recordSession(context));
     const file = `${projectDirectory}/${isQuick ? 'build' : 'docs'}/recording.svg`;
-    writeFileSync(file, picture);
-    const bytes = Buffer.byteLength(picture);
-    if (bytes > BYTES_MAX) throw new Error(`${file} has ${bytes} bytes, expected ${BYTES_MAX}`);
-    setting.say(`${file} has ${bytes} bytes`);
+    writeFileSync(file, svg);
+    const bytes = Buffer.byteLength(svg);
+    if (bytes > BYTES_MAX)
+      throw new Error(`${file} has ${bytes} bytes, but the limit is ${BYTES_MAX}`);
+    context.log(`${file} has ${bytes} bytes`);
   } finally {
-    await cleanUp.finish();
+    await cleanup.finish();
   }
 }
 

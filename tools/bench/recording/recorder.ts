@@ -1,72 +1,85 @@
-/** Types commands into the first of several screens, and keeps what they all show. */
+/**
+ * Types commands into one terminal, and captures the contents of all the given terminals as
+ * animation frames.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Screen } from '../../lab/tmux.ts';
 import { waitUntil } from '../../lab/wait.ts';
 import type { Frame } from './svg-animation.ts';
 
-export interface Camera {
+/** Records a terminal session as frames. */
+export interface Recorder {
   readonly frames: readonly Frame[];
-  /** Types a line word by word, and does not enter it yet. */
+  /** Types a command one word at a time, without pressing Enter. */
   type(line: string): Promise<void>;
   /**
-   * Enters the line and films until the prompt is back; returns the milliseconds that this took.
-   * `showFor` says from these how long it lasts in the film.
+   * Presses Enter and records until the prompt returns. Resolves to the elapsed milliseconds.
+   *
+   * @param toPlaybackMs Given the time that the command really took, returns how long it should
+   *   take in the animation.
    */
-  run(showFor: (tookMs: number) => number): Promise<number>;
-  /** Shows the screens as they are for some time. */
-  hold(ms: number): Promise<void>;
+  run(toPlaybackMs: (elapsedMs: number) => number): Promise<number>;
+  /** Records the current screens as a still frame that lasts `ms`. */
+  recordStill(ms: number): Promise<void>;
 }
 
+/** How long the animation shows each typed word. */
 const WORD_MS = 180;
+/** How long the animation shows each frame of a running command. */
 const FRAME_MS = 500;
-/** Each look starts processes, which must not slow down the build. */
-const SAMPLE_MS = 500;
-/** An hour: it ends what hangs, not what is slow. */
-const DEADLINE_MS = 3_600_000;
+/**
+ * The interval between captures. Each capture starts processes, so frequent captures would slow
+ * down the build that is being recorded.
+ */
+const CAPTURE_INTERVAL_MS = 500;
+/** The time limit of a command: one hour, so that only a hung command reaches it. */
+const TIMEOUT_MS = 3_600_000;
 
-export function createCamera(screens: readonly [Screen, ...Screen[]], prompt: string): Camera {
+/** Creates a recorder that types into the first of `screens`, whose shell shows `prompt`. */
+export function createRecorder(screens: readonly [Screen, ...Screen[]], prompt: string): Recorder {
   const [shell] = screens;
   const frames: Frame[] = [];
-  const look = async (): Promise<Frame['screens']> =>
+  const captureAll = async (): Promise<Frame['screens']> =>
     Promise.all(screens.map((screen) => screen.capture()));
-  const hold = async (ms: number): Promise<void> => {
-    frames.push({ screens: await look(), ms });
+  const recordStill = async (ms: number): Promise<void> => {
+    frames.push({ screens: await captureAll(), ms });
   };
-  const showsLast = async (line: string): Promise<boolean> =>
-    lastLine(await shell.capture()) === line;
+  const endsWithLine = async (line: string): Promise<boolean> =>
+    lastNonEmptyLine(await shell.capture()) === line;
 
   async function type(line: string): Promise<void> {
     let typed = `${prompt} `;
     for (const word of line.split(/(?<= )(?! )/)) {
       typed += word;
       await shell.press(word);
-      await waitUntil(`the shell to show ${typed}`, () => showsLast(typed.trimEnd()));
-      await hold(WORD_MS);
+      await waitUntil(`the shell to show ${typed}`, () => endsWithLine(typed.trimEnd()));
+      await recordStill(WORD_MS);
     }
   }
 
-  async function run(showFor: (tookMs: number) => number): Promise<number> {
+  async function run(toPlaybackMs: (elapsedMs: number) => number): Promise<number> {
     const samples: { readonly atMs: number; readonly screens: Frame['screens'] }[] = [];
     const startMs = performance.now();
-    const now = (): number => performance.now() - startMs;
+    const sinceStartMs = (): number => performance.now() - startMs;
     await shell.press('Enter');
     do {
-      if (now() > DEADLINE_MS) throw new Error('a recorded command has not ended within an hour');
-      await sleep(SAMPLE_MS);
-      samples.push({ atMs: now(), screens: await look() });
-    } while (lastLine(samples.at(-1)!.screens[0]!) !== prompt);
-    const tookMs = now();
-    const count = Math.max(1, Math.round(showFor(tookMs) / FRAME_MS));
-    for (let index = 1; index <= count; index += 1) {
-      const sample = samples.findLast(({ atMs }) => atMs <= (tookMs * index) / count)!;
+      if (sinceStartMs() > TIMEOUT_MS)
+        throw new Error('a recorded command did not finish within an hour');
+      await sleep(CAPTURE_INTERVAL_MS);
+      samples.push({ atMs: sinceStartMs(), screens: await captureAll() });
+    } while (lastNonEmptyLine(samples.at(-1)!.screens[0]!) !== prompt);
+    const elapsedMs = sinceStartMs();
+    const frameCount = Math.max(1, Math.round(toPlaybackMs(elapsedMs) / FRAME_MS));
+    for (let index = 1; index <= frameCount; index += 1) {
+      const sample = samples.findLast(({ atMs }) => atMs <= (elapsedMs * index) / frameCount)!;
       frames.push({ screens: sample.screens, ms: FRAME_MS });
     }
-    return tookMs;
+    return elapsedMs;
   }
 
-  return { frames, type, run, hold };
+  return { frames, type, run, recordStill };
 }
 
-function lastLine(lines: readonly string[]): string | undefined {
+function lastNonEmptyLine(lines: readonly string[]): string | undefined {
   return lines.map((line) => line.trimEnd()).findLast((line) => line !== '');
 }

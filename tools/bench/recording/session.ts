@@ -1,73 +1,83 @@
 /**
- * The session that is recorded: the same build on one machine and on five. The shell is above, and
- * below it `dshctl top` shows what the machines do.
+ * The script of the recorded session: the same build on one node and on five. The upper terminal
+ * shows the shell, and the lower one `dshctl top`.
  */
 import type { Lab } from '../../lab/cluster.ts';
 import { startNetnsLab } from '../../lab/netns.ts';
-import { endLab } from '../../lab/teardown.ts';
+import { destroyLab } from '../../lab/teardown.ts';
 import { openScreen, type Screen } from '../../lab/tmux.ts';
 import { unpackLua } from '../source-tree.ts';
-import type { Setting } from '../context.ts';
+import type { BenchContext } from '../context.ts';
 import { warmUp } from '../bench-lab.ts';
-import { type Camera, createCamera } from './recorder.ts';
+import { type Recorder, createRecorder } from './recorder.ts';
 import type { Frame } from './svg-animation.ts';
 
-const names = ['newton', 'kepler', 'galileo', 'curie', 'hopper'];
-/** Together they need less than two CPUs, so that the hosts do not wait for each other. */
+const hostNames = ['newton', 'kepler', 'galileo', 'curie', 'hopper'];
+/**
+ * The CPU quota of each host. Together the hosts use less than two CPUs, so they do not compete
+ * with each other on a two-core computer.
+ */
 const QUOTA_PERCENT = 25;
 const PROMPT = 'newton$';
 const COLUMNS = 80;
 const ROWS = { shell: 10, top: 14 };
-/** How long the build on one machine lasts in the film; that on five is as many times faster. */
-const BUILD_MS = 9_000;
+/**
+ * How long the single-node build lasts in the animation. The five-node build is sped up by the same
+ * factor as the single-node build.
+ */
+const SINGLE_NODE_PLAYBACK_MS = 9_000;
 
-export async function recordSession(setting: Setting): Promise<readonly Frame[]> {
-  const directory = `${setting.directory}/lab`;
-  setting.atEnd(() => endLab(directory));
-  const lab = await startNetnsLab({ hosts: names, directory, quotaPercent: QUOTA_PERCENT });
-  await warmUp(lab, 'newton', names);
-  const tree = await unpackLua(`${setting.directory}/lua`);
+/**
+ * Starts a lab (a simulated cluster), performs the session in it, and returns the frames of the
+ * animation.
+ */
+export async function recordSession(context: BenchContext): Promise<readonly Frame[]> {
+  const directory = `${context.directory}/lab`;
+  context.defer(() => destroyLab(directory));
+  const lab = await startNetnsLab({ hosts: hostNames, directory, quotaPercent: QUOTA_PERCENT });
+  await warmUp(lab, 'newton', hostNames);
+  const tree = await unpackLua(`${context.directory}/lua`);
 
-  const shell = await openShell(setting, lab, tree.directory, ROWS.shell);
-  const top = await openShell(setting, lab, tree.directory, ROWS.top);
+  const shell = await openShell(context, lab, tree.directory, ROWS.shell);
+  const top = await openShell(context, lab, tree.directory, ROWS.top);
   await top.enter('dshctl top --sort name');
-  await top.shows(/5 of 5 nodes usable/);
-  const camera = createCamera([shell, top], PROMPT);
-  await film(camera);
-  // The last frame stands still: it must not show the jobs of a moment ago.
-  await top.shows(/^0 jobs started/m);
-  await camera.hold(5_000);
-  return camera.frames;
+  await top.waitFor(/5 of 5 nodes usable/);
+  const recorder = createRecorder([shell, top], PROMPT);
+  await performSession(recorder);
+  // The last frame stays on screen, so wait until `dshctl top` no longer lists the finished jobs.
+  await top.waitFor(/^0 jobs submitted/m);
+  await recorder.recordStill(5_000);
+  return recorder.frames;
 }
 
 async function openShell(
-  setting: Setting,
+  context: BenchContext,
   lab: Lab,
   directory: string,
   rows: number,
 ): Promise<Screen> {
-  const own = { LANG: 'C.UTF-8', TIMEFORMAT: 'real %lR' };
+  const overrides = { LANG: 'C.UTF-8', TIMEFORMAT: 'real %lR' };
   const screen = await openScreen(
     directory,
-    { ...lab.environment('newton'), ...own },
+    { ...lab.environment('newton'), ...overrides },
     {
       columns: COLUMNS,
       rows,
       prompt: PROMPT,
-      wrap: (words) => lab.host('newton').words(words),
+      wrap: (argv) => lab.host('newton').wrapCommand(argv),
     },
   );
-  setting.atEnd(screen.close);
+  context.defer(screen.close);
   return screen;
 }
 
-async function film(camera: Camera): Promise<void> {
-  await camera.type('dsh -v hostname');
-  await camera.run(() => 300);
-  await camera.hold(1_500);
-  await camera.type(`time make -s -j2 linux    # on this machine`);
-  const aloneMs = await camera.run(() => BUILD_MS);
-  await camera.hold(1_500);
-  await camera.type(`make -s clean; time make -s -j10 linux CC="dsh gcc"    # on all five`);
-  await camera.run((tookMs) => (tookMs * BUILD_MS) / aloneMs);
+async function performSession(recorder: Recorder): Promise<void> {
+  await recorder.type('dsh -v hostname');
+  await recorder.run(() => 300);
+  await recorder.recordStill(1_500);
+  await recorder.type(`time make -s -j2 linux    # on one node`);
+  const singleNodeMs = await recorder.run(() => SINGLE_NODE_PLAYBACK_MS);
+  await recorder.recordStill(1_500);
+  await recorder.type(`make -s clean; time make -s -j10 linux CC="dsh gcc"    # on all five`);
+  await recorder.run((elapsedMs) => (elapsedMs * SINGLE_NODE_PLAYBACK_MS) / singleNodeMs);
 }

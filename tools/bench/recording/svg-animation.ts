@@ -1,45 +1,61 @@
 /**
- * Screens of a terminal as an animated SVG. The frames lie side by side on a strip, which moves on by
- * a frame at a time. Viewers without CSS animation show the last frame.
+ * Renders terminal frames as an animated SVG. The frames lie side by side on a strip, which a CSS
+ * animation shifts by one frame at a time. Viewers without CSS animation show the last frame.
  */
 
+/** The contents of the terminals at one moment. */
 export interface Frame {
   /** The lines of each screen, from top to bottom. */
   readonly screens: readonly (readonly string[])[];
+  /** How long the frame is shown. */
   readonly ms: number;
 }
 
 const FONT_SIZE = 16;
-/** Monospaced fonts are about so wide. Each run of text starts at its column, whatever the font. */
-const COLUMN = 9.6;
-const ROW = 19;
+/**
+ * The approximate width of a monospaced character, in pixels. Each piece of text (`TextRun`) is
+ * positioned at its own column, so the actual font does not matter.
+ */
+const COLUMN_WIDTH = 9.6;
+const ROW_HEIGHT = 19;
+/** The distance from the top of a row to the baseline of its text. */
 const BASELINE = 14;
 const WIDTH = 800;
 const MARGIN = 16;
-/** From one frame to the next: a font that is wider than COLUMN must not reach into the next one. */
-const PITCH = 1000;
+/**
+ * The distance between the left edges of adjacent frames. It exceeds WIDTH, so that text in a wider
+ * font cannot spill into the next frame.
+ */
+const FRAME_SPACING = 1000;
 
-export function drawFilm(title: string, frames: readonly Frame[]): string {
+/**
+ * Returns the SVG document for `frames`.
+ *
+ * @throws If `frames` is empty.
+ */
+export function renderAnimation(title: string, frames: readonly Frame[]): string {
   const [first] = frames;
-  if (!first) throw new Error('a film without frames');
+  if (!first) throw new Error('cannot render an animation without frames');
   const rows = first.screens.flat().length + first.screens.length - 1;
-  const height = rows * ROW + 2 * MARGIN;
-  const lines = collectLines(frames);
-  const strip = frames.map(({ screens }, index) => drawFrame(screens, index * PITCH, lines));
+  const height = rows * ROW_HEIGHT + 2 * MARGIN;
+  const lineIds = assignLineIds(frames);
+  const strip = frames.map(({ screens }, index) =>
+    drawFrame(screens, index * FRAME_SPACING, lineIds),
+  );
   return [
     `<svg xmlns="http://www.w3.org/2000/svg" width="${WIDTH}" height="${height}" viewBox="0 0 ${WIDTH} ${height}">`,
     `<title>${title}</title>`,
-    `<style>${animate(frames)}${appearance}</style>`,
-    `<defs>${[...lines].map(([line, id]) => drawLine(line, id)).join('')}</defs>`,
+    `<style>${formatAnimationCss(frames)}${appearanceCss}</style>`,
+    `<defs>${[...lineIds].map(([line, id]) => drawLine(line, id)).join('')}</defs>`,
     `<rect x=".5" y=".5" width="${WIDTH - 1}" height="${height - 1}" rx="8"/>`,
-    `<g id="film" transform="translate(${(1 - frames.length) * PITCH})">`,
+    `<g id="film" transform="translate(${(1 - frames.length) * FRAME_SPACING})">`,
     ...strip,
     '</g></svg>\n',
   ].join('\n');
 }
 
-/** GitHub's colours for both schemes. */
-const appearance = `
+/** GitHub's colors for the light and the dark theme. */
+const appearanceCss = `
 text{font:${FONT_SIZE}px ui-monospace,SFMono-Regular,Menlo,Consolas,"DejaVu Sans Mono",monospace;white-space:pre;fill:#1f2328}
 rect{fill:#f6f8fa;stroke:#d1d9e0}path{stroke:#d1d9e0}
 .bold{font-weight:bold}.dim{fill:#59636e}.red{fill:#cf222e}.green{fill:#1a7f37}.yellow{fill:#9a6700}.blue{fill:#0969da}.magenta{fill:#8250df}.cyan{fill:#1b7c83}
@@ -50,20 +66,23 @@ text{fill:#e6edf3}rect{fill:#0d1117;stroke:#3d444d}path{stroke:#3d444d}
 @media(prefers-reduced-motion:reduce){#film{animation:none}}
 `;
 
-function animate(frames: readonly Frame[]): string {
+function formatAnimationCss(frames: readonly Frame[]): string {
   const totalMs = frames.reduce((sum, { ms }) => sum + ms, 0);
   let startMs = 0;
   const steps = frames.map(({ ms }, index) => {
     const percent = ((100 * startMs) / totalMs).toFixed(2);
     startMs += ms;
-    return `${percent}%{transform:translate(${-index * PITCH}px)}`;
+    return `${percent}%{transform:translate(${-index * FRAME_SPACING}px)}`;
   });
-  const last = `to{transform:translate(${(1 - frames.length) * PITCH}px)}`;
+  const last = `to{transform:translate(${(1 - frames.length) * FRAME_SPACING}px)}`;
   return `#film{animation:film ${totalMs}ms step-end infinite}\n@keyframes film{${steps.join('')}${last}}\n`;
 }
 
-/** Most lines stand in several frames, which refer to one copy. */
-function collectLines(frames: readonly Frame[]): ReadonlyMap<string, string> {
+/**
+ * Assigns an ID to each distinct line. Most lines appear in several frames, so the SVG defines each
+ * line once, and the frames refer to it by ID.
+ */
+function assignLineIds(frames: readonly Frame[]): ReadonlyMap<string, string> {
   const lines = new Set(frames.flatMap(({ screens }) => screens.flat()).filter(isVisible));
   return new Map([...lines].map((line, index) => [line, `l${index.toString(36)}`]));
 }
@@ -74,8 +93,8 @@ function isVisible(line: string): boolean {
 
 function drawLine(line: string, id: string): string {
   const runs = parseStyledLine(line).map(({ column, styles, text }) => {
-    const name = styles.length === 0 ? '' : ` class="${styles.join(' ')}"`;
-    return `<tspan x="${Number((MARGIN + column * COLUMN).toFixed(1))}"${name}>${escapeText(text)}</tspan>`;
+    const classAttribute = styles.length === 0 ? '' : ` class="${styles.join(' ')}"`;
+    return `<tspan x="${Number((MARGIN + column * COLUMN_WIDTH).toFixed(1))}"${classAttribute}>${escapeText(text)}</tspan>`;
   });
   return `<text id="${id}">${runs.join('')}</text>`;
 }
@@ -87,43 +106,45 @@ function escapeText(text: string): string {
 function drawFrame(
   screens: Frame['screens'],
   left: number,
-  lines: ReadonlyMap<string, string>,
+  lineIds: ReadonlyMap<string, string>,
 ): string {
   let row = 0;
   const parts = screens.map((screen, index) => {
-    const rule = index === 0 ? '' : drawRule(row++);
-    return rule + screen.map((line) => placeLine(lines.get(line), row++)).join('');
+    const separator = index === 0 ? '' : drawSeparator(row++);
+    return separator + screen.map((line) => drawLineReference(lineIds.get(line), row++)).join('');
   });
   return `<g transform="translate(${left})">${parts.join('')}</g>`;
 }
 
-function drawRule(row: number): string {
-  return `<path d="M0 ${MARGIN + (row + 0.5) * ROW}H${WIDTH}"/>`;
+function drawSeparator(row: number): string {
+  return `<path d="M0 ${MARGIN + (row + 0.5) * ROW_HEIGHT}H${WIDTH}"/>`;
 }
 
-function placeLine(id: string | undefined, row: number): string {
-  return id === undefined ? '' : `<use href="#${id}" y="${MARGIN + row * ROW + BASELINE}"/>`;
+function drawLineReference(id: string | undefined, row: number): string {
+  return id === undefined ? '' : `<use href="#${id}" y="${MARGIN + row * ROW_HEIGHT + BASELINE}"/>`;
 }
 
-interface Run {
+/** A piece of a line in which all characters have the same style. */
+interface TextRun {
   readonly column: number;
   readonly styles: readonly Style[];
   readonly text: string;
 }
 
-type Style = (typeof colours)[number] | 'bold' | 'dim';
+type Style = (typeof colors)[number] | 'bold' | 'dim';
 
-const colours = ['red', 'green', 'yellow', 'blue', 'magenta', 'cyan'] as const;
+const colors = ['red', 'green', 'yellow', 'blue', 'magenta', 'cyan'] as const;
 
 /**
- * A line of a terminal, with the escape sequences that tmux writes for its colours, as runs of one style each. Characters beyond ASCII are a run of their own: they may come from another
- * font, in which they have another width.
+ * Splits a terminal line with tmux's color escape sequences into runs of one style each. Non-ASCII
+ * characters form separate runs, because a fallback font may give them a different width.
  */
-export function parseStyledLine(line: string): readonly Run[] {
-  const runs: Run[] = [];
+export function parseStyledLine(line: string): readonly TextRun[] {
+  const runs: TextRun[] = [];
   let styles: readonly Style[] = [];
   let column = 0;
-  // The first part has no sequence before it.
+  // After the split, each part starts with the codes of an escape sequence, followed by `m` and the
+  // text. The first part has no escape sequence, so prepend an `m` to give it the same form.
   for (const part of `m${line}`.split('\u001B[')) {
     const end = part.indexOf('m');
     styles = part.slice(0, end).split(';').map(Number).reduce(applyCode, styles);
@@ -136,14 +157,14 @@ export function parseStyledLine(line: string): readonly Run[] {
   return runs;
 }
 
-/** Select Graphic Rendition, ECMA-48. What it does not know leaves the styles as they are. */
+/** Applies one SGR (Select Graphic Rendition) code of ECMA-48. Ignores unknown codes. */
 function applyCode(styles: readonly Style[], code: number): readonly Style[] {
   if (code === 0) return [];
   if (code === 1) return [...styles, 'bold'];
   if (code === 2) return [...styles, 'dim'];
-  const isColour = (style: Style): boolean => style !== 'bold' && style !== 'dim';
-  const others = styles.filter((style) => !isColour(style));
+  const isColor = (style: Style): boolean => style !== 'bold' && style !== 'dim';
+  const others = styles.filter((style) => !isColor(style));
   if (code === 39) return others;
-  const colour = colours[code - 31];
-  return colour ? [...others, colour] : styles;
+  const color = colors[code - 31];
+  return color ? [...others, color] : styles;
 }

@@ -1,30 +1,36 @@
-/** Invariants of what daemons do with packets and requests. */
+/**
+ * Checks invariants I5 to I10, which concern how daemons handle packets and requests. `suite.ts`
+ * lists all invariants, and `CheckHooks` in `scenario.ts` says when each callback runs.
+ */
 import { packetOffsets, packetTypes } from '../../../src/core/wire/packet.ts';
-import { AGENT } from '../daemon.ts';
+import { AGENT_CLIENT_ID } from '../daemon.ts';
 import type { Check } from './scenario.ts';
 
 /**
- * What an attack may change: counters, and the request for proof. A daemon that has just started
- * sends that to the sender of a packet that it cannot judge.
+ * State fields that an attacker's packet may legitimately change: the counters, and the list of
+ * outstanding HELLO packets. That list can change because a newly started daemon cannot yet tell
+ * whether a packet is a replay. It therefore sends a HELLO, which asks the packet's sender to prove
+ * that it is live.
  */
-const mayChange = ['counters', 'packets', 'hellos', 'packetCounter'];
-/** These are large, and events do not change them. */
-const configuration = ['cluster', 'roster', 'policy', 'authenticator'];
-const leftOut: ReadonlySet<string> = new Set([...mayChange, ...configuration]);
+const fieldsAllowedToChange = ['counters', 'packetsThisTick', 'hellos', 'packetCounter'];
+/** State fields that the comparison skips, because they are large and no event changes them. */
+const constantFields = ['cluster', 'roster', 'policy', 'authenticator'];
+const ignoredFields: ReadonlySet<string> = new Set([...fieldsAllowedToChange, ...constantFields]);
 
-/** I5: a packet that an attacker sends changes nothing and is not answered. */
-export const checkForgeries: Check = ({ world, violate }) => {
-  world.onAttack = ({ node, daemon }, { bytes }, handOver) => {
+/** Checks I5: a replayed or forged packet changes no state and gets no response. */
+export const checkForgeries: Check = ({ world, reportViolation }) => {
+  world.onAttack = ({ node, daemon }, { bytes }, deliver) => {
     const state = daemon.state();
-    const isHeldUp = daemon.stalledUntilMs() > world.agenda.nowMs();
-    if (!state || isHeldUp) return;
-    // What is due, such as a push, comes first, so that the attack is not blamed for it.
+    const isStalled = daemon.stalledUntilMs() > world.clock.nowMs();
+    if (!state || isStalled) return;
+    // Process any work that is already due, so that its state changes are not attributed to the
+    // attack.
     daemon.wake();
     if (world.core.nextWakeup(state) <= daemon.localMs()) return;
-    const before = digest(state);
-    handOver();
-    if (digest(state) === before) return;
-    violate(
+    const before = serialize(state);
+    deliver();
+    if (serialize(state) === before) return;
+    reportViolation(
       'I5',
       `${node.name} was changed by a packet of ${bytes.byteLength} bytes, type ${bytes[3]}`,
     );
@@ -32,31 +38,37 @@ export const checkForgeries: Check = ({ world, violate }) => {
   return {};
 };
 
-/** The contents of a state as one text, without functions and without the keys in `leftOut`. */
-function digest(value: unknown): string {
+/** Serializes a state for comparison, omitting functions and the keys in `ignoredFields`. */
+function serialize(value: unknown): string {
   if (typeof value === 'function') return 'f';
   if (typeof value !== 'object' || value === null) return String(value);
   if (ArrayBuffer.isView(value)) return `[${(value as unknown as Uint8Array).join()}]`;
   if (value instanceof Map || value instanceof Set || Array.isArray(value)) {
-    return `(${[...(value as Iterable<unknown>)].map(digest).join()})`;
+    return `(${[...(value as Iterable<unknown>)].map(serialize).join()})`;
   }
-  const fields = Object.entries(value).filter(([name]) => !leftOut.has(name));
-  return `{${fields.map(([name, field]) => `${name}:${digest(field)}`).join()}}`;
+  const fields = Object.entries(value).filter(([name]) => !ignoredFields.has(name));
+  return `{${fields.map(([name, field]) => `${name}:${serialize(field)}`).join()}}`;
 }
 
-const USABLE_MS = 4500;
-/** A node may have answered a probe just before it died. */
-const ROUNDING_MS = 100;
+/** How long a load report stays usable for placement: three ticks. */
+const REPORT_USABLE_MS = 4500;
+/** Extra time for the case that a node responded to a probe just before it died. */
+const PROBE_ALLOWANCE_MS = 100;
+/** The longest time for which the `stall` fault freezes a daemon. */
 const STALL_MS_MAX = 2000;
 
-/** I6: no job goes to a node that has been dead for longer than its record is usable. */
-export const checkDeadNodes: Check = ({ world, scenario, violate }) => {
+/**
+ * Checks I6: no job is placed on a node whose daemon died so long ago that the node's last load
+ * report is no longer usable.
+ */
+export const checkDeadNodes: Check = ({ world, scenario, reportViolation }) => {
   const deadSinceMs = world.nodes.map((): number | undefined => undefined);
-  const stalls = scenario.classes.includes('stall') ? STALL_MS_MAX : 0;
+  const stallAllowanceMs = scenario.faultClasses.includes('stall') ? STALL_MS_MAX : 0;
   return {
-    onStep({ node: asking, state }, event, effects) {
-      noteDeaths();
-      // There the client names the node.
+    onStep({ node: dispatcher, state }, event, effects) {
+      recordDeaths();
+      // A resume request names the node on which the job already runs, so the daemon made no
+      // choice.
       if (event.type === 'request' && event.request.op === 'resume') return;
       for (const effect of effects) {
         if (effect.type !== 'reply' || effect.reply.op !== 'placed') continue;
@@ -64,189 +76,232 @@ export const checkDeadNodes: Check = ({ world, scenario, violate }) => {
         const index = world.nodes.findIndex(({ node }) => node.name === chosen);
         const sinceMs = deadSinceMs[index];
         if (sinceMs === undefined) continue;
-        const deadMs = world.agenda.nowMs() - sinceMs;
-        // A record may have been on its way, and a daemon whose own ticks are late waits longer for
-        // others.
-        const patience = 1 + state()!.health;
+        const deadMs = world.clock.nowMs() - sinceMs;
+        // The last report may have been in flight when the node died. Also, a dispatcher extends
+        // its timeouts if its own ticks run late.
+        const timeoutFactor = 1 + state()!.lateness;
         const limitMs =
-          USABLE_MS * patience + world.network.counts.longestMs + stalls + ROUNDING_MS;
+          REPORT_USABLE_MS * timeoutFactor +
+          world.network.counts.longestDelayMs +
+          stallAllowanceMs +
+          PROBE_ALLOWANCE_MS;
         if (deadMs <= limitMs) continue;
-        violate('I6', `${asking.name} chose ${chosen}, dead for ${Math.round(deadMs)} ms`);
+        reportViolation(
+          'I6',
+          `${dispatcher.name} chose ${chosen}, dead for ${Math.round(deadMs)} ms`,
+        );
       }
     },
-    onSecond: noteDeaths,
+    onSecond: recordDeaths,
   };
 
-  function noteDeaths(): void {
+  function recordDeaths(): void {
     for (const { index, daemon } of world.nodes) {
       if (daemon.state()) deadSinceMs[index] = undefined;
-      else deadSinceMs[index] ??= world.agenda.nowMs();
+      else deadSinceMs[index] ??= world.clock.nowMs();
     }
   }
 };
 
-/** A push waits this long after the last STATE; a tick does not. */
-const PUSH_PAUSE_MS = 50;
+/**
+ * The minimum time from any gossip packet (type STATE) to the next _push_. A push is an extra
+ * gossip packet that a daemon sends between ticks. The regular packet of a tick may follow sooner.
+ */
+const PUSH_INTERVAL_MS = 50;
 const TICK_SHORTEST_MS = 1350;
-/** As in `core/jobs/client-jobs.ts`. */
+/** The daemon's limit on the number of jobs, copied from the core. */
 const JOBS_MAX = 16_000;
 
-/** I7: traffic and state are limited, and an idle cluster sends only its ticks. */
-export const checkBounds: Check = ({ world, scenario, violate }) => {
-  const sent = new Map<number, number>();
-  const statements = new Map<number, Statements>();
-  let idleSent: ReadonlyMap<number, number> | undefined;
-  const peers = world.nodes.length - 1;
+/** Checks I7: traffic and state are bounded, and an idle cluster sends only its periodic gossip. */
+export const checkResourceBounds: Check = ({ world, scenario, reportViolation }) => {
+  const packetsSent = new Map<number, number>();
+  const sendHistories = new Map<number, GossipSendHistory>();
+  let packetsSentBeforeIdle: ReadonlyMap<number, number> | undefined;
+  const peerCount = world.nodes.length - 1;
   return {
     onStep({ node, state }, _event, effects, localMs) {
       if (effects.length === 0) return;
       const packets = effects.filter((effect) => effect.type === 'send');
-      sent.set(node.id, (sent.get(node.id) ?? 0) + packets.length);
+      packetsSent.set(node.id, (packetsSent.get(node.id) ?? 0) + packets.length);
       if (!packets.some(({ bytes }) => bytes[packetOffsets.type] === packetTypes.state)) return;
-      const before = statements.get(node.id);
-      const timesMs = before?.state === state() ? before!.timesMs.slice(-2) : [];
-      statements.set(node.id, { state: state(), timesMs: [...timesMs, localMs] });
-      // At most one of three in a row is a tick.
-      if (timesMs.length < 2 || localMs - timesMs[0]! >= PUSH_PAUSE_MS - 1) return;
-      violate('I7', `${node.name} stated itself three times in ${localMs - timesMs[0]!} ms`);
+      const previousSends = sendHistories.get(node.id);
+      const timesMs = previousSends?.state === state() ? previousSends!.timesMs.slice(-2) : [];
+      sendHistories.set(node.id, { state: state(), timesMs: [...timesMs, localMs] });
+      // Of three consecutive STATE packets, at most one belongs to a tick, so the others are
+      // pushes.
+      if (timesMs.length < 2 || localMs - timesMs[0]! >= PUSH_INTERVAL_MS - 1) return;
+      reportViolation(
+        'I7',
+        `${node.name} sent its state three times in ${localMs - timesMs[0]!} ms`,
+      );
     },
     onSecond() {
       for (const { node, daemon } of world.nodes) {
         const state = daemon.state();
         if (!state) continue;
         const { table, jobs } = state;
-        if (table.size > peers) violate('I7', `${node.name} has ${table.size} nodes in its table`);
-        if (jobs.size > JOBS_MAX) violate('I7', `${node.name} has ${jobs.size} jobs`);
+        if (table.size > peerCount)
+          reportViolation('I7', `${node.name} has ${table.size} nodes in its table`);
+        if (jobs.size > JOBS_MAX) reportViolation('I7', `${node.name} has ${jobs.size} jobs`);
       }
     },
     onIdle() {
-      idleSent = new Map(sent);
+      packetsSentBeforeIdle = new Map(packetsSent);
       for (const { node, daemon } of world.nodes) {
-        const { jobs, choices, promises, ledger } = daemon.state()!;
-        const entries = ledger.live + ledger.withMemory.size;
-        const sizes = [jobs.size, choices.size, promises.size, entries];
+        const { jobs, selections, virtualLoads, reservations } = daemon.state()!;
+        const reservationCount = reservations.liveJobCount + reservations.withMemory.size;
+        const sizes = [jobs.size, selections.size, virtualLoads.size, reservationCount];
         if (sizes.every((size) => size === 0)) continue;
-        violate(
+        reportViolation(
           'I7',
-          `${node.name} is idle and keeps jobs, choices, promises, entries: ${sizes.join()}`,
+          `${node.name} is idle but retains jobs, selections, virtual loads, reservations: ${sizes.join()}`,
         );
       }
     },
     onEnd() {
-      const calls = 20 * world.nodes.length;
+      const fairnessRequests = 20 * world.nodes.length;
       const ticks = (scenario.endMs - scenario.idleMs) / TICK_SHORTEST_MS + 1;
-      // Each call asks up to six nodes and reserves on two, and all answer. Two pushes may follow.
-      const packetsMax = ticks * peers + calls * 16 + calls * 2 * peers;
+      // `checkFairness` sends its requests during the idle period. Each request causes up to six
+      // probes and two reservation packets. With their replies, that makes 16 packets. Two pushes
+      // to every peer may follow.
+      const packetsMax =
+        ticks * peerCount + fairnessRequests * 16 + fairnessRequests * 2 * peerCount;
       for (const { node } of world.nodes) {
-        const packets = (sent.get(node.id) ?? 0) - (idleSent?.get(node.id) ?? 0);
-        if (packets > packetsMax) violate('I7', `${node.name} sent ${packets} packets while idle`);
+        const packets =
+          (packetsSent.get(node.id) ?? 0) - (packetsSentBeforeIdle?.get(node.id) ?? 0);
+        if (packets > packetsMax)
+          reportViolation('I7', `${node.name} sent ${packets} packets while idle`);
       }
     },
   };
 };
 
-interface Statements {
-  /** The daemon's state object. A restarted daemon has a new one, and begins with a tick. */
+/** The times of a daemon's most recent STATE packets. */
+interface GossipSendHistory {
+  /**
+   * The daemon's state object, which a restart replaces. `timesMs` is cleared after a restart,
+   * because a new daemon sends a STATE packet immediately.
+   */
   readonly state: unknown;
   readonly timesMs: readonly number[];
 }
 
 /**
- * Two rounds of questions, of 100 ms each if all nodes are busy. A new cluster file repeats them. Timers are up to a
- * millisecond late.
+ * The time limit of a placement. A placement has two rounds of probes, which take 100 ms each if
+ * all nodes are busy. Both rounds are repeated if the cluster file is reloaded. Timers may fire up
+ * to 1 ms late.
  */
-const DECISION_MS_MAX = 4 * 101 + 6;
+const PLACEMENT_MS_MAX = 4 * 101 + 6;
 
 /**
- * I8: a running daemon answers every request for a node in time, and names a node if one is
- * usable.
+ * Checks I8: a running daemon responds to every placement request in time, and chooses a node if
+ * one is eligible.
  */
-export const checkAnswers: Check = ({ world, crowd, violate }) => {
-  crowd.onAnswer = ({ caller, atMs }, reply) => {
-    // The daemon died; the real dsh would ask again or run the command on this node.
+export const checkResponses: Check = ({ world, cpuWorkload, reportViolation }) => {
+  cpuWorkload.onResponse = ({ submittingNode, atMs }, reply) => {
+    // The daemon died. The real client would retry or run the command locally.
     if (!reply) return;
-    const nowMs = world.agenda.nowMs();
-    const heldUpMs = Math.max(0, caller.daemon.stalledUntilMs() - atMs);
-    if (nowMs - atMs > DECISION_MS_MAX + heldUpMs) {
-      violate('I8', `${caller.node.name} took ${Math.round(nowMs - atMs)} ms to answer`);
+    const nowMs = world.clock.nowMs();
+    const stalledMs = Math.max(0, submittingNode.daemon.stalledUntilMs() - atMs);
+    if (nowMs - atMs > PLACEMENT_MS_MAX + stalledMs) {
+      reportViolation(
+        'I8',
+        `${submittingNode.node.name} took ${Math.round(nowMs - atMs)} ms to respond`,
+      );
     }
-    // The caller's own node is always usable.
-    if (reply.op !== 'placed') violate('I8', `${caller.node.name} had no node for a job`);
+    // The submitting node itself is always eligible.
+    if (reply.op !== 'placed')
+      reportViolation('I8', `${submittingNode.node.name} had no node for a job`);
   };
   return {
     onSettled() {
-      for (const { caller, state } of crowd.open) {
-        if (caller.daemon.state() !== state) continue;
-        violate('I8', `${caller.node.name} has not answered`);
+      for (const { submittingNode, daemonState } of cpuWorkload.outstanding) {
+        if (submittingNode.daemon.state() !== daemonState) continue;
+        reportViolation('I8', `${submittingNode.node.name} has not responded`);
       }
     },
   };
 };
 
-/** With this many calls, a node gets no job by chance only once in e^20 trials. */
-const CALLS_PER_NODE = 20;
-const CALL_EVERY_MS = 60;
+/**
+ * With this many placement requests per node, the probability that a node gets no job by chance is
+ * e^-20.
+ */
+const REQUESTS_PER_NODE = 20;
+const REQUEST_INTERVAL_MS = 60;
 
 /**
- * I9: among equal idle nodes, each gets some jobs. Jobs are placed one by one, and each is
- * cancelled before it starts, so that all nodes stay equal.
+ * Checks I9: among identical idle nodes, each receives some jobs. Jobs are placed one at a time and
+ * canceled before they start, so that the nodes stay identical.
  */
-export const checkFairness: Check = ({ world, crowd, violate }) => {
+export const checkFairness: Check = ({ world, cpuWorkload, reportViolation }) => {
   const chosen = new Set<string>();
   const random = world.random('fairness');
   return {
     onIdle() {
-      const { nodes, agenda } = world;
-      const caller = nodes[Math.floor(random() * nodes.length)]!;
-      for (let call = 0; call < CALLS_PER_NODE * nodes.length; call += 1) {
-        agenda.after(call * CALL_EVERY_MS, () =>
-          crowd.ask(caller, AGENT, (reply) => {
+      const { nodes, clock } = world;
+      const submittingNode = nodes[Math.floor(random() * nodes.length)]!;
+      for (let number = 0; number < REQUESTS_PER_NODE * nodes.length; number += 1) {
+        clock.after(number * REQUEST_INTERVAL_MS, () =>
+          cpuWorkload.requestNode(submittingNode, AGENT_CLIENT_ID, (reply) => {
             if (reply?.op !== 'placed') return;
             chosen.add(reply.node);
-            caller.daemon.tell(AGENT, { op: 'ended', job: reply.job });
+            submittingNode.daemon.send(AGENT_CLIENT_ID, { op: 'finished', job: reply.job });
           }),
         );
       }
     },
     onEnd() {
       for (const { node } of world.nodes) {
-        if (!chosen.has(node.name)) violate('I9', `${node.name} is idle and never chosen`);
+        if (!chosen.has(node.name))
+          reportViolation('I9', `${node.name} is idle but was never chosen`);
       }
     },
   };
 };
 
-/** A node that has started makes no offers for 3 s, and requests are named again in each tick. */
-const RECALL_SECONDS = 5;
+/**
+ * How long GPUs may stay free while a matching request is pending. The limit covers two delays: a
+ * newly started daemon makes no offers for 3 s, and pending requests are not resent until the next
+ * tick.
+ */
+const GPU_IDLE_SECONDS_MAX = 5;
 
 /**
- * I10: no request that waits is forgotten, and none gets what another asked for. Soon after the last
- * fault, no node has all its GPUs free beside a request that they could serve. When all jobs have ended,
- * nobody waits.
+ * Checks I10: no pending request is lost or receives another request's GPUs. Once the cluster has
+ * recovered from the last fault, a node must not leave all its GPUs free while a pending request
+ * would fit on it. Once all jobs have finished, no request may be pending.
  */
-export const checkWaiting: Check = ({ world, gpuUsers, violate, scenario }) => {
-  /** By node: for how many seconds a request has waited beside its free GPUs. */
-  const idleSeconds = new Map<number, number>();
+export const checkGpuQueue: Check = ({ world, gpuUsers, reportViolation, scenario }) => {
+  /**
+   * For each node, the number of seconds for which its GPUs have been free while a matching request
+   * was pending.
+   */
+  const wastedSeconds = new Map<number, number>();
   return {
     onSecond() {
-      if (world.agenda.nowMs() < scenario.settledMs) return;
-      for (const { index, node, spec, locks } of world.nodes) {
+      if (world.clock.nowMs() < scenario.settledMs) return;
+      for (const { index, node, spec, lockedGpus: locks } of world.nodes) {
         const { gpus = 0 } = spec;
-        const isIdle = locks.size === 0 && [...gpuUsers.waiting].some((each) => each.gpus <= gpus);
-        const seconds = isIdle ? (idleSeconds.get(index) ?? 0) + 1 : 0;
-        idleSeconds.set(index, seconds);
-        if (seconds === RECALL_SECONDS)
-          violate('I10', `${node.name} has free GPUs beside a request`);
+        const areGpusWasted =
+          locks.size === 0 && [...gpuUsers.pending].some((each) => each.gpus <= gpus);
+        const seconds = areGpusWasted ? (wastedSeconds.get(index) ?? 0) + 1 : 0;
+        wastedSeconds.set(index, seconds);
+        if (seconds === GPU_IDLE_SECONDS_MAX)
+          reportViolation('I10', `${node.name} has free GPUs while a request is pending`);
       }
     },
     onIdle() {
-      const { misserved } = gpuUsers;
-      if (misserved > 0) violate('I10', `${misserved} commands got another number of GPUs`);
-      if (gpuUsers.waiting.size > 0) violate('I10', `${gpuUsers.waiting.size} users wait forever`);
+      const { wrongGpuGrants } = gpuUsers;
+      if (wrongGpuGrants > 0)
+        reportViolation('I10', `${wrongGpuGrants} commands got the wrong number of GPUs`);
+      if (gpuUsers.pending.size > 0)
+        reportViolation('I10', `${gpuUsers.pending.size} requests are pending forever`);
       for (const { node, daemon } of world.nodes) {
-        const { requests, queue } = daemon.state()!;
-        const left = requests.size + queue.waiters.length + queue.offers.length;
-        if (left > 0) violate('I10', `${node.name} is idle and keeps ${left} requests`);
+        const { pendingJobs, queue } = daemon.state()!;
+        const remaining = pendingJobs.size + queue.entries.length + queue.offers.length;
+        if (remaining > 0)
+          reportViolation('I10', `${node.name} is idle but retains ${remaining} requests`);
       }
     },
   };

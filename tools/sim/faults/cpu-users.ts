@@ -1,156 +1,187 @@
 /**
- * The users of a trial: they call dsh on all nodes, their agents die, and some nodes are
- * requested but never used. Each job is reported to the daemon that placed it, unless that
- * daemon has restarted.
+ * Simulates the users who submit CPU jobs during a fault injection trial. The users run dsh on all
+ * nodes. Their dsh agents occasionally die, and some of their placements are never used. Each job
+ * reports its start and exit to the daemon that placed it, unless that daemon has restarted.
  */
 import { nodeId } from '../../../src/core/cluster/cluster.ts';
-import { AGENT } from '../daemon.ts';
-import type { Run } from '../host.ts';
+import { AGENT_CLIENT_ID } from '../daemon.ts';
+import type { RunningJob } from '../host.ts';
 import { exponential, pick, type Random } from '../random.ts';
-import { noWishes } from '../../../src/core/wire/constraints.ts';
+import { defaultConstraints } from '../../../src/core/wire/constraints.ts';
 import type { World, WorldNode } from '../world.ts';
-import { type Crowd, JOB_MS_MAX, type Scenario } from './scenario.ts';
+import { type CpuUsers, JOB_LIFETIME_MS_MAX, type Scenario } from './scenario.ts';
 import type { ControlReply } from '../../../src/core/wire/control.ts';
 
-interface Work {
-  readonly caller: number;
+interface ActiveJob {
+  /** Index of the node from which the job was submitted. */
+  readonly submittingNodeIndex: number;
   readonly client: number;
   readonly target: WorldNode;
-  readonly run: Run;
+  readonly runningJob: RunningJob;
 }
 
 const REMOTE_START_MS = 200;
 const LOCAL_START_MS = 5;
 const CONNECT_TIMEOUT_MS = 1000;
-/** A remote command ends at most this long after its caller. */
-const LEASE_MS = 1000;
+/** A remote command is killed at most this long after its client or its submitting node dies. */
+const ORPHAN_KILL_DELAY_MS = 1000;
 
-export function createCrowd(world: World, scenario: Scenario): Crowd {
-  const crowd: LiveCrowd = {
+/** Creates the CPU users of a trial, and schedules their first job. */
+export function createCpuUsers(world: World, scenario: Scenario): CpuUsers {
+  const cpuWorkload: CpuUsersState = {
     world,
     scenario,
     random: world.random('crowd'),
-    works: new Set(),
-    lastClient: AGENT,
-    onAnswer: undefined,
-    open: new Set(),
-    callersDie: (index) => endWorks(crowd, ({ caller }) => caller === index),
-    ask: (caller, client, answered) => ask(crowd, caller, client, answered),
+    activeJobs: new Set(),
+    lastClient: AGENT_CLIENT_ID,
+    onResponse: undefined,
+    outstanding: new Set(),
+    killJobsFrom: (index) => killJobs(cpuWorkload, (job) => job.submittingNodeIndex === index),
+    requestNode: (submittingNode, client, onReply) =>
+      requestNode(cpuWorkload, submittingNode, client, onReply),
   };
-  world.agenda.at(scenario.faultsMs / 2, () => arrive(crowd));
-  return crowd;
+  world.clock.at(scenario.faultsStartMs / 2, () => submitNextArrival(cpuWorkload));
+  return cpuWorkload;
 }
 
-interface LiveCrowd extends Crowd {
+interface CpuUsersState extends CpuUsers {
   readonly world: World;
   readonly scenario: Scenario;
   readonly random: Random;
-  readonly works: Set<Work>;
+  readonly activeJobs: Set<ActiveJob>;
   lastClient: number;
 }
 
-function ask(
-  crowd: LiveCrowd,
-  caller: WorldNode,
+function requestNode(
+  cpuWorkload: CpuUsersState,
+  submittingNode: WorldNode,
   client: number,
-  answered: (reply: ControlReply | undefined) => void,
+  onReply: (reply: ControlReply | undefined) => void,
 ): void {
-  const { agenda } = crowd.world;
-  const asked = { caller, client, atMs: agenda.nowMs(), state: caller.daemon.state() };
-  crowd.open.add(asked);
-  const wishes = { ...noWishes, cpus: crowd.random() < 0.1 ? 2 : 1 };
-  caller.daemon.ask(client, { op: 'place', wishes }, (reply) => {
-    crowd.open.delete(asked);
-    crowd.onAnswer?.(asked, reply);
-    answered(reply);
+  const { clock } = cpuWorkload.world;
+  const request = {
+    submittingNode,
+    client,
+    atMs: clock.nowMs(),
+    daemonState: submittingNode.daemon.state(),
+  };
+  cpuWorkload.outstanding.add(request);
+  const constraints = { ...defaultConstraints, cpus: cpuWorkload.random() < 0.1 ? 2 : 1 };
+  submittingNode.daemon.requestNode(client, { op: 'place', constraints }, (reply) => {
+    cpuWorkload.outstanding.delete(request);
+    cpuWorkload.onResponse?.(request, reply);
+    onReply(reply);
   });
 }
 
-/** One call, or sometimes many at once, as from `make -j`; then the next one is planned. */
-function arrive(crowd: LiveCrowd): void {
-  const { world, scenario, random } = crowd;
-  const { agenda, nodes } = world;
-  if (agenda.nowMs() >= scenario.healMs - 1000) return;
-  const up = nodes.filter(({ downSinceMs, daemon }) => downSinceMs === undefined && daemon.state());
-  if (up.length > 0) {
-    const caller = pick(random, up);
+/** Submits one job, or occasionally a burst as from `make -j`, and schedules the next arrival. */
+function submitNextArrival(cpuWorkload: CpuUsersState): void {
+  const { world, scenario, random } = cpuWorkload;
+  const { clock, nodes } = world;
+  if (clock.nowMs() >= scenario.healMs - 1000) return;
+  const liveNodes = nodes.filter(
+    ({ downSinceMs, daemon }) => downSinceMs === undefined && daemon.state(),
+  );
+  if (liveNodes.length > 0) {
+    const submittingNode = pick(random, liveNodes);
     const count = random() < 0.02 ? 20 : 1;
-    for (let job = 0; job < count; job += 1) call(crowd, caller);
-    if (random() < 0.05) caller.daemon.ask(AGENT, { op: 'best', wishes: noWishes }, () => {});
+    for (let job = 0; job < count; job += 1) submit(cpuWorkload, submittingNode);
+    if (random() < 0.05)
+      submittingNode.daemon.requestNode(
+        AGENT_CLIENT_ID,
+        { op: 'best', constraints: defaultConstraints },
+        () => {},
+      );
     if (random() < 0.01) {
-      closeClient(crowd, caller, AGENT);
-      caller.daemon.openClient(AGENT);
+      closeClient(cpuWorkload, submittingNode, AGENT_CLIENT_ID);
+      submittingNode.daemon.openClient(AGENT_CLIENT_ID);
     }
   }
   const waitMs = exponential(random, 1000 / scenario.jobsPerSecond);
-  agenda.after(waitMs, () => arrive(crowd));
+  clock.after(waitMs, () => submitNextArrival(cpuWorkload));
 }
 
-/** Calls dsh through the agent, or as a separate client that disconnects after a while. */
-function call(crowd: LiveCrowd, caller: WorldNode): void {
-  const { world, scenario, random } = crowd;
-  const isOwnClient = random() < 0.3;
-  if (isOwnClient) crowd.lastClient += 1;
-  const client = isOwnClient ? crowd.lastClient : AGENT;
-  if (isOwnClient) caller.daemon.openClient(client);
-  crowd.ask(caller, client, (reply) => {
-    if (reply?.op === 'placed') carry(crowd, caller, client, reply);
+/**
+ * Submits a job, either over the agent's connection to the daemon or over a separate connection
+ * that is closed later.
+ */
+function submit(cpuWorkload: CpuUsersState, submittingNode: WorldNode): void {
+  const { world, scenario, random } = cpuWorkload;
+  const isSeparateClient = random() < 0.3;
+  if (isSeparateClient) cpuWorkload.lastClient += 1;
+  const client = isSeparateClient ? cpuWorkload.lastClient : AGENT_CLIENT_ID;
+  if (isSeparateClient) submittingNode.daemon.openClient(client);
+  cpuWorkload.requestNode(submittingNode, client, (reply) => {
+    if (reply?.op === 'placed') startJob(cpuWorkload, submittingNode, client, reply);
   });
-  if (!isOwnClient) return;
-  const untilMs = world.agenda.nowMs() + random() * 2 * JOB_MS_MAX;
-  world.agenda.at(Math.min(untilMs, scenario.healMs - 500), () =>
-    closeClient(crowd, caller, client),
+  if (!isSeparateClient) return;
+  const disconnectMs = world.clock.nowMs() + random() * 2 * JOB_LIFETIME_MS_MAX;
+  world.clock.at(Math.min(disconnectMs, scenario.healMs - 500), () =>
+    closeClient(cpuWorkload, submittingNode, client),
   );
 }
 
-function carry(
-  { world, random, works }: LiveCrowd,
-  caller: WorldNode,
+function startJob(
+  { world, random, activeJobs }: CpuUsersState,
+  submittingNode: WorldNode,
   client: number,
   reply: ControlReply & { op: 'placed' },
 ): void {
-  const { agenda, nodes } = world;
+  const { clock, nodes } = world;
   const target = nodes[world.indexOf(nodeId(reply.node))]!;
-  const tell = caller.daemon.reportOn(client, reply.job);
+  const report = submittingNode.daemon.createJobReporter(client, reply.job);
   if (target.downSinceMs !== undefined) {
-    agenda.after(CONNECT_TIMEOUT_MS, () => tell('unreachable'));
+    clock.after(CONNECT_TIMEOUT_MS, () => report('unreachable'));
     return;
   }
-  agenda.after(reply.here ? LOCAL_START_MS : REMOTE_START_MS, () => {
-    if (target.downSinceMs !== undefined || caller.downSinceMs !== undefined) {
-      tell('ended');
+  clock.after(reply.isLocal ? LOCAL_START_MS : REMOTE_START_MS, () => {
+    if (target.downSinceMs !== undefined || submittingNode.downSinceMs !== undefined) {
+      report('finished');
       return;
     }
-    tell('started');
+    report('started');
     const job = { workMs: Math.min(exponential(random, 1000), 3000), threads: 1, memoryBytes: 0 };
-    const run = target.machine.start(job, () => {
-      works.delete(work);
-      tell('ended');
+    const runningJob = target.host.start(job, () => {
+      activeJobs.delete(activeJob);
+      report('finished');
     });
-    const work: Work = { caller: caller.index, client, target, run };
-    works.add(work);
-    // Jobs take longer when they share CPUs, and users interrupt those that take too long.
-    agenda.after(JOB_MS_MAX - 1000, () => {
-      if (!works.delete(work)) return;
-      target.machine.kill(run);
-      tell('ended');
+    const activeJob: ActiveJob = {
+      submittingNodeIndex: submittingNode.index,
+      client,
+      target,
+      runningJob,
+    };
+    activeJobs.add(activeJob);
+    // Jobs slow down when they share CPUs, and users interrupt any that take too long.
+    clock.after(JOB_LIFETIME_MS_MAX - 1000, () => {
+      if (!activeJobs.delete(activeJob)) return;
+      target.host.kill(runningJob);
+      report('finished');
     });
   });
 }
 
-function closeClient(crowd: LiveCrowd, caller: WorldNode, client: number): void {
-  caller.daemon.closeClient(client);
-  // A client that has disconnected gets no answer.
-  for (const asked of crowd.open) {
-    if (asked.caller === caller && asked.client === client) crowd.open.delete(asked);
+function closeClient(cpuWorkload: CpuUsersState, submittingNode: WorldNode, client: number): void {
+  submittingNode.daemon.closeClient(client);
+  // A disconnected client gets no response.
+  for (const request of cpuWorkload.outstanding) {
+    if (request.submittingNode === submittingNode && request.client === client)
+      cpuWorkload.outstanding.delete(request);
   }
-  endWorks(crowd, (work) => work.caller === caller.index && work.client === client);
+  killJobs(
+    cpuWorkload,
+    (activeJob) =>
+      activeJob.submittingNodeIndex === submittingNode.index && activeJob.client === client,
+  );
 }
 
-function endWorks({ world, works }: LiveCrowd, belongs: (work: Work) => boolean): void {
-  for (const work of works) {
-    if (!belongs(work)) continue;
-    works.delete(work);
-    world.agenda.after(LEASE_MS, () => work.target.machine.kill(work.run));
+function killJobs(
+  { world, activeJobs }: CpuUsersState,
+  matches: (activeJob: ActiveJob) => boolean,
+): void {
+  for (const activeJob of activeJobs) {
+    if (!matches(activeJob)) continue;
+    activeJobs.delete(activeJob);
+    world.clock.after(ORPHAN_KILL_DELAY_MS, () => activeJob.target.host.kill(activeJob.runningJob));
   }
 }

@@ -1,254 +1,282 @@
-/** The kinds of faults. Each has its own random generator, so that others can be left out. */
+/**
+ * Defines the classes of faults that a trial (one simulation run) can inject. Each class has its
+ * own stream of random numbers, so omitting one class does not affect the others. Eventually the
+ * trial _heals_: all faults are repaired.
+ */
 import { packetOffsets, packetTypes } from '../../../src/core/wire/packet.ts';
 import { START_OF_2026_MS } from '../daemon.ts';
 import type { Datagram } from '../network.ts';
 import { exponential, pick, type Random } from '../random.ts';
-import { inviteGuests } from './request-fuzzer.ts';
+import { createFuzzClientStarter } from './request-fuzzer.ts';
 import type { Trial } from './scenario.ts';
 
 interface FaultClass {
   readonly name: string;
-  readonly what: string;
-  /** Plans the faults; all of them end when the trial heals. */
-  begin(trial: Trial, random: Random): void;
+  readonly description: string;
+  /** Schedules the faults, all of which must end by `Scenario.healMs`. */
+  schedule(trial: Trial, random: Random): void;
 }
 
-/** The longest that a single fault lasts. */
-const FAULT_MS_MAX = 2000;
-const STALL_MS = 2000;
+/** No new fault starts within this time before the trial heals. */
+const HEAL_MARGIN_MS = 2000;
+const STALL_MS_MAX = 2000;
 
+/** All fault classes. The names are the values of `--without`, and also seed the random streams. */
 export const faultClasses: readonly FaultClass[] = [
   {
     name: 'loss',
-    what: 'up to 30 % of all packets are lost',
-    begin: ({ world }, random) => void (world.network.rules.loss = 0.3 * random()),
+    description: 'up to 30 % of all packets are lost',
+    schedule: ({ world }, random) => void (world.network.conditions.loss = 0.3 * random()),
   },
   {
     name: 'duplication',
-    what: 'up to 20 % of all packets come twice',
-    begin: ({ world }, random) => void (world.network.rules.duplication = 0.2 * random()),
+    description: 'up to 20 % of all packets are duplicated',
+    schedule: ({ world }, random) => void (world.network.conditions.duplication = 0.2 * random()),
   },
   {
     name: 'reordering',
-    what: 'up to 20 % of all packets are held up by 100 ms on average',
-    begin: ({ world }, random) => void (world.network.rules.reordering = 0.2 * random()),
+    description: 'up to 20 % of all packets are delayed by 100 ms on average',
+    schedule: ({ world }, random) => void (world.network.conditions.reordering = 0.2 * random()),
   },
   {
     name: 'partition',
-    what: 'the network falls into two parts, for up to 12 s, sometimes one way only',
-    begin: (trial, random) => repeat(trial, random, 15_000, () => partition(trial, random)),
+    description: 'the network is partitioned for up to 12 s, sometimes in one direction only',
+    schedule: (trial, random) =>
+      repeatUntilHeal(trial, random, 15_000, () => partition(trial, random)),
   },
   {
     name: 'swizzle',
-    what: 'links stop one by one and come back in another order',
-    begin: (trial, random) => repeat(trial, random, 10_000, () => swizzle(trial, random)),
+    description: 'links fail one by one and recover in a different order',
+    schedule: (trial, random) =>
+      repeatUntilHeal(trial, random, 10_000, () => swizzle(trial, random)),
   },
   {
     name: 'crash',
-    what: 'machines die, with all that runs there, and boot after up to 15 s',
-    begin: (trial, random) =>
-      repeat(trial, random, 10_000, () => {
+    description: 'nodes crash, losing all their processes, and reboot after up to 15 s',
+    schedule: (trial, random) =>
+      repeatUntilHeal(trial, random, 10_000, () => {
         const { index } = pick(random, trial.world.nodes);
         trial.world.crash(index);
-        trial.crowd.callersDie(index);
-        later(trial, random() * 15_000, () => trial.world.boot(index));
+        trial.cpuWorkload.killJobsFrom(index);
+        scheduleBeforeHeal(trial, random() * 15_000, () => trial.world.boot(index));
       }),
   },
   {
     name: 'restart',
-    what: 'daemons are killed, and started again after up to 5 s',
-    begin: (trial, random) =>
-      repeat(trial, random, 8000, () => {
+    description: 'daemons are killed and restarted after up to 5 s',
+    schedule: (trial, random) =>
+      repeatUntilHeal(trial, random, 8000, () => {
         const node = pick(random, trial.world.nodes);
         if (node.downSinceMs !== undefined) return;
         node.daemon.kill();
-        later(trial, random() * 5000, () => {
+        scheduleBeforeHeal(trial, random() * 5000, () => {
           if (node.downSinceMs === undefined && !node.daemon.state()) node.daemon.start();
         });
       }),
   },
   {
     name: 'stall',
-    what: 'daemons are held up for up to 2 s',
-    begin: (trial, random) =>
-      repeat(trial, random, 3000, () =>
-        pick(random, trial.world.nodes).daemon.stall(random() * STALL_MS),
+    description: 'daemons are stalled for up to 2 s',
+    schedule: (trial, random) =>
+      repeatUntilHeal(trial, random, 3000, () =>
+        pick(random, trial.world.nodes).daemon.stall(random() * STALL_MS_MAX),
       ),
   },
   {
     name: 'clock',
-    what: 'clocks on the wall are set, by seconds to hours, one of them while its daemon is down',
-    begin(trial, random) {
-      repeat(trial, random, 5000, () => {
+    description:
+      'wall clocks jump by seconds to hours, and one clock is set back while its daemon is down',
+    schedule(trial, random) {
+      repeatUntilHeal(trial, random, 5000, () => {
         const stepMs = (random() - 0.5) * 10 ** (3 + 4 * random());
-        pick(random, trial.world.nodes).daemon.stepClock(stepMs);
+        pick(random, trial.world.nodes).daemon.stepWallClock(stepMs);
       });
       restartWithOldClock(trial, random);
     },
   },
   {
     name: 'wrap',
-    what: 'it is a day on which record numbers pass 2^32',
-    begin: (trial) => setClocksToWrap(trial),
+    description: 'the sequence numbers of load reports wrap around at 2^32',
+    schedule: (trial) => setClocksToWrap(trial),
   },
   {
     name: 'reserve',
-    what: 'half of the RESERVEs are lost',
-    begin: (trial, random) => harmPackets(trial, random, [packetTypes.reserve], 0.5),
+    description: 'half of the reservation packets are lost or delayed',
+    schedule: (trial, random) => disruptPackets(trial, random, [packetTypes.reserve], 0.5),
   },
   {
-    name: 'end',
-    what: 'half of the STARTEDs and ENDEDs are lost or come seconds late',
-    begin: (trial, random) =>
-      harmPackets(trial, random, [packetTypes.started, packetTypes.ended], 0.5),
+    name: 'job-events',
+    description:
+      'half of the packets that report job starts and exits are lost or delayed by seconds',
+    schedule: (trial, random) =>
+      disruptPackets(trial, random, [packetTypes.started, packetTypes.release], 0.5),
   },
   {
-    name: 'guest',
-    what: 'clients of the local sockets send random but valid requests',
-    begin: (trial, random) => repeat(trial, random, 2000, inviteGuests(trial, random)),
+    name: 'request-fuzzing',
+    description: 'clients of the daemons send random but valid requests',
+    schedule: (trial, random) =>
+      repeatUntilHeal(trial, random, 2000, createFuzzClientStarter(trial, random)),
   },
   {
     name: 'replay',
-    what: 'packets of the past, whole, cut or changed, are sent again',
-    begin: (trial, random) => replayPackets(trial, random),
+    description: 'old packets are replayed, either intact, truncated or corrupted',
+    schedule: (trial, random) => replayPackets(trial, random),
   },
 ];
 
+/** The names of all fault classes. */
 export const faultClassNames = faultClasses.map(({ name }) => name);
 
 function partition(trial: Trial, random: Random): void {
   const { network, nodes } = trial.world;
-  const side = nodes.map(() => random() < 0.5);
+  const isOnFirstSide = nodes.map(() => random() < 0.5);
   const oneWay = random() < 0.3;
   for (const { index: from } of nodes) {
     for (const { index: to } of nodes) {
-      if (side[from] !== side[to] && !(oneWay && side[from])) network.cut(from, to);
+      if (isOnFirstSide[from] !== isOnFirstSide[to] && !(oneWay && isOnFirstSide[from]))
+        network.cut(from, to);
     }
   }
-  later(trial, 1000 + random() * 11_000, () => network.mendAll());
+  scheduleBeforeHeal(trial, 1000 + random() * 11_000, () => network.restoreAll());
 }
 
+/**
+ * Cuts random links one by one and restores them in another order. FoundationDB's simulator calls
+ * this swizzling.
+ */
 function swizzle(trial: Trial, random: Random): void {
   const { network, nodes } = trial.world;
   const links = nodes
     .flatMap(({ index: from }) => nodes.map(({ index: to }) => ({ from, to })))
     .filter(() => random() < 0.3);
   for (const { from, to } of links) {
-    later(trial, random() * 4000, () => network.cut(from, to));
-    later(trial, 4000 + random() * 4000, () => network.mend(from, to));
+    scheduleBeforeHeal(trial, random() * 4000, () => network.cut(from, to));
+    scheduleBeforeHeal(trial, 4000 + random() * 4000, () => network.restore(from, to));
   }
 }
 
 /**
- * The worst case: a node restarts with a clock that was set back, just after another one
- * restarted.
+ * Schedules the worst case for clock changes: a daemon restarts with its clock set back, just after
+ * another daemon has restarted.
  */
 function restartWithOldClock({ world, scenario }: Trial, random: Random): void {
-  const { nodes, agenda } = world;
-  const late = 1 + Math.floor(random() * (nodes.length - 1));
-  const early = Math.floor(random() * late);
-  const shortlyMs = scenario.healMs - 500;
-  agenda.at(shortlyMs, () => {
-    nodes[late]!.daemon.stepClock(-60_000 * random());
-    // Healing starts the dead daemons in the order of the nodes.
-    for (const index of [early, late]) nodes[index]!.daemon.kill();
+  const { nodes, clock } = world;
+  const secondToRestart = 1 + Math.floor(random() * (nodes.length - 1));
+  const firstToRestart = Math.floor(random() * secondToRestart);
+  const killMs = scenario.healMs - 500;
+  clock.at(killMs, () => {
+    nodes[secondToRestart]!.daemon.stepWallClock(-60_000 * random());
+    // When the trial heals, it restarts the killed daemons in the order of their indexes.
+    for (const index of [firstToRestart, secondToRestart]) nodes[index]!.daemon.kill();
   });
 }
 
-/** Records are numbered by the wall clock in quarter milliseconds, modulo 2^32: twelve days. */
-const WRAP_MS = 2 ** 30;
+/**
+ * The time after which the sequence numbers of load reports wrap around, about twelve days.
+ * Sequence numbers count quarter milliseconds of wall clock time, modulo 2^32.
+ */
+const WRAP_PERIOD_MS = 2 ** 30;
 
+/**
+ * Sets all wall clocks so that the sequence numbers wrap around in the middle of the fault period.
+ */
 function setClocksToWrap({ world, scenario }: Trial): void {
-  const wrapMs = START_OF_2026_MS + (scenario.faultsMs + scenario.healMs) / 2;
-  for (const { daemon } of world.nodes) daemon.stepClock(WRAP_MS - (wrapMs % WRAP_MS));
-}
-
-/** Calls `act` about every `meanMs` during the time of faults. */
-function repeat(trial: Trial, random: Random, meanMs: number, act: () => void): void {
-  const { world, scenario } = trial;
-  const plan = (afterMs: number): void => {
-    const dueMs = afterMs + exponential(random, meanMs);
-    if (dueMs > scenario.healMs - FAULT_MS_MAX) return;
-    world.agenda.at(dueMs, () => {
-      act();
-      plan(dueMs);
-    });
-  };
-  plan(scenario.faultsMs);
-}
-
-/** Plans the end of a fault, unless healing comes first and ends it. */
-function later({ world, scenario }: Trial, afterMs: number, act: () => void): void {
-  const dueMs = world.agenda.nowMs() + afterMs;
-  if (dueMs < scenario.healMs) world.agenda.at(dueMs, act);
+  const midpointWallClockMs = START_OF_2026_MS + (scenario.faultsStartMs + scenario.healMs) / 2;
+  for (const { daemon } of world.nodes)
+    daemon.stepWallClock(WRAP_PERIOD_MS - (midpointWallClockMs % WRAP_PERIOD_MS));
 }
 
 /**
- * Of the packets of these types, `share` is affected: half of them are lost, half come up to 5 s
- * late.
+ * Calls `action` at random intervals with a mean of `meanMs`, until shortly before the trial heals.
  */
-function harmPackets(
-  { world: { agenda, network }, scenario }: Trial,
+function repeatUntilHeal(trial: Trial, random: Random, meanMs: number, action: () => void): void {
+  const { world, scenario } = trial;
+  const scheduleNext = (previousMs: number): void => {
+    const dueMs = previousMs + exponential(random, meanMs);
+    if (dueMs > scenario.healMs - HEAL_MARGIN_MS) return;
+    world.clock.at(dueMs, () => {
+      action();
+      scheduleNext(dueMs);
+    });
+  };
+  scheduleNext(scenario.faultsStartMs);
+}
+
+/** Schedules `action` after a delay, unless the trial heals first. */
+function scheduleBeforeHeal({ world, scenario }: Trial, afterMs: number, action: () => void): void {
+  const dueMs = world.clock.nowMs() + afterMs;
+  if (dueMs < scenario.healMs) world.clock.at(dueMs, action);
+}
+
+/**
+ * Disrupts the given fraction of the packets whose type is in `types`. Half of the disrupted
+ * packets are dropped, and half are delayed by up to 5 s.
+ */
+function disruptPackets(
+  { world: { clock, network }, scenario }: Trial,
   random: Random,
   types: readonly number[],
-  share: number,
+  fraction: number,
 ): void {
-  const before = network.onSend;
+  const previousOnSend = network.onSend;
   network.onSend = (datagram) => {
-    if (before?.(datagram) === true) return true;
-    if (!types.includes(datagram.bytes[packetOffsets.type]!) || random() >= share) return false;
-    const lateMs = random() * LATE_MS_MAX;
-    if (random() < 0.5 && agenda.nowMs() + lateMs < scenario.healMs) {
-      network.inject(datagram, lateMs);
+    if (previousOnSend?.(datagram) === true) return true;
+    if (!types.includes(datagram.bytes[packetOffsets.type]!) || random() >= fraction) return false;
+    const delayMs = random() * DELAY_MS_MAX;
+    if (random() < 0.5 && clock.nowMs() + delayMs < scenario.healMs) {
+      network.inject(datagram, delayMs);
     }
     return true;
   };
 }
 
-const LATE_MS_MAX = 5000;
-const RECORDED_MAX = 200;
-const REPLAY_EVERY_MS = 1000;
+const DELAY_MS_MAX = 5000;
+const RECORDED_PACKETS_MAX = 200;
+const REPLAY_INTERVAL_MS = 1000;
 
 /**
- * A packet that a daemon has accepted. If its state object is another one now, it has restarted.
+ * A packet that a daemon accepted, with the daemon's state object at the time. A different state
+ * object means that the daemon has restarted.
  */
-interface Recorded {
+interface RecordedPacket {
   readonly datagram: Datagram;
   readonly state: unknown;
 }
 
 /**
- * Records packets and sends them again later to the same node, some of them damaged. This only
- * makes sense for packets that the node has accepted, since it may accept a lost one. A
- * restarted daemon is left out: it has forgotten the last seconds, which the protocol allows.
+ * Records packets and later replays them to the same node, corrupting some. Only packets that the
+ * daemon accepted are recorded, because a daemon would be right to accept the replay of a packet
+ * that it never received. A packet is not replayed to a daemon that has restarted since, because a
+ * restarted daemon may not recognize the packets of the last few seconds as replays.
  */
 function replayPackets(trial: Trial, random: Random): void {
   const { world, scenario } = trial;
-  const { agenda } = world;
-  const recorded: Recorded[] = [];
-  const refusals = new Map<unknown, number>();
+  const { clock } = world;
+  const recorded: RecordedPacket[] = [];
+  const refusedCountByState = new Map<unknown, number>();
   trial.observers.push(({ node, state }, event) => {
     const { packetsRefused } = state()!.counters;
-    const isRefused = packetsRefused !== (refusals.get(state()) ?? 0);
-    refusals.set(state(), packetsRefused);
+    const isRefused = packetsRefused !== (refusedCountByState.get(state()) ?? 0);
+    refusedCountByState.set(state(), packetsRefused);
     if (event.type !== 'datagram' || event.from === undefined || isRefused) return;
     if (random() >= 0.1) return;
     const [from, to] = [world.indexOf(event.from), world.indexOf(node.id)];
-    const datagram = { from, to, bytes: event.bytes, sentMs: agenda.nowMs() };
-    recorded[Math.floor(random() * RECORDED_MAX)] = { datagram, state: state() };
+    const datagram = { from, to, bytes: event.bytes, sentMs: clock.nowMs() };
+    recorded[Math.floor(random() * RECORDED_PACKETS_MAX)] = { datagram, state: state() };
   });
-  const attack = (): void => {
-    const known = recorded.filter((entry) => entry !== undefined);
-    if (known.length > 0) {
-      const { datagram, state } = pick(random, known);
-      if (world.nodes[datagram.to]!.daemon.state() === state) world.attack(harm(datagram, random));
+  const replayNext = (): void => {
+    const replayable = recorded.filter((entry) => entry !== undefined);
+    if (replayable.length > 0) {
+      const { datagram, state } = pick(random, replayable);
+      if (world.nodes[datagram.to]!.daemon.state() === state)
+        world.attack(maybeCorrupt(datagram, random));
     }
-    if (agenda.nowMs() < scenario.healMs) agenda.after(REPLAY_EVERY_MS, attack);
+    if (clock.nowMs() < scenario.healMs) clock.after(REPLAY_INTERVAL_MS, replayNext);
   };
-  agenda.at(scenario.faultsMs, attack);
+  clock.at(scenario.faultsStartMs, replayNext);
 }
 
-function harm(datagram: Datagram, random: Random): Datagram {
+function maybeCorrupt(datagram: Datagram, random: Random): Datagram {
   const bytes = Uint8Array.from(datagram.bytes);
   const kind = random();
   if (kind < 0.5) return { ...datagram, bytes };

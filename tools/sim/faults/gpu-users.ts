@@ -1,113 +1,122 @@
 /**
- * Users of a trial who wait for GPUs. If something fails before their command runs, they ask again, as
- * their agent does. Locks keep a GPU for one command, as the kernel does on real machines.
+ * Simulates the users who queue for GPUs during a fault injection trial. If anything fails before a
+ * command starts, the request is retried, as the agent would do. A simulated lock restricts each
+ * GPU to one command, as kernel locks do on real nodes.
  */
 import { nodeId } from '../../../src/core/cluster/cluster.ts';
-import { noWishes } from '../../../src/core/wire/constraints.ts';
+import { defaultConstraints } from '../../../src/core/wire/constraints.ts';
 import { exponential, pick, type Random } from '../random.ts';
 import type { World } from '../world.ts';
 import type { ControlReply } from '../../../src/core/wire/control.ts';
-import { type GpuRequest, type GpuUsers, JOB_MS_MAX, type Scenario } from './scenario.ts';
+import { type GpuRequest, type GpuUsers, JOB_LIFETIME_MS_MAX, type Scenario } from './scenario.ts';
 
-const START_MS = 200;
-const ASK_AGAIN_MS = 500;
-const PER_SECOND_MAX = 1.5;
-/** All can be served before the trial ends, even if one node has all large jobs. */
-const QUEUE_MAX = 6;
-/** Apart from those of the crowd. */
+const START_DELAY_MS = 200;
+const RETRY_MS = 500;
+const REQUESTS_PER_SECOND_MAX = 1.5;
+/**
+ * The maximum number of pending requests. The limit is low enough that all pending requests can be
+ * served before the trial finishes, even if one node gets all the large jobs.
+ */
+const PENDING_REQUESTS_MAX = 6;
+/**
+ * The first client ID of the GPU users. It is large to avoid collisions with the client IDs of the
+ * CPU users.
+ */
 const FIRST_CLIENT = 1_000_000;
 
+/** Creates the GPU users of a trial, and schedules their first request if the cluster has GPUs. */
 export function createGpuUsers(world: World, scenario: Scenario): GpuUsers {
-  const users: LiveUsers = {
+  const users: GpuUsersState = {
     world,
     scenario,
     random: world.random('gpu users'),
-    waiting: new Set(),
-    misserved: 0,
+    pending: new Set(),
+    wrongGpuGrants: 0,
   };
-  const total = scenario.nodes.reduce((sum, { gpus = 0 }) => sum + gpus, 0);
-  if (total > 0) arrive(users, FIRST_CLIENT, Math.min(PER_SECOND_MAX, total / 5));
+  const totalGpus = scenario.nodes.reduce((sum, { gpus = 0 }) => sum + gpus, 0);
+  if (totalGpus > 0)
+    scheduleNextRequest(users, FIRST_CLIENT, Math.min(REQUESTS_PER_SECOND_MAX, totalGpus / 5));
   return users;
 }
 
-interface LiveUsers extends GpuUsers {
+interface GpuUsersState extends GpuUsers {
   readonly world: World;
   readonly scenario: Scenario;
   readonly random: Random;
-  readonly waiting: Set<GpuRequest>;
+  readonly pending: Set<GpuRequest>;
 }
 
-function arrive(users: LiveUsers, client: number, perSecond: number): void {
-  const { world, scenario, random, waiting } = users;
-  const atMs = world.agenda.nowMs() + exponential(random, 1000 / perSecond);
+function scheduleNextRequest(users: GpuUsersState, client: number, perSecond: number): void {
+  const { world, scenario, random, pending } = users;
+  const atMs = world.clock.nowMs() + exponential(random, 1000 / perSecond);
   if (atMs > scenario.healMs - 1000) return;
-  world.agenda.at(atMs, () => {
-    const caller = pick(random, world.nodes);
-    const most = Math.max(...scenario.nodes.map(({ gpus = 0 }) => gpus));
-    const gpus = 1 + Math.floor(random() * most);
-    const request = { caller, client, gpus, sinceMs: atMs };
-    if (waiting.size < QUEUE_MAX) {
-      waiting.add(request);
-      ask(users, request);
+  world.clock.at(atMs, () => {
+    const submittingNode = pick(random, world.nodes);
+    const maxGpus = Math.max(...scenario.nodes.map(({ gpus = 0 }) => gpus));
+    const gpus = 1 + Math.floor(random() * maxGpus);
+    const request = { submittingNode, client, gpus, submittedMs: atMs };
+    if (pending.size < PENDING_REQUESTS_MAX) {
+      pending.add(request);
+      submit(users, request);
     }
-    if (random() < 0.2) users.world.agenda.after(random() * 5000, () => leave(users, request));
-    arrive(users, client + 1, perSecond);
+    if (random() < 0.2) users.world.clock.after(random() * 5000, () => cancel(users, request));
+    scheduleNextRequest(users, client + 1, perSecond);
   });
 }
 
-/** The user has lost patience. */
-function leave({ waiting }: LiveUsers, request: GpuRequest): void {
-  if (waiting.delete(request)) request.caller.daemon.closeClient(request.client);
+/** Withdraws a pending request, as an impatient user would. */
+function cancel({ pending }: GpuUsersState, request: GpuRequest): void {
+  if (pending.delete(request)) request.submittingNode.daemon.closeClient(request.client);
 }
 
-function ask(users: LiveUsers, request: GpuRequest): void {
-  const { world, waiting } = users;
-  const { caller, client, gpus, sinceMs } = request;
-  if (!waiting.has(request)) return;
-  const again = (): void => users.world.agenda.after(ASK_AGAIN_MS, () => ask(users, request));
-  if (!caller.daemon.state()) return again();
-  const waitedMs = Math.round(world.agenda.nowMs() - sinceMs);
-  const wishes = { ...noWishes, wait: { gpus, gpuMemoryBytes: 0, waitedMs } };
-  caller.daemon.openClient(client);
-  caller.daemon.ask(client, { op: 'place', wishes }, (reply) => {
+function submit(users: GpuUsersState, request: GpuRequest): void {
+  const { world, pending } = users;
+  const { submittingNode, client, gpus, submittedMs } = request;
+  if (!pending.has(request)) return;
+  const retry = (): void => users.world.clock.after(RETRY_MS, () => submit(users, request));
+  if (!submittingNode.daemon.state()) return retry();
+  const waitedMs = Math.round(world.clock.nowMs() - submittedMs);
+  const constraints = { ...defaultConstraints, wait: { gpus, gpuMemoryBytes: 0, waitedMs } };
+  submittingNode.daemon.openClient(client);
+  submittingNode.daemon.requestNode(client, { op: 'place', constraints }, (reply) => {
     if (reply?.op === 'placed')
-      users.world.agenda.after(START_MS, () => start(users, request, reply));
-    else again();
+      users.world.clock.after(START_DELAY_MS, () => start(users, request, reply));
+    else retry();
   });
 }
 
 function start(
-  users: LiveUsers,
+  users: GpuUsersState,
   request: GpuRequest,
   { node, job, gpus = [] }: Extract<ControlReply, { op: 'placed' }>,
 ): void {
-  const { world, random, waiting } = users;
-  const { caller, client } = request;
-  if (gpus.length !== request.gpus) users.misserved += 1;
-  if (!waiting.has(request)) return;
+  const { world, random, pending } = users;
+  const { submittingNode, client } = request;
+  if (gpus.length !== request.gpus) users.wrongGpuGrants += 1;
+  if (!pending.has(request)) return;
   const target = world.nodes[world.indexOf(nodeId(node))]!;
-  const isFree = gpus.every(({ id }) => !target.locks.has(id));
+  const isFree = gpus.every(({ id }) => !target.lockedGpus.has(id));
   if (target.downSinceMs !== undefined || !isFree) {
-    caller.daemon.closeClient(client);
-    ask(users, request);
+    submittingNode.daemon.closeClient(client);
+    submit(users, request);
     return;
   }
-  waiting.delete(request);
-  for (const { id } of gpus) target.locks.add(id);
-  caller.daemon.tell(client, { op: 'started', job });
+  pending.delete(request);
+  for (const { id } of gpus) target.lockedGpus.add(id);
+  submittingNode.daemon.send(client, { op: 'started', job });
   const work = { workMs: exponential(random, 800), threads: 1, memoryBytes: 0 };
-  const run = target.machine.start(work, end);
-  let hasEnded = false;
-  users.world.agenda.after(JOB_MS_MAX - 1000, () => {
-    if (hasEnded) return;
-    target.machine.kill(run);
-    end();
+  const runningJob = target.host.start(work, finish);
+  let isFinished = false;
+  users.world.clock.after(JOB_LIFETIME_MS_MAX - 1000, () => {
+    if (isFinished) return;
+    target.host.kill(runningJob);
+    finish();
   });
 
-  function end(): void {
-    if (hasEnded) return;
-    hasEnded = true;
-    for (const { id } of gpus) target.locks.delete(id);
-    caller.daemon.closeClient(client);
+  function finish(): void {
+    if (isFinished) return;
+    isFinished = true;
+    for (const { id } of gpus) target.lockedGpus.delete(id);
+    submittingNode.daemon.closeClient(client);
   }
 }

@@ -1,28 +1,41 @@
 /**
- * `sim mutations`: plants bugs in the core, one at a time. The check of the invariant that each breaks must
- * notice it.
+ * The `mutations` suite, which tests the invariant checks themselves. It injects deliberate bugs,
+ * called mutations, into `src/core` one at a time. Each bug must be detected by the check for the
+ * invariant that it violates.
  */
 import { loadPatchedCore, type Patch } from '../patched-core.ts';
-import { type Row, rowOf } from '../report.ts';
+import { type Row, createRow } from '../report.ts';
 import { runTrial } from './trial.ts';
 
-/** Some bugs only show with faults that few trials have. */
+/**
+ * The maximum number of fault injection trials (`trial.ts`) per mutation. Some bugs appear only
+ * under rare combinations of faults.
+ */
 const TRIALS_MAX = 100;
 
-export async function runMutations(say: (line: string) => void): Promise<Row[]> {
+/** Runs the suite and returns its result rows. */
+export async function runMutationSuite(log: (line: string) => void): Promise<Row[]> {
   const rows: Row[] = [];
   for (const mutation of mutations) {
-    const seed = await findSeed(mutation);
-    const { invariant, what } = mutation;
-    say(`${invariant}: ${what}: ${seed === undefined ? 'NOT NOTICED' : `noticed by seed ${seed}`}`);
-    const name = `${invariant}: ${what}`;
-    rows.push(rowOf('mutations', name, 'trials', [seed ?? Infinity], ['<=', TRIALS_MAX]));
+    const seed = await findDetectingSeed(mutation);
+    const { invariant, description } = mutation;
+    log(
+      `${invariant}: ${description}: ${seed === undefined ? 'NOT DETECTED' : `detected by seed ${seed}`}`,
+    );
+    const name = `${invariant}: ${description}`;
+    rows.push(createRow('mutations', name, 'trials', [seed ?? Infinity], ['<=', TRIALS_MAX]));
   }
   return rows;
 }
 
-/** The first seed, from 1, whose trial breaks the invariant; undefined: none does. */
-export async function findSeed({ patches, invariant }: Mutation): Promise<number | undefined> {
+/**
+ * Returns the first seed, counting from 1, whose trial violates the mutation's invariant, or
+ * undefined if none does.
+ */
+export async function findDetectingSeed({
+  patches,
+  invariant,
+}: Mutation): Promise<number | undefined> {
   const core = await loadPatchedCore(patches);
   for (let seed = 1; seed <= TRIALS_MAX; seed += 1) {
     const { violations } = runTrial({ seed, core });
@@ -31,230 +44,237 @@ export async function findSeed({ patches, invariant }: Mutation): Promise<number
   return undefined;
 }
 
+/** A deliberate bug in the core, and the invariant that it violates. */
 export interface Mutation {
-  readonly what: string;
+  readonly description: string;
+  /** The ID of the invariant, such as `I3`. `suite.ts` lists them. */
   readonly invariant: string;
   readonly patches: readonly Patch[];
 }
 
+/** All mutations. Each `find` string must match the source of the core exactly. */
 export const mutations: readonly Mutation[] = [
   {
-    what: 'records are merged by number without regard to the wrap',
+    description:
+      'a daemon ignores wraparound when it compares the sequence numbers of load reports',
     invariant: 'I1',
     patches: [
       {
         file: 'gossip/table.ts',
-        find: 'if (isLatest && (than - sequence) >>> 0 > TICK_SEQUENCES) return true;',
+        find: 'if (isLatest && (stored - sequence) >>> 0 > TICK_SEQUENCES) return true;',
         replace: '',
       },
       {
         file: 'gossip/table.ts',
-        find: 'return sequence !== than && (sequence - than) >>> 0 < 0x80000000;',
-        replace: 'return sequence > than;',
+        find: 'return sequence !== stored && (sequence - stored) >>> 0 < 0x80000000;',
+        replace: 'return sequence > stored;',
       },
     ],
   },
   {
-    what: 'a record of an earlier life is believed, though the node itself says otherwise',
+    description:
+      'after a peer restarts with its clock set back, a daemon keeps the old load report',
     invariant: 'I1',
     patches: [
       {
         file: 'gossip/table.ts',
-        find: 'if (isLatest && (than - sequence) >>> 0 > TICK_SEQUENCES) return true;',
+        find: 'if (isLatest && (stored - sequence) >>> 0 > TICK_SEQUENCES) return true;',
         replace: '',
       },
     ],
   },
   {
-    what: 'the first record of a node stays',
+    description: 'a daemon keeps the first load report from each peer and ignores later ones',
     invariant: 'I1',
     patches: [
       {
         file: 'gossip/table.ts',
-        find: 'if (isKnown && !isNewer(sequence, recordSequence(table.records, row), isLatest)) return false;',
+        find: 'if (isKnown && !isNewer(sequence, readSequence(table.reports, row), isLatest)) return false;',
         replace: 'if (isKnown) return false;',
       },
     ],
   },
   {
-    what: 'a node says that it is idle',
+    description: 'a daemon always reports that its node has zero load',
     invariant: 'I1',
     patches: [
       {
         file: 'gossip/dissemination.ts',
-        find: 'const own = encodeRecord(ownRecord(state, nowMs));',
-        replace: 'const own = encodeRecord({ ...ownRecord(state, nowMs), load: 0 });',
+        find: 'const ownReport = encodeLoadReport(localReport(state, nowMs));',
+        replace: 'const ownReport = encodeLoadReport({ ...localReport(state, nowMs), load: 0 });',
       },
     ],
   },
   {
-    what: 'a relay does not add the time for which it held a record',
+    description: 'when a daemon relays a stored load report, it claims that the report is new',
     invariant: 'I2',
     patches: [
       {
         file: 'gossip/table.ts',
-        find: 'writeAge(target, index * RECORD_BYTES, ageOf(table, slot, nowMs));',
-        replace: 'writeAge(target, index * RECORD_BYTES, 0);',
+        find: 'writeAge(target, index * LOAD_REPORT_BYTES, ageOf(table, nodeIndex, nowMs));',
+        replace: 'writeAge(target, index * LOAD_REPORT_BYTES, 0);',
       },
     ],
   },
   {
-    what: 'a record is reborn when it is merged',
+    description: 'when a daemon receives a load report, it ignores how old the report already is',
     invariant: 'I2',
     patches: [
       {
         file: 'gossip/table.ts',
-        find: 'table.bornMs[slot] = Math.floor(nowMs - recordAgeMs(bytes, at));',
-        replace: 'table.bornMs[slot] = Math.floor(nowMs);',
+        find: 'table.measuredMs[nodeIndex] = Math.floor(nowMs - readAgeMs(bytes, at));',
+        replace: 'table.measuredMs[nodeIndex] = Math.floor(nowMs);',
       },
     ],
   },
   {
-    what: 'statements of live jobs are ignored',
+    description: 'a node never corrects its reservations to match the job counts from dispatchers',
     invariant: 'I3',
     patches: [
       {
         file: 'gossip/dissemination.ts',
-        find: 'reconcile(state.ledger, id, body, nowMs, TICK_MS);',
+        find: 'reconcile(state.reservations, id, body, nowMs, TICK_MS);',
         replace: 'void reconcile;',
       },
     ],
   },
   {
-    what: 'a statement of fewer jobs ends none',
+    description:
+      'when a dispatcher reports fewer jobs than are reserved, the node releases nothing',
     invariant: 'I3',
     patches: [
       {
         file: 'load/reconcile.ts',
-        find: 'return ended ? [ended] : settled.slice(0, Math.max(0, surplus));',
+        find: 'return finished ? [finished] : releasable.slice(0, Math.max(0, surplus));',
         replace: 'return [];',
       },
     ],
   },
   {
-    what: 'the end of a job is taken from those on their way',
+    description: 'when a running job exits, the node releases its CPUs as if it had never started',
     invariant: 'I4',
     patches: [
       {
-        file: 'load/ledger.ts',
-        find: 'else strike(ledger, -entry.cpus, nowMs);',
-        replace: 'else ledger.cpusOnTheWay -= entry.cpus;',
+        file: 'load/reservation-table.ts',
+        find: 'else queueImpulse(reservations, -entry.cpus, nowMs);',
+        replace: 'else reservations.startingCpus -= entry.cpus;',
       },
     ],
   },
   {
-    what: 'what has ended never fades',
+    description: 'the load correction that a node applies when a job starts or exits never decays',
     invariant: 'I4',
     patches: [
       {
-        file: 'load/ledger.ts',
-        find: 'fading.sum *= Math.exp(-(toMs - fading.atMs) / fading.tauMs);',
-        replace: 'fading.sum *= 1;',
+        file: 'load/reservation-table.ts',
+        find: 'decaying.sum *= Math.exp(-(toMs - decaying.atMs) / decaying.tauMs);',
+        replace: 'decaying.sum *= 1;',
       },
     ],
   },
   {
-    what: 'STATEs that were seen are taken again',
+    description: 'a daemon accepts a replayed gossip packet (type STATE)',
     invariant: 'I5',
     patches: [
       {
-        file: 'gossip/freshness.ts',
-        find: "if (counter <= counters[slot]!) return 'replayed';",
+        file: 'gossip/replay-protection.ts',
+        find: "if (counter <= stateCounters[nodeIndex]!) return 'replayed';",
         replace: '',
       },
     ],
   },
   {
-    what: 'requests that were seen are taken again',
+    description: 'a daemon accepts a replayed request packet',
     invariant: 'I5',
     patches: [
       {
-        file: 'gossip/freshness.ts',
-        find: "if (window[before] === counter) return 'replayed';",
+        file: 'gossip/replay-protection.ts',
+        find: "if (window[predecessorIndex] === counter) return 'replayed';",
         replace: '',
       },
     ],
   },
   {
-    what: 'the seal is not looked at',
+    description: 'a daemon accepts a packet whose message authentication code is wrong',
     invariant: 'I5',
     patches: [{ file: 'gossip/receive.ts', find: 'if (refusal) return refusal;', replace: '' }],
   },
   {
-    // Two changes, because the core tolerates each of them alone.
-    what: 'silent nodes may be chosen, and are neither asked nor waited for',
+    // This mutation needs two patches, because either one alone does not violate the invariant.
+    description: 'a dispatcher treats down nodes as eligible, and chooses one without probing it',
     invariant: 'I6',
     patches: [
       {
-        file: 'placement/judge.ts',
-        find: "if (!node.self && node.ageMs > usableMs(state)) return 'stale';",
+        file: 'placement/evaluate.ts',
+        find: "if (!node.self && node.ageMs > usableAgeMs(state)) return 'stale';",
         replace: '',
       },
       {
-        file: 'placement/choose.ts',
-        find: 'if (usable.length === 1 || (first === self && isFree)) {',
-        replace: 'if (usable.length > 0) {',
+        file: 'placement/choose-node.ts',
+        find: 'if (candidates.length === 1 || (cheapest === self && isFree)) {',
+        replace: 'if (candidates.length > 0) {',
       },
     ],
   },
   {
-    what: 'a push does not wait for the pause',
+    description: 'a daemon sends extra load reports between ticks without any rate limit',
     invariant: 'I7',
     patches: [
       {
         file: 'gossip/dissemination.ts',
-        find: 'state.nextPushMs ??= Math.max(nowMs + PUSH_DELAY_MS, state.lastSentMs + PUSH_PAUSE_MS);',
+        find: 'state.nextPushMs ??= Math.max(nowMs + PUSH_DELAY_MS, state.lastSentMs + PUSH_INTERVAL_MS);',
         replace: 'state.nextPushMs = nowMs;',
       },
     ],
   },
   {
-    what: 'jobs of a client that hangs up are kept',
+    description: 'when a client disconnects, the daemon never releases the jobs of that client',
     invariant: 'I7',
     patches: [
       {
         file: 'jobs/client-jobs.ts',
-        find: 'for (const job of jobs) endJob(context, client, job);',
+        find: 'for (const job of jobs) finishJob(context, client, job);',
         replace: 'void jobs;',
       },
     ],
   },
   {
-    what: 'the first node may take any time to answer',
+    description: 'a dispatcher waits forever for the first node that it probes to respond',
     invariant: 'I8',
     patches: [
       {
-        file: 'placement/choose.ts',
-        find: 'deadlineMs: nowMs + ALONE_MS,',
+        file: 'placement/choose-node.ts',
+        find: 'deadlineMs: nowMs + HEDGE_DELAY_MS,',
         replace: 'deadlineMs: Infinity,',
       },
     ],
   },
   {
-    what: 'ties go to the first node of the cluster file',
+    description:
+      'if nodes have equal costs, a dispatcher always chooses the first in the cluster file',
     invariant: 'I9',
     patches: [
       {
         file: 'placement/candidates.ts',
         find: 'best[Math.floor(random() * best.length)]',
-        replace: 'best.toSorted((a, b) => a.slot - b.slot)[0]',
+        replace: 'best.toSorted((a, b) => a.nodeIndex - b.nodeIndex)[0]',
       },
     ],
   },
   {
-    what: 'the own node is judged by more exact numbers than the others',
+    description: 'a dispatcher compares its own exact load with the rounded loads of its peers',
     invariant: 'I9',
     patches: [
       {
-        file: 'placement/judge.ts',
-        find: 'own: decodeRecord(encodeRecord(ownRecord(state, nowMs)), 0),',
-        replace: 'own: ownRecord(state, nowMs),',
+        file: 'placement/evaluate.ts',
+        find: 'local: decodeLoadReport(encodeLoadReport(localReport(state, nowMs)), 0),',
+        replace: 'local: localReport(state, nowMs),',
       },
     ],
   },
   {
-    what: 'waiting requests are named only once',
+    description: 'a dispatcher never resends the requests for its pending jobs to the nodes',
     invariant: 'I10',
-    patches: [{ file: 'daemon.ts', find: 'restateRequests(context);', replace: '' }],
+    patches: [{ file: 'daemon.ts', find: 'refreshPendingJobs(context);', replace: '' }],
   },
 ];

@@ -1,133 +1,146 @@
 /**
- * Random requests that any user may send to the daemon's socket. All are valid, and many have
- * odd values. One request seldom does harm, so most are sent many times in a row.
+ * Generates random requests that any user could send to the daemon's socket. All are valid, but
+ * many have extreme values. A single request rarely causes trouble, so about half of them are
+ * repeated in bursts.
  */
 import type { ControlRequest } from '../../../src/core/wire/control-request.ts';
 import {
   CPUS_MAX,
   CPUS_MIN,
-  type WaitWishes,
-  type Wishes,
+  type QueueOptions,
+  type JobConstraints,
 } from '../../../src/core/wire/constraints.ts';
 import { pick, type Random } from '../random.ts';
 import type { Trial } from './scenario.ts';
 
-interface OddRequestOptions {
+interface FuzzerOptions {
   readonly random: Random;
   /** The names of the cluster's nodes. */
   readonly nodes: readonly string[];
-  /** The most requests in a row. */
-  readonly repeatsMax: number;
-  /** The most GPUs that a request waits for. */
+  /** The maximum length of a burst. */
+  readonly burstLengthMax: number;
+  /** The maximum number of GPUs in a request. */
   readonly gpusMax: number;
 }
 
-/** Returns a function that draws the next requests, which are alike. */
-export function createOddRequests(options: OddRequestOptions): () => ControlRequest[] {
-  const { random, repeatsMax } = options;
-  // Apart from the ids of other clients of a simulated daemon.
+/** Returns a function that generates the next burst of similar requests. */
+export function createRequestFuzzer(options: FuzzerOptions): () => ControlRequest[] {
+  const { random, burstLengthMax } = options;
+  // Start high, so that these request IDs differ from those of a simulated daemon's other clients.
   let lastId = 2 ** 40;
   return () => {
-    const draw = pick(random, drawers);
-    const request = draw(options);
-    const count = random() < 0.5 ? 1 : Math.ceil(random() * repeatsMax);
+    const generate = pick(random, generators);
+    const request = generate(options);
+    const count = random() < 0.5 ? 1 : Math.ceil(random() * burstLengthMax);
     return Array.from({ length: count }, (_, index) => {
       lastId += 1;
-      const again = 'job' in request ? { job: request.job + index } : { id: lastId };
-      return { ...request, ...again };
+      const idField = 'job' in request ? { job: request.job + index } : { id: lastId };
+      return { ...request, ...idField };
     });
   };
 }
 
-type Draw = (options: OddRequestOptions) => ControlRequest;
+type RequestGenerator = (options: FuzzerOptions) => ControlRequest;
 
+/** A placeholder. `createRequestFuzzer` gives each request a unique ID. */
 const id = 0;
-const amounts = [0, 1, 2 ** 20, 2 ** 33, 2 ** 50, Number.MAX_SAFE_INTEGER];
+/** Extreme values for sizes in bytes and durations in milliseconds. */
+const extremeValues = [0, 1, 2 ** 20, 2 ** 33, 2 ** 50, Number.MAX_SAFE_INTEGER];
 const cpuCounts = [CPUS_MIN, 0.3, 1, 1, 1, 2, 64, CPUS_MAX];
 
-const place: Draw = (options) => ({
+const drawPlaceRequest: RequestGenerator = (options) => ({
   op: 'place',
   id,
-  wishes: drawWishes(options),
-  label: { user: 'guest', command: 'x'.repeat(options.random() * 200) },
+  constraints: drawConstraints(options),
+  label: { user: 'fuzzer', command: 'x'.repeat(options.random() * 200) },
 });
 
-const placeAndWait: Draw = (options) => ({
+const drawQueuedPlaceRequest: RequestGenerator = (options) => ({
   op: 'place',
   id,
-  wishes: { ...drawWishes(options), wait: drawWait(options) },
+  constraints: { ...drawConstraints(options), wait: drawQueueOptions(options) },
 });
 
-/** Placing is what takes places and memory, so it comes more often than the others. */
-const drawers: readonly Draw[] = [
-  place,
-  place,
-  place,
-  placeAndWait,
-  placeAndWait,
+/**
+ * The request generators, from which one is picked at random. The generators of placement requests
+ * appear several times to make them more likely, because those requests consume reservations and
+ * memory.
+ */
+const generators: readonly RequestGenerator[] = [
+  drawPlaceRequest,
+  drawPlaceRequest,
+  drawPlaceRequest,
+  drawQueuedPlaceRequest,
+  drawQueuedPlaceRequest,
   (options) => ({
     op: 'resume',
     id,
     node: pick(options.random, options.nodes),
     cpus: pick(options.random, cpuCounts),
-    memoryBytes: pick(options.random, amounts),
-    runMs: pick(options.random, amounts),
+    memoryBytes: pick(options.random, extremeValues),
+    runMs: pick(options.random, extremeValues),
   }),
   ({ random }) => ({ op: pick(random, ['nodes', 'jobs', 'counters', 'about']), id }),
-  ({ random }) => ({ op: 'explain', id, job: drawJob(random) }),
-  ({ random }) => ({ op: 'started', job: drawJob(random), pid: 1 }),
-  ({ random }) => ({ op: 'ended', job: drawJob(random), outcome: 'odd' }),
-  ({ random }) => ({ op: 'unreachable', job: drawJob(random) }),
+  ({ random }) => ({ op: 'explain', id, job: drawJobId(random) }),
+  ({ random }) => ({ op: 'started', job: drawJobId(random), pid: 1 }),
+  ({ random }) => ({ op: 'finished', job: drawJobId(random), outcome: 'odd' }),
+  ({ random }) => ({ op: 'unreachable', job: drawJobId(random) }),
 ];
 
-/** Jobs count from 1, so low numbers are often jobs of this client. */
-function drawJob(random: Random): number {
+/**
+ * Returns a log-uniform job ID. Daemons assign job IDs starting at 1, so a low ID often matches a
+ * job that the fuzzing client has submitted.
+ */
+function drawJobId(random: Random): number {
   return Math.floor(10 ** (random() * 5));
 }
 
-function drawWishes({ random, nodes }: OddRequestOptions): Wishes {
-  const names = (chance: number): string[] => nodes.filter(() => random() < chance);
+function drawConstraints({ random, nodes }: FuzzerOptions): JobConstraints {
+  const drawNodeNames = (chance: number): string[] => nodes.filter(() => random() < chance);
   return {
     only: random() < 0.5 ? [pick(random, nodes)] : [],
-    exclude: random() < 0.2 ? names(0.5) : [],
+    exclude: random() < 0.2 ? drawNodeNames(0.5) : [],
     cpus: pick(random, cpuCounts),
-    memoryBytes: random() < 0.2 ? pick(random, amounts) : 0,
+    memoryBytes: random() < 0.2 ? pick(random, extremeValues) : 0,
   };
 }
 
-function drawWait({ random, gpusMax }: OddRequestOptions): WaitWishes {
+function drawQueueOptions({ random, gpusMax }: FuzzerOptions): QueueOptions {
   return {
     gpus: Math.floor(random() * (gpusMax + 1)),
-    gpuMemoryBytes: random() < 0.2 ? pick(random, amounts) : 0,
-    waitedMs: pick(random, amounts),
-    ...(random() < 0.5 && { limitMs: pick(random, amounts) }),
+    gpuMemoryBytes: random() < 0.2 ? pick(random, extremeValues) : 0,
+    waitedMs: pick(random, extremeValues),
+    ...(random() < 0.5 && { limitMs: pick(random, extremeValues) }),
   };
 }
 
-/** Apart from those of the crowd and of the users of GPUs. */
+/**
+ * The first client ID of the fuzzer. It is large to avoid collisions with the client IDs of the CPU
+ * and GPU users.
+ */
 const FIRST_CLIENT = 2_000_000;
-const REPEATS_MAX = 20;
-const STAY_MS_MAX = 2000;
+const BURST_LENGTH_MAX = 20;
+const CONNECTION_MS_MAX = 2000;
 
-/** Returns a function that lets the next guest come. */
-export function inviteGuests({ world }: Trial, random: Random): () => void {
-  const { agenda, nodes } = world;
-  const draw = createOddRequests({
+/** Returns a function that connects one more fuzzing client to a random daemon. */
+export function createFuzzClientStarter({ world }: Trial, random: Random): () => void {
+  const { clock, nodes } = world;
+  const drawBurst = createRequestFuzzer({
     random,
     nodes: nodes.map(({ node }) => node.name),
-    repeatsMax: REPEATS_MAX,
-    // Whoever gets a GPU may keep it, and then others rightly wait.
+    burstLengthMax: BURST_LENGTH_MAX,
+    // Request no GPUs, because a fuzzing client could hold them and legitimately block other users.
     gpusMax: 0,
   });
-  let client = FIRST_CLIENT;
+  let lastClient = FIRST_CLIENT;
   return () => {
-    client += 1;
-    const guest = client;
+    lastClient += 1;
+    const client = lastClient;
     const { daemon } = pick(random, nodes);
-    daemon.openClient(guest);
+    daemon.openClient(client);
     for (let burst = 0; burst < 3; burst += 1) {
-      for (const request of draw()) daemon.tell(guest, request);
+      for (const request of drawBurst()) daemon.send(client, request);
     }
-    agenda.after(random() * STAY_MS_MAX, () => daemon.closeClient(guest));
+    clock.after(random() * CONNECTION_MS_MAX, () => daemon.closeClient(client));
   };
 }

@@ -1,108 +1,145 @@
-/** What faults and checks need to know about a trial, and its settings, drawn from its seed. */
+/**
+ * A _trial_ is one simulation run with injected faults. Its _scenario_ is its set of parameters,
+ * all derived from the trial's seed. This file derives scenarios, and defines the types that
+ * faults, simulated users and invariant checks share.
+ */
 import type { ControlReply } from '../../../src/core/wire/control.ts';
 import type { StepObserver } from '../daemon.ts';
 import { createRandom } from '../random.ts';
 import type { NodeSpec, World, WorldNode } from '../world.ts';
 
+/** The context that fault classes and invariant checks receive. */
 export interface Trial {
   readonly world: World;
   readonly scenario: Scenario;
-  readonly crowd: Crowd;
+  readonly cpuWorkload: CpuUsers;
   readonly gpuUsers: GpuUsers;
-  /** Called after each step of every daemon. */
+  /** The observers to call each time that a daemon has handled an event. */
   readonly observers: StepObserver[];
-  violate(invariant: string, what: string): void;
+  /** Records a violation of an invariant. */
+  reportViolation(invariant: string, description: string): void;
 }
 
-export interface Asked {
-  readonly caller: WorldNode;
+/** A placement request that a simulated user has sent, and whose response has not arrived yet. */
+export interface OutstandingRequest {
+  readonly submittingNode: WorldNode;
+  /** The ID of the client connection. */
   readonly client: number;
   readonly atMs: number;
-  /** The daemon's state object at the time of the request; a restarted daemon has another one. */
-  readonly state: unknown;
+  /**
+   * The daemon's state object at the time of the request. If the daemon has restarted since, it has
+   * a different state object.
+   */
+  readonly daemonState: unknown;
 }
 
-export interface Crowd {
-  /** The callers on that node have died, so their jobs end too. */
-  callersDie(index: number): void;
-  /** Called with each answer; undefined: the daemon died. */
-  onAnswer: ((asked: Asked, reply: ControlReply | undefined) => void) | undefined;
-  /** Requests without an answer so far. */
-  readonly open: Set<Asked>;
-  ask(caller: WorldNode, client: number, answered: (reply: ControlReply | undefined) => void): void;
+/** The simulated users who submit CPU jobs. */
+export interface CpuUsers {
+  /**
+   * Kills the jobs that were submitted from a node that has crashed. `index` is the node's index.
+   */
+  killJobsFrom(index: number): void;
+  /** Called with each response. `reply` is undefined if the daemon died. */
+  onResponse: ((request: OutstandingRequest, reply: ControlReply | undefined) => void) | undefined;
+  /** Requests that have not yet received a response. */
+  readonly outstanding: Set<OutstandingRequest>;
+  requestNode(
+    submittingNode: WorldNode,
+    client: number,
+    onReply: (reply: ControlReply | undefined) => void,
+  ): void;
 }
 
+/** A simulated user's request for whole GPUs. */
 export interface GpuRequest {
-  readonly caller: WorldNode;
+  readonly submittingNode: WorldNode;
   readonly client: number;
   readonly gpus: number;
-  readonly sinceMs: number;
+  readonly submittedMs: number;
 }
 
+/** The simulated users who queue for GPUs. */
 export interface GpuUsers {
-  /** Those who still wait. */
-  readonly waiting: ReadonlySet<GpuRequest>;
-  /** Placements with more or fewer GPUs than the user asked for. */
-  misserved: number;
+  /** Requests whose commands have not started yet. */
+  readonly pending: ReadonlySet<GpuRequest>;
+  /** The number of placements that granted more or fewer GPUs than requested. */
+  wrongGpuGrants: number;
 }
 
+/** A failed invariant check. */
 export interface Violation {
   readonly invariant: string;
-  readonly what: string;
+  readonly description: string;
   readonly atMs: number;
 }
 
+/** The cluster, faults and timeline of one trial. */
 export interface Scenario {
   readonly seed: number;
   readonly nodes: readonly NodeSpec[];
   /**
-   * Which kinds of faults happen. Each has a chance of one half, so that most combinations are
-   * common.
+   * The enabled fault classes. Each is enabled with probability 1/2, so that most combinations
+   * occur often.
    */
-  readonly classes: readonly string[];
+  readonly faultClasses: readonly string[];
   readonly jobsPerSecond: number;
-  /** When faults begin, and when they are repaired (`healMs`); jobs arrive until then. */
-  readonly faultsMs: number;
+  /** The time at which faults start. */
+  readonly faultsStartMs: number;
+  /** The time at which the trial heals: all faults are repaired, and jobs stop arriving. */
   readonly healMs: number;
-  /** Three ticks after healing, when all daemons must have equal views. */
+  /**
+   * The time three ticks after `healMs`, by which every daemon must have current load reports from
+   * its peers.
+   */
   readonly settledMs: number;
-  /** When all jobs have ended and their load has faded. */
+  /** The time by which all jobs have finished and their load has decayed. */
   readonly idleMs: number;
+  /**
+   * The time at which the trial finishes. The fairness check runs between `idleMs` and this time.
+   */
   readonly endMs: number;
 }
 
+/** The longest interval between two ticks, including random jitter. */
 const TICK_LONGEST_MS = 1650;
-/** The longest time from a job's placement to its end. */
-export const JOB_MS_MAX = 6000;
-/** Users who waited for a GPU are served first. */
-const FADING_MS = 30_000;
+/** The maximum time from a job's placement to its exit. */
+export const JOB_LIFETIME_MS_MAX = 6000;
+/** The time allowed for the GPU queue to empty and for load to decay. */
+const COOL_DOWN_MS = 30_000;
 
+/**
+ * Derives a scenario from a seed.
+ *
+ * @param nodeCount The size of the cluster, or undefined for a random size.
+ * @param classNames The names of all fault classes.
+ * @param without The fault classes to omit.
+ */
 export function drawScenario(
   seed: number,
-  nodes: number | undefined,
+  nodeCount: number | undefined,
   classNames: readonly string[],
   without: readonly string[],
 ): Scenario {
   const random = createRandom(seed, 'scenario');
-  const gpus = createRandom(seed, 'gpus');
+  const gpuRandom = createRandom(seed, 'gpus');
   const drawnCount = 3 + Math.floor(random() * 10);
-  const count = nodes ?? drawnCount;
+  const count = nodeCount ?? drawnCount;
   const cpus = [1, 2, 4][Math.floor(random() * 3)]!;
   const classes = classNames.filter(() => random() < 0.5);
   const healMs = 30_000 + Math.floor(random() * 30_000);
   const settledMs = healMs + 3 * TICK_LONGEST_MS + 50;
-  const idleMs = healMs + JOB_MS_MAX + FADING_MS;
+  const idleMs = healMs + JOB_LIFETIME_MS_MAX + COOL_DOWN_MS;
   return {
     seed,
     nodes: Array.from({ length: count }, () => ({
       cpus,
       speed: 1,
       totalBytes: 16 * 2 ** 30,
-      gpus: Math.floor(gpus() * 4),
+      gpus: Math.floor(gpuRandom() * 4),
     })),
-    classes: classes.filter((name) => !without.includes(name)),
+    faultClasses: classes.filter((name) => !without.includes(name)),
     jobsPerSecond: 0.5 + random() * count,
-    faultsMs: 4000,
+    faultsStartMs: 4000,
     healMs,
     settledMs,
     idleMs,
@@ -110,14 +147,20 @@ export function drawScenario(
   };
 }
 
-interface Watcher {
+interface CheckHooks {
+  /** Called each time that a daemon has handled an event. */
   readonly onStep?: StepObserver;
+  /** Called once per simulated second. */
   readonly onSecond?: () => void;
-  /** Called three ticks after all faults were repaired. */
+  /** Called three ticks after all faults have been repaired. */
   readonly onSettled?: () => void;
   /** Called when no job has run for a while. */
   readonly onIdle?: () => void;
   readonly onEnd?: () => void;
 }
 
-export type Check = (trial: Trial) => Watcher;
+/**
+ * An invariant check. It is called once at the start of a trial, and returns the callbacks that the
+ * trial invokes at each phase.
+ */
+export type Check = (trial: Trial) => CheckHooks;

@@ -1,206 +1,251 @@
-/** Invariants of what daemons know: of other nodes, of jobs, and of their own load. */
+/**
+ * Checks invariants I1 to I4, which concern a daemon's state: its table of the peers' load reports,
+ * its reservations and its own load. `suite.ts` lists all invariants, and `CheckHooks` in
+ * `scenario.ts` says when each callback runs.
+ */
 import type { DaemonState } from '../../../src/core/daemon-state.ts';
-import { recordOf, TICK_MS } from '../../../src/core/gossip/table.ts';
+import { getReport, TICK_MS } from '../../../src/core/gossip/table.ts';
 import { FAN_OUT_MAX, USABLE_TICKS } from '../../../src/core/gossip/peers.ts';
-import { LOAD_TAU_MS, unseenLoad } from '../../../src/core/load/reservation-table.ts';
-import { ownLoad } from '../../../src/core/load/local-load.ts';
+import { LOAD_TAU_MS, unmeasuredLoad } from '../../../src/core/load/reservation-table.ts';
+import { localLoad } from '../../../src/core/load/local-load.ts';
 import { decodePacket } from '../../../src/core/wire/packet-codec.ts';
 import type { WorldNode } from '../world.ts';
 import type { Check } from './scenario.ts';
 
+/** The longest interval between two ticks, including random jitter. */
 const TICK_LONGEST_MS = 1650;
-/** The longest way of a record: the delay of a packet, and two late timers. */
-const TRAVEL_MS = 10;
-/** A record stores loads in steps of 1/64 of a process, and large ones with nine bits. */
+/** The maximum transit time of a load report: the packet delay plus two late timers. */
+const TRANSIT_MS = 10;
+/**
+ * A load report rounds the load to steps of 1/64 of a process. It rounds large loads more coarsely,
+ * to nine significant bits.
+ */
 const LOAD_STEP = 1 / 64;
-const LOAD_SHARE = 1 / 256;
+const LOAD_PRECISION = 1 / 256;
 
 /**
- * I1: three ticks after the last fault, all daemons know all nodes, from records at most a tick
- * old. What they know of a node is what it last sent. In clusters where a node does not tell all
- * others each tick, two rules are weaker. A record may be as old as is still usable, and its
- * content is compared only if it is the node's last one.
+ * Checks I1: three ticks after the last fault, every daemon has every peer's latest load report, at
+ * most one tick old. The check is weaker in clusters that are too large for each node to contact
+ * all peers on every tick. In such a cluster, a report need only be recent enough for placement,
+ * and the load in it is checked only if the peer has sent no later report.
  */
-export const checkEqualViews: Check = ({ world, violate }) => ({
+export const checkConvergence: Check = ({ world, reportViolation }) => ({
   onSettled() {
-    const isMesh = world.nodes.length <= FAN_OUT_MAX + 1;
-    const oldestMs = TRAVEL_MS + (isMesh ? TICK_LONGEST_MS : USABLE_TICKS * TICK_MS);
+    const isFullMesh = world.nodes.length <= FAN_OUT_MAX + 1;
+    const ageMsMax = TRANSIT_MS + (isFullMesh ? TICK_LONGEST_MS : USABLE_TICKS * TICK_MS);
     for (const { node, daemon } of world.nodes) {
       const state = daemon.state()!;
-      const views = new Map(listViews(state, daemon.localMs()).map((view) => [view.id, view]));
+      const entries = new Map(
+        listPeerEntries(state, daemon.localMs()).map((entry) => [entry.id, entry]),
+      );
       for (const other of world.nodes) {
         if (other.node.id === node.id) continue;
-        const view = views.get(other.node.id);
-        const ageMs = view ? daemon.localMs() - view.bornMs : Infinity;
-        if (!view || ageMs > oldestMs) {
-          violate('I1', `${node.name} heard of ${other.node.name} ${ageMs} ms ago`);
-        } else if ((isMesh || isLatest(ageMs, other)) && !isAsSaid(view, other)) {
-          violate('I1', `${node.name} believes load ${view.load} of ${other.node.name}`);
+        const entry = entries.get(other.node.id);
+        const ageMs = entry ? daemon.localMs() - entry.measuredMs : Infinity;
+        if (!entry || ageMs > ageMsMax) {
+          reportViolation('I1', `${node.name} last saw ${other.node.name} ${ageMs} ms ago`);
+        } else if (
+          (isFullMesh || isLatestReport(ageMs, other)) &&
+          !matchesLatestReport(entry, other)
+        ) {
+          reportViolation(
+            'I1',
+            `${node.name} has the wrong load ${entry.load} for ${other.node.name}`,
+          );
         }
       }
     }
   },
 });
 
-function isLatest(ageMs: number, { daemon }: WorldNode): boolean {
-  return ageMs <= daemon.localMs() - daemon.state()!.lastSentMs + TRAVEL_MS;
+/** Returns whether a report that is `ageMs` old is the most recent one that the node has sent. */
+function isLatestReport(ageMs: number, { daemon }: WorldNode): boolean {
+  return ageMs <= daemon.localMs() - daemon.state()!.lastSentMs + TRANSIT_MS;
 }
 
-function isAsSaid(view: View, { daemon }: WorldNode): boolean {
+/** Returns whether a table entry agrees with the load that the node most recently sent. */
+function matchesLatestReport(entry: PeerEntry, { daemon }: WorldNode): boolean {
   const state = daemon.state()!;
-  // The node's last record may still be on its way.
-  if (daemon.localMs() - state.lastSentMs < TRAVEL_MS) return true;
-  // This daemon has asked for a later one. Records count quarters of a millisecond, modulo 2^32.
+  // The node's latest report may still be in flight.
+  if (daemon.localMs() - state.lastSentMs < TRANSIT_MS) return true;
+  // The entry may be newer than the peer's last gossip, if it came from a probe. Sequence numbers
+  // count quarter milliseconds, modulo 2^32.
   const sequence = Math.floor(4 * (state.epoch + state.lastSentMs - state.startedMs));
-  if (((view.sequence - sequence) | 0) > 0) return true;
-  const step = Math.max(LOAD_STEP, LOAD_SHARE * state.lastSentLoad);
-  return view.epoch === state.epoch && Math.abs(view.load - state.lastSentLoad) <= step;
+  if (((entry.sequence - sequence) | 0) > 0) return true;
+  const step = Math.max(LOAD_STEP, LOAD_PRECISION * state.lastSentLoad);
+  return entry.epoch === state.epoch && Math.abs(entry.load - state.lastSentLoad) <= step;
 }
 
 /**
- * Records may be relayed twice: a new daemon gets them from a node that may have them from
- * another.
+ * The maximum number of hops that a load report takes. A report may be relayed twice, because a new
+ * daemon copies a peer's table of reports, and that peer may itself have received the report
+ * indirectly.
  */
 const HOPS_MAX = 3;
-/** A record stores its age in steps of 4 ms, and timers are up to a millisecond late. */
+/** A report encodes its age in steps of 4 ms, and timers fire up to 1 ms late. */
 const ROUNDING_MS = 8;
+/** The longest time for which the `stall` fault freezes a daemon. */
 const STALL_MS_MAX = 2000;
 
 /**
- * I2: no daemon takes a record for newer than it is. The time that its packets travelled is
- * allowed for, since no daemon can know it.
+ * Checks I2: no daemon treats a load report as newer than it is. The check tolerates an error as
+ * large as the network transit time, because a daemon cannot measure that time.
  */
-export const checkBirths: Check = ({ world, scenario, violate }) => {
-  const stalls = scenario.classes.includes('stall') ? STALL_MS_MAX : 0;
-  /** By node id: when each of its records was sent. */
-  const histories = new Map<number, Map<number, Birth>>();
+export const checkReportAges: Check = ({ world, scenario, reportViolation }) => {
+  const stallAllowanceMs = scenario.faultClasses.includes('stall') ? STALL_MS_MAX : 0;
+  /** The time at which each load report was sent, by node ID and then by sequence number. */
+  const sentReportsByNode = new Map<number, Map<number, SentReport>>();
   return {
     onStep({ node, state }, _event, effects) {
       if (effects.length === 0) return;
       const { epoch, sequence } = state()!;
-      const births = histories.get(node.id) ?? new Map<number, Birth>();
-      histories.set(node.id, births);
-      // One step can send several records, but at most one for each effect.
+      const sentReports = sentReportsByNode.get(node.id) ?? new Map<number, SentReport>();
+      sentReportsByNode.set(node.id, sentReports);
+      // A daemon can send several reports for one event, but at most one per effect.
       for (let number = sequence; number >= sequence - effects.length; number -= 1) {
         const key = number % 2 ** 32;
-        // Numbers repeat after a clock was set back.
-        if (births.get(key)?.epoch === epoch) break;
-        births.set(key, { epoch, atMs: world.agenda.nowMs() });
+        // Sequence numbers repeat after a clock is set back.
+        if (sentReports.get(key)?.epoch === epoch) break;
+        sentReports.set(key, { epoch, atMs: world.clock.nowMs() });
       }
     },
     onSecond() {
-      const slackMs = HOPS_MAX * (world.network.counts.longestMs + stalls + ROUNDING_MS);
+      const slackMs =
+        HOPS_MAX * (world.network.counts.longestDelayMs + stallAllowanceMs + ROUNDING_MS);
       for (const { node, daemon } of world.nodes) {
         const state = daemon.state();
         if (!state) continue;
-        const clockOffsetMs = daemon.localMs() - world.agenda.nowMs();
-        for (const { id, sequence, bornMs } of listViews(state, daemon.localMs())) {
-          const trueMs = histories.get(id)?.get(sequence)?.atMs;
-          const claimedMs = bornMs - clockOffsetMs;
-          if (trueMs !== undefined && claimedMs <= trueMs + slackMs) continue;
+        const clockOffsetMs = daemon.localMs() - world.clock.nowMs();
+        for (const { id, sequence, measuredMs } of listPeerEntries(state, daemon.localMs())) {
+          const sentAtMs = sentReportsByNode.get(id)?.get(sequence)?.atMs;
+          const claimedMs = measuredMs - clockOffsetMs;
+          if (sentAtMs !== undefined && claimedMs <= sentAtMs + slackMs) continue;
           const name = world.nodes[world.indexOf(id)]!.node.name;
-          const what = trueMs === undefined ? 'never stated' : `of ${Math.round(trueMs)}`;
-          violate('I2', `${node.name} has a record of ${name} as of ${claimedMs}; it was ${what}`);
+          const description =
+            sentAtMs === undefined ? 'never sent' : `sent at ${Math.round(sentAtMs)}`;
+          reportViolation(
+            'I2',
+            `${node.name} has a report of ${name} as of ${claimedMs}; it was ${description}`,
+          );
         }
       }
     },
   };
 };
 
-interface Birth {
+interface SentReport {
   readonly epoch: number;
   readonly atMs: number;
 }
 
 /**
- * I3: soon after the last fault, the reservations on each node match the jobs of its
- * dispatchers, now or when they last stated them. The next tick ends reservations that were made
- * for unnamed jobs.
+ * Checks I3: soon after the last fault, each node's reservations match the live (placed but
+ * unfinished) jobs. If a dispatcher has N live jobs on a node, that node must hold N reservations
+ * for the dispatcher.
+ *
+ * The dispatcher reports N in each gossip packet (type STATE), and the node corrects its
+ * reservations only when such a packet arrives. The check therefore accepts the current count, the
+ * last reported count, and any count in between.
  */
-export const checkReservations: Check = ({ world, scenario, violate }) => {
-  /** By origin and target: the number of live jobs that was last stated. */
-  const stated = new Map<string, number>();
+export const checkReservations: Check = ({ world, scenario, reportViolation }) => {
+  /** The last reported number of live jobs, by the node IDs of the dispatcher and the target. */
+  const reported = new Map<string, number>();
   return {
     onStep({ node }, _event, effects) {
-      if (world.agenda.nowMs() < scenario.healMs) return;
+      if (world.clock.nowMs() < scenario.healMs) return;
       for (const effect of effects) {
         if (effect.type !== 'send') continue;
         const body = decodePacket(effect.bytes)?.body;
-        if (body?.type === 'state') stated.set(`${node.id}/${effect.to}`, body.liveJobs);
+        if (body?.type === 'state') reported.set(`${node.id}/${effect.to}`, body.liveJobs);
       }
     },
     onSettled() {
       for (const target of world.nodes) {
-        for (const origin of world.nodes) {
-          if (origin.index === target.index) continue;
-          const reserved = target.daemon.state()!.ledger.jobs.get(origin.node.id)?.size ?? 0;
-          const offered = countOffered(target.daemon.state()!, origin.node.id);
-          const live = countOwnJobs(origin.daemon.state()!, target.node.id);
-          const said = stated.get(`${origin.node.id}/${target.node.id}`) ?? live;
-          const [least, most] = [Math.min(live, said), Math.max(live, said)];
+        for (const dispatcher of world.nodes) {
+          if (dispatcher.index === target.index) continue;
+          const reserved =
+            target.daemon.state()!.reservations.jobs.get(dispatcher.node.id)?.size ?? 0;
+          const offered = countOffered(target.daemon.state()!, dispatcher.node.id);
+          const live = countLiveJobs(dispatcher.daemon.state()!, target.node.id);
+          const lastReported = reported.get(`${dispatcher.node.id}/${target.node.id}`) ?? live;
+          const [least, most] = [Math.min(live, lastReported), Math.max(live, lastReported)];
           if (reserved >= least && reserved - offered <= most) continue;
-          const names = `${target.node.name} for ${origin.node.name}`;
-          violate('I3', `${reserved} jobs are reserved on ${names}, which has ${live} there`);
+          const names = `${target.node.name} for ${dispatcher.node.name}`;
+          reportViolation(
+            'I3',
+            `${reserved} jobs are reserved on ${names}, which has ${live} live jobs on it`,
+          );
         }
       }
     },
   };
 };
 
-/** Fading loads below this are too small for a record. */
-const NOTHING = 1 / 128;
+/** Decaying loads below this threshold are too small to appear in a report. */
+const NEGLIGIBLE_LOAD = 1 / 128;
 
 /**
- * I4: a load is a number and never negative. In an idle cluster it is zero, even before negative
- * values are cut off.
+ * Checks I4: a node's load is always finite and non-negative. In an idle cluster it is zero, even
+ * before negative values are clamped.
  */
-export const checkLoads: Check = ({ world, violate }) => ({
+export const checkLoads: Check = ({ world, reportViolation }) => ({
   onSecond() {
     for (const { node, daemon } of world.nodes) {
       const state = daemon.state();
       if (!state) continue;
-      const load = ownLoad(state);
-      if (!(load >= 0) || !Number.isFinite(load)) violate('I4', `${node.name} has load ${load}`);
+      const load = localLoad(state);
+      if (!(load >= 0) || !Number.isFinite(load))
+        reportViolation('I4', `${node.name} has load ${load}`);
     }
   },
   onIdle() {
     for (const { node, daemon } of world.nodes) {
-      const { estimate, ledger } = daemon.state()!;
-      const load = estimate.runnable + unseenLoad(ledger, LOAD_TAU_MS);
-      const jobs = ledger.live;
-      if (Math.abs(load) < NOTHING && jobs === 0) continue;
-      violate('I4', `${node.name} is idle and has load ${load} and ${jobs} jobs`);
+      const { estimate, reservations } = daemon.state()!;
+      const load = estimate.runnable + unmeasuredLoad(reservations, LOAD_TAU_MS);
+      const jobs = reservations.liveJobCount;
+      if (Math.abs(load) < NEGLIGIBLE_LOAD && jobs === 0) continue;
+      reportViolation('I4', `${node.name} is idle but has load ${load} and ${jobs} jobs`);
     }
   },
 });
 
-/** What a daemon knows about another node. */
-interface View {
+/** What a daemon knows about one peer. */
+interface PeerEntry {
   readonly id: number;
-  /** The epoch of the sender's last packet; 0 if the node was never heard directly. */
+  /**
+   * The peer's epoch (the start time of its daemon), as stated in the peer's last packet, or 0 if
+   * no packet has arrived directly from the peer.
+   */
   readonly epoch: number;
   readonly sequence: number;
-  /** When the record was measured, on the daemon's own clock. */
-  readonly bornMs: number;
+  /** The time at which the load was measured, on the clock of the daemon that stores this entry. */
+  readonly measuredMs: number;
   readonly load: number;
 }
 
-function listViews({ table, roster, freshness }: DaemonState, localMs: number): View[] {
-  return roster.nodes.flatMap(({ id }, slot) => {
-    const record = recordOf(table, slot, localMs);
-    if (!record) return [];
-    const { sequence, load, ageMs } = record;
-    return [{ id, epoch: freshness.epochs[slot]!, sequence, bornMs: localMs - ageMs, load }];
+function listPeerEntries(
+  { table, roster, replayState }: DaemonState,
+  localMs: number,
+): PeerEntry[] {
+  return roster.nodes.flatMap(({ id }, index) => {
+    const report = getReport(table, index, localMs);
+    if (!report) return [];
+    const { sequence, load, ageMs } = report;
+    return [{ id, epoch: replayState.epochs[index]!, sequence, measuredMs: localMs - ageMs, load }];
   });
 }
 
-/** Jobs that this node has only offered to keep for `origin`. The answer may be on its way. */
-function countOffered({ ledger, queue }: DaemonState, origin: number): number {
-  const jobs = ledger.jobs.get(origin);
-  return queue.offers.filter((offer) => offer.origin === origin && jobs?.has(offer.job)).length;
+/**
+ * Counts the reservations for a dispatcher's jobs that are still only offers. The dispatcher's
+ * response to an offer may still be in flight.
+ */
+function countOffered({ reservations, queue }: DaemonState, dispatcher: number): number {
+  const jobs = reservations.jobs.get(dispatcher);
+  return queue.offers.filter((offer) => offer.dispatcher === dispatcher && jobs?.has(offer.job))
+    .length;
 }
 
-/** Live jobs that this daemon's clients have on `node`. */
-function countOwnJobs({ jobs }: DaemonState, node: number): number {
+/** Counts the live jobs that this daemon's clients have on `node`. */
+function countLiveJobs({ jobs }: DaemonState, node: number): number {
   return [...jobs.values()].filter((job) => job.node === node).length;
 }

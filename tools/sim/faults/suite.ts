@@ -1,36 +1,41 @@
 /**
- * `sim faults`: a thousand trials by default, each run twice, divided among one process per
- * core.
+ * The `faults` suite. By default, it runs 1,000 _trials_, which are simulations with randomly
+ * injected faults. The suite uses one worker process per CPU. Each trial runs twice, to verify that
+ * it is deterministic.
  */
 import { availableParallelism } from 'node:os';
 import { execaNode, getOneMessage, sendMessage } from 'execa';
 import type { Core } from '../daemon.ts';
 import type { SimOptions } from '../options.ts';
-import { type Goal, type Row, rowOf } from '../report.ts';
+import { type Goal, type Row, createRow } from '../report.ts';
 import type { Violation } from './scenario.ts';
 import { runTrial } from './trial.ts';
 
-const SHRUNK_MAX = 5;
+/** The maximum number of failed trials that are shrunk (see `shrinkFailure`) and printed. */
+const PRINTED_FAILURES_MAX = 5;
 const PROCESSES_MAX = 8;
 
+/** The ID and summary of each invariant. */
 export const invariants: readonly (readonly [string, string])[] = [
-  ['I1', 'equal views three ticks after healing'],
-  ['I2', 'no record younger than it is'],
-  ['I3', 'reservations are the live jobs'],
-  ['I4', 'loads not below zero, and zero when idle'],
+  ['I1', 'tables converge within three ticks after the faults are repaired'],
+  ['I2', 'report ages are never underestimated'],
+  ['I3', 'reservations match the live jobs'],
+  ['I4', 'load is non-negative, and zero when idle'],
   ['I5', 'replayed and forged packets change nothing'],
-  ['I6', 'no job to a node dead for three ticks'],
-  ['I7', 'packets and tables bounded'],
-  ['I8', 'each question answered in time'],
-  ['I9', 'no idle node starved'],
-  ['I10', 'no request forgotten'],
+  ['I6', 'no job is placed on a node that has been down for three ticks'],
+  ['I7', 'traffic and tables are bounded'],
+  ['I8', 'every request gets a response in time'],
+  ['I9', 'no idle node is starved'],
+  ['I10', 'no pending request is lost'],
 ];
 
-/** The trials of one process. */
-interface Part {
+/** The trials that one worker process runs. */
+interface Shard {
   readonly firstSeed: number;
   readonly count: number;
+  /** The size of each cluster, or undefined for a random size. */
   readonly nodes: number | undefined;
+  /** The fault classes to omit. */
   readonly without: readonly string[];
 }
 
@@ -40,83 +45,97 @@ interface Failure {
   readonly violations: readonly Violation[];
 }
 
-interface PartResult {
+interface ShardResult {
   readonly cpuMs: number;
   readonly failures: readonly Failure[];
-  /** Seeds whose second run had a different trace. */
-  readonly unsteady: readonly number[];
+  /** Seeds whose second run did not produce the same events as the first. */
+  readonly nondeterministic: readonly number[];
 }
 
-export async function runFaults(options: SimOptions, say: (line: string) => void): Promise<Row[]> {
+/** Runs the suite and returns its result rows. */
+export async function runFaultSuite(
+  options: SimOptions,
+  log: (line: string) => void,
+): Promise<Row[]> {
   const { seed: firstSeed, seeds: count, nodes, without = [] } = options;
-  const all = { firstSeed, count, nodes, without };
-  const results = await Promise.all(shareOut(all).map(startPart));
+  const allTrials = { firstSeed, count, nodes, without };
+  const results = await Promise.all(splitIntoShards(allTrials).map(runShardInWorker));
   const failures = results.flatMap((result) => result.failures);
-  for (const failure of failures.slice(0, SHRUNK_MAX)) explain(failure, all, say);
+  for (const failure of failures.slice(0, PRINTED_FAILURES_MAX))
+    printFailure(failure, allTrials, log);
   const row = (name: string, value: number, unit: string, limit: number): Row =>
-    rowOf('faults', name, unit, [value], ['<=', limit] satisfies Goal);
+    createRow('faults', name, unit, [value], ['<=', limit] satisfies Goal);
   const cpuMs = results.reduce((sum, result) => sum + result.cpuMs, 0);
   return [
-    ...invariants.map(([invariant, what]) => {
-      const broken = failures.filter((failure) => breaks(failure, invariant));
-      return row(`${invariant} ${what}`, broken.length, 'trials', 0);
+    ...invariants.map(([invariant, description]) => {
+      const violatingTrials = failures.filter((failure) => violates(failure, invariant));
+      return row(`${invariant} ${description}`, violatingTrials.length, 'trials', 0);
     }),
-    row('second run leaves another trace', results.flatMap((r) => r.unsteady).length, 'trials', 0),
-    // The goal is for CPU time, because wall time depends on other work on the machine.
-    row('CPU time, shared by two cores', cpuMs / 2000, 's', (300 * Math.max(1000, count)) / 1000),
+    row('nondeterministic traces', results.flatMap((r) => r.nondeterministic).length, 'trials', 0),
+    // The goal limits CPU time rather than wall time, because wall time depends on what else the
+    // host is running.
+    row('CPU time divided by two cores', cpuMs / 2000, 's', (300 * Math.max(1000, count)) / 1000),
   ];
 }
 
-function breaks({ violations }: Pick<Failure, 'violations'>, invariant: string): boolean {
+function violates({ violations }: Pick<Failure, 'violations'>, invariant: string): boolean {
   return violations.some((violation) => violation.invariant === invariant);
 }
 
-function shareOut(all: Part): Part[] {
-  const processes = Math.min(availableParallelism(), PROCESSES_MAX, all.count);
+function splitIntoShards(allTrials: Shard): Shard[] {
+  const processes = Math.min(availableParallelism(), PROCESSES_MAX, allTrials.count);
   return Array.from({ length: processes }, (_, index) => {
-    const from = Math.floor((index * all.count) / processes);
-    const to = Math.floor(((index + 1) * all.count) / processes);
-    return { ...all, firstSeed: all.firstSeed + from, count: to - from };
+    const from = Math.floor((index * allTrials.count) / processes);
+    const to = Math.floor(((index + 1) * allTrials.count) / processes);
+    return { ...allTrials, firstSeed: allTrials.firstSeed + from, count: to - from };
   });
 }
 
-/** The hidden subcommand that runs one part in a child process. */
+/** The hidden subcommand that runs one shard in a child process. */
 export const WORKER_COMMAND = 'faults-worker';
 
-async function startPart(part: Part): Promise<PartResult> {
-  const { ipcOutput } = await execaNode(process.argv[1]!, [WORKER_COMMAND], { ipcInput: part });
-  return ipcOutput[0] as PartResult;
+async function runShardInWorker(shard: Shard): Promise<ShardResult> {
+  const { ipcOutput } = await execaNode(process.argv[1]!, [WORKER_COMMAND], { ipcInput: shard });
+  return ipcOutput[0] as ShardResult;
 }
 
+/** Receives a shard from the parent process over IPC, runs it, and sends back the result. */
 export async function runAsWorker(): Promise<void> {
-  await sendMessage(runPart((await getOneMessage()) as Part));
+  await sendMessage(runShard((await getOneMessage()) as Shard));
 }
 
-function runPart({ firstSeed, count, nodes, without }: Part): PartResult {
+function runShard({ firstSeed, count, nodes, without }: Shard): ShardResult {
   const failures: Failure[] = [];
-  const unsteady: number[] = [];
+  const nondeterministic: number[] = [];
   for (let seed = firstSeed; seed < firstSeed + count; seed += 1) {
     const { hash, violations, scenario } = runTrial({ seed, nodes, without });
-    if (runTrial({ seed, nodes, without }).hash !== hash) unsteady.push(seed);
-    if (violations.length > 0) failures.push({ seed, classes: scenario.classes, violations });
+    if (runTrial({ seed, nodes, without }).hash !== hash) nondeterministic.push(seed);
+    if (violations.length > 0) failures.push({ seed, classes: scenario.faultClasses, violations });
   }
   const { user, system } = process.cpuUsage();
-  return { cpuMs: (user + system) / 1000, failures, unsteady };
+  return { cpuMs: (user + system) / 1000, failures, nondeterministic };
 }
 
-function explain(failure: Failure, { nodes, without }: Part, say: (line: string) => void): void {
+function printFailure(
+  failure: Failure,
+  { nodes, without }: Shard,
+  log: (line: string) => void,
+): void {
   const { seed, classes, violations } = failure;
-  for (const { invariant, what, atMs } of violations) {
-    say(`seed ${seed}: ${invariant} at ${(atMs / 1000).toFixed(1)} s: ${what}`);
+  for (const { invariant, description, atMs } of violations) {
+    log(`seed ${seed}: ${invariant} at ${(atMs / 1000).toFixed(1)} s: ${description}`);
   }
   const { invariant } = violations[0]!;
-  const left = [...without, ...shrinkFailure(seed, invariant, classes, { nodes })];
-  const size = nodes === undefined ? '' : ` --nodes ${nodes}`;
-  const rest = left.length > 0 ? ` --without ${left.join(',')}` : '';
-  say(`again: npm run sim -- faults --seed ${seed} --seeds 1${size}${rest}`);
+  const omitted = [...without, ...shrinkFailure(seed, invariant, classes, { nodes })];
+  const nodesOption = nodes === undefined ? '' : ` --nodes ${nodes}`;
+  const withoutOption = omitted.length > 0 ? ` --without ${omitted.join(',')}` : '';
+  log(`to replay: npm run sim -- faults --seed ${seed} --seeds 1${nodesOption}${withoutOption}`);
 }
 
-/** Drops kinds of faults one by one, as long as the trial still breaks the same invariant. */
+/**
+ * Reduces a failing trial to fewer fault classes. Reruns the trial without each class in turn, and
+ * drops that class for good if the same invariant is still violated. Returns the dropped classes.
+ */
 export function shrinkFailure(
   seed: number,
   invariant: string,
@@ -125,7 +144,7 @@ export function shrinkFailure(
 ): string[] {
   const dropped: string[] = [];
   for (const name of classes) {
-    if (breaks(runTrial({ seed, ...options, without: [...dropped, name] }), invariant))
+    if (violates(runTrial({ seed, ...options, without: [...dropped, name] }), invariant))
       dropped.push(name);
   }
   return dropped;

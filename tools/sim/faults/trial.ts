@@ -1,21 +1,26 @@
 /**
- * One trial: a cluster at work, with a mix of faults for a while. Then all faults are repaired,
- * the jobs end, and the cluster must look as if nothing had happened. The invariants are checked
- * all the time.
+ * Runs one fault injection trial. A busy cluster is subjected to a mix of faults. The faults are
+ * then repaired and the jobs finish, after which the cluster must have recovered completely.
+ * Invariants are checked throughout.
  */
 import { createHash, type Hash } from 'node:crypto';
 import type { Core, StepObserver } from '../daemon.ts';
 import { createWorld, type World } from '../world.ts';
 import {
-  checkAnswers,
-  checkBounds,
+  checkResponses,
+  checkResourceBounds,
   checkDeadNodes,
   checkFairness,
   checkForgeries,
-  checkWaiting,
+  checkGpuQueue,
 } from './behavior-checks.ts';
-import { checkBirths, checkEqualViews, checkLoads, checkReservations } from './state-checks.ts';
-import { createCrowd } from './cpu-users.ts';
+import {
+  checkReportAges,
+  checkConvergence,
+  checkLoads,
+  checkReservations,
+} from './state-checks.ts';
+import { createCpuUsers } from './cpu-users.ts';
 import { faultClasses, faultClassNames } from './fault-classes.ts';
 import { createGpuUsers } from './gpu-users.ts';
 import { type Check, drawScenario, type Scenario, type Trial, type Violation } from './scenario.ts';
@@ -23,93 +28,110 @@ import { type Check, drawScenario, type Scenario, type Trial, type Violation } f
 interface TrialResult {
   readonly scenario: Scenario;
   readonly violations: readonly Violation[];
-  /** Covers all events and effects of every daemon. */
+  /**
+   * A hash of the _trace_: every event that a daemon handled, and every packet and reply that it
+   * sent.
+   */
   readonly hash: string;
 }
 
 interface TrialOptions {
   readonly seed: number;
   readonly nodes?: number | undefined;
-  /** Kinds of faults to leave out. */
+  /** Fault classes to omit. */
   readonly without?: readonly string[];
+  /** The daemon logic to run. The default is the unmodified `src/core`. */
   readonly core?: Core | undefined;
 }
 
 const checks: readonly Check[] = [
-  checkEqualViews,
-  checkBirths,
+  checkConvergence,
+  checkReportAges,
   checkReservations,
   checkLoads,
   checkForgeries,
   checkDeadNodes,
-  checkBounds,
-  checkAnswers,
+  checkResourceBounds,
+  checkResponses,
   checkFairness,
-  checkWaiting,
+  checkGpuQueue,
 ];
 
-/** Enough to see what is wrong; a broken core would report thousands. */
+/** The maximum number of violations to record, because a broken core would report thousands. */
 const VIOLATIONS_MAX = 5;
 
+/** Runs the trial for a seed, and returns its scenario, violations and trace hash. */
 export function runTrial({ seed, nodes, without = [], core }: TrialOptions): TrialResult {
   const scenario = drawScenario(seed, nodes, faultClassNames, without);
-  const world = createWorld({ seed, nodes: scenario.nodes, isSealed: true, ...(core && { core }) });
-  const { agenda } = world;
+  const world = createWorld({
+    seed,
+    nodes: scenario.nodes,
+    isAuthenticated: true,
+    ...(core && { core }),
+  });
+  const { clock } = world;
   const violations: Violation[] = [];
   const trial: Trial = {
     world,
     scenario,
-    crowd: createCrowd(world, scenario),
+    cpuWorkload: createCpuUsers(world, scenario),
     gpuUsers: createGpuUsers(world, scenario),
     observers: [],
-    violate(invariant, what) {
+    reportViolation(invariant, description) {
       if (violations.length < VIOLATIONS_MAX)
-        violations.push({ invariant, what, atMs: agenda.nowMs() });
+        violations.push({ invariant, description, atMs: clock.nowMs() });
     },
   };
   const hash = createHash('sha1');
-  const watchers = checks.map((check) => check(trial));
-  trial.observers.push(traceInto(hash), ...watchers.flatMap(({ onStep }) => onStep ?? []));
-  world.observe((daemon, event, effects, localMs) => {
+  const checkHooks = checks.map((check) => check(trial));
+  trial.observers.push(
+    createTraceHasher(hash),
+    ...checkHooks.flatMap(({ onStep }) => onStep ?? []),
+  );
+  world.setStepObserver((daemon, event, effects, localMs) => {
     for (const observer of trial.observers) observer(daemon, event, effects, localMs);
   });
-  for (const { name, begin } of faultClasses) {
-    if (scenario.classes.includes(name)) begin(trial, world.random(`fault ${name}`));
+  for (const { name, schedule } of faultClasses) {
+    if (scenario.faultClasses.includes(name)) schedule(trial, world.random(`fault ${name}`));
   }
   everySecond(world, () => {
-    for (const watcher of watchers) watcher.onSecond?.();
+    for (const hooks of checkHooks) hooks.onSecond?.();
   });
 
-  agenda.run(scenario.healMs);
+  clock.run(scenario.healMs);
   heal(world);
-  agenda.run(scenario.settledMs);
-  for (const watcher of watchers) watcher.onSettled?.();
-  agenda.run(scenario.idleMs);
-  for (const watcher of watchers) watcher.onIdle?.();
-  agenda.run(scenario.endMs);
-  for (const watcher of watchers) watcher.onEnd?.();
+  clock.run(scenario.settledMs);
+  for (const hooks of checkHooks) hooks.onSettled?.();
+  clock.run(scenario.idleMs);
+  for (const hooks of checkHooks) hooks.onIdle?.();
+  clock.run(scenario.endMs);
+  for (const hooks of checkHooks) hooks.onEnd?.();
   return { scenario, violations, hash: hash.digest('hex') };
 }
 
+/** Repairs all faults: restores the network, boots crashed nodes and restarts killed daemons. */
 function heal({ network, nodes, ...world }: World): void {
-  network.mendAll();
+  network.restoreAll();
   network.onSend = undefined;
-  Object.assign(network.rules, { loss: 0, duplication: 0, reordering: 0 });
+  Object.assign(network.conditions, { loss: 0, duplication: 0, reordering: 0 });
   for (const { index, daemon, downSinceMs } of nodes) {
     if (downSinceMs !== undefined) world.boot(index);
     else if (!daemon.state()) daemon.start();
   }
 }
 
-function everySecond(world: World, act: () => void): void {
-  world.agenda.after(1000, () => {
-    act();
-    everySecond(world, act);
+function everySecond(world: World, action: () => void): void {
+  world.clock.after(1000, () => {
+    action();
+    everySecond(world, action);
   });
 }
 
-/** Makes a fingerprint of the trial: the same seed must give the same one. */
-function traceInto(hash: Hash): StepObserver {
+/**
+ * Returns an observer that hashes each event that a daemon handles, with the daemon's output. The
+ * same seed must always produce the same hash.
+ */
+function createTraceHasher(hash: Hash): StepObserver {
   return ({ node }, event, effects, localMs) => {
     hash.update(`${node.id} ${event.type} ${localMs}\n`);
     for (const effect of effects) {

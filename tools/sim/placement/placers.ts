@@ -1,72 +1,83 @@
 /**
- * Rules that choose the node of a job: the shipped daemon, and what it is compared with, chance and perfect
- * knowledge.
+ * Defines the placement strategies that the suite compares: the real daemon, a random baseline and
+ * an oracle.
  */
 import { nodeId } from '../../../src/core/cluster/cluster.ts';
 import { drawWeighted } from '../../../src/core/placement/candidates.ts';
-import { noWishes } from '../../../src/core/wire/constraints.ts';
-import { AGENT } from '../daemon.ts';
+import { defaultConstraints } from '../../../src/core/wire/constraints.ts';
+import { AGENT_CLIENT_ID } from '../daemon.ts';
 import type { JobSpec } from '../host.ts';
 import type { Random } from '../random.ts';
 import type { World, WorldNode } from '../world.ts';
 
+/** The result of a placement, with callbacks that report the job's progress. */
 export interface ChosenNode {
   /** Index of the node. */
   readonly node: number;
   started(): void;
-  ended(): void;
+  finished(): void;
   /** Reports that the remote shell could not reach the node. */
   unreachable(): void;
 }
 
+/** An instance of a placement strategy, bound to one simulated cluster. */
 export interface Placer {
-  /** Undefined: no node is usable. */
-  place(caller: number, job: JobSpec, placed: (chosen: ChosenNode | undefined) => void): void;
+  /**
+   * Chooses a node for a job that is submitted from the node with the index `submittingNode`. Calls
+   * `onPlaced` with the choice, or with undefined if no node is eligible.
+   */
+  place(
+    submittingNode: number,
+    job: JobSpec,
+    onPlaced: (chosen: ChosenNode | undefined) => void,
+  ): void;
 }
 
-export interface PlacerKind {
+/** A named placement strategy. */
+export interface PlacementStrategy {
   readonly name: string;
   readonly usesDaemons: boolean;
   create(world: World): Placer;
 }
 
-export const shippedPlacer: PlacerKind = {
+/** Places jobs with the real daemon's code. */
+export const dshStrategy: PlacementStrategy = {
   name: 'dsh',
   usesDaemons: true,
   create: (world) => ({
-    place(caller, job, placed) {
-      const { daemon } = world.nodes[caller]!;
-      const wishes = { ...noWishes, memoryBytes: job.memoryBytes };
-      daemon.ask(AGENT, { op: 'place', wishes }, (reply) => {
+    place(submittingNode, job, onPlaced) {
+      const { daemon } = world.nodes[submittingNode]!;
+      const constraints = { ...defaultConstraints, memoryBytes: job.memoryBytes };
+      daemon.requestNode(AGENT_CLIENT_ID, { op: 'place', constraints }, (reply) => {
         if (reply?.op !== 'placed') {
-          placed(undefined);
+          onPlaced(undefined);
           return;
         }
-        const tell = daemon.reportOn(AGENT, reply.job);
-        placed({
+        const report = daemon.createJobReporter(AGENT_CLIENT_ID, reply.job);
+        onPlaced({
           node: world.indexOf(nodeId(reply.node)),
-          started: () => tell('started'),
-          ended: () => tell('ended'),
-          unreachable: () => tell('unreachable'),
+          started: () => report('started'),
+          finished: () => report('finished'),
+          unreachable: () => report('unreachable'),
         });
       });
     },
   }),
 };
 
-/** At random, in proportion to the CPUs and their speed. */
-export const randomPlacer: PlacerKind = {
+/** Chooses a node at random, weighted by CPU count and speed. */
+export const randomStrategy: PlacementStrategy = {
   name: 'random',
   usesDaemons: false,
   create(world) {
     const random = world.random('random placer');
     const capacities = world.nodes.map(({ spec }) => spec.cpus * spec.speed);
     return {
-      place: (_caller, _job, placed) =>
-        placed({
+      place: (_submittingNode, _job, onPlaced) =>
+        onPlaced({
           node: drawWeighted(capacities, random),
           started() {},
-          ended() {},
+          finished() {},
           unreachable() {},
         }),
     };
@@ -74,51 +85,57 @@ export const randomPlacer: PlacerKind = {
 };
 
 /**
- * Knows without delay which jobs run or are on their way, but not how long they take. Picks the
- * node with the least load after placement and enough memory. This is not a strict optimum.
+ * An idealized strategy that knows instantly which jobs are running or starting, but not how long
+ * they will take. Among the nodes with enough memory, it chooses the one whose load would be lowest
+ * after the placement. That choice is not strictly optimal.
  */
-export const oraclePlacer: PlacerKind = {
+export const oracleStrategy: PlacementStrategy = {
   name: 'oracle',
   usesDaemons: false,
   create(world) {
     const random = world.random('oracle placer');
-    const coming = world.nodes.map(() => 0);
-    const promisedBytes = world.nodes.map(() => 0);
+    const startingThreads = world.nodes.map(() => 0);
+    const reservedBytes = world.nodes.map(() => 0);
     return {
-      place(_caller, job, placed) {
-        const up = world.nodes.filter(({ downSinceMs }) => downSinceMs === undefined);
-        const roomy = up.filter(
+      place(_submittingNode, job, onPlaced) {
+        const liveNodes = world.nodes.filter(({ downSinceMs }) => downSinceMs === undefined);
+        const nodesWithEnoughMemory = liveNodes.filter(
           ({ index, spec }) =>
             job.memoryBytes === 0 ||
-            promisedBytes[index]! + job.memoryBytes < 0.9 * spec.totalBytes,
+            reservedBytes[index]! + job.memoryBytes < 0.9 * spec.totalBytes,
         );
-        const cost = ({ index, machine, spec }: WorldNode): number =>
-          (machine.runnable() + coming[index]! + 1) / (spec.cpus * spec.speed);
-        const node = pickLeastBy(roomy.length > 0 ? roomy : up, cost, random)?.index;
+        const cost = ({ index, host, spec }: WorldNode): number =>
+          (host.runnable() + startingThreads[index]! + 1) / (spec.cpus * spec.speed);
+        const node = pickLeastBy(
+          nodesWithEnoughMemory.length > 0 ? nodesWithEnoughMemory : liveNodes,
+          cost,
+          random,
+        )?.index;
         if (node === undefined) {
-          placed(undefined);
+          onPlaced(undefined);
           return;
         }
-        coming[node]! += job.threads;
-        promisedBytes[node]! += job.memoryBytes;
-        let waits = true;
-        const arrive = (): void => {
-          if (waits) coming[node]! -= job.threads;
-          waits = false;
+        startingThreads[node]! += job.threads;
+        reservedBytes[node]! += job.memoryBytes;
+        let isStarting = true;
+        const markStarted = (): void => {
+          if (isStarting) startingThreads[node]! -= job.threads;
+          isStarting = false;
         };
-        const leave = (): void => {
-          arrive();
-          promisedBytes[node]! -= job.memoryBytes;
+        const release = (): void => {
+          markStarted();
+          reservedBytes[node]! -= job.memoryBytes;
         };
-        placed({ node, started: arrive, ended: leave, unreachable: leave });
+        onPlaced({ node, started: markStarted, finished: release, unreachable: release });
       },
     };
   },
 };
 
-export const placers = [randomPlacer, shippedPlacer, oraclePlacer] as const;
+/** All strategies, in the order in which they are reported. */
+export const strategies = [randomStrategy, dshStrategy, oracleStrategy] as const;
 
-/** Ties are broken at random. */
+/** Returns the item with the lowest cost, breaking ties at random. */
 function pickLeastBy<T>(
   items: readonly T[],
   cost: (item: T) => number,

@@ -1,64 +1,90 @@
-/** One run: a workload, a rule and a seed. With the same seed, every rule gets the same jobs. */
+/**
+ * Simulates one workload with one placement strategy and seed. For a given seed, every strategy
+ * receives the same jobs.
+ */
 import type { JobSpec } from '../host.ts';
 import { createRandom } from '../random.ts';
 import { meanOf, quantileOf } from '../report.ts';
 import { createWorld, type World } from '../world.ts';
-import type { ChosenNode, Placer, PlacerKind } from './placers.ts';
+import type { ChosenNode, Placer, PlacementStrategy } from './placers.ts';
 import type { Workload } from './workloads.ts';
 
+/** The measurements from one run. */
 export interface RunResult {
-  /** By what the workload is judged: the mean slowdown, or the makespan in seconds. */
-  readonly figure: number;
-  /** Run time divided by the time that the job takes alone on the fastest node. */
+  /**
+   * The workload's primary metric: either the mean slowdown, or the makespan (the seconds from the
+   * first arrival until the last job finishes).
+   */
+  readonly metric: number;
+  /**
+   * The jobs' mean slowdown. A job's slowdown is its run time divided by the time that it would
+   * take alone on the fastest node.
+   */
   readonly meanSlowdown: number;
   readonly p99Slowdown: number;
-  readonly decisionP50Ms: number;
-  readonly decisionP99Ms: number;
-  readonly thrashings: number;
+  /** The median time from a placement request to its response. */
+  readonly latencyP50Ms: number;
+  readonly latencyP99Ms: number;
+  /** How many times a node ran out of memory. */
+  readonly thrashingCount: number;
+  /** The number of jobs whose node died. */
   readonly lost: number;
+  /**
+   * The number of jobs that found no eligible, reachable node, or did not finish within the
+   * simulated time.
+   */
   readonly refused: number;
-  /** Remote shells to nodes that had been dead for longer than a record is usable. */
-  readonly lateAttempts: number;
+  /**
+   * The number of connection attempts to nodes that had been dead for longer than
+   * `REPORT_USABLE_MS`.
+   */
+  readonly attemptsOnDeadNodes: number;
 }
 
-/** The first tenth of the jobs is not counted, because the cluster is still too empty. */
-const DISCARDED_SHARE = 0.1;
-const DEAD_LIMIT_MS = 4500;
+/** The fraction of jobs that is discarded as warm-up, while the cluster is still filling. */
+const WARM_UP_FRACTION = 0.1;
+/** How long a load report stays usable for placement: three ticks. */
+const REPORT_USABLE_MS = 4500;
 
-export function runWorkload(workload: Workload, kind: PlacerKind, seed: number): RunResult {
+/** Runs a workload to completion and returns its measurements. */
+export function runWorkload(
+  workload: Workload,
+  strategy: PlacementStrategy,
+  seed: number,
+): RunResult {
   const world = createWorld({
     seed,
     nodes: workload.nodes,
-    hasDaemons: kind.usesDaemons,
+    hasDaemons: strategy.usesDaemons,
     ...(workload.network && { network: workload.network }),
   });
-  const placer = kind.create(world);
+  const placer = strategy.create(world);
   const arrivals = workload.arrivals(createRandom(seed, 'arrivals'));
-  workload.disturb?.(world, createRandom(seed, 'disturbances'));
+  workload.scheduleDisturbances?.(world, createRandom(seed, 'disturbances'));
 
   const outcomes: JobOutcome[] = [];
-  const arrive = (index: number): void => {
+  const scheduleArrival = (index: number): void => {
     const arrival = arrivals[index];
     if (!arrival) return;
-    world.agenda.at(arrival.atMs, () => {
-      arrive(index + 1);
-      // If the caller's node is down, nobody calls dsh there.
-      const caller = findCaller(world, arrival.caller);
-      dispatch(world, placer, caller, arrival.job, (outcome) => outcomes.push(outcome));
+    world.clock.at(arrival.atMs, () => {
+      scheduleArrival(index + 1);
+      // If the submitting node is down, the job is submitted from the next live node.
+      const submittingNode = findSubmittingNode(world, arrival.submittingNode);
+      simulateJob(world, placer, submittingNode, arrival.job, (outcome) => outcomes.push(outcome));
     });
   };
-  arrive(0);
+  scheduleArrival(0);
   const limitMs = 4 * arrivals.at(-1)!.atMs + 600_000;
-  world.agenda.run(limitMs, () => outcomes.length === arrivals.length);
+  world.clock.run(limitMs, () => outcomes.length === arrivals.length);
   return summarize(world, workload, arrivals.length, outcomes);
 }
 
-function findCaller({ nodes }: World, wanted: number): number {
+function findSubmittingNode({ nodes }: World, preferred: number): number {
   for (let step = 0; step < nodes.length; step += 1) {
-    const index = (wanted + step) % nodes.length;
+    const index = (preferred + step) % nodes.length;
     if (nodes[index]!.downSinceMs === undefined) return index;
   }
-  return wanted;
+  return preferred;
 }
 
 function summarize(
@@ -67,116 +93,122 @@ function summarize(
   count: number,
   outcomes: readonly JobOutcome[],
 ): RunResult {
-  const isBurst = workload.measure === 'makespan';
-  const discarded = isBurst ? 0 : Math.floor(DISCARDED_SHARE * count);
+  const isBurst = workload.metric === 'makespan';
+  const warmUpJobCount = isBurst ? 0 : Math.floor(WARM_UP_FRACTION * count);
   const inOrder = outcomes.toSorted((a, b) => a.arrivedMs - b.arrivedMs);
-  const done = inOrder.slice(discarded).filter(({ end }) => end === 'done');
+  const done = inOrder.slice(warmUpJobCount).filter(({ status }) => status === 'done');
   const slowdowns = done.map((outcome) => slowdownOf(workload, outcome)).sort((a, b) => a - b);
-  const decisions = done.map(({ decisionMs }) => decisionMs).sort((a, b) => a - b);
+  const latenciesMs = done.map(({ latencyMs }) => latencyMs).sort((a, b) => a - b);
   const meanSlowdown = meanOf(slowdowns);
-  const makespanMs = Math.max(...outcomes.map(({ endedMs }) => endedMs)) - inOrder[0]!.arrivedMs;
+  const makespanMs =
+    Math.max(...outcomes.map(({ finishedMs }) => finishedMs)) - inOrder[0]!.arrivedMs;
   return {
-    figure: isBurst ? makespanMs / 1000 : meanSlowdown,
+    metric: isBurst ? makespanMs / 1000 : meanSlowdown,
     meanSlowdown,
     p99Slowdown: quantileOf(slowdowns, 0.99),
-    decisionP50Ms: quantileOf(decisions, 0.5),
-    decisionP99Ms: quantileOf(decisions, 0.99),
-    thrashings: world.nodes.reduce((sum, { machine }) => sum + machine.thrashings(), 0),
-    lost: outcomes.filter(({ end }) => end === 'lost').length,
-    refused: count - outcomes.length + outcomes.filter(({ end }) => end === 'refused').length,
-    lateAttempts: outcomes.flatMap(({ deadMs }) => deadMs).filter((ms) => ms > DEAD_LIMIT_MS)
-      .length,
+    latencyP50Ms: quantileOf(latenciesMs, 0.5),
+    latencyP99Ms: quantileOf(latenciesMs, 0.99),
+    thrashingCount: world.nodes.reduce((sum, { host }) => sum + host.thrashingCount(), 0),
+    lost: outcomes.filter(({ status }) => status === 'lost').length,
+    refused: count - outcomes.length + outcomes.filter(({ status }) => status === 'refused').length,
+    attemptsOnDeadNodes: outcomes
+      .flatMap(({ downtimesMs }) => downtimesMs)
+      .filter((ms) => ms > REPORT_USABLE_MS).length,
   };
 }
 
-function slowdownOf({ nodes }: Workload, { job, startedMs, endedMs }: JobOutcome): number {
+function slowdownOf({ nodes }: Workload, { job, startedMs, finishedMs }: JobOutcome): number {
   const speed = Math.max(...nodes.map((node) => node.speed));
   const cpus = Math.max(...nodes.map((node) => node.cpus));
-  const { workMs, threads, rest } = job;
-  const sleepsMs = rest ? Math.max(0, Math.ceil(workMs / rest.burstMs) - 1) * rest.sleepMs : 0;
-  return (endedMs - startedMs) / (workMs / Math.min(threads, cpus) / speed + sleepsMs);
+  const { workMs, threads, dutyCycle } = job;
+  const sleepsMs = dutyCycle
+    ? Math.max(0, Math.ceil(workMs / dutyCycle.burstMs) - 1) * dutyCycle.sleepMs
+    : 0;
+  return (finishedMs - startedMs) / (workMs / Math.min(threads, cpus) / speed + sleepsMs);
 }
 
 interface JobOutcome {
   readonly job: JobSpec;
   readonly arrivedMs: number;
-  /** How long the final choice took. */
-  readonly decisionMs: number;
+  /** The latency of the last placement attempt. */
+  readonly latencyMs: number;
   readonly node: number;
   readonly startedMs: number;
-  readonly endedMs: number;
-  /** `lost`: its node died. `refused`: no node was usable or reachable. */
-  readonly end: 'done' | 'lost' | 'refused';
-  /** For each remote shell that found a node dead: how long the node had been dead. */
-  readonly deadMs: readonly number[];
+  readonly finishedMs: number;
+  /**
+   * `lost` means that the job's node died, and `refused` that no node was eligible and reachable.
+   */
+  readonly status: 'done' | 'lost' | 'refused';
+  /** For each connection attempt to a dead node, how long that node had been dead. */
+  readonly downtimesMs: readonly number[];
 }
 
 /**
- * Time from dsh to the command's first instruction: ssh for other nodes, almost nothing for this
- * one.
+ * The time from placement until the command starts. A remote node needs an ssh connection first,
+ * whereas the local node needs almost no time.
  */
 const REMOTE_START_MS = 200;
 const LOCAL_START_MS = 5;
-/** A dead machine does not refuse connections, so dsh's ssh gives up after this time. */
+/** A dead node does not refuse connections, so ssh gives up only after this timeout. */
 const CONNECT_TIMEOUT_MS = 3000;
-const TRIES_MAX = 5;
+const ATTEMPTS_MAX = 5;
 
-/** The life of one job: placed, sent to its node by a remote shell, run, reported. */
-function dispatch(
+/** Takes one job through its life cycle: placement, connection, execution and reporting. */
+function simulateJob(
   world: World,
   placer: Placer,
-  caller: number,
+  submittingNode: number,
   job: JobSpec,
-  finish: (outcome: JobOutcome) => void,
+  onOutcome: (outcome: JobOutcome) => void,
 ): void {
-  const { agenda, nodes } = world;
-  const arrivedMs = agenda.nowMs();
-  const deadMs: number[] = [];
-  let askedMs = arrivedMs;
-  let decisionMs = 0;
-  attempt();
+  const { clock, nodes } = world;
+  const arrivedMs = clock.nowMs();
+  const downtimesMs: number[] = [];
+  let requestedMs = arrivedMs;
+  let latencyMs = 0;
+  attemptPlacement();
 
-  function attempt(): void {
-    askedMs = agenda.nowMs();
-    placer.place(caller, job, (chosen) => {
-      decisionMs = agenda.nowMs() - askedMs;
-      if (chosen) carry(chosen);
-      else end('refused', -1, agenda.nowMs());
+  function attemptPlacement(): void {
+    requestedMs = clock.nowMs();
+    placer.place(submittingNode, job, (chosen) => {
+      latencyMs = clock.nowMs() - requestedMs;
+      if (chosen) connect(chosen);
+      else recordOutcome('refused', -1, clock.nowMs());
     });
   }
 
-  function carry(chosen: ChosenNode): void {
+  function connect(chosen: ChosenNode): void {
     const target = nodes[chosen.node]!;
     if (target.downSinceMs !== undefined) {
-      deadMs.push(agenda.nowMs() - target.downSinceMs);
-      agenda.after(CONNECT_TIMEOUT_MS, () => {
+      downtimesMs.push(clock.nowMs() - target.downSinceMs);
+      clock.after(CONNECT_TIMEOUT_MS, () => {
         chosen.unreachable();
-        if (deadMs.length < TRIES_MAX) attempt();
-        else end('refused', -1, agenda.nowMs());
+        if (downtimesMs.length < ATTEMPTS_MAX) attemptPlacement();
+        else recordOutcome('refused', -1, clock.nowMs());
       });
       return;
     }
-    const startMs = chosen.node === caller ? LOCAL_START_MS : REMOTE_START_MS;
-    agenda.after(startMs, () => run(chosen));
+    const startDelayMs = chosen.node === submittingNode ? LOCAL_START_MS : REMOTE_START_MS;
+    clock.after(startDelayMs, () => run(chosen));
   }
 
   function run(chosen: ChosenNode): void {
     const target = nodes[chosen.node]!;
     if (target.downSinceMs !== undefined) {
-      end('lost', chosen.node, agenda.nowMs());
-      chosen.ended();
+      recordOutcome('lost', chosen.node, clock.nowMs());
+      chosen.finished();
       return;
     }
-    const startedMs = agenda.nowMs();
+    const startedMs = clock.nowMs();
     chosen.started();
-    target.machine.start(job, (how) => {
-      chosen.ended();
-      end(how === 'done' ? 'done' : 'lost', chosen.node, startedMs);
+    target.host.start(job, (status) => {
+      chosen.finished();
+      recordOutcome(status === 'done' ? 'done' : 'lost', chosen.node, startedMs);
     });
   }
 
-  function end(how: JobOutcome['end'], node: number, startedMs: number): void {
-    const endedMs = agenda.nowMs();
-    finish({ job, arrivedMs, decisionMs, node, startedMs, endedMs, end: how, deadMs });
+  function recordOutcome(status: JobOutcome['status'], node: number, startedMs: number): void {
+    const finishedMs = clock.nowMs();
+    onOutcome({ job, arrivedMs, latencyMs, node, startedMs, finishedMs, status, downtimesMs });
   }
 }

@@ -1,43 +1,55 @@
 /**
- * `sim placement`: runs the shipped rule, chance and perfect knowledge on every workload, and compares the
- * results with goals.
+ * The `placement` suite. It runs three strategies on every workload: dsh, random placement, and an
+ * _oracle_ that always knows the true load. The suite then checks dsh's results against fixed
+ * limits, called _goals_. A label such as G1 at the start of a criterion's title refers to the
+ * table of checks in docs/internals/placement.md.
  */
 import { listSeeds, type SimOptions } from '../options.ts';
-import { type Goal, meanOf, ratiosOf, type Row, rowOf } from '../report.ts';
-import { oraclePlacer, placers, randomPlacer, shippedPlacer } from './placers.ts';
+import { type Goal, meanOf, pairedRatios, type Row, createRow } from '../report.ts';
+import { oracleStrategy, strategies, randomStrategy, dshStrategy } from './placers.ts';
 import { type RunResult, runWorkload } from './run.ts';
 import { type Workload, workloads } from './workloads.ts';
 
-/** The runs of one rule on one workload, in the order of the seeds. */
-interface Cell {
+/** The runs of one strategy on one workload, in seed order. */
+interface StrategyRuns {
   readonly workload: Workload;
-  readonly placer: string;
+  readonly strategyName: string;
   readonly runs: readonly RunResult[];
 }
 
+/** A measurement of dsh, with the goal that it must meet on each of several workloads. */
 interface Criterion {
   readonly title: string;
   readonly unit: string;
-  readonly of: (run: RunResult) => number;
-  /** The workload and the rule by whose value it is divided. */
-  readonly over?: (workload: string) => readonly [string, string];
+  readonly getValue: (run: RunResult) => number;
+  /**
+   * If set, the criterion is a ratio: dsh's result on `workload` divided by a baseline result. This
+   * function returns the names of the baseline's workload and strategy.
+   */
+  readonly baseline?: (workload: string) => readonly [string, string];
   readonly goals: readonly (readonly [workload: string, goal: Goal])[];
 }
 
-export function runPlacement(options: SimOptions, say: (line: string) => void): Row[] {
+/** Runs the suite and returns its result rows. */
+export function runPlacementSuite(options: SimOptions, log: (line: string) => void): Row[] {
   const seeds = listSeeds(options);
-  const cells = chooseWorkloads(options).flatMap((workload) =>
-    placers.map((kind): Cell => {
-      const runs = seeds.map((seed) => runWorkload(workload, kind, seed));
-      say(`${workload.name} ${kind.name}: ${meanOf(runs.map(({ figure }) => figure)).toFixed(4)}`);
-      return { workload, placer: kind.name, runs };
+  const results = selectWorkloads(options).flatMap((workload) =>
+    strategies.map((strategy): StrategyRuns => {
+      const runs = seeds.map((seed) => runWorkload(workload, strategy, seed));
+      log(
+        `${workload.name} ${strategy.name}: ${meanOf(runs.map(({ metric }) => metric)).toFixed(4)}`,
+      );
+      return { workload, strategyName: strategy.name, runs };
     }),
   );
-  return [...cells.map(cellRow), ...criteria.flatMap((criterion) => goalRows(criterion, cells))];
+  return [
+    ...results.map(createMetricRow),
+    ...criteria.flatMap((criterion) => createGoalRows(criterion, results)),
+  ];
 }
 
-/** Returns the workloads that match `--case` and `--nodes`. */
-export function chooseWorkloads({ case: names, nodes }: SimOptions): Workload[] {
+/** Returns the workloads that match `--workloads` and `--nodes`. */
+export function selectWorkloads({ workloads: names, nodes }: SimOptions): Workload[] {
   return workloads.filter(
     (workload) =>
       (names === undefined || names.includes(workload.name)) &&
@@ -45,105 +57,122 @@ export function chooseWorkloads({ case: names, nodes }: SimOptions): Workload[] 
   );
 }
 
-function cellRow({ workload, placer, runs }: Cell): Row {
-  const isBurst = workload.measure === 'makespan';
-  const what = isBurst ? 'makespan' : 'mean slowdown';
-  const name = `${workload.name} (${workload.title}), ${placer}: ${what}`;
-  const figures = runs.map(({ figure }) => figure);
-  return rowOf('placement', name, isBurst ? 's' : 'x', figures);
+function createMetricRow({ workload, strategyName, runs }: StrategyRuns): Row {
+  const isBurst = workload.metric === 'makespan';
+  const description = isBurst ? 'makespan' : 'mean slowdown';
+  const name = `${workload.name} (${workload.title}), ${strategyName}: ${description}`;
+  const values = runs.map(({ metric }) => metric);
+  return createRow('placement', name, isBurst ? 's' : 'x', values);
 }
 
-const overOracle = (workload: string) => [workload, oraclePlacer.name] as const;
-const easyCases = ['A', 'B', 'D', 'F', 'H', 'W4', 'W5'];
-const meanGoals: Criterion['goals'] = [
-  ...easyCases.map((name) => [name, ['<=', 1.02]] as const),
-  ['G', ['<=', 1.04]],
-  ['J', ['<=', 1.06]],
+const oracleBaseline = (workload: string) => [workload, oracleStrategy.name] as const;
+/** The workloads on which dsh's mean slowdown must be within 2% of the oracle's. */
+const easyWorkloads = [
+  'short-jobs',
+  'medium-jobs',
+  'many-nodes',
+  'mixed-cpu-counts',
+  'long-jobs',
+  'mixed-speeds',
+  'heavy-tailed-jobs',
+];
+const meanSlowdownGoals: Criterion['goals'] = [
+  ...easyWorkloads.map((name) => [name, ['<=', 1.02]] as const),
+  ['high-load', ['<=', 1.04]],
+  ['single-cpu-nodes', ['<=', 1.06]],
 ];
 
 const criteria: readonly Criterion[] = [
   {
-    title: 'G1 mean slowdown over the oracle’s',
+    title: 'G1 mean slowdown relative to the oracle',
     unit: 'x',
-    of: (run) => run.meanSlowdown,
-    over: overOracle,
-    goals: meanGoals,
+    getValue: (run) => run.meanSlowdown,
+    baseline: oracleBaseline,
+    goals: meanSlowdownGoals,
   },
   {
-    title: 'G2 p99 slowdown over the oracle’s',
+    title: 'G2 p99 slowdown relative to the oracle',
     unit: 'x',
-    of: (run) => run.p99Slowdown,
-    over: overOracle,
-    goals: meanGoals.map(([name]) => [name, ['<=', 1.15]]),
+    getValue: (run) => run.p99Slowdown,
+    baseline: oracleBaseline,
+    goals: meanSlowdownGoals.map(([name]) => [name, ['<=', 1.15]]),
   },
   {
-    title: 'G4 over random',
+    title: 'G4 relative to random placement',
     unit: 'x',
-    of: (run) => run.figure,
-    over: (workload) => [workload, randomPlacer.name],
+    getValue: (run) => run.metric,
+    baseline: (workload) => [workload, randomStrategy.name],
     goals: workloads.map(({ name }) => [name, ['<=', 1]]),
   },
   {
-    title: 'G6 makespan over the oracle’s',
+    title: 'G6 makespan relative to the oracle',
     unit: 'x',
-    of: (run) => run.figure,
-    over: overOracle,
+    getValue: (run) => run.metric,
+    baseline: oracleBaseline,
     goals: [
-      ['W2', ['<=', 1.05]],
-      ['W3', ['<=', 1.08]],
+      ['burst-from-one-node', ['<=', 1.05]],
+      ['burst-from-all-nodes', ['<=', 1.08]],
     ],
   },
   {
-    title: 'G7 mean slowdown over case A',
+    title: 'G7 mean slowdown relative to a run without faults',
     unit: 'x',
-    of: (run) => run.meanSlowdown,
-    over: () => ['A', shippedPlacer.name],
+    getValue: (run) => run.meanSlowdown,
+    baseline: () => ['short-jobs', dshStrategy.name],
     goals: [
-      ['L10', ['<=', 1.03]],
-      ['L30', ['<=', 1.1]],
-      ['S', ['<=', 1.03]],
+      ['light-packet-loss', ['<=', 1.03]],
+      ['heavy-packet-loss', ['<=', 1.1]],
+      ['daemon-stalls', ['<=', 1.03]],
     ],
   },
   {
-    title: 'G9 remote shells to a node dead for over 4.5 s',
+    title: 'G9 connections to a node dead for over 4.5 s',
     unit: 'attempts',
-    of: (run) => run.lateAttempts,
-    goals: [['C', ['<=', 0]]],
+    getValue: (run) => run.attemptsOnDeadNodes,
+    goals: [['node-crashes', ['<=', 0]]],
   },
-  // Only the time on the network: the daemons' own time is measured on real ones.
+  // The placement latency covers only network time. The benchmarks measure the processing time of
+  // real daemons.
   {
-    title: 'G10 decision p50',
+    title: 'G10 placement latency p50',
     unit: 'ms',
-    of: (run) => run.decisionP50Ms,
-    goals: [['A', ['<=', 1]]],
+    getValue: (run) => run.latencyP50Ms,
+    goals: [['short-jobs', ['<=', 1]]],
   },
   {
-    title: 'G10 decision p99',
+    title: 'G10 placement latency p99',
     unit: 'ms',
-    of: (run) => run.decisionP99Ms,
+    getValue: (run) => run.latencyP99Ms,
     goals: [
-      ['A', ['<=', 5]],
-      // A node that has just died may be waited for once.
-      ['C', ['<=', 105]],
+      ['short-jobs', ['<=', 5]],
+      // A placement may wait once for a node that has just died.
+      ['node-crashes', ['<=', 105]],
     ],
   },
-  // Where jobs say how much memory they need, no machine runs out of it.
+  // If jobs declare their memory use, no node runs out of memory.
   {
-    title: 'G11 machines that thrash',
+    title: 'G11 nodes that thrash',
     unit: 'times',
-    of: (run) => run.thrashings,
-    goals: [['W7', ['<=', 0]]],
+    getValue: (run) => run.thrashingCount,
+    goals: [['memory-hungry-jobs', ['<=', 0]]],
   },
 ];
 
-/** Rows for the workloads that were run. */
-function goalRows({ title, unit, of, over, goals }: Criterion, cells: readonly Cell[]): Row[] {
-  const valuesOf = (workload: string, placer: string): number[] | undefined =>
-    cells.find((cell) => cell.workload.name === workload && cell.placer === placer)?.runs.map(of);
+/** Returns one row for each goal whose workload was run. */
+function createGoalRows(
+  { title, unit, getValue, baseline, goals }: Criterion,
+  results: readonly StrategyRuns[],
+): Row[] {
+  const valuesOf = (workload: string, strategyName: string): number[] | undefined =>
+    results
+      .find((result) => result.workload.name === workload && result.strategyName === strategyName)
+      ?.runs.map(getValue);
   return goals.flatMap(([workload, goal]) => {
-    const values = valuesOf(workload, shippedPlacer.name);
-    const under = over ? valuesOf(...over(workload)) : values?.map(() => 1);
-    if (!values || !under) return [];
-    return [rowOf('placement', `${title}: ${workload}`, unit, ratiosOf(values, under), goal)];
+    const values = valuesOf(workload, dshStrategy.name);
+    const baselines = baseline ? valuesOf(...baseline(workload)) : values?.map(() => 1);
+    if (!values || !baselines) return [];
+    return [
+      createRow('placement', `${title}: ${workload}`, unit, pairedRatios(values, baselines), goal),
+    ];
   });
 }

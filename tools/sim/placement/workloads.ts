@@ -1,41 +1,51 @@
 /**
- * The workloads by name: which nodes there are, and which jobs arrive where and when. Loads are
- * shares of all CPUs. The number of jobs is limited, so that a run is short.
+ * Defines the named workloads of the placement suite: their nodes, and when and where jobs arrive.
+ * In this file, _load_ is the fraction of the cluster's CPU capacity that the jobs use. Job counts
+ * are limited to keep runs short.
  */
 import type { JobSpec } from '../host.ts';
-import type { NetworkRules } from '../network.ts';
+import type { NetworkConditions } from '../network.ts';
 import { boundedPareto, exponential, type Random } from '../random.ts';
 import type { NodeSpec, World } from '../world.ts';
 
 interface Arrival {
   readonly atMs: number;
-  /** Index of the node on which dsh is called. */
-  readonly caller: number;
+  /** Index of the node from which the job is submitted. */
+  readonly submittingNode: number;
   readonly job: JobSpec;
 }
 
+/** A cluster and a stream of jobs. */
 export interface Workload {
   readonly name: string;
   readonly title: string;
   readonly nodes: readonly NodeSpec[];
-  /** `makespan`: for bursts, the time until the last job ends. */
-  readonly measure: 'slowdown' | 'makespan';
-  /** Ordered by time. */
+  /**
+   * The primary metric. `slowdown` compares a job's run time with its time alone on the fastest
+   * node. `makespan` is the time until the last job finishes, and suits jobs that all arrive in one
+   * burst.
+   */
+  readonly metric: 'slowdown' | 'makespan';
+  /** Returns the job arrivals, sorted by time. */
   arrivals(random: Random): Arrival[];
-  readonly network?: Partial<NetworkRules>;
-  /** Other events during the run, from its start. */
-  disturb?(world: World, random: Random): void;
+  readonly network?: Partial<NetworkConditions>;
+  /** Schedules additional events, such as faults, at the start of the run. */
+  scheduleDisturbances?(world: World, random: Random): void;
 }
 
-/** After this time tables are full and averages are stable. */
+/**
+ * The time after which every daemon has load reports from its peers, and load averages are stable.
+ */
 const WARM_UP_MS = 5000;
 const GIBIBYTE = 2 ** 30;
 
-export function equalNodes(count: number, cpus: number): NodeSpec[] {
+/** Returns `count` identical nodes with 16 GiB of memory each. */
+export function identicalNodes(count: number, cpus: number): NodeSpec[] {
   return Array.from({ length: count }, () => ({ cpus, speed: 1, totalBytes: 16 * GIBIBYTE }));
 }
 
-export function plainJob(workMs: number): JobSpec {
+/** Returns a single-threaded, CPU-bound job that uses no memory. */
+export function cpuBoundJob(workMs: number): JobSpec {
   return { workMs, threads: 1, memoryBytes: 0 };
 }
 
@@ -43,10 +53,13 @@ function capacityOf(nodes: readonly NodeSpec[]): number {
   return nodes.reduce((sum, { cpus, speed }) => sum + cpus * speed, 0);
 }
 
-/** `perSecond` jobs from `drawJob`, at random times and evenly over all nodes. */
+/**
+ * Returns `count` jobs from `drawJob` that arrive as a Poisson process with the rate `perSecond`,
+ * from uniformly random nodes.
+ */
 export function poissonArrivals(
   random: Random,
-  nodes: number,
+  nodeCount: number,
   perSecond: number,
   count: number,
   drawJob: (random: Random) => JobSpec,
@@ -54,29 +67,37 @@ export function poissonArrivals(
   let atMs = WARM_UP_MS;
   return Array.from({ length: count }, () => {
     atMs += exponential(random, 1000 / perSecond);
-    return { atMs, caller: Math.floor(random() * nodes), job: drawJob(random) };
+    return { atMs, submittingNode: Math.floor(random() * nodeCount), job: drawJob(random) };
   });
 }
 
+/** All workloads, selectable by name with `--workloads`. */
 export const workloads: readonly Workload[] = [
-  steady('A', equalNodes(16, 4), 2000, 0.7, 4000),
-  steady('B', equalNodes(16, 4), 10_000, 0.8, 2000),
-  steady('D', equalNodes(64, 4), 2000, 0.8, 6000),
-  steady('G', equalNodes(16, 4), 2000, 0.9, 5000),
-  steady('H', equalNodes(16, 4), 60_000, 0.8, 1200),
-  steady('J', equalNodes(16, 1), 2000, 0.7, 3000),
-  burst('W2', 'for-loop of one caller, 16x4', 1),
-  burst('W3', 'all 16 nodes at once, 16x4', 16),
-  steady('F', mixedNodes(2, 16, 1), 5000, 0.8, 4000),
-  steady('W4', mixedNodes(4, 4, 2), 2000, 0.7, 4000),
-  steady('W5', equalNodes(16, 4), 2000, 0.7, 4000, boundedPareto),
-  antagonist(),
-  memoryHungry(),
-  mixedJobs(),
-  ...faultWorkloads(steady('A', equalNodes(16, 4), 2000, 0.7, 4000)),
+  steadyWorkload('short-jobs', identicalNodes(16, 4), 2000, 0.7, 4000),
+  steadyWorkload('medium-jobs', identicalNodes(16, 4), 10_000, 0.8, 2000),
+  steadyWorkload('many-nodes', identicalNodes(64, 4), 2000, 0.8, 6000),
+  steadyWorkload('high-load', identicalNodes(16, 4), 2000, 0.9, 5000),
+  steadyWorkload('long-jobs', identicalNodes(16, 4), 60_000, 0.8, 1200),
+  steadyWorkload('single-cpu-nodes', identicalNodes(16, 1), 2000, 0.7, 3000),
+  burstWorkload('burst-from-one-node', '16 nodes of 4 CPUs, submitted by a shell loop', 1),
+  burstWorkload('burst-from-all-nodes', '16 nodes of 4 CPUs, all submitting at once', 16),
+  steadyWorkload('mixed-cpu-counts', mixedNodes(2, 16, 1), 5000, 0.8, 4000),
+  steadyWorkload('mixed-speeds', mixedNodes(4, 4, 2), 2000, 0.7, 4000),
+  steadyWorkload('heavy-tailed-jobs', identicalNodes(16, 4), 2000, 0.7, 4000, boundedPareto),
+  externalLoadWorkload(),
+  memoryHungryWorkload(),
+  mixedJobsWorkload(),
+  ...faultWorkloads(steadyWorkload('short-jobs', identicalNodes(16, 4), 2000, 0.7, 4000)),
 ];
 
-function steady(
+/**
+ * Returns a workload of `count` CPU-bound jobs that arrive at a constant average rate.
+ *
+ * @param meanMs The mean CPU time of a job.
+ * @param load The fraction of the cluster's CPU capacity that the jobs use.
+ * @param draw The distribution of the jobs' CPU times.
+ */
+function steadyWorkload(
   name: string,
   nodes: readonly NodeSpec[],
   meanMs: number,
@@ -85,42 +106,46 @@ function steady(
   draw = exponential,
 ): Workload {
   const jobsPerSecond = (load * capacityOf(nodes) * 1000) / meanMs;
-  const sizes = [...new Set(nodes.map(({ cpus }) => cpus))].join('/');
-  const speeds = new Set(nodes.map(({ speed }) => speed)).size > 1 ? ', speeds 1/2' : '';
-  const shape = draw === exponential ? '' : ' Pareto';
+  const cpuCounts = [...new Set(nodes.map(({ cpus }) => cpus))].join(' or ');
+  const speeds = new Set(nodes.map(({ speed }) => speed)).size > 1 ? ', speeds 1 and 2' : '';
+  const shape = draw === exponential ? '' : ' (Pareto distribution)';
   return {
     name,
-    title: `${nodes.length}x${sizes}${speeds}, ${meanMs / 1000} s${shape}, load ${load}`,
+    title: `${nodes.length} nodes of ${cpuCounts} CPUs${speeds}, jobs of ${meanMs / 1000} s${shape}, load ${load}`,
     nodes,
-    measure: 'slowdown',
+    metric: 'slowdown',
     arrivals: (random) =>
       poissonArrivals(random, nodes.length, jobsPerSecond, count, () =>
-        plainJob(draw(random, meanMs)),
+        cpuBoundJob(draw(random, meanMs)),
       ),
   };
 }
 
-/** As many jobs as CPUs; each caller starts one every 10 ms. */
-function burst(name: string, title: string, callers: number): Workload {
-  const nodes = equalNodes(16, 4);
+/**
+ * Returns a burst workload with as many jobs as the cluster has CPUs. The jobs come from
+ * `submitterCount` nodes, each of which submits one job every 10 ms.
+ */
+function burstWorkload(name: string, title: string, submitterCount: number): Workload {
+  const nodes = identicalNodes(16, 4);
   const count = capacityOf(nodes);
   return {
     name,
     title: `${title}, ${count} jobs of 5 s`,
     nodes,
-    measure: 'makespan',
+    metric: 'makespan',
     arrivals(random) {
       const first = Math.floor(random() * nodes.length);
       const arrivals = Array.from({ length: count }, (_, index) => ({
-        atMs: WARM_UP_MS + Math.floor(index / callers) * 10,
-        caller: (first + (index % callers)) % nodes.length,
-        job: plainJob(exponential(random, 5000)),
+        atMs: WARM_UP_MS + Math.floor(index / submitterCount) * 10,
+        submittingNode: (first + (index % submitterCount)) % nodes.length,
+        job: cpuBoundJob(exponential(random, 5000)),
       }));
       return arrivals;
     },
   };
 }
 
+/** Returns 16 nodes, alternately small and large. The small nodes have speed 1. */
 function mixedNodes(smallCpus: number, largeCpus: number, largeSpeed: number): NodeSpec[] {
   return Array.from({ length: 16 }, (_, index) => {
     const large = index % 2 === 1;
@@ -131,114 +156,132 @@ function mixedNodes(smallCpus: number, largeCpus: number, largeSpeed: number): N
   });
 }
 
-/** Every half minute, other people's work takes all CPUs of three nodes for half a minute. */
-function antagonist(): Workload {
-  const nodes = equalNodes(16, 4);
+/**
+ * Returns a workload in which processes outside dsh occupy all CPUs of three random nodes. The
+ * nodes are chosen again every 30 s.
+ */
+function externalLoadWorkload(): Workload {
+  const nodes = identicalNodes(16, 4);
   const periodMs = 30_000;
   return {
-    ...steady('W6', nodes, 2000, 0.5, 3000),
-    title: '16x4, 2 s, load 0.5, others take 3 nodes for 30 s each',
-    disturb({ agenda, nodes: all }, random) {
-      const next = (): void => {
+    ...steadyWorkload('external-load', nodes, 2000, 0.5, 3000),
+    title: '16 nodes of 4 CPUs, jobs of 2 s, load 0.5, external load on 3 nodes for 30 s at a time',
+    scheduleDisturbances({ clock, nodes: all }, random) {
+      const occupyRandomNodes = (): void => {
         for (let count = 0; count < 3; count += 1) {
-          const { machine } = all[Math.floor(random() * all.length)]!;
-          const foreign = { workMs: Infinity, threads: 4, memoryBytes: 0 };
-          const run = machine.start(foreign, () => {});
-          agenda.after(periodMs, () => machine.kill(run));
+          const { host } = all[Math.floor(random() * all.length)]!;
+          const externalJob = { workMs: Infinity, threads: 4, memoryBytes: 0 };
+          const run = host.start(externalJob, () => {});
+          clock.after(periodMs, () => host.kill(run));
         }
-        agenda.after(periodMs, next);
+        clock.after(periodMs, occupyRandomNodes);
       };
-      agenda.at(WARM_UP_MS, next);
+      clock.at(WARM_UP_MS, occupyRandomNodes);
     },
   };
 }
 
-/** One job in ten needs a quarter of a node's memory, and says so. */
-function memoryHungry(): Workload {
-  const nodes = equalNodes(16, 16);
+/**
+ * Returns a workload in which one job in ten uses a quarter of a node's memory, and requests that
+ * much as `--mem` would.
+ */
+function memoryHungryWorkload(): Workload {
+  const nodes = identicalNodes(16, 16);
   const jobsPerSecond = (0.7 * capacityOf(nodes)) / 5;
   return {
-    ...steady('W7', nodes, 5000, 0.7, 4000),
-    title: '16x16, 5 s, load 0.7, 1 in 10 takes 1/4 of the memory and says so',
+    ...steadyWorkload('memory-hungry-jobs', nodes, 5000, 0.7, 4000),
+    title:
+      "16 nodes of 16 CPUs, jobs of 5 s, load 0.7, 1 job in 10 reserves 1/4 of a node's memory",
     arrivals: (random) =>
       poissonArrivals(random, nodes.length, jobsPerSecond, 4000, () => {
         const memoryBytes = random() < 0.1 ? nodes[0]!.totalBytes / 4 : 0;
-        return { ...plainJob(exponential(random, 5000)), memoryBytes };
+        return { ...cpuBoundJob(exponential(random, 5000)), memoryBytes };
       }),
   };
 }
 
-/** Out of ten jobs, seven compute, two mostly sleep, and one has eight threads. */
-function mixedJobs(): Workload {
-  const nodes = equalNodes(16, 8);
+/**
+ * Returns a workload in which 70% of jobs are CPU-bound, 20% mostly sleep, and 10% have eight
+ * threads.
+ */
+function mixedJobsWorkload(): Workload {
+  const nodes = identicalNodes(16, 8);
   const meanMs = 4000;
   const jobsPerSecond = (0.6 * capacityOf(nodes) * 1000) / meanMs;
   const draw = (random: Random): JobSpec => {
-    const job = plainJob(exponential(random, meanMs));
+    const job = cpuBoundJob(exponential(random, meanMs));
     const kind = random();
     if (kind < 0.7) return job;
-    if (kind < 0.9) return { ...job, rest: { burstMs: 100, sleepMs: 300 } };
+    if (kind < 0.9) return { ...job, dutyCycle: { burstMs: 100, sleepMs: 300 } };
     return { ...job, threads: 8 };
   };
   return {
-    ...steady('W8', nodes, meanMs, 0.6, 4000),
-    title: '16x8, 4 s of CPU, load 0.6, sleepers and jobs of 8 threads',
+    ...steadyWorkload('mixed-jobs', nodes, meanMs, 0.6, 4000),
+    title: '16 nodes of 8 CPUs, jobs of 4 s, load 0.6, some mostly asleep and some with 8 threads',
     arrivals: (random) => poissonArrivals(random, nodes.length, jobsPerSecond, 4000, draw),
   };
 }
 
+/** Returns variants of `base` that each add one kind of fault. */
 function faultWorkloads(base: Workload): Workload[] {
-  const under = (name: string, what: string, rest: Partial<Workload>): Workload => ({
+  const variant = (name: string, description: string, overrides: Partial<Workload>): Workload => ({
     ...base,
     name,
-    title: `${base.title}, ${what}`,
-    ...rest,
+    title: `${base.title}, ${description}`,
+    ...overrides,
   });
   return [
-    under('L10', '10 % loss', { network: { loss: 0.1 } }),
-    under('L30', '30 % loss', { network: { loss: 0.3 } }),
-    under('S', '10 % of the daemons held up for 2 s', { disturb: stallDaemons }),
-    under('C', '1 % of the nodes die each second, for 10 s', { disturb: crashNodes }),
-    under('P', 'the network in two halves for 5 s in 20', { disturb: partNetwork }),
+    variant('light-packet-loss', '10 % packet loss', { network: { loss: 0.1 } }),
+    variant('heavy-packet-loss', '30 % packet loss', { network: { loss: 0.3 } }),
+    variant('daemon-stalls', '10 % of the daemons stalled for 2 s', {
+      scheduleDisturbances: stallDaemons,
+    }),
+    variant('node-crashes', '1 % of the nodes crash each second and reboot 10 s later', {
+      scheduleDisturbances: crashNodes,
+    }),
+    variant('network-partitions', 'network partitioned for 5 s in every 20 s', {
+      scheduleDisturbances: partitionNetwork,
+    }),
   ];
 }
 
-/** At any time one daemon in ten is stalled; every two seconds others are. */
+/** Stalls a random 10% of the daemons, chosen again every two seconds. */
 function stallDaemons(world: World, random: Random): void {
-  const share = 0.1;
+  const stalledFraction = 0.1;
   repeat(world, 2000, () => {
-    for (const { daemon } of world.nodes) if (random() < share) daemon.stall(2000);
+    for (const { daemon } of world.nodes) if (random() < stalledFraction) daemon.stall(2000);
   });
 }
 
 function crashNodes(world: World, random: Random): void {
-  const { agenda, nodes } = world;
+  const { clock, nodes } = world;
   repeat(world, 1000, () => {
     for (const { index } of nodes) {
       if (random() >= 0.01) continue;
       world.crash(index);
-      agenda.after(10_000, () => world.boot(index));
+      clock.after(10_000, () => world.boot(index));
     }
   });
 }
 
-function partNetwork(world: World, random: Random): void {
-  const { agenda, network, nodes } = world;
+function partitionNetwork(world: World, random: Random): void {
+  const { clock, network, nodes } = world;
   repeat(world, 20_000, () => {
-    const side = nodes.map(() => random() < 0.5);
+    const isOnFirstSide = nodes.map(() => random() < 0.5);
     for (const from of nodes) {
       for (const to of nodes) {
-        if (side[from.index] !== side[to.index]) network.cut(from.index, to.index);
+        if (isOnFirstSide[from.index] !== isOnFirstSide[to.index])
+          network.cut(from.index, to.index);
       }
     }
-    agenda.after(5000, () => network.mendAll());
+    clock.after(5000, () => network.restoreAll());
   });
 }
 
-function repeat({ agenda }: World, periodMs: number, act: () => void): void {
-  const turn = (): void => {
-    act();
-    agenda.after(periodMs, turn);
+function repeat({ clock }: World, periodMs: number, action: () => void): void {
+  const runAndReschedule = (): void => {
+    action();
+    clock.after(periodMs, runAndReschedule);
   };
-  agenda.at(WARM_UP_MS, turn);
+  clock.at(WARM_UP_MS, runAndReschedule);
 }

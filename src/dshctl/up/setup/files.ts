@@ -1,9 +1,12 @@
-/** Writes the configuration of dshd. */
+/** Writes the configuration files of dshd. */
 import { chmodSync, renameSync, writeFileSync } from 'node:fs';
 import { readText } from '../../../system/read-files.ts';
 import type { StartRequest } from './protocol.ts';
 
-/** Writes the cluster file and the key. Returns a prefix for the summary, such as `wrote key; `. */
+/**
+ * Writes the cluster file and the cluster key. Returns the beginning of the summary that `dshctl
+ * up` prints, such as `wrote key; `, or '' if nothing changed.
+ */
 export function writeClusterFiles(directory: string, { cluster, key }: StartRequest): string {
   const written = [
     ...(updateFile(`${directory}/cluster`, `${cluster.trimEnd()}\n`, 0o644) ? ['cluster'] : []),
@@ -12,7 +15,10 @@ export function writeClusterFiles(directory: string, { cluster, key }: StartRequ
   return written.length === 0 ? '' : `wrote ${written.join(', ')}; `;
 }
 
-/** Replaces a file atomically, so that dshd never reads half of it. Returns whether its text changed. */
+/**
+ * Writes a file unless it already contains `text`, and returns whether the contents changed. The
+ * file is replaced atomically, so that dshd never reads a partial file.
+ */
 export function updateFile(path: string, text: string, mode: number): boolean {
   const isChanged = readText(path)?.trimEnd() !== text.trimEnd();
   if (isChanged) {

@@ -1,19 +1,24 @@
 /** Reports what stopping dsh on this host would affect. */
-import { openOwnDirectory, ownPaths } from '../../../system/private-directory.ts';
+import { verifyPrivateDirectory, privatePaths } from '../../../system/private-directory.ts';
 import { readText } from '../../../system/read-files.ts';
 import { listRunningJobs } from './jobs.ts';
-import type { InspectRequest, ServiceResponse } from './protocol.ts';
+import type { InspectRequest, SetupResponse } from './protocol.ts';
 
-export function inspect({ caller }: InspectRequest): ServiceResponse {
+/**
+ * Returns the detached jobs that are running on this host. Also returns whether this host belongs
+ * to another cluster, which is so if its cluster file does not list the node on which `dshctl down`
+ * runs.
+ */
+export function inspect({ requestingNode }: InspectRequest): SetupResponse {
   const isRoot = process.getuid!() === 0;
-  const directory = isRoot ? '/etc/dsh' : openOwnDirectory(ownPaths.temporary());
-  const cluster = directory && readText(`${directory}/cluster`);
-  // Not the full parser: an error elsewhere in the file must not prevent `dshctl down`.
-  const names = cluster?.split('\n').map((line) => line.trim().split(/[\s#]/)[0]);
+  const directory = isRoot ? '/etc/dsh' : verifyPrivateDirectory(privatePaths.temporary());
+  const clusterText = directory && readText(`${directory}/cluster`);
+  // Avoid the full cluster file parser, because a syntax error must not prevent `dshctl down`.
+  const nodeNames = clusterText?.split('\n').map((line) => line.trim().split(/[\s#]/)[0]);
   // Stopping the system-wide daemon affects no jobs.
   const jobs = isRoot ? [] : listRunningJobs();
   return {
-    isSeparate: names !== undefined && !names.includes(caller),
-    jobs: jobs.map(({ name }) => name),
+    isInOtherCluster: nodeNames !== undefined && !nodeNames.includes(requestingNode),
+    jobs: jobs.map(({ id }) => id),
   };
 }

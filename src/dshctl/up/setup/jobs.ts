@@ -1,17 +1,17 @@
-/** The user's detached jobs and file cache on this host. */
+/** Lists the user's detached jobs on this host, and removes the user's file cache. */
 import { readdirSync, rmdirSync, rmSync } from 'node:fs';
 import { listDetachedJobs } from '../../../system/detached-jobs.ts';
-import { openOwnDirectory, ownPaths } from '../../../system/private-directory.ts';
+import { verifyPrivateDirectory, privatePaths } from '../../../system/private-directory.ts';
 
-/** Returns the name and the process group of each running detached job. */
-export function listRunningJobs(): readonly { readonly name: string; readonly group: number }[] {
+/** Returns the ID and the process group of each running detached job. */
+export function listRunningJobs(): readonly { readonly id: string; readonly group: number }[] {
   if (findPersistentDirectory() === undefined) return [];
-  return listDetachedJobs().flatMap(({ name, state }) =>
-    state.kind === 'running' ? [{ name, group: state.pid }] : [],
+  return listDetachedJobs().flatMap(({ id, state }) =>
+    state.kind === 'running' ? [{ id, group: state.pid }] : [],
   );
 }
 
-/** Keeps the output of detached jobs, which is in the same directory. */
+/** Removes the cache of forwarded files, but not the job logs in the same directory. */
 export function removeFileCache(): void {
   const directory = findPersistentDirectory();
   if (directory === undefined) return;
@@ -19,10 +19,14 @@ export function removeFileCache(): void {
   if (readdirSync(directory).length === 0) rmdirSync(directory);
 }
 
-/** Treats an unsafe directory as missing, so that another user cannot block `dshctl down` by creating it. */
+/**
+ * Returns the user's persistent private directory, which holds the job logs and the file cache. A
+ * directory with the wrong owner or mode counts as missing, so that another user cannot block
+ * `dshctl down` by creating it.
+ */
 function findPersistentDirectory(): string | undefined {
   try {
-    return openOwnDirectory(ownPaths.persistent());
+    return verifyPrivateDirectory(privatePaths.persistent());
   } catch {
     return undefined;
   }

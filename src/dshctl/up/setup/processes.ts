@@ -1,11 +1,13 @@
 /**
- * Finds, runs and stops processes on this host. They are identified by the files that they hold open: a
- * pid file may name another program after a crash, and any command line may mention dsh.
+ * Finds, runs and stops processes on this host. Processes are identified by the files that they
+ * hold open. A pid file is unreliable, because another program may have that PID after a crash. A
+ * command line is unreliable too, because unrelated commands may mention dsh.
  */
 import { spawnSync, type SpawnSyncOptions } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { listNumbers, readLink, readText } from '../../../system/read-files.ts';
+import { listNumericNames, readLink, readText } from '../../../system/read-files.ts';
 
+/** A process as seen in /proc. */
 export interface HostProcess {
   readonly pid: number;
   readonly argv: readonly string[];
@@ -13,17 +15,20 @@ export interface HostProcess {
   readonly openFiles: readonly string[];
 }
 
-/** Lists the processes that this user may inspect, except those in containers, this one and its parent. */
+/**
+ * Lists the processes in this PID namespace that the user may inspect, except the calling process
+ * and its parent.
+ */
 export function listProcesses(): readonly HostProcess[] {
   const namespace = readLink('/proc/self/ns/pid');
-  return listNumbers('/proc')
+  return listNumericNames('/proc')
     .map(Number)
     .filter((pid) => pid !== process.pid && pid !== process.ppid)
     .filter((pid) => readLink(`/proc/${pid}/ns/pid`) === namespace)
     .map((pid) => ({
       pid,
       argv: readText(`/proc/${pid}/cmdline`)?.split('\0').slice(0, -1) ?? [],
-      openFiles: listNumbers(`/proc/${pid}/fd`).flatMap(
+      openFiles: listNumericNames(`/proc/${pid}/fd`).flatMap(
         (fd) => readLink(`/proc/${pid}/fd/${fd}`) ?? [],
       ),
     }));
@@ -34,26 +39,27 @@ export function findListeners(socketPath: string): readonly HostProcess[] {
   const sockets = (readText('/proc/net/unix') ?? '')
     .split('\n')
     .map((line) => line.split(/ +/))
-    .filter((columns) => columns[3] === LISTENING && columns.slice(7).join(' ') === socketPath)
+    .filter((columns) => columns[3] === LISTENING_FLAG && columns.slice(7).join(' ') === socketPath)
     .map((columns) => `socket:[${columns[6]}]`);
   if (sockets.length === 0) return [];
   return listProcesses().filter(({ openFiles }) => sockets.some((id) => openFiles.includes(id)));
 }
 
 /** `__SO_ACCEPTCON` in the Flags column of /proc/net/unix. */
-const LISTENING = '00010000';
+const LISTENING_FLAG = '00010000';
 
 /**
- * Returns the root directory of the dsh version that a process runs, or undefined for other programs.
- * Each process of dsh keeps the digest of its version open (native/common/installation.h).
+ * Returns the directory of the dsh installation from which a process runs, or undefined if it is
+ * not a dsh process. Every dsh process keeps its installation's `dist/digest` file open
+ * (native/common/installation.h).
  */
-export function findVersionRoot({ openFiles }: HostProcess): string | undefined {
+export function findInstallationRoot({ openFiles }: HostProcess): string | undefined {
   return openFiles
     .map((path) => /^(.*)\/dist\/digest(?: \(deleted\))?$/.exec(path)?.[1])
     .find(Boolean);
 }
 
-/** Sends SIGTERM, and SIGKILL to what remains after a grace period. A negative pid is a process group. */
+/** Sends SIGTERM, then SIGKILL to any survivor after 5 s. A negative PID is a process group. */
 export async function terminate(pids: readonly number[]): Promise<void> {
   let alive = pids.filter((pid) => sendSignal(pid, 'SIGTERM'));
   for (let waitedMs = 0; alive.length > 0 && waitedMs < GRACE_MS; waitedMs += POLL_MS) {
@@ -66,7 +72,7 @@ export async function terminate(pids: readonly number[]): Promise<void> {
 const GRACE_MS = 5000;
 const POLL_MS = 20;
 
-/** Returns false if the process no longer exists. */
+/** Signals a process, and returns false if it no longer exists. */
 export function sendSignal(pid: number, signal: NodeJS.Signals | 0): boolean {
   try {
     return process.kill(pid, signal);
@@ -76,10 +82,16 @@ export function sendSignal(pid: number, signal: NodeJS.Signals | 0): boolean {
 }
 
 /**
- * Runs a program to completion and returns its output. Throws an Error with its last line if it fails.
- * execa would make this program, which is sent to every host, ten times larger.
+ * Runs a program to completion and returns its stdout. This does not use the execa library, because
+ * the setup program is sent to every host, and execa would make it ten times larger.
+ *
+ * @throws With the last line of the program's stderr, if the program fails.
  */
-export function run(program: string, args: readonly string[], options?: SpawnSyncOptions): string {
+export function runProgram(
+  program: string,
+  args: readonly string[],
+  options?: SpawnSyncOptions,
+): string {
   const { status, stdout, stderr, error } = spawnSync(program, args, options);
   if (status === 0) return String(stdout).trim();
   const reason = error?.message ?? String(stderr).trim().split('\n').at(-1);

@@ -1,9 +1,11 @@
-/** The requests that dshctl sends to the service program (`main.ts`), and their responses. */
+/** The requests that dshctl sends to the setup program (`main.ts`), and their responses. */
 import * as v from 'valibot';
 import type { Infer } from '../../../core/schema.ts';
 
-export type ServiceRequest = StartRequest | InspectRequest | { readonly op: 'stop' };
+/** Any request to the setup program. */
+export type SetupRequest = StartRequest | InspectRequest | { readonly op: 'stop' };
 
+/** A request to write the configuration, and to start or reload dshd. */
 export interface StartRequest {
   readonly op: 'start';
   /** The node's name. */
@@ -13,29 +15,39 @@ export interface StartRequest {
   /** The contents of the cluster file and the key file. */
   readonly cluster: string;
   readonly key: string;
-  /** The first of the three ports of a single-user cluster. */
+  /**
+   * The first of the three consecutive ports that dshd uses if a user other than root starts it.
+   */
   readonly port: number;
-  /** Whether the program runs as a step of a Slurm job. */
+  /** Whether the setup program runs as a step of a Slurm job. */
   readonly isSlurmStep: boolean;
 }
 
-/** Asks what `stop` would affect, without changing anything. */
+/** A request to report what `stop` would affect, without changing anything. */
 export interface InspectRequest {
   readonly op: 'inspect';
   /** The node on which `dshctl down` runs. */
-  readonly caller: string;
+  readonly requestingNode: string;
 }
 
-export type ServiceResponse = Infer<typeof responseSchema>;
+/** The response to any request. */
+export type SetupResponse = Infer<typeof responseSchema>;
 
+/** Validates a response from the setup program. */
 export const responseSchema = v.object({
   /** For `start`: what was done, in one line. */
   summary: v.exactOptional(v.string()),
-  /** For `inspect`: the host's cluster no longer includes the caller, whose cluster file is stale. */
-  isSeparate: v.exactOptional(v.boolean()),
-  /** For `inspect`: the names of the running detached jobs. */
+  /**
+   * For `inspect`: true if the host's cluster file no longer lists `requestingNode`. In that case,
+   * the requesting node's cluster file is out of date, because it still lists the host.
+   */
+  isInOtherCluster: v.exactOptional(v.boolean()),
+  /** For `inspect`: the IDs of the running detached jobs. */
   jobs: v.exactOptional(v.array(v.string())),
 });
 
-/** Starts the line with the JSON response, because a login shell may print other lines. */
+/**
+ * Marks the line of output that holds the JSON response, because a login shell may print other
+ * lines.
+ */
 export const RESPONSE_PREFIX = 'dsh-response ';

@@ -1,69 +1,81 @@
-/** Starts and stops the system-wide dshd, through systemd if the host has it, and otherwise rc.dsh. */
+/**
+ * Starts and stops the system-wide dshd, through systemd if available and otherwise through the
+ * init script rc.dsh.
+ */
 import { createHash } from 'node:crypto';
 import { appendFileSync, existsSync, mkdirSync, readFileSync, realpathSync } from 'node:fs';
 import { readText } from '../../../system/read-files.ts';
 import { updateFile, writeClusterFiles } from './files.ts';
-import { findListeners, findVersionRoot, run, terminate } from './processes.ts';
+import { findListeners, findInstallationRoot, runProgram, terminate } from './processes.ts';
 import type { StartRequest } from './protocol.ts';
 
 const SOCKET = '/run/dsh/dshd.sock';
-const UNIT = '/etc/systemd/system/dshd.service';
-/** Checksums of the files written here, by which packaging/probe-host.sh tells them from an administrator's. */
-const RECORD = '/etc/dsh/up.sha256';
+const UNIT_FILE = '/etc/systemd/system/dshd.service';
+/**
+ * Lists checksums of the files that dshctl wrote, so that packaging/probe-host.sh can distinguish
+ * them from files that an administrator wrote.
+ */
+const CHECKSUM_FILE = '/etc/dsh/up.sha256';
 
-/** Writes the configuration, and starts, restarts or reloads dshd. Returns a summary of one line. */
+/** Writes the configuration, and starts, restarts or reloads dshd. Returns a one-line summary. */
 export function startSystemDaemon(request: StartRequest): string {
   mkdirSync('/etc/dsh', { recursive: true });
-  const written = writeClusterFiles('/etc/dsh', request);
-  run('chown', ['nobody', '/etc/dsh/key']);
+  const filesSummary = writeClusterFiles('/etc/dsh', request);
+  runProgram('chown', ['nobody', '/etc/dsh/key']);
   recordChecksum('/etc/dsh/cluster');
   recordChecksum('/etc/dsh/key');
   const { prefix } = request;
-  const root = realpathSync(`${prefix}/lib/dsh`);
-  const isCurrent = findListeners(SOCKET).some((daemon) => findVersionRoot(daemon) === root);
-  return written + (hasSystemd() ? startBySystemd : startByRc)(prefix, isCurrent);
+  const installationRoot = realpathSync(`${prefix}/lib/dsh`);
+  const isRunningInstalledVersion = findListeners(SOCKET).some(
+    (daemon) => findInstallationRoot(daemon) === installationRoot,
+  );
+  return (
+    filesSummary +
+    (hasSystemd() ? startWithSystemd : startWithRcScript)(prefix, isRunningInstalledVersion)
+  );
 }
 
-/** Keeps the configuration, so that `dshctl up` can start the same cluster again. */
+/** Stops dshd. The configuration remains, so that `dshctl up` can start the same cluster again. */
 export async function stopSystemDaemon(): Promise<void> {
-  if (hasSystemd()) run('systemctl', ['disable', '--quiet', '--now', 'dshd']);
+  if (hasSystemd()) runProgram('systemctl', ['disable', '--quiet', '--now', 'dshd']);
   else await terminate(findListeners(SOCKET).map(({ pid }) => pid));
 }
 
 function recordChecksum(path: string): void {
   // The format of `sha256sum <FILE`.
   const line = `${createHash('sha256').update(readFileSync(path)).digest('hex')}  -\n`;
-  if (!readText(RECORD)?.includes(line)) appendFileSync(RECORD, line, { mode: 0o600 });
+  if (!readText(CHECKSUM_FILE)?.includes(line))
+    appendFileSync(CHECKSUM_FILE, line, { mode: 0o600 });
 }
 
 function hasSystemd(): boolean {
   return existsSync('/run/systemd/system');
 }
 
-function startBySystemd(prefix: string, isCurrent: boolean): string {
+function startWithSystemd(prefix: string, isRunningInstalledVersion: boolean): string {
   const template = readFileSync(`${prefix}/lib/dsh/packaging/init/dshd.service`, 'utf8');
   const unit = template.replace(/^ExecStart=dshd/m, () => `ExecStart=${prefix}/bin/dshd`);
-  const isUnitChanged = updateFile(UNIT, unit, 0o644);
-  recordChecksum(UNIT);
-  run('systemctl', ['daemon-reload']);
-  run('systemctl', ['enable', '--quiet', 'dshd']);
-  if (isCurrent && !isUnitChanged) {
-    run('systemctl', ['reload', 'dshd']);
-    return 'dshd runs';
+  const isUnitChanged = updateFile(UNIT_FILE, unit, 0o644);
+  recordChecksum(UNIT_FILE);
+  runProgram('systemctl', ['daemon-reload']);
+  runProgram('systemctl', ['enable', '--quiet', 'dshd']);
+  if (isRunningInstalledVersion && !isUnitChanged) {
+    runProgram('systemctl', ['reload', 'dshd']);
+    return 'dshd is running';
   }
   try {
-    run('systemctl', ['restart', 'dshd']);
+    runProgram('systemctl', ['restart', 'dshd']);
   } catch (error) {
-    // systemctl only refers to the journal, which has the reason.
-    const reason = run('journalctl', ['-u', 'dshd', '-n', '1', '-o', 'cat', '--no-pager']);
+    // The error from systemctl only points to the journal, so read the reason from the journal.
+    const reason = runProgram('journalctl', ['-u', 'dshd', '-n', '1', '-o', 'cat', '--no-pager']);
     throw reason ? new Error(reason) : error;
   }
   return 'dshd was started by systemd';
 }
 
-function startByRc(prefix: string, isCurrent: boolean): string {
+function startWithRcScript(prefix: string, isRunningInstalledVersion: boolean): string {
   const rc = `${prefix}/lib/dsh/packaging/init/rc.dsh`;
-  run(rc, [isCurrent ? 'reload' : 'restart']);
-  if (isCurrent) return 'dshd runs';
+  runProgram(rc, [isRunningInstalledVersion ? 'reload' : 'restart']);
+  if (isRunningInstalledVersion) return 'dshd is running';
   return `dshd was started; to start it at boot without systemd, install ${rc}`;
 }

@@ -1,47 +1,61 @@
-/** Starts and stops this host's part of a single-user cluster, which lives in the user's temporary directory. */
+/**
+ * Starts and stops this host's daemon in a single-user cluster, which a user runs without root
+ * privileges. The cluster's files are in the user's temporary private directory, /tmp/dsh-UID.
+ */
 import { spawn } from 'node:child_process';
 import { closeSync, openSync, realpathSync, rmSync } from 'node:fs';
-import { openOwnDirectory, ownPaths } from '../../../system/private-directory.ts';
+import { verifyPrivateDirectory, privatePaths } from '../../../system/private-directory.ts';
 import { readLink, readText } from '../../../system/read-files.ts';
 import { writeClusterFiles } from './files.ts';
 import { listRunningJobs, removeFileCache } from './jobs.ts';
 import {
   findListeners,
-  findVersionRoot,
+  findInstallationRoot,
   type HostProcess,
   listProcesses,
-  run,
+  runProgram,
   sendSignal,
   terminate,
 } from './processes.ts';
 import type { StartRequest } from './protocol.ts';
 
-/** Writes the configuration, and starts, restarts or reloads dshd. Returns a summary of one line. */
+/** Writes the configuration, and starts, restarts or reloads dshd. Returns a one-line summary. */
 export async function startUserDaemon(request: StartRequest): Promise<string> {
-  const directory = openOwnDirectory(ownPaths.temporary(), { create: true })!;
-  const written = writeClusterFiles(directory, request);
+  const directory = verifyPrivateDirectory(privatePaths.temporary(), { create: true })!;
+  const filesSummary = writeClusterFiles(directory, request);
   const daemons = findListeners(`${directory}/dshd.sock`);
-  const current = daemons.find((daemon) => isCurrent(daemon, request));
-  if (current && sendSignal(current.pid, 'SIGHUP')) return `${written}dshd runs`;
+  const upToDateDaemon = daemons.find((daemon) => isUpToDate(daemon, request));
+  if (upToDateDaemon && sendSignal(upToDateDaemon.pid, 'SIGHUP'))
+    return `${filesSummary}dshd is running`;
   await terminate(daemons.map(({ pid }) => pid));
-  const pid = run(`${request.prefix}/bin/dshd`, ['-b', '-p', ...daemonOptions(directory, request)]);
-  const lockHolder = lockUntilExit(directory, pid);
-  // Slurm kills dshd with the step that started it, so this process lasts as long as dshd. When the job
-  // ends, Slurm sends SIGTERM first.
+  const pid = runProgram(`${request.prefix}/bin/dshd`, [
+    '-b',
+    '-p',
+    ...daemonArguments(directory, request),
+  ]);
+  const lockHolder = startLockHolder(directory, pid);
+  // Slurm kills dshd when the job step that started dshd exits. In a Slurm job, this process is
+  // that step, so it must live as long as dshd. It stays alive by waiting for its child
+  // `lockHolder`, which exits when dshd does. When the Slurm job finishes, Slurm sends SIGTERM
+  // before SIGKILL, which leaves time to clean up.
   if (request.isSlurmStep) process.once('SIGTERM', () => void stopUserCluster());
   else lockHolder.unref();
-  return `${written}dshd was started`;
+  return `${filesSummary}dshd was started`;
 }
 
 /** Stops the cluster's processes and jobs on this host, and removes its files. */
 export async function stopUserCluster(): Promise<void> {
-  // Creating the directory keeps other users from taking its name in the meantime.
-  const directory = realpathSync(openOwnDirectory(ownPaths.temporary(), { create: true })!);
-  // Schedulers go first, or they would start the next batch jobs.
-  await terminate(listProcesses().filter(isScheduler).map(pidOf));
+  // If the directory is missing, create it, so that no other user can create one at that path
+  // during the cleanup.
+  const directory = realpathSync(
+    verifyPrivateDirectory(privatePaths.temporary(), { create: true })!,
+  );
+  // First stop the batch schedulers of dsh-slurm (dsh's Slurm emulation), or they would start the
+  // next batch jobs.
+  await terminate(listProcesses().filter(isBatchScheduler).map(pidOf));
   await terminate([
     ...listRunningJobs().map(({ group }) => -group),
-    ...findListeners(`${ownPaths.temporary()}/dshd.sock`).map(pidOf),
+    ...findListeners(`${privatePaths.temporary()}/dshd.sock`).map(pidOf),
     ...listProcesses()
       .filter((each) => isAgent(each) || runsFrom(directory, each))
       .map(pidOf),
@@ -53,15 +67,16 @@ export async function stopUserCluster(): Promise<void> {
   removeFileCache();
 }
 
-function isCurrent(daemon: HostProcess, { prefix, port }: StartRequest): boolean {
+/** Returns whether a running daemon has the installed version and the requested port. */
+function isUpToDate(daemon: HostProcess, { prefix, port }: StartRequest): boolean {
   const { argv } = daemon;
   return (
-    findVersionRoot(daemon) === realpathSync(`${prefix}/lib/dsh`) &&
+    findInstallationRoot(daemon) === realpathSync(`${prefix}/lib/dsh`) &&
     argv[argv.indexOf('--udp-port') + 1] === String(port)
   );
 }
 
-function daemonOptions(directory: string, { name, port }: StartRequest): readonly string[] {
+function daemonArguments(directory: string, { name, port }: StartRequest): readonly string[] {
   return Object.entries({
     '--name': name,
     '--file': `${directory}/cluster`,
@@ -78,16 +93,19 @@ function daemonOptions(directory: string, { name, port }: StartRequest): readonl
 }
 
 /**
- * Starts a process that holds a lock on `directory` until `pid` exits. systemd-tmpfiles removes files in
- * /tmp that nobody has read for ten days, but skips a locked directory.
+ * Starts the lock holder, a process that holds a lock on `directory` until the daemon exits.
+ * systemd-tmpfiles removes files in /tmp that nobody has read for ten days, but skips a locked
+ * directory.
  */
-function lockUntilExit(directory: string, pid: string): ReturnType<typeof spawn> {
+function startLockHolder(directory: string, daemonPid: string): ReturnType<typeof spawn> {
   const descriptor = openSync(directory, 'r');
   try {
-    run('flock', ['--shared', '0'], { stdio: [descriptor, 'ignore', 'pipe'] });
-    // Slurm signals all processes, and the step must not see this one exit before its own SIGTERM.
+    runProgram('flock', ['--shared', '0'], { stdio: [descriptor, 'ignore', 'pipe'] });
+    // When a job finishes, Slurm sends SIGTERM to all its processes. The lock holder ignores the
+    // signal, because the setup program stays alive only while this child does. If the lock holder
+    // exited first, the setup program could exit before handling its own SIGTERM.
     const script = 'trap "" TERM; exec tail --pid="$0" -f /dev/null';
-    return spawn('sh', ['-c', script, pid], {
+    return spawn('sh', ['-c', script, daemonPid], {
       detached: true,
       stdio: [descriptor, 'ignore', 'ignore'],
     });
@@ -100,8 +118,11 @@ function pidOf({ pid }: HostProcess): number {
   return pid;
 }
 
-/** A batch scheduler and the shell that restarts it hold the lock of their spool (src/slurm/scheduler-requests.ts). */
-function isScheduler({ pid, openFiles }: HostProcess): boolean {
+/**
+ * Returns whether a process is a batch scheduler of dsh-slurm, or the shell that restarts that
+ * scheduler. Both run in dsh-slurm's spool directory, and hold its `lock` file open.
+ */
+function isBatchScheduler({ pid, openFiles }: HostProcess): boolean {
   return (
     openFiles.includes(`${readLink(`/proc/${pid}/cwd`)}/lock`) &&
     /(?:^|\0)DSH_SLURM_SPOOL=/.test(readText(`/proc/${pid}/environ`) ?? '')
@@ -109,14 +130,18 @@ function isScheduler({ pid, openFiles }: HostProcess): boolean {
 }
 
 function isAgent(candidate: HostProcess): boolean {
-  const root = findVersionRoot(candidate);
+  const root = findInstallationRoot(candidate);
   return root !== undefined && candidate.argv[2] === `${root}/dist/agent.cjs`;
 }
 
-/** Skips programs read from standard input: one may be the Slurm step, which exits with the lock holder. */
+/**
+ * Returns whether a process runs a program that is installed in `directory`. Node.js programs that
+ * were read from stdin are excluded, because one of them may be the setup program running as a
+ * Slurm job step. That step exits by itself when the lock holder exits.
+ */
 function runsFrom(directory: string, candidate: HostProcess): boolean {
   if (candidate.argv[2] === '--input-type=module') return false;
-  const paths = [readLink(`/proc/${candidate.pid}/exe`), findVersionRoot(candidate)];
+  const paths = [readLink(`/proc/${candidate.pid}/exe`), findInstallationRoot(candidate)];
   return paths.some((path) => path?.startsWith(`${directory}/`));
 }
 

@@ -1,4 +1,6 @@
-/** The user's own directory for the agent's socket: nobody else can put a file there, or a link in its place. */
+/**
+ * Tests the private directory of the agent's socket, which no other user may write to or replace.
+ */
 import { spawnSync } from 'node:child_process';
 import {
   chmodSync,
@@ -14,33 +16,36 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { PROTOCOL_VERSION } from '../../../../src/core/wire/frame.ts';
 import { withRuntime } from '../../../fixtures/build-client.ts';
-import { prepareClient, priorityMark } from '../client.ts';
+import { prepareClient, niceSuffix } from '../client.ts';
 
 const dsh = await prepareClient();
 const client = withRuntime(dsh.path, 'false');
-/** A user without a directory in /tmp. */
+/** A user who has no directory in /tmp. */
 const uid = 54_321;
 const fallback = `/tmp/dsh-${uid}`;
-const log = `agent-${PROTOCOL_VERSION}.sock${priorityMark}.log`;
+const log = `agent-${PROTOCOL_VERSION}.sock${niceSuffix}.log`;
 let temporary: string;
-let login: string;
+let xdgRuntime: string;
 
 beforeEach(() => {
   temporary = mkdtempSync(join(dsh.directory, 'user-'));
-  login = join(temporary, 'login');
-  mkdirSync(login, { mode: 0o700 });
+  xdgRuntime = join(temporary, 'login');
+  mkdirSync(xdgRuntime, { mode: 0o700 });
   if (process.getuid!() !== 0) return;
   chownSync(temporary, uid, uid);
-  chownSync(login, uid, uid);
+  chownSync(xdgRuntime, uid, uid);
 });
 afterEach(() => rmSync(fallback, { recursive: true, force: true }));
 
-/** The message of dsh. If the directory is accepted, it says that `false` cannot start an agent. */
-function call(runtime?: string, umask = '022'): string {
+/**
+ * Runs dsh and returns its stderr. Even if dsh accepts the directory, no agent starts, because the
+ * test has replaced Node.js with /bin/false.
+ */
+function runClient(runtime?: string, umask = '022'): string {
   const options = {
     env: { PATH: process.env['PATH'], XDG_RUNTIME_DIR: runtime },
     encoding: 'utf8',
-    // That user may not be able to enter the checkout.
+    // The test user may not have access to the checkout.
     cwd: '/',
     ...(process.getuid!() === 0 && { uid, gid: uid }),
   } as const;
@@ -48,69 +53,69 @@ function call(runtime?: string, umask = '022'): string {
   return spawnSync('/bin/sh', ['-c', script, client], options).stderr;
 }
 
-const isGood = 'dsh: the agent did not start: it ended at once\n';
+const acceptedMessage = 'dsh: the agent did not start: it exited immediately\n';
 
-test('lies in the login directory, made private and found again', () => {
-  expect(call(login, '0277')).toBe(isGood);
-  expect(lstatSync(join(login, 'dsh')).mode & 0o777).toBe(0o700);
-  rmSync(join(login, 'dsh', log));
-  expect(call(login)).toBe(isGood);
-  expect(lstatSync(join(login, 'dsh', log)).isFile()).toBe(true);
+test('the directory is created in $XDG_RUNTIME_DIR with mode 0700, and reused', () => {
+  expect(runClient(xdgRuntime, '0277')).toBe(acceptedMessage);
+  expect(lstatSync(join(xdgRuntime, 'dsh')).mode & 0o777).toBe(0o700);
+  rmSync(join(xdgRuntime, 'dsh', log));
+  expect(runClient(xdgRuntime)).toBe(acceptedMessage);
+  expect(lstatSync(join(xdgRuntime, 'dsh', log)).isFile()).toBe(true);
 });
 
-describe('lies in /tmp where the login directory', { tags: ['root'] }, () => {
+describe('the directory is in /tmp if $XDG_RUNTIME_DIR', { tags: ['root'] }, () => {
   function expectFallback(path?: string): void {
-    expect(call(path)).toBe(isGood);
+    expect(runClient(path)).toBe(acceptedMessage);
     expect(lstatSync(fallback)).toMatchObject({ uid, mode: 0o40700 });
     expect(lstatSync(join(fallback, log)).isFile()).toBe(true);
     rmSync(fallback, { recursive: true });
   }
 
-  test('is not named', () => expectFallback());
+  test('is unset', () => expectFallback());
 
-  test('is open to others', () => {
-    chmodSync(login, 0o755);
-    expectFallback(login);
+  test('is accessible to other users', () => {
+    chmodSync(xdgRuntime, 0o755);
+    expectFallback(xdgRuntime);
   });
 
-  test('is a link, a file, relative or missing', () => {
+  test('is a symbolic link, a file, relative or missing', () => {
     const link = join(temporary, 'link');
-    symlinkSync(login, link);
+    symlinkSync(xdgRuntime, link);
     const file = join(temporary, 'file');
     writeFileSync(file, '', { mode: 0o700 });
     for (const path of [link, file, 'login', join(temporary, 'none')]) expectFallback(path);
   });
 
-  test('is that of another user', () => {
-    chownSync(login, 1, 1);
-    expectFallback(login);
+  test('belongs to another user', () => {
+    chownSync(xdgRuntime, 1, 1);
+    expectFallback(xdgRuntime);
   });
 });
 
-describe('is refused where', () => {
-  const path = (): string => join(login, 'dsh');
+describe('the directory is rejected if', () => {
+  const path = (): string => join(xdgRuntime, 'dsh');
 
-  test('a link has been put in its place', () => {
+  test('it is a symbolic link', () => {
     symlinkSync(temporary, path());
-    expect(call(login)).toMatch(/ is not a directory; remove it/);
+    expect(runClient(xdgRuntime)).toMatch(/ is not a directory; remove it/);
   });
 
-  test('a file has been put in its place', () => {
+  test('it is a file', () => {
     writeFileSync(path(), '');
-    expect(call(login)).toContain('is not a directory');
+    expect(runClient(xdgRuntime)).toContain('is not a directory');
   });
 
-  test('others may enter', () => {
+  test('it is accessible to other users', () => {
     mkdirSync(path());
     chmodSync(path(), 0o755);
     if (process.getuid!() === 0) chownSync(path(), uid, uid);
-    expect(call(login)).toBe(
+    expect(runClient(xdgRuntime)).toBe(
       `dsh: ${path()} has mode 0755; expected 0700: check its contents, then chmod 700 ${path()}\n`,
     );
   });
 
-  test('it belongs to somebody else', { tags: ['root'] }, () => {
+  test('it belongs to another user', { tags: ['root'] }, () => {
     mkdirSync(path(), { mode: 0o700 });
-    expect(call(login)).toMatch(/ belongs to user 0, not to you \(54321\); remove it/);
+    expect(runClient(xdgRuntime)).toMatch(/ belongs to user 0, not to you \(54321\); remove it/);
   });
 });

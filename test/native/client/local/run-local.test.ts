@@ -1,24 +1,25 @@
+/** Tests how the client runs a command on the local node. */
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { type ClientEnd, ending, prepareClient } from '../client.ts';
-import { startTestAgent, type TestAgent } from '../fake-agent.ts';
+import { type ClientResult, waitForExit, prepareClient } from '../client.ts';
+import { startFakeAgent, type FakeAgent } from '../fake-agent.ts';
 
 const dsh = await prepareClient();
-let agent: TestAgent;
+let agent: FakeAgent;
 
 beforeEach(async () => {
-  agent = await startTestAgent(dsh.environment['DSH_AGENT']!);
+  agent = await startFakeAgent(dsh.environment['DSH_AGENT']!);
 });
 afterEach(() => agent.close());
 
 const isAlive = (pid: string): boolean => existsSync(`/proc/${pid}`);
 
-describe('a command that runs here', () => {
-  test('has our input, output, words and status, and its lease lasts as long', async () => {
+describe('a local command', () => {
+  test('uses dsh’s streams and exit status, and holds the connection to the agent open until it exits', async () => {
     const child = dsh.start(['-v', 'sh', '-c', 'cat; echo err >&2; exit 3']);
     const client = await agent.accept();
-    client.send({ type: 'run-here', node: 'h1' });
+    client.send({ type: 'run-local', node: 'h1' });
     let isClosed = false;
     void client.closed.then(() => {
       isClosed = true;
@@ -27,7 +28,7 @@ describe('a command that runs here', () => {
     await once(child.stdout!, 'readable');
     expect(isClosed).toBe(false);
     child.stdin!.end();
-    expect(await ending(child)).toEqual({
+    expect(await waitForExit(child)).toEqual({
       status: 3,
       signal: null,
       stdout: 'in',
@@ -39,41 +40,41 @@ describe('a command that runs here', () => {
   test('outlives the agent', async () => {
     const child = dsh.start(['sh', '-c', 'echo ready; cat; exit 4']);
     const client = await agent.accept();
-    client.send({ type: 'run-here', node: 'h1' });
+    client.send({ type: 'run-local', node: 'h1' });
     await once(child.stdout!, 'readable');
     client.destroy();
     child.stdin!.end('in');
-    expect(await ending(child)).toMatchObject({ status: 4, stdout: 'ready\nin', stderr: '' });
+    expect(await waitForExit(child)).toMatchObject({ status: 4, stdout: 'ready\nin', stderr: '' });
   });
 
-  test('gets the signals that dsh gets, and its death is ours', async () => {
+  test('gets the signals sent to dsh, and dsh dies by the same signal', async () => {
     const child = dsh.start(['sh', '-c', 'echo ready; exec sleep 9']);
     const client = await agent.accept();
-    client.send({ type: 'run-here', node: 'h1' });
+    client.send({ type: 'run-local', node: 'h1' });
     await once(child.stdout!, 'readable');
     child.kill('SIGTERM');
-    expect(await ending(child)).toMatchObject({ status: null, signal: 'SIGTERM' });
+    expect(await waitForExit(child)).toMatchObject({ status: null, signal: 'SIGTERM' });
   });
 
   test.each([
     ['no-such-command', 127, 'dsh: no-such-command: command not found\n'],
     ['/etc/passwd', 126, 'dsh: /etc/passwd: Permission denied\n'],
-  ])('%s cannot start: %d', async (word, status, stderr) => {
-    const child = dsh.start([word]);
+  ])('%s fails to start with status %d', async (program, status, stderr) => {
+    const child = dsh.start([program]);
     const client = await agent.accept();
-    client.send({ type: 'run-here', node: 'h1' });
-    expect(await ending(child)).toMatchObject({ status, stderr });
+    client.send({ type: 'run-local', node: 'h1' });
+    expect(await waitForExit(child)).toMatchObject({ status, stderr });
   });
 
-  test('is not found although PATH ends with a file', async () => {
+  test('is reported as not found even if PATH ends with a file', async () => {
     const child = dsh.start(['no-such-command'], { env: { PATH: '/usr/bin:/etc/passwd' } });
     const client = await agent.accept();
-    client.send({ type: 'run-here', node: 'h1' });
+    client.send({ type: 'run-local', node: 'h1' });
     const stderr = 'dsh: no-such-command: command not found\n';
-    expect(await ending(child)).toMatchObject({ status: 127, stderr });
+    expect(await waitForExit(child)).toMatchObject({ status: 127, stderr });
   });
 
-  test('has its words and variables byte for byte, whatever the bytes', async () => {
+  test('gets any bytes in its arguments and environment unchanged', async () => {
     const all = Array.from({ length: 255 }, (_, index) => `\\${(index + 1).toString(8)}`).join('');
     const show = 'printf %s "$1"; printf %s "$STRANGE"; printf %s "$2"';
     const child = dsh.shell(
@@ -81,25 +82,25 @@ describe('a command that runs here', () => {
        $DSH sh -c '${show}' sh "$word" "it's"`,
     );
     const client = await agent.accept();
-    client.send({ type: 'run-here', node: 'h1' });
-    const word = Buffer.from(Array.from({ length: 255 }, (_, index) => index + 1));
-    expect(await ending(child)).toMatchObject({
+    client.send({ type: 'run-local', node: 'h1' });
+    const argument = Buffer.from(Array.from({ length: 255 }, (_, index) => index + 1));
+    expect(await waitForExit(child)).toMatchObject({
       status: 0,
       stderr: '',
-      stdout: `${word.toString('latin1')}x\xff\n=it's`,
+      stdout: `${argument.toString('latin1')}x\xff\n=it's`,
     });
   });
 });
 
-describe('the time limit of a command that runs here', () => {
-  async function run(script: string): Promise<ClientEnd> {
+describe('--timeout for a local command', () => {
+  async function run(script: string): Promise<ClientResult> {
     const child = dsh.shell(script);
     const client = await agent.accept();
-    client.send({ type: 'run-here', node: 'h1' });
-    return ending(child);
+    client.send({ type: 'run-local', node: 'h1' });
+    return waitForExit(child);
   }
 
-  test('ends all that the command has started, with time to clean up', async () => {
+  test('terminates all of the command’s processes, with time to clean up', async () => {
     const cleaner = `perl -e '$SIG{TERM} = sub { print "cleaned\\n"; exit }; sleep 20'`;
     const { status, stdout } = await run(`exec $DSH --timeout 2 sh -c "$(cat <<'END'
       (setsid sleep 771 >/dev/null 2>&1 & echo $!)
@@ -111,7 +112,7 @@ END
     expect(isAlive(pid!)).toBe(false);
   });
 
-  test('leaves alone what the caller has started', async () => {
+  test('does not kill processes that the caller started', async () => {
     const { status, stdout } = await run(`
       sleep 771 >/dev/null 2>&1 & echo $!
       exec $DSH --timeout 0.5 sh -c 'trap "" TERM; sleep 20'`);
@@ -120,7 +121,7 @@ END
     process.kill(Number(stdout));
   });
 
-  test('keeps no zombies while the command runs', async () => {
+  test('reaps orphans while the command runs', async () => {
     const script = 'pid=$(sleep .1 >&- & echo $!); while [ -e /proc/$pid ]; do sleep .02; done';
     expect(await run(`$DSH --timeout 20 sh -c '${script}'`)).toMatchObject({ status: 0 });
   });

@@ -1,26 +1,31 @@
-/** What the client makes of its options: a request to the agent, a text, or one line that explains a mistake. */
+/**
+ * Tests how the client turns options into a request to the agent, or into a one-line usage error.
+ */
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { parseDurationMs, parseSizeBytes } from '../../../../src/core/text/quantity.ts';
 import type { Request } from '../../../../src/core/wire/request.ts';
-import { ending, prepareClient } from '../client.ts';
-import { endAgents } from '../running-agents.ts';
-import { startTestAgent, type TestAgent } from '../fake-agent.ts';
+import { waitForExit, prepareClient } from '../client.ts';
+import { killAgents } from '../running-agents.ts';
+import { startFakeAgent, type FakeAgent } from '../fake-agent.ts';
 
 const dsh = await prepareClient();
 
-let agent: TestAgent;
+let agent: FakeAgent;
 beforeEach(async () => {
-  agent = await startTestAgent(dsh.environment['DSH_AGENT']!);
+  agent = await startFakeAgent(dsh.environment['DSH_AGENT']!);
 });
 afterEach(() => agent.close());
 
-/** The request of `dsh WORDS... ls`. */
-async function ask(words: readonly string[], env: NodeJS.ProcessEnv = {}): Promise<Request> {
-  const child = dsh.start([...words, 'ls'], { env });
+/** Returns the request that `dsh ARGS... ls` sends. */
+async function captureRequest(
+  args: readonly string[],
+  env: NodeJS.ProcessEnv = {},
+): Promise<Request> {
+  const child = dsh.start([...args, 'ls'], { env });
   const { request, send } = await agent.accept();
   send({ type: 'exited', status: 0 });
-  expect(await ending(child)).toMatchObject({ status: 0, stderr: '' });
+  expect(await waitForExit(child)).toMatchObject({ status: 0, stderr: '' });
   return request;
 }
 
@@ -33,8 +38,11 @@ test.each([
   [['--mem=1.5m'], { memoryBytes: 1.5 * 2 ** 20 }],
   [['--mem=1T'], { memoryBytes: 2 ** 40 }],
   [['--mem=8GiB'], { memoryBytes: 2 ** 33 }],
-  [['--fallback=fail'], { requireCluster: true, mayRunHere: false }],
-  [['--fallback=fail', '--fallback', 'local'], { requireCluster: false, mayRunHere: true }],
+  [['--fallback=fail'], { requireCluster: true, allowsLocalFallback: false }],
+  [
+    ['--fallback=fail', '--fallback', 'local'],
+    { requireCluster: false, allowsLocalFallback: true },
+  ],
   [['--wait'], { wait: { gpus: 0, gpuMemoryBytes: 0 } }],
   [['--wait=0'], { wait: { gpus: 0, gpuMemoryBytes: 0, limitMs: 100 } }],
   [['--wait=1.5'], { wait: { gpus: 0, gpuMemoryBytes: 0, limitMs: 1500 } }],
@@ -42,23 +50,26 @@ test.each([
   [['--wait=1h30m'], { wait: { gpus: 0, gpuMemoryBytes: 0, limitMs: 5_400_000 } }],
   [['--wait=24d'], { wait: { gpus: 0, gpuMemoryBytes: 0, limitMs: 2_073_600_000 } }],
   [['--gpus=2', '--min-gpu-mem=1G'], { wait: { gpus: 2, gpuMemoryBytes: 2 ** 30 } }],
-])('%j', async (words, request) => {
-  expect(await ask(words)).toMatchObject(request);
+])('sends the request for %j', async (args, request) => {
+  expect(await captureRequest(args)).toMatchObject(request);
 });
 
 test.each([[[]], [['--wait']], [['--gpus=1']]])(
   'with %j, only --cpus reserves CPUs',
   async (more) => {
-    expect(await ask([...more, '--cpus=2'])).toMatchObject({ cpus: 2, isHeld: true });
-    const estimate = await ask([...more, '--load=2']);
-    expect([estimate.cpus, estimate.isHeld]).toEqual([2, undefined]);
+    expect(await captureRequest([...more, '--cpus=2'])).toMatchObject({
+      cpus: 2,
+      hasDedicatedCpus: true,
+    });
+    const estimate = await captureRequest([...more, '--load=2']);
+    expect([estimate.cpus, estimate.hasDedicatedCpus]).toEqual([2, undefined]);
   },
 );
 
 test('only --gpu-mem shares a GPU', async () => {
   const whole = { gpus: 1, gpuMemoryBytes: 2 ** 30 };
-  expect((await ask(['--min-gpu-mem=1G'])).wait).toEqual(whole);
-  expect((await ask(['--gpu-mem=1G'])).wait).toEqual({ ...whole, isPart: true });
+  expect((await captureRequest(['--min-gpu-mem=1G'])).wait).toEqual(whole);
+  expect((await captureRequest(['--gpu-mem=1G'])).wait).toEqual({ ...whole, isFractional: true });
 });
 
 test('sizes and durations have the same syntax as in the other programs', async () => {
@@ -89,28 +100,30 @@ test('sizes and durations have the same syntax as in the other programs', async 
     async ([option, parse], number, unit) => {
       const text = number + unit;
       const expected = parse(text);
-      const { status } = await ending(dsh.start([`${option}=${text}`, '--version']));
+      const { status } = await waitForExit(dsh.start([`${option}=${text}`, '--version']));
       expect(status).toBe(expected === undefined ? 125 : 0);
       if (!expected) return;
-      const request = await ask([option === '--mem' ? `--mem=${text}` : `--wait=${text}`]);
+      const request = await captureRequest([
+        option === '--mem' ? `--mem=${text}` : `--wait=${text}`,
+      ]);
       expect(request.wait?.limitMs ?? request.memoryBytes).toBe(Math.max(expected, 100));
     },
   );
   await fc.assert(isSame);
 });
 
-test('a variable counts until an option says otherwise, and an empty one never', async () => {
+test('an option overrides its environment variable, and an empty variable is ignored', async () => {
   const env = { DSH_RSH: 'ssh -p 22', DSH_COHERENCE: 'on', DSH_COHERENCE_TIMEOUT: '5' };
-  expect(await ask([], env)).toMatchObject({ remoteShell: 'ssh -p 22' });
-  expect(await ask(['-e', 'ssh'], env)).toMatchObject({ remoteShell: 'ssh' });
+  expect(await captureRequest([], env)).toMatchObject({ remoteShell: 'ssh -p 22' });
+  expect(await captureRequest(['-e', 'ssh'], env)).toMatchObject({ remoteShell: 'ssh' });
   const empty = { DSH_RSH: '', DSH_COHERENCE: '', DSH_COHERENCE_TIMEOUT: '' };
-  expect(await ask([], empty)).toMatchObject({ remoteShell: 'ssh' });
+  expect(await captureRequest([], empty)).toMatchObject({ remoteShell: 'ssh' });
   const wrong = { DSH_COHERENCE: 'yes', DSH_COHERENCE_TIMEOUT: 'long' };
-  await ask(['--coherence=on', '--coherence-timeout=5'], wrong);
-  expect(await ending(dsh.start(['--version'], { env: wrong }))).toMatchObject({ status: 0 });
+  await captureRequest(['--coherence=on', '--coherence-timeout=5'], wrong);
+  expect(await waitForExit(dsh.start(['--version'], { env: wrong }))).toMatchObject({ status: 0 });
 });
 
-describe('a mistake is one line that names the option, the value and the fix', () => {
+describe('a usage error is one line that names the option, the value and the fix', () => {
   const noCommand = 'no command was given; try dsh -v hostname, or see dsh --help';
   const duration = 'expected seconds such as 5 or 1.5, or 2m, 1h, up to 24d';
   const size = 'expected a size of at least 1M, such as 512M or 1.5G';
@@ -139,14 +152,14 @@ describe('a mistake is one line that names the option, the value and the fix', (
       '--gpus cannot be used with --gpu-mem; to choose whole GPUs by size, use --min-gpu-mem',
     ],
     [['--cpus=2', '--load=2', 'ls'], '--cpus cannot be used with --load; remove one'],
-    [['--rank=load', 'ls'], 'unknown option --rank; dsh-classic has it'],
-    [['--one-shot', 'ls'], 'unknown option --one-shot; dsh-classic has it'],
+    [['--rank=load', 'ls'], 'unknown option --rank; only dsh-classic supports it'],
+    [['--one-shot', 'ls'], 'unknown option --one-shot; only dsh-classic supports it'],
     [['--mem-limit', '50', 'ls'], `--mem-limit 50: ${size}`],
     [['--quiet=yes', 'ls'], 'option --quiet takes no value; see dsh --help'],
     [['--cpus'], 'option --cpus needs a value: --cpus N'],
     [['-nH'], 'option --host needs a value: --host NODE,...'],
-    [['-H', '', 'ls'], "--host '': expected names of nodes"],
-    [['-x', 'a,,b', 'ls'], "--exclude 'a,,b': expected names of nodes"],
+    [['-H', '', 'ls'], "--host '': expected node names"],
+    [['-x', 'a,,b', 'ls'], "--exclude 'a,,b': expected node names"],
     [['--cpus', '0', 'ls'], '--cpus 0: expected an integer from 1 to 999999'],
     [['--cpus', '1.5', 'ls'], '--cpus 1.5: expected an integer from 1 to 999999'],
     [['--retry', '-1', 'ls'], '--retry -1: expected an integer from 0 to 999999'],
@@ -165,9 +178,9 @@ describe('a mistake is one line that names the option, the value and the fix', (
       [`--mem=${text}`, 'ls'],
       `--mem ${text}: ${size}`,
     ]),
-  ] as [string[], string][])('%j', async (words, reason) => {
+  ] as [string[], string][])('%j', async (args, reason) => {
     const stderr = `dsh: ${reason}\n`;
-    expect(await ending(dsh.start(words))).toEqual({
+    expect(await waitForExit(dsh.start(args))).toEqual({
       status: 125,
       signal: null,
       stdout: '',
@@ -175,10 +188,10 @@ describe('a mistake is one line that names the option, the value and the fix', (
     });
   });
 
-  test('in a variable as well', async () => {
+  test('also for an invalid environment variable', async () => {
     const child = dsh.start(['ls'], { env: { DSH_COHERENCE: 'yes' } });
     const stderr = 'dsh: DSH_COHERENCE yes: expected auto, on or off\n';
-    expect(await ending(child)).toMatchObject({ status: 125, stderr });
+    expect(await waitForExit(child)).toMatchObject({ status: 125, stderr });
   });
 });
 
@@ -186,9 +199,9 @@ test.each([
   ["ssh '", "-e ssh ': the quote ' is not closed"],
   ['', '-e : expected a command such as ssh'],
   ['/usr/bin/rsh -l me', '-e rsh: dsh needs ssh; dsh-classic runs a command over rsh'],
-])('the agent explains -e %j', async (shell, reason) => {
+])('the agent reports an invalid -e %j', async (shell, reason) => {
   const path = `${dsh.directory}/real-agent.sock`;
-  const end = await ending(dsh.start(['-e', shell, 'true'], { env: { DSH_AGENT: path } }));
-  expect(end).toMatchObject({ status: 125, stderr: `dsh: ${reason}\n` });
-  endAgents(path);
+  const result = await waitForExit(dsh.start(['-e', shell, 'true'], { env: { DSH_AGENT: path } }));
+  expect(result).toMatchObject({ status: 125, stderr: `dsh: ${reason}\n` });
+  killAgents(path);
 });

@@ -1,42 +1,42 @@
-/** The recipe shell: which lines run here, and which ones dsh sends. */
+/** Tests which recipe commands the recipe shell runs locally, and which it submits to the agent. */
 import { spawn } from 'node:child_process';
 import { existsSync, linkSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { type ClientEnd, ending, prepareClient } from '../client.ts';
-import { startTestAgent, type TestAgent } from '../fake-agent.ts';
+import { type ClientResult, waitForExit, prepareClient } from '../client.ts';
+import { startFakeAgent, type FakeAgent } from '../fake-agent.ts';
 
 const dsh = await prepareClient();
 const shell = join(dirname(dsh.path), 'sh');
 linkSync(dsh.path, shell);
-let agent: TestAgent;
+let agent: FakeAgent;
 
 beforeEach(async () => {
-  agent = await startTestAgent(dsh.agentPath);
+  agent = await startFakeAgent(dsh.agentPath);
 });
 afterEach(async () => {
   await agent.close();
   rmSync(`${dsh.agentPath}.lines`, { force: true });
 });
 
-function run(line: string, environment: NodeJS.ProcessEnv = {}): Promise<ClientEnd> {
-  return ending(startLine(line, environment));
+function run(command: string, environment: NodeJS.ProcessEnv = {}): Promise<ClientResult> {
+  return waitForExit(startCommand(command, environment));
 }
 
-function startLine(line: string, environment: NodeJS.ProcessEnv = {}) {
+function startCommand(command: string, environment: NodeJS.ProcessEnv = {}) {
   const env = { ...dsh.environment, ...environment };
-  return spawn(shell, ['-c', line], { cwd: dsh.directory, env });
+  return spawn(shell, ['-c', command], { cwd: dsh.directory, env });
 }
 
-/** Computes for some 50 ms. */
+/** Returns a command that uses about 50 ms of CPU time. */
 const busy = (name: string): string =>
   `i=0; while [ $i -lt 100000 ]; do i=$((i+1)); done; cat ${name}.c`;
 
-describe('a line of a recipe', () => {
-  test('of a new kind runs here, like that of any shell', async () => {
-    const end = await run('echo out; echo err >&2; exit 3');
-    expect(end).toEqual({ status: 3, signal: null, stdout: 'out\n', stderr: 'err\n' });
+describe('a recipe command', () => {
+  test('that is unlike any earlier one runs locally, as in any shell', async () => {
+    const result = await run('echo out; echo err >&2; exit 3');
+    expect(result).toEqual({ status: 3, signal: null, stdout: 'out\n', stderr: 'err\n' });
     expect(await run('kill -TERM $$')).toMatchObject({ signal: 'SIGTERM' });
     expect(await run('no-such-program')).toMatchObject({
       status: 127,
@@ -44,11 +44,11 @@ describe('a line of a recipe', () => {
     });
   });
 
-  test('goes where a CPU is free if one like it took long', async () => {
+  test('is submitted to the agent if a similar command took a long time', async () => {
     await run(`${busy('first')}; true`);
-    const other = startLine(`${busy('second')}; true`);
+    const other = startCommand(`${busy('second')}; true`);
     const client = await agent.accept();
-    expect(client.request).toMatchObject({ isLine: true });
+    expect(client.request).toMatchObject({ isRecipe: true });
     expect(client.command.arguments.map(String)).toEqual([
       '/bin/sh',
       '-c',
@@ -57,41 +57,41 @@ describe('a line of a recipe', () => {
     client.send({ type: 'started', pid: 7 });
     client.send({ type: 'usage', cpuMs: 1 });
     client.send({ type: 'exited', status: 0 });
-    expect(await ending(other)).toMatchObject({ status: 0 });
+    expect(await waitForExit(other)).toMatchObject({ status: 0 });
   });
 
-  test('that is lost leaves no half of its target for the next make', async () => {
-    const line = `${busy('first')}; true`;
-    await run(line);
-    writeFileSync(`${dsh.directory}/Makefile`, `half: ; ${line.replaceAll('$', '$$$$')}`);
+  test('whose connection is lost leaves no partial target for the next run of make', async () => {
+    const command = `${busy('first')}; true`;
+    await run(command);
+    writeFileSync(`${dsh.directory}/Makefile`, `half: ; ${command.replaceAll('$', '$$$$')}`);
     const make = dsh.shell(`make SHELL=${shell}`);
     const client = await agent.accept();
     writeFileSync(`${dsh.directory}/half`, '');
-    client.send({ type: 'lost', pid: 7, message: 'h2: contact was lost' });
-    expect((await ending(make)).stderr).toContain('dsh: h2: contact was lost');
+    client.send({ type: 'lost', pid: 7, message: 'h2: connection lost' });
+    expect((await waitForExit(make)).stderr).toContain('dsh: h2: connection lost');
     expect(existsSync(`${dsh.directory}/half`)).toBe(false);
   });
 
-  test('gives its place back when it ends, whatever it leaves running', async () => {
-    const line = `${busy('first')}; [ -z "$SERVES" ] || { sleep 20 >/dev/null 2>&1 & echo $!; }; true`;
-    await run(line);
-    const other = startLine(line, { SERVES: '1' });
+  test('releases its slot when it exits, even if it leaves a process running', async () => {
+    const command = `${busy('first')}; [ -z "$SERVES" ] || { sleep 20 >/dev/null 2>&1 & echo $!; }; true`;
+    await run(command);
+    const other = startCommand(command, { SERVES: '1' });
     const client = await agent.accept();
-    client.send({ type: 'run-here', node: 'h1' });
-    const { stdout } = await ending(other);
+    client.send({ type: 'run-local', node: 'h1' });
+    const { stdout } = await waitForExit(other);
     await client.closed;
     process.kill(Number(stdout));
   });
 
-  test('stays here if it may read what is for the next one', async () => {
-    const line = `${busy('first')}; read word; echo $word`;
-    const first = startLine(line);
+  test('runs locally if it might read input that is meant for the next command', async () => {
+    const command = `${busy('first')}; read word; echo $word`;
+    const first = startCommand(command);
     first.stdin.end();
-    await ending(first);
+    await waitForExit(first);
     // Unlike a pipe from printf, a here-document is complete before its reader starts.
-    const lines = `{ "$0" -c "$1"; "$0" -c "$1"; } <<END\n1\n2\nEND`;
-    const child = spawn('sh', ['-c', lines, shell, line], { env: dsh.environment });
-    expect(await ending(child)).toMatchObject({ stdout: '1\n2\n' });
+    const commands = `{ "$0" -c "$1"; "$0" -c "$1"; } <<END\n1\n2\nEND`;
+    const child = spawn('sh', ['-c', commands, shell, command], { env: dsh.environment });
+    expect(await waitForExit(child)).toMatchObject({ stdout: '1\n2\n' });
   });
 
   test.each([
@@ -103,56 +103,56 @@ describe('a line of a recipe', () => {
     'echo "a\tb"',
     ' ',
     'exit 3',
-  ])('does the same as in sh: %s', async (line) => {
+  ])('behaves as in sh: %s', async (command) => {
     const options = { cwd: dsh.directory, env: dsh.environment };
-    const usual = await ending(spawn('/bin/sh', ['-c', line], options));
-    expect(await run(line)).toEqual(usual);
+    const expected = await waitForExit(spawn('/bin/sh', ['-c', command], options));
+    expect(await run(command)).toEqual(expected);
   });
 
-  test('stays here if one like it has left something running', async () => {
+  test('runs locally if a similar one left a process running', async () => {
     const server = (name: string) => `${busy(name)}; sleep 5 >/dev/null 2>&1 & echo ${name}`;
     await run(`${busy('first')}; ${server('first')}`);
-    const end = await run(`${busy('second')}; ${server('second')}`);
-    expect(end).toMatchObject({ status: 0, stdout: 'second\n' });
+    const result = await run(`${busy('second')}; ${server('second')}`);
+    expect(result).toMatchObject({ status: 0, stdout: 'second\n' });
   });
 
-  test('stays here if it calls make, or starts a program that does', async () => {
+  test('runs locally if it calls make, directly or indirectly', async () => {
     const inner = `"$SHELL" -c ': inner'`;
     const SHELL = shell;
     await run(`${busy('first')}; ${inner}`, { SHELL });
     expect(await run(`${busy('second')}; ${inner}`, { SHELL })).toMatchObject({ stdout: '' });
     await run(`${busy('first')}; make --version`);
-    const end = await run(`${busy('second')}; make --version`);
-    expect(end.stdout).toContain('GNU Make');
+    const result = await run(`${busy('second')}; make --version`);
+    expect(result.stdout).toContain('GNU Make');
   });
 });
 
-test('random lines print the same as when make starts them itself', async () => {
+test('random commands print the same output through the recipe shell as when make runs them directly', async () => {
   writeFileSync(`${dsh.directory}/bare`, 'printf "<%s>" "$@"; echo\n', { mode: 0o755 });
   const program = fc.constantFrom('echo', 'echo -e', './bare', 'a=b echo', "'echo'");
   const plain = [' ', ' ', '\t', 'a', '=', "'' ", "'b\\t; c'", '\\\\t', '\\ ', '\\;', '\\\n\t'];
   const rest = fc.array(fc.constantFrom(...plain, '"d\\te"', '~', '!', '#'), { maxLength: 6 });
-  const lines = fc.sample(fc.tuple(program, rest), 300);
-  const recipe = lines.map(([name, pieces]) => `\t-${name} ${pieces.join('')}z\n`).join('');
+  const commands = fc.sample(fc.tuple(program, rest), 300);
+  const recipe = commands.map(([name, pieces]) => `\t-${name} ${pieces.join('')}z\n`).join('');
   writeFileSync(`${dsh.directory}/Makefile`, `all:\n${recipe}`);
-  // Each line has input, so none leaves this machine.
-  const make = (words: string) => ending(dsh.shell(`make ${words} <Makefile`));
+  // Every command has unread input, so all of them run locally.
+  const make = (args: string) => waitForExit(dsh.shell(`make ${args} <Makefile`));
   expect(await make(`SHELL=${shell}`)).toEqual(await make(''));
 });
 
-test('messages of many lines do not mix', async () => {
+test('error messages of concurrent commands do not interleave', async () => {
   const script = `for i in $(seq 200); do ${shell} --as=no-shell & done 2>&1 | sort -u`;
-  expect((await ending(dsh.shell(script))).stdout).toBe('dsh: no-shell: command not found\n');
+  expect((await waitForExit(dsh.shell(script))).stdout).toBe('dsh: no-shell: command not found\n');
 });
 
-test('another shell gets its lines back', async () => {
-  const words = ['--as=/bin/bash', '-c', 'echo $0 ${BASH_VERSION:+bash}'];
-  const child = spawn(shell, words, { env: dsh.environment });
-  expect(await ending(child)).toMatchObject({ status: 0, stdout: '/bin/bash bash\n' });
+test('runs commands in the shell that --as names', async () => {
+  const args = ['--as=/bin/bash', '-c', 'echo $0 ${BASH_VERSION:+bash}'];
+  const child = spawn(shell, args, { env: dsh.environment });
+  expect(await waitForExit(child)).toMatchObject({ status: 0, stdout: '/bin/bash bash\n' });
 });
 
-test('anything else is for the real shell', async () => {
-  const words = ['-c', 'echo $0 $1', 'name', 'word'];
-  const child = spawn(shell, words, { env: dsh.environment });
-  expect(await ending(child)).toMatchObject({ status: 0, stdout: 'name word\n' });
+test('passes an invocation that is not a recipe command to the real shell', async () => {
+  const args = ['-c', 'echo $0 $1', 'name', 'word'];
+  const child = spawn(shell, args, { env: dsh.environment });
+  expect(await waitForExit(child)).toMatchObject({ status: 0, stdout: 'name word\n' });
 });

@@ -1,4 +1,7 @@
-/** The client waits until it sees what its agent was told of files; here nothing is cached. */
+/**
+ * Tests the client's coherence barrier against file reports from a fake agent. No NFS cache is
+ * involved.
+ */
 import { statSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
@@ -7,15 +10,15 @@ import {
   encodeFileReport,
   type FileReport,
 } from '../../../../src/core/wire/file-report.ts';
-import { ending, prepareClient } from '../client.ts';
-import { type Client, startTestAgent, type TestAgent } from '../fake-agent.ts';
+import { waitForExit, prepareClient } from '../client.ts';
+import { type ClientConnection, startFakeAgent, type FakeAgent } from '../fake-agent.ts';
 
 const dsh = await prepareClient();
 const path = (name: string): string => join(dsh.directory, name);
-let agent: TestAgent;
+let agent: FakeAgent;
 
 beforeEach(async () => {
-  agent = await startTestAgent(dsh.environment['DSH_AGENT']!);
+  agent = await startFakeAgent(dsh.environment['DSH_AGENT']!);
 });
 afterEach(() => agent.close());
 
@@ -31,8 +34,11 @@ function report(name: string, changes: Partial<FileReport>): Uint8Array {
   return encodeFileReport({ ...absent, path: Buffer.from(name), ...changes });
 }
 
-/** Tells the client that the command has ended well, and has changed these files. */
-async function tellEnd(client: Client, ...reports: readonly Uint8Array[]): Promise<void> {
+/** Tells the client that the command succeeded and changed the files in `reports`. */
+async function sendExit(
+  client: ClientConnection,
+  ...reports: readonly Uint8Array[]
+): Promise<void> {
   client.send({ type: 'placed', node: 'h2' });
   client.send({ type: 'started', pid: 7 });
   for (const fields of reports) client.send({ type: 'changed', fields });
@@ -41,108 +47,141 @@ async function tellEnd(client: Client, ...reports: readonly Uint8Array[]): Promi
 
 const on = ['--coherence=on', '--coherence-timeout=1'];
 
-test('what the words name is told as it is here', async () => {
+test('reports the local state of the files that the arguments name', async () => {
   writeFileSync(path('a.c'), 'text');
   const child = dsh.start([...on, 'gcc', '-c', 'a.c', '-Iruntime', '-o', 'runtime/new.o']);
   const client = await agent.accept();
   const { mtimeNs } = statSync(path('a.c'), { bigint: true });
   const { coherence } = client.command;
   expect(coherence?.limitMs).toBe(1000);
-  const told = coherence!.knownFiles.flatMap(decodeFileReports);
-  expect(told.map((each) => [each.kind, Buffer.from(each.path).toString()])).toEqual([
+  const reports = coherence!.argumentFiles.flatMap(decodeFileReports);
+  expect(reports.map((each) => [each.kind, Buffer.from(each.path).toString()])).toEqual([
     ['file', 'a.c'],
     ['directory', 'runtime'],
     ['directory', 'runtime'],
   ]);
-  expect(told[0]).toMatchObject({ bytes: 4n, mtimeNs });
-  await tellEnd(client);
-  expect(await ending(child)).toMatchObject({ status: 0, stderr: '' });
+  expect(reports[0]).toMatchObject({ bytes: 4n, mtimeNs });
+  await sendExit(client);
+  expect(await waitForExit(child)).toMatchObject({ status: 0, stderr: '' });
 });
 
-test('if it is off, nothing is told and nothing awaited', async () => {
+test('neither reports nor waits for files with --coherence=off', async () => {
   const child = dsh.start(['--coherence=off', 'cat', 'a.c']);
   const client = await agent.accept();
   expect(client.command.coherence).toBeUndefined();
-  await tellEnd(client, report('missing', { kind: 'file' }));
-  expect(await ending(child)).toMatchObject({ status: 0, stderr: '' });
+  await sendExit(client, report('missing', { kind: 'file' }));
+  expect(await waitForExit(child)).toMatchObject({ status: 0, stderr: '' });
 });
 
-test('on a local file system, a node that has it by the network checks the files', async () => {
+test('on a local filesystem, requests the barrier only from nodes that mount it over the network', async () => {
   const child = dsh.start(['cat', 'a.c']);
   const client = await agent.accept();
   expect(client.command.coherence).toMatchObject({ isOnNetworkOnly: true });
-  await tellEnd(client);
-  expect(await ending(child)).toMatchObject({ status: 0, stderr: '' });
+  await sendExit(client);
+  expect(await waitForExit(child)).toMatchObject({ status: 0, stderr: '' });
 });
 
-test('a file that is as it was told is not waited for', async () => {
+test('does not wait for a file that matches its report', async () => {
   writeFileSync(path('out'), 'four');
   utimesSync(path('out'), 1, 1);
   const child = dsh.start([...on, 'true']);
   const same = report('out', { kind: 'file', bytes: 4n, mtimeNs: 1_000_000_000n });
-  await tellEnd(await agent.accept(), same, report('gone', {}), report('.', { kind: 'within' }));
-  expect(await ending(child)).toMatchObject({ status: 0, stderr: '' });
+  await sendExit(
+    await agent.accept(),
+    same,
+    report('gone', {}),
+    report('.', { kind: 'subtree-changed' }),
+  );
+  expect(await waitForExit(child)).toMatchObject({ status: 0, stderr: '' });
 });
 
-test('a file that comes late is waited for', async () => {
+test('waits for a file that appears late', async () => {
   const child = dsh.start(['--coherence=on', 'true']);
-  await tellEnd(await agent.accept(), report('late', { kind: 'file', bytes: 4n, ctimeNs: 1n }));
+  await sendExit(await agent.accept(), report('late', { kind: 'file', bytes: 4n, ctimeNs: 1n }));
   writeFileSync(path('late'), 'late');
-  expect(await ending(child)).toMatchObject({ status: 0, stderr: '' });
+  expect(await waitForExit(child)).toMatchObject({ status: 0, stderr: '' });
 });
 
 test.each([
   [
-    'a file that does not come',
+    'a file that never appears',
     'never',
     { kind: 'file', bytes: 4n },
-    /never is not the same here as/,
+    /never differs between the local node and/,
   ],
-  ['one of another size', 'other', { kind: 'file', bytes: 9n }, /expected 9 bytes of 1970-01-01/],
-  ['one that should be gone', 'other', {}, /other is not the same here as on h2: expected no such/],
-] as const)('%s is told by name, and is no success', async (_, name, changes, message) => {
+  [
+    'a file of another size',
+    'other',
+    { kind: 'file', bytes: 9n },
+    /expected 9 bytes modified 1970-01-01/,
+  ],
+  [
+    'a file that should be absent',
+    'other',
+    {},
+    /other differs between the local node and h2: expected no such/,
+  ],
+] as const)('names %s and exits with 122', async (_, name, changes, message) => {
   writeFileSync(path('other'), 'text');
   const child = dsh.start([...on, 'true']);
-  await tellEnd(await agent.accept(), report(name, changes));
-  const { status, stderr } = await ending(child);
+  await sendExit(await agent.accept(), report(name, changes));
+  const { status, stderr } = await waitForExit(child);
   expect(status).toBe(122);
   expect(stderr).toMatch(message);
 });
 
-/** What is told of a file, by what it is like here, and whether the one may be taken for the other. */
+/**
+ * Each case derives a report from the file's actual state, and says whether that state satisfies
+ * it.
+ */
 test.each<[string, (seen: FileReport) => Partial<FileReport>, boolean]>([
-  ['the same, but for a later ctime', ({ ctimeNs }) => ({ ctimeNs: ctimeNs + 1n }), true],
-  ['of another time', ({ mtimeNs }) => ({ mtimeNs: mtimeNs + 1n }), false],
-  ['changed again since', ({ ctimeNs }) => ({ bytes: 8n, ctimeNs: ctimeNs - 1n }), true],
-  ['set to an old time since', ({ ctimeNs }) => ({ mtimeNs: 1n, ctimeNs: ctimeNs - 1n }), true],
-  ['there again', ({ ctimeNs }) => ({ kind: 'absent', ctimeNs: ctimeNs - 1n }), true],
-  ['a directory elsewhere', () => ({ kind: 'directory' }), false],
-])('a file that is %s', async (_, tell, isAsTold) => {
+  ['identical except for an older ctime', ({ ctimeNs }) => ({ ctimeNs: ctimeNs + 1n }), true],
+  ['different in mtime', ({ mtimeNs }) => ({ mtimeNs: mtimeNs + 1n }), false],
+  [
+    'modified again since the report',
+    ({ ctimeNs }) => ({ bytes: 8n, ctimeNs: ctimeNs - 1n }),
+    true,
+  ],
+  [
+    'given another mtime since the report',
+    ({ ctimeNs }) => ({ mtimeNs: 1n, ctimeNs: ctimeNs - 1n }),
+    true,
+  ],
+  [
+    'recreated since the report',
+    ({ ctimeNs }) => ({ kind: 'absent', ctimeNs: ctimeNs - 1n }),
+    true,
+  ],
+  ['a directory on the remote node', () => ({ kind: 'directory' }), false],
+])('compares a file that is %s', async (_, deriveReport, isSatisfied) => {
   writeFileSync(path('seen'), 'content');
   const { mtimeNs, ctimeNs } = statSync(path('seen'), { bigint: true });
   const seen: FileReport = { ...absent, kind: 'file', bytes: 7n, mtimeNs, ctimeNs };
   const child = dsh.start([...on, 'true']);
-  await tellEnd(
+  await sendExit(
     await agent.accept(),
-    report('seen', { ...seen, ...tell(seen), path: Buffer.from('seen') }),
+    report('seen', { ...seen, ...deriveReport(seen), path: Buffer.from('seen') }),
   );
-  expect(await ending(child)).toMatchObject({ status: isAsTold ? 0 : 122 });
+  expect(await waitForExit(child)).toMatchObject({ status: isSatisfied ? 0 : 122 });
 });
 
-test('a node that cannot say what has changed is no success either', async () => {
+test('exits with 122 if the node cannot determine what changed', async () => {
   const child = dsh.start([...on, 'true']);
-  await tellEnd(await agent.accept(), report('/home', { kind: 'unknown' }));
-  expect(await ending(child)).toMatchObject({
+  await sendExit(await agent.accept(), report('/home', { kind: 'unknown' }));
+  expect(await waitForExit(child)).toMatchObject({
     status: 122,
     stderr:
-      'dsh: h2: cannot tell which files the command changed in /home: ' +
-      'the file system there does not answer\n',
+      'dsh: h2: cannot determine which files the command changed in /home: ' +
+      'the filesystem is not responding on that node\n',
   });
 });
 
-test('files that are not there as here keep the command from starting', async () => {
+test('exits with 122 if the barrier fails before the command starts', async () => {
   const child = dsh.start([...on, 'true']);
   const client = await agent.accept();
-  client.send({ type: 'failed', reason: 'incoherent', message: 'h2: a.c is not there' });
-  expect(await ending(child)).toMatchObject({ status: 122, stderr: 'dsh: h2: a.c is not there\n' });
+  client.send({ type: 'failed', reason: 'incoherent', message: 'h2: a.c is missing' });
+  expect(await waitForExit(child)).toMatchObject({
+    status: 122,
+    stderr: 'dsh: h2: a.c is missing\n',
+  });
 });

@@ -1,4 +1,4 @@
-/** The native client under AddressSanitizer, with an agent that breaks the protocol. */
+/** Fuzzes the client, under AddressSanitizer, with an agent that violates the protocol. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer, type Server, type Socket } from 'node:net';
@@ -7,10 +7,10 @@ import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type Frame, frameTypes, PROTOCOL_VERSION } from '../../../../src/core/wire/frame.ts';
 import { encodeFrame } from '../../../../src/core/wire/frame-codec.ts';
-import { createTemporaryFolder } from '../../../fixtures/temporary-directory.ts';
-import { makeUsual } from '../../program.ts';
+import { createTemporaryDirectory } from '../../../fixtures/temporary-directory.ts';
+import { buildNativeProgram } from '../../program.ts';
 
-/** Others each time. */
+/** The number of random inputs, which differ on every run. */
 const RUNS = 100;
 
 const someBytes = fc.uint8Array({ maxLength: 40 });
@@ -34,32 +34,36 @@ const frame: fc.Arbitrary<Frame> = fc.oneof(
   fc.constant<Frame>({ type: 'ping' }),
 );
 
-/** STOPPED is what it says, and nobody would wake the client up. */
+/**
+ * Any byte except the frame type STOPPED, which would make the client stop itself with nothing to
+ * send it SIGCONT.
+ */
 const someByte = fc.nat(255).filter((value) => value !== frameTypes.stopped);
 
-/** A greeting, then frames in any order, with bytes set to others and an end cut off. */
-const speech = fc
+/** An optional HELLO and random frames, with some bytes replaced and the end possibly truncated. */
+const agentOutput = fc
   .tuple(
     fc.boolean(),
     fc.array(frame, { maxLength: 8 }),
     fc.array(fc.tuple(fc.nat(), someByte), { maxLength: 3 }),
     fc.nat(20),
   )
-  .map(([greets, frames, changes, cut]) => {
-    const greeting: Frame = { type: 'hello', version: PROTOCOL_VERSION, capabilities: 63 };
-    const all = [...(greets ? [greeting] : []), ...frames];
+  .map(([sendsHello, frames, changes, cut]) => {
+    const hello: Frame = { type: 'hello', version: PROTOCOL_VERSION, capabilities: 63 };
+    const all = [...(sendsHello ? [hello] : []), ...frames];
     const bytes = Buffer.concat(all.map((each) => encodeFrame(1, each)));
     for (const [at, value] of changes) if (bytes.length > 0) bytes[at % bytes.length] = value;
     return bytes.subarray(0, bytes.length - Math.min(cut < 10 ? 0 : cut, bytes.length));
   });
 
 describe('the native client', () => {
-  const folder = createTemporaryFolder();
-  const socketPath = join(folder, 'agent.sock');
-  const client = makeUsual('dsh');
+  const directory = createTemporaryDirectory();
+  const socketPath = join(directory, 'agent.sock');
+  const client = buildNativeProgram('dsh');
   let server: Server;
-  let words: Buffer;
-  // What is left of the agent's connections: the client may come again if it was not greeted.
+  let response: Buffer;
+  // The open connections. There may be several per run, because the client reconnects if it gets no
+  // HELLO.
   const connections = new Set<Socket>();
 
   beforeAll(async () => {
@@ -67,9 +71,9 @@ describe('the native client', () => {
       connections.add(socket);
       socket.on('error', () => {});
       socket.resume();
-      socket.end(words);
-      // An agent that greets nobody is not met a second time.
-      words = Buffer.from('no agent\r\n');
+      socket.end(response);
+      // Make a second connection fail, so that the client does not keep reconnecting.
+      response = Buffer.from('no agent\r\n');
     });
     await once(server.listen(socketPath), 'listening');
   });
@@ -78,10 +82,12 @@ describe('the native client', () => {
     server.close();
   });
 
-  it(`survives ${RUNS} agents that break the protocol`, { timeout: 600_000 }, async () => {
+  it(`has no memory errors with ${RUNS} agents that violate the protocol`, {
+    timeout: 600_000,
+  }, async () => {
     await fc.assert(
-      fc.asyncProperty(speech, async (bytes) => {
-        words = bytes;
+      fc.asyncProperty(agentOutput, async (bytes) => {
+        response = bytes;
         const child = spawn(client, ['-T', 'true'], {
           env: {
             DSH_AGENT: socketPath,
@@ -95,7 +101,7 @@ describe('the native client', () => {
         child.stdin.on('error', () => {});
         child.stdin.end('input\n');
         await once(child, 'close');
-        // Its end tells nothing: an agent may say any status, or that the command died of a signal.
+        // The exit status proves nothing, because an agent may report any status or signal.
         expect(stderr).not.toMatch(/Sanitizer|runtime error/);
       }),
       { numRuns: RUNS },

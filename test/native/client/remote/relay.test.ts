@@ -1,23 +1,24 @@
+/** Tests how the client relays the exit status and signals of a remote command. */
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { constants } from 'node:os';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { ending, prepareClient } from '../client.ts';
+import { waitForExit, prepareClient } from '../client.ts';
 import { DATA_BYTES_MAX, STREAM_WINDOW_BYTES } from '../../../../src/core/wire/frame.ts';
-import { type Client, startTestAgent, type TestAgent } from '../fake-agent.ts';
+import { type ClientConnection, startFakeAgent, type FakeAgent } from '../fake-agent.ts';
 
 const dsh = await prepareClient();
-let agent: TestAgent;
+let agent: FakeAgent;
 
 beforeEach(async () => {
-  agent = await startTestAgent(dsh.environment['DSH_AGENT']!);
+  agent = await startFakeAgent(dsh.environment['DSH_AGENT']!);
 });
 afterEach(() => agent.close());
 
 const bytes = (text: string): Uint8Array => Buffer.from(text, 'latin1');
 
-describe('a command on another node', () => {
-  test('ends as the command did, after all that it printed', async () => {
+describe('a remote command', () => {
+  test('passes on all of its output and then its exit status', async () => {
     const child = dsh.start(['-v', 'gcc', '-v']);
     const client = await agent.accept();
     client.send({ type: 'placed', node: 'h2' });
@@ -25,7 +26,7 @@ describe('a command on another node', () => {
     client.send({ type: 'data', stream: 1, bytes: bytes('out\xff') });
     client.send({ type: 'data', stream: 2, bytes: bytes('err') });
     client.send({ type: 'exited', status: 7 });
-    expect(await ending(child)).toEqual({
+    expect(await waitForExit(child)).toEqual({
       status: 7,
       signal: null,
       stdout: 'out\xff',
@@ -40,22 +41,22 @@ describe('a command on another node', () => {
     ['SIGSEGV', 11],
     ['SIGPIPE', 13],
     ['SIGUSR1', 10],
-  ] as const)('that died of %s takes dsh with it', async (name, signal) => {
+  ] as const)('that was killed by %s makes dsh die by the same signal', async (name, signal) => {
     const child = dsh.start(['true']);
     const client = await agent.accept();
     client.send({ type: 'started', pid: 7 });
-    client.send({ type: 'signalled', signal });
-    expect(await ending(child)).toMatchObject({ status: null, signal: name });
+    client.send({ type: 'signaled', signal });
+    expect(await waitForExit(child)).toMatchObject({ status: null, signal: name });
   });
 
   test.each([
-    ['of a signal that ends nothing', 17, 145],
-    ['of a signal that this system does not have', 99, 227],
-  ])('that died %s is shown as a shell would', async (_, signal, status) => {
+    ['by a signal that is ignored by default', 17, 145],
+    ['by a signal that does not exist locally', 99, 227],
+  ])('that was killed %s exits with 128 plus the signal number', async (_, signal, status) => {
     const child = dsh.start(['true']);
     const client = await agent.accept();
-    client.send({ type: 'signalled', signal });
-    expect(await ending(child)).toMatchObject({ status, signal: null });
+    client.send({ type: 'signaled', signal });
+    expect(await waitForExit(child)).toMatchObject({ status, signal: null });
   });
 
   test.each([
@@ -67,54 +68,54 @@ describe('a command on another node', () => {
     const child = dsh.start(['true']);
     const client = await agent.accept();
     client.send({ type: 'failed', reason, message: 'h2: true: why' });
-    expect(await ending(child)).toMatchObject({ status, stderr: 'dsh: h2: true: why\n' });
+    expect(await waitForExit(child)).toMatchObject({ status, stderr: 'dsh: h2: true: why\n' });
   });
 
   test.each([
-    ['that is killed through dsh', { type: 'signalled', signal: 15 }, { signal: 'SIGTERM' }],
-    ['whose time is up', { type: 'timed-out' }, { status: 124 }],
-  ] as const)('%s does not wait for a reader that takes nothing', async (_, end, expected) => {
+    ['that is killed through dsh', { type: 'signaled', signal: 15 }, { signal: 'SIGTERM' }],
+    ['that times out', { type: 'timed-out' }, { status: 124 }],
+  ] as const)('%s does not wait for a stalled reader', async (_, finalFrame, expected) => {
     const child = dsh.shell('mkfifo $$; exec $DSH yes 5<>$$ >&5');
     const client = await agent.accept();
     client.send({ type: 'started', pid: 7 });
-    // Fills the whole window; the pipe takes the first piece.
-    for (let left = STREAM_WINDOW_BYTES; left > 0; left -= DATA_BYTES_MAX) {
+    // Fill the whole window. The pipe accepts only the first chunk.
+    for (let remaining = STREAM_WINDOW_BYTES; remaining > 0; remaining -= DATA_BYTES_MAX) {
       client.send({ type: 'data', stream: 1, bytes: new Uint8Array(DATA_BYTES_MAX) });
     }
     await client.expect('credit');
-    if (end.type === 'signalled') {
+    if (finalFrame.type === 'signaled') {
       child.kill('SIGTERM');
       await client.expect('signal');
     }
-    // The end itself would follow what the runner may not send yet.
-    client.send({ type: 'ending', end });
-    expect(await ending(child)).toMatchObject({ stderr: '', ...expected });
+    // The final frame would be queued behind output for which the runner has no credit.
+    client.send({ type: 'exit-pending', final: finalFrame });
+    expect(await waitForExit(child)).toMatchObject({ stderr: '', ...expected });
   });
 
-  test('that has ended by itself waits for its reader, and SIGTERM ends the wait', async () => {
+  test('that has exited by itself waits for its reader until SIGTERM', async () => {
     const child = dsh.shell('mkfifo $$; exec $DSH yes 5<>$$ >&5');
     const client = await agent.accept();
     client.send({ type: 'started', pid: 7 });
-    for (let left = STREAM_WINDOW_BYTES; left > 0; left -= DATA_BYTES_MAX) {
+    for (let remaining = STREAM_WINDOW_BYTES; remaining > 0; remaining -= DATA_BYTES_MAX) {
       client.send({ type: 'data', stream: 1, bytes: new Uint8Array(DATA_BYTES_MAX) });
     }
-    client.send({ type: 'ending', end: { type: 'exited', status: 0 } });
-    client.send({ type: 'data', stream: 2, bytes: bytes('told\n') });
+    client.send({ type: 'exit-pending', final: { type: 'exited', status: 0 } });
+    client.send({ type: 'data', stream: 2, bytes: bytes('last\n') });
     await once(child.stderr!, 'readable');
     child.kill('SIGTERM');
-    expect(await ending(child)).toMatchObject({ signal: 'SIGTERM', stderr: 'told\n' });
+    expect(await waitForExit(child)).toMatchObject({ signal: 'SIGTERM', stderr: 'last\n' });
     expect(client.frames.some(({ type }) => type === 'signal')).toBe(false);
   });
 
-  test('whose contact is lost exits 123', async () => {
+  test('whose connection is lost exits 123', async () => {
     const child = dsh.start(['true']);
     const client = await agent.accept();
     client.send({ type: 'started', pid: 7 });
     client.send({ type: 'lost', pid: 7, message: 'h2: gone' });
-    expect(await ending(child)).toMatchObject({ status: 123, stderr: 'dsh: h2: gone\n' });
+    expect(await waitForExit(child)).toMatchObject({ status: 123, stderr: 'dsh: h2: gone\n' });
   });
 
-  test('whose agent dies exits 123 with node and process', async () => {
+  test('whose agent dies exits 123 and names the node and process', async () => {
     const child = dsh.start(['-v', 'true']);
     const client = await agent.accept();
     client.send({ type: 'placed', node: 'h2' });
@@ -122,100 +123,102 @@ describe('a command on another node', () => {
     client.send({ type: 'data', stream: 1, bytes: bytes('ready') });
     await client.expect('credit');
     client.destroy();
-    const { status, stderr } = await ending(child);
+    const { status, stderr } = await waitForExit(child);
     expect(status).toBe(123);
     expect(stderr).toMatch(
-      /^dsh: h2\ndsh: h2: contact with the agent was lost: .*; process 7 may still have run\n$/,
+      /^dsh: h2\ndsh: h2: connection to the agent lost: .*; process 7 had started, and its outcome is unknown\n$/,
     );
   });
 
-  test('whose agent takes a signal and does not answer is lost', async () => {
-    // Side by side, as each takes 10 s.
-    const answered = await runPlaced('exec $DSH true');
+  test('is reported as lost if the agent does not acknowledge a signal', async () => {
+    // The cases run concurrently, because each takes 10 s.
+    const responsive = await runPlaced('exec $DSH true');
     const paused = await runPlaced('exec $DSH true');
-    const silent = await runPlaced('exec $DSH true');
+    const unresponsive = await runPlaced('exec $DSH true');
     const unread = await runPlaced('mkfifo $$; exec $DSH yes 5<>$$ >&5');
-    for (const { client, child } of [answered, paused, silent, unread]) {
+    for (const { client, child } of [responsive, paused, unresponsive, unread]) {
       child.kill('SIGUSR1');
       await client.expect('ping');
     }
-    answered.client.send({ type: 'pong' });
+    responsive.client.send({ type: 'pong' });
     paused.client.send({ type: 'stopped', signal: constants.signals.SIGSTOP });
     paused.client.send({ type: 'pong' });
     const lost = {
       status: 123,
       stderr:
-        'dsh: h2: contact with the agent was lost: it does not answer; process 7 may still have run\n',
+        'dsh: h2: connection to the agent lost: no response; process 7 had started, and its outcome is unknown\n',
     };
-    expect(await ending(silent.child)).toMatchObject(lost);
-    expect(await ending(unread.child)).toMatchObject(lost);
+    expect(await waitForExit(unresponsive.child)).toMatchObject(lost);
+    expect(await waitForExit(unread.child)).toMatchObject(lost);
     paused.child.kill('SIGCONT');
     await paused.client.expect('signal');
-    for (const { client, child } of [answered, paused]) {
+    for (const { client, child } of [responsive, paused]) {
       client.send({ type: 'exited', status: 3 });
-      expect(await ending(child)).toMatchObject({ status: 3, stderr: '' });
+      expect(await waitForExit(child)).toMatchObject({ status: 3, stderr: '' });
     }
   });
 
-  /** A whole window of output is on its way. */
-  async function runPlaced(script: string): Promise<{ child: ChildProcess; client: Client }> {
+  /** Starts a remote command and sends a full window of output. */
+  async function runPlaced(
+    script: string,
+  ): Promise<{ child: ChildProcess; client: ClientConnection }> {
     const child = dsh.shell(script);
     const client = await agent.accept();
     client.send({ type: 'placed', node: 'h2' });
     client.send({ type: 'started', pid: 7 });
-    for (let left = STREAM_WINDOW_BYTES; left > 0; left -= DATA_BYTES_MAX) {
+    for (let remaining = STREAM_WINDOW_BYTES; remaining > 0; remaining -= DATA_BYTES_MAX) {
       client.send({ type: 'data', stream: 1, bytes: new Uint8Array(DATA_BYTES_MAX) });
     }
     await client.expect('credit');
     return { child, client };
   }
 
-  test('whose agent dies after it was placed may have run', async () => {
+  test('whose agent dies after placement is reported as possibly having run', async () => {
     const child = dsh.start(['-v', 'true']);
     const client = await agent.accept();
     client.send({ type: 'placed', node: 'h2' });
     await once(child.stderr!, 'readable');
     client.destroy();
-    const { status, stderr } = await ending(child);
+    const { status, stderr } = await waitForExit(child);
     expect(status).toBe(123);
-    expect(stderr).toMatch(/: contact with the agent was lost: .*; the command may have run\n$/);
+    expect(stderr).toMatch(/: connection to the agent lost: .*; the command may have run\n$/);
   });
 
-  test('whose agent dies before it was placed has not started', async () => {
+  test('whose agent dies before placement is reported as not started', async () => {
     const child = dsh.start(['true']);
     const client = await agent.accept();
     client.destroy();
-    const { status, stderr } = await ending(child);
+    const { status, stderr } = await waitForExit(child);
     expect(status).toBe(125);
-    expect(stderr).toMatch(/^dsh: contact with the agent was lost: .*\n$/);
+    expect(stderr).toMatch(/^dsh: connection to the agent lost: .*\n$/);
   });
 
-  test('whose time is up exits 124 without a word', async () => {
+  test('that times out exits 124 without a message', async () => {
     const child = dsh.start(['--timeout', '1.5', 'true']);
     const client = await agent.accept();
     expect(client.command.timeoutMs).toBe(1500);
     client.send({ type: 'started', pid: 7 });
     client.send({ type: 'timed-out' });
-    expect(await ending(child)).toMatchObject({ status: 124, stderr: '' });
+    expect(await waitForExit(child)).toMatchObject({ status: 124, stderr: '' });
   });
 
-  test('notices are shown, and not with -q', async () => {
-    for (const [words, stderr] of [
+  test('prints notices unless -q is given', async () => {
+    for (const [args, stderr] of [
       [['true'], 'dsh: busy\n'],
       [['-q', 'true'], ''],
     ] as const) {
-      const child = dsh.start(words);
+      const child = dsh.start(args);
       const client = await agent.accept();
       client.send({ type: 'notice', message: 'busy' });
       client.send({ type: 'exited', status: 0 });
-      expect(await ending(child)).toMatchObject({ status: 0, stderr });
+      expect(await waitForExit(child)).toMatchObject({ status: 0, stderr });
     }
   });
 });
 
 describe('signals', () => {
   test.each(['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT', 'SIGUSR1', 'SIGUSR2', 'SIGALRM'] as const)(
-    '%s goes to the command, whose end is awaited',
+    '%s is forwarded to the command, and dsh waits for it to exit',
     async (signal) => {
       const child = dsh.start(['sleep', '9']);
       const client = await agent.accept();
@@ -225,16 +228,16 @@ describe('signals', () => {
       child.kill(signal);
       const { signal: received } = await client.expect('signal');
       client.send({ type: 'exited', status: 100 + received });
-      expect(await ending(child)).toMatchObject({ status: 100 + constants.signals[signal] });
+      expect(await waitForExit(child)).toMatchObject({ status: 100 + constants.signals[signal] });
     },
   );
 
-  test('before the command has started, they end dsh and close the lease', async () => {
+  test('before the command has started, a signal terminates dsh and disconnects it from the agent', async () => {
     const child = dsh.start(['sleep', '9']);
     const client = await agent.accept();
     client.send({ type: 'placed', node: 'h2' });
     child.kill('SIGTERM');
-    expect(await ending(child)).toMatchObject({ status: null, signal: 'SIGTERM' });
+    expect(await waitForExit(child)).toMatchObject({ status: null, signal: 'SIGTERM' });
     await client.closed;
     expect(client.frames).toEqual([]);
   });

@@ -1,20 +1,21 @@
+/** Tests how the client forwards the standard streams of a remote command. */
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { STREAM_WINDOW_BYTES } from '../../../../src/core/wire/frame.ts';
-import { ending, prepareClient } from '../client.ts';
-import { startTestAgent, type TestAgent } from '../fake-agent.ts';
+import { waitForExit, prepareClient } from '../client.ts';
+import { startFakeAgent, type FakeAgent } from '../fake-agent.ts';
 
 const dsh = await prepareClient();
-let agent: TestAgent;
+let agent: FakeAgent;
 
 beforeEach(async () => {
-  agent = await startTestAgent(dsh.environment['DSH_AGENT']!);
+  agent = await startFakeAgent(dsh.environment['DSH_AGENT']!);
 });
 afterEach(() => agent.close());
 
 const bytes = (text: string): Uint8Array => Buffer.from(text, 'latin1');
 
 describe('standard input', () => {
-  test('goes to the command byte for byte, with one EOF', async () => {
+  test('is forwarded byte for byte, followed by one EOF', async () => {
     const child = dsh.start(['cat']);
     const client = await agent.accept();
     client.send({ type: 'started', pid: 7 });
@@ -26,64 +27,64 @@ describe('standard input', () => {
     });
     await client.expect('eof');
     client.send({ type: 'exited', status: 0 });
-    await ending(child);
+    await waitForExit(child);
     await client.closed;
     expect(client.frames.filter(({ type }) => type === 'eof')).toHaveLength(1);
   });
 
-  test('is left in its pipe until the command has started', async () => {
+  test('is not read until the command has started', async () => {
     const child = dsh.shell('{ echo one; echo two; } | { $DSH true; cat; }');
     const client = await agent.accept();
     client.send({ type: 'failed', reason: 'no-node', message: 'none' });
-    expect(await ending(child)).toMatchObject({ stdout: 'one\ntwo\n' });
+    expect(await waitForExit(child)).toMatchObject({ stdout: 'one\ntwo\n' });
   });
 
-  test('is not touched with -n', async () => {
+  test('is not read with -n', async () => {
     const child = dsh.shell('echo one | { $DSH -n true; cat; }');
     const client = await agent.accept();
     expect(client.command.devNull).toBe(0b001);
     client.send({ type: 'started', pid: 7 });
     client.send({ type: 'exited', status: 0 });
-    expect(await ending(child)).toMatchObject({ stdout: 'one\n' });
+    expect(await waitForExit(child)).toMatchObject({ stdout: 'one\n' });
     await client.closed;
     expect(client.frames).toEqual([]);
   });
 
-  test('is no keyboard while the command has not started', async () => {
+  test('is not forwarded with -n even if data is already pending', async () => {
     const child = dsh.start(['-n', 'true']);
     child.stdin!.write('one\n');
     const client = await agent.accept();
     client.send({ type: 'started', pid: 7 });
     client.send({ type: 'exited', status: 0 });
-    await ending(child);
+    await waitForExit(child);
     await client.closed;
     expect(client.frames).toEqual([]);
   });
 
-  test('that cannot be read to its end is told, and no success', async () => {
-    // Nothing is at the first address of a process.
+  test('that cannot be read is reported, and makes dsh fail even if the command succeeds', async () => {
+    // Reading fails because nothing is mapped at address 0.
     const child = dsh.shell('$DSH cat </proc/$$/mem; exit $?');
     const client = await agent.accept();
     client.send({ type: 'started', pid: 7 });
     await client.expect('eof');
     client.send({ type: 'exited', status: 0 });
-    expect(await ending(child)).toMatchObject({
+    expect(await waitForExit(child)).toMatchObject({
       status: 1,
       stderr: expect.stringMatching(/^dsh: standard input: (Input\/output|I\/O) error\n$/),
     });
   });
 
-  test('from a file ends as from a pipe', async () => {
+  test('from a file ends with EOF, as from a pipe', async () => {
     const child = dsh.shell(`printf 'x%.0s' 1 2 3 >in; $DSH cat <in`);
     const client = await agent.accept();
     client.send({ type: 'started', pid: 7 });
     expect((await client.expect('data')).bytes).toEqual(bytes('xxx'));
     await client.expect('eof');
     client.send({ type: 'exited', status: 3 });
-    expect(await ending(child)).toMatchObject({ status: 3 });
+    expect(await waitForExit(child)).toMatchObject({ status: 3 });
   });
 
-  test('flows only as far as credit allows', async () => {
+  test('is sent only as far as credit allows', async () => {
     const total = 2 * STREAM_WINDOW_BYTES;
     const child = dsh.shell(`head -c ${total} /dev/zero | $DSH cat`);
     const client = await agent.accept();
@@ -100,12 +101,12 @@ describe('standard input', () => {
     );
     expect(all.reduce((sum, length) => sum + length, 0)).toBe(total);
     client.send({ type: 'exited', status: 0 });
-    await ending(child);
+    await waitForExit(child);
   });
 });
 
 describe('standard output', () => {
-  test('whose reader has gone away breaks the stream, without a word', async () => {
+  test('with a closed reader breaks the stream without a message', async () => {
     const child = dsh.shell(
       'mkfifo gone; { read _ <gone; $DSH yes; echo $? >&2; } | { exec <&-; echo >gone; }; rm gone',
     );
@@ -113,44 +114,44 @@ describe('standard output', () => {
     client.send({ type: 'started', pid: 7 });
     client.send({ type: 'data', stream: 1, bytes: bytes('y\n') });
     expect(await client.expect('broken')).toEqual({ type: 'broken', stream: 1 });
-    client.send({ type: 'signalled', signal: 13 });
-    expect(await ending(child)).toMatchObject({ stderr: '141\n' });
+    client.send({ type: 'signaled', signal: 13 });
+    expect(await waitForExit(child)).toMatchObject({ stderr: '141\n' });
   });
 
-  test('on a full disk breaks the stream and is told', async () => {
+  test('on a full disk breaks the stream and reports the error', async () => {
     const child = dsh.shell('$DSH yes >/dev/full');
     const client = await agent.accept();
     client.send({ type: 'started', pid: 7 });
     client.send({ type: 'data', stream: 1, bytes: bytes('y\n') });
     await client.expect('broken');
     client.send({ type: 'exited', status: 1 });
-    const { status, stderr } = await ending(child);
+    const { status, stderr } = await waitForExit(child);
     expect(status).toBe(1);
     expect(stderr).toMatch(/^dsh: standard output: no space left on device\n$/i);
   });
 
-  test('gives credit only for what its reader has taken', async () => {
+  test('returns credit only for bytes that were written', async () => {
     const child = dsh.shell('$DSH cat | { read line; wc -c; }');
     const client = await agent.accept();
     client.send({ type: 'started', pid: 7 });
-    // More than the pipe holds: the rest waits for the reader.
+    // Fill the pipe, so that the rest must wait for the reader.
     client.send({ type: 'data', stream: 1, bytes: new Uint8Array(65_536) });
     expect(await client.expect('credit')).toEqual({ type: 'credit', stream: 1, bytes: 65_536 });
     client.send({ type: 'data', stream: 1, bytes: bytes('x\n') });
     client.send({ type: 'data', stream: 1, bytes: new Uint8Array(60_000) });
     client.send({ type: 'exited', status: 0 });
-    expect(await ending(child)).toMatchObject({ stdout: '60000\n' });
+    expect(await waitForExit(child)).toMatchObject({ stdout: '60000\n' });
   });
 
-  test('leaves a shared pipe blocking, as others who write to it expect', async () => {
+  test('leaves a shared pipe in blocking mode, as its other writers expect', async () => {
     const flags = 'node -e \'console.error(require("fs").readFileSync("/proc/self/fdinfo/1")+"")\'';
     const child = dsh.shell(`{ $DSH cat; ${flags}; } | cat`);
     const client = await agent.accept();
     client.send({ type: 'started', pid: 7 });
     client.send({ type: 'data', stream: 1, bytes: new Uint8Array(65_536) });
     await client.expect('credit');
-    client.send({ type: 'signalled', signal: 9 });
-    const { stderr } = await ending(child);
+    client.send({ type: 'signaled', signal: 9 });
+    const { stderr } = await waitForExit(child);
     expect(stderr).toMatch(/flags:\s*0[0-7]*0001\n/);
   });
 });

@@ -1,16 +1,19 @@
-/** At a terminal that script(1) makes, with the test as agent and node. */
+/**
+ * Tests the client on a pseudo-terminal from script(1), with the test acting as agent and remote
+ * node.
+ */
 import type { ChildProcess } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { waitUntil } from '../../../../tools/lab/wait.ts';
-import { ending, prepareClient } from '../client.ts';
-import { type Client, startTestAgent, type TestAgent } from '../fake-agent.ts';
+import { waitForExit, prepareClient } from '../client.ts';
+import { type ClientConnection, startFakeAgent, type FakeAgent } from '../fake-agent.ts';
 
 const dsh = await prepareClient();
-let agent: TestAgent;
+let agent: FakeAgent;
 
 beforeEach(async () => {
-  agent = await startTestAgent(dsh.environment['DSH_AGENT']!);
+  agent = await startFakeAgent(dsh.environment['DSH_AGENT']!);
 });
 afterEach(() => agent.close());
 
@@ -19,16 +22,18 @@ const STDIN = 0b001;
 const STDOUT = 0b010;
 const STDERR = 0b100;
 
-/** Runs a shell line at a terminal; text written to the child's stdin is typed there. */
-function atTerminal(line: string): ChildProcess {
-  return dsh.shell(`exec script -qec ${quote(line)} /dev/null`);
+/**
+ * Runs a shell command on a terminal. Text written to the child's stdin is typed on that terminal.
+ */
+function atTerminal(script: string): ChildProcess {
+  return dsh.shell(`exec script -qec ${quote(script)} /dev/null`);
 }
 
 function quote(text: string): string {
   return `'${text.replaceAll("'", String.raw`'\''`)}'`;
 }
 
-async function started(): Promise<Client> {
+async function acceptAndStart(): Promise<ClientConnection> {
   const client = await agent.accept();
   client.send({ type: 'placed', node: 'h2' });
   client.send({ type: 'started', pid: 7 });
@@ -36,16 +41,16 @@ async function started(): Promise<Client> {
 }
 
 /** Waits until the terminal shows `text`, which the command prints when it is ready to read. */
-async function shown(child: ChildProcess, text: string): Promise<void> {
+async function waitForOutput(child: ChildProcess, text: string): Promise<void> {
   let seen = '';
-  for await (const piece of child.stdout!.iterator({ destroyOnReturn: false })) {
-    seen += String(piece);
+  for await (const chunk of child.stdout!.iterator({ destroyOnReturn: false })) {
+    seen += String(chunk);
     if (seen.includes(text)) return;
   }
-  throw new Error(`${text} was not shown, but: ${seen}`);
+  throw new Error(`expected the terminal to show ${text}, but got: ${seen}`);
 }
 
-describe('which descriptors are a terminal', () => {
+describe('the descriptors that are reported as a terminal', () => {
   test.each([
     ['$DSH ls', STDIN | STDOUT | STDERR, 0],
     ['$DSH ls | cat', STDIN | STDERR, 0],
@@ -55,11 +60,11 @@ describe('which descriptors are a terminal', () => {
     ['$DSH -T ls', 0, 0],
     ['$DSH -t ls </dev/null >/dev/null', STDIN | STDOUT | STDERR, 0],
     ['$DSH ls >/dev/tty', STDIN | STDOUT | STDERR, 0],
-  ])('%s', async (line, terminals, devNull) => {
-    const child = atTerminal(line);
+  ])('%s', async (script, terminals, devNull) => {
+    const child = atTerminal(script);
     const client = await agent.accept();
     client.send({ type: 'exited', status: 0 });
-    await ending(child);
+    await waitForExit(child);
     const { command } = client;
     expect({ terminals: command.terminals, devNull: command.devNull | command.closed }).toEqual({
       terminals,
@@ -68,154 +73,158 @@ describe('which descriptors are a terminal', () => {
     expect(command.modes !== undefined).toBe(terminals !== 0);
   });
 
-  test('without one here, -t asks for one all the same', async () => {
+  test('-t requests a terminal even without a local one', async () => {
     const child = dsh.start(['-t', 'ls']);
     const client = await agent.accept();
     client.send({ type: 'exited', status: 0 });
-    await ending(child);
+    await waitForExit(child);
     expect(client.command).toMatchObject({ terminals: 7, modes: undefined, window: undefined });
   });
 });
 
-describe('a terminal', () => {
-  test('has its modes and its size there', async () => {
+describe('the local terminal', () => {
+  test('has its modes and size sent with the command', async () => {
     const child = atTerminal('stty rows 12 columns 34 intr ^A; $DSH ls');
     const client = await agent.accept();
     client.send({ type: 'exited', status: 0 });
-    await ending(child);
+    await waitForExit(child);
     expect(client.command.window).toMatchObject({ rows: 12, columns: 34 });
-    // VINTR is the first of c_cc.
+    // VINTR is the first element of c_cc.
     expect(client.command.modes![17]).toBe(1);
   });
 
-  test('keeps its modes, and sends a line when a process waits for it', async () => {
+  test('keeps its modes, and a line is forwarded only when a process waits for it', async () => {
     const child = atTerminal('stty -g >modes; $DSH cat; stty -g | cmp modes && echo same');
-    const client = await started();
+    const client = await acceptAndStart();
     client.send({ type: 'data', stream: 1, bytes: bytes('up\r\n') });
-    await shown(child, 'up\r\n');
+    await waitForOutput(child, 'up\r\n');
     child.stdin!.write('one\ntwo\n');
     await client.expect('keys');
     client.send({ type: 'keys' });
     expect(await client.expect('data')).toEqual({ type: 'data', stream: 3, bytes: bytes('one\n') });
     client.send({ type: 'exited', status: 0 });
-    expect((await ending(child)).stdout).toMatch(/same\r\n$/);
+    expect((await waitForExit(child)).stdout).toMatch(/same\r\n$/);
     expect(client.frames.filter(({ type }) => type === 'data')).toHaveLength(1);
   });
 
-  test('leaves to the shell what no process has waited for', async () => {
+  test('leaves input that no remote process waited for to the local shell', async () => {
     const child = atTerminal('$DSH cat; read -r line; echo "<$line>"');
-    const client = await started();
+    const client = await acceptAndStart();
     child.stdin!.write('typed\n');
     await client.expect('keys');
     client.send({ type: 'exited', status: 0 });
-    expect((await ending(child)).stdout).toContain('<typed>\r\n');
+    expect((await waitForExit(child)).stdout).toContain('<typed>\r\n');
   });
 
-  test('that is closed ends for a command that reads from it', async () => {
-    // Its shell is gone, too, so dsh gets no SIGHUP.
+  test('breaks the stream on hangup if the command reads from it', async () => {
+    // The shell ignores SIGHUP, so dsh does not get one.
     const child = atTerminal('trap "" HUP; $DSH cat; :');
-    const client = await started();
+    const client = await acceptAndStart();
     client.send({ type: 'data', stream: 1, bytes: bytes('up') });
-    await shown(child, 'up');
+    await waitForOutput(child, 'up');
     child.kill('SIGKILL');
     await client.expect('keys');
     client.send({ type: 'keys' });
     expect(await client.expect('broken')).toEqual({ type: 'broken', stream: 0 });
   });
 
-  test('gets the modes that the command sets, and sends each key', async () => {
+  test('gets the modes that the command sets, and each keystroke is forwarded', async () => {
     const child = atTerminal('$DSH vi; stty -a | grep -o " -icanon"');
-    const client = await started();
+    const client = await acceptAndStart();
     const modes = Buffer.from(client.command.modes!);
     const [ICANON, ECHO, ISIG] = [0o2, 0o10, 0o1];
     modes.writeUInt32BE(modes.readUInt32BE(12) & ~(ICANON | ECHO | ISIG), 12);
     client.send({ type: 'modes', fields: modes });
     client.send({ type: 'data', stream: 1, bytes: bytes('vi') });
-    await shown(child, 'vi');
+    await waitForOutput(child, 'vi');
     child.stdin!.write('\x03');
     await client.expect('keys');
     client.send({ type: 'keys' });
     expect((await client.expect('data')).bytes).toEqual(bytes('\x03'));
     client.send({ type: 'exited', status: 0 });
-    expect((await ending(child)).stdout).toBe(' -icanon\r\n');
+    expect((await waitForExit(child)).stdout).toBe(' -icanon\r\n');
   });
 
   test.each([
-    ['is lost', (client: Client) => client.send({ type: 'lost', pid: 7, message: 'gone' }), 123],
-    ['loses its agent', (client: Client) => client.destroy(), 123],
-    ['dies', (client: Client) => client.send({ type: 'signalled', signal: 15 }), 143],
-  ])('is as before when the command %s', async (_, end, status) => {
+    [
+      'is lost',
+      (client: ClientConnection) => client.send({ type: 'lost', pid: 7, message: 'gone' }),
+      123,
+    ],
+    ['loses its agent', (client: ClientConnection) => client.destroy(), 123],
+    ['dies', (client: ClientConnection) => client.send({ type: 'signaled', signal: 15 }), 143],
+  ])('is restored when the command %s', async (_, finish, status) => {
     const child = atTerminal(
       'stty -g >modes; $DSH vi; echo "status $?"; stty -g | cmp modes && echo the same',
     );
-    const client = await started();
+    const client = await acceptAndStart();
     const modes = Buffer.from(client.command.modes!);
     modes.writeUInt32BE(0, 12);
     client.send({ type: 'modes', fields: modes });
     client.send({ type: 'data', stream: 1, bytes: bytes('vi') });
-    await shown(child, 'vi');
-    end(client);
-    const { stdout } = await ending(child);
+    await waitForOutput(child, 'vi');
+    finish(client);
+    const { stdout } = await waitForExit(child);
     expect(stdout).toContain(`status ${status}\r\n`);
     expect(stdout).toContain('the same\r\n');
   });
 
-  test('ends the input by its key', async () => {
+  test('has its EOF character forwarded', async () => {
     const child = atTerminal('$DSH sort | cat');
-    const client = await started();
+    const client = await acceptAndStart();
     child.stdin!.write('\x04');
     await client.expect('keys');
     client.send({ type: 'keys' });
     expect((await client.expect('data')).bytes).toEqual(bytes('\x04'));
     client.send({ type: 'exited', status: 0 });
-    await ending(child);
+    await waitForExit(child);
   });
 
-  test('that is not wanted is none: ^C is a signal, and ^D an end', async () => {
+  test('is not forwarded with -T: ^C becomes a signal and ^D becomes EOF', async () => {
     const child = atTerminal('$DSH -T cat');
-    const client = await started();
+    const client = await acceptAndStart();
     client.send({ type: 'data', stream: 1, bytes: bytes('up\n') });
-    await shown(child, 'up\r\n');
+    await waitForOutput(child, 'up\r\n');
     child.stdin!.write('\x03');
     expect(await client.expect('signal')).toEqual({ type: 'signal', signal: 2 });
     child.stdin!.write('\x04');
     await client.expect('eof');
     client.send({ type: 'exited', status: 0 });
-    await ending(child);
+    await waitForExit(child);
   });
 
-  test('that is asked for ends its input with the key, twice within a line', async () => {
+  test('is emulated with -t on a pipe: the EOF character is sent twice after a partial line', async () => {
     const child = dsh.shell('printf "a\\nb" | $DSH -t cat');
-    const client = await started();
+    const client = await acceptAndStart();
     expect((await client.expect('data')).bytes).toEqual(bytes('a\nb'));
     expect((await client.expect('data')).bytes).toEqual(bytes('\x04\x04'));
     client.send({ type: 'exited', status: 0 });
-    await ending(child);
+    await waitForExit(child);
     expect(client.frames.some(({ type }) => type === 'eof')).toBe(false);
   });
 });
 
-describe('a stop', () => {
-  test('that is forwarded comes back as one, and waking up is forwarded', async () => {
+describe('job control', () => {
+  test('forwards SIGTSTP, stops with the command, and forwards SIGCONT', async () => {
     const child = dsh.shell('echo | $DSH cat & echo $!; wait $!');
-    const client = await started();
-    // A stop that comes before the client has heard STARTED is the client's own.
+    const client = await acceptAndStart();
+    // Wait for input, because a stop before the client has seen STARTED would not be forwarded.
     await client.expect('data');
     const [pid] = await new Promise<string[]>((resolve) => {
-      child.stdout!.once('data', (piece: Buffer) => resolve(String(piece).split('\n')));
+      child.stdout!.once('data', (chunk: Buffer) => resolve(String(chunk).split('\n')));
     });
     process.kill(Number(pid), 'SIGTSTP');
     expect(await client.expect('signal')).toEqual({ type: 'signal', signal: 20 });
     client.send({ type: 'stopped', signal: 19 });
-    await stateOf(Number(pid), 'T');
+    await waitForState(Number(pid), 'T');
     process.kill(Number(pid), 'SIGCONT');
     expect(await client.expect('signal')).toEqual({ type: 'signal', signal: 18 });
     client.send({ type: 'exited', status: 0 });
-    await ending(child);
+    await waitForExit(child);
   });
 });
 
-async function stateOf(pid: number, state: string): Promise<void> {
+async function waitForState(pid: number, state: string): Promise<void> {
   await waitUntil(`process ${pid} to be ${state}`, () =>
     readFileSync(`/proc/${pid}/stat`, 'latin1').includes(`) ${state} `),
   );

@@ -1,51 +1,55 @@
-/** Which files in a command's arguments count. */
+/** Tests which files the client finds in a command's arguments. */
 import { mkdirSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { decodeFileReports, type FileReport } from '../../../../src/core/wire/file-report.ts';
-import { createTemporaryFolder } from '../../../fixtures/temporary-directory.ts';
-import { ending, prepareClient } from '../client.ts';
-import { startTestAgent, type TestAgent } from '../fake-agent.ts';
+import { createTemporaryDirectory } from '../../../fixtures/temporary-directory.ts';
+import { waitForExit, prepareClient } from '../client.ts';
+import { startFakeAgent, type FakeAgent } from '../fake-agent.ts';
 
 const dsh = await prepareClient();
-let agent: TestAgent;
+let agent: FakeAgent;
 beforeEach(async () => {
-  agent = await startTestAgent(dsh.environment['DSH_AGENT']!);
+  agent = await startFakeAgent(dsh.environment['DSH_AGENT']!);
 });
 afterEach(() => agent.close());
 
-const folder = createTemporaryFolder();
-mkdirSync(join(folder, 'sub'));
-writeFileSync(join(folder, 'a.c'), 'a');
-writeFileSync(join(folder, 'sub/b.c'), 'bb');
-writeFileSync(join(folder, 'a blank'), '');
-symlinkSync('a.c', join(folder, 'link'));
-symlinkSync('sub/new', join(folder, 'dangling'));
-symlinkSync('sub', join(folder, 'way'));
-const path = (name: string): string => join(folder, name);
+const directory = createTemporaryDirectory();
+mkdirSync(join(directory, 'sub'));
+writeFileSync(join(directory, 'a.c'), 'a');
+writeFileSync(join(directory, 'sub/b.c'), 'bb');
+writeFileSync(join(directory, 'a blank'), '');
+symlinkSync('a.c', join(directory, 'link'));
+symlinkSync('sub/new', join(directory, 'dangling'));
+symlinkSync('sub', join(directory, 'way'));
+const path = (name: string): string => join(directory, name);
 
 test.each([
   ['a file', ['gcc', path('a.c')], [['file', 'a.c']]],
   ['a directory', ['ls', path('sub')], [['directory', 'sub']]],
-  ['the directory of a file to come', ['cp', path('sub/new')], [['directory', 'sub']]],
-  ['nothing of what has no directory', ['cp', path('none/new'), 'plain'], []],
-  ['what compilers glue together', ['gcc', `-I${path('sub')}`], [['directory', 'sub']]],
-  ['an output glued to its letter', ['gcc', `-o${path('sub/x.o')}`], [['directory', 'sub']]],
+  ['the directory of a missing file', ['cp', path('sub/new')], [['directory', 'sub']]],
+  ['nothing for a path whose directory is missing', ['cp', path('none/new'), 'plain'], []],
+  ['a directory attached to a short option', ['gcc', `-I${path('sub')}`], [['directory', 'sub']]],
   [
-    'a name with blanks, and its parts',
+    'an output file attached to a short option',
+    ['gcc', `-o${path('sub/x.o')}`],
+    [['directory', 'sub']],
+  ],
+  [
+    'a name with spaces, and its parts',
     ['cat', path('a blank')],
     [
       ['file', 'a blank'],
       ['directory', ''],
     ],
   ],
-  ['a list', ['java', '-cp', `none:${path('a.c')},x`], [['file', 'a.c']]],
+  ['the elements of a list', ['java', '-cp', `none:${path('a.c')},x`], [['file', 'a.c']]],
   ['the value of a long option', ['x', `--in=${path('a.c')}`], [['file', 'a.c']]],
   ['the value of an assignment', ['dd', `if=${path('sub/b.c')}`], [['file', 'sub/b.c']]],
-  ['the words of a line of shell', ['sh', '-c', `cat <${path('a.c')}|tr`], [['file', 'a.c']]],
+  ['the files in a shell script', ['sh', '-c', `cat <${path('a.c')}|tr`], [['file', 'a.c']]],
   ['the program, if it is a path', [path('a.c')], [['file', 'a.c']]],
   [
-    'a link, and what it leads to',
+    'a symbolic link and its target',
     ['cat', path('link'), path('dangling')],
     [
       ['file', 'link'],
@@ -55,37 +59,41 @@ test.each([
     ],
   ],
   [
-    'a link to a directory, and that',
+    'a symbolic link and the directory that it points to',
     ['ls', path('way')],
     [
       ['file', 'way'],
       ['directory', 'sub'],
     ],
   ],
-  ['the directory behind a link', ['cc', `-o${path('way/x.o')}`], [['directory', 'sub']]],
-  ['nothing that is local', ['cat', '/proc/self/stat'], []],
-])('%s', async (_, words, expected) => {
-  expect((await readTold(words)).map(nameOf)).toEqual(expected);
+  [
+    'the target of a symbolic link that is a parent directory',
+    ['cc', `-o${path('way/x.o')}`],
+    [['directory', 'sub']],
+  ],
+  ['nothing on another local filesystem', ['cat', '/proc/self/stat'], []],
+])('reports %s', async (_, args, expected) => {
+  expect((await getReports(args)).map(nameOf)).toEqual(expected);
 });
 
-test('sizes and times are told, and 1,024 files at most', async () => {
+test('reports sizes and times, for at most 1,024 files', async () => {
   const { mtimeNs, ctimeNs } = statSync(path('sub/b.c'), { bigint: true });
   const many = Array.from({ length: 1100 }, () => path('a.c'));
-  const [file] = await readTold(['cat', path('sub/b.c')]);
+  const [file] = await getReports(['cat', path('sub/b.c')]);
   expect(file).toMatchObject({ bytes: 2n, mtimeNs, ctimeNs });
-  expect(await readTold(['cat', ...many])).toHaveLength(1024);
+  expect(await getReports(['cat', ...many])).toHaveLength(1024);
 });
 
-/** What dsh reports about the files. */
-async function readTold(words: readonly string[]): Promise<FileReport[]> {
-  const child = dsh.start(['--coherence=on', ...words]);
+/** Runs dsh with these arguments and returns the file reports in its request. */
+async function getReports(args: readonly string[]): Promise<FileReport[]> {
+  const child = dsh.start(['--coherence=on', ...args]);
   const { command, send } = await agent.accept();
   send({ type: 'exited', status: 0 });
-  await ending(child);
-  return command.coherence!.knownFiles.flatMap(decodeFileReports);
+  await waitForExit(child);
+  return command.coherence!.argumentFiles.flatMap(decodeFileReports);
 }
 
 function nameOf({ kind, path: bytes }: FileReport): readonly [string, string] {
   const text = Buffer.from(bytes).toString();
-  return [kind, text.slice(folder.length + 1)];
+  return [kind, text.slice(directory.length + 1)];
 }

@@ -1,39 +1,39 @@
-/** What the client forwards of the flags that make passes to a make that it starts. */
+/** Tests which parts of MAKEFLAGS the client forwards to a remote make. */
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { runCommand } from '../../../../tools/lab/run-command.ts';
-import { startTestAgent, type TestAgent } from '../fake-agent.ts';
-import { createTemporaryFolder } from '../../../fixtures/temporary-directory.ts';
+import { startFakeAgent, type FakeAgent } from '../fake-agent.ts';
+import { createTemporaryDirectory } from '../../../fixtures/temporary-directory.ts';
 import { nativeClient } from '../../program.ts';
 
-const socket = join(createTemporaryFolder(), 'agent.sock');
-let agent: TestAgent;
+const socket = join(createTemporaryDirectory(), 'agent.sock');
+let agent: FakeAgent;
 
-async function sent(environment: NodeJS.ProcessEnv): Promise<string[]> {
-  const ending = runCommand([nativeClient, 'true'], {
+async function getSentEnvironment(environment: NodeJS.ProcessEnv): Promise<string[]> {
+  const result = runCommand([nativeClient, 'true'], {
     environment: { DSH_AGENT: socket, PATH: process.env['PATH'], ...environment },
   });
   const client = await agent.accept();
   client.send({ type: 'exited', status: 0 });
-  expect(await ending).toMatchObject({ status: 0, stderr: '' });
-  return client.command.variables.map((entry) => Buffer.from(entry).toString());
+  expect(await result).toMatchObject({ status: 0, stderr: '' });
+  return client.command.environment.map((entry) => Buffer.from(entry).toString());
 }
 
-describe('the job server of make stays here', () => {
+describe('the jobserver of make is not forwarded', () => {
   beforeAll(async () => {
-    agent = await startTestAgent(socket);
+    agent = await startFakeAgent(socket);
   });
   afterAll(() => agent.close());
 
   it.each([
-    // GNU make 4.3, 4.4, and 4.4 where the recipe is not marked by `+`.
+    // GNU make 4.3, 4.4, and 4.4 for a recipe that is not marked with `+`.
     [' -j8 --jobserver-auth=3,4', ' -j8'],
     ['k -j8 --jobserver-auth=fifo:/tmp/GMfifo1 -l4 -- CC=dsh\\ gcc', 'k -j8 -l4 -- CC=dsh\\ gcc'],
     [' -j2 --jobserver-auth=-2,-2', ' -j2'],
-    // As a tool writes it that lends its own job server to make.
+    // As written by a tool that passes its own jobserver to make.
     ['--jobserver-auth=fifo:/dev/steve -j8', ' -j8'],
     [' -j2 -Oline --sync-mutex=fnm:/tmp/GmZ', ' -j2 -Oline'],
-    // Without a limit there is no job server.
+    // Without a limit, there is no jobserver.
     [' -j', ' -j'],
     // GNU make before 4.2, and cargo: `-j` alone would mean no limit.
     ['ks --jobserver-fds=3,4 -j', 'ks'],
@@ -46,7 +46,7 @@ describe('the job server of make stays here', () => {
     ['', ''],
   ])('%j', async (before, after) => {
     const names = ['MAKEFLAGS', 'MFLAGS', 'CARGO_MAKEFLAGS'];
-    const variables = await sent({
+    const variables = await getSentEnvironment({
       ...Object.fromEntries(names.map((name) => [name, before])),
       OTHER: before,
     });

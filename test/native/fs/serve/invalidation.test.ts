@@ -1,57 +1,62 @@
 /**
- * What a node's kernel keeps of the caller's files is true, whatever changes here and there at the same
- * time. The kernel is made up, and the server is the real one.
+ * Tests cache coherence: the remote kernel's caches must match the disk after concurrent local and
+ * remote changes. The kernel is simulated, and the file server is the real one.
  */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { createRandom, pick } from '../../../../tools/sim/random.ts';
-import type { KeptFile } from '../../../fixtures/fuse-cache-model.ts';
+import type { CachedInode } from '../../../fixtures/fuse-cache-model.ts';
 import * as kernels from '../../../fixtures/fuse-kernel-model.ts';
 import { testSeed } from '../../../fixtures/seed.ts';
-import { createTemporaryFolder } from '../../../fixtures/temporary-directory.ts';
-import { makeUsual } from '../../program.ts';
+import { createTemporaryDirectory } from '../../../fixtures/temporary-directory.ts';
+import { buildNativeProgram } from '../../program.ts';
 
 const SEEDS = Number(process.env['DSH_FILES_SEEDS'] ?? 100);
 const ROUNDS = 20;
 const NAMES = ['a', 'b', 'd', 'd/a', 'd/b', 'c', 'e', 'e/a'];
-const program = makeUsual('dsh-files');
-const folder = createTemporaryFolder();
-const home = join(folder, 'home');
-let kernel: kernels.NodeKernel;
+const program = buildNativeProgram('dsh-files');
+const tempDirectory = createTemporaryDirectory();
+const home = join(tempDirectory, 'home');
+let kernel: kernels.FuseKernel;
 
 beforeAll(async () => {
   fs.mkdirSync(home);
-  kernel = await kernels.startNodeKernel(program, { home, folder });
+  kernel = await kernels.startFuseKernel(program, { home, directory: tempDirectory });
 });
 afterAll(async () => {
   kernel.node.close();
-  await kernel.node.ended;
+  await kernel.node.exited;
 });
 
-test('what the kernel keeps is true', { timeout: 60_000 + SEEDS * 1000 }, async () => {
+test('the remote kernel never retains stale data after random concurrent changes', {
+  timeout: 60_000 + SEEDS * 1000,
+}, async () => {
   for (let seed = testSeed; seed < testSeed + SEEDS; seed += 1) {
     const directory = String(seed);
     fs.mkdirSync(join(home, directory));
     const random = createRandom(seed, 'files');
     for (let round = 0; round < ROUNDS; round += 1) {
-      const done = await changeHereAndThere(random, directory);
-      await kernel.node.order('settle');
-      const wrong = compare(await kernels.findFile(kernel, directory), join(home, directory));
-      expect(wrong, `seed ${seed}, round ${round}: ${done.join('; ')}`).toEqual([]);
+      const operations = await runConcurrentChanges(random, directory);
+      await kernel.node.sendControlCommand('sync');
+      const staleEntries = findStaleEntries(
+        await kernels.findFile(kernel, directory),
+        join(home, directory),
+      );
+      expect(staleEntries, `seed ${seed}, round ${round}: ${operations.join('; ')}`).toEqual([]);
     }
-    await kernels.forgetFile(kernel, directory);
+    await kernels.evictFile(kernel, directory);
     fs.rmSync(join(home, directory), { recursive: true });
   }
 });
 
-/** Returns what was begun, in that order. */
-async function changeHereAndThere(
+/** Runs random local and remote operations. Returns their descriptions, in starting order. */
+async function runConcurrentChanges(
   random: () => number,
   directory: string,
 ): Promise<readonly string[]> {
-  const done: string[] = [];
+  const operations: string[] = [];
   const running: Promise<void>[] = [];
   const names = NAMES.slice(0, 2 + random() * NAMES.length);
   const path = (): string => join(directory, pick(random, names));
@@ -59,25 +64,25 @@ async function changeHereAndThere(
     const [from, to] = [path(), path()];
     const text = String(Math.floor(random() * 10)).repeat(1 + random() * 3);
     if (random() < 0.6) {
-      const name = pick(random, Object.keys(there) as (keyof typeof there)[]);
-      done.push(`there: ${name} ${from} ${to} ${text}`);
-      running.push(there[name](from, to, text));
+      const name = pick(random, Object.keys(remoteOperations) as (keyof typeof remoteOperations)[]);
+      operations.push(`remote: ${name} ${from} ${to} ${text}`);
+      running.push(remoteOperations[name](from, to, text));
     } else {
-      const name = pick(random, Object.keys(here) as (keyof typeof here)[]);
-      done.push(`here: ${name} ${from} ${to} ${text}`);
-      ignoreErrors(() => here[name](join(home, from), join(home, to), text));
+      const name = pick(random, Object.keys(localOperations) as (keyof typeof localOperations)[]);
+      operations.push(`local: ${name} ${from} ${to} ${text}`);
+      ignoreErrors(() => localOperations[name](join(home, from), join(home, to), text));
     }
     if (random() < 0.5) await setImmediate();
   }
   await Promise.all(running);
-  if (random() < 0.2) await kernels.forgetFile(kernel, path());
-  return done;
+  if (random() < 0.2) await kernels.evictFile(kernel, path());
+  return operations;
 }
 
-type Act<T> = (from: string, to: string, text: string) => T;
+type Operation<T> = (from: string, to: string, text: string) => T;
 
-const there = {
-  status: (from) => kernels.askStatus(kernel, from),
+const remoteOperations = {
+  status: (from) => kernels.statFile(kernel, from),
   read: (from) => kernels.readFile(kernel, from),
   list: (from) => kernels.listDirectory(kernel, join(from, '..')),
   write: (from, _, text) => kernels.writeFile(kernel, from, text),
@@ -86,20 +91,21 @@ const there = {
   link: (from, to) => kernels.makeLink(kernel, from, to),
   rename: (from, to) => kernels.renameFile(kernel, from, to),
   remove: (from) => kernels.removeFile(kernel, from),
-} satisfies Record<string, Act<Promise<void>>>;
+} satisfies Record<string, Operation<Promise<void>>>;
 
-const here = {
+const localOperations = {
   write: (from, _, text) => fs.writeFileSync(from, text),
   append: (from, _, text) => fs.appendFileSync(from, text),
   setMode: (from, _, text) => fs.chmodSync(from, text.length > 1 ? 0o755 : 0o700),
   makeDirectory: (from) => fs.mkdirSync(from),
-  // Elsewhere, the server may not see it (docs/internals/filesystem.md).
+  // Link only in the top directory, because the server may miss a new link in a directory that it
+  // does not watch (docs/internals/filesystem.md).
   link: (from, to) => fs.linkSync(from, to.replace(/[de]\/[ab]$/, 'c')),
   rename: (from, to) => fs.renameSync(from, to),
   remove: (from) => fs.rmSync(from, { recursive: true }),
-} satisfies Record<string, Act<void>>;
+} satisfies Record<string, Operation<void>>;
 
-/** Files may not be there, or be directories. */
+/** Ignores system errors, because a random path may be missing or be a directory. */
 function ignoreErrors(action: () => void): void {
   try {
     action();
@@ -108,29 +114,33 @@ function ignoreErrors(action: () => void): void {
   }
 }
 
-/** What the kernel keeps of a file and of what is in it, and is wrong. */
-function compare(file: KeptFile | null, path: string): readonly string[] {
-  const now = fs.lstatSync(path, { bigint: true, throwIfNoEntry: false });
-  if (!file || !now) return !file === !now ? [] : [`${path}: ${file ? 'removed' : 'new'}`];
-  const wrong: string[] = [];
+/** Returns a description of each stale cache entry for a file and its descendants. */
+function findStaleEntries(file: CachedInode | null, path: string): readonly string[] {
+  const status = fs.lstatSync(path, { bigint: true, throwIfNoEntry: false });
+  if (!file || !status) return !file === !status ? [] : [`${path}: ${file ? 'removed' : 'new'}`];
+  const staleEntries: string[] = [];
   const expectSame = <T extends string | number | bigint>(
-    what: string,
-    kept: T | undefined,
-    real: T,
+    field: string,
+    cached: T | undefined,
+    actual: T,
   ): void => {
-    if (kept !== undefined && kept !== real) wrong.push(`${path}: ${what} ${kept}, not ${real}`);
+    if (cached !== undefined && cached !== actual)
+      staleEntries.push(`${path}: ${field} ${cached}, not ${actual}`);
   };
-  const { content, listed, entries } = file;
-  for (const attributes of [file.attributes, file.attributesAhead]) {
-    expectSame('inode', attributes?.inode, now.ino);
-    expectSame('size', attributes?.size, Number(now.size));
-    expectSame('mode', attributes?.mode, Number(now.mode));
-    expectSame('links', attributes?.links, Number(now.nlink));
-    expectSame('time', attributes?.changedNs, now.mtimeNs);
+  const { content, listing: listed, entries } = file;
+  for (const attributes of [file.attributes, file.prefetchedAttributes]) {
+    expectSame('inode', attributes?.inode, status.ino);
+    expectSame('size', attributes?.size, Number(status.size));
+    expectSame('mode', attributes?.mode, Number(status.mode));
+    expectSame('links', attributes?.links, Number(status.nlink));
+    expectSame('time', attributes?.mtimeNs, status.mtimeNs);
   }
   if (content) expectSame('content', String(content), fs.readFileSync(path, 'utf8'));
   const isReal = (name: string): boolean => name !== '.' && name !== '..';
   if (listed)
     expectSame('names', String(listed.filter(isReal).toSorted()), String(fs.readdirSync(path)));
-  return [...wrong, ...[...entries].flatMap(([name, each]) => compare(each, join(path, name)))];
+  return [
+    ...staleEntries,
+    ...[...entries].flatMap(([name, each]) => findStaleEntries(each, join(path, name))),
+  ];
 }

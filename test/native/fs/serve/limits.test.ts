@@ -1,68 +1,79 @@
-/** `dsh-files serve` at its descriptor limit, and with directories that change while they are listed. */
+/**
+ * Tests the file server at its descriptor limit, and with directories that change while they are
+ * listed.
+ */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import * as fc from 'fast-check';
 import { afterEach, expect, test } from 'vitest';
-import { type BadNode, startBadNode } from '../../../fixtures/malicious-node.ts';
-import { fields, names, opcodes, readEntry, readListing } from '../../../fixtures/fuse-protocol.ts';
-import { createTemporaryFolder } from '../../../fixtures/temporary-directory.ts';
-import { makeUsual } from '../../program.ts';
+import { type MaliciousNode, startMaliciousNode } from '../../../fixtures/malicious-node.ts';
+import {
+  encodeStruct,
+  encodeNames,
+  opcodes,
+  parseEntry,
+  parseReaddirplus,
+} from '../../../fixtures/fuse-protocol.ts';
+import { createTemporaryDirectory } from '../../../fixtures/temporary-directory.ts';
+import { buildNativeProgram } from '../../program.ts';
 
-const program = makeUsual('dsh-files');
-const folder = createTemporaryFolder();
-let bad: BadNode;
+const program = buildNativeProgram('dsh-files');
+const tempDirectory = createTemporaryDirectory();
+let remote: MaliciousNode;
 
 afterEach(async () => {
-  bad.node.close();
-  await bad.node.ended;
+  remote.node.close();
+  await remote.node.exited;
 });
 
-test('a listing caches more directories than may be open', async () => {
-  bad = await startBadNode(program, folder, { words: 'ulimit -n 64; exec' });
-  for (let i = 0; i < 300; i += 1) fs.mkdirSync(join(bad.home, `work/${i}`));
-  const work = await bad.find(join(bad.home, 'work'));
-  const { body } = await bad.node.ask(opcodes.listWithAttributes, work, listRequest(0n, 65_536));
-  const cached = readListing(body).filter(([name, entry]) => /^\d/.test(name) && entry.isKept);
+test('a listing caches more directories than the descriptor limit', async () => {
+  remote = await startMaliciousNode(program, tempDirectory, { launcher: 'ulimit -n 64; exec' });
+  for (let i = 0; i < 300; i += 1) fs.mkdirSync(join(remote.home, `work/${i}`));
+  const work = await remote.lookUpPath(join(remote.home, 'work'));
+  const { body } = await remote.node.request(opcodes.readdirplus, work, listRequest(0n, 65_536));
+  const cached = parseReaddirplus(body).filter(
+    ([name, entry]) => /^\d/.test(name) && entry.isCached,
+  );
   expect(cached).toHaveLength(300);
 });
 
-test('more files are written at a time than may be open', async () => {
-  bad = await startBadNode(program, folder, { words: 'ulimit -n 64; exec' });
-  const work = await bad.find(join(bad.home, 'work'));
+test('more files can be written concurrently than the descriptor limit', async () => {
+  remote = await startMaliciousNode(program, tempDirectory, { launcher: 'ulimit -n 64; exec' });
+  const work = await remote.lookUpPath(join(remote.home, 'work'));
   const files = [];
   for (let i = 0; i < 200; i += 1) {
-    const request = Buffer.concat([fields(0, 0o644, 0, 0), names(`${i}`)]);
-    const { error, body } = await bad.node.ask(opcodes.create, work, request);
+    const request = Buffer.concat([encodeStruct(0, 0o644, 0, 0), encodeNames(`${i}`)]);
+    const { error, body } = await remote.node.request(opcodes.create, work, request);
     expect(error).toBe(0);
-    files.push({ nodeid: readEntry(body).number, handle: body.readBigUInt64LE(128) });
+    files.push({ nodeid: parseEntry(body).nodeId, handle: body.readBigUInt64LE(128) });
   }
   for (const { nodeid, handle } of files) {
-    const head = fields(handle, 0n, 4, 0, 0n, 0, 0);
-    bad.node.tell(opcodes.write, nodeid, Buffer.concat([head, Buffer.from('text')]));
+    const header = encodeStruct(handle, 0n, 4, 0, 0n, 0, 0);
+    remote.node.post(opcodes.write, nodeid, Buffer.concat([header, Buffer.from('text')]));
   }
   for (const [i, { nodeid, handle }] of files.entries()) {
-    expect(await bad.errorOf(opcodes.flush, nodeid, fields(handle, 0n, 0n))).toBe(0);
-    expect(fs.readFileSync(join(bad.home, `work/${i}`), 'utf8')).toBe('text');
+    expect(await remote.errnoOf(opcodes.flush, nodeid, encodeStruct(handle, 0n, 0n))).toBe(0);
+    expect(fs.readFileSync(join(remote.home, `work/${i}`), 'utf8')).toBe('text');
   }
 });
 
-test('a file that is being written survives evictions and a local rename', async () => {
-  bad = await startBadNode(program, folder, { words: 'ulimit -n 64; exec' });
-  for (let i = 0; i < 300; i += 1) fs.mkdirSync(join(bad.home, `work/${i}`));
-  const work = await bad.find(join(bad.home, 'work'));
-  const file = await bad.lookUp(work, 'file');
+test('a file that is being written survives descriptor eviction and a local rename', async () => {
+  remote = await startMaliciousNode(program, tempDirectory, { launcher: 'ulimit -n 64; exec' });
+  for (let i = 0; i < 300; i += 1) fs.mkdirSync(join(remote.home, `work/${i}`));
+  const work = await remote.lookUpPath(join(remote.home, 'work'));
+  const file = await remote.lookUp(work, 'file');
   const write = (offset: bigint, text: string): bigint =>
-    bad.node.tell(
+    remote.node.post(
       opcodes.write,
       file,
-      Buffer.concat([fields(7n, offset, 4, 0, 0n, 0, 0), Buffer.from(text)]),
+      Buffer.concat([encodeStruct(7n, offset, 4, 0, 0n, 0, 0), Buffer.from(text)]),
     );
   write(0n, 'one ');
-  await bad.node.ask(opcodes.listWithAttributes, work, listRequest(0n, 65_536));
-  fs.renameSync(join(bad.home, 'work/file'), join(bad.home, 'rotated'));
+  await remote.node.request(opcodes.readdirplus, work, listRequest(0n, 65_536));
+  fs.renameSync(join(remote.home, 'work/file'), join(remote.home, 'rotated'));
   write(4n, 'two ');
-  expect(await bad.errorOf(opcodes.flush, file, fields(7n, 0n, 0n))).toBe(0);
-  expect(fs.readFileSync(join(bad.home, 'rotated'), 'utf8')).toBe('one two ');
+  expect(await remote.errnoOf(opcodes.flush, file, encodeStruct(7n, 0n, 0n))).toBe(0);
+  expect(fs.readFileSync(join(remote.home, 'rotated'), 'utf8')).toBe('one two ');
 });
 
 const step = fc.oneof(
@@ -70,13 +81,13 @@ const step = fc.oneof(
   fc.record({ toggle: fc.uniqueArray(fc.nat(59), { maxLength: 20 }) }),
 );
 
-test('concurrent readers get each entry that stays, exactly once', async () => {
-  bad = await startBadNode(program, folder);
+test('concurrent readers get each unchanged entry exactly once', async () => {
+  remote = await startMaliciousNode(program, tempDirectory);
   await fc.assert(
     fc.asyncProperty(fc.array(step, { minLength: 40, maxLength: 80 }), async (steps) => {
-      const path = fs.mkdtempSync(join(bad.home, 'work/'));
+      const path = fs.mkdtempSync(join(remote.home, 'work/'));
       for (let i = 0; i < 40; i += 1) fs.writeFileSync(join(path, `${i}`), '');
-      const directory = await bad.find(path);
+      const directory = await remote.lookUpPath(path);
       const readers = new Map<number, Reader>();
       for (const each of steps) {
         if ('toggle' in each) {
@@ -98,7 +109,7 @@ test('concurrent readers get each entry that stays, exactly once', async () => {
 interface Reader {
   offset: bigint;
   readonly seen: string[];
-  /** The names that have existed ever since it started. */
+  /** The names that have existed continuously since the reader started. */
   readonly expected: Set<string>;
 }
 
@@ -118,7 +129,7 @@ function toggle(directory: string, name: string, readers: Iterable<Reader>): voi
 async function readMore(directory: bigint, reader: Reader): Promise<boolean> {
   const direntBytes = 32;
   const request = listRequest(reader.offset, 12 * direntBytes);
-  const { body } = await bad.node.ask(opcodes.list, directory, request);
+  const { body } = await remote.node.request(opcodes.readdir, directory, request);
   for (let at = 0; at < body.length; at += direntBytes) {
     reader.offset = body.readBigUInt64LE(at + 8);
     reader.seen.push(body.toString('utf8', at + 24, at + 24 + body.readUInt32LE(at + 16)));
@@ -127,5 +138,5 @@ async function readMore(directory: bigint, reader: Reader): Promise<boolean> {
 }
 
 function listRequest(offset: bigint, sizeBytes: number): Buffer {
-  return fields(0n, offset, sizeBytes, 0, 0n, 0n);
+  return encodeStruct(0n, offset, sizeBytes, 0, 0n, 0n);
 }

@@ -1,18 +1,28 @@
-/** A hostile node and the caller's FUSE and network mounts, each of which a child process serves. */
+/**
+ * Tests that a malicious node cannot bypass the export policy through the workers that serve the
+ * caller's FUSE and network mounts.
+ */
 import { readFileSync, readlinkSync } from 'node:fs';
 import { constants } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { type BadNode, readRequest, startBadNode } from '../../../fixtures/malicious-node.ts';
-import { fields, names, opcodes } from '../../../fixtures/fuse-protocol.ts';
-import { createTemporaryFolder } from '../../../fixtures/temporary-directory.ts';
-import { makeUsual } from '../../program.ts';
+import {
+  type MaliciousNode,
+  encodeReadRequest,
+  startMaliciousNode,
+} from '../../../fixtures/malicious-node.ts';
+import { encodeStruct, encodeNames, opcodes } from '../../../fixtures/fuse-protocol.ts';
+import { createTemporaryDirectory } from '../../../fixtures/temporary-directory.ts';
+import { buildNativeProgram } from '../../program.ts';
 
 const { ESTALE } = constants.errno;
-const program = makeUsual('dsh-files');
+const program = buildNativeProgram('dsh-files');
 
-/** `$3` is the home directory. Each bindfs is killed when its parent, which becomes the server, exits. */
-const words = `exec unshare --mount sh -c '
+/**
+ * Starts the file server with three bindfs mounts. `$3` is the home directory. Each bindfs is a
+ * child of the shell that then executes the file server, and is killed when the file server exits.
+ */
+const serverWrapper = `exec unshare --mount sh -c '
   cd "$3" && mkdir source && echo content >source/file || exit
   for point in .config/gcloud/vault .ssh/vault work/share; do
     mkdir $point
@@ -21,40 +31,42 @@ const words = `exec unshare --mount sh -c '
   done
   cd /; exec "$@"' sh`;
 
-describe('a hostile node', { tags: ['root', 'fuse', 'bindfs'] }, () => {
-  const folder = createTemporaryFolder();
-  let bad: BadNode;
+describe('a malicious node', { tags: ['root', 'fuse', 'bindfs'] }, () => {
+  const tempDirectory = createTemporaryDirectory();
+  let attacker: MaliciousNode;
 
   beforeEach(async () => {
-    bad = await startBadNode(program, folder, { words });
+    attacker = await startMaliciousNode(program, tempDirectory, { launcher: serverWrapper });
   });
   afterEach(async () => {
-    bad.node.close();
-    await bad.node.ended;
+    attacker.node.close();
+    await attacker.node.exited;
   });
 
-  test('reaches a mount only by a lookup, not by guessing its number', async () => {
+  test('reaches a mount only through a lookup, not by guessing its FUSE node ID', async () => {
     for (let mount = 1n; mount <= 20n; mount += 1n)
-      expect(await bad.errorOf(opcodes.lookup, (mount << 40n) + 1n, names('file'))).toBe(ESTALE);
-    const file = await bad.find(join(bad.home, 'work/share/file'));
-    const { body } = await bad.node.ask(opcodes.read, file, readRequest());
-    expect(String(body)).toBe(readFileSync(join(bad.home, 'source/file'), 'utf8'));
+      expect(await attacker.errnoOf(opcodes.lookup, (mount << 40n) + 1n, encodeNames('file'))).toBe(
+        ESTALE,
+      );
+    const file = await attacker.lookUpPath(join(attacker.home, 'work/share/file'));
+    const { body } = await attacker.node.request(opcodes.read, file, encodeReadRequest());
+    expect(String(body)).toBe(readFileSync(join(attacker.home, 'source/file'), 'utf8'));
   });
 
-  test('does not see a mount in .ssh', async () => {
-    const ssh = await bad.find(join(bad.home, '.ssh'));
-    expect(await bad.errorOf(opcodes.lookup, ssh, names('vault'))).not.toBe(0);
+  test('cannot see a mount in .ssh', async () => {
+    const ssh = await attacker.lookUpPath(join(attacker.home, '.ssh'));
+    expect(await attacker.errnoOf(opcodes.lookup, ssh, encodeNames('vault'))).not.toBe(0);
   });
 
-  test('cannot swap a mount point for a link to a secret', async () => {
-    const home = await bad.find(bad.home);
-    const rename = Buffer.concat([fields(home), names('work', 'moved')]);
-    expect(await bad.errorOf(opcodes.rename, home, rename)).toBe(0);
-    const create = Buffer.concat([fields(0o755, 0), names('work')]);
-    expect(await bad.errorOf(opcodes.makeDirectory, home, create)).toBe(0);
-    const work = await bad.lookUp(home, 'work');
-    await bad.node.ask(opcodes.symlink, work, names('share', '../.ssh'));
-    expect(readlinkSync(join(bad.home, 'work/share'))).toBe('../.ssh');
-    expect(await bad.errorOf(opcodes.lookup, work, names('share'))).toBe(ESTALE);
+  test('cannot replace a mount point with a symlink to a secret', async () => {
+    const home = await attacker.lookUpPath(attacker.home);
+    const rename = Buffer.concat([encodeStruct(home), encodeNames('work', 'moved')]);
+    expect(await attacker.errnoOf(opcodes.rename, home, rename)).toBe(0);
+    const create = Buffer.concat([encodeStruct(0o755, 0), encodeNames('work')]);
+    expect(await attacker.errnoOf(opcodes.mkdir, home, create)).toBe(0);
+    const work = await attacker.lookUp(home, 'work');
+    await attacker.node.request(opcodes.symlink, work, encodeNames('share', '../.ssh'));
+    expect(readlinkSync(join(attacker.home, 'work/share'))).toBe('../.ssh');
+    expect(await attacker.errnoOf(opcodes.lookup, work, encodeNames('share'))).toBe(ESTALE);
   });
 });

@@ -1,30 +1,34 @@
+/** Tests the warnings about clock skew on a remote node or an NFS server. */
 import { statSync } from 'node:fs';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
-import { encodeCommand, nothingSpecial } from '../../../../src/core/wire/command.ts';
-import { makePrograms, type Programs, type Scene, startScene } from '../fixtures/harness.ts';
+import { encodeCommand, commandDefaults } from '../../../../src/core/wire/command.ts';
+import { createPrograms, type Programs, type Harness, startHarness } from '../fixtures/harness.ts';
 
 let programs: Programs;
-let scene: Scene;
+let harness: Harness;
 beforeAll(async () => {
-  programs = await makePrograms();
+  programs = await createPrograms();
 });
-afterEach(() => scene.close());
+afterEach(() => harness.close());
 afterAll(() => programs.remove());
 
 const inode = statSync('/').ino;
 
-/** Runs `true`, in a directory on NFS if `directoryInode` is set; returns the notices that the user sees. */
+/**
+ * Runs `true`, in a directory on NFS if `directoryInode` is nonzero, and returns the notices that
+ * the user sees.
+ */
 async function noticesOf(session: number, directoryInode: number): Promise<string[]> {
   const command = encodeCommand({
-    ...nothingSpecial,
+    ...commandDefaults,
     arguments: [Buffer.from('true')],
-    variables: [Buffer.from('PATH=/usr/bin:/bin')],
+    environment: [Buffer.from('PATH=/usr/bin:/bin')],
     directory: Buffer.from('/'),
     umask: 0o022,
-    coherence: { limitMs: 1000, isOnNetworkOnly: false, directoryInode, knownFiles: [] },
+    coherence: { limitMs: 1000, isOnNetworkOnly: false, directoryInode, argumentFiles: [] },
   });
-  const client = scene.run('', { command, session });
-  expect(await client.takeEnd()).toMatchObject({ type: 'exited', status: 0 });
+  const client = harness.run('', { command, session });
+  expect(await client.takeFinalFrame()).toMatchObject({ type: 'exited', status: 0 });
   const notices = client.frames.all.flatMap((frame) =>
     frame.type === 'notice' ? [frame.message] : [],
   );
@@ -38,39 +42,42 @@ describe('the clock of a node', () => {
     ['clock-right', []],
     ['a-real-node', []],
   ])('%s', async (node, directions) => {
-    scene = await startScene(programs, [node]);
+    harness = await startHarness(programs, [node]);
     const warnings = expectWarnings(`the clock of ${node}`, directions);
     expect(await noticesOf(1, 0)).toEqual(warnings);
     expect(await noticesOf(1, 0)).toEqual([]);
     expect(await noticesOf(2, 0)).toEqual(warnings);
   });
 
-  test('does not matter on NFS, where the server stamps files', async () => {
-    scene = await startScene(programs, ['clock-behind']);
+  test('is ignored on NFS, where the NFS server sets timestamps', async () => {
+    harness = await startHarness(programs, ['clock-behind']);
     expect(await noticesOf(1, inode)).toEqual([]);
     expect(await noticesOf(1, 0)).toHaveLength(1);
   });
 });
 
-describe('the clock of a file server', () => {
+describe('the clock of an NFS server', () => {
   test.each([
     ['stamps-tomorrow', ['ahead of']],
     ['stamps-yesterday', ['behind']],
     ['stamps-now', []],
   ])('%s', async (node, directions) => {
-    scene = await startScene(programs, [node]);
-    const warnings = expectWarnings('the clock of the file server', directions);
+    harness = await startHarness(programs, [node]);
+    const warnings = expectWarnings('the clock of the NFS server', directions);
     expect(await noticesOf(1, inode)).toEqual(warnings);
     expect(await noticesOf(1, inode)).toEqual([]);
   });
 });
 
-/** The clocks are wrong by an hour, less the time in which dsh may have read them. */
+/**
+ * Returns matchers for a warning about a skew of one hour. The reported skew may be slightly
+ * smaller, because dsh subtracts the time that reading the clock may have taken.
+ */
 function expectWarnings(clock: string, directions: readonly string[]): string[] {
   return directions.map(
     (direction) =>
       expect.stringMatching(
-        `^${clock} is (59m\\d+s|1h\\S*) ${direction} this one's; make compares file times, so synchronize the clocks$`,
+        `^${clock} is (59m\\d+s|1h\\S*) ${direction} the local clock; make compares file times, so synchronize the clocks$`,
       ) as string,
   );
 }

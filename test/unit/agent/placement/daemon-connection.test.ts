@@ -1,44 +1,49 @@
+/** Tests the agent's connection to dshd and the reservations made through it. */
 import { mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { createDshd } from '../../../../src/agent/placement/daemon-connection.ts';
+import { createDaemonConnection } from '../../../../src/agent/placement/daemon-connection.ts';
 import { eventually } from '../../../fixtures/eventually.ts';
-import { createTemporaryFolder } from '../../../fixtures/temporary-directory.ts';
-import { startDaemon } from '../fixtures/fake-daemon.ts';
+import { createTemporaryDirectory } from '../../../fixtures/temporary-directory.ts';
+import { startFakeDaemon } from '../fixtures/fake-daemon.ts';
 
-test('closes its connection to a daemon that another has replaced, though that has ended', async () => {
-  const folder = createPrivateFolder();
-  const paths = [join(folder, 'own'), join(folder, 'system')] as const;
-  const dshd = createDshd({}, paths);
-  const ask = () =>
-    dshd.ask((link) => link.place({ only: [], exclude: [], cpus: 1, memoryBytes: 0 }));
-  const system = await startDaemon(paths[1], ['h1']);
-  expect(await ask()).toMatchObject({ reply: { node: 'h1' } });
-  const own = await startDaemon(paths[0], ['h2']);
-  expect(await ask()).toMatchObject({ reply: { node: 'h2' } });
-  await own.close();
-  await eventually(() => expect(own.connections()).toBe(0));
+test('closes its connection to the system-wide daemon even if a single-user daemon came and went', async () => {
+  const directory = createPrivateDirectory();
+  const paths = [join(directory, 'single-user'), join(directory, 'system')] as const;
+  const dshd = createDaemonConnection({}, paths);
+  const requestNode = () =>
+    dshd.request((link) => link.place({ only: [], exclude: [], cpus: 1, memoryBytes: 0 }));
+  const system = await startFakeDaemon(paths[1], ['h1']);
+  expect(await requestNode()).toMatchObject({ reply: { node: 'h1' } });
+  const singleUser = await startFakeDaemon(paths[0], ['h2']);
+  expect(await requestNode()).toMatchObject({ reply: { node: 'h2' } });
+  await singleUser.close();
+  await eventually(() => expect(singleUser.connections()).toBe(0));
   dshd.close();
   await eventually(() => expect(system.connections()).toBe(0));
   await system.close();
 });
 
-test('tells the start and the end of a short command in one message', async () => {
-  const path = join(createPrivateFolder(), 'dshd');
-  const daemon = await startDaemon(path, ['h1']);
-  const dshd = createDshd({}, [path]);
-  const wishes = { only: [], exclude: [], cpus: 1, memoryBytes: 0 };
-  const found = await dshd.ask((link) => link.place(wishes));
-  const reservation = dshd.reserve(found.link!, 1, { node: 'h1', cpus: 1, memoryBytes: 0 });
-  reservation.started(4711);
-  reservation.ended('0');
-  await daemon.told.take(({ op }) => op === 'ended', 'ended');
-  expect(daemon.told.all).toEqual([]);
+test('reports the start and exit of a short command in one message', async () => {
+  const path = join(createPrivateDirectory(), 'dshd');
+  const daemon = await startFakeDaemon(path, ['h1']);
+  const dshd = createDaemonConnection({}, [path]);
+  const constraints = { only: [], exclude: [], cpus: 1, memoryBytes: 0 };
+  const response = await dshd.request((link) => link.place(constraints));
+  const reservation = dshd.trackReservation(response.link!, 1, {
+    node: 'h1',
+    cpus: 1,
+    memoryBytes: 0,
+  });
+  reservation.reportStarted(4711);
+  reservation.release('0');
+  await daemon.notifications.take(({ op }) => op === 'finished', 'finished');
+  expect(daemon.notifications.all).toEqual([]);
   dshd.close();
   await daemon.close();
 });
 
 /** The agent trusts a socket only in a directory of mode 0700. */
-function createPrivateFolder(): string {
-  return mkdtempSync(join(createTemporaryFolder(), 'private-'));
+function createPrivateDirectory(): string {
+  return mkdtempSync(join(createTemporaryDirectory(), 'private-'));
 }

@@ -1,43 +1,44 @@
+/** Tests the build throttle for recipe commands with fake timers. */
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import {
-  createLines,
-  type Line,
+  createBuildThrottle,
+  type RecipeSlot,
   type NodeLoad,
 } from '../../../../src/agent/recipes/build-throttle.ts';
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
-/** Asks for twenty places. The result grows as lines get their turn. */
-function startLines(nodes: readonly NodeLoad[]): readonly Line[] {
-  const lines = createLines();
-  const started: Line[] = [];
+/** Requests twenty slots. The returned array grows as they are granted. */
+function acquireSlots(nodes: readonly NodeLoad[]): readonly RecipeSlot[] {
+  const throttle = createBuildThrottle();
+  const granted: RecipeSlot[] = [];
   for (let count = 0; count < 20; count += 1) {
-    const line = lines.take(async () => nodes);
-    void line.turn.then(() => started.push(line));
+    const slot = throttle.acquire(async () => nodes);
+    void slot.granted.then(() => granted.push(slot));
   }
-  return started;
+  return granted;
 }
 
-test('busy nodes get a line for each CPU and two more, then one for each that ends', async () => {
-  const started = startLines([
+test('busy nodes get one slot per CPU plus two, and a released slot is granted again', async () => {
+  const granted = acquireSlots([
     { cpus: 4, load: 6 },
     { cpus: 0.4, load: 3 },
   ]);
   await vi.advanceTimersByTimeAsync(60_000);
-  expect(started).toHaveLength(9);
-  started[0]!.leave();
+  expect(granted).toHaveLength(9);
+  granted[0]!.release();
   await vi.advanceTimersByTimeAsync(0);
-  expect(started).toHaveLength(10);
+  expect(granted).toHaveLength(10);
 });
 
-test('lines that use no CPU do not keep the others waiting', async () => {
-  const started = startLines([{ cpus: 2, load: 0.1 }]);
+test('commands that use no CPU do not block the queue', async () => {
+  const granted = acquireSlots([{ cpus: 2, load: 0.1 }]);
   await vi.advanceTimersByTimeAsync(0);
-  expect(started).toHaveLength(4);
+  expect(granted).toHaveLength(4);
   await vi.advanceTimersByTimeAsync(1000);
-  expect(started).toHaveLength(6);
+  expect(granted).toHaveLength(6);
   await vi.advanceTimersByTimeAsync(10_000);
-  expect(started).toHaveLength(20);
+  expect(granted).toHaveLength(20);
   expect(vi.getTimerCount()).toBe(0);
 });

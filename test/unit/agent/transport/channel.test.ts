@@ -1,78 +1,83 @@
+/** Tests how channels are opened, shared, reused and replaced. */
 import { readFileSync, rmSync } from 'node:fs';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from 'vitest';
-import { makePrograms, type Programs, type Scene, startScene } from '../fixtures/harness.ts';
+import { createPrograms, type Programs, type Harness, startHarness } from '../fixtures/harness.ts';
 import { eventually } from '../../../fixtures/eventually.ts';
 
 let programs: Programs;
-let scene: Scene;
+let harness: Harness;
 beforeAll(async () => {
-  programs = await makePrograms();
+  programs = await createPrograms();
 });
 beforeEach(() => rmSync(programs.callsFile, { force: true }));
 afterEach(async () => {
   vi.useRealTimers();
   vi.unstubAllEnvs();
-  await scene.close();
+  await harness.close();
 });
 afterAll(() => programs.remove());
 
-/** The nodes to which the remote shell was called. */
+/**
+ * Returns one line per invocation of the remote shell: the node, and SSH_AUTH_SOCK if it was set.
+ */
 function readCalls(): string[] {
   return readFileSync(programs.callsFile, 'utf8').trimEnd().split('\n');
 }
 
-test('commands that want the same node at the same time share one connection', async () => {
-  scene = await startScene(programs, ['h2']);
-  const clients = Array.from({ length: 20 }, () => scene.run('true'));
-  await Promise.all(clients.map((client) => client.takeEnd()));
+test('concurrent commands for the same node share one connection', async () => {
+  harness = await startHarness(programs, ['h2']);
+  const clients = Array.from({ length: 20 }, () => harness.run('true'));
+  await Promise.all(clients.map((client) => client.takeFinalFrame()));
   expect(readCalls()).toHaveLength(1);
 });
 
-test('a connection is not shared with commands that call another dshexec', async () => {
-  scene = await startScene(programs, ['h2']);
-  const shellVariables = [`DSH_EXEC=exec ${programs.runner}`];
-  for (const wishes of [{}, { shellVariables }, {}]) await scene.run('true', wishes).takeEnd();
+test('a connection is not shared with commands that use a different dshexec', async () => {
+  harness = await startHarness(programs, ['h2']);
+  const remoteShellEnvironment = [`DSH_EXEC=exec ${programs.runner}`];
+  for (const overrides of [{}, { remoteShellEnvironment }, {}])
+    await harness.run('true', overrides).takeFinalFrame();
   expect(readCalls()).toHaveLength(2);
 });
 
-test('a connection that fails fails for all that wait for it, and is tried again later', async () => {
-  scene = await startScene(programs, ['refusing']);
-  const clients = Array.from({ length: 20 }, () => scene.run('true'));
-  for (const client of clients) expect(await client.takeEnd()).toMatchObject({ type: 'failed' });
+test('a failed connection attempt fails all commands that wait for it, and is retried later', async () => {
+  harness = await startHarness(programs, ['refusing']);
+  const clients = Array.from({ length: 20 }, () => harness.run('true'));
+  for (const client of clients)
+    expect(await client.takeFinalFrame()).toMatchObject({ type: 'failed' });
   const calls = readCalls().length;
-  await scene.run('true').takeEnd();
+  await harness.run('true').takeFinalFrame();
   expect(readCalls()).toHaveLength(calls + 1);
-  expect(scene.agent.counts().channels).toBe(0);
+  expect(harness.agent.counts().channels).toBe(0);
 });
 
-test('a channel is kept from one command to the next', async () => {
-  scene = await startScene(programs, ['h2']);
+test('a channel is reused by later commands', async () => {
+  harness = await startHarness(programs, ['h2']);
   for (const status of [1, 2, 3]) {
-    expect(await scene.run(`exit ${status}`).takeEnd()).toMatchObject({ status });
+    expect(await harness.run(`exit ${status}`).takeFinalFrame()).toMatchObject({ status });
   }
   expect(readCalls()).toHaveLength(1);
 });
 
 test('noise before the preamble is skipped', async () => {
-  scene = await startScene(programs, ['noisy']);
-  expect(await scene.run('exit 3').takeEnd()).toMatchObject({ status: 3 });
+  harness = await startHarness(programs, ['noisy']);
+  expect(await harness.run('exit 3').takeFinalFrame()).toMatchObject({ status: 3 });
 });
 
 test('a channel that died while it was idle is replaced', async () => {
-  scene = await startScene(programs, ['h2']);
-  // Between the two is the command's supervisor.
-  const client = scene.run(`echo "runner $(cut -d' ' -f4 /proc/$PPID/stat)."`);
+  harness = await startHarness(programs, ['h2']);
+  // The command's parent is its supervisor, whose parent is the runner.
+  const client = harness.run(`echo "runner $(cut -d' ' -f4 /proc/$PPID/stat)."`);
   const runner = Number(/runner +(\d+)/.exec(await client.takeOutput('.\n'))![1]);
-  await client.takeEnd();
+  await client.takeFinalFrame();
   process.kill(runner, 'SIGKILL');
-  await eventually(() => expect(scene.agent.counts().channels).toBe(0));
-  expect(await scene.run('exit 3').takeEnd()).toMatchObject({ status: 3 });
+  await eventually(() => expect(harness.agent.counts().channels).toBe(0));
+  expect(await harness.run('exit 3').takeFinalFrame()).toMatchObject({ status: 3 });
 });
 
-test('an idle channel that does not answer is replaced before a command is sent', async () => {
-  scene = await startScene(programs, ['answers-no-ping']);
+test('an unresponsive idle channel is replaced before a command is sent', async () => {
+  harness = await startHarness(programs, ['ignores-ping']);
   const first = await runOnce();
-  // The clock that replaces it starts at 0.
+  // The fake clock starts at 0.
   const nowMs = performance.now();
   vi.useFakeTimers({ toFake: ['performance'] });
   vi.advanceTimersByTime(nowMs + 60_000);
@@ -81,22 +86,24 @@ test('an idle channel that does not answer is replaced before a command is sent'
   expect(readCalls()).toHaveLength(2);
 });
 
-test('the environment of a new remote shell is that of the caller', async () => {
-  scene = await startScene(programs, ['h2']);
-  await scene.run('true', { shellVariables: ['SSH_AUTH_SOCK=/callers/own'] }).takeEnd();
+test('a new remote shell gets the environment of the caller', async () => {
+  harness = await startHarness(programs, ['h2']);
+  await harness
+    .run('true', { remoteShellEnvironment: ['SSH_AUTH_SOCK=/callers/own'] })
+    .takeFinalFrame();
   expect(readCalls()).toEqual(['h2 /callers/own']);
 });
 
-test('nothing of the caller who started the agent is in the remote shell of another', async () => {
+test('the environment of the caller that started the agent does not leak into a later remote shell', async () => {
   vi.stubEnv('SSH_AUTH_SOCK', '/first/callers');
-  scene = await startScene(programs, ['h2']);
-  await scene.run('true').takeEnd();
+  harness = await startHarness(programs, ['h2']);
+  await harness.run('true').takeFinalFrame();
   expect(readCalls()).toEqual(['h2']);
 });
 
 async function runOnce(): Promise<number> {
-  const client = scene.run('true');
+  const client = harness.run('true');
   const { pid } = await client.take('started');
-  expect(await client.takeEnd()).toMatchObject({ type: 'exited', status: 0 });
+  expect(await client.takeFinalFrame()).toMatchObject({ type: 'exited', status: 0 });
   return pid;
 }

@@ -1,23 +1,24 @@
+/** Tests the heartbeat monitor with fake timers. */
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import {
-  createHeartbeat,
+  createHeartbeatMonitor,
   HEARTBEAT_MS,
   HEARTBEATS_MISSED_MAX,
-  type Heartbeat,
+  type HeartbeatMonitor,
 } from '../../../../src/agent/transport/heartbeat.ts';
 
-let said: string[];
+let events: string[];
 let isBusy: boolean;
-let heartbeat: Heartbeat;
+let heartbeat: HeartbeatMonitor;
 
 beforeEach(() => {
   vi.useFakeTimers();
-  said = [];
+  events = [];
   isBusy = true;
-  heartbeat = createHeartbeat({
+  heartbeat = createHeartbeatMonitor({
     isBusy: () => isBusy,
-    sendPing: () => said.push('beat'),
-    onSilence: () => said.push('silence'),
+    sendPing: () => events.push('ping'),
+    onTimeout: () => events.push('timeout'),
   });
 });
 afterEach(() => {
@@ -25,36 +26,36 @@ afterEach(() => {
   vi.useRealTimers();
 });
 
-function pass(beats: number): void {
-  vi.advanceTimersByTime(beats * HEARTBEAT_MS);
+function advance(intervals: number): void {
+  vi.advanceTimersByTime(intervals * HEARTBEAT_MS);
 }
 
-test('silence is told once, after as many beats without an answer as are allowed', () => {
-  pass(HEARTBEATS_MISSED_MAX);
-  expect(said).toEqual(['beat', 'beat']);
-  pass(5);
-  expect(said).toEqual(['beat', 'beat', 'silence']);
+test('times out once, after the allowed number of missed heartbeats', () => {
+  advance(HEARTBEATS_MISSED_MAX);
+  expect(events).toEqual(['ping', 'ping']);
+  advance(5);
+  expect(events).toEqual(['ping', 'ping', 'timeout']);
 });
 
-test('a peer that is heard now and then counts as alive', () => {
+test('a peer that sends a frame occasionally counts as alive', () => {
   for (let round = 0; round < 10; round += 1) {
-    pass(HEARTBEATS_MISSED_MAX);
-    heartbeat.heard();
+    advance(HEARTBEATS_MISSED_MAX);
+    heartbeat.recordActivity();
   }
-  expect(said).not.toContain('silence');
+  expect(events).not.toContain('timeout');
 });
 
-test('nothing is sent or expected while no command runs', () => {
+test('no heartbeat is sent or expected while no command runs', () => {
   isBusy = false;
-  pass(10);
-  expect(said).toEqual([]);
+  advance(10);
+  expect(events).toEqual([]);
   isBusy = true;
-  pass(1);
-  expect(said).toEqual(['beat']);
+  advance(1);
+  expect(events).toEqual(['ping']);
 });
 
-test('after its stop it is quiet', () => {
+test('a stopped monitor neither pings nor times out', () => {
   heartbeat.stop();
-  pass(10);
-  expect(said).toEqual([]);
+  advance(10);
+  expect(events).toEqual([]);
 });

@@ -1,3 +1,4 @@
+/** Tests the remote shell command line that starts dshexec on a node. */
 import { spawnSync } from 'node:child_process';
 import {
   chmodSync,
@@ -9,59 +10,63 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
-import { type SshTarget, sshWords } from '../../../../src/agent/transport/ssh.ts';
-import { createTemporaryFolder } from '../../../fixtures/temporary-directory.ts';
+import { type SshTarget, sshArgv } from '../../../../src/agent/transport/ssh.ts';
+import { createTemporaryDirectory } from '../../../fixtures/temporary-directory.ts';
 
 function target(remoteShell: readonly string[], environment = {}): SshTarget {
   return { destination: 'user@h2', remoteShell, environment };
 }
 
-test('ssh is made to ask nothing, after the options that the user gave', () => {
-  const words = sshWords(target(['/usr/bin/ssh', '-p', '2222']), 'serve');
-  expect(words.slice(0, 5)).toEqual(['/usr/bin/ssh', '-p', '2222', '-T', '-oBatchMode=yes']);
-  const command = words.at(-1)!;
-  expect(words.at(-2)).toBe('user@h2');
+test('the batch mode options of ssh follow the options that the user gave', () => {
+  const argv = sshArgv(target(['/usr/bin/ssh', '-p', '2222']), 'serve');
+  expect(argv.slice(0, 5)).toEqual(['/usr/bin/ssh', '-p', '2222', '-T', '-oBatchMode=yes']);
+  const command = argv.at(-1)!;
+  expect(argv.at(-2)).toBe('user@h2');
   expect(command).toMatch(/^sh -c '.*\.local\/bin.*dshexec "\$@"' sh --serve$/);
 });
 
-test('programs in /tmp are not reached by a link', { tags: ['root'] }, () => {
-  // A user without a directory in /tmp. Others could turn a link elsewhere before the program starts.
+test('programs in /tmp are not run through a symbolic link', { tags: ['root'] }, () => {
+  // This user has no directory in /tmp yet. A symbolic link in its place must not be followed,
+  // because another user could redirect the link just before the program starts.
   const uid = 54_322;
-  const own = `/tmp/dsh-${uid}`;
-  const folder = createTemporaryFolder();
+  const privateDirectory = `/tmp/dsh-${uid}`;
+  const directory = createTemporaryDirectory();
   const run = (): string => {
-    const command = sshWords(target([]), 'serve').at(-1)!;
+    const command = sshArgv(target([]), 'serve').at(-1)!;
     return spawnSync('sh', ['-c', command], { uid, encoding: 'utf8', env: { PATH: '/bin' } })
       .stdout;
   };
-  mkdirSync(`${folder}/bin`);
-  writeFileSync(`${folder}/bin/dshexec`, '#!/bin/sh\necho ran', { mode: 0o755 });
-  chownSync(folder, uid, uid);
-  chmodSync(folder, 0o700);
-  symlinkSync(folder, own);
-  onTestFinished(() => rmSync(own, { recursive: true }));
+  mkdirSync(`${directory}/bin`);
+  writeFileSync(`${directory}/bin/dshexec`, '#!/bin/sh\necho ran', { mode: 0o755 });
+  chownSync(directory, uid, uid);
+  chmodSync(directory, 0o700);
+  symlinkSync(directory, privateDirectory);
+  onTestFinished(() => rmSync(privateDirectory, { recursive: true }));
   expect(run()).toBe('');
-  rmSync(own);
-  renameSync(folder, own);
+  rmSync(privateDirectory);
+  renameSync(directory, privateDirectory);
   expect(run()).toBe('ran\n');
 });
 
 test('ssh is the default', () => {
-  expect(sshWords(target([]), 'serve')).toEqual(sshWords(target(['ssh']), 'serve'));
+  expect(sshArgv(target([]), 'serve')).toEqual(sshArgv(target(['ssh']), 'serve'));
 });
 
-test('another remote shell is called as rsh is', () => {
-  const words = sshWords(target(['rsh', '-l', 'me'], { DSH_EXEC: '/opt/dshexec' }), 'serve');
-  expect(words).toEqual(['rsh', '-l', 'me', 'user@h2', '/opt/dshexec --serve']);
+test('another remote shell is invoked like rsh', () => {
+  const argv = sshArgv(target(['rsh', '-l', 'me'], { DSH_EXEC: '/opt/dshexec' }), 'serve');
+  expect(argv).toEqual(['rsh', '-l', 'me', 'user@h2', '/opt/dshexec --serve']);
 });
 
-test('a node of a job in Slurm is reached by a step of the job, whatever the remote shell is', () => {
-  const ofJob = { ...target(['ssh'], { DSH_EXEC: '/opt/dshexec' }), destination: 'slurm:17@node4' };
-  const words = sshWords(ofJob, 'serve');
-  expect(words.slice(0, 3)).toEqual(['srun', '--jobid=17', '--nodelist=node4']);
-  expect(words.slice(-3)).toEqual(['sh', '-c', '/opt/dshexec --serve']);
+test('a node of a Slurm job is reached with srun, regardless of the remote shell', () => {
+  const slurmTarget = {
+    ...target(['ssh'], { DSH_EXEC: '/opt/dshexec' }),
+    destination: 'slurm:17@node4',
+  };
+  const argv = sshArgv(slurmTarget, 'serve');
+  expect(argv.slice(0, 3)).toEqual(['srun', '--jobid=17', '--nodelist=node4']);
+  expect(argv.slice(-3)).toEqual(['sh', '-c', '/opt/dshexec --serve']);
 });
 
-test.each(['-oProxyCommand=reboot', ''])('%j is no destination', (destination) => {
-  expect(() => sshWords({ ...target([]), destination }, 'serve')).toThrow('expected a host');
+test.each(['-oProxyCommand=reboot', ''])('%j is rejected as a destination', (destination) => {
+  expect(() => sshArgv({ ...target([]), destination }, 'serve')).toThrow('expected a host');
 });

@@ -1,4 +1,7 @@
-/** Clusters too large for every node to send to every other: relays, new daemons, wrong clocks. */
+/**
+ * Tests gossip in clusters too large for all-to-all sending, and with new daemons, wrong clocks and
+ * mismatched cluster files.
+ */
 import { describe, expect, it } from 'vitest';
 import { nodeId } from '../../../../src/core/cluster/cluster.ts';
 import { knownNodes } from '../../../../src/core/daemon.ts';
@@ -15,19 +18,19 @@ function knownTo(cluster: VirtualCluster, name: string): number {
   return knownNodes(cluster.states.get(name)!, cluster.nowMs()).length;
 }
 
-describe('a cluster of 120', () => {
-  it('knows everybody within a few ticks, and keeps knowing', () => {
+describe('a large cluster', () => {
+  it('converges on full membership within a few ticks', () => {
     const cluster = createVirtualCluster({ nodes: names(120) });
     cluster.run(4 * TICK_MS);
     for (const name of cluster.states.keys()) expect(knownTo(cluster, name)).toBe(120);
   });
 
-  it('sends no node more than 32 packets a tick, and none larger than a datagram', () => {
+  it('sends at most 32 packets per node and tick, none larger than a datagram', () => {
     const cluster = createVirtualCluster({ nodes: names(120) });
     cluster.run(4 * TICK_MS);
     const before = cluster.states.get('n1')!.counters.packetsSent;
     const sizes: number[] = [];
-    cluster.lose = (_from, _to, bytes) => {
+    cluster.shouldDrop = (_from, _to, bytes) => {
       sizes.push(bytes.length);
       return false;
     };
@@ -37,7 +40,7 @@ describe('a cluster of 120', () => {
     expect(Math.max(...sizes)).toBeLessThanOrEqual(1353);
   });
 
-  it('forgets a dead node everywhere, and has it back when it starts anew', () => {
+  it('drops a dead node and lists it again after it restarts', () => {
     const cluster = createVirtualCluster({ nodes: names(40) });
     cluster.run(4 * TICK_MS);
     cluster.kill('n2');
@@ -48,15 +51,15 @@ describe('a cluster of 120', () => {
     expect(knownTo(cluster, 'n1')).toBe(40);
   });
 
-  it('never takes a node for younger than it is', () => {
+  it('never underestimates the age of a report', () => {
     const cluster = createVirtualCluster({ nodes: names(60) });
     cluster.run(4 * TICK_MS);
     const diedMs = cluster.nowMs();
     cluster.kill('n2');
     cluster.run(3 * TICK_MS);
     for (const state of cluster.states.values()) {
-      const slot = state.roster.slotOfId.get(nodeId('n2'))!;
-      const ageMs = ageOf(state.table, slot, cluster.nowMs());
+      const nodeIndex = state.roster.indexById.get(nodeId('n2'))!;
+      const ageMs = ageOf(state.table, nodeIndex, cluster.nowMs());
       expect(cluster.nowMs() - ageMs).toBeLessThanOrEqual(diedMs + 1);
     }
   });
@@ -73,7 +76,7 @@ describe('a new daemon', () => {
     expect(knownTo(cluster, 'n7')).toBe(150);
   });
 
-  it.each([-3_600_000, 3_600_000])('is believed although its clock is wrong by %i ms', (offMs) => {
+  it.each([-3_600_000, 3_600_000])('is accepted even if the clocks differ by %i ms', (offMs) => {
     const cluster = createVirtualCluster({ nodes: names(3) });
     const state = cluster.states.get('n1')!;
     cluster.feed('n1', {
@@ -89,8 +92,8 @@ describe('a new daemon', () => {
   });
 });
 
-describe('neighbours that are not mutual', () => {
-  it('are shown as unknown by the one, and heard by nobody', () => {
+describe('two nodes of which only one lists the other', () => {
+  it('do not see each other', () => {
     const cluster = createVirtualCluster({ nodes: names(2) });
     const n2 = cluster.states.get('n2')!;
     cluster.feed('n2', {

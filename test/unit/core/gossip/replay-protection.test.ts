@@ -1,21 +1,21 @@
-/** Which old statements a newly started daemon, which remembers nothing, may still accept. */
+/** Tests which replayed packets a daemon accepts when it has just started and has no history. */
 import { describe, expect, it } from 'vitest';
 import { knownNodes } from '../../../../src/core/daemon.ts';
 import { nodeId } from '../../../../src/core/cluster/cluster.ts';
 import {
   adoptEpoch,
-  createFreshness,
+  createReplayState,
   type EpochVerdict,
-  judgeEpoch,
+  checkEpoch,
 } from '../../../../src/core/gossip/replay-protection.ts';
 import type { PacketHeader } from '../../../../src/core/wire/packet.ts';
 import { createVirtualCluster, type VirtualCluster } from '../../../fixtures/virtual-cluster.ts';
 
-/** n2 dies, n1 restarts so long afterwards, and then receives n2's last statement again. */
+/** Kills n2, restarts n1 after `ms`, and replays n2's last STATE to n1. */
 function replayAfter(ms: number): VirtualCluster {
   const cluster = createVirtualCluster({ nodes: [{ name: 'n1' }, { name: 'n2' }] });
   let last: Uint8Array | undefined;
-  cluster.lose = (from, _to, bytes) => {
+  cluster.shouldDrop = (from, _to, bytes) => {
     if (from === 'n2') last = bytes;
     return false;
   };
@@ -28,8 +28,8 @@ function replayAfter(ms: number): VirtualCluster {
   return cluster;
 }
 
-describe('a new daemon that is told an old statement', () => {
-  it('refuses it if it is older than five seconds, and asks for a proof that never comes', () => {
+describe('a new daemon that receives a replayed STATE', () => {
+  it('refuses one older than five seconds, and its challenge gets no response', () => {
     const cluster = replayAfter(10_000);
     cluster.run(2000);
     const state = cluster.states.get('n1')!;
@@ -37,7 +37,7 @@ describe('a new daemon that is told an old statement', () => {
     expect(knownNodes(state, cluster.nowMs()).map(({ name }) => name)).toEqual(['n1']);
   });
 
-  it('believes a younger one until the record is too old, as the security page says', () => {
+  it('accepts a recent one until the report expires, as the security documentation says', () => {
     const cluster = replayAfter(500);
     const state = cluster.states.get('n1')!;
     expect(state.counters.packetsRefused).toBe(0);
@@ -48,15 +48,16 @@ describe('a new daemon that is told an old statement', () => {
 });
 
 describe('a sender whose clock was set back', () => {
-  it('is believed once it has proven its lower epoch, and its higher ones no longer', () => {
-    const freshness = createFreshness(1);
-    const judge = (epoch: number): EpochVerdict => judgeEpoch(freshness, 0, headerOf(epoch), 9000);
-    adoptEpoch(freshness, 0, 9000);
-    expect(judge(8000)).toBe('stale-epoch');
-    adoptEpoch(freshness, 0, 8000);
-    expect(judge(8000)).toBe('current');
-    expect(judge(9000)).toBe('unproven-epoch');
-    expect(judge(9001)).toBe('new');
+  it('is accepted once it has proven its new, lower epoch, after which its old epoch needs proof', () => {
+    const replayState = createReplayState(1);
+    const check = (epoch: number): EpochVerdict =>
+      checkEpoch(replayState, 0, headerOf(epoch), 9000);
+    adoptEpoch(replayState, 0, 9000);
+    expect(check(8000)).toBe('stale-epoch');
+    adoptEpoch(replayState, 0, 8000);
+    expect(check(8000)).toBe('current');
+    expect(check(9000)).toBe('unproven-epoch');
+    expect(check(9001)).toBe('new');
   });
 });
 

@@ -1,33 +1,33 @@
-/** How many jobs a client may have at a time. */
+/** Tests the limit on how many jobs a client may have at once. */
 import { expect, test } from 'vitest';
 import type { ControlReply } from '../../../../src/core/wire/control.ts';
-import { anywhere, createVirtualCluster } from '../../../fixtures/virtual-cluster.ts';
+import { unconstrained, createVirtualCluster } from '../../../fixtures/virtual-cluster.ts';
 
 test.each([
-  ['run', {}],
-  ['wait', { wait: { gpus: 0, gpuMemoryBytes: 0, waitedMs: 0 } }],
-])('a client whose jobs %s without end is refused, and others are not', (_, more) => {
+  ['running', {}],
+  ['pending', { wait: { gpus: 0, gpuMemoryBytes: 0, waitedMs: 0 } }],
+])('a client with too many %s jobs is refused, but other clients are not', (_, more) => {
   const cluster = createVirtualCluster({ nodes: [{ name: 'h1' }] });
-  const wishes = { ...anywhere, cpus: 4, ...more };
+  const constraints = { ...unconstrained, cpus: 4, ...more };
   let last: ControlReply | undefined;
   cluster.onReply = (reply) => (last = reply);
   let count = 0;
   for (; last?.op !== 'refused'; count += 1) {
-    cluster.tell('h1', { op: 'place', id: count, wishes });
+    cluster.send('h1', { op: 'place', id: count, constraints });
     expect(count).toBeLessThanOrEqual(10_000);
   }
   expect(last.reason).toBe(
-    'dshd keeps no more jobs at a time, and you have 8000: wait until some have ended',
+    "dshd's job limit is reached: you have 8000 jobs; wait for some to finish",
   );
   const resumed = { op: 'resume', id: 1, node: 'h1', cpus: 1, memoryBytes: 0, runMs: 0 } as const;
-  cluster.tell('h1', resumed);
+  cluster.send('h1', resumed);
   expect(last).toMatchObject({ op: 'refused' });
   cluster.feed('h1', { type: 'client-opened', client: 2 });
-  const request = { op: 'place', id: 1, wishes: anywhere } as const;
+  const request = { op: 'place', id: 1, constraints: unconstrained } as const;
   cluster.feed('h1', { type: 'request', client: 2, request });
   expect(last).toMatchObject({ op: 'placed' });
   cluster.feed('h1', { type: 'client-closed', client: 1 });
   cluster.feed('h1', { type: 'client-opened', client: 1 });
-  cluster.tell('h1', { op: 'place', id: 2, wishes: anywhere });
+  cluster.send('h1', { op: 'place', id: 2, constraints: unconstrained });
   expect(last).toMatchObject({ op: 'placed' });
 });

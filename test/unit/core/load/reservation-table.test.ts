@@ -1,179 +1,199 @@
+/** Tests the reservation table's load and memory accounting, and its reconciliation with job digests. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
-  countLive,
-  createLedger as createLedgerOf,
-  foldLedger,
-  foldSample,
-  type Ledger,
+  countLiveJobs,
+  createReservationTable as createTableWithTimeConstants,
+  decayReservations,
+  updateLoadEstimate,
+  type ReservationTable,
   LOAD_TAU_MS,
   LOADAVG_TAU_MS,
   type LoadEstimate,
-  markEnded,
+  markFinished,
   markStarted,
   reserve,
-  spareMemoryBytes,
-  unseenLoad,
+  availableMemoryBytes,
+  unmeasuredLoad,
 } from '../../../../src/core/load/reservation-table.ts';
-import { hashJob, noJobs, reconcile } from '../../../../src/core/load/reconcile.ts';
+import { addJobToHash, emptyDigest, reconcile } from '../../../../src/core/load/reconcile.ts';
 
 const SAMPLE_MS = 200;
 
-const createLedger = (): Ledger => createLedgerOf(LOAD_TAU_MS, LOADAVG_TAU_MS);
+const createReservationTable = (): ReservationTable =>
+  createTableWithTimeConstants(LOAD_TAU_MS, LOADAVG_TAU_MS);
 
-function reserveJob(ledger: Ledger, job: number, nowMs: number, origin = 7): void {
-  reserve(ledger, { origin, job, cpus: 1, memoryBytes: 0 }, nowMs);
+function reserveJob(
+  reservations: ReservationTable,
+  job: number,
+  nowMs: number,
+  dispatcher = 7,
+): void {
+  reserve(reservations, { dispatcher, job, cpus: 1, memoryBytes: 0 }, nowMs);
 }
 
 describe('the load of a node', () => {
-  it('counts every CPU-bound job as one, from its reservation to its end', () => {
+  it('counts every CPU-bound job as one, from its reservation until it finishes', () => {
     const times = fc.record({
       reservedMs: fc.integer({ min: 0, max: 4000 }),
       delayMs: fc.integer({ min: 0, max: 1000 }),
       runMs: fc.integer({ min: 0, max: 6000 }),
     });
     const property = fc.property(fc.array(times, { maxLength: 8 }), (jobs) => {
-      const ledger = createLedger();
+      const reservations = createReservationTable();
       let estimate: LoadEstimate = { runnable: 0, sampledMs: 0 };
-      // A millisecond a step; samples see the jobs that run, as /proc does.
+      // Advance in steps of 1 ms. Like /proc, samples see only the running jobs.
       for (let nowMs = 0; nowMs <= 12_000; nowMs += 1) {
         let expected = 0;
         let running = 0;
         for (const [job, { reservedMs, delayMs, runMs }] of jobs.entries()) {
           const startMs = reservedMs + delayMs;
           const endMs = startMs + runMs;
-          if (nowMs === reservedMs) reserveJob(ledger, job, nowMs);
-          if (nowMs === startMs) markStarted(ledger, 7, job, nowMs);
-          if (nowMs === endMs) markEnded(ledger, 7, job, nowMs);
+          if (nowMs === reservedMs) reserveJob(reservations, job, nowMs);
+          if (nowMs === startMs) markStarted(reservations, 7, job, nowMs);
+          if (nowMs === endMs) markFinished(reservations, 7, job, nowMs);
           if (nowMs >= reservedMs && nowMs < endMs) expected += 1;
           if (nowMs >= startMs && nowMs < endMs) running += 1;
         }
         if (nowMs % SAMPLE_MS === 0) {
-          estimate = foldSample(estimate, running, nowMs);
-          foldLedger(ledger, nowMs);
+          estimate = updateLoadEstimate(estimate, running, nowMs);
+          decayReservations(reservations, nowMs);
         }
-        const load = estimate.runnable + unseenLoad(ledger, LOAD_TAU_MS);
-        // What is left is the sampling: a job seen up to one sample early or late.
+        const load = estimate.runnable + unmeasuredLoad(reservations, LOAD_TAU_MS);
+        // The remaining error comes from sampling: a job is seen up to one sample early or late.
         expect(Math.abs(load - expected)).toBeLessThanOrEqual(0.19 * jobs.length + 1e-9);
       }
     });
     fc.assert(property, { numRuns: 10 });
   });
 
-  it('is untouched by a job that never started', () => {
-    const ledger = createLedger();
-    reserveJob(ledger, 1, 100);
-    foldLedger(ledger, 200);
-    expect(unseenLoad(ledger, LOAD_TAU_MS)).toBe(1);
-    markEnded(ledger, 7, 1, 300);
-    foldLedger(ledger, 400);
-    expect(unseenLoad(ledger, LOAD_TAU_MS)).toBe(0);
-    expect(countLive(ledger)).toBe(0);
+  it('is unaffected by a job that never started', () => {
+    const reservations = createReservationTable();
+    reserveJob(reservations, 1, 100);
+    decayReservations(reservations, 200);
+    expect(unmeasuredLoad(reservations, LOAD_TAU_MS)).toBe(1);
+    markFinished(reservations, 7, 1, 300);
+    decayReservations(reservations, 400);
+    expect(unmeasuredLoad(reservations, LOAD_TAU_MS)).toBe(0);
+    expect(countLiveJobs(reservations)).toBe(0);
   });
 
-  it('keeps nothing of jobs that have ended, however many there were', () => {
-    const ledger = createLedger();
+  it('retains nothing of finished jobs, however many there were', () => {
+    const reservations = createReservationTable();
     for (let job = 1; job <= 10_000; job += 1) {
-      reserveJob(ledger, job, job);
-      markStarted(ledger, 7, job, job);
-      markEnded(ledger, 7, job, job + 1);
-      if (job % SAMPLE_MS === 0) foldLedger(ledger, job);
+      reserveJob(reservations, job, job);
+      markStarted(reservations, 7, job, job);
+      markFinished(reservations, 7, job, job + 1);
+      if (job % SAMPLE_MS === 0) decayReservations(reservations, job);
     }
-    foldLedger(ledger, 600_000);
-    expect([ledger.jobs.size, ledger.recent.length, ledger.live]).toEqual([0, 0, 0]);
-    expect(unseenLoad(ledger, LOAD_TAU_MS)).toBe(0);
+    decayReservations(reservations, 600_000);
+    expect([
+      reservations.jobs.size,
+      reservations.recentImpulses.length,
+      reservations.liveJobCount,
+    ]).toEqual([0, 0, 0]);
+    expect(unmeasuredLoad(reservations, LOAD_TAU_MS)).toBe(0);
   });
 });
 
-describe('a ledger', () => {
-  it('leaves room for the jobs of others, however many one node reserves', () => {
-    const ledger = createLedger();
+describe('a reservation table', () => {
+  it('accepts other dispatchers, however many jobs one dispatcher reserves', () => {
+    const reservations = createReservationTable();
     let job = 0;
-    while (reserve(ledger, { origin: 7, job, cpus: 1, memoryBytes: 0 }, 0)) job += 1;
-    reserveJob(ledger, 1, 0, 8);
-    expect(ledger.jobs.get(8)?.size).toBe(1);
+    while (reserve(reservations, { dispatcher: 7, job, cpus: 1, memoryBytes: 0 }, 0)) job += 1;
+    reserveJob(reservations, 1, 0, 8);
+    expect(reservations.jobs.get(8)?.size).toBe(1);
     expect(job).toBe(32_768);
   });
 });
 
 describe('the memory of a node', () => {
-  const left = (ledger: Ledger, freeBytes: number, nowMs: number): number =>
-    spareMemoryBytes(ledger, { freeBytes, totalBytes: 10_000 }, nowMs);
+  const available = (reservations: ReservationTable, freeBytes: number, nowMs: number): number =>
+    availableMemoryBytes(reservations, { freeBytes, totalBytes: 10_000 }, nowMs);
 
-  it('is promised until the job shows its pages', () => {
-    const ledger = createLedger();
-    reserve(ledger, { origin: 7, job: 1, cpus: 1, memoryBytes: 1000 }, 0);
-    expect(left(ledger, 5000, 60_000)).toBe(4000);
-    markStarted(ledger, 7, 1, 60_000);
-    expect(left(ledger, 5000, 65_000)).toBeCloseTo(5000 - 1000 / Math.E, 3);
-    markEnded(ledger, 7, 1, 65_000);
-    expect(left(ledger, 5000, 65_000)).toBe(5000);
+  it('is reduced by a reservation until the measurement reflects the job', () => {
+    const reservations = createReservationTable();
+    reserve(reservations, { dispatcher: 7, job: 1, cpus: 1, memoryBytes: 1000 }, 0);
+    expect(available(reservations, 5000, 60_000)).toBe(4000);
+    markStarted(reservations, 7, 1, 60_000);
+    expect(available(reservations, 5000, 65_000)).toBeCloseTo(5000 - 1000 / Math.E, 3);
+    markFinished(reservations, 7, 1, 65_000);
+    expect(available(reservations, 5000, 65_000)).toBe(5000);
   });
 
-  it('is not promised twice, though a job takes hours to use it', () => {
-    const ledger = createLedger();
-    reserve(ledger, { origin: 7, job: 1, cpus: 1, memoryBytes: 6000 }, 0);
-    markStarted(ledger, 7, 1, 0);
-    expect(left(ledger, 9000, 3_600_000)).toBe(4000);
-    expect(left(ledger, 3000, 7_200_000)).toBe(3000);
+  it('is not reserved twice, even if a job takes hours to use it', () => {
+    const reservations = createReservationTable();
+    reserve(reservations, { dispatcher: 7, job: 1, cpus: 1, memoryBytes: 6000 }, 0);
+    markStarted(reservations, 7, 1, 0);
+    expect(available(reservations, 9000, 3_600_000)).toBe(4000);
+    expect(available(reservations, 3000, 7_200_000)).toBe(3000);
   });
 });
 
-describe('the number of jobs that a dispatcher states', () => {
+describe('reconciliation with a job digest', () => {
   it.each([
-    { held: 3, stated: 3, live: 3 },
-    { held: 3, stated: 1, live: 1 },
-    { held: 3, stated: 0, live: 0 },
-    { held: 1, stated: 4, live: 4 },
-    { held: 0, stated: 2, live: 2 },
-  ])('$stated makes $live of $held', ({ held, stated, live }) => {
-    const ledger = createLedger();
-    for (let job = 1; job <= held; job += 1) reserveJob(ledger, job, 0);
-    // If the number of jobs differs, the hash tells nothing.
-    const jobsHash = held === stated ? [1, 2, 3].reduce(hashJob, 0) : 0;
-    reconcile(ledger, 7, { ...noJobs, liveJobs: stated, jobsHash }, 5000, 1500);
-    expect(countLive(ledger)).toBe(live);
+    { known: 3, inDigest: 3, live: 3 },
+    { known: 3, inDigest: 1, live: 1 },
+    { known: 3, inDigest: 0, live: 0 },
+    { known: 1, inDigest: 4, live: 4 },
+    { known: 0, inDigest: 2, live: 2 },
+  ])(
+    'changes $known reservations to $live if the digest counts $inDigest',
+    ({ known, inDigest, live }) => {
+      const reservations = createReservationTable();
+      for (let job = 1; job <= known; job += 1) reserveJob(reservations, job, 0);
+      // If the job counts differ, the hash is irrelevant.
+      const jobsHash = known === inDigest ? [1, 2, 3].reduce(addJobToHash, 0) : 0;
+      reconcile(reservations, 7, { ...emptyDigest, liveJobs: inDigest, jobsHash }, 5000, 1500);
+      expect(countLiveJobs(reservations)).toBe(live);
+    },
+  );
+
+  it('spares entries within the grace period and those of other dispatchers', () => {
+    const reservations = createReservationTable();
+    reserveJob(reservations, 1, 4000);
+    reserveJob(reservations, 1, 0, 8);
+    reconcile(reservations, 7, emptyDigest, 5000, 1500);
+    expect(countLiveJobs(reservations)).toBe(2);
   });
 
-  it('leaves alone what is younger than the grace, and other dispatchers', () => {
-    const ledger = createLedger();
-    reserveJob(ledger, 1, 4000);
-    reserveJob(ledger, 1, 0, 8);
-    reconcile(ledger, 7, noJobs, 5000, 1500);
-    expect(countLive(ledger)).toBe(2);
-  });
-
-  it('keeps the memory that jobs were promised before this node restarted', () => {
+  it('restores the memory that jobs reserved before the node restarted', () => {
     const memory = { freeBytes: 100, totalBytes: 100 };
-    const ledger = createLedger();
-    const state = (liveJobs: number, memoryBytes: number): void =>
-      reconcile(ledger, 7, { liveJobs, jobsHash: 0, memoryBytes }, 60_000, 1500);
-    state(3, 70);
-    expect(spareMemoryBytes(ledger, memory, 120_000)).toBe(30);
-    reserve(ledger, { origin: 7, job: 4, cpus: 1, memoryBytes: 10 }, 60_000);
-    state(4, 80);
-    expect(spareMemoryBytes(ledger, memory, 120_000)).toBe(20);
-    state(2, 10);
-    expect(spareMemoryBytes(ledger, memory, 120_000)).toBe(90);
-    state(0, 0);
-    expect(spareMemoryBytes(ledger, memory, 120_000)).toBe(90);
+    const reservations = createReservationTable();
+    const applyDigest = (liveJobs: number, memoryBytes: number): void =>
+      reconcile(reservations, 7, { liveJobs, jobsHash: 0, memoryBytes }, 60_000, 1500);
+    applyDigest(3, 70);
+    expect(availableMemoryBytes(reservations, memory, 120_000)).toBe(30);
+    reserve(reservations, { dispatcher: 7, job: 4, cpus: 1, memoryBytes: 10 }, 60_000);
+    applyDigest(4, 80);
+    expect(availableMemoryBytes(reservations, memory, 120_000)).toBe(20);
+    applyDigest(2, 10);
+    expect(availableMemoryBytes(reservations, memory, 120_000)).toBe(90);
+    applyDigest(0, 0);
+    expect(availableMemoryBytes(reservations, memory, 120_000)).toBe(90);
   });
 
-  it('puts as many unknown jobs in the place of as many wrong ones', () => {
-    const ledger = createLedger();
-    reserve(ledger, { origin: 7, job: 1, cpus: 8, memoryBytes: 0 }, 0);
-    reconcile(ledger, 7, { ...noJobs, liveJobs: 1, jobsHash: hashJob(0, 2) }, 5000, 1500);
-    expect(countLive(ledger)).toBe(1);
-    expect(unseenLoad(ledger, LOAD_TAU_MS)).toBe(1);
-    // Of those nothing is known that could be wrong.
-    reconcile(ledger, 7, { ...noJobs, liveJobs: 1 }, 9000, 1500);
-    expect(countLive(ledger)).toBe(1);
+  it('replaces the entries with placeholders if the count matches but the hash does not', () => {
+    const reservations = createReservationTable();
+    reserve(reservations, { dispatcher: 7, job: 1, cpus: 8, memoryBytes: 0 }, 0);
+    reconcile(
+      reservations,
+      7,
+      { ...emptyDigest, liveJobs: 1, jobsHash: addJobToHash(0, 2) },
+      5000,
+      1500,
+    );
+    expect(countLiveJobs(reservations)).toBe(1);
+    expect(unmeasuredLoad(reservations, LOAD_TAU_MS)).toBe(1);
+    // Placeholders have no real IDs, so a hash mismatch does not affect them.
+    reconcile(reservations, 7, { ...emptyDigest, liveJobs: 1 }, 9000, 1500);
+    expect(countLiveJobs(reservations)).toBe(1);
   });
 
-  it('does not count a reservation twice that arrives twice', () => {
-    const ledger = createLedger();
-    reserveJob(ledger, 1, 0);
-    reserveJob(ledger, 1, 10);
-    expect(countLive(ledger)).toBe(1);
+  it('counts a duplicated reservation once', () => {
+    const reservations = createReservationTable();
+    reserveJob(reservations, 1, 0);
+    reserveJob(reservations, 1, 10);
+    expect(countLiveJobs(reservations)).toBe(1);
   });
 });

@@ -1,14 +1,14 @@
-/** Which nodes a choice asks. */
+/** Tests the shortlist of nodes that a placement probes. */
 import { describe, expect, it } from 'vitest';
 import { drawShortlist, drawWeighted } from '../../../../src/core/placement/candidates.ts';
-import type { Judgement } from '../../../../src/core/placement/placement-state.ts';
+import type { Evaluation } from '../../../../src/core/placement/placement-state.ts';
 import { createRandom } from '../../../../tools/sim/random.ts';
 
-function createNodes(count: number, costOf: (slot: number) => number = () => 0): Judgement[] {
-  return Array.from({ length: count }, (_, slot) => ({
-    slot,
+function createNodes(count: number, costOf: (nodeIndex: number) => number = () => 0): Evaluation[] {
+  return Array.from({ length: count }, (_, nodeIndex) => ({
+    nodeIndex,
     node: {
-      name: `h${slot}`,
+      name: `h${nodeIndex}`,
       tags: [],
       load: 0,
       loadavg: 0,
@@ -22,31 +22,31 @@ function createNodes(count: number, costOf: (slot: number) => number = () => 0):
       ageMs: 0,
       self: false,
     },
-    cost: costOf(slot),
+    cost: costOf(nodeIndex),
     exclusion: undefined,
     lastResort: undefined,
   }));
 }
 
-const draw = (nodes: readonly Judgement[], random: () => number): number[] =>
-  drawShortlist(nodes, random).map(({ slot }) => slot);
+const draw = (nodes: readonly Evaluation[], random: () => number): number[] =>
+  drawShortlist(nodes, random).map(({ nodeIndex }) => nodeIndex);
 
 describe('drawShortlist', () => {
-  it.each([1, 2, 3, 6])('names all of %i nodes', (count) => {
+  it.each([1, 2, 3, 6])('includes every node of a cluster of %i', (count) => {
     const drawn = draw(createNodes(count), createRandom(1, 'test'));
     expect(drawn.toSorted((a, b) => a - b)).toEqual(
       Array.from({ length: count }, (_, index) => index),
     );
   });
 
-  it('names six different ones of many', () => {
+  it('draws six distinct nodes from a large cluster', () => {
     const random = createRandom(2, 'test');
     for (let round = 0; round < 200; round += 1) {
       expect(new Set(draw(createNodes(50), random)).size).toBe(6);
     }
   });
 
-  it('leaves no equal node out for long', () => {
+  it('eventually draws every one of many equal nodes', () => {
     const random = createRandom(3, 'test');
     const seen = new Set<number>();
     for (let round = 0; round < 400; round += 1) {
@@ -56,7 +56,7 @@ describe('drawShortlist', () => {
   });
 
   it('finds the one idle node among many busy ones', () => {
-    const nodes = createNodes(64, (slot) => (slot === 17 ? 0 : 9));
+    const nodes = createNodes(64, (nodeIndex) => (nodeIndex === 17 ? 0 : 9));
     const random = createRandom(4, 'test');
     for (let round = 0; round < 50; round += 1) {
       expect(draw(nodes, random)).toContain(17);
@@ -65,7 +65,7 @@ describe('drawShortlist', () => {
 });
 
 describe('drawWeighted', () => {
-  it('draws nothing where nothing has weight', () => {
+  it('returns -1 if all weights are zero', () => {
     expect(drawWeighted([0, 0], () => 0.5)).toBe(-1);
   });
 
@@ -74,7 +74,7 @@ describe('drawWeighted', () => {
     { at: 0.24, drawn: 1 },
     { at: 0.26, drawn: 3 },
     { at: 0.999999, drawn: 3 },
-  ])('draws $drawn at $at', ({ at, drawn }) => {
+  ])('draws index $drawn for the random value $at', ({ at, drawn }) => {
     expect(drawWeighted([0, 1, 0, 3], () => at)).toBe(drawn);
   });
 });

@@ -1,10 +1,12 @@
-/** How a choice saves a round trip: dshd reserves at the node that it expects to be best. */
+/**
+ * Tests node selection, which saves a round trip by reserving the node that it expects to be best.
+ */
 import { describe, expect, it } from 'vitest';
-import { countLive } from '../../../../src/core/load/reservation-table.ts';
+import { countLiveJobs } from '../../../../src/core/load/reservation-table.ts';
 import type { ControlReply } from '../../../../src/core/wire/control.ts';
 import { decodePacket } from '../../../../src/core/wire/packet-codec.ts';
 import {
-  anywhere,
+  unconstrained,
   createVirtualCluster,
   type VirtualCluster,
 } from '../../../fixtures/virtual-cluster.ts';
@@ -12,28 +14,31 @@ import {
 const four = [{ name: 'h1' }, { name: 'h2' }, { name: 'h3' }, { name: 'h4' }];
 const TICK_MS = 1500;
 
-describe('the apparent best is reserved before the others are asked', () => {
-  /** The packets from h1, as `type>node`, of one placement; and where it led. */
+describe('a selection that reserves the apparent best node first', () => {
+  /**
+   * Places one job from h1. Returns the packets that h1 sent, as `type>node`, and the chosen node.
+   */
   function placeOne(
     cluster: VirtualCluster,
-    wishes: Partial<typeof anywhere> = {},
-  ): { readonly said: readonly string[]; readonly node: string } {
-    const said: string[] = [];
+    constraints: Partial<typeof unconstrained> = {},
+  ): { readonly sent: readonly string[]; readonly node: string } {
+    const sent: string[] = [];
     let node = '';
-    // Start where no tick interferes and no record is fresh enough to replace an answer.
+    // Start at a time when no tick interferes, and every load report is too old to be used instead
+    // of a probe.
     cluster.run(100);
-    cluster.lose = (from, to, bytes) => {
+    cluster.shouldDrop = (from, to, bytes) => {
       const packet = decodePacket(bytes);
-      if (from === 'h1' && packet?.body.type !== 'state') said.push(`${packet?.body.type}>${to}`);
+      if (from === 'h1' && packet?.body.type !== 'state') sent.push(`${packet?.body.type}>${to}`);
       return false;
     };
     cluster.onReply = (reply) => {
       if (reply.op === 'placed') node = reply.node;
     };
-    const asked = { ...anywhere, ...wishes };
-    cluster.tell('h1', { op: 'place', id: 1, wishes: asked });
+    const merged = { ...unconstrained, ...constraints };
+    cluster.send('h1', { op: 'place', id: 1, constraints: merged });
     cluster.run(200);
-    return { said: said.sort(), node };
+    return { sent: sent.sort(), node };
   }
 
   function createUnevenCluster(): VirtualCluster {
@@ -47,13 +52,13 @@ describe('the apparent best is reserved before the others are asked', () => {
     return cluster;
   }
 
-  it('who are not, if it has a CPU to spare', () => {
+  it('probes no other node if the first has a free CPU', () => {
     const cluster = createUnevenCluster();
-    expect(placeOne(cluster)).toEqual({ said: ['reserve>h2'], node: 'h2' });
-    expect(countLive(cluster.states.get('h2')!.ledger)).toBe(1);
+    expect(placeOne(cluster)).toEqual({ sent: ['reserve>h2'], node: 'h2' });
+    expect(countLiveJobs(cluster.states.get('h2')!.reservations)).toBe(1);
   });
 
-  it('who are at once, if all are busy', () => {
+  it('probes the others immediately if all nodes are busy', () => {
     const cluster = createUnevenCluster();
     for (const name of ['h1', 'h2', 'h3', 'h4']) {
       const { estimate } = cluster.states.get('h3')!;
@@ -62,106 +67,106 @@ describe('the apparent best is reserved before the others are asked', () => {
     }
     cluster.run(2 * TICK_MS);
     expect(placeOne(cluster)).toEqual({
-      said: ['probe>h3', 'probe>h4', 'reserve>h2'],
+      sent: ['probe>h3', 'probe>h4', 'reserve>h2'],
       node: 'h2',
     });
   });
 
-  it('who are after 4 ms, if it does not answer', () => {
+  it('probes the others after 4 ms if the first does not reply', () => {
     const cluster = createUnevenCluster();
     cluster.run(100);
-    const saidMs: number[] = [];
-    const beganMs = cluster.nowMs();
-    cluster.lose = (from, to, bytes) => {
+    const sentMs: number[] = [];
+    const startMs = cluster.nowMs();
+    cluster.shouldDrop = (from, to, bytes) => {
       if (from === 'h1' && decodePacket(bytes)?.body.type === 'probe') {
-        // Timers are a millisecond late.
-        saidMs.push(Math.round(cluster.nowMs() - beganMs) - 1);
+        // Timers fire 1 ms late.
+        sentMs.push(Math.round(cluster.nowMs() - startMs) - 1);
       }
       return to === 'h2';
     };
-    cluster.tell('h1', { op: 'place', id: 1, wishes: anywhere });
+    cluster.send('h1', { op: 'place', id: 1, constraints: unconstrained });
     cluster.run(100);
-    expect(saidMs).toEqual([4, 4]);
+    expect(sentMs).toEqual([4, 4]);
   });
 
-  it('and is taken back where another one proves better', () => {
+  it('moves the reservation if another node proves better', () => {
     const cluster = createUnevenCluster();
-    // Since its record was sent. h3 is idle now.
+    // Since the last reports, h2 has started draining and h3 has become idle.
     cluster.states.get('h2')!.draining = true;
     cluster.states.get('h3')!.estimate = cluster.states.get('h2')!.estimate;
-    const { said, node } = placeOne(cluster);
+    const { sent, node } = placeOne(cluster);
     expect(node).toBe('h3');
-    expect(said).toEqual(['ended>h2', 'probe>h3', 'probe>h4', 'reserve>h2', 'reserve>h3']);
-    expect(countLive(cluster.states.get('h2')!.ledger)).toBe(0);
-    expect(countLive(cluster.states.get('h3')!.ledger)).toBe(1);
+    expect(sent).toEqual(['probe>h3', 'probe>h4', 'release>h2', 'reserve>h2', 'reserve>h3']);
+    expect(countLiveJobs(cluster.states.get('h2')!.reservations)).toBe(0);
+    expect(countLiveJobs(cluster.states.get('h3')!.reservations)).toBe(1);
   });
 
-  it('and is given up where it does not answer', () => {
+  it('abandons the reservation if the first node is down', () => {
     const cluster = createUnevenCluster();
     cluster.kill('h2');
     expect(placeOne(cluster).node).not.toBe('h2');
-    expect(cluster.states.get('h1')!.promises.size).toBe(0);
+    expect(cluster.states.get('h1')!.virtualLoads.size).toBe(0);
   });
 
-  it('but asks nobody where there is no choice, and does not wait', () => {
+  it('neither probes nor waits if only one node is usable', () => {
     const cluster = createVirtualCluster({ nodes: four });
-    const { said } = placeOne(cluster, { only: ['h2'] });
-    expect(said).toEqual(['reserve>h2']);
+    const { sent } = placeOne(cluster, { only: ['h2'] });
+    expect(sent).toEqual(['reserve>h2']);
     let node = '';
-    cluster.lose = () => true;
+    cluster.shouldDrop = () => true;
     cluster.onReply = (reply) => {
       if (reply.op === 'placed') node = reply.node;
     };
-    const wishes = { ...anywhere, only: ['h2'] };
-    cluster.tell('h1', { op: 'place', id: 2, wishes });
+    const constraints = { ...unconstrained, only: ['h2'] };
+    cluster.send('h1', { op: 'place', id: 2, constraints });
     expect(node).toBe('h2');
   });
 });
 
-describe('a node whose answer is late', () => {
-  /** There and back takes 60 ms, three times as long as a node may take. */
-  function askBusy(runnable: number): { readonly node: string; readonly tookMs: number } {
+describe('a node that replies late', () => {
+  /** A round trip takes 60 ms, three times the probe timeout. */
+  function placeUnderLoad(runnable: number): { readonly node: string; readonly elapsedMs: number } {
     const cluster = createVirtualCluster({ nodes: four.slice(0, 2), delayMs: 30 });
     cluster.run(3 * TICK_MS);
     for (let sample = 0; sample < 10; sample += 1) {
       cluster.measure('h1', { runnable });
       cluster.run(1000);
     }
-    // The first time nobody knows that it is late and not dead.
-    cluster.ask('h1', 'place');
+    // During the first placement, the daemon cannot tell a slow node from a dead one.
+    cluster.request('h1', 'place');
     cluster.run(100);
-    const beganMs = cluster.nowMs();
-    const reply = cluster.ask('h1', 'place');
-    return { node: reply.op === 'placed' ? reply.node : '', tookMs: cluster.nowMs() - beganMs };
+    const startMs = cluster.nowMs();
+    const reply = cluster.request('h1', 'place');
+    return { node: reply.op === 'placed' ? reply.node : '', elapsedMs: cluster.nowMs() - startMs };
   }
 
-  it('is waited for where the others would let the job wait', () => {
-    const { node, tookMs } = askBusy(8);
+  it('is awaited if all other nodes are busy', () => {
+    const { node, elapsedMs } = placeUnderLoad(8);
     expect(node).toBe('h2');
-    expect(tookMs).toBeLessThan(200);
+    expect(elapsedMs).toBeLessThan(200);
   });
 
-  it('is left out where another one has room', () => {
-    const { node, tookMs } = askBusy(0);
+  it('is skipped if another node has a free CPU', () => {
+    const { node, elapsedMs } = placeUnderLoad(0);
     expect(node).toBe('h1');
-    expect(tookMs).toBeLessThan(25);
+    expect(elapsedMs).toBeLessThan(25);
   });
 });
 
-describe('a new cluster file while a choice is on its way', () => {
+describe('a new cluster file during a selection', () => {
   it.each([
-    ['among all', {}],
-    ['of a node that stays', { only: ['h4'] }],
-    ['of one that goes', { only: ['h2'] }],
-  ])('begins it anew, %s', (_, wishes) => {
+    ['any node', {}],
+    ['a node that remains', { only: ['h4'] }],
+    ['a node that is removed', { only: ['h2'] }],
+  ])('restarts the selection for %s', (_, constraints) => {
     const cluster = createVirtualCluster({ nodes: four });
     cluster.run(100);
     const state = cluster.states.get('h1')!;
     const replies: ControlReply[] = [];
     cluster.onReply = (reply) => replies.push(reply);
     for (let id = 1; id <= 8; id += 1) {
-      const asked = { ...anywhere, exclude: ['h1'], ...wishes };
-      cluster.tell('h1', { op: 'place', id, wishes: asked });
+      const merged = { ...unconstrained, exclude: ['h1'], ...constraints };
+      cluster.send('h1', { op: 'place', id, constraints: merged });
     }
     const peers = state.cluster.peers.filter(({ name }) => name === 'h4');
     const configured = { cluster: { ...state.cluster, peers }, policy: state.policy };
@@ -169,9 +174,9 @@ describe('a new cluster file while a choice is on its way', () => {
     cluster.run(200);
     expect(replies.map((reply) => 'id' in reply && reply.id)).toEqual([1, 2, 3, 4, 5, 6, 7, 8]);
     for (const job of state.jobs.keys()) {
-      cluster.tell('h1', { op: 'ended', job });
+      cluster.send('h1', { op: 'finished', job });
     }
     cluster.run(100);
-    for (const each of cluster.states.values()) expect(countLive(each.ledger)).toBe(0);
+    for (const each of cluster.states.values()) expect(countLiveJobs(each.reservations)).toBe(0);
   });
 });

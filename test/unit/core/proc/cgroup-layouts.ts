@@ -1,20 +1,23 @@
-/** /proc and cgroup files of real kinds of machines, cut to the lines that matter. */
-export interface Machine {
+/** Fixtures: /proc and cgroup files of real host and container setups, cut to the relevant lines. */
+
+/** One setup, and the limits that should be derived from it. */
+export interface CgroupLayout {
   readonly situation: string;
   readonly cgroup: string;
   readonly mountinfo: string;
-  /** Cgroup files by path; all others are missing. */
+  /** Cgroup files by path. All other paths are missing. */
   readonly files: Readonly<Record<string, string>>;
   readonly expected: {
-    /** Infinity: no quota. */
+    /** Infinity if there is no quota. */
     readonly quota: number;
-    /** Of a machine with 16 GiB, 12 of them available. */
+    /** For a host with 16 GiB, of which 12 GiB are available. */
     readonly totalBytes: number;
     readonly freeBytes: number;
     readonly memoryPressure: number;
   };
 }
 
+/** Bytes per GiB. */
 export const GIB = 1024 ** 3;
 const UNLIMITED_V1 = '9223372036854771712\n';
 const unlimited = {
@@ -39,7 +42,8 @@ const mountsV2 = `\
 29 22 0:25 / /sys/fs/cgroup rw,nosuid,nodev,noexec shared:9 - cgroup2 cgroup2 rw,nsdelegate
 `;
 
-export const machines: readonly Machine[] = [
+/** The setups, covering cgroup v1, v2, hybrid hosts and containers. */
+export const cgroupLayouts: readonly CgroupLayout[] = [
   {
     situation: 'a kernel without cgroups',
     cgroup: '',
@@ -96,7 +100,7 @@ total_inactive_file ${3 * GIB}
     expected: { ...unlimited, quota: 1.5, totalBytes: 8 * GIB, freeBytes: 6 * GIB },
   },
   {
-    situation: 'a v2 host with nested limits: each is the least in one respect',
+    situation: 'a v2 host with nested limits, each the lowest for one resource',
     cgroup: '0::/user.slice/user-1000.slice/run-7.scope\n',
     mountinfo: mountsV2,
     files: {
@@ -140,7 +144,7 @@ full avg10=12.50 avg60=4.00 avg300=1.00 total=8000
     expected: { ...unlimited, quota: 1.5, totalBytes: 4 * GIB, freeBytes: 3 * GIB },
   },
   {
-    situation: 'docker on v1, without a namespace: the mount begins at its own group',
+    situation: 'docker on v1, without a namespace: the mount begins at its group',
     cgroup: `\
 9:cpuacct,cpu:/docker/0b5f/worker
 4:memory:/docker/0b5f
@@ -160,7 +164,7 @@ full avg10=12.50 avg60=4.00 avg300=1.00 total=8000
     expected: { ...unlimited, quota: 0.5, totalBytes: GIB, freeBytes: 0 },
   },
   {
-    situation: 'LXC on v2: services of its own below a limited container',
+    situation: 'LXC on v2 with a service below a limited container',
     cgroup: '0::/system.slice/dshd.service\n',
     mountinfo: `\
 512 500 0:51 / /proc rw,nosuid,nodev,noexec,relatime - proc proc rw
@@ -176,7 +180,7 @@ full avg10=12.50 avg60=4.00 avg300=1.00 total=8000
     expected: { ...unlimited, quota: 3, totalBytes: 6 * GIB, freeBytes: 5 * GIB },
   },
   {
-    situation: "a namespace over the host's mount, which cannot be walked to the group",
+    situation: "a namespace over the host's mount, with no path to the group",
     cgroup: '4:memory:/\n1:cpu:/../job\n',
     mountinfo: `\
 32 31 0:29 / /sys/fs/cgroup/cpu rw,relatime - cgroup cgroup rw,cpu
@@ -191,7 +195,7 @@ full avg10=12.50 avg60=4.00 avg300=1.00 total=8000
     expected: { ...unlimited, quota: 7 },
   },
   {
-    situation: 'a group that is seen twice: the mount that shows its ancestors counts',
+    situation: 'a group that is mounted twice, once with its ancestors',
     cgroup: '0::/pods/blue cell/job\n',
     mountinfo: `\
 40 30 0:28 /pods/blue\\040cell /sys/fs/cgroup ro - cgroup2 cgroup rw

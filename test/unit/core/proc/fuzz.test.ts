@@ -1,26 +1,29 @@
-/** Whatever the files contain, nothing throws, and the result is valid for placement. */
+/**
+ * Fuzzes the /proc and cgroup parsers: no input may throw or yield values that are invalid for
+ * placement.
+ */
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
-  combineCpus,
-  combineMemory,
+  effectiveCpus,
+  effectiveMemory,
   findMemoryGroups,
-  placeCgroups,
+  locateCgroups,
   QUOTA_CPUS_MIN,
   readMemoryUsage,
-  readQuota,
+  readCpuQuota,
 } from '../../../../src/core/proc/cgroups.ts';
 import {
-  parseAffinity,
+  parseAffinityCount,
   parseLoadavg,
   parseMeminfo,
   parsePressure,
   parseTaskStat,
 } from '../../../../src/core/proc/proc-files.ts';
-import { GIB, machines } from './cgroup-layouts.ts';
+import { GIB, cgroupLayouts } from './cgroup-layouts.ts';
 
-/** Texts made of words that the parsers look for get further than random ones. */
-const words = fc.constantFrom(
+/** Inputs built from tokens that the parsers recognize reach deeper than random ones. */
+const tokens = fc.constantFrom(
   ...'0|1|-1|007|1.5|99999999999999999999|max|R|/|/a|/a/b|/..| | | |\t|\n|\n|,|:|:|-| - |(|) '.split(
     '|',
   ),
@@ -28,21 +31,21 @@ const words = fc.constantFrom(
   ...'inactive_file |cgroup|cgroup2|cpu|memory|cgroup2 x rw\n|/sys/fs/|\\040'.split('|'),
 );
 const garbage = fc.oneof(
-  fc.array(words, { maxLength: 40 }).map((list) => list.join('')),
+  fc.array(tokens, { maxLength: 40 }).map((list) => list.join('')),
   fc.string({ maxLength: 200, unit: 'binary' }),
 );
 
-test('single files', () => {
+test('the /proc parsers return finite, non-negative numbers for any input', () => {
   const finite = (value: object | number | undefined): boolean =>
     Object.values(typeof value === 'object' ? value : { value }).every(
-      (figure) => typeof figure !== 'number' || (Number.isFinite(figure) && figure >= 0),
+      (field) => typeof field !== 'number' || (Number.isFinite(field) && field >= 0),
     );
   fc.assert(
     fc.property(garbage, (text) => {
       for (const parse of [
         parseLoadavg,
         parseMeminfo,
-        parseAffinity,
+        parseAffinityCount,
         parsePressure,
         parseTaskStat,
       ]) {
@@ -54,16 +57,16 @@ test('single files', () => {
   );
 });
 
-test('cgroups of any kind, whose files hold anything', () => {
+test('cgroup limits stay within valid bounds for any file contents', () => {
   const host = { totalBytes: 16 * GIB, availableBytes: 12 * GIB };
-  const known = fc.constantFrom(...machines);
+  const known = fc.constantFrom(...cgroupLayouts);
   const cgroups = fc.oneof(
     garbage,
-    known.map((machine) => machine.cgroup),
+    known.map((layout) => layout.cgroup),
   );
   const mountinfos = fc.oneof(
     garbage,
-    known.map((machine) => machine.mountinfo),
+    known.map((layout) => layout.mountinfo),
   );
   fc.assert(
     fc.property(
@@ -72,12 +75,12 @@ test('cgroups of any kind, whose files hold anything', () => {
       fc.infiniteStream(fc.option(garbage)),
       (cgroup, mounts, texts) => {
         const read = (): string | undefined => texts.next().value ?? undefined;
-        const places = placeCgroups(cgroup, mounts, '/sys');
-        const groups = findMemoryGroups(read, places, host.totalBytes);
+        const paths = locateCgroups(cgroup, mounts, '/sys');
+        const groups = findMemoryGroups(read, paths, host.totalBytes);
         const usages = groups.map((group) => readMemoryUsage(read, group));
-        const cpus = combineCpus(4, readQuota(read, places));
+        const cpus = effectiveCpus(4, readCpuQuota(read, paths));
         expect(cpus >= QUOTA_CPUS_MIN && cpus <= 4).toBe(true);
-        const { totalBytes, freeBytes, memoryPressure } = combineMemory(host, 0, usages);
+        const { totalBytes, freeBytes, memoryPressure } = effectiveMemory(host, 0, usages);
         expect(totalBytes > 0 && totalBytes <= host.totalBytes).toBe(true);
         expect(freeBytes >= 0 && freeBytes <= host.availableBytes).toBe(true);
         expect(freeBytes <= totalBytes).toBe(true);

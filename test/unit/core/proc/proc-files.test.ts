@@ -1,17 +1,18 @@
+/** Tests the parsers for /proc files. */
 import { expect, test } from 'vitest';
 import {
-  parseAffinity,
+  parseAffinityCount,
   parseNumber,
   parseLoadavg,
   parseMeminfo,
-  findNumber,
+  findNamedNumber,
   parsePressure,
   parseTaskStat,
 } from '../../../../src/core/proc/proc-files.ts';
 
 const KIB = 1024;
 
-test('loadavg: the average of a minute, and the runnable threads', () => {
+test('loadavg: parses the one-minute average and the runnable threads', () => {
   expect(parseLoadavg('12.20 4.18 0.12 17/1080 11206\n')).toEqual({
     oneMinute: 12.2,
     runnable: 17,
@@ -25,7 +26,7 @@ test.each([
   '0.20 0.18 0.12 1 11206',
   '0.20 0.18 x 1/80 3',
   '1 1 1 -1/8 3',
-])('loadavg: %j is none', (text) => {
+])('loadavg: rejects %j', (text) => {
   expect(parseLoadavg(text)).toBeUndefined();
 });
 
@@ -56,8 +57,8 @@ test.each([
     900,
     90,
   ],
-  ['more available than there is', 'MemTotal: 900 kB\nMemAvailable: 901 kB\n', 900, 900],
-])('meminfo of %s', (_, text, totalKib, availableKib) => {
+  ['more available than total memory', 'MemTotal: 900 kB\nMemAvailable: 901 kB\n', 900, 900],
+])('meminfo: parses the file of a host with %s', (_, text, totalKib, availableKib) => {
   expect(parseMeminfo(text)).toEqual({
     totalBytes: totalKib * KIB,
     availableBytes: availableKib * KIB,
@@ -65,7 +66,7 @@ test.each([
 });
 
 test.each(['', 'MemTotal: 900 kB\n', 'MemFree: 900 kB\n', 'MemTotal: 0 kB\nMemAvailable: 0 kB\n'])(
-  'meminfo: %j is none',
+  'meminfo: rejects %j',
   (text) => {
     expect(parseMeminfo(text)).toBeUndefined();
   },
@@ -81,16 +82,16 @@ test.each([
   ['0-', undefined],
   ['0,,1', undefined],
   ['0-3:1/2', undefined],
-])('affinity: the list %j is %j CPUs', (list, cpus) => {
+])('affinity: the list %j has %j CPUs', (list, cpus) => {
   const status = `Name:\tnode\nCpus_allowed:\tff\nCpus_allowed_list:\t${list}\nMems_allowed_list:\t0-9\n`;
-  expect(parseAffinity(status)).toBe(cpus);
+  expect(parseAffinityCount(status)).toBe(cpus);
 });
 
-test('affinity: a kernel before 2.6.26 says nothing', () => {
-  expect(parseAffinity('Name:\tnode\nState:\tR (running)\n')).toBeUndefined();
+test('affinity: is unknown on a kernel before 2.6.26', () => {
+  expect(parseAffinityCount('Name:\tnode\nState:\tR (running)\n')).toBeUndefined();
 });
 
-test('pressure: the share in which all work waited, over the last ten seconds', () => {
+test('pressure: parses the full stall fraction of the last ten seconds', () => {
   const some = 'some avg10=40.00 avg60=8.00 avg300=2.00 total=9000\n';
   expect(parsePressure(`${some}full avg10=12.50 avg60=4.00 avg300=1.00 total=8000\n`)).toBe(0.125);
   expect(parsePressure(some)).toBeUndefined();
@@ -101,25 +102,29 @@ const afterState = '1 0 0 0 -1 4194304 78 0 0 0 0 0 0 0 20 0';
 
 test.each([
   ['a plain name', `4 (cat) R ${afterState} 1 0 127428`, { state: 'R', threads: 1 }],
-  ['a name like the fields', `4 (x) Z 1) (y) D ${afterState} 31 0`, { state: 'D', threads: 31 }],
-  ['a name of two lines', `4 (a\nb) S ${afterState} 2 0`, { state: 'S', threads: 2 }],
+  [
+    'a name that looks like fields',
+    `4 (x) Z 1) (y) D ${afterState} 31 0`,
+    { state: 'D', threads: 31 },
+  ],
+  ['a name with a newline', `4 (a\nb) S ${afterState} 2 0`, { state: 'S', threads: 2 }],
   ['no name', `4 R ${afterState} 1 0`, undefined],
-  ['a line cut short', '4 (cat) R 1 0 0', undefined],
-  ['nothing', '', undefined],
-])('task: %s', (_, text, expected) => {
+  ['a truncated line', '4 (cat) R 1 0 0', undefined],
+  ['an empty file', '', undefined],
+])('task stat: handles %s', (_, text, expected) => {
   expect(parseTaskStat(text)).toEqual(expected);
 });
 
-test('a number is one without a sign, and nothing else', () => {
+test('parseNumber accepts only unsigned decimal numbers', () => {
   expect(['0', '2.50', '9223372036854775807'].map(parseNumber)).toEqual([0, 2.5, 2 ** 63]);
   const others = ['', ' 1', '-1', '1e3', '0x10', 'max', 'Infinity', '9'.repeat(21), undefined];
   expect(others.map(parseNumber)).toEqual(others.map(() => undefined));
 });
 
-test('a named number is that of a whole name, not of one that ends alike', () => {
+test('findNamedNumber matches a whole name, not a suffix of another', () => {
   const stat = 'total_inactive_file 7\ninactive_file 5\nempty\n';
-  expect(findNumber(stat, 'inactive_file ')).toBe(5);
-  expect(findNumber(stat, 'total_inactive_file ')).toBe(7);
-  expect(findNumber(stat, 'empty')).toBeUndefined();
-  expect(findNumber(stat, 'active_file ')).toBeUndefined();
+  expect(findNamedNumber(stat, 'inactive_file ')).toBe(5);
+  expect(findNamedNumber(stat, 'total_inactive_file ')).toBe(7);
+  expect(findNamedNumber(stat, 'empty')).toBeUndefined();
+  expect(findNamedNumber(stat, 'active_file ')).toBeUndefined();
 });

@@ -1,9 +1,9 @@
-/** Requests that wait for a CPU, on daemons in virtual time. */
+/** Tests jobs that are queued for a CPU, in virtual time. */
 import { expect, test } from 'vitest';
 import type { ControlReply } from '../../../../src/core/wire/control.ts';
 import { decodePacket } from '../../../../src/core/wire/packet-codec.ts';
 import {
-  anywhere,
+  unconstrained,
   createVirtualCluster,
   type VirtualCluster,
 } from '../../../fixtures/virtual-cluster.ts';
@@ -11,47 +11,47 @@ import {
 const names = ['h1', 'h2', 'h3'];
 const wait = { gpus: 0, gpuMemoryBytes: 0, waitedMs: 0 };
 
-/** Nodes with one CPU, and so many processes on each, for `seconds`. */
-function work(cluster: VirtualCluster, runnable: number, seconds: number): void {
+/** Runs the cluster for `seconds`, with one CPU and `runnable` processes on each node. */
+function runUnderLoad(cluster: VirtualCluster, runnable: number, seconds: number): void {
   for (let sample = 0; sample < 5 * seconds; sample += 1) {
     for (const name of names) cluster.measure(name, { runnable, cpus: 1 });
     cluster.run(200);
   }
 }
 
-/** Asks on h1 for a node, and notes the answers. */
-function ask(cluster: VirtualCluster, id: number): ControlReply[] {
+/** Submits a `--wait` job on h1. Returns the array that collects its responses. */
+function submit(cluster: VirtualCluster, id: number): ControlReply[] {
   const replies: ControlReply[] = [];
   const before = cluster.onReply;
   cluster.onReply = (reply) => {
     if ('id' in reply && reply.id === id) replies.push(reply);
     else before(reply);
   };
-  cluster.tell('h1', { op: 'place', id, wishes: { ...anywhere, wait } });
+  cluster.send('h1', { op: 'place', id, constraints: { ...unconstrained, wait } });
   return replies;
 }
 
-test('a free CPU costs no more than one question', () => {
+test('a --wait job takes at most one round trip if a CPU is free', () => {
   const cluster = createVirtualCluster({ nodes: names.map((name) => ({ name })) });
-  work(cluster, 0, 5);
-  const said: string[] = [];
-  cluster.lose = (_from, _to, bytes) => {
+  runUnderLoad(cluster, 0, 5);
+  const sent: string[] = [];
+  cluster.shouldDrop = (_from, _to, bytes) => {
     const type = decodePacket(bytes)!.body.type;
-    if (type !== 'state') said.push(type);
+    if (type !== 'state') sent.push(type);
     return false;
   };
-  const replies = ask(cluster, 1);
+  const replies = submit(cluster, 1);
   cluster.run(10);
   expect(replies).toMatchObject([{ op: 'placed' }]);
-  expect(['', 'reserve reply']).toContain(said.join(' '));
+  expect(['', 'reserve reply']).toContain(sent.join(' '));
 });
 
-test('a command waits as long as programs use all CPUs', () => {
+test('a --wait job stays pending while other programs use all CPUs', () => {
   const cluster = createVirtualCluster({ nodes: names.map((name) => ({ name })) });
-  work(cluster, 3, 10);
-  const replies = ask(cluster, 1);
-  work(cluster, 3, 5);
-  expect(replies).toMatchObject([{ op: 'waiting' }]);
-  work(cluster, 0, 5);
-  expect(replies).toMatchObject([{ op: 'waiting' }, { op: 'placed' }]);
+  runUnderLoad(cluster, 3, 10);
+  const replies = submit(cluster, 1);
+  runUnderLoad(cluster, 3, 5);
+  expect(replies).toMatchObject([{ op: 'pending' }]);
+  runUnderLoad(cluster, 0, 5);
+  expect(replies).toMatchObject([{ op: 'pending' }, { op: 'placed' }]);
 });

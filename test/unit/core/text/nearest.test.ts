@@ -1,3 +1,4 @@
+/** Tests the suggestions for mistyped names. */
 import { expect, test } from 'vitest';
 import { findNearest } from '../../../../src/core/text/nearest.ts';
 
@@ -15,6 +16,6 @@ test.each([
   ['curie', undefined],
   ['', undefined],
   ['n'.repeat(100_000), undefined],
-])('%s is near to %s', (word, nearest) => {
-  expect(findNearest(word, names)).toBe(nearest);
+])('the suggestion for %s is %s', (input, nearest) => {
+  expect(findNearest(input, names)).toBe(nearest);
 });

@@ -1,3 +1,4 @@
+/** Tests the formatting of durations and sizes. */
 import { expect, test } from 'vitest';
 import { formatDuration, formatSize } from '../../../../src/core/text/quantity.ts';
 
@@ -8,13 +9,13 @@ test.each([
   [185_000, '3m5s'],
   [90_061_000, '1d1h'],
   [Infinity, '-'],
-])('%f ms are shown as %s', (ms, text) => {
+])('formats %f ms as %s', (ms, text) => {
   expect(formatDuration(ms)).toBe(text);
 });
 
 test.each([
   [1.5 * 2 ** 30, '1.5GiB'],
   [Number.NaN, '-'],
-])('%f bytes are shown as %s', (bytes, text) => {
+])('formats %f bytes as %s', (bytes, text) => {
   expect(formatSize(bytes)).toBe(text);
 });

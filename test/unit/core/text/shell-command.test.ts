@@ -1,12 +1,13 @@
+/** Tests the command line that starts dshexec on a remote node. */
 import { expect, test } from 'vitest';
 import { runCommand } from '../../../../tools/lab/run-command.ts';
 import { dshexecCommand } from '../../../../src/core/text/shell-command.ts';
 
-test('a node without dshexec says what to do', async () => {
+test('a node without dshexec prints how to install it', async () => {
   const environment = { PATH: '/usr/bin:/bin', HOME: '/nowhere' };
-  const words = ['sh', '-c', `${dshexecCommand(undefined)} --serve`];
-  expect(await runCommand(words, { environment })).toMatchObject({
+  const argv = ['sh', '-c', `${dshexecCommand(undefined)} --serve`];
+  expect(await runCommand(argv, { environment })).toMatchObject({
     status: 127,
-    stderr: 'dshexec is not installed there, or no longer: run dshctl up NODE\n',
+    stderr: 'dshexec is not installed on that node: run dshctl up NODE\n',
   });
 });

@@ -1,3 +1,4 @@
+/** Tests the field lists of START and REQUEST. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { decodeCommand, encodeCommand, MODES_BYTES } from '../../../../src/core/wire/command.ts';
@@ -9,21 +10,21 @@ const names = fc.array(fc.string({ maxLength: 20 }), { maxLength: 5 });
 const count = fc.nat({ max: 2 ** 40 });
 const mask = fc.nat({ max: 7 });
 const u16 = fc.nat({ max: 0xffff });
-const limitFigure = fc.oneof(count, fc.constant(Infinity));
+const limitValue = fc.oneof(count, fc.constant(Infinity));
 const command = fc.record({
   arguments: fc.array(bytes, { minLength: 1, maxLength: 30 }),
-  variables: fc.array(bytes, { maxLength: 30 }),
+  environment: fc.array(bytes, { maxLength: 30 }),
   directory: bytes.map((path) => Uint8Array.from([0x2f, ...path])),
   umask: fc.nat({ max: 0o777 }),
   nice: fc.option(fc.integer({ min: -20, max: 19 }), { nil: undefined }),
   limits: fc.array(
-    fc.record({ resource: fc.nat({ max: 15 }), soft: limitFigure, hard: limitFigure }),
+    fc.record({ resource: fc.nat({ max: 15 }), soft: limitValue, hard: limitValue }),
     { maxLength: 16 },
   ),
   terminals: mask,
   closed: mask,
   devNull: mask,
-  oneOutput: fc.boolean(),
+  mergedOutput: fc.boolean(),
   window: fc.option(fc.record({ rows: u16, columns: u16, widthPixels: u16, heightPixels: u16 }), {
     nil: undefined,
   }),
@@ -31,14 +32,14 @@ const command = fc.record({
     nil: undefined,
   }),
   timeoutMs: count,
-  keepOutput: fc.boolean(),
+  waitForEof: fc.boolean(),
   ignoredSignals: fc.nat(),
   coherence: fc.option(
     fc.record({
       limitMs: count,
       isOnNetworkOnly: fc.boolean(),
       directoryInode: count,
-      knownFiles: fc.array(bytes),
+      argumentFiles: fc.array(bytes),
     }),
     { nil: undefined },
   ),
@@ -52,20 +53,20 @@ const request = fc.record({
   session: fc.nat({ max: 2 ** 22 }),
   verbosity: fc.nat({ max: 2 }),
   requireCluster: fc.boolean(),
-  isIndependent: fc.boolean(),
+  handsOverDetachedJob: fc.boolean(),
   remoteShell: fc.string(),
   retries: fc.nat({ max: 9 }),
-  shellVariables: names,
-  callerPid: count,
+  remoteShellEnvironment: names,
+  clientPid: count,
   directory: fc.string(),
   nodeDirectories: names,
   usesNodeSystem: fc.boolean(),
-  isLine: fc.boolean(),
-  mayRunHere: fc.boolean(),
+  isRecipe: fc.boolean(),
+  allowsLocalFallback: fc.boolean(),
   isUnderMake: fc.boolean(),
 });
 
-describe('fields', () => {
+describe('field lists', () => {
   it('carry a command byte for byte', () => {
     fc.assert(
       fc.property(command, (sent) => {
@@ -82,7 +83,7 @@ describe('fields', () => {
     );
   });
 
-  it('never throw, whatever arrives', () => {
+  it('decode any bytes without throwing', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 400 }), (input) => {
         decodeCommand(input);
@@ -92,9 +93,9 @@ describe('fields', () => {
   });
 
   it.each([
-    ['no words', { arguments: [], directory: Uint8Array.of(0x2f) }, /without arguments/],
+    ['no arguments', { arguments: [], directory: Uint8Array.of(0x2f) }, /without arguments/],
     ['a relative directory', { directory: Uint8Array.of(0x61) }, /not an absolute path/],
-  ])('refuse a command with %s', (_what, change, reason) => {
+  ])('reject a command with %s', (_what, change, reason) => {
     const [sent] = fc.sample(command, 1);
     const decoded = decodeCommand(encodeCommand({ ...sent!, ...change }));
     expect(decoded).toMatchObject({ ok: false, reason: expect.stringMatching(reason) });

@@ -1,3 +1,4 @@
+/** Tests the encoding of file reports. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
@@ -16,7 +17,7 @@ const report = fc.record({
   path: fc.uint8Array({ minLength: 1, maxLength: 100 }).filter((path) => !path.includes(0)),
 });
 
-test('reports come back as they were, however many there are', () => {
+test('any number of concatenated reports survives a round trip', () => {
   fc.assert(
     fc.property(fc.array(report), (sent) => {
       expect(decodeFileReports(Buffer.concat(sent.map(encodeFileReport)))).toEqual(
@@ -26,7 +27,7 @@ test('reports come back as they were, however many there are', () => {
   );
 });
 
-test('what is cut, or none, ends the list', () => {
+test('decoding stops at a truncated or invalid report', () => {
   fc.assert(
     fc.property(report, fc.nat(), (sent, cut) => {
       const bytes = encodeFileReport(sent);

@@ -1,3 +1,4 @@
+/** Tests the frame encoder and the incremental decoder. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type FailureReason, failureReasons } from '../../../../src/core/outcome.ts';
@@ -24,7 +25,7 @@ const frame: fc.Arbitrary<Frame> = fc.oneof(
     fields: bytes,
   }),
   fc.record({
-    type: fc.constantFrom('placed' as const, 'run-here' as const, 'accepted' as const),
+    type: fc.constantFrom('placed' as const, 'run-local' as const, 'accepted' as const),
     node: text,
   }),
   fc.record({ type: of('started'), pid: u32 }),
@@ -35,7 +36,7 @@ const frame: fc.Arbitrary<Frame> = fc.oneof(
   }),
   fc.record({ type: of('exited'), status: u8 }),
   fc.record({
-    type: fc.constantFrom('signalled' as const, 'signal' as const, 'stopped' as const),
+    type: fc.constantFrom('signaled' as const, 'signal' as const, 'stopped' as const),
     signal: u8,
   }),
   fc.record({ type: of('lost'), pid: u32, message: text }),
@@ -48,10 +49,10 @@ const frame: fc.Arbitrary<Frame> = fc.oneof(
   fc.record({ type: of('modes'), fields: fc.uint8Array({ minLength: 49, maxLength: 49 }) }),
   fc.record({ type: of('clock'), timeMs: fc.maxSafeNat() }),
   fc.record({
-    type: of('ending'),
-    end: fc.oneof(
+    type: of('exit-pending'),
+    final: fc.oneof(
       fc.record({ type: of('exited'), status: u8 }),
-      fc.record({ type: of('signalled'), signal: u8 }),
+      fc.record({ type: of('signaled'), signal: u8 }),
       fc.record({ type: of('timed-out') }),
     ),
   }),
@@ -59,48 +60,48 @@ const frame: fc.Arbitrary<Frame> = fc.oneof(
 );
 const jobFrames = fc.array(fc.record({ job: u32, frame }), { maxLength: 20 });
 
-function join(pieces: readonly Uint8Array[]): Uint8Array {
-  return new Uint8Array(Buffer.concat(pieces));
+function join(chunks: readonly Uint8Array[]): Uint8Array {
+  return new Uint8Array(Buffer.concat(chunks));
 }
 
 describe('frames', () => {
-  it('survive the journey, in whatever pieces they arrive', () => {
+  it('survive a round trip, however the stream is chunked', () => {
     const sizes = fc.array(fc.integer({ min: 1, max: 700 }), { minLength: 1 });
-    const property = fc.property(jobFrames, sizes, (sent, pieceSizes) => {
+    const property = fc.property(jobFrames, sizes, (sent, chunkSizes) => {
       const sentBytes = join(sent.map(({ job, frame: one }) => encodeFrame(job, one)));
       const splitter = createFrameSplitter();
-      const got = [];
-      for (let at = 0, turn = 0; at < sentBytes.length; turn += 1) {
-        const size = pieceSizes[turn % pieceSizes.length]!;
+      const received = [];
+      for (let at = 0, index = 0; at < sentBytes.length; index += 1) {
+        const size = chunkSizes[index % chunkSizes.length]!;
         for (const one of splitter.push(sentBytes.subarray(at, at + size))) {
-          got.push(structuredClone(one));
+          received.push(structuredClone(one));
         }
         at += size;
       }
       expect(splitter.error).toBeUndefined();
-      expect(got).toEqual(sent);
+      expect(received).toEqual(sent);
     });
     fc.assert(property);
   });
 
-  it('have numbers of their own', () => {
+  it('have unique type numbers', () => {
     const numbers = Object.values(frameTypes);
     expect(new Set(numbers).size).toBe(numbers.length);
   });
 
-  it('never throw, whatever arrives, and nothing follows an error', () => {
-    const property = fc.property(fc.array(fc.uint8Array({ maxLength: 300 })), (pieces) => {
+  it('decode any bytes without throwing, and stop after an error', () => {
+    const property = fc.property(fc.array(fc.uint8Array({ maxLength: 300 })), (chunks) => {
       const splitter = createFrameSplitter();
-      for (const piece of pieces) {
+      for (const chunk of chunks) {
         const hadFailed = splitter.error !== undefined;
-        const got = splitter.push(piece);
-        if (hadFailed) expect(got).toEqual([]);
+        const received = splitter.push(chunk);
+        if (hadFailed) expect(received).toEqual([]);
       }
     });
     fc.assert(property);
   });
 
-  it('are refused when too long, without waiting for their end', () => {
+  it('are rejected from their header alone if they are too long', () => {
     const header = new Uint8Array(9);
     new DataView(header.buffer).setUint32(0, FRAME_PAYLOAD_BYTES_MAX + 1);
     const splitter = createFrameSplitter();
@@ -108,23 +109,23 @@ describe('frames', () => {
     expect(splitter.error).toContain('at most');
   });
 
-  it('of an unknown type are passed over', () => {
+  it('of an unknown type are skipped', () => {
     const unknown = encodeFrame(1, { type: 'ping' });
     unknown[8] = 200;
     const splitter = createFrameSplitter();
-    const got = splitter.push(join([unknown, encodeFrame(2, { type: 'pong' })]));
-    expect(got).toEqual([{ job: 2, frame: { type: 'pong' } }]);
+    const received = splitter.push(join([unknown, encodeFrame(2, { type: 'pong' })]));
+    expect(received).toEqual([{ job: 2, frame: { type: 'pong' } }]);
   });
 
-  it('contain no frames that contain others', () => {
-    const nested = new Uint8Array(1_000_000).fill(frameTypes.ending);
+  it('cannot be nested recursively', () => {
+    const nested = new Uint8Array(1_000_000).fill(frameTypes['exit-pending']);
     new DataView(nested.buffer).setUint32(0, nested.length - 9);
     const splitter = createFrameSplitter();
     splitter.push(nested);
-    expect(splitter.error).toContain('malformed ending frame');
+    expect(splitter.error).toContain('malformed exit-pending frame');
   });
 
-  it('carry no more than the largest piece of data', () => {
+  it('are rejected if their data exceeds DATA_BYTES_MAX', () => {
     const sent = encodeFrame(1, {
       type: 'data',
       stream: 1,

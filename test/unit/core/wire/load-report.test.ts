@@ -1,100 +1,105 @@
+/** Tests the precision and robustness of the load report encoding. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   decodeMemory,
-  decodeRecord,
+  decodeLoadReport,
   encodeMemory,
-  encodeRecord,
-  type NodeRecord,
-  RECORD_BYTES,
-  recordAgeMs,
-  recordSequence,
+  encodeLoadReport,
+  type LoadReport,
+  LOAD_REPORT_BYTES,
+  readAgeMs,
+  readSequence,
   writeAge,
 } from '../../../../src/core/wire/load-report.ts';
-import { wireRecord } from '../../../fixtures/arbitrary-load-report.ts';
+import { arbitraryLoadReport } from '../../../fixtures/arbitrary-load-report.ts';
 
 const u32 = fc.nat({ max: 0xffffffff });
-const figure = fc.double({ min: 0, max: 900, noNaN: true });
+const metric = fc.double({ min: 0, max: 900, noNaN: true });
 const bytes = fc.nat({ max: 2 ** 50 });
-const measured: fc.Arbitrary<NodeRecord> = fc.record({
+const measured: fc.Arbitrary<LoadReport> = fc.record({
   id: u32,
   sequence: u32,
   ageMs: fc.nat({ max: 2_000_000 }).map((n) => n / 8),
-  load: figure,
-  loadavg: figure,
+  load: metric,
+  loadavg: metric,
   cpus: fc.double({ min: 0.2, max: 4096, noNaN: true }),
   freeBytes: bytes,
   totalBytes: bytes.map((n) => n + 65_536),
   jobs: fc.nat({ max: 3000 }),
   draining: fc.boolean(),
-  pressed: fc.boolean(),
+  hasMemoryPressure: fc.boolean(),
   hasGpus: fc.boolean(),
 });
 
-describe('a record', () => {
-  it('is the same after a second journey', () => {
-    const property = fc.property(wireRecord, (record) => {
+describe('a load report', () => {
+  it('is unchanged by a second round trip', () => {
+    const property = fc.property(arbitraryLoadReport, (report) => {
       // Some values have more than one encoding. One round trip chooses the shortest.
-      const settled = decodeRecord(encodeRecord(record), 0);
-      expect(decodeRecord(encodeRecord(settled), 0)).toEqual(settled);
+      const canonical = decodeLoadReport(encodeLoadReport(report), 0);
+      expect(decodeLoadReport(encodeLoadReport(canonical), 0)).toEqual(canonical);
     });
     fc.assert(property, { numRuns: 2000 });
   });
 
-  it('is close to what was measured, and never younger or roomier', () => {
-    const property = fc.property(measured, (record) => {
-      const read = decodeRecord(encodeRecord(record), 0);
-      expect(read).toMatchObject({
-        id: record.id,
-        sequence: record.sequence,
-        draining: record.draining,
-        pressed: record.pressed,
-        hasGpus: record.hasGpus,
+  it('decodes close to the measured values, never understating age or overstating free memory', () => {
+    const property = fc.property(measured, (report) => {
+      const decoded = decodeLoadReport(encodeLoadReport(report), 0);
+      expect(decoded).toMatchObject({
+        id: report.id,
+        sequence: report.sequence,
+        draining: report.draining,
+        hasMemoryPressure: report.hasMemoryPressure,
+        hasGpus: report.hasGpus,
       });
-      expect(read.ageMs).toBeGreaterThanOrEqual(record.ageMs);
-      expect(read.ageMs).toBeLessThanOrEqual(record.ageMs * 1.008 + 4);
+      expect(decoded.ageMs).toBeGreaterThanOrEqual(report.ageMs);
+      expect(decoded.ageMs).toBeLessThanOrEqual(report.ageMs * 1.008 + 4);
       for (const key of ['load', 'loadavg', 'cpus'] as const) {
         const unit = key === 'cpus' ? 0.125 : 0.016;
-        expect(Math.abs(read[key] - record[key])).toBeLessThanOrEqual(record[key] / 256 + unit);
+        expect(Math.abs(decoded[key] - report[key])).toBeLessThanOrEqual(report[key] / 256 + unit);
       }
-      expect(read.freeBytes).toBeLessThanOrEqual(record.freeBytes);
-      expect(read.totalBytes).toBeLessThanOrEqual(record.totalBytes);
-      expect(read.jobs).toBeLessThanOrEqual(record.jobs);
-      expect(read.jobs).toBeGreaterThanOrEqual(record.jobs * 0.93);
+      expect(decoded.freeBytes).toBeLessThanOrEqual(report.freeBytes);
+      expect(decoded.totalBytes).toBeLessThanOrEqual(report.totalBytes);
+      expect(decoded.jobs).toBeLessThanOrEqual(report.jobs);
+      expect(decoded.jobs).toBeGreaterThanOrEqual(report.jobs * 0.93);
     });
     fc.assert(property, { numRuns: 2000 });
   });
 
-  it('keeps all but its age when it is relayed', () => {
-    const property = fc.property(wireRecord, fc.nat({ max: 200_000 }), (record, heldMs) => {
-      const relayed = encodeRecord(record);
-      const before = decodeRecord(relayed, 0);
-      writeAge(relayed, 0, before.ageMs + heldMs);
-      const after = decodeRecord(relayed, 0);
-      expect({ ...after, ageMs: 0 }).toEqual({ ...before, ageMs: 0 });
-    });
+  it('changes only its age when it is relayed', () => {
+    const property = fc.property(
+      arbitraryLoadReport,
+      fc.nat({ max: 200_000 }),
+      (report, heldMs) => {
+        const relayed = encodeLoadReport(report);
+        const before = decodeLoadReport(relayed, 0);
+        writeAge(relayed, 0, before.ageMs + heldMs);
+        const after = decodeLoadReport(relayed, 0);
+        expect({ ...after, ageMs: 0 }).toEqual({ ...before, ageMs: 0 });
+      },
+    );
     fc.assert(property);
   });
 
-  it('never throws, whatever its bytes', () => {
-    const any = fc.uint8Array({ minLength: RECORD_BYTES, maxLength: RECORD_BYTES });
+  it('decodes any bytes without throwing', () => {
+    const any = fc.uint8Array({ minLength: LOAD_REPORT_BYTES, maxLength: LOAD_REPORT_BYTES });
     const property = fc.property(any, (wire) => {
-      const { cpus, load } = decodeRecord(wire, 0);
+      const { cpus, load } = decodeLoadReport(wire, 0);
       expect(cpus).toBeGreaterThan(0);
       expect(load).toBeGreaterThanOrEqual(0);
-      expect(recordSequence(wire, 0)).toBeLessThan(2 ** 32);
-      expect(recordAgeMs(wire, 0)).toBeLessThan(300_000);
+      expect(readSequence(wire, 0)).toBeLessThan(2 ** 32);
+      expect(readAgeMs(wire, 0)).toBeLessThan(300_000);
     });
     fc.assert(property);
   });
 });
 
-describe('memory figures', () => {
-  it('are never rounded up, and by less than a thousandth down', () => {
+describe('encoded memory sizes', () => {
+  it('are never rounded up, and lose at most 0.1% or 1 KiB', () => {
     const property = fc.property(bytes, (amount) => {
-      const read = decodeMemory(encodeMemory(amount));
-      expect(read).toBeLessThanOrEqual(amount);
-      expect(amount - read).toBeLessThanOrEqual(Math.max(1024, amount / 1000));
+      const decoded = decodeMemory(encodeMemory(amount));
+      expect(decoded).toBeLessThanOrEqual(amount);
+      expect(amount - decoded).toBeLessThanOrEqual(Math.max(1024, amount / 1000));
     });
     fc.assert(property);
   });

@@ -1,3 +1,4 @@
+/** Tests the packet encoder and decoder. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
@@ -5,13 +6,17 @@ import {
   PACKET_BYTES_MAX,
   PACKET_HEADER_BYTES,
   type PacketBody,
-  RELAYED_MAX,
-  WELCOME_RECORDS,
+  RELAYED_REPORTS_MAX,
+  WELCOME_REPORTS_MAX,
 } from '../../../../src/core/wire/packet.ts';
-import { decodePacket, encodePacket, findFault } from '../../../../src/core/wire/packet-codec.ts';
-import { decodeMemory, RECORD_BYTES } from '../../../../src/core/wire/load-report.ts';
-import { noJobs } from '../../../../src/core/load/reconcile.ts';
-import { wireRecord } from '../../../fixtures/arbitrary-load-report.ts';
+import {
+  decodePacket,
+  encodePacket,
+  checkPacketHeader,
+} from '../../../../src/core/wire/packet-codec.ts';
+import { decodeMemory, LOAD_REPORT_BYTES } from '../../../../src/core/wire/load-report.ts';
+import { emptyDigest } from '../../../../src/core/load/reconcile.ts';
+import { arbitraryLoadReport } from '../../../fixtures/arbitrary-load-report.ts';
 
 const u32 = fc.nat({ max: 0xffffffff });
 const u16 = fc.nat({ max: 0xffff });
@@ -19,11 +24,11 @@ const u48 = fc.nat({ max: 2 ** 48 - 1 });
 const eighths = u16.map((n) => n / 8);
 const memory = u16.map(decodeMemory);
 
-function recordBytes(least: number, most: number): fc.Arbitrary<Uint8Array> {
+function reportBytes(minCount: number, maxCount: number): fc.Arbitrary<Uint8Array> {
   return fc
-    .integer({ min: least, max: most })
+    .integer({ min: minCount, max: maxCount })
     .chain((count) =>
-      fc.uint8Array({ minLength: count * RECORD_BYTES, maxLength: count * RECORD_BYTES }),
+      fc.uint8Array({ minLength: count * LOAD_REPORT_BYTES, maxLength: count * LOAD_REPORT_BYTES }),
     );
 }
 
@@ -34,10 +39,10 @@ const body: fc.Arbitrary<PacketBody> = fc.oneof(
     jobsHash: u16,
     memoryBytes: memory,
     version: fc.nat(0xffffff),
-    records: recordBytes(1, 1 + RELAYED_MAX),
+    reports: reportBytes(1, 1 + RELAYED_REPORTS_MAX),
   }),
   fc.record({ type: fc.constant('probe' as const), nonce: u32 }),
-  fc.record({ type: fc.constant('reply' as const), nonce: u32, record: wireRecord }),
+  fc.record({ type: fc.constant('reply' as const), nonce: u32, report: arbitraryLoadReport }),
   fc.record({
     type: fc.constant('reserve' as const),
     nonce: u32,
@@ -45,14 +50,14 @@ const body: fc.Arbitrary<PacketBody> = fc.oneof(
     cpus: eighths,
     memoryBytes: memory,
   }),
-  fc.record({ type: fc.constantFrom('started' as const, 'ended' as const), job: u32 }),
+  fc.record({ type: fc.constantFrom('started' as const, 'release' as const), job: u32 }),
   fc.record({ type: fc.constant('hello' as const), nonce: u32, page: u16 }),
   fc.record({
     type: fc.constant('welcome' as const),
     nonce: u32,
     page: u16,
     pages: fc.nat({ max: 256 }),
-    records: recordBytes(0, WELCOME_RECORDS),
+    reports: reportBytes(0, WELCOME_REPORTS_MAX),
   }),
 );
 const packet: fc.Arbitrary<Packet> = fc.record({
@@ -63,55 +68,55 @@ const packet: fc.Arbitrary<Packet> = fc.record({
 });
 
 describe('packets', () => {
-  it('survive the journey', () => {
+  it('survive a round trip', () => {
     const property = fc.property(packet, (sent) => {
       const bytes = encodePacket(sent);
-      expect(findFault(bytes)).toBeUndefined();
+      expect(checkPacketHeader(bytes)).toBeUndefined();
       expect(decodePacket(bytes)).toEqual(sent);
     });
     fc.assert(property);
   });
 
-  it('never throw, whatever arrives', () => {
+  it('decode any bytes without throwing', () => {
     const property = fc.property(fc.uint8Array({ maxLength: 1600 }), (bytes) => {
-      findFault(bytes);
+      checkPacketHeader(bytes);
       decodePacket(bytes);
     });
     fc.assert(property);
   });
 
-  it('are refused when cut anywhere', () => {
+  it('are rejected when truncated', () => {
     const property = fc.property(packet, fc.nat(), (sent, at) => {
       const bytes = encodePacket(sent);
       const cut = bytes.subarray(0, at % bytes.length);
-      const isRead = findFault(cut) === undefined && decodePacket(cut) !== undefined;
-      // A list of records may end after any of them; nothing else may.
+      const isRead = checkPacketHeader(cut) === undefined && decodePacket(cut) !== undefined;
+      // Only a list of load reports stays valid when it is cut, and only between two reports.
       if (isRead) expect(['state', 'welcome']).toContain(sent.body.type);
     });
     fc.assert(property);
   });
 
   it.each([
-    { what: 'longer than any', bytes: new Uint8Array(PACKET_BYTES_MAX + 1), fault: 'oversized' },
-    { what: 'cut in its header', bytes: new Uint8Array(36), fault: 'truncated' },
-    { what: 'of something else', bytes: new Uint8Array(80), fault: 'foreign' },
-  ])('are told apart from one $what', ({ bytes, fault }) => {
-    expect(findFault(bytes)).toBe(fault);
+    { what: 'that is too long', bytes: new Uint8Array(PACKET_BYTES_MAX + 1), fault: 'oversized' },
+    { what: 'with a truncated header', bytes: new Uint8Array(36), fault: 'truncated' },
+    { what: 'of another protocol', bytes: new Uint8Array(80), fault: 'foreign' },
+  ])('are distinguished from a datagram $what', ({ bytes, fault }) => {
+    expect(checkPacketHeader(bytes)).toBe(fault);
   });
 
   it.each([
-    { records: 1, bytes: 93 },
-    { records: 1 + RELAYED_MAX, bytes: 1309 },
-  ])('take $bytes bytes on the wire for a statement of $records', ({ records, bytes }) => {
+    { reports: 1, bytes: 93 },
+    { reports: 1 + RELAYED_REPORTS_MAX, bytes: 1309 },
+  ])('take $bytes bytes on the wire for a STATE with $reports reports', ({ reports, bytes }) => {
     const sent = encodePacket({
       sender: 1,
       epoch: 1,
       counter: 1,
       body: {
         type: 'state',
-        ...noJobs,
+        ...emptyDigest,
         version: 0,
-        records: new Uint8Array(records * RECORD_BYTES),
+        reports: new Uint8Array(reports * LOAD_REPORT_BYTES),
       },
     });
     expect(sent.length + 28).toBe(bytes);

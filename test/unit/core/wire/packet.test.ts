@@ -1,7 +1,8 @@
+/** Tests the three-byte encoding of dsh versions in packets. */
 import { describe, expect, it } from 'vitest';
 import { decodeVersion, encodeVersion } from '../../../../src/core/wire/packet.ts';
 
-describe('a version in three bytes', () => {
+describe('a packed version', () => {
   it.each([
     ['0.2.0', '0.2.0'],
     ['12.34.56', '12.34.56'],
@@ -10,7 +11,7 @@ describe('a version in three bytes', () => {
     ['0.0.0', undefined],
     ['1.2', undefined],
     ['', undefined],
-  ])('%j is told as %j', (text, told) => {
-    expect(decodeVersion(encodeVersion(text))).toBe(told);
+  ])('of %j decodes as %j', (text, decoded) => {
+    expect(decodeVersion(encodeVersion(text))).toBe(decoded);
   });
 });

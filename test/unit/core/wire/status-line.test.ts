@@ -1,10 +1,11 @@
+/** Tests the line format of the status ports. */
 import { expect, test } from 'vitest';
-import type { NodeView } from '../../../../src/core/wire/control.ts';
+import type { NodeStatus } from '../../../../src/core/wire/control.ts';
 import { formatStatusLine } from '../../../../src/core/wire/status-line.ts';
 
 const MEBIBYTE = 1024 * 1024;
 const line = 'h1 ok 1.25 4 0.5 2048 4096 1 2.5 3 0.3 0.3125 user@h1.example';
-const view: NodeView = {
+const node: NodeStatus = {
   name: 'h1',
   state: 'ok',
   load: 1.25,
@@ -22,11 +23,11 @@ const view: NodeView = {
   note: '',
 };
 
-test('a node as a line', () => {
-  expect(formatStatusLine(view)).toBe(line);
+test('a node is formatted as one line of columns', () => {
+  expect(formatStatusLine(node)).toBe(line);
 });
 
 test('a node that cannot be chosen has no cost', () => {
-  const silent = { ...view, state: 'silent', cost: null } as const;
-  expect(formatStatusLine(silent)).toBe(line.replace('ok', 'silent').replace('0.3125', '-'));
+  const down = { ...node, state: 'down', cost: null } as const;
+  expect(formatStatusLine(down)).toBe(line.replace('ok', 'down').replace('0.3125', '-'));
 });

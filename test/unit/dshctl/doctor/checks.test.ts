@@ -1,13 +1,13 @@
-/** The parts of `dshctl doctor` that need no node. */
+/** Tests the checks and ssh diagnostics of `dshctl doctor` with fake probe results. */
 import { readFileSync } from 'node:fs';
 import { describe, expect, it, test } from 'vitest';
-import { checks, type Examined, findProblems } from '../../../../src/dshctl/doctor/checks.ts';
-import { describeFindings } from '../../../../src/dshctl/doctor/diagnose.ts';
+import { checks, type ExaminedNode, findProblems } from '../../../../src/dshctl/doctor/checks.ts';
+import { formatFindings } from '../../../../src/dshctl/doctor/diagnose.ts';
 import type { NodeFacts } from '../../../../src/dshctl/doctor/facts.ts';
-import { explainFailure } from '../../../../src/dshctl/doctor/ssh-errors.ts';
-import { madeUpNode } from '../../../fixtures/fake-reports.ts';
+import { diagnoseSshFailure } from '../../../../src/dshctl/doctor/ssh-errors.ts';
+import { fakeNodeStatus } from '../../../fixtures/fake-reports.ts';
 
-it('has all checks in docs/guide/troubleshooting.md, in their order', () => {
+it('docs/guide/troubleshooting.md lists all checks in order', () => {
   const text = readFileSync(
     new URL('../../../../docs/guide/troubleshooting.md', import.meta.url),
     'utf8',
@@ -19,126 +19,130 @@ it('has all checks in docs/guide/troubleshooting.md, in their order', () => {
 
 const names = ['h1', 'h2', 'h3'];
 
-/** A sound node. */
-function examined(name: string, change: Partial<NodeFacts> = {}, more = {}): Examined {
+/** Returns a healthy node, with optional overrides. */
+function examined(name: string, change: Partial<NodeFacts> = {}, more = {}): ExaminedNode {
   const about = {
     version: '1.0',
-    keys: [{ id: 1, print: 'a' }],
+    keys: [{ id: 1, fingerprint: 'a' }],
     clusterName: 'dsh',
     udpPort: 8181,
   };
-  const nodes = names.map((other) => madeUpNode(other, { self: other === name }));
-  const daemon = { state: 'answers', sockets: [], about: about as never, nodes } as const;
+  const nodes = names.map((other) => fakeNodeStatus(other, { self: other === name }));
+  const daemon = { state: 'running', sockets: [], about: about as never, nodes } as const;
   const facts = { uid: 1000, user: 'ann', dshVersion: '1.0', daemon, directoryError: '' };
-  const others = { filesRefusal: '', clockMs: 0, tookMs: 0 };
-  const host = { name, destination: name, isHere: name === 'h1', skewMs: 0 };
+  const others = { forwardingError: '', clockMs: 0, elapsedMs: 0 };
+  const host = { name, destination: name, isLocal: name === 'h1', skewMs: 0 };
   return { ...host, facts: { ...facts, ...others, ...change }, ...more };
 }
 
-/** What the doctor finds if h2 is like this, and h1 and h3 are sound. */
-function findingsOf(second: Examined, first = examined('h1')): readonly string[] {
+/** Returns the findings for a cluster of `first` (h1), `second` (h2) and a healthy h3. */
+function findingsOf(second: ExaminedNode, first = examined('h1')): readonly string[] {
   const found = findProblems([first, second, examined('h3')], '1.0', '/home/ann');
-  return found.map(({ check, node, what }) => `${node} ${check}: ${what}`);
+  return found.map(({ check, node, problem }) => `${node} ${check}: ${problem}`);
 }
 
 const daemonOf = (change: object): Partial<NodeFacts> => {
   const { daemon } = examined('h2').facts;
   return { daemon: { ...daemon, about: { ...daemon.about!, ...change } } };
 };
-const withView = (state: string, name: string, more = {}): Partial<NodeFacts> => {
+const withPeerState = (state: string, name: string, more = {}): Partial<NodeFacts> => {
   const { daemon } = examined('h2').facts;
-  const nodes = daemon.nodes!.map((view) =>
-    view.name === name ? { ...view, state, ...more } : view,
+  const nodes = daemon.nodes!.map((peer) =>
+    peer.name === name ? { ...peer, state, ...more } : peer,
   );
   return { daemon: { ...daemon, nodes } };
 };
 
-test.each<[string, Examined, string[]]>([
-  ['a sound cluster', examined('h2'), []],
+test.each<[string, ExaminedNode, string[]]>([
+  ['a healthy cluster', examined('h2'), []],
   [
     'a node with an old version',
     examined('h2', { dshVersion: '0.9' }),
-    ['h2 version: it has dsh 0.9, this node has 1.0'],
+    ['h2 version: dsh 0.9 is installed, but the local node has 1.0'],
   ],
   [
-    'a dshd that is gone',
+    'a node without dshd',
     examined('h2', { daemon: { state: 'absent', sockets: ['/s'] } }),
-    ['h2 daemon: no dshd answers at /s'],
+    ['h2 daemon: dshd is not running at /s'],
   ],
   [
-    'another key',
-    examined('h2', daemonOf({ keys: [{ id: 1, print: 'b' }] })),
-    ['h2 key: its dshd has another key than that of h1, so they ignore each other'],
+    'a different key',
+    examined('h2', daemonOf({ keys: [{ id: 1, fingerprint: 'b' }] })),
+    ['h2 key: its key differs from that of h1, so their daemons ignore each other'],
   ],
-  ['a change of keys', examined('h2', daemonOf({ keys: [{ id: 2 }, { id: 1 }] })), []],
+  ['a key rotation', examined('h2', daemonOf({ keys: [{ id: 2 }, { id: 1 }] })), []],
   [
-    'a node that does not hear another one',
-    examined('h2', withView('silent', 'h3')),
+    'a node that receives nothing from a peer',
+    examined('h2', withPeerState('down', 'h3')),
     ['h3 firewall: its packets to UDP port 8181 do not reach h2'],
   ],
   [
     'a clock that is ahead',
     examined('h2', {}, { skewMs: 92_000 }),
-    ['h2 clock: its clock is 1m32s ahead of this one, so make may build too much or too little'],
+    [
+      'h2 clock: its clock is 1m32s ahead of the local clock, so make may rebuild too much or too little',
+    ],
   ],
   [
-    'a GPU that does not answer',
-    examined('h2', withView('ok', 'h2', { gpus: [{ index: 0, state: 'silent' }] })),
-    ['h2 gpus: no answer from GPU 0'],
+    'an unresponsive GPU',
+    examined('h2', withPeerState('ok', 'h2', { gpus: [{ index: 0, state: 'unresponsive' }] })),
+    ['h2 gpus: no response from GPU 0'],
   ],
-  ['files that travel', examined('h2', { directoryError: 'ENOENT', uid: 1001 }), []],
+  ['working file forwarding', examined('h2', { directoryError: 'ENOENT', uid: 1001 }), []],
   [
-    'files that cannot travel',
-    examined('h2', { directoryError: 'ENOENT', filesRefusal: 'no FUSE' }),
+    'unavailable file forwarding',
+    examined('h2', { directoryError: 'ENOENT', forwardingError: 'no FUSE' }),
     ['h2 files: no FUSE'],
   ],
   [
-    'another user on a node that shares the files',
+    'a different user ID on a shared filesystem',
     examined('h2', { directoryError: 'EACCES', uid: 1001, user: 'bob' }),
-    ['h2 user: you have user ID 1001 (bob) there, and 1000 on h1'],
+    ['h2 user: your user ID is 1001 (bob) on this node, but 1000 on h1'],
   ],
   [
     'a shared directory that is read-only',
     examined('h2', { directoryError: 'EROFS' }),
-    ['h2 files: /home/ann is not writable there (EROFS)'],
+    ['h2 files: /home/ann is not writable (EROFS)'],
   ],
-])('finds what is wrong in %s', (_, second, findings) => {
+])('reports the expected findings for %s', (_, second, findings) => {
   expect(findingsOf(second)).toEqual(findings);
 });
 
-describe('with cluster files that list only neighbours', () => {
-  const listing = (name: string, others: string, silent = ''): Examined => {
+describe('with cluster files that list only neighbors', () => {
+  const listing = (name: string, others: string, downNode = ''): ExaminedNode => {
     const nodes = [name, ...others.split(' ')].map((each) =>
-      madeUpNode(each, { self: each === name, state: each === silent ? 'silent' : 'ok' }),
+      fakeNodeStatus(each, { self: each === name, state: each === downNode ? 'down' : 'ok' }),
     );
     return examined(name, { daemon: { ...examined(name).facts.daemon, nodes } });
   };
-  const find = (...nodes: readonly Examined[]): readonly string[] =>
-    findProblems(nodes, '1.0', '/').map(({ check, node, what }) => `${node} ${check}: ${what}`);
+  const find = (...nodes: readonly ExaminedNode[]): readonly string[] =>
+    findProblems(nodes, '1.0', '/').map(
+      ({ check, node, problem }) => `${node} ${check}: ${problem}`,
+    );
 
   it('accepts a chain', () => {
     expect(find(listing('h1', 'h2'), listing('h2', 'h1 h3'), listing('h3', 'h2'))).toEqual([]);
   });
 
-  it('finds a node that ignores a neighbour', () => {
+  it('finds a node that ignores a neighbor', () => {
     expect(find(listing('h1', 'h2', 'h2'), listing('h2', 'h3'), listing('h3', 'h2'))).toEqual([
-      'h2 cluster-file: it is in the cluster file of h1, but its own dshd does not list h1',
+      'h2 cluster-file: listed in the cluster file of h1, but its own cluster file omits h1',
     ]);
   });
 
-  it('finds a firewall between neighbours', () => {
+  it('finds a firewall between neighbors', () => {
     expect(find(listing('h1', 'h2', 'h2'), listing('h2', 'h1 h3'), listing('h3', 'h2'))).toEqual([
       'h2 firewall: its packets to UDP port 8181 do not reach h1',
     ]);
   });
 });
 
-describe('of different values', () => {
-  it('takes the most common one for correct, even if this node has another', () => {
+describe('when nodes disagree on a value', () => {
+  it('treats the majority value as correct, even if the local node differs', () => {
     const first = examined('h1', { uid: 1001 });
     expect(findingsOf(examined('h2', { uid: 1002 }), first)).toHaveLength(2);
     expect(findingsOf(examined('h2'), first)).toEqual([
-      'h1 user: you have user ID 1001 (ann) there, and 1000 on h2',
+      'h1 user: your user ID is 1001 (ann) on this node, but 1000 on h2',
     ]);
   });
 });
@@ -148,19 +152,19 @@ test.each([
   ['connect to host h2: Connection refused', 255, 'connection', /cannot connect to ann@h2/],
   ['Host key verification failed.', 255, 'host-key', /host key of ann@h2 is not known/],
   ['Permission denied (publickey).', 255, 'login', /ann@h2 needs a password/],
-  ['sh: 1: dshexec: not found', 127, 'runner', /does not find dshexec/],
+  ['sh: 1: dshexec: not found', 127, 'runner', /cannot find dshexec/],
   ['Account expired', 3, 'login', /ssh ann@h2 failed: ssh: Account expired/],
-])('%s', (line, status, check, what) => {
-  const host = { name: 'h2', destination: 'ann@h2', isHere: false };
-  const finding = explainFailure(host, { stdout: '', stderr: `ssh: ${line}\r\n`, status });
-  expect(finding).toMatchObject({ check, node: 'h2', what: expect.stringMatching(what) });
+])('diagnoses the ssh error: %s', (line, status, check, problem) => {
+  const host = { name: 'h2', destination: 'ann@h2', isLocal: false };
+  const finding = diagnoseSshFailure(host, { stdout: '', stderr: `ssh: ${line}\r\n`, status });
+  expect(finding).toMatchObject({ check, node: 'h2', problem: expect.stringMatching(problem) });
 });
 
-it('says that there is nothing, and counts what there is', () => {
+it('formats findings, followed by a summary line', () => {
   const all = `${Object.keys(checks).length} checks`;
-  expect(describeFindings([], 1)).toBe(`1 node, ${all}: no problems\n`);
-  const finding = { check: 'clock', node: 'h2', what: 'it is late', fix: 'set it' } as const;
-  expect(describeFindings([finding], 2)).toBe(
+  expect(formatFindings([], 1)).toBe(`1 node, ${all}: no problems\n`);
+  const finding = { check: 'clock', node: 'h2', problem: 'it is late', fix: 'set it' } as const;
+  expect(formatFindings([finding], 2)).toBe(
     `h2: it is late [clock]\n    fix: set it\n2 nodes, ${all}: 1 finding\n`,
   );
 });

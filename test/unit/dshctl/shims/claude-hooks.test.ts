@@ -1,3 +1,4 @@
+/** Tests adding and removing the SessionStart hook in Claude Code's settings. */
 import { parse, type ParseError } from 'jsonc-parser';
 import { expect, test } from 'vitest';
 import { setSessionHook } from '../../../../src/dshctl/shims/claude-hooks.ts';
@@ -49,7 +50,7 @@ test.each(['', '{\n    "model": "x"\n}\n'])(
   },
 );
 
-test('removal keeps the hooks and comments that the user has put next to it', () => {
+test('removal preserves adjacent user hooks and comments', () => {
   const around = (hooks: string): string => `{"hooks": {"SessionStart": [{"hooks": [${hooks}]}]}}`;
   expect(remove(around(`{"command": ":"}, // theirs\n${JSON.stringify(hook)}`))).toBe(
     around('{"command": ":"} // theirs\n'),
@@ -64,6 +65,6 @@ test.each([
   ['{"hooks": {"SessionStart": {}}}', '"SessionStart" is not an array'],
   ['{"hooks": {}, "hooks": {}}', 'duplicate key "hooks"'],
   ['{"hooks": {"SessionStart": [], "SessionStart": []}}', 'duplicate key "SessionStart"'],
-])('%j is refused', (text, reason) => {
+])('rejects the settings %j', (text, reason) => {
   expect(() => add(text)).toThrow(reason);
 });

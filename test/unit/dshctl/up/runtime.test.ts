@@ -1,4 +1,4 @@
-/** Which Node.js a host gets. */
+/** Tests the choice of a host's Node.js runtime, and the minimum supported version. */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { projectDirectory } from '../../../../tools/lab/project-paths.ts';
@@ -7,33 +7,37 @@ import {
   isVersionAtLeast,
   NODE_VERSION_MIN,
 } from '../../../../src/core/nodejs-version.ts';
-import { chooseRuntime, type RuntimeFacts } from '../../../../src/dshctl/up/runtime.ts';
+import { chooseNodejs, type NodejsFacts } from '../../../../src/dshctl/up/runtime.ts';
 
 const old = { path: '/usr/bin/node', version: 'v18.20.4' };
 const same = { path: '/opt/same/node', version: 'v22.12.0' };
 const newer = { path: '/opt/newer/node', version: 'v24.1.0' };
-const usual = { nodes: [], libc: 'glibc 2.36', canSend: true, localVersion: same.version };
+const defaults = { runtimes: [], libc: 'glibc 2.36', canSend: true, localVersion: same.version };
 
-test.each<[string, Partial<RuntimeFacts>, string | undefined]>([
-  ['no Node.js gets the local one', {}, undefined],
-  ['another version gets the local one', { nodes: [old, newer] }, undefined],
-  ['the same version keeps it', { nodes: [newer, same] }, same.path],
-  ['musl keeps its own', { nodes: [newer], libc: '' }, newer.path],
-  ['an old glibc keeps its own', { nodes: [newer], libc: 'glibc 2.17' }, newer.path],
-  ['a linked caller uses a recent one', { nodes: [old, newer], canSend: false }, newer.path],
+test.each<[string, Partial<NodejsFacts>, string | undefined]>([
+  ['no Node.js gets the local Node.js', {}, undefined],
+  ['a different version gets the local Node.js', { runtimes: [old, newer] }, undefined],
+  ['the same version uses its own Node.js', { runtimes: [newer, same] }, same.path],
+  ['musl uses its own Node.js', { runtimes: [newer], libc: '' }, newer.path],
+  ['an old glibc uses its own Node.js', { runtimes: [newer], libc: 'glibc 2.17' }, newer.path],
+  [
+    'a recent Node.js uses it if the local one cannot be sent',
+    { runtimes: [old, newer], canSend: false },
+    newer.path,
+  ],
 ])('a host with %s', (_, facts, path) => {
-  expect(chooseRuntime({ ...usual, ...facts })).toBe(path);
+  expect(chooseNodejs({ ...defaults, ...facts })).toBe(path);
 });
 
-test.each<[Partial<RuntimeFacts>, RegExp]>([
-  [{ libc: '' }, /^it has no glibc; .* install Node\.js 20\.19 or later there$/],
+test.each<[Partial<NodejsFacts>, RegExp]>([
+  [{ libc: '' }, /^the host has no glibc; .* install Node\.js 20\.19 or later on the host$/],
   [{ canSend: false }, /^Node\.js is not on the PATH .* set DSH_NODEJS /],
   [
-    { canSend: false, nodes: [old] },
+    { canSend: false, runtimes: [old] },
     /^\/usr\/bin\/node is Node\.js v18\.20\.4, which is too old; /,
   ],
-])('%j is refused', (facts, message) => {
-  expect(() => chooseRuntime({ ...usual, ...facts })).toThrow(message);
+])('rejects a host with %j', (facts, message) => {
+  expect(() => chooseNodejs({ ...defaults, ...facts })).toThrow(message);
 });
 
 test.each([
@@ -56,7 +60,7 @@ test.each([
 });
 
 test.each(['package.json', 'packaging/install', 'packaging/deb/build.sh'])(
-  '%s names the same minimum',
+  '%s states the same minimum version',
   (file) => {
     const text = readFileSync(`${projectDirectory}/${file}`, 'utf8');
     expect(/(?:"node": "\^|Node\.js |nodejs \(>= )(\d+\.\d+)/.exec(text)?.[1]).toBe(

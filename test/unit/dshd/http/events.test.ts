@@ -1,4 +1,4 @@
-/** Event streams with a real server and real clients; the test makes the events. */
+/** Tests event streams with a real server and real clients, and a fake cluster state. */
 import { once } from 'node:events';
 import { createServer, get, type IncomingMessage, type Server } from 'node:http';
 import { type AddressInfo, createConnection } from 'node:net';
@@ -7,17 +7,17 @@ import { getRequestListener, type HttpBindings } from '@hono/node-server';
 import { Hono } from 'hono';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { waitUntil } from '../../../../tools/lab/wait.ts';
-import type { NewsAnswer } from '../../../../src/core/wire/web-api.ts';
+import type { ClusterUpdate } from '../../../../src/core/wire/web-api.ts';
 import { createEventStreams, type EventStreams } from '../../../../src/dshd/http/events.ts';
-import { madeUpJob, madeUpNode } from '../../../fixtures/fake-reports.ts';
+import { fakeJobReport, fakeNodeStatus } from '../../../fixtures/fake-reports.ts';
 
-let news: NewsAnswer;
+let state: ClusterUpdate;
 let streams: EventStreams;
 let server: Server;
 
 beforeEach(async () => {
-  news = { self: 'n1', nodes: [madeUpNode('n1'), madeUpNode('n2')], jobs: [] };
-  streams = createEventStreams(() => news);
+  state = { self: 'n1', nodes: [fakeNodeStatus('n1'), fakeNodeStatus('n2')], jobs: [] };
+  streams = createEventStreams(() => state);
   const app = new Hono<{ Bindings: HttpBindings }>().get('/', (c) => streams.open(c));
   // Other test files share this process and its globals.
   const listener = getRequestListener(app.fetch, { overrideGlobalObjects: false });
@@ -40,56 +40,56 @@ async function connect(): Promise<IncomingMessage> {
   return response;
 }
 
-interface Told {
+interface ReceivedEvent {
   readonly event: string;
-  readonly news: NewsAnswer;
+  readonly state: ClusterUpdate;
 }
 
-/** Each call waits for the next event. */
-async function listen(): Promise<() => Promise<Told>> {
+/** Opens a stream, and returns a function that waits for its next event. */
+async function listen(): Promise<() => Promise<ReceivedEvent>> {
   const response = await connect();
   const lines = createInterface(response)[Symbol.asyncIterator]();
   return async () => {
     let event = '';
     for (;;) {
       const { value = '', done } = await lines.next();
-      if (done) throw new Error('the stream has ended');
+      if (done) throw new Error('the stream was closed');
       if (value.startsWith('event: ')) event = value.slice('event: '.length);
       if (value.startsWith('data: ')) {
-        return { event, news: JSON.parse(value.slice('data: '.length)) as NewsAnswer };
+        return { event, state: JSON.parse(value.slice('data: '.length)) as ClusterUpdate };
       }
     }
   };
 }
 
-describe('a stream of events', () => {
-  it('begins with everything, and goes on with what has changed', async () => {
+describe('an event stream', () => {
+  it('starts with a snapshot, and continues with changes', async () => {
     const next = await listen();
-    expect(await next()).toEqual({ event: 'snapshot', news });
-    news = { ...news, nodes: [madeUpNode('n1'), madeUpNode('n2', { state: 'silent' })] };
+    expect(await next()).toEqual({ event: 'snapshot', state });
+    state = { ...state, nodes: [fakeNodeStatus('n1'), fakeNodeStatus('n2', { state: 'down' })] };
     const change = await next();
     expect(change.event).toBe('change');
-    expect(change.news).toEqual({ ...news, nodes: [madeUpNode('n2', { state: 'silent' })] });
-    news = { ...news, jobs: [madeUpJob(7)] };
-    expect((await next()).news).toEqual({ ...news, nodes: [], jobs: [madeUpJob(7)] });
-    news = { ...news, jobs: [madeUpJob(7, { endedSecondsAgo: 1, outcome: 'exited 0' })] };
-    expect((await next()).news.jobs).toMatchObject([{ job: 7, outcome: 'exited 0' }]);
+    expect(change.state).toEqual({ ...state, nodes: [fakeNodeStatus('n2', { state: 'down' })] });
+    state = { ...state, jobs: [fakeJobReport(7)] };
+    expect((await next()).state).toEqual({ ...state, nodes: [], jobs: [fakeJobReport(7)] });
+    state = { ...state, jobs: [fakeJobReport(7, { finishedSecondsAgo: 1, outcome: 'exited 0' })] };
+    expect((await next()).state.jobs).toMatchObject([{ job: 7, outcome: 'exited 0' }]);
   });
 
-  it('tells a change to all, also when it is noticed because one more has come', async () => {
+  it("sends a change to existing clients when a new client's arrival reveals it", async () => {
     const first = await listen();
     await first();
-    news = { ...news, nodes: [madeUpNode('n1'), madeUpNode('n2', { jobs: 3 })] };
+    state = { ...state, nodes: [fakeNodeStatus('n1'), fakeNodeStatus('n2', { jobs: 3 })] };
     const second = await listen();
     expect((await second()).event).toBe('snapshot');
-    expect((await first()).news.nodes).toMatchObject([{ name: 'n2', jobs: 3 }]);
+    expect((await first()).state.nodes).toMatchObject([{ name: 'n2', jobs: 3 }]);
   });
 
-  it('begins again when a node has left the cluster file', async () => {
+  it('sends a new snapshot when a node is removed from the cluster file', async () => {
     const next = await listen();
     await next();
-    news = { ...news, nodes: [madeUpNode('n1')] };
-    expect(await next()).toEqual({ event: 'snapshot', news });
+    state = { ...state, nodes: [fakeNodeStatus('n1')] };
+    expect(await next()).toEqual({ event: 'snapshot', state });
   });
 
   it('disconnects a client that does not read', async () => {
@@ -99,16 +99,19 @@ describe('a stream of events', () => {
     await reader();
     for (let count = 1; streams.count() > 1; count += 1) {
       const note = String(count).repeat(4e6);
-      news = { ...news, nodes: [madeUpNode('n1', { note, jobs: count }), madeUpNode('n2')] };
+      state = {
+        ...state,
+        nodes: [fakeNodeStatus('n1', { note, jobs: count }), fakeNodeStatus('n2')],
+      };
       await reader();
     }
     expect(streams.count()).toBe(1);
   });
 
-  it('has room for 128, and again when one of them goes', async () => {
+  it('accepts 128 clients, and another once one disconnects', async () => {
     const open = await Promise.all(Array.from({ length: 128 }, connect));
-    const late = await connect();
-    expect(late.statusCode).toBe(503);
+    const rejected = await connect();
+    expect(rejected.statusCode).toBe(503);
     open[0]!.destroy();
     await waitUntil('the daemon to notice', () => streams.count() === 127);
     expect((await connect()).statusCode).toBe(200);

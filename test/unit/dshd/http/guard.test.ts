@@ -1,5 +1,6 @@
+/** Tests which HTTP requests the guard accepts. */
 import { describe, expect, it } from 'vitest';
-import { findRefusal, isLoopbackHost } from '../../../../src/dshd/http/guard.ts';
+import { checkRequest, isLoopbackHost } from '../../../../src/dshd/http/guard.ts';
 
 describe('a Host header', () => {
   it.each([
@@ -9,7 +10,7 @@ describe('a Host header', () => {
     '127.0.0.1:8383',
     '127.3.0.11',
     '[::1]:8383',
-  ])('%j is of loopback', (host) => expect(isLoopbackHost(host)).toBe(true));
+  ])('%j names loopback', (host) => expect(isLoopbackHost(host)).toBe(true));
 
   it.each([
     '',
@@ -27,16 +28,16 @@ describe('a Host header', () => {
     '0.0.0.0',
     '2130706433',
     '[::1',
-  ])('%j is not', (host) => expect(isLoopbackHost(host)).toBe(false));
+  ])('%j does not name loopback', (host) => expect(isLoopbackHost(host)).toBe(false));
 });
 
 describe('a request', () => {
-  const refusalOf = (method: string, headers: Record<string, string>): number | undefined =>
-    findRefusal({
+  const rejectionStatus = (method: string, headers: Record<string, string>): number | undefined =>
+    checkRequest({
       method,
       headers,
       headersDistinct: { host: headers['host']?.split(',') },
-    } as unknown as Parameters<typeof findRefusal>[0])?.status;
+    } as unknown as Parameters<typeof checkRequest>[0])?.status;
   const host = 'localhost:8383';
 
   it.each([
@@ -51,6 +52,6 @@ describe('a request', () => {
     ['POST', { host: 'evil.example' }, 421],
     ['GET', { host: 'localhost,evil.example' }, 421],
   ] as const)('%s with %j: %s', (method, headers, status) => {
-    expect(refusalOf(method, headers)).toBe(status);
+    expect(rejectionStatus(method, headers)).toBe(status);
   });
 });

@@ -1,15 +1,15 @@
-/** Each way to build dsh first says what this machine lacks, before npm is called. */
+/** Checks that every build entry point reports missing prerequisites before it calls npm. */
 import { cpSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { expect, test } from 'vitest';
 import { runCommand } from '../../../../tools/lab/run-command.ts';
 import { projectDirectory } from '../../../../tools/lab/project-paths.ts';
-import { createTemporaryFolder } from '../../../fixtures/temporary-directory.ts';
+import { createTemporaryDirectory } from '../../../fixtures/temporary-directory.ts';
 
-const { explainNode } = createRequire(import.meta.url)(
+const { checkNodeVersion } = createRequire(import.meta.url)(
   '../../../../tools/build/check-tools.cjs',
 ) as {
-  explainNode: (version: string) => string;
+  checkNodeVersion: (version: string) => string;
 };
 
 test.each([
@@ -23,24 +23,24 @@ test.each([
   ['23.11.0', false],
   ['24.0.0', true],
   ['26.1.0', true],
-])('Node.js %s can build dsh: %s', (version, isEnough) => {
-  const line = `Node.js ${version} cannot build dsh: get 20.19, 22.12, 24 or later from https://nodejs.org/en/download`;
-  expect(explainNode(version)).toBe(isEnough ? '' : line);
+])('Node.js %s can build dsh: %s', (version, isSupported) => {
+  const message = `Node.js ${version} cannot build dsh: get 20.19, 22.12, 24 or later from https://nodejs.org/en/download`;
+  expect(checkNodeVersion(version)).toBe(isSupported ? '' : message);
 });
 
-/** What is there before npm has installed anything. */
-const folder = createTemporaryFolder();
+/** A copy of the checkout as it is before npm has installed anything. */
+const checkout = createTemporaryDirectory();
 for (const name of ['Makefile', 'package.json', 'packaging', 'tools']) {
-  cpSync(`${projectDirectory}/${name}`, `${folder}/${name}`, { recursive: true });
+  cpSync(`${projectDirectory}/${name}`, `${checkout}/${name}`, { recursive: true });
 }
 
 test.each(['npm run -s demo', 'npm -s test', 'npm run -s build', 'make', 'make -s archive'])(
-  '%s first says that Node.js is too old',
-  async (line) => {
+  '%s starts by reporting that Node.js is too old',
+  async (command) => {
     const npm_config_user_agent = 'npm/9.2.0 node/v18.20.4 linux x64';
     const environment = { ...process.env, npm_config_user_agent };
-    const { status, stderr } = await runCommand(['sh', '-c', line], {
-      directory: folder,
+    const { status, stderr } = await runCommand(['sh', '-c', command], {
+      directory: checkout,
       environment,
     });
     expect(status).not.toBe(0);
@@ -48,12 +48,12 @@ test.each(['npm run -s demo', 'npm -s test', 'npm run -s build', 'make', 'make -
   },
 );
 
-test('a missing compiler is named', async () => {
-  const words = [process.execPath, 'tools/build/check-tools.cjs'];
+test('reports a missing C compiler', async () => {
+  const argv = [process.execPath, 'tools/build/check-tools.cjs'];
   const environment = { ...process.env, CC: 'no-such-compiler' };
-  expect(await runCommand(words, { directory: folder, environment })).toMatchObject({
+  expect(await runCommand(argv, { directory: checkout, environment })).toMatchObject({
     status: 1,
     stderr:
-      'build: this machine lacks a C compiler with the headers of the C library; on Debian, as root: apt-get install gcc libc6-dev make\n',
+      'build: cannot find a C compiler with the C library headers; on Debian, as root: apt-get install gcc libc6-dev make\n',
   });
 });

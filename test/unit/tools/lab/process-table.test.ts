@@ -1,3 +1,4 @@
+/** Tests the lab's parsing of /proc, and its search for descendants. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { describe, expect, test } from 'vitest';
@@ -13,8 +14,8 @@ import {
 
 const fields = 'S 1 42 42 0 -1 4194560 1 2 3 4 5 6 7 8 20 0 1 0 8899 12345 678';
 
-describe('a line of /proc/PID/stat', () => {
-  test('has the parent as second and the start time as twentieth field after the name', () => {
+describe('parseProcessStat', () => {
+  test('reads the parent and the start time from the 2nd and 20th fields after the name', () => {
     expect(parseProcessStat(`42 (sshd) ${fields}\n`)).toEqual({
       pid: 42,
       parent: 1,
@@ -23,21 +24,21 @@ describe('a line of /proc/PID/stat', () => {
     });
   });
 
-  test('is read rightly when the name holds blanks and parentheses', () => {
+  test('handles a command name with spaces and parentheses', () => {
     expect(parseProcessStat(`42 (a) R 7 (b) ${fields}\n`)?.parent).toBe(1);
   });
 
-  test('of a dead process that nobody has waited for is a zombie', () => {
+  test('recognizes a zombie', () => {
     expect(parseProcessStat(`42 (sshd) ${fields.replace('S', 'Z')}`)?.isZombie).toBe(true);
   });
 
-  test('that is cut short is nothing', () => {
+  test('returns undefined for truncated text', () => {
     expect(parseProcessStat('42 (sshd) S 1 42')).toBeUndefined();
     expect(parseProcessStat('')).toBeUndefined();
   });
 });
 
-describe('the descendants of a process', () => {
+describe('descendantsOf', () => {
   const entry = (pid: number, parent: number, isZombie = false): ProcessEntry => ({
     pid,
     parent,
@@ -48,15 +49,15 @@ describe('the descendants of a process', () => {
   const table = [entry(30, 20), entry(20, 10), entry(10, 1), entry(40, 1), entry(41, 40)];
   const pids = (found: readonly ProcessEntry[]): number[] => found.map(({ pid }) => pid);
 
-  test('are found in any order of the table, the process itself first', () => {
+  test('returns the root first and then its descendants, regardless of table order', () => {
     expect(pids(descendantsOf(table, [{ pid: 10, startTicks: 100 }]))).toEqual([10, 20, 30]);
   });
 
-  test('are none when the pid belongs to another process by now', () => {
+  test("returns nothing if the root's PID has been reused", () => {
     expect(descendantsOf(table, [{ pid: 10, startTicks: 99 }])).toEqual([]);
   });
 
-  test('are listed once when one root is below another', () => {
+  test('lists a process once if one root descends from another', () => {
     const roots = [
       { pid: 20, startTicks: 200 },
       { pid: 10, startTicks: 100 },
@@ -66,13 +67,13 @@ describe('the descendants of a process', () => {
     expect(new Set(found)).toEqual(new Set([10, 20, 30]));
   });
 
-  test('are without the dead that wait to be collected', () => {
+  test('excludes zombies', () => {
     const withZombie = [...table, entry(31, 20, true)];
     expect(pids(descendantsOf(withZombie, [{ pid: 20, startTicks: 200 }]))).toEqual([20, 30]);
   });
 });
 
-test('a child is found below its parent while it lives, in the same namespaces', async () => {
+test('a child is listed under its parent and in its namespace until it exits', async () => {
   const child = spawn('cat');
   const self = readProcess(process.pid)!;
   const pids = (found: readonly ProcessEntry[]): number[] => found.map(({ pid }) => pid);
@@ -83,7 +84,7 @@ test('a child is found below its parent while it lives, in the same namespaces',
   expect(pids(childrenOf(self))).not.toContain(child.pid);
 });
 
-test('this process is alive, and one of the same pid that started at another time is not', () => {
+test('isAlive distinguishes processes with the same PID by their start time', () => {
   const self = readProcess(process.pid)!;
   expect(isAlive(self)).toBe(true);
   expect(isAlive({ ...self, startTicks: self.startTicks - 1 })).toBe(false);

@@ -1,9 +1,9 @@
-/** A build whose compiles are held back, beside one with a good number of jobs. */
+/** Compares a simulated build under the build throttle with one that uses a well-chosen `-j`. */
 import { expect, it } from 'vitest';
-import { builds, countPlaces, runBuild } from '../../../../tools/sim/build-throttle.ts';
+import { builds, countSlots, runBuild } from '../../../../tools/sim/build-throttle.ts';
 
-it.each(builds.slice(0, 2))('$title: nobody needs to know the best -j', (build) => {
+it.each(builds.slice(0, 2))('$title: a throttled -j500 is within 5% of the best -j', (build) => {
   const short = { ...build, compiles: 200 };
   const best = runBuild(short, 15, Infinity, 1);
-  expect(runBuild(short, 500, countPlaces(short), 1)).toBeLessThanOrEqual(1.05 * best);
+  expect(runBuild(short, 500, countSlots(short), 1)).toBeLessThanOrEqual(1.05 * best);
 });

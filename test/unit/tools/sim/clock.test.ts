@@ -1,19 +1,20 @@
+/** Tests the simulator's virtual clock. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { createAgenda } from '../../../../tools/sim/clock.ts';
+import { createVirtualClock } from '../../../../tools/sim/clock.ts';
 
-describe('the agenda', () => {
-  it('lets things happen in the order of time, and of planning at the same time', () => {
+describe('the virtual clock', () => {
+  it('runs events in time order, and simultaneous events in scheduling order', () => {
     const property = fc.property(fc.array(fc.integer({ min: 0, max: 20 })), (times) => {
-      const agenda = createAgenda();
+      const clock = createVirtualClock();
       const happened: { at: number; order: number }[] = [];
       for (const [order, at] of times.entries()) {
-        agenda.at(at, () => {
-          expect(agenda.nowMs()).toBe(at);
+        clock.at(at, () => {
+          expect(clock.nowMs()).toBe(at);
           happened.push({ at, order });
         });
       }
-      agenda.run(20);
+      clock.run(20);
       const expected = times
         .map((at, order) => ({ at, order }))
         .sort((a, b) => a.at - b.at || a.order - b.order);
@@ -22,17 +23,17 @@ describe('the agenda', () => {
     fc.assert(property);
   });
 
-  it('takes what is planned in the past as due now, and stops where it is told', () => {
-    const agenda = createAgenda();
+  it('runs an event scheduled in the past immediately, and stops at the given time or condition', () => {
+    const clock = createVirtualClock();
     const happened: string[] = [];
-    agenda.at(10, () => {
-      agenda.at(5, () => happened.push(`late at ${agenda.nowMs()}`));
-      agenda.at(30, () => happened.push('too late'));
+    clock.at(10, () => {
+      clock.at(5, () => happened.push(`late at ${clock.nowMs()}`));
+      clock.at(30, () => happened.push('too late'));
     });
-    agenda.run(20);
+    clock.run(20);
     expect(happened).toEqual(['late at 10']);
-    expect(agenda.nowMs()).toBe(20);
-    agenda.run(100, () => happened.length === 2);
+    expect(clock.nowMs()).toBe(20);
+    clock.run(100, () => happened.length === 2);
     expect(happened).toEqual(['late at 10', 'too late']);
   });
 });

@@ -1,6 +1,11 @@
+/** Tests the fault injection trials, and that the invariant checks detect mutations of the core. */
 import { describe, expect, it } from 'vitest';
 import { faultClassNames } from '../../../../tools/sim/faults/fault-classes.ts';
-import { findSeed, type Mutation, mutations } from '../../../../tools/sim/faults/mutations.ts';
+import {
+  findDetectingSeed,
+  type Mutation,
+  mutations,
+} from '../../../../tools/sim/faults/mutations.ts';
 import { invariants, shrinkFailure } from '../../../../tools/sim/faults/suite.ts';
 import { runTrial } from '../../../../tools/sim/faults/trial.ts';
 import { loadPatchedCore } from '../../../../tools/sim/patched-core.ts';
@@ -10,49 +15,49 @@ function mutationOf(invariant: string): Mutation {
 }
 
 describe('a trial', () => {
-  it('breaks nothing, and leaves the same trace when it is repeated', () => {
+  it('violates no invariant, and produces the same trace for the same seed', () => {
     const first = runTrial({ seed: 1 });
     expect(first.violations).toEqual([]);
     expect(runTrial({ seed: 1 }).hash).toBe(first.hash);
     expect(runTrial({ seed: 2 }).hash).not.toBe(first.hash);
   });
 
-  it('has the size it is told, and leaves out the faults that are not wanted', () => {
+  it('uses the requested cluster size and omits the excluded fault classes', () => {
     const { scenario, violations } = runTrial({ seed: 3, nodes: 4, without: faultClassNames });
     expect(scenario.nodes).toHaveLength(4);
-    expect(scenario.classes).toEqual([]);
+    expect(scenario.faultClasses).toEqual([]);
     expect(violations).toEqual([]);
   });
 });
 
-describe('planted bugs', () => {
-  it('are planted for every invariant, at least twelve', () => {
+describe('mutations', () => {
+  it('cover every invariant, and number at least twelve', () => {
     expect(new Set(mutations.map(({ invariant }) => invariant))).toEqual(
       new Set(invariants.map(([name]) => name)),
     );
     expect(mutations.length).toBeGreaterThanOrEqual(12);
   });
 
-  it.each(mutations.map((mutation) => [mutation.what, mutation] as const))(
-    'fit: %s',
+  it.each(mutations.map((mutation) => [mutation.description, mutation] as const))(
+    'apply to the current core: %s',
     async (_, { patches }) => {
       await expect(loadPatchedCore(patches)).resolves.toHaveProperty('step');
     },
   );
 
-  it.each(['I3', 'I8', 'I9'])('are noticed by the checker of %s', async (invariant) => {
-    await expect(findSeed(mutationOf(invariant))).resolves.toBeGreaterThan(0);
+  it.each(['I3', 'I8', 'I9'])('are detected by the check for %s', async (invariant) => {
+    await expect(findDetectingSeed(mutationOf(invariant))).resolves.toBeGreaterThan(0);
   });
 
-  it('that need no fault shrink to none', async () => {
+  it('that fail even without faults let shrinking drop every fault class', async () => {
     const core = await loadPatchedCore(mutationOf('I9').patches);
     const { scenario } = runTrial({ seed: 2, core });
-    expect(scenario.classes.length).toBeGreaterThan(0);
-    expect(shrinkFailure(2, 'I9', scenario.classes, { core })).toEqual(scenario.classes);
+    expect(scenario.faultClasses.length).toBeGreaterThan(0);
+    expect(shrinkFailure(2, 'I9', scenario.faultClasses, { core })).toEqual(scenario.faultClasses);
   });
 
-  it('that do not fit the core are refused', async () => {
+  it('that do not match the core are rejected', async () => {
     const patch = { file: 'gossip/table.ts', find: 'no such line', replace: '' };
-    await expect(loadPatchedCore([patch])).rejects.toThrow("0 times 'no such line'");
+    await expect(loadPatchedCore([patch])).rejects.toThrow("0 occurrences of 'no such line'");
   });
 });

@@ -1,69 +1,83 @@
+/** Tests the simulator's model of a host's CPUs, memory and load accounting. */
 import { describe, expect, it } from 'vitest';
-import { createAgenda } from '../../../../tools/sim/clock.ts';
-import {
-  createKernel,
-  createMachine,
-  type JobSpec,
-  SAMPLE_MS,
-} from '../../../../tools/sim/host.ts';
+import { createVirtualClock } from '../../../../tools/sim/clock.ts';
+import { createKernel, createHost, type JobSpec, SAMPLE_MS } from '../../../../tools/sim/host.ts';
 
 const GIBIBYTE = 2 ** 30;
 
-/** When each job ends; all start at once. */
-function endsOf(jobs: readonly Partial<JobSpec>[], cpus: number, speed = 1): number[] {
-  const agenda = createAgenda();
-  const machine = createMachine(agenda, { cpus, speed, totalBytes: 10 * GIBIBYTE });
-  const ends = jobs.map(() => Infinity);
+/** Starts all jobs at once, and returns the time at which each finishes. */
+function getFinishTimes(jobs: readonly Partial<JobSpec>[], cpus: number, speed = 1): number[] {
+  const clock = createVirtualClock();
+  const host = createHost(clock, { cpus, speed, totalBytes: 10 * GIBIBYTE });
+  const finishTimesMs = jobs.map(() => Infinity);
   for (const [index, job] of jobs.entries()) {
-    machine.start({ workMs: 1000, threads: 1, memoryBytes: 0, ...job }, () => {
-      ends[index] = Math.round(agenda.nowMs());
+    host.start({ workMs: 1000, threads: 1, memoryBytes: 0, ...job }, () => {
+      finishTimesMs[index] = Math.round(clock.nowMs());
     });
   }
   for (let nowMs = 0; nowMs < 60_000; nowMs += SAMPLE_MS) {
-    agenda.run(nowMs);
-    machine.refresh();
+    clock.run(nowMs);
+    host.updateThrashing();
   }
-  return ends;
+  return finishTimesMs;
 }
 
-describe('a machine', () => {
+describe('a simulated host', () => {
   it.each([
-    { what: 'one job alone', jobs: [{}], cpus: 1, ends: [1000] },
-    { what: 'two on one CPU', jobs: [{}, {}], cpus: 1, ends: [2000, 2000] },
-    { what: 'two on two', jobs: [{}, {}], cpus: 2, ends: [1000, 1000] },
-    { what: 'a short and a long one', jobs: [{ workMs: 500 }, {}], cpus: 1, ends: [1000, 1500] },
-    { what: 'four threads on four CPUs', jobs: [{ threads: 4 }], cpus: 4, ends: [250] },
-    { what: 'four threads on two', jobs: [{ threads: 4 }], cpus: 2, ends: [500] },
+    { description: 'one job alone', jobs: [{}], cpus: 1, finishTimesMs: [1000] },
+    { description: 'two jobs on one CPU', jobs: [{}, {}], cpus: 1, finishTimesMs: [2000, 2000] },
+    { description: 'two jobs on two CPUs', jobs: [{}, {}], cpus: 2, finishTimesMs: [1000, 1000] },
     {
-      what: 'threads against a job of one',
+      description: 'a short and a long job on one CPU',
+      jobs: [{ workMs: 500 }, {}],
+      cpus: 1,
+      finishTimesMs: [1000, 1500],
+    },
+    {
+      description: 'four threads on four CPUs',
+      jobs: [{ threads: 4 }],
+      cpus: 4,
+      finishTimesMs: [250],
+    },
+    {
+      description: 'four threads on two CPUs',
+      jobs: [{ threads: 4 }],
+      cpus: 2,
+      finishTimesMs: [500],
+    },
+    {
+      description: 'a multithreaded job alongside a single-threaded one',
       jobs: [{ threads: 3, workMs: 3000 }, { workMs: 1000 }],
       cpus: 2,
-      ends: [2000, 2000],
+      finishTimesMs: [2000, 2000],
     },
     {
-      what: 'one that sleeps half the time',
-      jobs: [{ rest: { burstMs: 100, sleepMs: 100 } }],
+      description: 'a job that sleeps half the time',
+      jobs: [{ dutyCycle: { burstMs: 100, sleepMs: 100 } }],
       cpus: 1,
-      ends: [1900],
+      finishTimesMs: [1900],
     },
-  ])('runs $what', ({ jobs, cpus, ends }) => expect(endsOf(jobs, cpus)).toEqual(ends));
+  ])('runs $description', ({ jobs, cpus, finishTimesMs }) =>
+    expect(getFinishTimes(jobs, cpus)).toEqual(finishTimesMs),
+  );
 
-  it('of twice the speed takes half the time', () => expect(endsOf([{}], 1, 2)).toEqual([500]));
+  it('finishes in half the time at twice the speed', () =>
+    expect(getFinishTimes([{}], 1, 2)).toEqual([500]));
 
-  it('is ten times slower while its jobs need more memory than there is', () => {
-    // 9 of the 10 GiB are for jobs. These two need 12 once they have run for 3 s: at 2.25 s it is
-    // full, which is seen at 2.4 s, and the 0.6 s that are left then take 6 s.
+  it('is ten times slower while its jobs need more memory than it has', () => {
+    // Jobs can use 9 of the 10 GiB. These two need 12 GiB after 3 s, so memory is full at 2.25 s.
+    // That is detected at 2.4 s, and the remaining 0.6 s of work then takes 6 s.
     const hungry = { workMs: 3000, memoryBytes: 6 * GIBIBYTE };
-    expect(endsOf([hungry, hungry], 2)).toEqual([8400, 8400]);
+    expect(getFinishTimes([hungry, hungry], 2)).toEqual([8400, 8400]);
   });
 });
 
-describe('what /proc says', () => {
-  it('counts the threads now, and has two thirds of them in the load average after a minute', () => {
-    const agenda = createAgenda();
-    const machine = createMachine(agenda, { cpus: 4, speed: 1, totalBytes: 10 * GIBIBYTE });
-    const kernel = createKernel(machine, 0);
-    machine.start({ workMs: Infinity, threads: 3, memoryBytes: 0 }, () => {});
+describe('the simulated /proc', () => {
+  it('reports runnable threads immediately, and about two thirds of them in the load average after a minute', () => {
+    const clock = createVirtualClock();
+    const host = createHost(clock, { cpus: 4, speed: 1, totalBytes: 10 * GIBIBYTE });
+    const kernel = createKernel(host, 0);
+    host.start({ workMs: Infinity, threads: 3, memoryBytes: 0 }, () => {});
     let measurement = kernel.sample();
     expect(measurement).toMatchObject({ runnable: 3, loadavg: 0, freeBytes: 9 * GIBIBYTE });
     for (let sample = 1; sample < 300; sample += 1) measurement = kernel.sample();

@@ -1,16 +1,16 @@
-/** Compares the simulation with queueing theory, and the placement rules with each other. */
+/** Validates the simulation against queueing theory, and compares the placement strategies. */
 import { describe, expect, it } from 'vitest';
 import {
-  oraclePlacer,
-  type PlacerKind,
-  placers,
-  randomPlacer,
-  shippedPlacer,
+  oracleStrategy,
+  type PlacementStrategy,
+  strategies,
+  randomStrategy,
+  dshStrategy,
 } from '../../../../tools/sim/placement/placers.ts';
 import { runWorkload } from '../../../../tools/sim/placement/run.ts';
 import {
-  equalNodes,
-  plainJob,
+  identicalNodes,
+  cpuBoundJob,
   poissonArrivals,
   type Workload,
   workloads,
@@ -23,49 +23,56 @@ function steady(nodes: number, load: number, jobs: number): Workload {
   return {
     name: 'test',
     title: 'test',
-    nodes: equalNodes(nodes, 1),
-    measure: 'slowdown',
+    nodes: identicalNodes(nodes, 1),
+    metric: 'slowdown',
     arrivals: (random) =>
       poissonArrivals(random, nodes, jobsPerSecond, jobs, () =>
-        plainJob(exponential(random, 1000)),
+        cpuBoundJob(exponential(random, 1000)),
       ),
   };
 }
 
-function slowdown(workload: Workload, kind: PlacerKind, seeds: readonly number[]): number {
-  return meanOf(seeds.map((seed) => runWorkload(workload, kind, seed).meanSlowdown));
+function slowdown(
+  workload: Workload,
+  strategy: PlacementStrategy,
+  seeds: readonly number[],
+): number {
+  return meanOf(seeds.map((seed) => runWorkload(workload, strategy, seed).meanSlowdown));
 }
 
 describe('processor sharing', () => {
-  it.each([0.3, 0.5, 0.7])('slows a random choice down by 1/(1 - load) at load %s', (load) => {
-    const measured = slowdown(steady(16, load, 20_000), randomPlacer, [1, 2, 3]);
-    expect(measured * (1 - load)).toBeCloseTo(1, 1);
-  });
+  it.each([0.3, 0.5, 0.7])(
+    'gives random placement a slowdown of 1/(1 - load) at load %s',
+    (load) => {
+      const measured = slowdown(steady(16, load, 20_000), randomStrategy, [1, 2, 3]);
+      expect(measured * (1 - load)).toBeCloseTo(1, 1);
+    },
+  );
 });
 
-describe('the rules', () => {
+describe('the placement strategies', () => {
   const small = steady(8, 0.6, 1500);
 
-  it.each(placers.map((kind) => [kind.name, kind] as const))(
-    '%s places every job, the same way each time',
-    (_, kind) => {
-      const result = runWorkload(small, kind, 1);
+  it.each(strategies.map((strategy) => [strategy.name, strategy] as const))(
+    '%s places every job deterministically',
+    (_, strategy) => {
+      const result = runWorkload(small, strategy, 1);
       expect(result.refused + result.lost).toBe(0);
       expect(result.meanSlowdown).toBeGreaterThanOrEqual(1);
-      expect(runWorkload(small, kind, 1)).toEqual(result);
+      expect(runWorkload(small, strategy, 1)).toEqual(result);
     },
   );
 
-  it('rank as they should: the oracle, the shipped one, chance', () => {
-    const order = [oraclePlacer, shippedPlacer, randomPlacer];
-    const figures = order.map((kind) => slowdown(small, kind, [1, 2]));
-    expect(figures).toEqual(figures.toSorted((a, b) => a - b));
+  it('rank in the expected order: oracle, dsh, random', () => {
+    const order = [oracleStrategy, dshStrategy, randomStrategy];
+    const slowdowns = order.map((strategy) => slowdown(small, strategy, [1, 2]));
+    expect(slowdowns).toEqual(slowdowns.toSorted((a, b) => a - b));
   });
 });
 
 describe('the workloads', () => {
   it.each(workloads.map((workload) => [workload.name, workload] as const))(
-    '%s bring the same jobs for the same seed, in order',
+    '%s generates the same time-ordered jobs for the same seed',
     (_, workload) => {
       let state = 1;
       const random = (): number => (state = (state * 16_807) % 2_147_483_647) / 2_147_483_647;

@@ -1,3 +1,4 @@
+/** Tests the simulator's seeded random generator and distributions. */
 import { describe, expect, it } from 'vitest';
 import {
   boundedPareto,
@@ -11,7 +12,7 @@ function draw(random: Random, count: number): number[] {
 }
 
 describe('random numbers', () => {
-  it('are the same for the same seed and name, and others for another', () => {
+  it('depend only on the seed and the stream name', () => {
     const first = draw(createRandom(7, 'network'), 20);
     expect(draw(createRandom(7, 'network'), 20)).toEqual(first);
     expect(draw(createRandom(8, 'network'), 20)).not.toEqual(first);
@@ -19,7 +20,7 @@ describe('random numbers', () => {
     expect(draw(createRandom(7 + 2 ** 32, 'network'), 20)).not.toEqual(first);
   });
 
-  it('are spread evenly', () => {
+  it('are uniformly distributed', () => {
     const counts = Array.from({ length: 10 }, () => 0);
     for (const value of draw(createRandom(1, 'even'), 100_000))
       counts[Math.floor(value * 10)]! += 1;
@@ -29,7 +30,7 @@ describe('random numbers', () => {
   it.each([
     { name: 'exponential', distribution: exponential },
     { name: 'bounded Pareto', distribution: boundedPareto },
-  ])('have the mean that was asked for: $name', ({ name, distribution }) => {
+  ])('have the requested mean: $name', ({ name, distribution }) => {
     const random = createRandom(1, name);
     const count = 400_000;
     let sum = 0;

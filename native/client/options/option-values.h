@@ -1,0 +1,40 @@
+/*
+ * Parsers for option values. On an invalid value, each exits with a usage error that starts with `name`, which
+ * is the name of the option or environment variable.
+ */
+#ifndef DSH_OPTION_VALUES_H
+#define DSH_OPTION_VALUES_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+/* The values of an option that may be repeated. The list does not own the strings. */
+struct string_list {
+	const char **values;
+	size_t count;
+};
+
+/*
+ * Prints a one-line message and exits with EXIT_NOT_STARTED. The message should say what was expected or what
+ * to do.
+ */
+__attribute__((format(printf, 1, 2))) _Noreturn void usage_error(const char *format, ...);
+
+/* Parses a decimal integer from `minimum` to `maximum`, inclusive. */
+uint64_t parse_count(const char *name, const char *text, uint64_t minimum, uint64_t maximum);
+/* Parses a size such as 512M or 1.5G, and returns it in bytes. The size must be 0 or at least 1 MiB. */
+uint64_t parse_size(const char *name, const char *text);
+/* Parses a duration such as 1.5 (seconds), 2m or 1h30m, and returns milliseconds. */
+uint64_t parse_duration(const char *name, const char *text);
+/* Returns the index of `text` in the NULL-terminated `choices`. */
+size_t parse_choice(const char *name, const char *text, const char *const choices[]);
+/* Validates a comma-separated list of node names, and adds it to `list` as one value. */
+void parse_nodes(const char *name, const char *text, struct string_list *list);
+/* Appends `value` without copying it. */
+void string_list_add(struct string_list *list, const char *value);
+/* Like getenv(3), but also returns NULL for an empty value. */
+const char *getenv_nonempty(const char *name);
+/* Returns the argument vector for `--sh TEXT ARGUMENT...`: /bin/sh -c TEXT sh ARGUMENT... It is never freed. */
+char **build_shell_command(const char *text, char **arguments);
+
+#endif

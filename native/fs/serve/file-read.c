@@ -1,0 +1,65 @@
+/* Handles READ and LSEEK. */
+#include <errno.h>
+#include <fcntl.h>
+#include <unistd.h>
+
+#include "request.h"
+
+int do_read(struct server *server, struct request *request)
+{
+	const struct fuse_read_in *in = request->in;
+	if (in->size > DATA_BYTES_MAX)
+		return EINVAL;
+	int descriptor = open_contents(server, request->inode, O_RDONLY);
+	if (descriptor < 0)
+		return errno;
+	/*
+	 * Put an inotify watch on the file itself. The file may have a hard link in an unwatched directory, and
+	 * a write through that link would go unnoticed.
+	 */
+	watch_inode(server, request->inode);
+	record_read(request->inode);
+	int error = 0;
+	while (request->out_length < in->size) {
+		size_t length = request->out_length;
+		ssize_t count = pread(descriptor, (uint8_t *)request->out + length, in->size - length,
+		                      (off_t)(in->offset + length));
+		if (count < 0)
+			error = errno;
+		if (count <= 0)
+			break;
+		request->out_length += (size_t)count;
+	}
+	/* The read has updated the atime, so the kernel will request the attributes. */
+	struct statx status;
+	if (stat_file(descriptor, "", &status) == 0) {
+		record_sent_status(server, request->inode, &status);
+		push_attributes(server, request->inode);
+	}
+	close(descriptor);
+	if (error != 0 || !matches_cached_hash(request, request->out, request->out_length))
+		return error;
+	struct fuse_out_header header = {
+		.len = (uint32_t)(sizeof header + request->out_length),
+		.unique = request->header->unique,
+	};
+	wire_send(&server->wire, MESSAGE_NOT_MODIFIED, &header, sizeof header, NULL, 0);
+	return NO_RESPONSE;
+}
+
+/*
+ * Handles LSEEK, which the kernel sends for SEEK_DATA and SEEK_HOLE. Programs use those to copy sparse files.
+ */
+int do_lseek(struct server *server, struct request *request)
+{
+	const struct fuse_lseek_in *in = request->in;
+	int descriptor = open_contents(server, request->inode, O_RDONLY);
+	if (descriptor < 0)
+		return errno;
+	off_t offset = lseek(descriptor, (off_t)in->offset, (int)in->whence);
+	int error = offset < 0 ? errno : 0;
+	close(descriptor);
+	struct fuse_lseek_out *out = init_response(request, sizeof *out);
+	out->offset = (uint64_t)offset;
+	return error;
+}

@@ -1,0 +1,105 @@
+/**
+ * Listens on the agent's Unix socket.
+ *
+ * The socket is bound under a temporary name and then renamed into place. So it accepts connections
+ * as soon as clients can find it, and it replaces a stale socket atomically.
+ *
+ * If two agents start at once, the later rename wins. The other agent notices that the path is no
+ * longer its socket, stops accepting, and exits when its last client has disconnected. So no lock
+ * or PID file is needed, and a killed agent leaves nothing that blocks the next one.
+ */
+import { chmodSync, lstatSync, renameSync, unlinkSync } from 'node:fs';
+import { createServer, type Server, type Socket } from 'node:net';
+import { dirname, join } from 'node:path';
+import { checkSocketPath } from '../../system/socket-path.ts';
+import { randomName } from '../filesystem/sentinel-files.ts';
+
+interface Listener {
+  /** Stops accepting connections, and removes the socket unless another agent has replaced it. */
+  close(): void;
+}
+
+interface ListenerHandlers {
+  onConnection(socket: Socket): void;
+  /** Returns whether the listener is no longer needed and should close. */
+  isIdle(): boolean;
+  /** Called once, when clients can no longer connect. */
+  onClose(): void;
+}
+
+const POLL_INTERVAL_MS = 3000;
+
+/**
+ * Listens on a Unix socket at `path`, replacing any existing socket. The listener
+ * closes when it is idle or has been replaced.
+ *
+ * @throws A one-line error if the socket cannot be created.
+ */
+export async function listenAt(path: string, handlers: ListenerHandlers): Promise<Listener> {
+  const temporaryPath = join(dirname(path), `.${randomName(3)}`);
+  // An overlong path would be truncated, and the socket bound under the shorter name.
+  const checked = checkSocketPath(temporaryPath);
+  if (!checked.ok) throw new Error(checked.reason);
+  const server = createServer(handlers.onConnection);
+  await listen(server, temporaryPath, path);
+  chmodSync(temporaryPath, 0o600);
+  const identity = readSocketIdentity(temporaryPath);
+  renameIntoPlace(path, temporaryPath);
+
+  let isClosing = false;
+  const timer = setInterval(() => {
+    if (readSocketIdentity(path) !== identity || handlers.isIdle()) close();
+  }, POLL_INTERVAL_MS);
+
+  function close(): void {
+    if (isClosing) return;
+    isClosing = true;
+    clearInterval(timer);
+    if (readSocketIdentity(path) === identity) unlinkSync(path);
+    // Clients that connected before the path was removed or replaced are in the accept queue, and
+    // closing now would reject them. One event loop iteration accepts the whole queue.
+    setImmediate(() => {
+      server.close();
+      handlers.onClose();
+    });
+  }
+
+  return { close };
+}
+
+/**
+ * Renames `temporaryPath` to `path`. Throws if `path` exists and is not a socket, so that a wrong
+ * path in DSH_AGENT never deletes a user's file.
+ */
+function renameIntoPlace(path: string, temporaryPath: string): void {
+  try {
+    const found = lstatSync(path, { throwIfNoEntry: false });
+    if (found && !found.isSocket()) throw new Error('it is not a socket');
+    renameSync(temporaryPath, path);
+  } catch (error) {
+    unlinkSync(temporaryPath);
+    throw listenError(path, error as Error);
+  }
+}
+
+function listenError(path: string, { message }: Error): Error {
+  return new Error(`cannot listen at ${path}: ${message}; set DSH_AGENT to another path`);
+}
+
+function listen(server: Server, temporaryPath: string, path: string): Promise<void> {
+  return new Promise((resolve, reject) => {
+    server.once('error', (error) => reject(listenError(path, error)));
+    server.listen(temporaryPath, resolve);
+  });
+}
+
+/**
+ * Returns a string that distinguishes the socket at `path` from every earlier or later one, or an
+ * empty string if there is none.
+ */
+function readSocketIdentity(path: string): string {
+  const stats = lstatSync(path, { bigint: true, throwIfNoEntry: false });
+  // The filesystem soon reuses a freed inode number, but the new file then has a different
+  // modification time.
+  return stats ? `${stats.dev} ${stats.ino} ${stats.mtimeNs}` : '';
+}

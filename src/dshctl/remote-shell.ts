@@ -1,0 +1,36 @@
+/** Selects the remote shell from `--rsh`, `$DSH_RSH` and `--timeout`. */
+import { splitArguments } from '../core/text/shell-command.ts';
+import { exitError, exitStatuses } from './exit-status.ts';
+
+/** The ssh-compatible command with which dshctl reaches other hosts. */
+export interface RemoteShell {
+  /** The program and its options. */
+  readonly argv: readonly string[];
+  /** The time limit per host. */
+  readonly timeoutMs: number;
+}
+
+/** The values of `--rsh` and `--timeout`. */
+export interface ShellOptions {
+  readonly rsh?: string;
+  /** In milliseconds. */
+  readonly timeout: number;
+}
+
+/** Returns the remote shell that `--rsh`, `$DSH_RSH` and `--timeout` select. */
+export function resolveRemoteShell({ rsh, timeout }: ShellOptions): RemoteShell {
+  return { argv: splitRemoteShellCommand(rsh), timeoutMs: timeout };
+}
+
+/**
+ * Splits the remote shell command into arguments. The default command is `$DSH_RSH`, or else `ssh`.
+ *
+ * @throws A usage error if its quoting is invalid.
+ */
+export function splitRemoteShellCommand(
+  command = process.env['DSH_RSH'] || 'ssh',
+): readonly string[] {
+  const parsed = splitArguments(command);
+  if (parsed.ok) return parsed.value;
+  throw exitError(`invalid remote shell '${command}': ${parsed.reason}`, exitStatuses.usage);
+}
