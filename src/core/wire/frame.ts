@@ -51,7 +51,7 @@ import type { FailureReason } from '../outcome.ts';
  * also part of the name of the agent's socket, so incrementing it keeps new clients from using an
  * agent that was started before an upgrade.
  */
-export const PROTOCOL_VERSION = 2;
+export const PROTOCOL_VERSION = 3;
 /** The marker that separates a login shell's output from the runner's first frame. */
 export const RUNNER_PREAMBLE = '\0dsh-runner-1\n';
 /** How much login shell output may precede the preamble before the channel is closed. */
