@@ -52,7 +52,7 @@ function toPolicy(exported: unknown, path: string, log: Log): Policy {
 }
 
 /**
- * Wraps a policy's `terms` function, which breaks a cost down into named components. The components
+ * Wraps a policy's `terms` function, which breaks a cost down into named terms. The components
  * are used only for display, so if `terms` throws, the wrapper returns no components.
  */
 function wrapTermsFunction(terms: PolicyFunction): NonNullable<Policy['terms']> {

@@ -17,7 +17,7 @@ import {
   stateCodes,
 } from './job.ts';
 import type { ParsedOptions } from './options.ts';
-import { createPendingReasonLookup, type Queue } from './scheduling-rules.ts';
+import { createPendingReasonLookup, type SpoolSnapshot } from './scheduling-rules.ts';
 import type { SpoolContents } from './spool.ts';
 import { expandFilenamePattern, jobIdentityEnvironment } from './environment.ts';
 import { formatDuration, formatTimestamp, parseHosts, splitHostList } from './value-formats.ts';
@@ -56,15 +56,15 @@ export function selectRuns(
 export type RunFields = ReturnType<typeof describeRun>;
 
 /** Returns the printable fields of each run, including its pending reason. */
-export function describeRuns(runs: readonly JobRun[], queue: Queue): readonly RunFields[] {
+export function describeRuns(runs: readonly JobRun[], spool: SpoolSnapshot): readonly RunFields[] {
   const reasonLookups = new Map(
-    [...new Set(runs.map(({ job }) => job))].map((job) => [job, createReasonLookup(job, queue)]),
+    [...new Set(runs.map(({ job }) => job))].map((job) => [job, createReasonLookup(job, spool)]),
   );
   return runs.map((jobRun) => describeRun(jobRun, reasonLookups.get(jobRun.job)!(jobRun)));
 }
 
-function createReasonLookup(job: Job, queue: Queue): (jobRun: JobRun) => string {
-  const pendingReasonOf = createPendingReasonLookup(job, queue, Date.now());
+function createReasonLookup(job: Job, spool: SpoolSnapshot): (jobRun: JobRun) => string {
+  const pendingReasonOf = createPendingReasonLookup(job, spool, Date.now());
   const isAtConcurrencyLimit =
     job.runs.filter(isDispatched).length >= (job.array?.concurrencyLimit || Infinity);
   return ({ run }) => {

@@ -14,7 +14,7 @@ import {
   createPendingReasonLookup,
   isPostponed,
   parseDependency,
-  type Queue,
+  type SpoolSnapshot,
 } from './scheduling-rules.ts';
 import { changeRun, pollRun, dispatchRun } from './run-control.ts';
 import {
@@ -52,7 +52,7 @@ export async function runScheduler(): Promise<never> {
   for (let lastBusyMs = performance.now(); performance.now() < lastBusyMs + IDLE_TIMEOUT_MS; ) {
     const woken = new Promise<void>((resolve) => (wake = resolve));
     const timer = setTimeout(wake, POLL_INTERVAL_MS);
-    // Continue after an error, because disk space may be freed later.
+    // Continue after an error, because it may be temporary, such as a full disk.
     const isBusy = (await performCycle(allJobs).catch(logError)) ?? existsSync(requestDirectory);
     if (isBusy) lastBusyMs = performance.now();
     await woken;
@@ -64,7 +64,7 @@ export async function runScheduler(): Promise<never> {
 /**
  * Removes expired jobs and returns the rest. If the spool has an invalid record, rejects the
  * outstanding requests with that error and exits. The exit status is 0, because any other status
- * makes the parent shell restart the scheduler.
+ * makes the wrapper shell restart the scheduler.
  */
 async function loadJobs(): Promise<Job[]> {
   try {
@@ -93,9 +93,9 @@ async function performCycle(allJobs: Job[]): Promise<boolean> {
     }
   }
   const hadRequests = await serveRequests((request) => handleRequest(allJobs, request));
-  const queue = toSpoolContents(allJobs);
+  const spool = toSpoolContents(allJobs);
   const nowMs = Date.now();
-  const next = findNextRun(queue);
+  const next = findNextRun(spool);
   if (next) {
     await dispatchRun(next, () => wake());
     // Dispatch only one run per cycle, so that requests need not wait for a whole job array.
@@ -105,7 +105,7 @@ async function performCycle(allJobs: Job[]): Promise<boolean> {
     hadRequests ||
     next !== undefined ||
     dispatched.length > 0 ||
-    queue.unfinishedJobs.some((job) => isPostponed(job, nowMs))
+    spool.unfinishedJobs.some((job) => isPostponed(job, nowMs))
   );
 }
 
@@ -120,9 +120,9 @@ function logError({ message }: Error): undefined {
  * Returns the oldest run that may be dispatched now. Also cancels runs whose dependency is
  * unsatisfiable, if their job has --kill-on-invalid-dep=yes.
  */
-function findNextRun(queue: Queue): JobRun | undefined {
+function findNextRun(spool: SpoolSnapshot): JobRun | undefined {
   const queuedCounts = new Map<string, number>();
-  for (const job of queue.unfinishedJobs) {
+  for (const job of spool.unfinishedJobs) {
     const dispatched = job.runs.filter(isDispatched);
     const resourceKey = JSON.stringify(job.resources);
     const queuedCount =
@@ -135,7 +135,7 @@ function findNextRun(queue: Queue): JobRun | undefined {
       dispatched.length >= (job.array?.concurrencyLimit || Infinity)
     )
       continue;
-    const pendingReasonOf = createPendingReasonLookup(job, queue, Date.now());
+    const pendingReasonOf = createPendingReasonLookup(job, spool, Date.now());
     for (const run of job.runs.filter((each) => !isFinished(each) && !isDispatched(each))) {
       const pendingReason = pendingReasonOf(run);
       if (pendingReason === undefined) return { job, run };
@@ -181,8 +181,8 @@ async function submit(
   allJobs.push(job);
   const next = job.foregroundSrun ? listRuns([job])[0] : findNextRun(toSpoolContents(allJobs));
   if (next) await dispatchRun(next, () => wake());
-  const { reason } = job.runs[0]!;
-  if (reason === undefined) return job.id;
+  const startError = job.runs[0]!.reason;
+  if (startError === undefined) return job.id;
   removeJob(allJobs.pop()!);
-  throw new Error(reason);
+  throw new Error(startError);
 }

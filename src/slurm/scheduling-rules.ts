@@ -5,8 +5,8 @@
 import type { DetachedJob } from '../system/detached-jobs.ts';
 import { findRuns, isFinished, arrayIndex, type Job, type JobRun, type Run } from './job.ts';
 
-/** A read-only snapshot of the submitted batch jobs. This is not dsh's own queue. */
-export interface Queue {
+/** A read-only snapshot of the submitted batch jobs. */
+export interface SpoolSnapshot {
   /** The unfinished jobs, oldest first. */
   readonly unfinishedJobs: readonly Job[];
   /**
@@ -26,11 +26,11 @@ export type PendingReason = 'JobHeldUser' | 'BeginTime' | 'Dependency' | 'Depend
  */
 export function createPendingReasonLookup(
   job: Job,
-  queue: Queue,
+  spool: SpoolSnapshot,
   nowMs: number,
 ): (run: Run) => PendingReason | undefined {
   const checks = parseDependency(job.dependency)!.map((each) =>
-    createDependencyCheck(each, job, queue),
+    createDependencyCheck(each, job, spool),
   );
   return (run) => {
     if (run.isHeld) return 'JobHeldUser';
@@ -79,14 +79,14 @@ type Satisfaction = 'yes' | 'later' | 'never';
 function createDependencyCheck(
   { kind, jobId }: DependencyCondition,
   job: Job,
-  queue: Queue,
+  spool: SpoolSnapshot,
 ): (run: Run) => Satisfaction {
   if (kind === 'singleton') {
     const isFirst =
-      (queue.unfinishedJobs.find((each) => each.name === job.name)?.id ?? job.id) >= job.id;
+      (spool.unfinishedJobs.find((each) => each.name === job.name)?.id ?? job.id) >= job.id;
     return () => (isFirst ? 'yes' : 'later');
   }
-  const prerequisites = findRuns(jobId, queue.findJob);
+  const prerequisites = findRuns(jobId, spool.findJob);
   const overall = evaluateCondition(kind, prerequisites);
   if (kind !== 'aftercorr') return () => overall;
   const byIndex = new Map(

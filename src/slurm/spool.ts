@@ -43,7 +43,7 @@ import {
   type Submission,
   submissionSchema,
 } from './job.ts';
-import { parseDependency, type Queue } from './scheduling-rules.ts';
+import { parseDependency, type SpoolSnapshot } from './scheduling-rules.ts';
 
 const RETENTION_MS = 30 * 86_400_000;
 
@@ -135,7 +135,7 @@ export function removeExpiredJobs({ unfinishedJobs, allJobs, findJob }: SpoolCon
 }
 
 /** The contents of the spool. */
-export interface SpoolContents extends Queue {
+export interface SpoolContents extends SpoolSnapshot {
   /** All jobs, including finished ones. */
   readonly allJobs: Job[];
 }

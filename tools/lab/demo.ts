@@ -1,5 +1,5 @@
 /**
- * `npm run demo`: starts three daemons on this machine, runs commands through dsh, and distributes
+ * `npm run demo`: starts three daemons on this system, runs commands through dsh, and distributes
  * a build with dsh-make.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -21,7 +21,7 @@ const PADDING_FUNCTIONS = 150;
 
 /**
  * The load of each node. The loads are simulated, because all daemons would otherwise read this
- * machine's load, and the nodes would look equally busy.
+ * system's load, and the nodes would look equally busy.
  */
 const loads = { alpha: 4, beta: 0, gamma: 0 };
 

@@ -1,5 +1,5 @@
 /**
- * Describes how to start dshd on a host of a lab (a test cluster on this machine). Also parses the
+ * Describes how to start dshd on a host of a lab (a test cluster on this system). Also parses the
  * table of nodes that dshd serves on its status port.
  */
 import { daemonArguments, type HostInfo, LAB_VARIABLE } from './configuration.ts';
@@ -20,7 +20,7 @@ export interface DaemonOptions {
   /**
    * Returns a directory to prepend to the PATH of a host's dshd, for example for a fake nvidia-smi.
    */
-  readonly daemonPath?: (host: string) => string;
+  readonly extraPathDirectory?: (host: string) => string;
 }
 
 /** Returns the command line, environment and readiness check of the daemon on `host`. */
@@ -28,14 +28,14 @@ export function daemonProgramSpec(
   labDirectory: string,
   host: HostInfo,
   backend: HostBackend,
-  { procfs, dshdOptions, daemonPath }: DaemonOptions,
+  { procfs, dshdOptions, extraPathDirectory }: DaemonOptions,
 ): ProgramSpec {
   const proc = procfs?.(host.name);
   const options = [
     ...(proc === undefined ? [] : ['--path.procfs', proc]),
     ...(dshdOptions?.(host.name) ?? []),
   ];
-  const extraDirectory = daemonPath?.(host.name);
+  const extraDirectory = extraPathDirectory?.(host.name);
   const pathOverride =
     extraDirectory === undefined ? {} : { PATH: `${extraDirectory}:${process.env['PATH']}` };
   return {

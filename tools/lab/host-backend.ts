@@ -1,5 +1,5 @@
 /**
- * Defines the interface through which a lab (a test cluster on this machine) runs programs on a
+ * Defines the interface through which a lab (a test cluster on this system) runs programs on a
  * host. Also implements that interface for hosts that are only loopback addresses.
  */
 import { acceptsConnections, readPort } from './network.ts';

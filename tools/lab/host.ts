@@ -1,5 +1,5 @@
 /**
- * Controls one host of a lab, a test cluster on this machine. The host's servers, sshd and dshd,
+ * Controls one host of a lab, a test cluster on this system. The host's servers, sshd and dshd,
  * can be killed and restarted while the other hosts keep running.
  */
 import { readFileSync } from 'node:fs';

@@ -1,5 +1,5 @@
 /**
- * Starts the kinds of lab (test cluster on this machine) that run without root privileges. Each
+ * Starts the kinds of lab (test cluster on this system) that run without root privileges. Each
  * host is an address in 127.0.0.0/8 with its own dshd.
  */
 import { type Lab, type LabOptions, startLabWithDriver, type LabDriver } from './cluster.ts';
@@ -20,7 +20,7 @@ export function startLoopbackLab(options: LabOptions): Promise<Lab> {
 
 /**
  * Starts a lab without ssh. The script `tools/lab/direct-shell` takes the place of ssh, and runs
- * commands directly on this machine. Requires only Node.js.
+ * commands directly on this system. Requires only Node.js.
  */
 export function startLabWithoutSsh(options: LabOptions): Promise<Lab> {
   const shell = shellQuote(`${projectDirectory}/tools/lab/direct-shell`);

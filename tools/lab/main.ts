@@ -1,5 +1,5 @@
 /**
- * The command line of `npm run lab`, which runs a lab: a cluster on this machine, for experiments.
+ * The command line of `npm run lab`, which runs a lab: a cluster on this system, for experiments.
  * See `tools/lab/README.md`.
  */
 import { constants } from 'node:os';
@@ -30,7 +30,7 @@ const QUOTA_PERCENT_MAX = 10_000;
 const labDirectory = privatePaths.lab();
 
 const program = createProgram('lab')
-  .description('Run a cluster on this machine. tools/lab/README.md describes the kinds of lab.')
+  .description('Run a cluster on this system. tools/lab/README.md describes the kinds of lab.')
   .enablePositionalOptions()
   .hook('preAction', (_, command) => {
     // The state file in this directory names processes to kill and programs to run, so check that
@@ -158,7 +158,7 @@ async function startLabAndPrintHints({
   }
   console.log(`try: npm run lab -- exec h1 dsh -v hostname`);
   console.log(`or:  eval "$(npm run --silent lab -- env)"; dsh -v hostname`);
-  // In the other kinds of lab, the hosts are on a private network that a browser on this machine
+  // In the other kinds of lab, the hosts are on a private network that a browser on this system
   // cannot reach.
   if (kind === 'loopback') console.log(`see: http://${lab.hosts[0]!.address}:${ports.http}/`);
 }

@@ -1,7 +1,7 @@
 /**
  * Creates the network of a lab (a test cluster) whose hosts are network namespaces (netns) or
  * User-Mode Linux (UML) kernels. The network is a bridge in its own network namespace, with a link
- * to each host. The real machine's network gets no additional address or interface. Labs do not
+ * to each host. The underlying system's network gets no additional address or interface. Labs do not
  * share bridges, so all labs can use the same addresses.
  */
 import { execa } from 'execa';

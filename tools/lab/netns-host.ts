@@ -127,7 +127,7 @@ function writeScript(file: string, line: string): void {
 
 /**
  * Returns the process that nsenter started. nsenter stays outside the PID namespace and waits for
- * the program, its only child. On a busy machine, the program may exit before the first poll.
+ * the program, its only child. On a busy system, the program may exit before the first poll.
  */
 async function findNsenterChild(
   nsenter: ProcessIdentity,

@@ -1,5 +1,5 @@
 /**
- * Starts netns labs: test clusters on this machine whose hosts are network namespaces. Each host
+ * Starts netns labs: test clusters on this system whose hosts are network namespaces. Each host
  * has its own network, host name, process table and optional CPU quota, and can be disconnected.
  * Requires root privileges, iproute2 and OpenSSH.
  */
@@ -29,7 +29,7 @@ export interface NetnsOptions extends LabOptions {
   readonly quotaPercent?: number | undefined;
   /**
    * Gives each host its own minimal Debian root filesystem. The only directory that such a host
-   * shares with this machine is the lab's directory.
+   * shares with this system is the lab's directory.
    */
   readonly hasSeparateRoots?: boolean;
   /**

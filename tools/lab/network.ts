@@ -1,5 +1,5 @@
 /**
- * Allocates the loopback addresses of a lab (a test cluster on this machine), and probes TCP ports.
+ * Allocates the loopback addresses of a lab (a test cluster on this system), and probes TCP ports.
  * Linux accepts all of 127.0.0.0/8 without configuration. Each lab uses one network 127.K.0.0/24,
  * and all its hosts use the same ports, as the nodes of a real cluster do.
  */

@@ -1,4 +1,4 @@
-/** Reads this machine's processes from /proc, and kills process trees without races. */
+/** Reads this system's processes from /proc, and kills process trees without races. */
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { waitUntil } from './wait.ts';
 

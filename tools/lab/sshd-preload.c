@@ -1,7 +1,7 @@
 /*
- * An LD_PRELOAD library that lets root run the sshd of a lab (a test cluster on this machine). As root, sshd
+ * An LD_PRELOAD library that lets root run the sshd of a lab (a test cluster on this system). As root, sshd
  * requires an account named sshd and the directory /run/sshd, which exist only once OpenSSH's server has been
- * installed and started. Creating them would modify the real machine. A mount namespace could fake them, but
+ * installed and started. Creating them would modify the underlying system. A mount namespace could fake them, but
  * containers often forbid creating one.
  *
  * This library therefore replaces the account `sshd` with `nobody`, and /run/sshd with PRIVSEP_DIRECTORY, an

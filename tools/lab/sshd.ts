@@ -1,5 +1,5 @@
 /**
- * Configures an OpenSSH server for each host of a lab (a test cluster on this machine), with keys
+ * Configures an OpenSSH server for each host of a lab (a test cluster on this system), with keys
  * that let the current user log in.
  */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -67,7 +67,7 @@ function findSshd(): string {
 }
 
 /**
- * Compiles `sshd-preload.c`, which lets root run sshd without modifying the machine, and returns
+ * Compiles `sshd-preload.c`, which lets root run sshd without modifying the system, and returns
  * the library's path.
  */
 async function buildPreload(labDirectory: string): Promise<string> {

@@ -1,5 +1,5 @@
 /**
- * Reads and writes the state file of a lab (a test cluster on this machine): `lab.json` in the
+ * Reads and writes the state file of a lab (a test cluster on this system): `lab.json` in the
  * lab's directory. The file lists the lab's hosts and processes. It is rewritten whenever a process
  * is added, so that any process can destroy the lab, even after a failed start.
  */

@@ -1,5 +1,5 @@
 /**
- * Destroys a lab (a test cluster on this machine). This also works for a lab that another process
+ * Destroys a lab (a test cluster on this system). This also works for a lab that another process
  * started, and for a lab whose startup failed halfway.
  */
 import { rmSync } from 'node:fs';

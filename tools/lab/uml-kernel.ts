@@ -87,7 +87,7 @@ export function setKernelPaused(outermostProcess: ProcessIdentity, isPaused: boo
 
 /**
  * The time limit for booting. A single kernel boots in 2 s, but a lab boots several at once,
- * possibly on a busy machine.
+ * possibly on a busy system.
  */
 const BOOT_TIMEOUT_MS = 120_000;
 const PROBE_TIMEOUT_MS = 5000;
@@ -130,7 +130,7 @@ function controlSshCommand(
   ].flat();
 }
 
-/** Creates the backend of a UML host. Call `writeEntryScript` first. */
+/** Creates the backend of a UML host. Call `writeRunScript` first. */
 export function createUmlBackend(
   labDirectory: string,
   bridgePid: number,
@@ -163,7 +163,7 @@ export function createUmlBackend(
       });
     },
     ...createPortProbes(bridgePid, host.address, PROBE_TIMEOUT_MS),
-    // The processes of a UML kernel are not visible from this machine.
+    // The processes of a UML kernel are not visible from this system.
     processes: () => [],
     async signalAll(_, signal) {
       if (signal !== 'SIGKILL') throw new Error('a UML host can only be killed, or paused');
@@ -177,7 +177,7 @@ export function createUmlBackend(
  * Writes a script that runs a command on the host, in `directory`. The script takes the command as
  * its arguments, and passes its own environment on to the command.
  */
-export function writeEntryScript(
+export function writeRunScript(
   labDirectory: string,
   bridgePid: number,
   host: HostInfo,
@@ -187,7 +187,7 @@ export function writeEntryScript(
   const lines = [
     '#!/bin/bash',
     `export ${LAB_VARIABLE}=${labDirectory}`,
-    // All hosts share this machine's system directories, and their kernels lack the FUSE support
+    // All hosts share this system's system directories, and their kernels lack the FUSE support
     // that file forwarding needs. These variables make commands use each node's own directories
     // instead.
     'export DSH_NODE_SYSTEM=1 DSH_NODE_DIRS=/root',

@@ -1,6 +1,6 @@
 /**
  * Starts UML labs: test clusters in which each host is a User-Mode Linux kernel that uses the real
- * machine's root filesystem. The hosts mount /mnt/work over NFS 4.2 from an additional kernel, the
+ * system's root filesystem. The hosts mount /mnt/work over NFS 4.2 from an additional kernel, the
  * NFS server. Use these labs to test behavior that only a real NFS client shows. Requires root
  * privileges, OpenSSH, and Debian's user-mode-linux, nfs-kernel-server, nfs-common and kmod.
  */
@@ -21,7 +21,7 @@ import {
   type Kernel,
   setKernelPaused,
   startKernel,
-  writeEntryScript,
+  writeRunScript,
 } from './uml-kernel.ts';
 
 /** A running UML lab. */
@@ -141,7 +141,7 @@ async function bootKernels(
     const options = { role, nfsServerAddress: server.address, number } as const;
     const kernel = startKernel(bridgePid, directory, host, options, environment);
     registry.record(host.name, 'host', kernel.outermostProcess);
-    writeEntryScript(directory, bridgePid, host, number === 0 ? '/mnt/export' : '/mnt/work');
+    writeRunScript(directory, bridgePid, host, number === 0 ? '/mnt/export' : '/mnt/work');
     kernels.set(host.name, kernel);
   }
   await Promise.all([...kernels.values()].map((kernel) => kernel.waitUntilUp()));

@@ -1,5 +1,5 @@
 /**
- * Probes this machine for the kernel features and privileges that tests need. No package can
+ * Probes this system for the kernel features and privileges that tests need. No package can
  * provide these capabilities, and in a container even the root user may lack some of them.
  */
 import { accessSync, constants, existsSync, mkdirSync, readFileSync, rmdirSync } from 'node:fs';

@@ -12,7 +12,7 @@ import { readOutput } from '../build/process.mjs';
 
 /**
  * The packages that the lab needs to run compile jobs. The lab is a test cluster whose hosts are
- * network namespaces on one machine.
+ * network namespaces on one system.
  */
 export const labPackages = [
   { name: 'gcc', program: 'gcc' },

@@ -1,8 +1,8 @@
 /**
  * Creates minimal Debian root filesystems with sshd. A test cluster (`tools/lab`) uses them for
- * hosts that must share no files with the real machine. `build/debian` uses the real machine's
+ * hosts that must share no files with the underlying system. `build/debian` uses the underlying system's
  * Debian release and has a compiler. `build/debian-other` uses a different release and has no
- * compiler. Both come from the real machine's apt repositories. Must run as the root user.
+ * compiler. Both come from the underlying system's apt repositories. Must run as the root user.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

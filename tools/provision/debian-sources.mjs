@@ -74,7 +74,7 @@ function listMissingSources(names, cacheDirectory) {
 
 /**
  * Sets up a private apt configuration with deb-src entries in `workDirectory`, and returns the apt
- * options that select it. This machine's own source lists rarely have such entries, and must not be
+ * options that select it. This system's own source lists rarely have such entries, and must not be
  * modified.
  *
  * @param {string} workDirectory
@@ -120,7 +120,7 @@ function fetchSource(name, { options, workDirectory, cacheDirectory }) {
 }
 
 /**
- * Copies this machine's source lists, in both of apt's formats, replacing `deb` entries with
+ * Copies this system's source lists, in both of apt's formats, replacing `deb` entries with
  * `deb-src`.
  * @param {string} workDirectory
  * @param {string} aptConfigDirectory

@@ -1,5 +1,5 @@
 /**
- * Provides a private copy of OpenSSH in `build/openssh`, for machines that lack the server or the
+ * Provides a private copy of OpenSSH in `build/openssh`, for systems that lack the server or the
  * client.
  */
 import {
@@ -40,7 +40,7 @@ export function ensureOpenSsh() {
 }
 
 /**
- * Appends the private copy, if any, to PATH. The copy comes last so that this machine's own
+ * Appends the private copy, if any, to PATH. The copy comes last so that this system's own
  * programs take precedence.
  */
 export function addOpenSshToPath() {
@@ -48,7 +48,7 @@ export function addOpenSshToPath() {
 }
 
 /**
- * Downloads OpenSSH and the libraries that this machine lacks. apt chooses the libraries, because
+ * Downloads OpenSSH and the libraries that this system lacks. apt chooses the libraries, because
  * they differ between releases.
  * @param {string} workDirectory
  */

@@ -1,18 +1,18 @@
 /**
- * Configures apt to download packages without root and without modifying this machine's apt state.
+ * Configures apt to download packages without root and without modifying this system's apt state.
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 
 /**
  * Returns options that give apt-get and apt-cache their own lists, cache and logs in `directory`.
- * Both programs still use this machine's repositories, keys and proxy.
+ * Both programs still use this system's repositories, keys and proxy.
  * @param {string} directory
  */
 export function preparePrivateApt(directory) {
   for (const part of ['lists/partial', 'cache/archives/partial']) {
     mkdirSync(`${directory}/${part}`, { recursive: true });
   }
-  // This machine's apt hooks write to /var, so disable them. apt can clear hooks only in a
+  // This system's apt hooks write to /var, so disable them. apt can clear hooks only in a
   // configuration file, not on the command line.
   const hooks = ['APT::Update', 'APT::Install', 'AptCli::Hooks', 'DPkg'];
   writeFileSync(`${directory}/apt.conf`, hooks.map((name) => `#clear ${name};\n`).join(''));

@@ -40,7 +40,7 @@ bool find_agent_socket(char path[SOCKET_PATH_BYTES], struct outcome *outcome)
 	if (configured_path != NULL && configured_path[0] == '/')
 		return copy_socket_path(path, configured_path, outcome);
 	if (configured_path != NULL && configured_path[0] != '\0') {
-		/* The path must be absolute, because an agent that dsh starts runs in another directory. */
+		/* Make the path absolute, because an agent that dsh starts runs in another directory. */
 		if (getcwd(directory, sizeof directory) == NULL)
 			directory[0] = '\0';
 		snprintf(full_path, sizeof full_path, "%s/%.*s", directory, NAME_MAX, configured_path);

@@ -112,9 +112,9 @@ static const char *const dshctl_commands[] = {"up", "down", "doctor", "status", 
 	"Execution:\n" \
 	"      --sh <SCRIPT>           run SCRIPT with /bin/sh; arguments become $1, $2\n" \
 	"                              and so on\n" \
-	"      --detach[=NODE]         run in the background and print the job ID; with\n" \
-	"                              NODE, NODE submits and supervises the job, which\n" \
-	"                              may still run anywhere\n" \
+	"      --detach[=NODE]         run in the background and print the job ID; if\n" \
+	"                              NODE is given, that node submits and supervises\n" \
+	"                              the job, which may still run anywhere\n" \
 	"      --timeout <DURATION>    kill the command after DURATION, such as 30, 1.5,\n" \
 	"                              2m or 1h\n" \
 	"      --retry <N>             retry up to N times if the connection is lost\n" \

@@ -210,7 +210,7 @@ void disk_cache_record_response(struct disk_cache *cache, const struct fuse_out_
 	remove_pending_request(cache, pending_request);
 }
 
-const void *disk_cache_append_candidate(struct disk_cache *cache, const void *header, size_t *length)
+const void *disk_cache_rebuild_response(struct disk_cache *cache, const void *header, size_t *length)
 {
 	const struct fuse_out_header *response = header;
 	struct pending_request *pending_request =

@@ -36,7 +36,7 @@ struct disk_cache {
 	struct map paths;
 	/* Requests whose responses have not arrived, keyed by request ID. */
 	struct map pending_requests;
-	/* The buffer that disk_cache_append_candidate or disk_cache_find returned most recently. */
+	/* The buffer that disk_cache_rebuild_response or disk_cache_find returned most recently. */
 	void *last_result;
 };
 
@@ -60,12 +60,12 @@ void disk_cache_record_response(struct disk_cache *cache, const struct fuse_out_
  * result is valid until the next call of this function or disk_cache_find. Returns NULL if the request had no
  * candidate.
  */
-const void *disk_cache_append_candidate(struct disk_cache *cache, const void *header, size_t *length);
+const void *disk_cache_rebuild_response(struct disk_cache *cache, const void *header, size_t *length);
 /* Caches the whole content of a small file that arrived by readahead. */
 void disk_cache_put(struct disk_cache *cache, uint64_t nodeid, const void *content, size_t length);
 /*
  * Returns a file's candidate if it matches `hash`, and sets `*length`; otherwise returns NULL. The result is
- * valid until the next call of this function or disk_cache_append_candidate.
+ * valid until the next call of this function or disk_cache_rebuild_response.
  */
 const void *disk_cache_find(struct disk_cache *cache, uint64_t nodeid, const uint8_t hash[HASH_BYTES],
                             size_t *length);

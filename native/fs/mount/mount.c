@@ -28,7 +28,7 @@ static void on_invalidate(struct remote_fs *fs, const struct fuse_out_header *he
 
 static void on_not_modified(struct remote_fs *fs, const struct fuse_out_header *header, size_t length)
 {
-	const void *full_response = disk_cache_append_candidate(&fs->disk_cache, header, &length);
+	const void *full_response = disk_cache_rebuild_response(&fs->disk_cache, header, &length);
 	if (full_response != NULL && header->error == FUSE_NOTIFY_STORE)
 		prefetch_put_notification(&fs->prefetched, full_response, length);
 	else if (full_response != NULL)

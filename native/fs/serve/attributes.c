@@ -18,7 +18,7 @@ int do_getattr(struct server *server, struct request *request)
 	if (error != 0)
 		return error;
 	out->attr_valid = is_change_detectable(inode, &status) ? FOREVER_SECONDS : 0;
-	record_sent_status(server, inode, &status);
+	record_sent_attributes(server, inode, &status);
 	to_fuse_attributes(server, &status, &out->attr);
 	return 0;
 }
@@ -56,7 +56,8 @@ static int set_times(struct server *server, const struct inode *inode, const str
 		to_timespec(in->valid, FATTR_MTIME, FATTR_MTIME_NOW, in->mtime, in->mtimensec),
 	};
 	struct inode *directory = inode->dentries == NULL ? NULL : inode->dentries->directory;
-	if (S_ISLNK(inode->cached_status.stx_mode) && directory != NULL && open_inode(server, directory) == 0)
+	if (S_ISLNK(inode->cached_attributes.stx_mode) && directory != NULL &&
+	    open_inode(server, directory) == 0)
 		return utimensat(directory->descriptor, inode->dentries->name, times, AT_SYMLINK_NOFOLLOW);
 	return utimensat(AT_FDCWD, proc_fd_path(inode, fd_path), times, 0);
 }

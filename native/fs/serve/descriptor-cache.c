@@ -67,9 +67,9 @@ void evict_descriptors(struct server *server)
 
 static bool is_on_same_mount(const struct inode *inode, const struct statx *other)
 {
-	return inode->cached_status.stx_dev_major == other->stx_dev_major &&
-	       inode->cached_status.stx_dev_minor == other->stx_dev_minor &&
-	       inode->cached_status.stx_mnt_id == other->stx_mnt_id;
+	return inode->cached_attributes.stx_dev_major == other->stx_dev_major &&
+	       inode->cached_attributes.stx_dev_minor == other->stx_dev_minor &&
+	       inode->cached_attributes.stx_mnt_id == other->stx_mnt_id;
 }
 
 void close_inodes_for_unmount(struct server *server)
@@ -78,7 +78,7 @@ void close_inodes_for_unmount(struct server *server)
 	struct inode *inode = root == NULL ? NULL : server->inodes.open_inodes.least_recent;
 	for (struct inode *next; inode != NULL; inode = next) {
 		next = inode->more_recent;
-		if (inode->write_descriptor < 0 && !is_on_same_mount(inode, &root->cached_status) &&
+		if (inode->write_descriptor < 0 && !is_on_same_mount(inode, &root->cached_attributes) &&
 		    !is_on_same_mount(inode, &server->home_status))
 			evict(server, inode);
 	}

@@ -293,12 +293,14 @@ static enum area area_of_inode(const struct export_policy *policy, const struct 
 	return area_of_path(policy, path);
 }
 
-int check_root_user_access(const struct export_policy *policy, const struct inode *inode, mode_t permission)
+int check_restrictions_if_root(const struct export_policy *policy, const struct inode *inode,
+                               mode_t permission)
 {
-	if (getuid() != 0 || (inode->cached_status.stx_mode & permission) != 0 || inode->is_created_remotely)
+	if (getuid() != 0 || (inode->cached_attributes.stx_mode & permission) != 0 ||
+	    inode->is_created_remotely)
 		return 0;
 	enum area area = area_of_inode(policy, inode);
-	bool is_owned_by_root = area == AREA_OTHER && inode->cached_status.stx_uid == 0;
+	bool is_owned_by_root = area == AREA_OTHER && inode->cached_attributes.stx_uid == 0;
 	return area == AREA_WORKING || is_owned_by_root ? 0 : EACCES;
 }
 
@@ -306,8 +308,9 @@ int check_write(const struct export_policy *policy, const struct inode *inode)
 {
 	if (inode->is_ssh_directory || inode->is_below_ssh_directory)
 		return EACCES;
-	return area_of_inode(policy, inode) == AREA_SYSTEM ? EROFS
-	                                                   : check_root_user_access(policy, inode, S_IROTH);
+	return area_of_inode(policy, inode) == AREA_SYSTEM
+	               ? EROFS
+	               : check_restrictions_if_root(policy, inode, S_IROTH);
 }
 
 /*
@@ -323,9 +326,9 @@ static int check_existing_entry(const struct export_policy *policy, const struct
 	if (inode.descriptor < 0)
 		return 0;
 	bool has_status =
-		statx(inode.descriptor, "", AT_EMPTY_PATH, STATX_BASIC_STATS, &inode.cached_status) == 0;
-	mode_t permission = S_ISDIR(inode.cached_status.stx_mode) ? S_IXOTH : S_IROTH;
-	int error = has_status ? check_root_user_access(policy, &inode, permission) : errno;
+		statx(inode.descriptor, "", AT_EMPTY_PATH, STATX_BASIC_STATS, &inode.cached_attributes) == 0;
+	mode_t permission = S_ISDIR(inode.cached_attributes.stx_mode) ? S_IXOTH : S_IROTH;
+	int error = has_status ? check_restrictions_if_root(policy, &inode, permission) : errno;
 	close(inode.descriptor);
 	return error;
 }
@@ -374,8 +377,8 @@ static bool is_pseudo_filesystem(const struct statfs *status)
 int reject_pseudo_filesystem(const struct inode *directory, const char *name, const struct statx *status)
 {
 	struct statfs filesystem;
-	if (status->stx_dev_major == directory->cached_status.stx_dev_major &&
-	    status->stx_dev_minor == directory->cached_status.stx_dev_minor)
+	if (status->stx_dev_major == directory->cached_attributes.stx_dev_major &&
+	    status->stx_dev_minor == directory->cached_attributes.stx_dev_minor)
 		return 0;
 	int descriptor = openat(directory->descriptor, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
 	int error = descriptor < 0 || fstatfs(descriptor, &filesystem) < 0 ? errno : 0;

@@ -79,7 +79,8 @@ bool entry_path(const struct inode *directory, const char *name, char *path);
  * it always succeeds. `permission` is S_IROTH to read the inode, or S_IXOTH to search a directory. Returns 0 or
  * EACCES.
  */
-int check_root_user_access(const struct export_policy *policy, const struct inode *inode, mode_t permission);
+int check_restrictions_if_root(const struct export_policy *policy, const struct inode *inode,
+                               mode_t permission);
 /* Checks that an inode may be modified. Returns 0, EACCES or EROFS. */
 int check_write(const struct export_policy *policy, const struct inode *inode);
 /* Checks that `name` in `directory` may be created, removed or replaced. Returns 0 or an errno value. */

@@ -33,7 +33,7 @@ int do_read(struct server *server, struct request *request)
 	/* The read has updated the atime, so the kernel will request the attributes. */
 	struct statx status;
 	if (stat_file(descriptor, "", &status) == 0) {
-		record_sent_status(server, request->inode, &status);
+		record_sent_attributes(server, request->inode, &status);
 		push_attributes(server, request->inode);
 	}
 	close(descriptor);

@@ -16,8 +16,8 @@
 static bool is_descriptor_of(const struct inode *inode, int descriptor)
 {
 	struct statx opened;
-	return S_ISREG(inode->cached_status.stx_mode) && stat_file(descriptor, "", &opened) == 0 &&
-	       is_same_file(&inode->cached_status, &opened);
+	return S_ISREG(inode->cached_attributes.stx_mode) && stat_file(descriptor, "", &opened) == 0 &&
+	       is_same_file(&inode->cached_attributes, &opened);
 }
 
 /* Builds the response to CREATE. Takes ownership of `descriptor`, which refers to the new file. */
@@ -122,7 +122,7 @@ int do_write(struct server *server, struct request *request)
 	refresh_after_write(server, inode);
 	if (error != 0)
 		record_write_error(server, inode, in->fh, error);
-	else if (in->flags & O_APPEND && inode->cached_status.stx_size != in->offset + in->size)
+	else if (in->flags & O_APPEND && inode->cached_attributes.stx_size != in->offset + in->size)
 		/*
 		 * Another process has appended too, so the remote kernel has cached the data at the wrong
 		 * offset.

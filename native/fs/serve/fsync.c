@@ -34,7 +34,7 @@ int do_fsync(struct server *server, struct request *request)
 	pthread_t thread;
 	const struct fuse_fsync_in *in = request->in;
 	struct inode *inode = request->inode;
-	if (!S_ISREG(inode->cached_status.stx_mode))
+	if (!S_ISREG(inode->cached_attributes.stx_mode))
 		return 0;
 	switch_write_handle(server, inode, in->fh);
 	/* fsync covers the whole file, so it reports a failed write no matter which handle made that write. */

@@ -31,14 +31,14 @@ bool is_same_file(const struct statx *one, const struct statx *other)
 struct inode *inode_find_by_status(const struct inode_table *table, const struct statx *status)
 {
 	struct inode *inode = map_get(&table->by_ino, status->stx_ino);
-	while (inode != NULL && !is_same_file(&inode->cached_status, status))
+	while (inode != NULL && !is_same_file(&inode->cached_attributes, status))
 		inode = inode->next_same_ino;
 	return inode;
 }
 
 void inode_rehash(struct inode_table *table, struct inode *inode, const struct statx *status)
 {
-	inode->cached_status = *status;
+	inode->cached_attributes = *status;
 	inode->next_same_ino = map_get(&table->by_ino, status->stx_ino);
 	map_put(&table->by_ino, status->stx_ino, inode);
 }
@@ -64,9 +64,9 @@ struct inode *inode_add(struct inode_table *table, const struct statx *status)
 
 void inode_unhash(struct inode_table *table, struct inode *inode)
 {
-	struct inode *first = map_get(&table->by_ino, inode->cached_status.stx_ino);
+	struct inode *first = map_get(&table->by_ino, inode->cached_attributes.stx_ino);
 	if (first == inode) {
-		map_put(&table->by_ino, inode->cached_status.stx_ino, inode->next_same_ino);
+		map_put(&table->by_ino, inode->cached_attributes.stx_ino, inode->next_same_ino);
 	} else {
 		struct inode *previous = first;
 		while (previous != NULL && previous->next_same_ino != inode)

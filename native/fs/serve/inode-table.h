@@ -42,7 +42,7 @@ struct inode {
 	/* For a directory, the dentries in it. */
 	struct dentry *children;
 	/* The status that was last sent to the kernel. */
-	struct statx cached_status;
+	struct statx cached_attributes;
 	/* True if the kernel has received attributes or content since the last invalidation. */
 	bool is_cached_remotely;
 	/*

@@ -70,28 +70,30 @@ static bool is_same_time(const struct statx_timestamp *one, const struct statx_t
 	return one->tv_sec == other->tv_sec && one->tv_nsec == other->tv_nsec;
 }
 
-static bool is_unchanged(const struct statx *cached_status, const struct statx *current)
+static bool is_unchanged(const struct statx *cached_attributes, const struct statx *current)
 {
-	return cached_status->stx_size == current->stx_size && cached_status->stx_mode == current->stx_mode &&
-	       cached_status->stx_nlink == current->stx_nlink && cached_status->stx_uid == current->stx_uid &&
-	       cached_status->stx_gid == current->stx_gid &&
-	       is_same_time(&cached_status->stx_mtime, &current->stx_mtime) &&
-	       is_same_time(&cached_status->stx_ctime, &current->stx_ctime);
+	return cached_attributes->stx_size == current->stx_size &&
+	       cached_attributes->stx_mode == current->stx_mode &&
+	       cached_attributes->stx_nlink == current->stx_nlink &&
+	       cached_attributes->stx_uid == current->stx_uid &&
+	       cached_attributes->stx_gid == current->stx_gid &&
+	       is_same_time(&cached_attributes->stx_mtime, &current->stx_mtime) &&
+	       is_same_time(&cached_attributes->stx_ctime, &current->stx_ctime);
 }
 
 void invalidate_if_changed(struct server *server, struct inode *inode, const struct statx *current)
 {
-	if (is_unchanged(&inode->cached_status, current))
+	if (is_unchanged(&inode->cached_attributes, current))
 		return;
-	inode->cached_status = *current;
+	inode->cached_attributes = *current;
 	invalidate_inode(server, inode);
 }
 
-void record_sent_status(struct server *server, struct inode *inode, const struct statx *status)
+void record_sent_attributes(struct server *server, struct inode *inode, const struct statx *status)
 {
 	/* The kernel holds no file data for a directory, so there is nothing to invalidate. */
 	if (S_ISDIR(status->stx_mode))
-		inode->cached_status = *status;
+		inode->cached_attributes = *status;
 	else
 		invalidate_if_changed(server, inode, status);
 	inode->is_cached_remotely = true;

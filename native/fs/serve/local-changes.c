@@ -46,7 +46,7 @@ static void invalidate_after_event(struct server *server, struct inode *inode, c
 		invalidate_if_changed(server, inode, current);
 		return;
 	}
-	inode->cached_status = *current;
+	inode->cached_attributes = *current;
 	invalidate_inode(server, inode);
 }
 
@@ -108,7 +108,7 @@ static void revalidate_dentry(struct server *server, struct inode *directory, co
 	struct inode *inode = entry == NULL ? NULL : entry->inode;
 	struct statx current;
 	bool exists = stat_file(directory->descriptor, name, &current) == 0;
-	if (inode != NULL && exists && is_same_file(&inode->cached_status, &current)) {
+	if (inode != NULL && exists && is_same_file(&inode->cached_attributes, &current)) {
 		invalidate_after_event(server, inode, &current, mask);
 		return;
 	}
@@ -123,9 +123,9 @@ static bool is_replaced_directory(const struct inode *directory, const struct de
 {
 	struct statx current;
 	const struct inode *inode = entry->inode;
-	return inode != NULL && S_ISDIR(inode->cached_status.stx_mode) &&
+	return inode != NULL && S_ISDIR(inode->cached_attributes.stx_mode) &&
 	       (stat_file(directory->descriptor, entry->name, &current) != 0 ||
-	        !is_same_file(&inode->cached_status, &current));
+	        !is_same_file(&inode->cached_attributes, &current));
 }
 
 /*
@@ -258,8 +258,8 @@ static bool is_on_watched_filesystem(const struct inode *inode)
 {
 	const struct inode *directory = inode->dentries == NULL ? NULL : inode->dentries->directory;
 	return directory != NULL && directory->watch >= 0 &&
-	       directory->cached_status.stx_dev_major == inode->cached_status.stx_dev_major &&
-	       directory->cached_status.stx_dev_minor == inode->cached_status.stx_dev_minor;
+	       directory->cached_attributes.stx_dev_major == inode->cached_attributes.stx_dev_major &&
+	       directory->cached_attributes.stx_dev_minor == inode->cached_attributes.stx_dev_minor;
 }
 
 bool watch_inode(struct server *server, struct inode *inode)

@@ -44,7 +44,7 @@ struct lock_waiter {
 static int open_for_locks(struct server *server, struct inode *inode, bool is_flock)
 {
 	char link[64];
-	bool may_write = S_ISREG(inode->cached_status.stx_mode) && open_inode(server, inode) == 0 &&
+	bool may_write = S_ISREG(inode->cached_attributes.stx_mode) && open_inode(server, inode) == 0 &&
 	                 check_write(&server->policy, inode) == 0 &&
 	                 (!is_flock || mount_kind_of_path(proc_fd_path(inode, link)) != MOUNT_LOCAL);
 	int descriptor = may_write ? open(proc_fd_path(inode, link), O_RDWR | O_CLOEXEC | O_NONBLOCK) : -1;

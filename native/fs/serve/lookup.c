@@ -90,7 +90,7 @@ int lookup_entry(struct server *server, struct inode *directory, const char *nam
 		.entry_valid = cache_seconds,
 		.attr_valid = cache_seconds,
 	};
-	record_sent_status(server, inode, &status);
+	record_sent_attributes(server, inode, &status);
 	to_fuse_attributes(server, &status, &out->attr);
 	return 0;
 }
@@ -113,11 +113,11 @@ static void prefetch(struct server *server, const struct request *request, struc
 	static uint8_t bytes[PREFETCH_BYTES_MAX + 1];
 	char link[64];
 	struct inode *directory = request->inode;
-	uint64_t size = inode->cached_status.stx_size;
+	uint64_t size = inode->cached_attributes.stx_size;
 	/* Prefetch only on the first lookup. After that, a remote command may have modified the file. */
-	if (!S_ISREG(inode->cached_status.stx_mode) || inode->nlookup != 1 || size == 0 ||
+	if (!S_ISREG(inode->cached_attributes.stx_mode) || inode->nlookup != 1 || size == 0 ||
 	    size > PREFETCH_BYTES_MAX || directory->unopened_prefetch_count >= UNOPENED_PREFETCHES_MAX ||
-	    check_root_user_access(&server->policy, inode, S_IROTH) != 0 || !watch_inode(server, inode))
+	    check_restrictions_if_root(&server->policy, inode, S_IROTH) != 0 || !watch_inode(server, inode))
 		return;
 	/*
 	 * Avoid open_contents, which may change the file's mode temporarily. Such a change is not justified for
@@ -156,7 +156,7 @@ static int lookup_root(struct server *server, struct inode *root, struct fuse_en
 		return error;
 	root->nlookup += 1;
 	out->nodeid = root->nodeid;
-	record_sent_status(server, root, &status);
+	record_sent_attributes(server, root, &status);
 	to_fuse_attributes(server, &status, &out->attr);
 	return 0;
 }

@@ -53,7 +53,7 @@ void invalidate_path(struct server *server, const char *path)
 {
 	char name[NAME_MAX + 1];
 	const struct inode *inode = inode_find(&server->inodes, FUSE_ROOT_ID);
-	while (inode != NULL && S_ISDIR(inode->cached_status.stx_mode) && *path == '/') {
+	while (inode != NULL && S_ISDIR(inode->cached_attributes.stx_mode) && *path == '/') {
 		size_t length = strcspn(path + 1, "/");
 		snprintf(name, sizeof name, "%.*s", (int)length, path + 1);
 		path += 1 + length;
@@ -61,7 +61,7 @@ void invalidate_path(struct server *server, const char *path)
 		if (entry == NULL)
 			return;
 		inode = entry->inode;
-		if (*path == '\0' || inode == NULL || !S_ISDIR(inode->cached_status.stx_mode))
+		if (*path == '\0' || inode == NULL || !S_ISDIR(inode->cached_attributes.stx_mode))
 			drop_stale_dentry(server, entry);
 	}
 }
@@ -141,7 +141,7 @@ void lookup_mount_point(struct server *server, struct mount_point *mount_point, 
 		.entry_valid = FOREVER_SECONDS,
 		.attr_valid = FOREVER_SECONDS,
 	};
-	to_fuse_attributes(server, &inode->cached_status, &out->attr);
+	to_fuse_attributes(server, &inode->cached_attributes, &out->attr);
 }
 
 int handle_mount_point_request(struct server *server, struct request *request)
@@ -162,7 +162,7 @@ int handle_mount_point_request(struct server *server, struct request *request)
 		return 0;
 	case FUSE_GETATTR:
 		*attributes = (struct fuse_attr_out){.attr_valid = FOREVER_SECONDS};
-		to_fuse_attributes(server, &request->inode->cached_status, &attributes->attr);
+		to_fuse_attributes(server, &request->inode->cached_attributes, &attributes->attr);
 		request->out_length = sizeof *attributes;
 		return 0;
 	case FUSE_READ:

@@ -139,7 +139,7 @@ static struct mount *find_mount_by_inode(struct server *server, struct inode *di
 	 */
 	bool may_match = each != NULL && directory != NULL && !directory->is_ssh_directory &&
 	                 !directory->is_below_ssh_directory && open_inode(server, directory) == 0 &&
-	                 check_root_user_access(&server->policy, directory, S_IXOTH) == 0 &&
+	                 check_restrictions_if_root(&server->policy, directory, S_IXOTH) == 0 &&
 	                 !is_secret(&server->policy, directory, name);
 	return may_match && inode_path(directory, path) ? find_mount_by_path(server, path, name) : NULL;
 }
@@ -166,7 +166,7 @@ static struct mount *route_request(struct server *server, const struct fuse_in_h
 	 * The request looks up a name in a worker's root directory. If another network filesystem is mounted on
 	 * that name, route the request to the inner filesystem's worker. When the file server runs as the root
 	 * user, do so only if the outer filesystem is an automounter. For any other outer filesystem, its
-	 * worker must first check that the directory may be entered (check_root_user_access).
+	 * worker must first check that the directory may be entered (check_restrictions_if_root).
 	 */
 	else if (name != NULL && header->nodeid == root_nodeid(mount) &&
 	         (getuid() != 0 || mount->is_automounter))

@@ -99,7 +99,7 @@ int open_inode(struct server *server, struct inode *inode)
 	if (descriptor < 0)
 		return errno == ENOENT || errno == ENOTDIR ? ESTALE : errno;
 	int error = stat_file(descriptor, "", &status);
-	if (error == 0 && !is_same_file(&inode->cached_status, &status))
+	if (error == 0 && !is_same_file(&inode->cached_attributes, &status))
 		error = ESTALE;
 	if (error != 0) {
 		close(descriptor);
@@ -114,15 +114,15 @@ int enter_directory(struct server *server, struct inode *directory)
 	struct statx status;
 	int error = open_inode(server, directory);
 	const struct dentry *entry = directory->dentries;
-	bool may_be_automount =
-		server->is_worker && entry != NULL &&
-		(server->is_automounter || directory->cached_status.stx_attributes & STATX_ATTR_AUTOMOUNT);
+	bool may_be_automount = server->is_worker && entry != NULL &&
+	                        (server->is_automounter ||
+	                         directory->cached_attributes.stx_attributes & STATX_ATTR_AUTOMOUNT);
 	if (error != 0 || !may_be_automount || open_inode(server, entry->directory) != 0)
 		return error;
 	int entered = openat(entry->directory->descriptor, entry->name, O_PATH | O_DIRECTORY | O_CLOEXEC);
 	if (entered < 0)
 		return errno;
-	if (stat_file(entered, "", &status) != 0 || is_same_file(&directory->cached_status, &status)) {
+	if (stat_file(entered, "", &status) != 0 || is_same_file(&directory->cached_attributes, &status)) {
 		close(entered);
 		return 0;
 	}
@@ -157,9 +157,9 @@ int open_contents(struct server *server, struct inode *inode, int flags)
 {
 	char link[64];
 	/* The remote kernel handles FIFOs and devices itself, so only an attacker would request them. */
-	int error = S_ISREG(inode->cached_status.stx_mode) ? open_inode(server, inode) : EINVAL;
+	int error = S_ISREG(inode->cached_attributes.stx_mode) ? open_inode(server, inode) : EINVAL;
 	if (error == 0)
-		error = flags == O_RDONLY ? check_root_user_access(&server->policy, inode, S_IROTH)
+		error = flags == O_RDONLY ? check_restrictions_if_root(&server->policy, inode, S_IROTH)
 		                          : check_write(&server->policy, inode);
 	if (error != 0) {
 		errno = error;

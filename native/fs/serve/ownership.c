@@ -80,7 +80,7 @@ void chown_to_creator(const struct request *request, int descriptor, const char 
 {
 	uid_t user = request->header->uid;
 	/* In a setgid directory, the file inherits the directory's group. */
-	gid_t group = request->inode->cached_status.stx_mode & S_ISGID ? (gid_t)-1 : request->header->gid;
+	gid_t group = request->inode->cached_attributes.stx_mode & S_ISGID ? (gid_t)-1 : request->header->gid;
 	if (getuid() == 0 && (user != 0 || request->header->gid != 0) &&
 	    fchownat(descriptor, name, user, group, AT_EMPTY_PATH | AT_SYMLINK_NOFOLLOW) < 0) {
 		/*

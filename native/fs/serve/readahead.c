@@ -35,9 +35,9 @@ static bool push_content(struct server *server, struct inode *inode, bool is_has
 	uint8_t hash[HASH_BYTES];
 	static uint8_t bytes[WINDOW_BYTES_MAX + 1];
 	char link[64];
-	uint64_t size = inode->cached_status.stx_size;
-	if (check_root_user_access(&server->policy, inode, S_IROTH) != 0 || open_inode(server, inode) != 0 ||
-	    !watch_inode(server, inode))
+	uint64_t size = inode->cached_attributes.stx_size;
+	if (check_restrictions_if_root(&server->policy, inode, S_IROTH) != 0 ||
+	    open_inode(server, inode) != 0 || !watch_inode(server, inode))
 		return false;
 	int descriptor = open(proc_fd_path(inode, link), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
 	ssize_t length = descriptor < 0 ? -1 : pread(descriptor, bytes, sizeof bytes, 0);
@@ -75,15 +75,16 @@ void push_readahead(struct server *server, const struct request *request, bool i
 		 * Skip everything except nonempty regular files. Also skip a file that has its own inotify
 		 * watch, because the watch shows that the file has already been read.
 		 */
-		if (next == NULL || !S_ISREG(next->cached_status.stx_mode) ||
-		    next->cached_status.stx_size == 0 || next->watch >= 0)
+		if (next == NULL || !S_ISREG(next->cached_attributes.stx_mode) ||
+		    next->cached_attributes.stx_size == 0 || next->watch >= 0)
 			continue;
 		if (pushed_count == directory->readahead_window ||
-		    next->cached_status.stx_size > bytes_left || !push_content(server, next, is_cache_hit)) {
+		    next->cached_attributes.stx_size > bytes_left ||
+		    !push_content(server, next, is_cache_hit)) {
 			directory->readahead_next = next->nodeid;
 			return;
 		}
-		bytes_left -= next->cached_status.stx_size;
+		bytes_left -= next->cached_attributes.stx_size;
 		pushed_count += 1;
 	}
 }

@@ -14,7 +14,7 @@
  * Refreshes the snapshot. Returns 0 or an errno value. After an error the old snapshot remains, so that a
  * partial listing is never mistaken for the whole directory.
  */
-static int refresh_listing(struct server *server, struct inode *directory)
+static int refresh_snapshot(struct server *server, struct inode *directory)
 {
 	struct snapshot fresh = {0};
 	watch_inode(server, directory);
@@ -65,7 +65,7 @@ static void write_entry_out(struct server *server, struct inode *directory, cons
 	bool needs_lookup = strcmp(name, ".") != 0 && strcmp(name, "..") != 0;
 	/* Reopen the directory, because looking up the earlier entries may have evicted its descriptor. */
 	if (!needs_lookup || open_inode(server, directory) != 0 ||
-	    check_root_user_access(&server->policy, directory, S_IXOTH) != 0 ||
+	    check_restrictions_if_root(&server->policy, directory, S_IXOTH) != 0 ||
 	    lookup_entry(server, directory, name, &entry) != 0)
 		entry = (struct fuse_entry_out){0};
 	memcpy(at, &entry, sizeof entry);
@@ -78,11 +78,11 @@ int do_readdir(struct server *server, struct request *request)
 	const struct snapshot *listing = &directory->listing;
 	int error = enter_directory(server, directory);
 	if (error == 0)
-		error = check_root_user_access(&server->policy, directory, S_IROTH);
+		error = check_restrictions_if_root(&server->policy, directory, S_IROTH);
 	/* The kernel caches the listing too. */
 	directory->is_cached_remotely = true;
 	if (error == 0 && (in->offset == 0 || listing->count == 0))
-		error = refresh_listing(server, directory);
+		error = refresh_snapshot(server, directory);
 	if (error != 0)
 		return error;
 	bool has_attributes = request->header->opcode == FUSE_READDIRPLUS;

@@ -16,8 +16,8 @@ void push_attributes(struct server *server, struct inode *inode)
 	inode->is_cached_remotely = true;
 	struct pushed_attributes pushed = {.nodeid = inode->nodeid, .request_count = server->request_count};
 	pushed.attributes.attr_valid =
-		is_change_detectable(inode, &inode->cached_status) ? FOREVER_SECONDS : 0;
-	to_fuse_attributes(server, &inode->cached_status, &pushed.attributes.attr);
+		is_change_detectable(inode, &inode->cached_attributes) ? FOREVER_SECONDS : 0;
+	to_fuse_attributes(server, &inode->cached_attributes, &pushed.attributes.attr);
 	wire_send(&server->wire, MESSAGE_ATTRIBUTES, &pushed, sizeof pushed, NULL, 0);
 }
 
@@ -32,7 +32,7 @@ void refresh_after_write(struct server *server, struct inode *inode)
 	struct statx status;
 	record_remote_change(server, inode);
 	if (inode->descriptor >= 0 && stat_file(inode->descriptor, "", &status) == 0)
-		inode->cached_status = status;
+		inode->cached_attributes = status;
 }
 
 void refresh_and_push_attributes(struct server *server, struct inode *inode)
@@ -50,9 +50,9 @@ void reconcile_remote_change(struct server *server, struct inode *inode, uint32_
 		return;
 	}
 	/* A removed directory loses both of its links. */
-	inode->cached_status.stx_nlink =
-		status.stx_nlink == 0 ? 0 : inode->cached_status.stx_nlink - removed_links;
-	inode->cached_status.stx_ctime = status.stx_ctime;
+	inode->cached_attributes.stx_nlink =
+		status.stx_nlink == 0 ? 0 : inode->cached_attributes.stx_nlink - removed_links;
+	inode->cached_attributes.stx_ctime = status.stx_ctime;
 	invalidate_if_changed(server, inode, &status);
 	push_attributes(server, inode);
 }

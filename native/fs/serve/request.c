@@ -91,5 +91,5 @@ int read_and_check_name(struct server *server, struct request *request, struct i
 	if (is_secret(&server->policy, directory, *name))
 		return directory->is_ssh_directory ? ssh_secret_error(directory, *name, is_change) : EACCES;
 	return is_change ? check_entry_change(&server->policy, directory, *name)
-	                 : check_root_user_access(&server->policy, directory, S_IXOTH);
+	                 : check_restrictions_if_root(&server->policy, directory, S_IXOTH);
 }

@@ -138,7 +138,7 @@ void report_replaced(struct server *server, const struct inode *inode);
 /* Invalidates the inode if its current status differs from the cached one. */
 void invalidate_if_changed(struct server *server, struct inode *inode, const struct statx *current);
 /* Records the status that a response is about to send to the kernel, invalidating stale content first. */
-void record_sent_status(struct server *server, struct inode *inode, const struct statx *status);
+void record_sent_attributes(struct server *server, struct inode *inode, const struct statx *status);
 /* Makes the remote kernel evict its unused dentries if it has cached too many. */
 void limit_dentries(struct server *server);
 /*

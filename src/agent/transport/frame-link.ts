@@ -85,7 +85,7 @@ export function createFrameLink(
   input.on('close', onEnd);
   input.on('error', (error) => close(error.message));
   output.on('error', (error) => {
-    // The peer may have sent more data before closing, so keep reading until EOF.
+    // With separate pipes, read on until EOF, because the peer may have sent more data.
     if ((output as unknown) === input) close(error.message);
     else isWriteClosed = true;
   });

@@ -82,13 +82,13 @@ export function formatBashCompletion(programs: readonly CommandSpec[]): string {
   return `# shellcheck shell=bash disable=SC2034 # bash-completion sets variables that this script does not use.
 
 ${COMPLETION_FUNCTIONS}
-# Sets the variables options, commands and arguments to the options, subcommands and argument kinds of command $1.
+# Sets $options, $commands and $arguments to the options, subcommands and argument kinds of command $1.
 _dsh_spec() {
   case $1 in
 ${commands.map(formatSpecCase).join('')}  esac
 }
 
-# Sets the variable value to the kind of value that option $2 of command $1 takes. Fails if the option takes none.
+# Sets $value to the kind of value that option $2 of command $1 takes. Fails if the option takes none.
 # To look up an option whose value is optional, append = to its name.
 _dsh_value_kind() {
   case "$1 $2" in

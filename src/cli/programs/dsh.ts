@@ -117,7 +117,7 @@ function addExecutionOptions(dsh: Command): void {
     .option('--sh <SCRIPT>', 'run SCRIPT with /bin/sh; arguments become $1, $2 and so on')
     .option(
       '--detach [NODE]',
-      `run in the background and print the job ID; with NODE, NODE submits and supervises the job, which may still run anywhere
+      `run in the background and print the job ID; if NODE is given, that node submits and supervises the job, which may still run anywhere
 
 The job has no standard input and no terminal, and continues after you log out. Pass its ID, such as \`newton:d3\`, to \`dshctl logs\`, \`wait\`, \`kill\` or \`rerun\`. Without NODE, the job is lost if the local node is shut down or suspended. With NODE, the job does not depend on the local node. The working directory must then be on a filesystem that is shared with NODE, and the job uses the programs installed on NODE.`,
     )

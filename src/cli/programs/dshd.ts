@@ -33,7 +33,7 @@ export function createDshd() {
     .argument('[FILE]', 'a new file, created with mode 0600 (default: standard output)', nonEmpty)
     .addHelpText(
       'after',
-      formatExamples(['Create the key of the system service', 'dshd keygen /etc/dsh/key']),
+      formatExamples(['Create the key for a system-wide cluster', 'dshd keygen /etc/dsh/key']),
     );
   return {
     dshd: addProcessOptions(addNetworkOptions(addPlacementOptions(addClusterOptions(program)))),

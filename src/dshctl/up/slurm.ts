@@ -45,7 +45,7 @@ export async function findSlurmJob(environment: NodeJS.ProcessEnv): Promise<Slur
 /**
  * Runs the setup program (`setup/main.ts`) as a Slurm job step, and returns the step's output as
  * soon as the output contains the response. The step then keeps running, because Slurm kills dshd
- * when the step that started dshd exits. This applies to the local node too.
+ * when the step that started dshd exits. The local node also uses a job step.
  *
  * @throws If the step exits or times out before it responds.
  */

@@ -7,7 +7,7 @@ import { isFinished } from '../job.ts';
 import { describeRuns, type RunFields, selectRuns } from '../job-listing.ts';
 import { type OptionTable, parseOptions } from '../options.ts';
 import { readCurrentSpool } from '../scheduler-requests.ts';
-import type { Queue } from '../scheduling-rules.ts';
+import type { SpoolSnapshot } from '../scheduling-rules.ts';
 import { formatIndices } from '../value-formats.ts';
 
 const optionTable: OptionTable = {
@@ -90,7 +90,10 @@ function shortenDurations(row: RunFields): RunFields {
 }
 
 /** Collapses the pending runs of each job array into one row, such as `17_[3-9%2]`. */
-function collapsePending(rows: readonly RunFields[], { findJob }: Queue): readonly RunFields[] {
+function collapsePending(
+  rows: readonly RunFields[],
+  { findJob }: SpoolSnapshot,
+): readonly RunFields[] {
   const isPendingArrayTask = ({ state, arrayIndex }: RunFields): boolean =>
     state === 'PENDING' && arrayIndex !== 'N/A';
   const pending = rows.filter(isPendingArrayTask);

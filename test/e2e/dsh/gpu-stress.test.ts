@@ -56,7 +56,7 @@ describe('GPU jobs', {
     }
     lab = await startNetnsLab({
       hosts: Object.keys(gpuCounts),
-      daemonPath: (host) => `${directory}/${host}`,
+      extraPathDirectory: (host) => `${directory}/${host}`,
     });
   });
   afterAll(() => lab.close());

@@ -18,7 +18,7 @@ describe('dsh --gpus', { tags: ['root', 'iproute2', 'openssh-server', 'openssh-c
     writeIdleGpus(directory, gpuCounts);
     lab = await startNetnsLab({
       hosts: Object.keys(gpuCounts),
-      daemonPath: (host) => `${directory}/${host}`,
+      extraPathDirectory: (host) => `${directory}/${host}`,
     });
     await waitUntil('h1 to know all GPUs', async () => (await listFree('h1')).length === 7);
   });

@@ -18,7 +18,7 @@ describe('dsh --detach', { tags: ['root', 'iproute2', 'openssh-server', 'openssh
     lab = await startNetnsLab({
       hosts: 3,
       attributes: () => 'cpus=16',
-      daemonPath: (host) => `${directory}/${host}`,
+      extraPathDirectory: (host) => `${directory}/${host}`,
     });
   });
   afterAll(() => lab.close());

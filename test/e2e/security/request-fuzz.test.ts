@@ -36,7 +36,10 @@ let lab: Lab;
 
 beforeAll(async () => {
   writeIdleGpus(directory, { h2: 2 });
-  lab = await startLabWithoutSsh({ hosts: names, daemonPath: (host) => join(directory, host) });
+  lab = await startLabWithoutSsh({
+    hosts: names,
+    extraPathDirectory: (host) => join(directory, host),
+  });
 });
 afterAll(() => lab.close());
 

@@ -48,7 +48,7 @@ describe('screenshots', { tags: ['chromium', 'tmux'] }, () => {
     lab = await startLabWithoutSsh({
       hosts: ['kepler', 'newton', 'galileo', 'curie'],
       procfs: (name) => join(directory, name),
-      daemonPath: (name) => join(directory, `${name}-bin`),
+      extraPathDirectory: (name) => join(directory, `${name}-bin`),
     });
     browser = await startBrowser();
   });
