@@ -33,8 +33,8 @@ struct barrier {
 };
 
 /*
- * Fetches the attributes of `path` into `report`, bypassing the NFS client's cache. A symbolic link is reported
- * as a file.
+ * Fetches the attributes of `path` into `report`, bypassing the NFS client's cache. Does not follow a symbolic
+ * link.
  */
 void barrier_revalidate(struct barrier *barrier, const char *path, struct file_report *report);
 /* Like barrier_revalidate, but follows a symbolic link. */
