@@ -28,7 +28,7 @@ interface FreeResources {
   gpus: readonly LocalGpu[];
   /**
    * The GPUs that are _closed_: they accept no new _fractional jobs_, which are jobs that reserve
-   * only part of a GPU's memory.
+   * only a fractional GPU.
    */
   readonly closedGpuIds: Set<string>;
 }

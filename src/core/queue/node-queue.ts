@@ -32,7 +32,7 @@ const STARTUP_DELAY_MS = 3000;
 const PENDING_REQUEST_TTL_MS = 7500;
 /**
  * A pending job normally _closes_ only one shared GPU, which then accepts no new fractional jobs
- * (jobs that reserve part of a GPU). But a job that is already on that GPU may run for days. Once a
+ * (jobs that use --gpu-mem). But a job that is already on that GPU may run for days. Once a
  * job has been pending for this long, it therefore closes every suitable shared GPU to the
  * fractional jobs that were queued after it.
  */
