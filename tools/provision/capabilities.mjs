@@ -16,6 +16,7 @@ export const capabilityProbes = {
   'privileged-namespaces': () => canUnshare(labHostNamespaces),
   'user-namespaces': () => canUnshare(['--map-root-user', '--mount']),
   fuse: canMountFuse,
+  'loop-devices': () => isRootUser() && existsSync('/dev/loop-control'),
   // A container or Yama may forbid ptrace.
   strace: () => readOutput(['strace', '-o', '/dev/null', 'true']) !== undefined,
   'cpu-quota': canLimitCpu,

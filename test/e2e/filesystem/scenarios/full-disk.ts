@@ -1,0 +1,77 @@
+/** Tests that no write to a full disk is lost without an error. `small` is a 64 KiB filesystem. */
+import { describe } from 'vitest';
+import type { Scenario, ScenarioLab } from '../../../fixtures/scenario-lab.ts';
+
+/** Defines the tests. */
+export default function testFullDisk(lab: ScenarioLab): void {
+  const options = {
+    parent: '/opt',
+    setup: 'mkdir small; mount -t tmpfs -o size=64k,uid=$(id -u $user) none small',
+  };
+  lab.compare(scenarios, options);
+  describe('as root', { tags: ['full-suite'] }, () => {
+    lab.compare(scenarios, { ...options, user: 'root' });
+  });
+}
+
+const scenarios: readonly Scenario[] = [
+  {
+    title: 'mv keeps its source if the target disk is full',
+    script: `head -c 200000 /dev/zero >only-copy
+      $on mv only-copy small/ 2>/dev/null; echo $?; wc -c <only-copy`,
+    expected: '1\n200000\n',
+  },
+  {
+    title: 'write or close fails on a full disk, whichever calls come between them',
+    script: `$on python3 - 2>/dev/null <<'END'
+import itertools, os
+def close_in_child(f):
+    if os.fork() == 0: os._exit(0)
+    os.wait()
+steps = {
+    'fchmod': lambda f: os.fchmod(f, 0o644), 'futimens': os.utime, 'fstat': os.fstat, 'fsync': os.fsync,
+    'child': close_in_child, 'dup': lambda f: os.close(os.dup(f)),
+    'other writer': lambda f: os.close(os.open('small/f', os.O_WRONLY)),
+    'empty write': lambda f: os.pwrite(f, b'x', 0),
+}
+for exists in (False, True):
+    for names in itertools.product(steps, repeat=2):
+        if exists: open('small/f', 'w').close()
+        f = os.open('small/f', os.O_CREAT | os.O_WRONLY)
+        reported = os.write(f, bytes(100000)) < 100000
+        for name in names:
+            try: steps[name](f)
+            except OSError: pass
+        try: os.close(f)
+        except OSError: reported = True
+        if not reported: print('lost:', exists, names)
+        os.unlink('small/f')
+print('done')
+END
+      :`,
+    expected: 'done\n',
+  },
+  {
+    title: 'a failed write does not fail the close of another writer',
+    script: `$on python3 - 2>/dev/null <<'END'
+import os
+bad, good = (os.open('small/f', os.O_CREAT | os.O_WRONLY) for _ in range(2))
+os.write(bad, bytes(100000)); os.write(good, b'x'); os.close(good)
+print(open('small/f', 'rb').read(1))
+END
+      :`,
+    expected: "b'x'\n",
+  },
+  {
+    title: 'fsync through another descriptor reports a lost write',
+    script: `$on python3 - 2>/dev/null <<'END'
+import os
+reported = os.write(os.open('small/f', os.O_CREAT | os.O_WRONLY), bytes(100000)) < 100000
+try: os.fsync(os.open('small/f', os.O_RDONLY))
+except OSError: reported = True
+print(reported)
+END
+      :`,
+    expected: 'True\n',
+  },
+];
