@@ -4,8 +4,8 @@
  *   dsh-files serve HOME_DIRECTORY SSH_COMMAND...
  *       The file server, on the local node. The agent starts one per remote node. HOME_DIRECTORY is the
  *       caller's home. SSH_COMMAND is the command line that runs `dshexec --files` on the remote node.
- *   dsh-files mount UID GID
- *       The remote filesystem. `dshexec --files` starts it with the user's IDs on the remote node.
+ *   dsh-files mount UID GIDS
+ *       The remote filesystem. `dshexec --files` starts it on the remote node, with the caller's IDs.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -23,7 +23,7 @@ int main(int argc, char *argv[])
 	if (argc > 3 && strcmp(argv[1], "serve") == 0)
 		return run_server(argv + 2);
 	if (argc == 4 && strcmp(argv[1], "mount") == 0)
-		return run_mount((uid_t)strtoul(argv[2], NULL, 10), (gid_t)strtoul(argv[3], NULL, 10));
-	print_diagnostic("expected 'serve HOME_DIRECTORY SSH_COMMAND...' or 'mount UID GID'");
+		return run_mount((struct caller_ids){(uid_t)strtoul(argv[2], NULL, 10), argv[3]});
+	print_diagnostic("expected 'serve HOME_DIRECTORY SSH_COMMAND...' or 'mount UID GIDS'");
 	return EXIT_NOT_STARTED;
 }

@@ -111,10 +111,25 @@ struct hello {
 	/* The PID of `dsh-files mount`, whose namespaces commands join. */
 	uint32_t pid;
 	/*
-	 * 1 if the user namespace maps all user IDs of the local node, 0 if it maps only the user who invoked
-	 * dsh.
+	 * Which user and group IDs exist in the remote user namespace. The caller's UID and GID always do, and
+	 * if this count is 0, no others. Otherwise so do all IDs below the count, the caller's supplementary
+	 * groups, NOBODY_ID and the substitute IDs. ALL_IDS means that there is no user namespace.
 	 */
-	uint32_t maps_all_ids;
+	uint32_t mapped_id_count;
+};
+
+/* The `mapped_id_count` of a remote node on which every ID exists. */
+#define ALL_IDS UINT32_MAX
+
+/* Special user and group IDs in the remote user namespace. */
+enum {
+	NOBODY_ID = 65534,
+	/*
+	 * The file server shows substitutes for IDs that the namespace does not map. This range lies above the
+	 * ones that SSSD and systemd assign.
+	 */
+	SUBSTITUTE_ID_FIRST = 2100000000,
+	SUBSTITUTE_ID_COUNT = 4096,
 };
 
 /* The body of MESSAGE_CONTROL_RESULT. */

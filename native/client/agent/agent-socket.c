@@ -11,6 +11,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "credentials.h"
 #include "descriptors.h"
 #include "frame.h"
 #include "private-directory.h"
@@ -111,7 +112,9 @@ static enum agent_connect_result check_peer(int descriptor)
 	errno = EADDRINUSE;
 	if (peer.uid != getuid())
 		return AGENT_UNREACHABLE;
-	return is_in_other_namespace(peer.pid) ? AGENT_IN_OTHER_NAMESPACE : AGENT_CONNECTED;
+	if (is_in_other_namespace(peer.pid))
+		return AGENT_IN_OTHER_NAMESPACE;
+	return has_other_credentials(descriptor, &peer) ? AGENT_HAS_OTHER_CREDENTIALS : AGENT_CONNECTED;
 }
 
 /* Classifies the errno of a failed connect(2). */

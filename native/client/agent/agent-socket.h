@@ -20,8 +20,8 @@ enum { SOCKET_PATH_BYTES = 108, NAMESPACE_SUFFIX_BYTES = 64 };
 bool find_agent_socket(char path[SOCKET_PATH_BYTES], struct outcome *outcome);
 /*
  * Changes `path` to PATH-SUFFIX, the socket path of a separate agent. A client needs a separate agent if its
- * namespaces or resource limits keep it from using the default one. Returns false and sets `outcome` if the
- * result is too long.
+ * namespaces, credentials or resource limits keep it from using the default one. Returns false and sets
+ * `outcome` if the result is too long.
  */
 bool append_socket_suffix(char path[SOCKET_PATH_BYTES], const char *suffix, struct outcome *outcome);
 
@@ -38,6 +38,8 @@ enum agent_connect_result {
 	 * would forward the wrong files.
 	 */
 	AGENT_IN_OTHER_NAMESPACE,
+	/* The agent has other groups or capabilities, so it would access files with the wrong permissions. */
+	AGENT_HAS_OTHER_CREDENTIALS,
 	/* Any other error, including a socket on which another user's process listens. */
 	AGENT_UNREACHABLE,
 };

@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "clock.h"
+#include "credentials.h"
 #include "descriptors.h"
 #include "start-agent.h"
 
@@ -72,6 +73,13 @@ static bool switch_agent_for_namespace(struct agent_connector *connector, struct
 {
 	char suffix[NAMESPACE_SUFFIX_BYTES];
 	format_namespace_suffix(suffix);
+	return switch_agent(connector, suffix, outcome);
+}
+
+static bool switch_agent_for_credentials(struct agent_connector *connector, struct outcome *outcome)
+{
+	char suffix[CREDENTIALS_SUFFIX_BYTES];
+	format_credentials_suffix(suffix);
 	return switch_agent(connector, suffix, outcome);
 }
 
@@ -159,6 +167,10 @@ int agent_connect(struct agent_connector *connector, struct outcome *outcome)
 			return -1;
 		case AGENT_IN_OTHER_NAMESPACE:
 			if (!switch_agent_for_namespace(connector, outcome))
+				return -1;
+			continue;
+		case AGENT_HAS_OTHER_CREDENTIALS:
+			if (!switch_agent_for_credentials(connector, outcome))
 				return -1;
 			continue;
 		case AGENT_ABSENT:

@@ -77,7 +77,7 @@ static bool enter_temporary_root(const struct remote_fs *fs)
 	       mkdir("node", 0755) == 0 && syscall(SYS_pivot_root, ".", "node") == 0 && chdir("/") == 0;
 }
 
-int namespace_create(struct remote_fs *fs, uid_t user, gid_t group)
+int namespace_create(struct remote_fs *fs, struct caller_ids caller)
 {
 	static const char error_prefix[] = "cannot mount the remote filesystem";
 	struct private_directory private_directory;
@@ -90,7 +90,7 @@ int namespace_create(struct remote_fs *fs, uid_t user, gid_t group)
 		open_private_directory(&private_directory, PRIVATE_TEMPORARY, NULL, PRIVATE_CREATE);
 	has_private_directory = private_descriptor >= 0;
 	close_descriptor(&private_descriptor);
-	if (!enter_namespaces(fs, user, group)) {
+	if (!enter_namespaces(fs, caller)) {
 		print_diagnostic(
 			"%s: unprivileged user namespaces are not available (%s); see NODE REQUIREMENTS in man dsh",
 			error_prefix, strerror(errno));

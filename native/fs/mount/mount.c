@@ -165,7 +165,7 @@ static bool poll_once(struct remote_fs *fs)
 	return now_ms() < fs->deadline_ms && wire_flush(wire);
 }
 
-int run_mount(uid_t user, gid_t group)
+int run_mount(struct caller_ids caller)
 {
 	int notifier_pipe[2];
 	struct remote_fs fs = {.wire = {.input = STDIN_FILENO, .output = STDOUT_FILENO}};
@@ -176,9 +176,9 @@ int run_mount(uid_t user, gid_t group)
 	setrlimit(RLIMIT_CORE, &(struct rlimit){0});
 	fs.proc = open("/proc", O_PATH | O_DIRECTORY | O_CLOEXEC);
 	disk_cache_open(&fs.disk_cache);
-	if (namespace_create(&fs, user, group) < 0)
+	if (namespace_create(&fs, caller) < 0)
 		return 1;
-	struct hello hello = {FILES_VERSION, (uint32_t)getpid(), fs.maps_all_ids};
+	struct hello hello = {FILES_VERSION, (uint32_t)getpid(), fs.mapped_id_count};
 	if (!watchdog_start(&fs) || pipe2(notifier_pipe, O_CLOEXEC) < 0 ||
 	    !notifier_start(&fs.dentry_notifier, &fs, notifier_pipe[1]) ||
 	    !notifier_start(&fs.content_notifier, &fs, notifier_pipe[1])) {

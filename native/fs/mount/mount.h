@@ -111,6 +111,13 @@ struct handles {
 	struct map cached_directories;
 };
 
+/* The caller's IDs on the local node. */
+struct caller_ids {
+	uid_t user;
+	/* The primary group, followed by the supplementary groups, in decimal and separated by commas. */
+	const char *groups;
+};
+
 /* The state of the remote filesystem. */
 struct remote_fs {
 	/*
@@ -126,8 +133,8 @@ struct remote_fs {
 	int all_threads_lifeline;
 	/* A descriptor for the remote node's /proc. */
 	int proc;
-	/* True if the user namespace maps all IDs of the local node, not only the caller's. */
-	bool maps_all_ids;
+	/* As in struct hello. */
+	uint32_t mapped_id_count;
 	/* The read end of the pipe through which the notifiers pass items to the main thread. */
 	int notifier_pipe;
 	struct wire wire;
@@ -169,10 +176,9 @@ struct remote_fs {
 
 /*
  * Mounts and serves the remote filesystem, then exits the process when the file server disconnects. All forwarded
- * files become inaccessible at that point. `user` and `group` are the caller's IDs on the local node. Returns an
- * exit status only if setup fails.
+ * files become inaccessible at that point. Returns an exit status only if setup fails.
  */
-int run_mount(uid_t user, gid_t group);
+int run_mount(struct caller_ids caller);
 
 /* passthrough.c */
 
@@ -299,15 +305,14 @@ void prefetch_invalidate(struct prefetch_cache *prefetched, uint64_t nodeid);
 
 /*
  * Moves this process into a new mount namespace and a new user namespace. No user namespace is created if both
- * the caller and this process run as root. `user` and `group` are the caller's IDs on the local node. Returns
- * false and sets errno on failure.
+ * the caller and this process run as root. Returns false and sets errno on failure.
  */
-bool enter_namespaces(struct remote_fs *fs, uid_t user, gid_t group);
+bool enter_namespaces(struct remote_fs *fs, struct caller_ids caller);
 
 /* mount-namespace.c */
 
 /* Enters new namespaces and creates both FUSE mounts. Returns 0, or -1 after printing an error. */
-int namespace_create(struct remote_fs *fs, uid_t user, gid_t group);
+int namespace_create(struct remote_fs *fs, struct caller_ids caller);
 /*
  * Makes the caller's `/` the root of the mount namespace and mounts the node-local paths over it. Returns 0 or
  * an errno value. It accesses the FUSE mounts, so another thread must be serving them.

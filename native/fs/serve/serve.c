@@ -172,7 +172,7 @@ static bool on_hello(struct session *session, const struct hello *hello, size_t 
 		return false;
 	}
 	session->has_hello = true;
-	session->server.maps_all_ids = hello->maps_all_ids == 1;
+	session->server.maps_all_ids = hello->mapped_id_count != 0;
 	session->remote_pid = hello->pid;
 	return true;
 }

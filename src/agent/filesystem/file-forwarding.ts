@@ -186,7 +186,8 @@ async function startSession(
   timeoutMs: number,
 ): Promise<Session> {
   const program = findNativeProgram('dsh-files');
-  const remoteShellArgv = sshArgv(target, `files ${process.getuid!()} ${process.getgid!()}`);
+  const groups = new Set([process.getgid!(), ...process.getgroups!()]);
+  const remoteShellArgv = sshArgv(target, `files ${process.getuid!()} ${[...groups].join(',')}`);
   const argv = [program, 'serve', options.home, ...remoteShellArgv] as const;
   const server = await startFileServer(argv, target.environment, timeoutMs);
   // If the file server exits, close the channel. Otherwise remote commands would continue without

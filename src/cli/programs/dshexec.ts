@@ -17,8 +17,8 @@ export function createDshexec(): Command {
     .optionsGroup('Modes, which communicate over standard input and output:')
     .option('--serve', 'run the commands that dsh sends from another node')
     .option(
-      '--files <UID> <GID>',
-      "mount the files that dsh forwards from another node; UID and GID are the user's IDs on that node",
+      '--files <UID> <GIDS>',
+      "mount the files that dsh forwards from another node; UID and the comma-separated GIDS, primary group first, are the user's IDs on that node",
     )
     .addOption(
       new Option(
