@@ -36,7 +36,7 @@ enum message_type {
 	 * A control command for the remote node: a 32-bit ID and a string. The node responds with
 	 * MESSAGE_CONTROL_RESULT once its kernel has processed all earlier notifications. The strings are:
 	 *
-	 * - `node /data` and the like: the arguments of a `mount` command (serve/serve.c).
+	 * - `node /data` and the like: the arguments of a `mount` command (serve/control.c).
 	 * - The empty string: only waits for the earlier notifications.
 	 * - `prune`: evicts all dentries that no process uses.
 	 * - `unused`: fails with EBUSY while a process uses the mount namespace.
@@ -187,6 +187,12 @@ enum {
  * also created the file.
  */
 #define CREATED_HANDLE_BIT (UINT64_C(1) << 63)
+
+/*
+ * The bits of a nodeid from this position up identify the local filesystem that contains the inode. The
+ * filesystem of `/` has the number 0.
+ */
+#define FILESYSTEM_SHIFT 40
 
 /* The ID of a MESSAGE_CONTROL whose result is ignored. */
 #define CONTROL_ID_IGNORED UINT32_MAX

@@ -7,19 +7,19 @@
 
 #include "request.h"
 
-int do_getattr(struct server *server, struct request *request)
+int do_getattr(struct filesystem *fs, struct request *request)
 {
 	struct inode *inode = request->inode;
 	struct fuse_attr_out *out = init_response(request, sizeof *out);
 	struct statx status;
-	int error = open_inode(server, inode);
+	int error = open_inode(fs, inode);
 	if (error == 0)
 		error = stat_file(inode->descriptor, "", &status);
 	if (error != 0)
 		return error;
 	out->attr_valid = is_change_detectable(inode, &status) ? FOREVER_SECONDS : 0;
-	record_sent_attributes(server, inode, &status);
-	to_fuse_attributes(server, &status, &out->attr);
+	record_sent_attributes(fs, inode, &status);
+	to_fuse_attributes(fs, &status, &out->attr);
 	return 0;
 }
 
@@ -30,11 +30,11 @@ static int set_owner(const struct inode *inode, const struct fuse_setattr_in *in
 	return fchownat(inode->descriptor, "", user, group, AT_EMPTY_PATH | AT_SYMLINK_NOFOLLOW);
 }
 
-static int set_size(struct server *server, struct inode *inode, uint64_t size)
+static int set_size(struct filesystem *fs, struct inode *inode, uint64_t size)
 {
-	int descriptor = acquire_write_descriptor(server, inode);
+	int descriptor = acquire_write_descriptor(fs, inode);
 	int error = descriptor < 0 || ftruncate(descriptor, (off_t)size) < 0 ? errno : 0;
-	errno = release_write_descriptor(server, inode, descriptor, error);
+	errno = release_write_descriptor(fs, inode, descriptor, error);
 	return errno == 0 ? 0 : -1;
 }
 
@@ -48,7 +48,7 @@ static struct timespec to_timespec(uint32_t valid, uint32_t set_flag, uint32_t n
 	return (struct timespec){.tv_nsec = UTIME_OMIT};
 }
 
-static int set_times(struct server *server, const struct inode *inode, const struct fuse_setattr_in *in)
+static int set_times(struct filesystem *fs, const struct inode *inode, const struct fuse_setattr_in *in)
 {
 	char fd_path[64];
 	struct timespec times[] = {
@@ -56,39 +56,38 @@ static int set_times(struct server *server, const struct inode *inode, const str
 		to_timespec(in->valid, FATTR_MTIME, FATTR_MTIME_NOW, in->mtime, in->mtimensec),
 	};
 	struct inode *directory = inode->dentries == NULL ? NULL : inode->dentries->directory;
-	if (S_ISLNK(inode->cached_attributes.stx_mode) && directory != NULL &&
-	    open_inode(server, directory) == 0)
+	if (S_ISLNK(inode->cached_attributes.stx_mode) && directory != NULL && open_inode(fs, directory) == 0)
 		return utimensat(directory->descriptor, inode->dentries->name, times, AT_SYMLINK_NOFOLLOW);
 	return utimensat(AT_FDCWD, proc_fd_path(inode, fd_path), times, 0);
 }
 
-int do_setattr(struct server *server, struct request *request)
+int do_setattr(struct filesystem *fs, struct request *request)
 {
 	char fd_path[64];
 	const uint32_t time_flags = FATTR_ATIME | FATTR_MTIME | FATTR_ATIME_NOW | FATTR_MTIME_NOW;
 	const struct fuse_setattr_in *in = request->in;
 	struct inode *inode = request->inode;
-	int error = open_inode(server, inode);
+	int error = open_inode(fs, inode);
 	if (error != 0)
 		return error;
-	error = check_write(&server->policy, inode);
+	error = check_write(&fs->server->policy, inode);
 	if (error != 0)
 		return error;
 	if ((in->valid & FATTR_MODE && chmod(proc_fd_path(inode, fd_path), in->mode & 07777) < 0) ||
 	    (in->valid & (FATTR_UID | FATTR_GID) && set_owner(inode, in) < 0) ||
-	    (in->valid & FATTR_SIZE && set_size(server, inode, in->size) < 0) ||
-	    (in->valid & time_flags && set_times(server, inode, in) < 0))
+	    (in->valid & FATTR_SIZE && set_size(fs, inode, in->size) < 0) ||
+	    (in->valid & time_flags && set_times(fs, inode, in) < 0))
 		return errno;
-	error = do_getattr(server, request);
-	record_remote_change(server, inode);
-	push_attributes(server, inode);
+	error = do_getattr(fs, request);
+	record_remote_change(fs, inode);
+	push_attributes(fs, inode);
 	return error;
 }
 
-int do_statfs(struct server *server, struct request *request)
+int do_statfs(struct filesystem *fs, struct request *request)
 {
 	struct statfs status;
-	int error = open_inode(server, request->inode);
+	int error = open_inode(fs, request->inode);
 	if (error != 0)
 		return error;
 	if (fstatfs(request->inode->descriptor, &status) < 0)

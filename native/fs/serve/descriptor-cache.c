@@ -6,7 +6,8 @@
 #include <limits.h>
 #include <sys/resource.h>
 
-#include "server.h"
+#include "clock.h"
+#include "filesystem.h"
 
 /*
  * The part of the descriptor limit that the cache leaves free, for descriptors that are always open and for
@@ -27,42 +28,50 @@ int raise_descriptor_limit(void)
 	return files.rlim_max < INT_MAX ? (int)files.rlim_max : INT_MAX;
 }
 
-static bool is_over_budget(const struct server *server)
+static bool is_over_budget(const struct filesystem *fs)
 {
-	size_t used = server->inodes.descriptor_count + server->locks.owner_count + server->fsync_count;
-	/*
-	 * An eighth of the limit is reserved for sockets to the worker processes that serve network filesystems
-	 * (mount-workers.c).
-	 */
-	size_t limit = (size_t)server->descriptors_max;
-	return used + DESCRIPTORS_RESERVED + limit / 8 > limit;
+	size_t used = fs->inodes.descriptor_count + fs->locks.owner_count + fs->offload_count;
+	size_t limit = (size_t)fs->server->descriptors_max;
+	/* An eighth is held back, because a blocked worker cannot shrink to its share when that gets smaller. */
+	return used * fs->server->worker_count + DESCRIPTORS_RESERVED + limit / 8 > limit;
 }
 
-static void evict(struct server *server, struct inode *inode)
+static void evict(struct filesystem *fs, struct inode *inode)
 {
 	lru_move(inode, NULL);
-	close_write_descriptor(server, inode);
+	close_write_descriptor(fs, inode);
 	/* An inode without a name cannot be reopened, so it stays open until the kernel sends FORGET. */
-	if (inode->dentries != NULL)
-		inode_close_descriptor(&server->inodes, &inode->descriptor);
+	if (inode->dentries != NULL || inode->mount != NULL)
+		inode_close_descriptor(&fs->inodes, &inode->descriptor);
 }
 
 /*
  * Files being written are evicted last. An evicted file cannot be reopened if a local process has renamed it in
  * the meantime, as log rotation does.
  */
-void evict_descriptors(struct server *server)
+void evict_descriptors(struct filesystem *fs)
 {
-	struct inode_table *table = &server->inodes;
-	while (table->open_inodes.count > PINNED_INODES && is_over_budget(server)) {
+	struct inode_table *table = &fs->inodes;
+	while (table->open_inodes.count > PINNED_INODES && is_over_budget(fs)) {
 		struct inode *inode = table->open_inodes.least_recent;
 		if (inode->write_descriptor >= 0)
 			lru_move(inode, &table->inodes_being_written);
 		else
-			evict(server, inode);
+			evict(fs, inode);
 	}
-	while (table->inodes_being_written.count > 0 && is_over_budget(server))
-		evict(server, table->inodes_being_written.least_recent);
+	while (table->inodes_being_written.count > 0 && is_over_budget(fs))
+		evict(fs, table->inodes_being_written.least_recent);
+}
+
+static void run_shrink(struct filesystem *fs, struct task *task)
+{
+	evict_descriptors(fs);
+	free_task(fs->server, task);
+}
+
+void shrink_descriptor_caches(struct server *server)
+{
+	post_to_all_filesystems(server, run_shrink, "", 0);
 }
 
 static bool is_on_same_mount(const struct inode *inode, const struct statx *other)
@@ -72,14 +81,37 @@ static bool is_on_same_mount(const struct inode *inode, const struct statx *othe
 	       inode->cached_attributes.stx_mnt_id == other->stx_mnt_id;
 }
 
-void close_inodes_for_unmount(struct server *server)
+static void run_release(struct filesystem *fs, struct task *task)
 {
-	const struct inode *root = inode_find(&server->inodes, FUSE_ROOT_ID);
-	struct inode *inode = root == NULL ? NULL : server->inodes.open_inodes.least_recent;
-	for (struct inode *next; inode != NULL; inode = next) {
+	struct server *server = fs->server;
+	const struct inode *root = inode_find(&fs->inodes, FUSE_ROOT_ID);
+	for (struct inode *inode = fs->inodes.open_inodes.least_recent, *next; inode != NULL; inode = next) {
 		next = inode->more_recent;
-		if (inode->write_descriptor < 0 && !is_on_same_mount(inode, &root->cached_attributes) &&
-		    !is_on_same_mount(inode, &server->home_status))
-			evict(server, inode);
+		if (inode->write_descriptor < 0 && !is_on_same_mount(inode, &server->home_status) &&
+		    (root == NULL || !is_on_same_mount(inode, &root->cached_attributes)))
+			evict(fs, inode);
 	}
+	free_task(server, task);
+	fs->needs_release = false;
+	fs->release_deadline_ms = 0;
+	wake_main_thread(server);
+}
+
+void release_descriptors(struct server *server, int64_t deadline_ms)
+{
+	struct filesystem *fs;
+	/* A blocked worker keeps its first deadline, so that it delays only one command. */
+	for (uint64_t number = 0; (fs = find_filesystem(server, number)) != NULL; number += 1)
+		if (fs->needs_release &&
+		    atomic_compare_exchange_strong(&fs->release_deadline_ms, &(int64_t){0}, deadline_ms))
+			post_task(fs, create_task(server, run_release, "", 0));
+}
+
+bool are_descriptors_released(struct server *server)
+{
+	struct filesystem *fs;
+	for (uint64_t number = 0; (fs = find_filesystem(server, number)) != NULL; number += 1)
+		if (fs->release_deadline_ms > now_ms())
+			return false;
+	return true;
 }

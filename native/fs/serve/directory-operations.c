@@ -8,9 +8,9 @@
 
 #include "request.h"
 
-int do_readlink(struct server *server, struct request *request)
+int do_readlink(struct filesystem *fs, struct request *request)
 {
-	int error = open_inode(server, request->inode);
+	int error = open_inode(fs, request->inode);
 	if (error != 0)
 		return error;
 	ssize_t length = readlinkat(request->inode->descriptor, "", request->out, PATH_MAX);
@@ -21,17 +21,17 @@ int do_readlink(struct server *server, struct request *request)
 }
 
 /* Creates a hard link. Returns 0, or -1 with errno set. */
-static int make_link(struct server *server, const struct request *request, const char *name)
+static int make_link(struct filesystem *fs, const struct request *request, const char *name)
 {
 	char fd_path[64], from[PATH_MAX], to[PATH_BYTES];
 	const struct fuse_link_in *in = request->in;
-	struct inode *inode = inode_find(&server->inodes, in->oldnodeid);
-	errno = inode == NULL ? EXDEV : open_inode(server, inode);
+	struct inode *inode = inode_find(&fs->inodes, in->oldnodeid);
+	errno = inode == NULL ? EXDEV : open_inode(fs, inode);
 	if (errno == 0 && inode->is_below_ssh_directory)
 		errno = EACCES;
 	if (errno == 0)
 		errno = inode_path(inode, from) && entry_path(request->inode, name, to)
-		                ? check_move(&server->policy, from, to)
+		                ? check_move(&fs->server->policy, from, to)
 		                : ENOENT;
 	if (errno != 0)
 		return -1;
@@ -40,7 +40,7 @@ static int make_link(struct server *server, const struct request *request, const
 }
 
 /* Performs MKNOD, MKDIR, SYMLINK or LINK. Returns 0, or -1 with errno set. */
-static int create_entry(struct server *server, const struct request *request, const char *name)
+static int create_entry(struct filesystem *fs, const struct request *request, const char *name)
 {
 	int directory = request->inode->descriptor;
 	const struct fuse_mknod_in *new_node = request->in;
@@ -63,23 +63,23 @@ static int create_entry(struct server *server, const struct request *request, co
 		               ? -1
 		               : symlinkat(target, directory, name);
 	default:
-		return make_link(server, request, name);
+		return make_link(fs, request, name);
 	}
 }
 
-int do_make_entry(struct server *server, struct request *request)
+int do_make_entry(struct filesystem *fs, struct request *request)
 {
 	const char *name;
-	int error = read_and_check_name(server, request, request->inode, true, &name);
+	int error = read_and_check_name(fs, request, request->inode, true, &name);
 	if (error != 0)
 		return error;
-	if (create_entry(server, request, name) < 0)
+	if (create_entry(fs, request, name) < 0)
 		return errno;
 	if (request->header->opcode != FUSE_LINK)
 		chown_to_creator(request, request->inode->descriptor, name);
 	struct fuse_entry_out *out = init_response(request, sizeof *out);
-	error = lookup_entry(server, request->inode, name, out);
-	struct inode *created = error == 0 ? inode_find(&server->inodes, out->nodeid) : NULL;
+	error = lookup_entry(fs, request->inode, name, out);
+	struct inode *created = error == 0 ? inode_find(&fs->inodes, out->nodeid) : NULL;
 	if (created != NULL) {
 		/*
 		 * Do not let the kernel cache the attributes of a new hard link. The kernel may have written to
@@ -89,8 +89,8 @@ int do_make_entry(struct server *server, struct request *request)
 			out->attr_valid = 0;
 		created->is_created_remotely =
 			created->is_created_remotely || request->header->opcode != FUSE_LINK;
-		record_remote_change(server, created);
-		refresh_and_push_attributes(server, request->inode);
+		record_remote_change(fs, created);
+		refresh_and_push_attributes(fs, request->inode);
 	}
 	return error;
 }
@@ -100,49 +100,49 @@ int do_make_entry(struct server *server, struct request *request)
  * using the file, and the inode could not be opened by that name afterward. Returns NULL if the name has no
  * known inode.
  */
-static struct inode *open_before_name_change(struct server *server, struct inode *directory, const char *name)
+static struct inode *open_before_name_change(struct filesystem *fs, struct inode *directory, const char *name)
 {
-	struct dentry *entry = dentry_find(&server->inodes, directory, name);
+	struct dentry *entry = dentry_find(&fs->inodes, directory, name);
 	struct inode *inode = entry == NULL ? NULL : entry->inode;
 	if (inode != NULL)
-		open_inode(server, inode);
+		open_inode(fs, inode);
 	return inode;
 }
 
-static void unlink_dentry(struct server *server, struct inode *directory, const char *name)
+static void unlink_dentry(struct filesystem *fs, struct inode *directory, const char *name)
 {
-	struct dentry *entry = dentry_find(&server->inodes, directory, name);
+	struct dentry *entry = dentry_find(&fs->inodes, directory, name);
 	struct inode *inode = entry == NULL ? NULL : entry->inode;
 	if (entry != NULL)
-		dentry_remove(&server->inodes, entry);
+		dentry_remove(&fs->inodes, entry);
 	if (inode == NULL)
 		return;
 	if (!is_still_linked(inode))
-		inode_unhash(&server->inodes, inode);
-	reconcile_remote_change(server, inode, 1);
+		inode_unhash(&fs->inodes, inode);
+	reconcile_remote_change(fs, inode, 1);
 }
 
-int do_remove(struct server *server, struct request *request)
+int do_remove(struct filesystem *fs, struct request *request)
 {
 	struct inode *directory = request->inode;
 	const char *name;
-	int error = read_and_check_name(server, request, directory, true, &name);
+	int error = read_and_check_name(fs, request, directory, true, &name);
 	if (error != 0)
 		return error;
-	open_before_name_change(server, directory, name);
+	open_before_name_change(fs, directory, name);
 	int flags = request->header->opcode == FUSE_RMDIR ? AT_REMOVEDIR : 0;
 	if (unlinkat(directory->descriptor, name, flags) < 0)
 		return errno;
-	unlink_dentry(server, directory, name);
-	refresh_and_push_attributes(server, directory);
+	unlink_dentry(fs, directory, name);
+	refresh_and_push_attributes(fs, directory);
 	/*
 	 * Cache a negative dentry, because compilers remove a file before recreating it. If a local process
 	 * creates the name, the directory's inotify watch reports that.
 	 */
 	if (directory->watch >= 0) {
-		dentry_set(&server->inodes, directory, name, NULL);
-		wire_send(&server->wire, MESSAGE_REMOVED, &directory->nodeid, sizeof directory->nodeid, name,
-		          strlen(name) + 1);
+		dentry_set(&fs->inodes, directory, name, NULL);
+		send_message(fs->server, MESSAGE_REMOVED, &directory->nodeid, sizeof directory->nodeid, name,
+		             strlen(name) + 1);
 	}
 	return 0;
 }
@@ -152,64 +152,64 @@ int do_remove(struct server *server, struct request *request)
  * replaced the source file just before the rename. The remote kernel then associates the new name with the
  * wrong inode, so this function invalidates that name instead.
  */
-static void move_dentry(struct server *server, struct inode *directory, const char *name, struct inode *inode)
+static void move_dentry(struct filesystem *fs, struct inode *directory, const char *name, struct inode *inode)
 {
 	if (inode == NULL)
-		invalidate_dentry(server, directory, name);
+		invalidate_dentry(fs, directory, name);
 	else
-		dentry_set(&server->inodes, directory, name, inode);
+		dentry_set(&fs->inodes, directory, name, inode);
 }
 
-static int check_rename(const struct server *server, const struct inode *from, const char *name,
+static int check_rename(const struct filesystem *fs, const struct inode *from, const char *name,
                         const struct inode *to, const char *new_name)
 {
 	char old_path[PATH_BYTES], new_path[PATH_BYTES];
-	if (has_secret_below(&server->policy, from, name))
+	if (has_secret_below(&fs->server->policy, from, name))
 		return EACCES;
 	if (!entry_path(from, name, old_path) || !entry_path(to, new_name, new_path))
 		return ENOENT;
-	return check_move(&server->policy, old_path, new_path);
+	return check_move(&fs->server->policy, old_path, new_path);
 }
 
-int do_rename(struct server *server, struct request *request)
+int do_rename(struct filesystem *fs, struct request *request)
 {
 	/* FUSE_RENAME has only the first field of this structure. */
 	const struct fuse_rename2_in *in = request->in;
 	unsigned flags = request->header->opcode == FUSE_RENAME2 ? in->flags : 0;
 	struct inode *from = request->inode;
-	struct inode *to = inode_find(&server->inodes, in->newdir);
+	struct inode *to = inode_find(&fs->inodes, in->newdir);
 	const char *name, *new_name;
-	int error = read_and_check_name(server, request, from, true, &name);
+	int error = read_and_check_name(fs, request, from, true, &name);
 	if (error != 0)
 		return error;
 	if (to == NULL)
 		return EXDEV;
-	error = read_and_check_name(server, request, to, true, &new_name);
+	error = read_and_check_name(fs, request, to, true, &new_name);
 	if (error == 0)
-		error = check_rename(server, from, name, to, new_name);
+		error = check_rename(fs, from, name, to, new_name);
 	bool is_exchange = (flags & RENAME_EXCHANGE) != 0;
 	if (error == 0 && is_exchange)
-		error = check_rename(server, to, new_name, from, name);
+		error = check_rename(fs, to, new_name, from, name);
 	if (error != 0)
 		return error;
-	struct inode *inode = open_before_name_change(server, from, name);
-	struct inode *destination_inode = open_before_name_change(server, to, new_name);
+	struct inode *inode = open_before_name_change(fs, from, name);
+	struct inode *destination_inode = open_before_name_change(fs, to, new_name);
 	if (renameat2(from->descriptor, name, to->descriptor, new_name, flags) < 0)
 		return errno;
 	/* Renaming one hard link onto another link to the same file changes nothing. */
 	if (inode != destination_inode || inode == NULL) {
 		if (!is_exchange)
-			unlink_dentry(server, to, new_name);
-		struct dentry *entry = dentry_find(&server->inodes, from, name);
+			unlink_dentry(fs, to, new_name);
+		struct dentry *entry = dentry_find(&fs->inodes, from, name);
 		if (entry != NULL)
-			dentry_remove(&server->inodes, entry);
-		move_dentry(server, to, new_name, inode);
+			dentry_remove(&fs->inodes, entry);
+		move_dentry(fs, to, new_name, inode);
 		if (is_exchange)
-			move_dentry(server, from, name, destination_inode);
+			move_dentry(fs, from, name, destination_inode);
 		if (inode != NULL)
-			reconcile_remote_change(server, inode, 0);
+			reconcile_remote_change(fs, inode, 0);
 	}
-	refresh_and_push_attributes(server, from);
-	refresh_and_push_attributes(server, to);
+	refresh_and_push_attributes(fs, from);
+	refresh_and_push_attributes(fs, to);
 	return 0;
 }

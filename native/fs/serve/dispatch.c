@@ -1,8 +1,6 @@
 /* Validates each FUSE request and dispatches it to the handler for its opcode. */
 #include <errno.h>
 
-#include "hash.h"
-#include "mount-workers.h"
 #include "request.h"
 
 /* The handler for each opcode. */
@@ -40,92 +38,50 @@ static const struct operation {
 	[FUSE_RELEASE] = {do_release, sizeof(struct fuse_release_in)},
 };
 
-static void forget(struct server *server, uint64_t nodeid, uint64_t nlookup)
+static int run_handler(struct filesystem *fs, struct request *request)
 {
-	struct inode *inode = inode_find(&server->inodes, nodeid);
-	if (inode != NULL)
-		inode_forget(&server->inodes, inode, nlookup);
-}
-
-static void batch_forget(struct server *server, const struct fuse_batch_forget_in *in, size_t length)
-{
-	const struct fuse_forget_one *each = (const void *)(in + 1);
-	if (length < sizeof *in || in->count > (length - sizeof *in) / sizeof *each)
-		return;
-	for (uint32_t i = 0; i < in->count; i += 1)
-		forget(server, each[i].nodeid, each[i].nlookup);
-}
-
-/* Handles the requests that take no response. Returns false for all others. */
-static bool handle_one_way_request(struct server *server, const struct fuse_in_header *header,
-                                   const void *body, size_t length)
-{
-	switch (header->opcode) {
-	case FUSE_FORGET:
-		if (length >= sizeof(struct fuse_forget_in))
-			forget(server, header->nodeid, ((const struct fuse_forget_in *)body)->nlookup);
-		return true;
-	case FUSE_BATCH_FORGET:
-		batch_forget(server, body, length);
-		return true;
-	case FUSE_INTERRUPT:
-		if (length >= sizeof(struct fuse_interrupt_in))
-			interrupt_lock_request(server, ((const struct fuse_interrupt_in *)body)->unique);
-		return true;
-	default:
-		return false;
-	}
-}
-
-bool dispatch_request(struct server *server, const uint8_t *bytes, size_t length)
-{
-	_Alignas(uint64_t) static uint8_t out[DATA_BYTES_MAX];
-	const struct fuse_in_header *header = (const void *)bytes;
-	if (length < sizeof *header || header->len < sizeof *header ||
-	    (header->len != length && header->len + HASH_BYTES != length))
-		return false;
-	server->request_count += 1;
-	const uint8_t *body = bytes + sizeof *header;
-	const uint8_t *cached_hash = header->len < length ? bytes + header->len : NULL;
-	if (workers_forward_request(server, header, body, length - sizeof *header))
-		return true;
-	length = header->len - sizeof *header;
-	if (handle_one_way_request(server, header, body, length))
-		return true;
-	/*
-	 * Read pending inotify events first, so that another process's change is not attributed to this
-	 * request.
-	 */
-	handle_local_changes(server);
-	evict_descriptors(server);
-	limit_dentries(server);
-	server->is_system_mount = (header->unique & SYSTEM_MOUNT_BIT) != 0;
+	const struct fuse_in_header *header = request->header;
+	size_t length = header->len - sizeof *header;
 	struct operation operation = {0};
 	if (header->opcode < sizeof operations / sizeof operations[0])
 		operation = operations[header->opcode];
+	if (operation.handle == NULL)
+		return ENOSYS;
+	if (request->inode == NULL)
+		return ESTALE;
+	if (length < operation.fixed_length)
+		return EINVAL;
+	request->payload = (const uint8_t *)request->in + operation.fixed_length;
+	request->payload_length = length - operation.fixed_length;
+	return request->inode->mount_point != NULL ? handle_mount_point_request(fs, request)
+	                                           : operation.handle(fs, request);
+}
+
+void dispatch_request(struct filesystem *fs, struct task *task)
+{
+	const struct fuse_in_header *header = (const void *)task->bytes;
+	fs->needs_release = true;
+	fs->offload_count -= task->is_resumed;
+	if (fs->request_count < task->sequence)
+		fs->request_count = task->sequence;
+	/* Read pending inotify events first, so that another process's change is not attributed to this request. */
+	handle_local_changes(fs);
+	limit_dentries(fs);
+	fs->is_system_mount = (header->unique & SYSTEM_MOUNT_BIT) != 0;
 	struct request request = {
+		.task = task,
 		.header = header,
-		.in = body,
-		.inode = inode_find(&server->inodes, header->nodeid),
-		.cached_hash = cached_hash,
-		.out = out,
+		.in = header + 1,
+		.inode = get_inode(fs, header->nodeid),
+		.cached_hash = header->len < task->length ? task->bytes + header->len : NULL,
+		.out = fs->response,
 	};
-	int error;
-	if (operation.handle == NULL) {
-		error = ENOSYS;
-	} else if (request.inode == NULL) {
-		error = ESTALE;
-	} else if (length < operation.fixed_length) {
-		error = EINVAL;
-	} else {
-		request.payload = body + operation.fixed_length;
-		request.payload_length = length - operation.fixed_length;
-		error = request.inode->mount_point != NULL ? handle_mount_point_request(server, &request)
-		                                           : operation.handle(server, &request);
-	}
+	int error = run_handler(fs, &request);
+	if (error == SUSPENDED)
+		return;
 	if (error != NO_RESPONSE)
-		send_response(server, header, error, out, request.out_length);
-	if (operation.handle == do_read && (error == 0 || error == NO_RESPONSE))
-		push_readahead(server, &request, error == NO_RESPONSE);
-	return true;
+		send_response(fs->server, header, error, request.out, request.out_length);
+	if (header->opcode == FUSE_READ && (error == 0 || error == NO_RESPONSE))
+		push_readahead(fs, &request, error == NO_RESPONSE);
+	free_task(fs->server, task);
 }

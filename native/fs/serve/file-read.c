@@ -5,19 +5,19 @@
 
 #include "request.h"
 
-int do_read(struct server *server, struct request *request)
+int do_read(struct filesystem *fs, struct request *request)
 {
 	const struct fuse_read_in *in = request->in;
 	if (in->size > DATA_BYTES_MAX)
 		return EINVAL;
-	int descriptor = open_contents(server, request->inode, O_RDONLY);
+	int descriptor = open_contents(fs, request->inode, O_RDONLY);
 	if (descriptor < 0)
 		return errno;
 	/*
 	 * Put an inotify watch on the file itself. The file may have a hard link in an unwatched directory, and
 	 * a write through that link would go unnoticed.
 	 */
-	watch_inode(server, request->inode);
+	watch_inode(fs, request->inode);
 	record_read(request->inode);
 	int error = 0;
 	while (request->out_length < in->size) {
@@ -33,8 +33,8 @@ int do_read(struct server *server, struct request *request)
 	/* The read has updated the atime, so the kernel will request the attributes. */
 	struct statx status;
 	if (stat_file(descriptor, "", &status) == 0) {
-		record_sent_attributes(server, request->inode, &status);
-		push_attributes(server, request->inode);
+		record_sent_attributes(fs, request->inode, &status);
+		push_attributes(fs, request->inode);
 	}
 	close(descriptor);
 	if (error != 0 || !matches_cached_hash(request, request->out, request->out_length))
@@ -43,17 +43,17 @@ int do_read(struct server *server, struct request *request)
 		.len = (uint32_t)(sizeof header + request->out_length),
 		.unique = request->header->unique,
 	};
-	wire_send(&server->wire, MESSAGE_NOT_MODIFIED, &header, sizeof header, NULL, 0);
+	send_message(fs->server, MESSAGE_NOT_MODIFIED, &header, sizeof header, NULL, 0);
 	return NO_RESPONSE;
 }
 
 /*
  * Handles LSEEK, which the kernel sends for SEEK_DATA and SEEK_HOLE. Programs use those to copy sparse files.
  */
-int do_lseek(struct server *server, struct request *request)
+int do_lseek(struct filesystem *fs, struct request *request)
 {
 	const struct fuse_lseek_in *in = request->in;
-	int descriptor = open_contents(server, request->inode, O_RDONLY);
+	int descriptor = open_contents(fs, request->inode, O_RDONLY);
 	if (descriptor < 0)
 		return errno;
 	off_t offset = lseek(descriptor, (off_t)in->offset, (int)in->whence);

@@ -21,19 +21,19 @@ static bool is_descriptor_of(const struct inode *inode, int descriptor)
 }
 
 /* Builds the response to CREATE. Takes ownership of `descriptor`, which refers to the new file. */
-static int respond_to_create(struct server *server, struct request *request, const char *name, int descriptor)
+static int respond_to_create(struct filesystem *fs, struct request *request, const char *name, int descriptor)
 {
 	struct {
 		struct fuse_entry_out entry;
 		struct fuse_open_out open;
 	} *out = init_response(request, sizeof *out);
 	struct inode *directory = request->inode;
-	int error = lookup_entry(server, directory, name, &out->entry);
-	struct inode *inode = inode_find(&server->inodes, out->entry.nodeid);
+	int error = lookup_entry(fs, directory, name, &out->entry);
+	struct inode *inode = inode_find(&fs->inodes, out->entry.nodeid);
 	if (error == 0 && inode != NULL && !is_descriptor_of(inode, descriptor)) {
 		/* ESTALE makes the kernel repeat the lookup. */
 		error = ESTALE;
-		inode_forget(&server->inodes, inode, 1);
+		forget_inode(fs, inode, 1);
 		inode = NULL;
 	}
 	uint64_t handle = CREATED_HANDLE_BIT | request->header->unique;
@@ -41,33 +41,33 @@ static int respond_to_create(struct server *server, struct request *request, con
 		close(descriptor);
 	} else {
 		/* Retain the descriptor, because the file's mode may forbid reopening it. */
-		inode_set_descriptor(&server->inodes, &inode->write_descriptor, descriptor);
+		inode_set_descriptor(&fs->inodes, &inode->write_descriptor, descriptor);
 		inode->write_handle = handle;
 	}
 	if (inode != NULL) {
 		inode->is_created_remotely = true;
-		inode->close_epoch = server->epoch;
-		record_remote_change(server, inode);
-		refresh_and_push_attributes(server, directory);
+		inode->close_epoch = fs->epoch;
+		record_remote_change(fs, inode);
+		refresh_and_push_attributes(fs, directory);
 		/* The kernel repeatedly requests the size while the file is being written. */
-		push_attributes(server, inode);
+		push_attributes(fs, inode);
 	}
 	out->open = (struct fuse_open_out){.fh = handle, .open_flags = FOPEN_KEEP_CACHE};
 	return error;
 }
 
-int do_create(struct server *server, struct request *request)
+int do_create(struct filesystem *fs, struct request *request)
 {
 	const struct fuse_create_in *in = request->in;
 	const char *name;
-	int error = read_and_check_name(server, request, request->inode, true, &name);
+	int error = read_and_check_name(fs, request, request->inode, true, &name);
 	if (error != 0)
 		return error;
 	int descriptor = openat(request->inode->descriptor, name, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC,
 	                        in->mode & 07777);
 	if (descriptor >= 0) {
 		chown_to_creator(request, descriptor, "");
-		return respond_to_create(server, request, name, descriptor);
+		return respond_to_create(fs, request, name, descriptor);
 	}
 	/*
 	 * EEXIST means that a local process created the file first. Unless the open is exclusive, return
@@ -78,10 +78,6 @@ int do_create(struct server *server, struct request *request)
 
 static int write_all(int descriptor, const struct request *request, const struct fuse_write_in *in)
 {
-	/*
-	 * The request's data is missing if it was dropped while a network filesystem was hung
-	 * (mount-workers.c).
-	 */
 	if (in->size > request->payload_length)
 		return EIO;
 	bool is_append = (in->flags & O_APPEND) != 0;
@@ -101,7 +97,7 @@ static int write_all(int descriptor, const struct request *request, const struct
  * already reported success to its kernel. Only a write-back from the remote page cache (FUSE_WRITE_CACHE) gets
  * one.
  */
-int do_write(struct server *server, struct request *request)
+int do_write(struct filesystem *fs, struct request *request)
 {
 	const struct fuse_write_in *in = request->in;
 	struct inode *inode = request->inode;
@@ -111,23 +107,23 @@ int do_write(struct server *server, struct request *request)
 	 * cannot be executed (ETXTBSY).
 	 */
 	bool is_write_back = (in->write_flags & FUSE_WRITE_CACHE) != 0;
-	open_inode(server, inode);
-	switch_write_handle(server, inode, in->fh);
-	int descriptor = acquire_write_descriptor(server, inode);
+	open_inode(fs, inode);
+	switch_write_handle(fs, inode, in->fh);
+	int descriptor = acquire_write_descriptor(fs, inode);
 	int error = descriptor < 0 ? errno : write_all(descriptor, request, in);
 	if (is_write_back)
-		error = release_write_descriptor(server, inode, descriptor, error);
+		error = release_write_descriptor(fs, inode, descriptor, error);
 	else if (descriptor != inode->write_descriptor)
-		inode_set_descriptor(&server->inodes, &inode->write_descriptor, descriptor);
-	refresh_after_write(server, inode);
+		inode_set_descriptor(&fs->inodes, &inode->write_descriptor, descriptor);
+	refresh_after_write(fs, inode);
 	if (error != 0)
-		record_write_error(server, inode, in->fh, error);
+		record_write_error(fs, inode, in->fh, error);
 	else if (in->flags & O_APPEND && inode->cached_attributes.stx_size != in->offset + in->size)
 		/*
 		 * Another process has appended too, so the remote kernel has cached the data at the wrong
 		 * offset.
 		 */
-		invalidate_inode(server, inode);
+		invalidate_inode(fs, inode);
 	if (!is_write_back)
 		return NO_RESPONSE;
 	struct fuse_write_out *out = init_response(request, sizeof *out);
@@ -135,30 +131,30 @@ int do_write(struct server *server, struct request *request)
 	return error;
 }
 
-int do_flush(struct server *server, struct request *request)
+int do_flush(struct filesystem *fs, struct request *request)
 {
 	const struct fuse_flush_in *in = request->in;
 	struct inode *inode = request->inode;
-	open_inode(server, inode);
+	open_inode(fs, inode);
 	/* Close before unlocking, so that on a network filesystem the next owner of the lock sees the data. */
-	close_write_descriptor(server, inode);
-	drop_locks(server, inode->nodeid, in->lock_owner);
-	reconcile_remote_change(server, inode, 0);
+	close_write_descriptor(fs, inode);
+	drop_locks(fs, inode->nodeid, in->lock_owner);
+	reconcile_remote_change(fs, inode, 0);
 	/*
 	 * Read the inotify events immediately. This minimizes the window in which another process's close event
 	 * could be mistaken for the file server's own close above.
 	 */
-	handle_local_changes(server);
-	return get_write_error(server, in->fh);
+	handle_local_changes(fs);
+	return get_write_error(fs, in->fh);
 }
 
-int do_fallocate(struct server *server, struct request *request)
+int do_fallocate(struct filesystem *fs, struct request *request)
 {
 	const struct fuse_fallocate_in *in = request->in;
-	int descriptor = acquire_write_descriptor(server, request->inode);
+	int descriptor = acquire_write_descriptor(fs, request->inode);
 	bool is_done = descriptor >= 0 &&
 	               fallocate(descriptor, (int)in->mode, (off_t)in->offset, (off_t)in->length) == 0;
-	int error = release_write_descriptor(server, request->inode, descriptor, is_done ? 0 : errno);
-	refresh_and_push_attributes(server, request->inode);
+	int error = release_write_descriptor(fs, request->inode, descriptor, is_done ? 0 : errno);
+	refresh_and_push_attributes(fs, request->inode);
 	return error;
 }

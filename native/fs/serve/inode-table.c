@@ -4,7 +4,6 @@
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/inotify.h>
 #include <unistd.h>
 
 #include "memory.h"
@@ -43,12 +42,11 @@ void inode_rehash(struct inode_table *table, struct inode *inode, const struct s
 	map_put(&table->by_ino, status->stx_ino, inode);
 }
 
-struct inode *inode_add(struct inode_table *table, const struct statx *status)
+struct inode *inode_add(struct inode_table *table, uint64_t nodeid, const struct statx *status)
 {
 	struct inode *inode = allocate(1, sizeof *inode);
-	table->last_nodeid += 1;
 	*inode = (struct inode){
-		.nodeid = table->last_nodeid,
+		.nodeid = nodeid != 0 ? nodeid : ++table->last_nodeid,
 		.descriptor = -1,
 		.write_descriptor = -1,
 		.watch = -1,
@@ -77,30 +75,19 @@ void inode_unhash(struct inode_table *table, struct inode *inode)
 	inode->next_same_ino = NULL;
 }
 
-static void free_inode(struct inode_table *table, struct inode *inode)
+void inode_free(struct inode_table *table, struct inode *inode)
 {
 	inode_unhash(table, inode);
 	while (inode->dentries != NULL)
 		dentry_remove(table, inode->dentries);
 	while (inode->children != NULL)
 		dentry_remove(table, inode->children);
-	if (inode->watch >= 0 && map_get(&table->by_watch, (uint64_t)inode->watch) == inode) {
-		map_put(&table->by_watch, (uint64_t)inode->watch, NULL);
-		inotify_rm_watch(table->inotify, inode->watch);
-	}
 	lru_move(inode, NULL);
 	inode_close_descriptor(table, &inode->descriptor);
 	inode_close_descriptor(table, &inode->write_descriptor);
 	snapshot_free(&inode->listing);
 	map_put(&table->by_nodeid, inode->nodeid, NULL);
 	free(inode);
-}
-
-void inode_forget(struct inode_table *table, struct inode *inode, uint64_t nlookup)
-{
-	inode->nlookup -= nlookup < inode->nlookup ? nlookup : inode->nlookup;
-	if (inode->nlookup == 0)
-		free_inode(table, inode);
 }
 
 void inode_set_descriptor(struct inode_table *table, int *field, int descriptor)
@@ -159,7 +146,7 @@ struct dentry *dentry_find(const struct inode_table *table, const struct inode *
 void dentry_set(struct inode_table *table, struct inode *directory, const char *name, struct inode *inode)
 {
 	struct dentry *entry = dentry_find(table, directory, name);
-	if (entry != NULL && entry->inode == inode)
+	if (entry != NULL && entry->inode == inode && entry->mount == NULL)
 		return;
 	if (entry != NULL)
 		dentry_remove(table, entry);

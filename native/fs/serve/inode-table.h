@@ -22,6 +22,8 @@ struct dentry {
 	struct inode *directory;
 	/* NULL for a negative dentry: the kernel has cached that the name does not exist. */
 	struct inode *inode;
+	/* Set in place of `inode` if the name leads to another filesystem. */
+	const struct mount *mount;
 	struct dentry *hash_next;
 	/* The list of the inode's names. `alias_pprev` points to the pointer that links to this dentry. */
 	struct dentry *alias_next;
@@ -88,6 +90,10 @@ struct inode {
 	 * path (mount-points.c).
 	 */
 	const struct mount_point *mount_point;
+	/* Set if the inode is the root of a mount. Such an inode has no dentry, and is never freed. */
+	const struct mount *mount;
+	/* True for an automounter's directory, in which a lookup may wait for a mount. */
+	bool is_autofs;
 	/* For a directory, the number of files that were prefetched but not yet opened (lookup.c). */
 	unsigned unopened_prefetch_count;
 	/*
@@ -116,7 +122,8 @@ struct inode_table {
 	/* The dentries, keyed by a hash of directory and name. */
 	struct map dentries;
 	size_t dentry_count;
-	uint64_t last_nodeid;
+	/* Atomic, because other workers take nodeids for the roots of mounts. */
+	_Atomic uint64_t last_nodeid;
 	/*
 	 * Two lists from which inodes are chosen when descriptors run short (descriptor-cache.c). The
 	 * descriptors of `open_inodes` may be closed at any time, and those of `inodes_being_written` only as a
@@ -126,16 +133,14 @@ struct inode_table {
 	struct lru_list inodes_being_written;
 	/* The number of open descriptors that the inodes hold in `descriptor` and `write_descriptor`. */
 	size_t descriptor_count;
-	/* The inotify(7) descriptor. */
-	int inotify;
 };
 
 /* Returns the inode with this nodeid, or NULL. */
 struct inode *inode_find(const struct inode_table *table, uint64_t nodeid);
 /* Returns the inode for the file that `status` describes, or NULL. */
 struct inode *inode_find_by_status(const struct inode_table *table, const struct statx *status);
-/* Adds an inode with a new nodeid and a lookup count of 0. The table owns it. */
-struct inode *inode_add(struct inode_table *table, const struct statx *status);
+/* Adds an inode with a lookup count of 0. The table owns it. A `nodeid` of 0 stands for a new one. */
+struct inode *inode_add(struct inode_table *table, uint64_t nodeid, const struct statx *status);
 /*
  * Sets the inode's cached status and indexes the inode by its inode number. If the inode is already indexed,
  * call inode_unhash first.
@@ -143,8 +148,8 @@ struct inode *inode_add(struct inode_table *table, const struct statx *status);
 void inode_rehash(struct inode_table *table, struct inode *inode, const struct statx *status);
 /* Removes the inode from the index by inode number, because the filesystem may soon reuse that number. */
 void inode_unhash(struct inode_table *table, struct inode *inode);
-/* Handles FORGET: subtracts `nlookup` from the lookup count, and frees the inode when the count reaches 0. */
-void inode_forget(struct inode_table *table, struct inode *inode, uint64_t nlookup);
+/* Frees an inode and its dentries. Remove its watch first. */
+void inode_free(struct inode_table *table, struct inode *inode);
 
 /*
  * Stores a descriptor in `field` and counts it. `field` points to an inode's `descriptor` or

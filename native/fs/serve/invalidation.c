@@ -5,7 +5,7 @@
 #include <limits.h>
 #include <string.h>
 
-#include "server.h"
+#include "filesystem.h"
 
 enum {
 	/* Above this count, unused dentries are evicted. Each costs half a kilobyte, including its inode. */
@@ -17,7 +17,7 @@ enum {
 	DENTRIES_HARD_LIMIT = 4 * DENTRIES_SOFT_LIMIT,
 };
 
-static void send_invalidation(struct server *server, int notify_code, const void *body, size_t length,
+static void send_invalidation(struct filesystem *fs, int notify_code, const void *body, size_t length,
                               const char *name)
 {
 	uint8_t bytes[sizeof(struct fuse_out_header) + 64 + NAME_MAX + 1];
@@ -30,20 +30,19 @@ static void send_invalidation(struct server *server, int notify_code, const void
 	memcpy(bytes + sizeof header, body, length);
 	if (name != NULL)
 		memcpy(bytes + sizeof header + length, name, name_length);
-	wire_send(&server->wire, MESSAGE_INVALIDATE, bytes, header.len, NULL, 0);
-	server->invalidation_count += 1;
+	send_message(fs->server, MESSAGE_INVALIDATE, bytes, header.len, NULL, 0);
 }
 
-void invalidate_dentry(struct server *server, const struct inode *directory, const char *name)
+void invalidate_dentry(struct filesystem *fs, const struct inode *directory, const char *name)
 {
 	struct fuse_notify_inval_entry_out entry = {
 		.parent = directory->nodeid,
 		.namelen = (uint32_t)strlen(name),
 	};
-	send_invalidation(server, FUSE_NOTIFY_INVAL_ENTRY, &entry, sizeof entry, name);
+	send_invalidation(fs, FUSE_NOTIFY_INVAL_ENTRY, &entry, sizeof entry, name);
 }
 
-void invalidate_inode(struct server *server, struct inode *inode)
+void invalidate_inode(struct filesystem *fs, struct inode *inode)
 {
 	/*
 	 * Skip an inode that has already been invalidated. A second invalidation could arrive right after a
@@ -54,15 +53,15 @@ void invalidate_inode(struct server *server, struct inode *inode)
 	inode->is_cached_remotely = false;
 	/* A length of 0 invalidates the whole file. */
 	struct fuse_notify_inval_inode_out body = {.ino = inode->nodeid};
-	send_invalidation(server, FUSE_NOTIFY_INVAL_INODE, &body, sizeof body, NULL);
+	send_invalidation(fs, FUSE_NOTIFY_INVAL_INODE, &body, sizeof body, NULL);
 }
 
-void report_replaced(struct server *server, const struct inode *inode)
+void report_replaced(struct filesystem *fs, const struct inode *inode)
 {
-	wire_send(&server->wire, MESSAGE_REPLACED, &inode->nodeid, sizeof inode->nodeid, NULL, 0);
+	send_message(fs->server, MESSAGE_REPLACED, &inode->nodeid, sizeof inode->nodeid, NULL, 0);
 	for (const struct dentry *entry = inode->children; entry != NULL; entry = entry->next)
 		if (entry->inode != NULL)
-			report_replaced(server, entry->inode);
+			report_replaced(fs, entry->inode);
 }
 
 static bool is_same_time(const struct statx_timestamp *one, const struct statx_timestamp *other)
@@ -81,21 +80,21 @@ static bool is_unchanged(const struct statx *cached_attributes, const struct sta
 	       is_same_time(&cached_attributes->stx_ctime, &current->stx_ctime);
 }
 
-void invalidate_if_changed(struct server *server, struct inode *inode, const struct statx *current)
+void invalidate_if_changed(struct filesystem *fs, struct inode *inode, const struct statx *current)
 {
 	if (is_unchanged(&inode->cached_attributes, current))
 		return;
 	inode->cached_attributes = *current;
-	invalidate_inode(server, inode);
+	invalidate_inode(fs, inode);
 }
 
-void record_sent_attributes(struct server *server, struct inode *inode, const struct statx *status)
+void record_sent_attributes(struct filesystem *fs, struct inode *inode, const struct statx *status)
 {
 	/* The kernel holds no file data for a directory, so there is nothing to invalidate. */
 	if (S_ISDIR(status->stx_mode))
 		inode->cached_attributes = *status;
 	else
-		invalidate_if_changed(server, inode, status);
+		invalidate_if_changed(fs, inode, status);
 	inode->is_cached_remotely = true;
 }
 
@@ -103,17 +102,17 @@ void record_sent_attributes(struct server *server, struct inode *inode, const st
  * Evicts all negative dentries. The kernel never sends FORGET for them, so the file server must drop them
  * itself.
  */
-static void evict_negative_dentries(struct server *server)
+static void evict_negative_dentries(struct filesystem *fs)
 {
 	size_t cursor = 0;
 	struct inode *directory;
-	while ((directory = map_next(&server->inodes.by_nodeid, &cursor)) != NULL)
+	while ((directory = map_next(&fs->inodes.by_nodeid, &cursor)) != NULL)
 		for (struct dentry *entry = directory->children, *next; entry != NULL; entry = next) {
 			next = entry->next;
-			if (entry->inode != NULL)
+			if (entry->inode != NULL || entry->mount != NULL)
 				continue;
-			invalidate_dentry(server, directory, entry->name);
-			dentry_remove(&server->inodes, entry);
+			invalidate_dentry(fs, directory, entry->name);
+			dentry_remove(&fs->inodes, entry);
 		}
 }
 
@@ -122,24 +121,33 @@ static void evict_negative_dentries(struct server *server)
  * are unused. Invalidating a dentry that is in use would detach the mounts on it and break getcwd(3) below it.
  * So the file server sends the `prune` control command, and the remote node evicts them itself.
  */
-void limit_dentries(struct server *server)
+void limit_dentries(struct filesystem *fs)
 {
-	size_t count = server->inodes.dentry_count;
+	size_t count = fs->inodes.dentry_count;
 	if (count < DENTRIES_SOFT_LIMIT)
-		server->dentry_threshold = DENTRIES_SOFT_LIMIT;
-	if (count < server->dentry_threshold)
+		fs->dentry_threshold = DENTRIES_SOFT_LIMIT;
+	if (count < fs->dentry_threshold)
 		return;
 	/*
 	 * Raise the threshold, because the count will not fall at once: FORGETs take a while to arrive, and
 	 * dentries that are in use are never evicted.
 	 */
-	server->dentry_threshold = count + DENTRIES_SOFT_LIMIT / 4;
-	evict_negative_dentries(server);
-	wire_send(&server->wire, MESSAGE_CONTROL, &(uint32_t){CONTROL_ID_IGNORED}, sizeof(uint32_t), "prune",
-	          sizeof "prune");
+	fs->dentry_threshold = count + DENTRIES_SOFT_LIMIT / 4;
+	evict_negative_dentries(fs);
+	send_message(fs->server, MESSAGE_CONTROL, &(uint32_t){CONTROL_ID_IGNORED}, sizeof(uint32_t), "prune",
+	             sizeof "prune");
 }
 
-bool can_add_dentry(const struct server *server)
+void forget_inode(struct filesystem *fs, struct inode *inode, uint64_t nlookup)
 {
-	return server->inodes.dentry_count < DENTRIES_HARD_LIMIT;
+	inode->nlookup -= nlookup < inode->nlookup ? nlookup : inode->nlookup;
+	if (inode->nlookup > 0 || inode->mount != NULL)
+		return;
+	unwatch_inode(fs, inode);
+	inode_free(&fs->inodes, inode);
+}
+
+bool can_add_dentry(const struct filesystem *fs)
+{
+	return fs->inodes.dentry_count < DENTRIES_HARD_LIMIT;
 }

@@ -13,20 +13,8 @@
 #include <sys/inotify.h>
 #include <unistd.h>
 
-#include "clock.h"
 #include "mount-kind.h"
-#include "server.h"
-
-enum {
-	WATCH_MASK = IN_ATTRIB | IN_CLOSE_WRITE | IN_CREATE | IN_DELETE | IN_MODIFY | IN_MOVED_FROM |
-	             IN_MOVED_TO | IN_MASK_ADD,
-	EVENT_BUFFER_BYTES = 64 * 1024,
-	/*
-	 * Events are batched for this long, because local programs change many files at once and each change
-	 * would otherwise wake the file server.
-	 */
-	BATCH_MS = 2,
-};
+#include "filesystem.h"
 
 /*
  * Invalidates an inode after the inotify event `mask`, unless the remote node caused the event itself:
@@ -38,35 +26,35 @@ enum {
  *   - A close by a local process always invalidates the inode, because the cached status may already include
  *     that process's changes.
  */
-static void invalidate_after_event(struct server *server, struct inode *inode, const struct statx *current,
+static void invalidate_after_event(struct filesystem *fs, struct inode *inode, const struct statx *current,
                                    uint32_t mask)
 {
-	bool is_closed_by_other = (mask & IN_CLOSE_WRITE) != 0 && inode->close_epoch != server->epoch;
-	if (inode->remote_change_epoch == server->epoch && !is_closed_by_other) {
-		invalidate_if_changed(server, inode, current);
+	bool is_closed_by_other = (mask & IN_CLOSE_WRITE) != 0 && inode->close_epoch != fs->epoch;
+	if (inode->remote_change_epoch == fs->epoch && !is_closed_by_other) {
+		invalidate_if_changed(fs, inode, current);
 		return;
 	}
 	inode->cached_attributes = *current;
-	invalidate_inode(server, inode);
+	invalidate_inode(fs, inode);
 }
 
 /*
  * Closes an inode again if it was opened only for revalidation, because an open descriptor would prevent
  * unmounting its filesystem.
  */
-static void close_unless_was_open(struct server *server, struct inode *inode, bool was_open)
+static void close_unless_was_open(struct filesystem *fs, struct inode *inode, bool was_open)
 {
 	if (!was_open)
-		inode_close_descriptor(&server->inodes, &inode->descriptor);
+		inode_close_descriptor(&fs->inodes, &inode->descriptor);
 }
 
-static void revalidate_inode(struct server *server, struct inode *inode, uint32_t mask)
+static void revalidate_inode(struct filesystem *fs, struct inode *inode, uint32_t mask)
 {
 	struct statx current;
 	bool was_open = inode->descriptor >= 0;
-	if (open_inode(server, inode) == 0 && stat_file(inode->descriptor, "", &current) == 0)
-		invalidate_after_event(server, inode, &current, mask);
-	close_unless_was_open(server, inode, was_open);
+	if (open_inode(fs, inode) == 0 && stat_file(inode->descriptor, "", &current) == 0)
+		invalidate_after_event(fs, inode, &current, mask);
+	close_unless_was_open(fs, inode, was_open);
 }
 
 bool is_still_linked(const struct inode *inode)
@@ -81,161 +69,144 @@ bool is_still_linked(const struct inode *inode)
  * Revalidates an inode that has gained or lost a hard link, and gives the inode its own watch. The watch on its
  * directory does not report changes that are made through a link in another directory.
  */
-static void revalidate_hard_link(struct server *server, struct inode *inode)
+static void revalidate_hard_link(struct filesystem *fs, struct inode *inode)
 {
-	if (open_inode(server, inode) == 0)
-		watch_inode(server, inode);
-	revalidate_inode(server, inode, 0);
+	if (open_inode(fs, inode) == 0)
+		watch_inode(fs, inode);
+	revalidate_inode(fs, inode, 0);
 }
 
-void drop_stale_dentry(struct server *server, struct dentry *entry)
+void drop_stale_dentry(struct filesystem *fs, struct dentry *entry)
 {
 	struct inode *inode = entry->inode;
 	if (inode != NULL && inode->dentries == entry && entry->alias_next == NULL)
-		report_replaced(server, inode);
-	invalidate_dentry(server, entry->directory, entry->name);
-	dentry_remove(&server->inodes, entry);
+		report_replaced(fs, inode);
+	invalidate_dentry(fs, entry->directory, entry->name);
+	dentry_remove(&fs->inodes, entry);
 	if (inode != NULL && is_still_linked(inode))
-		revalidate_hard_link(server, inode);
+		revalidate_hard_link(fs, inode);
 	else if (inode != NULL)
-		inode_unhash(&server->inodes, inode);
+		inode_unhash(&fs->inodes, inode);
 }
 
 /* Revalidates one name in `directory`, which must be open. */
-static void revalidate_dentry(struct server *server, struct inode *directory, const char *name, uint32_t mask)
+static void revalidate_dentry(struct filesystem *fs, struct inode *directory, const char *name, uint32_t mask)
 {
-	struct dentry *entry = dentry_find(&server->inodes, directory, name);
+	struct dentry *entry = dentry_find(&fs->inodes, directory, name);
 	struct inode *inode = entry == NULL ? NULL : entry->inode;
 	struct statx current;
-	bool exists = stat_file(directory->descriptor, name, &current) == 0;
+	struct mount *mount;
+	bool exists = stat_entry(fs, directory, name, &current, &mount) == 0;
+	if (mount != NULL || (entry != NULL && entry->mount != NULL)) {
+		if (entry != NULL && entry->mount != mount)
+			drop_stale_dentry(fs, entry);
+		return;
+	}
 	if (inode != NULL && exists && is_same_file(&inode->cached_attributes, &current)) {
-		invalidate_after_event(server, inode, &current, mask);
+		invalidate_after_event(fs, inode, &current, mask);
 		return;
 	}
 	if (entry != NULL && (inode != NULL || exists))
-		drop_stale_dentry(server, entry);
-	struct inode *linked = exists ? inode_find_by_status(&server->inodes, &current) : NULL;
+		drop_stale_dentry(fs, entry);
+	struct inode *linked = exists ? inode_find_by_status(&fs->inodes, &current) : NULL;
 	if (linked != NULL)
-		revalidate_hard_link(server, linked);
+		revalidate_hard_link(fs, linked);
 }
 
-static bool is_replaced_directory(const struct inode *directory, const struct dentry *entry)
+/* Revalidates all watched inodes and their children. */
+static void revalidate_all(struct filesystem *fs)
 {
-	struct statx current;
-	const struct inode *inode = entry->inode;
-	return inode != NULL && S_ISDIR(inode->cached_attributes.stx_mode) &&
-	       (stat_file(directory->descriptor, entry->name, &current) != 0 ||
-	        !is_same_file(&inode->cached_attributes, &current));
-}
-
-/*
- * Revalidates the cached names in `directory`. With `only_replaced_directories`, skips every name except those
- * of subdirectories that have been removed or replaced.
- */
-static void revalidate_children(struct server *server, struct inode *directory,
-                                bool only_replaced_directories)
-{
-	struct dentry *entry = directory->children;
-	for (struct dentry *next; entry != NULL; entry = next) {
-		next = entry->next;
-		/* Each iteration may open another file, which can evict the directory's descriptor. */
-		if (open_inode(server, directory) != 0)
-			return;
-		if (!only_replaced_directories || is_replaced_directory(directory, entry))
-			revalidate_dentry(server, directory, entry->name, IN_CLOSE_WRITE);
-	}
-}
-
-/*
- * Revalidates all watched inodes and their children. With `only_replaced_directories`, revalidates only the
- * subdirectories that have been removed or replaced.
- */
-static void revalidate_all(struct server *server, bool only_replaced_directories)
-{
+	/* Revalidation may add watches, so iterate over a table that it does not change. */
 	size_t cursor = 0;
-	struct inode *directory;
-	while ((directory = map_next(&server->inodes.by_watch, &cursor)) != NULL) {
-		bool was_open = directory->descriptor >= 0;
-		revalidate_children(server, directory, only_replaced_directories);
-		if (!only_replaced_directories)
-			revalidate_inode(server, directory, 0);
-		close_unless_was_open(server, directory, was_open);
+	for (struct inode *inode; (inode = map_next(&fs->inodes.by_nodeid, &cursor)) != NULL;) {
+		if (inode->watch < 0)
+			continue;
+		bool was_open = inode->descriptor >= 0;
+		/* Each iteration may open another file, which can evict the directory's descriptor. */
+		for (struct dentry *entry = inode->children, *next;
+		     entry != NULL && open_inode(fs, inode) == 0; entry = next) {
+			next = entry->next;
+			revalidate_dentry(fs, inode, entry->name, IN_CLOSE_WRITE);
+		}
+		revalidate_inode(fs, inode, 0);
+		close_unless_was_open(fs, inode, was_open);
 	}
 }
 
-void handle_mount_change(struct server *server)
+/* Returns the cached dentry at which the walk along `path` from `inode` ends, or NULL if it is not cached. */
+static struct dentry *walk_dentries(struct filesystem *fs, const struct inode *inode, const char *path)
 {
-	revalidate_all(server, true);
+	char name[NAME_MAX + 1];
+	struct dentry *entry = NULL;
+	while (inode != NULL && S_ISDIR(inode->cached_attributes.stx_mode) && *path == '/') {
+		size_t length = strcspn(path + 1, "/");
+		snprintf(name, sizeof name, "%.*s", (int)length, path + 1);
+		path += 1 + length;
+		entry = dentry_find(&fs->inodes, inode, name);
+		inode = entry == NULL ? NULL : entry->inode;
+	}
+	/* The rest of the path is another worker's concern. */
+	return entry != NULL && entry->mount != NULL && *path != '\0' ? NULL : entry;
 }
 
-static void handle_event(struct server *server, const struct inotify_event *event)
+static void handle_path_event(struct filesystem *fs, const struct inotify_event *event)
 {
-	struct inode_table *table = &server->inodes;
+	const struct inode *root =
+		inode_find(&fs->inodes, fs->number << FILESYSTEM_SHIFT | (uint64_t)event->wd);
+	struct dentry *entry = walk_dentries(fs, root, event->name);
+	if (entry == NULL)
+		return;
+	struct inode *directory = entry->directory;
+	bool was_open = directory->descriptor >= 0;
+	if (event->mask == PATH_COVERED)
+		drop_stale_dentry(fs, entry);
+	else if (open_inode(fs, directory) == 0)
+		revalidate_dentry(fs, directory, entry->name, 0);
+	close_unless_was_open(fs, directory, was_open);
+}
+
+static void handle_event(struct filesystem *fs, const struct inotify_event *event)
+{
+	struct inode_table *table = &fs->inodes;
 	if (event->mask & IN_Q_OVERFLOW) {
 		/* The event queue overflowed and events were lost, so revalidate everything. */
-		revalidate_all(server, false);
+		revalidate_all(fs);
+		return;
+	}
+	if (event->mask & (PATH_REMOUNTED | PATH_COVERED)) {
+		handle_path_event(fs, event);
 		return;
 	}
 	struct inode *inode = map_get(&table->by_watch, (uint64_t)event->wd);
 	if (inode == NULL)
 		return;
 	if (event->mask & IN_IGNORED) {
-		map_put(&table->by_watch, (uint64_t)event->wd, NULL);
-		inode->watch = -1;
+		unwatch_inode(fs, inode);
 		return;
 	}
 	bool was_open = inode->descriptor >= 0;
 	/* Most events concern files that the remote node has not cached, such as another compiler's output. */
 	bool may_affect_dentry = event->len > 0 && (event->mask & (IN_CREATE | IN_MOVED_TO) ||
 	                                            dentry_find(table, inode, event->name) != NULL);
-	if (may_affect_dentry && open_inode(server, inode) == 0)
-		revalidate_dentry(server, inode, event->name, event->mask);
+	if (may_affect_dentry && open_inode(fs, inode) == 0)
+		revalidate_dentry(fs, inode, event->name, event->mask);
 	/* Directories change often, so skip a directory whose attributes have already been invalidated. */
 	bool may_have_new_status =
 		event->len == 0 || event->mask & (IN_CREATE | IN_DELETE | IN_MOVED_FROM | IN_MOVED_TO);
 	if (may_have_new_status && inode->is_cached_remotely)
-		revalidate_inode(server, inode, event->mask);
-	close_unless_was_open(server, inode, was_open);
+		revalidate_inode(fs, inode, event->mask);
+	close_unless_was_open(fs, inode, was_open);
 }
 
-void handle_local_changes(struct server *server)
+void handle_local_changes(struct filesystem *fs)
 {
-	_Alignas(struct inotify_event) static char bytes[EVENT_BUFFER_BYTES];
-	ssize_t length;
-	while ((length = read(server->inodes.inotify, bytes, sizeof bytes)) > 0) {
-		for (char *at = bytes; at < bytes + length;) {
-			struct inotify_event *event = (void *)at;
-			handle_event(server, event);
-			at += sizeof *event + event->len;
+	for (struct buffer events; take_events(fs, &events); buffer_free(&events))
+		for (size_t offset = 0; offset < buffer_length(&events);) {
+			const struct inotify_event *event = (const void *)(buffer_front(&events) + offset);
+			handle_event(fs, event);
+			offset += sizeof *event + event->len;
 		}
-	}
-	server->epoch += 1;
-}
-
-/*
- * Returns true if reading the pending events may be postponed. After the remote node has changed a file, the
- * events must be read immediately, or the file server could not tell that the remote node caused them. All
- * other events can wait, because the file server reads pending events before each response that could reveal a
- * change.
- */
-static bool may_batch(const struct server *server)
-{
-	return server->has_pending_events && server->remote_change_epoch != server->epoch;
-}
-
-int change_batch_timeout_ms(const struct server *server)
-{
-	return may_batch(server) ? ms_until(server->batch_due_ms) : -1;
-}
-
-void handle_local_changes_batched(struct server *server, bool has_events)
-{
-	server->has_pending_events = server->has_pending_events || has_events;
-	if (!server->has_pending_events || (may_batch(server) && now_ms() < server->batch_due_ms))
-		return;
-	handle_local_changes(server);
-	server->has_pending_events = false;
-	server->batch_due_ms = now_ms() + BATCH_MS;
+	fs->epoch += 1;
 }
 
 bool needs_own_watch(const struct statx *status)
@@ -262,25 +233,26 @@ static bool is_on_watched_filesystem(const struct inode *inode)
 	       directory->cached_attributes.stx_dev_minor == inode->cached_attributes.stx_dev_minor;
 }
 
-bool watch_inode(struct server *server, struct inode *inode)
+bool watch_inode(struct filesystem *fs, struct inode *inode)
 {
 	char link[64];
 	if (inode->watch >= 0)
 		return true;
 	/* inotify does not report changes that other hosts make on a network filesystem. */
 	proc_fd_path(inode, link);
-	if (!is_on_watched_filesystem(inode) && mount_kind_of_path(link) != MOUNT_LOCAL)
+	if (inode->is_autofs || (!is_on_watched_filesystem(inode) && mount_kind_of_path(link) != MOUNT_LOCAL))
 		return false;
-	if (server->inodes.by_watch.count >= server->watches_max)
-		return false;
-	int watch = inotify_add_watch(server->inodes.inotify, link, WATCH_MASK);
-	/*
-	 * If a directory is mounted twice, it has two inodes, and inotify returns the same watch descriptor for
-	 * both. Only the first inode can use that descriptor.
-	 */
-	if (watch < 0 || map_get(&server->inodes.by_watch, (uint64_t)watch) != NULL)
-		return false;
-	inode->watch = watch;
-	map_put(&server->inodes.by_watch, (uint64_t)inode->watch, inode);
-	return true;
+	inode->watch = add_watch(fs, link);
+	if (inode->watch >= 0)
+		map_put(&fs->inodes.by_watch, (uint64_t)inode->watch, inode);
+	return inode->watch >= 0;
+}
+
+void unwatch_inode(struct filesystem *fs, struct inode *inode)
+{
+	if (inode->watch < 0)
+		return;
+	map_put(&fs->inodes.by_watch, (uint64_t)inode->watch, NULL);
+	remove_watch(fs, inode->watch);
+	inode->watch = -1;
 }

@@ -41,14 +41,14 @@ struct lock_waiter {
  * because some scripts call flock(1) on their own script file, and a file that is open for writing cannot be
  * executed.
  */
-static int open_for_locks(struct server *server, struct inode *inode, bool is_flock)
+static int open_for_locks(struct filesystem *fs, struct inode *inode, bool is_flock)
 {
 	char link[64];
-	bool may_write = S_ISREG(inode->cached_attributes.stx_mode) && open_inode(server, inode) == 0 &&
-	                 check_write(&server->policy, inode) == 0 &&
+	bool may_write = S_ISREG(inode->cached_attributes.stx_mode) && open_inode(fs, inode) == 0 &&
+	                 check_write(&fs->server->policy, inode) == 0 &&
 	                 (!is_flock || mount_kind_of_path(proc_fd_path(inode, link)) != MOUNT_LOCAL);
 	int descriptor = may_write ? open(proc_fd_path(inode, link), O_RDWR | O_CLOEXEC | O_NONBLOCK) : -1;
-	return descriptor < 0 ? open_contents(server, inode, O_RDONLY) : descriptor;
+	return descriptor < 0 ? open_contents(fs, inode, O_RDONLY) : descriptor;
 }
 
 /* Returns the list link that points to the lock owner, or the terminating link if there is no such owner. */
@@ -61,12 +61,12 @@ static struct lock_owner **find_owner(struct locks *locks, uint64_t nodeid, uint
 }
 
 /* Returns the lock owner's descriptor, opening it on first use, or -1 with errno set. */
-static int get_owner_descriptor(struct server *server, struct inode *inode, const struct fuse_lk_in *in)
+static int get_owner_descriptor(struct filesystem *fs, struct inode *inode, const struct fuse_lk_in *in)
 {
-	struct lock_owner **pprev = find_owner(&server->locks, inode->nodeid, in->owner);
+	struct lock_owner **pprev = find_owner(&fs->locks, inode->nodeid, in->owner);
 	if (*pprev != NULL)
 		return (*pprev)->descriptor;
-	int descriptor = open_for_locks(server, inode, (in->lk_flags & FUSE_LK_FLOCK) != 0);
+	int descriptor = open_for_locks(fs, inode, (in->lk_flags & FUSE_LK_FLOCK) != 0);
 	if (descriptor < 0)
 		return -1;
 	*pprev = allocate(1, sizeof **pprev);
@@ -76,7 +76,7 @@ static int get_owner_descriptor(struct server *server, struct inode *inode, cons
 		.handle = in->fh,
 		.descriptor = descriptor,
 	};
-	server->locks.owner_count += 1;
+	fs->locks.owner_count += 1;
 	return descriptor;
 }
 
@@ -92,12 +92,12 @@ static struct flock to_fcntl_lock(const struct fuse_file_lock *lock)
 }
 
 /* Returns 0 or an errno value. EAGAIN means that another owner holds a conflicting lock. */
-static int try_lock(struct server *server, struct inode *inode, const struct fuse_lk_in *in)
+static int try_lock(struct filesystem *fs, struct inode *inode, const struct fuse_lk_in *in)
 {
 	static const int operations[] = {[F_RDLCK] = LOCK_SH, [F_WRLCK] = LOCK_EX, [F_UNLCK] = LOCK_UN};
 	if (in->lk.type > F_UNLCK)
 		return EINVAL;
-	int descriptor = get_owner_descriptor(server, inode, in);
+	int descriptor = get_owner_descriptor(fs, inode, in);
 	if (descriptor < 0)
 		return errno;
 	struct flock range = to_fcntl_lock(&in->lk);
@@ -110,21 +110,21 @@ static int try_lock(struct server *server, struct inode *inode, const struct fus
  * Sends pending invalidations, because a process that has just acquired a lock must see what the lock's earlier
  * holders wrote. `error` is the result of the attempt to lock, and is returned unchanged.
  */
-static int invalidate_after_lock(struct server *server, struct inode *inode, int error)
+static int invalidate_after_lock(struct filesystem *fs, struct inode *inode, int error)
 {
-	if (error == 0 && !watch_inode(server, inode))
-		invalidate_inode(server, inode);
-	handle_local_changes(server);
+	if (error == 0 && !watch_inode(fs, inode))
+		invalidate_inode(fs, inode);
+	handle_local_changes(fs);
 	return error;
 }
 
-int do_setlk(struct server *server, struct request *request)
+int do_setlk(struct filesystem *fs, struct request *request)
 {
 	const struct fuse_lk_in *in = request->in;
-	int error = try_lock(server, request->inode, in);
+	int error = try_lock(fs, request->inode, in);
 	if (error != EAGAIN || request->header->opcode != FUSE_SETLKW)
-		return invalidate_after_lock(server, request->inode, error);
-	struct lock_waiter **pprev = &server->locks.waiters;
+		return invalidate_after_lock(fs, request->inode, error);
+	struct lock_waiter **pprev = &fs->locks.waiters;
 	while (*pprev != NULL)
 		pprev = &(*pprev)->next;
 	*pprev = allocate(1, sizeof **pprev);
@@ -132,10 +132,10 @@ int do_setlk(struct server *server, struct request *request)
 	return NO_RESPONSE;
 }
 
-int do_getlk(struct server *server, struct request *request)
+int do_getlk(struct filesystem *fs, struct request *request)
 {
 	const struct fuse_lk_in *in = request->in;
-	int descriptor = get_owner_descriptor(server, request->inode, in);
+	int descriptor = get_owner_descriptor(fs, request->inode, in);
 	struct flock found = to_fcntl_lock(&in->lk);
 	if (descriptor < 0 || fcntl(descriptor, F_OFD_GETLK, &found) < 0)
 		return errno;
@@ -158,11 +158,11 @@ static void remove_owner(struct locks *locks, struct lock_owner **pprev)
 	locks->owner_count -= 1;
 }
 
-void drop_locks(struct server *server, uint64_t nodeid, uint64_t owner)
+void drop_locks(struct filesystem *fs, uint64_t nodeid, uint64_t owner)
 {
-	struct lock_owner **pprev = find_owner(&server->locks, nodeid, owner);
+	struct lock_owner **pprev = find_owner(&fs->locks, nodeid, owner);
 	if (*pprev != NULL)
-		remove_owner(&server->locks, pprev);
+		remove_owner(&fs->locks, pprev);
 }
 
 /*
@@ -179,34 +179,34 @@ static void drop_handle_locks(struct locks *locks, uint64_t handle)
 			pprev = &(*pprev)->next;
 }
 
-int do_release(struct server *server, struct request *request)
+int do_release(struct filesystem *fs, struct request *request)
 {
 	const struct fuse_release_in *in = request->in;
-	drop_locks(server, request->inode->nodeid, in->lock_owner);
-	drop_handle_locks(&server->locks, in->fh);
-	clear_write_error(server, request->inode, in->fh);
+	drop_locks(fs, request->inode->nodeid, in->lock_owner);
+	drop_handle_locks(&fs->locks, in->fh);
+	clear_write_error(fs, request->inode, in->fh);
 	return 0;
 }
 
-static void complete_waiter(struct server *server, struct lock_waiter **pprev, int error)
+static void complete_waiter(struct filesystem *fs, struct lock_waiter **pprev, int error)
 {
 	struct lock_waiter *waiter = *pprev;
-	struct inode *inode = inode_find(&server->inodes, waiter->header.nodeid);
+	struct inode *inode = inode_find(&fs->inodes, waiter->header.nodeid);
 	*pprev = waiter->next;
-	send_response(server, &waiter->header, invalidate_after_lock(server, inode, error), NULL, 0);
+	send_response(fs->server, &waiter->header, invalidate_after_lock(fs, inode, error), NULL, 0);
 	free(waiter);
 }
 
-void retry_locks(struct server *server)
+void retry_locks(struct filesystem *fs)
 {
-	struct lock_waiter **pprev = &server->locks.waiters;
+	struct lock_waiter **pprev = &fs->locks.waiters;
 	while (*pprev != NULL) {
-		struct inode *inode = inode_find(&server->inodes, (*pprev)->header.nodeid);
-		int error = inode == NULL ? ESTALE : try_lock(server, inode, &(*pprev)->request_body);
+		struct inode *inode = inode_find(&fs->inodes, (*pprev)->header.nodeid);
+		int error = inode == NULL ? ESTALE : try_lock(fs, inode, &(*pprev)->request_body);
 		if (error == EAGAIN)
 			pprev = &(*pprev)->next;
 		else
-			complete_waiter(server, pprev, error);
+			complete_waiter(fs, pprev, error);
 	}
 }
 
@@ -215,11 +215,11 @@ int lock_retry_timeout_ms(const struct locks *locks)
 	return locks->waiters == NULL ? -1 : RETRY_MS;
 }
 
-void interrupt_lock_request(struct server *server, uint64_t unique)
+void interrupt_lock_request(struct filesystem *fs, uint64_t unique)
 {
-	struct lock_waiter **pprev = &server->locks.waiters;
+	struct lock_waiter **pprev = &fs->locks.waiters;
 	while (*pprev != NULL && (*pprev)->header.unique != unique)
 		pprev = &(*pprev)->next;
 	if (*pprev != NULL)
-		complete_waiter(server, pprev, EINTR);
+		complete_waiter(fs, pprev, EINTR);
 }

@@ -9,7 +9,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "mount-workers.h"
 #include "request.h"
 
 /*
@@ -24,74 +23,95 @@ enum { UNOPENED_PREFETCHES_MAX = 8 };
  * may not update its dentry from a READDIRPLUS response, and a response affects only the process that made the
  * request.
  */
-static void update_dentry(struct server *server, struct inode *directory, const char *name,
+static void update_dentry(struct filesystem *fs, struct inode *directory, const char *name,
                           struct inode *inode)
 {
-	struct dentry *previous = dentry_find(&server->inodes, directory, name);
-	if (previous != NULL && previous->inode != NULL && previous->inode != inode)
-		drop_stale_dentry(server, previous);
-	dentry_set(&server->inodes, directory, name, inode);
+	struct dentry *previous = dentry_find(&fs->inodes, directory, name);
+	if (previous != NULL &&
+	    (previous->mount != NULL || (previous->inode != NULL && previous->inode != inode)))
+		drop_stale_dentry(fs, previous);
+	dentry_set(&fs->inodes, directory, name, inode);
 }
 
 /* Responds with a cacheable negative dentry, because compilers search many directories for each header. */
-static int respond_negative(struct server *server, struct inode *directory, const char *name,
+static int respond_negative(struct filesystem *fs, struct inode *directory, const char *name,
                             struct fuse_entry_out *out)
 {
 	if (directory->watch < 0)
 		return ENOENT;
-	update_dentry(server, directory, name, NULL);
+	update_dentry(fs, directory, name, NULL);
 	*out = (struct fuse_entry_out){.entry_valid = FOREVER_SECONDS};
 	return 0;
 }
 
-int lookup_entry(struct server *server, struct inode *directory, const char *name, struct fuse_entry_out *out)
+/*
+ * Responds with the root of another filesystem. Its attributes are not cacheable, so the kernel requests them from
+ * that filesystem's worker.
+ */
+static void respond_with_mount(struct filesystem *fs, struct inode *directory, const char *name,
+                               struct mount *mount, struct fuse_entry_out *out)
+{
+	mount->is_looked_up = true;
+	struct dentry *previous = dentry_find(&fs->inodes, directory, name);
+	if (previous == NULL || previous->mount != mount) {
+		update_dentry(fs, directory, name, NULL);
+		dentry_find(&fs->inodes, directory, name)->mount = mount;
+	}
+	*out = (struct fuse_entry_out){.nodeid = mount->nodeid,
+	                               .entry_valid = directory->watch >= 0 ? FOREVER_SECONDS : 0};
+}
+
+int lookup_entry(struct filesystem *fs, struct inode *directory, const char *name, struct fuse_entry_out *out)
 {
 	struct statx status;
-	if (is_network_mount(server, directory, name))
-		return EAGAIN;
-	if (!can_add_dentry(server) && dentry_find(&server->inodes, directory, name) == NULL)
+	struct mount *mount = NULL;
+	if (!can_add_dentry(fs) && dentry_find(&fs->inodes, directory, name) == NULL)
 		return ENOMEM;
 	/* Watch before reading the status, so that no later change is missed. */
-	bool is_watched = watch_inode(server, directory);
-	int error = stat_file(directory->descriptor, name, &status);
-	struct mount_point *mount_point =
-		find_mount_point(server, directory, name, error == 0 && S_ISDIR(status.stx_mode));
+	bool is_watched = watch_inode(fs, directory);
+	struct mount_point *mount_point = find_mount_point(fs, directory, name, true);
+	int error = mount_point != NULL ? 0 : stat_entry(fs, directory, name, &status, &mount);
+	if (mount_point == NULL && (error != 0 || !S_ISDIR(status.stx_mode)))
+		mount_point = find_mount_point(fs, directory, name, false);
 	if (mount_point != NULL) {
-		lookup_mount_point(server, mount_point, out);
+		lookup_mount_point(fs, mount_point, out);
 		return 0;
 	}
 	if (error == ENOENT)
-		return respond_negative(server, directory, name, out);
-	if (error == 0)
-		error = reject_pseudo_filesystem(directory, name, &status);
+		return respond_negative(fs, directory, name, out);
 	if (error != 0)
 		return error;
-	struct inode *inode = inode_find_by_status(&server->inodes, &status);
+	if (mount != NULL) {
+		respond_with_mount(fs, directory, name, mount, out);
+		to_fuse_attributes(fs, &status, &out->attr);
+		return 0;
+	}
+	struct inode *inode = inode_find_by_status(&fs->inodes, &status);
 	if (inode == NULL)
-		inode = inode_add(&server->inodes, &status);
+		inode = inode_add(&fs->inodes, 0, &status);
 	inode->nlookup += 1;
-	update_dentry(server, directory, name, inode);
+	update_dentry(fs, directory, name, inode);
 	inode->is_ssh_directory =
-		inode->is_ssh_directory || is_ssh_directory(&server->policy, directory, name);
+		inode->is_ssh_directory || is_ssh_directory(&fs->server->policy, directory, name);
 	inode->is_below_ssh_directory = inode->is_below_ssh_directory || directory->is_ssh_directory ||
 	                                directory->is_below_ssh_directory;
 	/*
 	 * Open the inode now, because a remote process may keep using the file after a local process has
 	 * replaced it.
 	 */
-	bool is_open = open_inode(server, inode) == 0;
+	bool is_open = open_inode(fs, inode) == 0;
 	if (is_watched && needs_own_watch(&status) && inode->watch < 0)
 		/* Read the status again, because the file may have changed before the watch was added. */
-		is_watched = is_open && watch_inode(server, inode) &&
-		             stat_file(inode->descriptor, "", &status) == 0;
+		is_watched =
+			is_open && watch_inode(fs, inode) && stat_file(inode->descriptor, "", &status) == 0;
 	uint64_t cache_seconds = is_watched ? FOREVER_SECONDS : 0;
 	*out = (struct fuse_entry_out){
 		.nodeid = inode->nodeid,
 		.entry_valid = cache_seconds,
 		.attr_valid = cache_seconds,
 	};
-	record_sent_attributes(server, inode, &status);
-	to_fuse_attributes(server, &status, &out->attr);
+	record_sent_attributes(fs, inode, &status);
+	to_fuse_attributes(fs, &status, &out->attr);
 	return 0;
 }
 
@@ -108,16 +128,16 @@ void record_prefetch_hit(struct inode *inode)
 		inode->dentries->directory->unopened_prefetch_count -= 1;
 }
 
-static void prefetch(struct server *server, const struct request *request, struct inode *inode)
+static void prefetch(struct filesystem *fs, const struct request *request, struct inode *inode)
 {
-	static uint8_t bytes[PREFETCH_BYTES_MAX + 1];
+	uint8_t bytes[PREFETCH_BYTES_MAX + 1];
 	char link[64];
 	struct inode *directory = request->inode;
 	uint64_t size = inode->cached_attributes.stx_size;
 	/* Prefetch only on the first lookup. After that, a remote command may have modified the file. */
 	if (!S_ISREG(inode->cached_attributes.stx_mode) || inode->nlookup != 1 || size == 0 ||
 	    size > PREFETCH_BYTES_MAX || directory->unopened_prefetch_count >= UNOPENED_PREFETCHES_MAX ||
-	    check_restrictions_if_root(&server->policy, inode, S_IROTH) != 0 || !watch_inode(server, inode))
+	    check_restrictions_if_root(&fs->server->policy, inode, S_IROTH) != 0 || !watch_inode(fs, inode))
 		return;
 	/*
 	 * Avoid open_contents, which may change the file's mode temporarily. Such a change is not justified for
@@ -139,43 +159,43 @@ static void prefetch(struct server *server, const struct request *request, struc
 	};
 	directory->unopened_prefetch_count += 1;
 	bool is_cache_hit = matches_cached_hash(request, bytes, size);
-	wire_send(&server->wire, is_cache_hit ? MESSAGE_NOT_MODIFIED : MESSAGE_PREFETCHED, &notification,
-	          sizeof notification, bytes, is_cache_hit ? 0 : size);
+	send_message(fs->server, is_cache_hit ? MESSAGE_NOT_MODIFIED : MESSAGE_PREFETCHED, &notification,
+	             sizeof notification, bytes, is_cache_hit ? 0 : size);
+}
+
+static int trigger_automount(int directory, const char *name)
+{
+	struct statx status;
+	return stat_file(directory, name, &status);
 }
 
 /*
- * Looks up the root directory of the network filesystem that this worker process serves (mount-workers.h). The
- * file server's main process requests this with a LOOKUP of the name `.`. The result is not cacheable, because
- * the worker cannot watch the directory that contains the mount point.
+ * Waits for the automounter to resolve a name. That takes long if an NFS server is down, and the worker must keep
+ * resolving the names of other mounts meanwhile. Returns 0, an errno value or SUSPENDED.
  */
-static int lookup_root(struct server *server, struct inode *root, struct fuse_entry_out *out)
+static int wait_for_automounter(struct filesystem *fs, struct request *request, const char *name)
 {
-	struct statx status;
-	int error = stat_file(root->descriptor, "", &status);
-	if (error != 0)
-		return error;
-	root->nlookup += 1;
-	out->nodeid = root->nodeid;
-	record_sent_attributes(server, root, &status);
-	to_fuse_attributes(server, &status, &out->attr);
-	return 0;
+	if (request->task->is_resumed)
+		return request->task->offload_error;
+	if (find_hanging_mount(fs, request->inode, name) != NULL)
+		return 0;
+	int directory = fcntl(request->inode->descriptor, F_DUPFD_CLOEXEC, 0);
+	return directory < 0 ? errno : offload_call(fs, request, trigger_automount, directory, name);
 }
 
-int do_lookup(struct server *server, struct request *request)
+int do_lookup(struct filesystem *fs, struct request *request)
 {
 	const char *name;
-	if (server->is_worker && request->inode->dentries == NULL && request->payload_length == 2 &&
-	    memcmp(request->payload, ".", 2) == 0)
-		return lookup_root(server, request->inode,
-		                   init_response(request, sizeof(struct fuse_entry_out)));
-	int error = read_and_check_name(server, request, request->inode, false, &name);
+	int error = read_and_check_name(fs, request, request->inode, false, &name);
+	if (error == 0 && request->inode->is_autofs)
+		error = wait_for_automounter(fs, request, name);
 	if (error != 0)
 		return error;
 	struct fuse_entry_out *out = init_response(request, sizeof *out);
-	error = lookup_entry(server, request->inode, name, out);
-	struct inode *inode = error == 0 ? inode_find(&server->inodes, out->nodeid) : NULL;
+	error = lookup_entry(fs, request->inode, name, out);
+	struct inode *inode = error == 0 ? inode_find(&fs->inodes, out->nodeid) : NULL;
 	/* The content must arrive before the response that makes the file visible. */
 	if (inode != NULL)
-		prefetch(server, request, inode);
+		prefetch(fs, request, inode);
 	return error;
 }

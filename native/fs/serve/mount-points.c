@@ -18,13 +18,14 @@
 struct mount_point {
 	struct mount_point *next;
 	char *path;
-	mode_t mode;
+	_Atomic mode_t mode;
 	/*
 	 * True if the path is only an ancestor of a mount point. An ancestor is synthesized only if the local
 	 * node lacks that directory.
 	 */
-	bool is_ancestor;
-	uint64_t nodeid;
+	atomic_bool is_ancestor;
+	/* The nodeid that the latest lookup returned. */
+	_Atomic uint64_t nodeid;
 };
 
 static const char *last_component(const char *path)
@@ -39,36 +40,21 @@ static void insert_mount_point(struct server *server, const char *path, mode_t m
 		mount_point = mount_point->next;
 	if (mount_point == NULL) {
 		mount_point = allocate(1, sizeof *mount_point);
-		*mount_point = (struct mount_point){
-			.next = server->mount_points, .path = copy_string(path), .is_ancestor = true};
+		*mount_point = (struct mount_point){.next = server->mount_points,
+		                                    .path = copy_string(path),
+		                                    .mode = mode,
+		                                    .is_ancestor = is_ancestor};
 		server->mount_points = mount_point;
-	}
-	if (mount_point->is_ancestor) {
+	} else if (mount_point->is_ancestor) {
 		mount_point->mode = mode;
 		mount_point->is_ancestor = is_ancestor;
-	}
-}
-
-void invalidate_path(struct server *server, const char *path)
-{
-	char name[NAME_MAX + 1];
-	const struct inode *inode = inode_find(&server->inodes, FUSE_ROOT_ID);
-	while (inode != NULL && S_ISDIR(inode->cached_attributes.stx_mode) && *path == '/') {
-		size_t length = strcspn(path + 1, "/");
-		snprintf(name, sizeof name, "%.*s", (int)length, path + 1);
-		path += 1 + length;
-		struct dentry *entry = dentry_find(&server->inodes, inode, name);
-		if (entry == NULL)
-			return;
-		inode = entry->inode;
-		if (*path == '\0' || inode == NULL || !S_ISDIR(inode->cached_attributes.stx_mode))
-			drop_stale_dentry(server, entry);
 	}
 }
 
 void add_mount_point(struct server *server, const char *path, bool is_directory)
 {
 	char prefix[PATH_MAX];
+	pthread_mutex_lock(&server->lock);
 	for (const char *at = path; *at == '/';) {
 		at += 1 + strcspn(at + 1, "/");
 		bool is_ancestor = *at == '/';
@@ -77,7 +63,8 @@ void add_mount_point(struct server *server, const char *path, bool is_directory)
 		                   is_ancestor || is_directory ? S_IFDIR | 0755 : S_IFREG | 0644,
 		                   is_ancestor);
 	}
-	invalidate_path(server, path);
+	queue_path_event(server, path, PATH_COVERED);
+	pthread_mutex_unlock(&server->lock);
 }
 
 void add_default_mount_points(struct server *server)
@@ -96,16 +83,18 @@ void add_system_mount_points(struct server *server)
 	struct statx status;
 	for (const char *const *name = system_directories; *name != NULL; name += 1) {
 		snprintf(path, sizeof path, "/%s", *name);
-		if (stat_file(AT_FDCWD, path, &status) == ENOENT)
+		/* This touches only the root directory, without which no command could run anyway. */
+		if (stat_file_with_flags(AT_FDCWD, path, AT_STATX_DONT_SYNC, &status) == ENOENT)
 			add_mount_point(server, path, true);
 	}
 }
 
-struct mount_point *find_mount_point(const struct server *server, const struct inode *directory,
+struct mount_point *find_mount_point(const struct filesystem *fs, const struct inode *directory,
                                      const char *name, bool has_real_directory)
 {
 	char path[PATH_MAX] = "";
-	for (struct mount_point *mount_point = server->mount_points; mount_point != NULL;
+	/* Entries are only ever added at the front, so the rest of the list can be read without the lock. */
+	for (struct mount_point *mount_point = fs->server->mount_points; mount_point != NULL;
 	     mount_point = mount_point->next) {
 		const char *last = last_component(mount_point->path);
 		if (strcmp(last, name) != 0 || (mount_point->is_ancestor && has_real_directory))
@@ -121,17 +110,17 @@ struct mount_point *find_mount_point(const struct server *server, const struct i
 	return NULL;
 }
 
-void lookup_mount_point(struct server *server, struct mount_point *mount_point, struct fuse_entry_out *out)
+void lookup_mount_point(struct filesystem *fs, struct mount_point *mount_point, struct fuse_entry_out *out)
 {
-	struct inode *inode = inode_find(&server->inodes, mount_point->nodeid);
+	struct inode *inode = inode_find(&fs->inodes, mount_point->nodeid);
 	if (inode == NULL) {
 		/* No real file has an inode number this large. */
 		struct statx status = {
-			.stx_ino = UINT64_MAX - server->inodes.last_nodeid,
+			.stx_ino = UINT64_MAX - fs->inodes.last_nodeid,
 			.stx_mode = (uint16_t)mount_point->mode,
 			.stx_nlink = S_ISDIR(mount_point->mode) ? 2 : 1,
 		};
-		inode = inode_add(&server->inodes, &status);
+		inode = inode_add(&fs->inodes, 0, &status);
 		inode->mount_point = mount_point;
 		mount_point->nodeid = inode->nodeid;
 	}
@@ -141,10 +130,10 @@ void lookup_mount_point(struct server *server, struct mount_point *mount_point, 
 		.entry_valid = FOREVER_SECONDS,
 		.attr_valid = FOREVER_SECONDS,
 	};
-	to_fuse_attributes(server, &inode->cached_attributes, &out->attr);
+	to_fuse_attributes(fs, &inode->cached_attributes, &out->attr);
 }
 
-int handle_mount_point_request(struct server *server, struct request *request)
+int handle_mount_point_request(struct filesystem *fs, struct request *request)
 {
 	const char *name = (const char *)request->payload;
 	struct fuse_entry_out *entry = request->out;
@@ -154,15 +143,15 @@ int handle_mount_point_request(struct server *server, struct request *request)
 	case FUSE_LOOKUP:
 		if (memchr(name, '\0', request->payload_length) == NULL)
 			return EINVAL;
-		mount_point = find_mount_point(server, request->inode, name, false);
+		mount_point = find_mount_point(fs, request->inode, name, false);
 		if (mount_point == NULL)
 			return ENOENT;
-		lookup_mount_point(server, mount_point, entry);
+		lookup_mount_point(fs, mount_point, entry);
 		request->out_length = sizeof *entry;
 		return 0;
 	case FUSE_GETATTR:
 		*attributes = (struct fuse_attr_out){.attr_valid = FOREVER_SECONDS};
-		to_fuse_attributes(server, &request->inode->cached_attributes, &attributes->attr);
+		to_fuse_attributes(fs, &request->inode->cached_attributes, &attributes->attr);
 		request->out_length = sizeof *attributes;
 		return 0;
 	case FUSE_READ:

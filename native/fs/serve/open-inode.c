@@ -5,11 +5,11 @@
 #include <linux/magic.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/inotify.h>
+#include <sys/sysmacros.h>
 #include <sys/vfs.h>
 #include <unistd.h>
 
-#include "server.h"
+#include "filesystem.h"
 
 const char *proc_fd_path(const struct inode *inode, char link[64])
 {
@@ -17,55 +17,63 @@ const char *proc_fd_path(const struct inode *inode, char link[64])
 	return link;
 }
 
-int stat_file(int directory, const char *name, struct statx *status)
+int stat_file_with_flags(int directory, const char *name, int flags, struct statx *status)
 {
-	int flags = AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT | (name[0] == '\0' ? AT_EMPTY_PATH : 0);
+	flags |= AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT | (name[0] == '\0' ? AT_EMPTY_PATH : 0);
 	return statx(directory, name, flags, STATX_BASIC_STATS | STATX_BTIME | STATX_MNT_ID, status) < 0
 	               ? errno
 	               : 0;
 }
 
-/* Returns an eighth of the user's inotify watch limit, leaving the rest for other programs. */
-static size_t read_watch_budget(void)
+int stat_file(int directory, const char *name, struct statx *status)
 {
-	unsigned limit = 8192;
-	FILE *stream = fopen("/proc/sys/fs/inotify/max_user_watches", "re");
-	if (stream != NULL && fscanf(stream, "%u", &limit) != 1)
-		limit = 8192;
-	if (stream != NULL)
-		fclose(stream);
-	return limit / 8;
+	return stat_file_with_flags(directory, name, 0, status);
 }
 
-bool open_root(struct server *server, const char *path)
+dev_t device_of(const struct statx *status)
+{
+	return makedev(status->stx_dev_major, status->stx_dev_minor);
+}
+
+/* Makes the root inode of a mount refer to what is mounted now. Returns 0 or an errno value. */
+static int open_root(struct filesystem *fs, struct inode *root, int flags)
 {
 	struct statx status;
-	/*
-	 * inotify_init1 may fail, because some systems allow only 128 inotify instances per user. The file
-	 * server then runs without inotify, and does not let the remote kernel cache anything.
-	 */
-	server->inodes.inotify = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
-	server->watches_max = read_watch_budget();
-	server->mount_table = open("/proc/self/mountinfo", O_RDONLY | O_CLOEXEC);
-	if (pipe2(server->fsync_pipe, O_CLOEXEC) < 0)
-		return false;
-	/* O_DIRECTORY triggers an automount, which a plain O_PATH open does not. */
-	int descriptor = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
-	if (descriptor < 0 && errno == ENOTDIR)
-		descriptor = open(path, O_PATH | O_CLOEXEC);
-	if (descriptor < 0 || stat_file(descriptor, "", &status) != 0)
-		return false;
 	struct statfs filesystem;
-	server->is_automounter =
-		fstatfs(descriptor, &filesystem) == 0 && filesystem.f_type == AUTOFS_SUPER_MAGIC;
-	struct inode *root = inode_add(&server->inodes, &status);
-	root->nlookup = 1;
-	inode_set_descriptor(&server->inodes, &root->descriptor, descriptor);
-	return true;
+	int descriptor = open_mount(root->mount, flags);
+	if (descriptor < 0)
+		return errno == ENOENT || errno == ENOTDIR ? ESTALE : errno;
+	int error = stat_file(descriptor, "", &status);
+	if (error != 0) {
+		close(descriptor);
+		return error;
+	}
+	inode_close_descriptor(&fs->inodes, &root->descriptor);
+	inode_set_descriptor(&fs->inodes, &root->descriptor, descriptor);
+	if (is_same_file(&root->cached_attributes, &status))
+		return 0;
+	root->is_autofs = root->mount->is_automount && fstatfs(descriptor, &filesystem) == 0 &&
+	                  filesystem.f_type == AUTOFS_SUPER_MAGIC;
+	inode_unhash(&fs->inodes, root);
+	inode_rehash(&fs->inodes, root, &status);
+	unwatch_inode(fs, root);
+	watch_inode(fs, root);
+	return 0;
+}
+
+struct inode *get_inode(struct filesystem *fs, uint64_t nodeid)
+{
+	struct inode *inode = inode_find(&fs->inodes, nodeid);
+	const struct mount *mount = inode == NULL ? find_mount(fs->server, nodeid) : NULL;
+	if (mount == NULL || mount->fs != fs)
+		return inode;
+	inode = inode_add(&fs->inodes, nodeid, &(struct statx){.stx_mode = S_IFDIR});
+	inode->mount = mount;
+	return inode;
 }
 
 /* Opens an inode by its path from the nearest open ancestor. */
-static int open_by_path(const struct inode *inode)
+static int open_by_path(struct filesystem *fs, struct inode *inode)
 {
 	char path[PATH_MAX];
 	size_t at = sizeof path - 1;
@@ -84,18 +92,29 @@ static int open_by_path(const struct inode *inode)
 		memcpy(path + at, inode->dentries->name, length);
 		path[--at] = '/';
 		inode = inode->dentries->directory;
-	} while (inode->descriptor < 0);
-	return openat(inode->descriptor, path + at + 1, O_PATH | O_NOFOLLOW | O_CLOEXEC);
+	} while (inode->descriptor < 0 && inode->mount == NULL);
+	bool was_open = inode->descriptor >= 0;
+	lru_move(inode, &fs->inodes.open_inodes);
+	/* O_DIRECTORY triggers an automount, which a plain O_PATH open does not. */
+	if (!was_open && (errno = open_root(fs, inode, O_DIRECTORY)) != 0)
+		return -1;
+	int descriptor = openat(inode->descriptor, path + at + 1, O_PATH | O_NOFOLLOW | O_CLOEXEC);
+	/* Handling a local change must not leave an unused filesystem busy. */
+	if (!was_open && !fs->needs_release)
+		inode_close_descriptor(&fs->inodes, &inode->descriptor);
+	return descriptor;
 }
 
-int open_inode(struct server *server, struct inode *inode)
+int open_inode(struct filesystem *fs, struct inode *inode)
 {
 	struct statx status;
-	lru_move(inode, &server->inodes.open_inodes);
+	lru_move(inode, &fs->inodes.open_inodes);
 	if (inode->descriptor >= 0)
 		return 0;
-	evict_descriptors(server);
-	int descriptor = open_by_path(inode);
+	evict_descriptors(fs);
+	if (inode->mount != NULL)
+		return open_root(fs, inode, 0);
+	int descriptor = open_by_path(fs, inode);
 	if (descriptor < 0)
 		return errno == ENOENT || errno == ENOTDIR ? ESTALE : errno;
 	int error = stat_file(descriptor, "", &status);
@@ -105,32 +124,17 @@ int open_inode(struct server *server, struct inode *inode)
 		close(descriptor);
 		return error;
 	}
-	inode_set_descriptor(&server->inodes, &inode->descriptor, descriptor);
+	inode_set_descriptor(&fs->inodes, &inode->descriptor, descriptor);
 	return 0;
 }
 
-int enter_directory(struct server *server, struct inode *directory)
+int enter_directory(struct filesystem *fs, struct inode *directory)
 {
-	struct statx status;
-	int error = open_inode(server, directory);
-	const struct dentry *entry = directory->dentries;
-	bool may_be_automount = server->is_worker && entry != NULL &&
-	                        (server->is_automounter ||
-	                         directory->cached_attributes.stx_attributes & STATX_ATTR_AUTOMOUNT);
-	if (error != 0 || !may_be_automount || open_inode(server, entry->directory) != 0)
-		return error;
-	int entered = openat(entry->directory->descriptor, entry->name, O_PATH | O_DIRECTORY | O_CLOEXEC);
-	if (entered < 0)
-		return errno;
-	if (stat_file(entered, "", &status) != 0 || is_same_file(&directory->cached_attributes, &status)) {
-		close(entered);
-		return 0;
-	}
-	close(directory->descriptor);
-	directory->descriptor = entered;
-	inode_unhash(&server->inodes, directory);
-	inode_rehash(&server->inodes, directory, &status);
-	return 0;
+	int error = open_inode(fs, directory);
+	bool is_unmounted =
+		directory->is_autofs || directory->cached_attributes.stx_attributes & STATX_ATTR_AUTOMOUNT;
+	return error == 0 && directory->mount != NULL && is_unmounted ? open_root(fs, directory, O_DIRECTORY)
+	                                                              : error;
 }
 
 /*
@@ -153,14 +157,14 @@ static int open_overriding_mode(const char *link, int flags)
 	return descriptor;
 }
 
-int open_contents(struct server *server, struct inode *inode, int flags)
+int open_contents(struct filesystem *fs, struct inode *inode, int flags)
 {
 	char link[64];
 	/* The remote kernel handles FIFOs and devices itself, so only an attacker would request them. */
-	int error = S_ISREG(inode->cached_attributes.stx_mode) ? open_inode(server, inode) : EINVAL;
+	int error = S_ISREG(inode->cached_attributes.stx_mode) ? open_inode(fs, inode) : EINVAL;
 	if (error == 0)
-		error = flags == O_RDONLY ? check_restrictions_if_root(&server->policy, inode, S_IROTH)
-		                          : check_write(&server->policy, inode);
+		error = flags == O_RDONLY ? check_restrictions_if_root(&fs->server->policy, inode, S_IROTH)
+		                          : check_write(&fs->server->policy, inode);
 	if (error != 0) {
 		errno = error;
 		return -1;
@@ -175,16 +179,15 @@ int open_contents(struct server *server, struct inode *inode, int flags)
 	                                                              : descriptor;
 }
 
-int acquire_write_descriptor(struct server *server, struct inode *inode)
+int acquire_write_descriptor(struct filesystem *fs, struct inode *inode)
 {
-	return inode->write_descriptor >= 0 ? inode->write_descriptor
-	                                    : open_contents(server, inode, O_WRONLY);
+	return inode->write_descriptor >= 0 ? inode->write_descriptor : open_contents(fs, inode, O_WRONLY);
 }
 
-int release_write_descriptor(struct server *server, struct inode *inode, int descriptor, int error)
+int release_write_descriptor(struct filesystem *fs, struct inode *inode, int descriptor, int error)
 {
 	if (descriptor < 0 || descriptor == inode->write_descriptor)
 		return error;
-	inode->close_epoch = server->epoch;
+	inode->close_epoch = fs->epoch;
 	return close(descriptor) < 0 && error == 0 ? errno : error;
 }

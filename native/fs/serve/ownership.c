@@ -36,18 +36,17 @@ static uint16_t local_user_permissions(const struct statx *status)
  * the local user may read are also reported as belonging to that user. Their real owner is not mapped and would
  * appear as `nobody`, and ssh and zsh reject configuration files that `nobody` owns.
  */
-static void map_owner(const struct server *server, const struct statx *status, struct fuse_attr *attributes)
+static void map_owner(const struct filesystem *fs, const struct statx *status, struct fuse_attr *attributes)
 {
 	attributes->mode = status->stx_mode;
 	attributes->uid = status->stx_uid;
 	attributes->gid = status->stx_gid;
-	if (server->maps_all_ids)
+	if (fs->server->maps_all_ids)
 		return;
 	uint16_t permissions = local_user_permissions(status);
 	/* True if the local user has each read and execute permission that the owner has. */
 	bool has_owner_access = (status->stx_mode >> 6 & 5 & ~permissions) == 0;
-	bool is_treated_as_owner =
-		status->stx_uid == getuid() || (server->is_system_mount && has_owner_access);
+	bool is_treated_as_owner = status->stx_uid == getuid() || (fs->is_system_mount && has_owner_access);
 	/* The mode of a symlink is meaningless. */
 	if (!is_treated_as_owner && (S_ISLNK(status->stx_mode) || !(permissions & 2)))
 		return;
@@ -57,7 +56,7 @@ static void map_owner(const struct server *server, const struct statx *status, s
 		attributes->mode = (uint16_t)((status->stx_mode & ~0700) | permissions << 6);
 }
 
-void to_fuse_attributes(const struct server *server, const struct statx *status, struct fuse_attr *attributes)
+void to_fuse_attributes(const struct filesystem *fs, const struct statx *status, struct fuse_attr *attributes)
 {
 	*attributes = (struct fuse_attr){
 		.ino = status->stx_ino,
@@ -73,7 +72,7 @@ void to_fuse_attributes(const struct server *server, const struct statx *status,
 		.rdev = status->stx_rdev_major << 8 | (status->stx_rdev_minor & 0xff),
 		.blksize = status->stx_blksize,
 	};
-	map_owner(server, status, attributes);
+	map_owner(fs, status, attributes);
 }
 
 void chown_to_creator(const struct request *request, int descriptor, const char *name)

@@ -30,14 +30,14 @@ static struct dentry *next_listed(const struct dentry *entry)
  * Pushes a file's content. With `is_hash_only`, pushes just its hash, which suffices if the content is in the
  * remote node's disk cache. Returns false if nothing was sent.
  */
-static bool push_content(struct server *server, struct inode *inode, bool is_hash_only)
+static bool push_content(struct filesystem *fs, struct inode *inode, bool is_hash_only)
 {
 	uint8_t hash[HASH_BYTES];
-	static uint8_t bytes[WINDOW_BYTES_MAX + 1];
+	uint8_t bytes[WINDOW_BYTES_MAX + 1];
 	char link[64];
 	uint64_t size = inode->cached_attributes.stx_size;
-	if (check_restrictions_if_root(&server->policy, inode, S_IROTH) != 0 ||
-	    open_inode(server, inode) != 0 || !watch_inode(server, inode))
+	if (check_restrictions_if_root(&fs->server->policy, inode, S_IROTH) != 0 ||
+	    open_inode(fs, inode) != 0 || !watch_inode(fs, inode))
 		return false;
 	int descriptor = open(proc_fd_path(inode, link), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
 	ssize_t length = descriptor < 0 ? -1 : pread(descriptor, bytes, sizeof bytes, 0);
@@ -46,16 +46,16 @@ static bool push_content(struct server *server, struct inode *inode, bool is_has
 	if (length < 0 || (uint64_t)length != size)
 		return false;
 	inode->is_cached_remotely = true;
-	struct pushed_content pushed = {inode->nodeid, server->request_count};
+	struct pushed_content pushed = {inode->nodeid, fs->request_count};
 	if (is_hash_only)
 		hash_bytes(bytes, size, hash);
-	wire_send(&server->wire, is_hash_only ? MESSAGE_CONTENT_HASH : MESSAGE_CONTENT, &pushed,
-	          sizeof pushed, is_hash_only ? hash : bytes, is_hash_only ? sizeof hash : size);
-	push_attributes(server, inode);
+	send_message(fs->server, is_hash_only ? MESSAGE_CONTENT_HASH : MESSAGE_CONTENT, &pushed,
+	             sizeof pushed, is_hash_only ? hash : bytes, is_hash_only ? sizeof hash : size);
+	push_attributes(fs, inode);
 	return true;
 }
 
-void push_readahead(struct server *server, const struct request *request, bool is_cache_hit)
+void push_readahead(struct filesystem *fs, const struct request *request, bool is_cache_hit)
 {
 	const struct fuse_read_in *in = request->in;
 	const struct inode *inode = request->inode;
@@ -79,8 +79,7 @@ void push_readahead(struct server *server, const struct request *request, bool i
 		    next->cached_attributes.stx_size == 0 || next->watch >= 0)
 			continue;
 		if (pushed_count == directory->readahead_window ||
-		    next->cached_attributes.stx_size > bytes_left ||
-		    !push_content(server, next, is_cache_hit)) {
+		    next->cached_attributes.stx_size > bytes_left || !push_content(fs, next, is_cache_hit)) {
 			directory->readahead_next = next->nodeid;
 			return;
 		}

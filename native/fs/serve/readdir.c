@@ -14,17 +14,17 @@
  * Refreshes the snapshot. Returns 0 or an errno value. After an error the old snapshot remains, so that a
  * partial listing is never mistaken for the whole directory.
  */
-static int refresh_snapshot(struct server *server, struct inode *directory)
+static int refresh_snapshot(struct filesystem *fs, struct inode *directory)
 {
 	struct snapshot fresh = {0};
-	watch_inode(server, directory);
+	watch_inode(fs, directory);
 	int descriptor = openat(directory->descriptor, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	DIR *stream = descriptor < 0 ? NULL : fdopendir(descriptor);
 	if (stream == NULL)
 		return errno;
 	const struct dirent *found;
 	for (errno = 0; (found = readdir(stream)) != NULL; errno = 0)
-		if (!is_secret(&server->policy, directory, found->d_name))
+		if (!is_secret(&fs->server->policy, directory, found->d_name))
 			snapshot_add(&fresh, found);
 	int error = errno;
 	closedir(stream);
@@ -59,30 +59,31 @@ static size_t write_dirent(const struct snapshot_entry *listed, const char *name
  * Writes the fuse_entry_out (the nodeid and attributes) for one name. If it is left zeroed, the kernel looks
  * the name up on demand.
  */
-static void write_entry_out(struct server *server, struct inode *directory, const char *name, uint8_t *at)
+static void write_entry_out(struct filesystem *fs, struct inode *directory, const char *name, uint8_t *at)
 {
 	struct fuse_entry_out entry = {0};
-	bool needs_lookup = strcmp(name, ".") != 0 && strcmp(name, "..") != 0;
+	/* A lookup in an automounter's directory may wait for a mount. */
+	bool needs_lookup = !directory->is_autofs && strcmp(name, ".") != 0 && strcmp(name, "..") != 0;
 	/* Reopen the directory, because looking up the earlier entries may have evicted its descriptor. */
-	if (!needs_lookup || open_inode(server, directory) != 0 ||
-	    check_restrictions_if_root(&server->policy, directory, S_IXOTH) != 0 ||
-	    lookup_entry(server, directory, name, &entry) != 0)
+	if (!needs_lookup || open_inode(fs, directory) != 0 ||
+	    check_restrictions_if_root(&fs->server->policy, directory, S_IXOTH) != 0 ||
+	    lookup_entry(fs, directory, name, &entry) != 0)
 		entry = (struct fuse_entry_out){0};
 	memcpy(at, &entry, sizeof entry);
 }
 
-int do_readdir(struct server *server, struct request *request)
+int do_readdir(struct filesystem *fs, struct request *request)
 {
 	const struct fuse_read_in *in = request->in;
 	struct inode *directory = request->inode;
 	const struct snapshot *listing = &directory->listing;
-	int error = enter_directory(server, directory);
+	int error = enter_directory(fs, directory);
 	if (error == 0)
-		error = check_restrictions_if_root(&server->policy, directory, S_IROTH);
+		error = check_restrictions_if_root(&fs->server->policy, directory, S_IROTH);
 	/* The kernel caches the listing too. */
 	directory->is_cached_remotely = true;
 	if (error == 0 && (in->offset == 0 || listing->count == 0))
-		error = refresh_snapshot(server, directory);
+		error = refresh_snapshot(fs, directory);
 	if (error != 0)
 		return error;
 	bool has_attributes = request->header->opcode == FUSE_READDIRPLUS;
@@ -100,13 +101,13 @@ int do_readdir(struct server *server, struct request *request)
 		if (length == 0)
 			break;
 		if (has_attributes)
-			write_entry_out(server, directory, name, at);
+			write_entry_out(fs, directory, name, at);
 		request->out_length += attributes_length + length;
 	}
 	if (index > 0 && index == listing->count) {
 		struct readdir_end end = {directory->nodeid, listing->entries[index - 1].cookie,
 		                          request->header->unique};
-		wire_send(&server->wire, MESSAGE_READDIR_END, &end, sizeof end, NULL, 0);
+		send_message(fs->server, MESSAGE_READDIR_END, &end, sizeof end, NULL, 0);
 	}
 	return 0;
 }

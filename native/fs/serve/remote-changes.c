@@ -5,54 +5,54 @@
  */
 #include "request.h"
 
-void push_attributes(struct server *server, struct inode *inode)
+void push_attributes(struct filesystem *fs, struct inode *inode)
 {
 	/*
 	 * Push nothing for a request from the read-only mount of system directories. That mount shows other
 	 * file owners than the main mount does (ownership.c), and no file can be changed through it anyway.
 	 */
-	if (server->is_system_mount)
+	if (fs->is_system_mount)
 		return;
 	inode->is_cached_remotely = true;
-	struct pushed_attributes pushed = {.nodeid = inode->nodeid, .request_count = server->request_count};
+	struct pushed_attributes pushed = {.nodeid = inode->nodeid, .request_count = fs->request_count};
 	pushed.attributes.attr_valid =
 		is_change_detectable(inode, &inode->cached_attributes) ? FOREVER_SECONDS : 0;
-	to_fuse_attributes(server, &inode->cached_attributes, &pushed.attributes.attr);
-	wire_send(&server->wire, MESSAGE_ATTRIBUTES, &pushed, sizeof pushed, NULL, 0);
+	to_fuse_attributes(fs, &inode->cached_attributes, &pushed.attributes.attr);
+	send_message(fs->server, MESSAGE_ATTRIBUTES, &pushed, sizeof pushed, NULL, 0);
 }
 
-void record_remote_change(struct server *server, struct inode *inode)
+void record_remote_change(struct filesystem *fs, struct inode *inode)
 {
-	inode->remote_change_epoch = server->remote_change_epoch = server->epoch;
+	inode->remote_change_epoch = fs->remote_change_epoch = fs->epoch;
 	inode->is_cached_remotely = true;
 }
 
-void refresh_after_write(struct server *server, struct inode *inode)
+void refresh_after_write(struct filesystem *fs, struct inode *inode)
 {
 	struct statx status;
-	record_remote_change(server, inode);
+	record_remote_change(fs, inode);
 	if (inode->descriptor >= 0 && stat_file(inode->descriptor, "", &status) == 0)
 		inode->cached_attributes = status;
 }
 
-void refresh_and_push_attributes(struct server *server, struct inode *inode)
+void refresh_and_push_attributes(struct filesystem *fs, struct inode *inode)
 {
-	refresh_after_write(server, inode);
-	push_attributes(server, inode);
+	refresh_after_write(fs, inode);
+	push_attributes(fs, inode);
 }
 
-void reconcile_remote_change(struct server *server, struct inode *inode, uint32_t removed_links)
+void reconcile_remote_change(struct filesystem *fs, struct inode *inode, uint32_t removed_links)
 {
 	struct statx status;
-	record_remote_change(server, inode);
+	record_remote_change(fs, inode);
 	if (inode->descriptor < 0 || stat_file(inode->descriptor, "", &status) != 0) {
-		invalidate_inode(server, inode);
+		invalidate_inode(fs, inode);
 		return;
 	}
 	/* A removed directory loses both of its links. */
 	inode->cached_attributes.stx_nlink =
 		status.stx_nlink == 0 ? 0 : inode->cached_attributes.stx_nlink - removed_links;
 	inode->cached_attributes.stx_ctime = status.stx_ctime;
-	invalidate_if_changed(server, inode, &status);
-	push_attributes(server, inode);
+	invalidate_if_changed(fs, inode, &status);
+	push_attributes(fs, inode);
 }

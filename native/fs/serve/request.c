@@ -34,7 +34,7 @@ void send_response(struct server *server, const struct fuse_in_header *header, i
 		.error = -error,
 		.unique = header->unique,
 	};
-	wire_send(&server->wire, response_type(header->opcode), &out, sizeof out, body, out.len - sizeof out);
+	send_message(server, response_type(header->opcode), &out, sizeof out, body, out.len - sizeof out);
 }
 
 bool matches_cached_hash(const struct request *request, const void *content, size_t length)
@@ -74,22 +74,22 @@ static int ssh_secret_error(const struct inode *directory, const char *name, boo
 	return is_change || is_directory ? EINVAL : ENOENT;
 }
 
-int read_and_check_name(struct server *server, struct request *request, struct inode *directory,
+int read_and_check_name(struct filesystem *fs, struct request *request, struct inode *directory,
                         bool is_change, const char **name)
 {
 	*name = (const char *)request->payload;
 	const uint8_t *end = memchr(request->payload, '\0', request->payload_length);
 	int error = end == NULL ? EINVAL : check_name(*name);
 	if (error == 0)
-		error = enter_directory(server, directory);
+		error = enter_directory(fs, directory);
 	if (error != 0)
 		return error;
 	request->payload_length -= (size_t)(end + 1 - request->payload);
 	request->payload = end + 1;
-	if (find_mount_point(server, directory, *name, true) != NULL)
+	if (find_mount_point(fs, directory, *name, true) != NULL)
 		return is_change ? EBUSY : 0;
-	if (is_secret(&server->policy, directory, *name))
+	if (is_secret(&fs->server->policy, directory, *name))
 		return directory->is_ssh_directory ? ssh_secret_error(directory, *name, is_change) : EACCES;
-	return is_change ? check_entry_change(&server->policy, directory, *name)
-	                 : check_restrictions_if_root(&server->policy, directory, S_IXOTH);
+	return is_change ? check_entry_change(&fs->server->policy, directory, *name)
+	                 : check_restrictions_if_root(&fs->server->policy, directory, S_IXOTH);
 }

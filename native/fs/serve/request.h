@@ -2,10 +2,11 @@
 #ifndef DSH_FS_REQUEST_H
 #define DSH_FS_REQUEST_H
 
-#include "server.h"
+#include "filesystem.h"
 
 /* A request in progress, with the buffer for its response. */
 struct request {
+	struct task *task;
 	const struct fuse_in_header *header;
 	/* The opcode's structure from <linux/fuse.h>. */
 	const void *in;
@@ -23,11 +24,16 @@ struct request {
 	size_t out_length;
 };
 
-/* A handler's result if the request takes no response, or if the response is sent separately. */
-enum { NO_RESPONSE = -1 };
+/* The results of a handler, besides 0 and errno values. */
+enum {
+	/* The request takes no response, or the response is sent separately. */
+	NO_RESPONSE = -1,
+	/* The request will run again (offload_call). */
+	SUSPENDED = -2,
+};
 
-/* Handles one request. Returns 0, an errno value for the response, or NO_RESPONSE. */
-typedef int request_handler(struct server *server, struct request *request);
+/* Handles one request. Returns 0, an errno value for the response, NO_RESPONSE or SUSPENDED. */
+typedef int request_handler(struct filesystem *fs, struct request *request);
 
 /* Handles LOOKUP (lookup.c). */
 request_handler do_lookup;
@@ -46,6 +52,22 @@ request_handler do_fsync;
 /* Handle SETLK and SETLKW, GETLK, and RELEASE (locks.c). */
 request_handler do_setlk, do_getlk, do_release;
 
+/* dispatch.c */
+
+/* Handles the FUSE request in `task`, whose header route_request has checked, and queues the response. */
+task_function dispatch_request;
+
+/* offload.c */
+
+/* A system call on `descriptor`, or on `name` in that directory. Returns 0 or an errno value. */
+typedef int offload_function(int descriptor, const char *name);
+/*
+ * Runs `call` in another thread, closes `descriptor`, and then runs the request's handler again, with the result
+ * in its task. `name` is NULL or part of the request. Returns SUSPENDED, which the handler must return at once.
+ */
+int offload_call(struct filesystem *fs, struct request *request, offload_function *call, int descriptor,
+                 const char *name);
+
 /* request.c */
 
 /* Queues the response to a request. `error` is a positive errno value, or 0; an error response has no body. */
@@ -62,13 +84,13 @@ void *init_response(struct request *request, size_t length);
  * Consumes the request's next name and opens `directory`. Then checks that the export policy allows the name to
  * be looked up or, with `is_change`, to be modified. Returns 0 or an errno value.
  */
-int read_and_check_name(struct server *server, struct request *request, struct inode *directory,
+int read_and_check_name(struct filesystem *fs, struct request *request, struct inode *directory,
                         bool is_change, const char **name);
 
 /* lookup.c */
 
 /* Resolves a name, fills in `out` and increments the inode's lookup count. Returns 0 or an errno value. */
-int lookup_entry(struct server *server, struct inode *directory, const char *name,
+int lookup_entry(struct filesystem *fs, struct inode *directory, const char *name,
                  struct fuse_entry_out *out);
 /* Records a READ of a file that was not prefetched, which enables prefetching in its directory. */
 void record_read(struct inode *inode);
@@ -80,17 +102,17 @@ void record_read(struct inode *inode);
  * local node has a directory of that name. The result is then NULL if the name is only an ancestor of a mount
  * point, because the real directory serves as that ancestor.
  */
-struct mount_point *find_mount_point(const struct server *server, const struct inode *directory,
+struct mount_point *find_mount_point(const struct filesystem *fs, const struct inode *directory,
                                      const char *name, bool has_real_directory);
 /* Fills in the LOOKUP response for a mount point, and increments its lookup count. */
-void lookup_mount_point(struct server *server, struct mount_point *mount_point, struct fuse_entry_out *out);
+void lookup_mount_point(struct filesystem *fs, struct mount_point *mount_point, struct fuse_entry_out *out);
 /* Handles any request that addresses a synthetic mount point. */
 request_handler handle_mount_point_request;
 
 /* ownership.c */
 
 /* Converts a file's status to FUSE attributes, with the owner that the remote kernel is to see. */
-void to_fuse_attributes(const struct server *server, const struct statx *status,
+void to_fuse_attributes(const struct filesystem *fs, const struct statx *status,
                         struct fuse_attr *attributes);
 /*
  * If the file server runs as the root user, gives a new file to the user who owns the requesting remote
@@ -105,18 +127,18 @@ void chown_to_creator(const struct request *request, int descriptor, const char 
  * Sends the remote node the files that follow the file just read, in listing order. If `is_cache_hit` is true,
  * the file just read was in the remote node's disk cache, so only the hashes of the next files are sent.
  */
-void push_readahead(struct server *server, const struct request *request, bool is_cache_hit);
+void push_readahead(struct filesystem *fs, const struct request *request, bool is_cache_hit);
 
 /* remote-changes.c */
 
 /* Sends the inode's cached attributes to the remote node, before the remote kernel requests them. */
-void push_attributes(struct server *server, struct inode *inode);
+void push_attributes(struct filesystem *fs, struct inode *inode);
 
 /* locks.c */
 
 /* Releases a lock owner's locks on a file, because the owner has closed the file. */
-void drop_locks(struct server *server, uint64_t nodeid, uint64_t owner);
+void drop_locks(struct filesystem *fs, uint64_t nodeid, uint64_t owner);
 /* Fails the blocked lock request `unique` with EINTR, because the remote process was interrupted. */
-void interrupt_lock_request(struct server *server, uint64_t unique);
+void interrupt_lock_request(struct filesystem *fs, uint64_t unique);
 
 #endif

@@ -12,22 +12,22 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "server.h"
+#include "filesystem.h"
 
-int get_write_error(const struct server *server, uint64_t handle)
+int get_write_error(const struct filesystem *fs, uint64_t handle)
 {
-	return (int)(intptr_t)map_get(&server->write_errors, handle);
+	return (int)(intptr_t)map_get(&fs->write_errors, handle);
 }
 
-void clear_write_error(struct server *server, struct inode *inode, uint64_t handle)
+void clear_write_error(struct filesystem *fs, struct inode *inode, uint64_t handle)
 {
-	if (get_write_error(server, handle) != 0 && inode->failed_handle_count > 0)
+	if (get_write_error(fs, handle) != 0 && inode->failed_handle_count > 0)
 		inode->failed_handle_count -= 1;
-	map_put(&server->write_errors, handle, NULL);
+	map_put(&fs->write_errors, handle, NULL);
 }
 
 /*
- * Reports the failure to the agent, in an unsolicited line on standard output (ID 0; see serve.c), because many
+ * Reports the failure to the agent, in an unsolicited line on standard output (ID 0; see control.c), because many
  * programs ignore the result of close(2).
  */
 static void report_failed_write(const struct inode *inode, int error)
@@ -35,43 +35,39 @@ static void report_failed_write(const struct inode *inode, int error)
 	char path[PATH_MAX];
 	if (!inode_path(inode, path))
 		strcpy(path, "a file");
-	/* The message is printed on a terminal, so mask control characters. */
-	for (char *at = path; *at != '\0'; at += 1)
-		if (iscntrl((unsigned char)*at))
-			*at = '?';
-	dprintf(STDOUT_FILENO, "0 %s could not be written on the local node: %s\n", path, strerror(error));
+	send_to_agent(0, "%s could not be written on the local node: %s", path, strerror(error));
 }
 
-void record_write_error(struct server *server, struct inode *inode, uint64_t handle, int error)
+void record_write_error(struct filesystem *fs, struct inode *inode, uint64_t handle, int error)
 {
 	/* The remote page cache now holds data that the file lacks. */
 	inode->is_cached_remotely = true;
-	invalidate_inode(server, inode);
-	if (get_write_error(server, handle) != 0)
+	invalidate_inode(fs, inode);
+	if (get_write_error(fs, handle) != 0)
 		return;
-	map_put(&server->write_errors, handle, (void *)(intptr_t)error);
+	map_put(&fs->write_errors, handle, (void *)(intptr_t)error);
 	inode->failed_handle_count += 1;
 	inode->write_error = error;
 	report_failed_write(inode, error);
 }
 
-void close_write_descriptor(struct server *server, struct inode *inode)
+void close_write_descriptor(struct filesystem *fs, struct inode *inode)
 {
 	if (inode->write_descriptor < 0)
 		return;
-	inode->close_epoch = server->epoch;
+	inode->close_epoch = fs->epoch;
 	/* A network filesystem may not report a full disk until the close. */
-	if (inode_close_descriptor(&server->inodes, &inode->write_descriptor) < 0)
-		record_write_error(server, inode, inode->write_handle, errno);
+	if (inode_close_descriptor(&fs->inodes, &inode->write_descriptor) < 0)
+		record_write_error(fs, inode, inode->write_handle, errno);
 }
 
-void switch_write_handle(struct server *server, struct inode *inode, uint64_t handle)
+void switch_write_handle(struct filesystem *fs, struct inode *inode, uint64_t handle)
 {
 	if (inode->write_descriptor >= 0 && inode->write_handle != handle) {
 		/* Network filesystems flush on each close, even of a duplicate descriptor. */
 		int duplicate = fcntl(inode->write_descriptor, F_DUPFD_CLOEXEC, 0);
 		if (duplicate < 0 || close(duplicate) < 0)
-			record_write_error(server, inode, inode->write_handle, errno);
+			record_write_error(fs, inode, inode->write_handle, errno);
 	}
 	inode->write_handle = handle;
 }

@@ -7,7 +7,7 @@
  * mount namespace that `dsh-files mount` creates.
  *
  * The agent drives the file server with _control commands_, which are listed in
- * native/fs/serve/serve.c. `export PATH` grants the remote node access to a directory, and
+ * native/fs/serve/control.c. `export PATH` grants the remote node access to a directory, and
  * `unexport PATH` revokes that access. `mount SOURCE PATH` mounts a path in the namespace. `sync`
  * waits until the remote node has processed all cache invalidations so far.
  */
@@ -214,8 +214,7 @@ async function startSession(
       isInUse: async () => /busy/i.test(await server.send('check-unused').catch(() => '')),
       // Tell the file server to close its file descriptors, because open descriptors prevent the
       // local node's filesystems from being unmounted.
-      onIdle: (hasBackground) =>
-        runControlCommand(hasBackground ? 'release local' : 'release').catch(() => {}),
+      onIdle: () => runControlCommand('release').catch(() => {}),
     }),
     stop: server.stop,
     writeErrors,

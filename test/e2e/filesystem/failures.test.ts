@@ -55,7 +55,8 @@ describe('file forwarding', { tags: forwardingTags }, () => {
     const others = 'for i in $(seq 20); do timeout 10 dsh -H h2 true || exit; sleep 0.1; done';
     expect(await run(others)).toMatchObject({ status: 0, stderr: '' });
     await run('umount -f /mnt; pkill -x sleep');
-    expect(await mistyped).toMatchObject({ status: 127 });
+    // The search of PATH either skips the aborted filesystem or stops at its error.
+    expect([125, 127]).toContain((await mistyped).status);
   });
 
   test('times out on both nodes after a network outage, and recovers afterwards', async () => {

@@ -123,7 +123,7 @@ test('heartbeats continue while a slow disk handles queued requests', {
   tags: ['strace'],
 }, async () => {
   // Each mkdir takes longer than the heartbeat interval. The delay is in microseconds.
-  await start('exec strace -D -o /dev/null -e inject=mkdirat:delay_enter=1100000');
+  await start('exec strace -D -f -o /dev/null -e inject=mkdirat:delay_enter=1100000');
   const { node, home: top } = kernel;
   const heartbeatsAtReplies = new Set<number>();
   await Promise.all(
@@ -148,7 +148,8 @@ test('a hung network filesystem does not block other requests', {
   await start(mountHungFilesystem);
   const { node, home: top } = kernel;
   const responses: string[] = [];
-  const pendingLookup = node.request(opcodes.lookup, top.nodeId, encodeNames('dead'), () =>
+  const { body } = await node.request(opcodes.lookup, top.nodeId, encodeNames('dead'));
+  void node.request(opcodes.lookup, body.readBigUInt64LE(0), encodeNames('file'), () =>
     responses.push('dead'),
   );
   await kernels.writeFile(kernel, 'file', 'text');
@@ -156,7 +157,6 @@ test('a hung network filesystem does not block other requests', {
   await kernels.readFile(kernel, 'file');
   expect(String((await kernels.findFile(kernel, 'file'))?.content)).toBe('text');
   expect(responses).toEqual([]);
-  void pendingLookup;
 });
 
 // The simulated node's requests carry UID 0, which is the file server's UID only if the tests run

@@ -15,7 +15,7 @@ import { encodeStruct, encodeNames, opcodes } from '../../../fixtures/fuse-proto
 import { createTemporaryDirectory } from '../../../fixtures/temporary-directory.ts';
 import { buildNativeProgram } from '../../program.ts';
 
-const { ESTALE } = constants.errno;
+const { ENOTDIR, ESTALE } = constants.errno;
 const program = buildNativeProgram('dsh-files');
 
 /**
@@ -67,6 +67,7 @@ describe('a malicious node', { tags: ['root', 'fuse', 'bindfs'] }, () => {
     const work = await attacker.lookUp(home, 'work');
     await attacker.node.request(opcodes.symlink, work, encodeNames('share', '../.ssh'));
     expect(readlinkSync(join(attacker.home, 'work/share'))).toBe('../.ssh');
-    expect(await attacker.errnoOf(opcodes.lookup, work, encodeNames('share'))).toBe(ESTALE);
+    const share = await attacker.lookUp(work, 'share');
+    expect(await attacker.errnoOf(opcodes.lookup, share, encodeNames('id'))).toBe(ENOTDIR);
   });
 });

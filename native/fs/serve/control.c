@@ -1,0 +1,212 @@
+/*
+ * Handles the agent's control commands.
+ *
+ * The agent writes control commands to standard input, one per line. Each starts with a numeric ID and gets one
+ * response line, in any order:
+ *
+ *   ID mount caller PATH      mount the local node's PATH at the same path in the mount namespace
+ *   ID mount system PATH      the same, read-only
+ *   ID mount node PATH        mount the remote node's PATH at the same path
+ *   ID mount node-file PATH   the same for a file
+ *   ID mount node-system      the same for all system directories (/usr, /etc and so on)
+ *   ID check-unused           fail with EBUSY while a remote process uses the namespace
+ *   ID export PATH            add a command's working directory to the export policy
+ *   ID unexport PATH          remove that directory again, because the command has exited
+ *   ID sync                   respond once the remote kernel has processed all invalidations so far
+ *   ID release                close descriptors, so that filesystems can be unmounted. Sent when no command runs
+ *
+ * A response is the ID, followed by an error message on failure. ID 0 marks unsolicited lines. The first such
+ * line is sent when the remote namespaces are ready, and holds the PID of the remote process whose namespaces
+ * commands join. Later lines with ID 0 report failed writes.
+ */
+#include "control.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "clock.h"
+#include "diagnostic.h"
+#include "filesystem.h"
+#include "memory.h"
+
+enum {
+	LINE_BYTES_MAX = PATH_MAX + 64,
+	/* How long a command's exit may wait for descriptors to be closed, which a blocked worker cannot do. */
+	CLOSE_TIMEOUT_MS = 1000,
+};
+
+/* A control command that waits for workers. */
+struct barrier {
+	struct barrier *next;
+	uint32_t id;
+	enum barrier_kind {
+		/* Waits until the first `event_count` local changes have been turned into invalidations. */
+		BARRIER_CHANGES,
+		/* Waits until the workers have closed their descriptors, or until the deadline. */
+		BARRIER_RELEASE,
+	} kind;
+	uint64_t event_count;
+	int64_t deadline_ms;
+	/* For BARRIER_CHANGES, the MESSAGE_CONTROL to send afterward (wire.h). */
+	char text[];
+};
+
+static void add_barrier(struct control *control, uint32_t id, enum barrier_kind kind, const char *text)
+{
+	struct barrier **link = &control->barriers;
+	while (*link != NULL)
+		link = &(*link)->next;
+	struct barrier *barrier = *link = allocate(1, sizeof *barrier + strlen(text) + 1);
+	barrier->id = id;
+	barrier->kind = kind;
+	barrier->deadline_ms = kind == BARRIER_CHANGES ? NEVER : now_ms() + CLOSE_TIMEOUT_MS;
+	strcpy(barrier->text, text);
+	if (kind == BARRIER_CHANGES)
+		distribute_events(control->server);
+	pthread_mutex_lock(&control->server->lock);
+	barrier->event_count = control->server->watches.event_count;
+	control->server->has_barriers = true;
+	pthread_mutex_unlock(&control->server->lock);
+}
+
+static void send_control(struct server *server, uint32_t id, const char *text)
+{
+	send_message(server, MESSAGE_CONTROL, &id, sizeof id, text, strlen(text) + 1);
+}
+
+/*
+ * Handles `export`. System directories are mounted read-only, so a working directory inside one needs a writable
+ * mount of its own. Any other directory needs no mount.
+ */
+static void export_directory(struct control *control, uint32_t id, const char *path)
+{
+	char text[LINE_BYTES_MAX];
+	policy_add_working_directory(&control->server->policy, path);
+	snprintf(text, sizeof text, "caller %s", path);
+	/* The directory may just have been replaced, in which case the remote node must mount the new one. */
+	if (is_system_path(path))
+		add_barrier(control, id, BARRIER_CHANGES, text);
+	else
+		send_to_agent(id, "%s", "");
+}
+
+static void mount_on_node(struct control *control, uint32_t id, const char *arguments)
+{
+	const char *path = strchr(arguments, '/');
+	if (strcmp(arguments, "node-system") == 0)
+		add_system_mount_points(control->server);
+	else if (path != NULL && strncmp(arguments, "node", 4) == 0)
+		add_mount_point(control->server, path, arguments[4] == ' ');
+	add_barrier(control, id, BARRIER_CHANGES, arguments);
+}
+
+static void on_control_command(struct control *control, char *line)
+{
+	struct server *server = control->server;
+	char *name;
+	uint32_t id = (uint32_t)strtoul(line, &name, 10);
+	name += *name == ' ';
+	char *arguments = name + strcspn(name, " ");
+	if (*arguments != '\0')
+		*arguments++ = '\0';
+	if (strcmp(name, "sync") == 0) {
+		add_barrier(control, id, BARRIER_CHANGES, "");
+	} else if (strcmp(name, "release") == 0) {
+		release_descriptors(server, now_ms() + CLOSE_TIMEOUT_MS);
+		add_barrier(control, id, BARRIER_RELEASE, "");
+	} else if (strcmp(name, "export") == 0) {
+		export_directory(control, id, arguments);
+	} else if (strcmp(name, "unexport") == 0) {
+		policy_remove_working_directory(&server->policy, arguments);
+		send_to_agent(id, "%s", "");
+	} else if (strcmp(name, "mount") == 0) {
+		mount_on_node(control, id, arguments);
+	} else if (strcmp(name, "check-unused") == 0) {
+		send_control(server, id, "unused");
+	} else {
+		send_to_agent(id, "unknown control command");
+	}
+}
+
+bool read_control_commands(struct control *control)
+{
+	struct buffer *input = &control->input;
+	ssize_t length = read(STDIN_FILENO, buffer_reserve(input, LINE_BYTES_MAX), LINE_BYTES_MAX);
+	if (length <= 0)
+		return length < 0 && (errno == EAGAIN || errno == EINTR);
+	buffer_commit(input, (size_t)length);
+	char *end;
+	while ((end = memchr(buffer_front(input), '\n', buffer_length(input))) != NULL) {
+		char *line = (char *)buffer_front(input);
+		*end = '\0';
+		on_control_command(control, line);
+		buffer_consume(input, (size_t)(end + 1 - line));
+	}
+	return buffer_length(input) < LINE_BYTES_MAX;
+}
+
+/* Completes a barrier if its wait is over. Returns false if it must keep waiting. */
+static bool try_barrier(struct control *control, const struct barrier *barrier)
+{
+	struct server *server = control->server;
+	pthread_mutex_lock(&server->lock);
+	bool is_ready = are_events_handled(server, barrier->event_count);
+	uint64_t invalidation_count = server->invalidation_count;
+	pthread_mutex_unlock(&server->lock);
+	if (barrier->kind == BARRIER_RELEASE)
+		is_ready = are_descriptors_released(server);
+	if (!is_ready && now_ms() < barrier->deadline_ms)
+		return false;
+	/* Usually nothing has changed before a `sync`, and no round trip is needed. */
+	if (barrier->kind != BARRIER_CHANGES ||
+	    (barrier->text[0] == '\0' && control->acknowledged_invalidation_count == invalidation_count)) {
+		send_to_agent(barrier->id, "%s", "");
+		return true;
+	}
+	control->pending_sync = (struct sync_point){barrier->id, invalidation_count};
+	send_control(server, barrier->id, barrier->text);
+	return true;
+}
+
+int64_t complete_barriers(struct control *control)
+{
+	int64_t deadline_ms = NEVER;
+	if (control->barriers == NULL)
+		return deadline_ms;
+	/* The node must run the commands in order, because one mount may lie below another. */
+	bool is_change_pending = false;
+	for (struct barrier **link = &control->barriers, *each; (each = *link) != NULL;) {
+		bool is_change = each->kind == BARRIER_CHANGES;
+		if (!(is_change && is_change_pending) && try_barrier(control, each)) {
+			*link = each->next;
+			free(each);
+			continue;
+		}
+		is_change_pending = is_change_pending || is_change;
+		deadline_ms = each->deadline_ms < deadline_ms ? each->deadline_ms : deadline_ms;
+		link = &each->next;
+	}
+	pthread_mutex_lock(&control->server->lock);
+	control->server->has_barriers = control->barriers != NULL;
+	pthread_mutex_unlock(&control->server->lock);
+	return deadline_ms;
+}
+
+bool on_control_result(struct control *control, const struct control_result *result)
+{
+	const char *text = result->error == 0 ? "" : strerror((int)result->error);
+	if (result->id == CONTROL_ID_IGNORED)
+		return true;
+	if (result->id != 0)
+		send_to_agent(result->id, "%s", text);
+	else if (result->error == 0)
+		send_to_agent(0, "%u", control->remote_pid);
+	else
+		print_diagnostic("cannot mount the remote filesystem: %s", text);
+	if (result->id == control->pending_sync.id)
+		control->acknowledged_invalidation_count = control->pending_sync.invalidation_count;
+	return result->id != 0 || result->error == 0;
+}

@@ -1,0 +1,341 @@
+/*
+ * One of the local node's filesystems, and the worker thread that serves it. All system calls on a filesystem
+ * are made by its worker, so a frozen disk or a dead NFS server delays only the requests that use it. The worker
+ * runs its tasks in order, and no other thread touches its inodes.
+ *
+ * A file's "status" is its struct statx. To "push" data is to send it to the remote node before it is requested.
+ */
+#ifndef DSH_FILESYSTEM_H
+#define DSH_FILESYSTEM_H
+
+#include "inode-table.h"
+#include "server.h"
+
+struct task;
+
+/* Runs a task in the worker of `fs`, and then frees the task or passes it on. */
+typedef void task_function(struct filesystem *fs, struct task *task);
+
+/* A unit of work for a worker, usually a FUSE request. */
+struct task {
+	struct task *next;
+	task_function *run;
+	/* For a request, its position among all requests from the remote node, starting at 1. */
+	uint64_t sequence;
+	/* True if the request runs for the second time, after its `offload` has finished with `offload_error`. */
+	bool is_resumed;
+	int offload_error;
+	size_t length;
+	_Alignas(uint64_t) uint8_t bytes[];
+};
+
+/* The state through which other threads reach a worker. The server's lock guards it. */
+struct mailbox {
+	/* The queue of tasks. `last` points to the link at its end. */
+	struct task *first;
+	struct task **last;
+	/* Local changes that the worker has not picked up, as a sequence of struct inotify_event (watches.c). */
+	struct buffer events;
+	/* The number of the oldest event that the worker has not finished handling, or 0. */
+	uint64_t oldest_event;
+	/* The number of the first event in `events`. */
+	uint64_t first_queued_event;
+	/* True if `events` was full, and events were lost. */
+	bool has_dropped_events;
+	/* The number of the filesystem's inotify watches. */
+	size_t watch_count;
+	/* Whether the worker thread exists. It starts on demand, and exits when it has been idle for a while. */
+	bool is_running;
+	pthread_cond_t has_work;
+};
+
+/*
+ * The file locks of remote commands. They are taken on the local node, so they also conflict with the locks of
+ * local processes and of other nodes.
+ */
+struct locks {
+	struct lock_owner *owners;
+	size_t owner_count;
+	/* Blocked requests, in order of arrival. */
+	struct lock_waiter *waiters;
+};
+
+/* A filesystem. The members after `mailbox` belong to its worker. */
+struct filesystem {
+	struct server *server;
+	/* The upper bits of the filesystem's nodeids (FILESYSTEM_SHIFT in wire.h). */
+	uint64_t number;
+	/* True once the filesystem has had a task. From then on it gets a share of the descriptor limit. */
+	atomic_bool is_used;
+	/* True if a request may have opened descriptors since the last `release` command (descriptor-cache.c). */
+	atomic_bool needs_release;
+	/* While the worker has yet to run a `release` command: the time after which the agent stops waiting. */
+	_Atomic int64_t release_deadline_ms;
+	struct mailbox mailbox;
+	struct inode_table inodes;
+	struct locks locks;
+	/* The first write error of each remote file handle (write-errors.c). */
+	struct map write_errors;
+	/* The body of the current response, with a capacity of DATA_BYTES_MAX. */
+	void *response;
+	/* The `sequence` of the latest request that the worker has started. */
+	uint64_t request_count;
+	/*
+	 * True if the current request comes from the remote node's second, read-only mount, which forwards
+	 * system directories such as /usr.
+	 */
+	bool is_system_mount;
+	/*
+	 * The current epoch: a counter that is incremented each time the inotify queue has been drained. It
+	 * lets the file server match events to the changes that the remote node has made itself.
+	 */
+	uint64_t epoch;
+	/* The epoch in which the remote node last changed any file. */
+	uint64_t remote_change_epoch;
+	/* The number of dentries that triggers the next eviction. */
+	size_t dentry_threshold;
+	/* The number of system calls that run in threads of their own (offload.c). */
+	unsigned offload_count;
+};
+
+/* worker.c */
+
+/* Adds a filesystem, whose worker starts with its first task. The caller must hold the server's lock. */
+struct filesystem *add_filesystem(struct server *server);
+/* Returns a task with a copy of `bytes`. The task counts against the server's backlog until it is freed. */
+struct task *create_task(struct server *server, task_function *run, const void *bytes, size_t length);
+/* Frees a task that has finished. */
+void free_task(struct server *server, struct task *task);
+/* Appends a task to the filesystem's queue. Any thread may call this function. */
+void post_task(struct filesystem *fs, struct task *task);
+/* Starts or wakes the worker, because its mailbox has changed. The caller must hold the server's lock. */
+void wake_worker(struct filesystem *fs);
+/* Starts a detached thread. Returns false if the system is out of threads. */
+bool start_thread(void *(*run)(void *argument), void *argument);
+
+/* route.c */
+
+/* Returns the filesystem with this number, or NULL. */
+struct filesystem *find_filesystem(struct server *server, uint64_t number);
+/* Posts a task with a copy of `bytes` to each filesystem that has been used. */
+void post_to_all_filesystems(struct server *server, task_function *run, const void *bytes, size_t length);
+
+/* mounts.c */
+
+/*
+ * A directory at which the directory tree continues on another filesystem: a mount, a btrfs subvolume or an
+ * automount point. A mount is registered when a lookup reaches it, and is never freed.
+ */
+struct mount {
+	struct mount *next;
+	struct filesystem *fs;
+	/* The nodeid of the root inode, which the remote kernel cannot forget. */
+	uint64_t nodeid;
+	/* True if the directory is mounted on first access. It then has a filesystem and a worker of its own. */
+	bool is_automount;
+	/* True once a lookup has revealed the nodeid. Until then, a request that uses it is a forgery. */
+	atomic_bool is_looked_up;
+	/* The remaining members are private to mounts.c. */
+	char *path;
+	dev_t device;
+	uint64_t id;
+	bool is_unmounted;
+};
+
+/*
+ * Looks up `name` in the open `directory`, without accessing any other filesystem that could hang. Returns 0 or
+ * an errno value. If the name leads to another filesystem, sets `*mount`, and `*status` may be a placeholder.
+ * Otherwise sets `*mount` to NULL.
+ */
+int stat_entry(struct filesystem *fs, const struct inode *directory, const char *name, struct statx *status,
+               struct mount **mount);
+/* Returns the mount at `name` in the open `directory` if the mount table says that it could hang, or NULL. */
+struct mount *find_hanging_mount(struct filesystem *fs, const struct inode *directory, const char *name);
+/* Returns the mount whose root has this nodeid, or NULL. */
+const struct mount *find_mount(struct server *server, uint64_t nodeid);
+/* Opens a mount's root with O_PATH and `flags`. Returns a descriptor, or -1 with errno set. */
+int open_mount(const struct mount *mount, int flags);
+/* Records that the filesystem has been unmounted everywhere. The caller must hold the server's lock. */
+void retire_filesystem(struct filesystem *fs);
+
+/* watches.c */
+
+/*
+ * Stands in for an inotify mask in an event that names a path, not a directory entry. The event's `wd` is the
+ * lower part of a mount's nodeid, and its `name` is a path below that mount, with a leading slash.
+ */
+enum path_event {
+	/* Something was mounted or unmounted at the path. */
+	PATH_REMOUNTED = 1 << 16,
+	/* A synthetic mount point now covers the path (mount-points.c). */
+	PATH_COVERED = 1 << 17,
+};
+
+/* Queues an event for the worker. `name` may be NULL. The caller must hold the server's lock. */
+void queue_event(struct filesystem *fs, int watch, uint32_t mask, const char *name);
+/*
+ * Marks the events that the worker took last as handled, and moves all newer ones to `events`. Returns false if
+ * there are none.
+ */
+bool take_events(struct filesystem *fs, struct buffer *events);
+/* Adds an inotify watch for `path`. Returns its descriptor, or -1 if no new watch is available. */
+int add_watch(struct filesystem *fs, const char *path);
+/* Removes a watch that add_watch has returned, if the kernel has not removed it already. */
+void remove_watch(struct filesystem *fs, int watch);
+
+/* invalidation.c */
+
+/* Invalidates the remote kernel's dentry for `name` in `directory`. */
+void invalidate_dentry(struct filesystem *fs, const struct inode *directory, const char *name);
+/* Invalidates the remote kernel's attributes and content for an inode, if it has cached any. */
+void invalidate_inode(struct filesystem *fs, struct inode *inode);
+/*
+ * Notifies the remote node that this inode and its descendants have been removed or replaced, although stale
+ * dentries may still lead to them.
+ */
+void report_replaced(struct filesystem *fs, const struct inode *inode);
+/* Invalidates the inode if its current status differs from the cached one. */
+void invalidate_if_changed(struct filesystem *fs, struct inode *inode, const struct statx *current);
+/* Records the status that a response is about to send to the kernel, invalidating stale content first. */
+void record_sent_attributes(struct filesystem *fs, struct inode *inode, const struct statx *status);
+/* Makes the remote kernel evict its unused dentries if it has cached too many. */
+void limit_dentries(struct filesystem *fs);
+/*
+ * Returns false if the dentry count has reached its hard limit, which means that the remote node ignores
+ * requests to evict. Lookups of new names must then fail.
+ */
+bool can_add_dentry(const struct filesystem *fs);
+
+/* Handles FORGET: subtracts `nlookup` from the lookup count, and frees the inode when the count reaches 0. */
+void forget_inode(struct filesystem *fs, struct inode *inode, uint64_t nlookup);
+
+/* remote-changes.c */
+
+/* Records that the remote node has changed an inode. Use it when the response carries the new attributes. */
+void record_remote_change(struct filesystem *fs, struct inode *inode);
+/* Records a remote change and pushes the new attributes, which the kernel has dropped and will request. */
+void refresh_and_push_attributes(struct filesystem *fs, struct inode *inode);
+/*
+ * Records a remote change and updates the cached status without pushing it, because more writes will follow.
+ */
+void refresh_after_write(struct filesystem *fs, struct inode *inode);
+/*
+ * Records a remote change, such as a rename, after which the remote kernel retains the file's attributes. Such
+ * a change should only update the ctime and lower the link count by `removed_links`. If anything else in the
+ * status differs, invalidates the inode. Finally, pushes the new attributes.
+ */
+void reconcile_remote_change(struct filesystem *fs, struct inode *inode, uint32_t removed_links);
+
+/* local-changes.c */
+
+/*
+ * Reads all pending inotify events and sends the resulting invalidations. This covers every completed change,
+ * because Linux queues an event before the system call that caused it returns.
+ */
+void handle_local_changes(struct filesystem *fs);
+/* Returns true if the file still has a hard link, even one that the remote node has not looked up. */
+bool is_still_linked(const struct inode *inode);
+/*
+ * Invalidates and frees a dentry, after a local process has removed that name or made it refer to another file.
+ */
+void drop_stale_dentry(struct filesystem *fs, struct dentry *entry);
+/*
+ * Adds an inotify watch for an open inode. The watch of a directory also covers its entries. Returns false if
+ * changes cannot be detected, in which case the remote kernel must not cache the inode or its entries.
+ */
+bool watch_inode(struct filesystem *fs, struct inode *inode);
+/* Removes the inode's watch, if it has one. */
+void unwatch_inode(struct filesystem *fs, struct inode *inode);
+/*
+ * Returns true if a watch on the parent directory would miss changes to the file, because the file is a
+ * directory or may have other names. A regular file with one name does not get its own watch until it is read.
+ */
+bool needs_own_watch(const struct statx *status);
+/* Returns true if every change to the file is reported by a watch on the inode or on its directory. */
+bool is_change_detectable(const struct inode *inode, const struct statx *status);
+
+/* open-inode.c */
+
+/* Returns the inode with this nodeid, or NULL. The root inode of a mount is created on first use. */
+struct inode *get_inode(struct filesystem *fs, uint64_t nodeid);
+/*
+ * Ensures that the inode's O_PATH descriptor is open. Returns 0 or an errno value, which is ESTALE if its name
+ * now leads to another file. This may evict other descriptors, so a loop over many files must reopen its
+ * directory in each iteration.
+ */
+int open_inode(struct filesystem *fs, struct inode *inode);
+/*
+ * Like open_inode, for a directory that is about to be searched. This triggers any automount, after which the
+ * inode refers to the mounted directory.
+ */
+int enter_directory(struct filesystem *fs, struct inode *directory);
+/*
+ * Opens a regular file for I/O, subject to the export policy. Returns a descriptor that must be closed after
+ * use, or -1 with errno set.
+ */
+int open_contents(struct filesystem *fs, struct inode *inode, int flags);
+/*
+ * Returns the inode's `write_descriptor` if it is open, or else opens a temporary descriptor for writing.
+ * Returns -1 with errno set on failure. After use, pass the result to release_write_descriptor.
+ */
+int acquire_write_descriptor(struct filesystem *fs, struct inode *inode);
+/*
+ * Closes `descriptor` if acquire_write_descriptor opened it temporarily. `error` is the result of the operation
+ * on the descriptor. Returns `error` if it is not 0, and otherwise the errno value of a failed close, or 0.
+ */
+int release_write_descriptor(struct filesystem *fs, struct inode *inode, int descriptor, int error);
+/* Writes the /proc/self/fd path of the inode's descriptor to `link`, and returns `link`. */
+const char *proc_fd_path(const struct inode *inode, char link[64]);
+/*
+ * Calls statx(2) without following symlinks or triggering automounts. An empty `name` means `directory` itself.
+ * Returns 0 or an errno value.
+ */
+int stat_file(int directory, const char *name, struct statx *status);
+
+/* Like stat_file, with additional flags for statx(2). */
+int stat_file_with_flags(int directory, const char *name, int flags, struct statx *status);
+/* Returns the device number in `status`. */
+dev_t device_of(const struct statx *status);
+
+/* descriptor-cache.c */
+
+/*
+ * Closes the descriptors of the least recently used inodes, until enough descriptors are free for a request.
+ */
+void evict_descriptors(struct filesystem *fs);
+/* Makes all workers evict descriptors, because a new worker has reduced their share of the limit. */
+void shrink_descriptor_caches(struct server *server);
+
+/* write-errors.c */
+
+/* Returns the errno value of the first failed write through a remote file handle, or 0. */
+int get_write_error(const struct filesystem *fs, uint64_t handle);
+/* Discards a handle's write error when the handle is released. */
+void clear_write_error(struct filesystem *fs, struct inode *inode, uint64_t handle);
+/* Records a failed write and invalidates the inode. A handle's first error is also reported to the agent. */
+void record_write_error(struct filesystem *fs, struct inode *inode, uint64_t handle, int error);
+/*
+ * Closes the inode's `write_descriptor` if it is open. If the close fails, the error is recorded for the handle
+ * that wrote last.
+ */
+void close_write_descriptor(struct filesystem *fs, struct inode *inode);
+/*
+ * Records that `handle` now uses the inode's `write_descriptor`. If another handle used the descriptor last,
+ * flushes that handle's writes first, so that a delayed error is attributed to the right handle. Call this
+ * function before using the descriptor.
+ */
+void switch_write_handle(struct filesystem *fs, struct inode *inode, uint64_t handle);
+
+/* lookup.c */
+
+/* Records that a remote process has opened a prefetched file, which permits one more prefetch in its directory. */
+void record_prefetch_hit(struct inode *inode);
+
+/* locks.c */
+
+/* Retries all blocked lock requests. Polling is necessary because no event signals that a lock was released. */
+void retry_locks(struct filesystem *fs);
+/* Returns the poll(2) timeout until the next retry, or -1 if no request is blocked. */
+int lock_retry_timeout_ms(const struct locks *locks);
+
+#endif

@@ -1,0 +1,157 @@
+/*
+ * Manages the inotify(7) watches of all filesystems, and passes each event to the worker that owns the watch.
+ * Events are numbered, so that a control command can wait until all earlier ones have been handled.
+ */
+#include <stdio.h>
+#include <string.h>
+#include <sys/inotify.h>
+#include <unistd.h>
+
+#include "filesystem.h"
+
+enum {
+	WATCH_MASK = IN_ATTRIB | IN_CLOSE_WRITE | IN_CREATE | IN_DELETE | IN_MODIFY | IN_MOVED_FROM |
+	             IN_MOVED_TO | IN_MASK_ADD,
+	READ_BYTES = 64 * 1024,
+	/* If a blocked worker accumulates this many bytes of events, they are replaced by IN_Q_OVERFLOW. */
+	QUEUED_BYTES_MAX = 4 * 1024 * 1024,
+};
+
+/* Returns an eighth of the user's inotify watch limit, leaving the rest for other programs. */
+static size_t read_watch_budget(void)
+{
+	unsigned limit = 8192;
+	FILE *stream = fopen("/proc/sys/fs/inotify/max_user_watches", "re");
+	if (stream != NULL && fscanf(stream, "%u", &limit) != 1)
+		limit = 8192;
+	if (stream != NULL)
+		fclose(stream);
+	return limit / 8;
+}
+
+void init_watches(struct watches *watches)
+{
+	/* This may fail, because some systems allow only 128 inotify instances per user. */
+	watches->inotify = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
+	watches->limit = read_watch_budget();
+}
+
+int add_watch(struct filesystem *fs, const char *path)
+{
+	struct watches *watches = &fs->server->watches;
+	pthread_mutex_lock(&fs->server->lock);
+	bool is_full = watches->owners.count >= watches->limit;
+	pthread_mutex_unlock(&fs->server->lock);
+	int watch = is_full ? -1 : inotify_add_watch(watches->inotify, path, WATCH_MASK);
+	if (watch < 0)
+		return -1;
+	pthread_mutex_lock(&fs->server->lock);
+	/*
+	 * If a directory is mounted twice, it has two inodes, and inotify returns the same watch descriptor for
+	 * both. Only the first inode can use that descriptor.
+	 */
+	bool is_new = map_get(&watches->owners, (uint64_t)watch) == NULL;
+	if (is_new) {
+		map_put(&watches->owners, (uint64_t)watch, fs);
+		fs->mailbox.watch_count += 1;
+	}
+	pthread_mutex_unlock(&fs->server->lock);
+	return is_new ? watch : -1;
+}
+
+void remove_watch(struct filesystem *fs, int watch)
+{
+	inotify_rm_watch(fs->server->watches.inotify, watch);
+	pthread_mutex_lock(&fs->server->lock);
+	map_put(&fs->server->watches.owners, (uint64_t)watch, NULL);
+	fs->mailbox.watch_count -= 1;
+	pthread_mutex_unlock(&fs->server->lock);
+}
+
+static void append_event(struct buffer *events, int watch, uint32_t mask, const char *name)
+{
+	size_t name_bytes = name == NULL ? 0 : strlen(name) + 1;
+	struct inotify_event event = {.wd = watch, .mask = mask, .len = (uint32_t)(name_bytes + 3) & ~3u};
+	buffer_append(events, &event, sizeof event);
+	buffer_append(events, name, name_bytes);
+	buffer_append(events, "\0\0\0", event.len - name_bytes);
+}
+
+void queue_event(struct filesystem *fs, int watch, uint32_t mask, const char *name)
+{
+	struct mailbox *mailbox = &fs->mailbox;
+	uint64_t number = ++fs->server->watches.event_count;
+	if (buffer_length(&mailbox->events) == 0) {
+		mailbox->first_queued_event = number;
+		wake_worker(fs);
+	}
+	if (mailbox->oldest_event == 0)
+		mailbox->oldest_event = number;
+	bool is_dispensable = !(mask & (IN_IGNORED | PATH_REMOUNTED | PATH_COVERED));
+	if (is_dispensable && buffer_length(&mailbox->events) > QUEUED_BYTES_MAX)
+		mailbox->has_dropped_events = true;
+	else
+		append_event(&mailbox->events, watch, mask, name);
+}
+
+static void distribute_event(struct server *server, const struct inotify_event *event)
+{
+	struct filesystem *owner = map_get(&server->watches.owners, (uint64_t)event->wd);
+	if (event->mask & IN_Q_OVERFLOW) {
+		for (size_t i = 0; i < server->filesystem_count; i += 1)
+			if (server->filesystems[i]->mailbox.watch_count > 0)
+				queue_event(server->filesystems[i], -1, IN_Q_OVERFLOW, NULL);
+	} else if (owner != NULL && event->mask & IN_UNMOUNT) {
+		retire_filesystem(owner);
+	} else if (owner != NULL) {
+		queue_event(owner, event->wd, event->mask, event->len > 0 ? event->name : NULL);
+	}
+}
+
+/* Reading and queuing happen under one lock, so that an empty inotify queue means that no event is in transit. */
+static void distribute_events_locked(struct server *server)
+{
+	_Alignas(struct inotify_event) char bytes[READ_BYTES];
+	for (ssize_t length; (length = read(server->watches.inotify, bytes, sizeof bytes)) > 0;)
+		for (char *at = bytes; at < bytes + length;) {
+			const struct inotify_event *event = (const void *)at;
+			distribute_event(server, event);
+			at += sizeof *event + event->len;
+		}
+}
+
+void distribute_events(struct server *server)
+{
+	pthread_mutex_lock(&server->lock);
+	distribute_events_locked(server);
+	pthread_mutex_unlock(&server->lock);
+}
+
+bool take_events(struct filesystem *fs, struct buffer *events)
+{
+	struct mailbox *mailbox = &fs->mailbox;
+	pthread_mutex_lock(&fs->server->lock);
+	if (mailbox->watch_count > 0)
+		distribute_events_locked(fs->server);
+	if (mailbox->has_dropped_events)
+		append_event(&mailbox->events, -1, IN_Q_OVERFLOW, NULL);
+	mailbox->has_dropped_events = false;
+	*events = mailbox->events;
+	mailbox->events = (struct buffer){0};
+	bool has_events = buffer_length(events) > 0;
+	if (mailbox->oldest_event != 0 && fs->server->has_barriers)
+		wake_main_thread(fs->server);
+	mailbox->oldest_event = has_events ? mailbox->first_queued_event : 0;
+	pthread_mutex_unlock(&fs->server->lock);
+	return has_events;
+}
+
+bool are_events_handled(const struct server *server, uint64_t count)
+{
+	for (size_t i = 0; i < server->filesystem_count; i += 1) {
+		uint64_t oldest = server->filesystems[i]->mailbox.oldest_event;
+		if (oldest != 0 && oldest <= count)
+			return false;
+	}
+	return true;
+}
