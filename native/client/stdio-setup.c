@@ -83,6 +83,8 @@ void stdio_inspect(struct stdio_setup *stdio, const struct options *options)
 		stdio->closed &= (uint8_t)~1;
 		stdio->null_devices |= 1;
 	}
+	if (!descriptor_mask_has(stdio->terminals | stdio->closed | stdio->null_devices, STDIN_FILENO))
+		input_file_inspect(&stdio->input_file, &status[STDIN_FILENO]);
 }
 
 /*

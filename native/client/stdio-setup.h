@@ -5,6 +5,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "input-file.h"
 #include "options/options.h"
 #include "stream.h"
 
@@ -20,6 +21,7 @@ struct stdio_setup {
 	bool has_merged_output;
 	/* The first descriptor that is connected to a local terminal, or -1. */
 	int local_terminal;
+	struct input_file input_file;
 };
 
 /* Returns whether `descriptor` is in `mask`. */

@@ -47,6 +47,7 @@ static const struct payload_rule rules[] = {
 	[FRAME_USAGE] = {"usage", 4, 4, false},
 	[FRAME_ACCEPTED] = {"accepted", 0, MESSAGE_BYTES_MAX, false},
 	[FRAME_BACKGROUND] = {"background", 0, 0, false},
+	[FRAME_INPUT_OFFSET] = {"input-offset", INPUT_OFFSET_BYTES, INPUT_OFFSET_BYTES, false},
 };
 
 static bool is_known_type(uint8_t type)

@@ -12,7 +12,7 @@
 
 /* The protocol's version and limits. */
 enum {
-	PROTOCOL_VERSION = 3,
+	PROTOCOL_VERSION = 4,
 	/*
 	 * The job number (see `struct frame`) that a client and the agent use in their frames. It is constant
 	 * because their connection carries only one command.
@@ -31,6 +31,8 @@ enum {
 	STREAM_COUNT = 3,
 	/* The stream for input typed at the client's terminal. */
 	KEYBOARD_STREAM = 3,
+	/* The payload of INPUT_OFFSET: an input_method and a file offset. */
+	INPUT_OFFSET_BYTES = 9,
 	HEARTBEAT_MS = 5000,
 	HEARTBEATS_MISSED_MAX = 2,
 };
@@ -72,6 +74,14 @@ enum frame_type {
 	FRAME_USAGE = 28,
 	FRAME_ACCEPTED = 29,
 	FRAME_BACKGROUND = 30,
+	FRAME_INPUT_OFFSET = 31,
+};
+
+/* How a command got the regular file on the caller's stdin (runner/input-file.h): INPUT_OFFSET's first byte. */
+enum input_method {
+	INPUT_REOPENED = 1,
+	INPUT_COPIED = 2,
+	INPUT_PIPED = 3,
 };
 
 /* The field tags of START, which describes a command. src/core/wire/command.ts describes the fields. */
@@ -109,6 +119,9 @@ enum command_tag {
 	TAG_GROUPS = 27,
 	TAG_MERGED_OUTPUT = 28,
 	TAG_MIN_NICE = 29,
+	TAG_INPUT_FILE = 30,
+	TAG_INPUT_PATH = 31,
+	TAG_INPUT_COPY = 32,
 	TAG_COUNT,
 };
 
@@ -120,6 +133,8 @@ enum {
 	LIMIT_BYTES = 18,
 	/* The size of the terminal's window dimensions (TAG_WINDOW). */
 	WINDOW_SIZE_BYTES = 8,
+	/* The size of the description of a regular file on stdin (TAG_INPUT_FILE). */
+	INPUT_FILE_BYTES = 32,
 	/*
 	 * The maximum number of groups in TAG_GROUPS. Some users belong to hundreds of groups, although NFS
 	 * passes only 16 to its server.

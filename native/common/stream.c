@@ -60,6 +60,8 @@ static void source_finish(struct source *source, struct link *link)
 
 static ssize_t read_some(const struct source *source, uint8_t *bytes, size_t length)
 {
+	if (source->is_shared_file)
+		return pread(source->descriptor, bytes, length, source->file_offset);
 	if (source->kind == DESCRIPTOR_SOCKET)
 		return recv(source->descriptor, bytes, length, MSG_DONTWAIT);
 	return read(source->descriptor, bytes, length);
@@ -96,6 +98,7 @@ void source_read(struct source *source, struct link *link)
 		payload[0] = source->stream;
 		link_send(link, source->job, FRAME_DATA, payload, 1 + (size_t)length);
 		source->credit_bytes -= (size_t)length;
+		source->file_offset += length;
 		source->remaining_bytes -= source->is_reading_final_bytes ? (size_t)length : 0;
 	} else if (length == 0 || (errno != EAGAIN && errno != EINTR)) {
 		/* Reading a terminal fails with EIO once no process has it open. */
@@ -128,6 +131,8 @@ void source_limit_to_buffered(struct source *source)
 
 void source_close(struct source *source)
 {
+	if (source->is_shared_file)
+		source->descriptor = -1;
 	close_descriptor(&source->descriptor);
 }
 
@@ -176,6 +181,7 @@ static size_t write_some(struct sink *sink, struct link *link, const uint8_t *by
 		written = write_once(sink, bytes, length);
 	while (written < 0 && errno == EINTR);
 	if (written > 0) {
+		sink->written_bytes += (size_t)written;
 		link_send_credit(link, sink->job, sink->stream, (size_t)written);
 		return (size_t)written;
 	}

@@ -11,6 +11,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <sys/types.h>
 
 #include "buffer.h"
 #include "link.h"
@@ -43,6 +44,12 @@ struct source {
 	 * implies that they have ended.
 	 */
 	bool is_output;
+	/*
+	 * True for a regular file whose offset other processes share. The source reads it at `file_offset`, and
+	 * neither moves the shared offset nor closes the descriptor.
+	 */
+	bool is_shared_file;
+	off_t file_offset;
 	bool is_terminal;
 	/* True for a terminal in packet mode (TIOCPKT), which reports changes of its modes. */
 	bool is_packet_mode;
@@ -78,6 +85,8 @@ struct sink {
 	bool is_broken;
 	/* The errno of a failed write, or 0. */
 	int error;
+	/* The number of bytes written so far. */
+	uint64_t written_bytes;
 	/* Data that was received but not written yet. */
 	struct buffer pending;
 };

@@ -1,6 +1,7 @@
 /* Decodes and validates the tag-length-value fields of a START frame. */
 #include "command.h"
 
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -73,12 +74,18 @@ static bool scan_fields(const uint8_t *bytes, size_t length, size_t counts[TAG_C
 	return !reader.has_failed;
 }
 
-static char *copy_string_field(struct string_copier *copier, const struct field *field)
+static char *copy_field(struct string_copier *copier, const struct field *field)
 {
 	char *text = copier->next;
 	memcpy(text, field->value, field->length);
 	text[field->length] = '\0';
 	copier->next += field->length + 1;
+	return text;
+}
+
+static char *copy_string_field(struct string_copier *copier, const struct field *field)
+{
+	char *text = copy_field(copier, field);
 	if (memchr(text, '\0', field->length) != NULL)
 		copier->has_embedded_nul = true;
 	return text;
@@ -201,6 +208,28 @@ static void read_numbers(struct command *command, const struct field last_fields
 	command->is_directory_check = number_or_default(&last_fields[TAG_DIRECTORY_CHECK], 0) == 1;
 }
 
+/* Reads the fields about a regular file on stdin. They are ignored unless stdin would otherwise be a pipe. */
+static void read_input_file(struct command *command, struct string_copier *copier,
+                            const struct field last_fields[TAG_COUNT])
+{
+	const struct field *path = &last_fields[TAG_INPUT_PATH], *copy = &last_fields[TAG_INPUT_COPY];
+	const uint8_t *value = last_fields[TAG_INPUT_FILE].value;
+	if (last_fields[TAG_INPUT_FILE].length != INPUT_FILE_BYTES ||
+	    ((command->closed | command->null_devices | command->terminals) & 1) != 0)
+		return;
+	command->input_file = (struct input_file){
+		.is_present = true,
+		.offset = (off_t)read_u64(value),
+		.inode = read_u64(value + 8),
+		.mtime = {.tv_sec = (time_t)read_u64(value + 16), .tv_nsec = (long)read_u32(value + 24)},
+		.mode = read_u16(value + 28) & 0777,
+		.flags = read_u16(value + 30) & (O_ACCMODE | O_APPEND),
+		.copy_bytes = copy->length,
+	};
+	command->input_file.path = path->value != NULL ? copy_string_field(copier, path) : NULL;
+	command->input_file.copy = copy->value != NULL ? copy_field(copier, copy) : NULL;
+}
+
 static void read_groups(struct command *command, const struct field *field)
 {
 	command->group_count = field->length / GROUP_BYTES;
@@ -235,6 +264,7 @@ const char *command_decode(const uint8_t *bytes, size_t length, struct command *
 	struct field field;
 	while (read_field(&reader, &field))
 		read_string_or_repeated_field(command, &copier, &field);
+	read_input_file(command, &copier, last_fields);
 
 	const char *reason = NULL;
 	if (copier.argument_count == 0)

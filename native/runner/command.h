@@ -11,6 +11,7 @@
 #include <sys/ioctl.h>
 #include <sys/resource.h>
 #include <sys/types.h>
+#include <time.h>
 
 #include "frame.h"
 #include "file-report.h"
@@ -23,6 +24,23 @@ struct limit {
 	bool is_given;
 	uint64_t soft;
 	uint64_t hard;
+};
+
+/* The regular file that is the caller's stdin (input-file.h). */
+struct input_file {
+	/* False if stdin is anything else. */
+	bool is_present;
+	off_t offset;
+	uint64_t inode;
+	struct timespec mtime;
+	mode_t mode;
+	/* The access mode and O_APPEND. */
+	int flags;
+	/* The path under which this node should see the file, or NULL. */
+	const char *path;
+	/* The whole content, or NULL. */
+	const char *copy;
+	size_t copy_bytes;
 };
 
 /* A program with its arguments, environment and process attributes. */
@@ -46,11 +64,12 @@ struct command {
 	struct limit limits[RLIM_NLIMITS];
 	/*
 	 * Bit masks over descriptors 0, 1 and 2: which are a terminal, closed, or /dev/null. A descriptor that
-	 * is in none of the masks is a pipe.
+	 * is in none of the masks is a pipe or `input_file`.
 	 */
 	uint8_t terminals;
 	uint8_t closed;
 	uint8_t null_devices;
+	struct input_file input_file;
 	/* Standard error is the same open file as standard output. */
 	bool has_merged_output;
 	/* The window size and the termios(3) modes of the caller's terminal, if the frame includes them. */

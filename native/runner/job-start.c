@@ -26,6 +26,8 @@ static struct job *create_job(uint32_t number, const struct command *command, co
 	job->min_nice = command->min_nice;
 	job->waits_for_eof = command->waits_for_eof;
 	sink_init(&job->input, ends->input, number, 0);
+	job->input_offset = command->input_file.offset;
+	job->input_reader = -1;
 	job->input.is_terminal = (command->terminals & 1) != 0;
 	for (uint8_t stream = 0; stream < STREAM_COUNT; stream += 1) {
 		source_init(&job->outputs[stream], ends->outputs[stream], number, stream);
@@ -126,6 +128,10 @@ struct job *job_start(const struct frame *start_frame, const struct command *com
 		             fork_supervisor(job, command, &ends);
 	}
 	if (is_started) {
+		if (command->input_file.is_present) {
+			job->input_reader = ends.command[STDIN_FILENO];
+			ends.command[STDIN_FILENO] = -1;
+		}
 		endpoints_close_command_side(&ends);
 		return job;
 	}

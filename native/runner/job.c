@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -34,6 +35,7 @@ static void send_to_supervisor(const struct job *job, enum supervisor_message_ty
 static void close_streams(struct job *job)
 {
 	sink_close(&job->input);
+	close_descriptor(&job->input_reader);
 	sink_close(&job->keyboard.keystroke_sink);
 	for (int stream = 0; stream < STREAM_COUNT; stream += 1)
 		source_close(&job->outputs[stream]);
@@ -107,6 +109,18 @@ static bool is_waiting_for_credit(const struct job *job)
 	return false;
 }
 
+/* Tells the client how far the command has read a regular file that it got through a pipe. */
+static void send_piped_input_offset(struct job *job, struct link *link)
+{
+	uint8_t payload[INPUT_OFFSET_BYTES] = {INPUT_PIPED};
+	int unread_bytes;
+	if (!job->is_input_file_piped || ioctl(job->input_reader, FIONREAD, &unread_bytes) < 0)
+		return;
+	write_u64(payload + 1,
+	          (uint64_t)job->input_offset + job->input.written_bytes - (uint64_t)unread_bytes);
+	link_send(link, job->number, FRAME_INPUT_OFFSET, payload, sizeof payload);
+}
+
 /*
  * Records the job's outcome. Only the first call has any effect; the supervisor of an abandoned job may report
  * a second outcome.
@@ -117,6 +131,8 @@ static void set_outcome(struct job *job, uint8_t type, int value, struct link *l
 	if (job->outcome.is_known)
 		return;
 	job->outcome = (struct job_outcome){true, type, (uint8_t)value};
+	if (type != FRAME_LOST)
+		send_piped_input_offset(job, link);
 	if (job->waits_for_eof)
 		return;
 	for (int stream = 0; stream < STREAM_COUNT; stream += 1)
@@ -179,6 +195,13 @@ static void on_supervisor_message(struct job *job, const struct supervisor_messa
 		break;
 	case MESSAGE_BACKGROUND:
 		link_send(link, job->number, FRAME_BACKGROUND, NULL, 0);
+		break;
+	case MESSAGE_INPUT_PIPED:
+		job->is_input_file_piped = true;
+		link_send_credit(link, job->number, STDIN_FILENO, STREAM_WINDOW_BYTES);
+		break;
+	case MESSAGE_INPUT_OFFSET:
+		link_send(link, job->number, FRAME_INPUT_OFFSET, message->text, message->text_length);
 		break;
 	case MESSAGE_TIMED_OUT:
 		set_outcome(job, FRAME_TIMED_OUT, 0, link);

@@ -69,6 +69,14 @@ struct job {
 	bool is_finished;
 	struct job_outcome outcome;
 	struct sink input;
+	/*
+	 * If the caller's stdin is a regular file: its initial offset, and the read end of the input pipe, which
+	 * shows how much the command has left unread. Otherwise `input_reader` is -1.
+	 */
+	off_t input_offset;
+	int input_reader;
+	/* True if the command reads that file through the pipe. */
+	bool is_input_file_piped;
 	struct source outputs[STREAM_COUNT];
 	struct keyboard keyboard;
 	/* The index of each descriptor in the current watch list (the array passed to poll(2)), or -1. */

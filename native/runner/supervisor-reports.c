@@ -10,6 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "bytes.h"
 #include "clock.h"
 #include "descriptors.h"
 #include "host-variables.h"
@@ -67,6 +68,8 @@ void report_start(struct supervisor *self)
 		return;
 	}
 	send_to_runner(self, MESSAGE_STARTED, self->command_pid);
+	if (self->input_method == INPUT_PIPED)
+		send_to_runner(self, MESSAGE_INPUT_PIPED, 0);
 	if (self->timeout_ms > 0 && self->timeout_ms < TIMEOUT_MS_MAX && !self->is_terminating)
 		self->deadline_ms = now_ms() + (int64_t)self->timeout_ms;
 }
@@ -179,8 +182,19 @@ static void send_changes(const struct supervisor *self)
 				   });
 }
 
+static void report_input_offset(struct supervisor *self)
+{
+	uint8_t payload[INPUT_OFFSET_BYTES] = {(uint8_t)self->input_method};
+	if (self->input_file < 0)
+		return;
+	write_u64(payload + 1, (uint64_t)lseek(self->input_file, 0, SEEK_CUR));
+	close_descriptor(&self->input_file);
+	send_message(self, MESSAGE_INPUT_OFFSET, 0, payload, sizeof payload);
+}
+
 void report_exit(struct supervisor *self, enum supervisor_message_type type)
 {
+	report_input_offset(self);
 	/* Skip the file changes of an abandoned command, because no client is waiting for them. */
 	bool should_report_changes = self->coherence != NULL && !self->is_abandoned;
 	if (should_report_changes && coherence_check_stop_tracking(self->coherence)) {

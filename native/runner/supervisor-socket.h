@@ -44,6 +44,10 @@ enum supervisor_message_type {
 	 * Precedes EXITED.
 	 */
 	MESSAGE_BACKGROUND,
+	/* The command reads the caller's regular file through its pipe (input-file.h). Follows STARTED. */
+	MESSAGE_INPUT_PIPED,
+	/* `text` is the payload of an INPUT_OFFSET frame. Precedes EXITED or TIMED_OUT. */
+	MESSAGE_INPUT_OFFSET,
 
 	/*
 	 * Send the signal `value` to the process group `target`, or to the command's own group if `target` is

@@ -34,6 +34,7 @@
 #include "clock.h"
 #include "command.h"
 #include "descriptors.h"
+#include "input-file.h"
 #include "priority.h"
 #include "launch.h"
 #include "mount-kind.h"
@@ -139,6 +140,15 @@ static bool become_supervisor(struct supervisor *self, const struct endpoints *e
 	       become_session_leader(self, ends) && become_subreaper();
 }
 
+/* Replaces the command's input pipe with the caller's regular file, if possible. Returns false on an error. */
+static bool attach_input_file(struct supervisor *self, const struct endpoints *ends)
+{
+	if (!self->command->input_file.is_present)
+		return true;
+	self->input_file = open_input_file(&self->command->input_file, &self->input_method);
+	return self->input_file < 0 || dup3(self->input_file, ends->command[STDIN_FILENO], O_CLOEXEC) >= 0;
+}
+
 /*
  * Creates the command's process with vfork(2), which copies no memory but suspends the supervisor until the
  * exec. The supervisor cannot read its socket meanwhile, so the child checks whether the job has been canceled
@@ -214,7 +224,7 @@ static void run_command(struct supervisor *self, struct endpoints *ends)
 		report_failure(self, &failure);
 		_exit(0);
 	}
-	if (!spawn_command(self, ends))
+	if (!attach_input_file(self, ends) || !spawn_command(self, ends))
 		fail_to_spawn(self, command);
 	while (!self->is_reusable) {
 		struct pollfd watched[] = {
@@ -274,6 +284,7 @@ _Noreturn void supervise(const struct command *command, struct endpoints *ends, 
 			.command = &current,
 			.supervisor_socket = supervisor_socket,
 			.exec_pipe = -1,
+			.input_file = -1,
 			.signals = self.signals,
 			.terminal = self.terminal,
 			.is_session_priority_set = self.is_session_priority_set,

@@ -33,6 +33,12 @@ struct supervisor {
 	 * If no process had the slave open in between, the runner would stop relaying the command's output.
 	 */
 	int terminal;
+	/*
+	 * If the caller's stdin is a regular file: how the command gets it, and unless that is a pipe, a
+	 * descriptor that shares the command's file offset. Otherwise 0 and -1.
+	 */
+	enum input_method input_method;
+	int input_file;
 	/* True once the session has the nice level that its commands should have (priority.h). */
 	bool is_session_priority_set;
 	/* True if the command could not be started. */

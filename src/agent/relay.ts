@@ -113,6 +113,7 @@ const passThroughFrameTypes: ReadonlySet<FrameType> = new Set([
   'exit-pending',
   'keys',
   'usage',
+  'input-offset',
 ]);
 const REPLAY_FRAMES_MAX = 1000;
 

@@ -25,7 +25,8 @@ import {
 } from './filesystem/shared-filesystems.ts';
 import type { SshTarget } from './transport/ssh.ts';
 import type { FileForwarding } from './filesystem/file-forwarding.ts';
-import { needsForwarding } from './filesystem/mount-plan.ts';
+import { planInputFile } from './filesystem/input-file.ts';
+import { isCallerPath, needsForwarding } from './filesystem/mount-plan.ts';
 
 /** One invocation of `dsh`: a command that a client is waiting for. */
 export interface Invocation {
@@ -111,8 +112,10 @@ export async function runOnNode(
   };
   const channel = await services.channels.open(target).catch(returnError);
   if (channel instanceof Error) return toUnreachableAttempt(channel);
-  if (placement.isLocal)
-    return relayCommand(invocation, placement, channel, { launchParameters: {} });
+  if (placement.isLocal) {
+    const launchParameters = planInputFile(request, () => true);
+    return relayCommand(invocation, placement, channel, { launchParameters });
+  }
   let staleSharing: FilesystemSharing | undefined;
   for (;;) {
     const sharing = await services.sharingDetector
@@ -183,9 +186,10 @@ async function prepareFiles(
     nodeDirectories,
     usesNodeSystem,
   };
+  const input = planInputFile(request, (path) => isCallerPath(sharing, mountOptions, path));
   if (!needsForwarding(sharing, mountOptions)) {
     unusableNodes.recordSuccess(node);
-    return { launchParameters: { mountGeneration: sharing.mountGeneration } };
+    return { launchParameters: { ...input, mountGeneration: sharing.mountGeneration } };
   }
   if (handsOverDetachedJob) {
     throw new Error(
@@ -204,7 +208,7 @@ async function prepareFiles(
   try {
     const files = await forwarding.forward(sharing, mountOptions, channel, target);
     unusableNodes.recordSuccess(node);
-    return files;
+    return { ...files, launchParameters: { ...input, ...files.launchParameters } };
   } catch (error) {
     const needsForwardingWithNodeSystem = needsForwarding(sharing, {
       ...mountOptions,

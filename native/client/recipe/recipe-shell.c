@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "agent/agent-socket.h"
@@ -112,14 +113,16 @@ static void pin_enclosing_recipe(void)
 }
 
 /*
- * Returns whether stdin has unread data. If so, the command must run locally, because dsh would forward more
- * input than the command reads, and the rest may be meant for another process, as in `while read directory; do
- * dsh-make -C $directory; done <list`. `make -j` gives its stdin to one command at a time.
+ * Returns whether stdin is a pipe or the like with unread data. If so, the command must run locally, because dsh would forward more
+ * input than the command reads, and the rest may be meant for another process, as in `ls | while read directory; do
+ * dsh-make -C $directory; done`. `make -j` gives its stdin to one command at a time.
  */
 static bool has_unread_stdin(void)
 {
 	int bytes = 0;
-	return ioctl(STDIN_FILENO, FIONREAD, &bytes) == 0 && bytes != 0;
+	struct stat status;
+	return ioctl(STDIN_FILENO, FIONREAD, &bytes) == 0 && bytes != 0 &&
+	       (fstat(STDIN_FILENO, &status) < 0 || !S_ISREG(status.st_mode));
 }
 
 /* Returns the options of `dsh ARGV...`, marked as a recipe command that may fall back to the local node. */

@@ -211,6 +211,10 @@ static bool handle_frame(struct relay *relay, const struct frame *frame)
 	case FRAME_CHANGED:
 		buffer_append(&relay->changes, frame->payload, frame->length);
 		return true;
+	case FRAME_INPUT_OFFSET:
+		relay->input_result =
+			(struct input_result){frame->payload[0], (off_t)read_u64(frame->payload + 1)};
+		return true;
 	case FRAME_PONG:
 		relay->pong_deadline_ms = 0;
 		return true;
@@ -381,6 +385,14 @@ enum relay_result fall_back_to_local(const struct options *options, const struct
 	return RELAY_RUN_LOCAL;
 }
 
+static void finish_input(struct relay *relay)
+{
+	streams_close_input(&relay->streams);
+	const char *warning = input_file_finish(&relay->stdio->input_file, &relay->input_result);
+	if (warning != NULL && !relay->options->is_quiet)
+		print_diagnostic("standard input: %s; see dsh(1)", warning);
+}
+
 enum relay_result relay_command(struct relay *relay, struct outcome *outcome)
 {
 	enum link_state state = LINK_OPEN;
@@ -399,7 +411,7 @@ enum relay_result relay_command(struct relay *relay, struct outcome *outcome)
 	if (relay->options->allows_local_fallback && !relay->options->is_recipe && relay->node[0] == '\0' &&
 	    relay->remote_pid == 0 && outcome->kind == OUTCOME_NOT_STARTED)
 		return fall_back_to_local(relay->options, outcome);
-	streams_close_input(&relay->streams);
+	finish_input(relay);
 	/*
 	 * After a normal exit, keep the terminal modes that a command such as stty has set, as a local command
 	 * would.

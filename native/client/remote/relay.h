@@ -68,6 +68,8 @@ struct relay {
 	bool is_agent_unresponsive;
 	/* True after EXIT_PENDING: the command has exited, but some of its output has not been read yet. */
 	bool has_exited;
+	/* Where the command left the offset of a regular file on stdin. */
+	struct input_result input_result;
 	/* Encoded reports of the files that the command changed (see file-report.h). */
 	struct buffer changes;
 };

@@ -28,6 +28,12 @@ static void open_input(struct streams *streams)
 		return;
 	input->descriptor = stdio_reopen(STDIN_FILENO, &kind);
 	input->kind = kind;
+	if (stdio->input_file.is_present) {
+		input->is_shared_file = true;
+		input->file_offset = stdio->input_file.offset;
+		/* The runner grants credit only if it has no other way to pass the file to the command. */
+		input->credit_bytes = 0;
+	}
 	input->is_terminal = isatty(STDIN_FILENO);
 	if (descriptor_mask_has(stdio->terminals, STDIN_FILENO))
 		input->eof_char = streams->terminal->eof_char;

@@ -44,6 +44,9 @@ enum {
 	TAG_ALLOWS_LOCAL_FALLBACK = 60,
 	TAG_IS_UNDER_MAKE = 61,
 	TAG_DETACHED = 62,
+	TAG_STDIN_PATH = 63,
+	TAG_STDIN_COPY = 64,
+	TAG_IS_STDIN_OWNER_ONLY = 65,
 };
 
 static void put_terminal(struct buffer *buffer, const struct terminal *terminal)
@@ -101,6 +104,8 @@ static void put_command_fields(struct buffer *buffer, struct request *request, c
 	put_nonzero_number(buffer, TAG_CLOSED, request->stdio->closed);
 	put_nonzero_number(buffer, TAG_DEV_NULL, request->stdio->null_devices);
 	put_nonzero_number(buffer, TAG_MERGED_OUTPUT, request->stdio->has_merged_output);
+	if (request->stdio->input_file.is_present)
+		put_input_file(buffer, &request->stdio->input_file);
 	put_terminal(buffer, request->terminal);
 	put_nonzero_number(buffer, TAG_TIMEOUT_MS, options->timeout_ms);
 	put_nonzero_number(buffer, TAG_MEMORY_LIMIT, options->memory_limit);
@@ -169,6 +174,17 @@ static void put_remote_shell_environment(struct buffer *buffer)
 	}
 }
 
+/* Adds the path and the content of a regular file on stdin. The agent chooses which of them the node gets. */
+static void put_input_sources(struct buffer *buffer, const struct input_file *file)
+{
+	if (!file->is_present)
+		return;
+	put_input_path(buffer, TAG_STDIN_PATH, file);
+	put_input_copy(buffer, TAG_STDIN_COPY, file);
+	put_nonzero_number(buffer, TAG_IS_STDIN_OWNER_ONLY,
+	                   (file->status.st_mode & (S_IRGRP | S_IROTH)) == 0);
+}
+
 static void put_request(struct request *request, const char *directory)
 {
 	const struct options *options = request->options;
@@ -176,6 +192,7 @@ static void put_request(struct request *request, const char *directory)
 	size_t command = open_field(buffer, TAG_COMMAND);
 	put_command_fields(buffer, request, directory);
 	close_field(buffer, command);
+	put_input_sources(buffer, &request->stdio->input_file);
 	put_text(buffer, TAG_REAL_DIRECTORY, physical_directory());
 	put_node_directories(buffer, &options->node_directories, directory);
 	put_nonzero_number(buffer, TAG_NODE_SYSTEM, options->uses_node_system);

@@ -62,6 +62,25 @@ export function needsForwarding(sharing: FilesystemSharing, options: MountOption
   );
 }
 
+/** Returns whether an absolute path names the same file for the command as for its caller. */
+export function isCallerPath(
+  sharing: FilesystemSharing,
+  options: MountOptions,
+  path: string,
+): boolean {
+  if (isNodeLocalPath(path)) return false;
+  if (isShared(sharing, path)) return true;
+  if (options.usesNodeSystem && systemPathPattern.test(path)) return false;
+  return (
+    needsForwarding(sharing, options) &&
+    getMountSource(planMounts(sharing, options), path) === 'caller'
+  );
+}
+
+/** Matches the paths in the directories of `native/fs/system-directories.h`. */
+const systemPathPattern =
+  /^\/(?:bin|boot|etc|gnu|lib|lib32|lib64|libx32|nix|opt|sbin|snap|usr|var(?!\/tmp\/))\//;
+
 /** Returns the mounts that make up the command's namespace. */
 export function planMounts(sharing: FilesystemSharing, options: MountOptions): MountPlan {
   const plan = new Map<string, MountSource>();

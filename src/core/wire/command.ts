@@ -1,6 +1,6 @@
 /**
  * The payload of a START frame, which describes a command to the runner. It is a field list
- * (`field-list.ts`) with tags 1 to 31.
+ * (`field-list.ts`).
  */
 import type { Result } from '../result.ts';
 import {
@@ -83,6 +83,15 @@ export const commandTags = {
   mergedOutput: 28,
   /** The minimum nice value, from 0 to 19. If absent, the remote node decides. */
   minNice: 29,
+  /**
+   * Present if stdin is a regular file: its offset (8 bytes), inode number (8), mtime in seconds (8)
+   * and nanoseconds (4), permission bits (2), and access mode with O_APPEND (2).
+   */
+  inputFile: 30,
+  /** The path of that file, if it means the same on the remote node. */
+  inputPath: 31,
+  /** The whole content of that file, in case the remote node cannot open it. */
+  inputCopy: 32,
 } as const;
 
 /** One bit for each of the file descriptors 0, 1 and 2. */
@@ -117,6 +126,8 @@ export interface Command extends BaseCommand {
    * terminal, closed or /dev/null.
    */
   readonly mergedOutput: boolean;
+  /** Present if stdin is a regular file; see `commandTags.inputFile`. */
+  readonly inputFile?: Uint8Array;
   readonly window: WindowSize | undefined;
   /**
    * The termios settings: c_iflag, c_oflag, c_cflag, c_lflag (4 bytes each), c_line, and 32 bytes
@@ -204,6 +215,7 @@ export function encodeCommand(command: Command): Uint8Array {
     [commandTags.closed, command.closed || undefined],
     [commandTags.devNull, command.devNull || undefined],
     [commandTags.mergedOutput, command.mergedOutput ? 1 : undefined],
+    [commandTags.inputFile, command.inputFile],
     [commandTags.window, window && encodeWindow(window)],
     [commandTags.modes, modes],
     [commandTags.timeoutMs, command.timeoutMs || undefined],
@@ -224,6 +236,7 @@ export function decodeCommand(bytes: Uint8Array): Result<Command> {
   const nice = number(commandTags.nice);
   const window = all(commandTags.window)[0];
   const modes = all(commandTags.modes)[0];
+  const inputFile = all(commandTags.inputFile)[0];
   const command: Command = {
     arguments: all(commandTags.argument),
     environment: all(commandTags.environment),
@@ -235,6 +248,7 @@ export function decodeCommand(bytes: Uint8Array): Result<Command> {
     closed: number(commandTags.closed) ?? 0,
     devNull: number(commandTags.devNull) ?? 0,
     mergedOutput: number(commandTags.mergedOutput) === 1,
+    ...(inputFile && { inputFile }),
     window: window && decodeWindow(window),
     modes: modes?.byteLength === MODES_BYTES ? modes : undefined,
     timeoutMs: number(commandTags.timeoutMs) ?? 0,

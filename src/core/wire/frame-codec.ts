@@ -51,6 +51,7 @@ const layouts: { readonly [T in FrameType]: { readonly [field: string]: FieldKin
   usage: { cpuMs: 4 },
   accepted: { node: 'text' },
   background: {},
+  'input-offset': { method: 1, offset: 8 },
 };
 
 /** The layouts by frame type number. */

@@ -41,6 +41,10 @@
  * EOF closes the input stream; the output streams close when the command finishes. A stream's
  * receiver sends BROKEN to the sender when no process reads the stream anymore (a broken pipe).
  *
+ * If stdin is a regular file, the runner usually passes it to the command without a stream
+ * (`native/runner/input-file.h`). Stream 0 therefore starts without credit in that case, and
+ * INPUT_OFFSET precedes the final frame.
+ *
  * Type numbers are part of the protocol: append, and never renumber. Unknown types are ignored, so
  * that newer peers may send them. A malformed frame of a known type closes the connection.
  */
@@ -51,7 +55,7 @@ import type { FailureReason } from '../outcome.ts';
  * also part of the name of the agent's socket, so incrementing it keeps new clients from using an
  * agent that was started before an upgrade.
  */
-export const PROTOCOL_VERSION = 3;
+export const PROTOCOL_VERSION = 4;
 /** The marker that separates a login shell's output from the runner's first frame. */
 export const RUNNER_PREAMBLE = '\0dsh-runner-1\n';
 /** How much login shell output may precede the preamble before the channel is closed. */
@@ -96,6 +100,7 @@ export type Frame =
   | { readonly type: 'timed-out' }
   | { readonly type: 'exit-pending'; readonly final: FinalFrame }
   | { readonly type: 'clock'; readonly timeMs: number }
+  | { readonly type: 'input-offset'; readonly method: number; readonly offset: number }
   | { readonly type: 'usage'; readonly cpuMs: number };
 
 /** A frame that reports a command's outcome. No other frame of that command follows it. */
@@ -162,6 +167,11 @@ export const frameTypes: { readonly [T in FrameType]: number } = {
    * namespace.
    */
   background: 30,
+  /**
+   * Where the command left the offset of the regular file on its stdin, and how it got that file:
+   * reopened (1), copied (2) or piped (3).
+   */
+  'input-offset': 31,
 };
 
 /** Returns whether a frame is the last one of its command. */

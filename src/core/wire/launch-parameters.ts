@@ -31,6 +31,10 @@ export interface LaunchParameters {
   readonly isDirectoryCheck?: boolean;
   /** The minimum nice value, from 0 to 19. If absent, the remote node decides. */
   readonly minNice?: number | undefined;
+  /** If stdin is a regular file, the path under which the node should find it. */
+  readonly inputPath?: Uint8Array | undefined;
+  /** The content of that file, in case the node cannot open it. */
+  readonly inputCopy?: Uint8Array | undefined;
 }
 
 /**
@@ -48,6 +52,8 @@ export function appendLaunchParameters(
     ...gpus.map((lock) => [commandTags.gpu, lock] as const),
     ...environmentOverrides.map((variable) => [commandTags.environmentOverride, variable] as const),
     [commandTags.minNice, parameters.minNice],
+    [commandTags.inputPath, parameters.inputPath],
+    [commandTags.inputCopy, parameters.inputCopy],
     [commandTags.directoryCheck, parameters.isDirectoryCheck ? 1 : undefined],
   ]);
   const combined = new Uint8Array(command.byteLength + fields.byteLength);

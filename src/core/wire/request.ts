@@ -54,6 +54,9 @@ export const requestTags = {
   /** `--fallback=local`. */
   allowsLocalFallback: 60,
   isUnderMake: 61,
+  stdinPath: 63,
+  stdinCopy: 64,
+  isStdinOwnerOnly: 65,
 } as const;
 
 /** A client's request to run a command. */
@@ -113,6 +116,12 @@ export interface Request {
   readonly isUnderMake: boolean;
   /** The CPUs stay reserved even while the job is idle (`--cpus`). */
   readonly hasDedicatedCpus?: true;
+  /** If stdin is a regular file that has a name, its absolute path. */
+  readonly stdinPath?: Uint8Array;
+  /** If stdin is a regular file of at most STREAM_WINDOW_BYTES, its whole content. */
+  readonly stdinCopy?: Uint8Array;
+  /** Stdin is a regular file that only its owner may read. */
+  readonly isStdinOwnerOnly?: true;
 }
 
 /**
@@ -126,6 +135,8 @@ export function decodeRequest(bytes: Uint8Array): Result<Request> {
   const command = all(requestTags.command)[0];
   if (command === undefined) return { ok: false, reason: 'a request without a command' };
   const [detached] = texts(requestTags.detached);
+  const [stdinPath] = all(requestTags.stdinPath);
+  const [stdinCopy] = all(requestTags.stdinCopy);
   const limitMs = number(requestTags.waitMs);
   const gpus = number(requestTags.gpus) ?? 0;
   const gpuMemoryBytes = number(requestTags.gpuMemoryBytes) ?? 0;
@@ -160,6 +171,9 @@ export function decodeRequest(bytes: Uint8Array): Result<Request> {
       allowsLocalFallback: number(requestTags.allowsLocalFallback) === 1,
       isUnderMake: number(requestTags.isUnderMake) === 1,
       ...(number(requestTags.hasDedicatedCpus) === 1 && { hasDedicatedCpus: true }),
+      ...(stdinPath && { stdinPath }),
+      ...(stdinCopy && { stdinCopy }),
+      ...(number(requestTags.isStdinOwnerOnly) === 1 && { isStdinOwnerOnly: true }),
     },
   };
 }

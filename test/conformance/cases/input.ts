@@ -85,6 +85,11 @@ export const inputCases: readonly Case[] = [
     name: 'leaves the unread part of a file to the next command',
     run: 'seq 5 >file; { $dsh head -1; cat; } <file',
     expected: { stdout: '1\n2\n3\n4\n5\n' },
+  },
+  {
+    name: 'leaves the unread part of a pipe to the next command',
+    run: "seq 2 | { $dsh sh -c 'read x; echo $x'; cat; }",
+    expected: { stdout: '1\n2\n' },
     difference: { on: ['remote'], stdout: '1\n', reason: 'stdin read-ahead' },
   },
   { name: 'reads a file opened for reading and writing', run: 'seq 3 >file; exec $dsh cat <>file' },

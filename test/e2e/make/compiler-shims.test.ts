@@ -76,6 +76,43 @@ describe('compiler shims', { tags: ['openssh-server', 'gcc', 'libc6-dev', 'make'
     });
   });
 
+  describe('with a pipe on stdin', () => {
+    beforeAll(async () => {
+      // These programs print their input, which shows whether the shim has passed it on.
+      const names = ['arm-none-eabi-g++-12', 'filter'];
+      for (const name of names)
+        writeFileSync(`${root}/bin/${name}`, '#!/bin/sh\ncat', { mode: 0o755 });
+      mkdirSync(`${root}/source`, { recursive: true });
+      writeFileSync(`${root}/source/plain.rsp`, '-c "a.c"\n');
+      writeFileSync(`${root}/source/stdin.rsp`, '-x c\n"-"\n');
+      symlinkSync('/dev/stdin', `${root}/source/link.c`);
+      await createShims(shimDirectory, 'gcc', ...names);
+    });
+
+    test('leave the list of a loop alone', async () => {
+      const script = `for n in a b c d; do echo "int $n;" >loop-$n.c; done
+        ls loop-*.c | while read f; do gcc -c $f; done; echo loop-*.o`;
+      const { stdout } = await runFromH1(shimDirectory, ['sh', '-c', script]);
+      expect(stdout).toBe('loop-a.o loop-b.o loop-c.o loop-d.o\n');
+    });
+
+    test.each([
+      ['arm-none-eabi-g++-12 -c a.c', 'left: input'],
+      ['arm-none-eabi-g++-12 -E -o - a.c', 'left: input'],
+      ['arm-none-eabi-g++-12 @plain.rsp', 'left: input'],
+      ['arm-none-eabi-g++-12 -x c -', 'input\nleft: '],
+      ['arm-none-eabi-g++-12 -Wl,-T,/dev/stdin', 'input\nleft: '],
+      ['arm-none-eabi-g++-12 @/dev/fd/0', 'input\nleft: '],
+      ['arm-none-eabi-g++-12 @stdin.rsp', 'input\nleft: '],
+      ['arm-none-eabi-g++-12 link.c', 'input\nleft: '],
+      ['filter', 'input\nleft: '],
+    ])('pass it on only if it may be read: %s', async (command, expected) => {
+      const script = `echo input | { ${command}; echo "left: $(cat)"; }`;
+      const { stdout } = await runFromH1(shimDirectory, ['sh', '-c', script]);
+      expect(stdout).toBe(`${expected}\n`);
+    });
+  });
+
   test('report a missing compiler and reject invalid arguments', async () => {
     await createShims(shimDirectory, 'no-such-cc');
     expect(await runFromH1(shimDirectory, ['no-such-cc'])).toMatchObject({

@@ -35,6 +35,7 @@ describe('with few descriptors', async () => {
     const client = await agent.accept();
     client.send({ type: 'placed', node: 'h2' });
     client.send({ type: 'started', pid: 7 });
+    client.send({ type: 'credit', stream: 0, bytes: 100 });
     expect(Buffer.from((await client.expect('data')).bytes).toString()).toBe(input);
     await client.expect('eof');
     client.send({ type: 'data', stream: 1, bytes: Buffer.from('its output\n') });

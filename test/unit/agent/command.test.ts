@@ -3,6 +3,7 @@
  */
 import { readFileSync } from 'node:fs';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
+import { commandDefaults, encodeCommand } from '../../../src/core/wire/command.ts';
 import { createPrograms, type Programs, type Harness, startHarness } from './fixtures/harness.ts';
 import { eventually } from '../../fixtures/eventually.ts';
 
@@ -131,7 +132,7 @@ describe('an unreachable node', () => {
     ['nologin', 'nologin: This account is currently not available.'],
     [
       'speaks-version-99',
-      'speaks-version-99: its dshexec uses protocol version 99, but the local dsh uses 3;',
+      'speaks-version-99: its dshexec uses protocol version 99, but the local dsh uses 4;',
     ],
     ['flooding', 'flooding: received unexpected output instead of a response from dshexec'],
   ])('fails with an explanation: %s', async (node, message) => {
@@ -219,6 +220,23 @@ describe('a lost channel', () => {
     await client.take('started');
     if (clientFrame) client.send(clientFrame);
     expect(await client.takeFinalFrame()).toMatchObject({ type: 'lost', pid: 4242 });
+  });
+
+  test('causes a retry that reads a regular file on stdin from its original offset', async () => {
+    harness = await startHarness(programs, ['dies-when-started', 'h2']);
+    const inputFile = Buffer.alloc(32);
+    inputFile.writeBigUInt64BE(2n);
+    const command = encodeCommand({
+      ...commandDefaults,
+      arguments: ['head', '-n1'].map((each) => Buffer.from(each)),
+      environment: [],
+      directory: Buffer.from('/'),
+      umask: 0o022,
+      inputFile,
+    });
+    const client = harness.run('', { command, stdinCopy: Buffer.from('a\nb\nc\n'), retries: 1 });
+    await client.takeOutput('b\n');
+    expect(await client.take('input-offset')).toMatchObject({ offset: 4 });
   });
 
   test('causes no more retries than were requested', async () => {

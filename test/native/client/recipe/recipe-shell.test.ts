@@ -94,6 +94,19 @@ describe('a recipe command', () => {
     expect(await waitForExit(child)).toMatchObject({ stdout: '1\n2\n' });
   });
 
+  test('is submitted to the agent if its input is a regular file, whose offset it moves', async () => {
+    const command = `${busy('first')}; true; true`;
+    await run(command);
+    writeFileSync(`${dsh.directory}/list`, '1\n2\n');
+    const args = ['-c', `{ "$0" -c "$1"; cat; } <${dsh.directory}/list`, shell, command];
+    const result = waitForExit(spawn('sh', args, { env: dsh.environment }));
+    const client = await agent.accept();
+    client.send({ type: 'started', pid: 7 });
+    client.send({ type: 'input-offset', method: 1, offset: 2 });
+    client.send({ type: 'exited', status: 0 });
+    expect(await result).toMatchObject({ stdout: '2\n' });
+  });
+
   test.each([
     'echo a  b',
     '. ./set && echo $x',
@@ -136,7 +149,8 @@ test('random commands print the same output through the recipe shell as when mak
   const recipe = commands.map(([name, pieces]) => `\t-${name} ${pieces.join('')}z\n`).join('');
   writeFileSync(`${dsh.directory}/Makefile`, `all:\n${recipe}`);
   // Every command has unread input, so all of them run locally.
-  const make = (args: string) => waitForExit(dsh.shell(`make ${args} <Makefile`));
+  const make = (args: string) =>
+    waitForExit(dsh.shell(`cat Makefile | { read -r line; make ${args}; }`));
   expect(await make(`SHELL=${shell}`)).toEqual(await make(''));
 });
 

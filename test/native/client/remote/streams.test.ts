@@ -66,6 +66,7 @@ describe('standard input', () => {
     const child = dsh.shell('$DSH cat </proc/$$/mem; exit $?');
     const client = await agent.accept();
     client.send({ type: 'started', pid: 7 });
+    client.send({ type: 'credit', stream: 0, bytes: STREAM_WINDOW_BYTES });
     await client.expect('eof');
     client.send({ type: 'exited', status: 0 });
     expect(await waitForExit(child)).toMatchObject({
@@ -74,14 +75,25 @@ describe('standard input', () => {
     });
   });
 
-  test('from a file ends with EOF, as from a pipe', async () => {
+  test('from a file is sent if the runner asks for it, and ends with EOF', async () => {
     const child = dsh.shell(`printf 'x%.0s' 1 2 3 >in; $DSH cat <in`);
     const client = await agent.accept();
     client.send({ type: 'started', pid: 7 });
+    client.send({ type: 'credit', stream: 0, bytes: STREAM_WINDOW_BYTES });
     expect((await client.expect('data')).bytes).toEqual(bytes('xxx'));
     await client.expect('eof');
     client.send({ type: 'exited', status: 3 });
     expect(await waitForExit(child)).toMatchObject({ status: 3 });
+  });
+
+  test('from a file keeps its offset if the command is lost', async () => {
+    const child = dsh.shell('seq 2 >in; { $DSH cat; cat; } <in');
+    const client = await agent.accept();
+    client.send({ type: 'started', pid: 7 });
+    client.send({ type: 'credit', stream: 0, bytes: STREAM_WINDOW_BYTES });
+    await client.expect('eof');
+    client.send({ type: 'lost', pid: 7, message: 'h2: connection lost' });
+    expect(await waitForExit(child)).toMatchObject({ stdout: '1\n2\n' });
   });
 
   test('is sent only as far as credit allows', async () => {

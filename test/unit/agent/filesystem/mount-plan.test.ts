@@ -1,7 +1,11 @@
 /** Tests when a command needs file forwarding, and which mounts its namespace gets. */
 import { describe, expect, it } from 'vitest';
 import type { FilesystemSharing } from '../../../../src/agent/filesystem/shared-filesystems.ts';
-import { needsForwarding, planMounts } from '../../../../src/agent/filesystem/mount-plan.ts';
+import {
+  isCallerPath,
+  needsForwarding,
+  planMounts,
+} from '../../../../src/agent/filesystem/mount-plan.ts';
 
 const options = {
   directory: '/home/ann/src',
@@ -39,6 +43,21 @@ describe('a command needs no file forwarding', () => {
   ])('%s', (_, sharing, changes) => {
     expect(needsForwarding(sharing, { ...options, ...changes })).toBe(false);
   });
+});
+
+it.each([
+  ['/tmp/f', {}, true],
+  ['/etc/passwd', {}, true],
+  ['/etc/hosts', {}, false],
+  ['/dev/shm/f', {}, false],
+  ['/data/f', { nodeDirectories: ['/data'] }, false],
+  ['/home/ann/f', { usesNodeSystem: true }, true],
+  ['/tmp/f', { usesNodeSystem: true }, false],
+  ['/tmp/f', { usesNodeSystem: true, directory: '/srv' }, true],
+  ['/etc/passwd', { usesNodeSystem: true, directory: '/srv' }, false],
+])('whether %s is the file of the caller with %j: %s', (path, changes, expected) => {
+  const sharing = share({ '/': false, '/home': true });
+  expect(isCallerPath(sharing, { ...options, ...changes }, path)).toBe(expected);
 });
 
 describe('a command needs file forwarding', () => {

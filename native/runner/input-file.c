@@ -1,0 +1,74 @@
+/* Opens the caller's stdin by its path, or creates a copy of it. */
+#include "input-file.h"
+
+#include <fcntl.h>
+#include <linux/memfd.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+/* Opens the file that `descriptor` refers to with other flags, at `offset`. Returns -1 on failure. */
+static int reopen_at(int descriptor, int flags, off_t offset)
+{
+	char path[32];
+	snprintf(path, sizeof path, "/proc/self/fd/%d", descriptor);
+	int opened = open(path, flags | O_CLOEXEC);
+	if (opened < 0 || lseek(opened, offset, SEEK_SET) == offset)
+		return opened;
+	close(opened);
+	return -1;
+}
+
+/*
+ * Returns whether `status` describes the caller's file. The agent sends only a path that means the same on both
+ * nodes, but the file may have been replaced since, or a network filesystem may show an older version.
+ */
+static bool is_same_file(const struct input_file *file, const struct stat *status)
+{
+	const struct timespec *seen = &status->st_mtim, *wanted = &file->mtime;
+	bool is_older = seen->tv_sec != wanted->tv_sec ? seen->tv_sec < wanted->tv_sec
+	                                               : seen->tv_nsec < wanted->tv_nsec;
+	return S_ISREG(status->st_mode) && status->st_ino == file->inode && !is_older;
+}
+
+static int open_by_path(const struct input_file *file)
+{
+	struct stat status;
+	/* O_NONBLOCK keeps a named pipe that has taken the file's place from blocking the call. */
+	int opened = open(file->path, file->flags | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
+	if (opened < 0)
+		return -1;
+	if (fstat(opened, &status) == 0 && is_same_file(file, &status) &&
+	    fcntl(opened, F_SETFL, file->flags) == 0 && lseek(opened, file->offset, SEEK_SET) == file->offset)
+		return opened;
+	close(opened);
+	return -1;
+}
+
+/* The copy is sealed, so that a write fails instead of being lost, even one through /dev/stdin. */
+static int open_copy(const struct input_file *file)
+{
+	int copy = (int)syscall(SYS_memfd_create, "stdin", MFD_CLOEXEC | MFD_ALLOW_SEALING);
+	if (copy < 0)
+		return -1;
+	bool is_complete = write(copy, file->copy, file->copy_bytes) == (ssize_t)file->copy_bytes &&
+	                   fcntl(copy, F_ADD_SEALS, F_SEAL_WRITE | F_SEAL_GROW | F_SEAL_SHRINK) == 0;
+	int opened = is_complete ? reopen_at(copy, O_RDONLY, file->offset) : -1;
+	/* Programs such as gzip record these attributes. */
+	fchmod(copy, file->mode);
+	futimens(copy, (struct timespec[]){file->mtime, file->mtime});
+	close(copy);
+	return opened;
+}
+
+int open_input_file(const struct input_file *file, enum input_method *method)
+{
+	int opened = file->path != NULL ? open_by_path(file) : -1;
+	*method = INPUT_REOPENED;
+	if (opened >= 0)
+		return opened;
+	opened = file->copy != NULL ? open_copy(file) : -1;
+	*method = opened >= 0 ? INPUT_COPIED : INPUT_PIPED;
+	return opened;
+}
