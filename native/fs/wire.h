@@ -194,6 +194,9 @@ enum {
  */
 #define FILESYSTEM_SHIFT 40
 
+/* The `rdev` of a looked-up directory that is the root of a mount. The kernel ignores it for directories. */
+#define MOUNT_ROOT_RDEV 1
+
 /* The ID of a MESSAGE_CONTROL whose result is ignored. */
 #define CONTROL_ID_IGNORED UINT32_MAX
 

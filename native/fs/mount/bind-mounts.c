@@ -15,7 +15,7 @@
 #include "mount.h"
 
 /* A mount and its submounts are assembled in this directory, and then moved to their target atomically. */
-static const char assembly_directory[] = "/.dsh/staging";
+static const char assembly_directory[] = "assembly";
 
 /*
  * An entry in the list of node-local mounts. These are mount points at which commands see the remote node's own
@@ -36,9 +36,10 @@ static bool is_same_inode(int descriptor, const char *path)
 	       one.stx_dev_minor == other.stx_dev_minor;
 }
 
-static bool bind_recursively(const char *source, const char *target)
+bool bind_as_slave(const char *source, const char *target)
 {
-	return mount(source, target, NULL, MS_BIND | MS_REC, NULL) == 0;
+	return mount(source, target, NULL, MS_BIND | MS_REC, NULL) == 0 &&
+	       mount(NULL, target, NULL, MS_SLAVE | MS_REC, NULL) == 0;
 }
 
 /* Returns the first list entry, starting at `each`, whose path is strictly below `directory`, or NULL. */
@@ -59,14 +60,14 @@ static bool bind_keeping_node_local_mounts(const char *source, const char *targe
 	char submount_target[sizeof assembly_directory + PATH_MAX];
 	const struct node_local_mount *each = find_below(node_local_mounts, target);
 	if (each == NULL)
-		return bind_recursively(source, target);
+		return bind_as_slave(source, target);
 	if ((mkdir(assembly_directory, 0755) < 0 && errno != EEXIST) ||
-	    !bind_recursively(source, assembly_directory))
+	    !bind_as_slave(source, assembly_directory))
 		return false;
 	for (; each != NULL; each = find_below(each->next, target)) {
 		snprintf(submount_target, sizeof submount_target, "%s%s", assembly_directory,
 		         each->path + strlen(target));
-		bind_recursively(each->path, submount_target);
+		bind_as_slave(each->path, submount_target);
 	}
 	return mount(assembly_directory, target, NULL, MS_MOVE, NULL) == 0;
 }
@@ -85,16 +86,24 @@ static void set_node_local(const char *path, bool is_node_local)
 	}
 }
 
+const char *get_tree_path(const char *tree)
+{
+	return strcmp(tree, "node") == 0 ? "/.dsh/node" : tree;
+}
+
 int bind_from_tree(const char *tree, const char *path, const char *target)
 {
-	char root[32], source[64];
-	snprintf(root, sizeof root, "/.dsh/%s", tree);
-	int found = open_in_root(root, path);
+	char source[64];
+	bool is_node_local = strcmp(tree, "node") == 0;
+	int found = open_in_root(get_tree_path(tree), path);
 	if (found < 0)
 		return errno;
 	snprintf(source, sizeof source, "/.dsh/node/proc/thread-self/fd/%d", found);
 	bool is_bound = is_same_inode(found, target);
 	if (!is_bound) {
+		/* This fails for a file, which has no mount points below it. */
+		if (!is_node_local)
+			create_anchor(source);
 		/*
 		 * Unmounting fails if the old mount is busy. The new mount then covers the old one, which
 		 * remains available to the processes that are using it.
@@ -105,6 +114,6 @@ int bind_from_tree(const char *tree, const char *path, const char *target)
 	int error = is_bound ? 0 : errno;
 	close(found);
 	if (is_bound)
-		set_node_local(target, strcmp(tree, "node") == 0);
+		set_node_local(target, is_node_local);
 	return error;
 }

@@ -132,6 +132,8 @@ size_t disk_cache_begin_request(struct disk_cache *cache, const struct fuse_in_h
 {
 	char path[PATH_MAX];
 	const char *name = header->opcode == FUSE_LOOKUP ? (const char *)(header + 1) : NULL;
+	if (header->opcode == FUSE_MKDIR)
+		name = (const char *)(header + 1) + sizeof(struct fuse_mkdir_in);
 	if ((name == NULL && header->opcode != FUSE_READ && header->opcode != FUSE_READDIRPLUS) ||
 	    !path_table_resolve(&cache->paths, header->nodeid, name, path))
 		return 0;

@@ -1,7 +1,7 @@
 /*
  * The fast path: FUSE requests that the remote node completes without a round trip, because the response is
- * cached or the file server does not need to see them. Requests come from two mounts of the same files: the
- * read-write `caller` mount and the read-only `system` mount (see mount.h).
+ * cached or the file server does not need to see them. Requests come from read-write mounts and from
+ * read-only `system` mounts (see connections.h).
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -15,7 +15,7 @@
 #endif
 
 /* Negotiates FUSE features. The kernel caches dentries, attributes and content until they are invalidated. */
-static void respond_to_init(const struct remote_fs *fs, const struct fuse_in_header *header)
+static void respond_to_init(struct remote_fs *fs, const struct fuse_in_header *header)
 {
 	const struct fuse_init_in *offered = (const void *)(header + 1);
 	uint32_t lock_flags = is_system_mount(header) ? 0 : FUSE_POSIX_LOCKS | FUSE_FLOCK_LOCKS;
@@ -78,7 +78,8 @@ static void respond_to_open(struct remote_fs *fs, const struct fuse_in_header *h
 		.fh = header->unique,
 		.open_flags = FOPEN_KEEP_CACHE | (may_write ? 0 : FOPEN_NOFLUSH),
 	};
-	if (prefetch_store_in_kernel(&fs->prefetched, header->nodeid, fs->devices.caller))
+	if (prefetch_store_in_kernel(&fs->prefetched, header->nodeid,
+	                             find_request_connection(fs, header->unique)->device))
 		wire_send(&fs->wire, MESSAGE_PREFETCH_OPENED, &header->nodeid, sizeof header->nodeid, NULL,
 		          0);
 	kernel_respond(fs, header, 0, &opened, sizeof opened);
@@ -135,7 +136,7 @@ static bool try_cached_read(struct remote_fs *fs, const struct fuse_in_header *h
  * Responds "no such file" to a LOOKUP of the name that was removed most recently. Returns false for any other
  * name.
  */
-static bool try_cached_lookup(const struct remote_fs *fs, const struct fuse_in_header *header)
+static bool try_cached_lookup(struct remote_fs *fs, const struct fuse_in_header *header)
 {
 	static const struct fuse_entry_out negative_entry = {.entry_valid = FOREVER_SECONDS};
 	const struct prefetch_cache *prefetched = &fs->prefetched;

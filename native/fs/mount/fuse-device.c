@@ -1,48 +1,130 @@
-/*
- * Writes responses and notifications to /dev/fuse. There are two FUSE connections: one for the read-write
- * `caller` mount, and one for the read-only `system` mount (see mount.h).
- */
+/* Reads requests from /dev/fuse, and routes responses and notifications to their connections (connections.h). */
+#include <stdlib.h>
+#include <string.h>
 #include <sys/uio.h>
+#include <unistd.h>
 
+#include "clock.h"
+#include "memory.h"
 #include "mount.h"
+
+/* Enough of a request for its names: the header, a fixed structure and two names of FUSE's maximum length. */
+enum { INSPECTED_BYTES_MAX = 256 + 2 * PATH_MAX };
 
 bool is_system_mount(const struct fuse_in_header *header)
 {
 	return (header->unique & SYSTEM_MOUNT_BIT) != 0;
 }
 
-static void write_message(int device, struct fuse_out_header header, const void *body, size_t length)
+static bool is_foreign(const struct connection *connection, const struct fuse_in_header *request)
 {
-	header.unique &= ~SYSTEM_MOUNT_BIT;
-	struct iovec parts[] = {{&header, sizeof header}, {(void *)body, length}};
-	if (writev(device, parts, 2) < 0) {
-		/*
-		 * The requesting process was killed, or the notification names an inode that the kernel has
-		 * evicted.
-		 */
+	return request->nodeid != 0 && request->opcode != FUSE_FORGET &&
+	       request->nodeid >> FILESYSTEM_SHIFT != connection->filesystem;
+}
+
+/* Keeps a copy of a request if its response may reveal a mount point or concern a foreign inode. */
+static void inspect_request(struct connection *connection, const struct fuse_in_header *request)
+{
+	bool is_rename = request->opcode == FUSE_RENAME || request->opcode == FUSE_RENAME2;
+	if (is_rename && ((const struct fuse_rename_in *)(request + 1))->newdir != request->nodeid)
+		connection->last_rename_ms = now_ms();
+	if (is_foreign(connection, request))
+		connection->has_foreign_inodes = true;
+	else if (request->opcode != FUSE_LOOKUP && request->opcode != FUSE_READDIRPLUS)
+		return;
+	size_t length = request->len < INSPECTED_BYTES_MAX ? request->len : INSPECTED_BYTES_MAX;
+	map_put(&connection->inspected_requests, request->unique,
+	        memcpy(allocate(1, length), request, length));
+}
+
+bool kernel_receive(struct remote_fs *fs, struct connection *connection, void *bytes, size_t capacity)
+{
+	struct fuse_in_header *request = bytes;
+	do {
+		if (read(connection->device, bytes, capacity) < 0)
+			return false;
+		request->unique |= connection->request_bits;
+	} while (try_staging_request(fs, connection, request));
+	if (request->opcode == FUSE_INTERRUPT)
+		((struct fuse_interrupt_in *)(request + 1))->unique |= connection->request_bits;
+	inspect_request(connection, request);
+	return true;
+}
+
+static void write_response(const struct connection *connection, struct fuse_out_header header,
+                           const void *body)
+{
+	header.unique &= ~connection->request_bits;
+	struct iovec parts[] = {{&header, sizeof header}, {(void *)body, header.len - sizeof header}};
+	if (writev(connection->device, parts, 2) < 0) {
+		/* The requesting process was killed. */
 	}
 }
 
-static void route_message(const struct fuse_devices *devices, const struct fuse_out_header *header,
-                          const void *body, size_t length)
+/* Adapts the successful response to an inspected request. Returns true if a notifier will deliver it. */
+static bool adapt_response(struct remote_fs *fs, const struct connection *connection,
+                           const struct fuse_in_header *request, struct fuse_out_header *response)
 {
-	bool is_notification = header->unique == 0;
-	if (is_notification || (header->unique & SYSTEM_MOUNT_BIT) == 0)
-		write_message(devices->caller, *header, body, length);
-	if (is_notification || (header->unique & SYSTEM_MOUNT_BIT) != 0)
-		write_message(devices->system, *header, body, length);
+	uint8_t *body = (uint8_t *)(response + 1);
+	size_t length = response->len - sizeof *response;
+	if (is_foreign(connection, request)) {
+		adapt_foreign_response(connection, request, body, length);
+		return defer_until_invalidated(fs, request, response);
+	}
+	if (request->opcode == FUSE_READDIRPLUS) {
+		omit_mount_points(body, length);
+		return false;
+	}
+	/* The mounter may be waiting for this thread, whose path crosses only mounts that exist already. */
+	return response->len == sizeof(struct lookup_response) &&
+	       request->pid != fs->in_place_mounter.thread_id &&
+	       defer_until_mounted(fs, connection, request->nodeid, (const void *)response);
 }
 
-void kernel_send(const struct fuse_devices *devices, const void *bytes, size_t length)
+static void route_response(struct remote_fs *fs, const struct fuse_out_header *header, const void *body)
+{
+	struct connection *connection = find_request_connection(fs, header->unique);
+	if (connection == NULL)
+		return;
+	struct fuse_in_header *request = map_get(&connection->inspected_requests, header->unique);
+	if (request == NULL) {
+		write_response(connection, *header, body);
+		return;
+	}
+	map_put(&connection->inspected_requests, header->unique, NULL);
+	struct fuse_out_header *response = allocate(1, header->len);
+	*response = *header;
+	memcpy(response + 1, body, header->len - sizeof *header);
+	if (header->error != 0 || !adapt_response(fs, connection, request, response))
+		write_response(connection, *response, response + 1);
+	free(response);
+	free(request);
+}
+
+void kernel_send(struct remote_fs *fs, const void *bytes, size_t length)
 {
 	const struct fuse_out_header *header = bytes;
-	if (length >= sizeof *header)
-		route_message(devices, header, header + 1, length - sizeof *header);
+	if (length >= sizeof *header && length == header->len)
+		route_response(fs, header, header + 1);
 }
 
-void kernel_respond(const struct remote_fs *fs, const struct fuse_in_header *request, int error,
-                    const void *body, size_t length)
+void kernel_respond(struct remote_fs *fs, const struct fuse_in_header *request, int error, const void *body,
+                    size_t length)
 {
 	struct fuse_out_header header = {(uint32_t)(sizeof header + length), -error, request->unique};
-	route_message(&fs->devices, &header, body, length);
+	route_response(fs, &header, body);
+}
+
+void kernel_invalidate(const struct remote_fs *fs, const struct fuse_out_header *notification, size_t length)
+{
+	/* Both kinds of invalidation start with a nodeid. */
+	uint64_t filesystem = *(const uint64_t *)(notification + 1) >> FILESYSTEM_SHIFT;
+	bool is_content = notification->error == FUSE_NOTIFY_INVAL_INODE;
+	for (size_t i = 0; i < fs->connections.count; i += 1) {
+		struct connection *each = fs->connections.all[i];
+		/* Only system mounts cache foreign inodes. */
+		if (each->filesystem == filesystem || (each->has_foreign_inodes && each->system_bit != 0))
+			notifier_add(is_content ? &each->content_notifier : &each->dentry_notifier,
+			             NOTIFICATION_FOR_KERNEL, notification, length);
+	}
 }

@@ -1,17 +1,21 @@
 /*
  * Builds the mount namespace in which remote commands run: the caller's `/`, with node-local paths mounted over
- * it. The namespace lasts until its last process exits. /.dsh holds the trees from which it is assembled:
+ * it. The namespace lasts until its last process exits.
  *
- *     caller   everything that the local node exports
- *     system   the same files read-only, for directories with programs and libraries
- *     node     the remote node's root directory
- *     gpu      symlinks to the remote node's GPU drivers, if any (gpu-drivers.c)
+ * It is assembled in the "hidden root", a tmpfs that the final root directory covers. Commands cannot see the
+ * hidden root, but it remains the working directory of this process. Files come from three trees:
+ *
+ *     caller       everything that the local node exports
+ *     system       the same files read-only, for directories with programs and libraries
+ *     /.dsh/node   the remote node's root directory
+ *
+ * The first two are in the hidden root, as are the other FUSE connections. They mirror the caller's mounts
+ * (staging.c). Commands use slave bind mounts of them, which receive those mounts but pass none back.
  */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/ioctl.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -27,7 +31,7 @@
 static const char *const node_local_paths[] = {"/proc", "/sys", "/dev", "/run"};
 
 /*
- * Where the temporary root directory is mounted. This mount hides the node's own /tmp until pivot_root(2) moves
+ * Where the hidden root is mounted. This mount hides the node's own /tmp until pivot_root(2) moves
  * the mount to `/`.
  */
 static const char temporary_root[] = "/tmp";
@@ -41,40 +45,26 @@ static uid_t outer_uid;
  */
 static bool has_private_directory;
 
-static const unsigned long caller_mount_flags = MS_NOSUID | MS_NODEV | MS_NOATIME;
-static const unsigned long system_mount_flags = MS_NOSUID | MS_NODEV | MS_NOATIME | MS_RDONLY;
-
-static int open_fuse_device(void)
-{
-	return open("/dev/fuse", O_RDWR | O_CLOEXEC | O_NONBLOCK);
-}
-
-/*
- * Mounts a FUSE filesystem on the new directory `name`, served through `device`. Attaches the descriptor
- * `clone` to the same FUSE connection.
- */
-static bool mount_fuse(const char *name, int device, int clone, unsigned long flags)
-{
-	char options[160];
-	snprintf(options, sizeof options,
-	         "fd=%d,rootmode=40000,user_id=%u,group_id=%u,default_permissions,allow_other,max_read=%d",
-	         device, geteuid(), getegid(), DATA_BYTES_MAX);
-	return mkdir(name, 0755) == 0 && mount("dsh", name, "fuse.dsh", flags, options) == 0 &&
-	       ioctl(clone, FUSE_DEV_IOC_CLONE, &(uint32_t){(uint32_t)device}) == 0;
-}
-
-/*
- * Pivots to a temporary root directory that contains the trees `caller`, `system` and `node`. Later mounts on
- * the node propagate into the `node` tree.
- */
-static bool enter_temporary_root(const struct remote_fs *fs)
+/* Pivots to the hidden root. Later mounts on the node propagate into its `node` directory. */
+static bool enter_hidden_root(void)
 {
 	return mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) == 0 &&
 	       mount("dsh", temporary_root, "tmpfs", MS_NOSUID | MS_NODEV, "mode=755") == 0 &&
-	       chdir(temporary_root) == 0 &&
-	       mount_fuse("caller", fs->devices.caller, fs->clones.caller, caller_mount_flags) &&
-	       mount_fuse("system", fs->devices.system, fs->clones.system, system_mount_flags) &&
-	       mkdir("node", 0755) == 0 && syscall(SYS_pivot_root, ".", "node") == 0 && chdir("/") == 0;
+	       chdir(temporary_root) == 0 && mkdir("node", 0755) == 0 &&
+	       syscall(SYS_pivot_root, ".", "node") == 0 && chdir("/") == 0;
+}
+
+static bool start_threads(struct remote_fs *fs)
+{
+	if (!watchdog_start(fs) || pipe2(fs->notifier_pipe, O_CLOEXEC) < 0)
+		return false;
+	/* This descriptor keeps listing the mounts of the hidden root after the root directory has changed. */
+	int mount_table = openat(fs->proc, "self/mountinfo", O_RDONLY | O_CLOEXEC);
+	bool is_started = mount_table >= 0 && notifier_start(&fs->mounter, fs, mount_table) &&
+	                  notifier_start(&fs->in_place_mounter, fs, -1) &&
+	                  notifier_start(&fs->controller, fs, -1);
+	close_descriptor(&mount_table);
+	return is_started;
 }
 
 int namespace_create(struct remote_fs *fs, struct caller_ids caller)
@@ -96,16 +86,12 @@ int namespace_create(struct remote_fs *fs, struct caller_ids caller)
 			error_prefix, strerror(errno));
 		return -1;
 	}
-	/*
-	 * Open the devices only now, because the kernel requires the open and the mount to share a user
-	 * namespace.
-	 */
-	fs->devices = (struct fuse_devices){open_fuse_device(), open_fuse_device()};
-	fs->clones = (struct fuse_devices){open_fuse_device(), open_fuse_device()};
-	if (fs->clones.system < 0)
+	int device = openat(fs->dev, "fuse", O_RDWR | O_CLOEXEC);
+	if (device < 0)
 		print_diagnostic("%s: /dev/fuse: %s; load the fuse module and give the device mode 0666",
 		                 error_prefix, strerror(errno));
-	else if (enter_temporary_root(fs))
+	else if (close(device) == 0 && enter_hidden_root() && start_threads(fs) &&
+	         open_connection(fs, 0, 0) != NULL && open_connection(fs, 0, SYSTEM_MOUNT_BIT) != NULL)
 		return 0;
 	else
 		print_diagnostic("%s: mount: %s", error_prefix, strerror(errno));
@@ -136,7 +122,7 @@ static int bind_system_directories(const char *tree)
 	int error = 0;
 	for (const char *const *name = system_directories; *name != NULL && error == 0; name += 1) {
 		snprintf(path, sizeof path, "/%s", *name);
-		snprintf(source, sizeof source, "/.dsh/%s%s", tree, path);
+		snprintf(source, sizeof source, "%s%s", get_tree_path(tree), path);
 		/*
 		 * Skip symlinks. Many system directories, such as /bin, are symlinks into another system
 		 * directory.
@@ -151,13 +137,23 @@ static int bind_system_directories(const char *tree)
 	return error == ENOENT ? 0 : error;
 }
 
+/*
+ * Covers the hidden root with the caller's `/`. Processes that join the namespace get the topmost mount as
+ * their root directory, and `/..` resolves to that mount too.
+ */
+static bool cover_hidden_root(void)
+{
+	return create_anchor("caller") && create_anchor("system") && mkdir("root", 0755) == 0 &&
+	       bind_as_slave("caller", "root") &&
+	       mount("dsh", "root/.dsh", "tmpfs", MS_NOSUID | MS_NODEV, "mode=755") == 0 &&
+	       mkdir("root/.dsh/node", 0755) == 0 &&
+	       mount("node", "root/.dsh/node", NULL, MS_MOVE, NULL) == 0 &&
+	       mount("root", "/", NULL, MS_MOVE, NULL) == 0 && chroot("/..") == 0;
+}
+
 int namespace_pivot_root(void)
 {
-	/* The temporary root, which holds all trees, becomes /.dsh of the new root. */
-	bool is_pivoted = mount("/", "/caller/.dsh", NULL, MS_BIND | MS_REC, NULL) == 0 &&
-	                  chdir("/caller") == 0 && syscall(SYS_pivot_root, ".", ".") == 0 &&
-	                  umount2(".", MNT_DETACH) == 0 && chdir("/") == 0;
-	int error = is_pivoted ? 0 : errno;
+	int error = cover_hidden_root() ? 0 : errno;
 	for (size_t i = 0; i < sizeof node_local_paths / sizeof node_local_paths[0] && error == 0; i += 1)
 		error = bind_at_same_path("node", node_local_paths[i]);
 	if (error == 0 && has_private_directory)
@@ -170,19 +166,11 @@ int namespace_pivot_root(void)
 	return error != 0 ? error : bind_system_directories("system");
 }
 
-/* Evicts unused dentries. A remount makes the kernel drop them and send FORGET for their inodes. */
-static int prune_dentries(void)
-{
-	bool is_done = mount(NULL, "/.dsh/caller", NULL, MS_REMOUNT | caller_mount_flags, NULL) == 0 &&
-	               mount(NULL, "/.dsh/system", NULL, MS_REMOUNT | system_mount_flags, NULL) == 0;
-	return is_done ? 0 : errno;
-}
-
-int namespace_run_control_command(const char *command)
+int namespace_run_control_command(const struct remote_fs *fs, const char *command)
 {
 	char tree[16] = "";
 	if (strcmp(command, "prune") == 0)
-		return prune_dentries();
+		return prune_connections(fs);
 	if (strcmp(command, "node-system") == 0)
 		return bind_system_directories("node");
 	/*

@@ -1,4 +1,4 @@
-/* The event loop of `dsh-files mount`. It polls both FUSE devices and handles the file server's messages. */
+/* The event loop of `dsh-files mount`. It polls the FUSE connections and handles the file server's messages. */
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -22,8 +22,7 @@ static void on_invalidate(struct remote_fs *fs, const struct fuse_out_header *he
 	else
 		prefetch_drop_negative_entry(
 			&fs->prefetched, ((const struct fuse_notify_inval_entry_out *)(header + 1))->parent);
-	notifier_add(is_inode_invalidation ? &fs->content_notifier : &fs->dentry_notifier,
-	             NOTIFICATION_FOR_KERNEL, header, length);
+	kernel_invalidate(fs, header, length);
 }
 
 static void on_not_modified(struct remote_fs *fs, const struct fuse_out_header *header, size_t length)
@@ -32,7 +31,7 @@ static void on_not_modified(struct remote_fs *fs, const struct fuse_out_header *
 	if (full_response != NULL && header->error == FUSE_NOTIFY_STORE)
 		prefetch_put_notification(&fs->prefetched, full_response, length);
 	else if (full_response != NULL)
-		kernel_send(&fs->devices, full_response, length);
+		kernel_send(fs, full_response, length);
 }
 
 static void on_content(struct remote_fs *fs, const struct pushed_content *pushed, size_t length, bool is_hash)
@@ -60,10 +59,10 @@ static void on_control(struct remote_fs *fs, const uint32_t *id, size_t length)
 	static const char unused_command[] = "unused";
 	if (length != sizeof *id + sizeof unused_command ||
 	    memcmp(id + 1, unused_command, sizeof unused_command) != 0) {
-		notifier_add(&fs->content_notifier, NOTIFICATION_CONTROL, id, length);
+		barrier_add(fs, MESSAGE_CONTROL, id, length);
 		return;
 	}
-	struct control_result result = {*id, is_namespace_in_use(fs->proc) ? EBUSY : 0};
+	struct control_result result = {*id, is_namespace_in_use(fs) ? EBUSY : 0};
 	wire_send(&fs->wire, MESSAGE_CONTROL_RESULT, &result, sizeof result, NULL, 0);
 }
 
@@ -74,14 +73,11 @@ static bool on_message(void *receiver, const struct message *message, const void
 	case MESSAGE_RESPONSE:
 		handles_record_response(&fs->handles, body, message->length);
 		disk_cache_record_response(&fs->disk_cache, body, message->length);
-		kernel_send(&fs->devices, body, message->length);
+		kernel_send(fs, body, message->length);
 		return true;
 	case MESSAGE_ORDERED_RESPONSE:
 		disk_cache_record_response(&fs->disk_cache, body, message->length);
-		if (notifier_is_idle(&fs->content_notifier))
-			kernel_send(&fs->devices, body, message->length);
-		else
-			notifier_add(&fs->content_notifier, NOTIFICATION_RESPONSE, body, message->length);
+		barrier_add(fs, MESSAGE_ORDERED_RESPONSE, body, message->length);
 		return true;
 	case MESSAGE_INVALIDATE:
 		on_invalidate(fs, body, message->length);
@@ -127,47 +123,35 @@ static bool receive_messages(struct remote_fs *fs)
 	return wire_dispatch(&fs->wire, on_message, fs);
 }
 
-/* Sends the response or control result that a notifier thread has passed to the main thread. */
-static void deliver_notifier_item(struct remote_fs *fs)
-{
-	struct notification *notification;
-	if (read(fs->notifier_pipe, &notification, sizeof notification) != sizeof notification)
-		return;
-	if (notification->kind == NOTIFICATION_RESPONSE)
-		kernel_send(&fs->devices, notification->bytes, notification->length);
-	else
-		wire_send(&fs->wire, MESSAGE_CONTROL_RESULT, &notification->result,
-		          sizeof notification->result, NULL, 0);
-	sem_post(&notification->delivered);
-}
-
 static bool poll_once(struct remote_fs *fs)
 {
-	enum { FROM_SERVER, TO_SERVER, CALLER_MOUNT, SYSTEM_MOUNT, NOTIFIERS, COUNT };
+	enum { FROM_SERVER, TO_SERVER, NOTIFIERS, FIRST_CONNECTION };
 	struct wire *wire = &fs->wire;
-	struct pollfd watched[COUNT] = {
+	struct pollfd watched[FIRST_CONNECTION + CONNECTIONS_MAX] = {
 		[FROM_SERVER] = {.fd = wire->input, .events = POLLIN},
 		[TO_SERVER] = {.fd = buffer_length(&wire->queued) > 0 ? wire->output : -1, .events = POLLOUT},
-		/* Backpressure: processes that write faster than the network block until the queue drains. */
-		[CALLER_MOUNT] = {.fd = wire_is_congested(wire) ? -1 : fs->devices.caller, .events = POLLIN},
-		[SYSTEM_MOUNT] = {.fd = wire_is_congested(wire) ? -1 : fs->devices.system, .events = POLLIN},
-		[NOTIFIERS] = {.fd = fs->notifier_pipe, .events = POLLIN},
+		[NOTIFIERS] = {.fd = fs->notifier_pipe[0], .events = POLLIN},
 	};
-	if (poll(watched, COUNT, ms_until(fs->deadline_ms)) < 0)
+	/* Backpressure: processes that write faster than the network block until the queue drains. */
+	size_t count = wire_is_congested(wire) ? 0 : fs->connections.count;
+	for (size_t i = 0; i < count; i += 1)
+		watched[FIRST_CONNECTION + i] =
+			(struct pollfd){.fd = fs->connections.all[i]->device, .events = POLLIN};
+	if (poll(watched, FIRST_CONNECTION + count, ms_until(fs->deadline_ms)) < 0)
 		return errno == EINTR;
 	if (watched[FROM_SERVER].revents && !receive_messages(fs))
 		return false;
-	if ((watched[CALLER_MOUNT].revents && !handle_kernel_requests(fs, fs->devices.caller)) ||
-	    (watched[SYSTEM_MOUNT].revents && !handle_kernel_requests(fs, fs->devices.system)))
-		return false;
+	for (size_t i = 0; i < count; i += 1)
+		if (watched[FIRST_CONNECTION + i].revents &&
+		    !handle_kernel_requests(fs, fs->connections.all[i]))
+			return false;
 	if (watched[NOTIFIERS].revents)
-		deliver_notifier_item(fs);
+		complete_notifier_item(fs);
 	return now_ms() < fs->deadline_ms && wire_flush(wire);
 }
 
 int run_mount(struct caller_ids caller)
 {
-	int notifier_pipe[2];
 	struct remote_fs fs = {.wire = {.input = STDIN_FILENO, .output = STDOUT_FILENO}};
 	umask(022);
 	signal(SIGPIPE, SIG_IGN);
@@ -175,18 +159,11 @@ int run_mount(struct caller_ids caller)
 	/* A core dump would be written to the filesystem that this process itself serves. */
 	setrlimit(RLIMIT_CORE, &(struct rlimit){0});
 	fs.proc = open("/proc", O_PATH | O_DIRECTORY | O_CLOEXEC);
+	fs.dev = open("/dev", O_PATH | O_DIRECTORY | O_CLOEXEC);
 	disk_cache_open(&fs.disk_cache);
 	if (namespace_create(&fs, caller) < 0)
 		return 1;
 	struct hello hello = {FILES_VERSION, (uint32_t)getpid(), fs.mapped_id_count};
-	if (!watchdog_start(&fs) || pipe2(notifier_pipe, O_CLOEXEC) < 0 ||
-	    !notifier_start(&fs.dentry_notifier, &fs, notifier_pipe[1]) ||
-	    !notifier_start(&fs.content_notifier, &fs, notifier_pipe[1])) {
-		print_diagnostic("cannot mount the remote filesystem: %s", strerror(errno));
-		return 1;
-	}
-	fs.content_notifier.control_successor = &fs.dentry_notifier;
-	fs.notifier_pipe = notifier_pipe[0];
 	fs.deadline_ms = now_ms() + PEER_TIMEOUT_MS;
 	set_nonblocking(STDIN_FILENO);
 	set_nonblocking(STDOUT_FILENO);
@@ -196,7 +173,7 @@ int run_mount(struct caller_ids caller)
 	 * Queue the control command with the reserved ID 0, which makes a notifier thread run
 	 * namespace_pivot_root.
 	 */
-	notifier_add(&fs.content_notifier, NOTIFICATION_CONTROL, &(uint32_t){0}, sizeof(uint32_t));
+	notifier_add(&fs.controller, NOTIFICATION_CONTROL, &(uint32_t){0}, sizeof(uint32_t));
 	while (poll_once(&fs))
 		continue;
 	/*

@@ -8,80 +8,15 @@
 #define DSH_FS_MOUNT_H
 
 #include <limits.h>
-#include <pthread.h>
-#include <semaphore.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>
 
+#include "connections.h"
 #include "map.h"
 #include "disk-cache.h"
 #include "wire.h"
-
-/*
- * The /dev/fuse descriptors of the two FUSE mounts: the read-write `caller` mount, and the read-only `system`
- * mount, which provides directories such as /usr. Both contain all of the caller's files, under the same
- * nodeids (FUSE's inode IDs). No command modifies or locks a file through `system`, so the kernel need not
- * report opens and closes on that mount.
- */
-struct fuse_devices {
-	int caller;
-	int system;
-};
-
-/*
- * An item in the queue of a notifier thread (see below): a FUSE notification, or a response or control command
- * that must wait for earlier notifications.
- */
-struct notification {
-	struct notification *next;
-	enum notification_kind {
-		/* A FUSE notification to write to both mounts. */
-		NOTIFICATION_FOR_KERNEL,
-		/* A response that must not overtake earlier notifications. */
-		NOTIFICATION_RESPONSE,
-		/*
-		 * The body of MESSAGE_CONTROL. The control command runs once the earlier items of this notifier
-		 * and of its `control_successor` have been processed.
-		 */
-		NOTIFICATION_CONTROL,
-	} kind;
-	/* The result of a NOTIFICATION_CONTROL. */
-	struct control_result result;
-	/* Posted by the main thread once it has delivered the response or the result. */
-	sem_t delivered;
-	size_t length;
-	_Alignas(uint64_t) uint8_t bytes[];
-};
-
-/*
- * A thread that writes notifications to /dev/fuse in order. Such a write blocks while a lookup in the same
- * directory is pending. The main thread delivers the response to that lookup, so it would deadlock if it wrote
- * the notification itself.
- */
-struct notifier {
-	const struct remote_fs *fs;
-	/*
-	 * A pipe to the main thread. It carries the address of each queue item whose response or result the
-	 * main thread must deliver.
-	 */
-	int pipe_to_main;
-	/* An errno value if the thread failed to initialize, otherwise 0. */
-	int error;
-	sem_t started;
-	pthread_mutex_t lock;
-	pthread_cond_t not_empty;
-	struct notification *first;
-	struct notification **last;
-	/* The number of queued items, including the one in progress. */
-	size_t pending_count;
-	/*
-	 * The notifier to which this one passes control commands, so that both queues drain before a command
-	 * runs. If NULL, this notifier runs the commands itself.
-	 */
-	struct notifier *control_successor;
-};
 
 /* The in-memory cache of content and attributes that arrived before any process requested them. */
 struct prefetch_cache {
@@ -120,27 +55,27 @@ struct caller_ids {
 
 /* The state of the remote filesystem. */
 struct remote_fs {
-	/*
-	 * Only the main thread holds `devices`. Notifier threads use `clones`, which are further descriptors
-	 * for the same FUSE connections (watchdog.c).
-	 */
-	struct fuse_devices devices;
-	struct fuse_devices clones;
+	struct connections connections;
+	/* The socket to the watchdog. Only the main thread holds it, so it closes when that thread exits. */
+	int watchdog_socket;
 	/*
 	 * The write end of a pipe that every thread holds open. End of file on the pipe tells the watchdog that
 	 * the last thread has exited.
 	 */
 	int all_threads_lifeline;
-	/* A descriptor for the remote node's /proc. */
+	/* Descriptors for the remote node's /proc and /dev. */
 	int proc;
+	int dev;
 	/* As in struct hello. */
 	uint32_t mapped_id_count;
-	/* The read end of the pipe through which the notifiers pass items to the main thread. */
-	int notifier_pipe;
+	/* The pipe through which the notifiers pass the addresses of items to the main thread. */
+	int notifier_pipe[2];
 	struct wire wire;
-	/* The notifiers for dentry invalidations and for content invalidations. */
-	struct notifier dentry_notifier;
-	struct notifier content_notifier;
+	/* The thread that runs control commands. */
+	struct notifier controller;
+	/* The threads that mount the caller's filesystems. Only the second may block (staging.c). */
+	struct notifier mounter;
+	struct notifier in_place_mounter;
 	/*
 	 * The nodeids of the files that a process has locked, or has written through a handle other than the
 	 * one that created the file.
@@ -182,8 +117,8 @@ int run_mount(struct caller_ids caller);
 
 /* passthrough.c */
 
-/* Reads and handles a batch of requests from one FUSE device. Returns false if the filesystem was unmounted. */
-bool handle_kernel_requests(struct remote_fs *fs, int device);
+/* Reads and handles a batch of requests from one connection. Returns false if the filesystem was unmounted. */
+bool handle_kernel_requests(struct remote_fs *fs, struct connection *connection);
 /*
  * Caches attributes that the file server has pushed (sent without a request). Ignores them if a process on this
  * node has written to the file since the file server read them.
@@ -195,12 +130,19 @@ void cache_pushed_content(struct remote_fs *fs, const struct pushed_content *pus
 
 /* fuse-device.c */
 
-/* Writes a complete FUSE response to the mount that made the request, or a notification to both mounts. */
-void kernel_send(const struct fuse_devices *devices, const void *bytes, size_t length);
+/*
+ * Reads the next request into `bytes`, and makes its ID unique among all connections. Returns false and sets
+ * errno if there is none.
+ */
+bool kernel_receive(struct remote_fs *fs, struct connection *connection, void *bytes, size_t capacity);
+/* Delivers a complete FUSE response to the connection that made the request. */
+void kernel_send(struct remote_fs *fs, const void *bytes, size_t length);
+/* Queues the body of MESSAGE_INVALIDATE for each connection that may have cached the inode. */
+void kernel_invalidate(const struct remote_fs *fs, const struct fuse_out_header *notification, size_t length);
 /* Responds to `request`. `error` is a positive errno value, or 0. */
-void kernel_respond(const struct remote_fs *fs, const struct fuse_in_header *request, int error,
-                    const void *body, size_t length);
-/* Returns true if the request came from the read-only mount of system directories. */
+void kernel_respond(struct remote_fs *fs, const struct fuse_in_header *request, int error, const void *body,
+                    size_t length);
+/* Returns true if the request came from a read-only mount of system directories. */
 bool is_system_mount(const struct fuse_in_header *header);
 
 /* fast-path.c */
@@ -235,18 +177,6 @@ struct fuse_open_out handles_open_directory(struct handles *handles, uint64_t di
  */
 void handles_release_directory(struct handles *handles, uint64_t id);
 
-/* notifier.c */
-
-/*
- * Starts the notifier's thread. `pipe_to_main` is the write end of the pipe to the main thread. Returns false
- * and sets errno on failure.
- */
-bool notifier_start(struct notifier *notifier, const struct remote_fs *fs, int pipe_to_main);
-/* Returns true if the notifier has no item queued or in progress. */
-bool notifier_is_idle(struct notifier *notifier);
-/* Appends a copy of `bytes` to the notifier's queue. Thread-safe. */
-void notifier_add(struct notifier *notifier, enum notification_kind kind, const void *bytes, size_t length);
-
 /* watchdog.c */
 
 /*
@@ -254,16 +184,18 @@ void notifier_add(struct notifier *notifier, enum notification_kind kind, const 
  * starting any thread. Returns false and sets errno on failure.
  */
 bool watchdog_start(struct remote_fs *fs);
+/* Sends the watchdog a copy of a connection's descriptor. Returns false and sets errno on failure. */
+bool watchdog_add_device(const struct remote_fs *fs, int clone);
 /*
- * Gives the calling thread a private descriptor table with only what a notifier needs. Returns false and sets
- * errno on failure.
+ * Gives the calling thread a private descriptor table with only `descriptor` and what every notifier needs.
+ * Returns false and sets errno on failure.
  */
-bool unshare_notifier_descriptors(const struct remote_fs *fs, int pipe_to_main);
+bool unshare_notifier_descriptors(const struct remote_fs *fs, int descriptor);
 
 /* namespace-usage.c */
 
-/* Returns true if any process other than dsh's own uses the mount namespace. `proc` is the node's /proc. */
-bool is_namespace_in_use(int proc);
+/* Returns true if any process other than dsh's own uses the mount namespace. */
+bool is_namespace_in_use(const struct remote_fs *fs);
 
 /* prefetch-cache.c */
 
@@ -311,7 +243,7 @@ bool enter_namespaces(struct remote_fs *fs, struct caller_ids caller);
 
 /* mount-namespace.c */
 
-/* Enters new namespaces and creates both FUSE mounts. Returns 0, or -1 after printing an error. */
+/* Enters new namespaces, and starts the threads and the connections for `/`. Returns 0, or -1 after printing an error. */
 int namespace_create(struct remote_fs *fs, struct caller_ids caller);
 /*
  * Makes the caller's `/` the root of the mount namespace and mounts the node-local paths over it. Returns 0 or
@@ -322,15 +254,22 @@ int namespace_pivot_root(void);
  * Runs a control command such as `caller PATH` (see MESSAGE_CONTROL). Returns 0 or an errno value. It accesses
  * the FUSE mounts, so another thread must be serving them.
  */
-int namespace_run_control_command(const char *command);
+int namespace_run_control_command(const struct remote_fs *fs, const char *command);
 
 /* bind-mounts.c */
 
 /*
- * Bind-mounts `path` at `target`, unless it is already mounted there. `path` is resolved in /.dsh/TREE, where
- * `tree` is `caller`, `system` or `node` (see mount-namespace.c). Returns 0 or an errno value.
+ * Bind-mounts `path` at `target`, unless it is already mounted there. `path` is resolved in `tree`, which
+ * is `caller`, `system` or `node` (see mount-namespace.c). Returns 0 or an errno value.
  */
 int bind_from_tree(const char *tree, const char *path, const char *target);
+/* Returns the directory that holds a tree. The path may be relative to the hidden root. */
+const char *get_tree_path(const char *tree);
+/*
+ * Bind-mounts `source` with its submounts. Later mounts propagate from the source, but not to it. Returns false
+ * and sets errno on failure.
+ */
+bool bind_as_slave(const char *source, const char *target);
 
 /* open-in-root.c */
 

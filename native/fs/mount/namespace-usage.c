@@ -5,36 +5,28 @@
 #include <limits.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/sysmacros.h>
 #include <unistd.h>
 
 #include "mount.h"
 
-/* The mount namespace and the root directory of a thread. */
-struct mount_context {
-	struct statx namespace;
-	struct statx root;
-};
-
 /*
- * Reads a thread's mount context from its /proc directory. Uses only cached attributes, because the main thread
- * must not wait for the filesystem that it serves.
+ * Returns 1 if a thread has this process's mount namespace or a forwarded root directory, 0 if not, and -1 with
+ * errno set on failure. Both tests are needed: a sandboxed process has its own mount namespace, and a process
+ * in a chroot may have a node-local root. Uses only cached attributes, because the main thread must not wait
+ * for the filesystem that it serves.
  */
-static bool read_mount_context(int task_directory, struct mount_context *context)
+static int shares_mounts(const struct remote_fs *fs, int task_directory)
 {
-	return statx(task_directory, "ns/mnt", AT_STATX_DONT_SYNC, 0, &context->namespace) == 0 &&
-	       statx(task_directory, "root", AT_STATX_DONT_SYNC, 0, &context->root) == 0;
-}
-
-/*
- * Returns true if two threads have the same mount namespace, or root directories on the same filesystem. Both
- * tests are needed: a sandboxed process has its own mount namespace but the same root filesystem, and a process
- * in a chroot has the same namespace but may have another root filesystem.
- */
-static bool shares_mounts(const struct mount_context *one, const struct mount_context *other)
-{
-	return one->namespace.stx_ino == other->namespace.stx_ino ||
-	       (one->root.stx_dev_major == other->root.stx_dev_major &&
-	        one->root.stx_dev_minor == other->root.stx_dev_minor);
+	struct statx own_namespace, namespace, root;
+	if (statx(task_directory, "ns/mnt", AT_STATX_DONT_SYNC, 0, &namespace) < 0 ||
+	    statx(task_directory, "root", AT_STATX_DONT_SYNC, 0, &root) < 0 ||
+	    statx(fs->proc, "self/ns/mnt", AT_STATX_DONT_SYNC, 0, &own_namespace) < 0)
+		return -1;
+	for (size_t i = 0; i < fs->connections.count; i += 1)
+		if (fs->connections.all[i]->device_number == makedev(root.stx_dev_major, root.stx_dev_minor))
+			return 1;
+	return namespace.stx_ino == own_namespace.stx_ino;
 }
 
 /*
@@ -54,22 +46,22 @@ static bool is_dsh_process(int task_directory)
 }
 
 /* Searches the processes in /proc, or the threads in /proc/PID/task, for one that uses the namespace. */
-static bool any_entry_uses_namespace(int parent, const char *name, const struct mount_context *own_context)
+static bool any_entry_uses_namespace(const struct remote_fs *fs, int parent, const char *name)
 {
 	DIR *entries = fdopendir(openat(parent, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC));
 	bool is_found = false;
 	for (const struct dirent *each; entries != NULL && !is_found && (each = readdir(entries)) != NULL;) {
-		struct mount_context context;
 		if (each->d_name[0] < '1' || each->d_name[0] > '9')
 			continue;
 		int task_directory = openat(dirfd(entries), each->d_name, O_PATH | O_DIRECTORY | O_CLOEXEC);
 		if (task_directory < 0)
 			continue;
-		if (read_mount_context(task_directory, &context))
-			is_found = shares_mounts(&context, own_context) && !is_dsh_process(task_directory);
+		int result = shares_mounts(fs, task_directory);
+		if (result >= 0)
+			is_found = result == 1 && !is_dsh_process(task_directory);
 		else if (errno == ENOENT)
 			/* The process's main thread has exited, but its other threads may still be running. */
-			is_found = any_entry_uses_namespace(task_directory, "task", own_context);
+			is_found = any_entry_uses_namespace(fs, task_directory, "task");
 		close(task_directory);
 	}
 	if (entries != NULL)
@@ -77,11 +69,7 @@ static bool any_entry_uses_namespace(int parent, const char *name, const struct 
 	return is_found;
 }
 
-bool is_namespace_in_use(int proc)
+bool is_namespace_in_use(const struct remote_fs *fs)
 {
-	struct mount_context own_context;
-	int self = openat(proc, "self", O_PATH | O_DIRECTORY | O_CLOEXEC);
-	bool has_context = read_mount_context(self, &own_context);
-	close(self);
-	return has_context && any_entry_uses_namespace(proc, ".", &own_context);
+	return any_entry_uses_namespace(fs, fs->proc, ".");
 }

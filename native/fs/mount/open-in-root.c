@@ -15,7 +15,10 @@ int open_in_root(const char *root, const char *path)
 {
 	struct open_how how = {.flags = O_PATH | O_CLOEXEC, .resolve = RESOLVE_IN_ROOT};
 	int directory = open(root, O_PATH | O_DIRECTORY | O_CLOEXEC);
-	int found = (int)syscall(SYS_openat2, directory, path, &how, sizeof how);
+	int found;
+	/* EAGAIN means that a mount or a rename happened meanwhile, which the lookup itself can cause. */
+	while ((found = (int)syscall(SYS_openat2, directory, path, &how, sizeof how)) < 0 && errno == EAGAIN)
+		continue;
 	if (found < 0 && errno == ENOSYS)
 		found = openat(directory, path + 1, O_PATH | O_CLOEXEC);
 	int error = errno;

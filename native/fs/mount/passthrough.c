@@ -138,7 +138,7 @@ static void forward_request(struct remote_fs *fs, const struct fuse_in_header *h
 	wire_send(&fs->wire, MESSAGE_REQUEST, header, header->len, hash, hash_length);
 }
 
-bool handle_kernel_requests(struct remote_fs *fs, int device)
+bool handle_kernel_requests(struct remote_fs *fs, struct connection *connection)
 {
 	_Alignas(uint64_t) static uint8_t bytes[MESSAGE_BYTES_LIMIT];
 	/*
@@ -146,11 +146,9 @@ bool handle_kernel_requests(struct remote_fs *fs, int device)
 	 * from the file server are not starved.
 	 */
 	for (int count = 0; count < 16; count += 1) {
-		if (read(device, bytes, sizeof bytes) < 0)
+		if (!kernel_receive(fs, connection, bytes, sizeof bytes))
 			return errno == EAGAIN || errno == EINTR || errno == ENOENT;
 		struct fuse_in_header *header = (void *)bytes;
-		if (device == fs->devices.system)
-			header->unique |= SYSTEM_MOUNT_BIT;
 		if (!try_fast_path(fs, header))
 			forward_request(fs, header);
 	}

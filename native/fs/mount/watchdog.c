@@ -14,6 +14,8 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <sched.h>
+#include <string.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include "descriptors.h"
@@ -31,24 +33,50 @@ static void fail_request(int device)
 	}
 }
 
-/*
- * `main_thread_lifeline` is a pipe that reaches end of file when the main thread has exited.
- * `all_threads_lifeline` does so when all threads have exited.
- */
-_Noreturn static void run_watchdog(struct fuse_devices clones, int main_thread_lifeline,
-                                   int all_threads_lifeline)
+/* A message of one byte that carries a descriptor. Initialize it with init_message. */
+struct device_message {
+	struct msghdr header;
+	struct iovec part;
+	char byte;
+	_Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(int))];
+};
+
+static struct cmsghdr *init_message(struct device_message *message)
 {
-	int retained[] = {clones.caller, clones.system, main_thread_lifeline, all_threads_lifeline};
-	close_descriptors_except(retained, sizeof retained / sizeof retained[0]);
-	while (poll(&(struct pollfd){.fd = main_thread_lifeline, .events = POLLIN}, 1, -1) < 0)
+	*message = (struct device_message){.part = {&message->byte, 1}};
+	message->header = (struct msghdr){.msg_iov = &message->part,
+	                                  .msg_iovlen = 1,
+	                                  .msg_control = message->control,
+	                                  .msg_controllen = sizeof message->control};
+	return CMSG_FIRSTHDR(&message->header);
+}
+
+/* Returns the next descriptor from watchdog_add_device, or -1 once the main thread has exited. */
+static int receive_device(int socket)
+{
+	struct device_message message;
+	struct cmsghdr *control = init_message(&message);
+	int device = -1;
+	ssize_t length;
+	while ((length = recvmsg(socket, &message.header, 0)) < 0 && errno == EINTR)
 		continue;
-	struct pollfd watched[] = {
-		{.fd = all_threads_lifeline, .events = POLLIN},
-		{.fd = clones.caller, .events = POLLIN},
-		{.fd = clones.system, .events = POLLIN},
-	};
-	while (poll(watched, 3, -1) < 0 || watched[0].revents == 0)
-		for (size_t i = 1; i < 3; i += 1)
+	if (length > 0 && control->cmsg_type == SCM_RIGHTS)
+		memcpy(&device, CMSG_DATA(control), sizeof device);
+	return device;
+}
+
+/* `all_threads_lifeline` is a pipe that reaches end of file when all threads have exited. */
+_Noreturn static void run_watchdog(int socket, int all_threads_lifeline)
+{
+	int retained[] = {socket, all_threads_lifeline};
+	struct pollfd watched[1 + CONNECTIONS_MAX] = {{.fd = all_threads_lifeline, .events = POLLIN}};
+	size_t count = 1;
+	close_descriptors_except(retained, sizeof retained / sizeof retained[0]);
+	for (int device; (device = receive_device(socket)) >= 0;)
+		if (count <= CONNECTIONS_MAX)
+			watched[count++] = (struct pollfd){.fd = device, .events = POLLIN};
+	while (poll(watched, count, -1) < 0 || watched[0].revents == 0)
+		for (size_t i = 1; i < count; i += 1)
 			if (watched[i].revents & POLLIN)
 				fail_request(watched[i].fd);
 	_exit(0);
@@ -56,21 +84,33 @@ _Noreturn static void run_watchdog(struct fuse_devices clones, int main_thread_l
 
 bool watchdog_start(struct remote_fs *fs)
 {
-	int main_thread_lifeline[2], all_threads_lifeline[2];
-	if (pipe2(main_thread_lifeline, O_CLOEXEC) < 0 || pipe2(all_threads_lifeline, O_CLOEXEC) < 0)
+	int sockets[2], all_threads_lifeline[2];
+	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, sockets) < 0 ||
+	    pipe2(all_threads_lifeline, O_CLOEXEC) < 0)
 		return false;
 	pid_t child = fork();
 	if (child == 0)
-		run_watchdog(fs->clones, main_thread_lifeline[0], all_threads_lifeline[0]);
-	close(main_thread_lifeline[0]);
+		run_watchdog(sockets[0], all_threads_lifeline[0]);
+	close(sockets[0]);
 	close(all_threads_lifeline[0]);
+	fs->watchdog_socket = sockets[1];
 	fs->all_threads_lifeline = all_threads_lifeline[1];
 	return child > 0;
 }
 
-bool unshare_notifier_descriptors(const struct remote_fs *fs, int pipe_to_main)
+bool watchdog_add_device(const struct remote_fs *fs, int clone)
 {
-	int retained[] = {fs->clones.caller, fs->clones.system, fs->all_threads_lifeline, pipe_to_main};
+	struct device_message message;
+	struct cmsghdr *control = init_message(&message);
+	*control = (struct cmsghdr){
+		.cmsg_len = CMSG_LEN(sizeof clone), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS};
+	memcpy(CMSG_DATA(control), &clone, sizeof clone);
+	return sendmsg(fs->watchdog_socket, &message.header, 0) == 1;
+}
+
+bool unshare_notifier_descriptors(const struct remote_fs *fs, int descriptor)
+{
+	int retained[] = {descriptor, fs->all_threads_lifeline, fs->notifier_pipe[1]};
 	if (unshare(CLONE_FILES) < 0)
 		return false;
 	close_descriptors_except(retained, sizeof retained / sizeof retained[0]);

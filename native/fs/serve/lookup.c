@@ -45,7 +45,7 @@ static int respond_negative(struct filesystem *fs, struct inode *directory, cons
 }
 
 /*
- * Responds with the root of another filesystem. Its attributes are not cacheable, so the kernel requests them from
+ * Responds with the root of a mount. Its attributes are not cacheable, so the kernel requests them from
  * that filesystem's worker.
  */
 static void respond_with_mount(struct filesystem *fs, struct inode *directory, const char *name,
@@ -84,6 +84,7 @@ int lookup_entry(struct filesystem *fs, struct inode *directory, const char *nam
 	if (mount != NULL) {
 		respond_with_mount(fs, directory, name, mount, out);
 		to_fuse_attributes(fs, &status, &out->attr);
+		out->attr.rdev = MOUNT_ROOT_RDEV;
 		return 0;
 	}
 	struct inode *inode = inode_find_by_status(&fs->inodes, &status);

@@ -164,7 +164,8 @@ int stat_entry(struct filesystem *fs, const struct inode *directory, const char 
 		.id = status->stx_mnt_id,
 		.is_automount = directory->is_autofs || status->stx_attributes & STATX_ATTR_AUTOMOUNT,
 	};
-	if (wanted.device == device_of(&directory->cached_attributes) && !wanted.is_automount)
+	if (wanted.device == device_of(&directory->cached_attributes) &&
+	    wanted.id == directory->cached_attributes.stx_mnt_id && !wanted.is_automount)
 		return 0;
 	if (!wanted.is_automount && !may_device_hang(fs->server, wanted.device))
 		error = reject_pseudo_filesystem(directory, name, status);

@@ -1,0 +1,129 @@
+/* Creates and finds FUSE connections (connections.h). They are mounted in the hidden root (mount-namespace.c). */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/ioctl.h>
+#include <sys/mount.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
+#include <unistd.h>
+
+#include "descriptors.h"
+#include "memory.h"
+#include "mount.h"
+
+static unsigned long get_mount_flags(const struct connection *connection)
+{
+	return MS_NOSUID | MS_NODEV | MS_NOATIME | (connection->system_bit != 0 ? MS_RDONLY : 0);
+}
+
+/*
+ * The connections of filesystem 0 have the caller's `/` as their root. Any other filesystem can be mounted in
+ * several places with different roots, so the root of its connection is a staging directory (staging.c).
+ */
+static const char *format_mount_point(const struct connection *connection, char name[ANCHOR_NAME_BYTES])
+{
+	if (connection->filesystem == 0)
+		return connection->system_bit != 0 ? "system" : "caller";
+	return format_anchor_name(get_connection_anchor(connection), name);
+}
+
+/* Mounts the connection. The mount is shared, so that the mounts made in it propagate to its bind mounts. */
+static bool mount_connection(struct connection *connection, const char *path)
+{
+	char options[160];
+	struct statx status;
+	snprintf(options, sizeof options,
+	         "fd=%d,rootmode=40000,user_id=%u,group_id=%u,default_permissions,allow_other,max_read=%d",
+	         connection->device, geteuid(), getegid(), DATA_BYTES_MAX);
+	if (mkdir(path, 0755) < 0 ||
+	    mount("dsh", path, "fuse.dsh", get_mount_flags(connection), options) < 0 ||
+	    mount(NULL, path, NULL, MS_SHARED, NULL) < 0 ||
+	    statx(AT_FDCWD, path, AT_STATX_DONT_SYNC, 0, &status) < 0)
+		return false;
+	connection->device_number = makedev(status.stx_dev_major, status.stx_dev_minor);
+	return true;
+}
+
+static int open_fuse_device(const struct remote_fs *fs)
+{
+	return openat(fs->dev, "fuse", O_RDWR | O_CLOEXEC | O_NONBLOCK);
+}
+
+/* Gives the watchdog and the notifiers a further descriptor for the connection (watchdog.c). */
+static bool start_notifiers(struct remote_fs *fs, struct connection *connection)
+{
+	int clone = open_fuse_device(fs);
+	bool is_started = clone >= 0 &&
+	                  ioctl(clone, FUSE_DEV_IOC_CLONE, &(uint32_t){(uint32_t)connection->device}) == 0 &&
+	                  watchdog_add_device(fs, clone) &&
+	                  notifier_start(&connection->dentry_notifier, fs, clone) &&
+	                  notifier_start(&connection->content_notifier, fs, clone);
+	close_descriptor(&clone);
+	return is_started;
+}
+
+struct connection *open_connection(struct remote_fs *fs, uint64_t filesystem, uint64_t system_bit)
+{
+	char name[ANCHOR_NAME_BYTES];
+	struct connection *connection = find_connection(fs, filesystem, system_bit);
+	size_t index = fs->connections.count;
+	if (connection != NULL || index == CONNECTIONS_MAX)
+		return connection;
+	connection = allocate(1, sizeof *connection);
+	*connection = (struct connection){
+		.device = open_fuse_device(fs),
+		.filesystem = filesystem,
+		.system_bit = system_bit,
+		.request_bits = (uint64_t)index << CONNECTION_SHIFT | system_bit,
+		.mount_root = FUSE_ROOT_ID,
+	};
+	if (connection->device >= 0 && mount_connection(connection, format_mount_point(connection, name)) &&
+	    start_notifiers(fs, connection)) {
+		fs->connections.all[index] = connection;
+		fs->connections.count += 1;
+		return connection;
+	}
+	close_descriptor(&connection->device);
+	/* A notifier that has started refers to the connection forever. */
+	if (connection->dentry_notifier.thread_id == 0)
+		free(connection);
+	return NULL;
+}
+
+struct connection *find_connection(const struct remote_fs *fs, uint64_t filesystem, uint64_t system_bit)
+{
+	for (size_t i = 0; i < fs->connections.count; i += 1) {
+		struct connection *each = fs->connections.all[i];
+		if (each->filesystem == filesystem && each->system_bit == system_bit)
+			return each;
+	}
+	return NULL;
+}
+
+struct connection *find_request_connection(const struct remote_fs *fs, uint64_t request_id)
+{
+	return fs->connections.all[(request_id >> CONNECTION_SHIFT) % CONNECTIONS_MAX];
+}
+
+uint64_t get_connection_anchor(const struct connection *connection)
+{
+	uint64_t nodeid =
+		connection->filesystem == 0 ? FUSE_ROOT_ID : connection->filesystem << FILESYSTEM_SHIFT;
+	return nodeid | connection->system_bit;
+}
+
+/* A remount makes the kernel drop the unused dentries and send FORGET for their inodes. */
+int prune_connections(const struct remote_fs *fs)
+{
+	char name[ANCHOR_NAME_BYTES];
+	int error = 0;
+	for (size_t i = 0; i < fs->connections.count; i += 1) {
+		const struct connection *each = fs->connections.all[i];
+		if (mount(NULL, format_mount_point(each, name), NULL, MS_REMOUNT | get_mount_flags(each),
+		          NULL) < 0)
+			error = errno;
+	}
+	return error;
+}

@@ -1,0 +1,134 @@
+/** Tests that each of the caller's filesystems is a mount with its own device number. */
+import { describe } from 'vitest';
+import type { Scenario, ScenarioLab } from '../../../fixtures/scenario-lab.ts';
+
+/** Defines the tests. */
+export default function testDevices(lab: ScenarioLab): void {
+  lab.compare([...scenarios, ...sandboxScenarios]);
+  describe('below a system directory', () =>
+    lab.compare(scenarios.slice(0, 1), { parent: '/opt' }));
+  describe('as root', { tags: ['full-suite'] }, () => {
+    lab.compare(scenarios, { parent: '/opt', user: 'root' });
+  });
+}
+
+/** Replaces the first word of each line with a number that counts the distinct words. */
+const numberDevices = `perl -pe 's/\\S+/$seen{$&} ||= ++$count/e'`;
+
+const scenarios: readonly Scenario[] = [
+  {
+    title: 'rm, find and du stay on one filesystem',
+    script: `for name in rm find du; do
+        mount_tmpfs $name/in/disk 1m; head -c 500000 /dev/zero >$name/in/disk/precious
+      done
+      $on rm -rf --one-file-system rm 2>&1; ls rm/in/disk
+      $on find find -xdev; $on du -x --inodes du`,
+    expected: `rm: skipping 'rm/in/disk', since it's on a different device
+precious
+find
+find/in
+find/in/disk
+1\tdu/in
+2\tdu
+`,
+  },
+  {
+    title: 'files with equal inode numbers are distinct, and cannot be renamed or linked across',
+    script: `for name in a b; do mount_tmpfs $name 1m; echo $name >$name/f; done
+      stat -c %i a/f b/f | uniq | wc -l
+      $on sh -c 'cp a/f b/f; cat b/f; ln a/f b/g; perl -e "rename(q(a/f), q(b/g)) or print qq(\\$!\\n)"
+        mv a/f b/g; ls a b' 2>&1`,
+    expected: `1
+a
+ln: failed to create hard link 'b/g' => 'a/f': Invalid cross-device link
+Invalid cross-device link
+a:
+
+b:
+f
+g
+`,
+  },
+  {
+    title: 'the first access may cross several mounts, hold a lock or send no request',
+    script: `for path in a a/b a/b/c/d path made; do mount_tmpfs $path 1m; done; echo deep >a/b/c/d/f
+      $on python3 -c 'import os
+print(open("a/b/" + "c/d/f").read(), end="")
+print(os.fstat(os.open("path", os.O_PATH)).st_dev != os.stat(".").st_dev)
+os.system("mkdir -p made/x")'
+      $on stat -c '%d %n' made/x made a a/b a/b/c a/b/c/d/../.. a/b/c/d | ${numberDevices}`,
+    expected: 'deep\nTrue\n1 made/x\n1 made\n2 a\n3 a/b\n3 a/b/c\n3 a/b/c/d/../..\n4 a/b/c/d\n',
+  },
+  {
+    title: 'a bind mount has the device of its source, and is a mount point',
+    script: `mount_tmpfs disk 1m; mkdir -p disk/{part,back} bound near same
+      as_root mount --bind disk/part bound; as_root mount --bind near disk/back
+      as_root mount --bind near same; mount_tmpfs bound/inner 2m; mount_tmpfs same/inner 3m
+      $on stat -c '%d %n' . disk bound disk/back same bound/inner same/inner | ${numberDevices}
+      $on sh -c 'for path in disk bound same near; do mountpoint $path; done
+        df --output=size,target bound/inner same/inner | sed "1d; s|$PWD/||; s/^ *//"'`,
+    expected: `1 .
+2 disk
+2 bound
+1 disk/back
+1 same
+3 bound/inner
+4 same/inner
+disk is a mountpoint
+bound is a mountpoint
+same is a mountpoint
+near is not a mountpoint
+2048 bound/inner
+3072 same/inner
+`,
+  },
+  {
+    title: 'mounts come and go while a command runs, and can be removed after it',
+    script: `mkfifo steps; $on bash -c 'mkdir -p new/disk
+        for step in 1 2 3 4; do
+          [ $(stat -c %d new/disk/) = $(stat -c %d .) ] && echo same || echo other
+          touch step$step; read
+        done' <steps &
+      exec 3>steps
+      wait_for test -e step1; mount_tmpfs new/disk 1m; echo >&3
+      wait_for test -e step2; as_root umount -l new/disk; echo >&3
+      wait_for test -e step3; mount_tmpfs new/disk 1m; echo >&3
+      wait_for test -e step4; echo >&3; wait $!
+      mv new moved; $on mountpoint moved/disk; (cd moved/disk; $on touch file)
+      as_root umount moved/disk; $on ls moved/disk`,
+    expected: 'same\nother\nsame\nother\nmoved/disk is a mountpoint\n',
+  },
+  {
+    title: 'the first access succeeds while another process renames files between directories',
+    script: `for i in 1 2 3 4 5 6; do mount_tmpfs disks/$i 1m; touch disks/$i/f; done; mkdir a b; touch a/f
+      $on python3 -c 'import os
+for target, disks in ("b/f", "123"), ("disks/f", "456"):
+    if not os.fork():
+        while not os.path.exists("stop"): os.rename("a/f", target); os.rename(target, "a/f")
+        os._exit(0)
+    while not os.path.exists(target): pass
+    print(len({os.fstat(os.open(f"disks/{i}/f", os.O_RDONLY)).st_dev for i in disks}))
+    os.mkdir("stop"); os.wait(); os.rmdir("stop")'`,
+    expected: '3\n3\n',
+  },
+];
+
+const sandboxScenarios: readonly Scenario[] = [
+  {
+    title: 'a sandbox that receives mounts sees the devices',
+    script: `mount_tmpfs tree/disk 1m; touch tree/disk/f
+      $on unshare -rm --propagation slave sh -c 'find tre? -xdev'`,
+    expected: 'tree\ntree/disk\n',
+  },
+  {
+    title: 'a sandbox with private mounts shares files coherently with other processes',
+    script: `for name in a b; do mount_tmpfs $name 1m; echo $name >$name/f; done
+      $on bash -c 'coproc unshare -rm sh
+        inside() { echo "$1; echo" >&\${COPROC[1]}; while read -u \${COPROC[0]} line && [ "$line" ]; do echo $line; done; }
+        inside "cp a/f b/f; cat b/f"; cat b/f; ls b/g 2>/dev/null
+        inside "echo inside >b/f; mv b/f b/g; echo new >b/f"; cat b/f b/g
+        inside "echo changed >b/g; cat b/f"; cat b/g
+        echo outside >b/f; rm b/g; inside "cat b/f; ls b"'`,
+    expected: 'a\na\nnew\ninside\nnew\nchanged\noutside\nf\n',
+  },
+];
