@@ -1,6 +1,8 @@
 /*
  * Bounds the size of the disk cache by evicting the least recently used files. Each eviction pass grants a
  * "write budget": the number of bytes that this process may add to the cache until the next pass.
+ *
+ * Small files are charged a minimum size, so that the same budget also bounds the number of files.
  */
 #include <dirent.h>
 #include <fcntl.h>
@@ -20,6 +22,8 @@
  * cache, whichever is smaller.
  */
 static const int64_t bytes_max = INT64_C(20) << 30;
+/* The limit on the number of files is this, or a tenth of the free inodes, whichever is smaller. */
+enum { FILES_MAX = 250 * 1000 };
 /* A cache file that has not been used for this long is evicted even if the cache is not full. */
 enum { UNUSED_SECONDS_MAX = 30 * 24 * 3600 };
 
@@ -29,13 +33,30 @@ struct cache_file {
 	char name[40];
 };
 
-static int64_t size_limit(int directory, int64_t used_bytes)
+static int64_t smaller(int64_t one, int64_t other)
+{
+	return one < other ? one : other;
+}
+
+/* Returns the size limit and updates the minimum charge, given what the cache currently holds. */
+static int64_t update_limits(struct disk_cache *cache, int64_t used_bytes, size_t file_count)
 {
 	struct statvfs disk;
-	if (directory < 0 || fstatvfs(directory, &disk) < 0)
+	if (cache->directory < 0 || fstatvfs(cache->directory, &disk) < 0)
 		return 0;
-	int64_t tenth_of_free_bytes = ((int64_t)(disk.f_bavail * disk.f_frsize) + used_bytes) / 10;
-	return tenth_of_free_bytes < bytes_max ? tenth_of_free_bytes : bytes_max;
+	int64_t limit = smaller(((int64_t)(disk.f_bavail * disk.f_frsize) + used_bytes) / 10, bytes_max);
+	/* Some filesystems, such as Btrfs, have no inode limit and report 0. */
+	int64_t files_limit = disk.f_files == 0
+	                              ? FILES_MAX
+	                              : smaller((int64_t)((disk.f_favail + file_count) / 10), FILES_MAX);
+	cache->charge_min_bytes = limit / (files_limit + 1) + 1;
+	return limit;
+}
+
+static int64_t charge_for(const struct disk_cache *cache, int64_t bytes)
+{
+	int64_t min_bytes = cache->charge_min_bytes;
+	return bytes > min_bytes ? bytes : min_bytes;
 }
 
 static struct cache_file *list_cache_files(int directory, size_t *count, int64_t *used_bytes)
@@ -79,14 +100,16 @@ static void *evict_files(void *argument)
 	size_t count = 0;
 	int64_t used_bytes = 0;
 	struct cache_file *entries = list_cache_files(cache->directory, &count, &used_bytes);
-	int64_t limit = size_limit(cache->directory, used_bytes);
+	int64_t limit = update_limits(cache, used_bytes, count), charged_bytes = 0;
+	for (size_t i = 0; i < count; i += 1)
+		charged_bytes += charge_for(cache, entries[i].bytes);
 	time_t expiry_cutoff = time(NULL) - UNUSED_SECONDS_MAX;
 	if (count > 0)
 		qsort(entries, count, sizeof *entries, compare_last_use);
 	for (size_t i = 0;
-	     i < count && (used_bytes > limit - limit / 4 || entries[i].last_used < expiry_cutoff); i += 1)
+	     i < count && (charged_bytes > limit - limit / 4 || entries[i].last_used < expiry_cutoff); i += 1)
 		if (unlinkat(cache->directory, entries[i].name, 0) == 0)
-			used_bytes -= entries[i].bytes;
+			charged_bytes -= charge_for(cache, entries[i].bytes);
 	free(entries);
 	cache->budget_bytes = limit / 4;
 	cache->budget_low_bytes = limit / 8;
@@ -97,14 +120,14 @@ static void *evict_files(void *argument)
 void disk_cache_init_budget(struct disk_cache *cache)
 {
 	/* Start at the low-water mark, so that the first write triggers an eviction pass. */
-	cache->budget_low_bytes = size_limit(cache->directory, 0) / 8;
+	cache->budget_low_bytes = update_limits(cache, 0, 0) / 8;
 	cache->budget_bytes = cache->budget_low_bytes;
 }
 
 bool disk_cache_reserve(struct disk_cache *cache, size_t length)
 {
 	pthread_t thread;
-	bool has_budget = (cache->budget_bytes -= (int64_t)length) > 0;
+	bool has_budget = (cache->budget_bytes -= charge_for(cache, (int64_t)length)) > 0;
 	if (cache->budget_bytes < cache->budget_low_bytes && !atomic_exchange(&cache->is_evicting, true) &&
 	    pthread_create(&thread, NULL, evict_files, cache) == 0)
 		pthread_detach(thread);

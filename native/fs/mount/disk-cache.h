@@ -31,6 +31,8 @@ struct disk_cache {
 	 */
 	_Atomic int64_t budget_bytes;
 	_Atomic int64_t budget_low_bytes;
+	/* The least that a file or a write counts against the budget. */
+	_Atomic int64_t charge_min_bytes;
 	atomic_bool is_evicting;
 	/* The path table, keyed by nodeid. */
 	struct map paths;

@@ -69,4 +69,13 @@ describe('the content cache', { tags: forwardingTags }, () => {
     await runRemotely('head -c 100m /dev/zero >/var/tmp/full 2>/dev/null || true');
     await measureTransfer(readAll);
   });
+
+  test('limits its number of files to a tenth of the free inodes', async () => {
+    await runRemotely('umount -l /var/tmp; mount -t tmpfs -o size=1G,nr_inodes=400 none /var/tmp');
+    await read(`${restartAgent}; mkdir tiny; seq 500 | split -l 1 - tiny/; dsh -H h2 cat tiny/*`);
+    const fileCount = Number(await runRemotely('ls /var/tmp/dsh-0/files | wc -l'));
+    expect(fileCount).toBeGreaterThan(0);
+    // Writes continue during an eviction pass, so the limit can be exceeded by one write budget.
+    expect(fileCount).toBeLessThanOrEqual(50);
+  });
 });
