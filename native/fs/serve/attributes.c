@@ -13,8 +13,10 @@ int do_getattr(struct filesystem *fs, struct request *request)
 	struct fuse_attr_out *out = init_response(request, sizeof *out);
 	struct statx status;
 	int error = open_inode(fs, inode);
-	if (error == 0)
-		error = stat_file(inode->descriptor, "", &status);
+	if (error != 0)
+		return error;
+	restore_watch(fs, inode);
+	error = stat_file(inode->descriptor, "", &status);
 	if (error != 0)
 		return error;
 	out->attr_valid = is_change_detectable(inode, &status) ? FOREVER_SECONDS : 0;

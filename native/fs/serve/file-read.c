@@ -15,9 +15,12 @@ int do_read(struct filesystem *fs, struct request *request)
 		return errno;
 	/*
 	 * Put an inotify watch on the file itself. The file may have a hard link in an unwatched directory, and
-	 * a write through that link would go unnoticed.
+	 * a write through that link would go unnoticed. Without a watch, the kernel must stop trusting the cached
+	 * attributes, so that it revalidates the file on each open.
 	 */
-	watch_inode(fs, request->inode);
+	if (!watch_inode(fs, request->inode) &&
+	    is_change_detectable(request->inode, &request->inode->cached_attributes))
+		invalidate_inode(fs, request->inode);
 	record_read(request->inode);
 	int error = 0;
 	while (request->out_length < in->size) {

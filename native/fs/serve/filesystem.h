@@ -71,6 +71,8 @@ struct filesystem {
 	atomic_bool needs_release;
 	/* While the worker has yet to run a `release` command: the time after which the agent stops waiting. */
 	_Atomic int64_t release_deadline_ms;
+	/* True while a task to drop file watches is queued (watch-budget.c). */
+	atomic_bool is_evicting_watches;
 	struct mailbox mailbox;
 	struct inode_table inodes;
 	struct locks locks;
@@ -92,6 +94,9 @@ struct filesystem {
 	uint64_t epoch;
 	/* The epoch in which the remote node last changed any file. */
 	uint64_t remote_change_epoch;
+	/* The number of watches on anything but directories, and a watch descriptor that is not above theirs. */
+	size_t file_watch_count;
+	int oldest_file_watch;
 	/* The number of dentries that triggers the next eviction. */
 	size_t dentry_threshold;
 	/* The number of system calls that run in threads of their own (offload.c). */
@@ -178,7 +183,7 @@ void queue_event(struct filesystem *fs, int watch, uint32_t mask, const char *na
  * there are none.
  */
 bool take_events(struct filesystem *fs, struct buffer *events);
-/* Adds an inotify watch for `path`. Returns its descriptor, or -1 if no new watch is available. */
+/* Adds an inotify watch for `path`, after reserve_watch. Returns its descriptor, or -1 if no new watch is available. */
 int add_watch(struct filesystem *fs, const char *path);
 /* Removes a watch that add_watch has returned, if the kernel has not removed it already. */
 void remove_watch(struct filesystem *fs, int watch);
@@ -198,6 +203,8 @@ void report_replaced(struct filesystem *fs, const struct inode *inode);
 void invalidate_if_changed(struct filesystem *fs, struct inode *inode, const struct statx *current);
 /* Records the status that a response is about to send to the kernel, invalidating stale content first. */
 void record_sent_attributes(struct filesystem *fs, struct inode *inode, const struct statx *status);
+/* Makes the remote kernel evict its unused dentries, and send FORGET for their inodes. */
+void prune_remote_dentries(struct server *server);
 /* Makes the remote kernel evict its unused dentries if it has cached too many. */
 void limit_dentries(struct filesystem *fs);
 /*
@@ -244,13 +251,15 @@ void drop_stale_dentry(struct filesystem *fs, struct dentry *entry);
  * changes cannot be detected, in which case the remote kernel must not cache the inode or its entries.
  */
 bool watch_inode(struct filesystem *fs, struct inode *inode);
+/* Watches an open file if it needs its own watch, and has none for lack of budget (watch-budget.c). */
+void restore_watch(struct filesystem *fs, struct inode *inode);
 /* Removes the inode's watch, if it has one. */
 void unwatch_inode(struct filesystem *fs, struct inode *inode);
 /*
  * Returns true if a watch on the parent directory would miss changes to the file, because the file is a
  * directory or may have other names. A regular file with one name does not get its own watch until it is read.
  */
-bool needs_own_watch(const struct statx *status);
+bool needs_own_watch(const struct inode *inode, const struct statx *status);
 /* Returns true if every change to the file is reported by a watch on the inode or on its directory. */
 bool is_change_detectable(const struct inode *inode, const struct statx *status);
 

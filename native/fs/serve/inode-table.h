@@ -67,6 +67,8 @@ struct inode {
 	uint64_t write_handle;
 	/* The inotify(7) watch descriptor, or -1. */
 	int watch;
+	/* True if the remote kernel may have cached content, because it has read the file. */
+	bool is_read;
 	/*
 	 * The epoch in which the remote node last changed the file. An epoch is the time between two reads of
 	 * the inotify queue (`epoch` in struct server).

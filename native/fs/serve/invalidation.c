@@ -134,7 +134,12 @@ void limit_dentries(struct filesystem *fs)
 	 */
 	fs->dentry_threshold = count + DENTRIES_SOFT_LIMIT / 4;
 	evict_negative_dentries(fs);
-	send_message(fs->server, MESSAGE_CONTROL, &(uint32_t){CONTROL_ID_IGNORED}, sizeof(uint32_t), "prune",
+	prune_remote_dentries(fs->server);
+}
+
+void prune_remote_dentries(struct server *server)
+{
+	send_message(server, MESSAGE_CONTROL, &(uint32_t){CONTROL_ID_IGNORED}, sizeof(uint32_t), "prune",
 	             sizeof "prune");
 }
 

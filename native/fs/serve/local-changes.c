@@ -209,14 +209,15 @@ void handle_local_changes(struct filesystem *fs)
 	fs->epoch += 1;
 }
 
-bool needs_own_watch(const struct statx *status)
+bool needs_own_watch(const struct inode *inode, const struct statx *status)
 {
-	return S_ISDIR(status->stx_mode) || S_ISLNK(status->stx_mode) || status->stx_nlink > 1;
+	return inode->is_read || S_ISDIR(status->stx_mode) || S_ISLNK(status->stx_mode) ||
+	       status->stx_nlink > 1;
 }
 
 bool is_change_detectable(const struct inode *inode, const struct statx *status)
 {
-	return inode->watch >= 0 || (inode->dentries != NULL && !needs_own_watch(status) &&
+	return inode->watch >= 0 || (inode->dentries != NULL && !needs_own_watch(inode, status) &&
 	                             inode->dentries->directory->watch >= 0);
 }
 
@@ -242,10 +243,24 @@ bool watch_inode(struct filesystem *fs, struct inode *inode)
 	proc_fd_path(inode, link);
 	if (inode->is_autofs || (!is_on_watched_filesystem(inode) && mount_kind_of_path(link) != MOUNT_LOCAL))
 		return false;
+	bool is_directory = S_ISDIR(inode->cached_attributes.stx_mode);
+	if (!reserve_watch(fs->server, is_directory))
+		return false;
 	inode->watch = add_watch(fs, link);
-	if (inode->watch >= 0)
-		map_put(&fs->inodes.by_watch, (uint64_t)inode->watch, inode);
-	return inode->watch >= 0;
+	if (inode->watch < 0) {
+		release_watch(fs->server, is_directory);
+		return false;
+	}
+	map_put(&fs->inodes.by_watch, (uint64_t)inode->watch, inode);
+	if (!is_directory && fs->file_watch_count++ == 0)
+		fs->oldest_file_watch = inode->watch;
+	return true;
+}
+
+void restore_watch(struct filesystem *fs, struct inode *inode)
+{
+	if (needs_own_watch(inode, &inode->cached_attributes) && is_on_watched_filesystem(inode))
+		watch_inode(fs, inode);
 }
 
 void unwatch_inode(struct filesystem *fs, struct inode *inode)
@@ -255,4 +270,7 @@ void unwatch_inode(struct filesystem *fs, struct inode *inode)
 	map_put(&fs->inodes.by_watch, (uint64_t)inode->watch, NULL);
 	remove_watch(fs, inode->watch);
 	inode->watch = -1;
+	bool is_directory = S_ISDIR(inode->cached_attributes.stx_mode);
+	release_watch(fs->server, is_directory);
+	fs->file_watch_count -= !is_directory;
 }

@@ -101,7 +101,7 @@ int lookup_entry(struct filesystem *fs, struct inode *directory, const char *nam
 	 * replaced it.
 	 */
 	bool is_open = open_inode(fs, inode) == 0;
-	if (is_watched && needs_own_watch(&status) && inode->watch < 0)
+	if (is_watched && needs_own_watch(inode, &status) && inode->watch < 0)
 		/* Read the status again, because the file may have changed before the watch was added. */
 		is_watched =
 			is_open && watch_inode(fs, inode) && stat_file(inode->descriptor, "", &status) == 0;
@@ -118,7 +118,7 @@ int lookup_entry(struct filesystem *fs, struct inode *directory, const char *nam
 
 void record_read(struct inode *inode)
 {
-	inode->is_cached_remotely = true;
+	inode->is_cached_remotely = inode->is_read = true;
 	if (inode->dentries != NULL)
 		inode->dentries->directory->unopened_prefetch_count = 0;
 }

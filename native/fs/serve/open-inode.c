@@ -54,9 +54,9 @@ static int open_root(struct filesystem *fs, struct inode *root, int flags)
 		return 0;
 	root->is_autofs = root->mount->is_automount && fstatfs(descriptor, &filesystem) == 0 &&
 	                  filesystem.f_type == AUTOFS_SUPER_MAGIC;
+	unwatch_inode(fs, root);
 	inode_unhash(&fs->inodes, root);
 	inode_rehash(&fs->inodes, root, &status);
-	unwatch_inode(fs, root);
 	watch_inode(fs, root);
 	return 0;
 }

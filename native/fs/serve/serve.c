@@ -86,11 +86,12 @@ static bool receive_messages(struct session *session)
 	return !session->has_preamble || wire_dispatch(wire, on_message, session);
 }
 
-static void send_heartbeat_if_due(struct session *session)
+static void run_periodic_work_if_due(struct session *session)
 {
 	if (now_ms() < session->next_heartbeat_ms)
 		return;
 	send_message(&session->server, MESSAGE_HEARTBEAT, NULL, 0, NULL, 0);
+	balance_watches(&session->server);
 	session->next_heartbeat_ms = now_ms() + HEARTBEAT_INTERVAL_MS;
 }
 
@@ -132,7 +133,7 @@ static bool poll_once(struct session *session)
 	    (watched[FROM_AGENT].revents && !read_control_commands(&session->control)))
 		return false;
 	session->barrier_deadline_ms = complete_barriers(&session->control);
-	send_heartbeat_if_due(session);
+	run_periodic_work_if_due(session);
 	return flush_messages(server);
 }
 
@@ -147,7 +148,7 @@ static int init_server(struct server *server, int shell_socket, const char *home
 	server->wakeup = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
 	if (server->wakeup < 0)
 		return errno;
-	init_watches(&server->watches);
+	init_watches(server);
 	policy_protect_home(&server->policy, home);
 	policy_add_working_directory(&server->policy, home);
 	stat_file(AT_FDCWD, home, &server->home_status);

@@ -17,15 +17,35 @@
 
 #include "export-policy.h"
 #include "map.h"
+#include "watch-ledger.h"
 #include "wire.h"
+
+/* This server's part of the user's inotify(7) limits (watch-budget.c). */
+struct watch_budget {
+	struct ledger ledger;
+	bool has_joined;
+	/* What all of the user's file servers may use together. */
+	size_t instance_share;
+	size_t watch_share;
+	/* The watches in use, and how many of them are on directories. */
+	size_t count;
+	size_t directory_count;
+	/* The watches that the ledger records for this server, never fewer than `count`. */
+	size_t claim;
+	/* How many watches this server should have at most, given the claims of the others. */
+	size_t limit;
+	/* The earliest time for the next prune, and the pause that leads up to it. */
+	int64_t next_prune_ms;
+	int64_t prune_pause_ms;
+};
 
 /* The inotify(7) instance that all workers share, because a user may have only a few (watches.c). */
 struct watches {
-	/* The descriptor, or -1 if none was available. The remote kernel may then cache nothing. */
+	/* The descriptor, or -1 while none is available. The remote kernel may then cache nothing. */
 	int inotify;
 	/* The struct filesystem that owns each watch descriptor. */
 	struct map owners;
-	size_t limit;
+	struct watch_budget budget;
 	/* The number of events that have been queued for workers. */
 	uint64_t event_count;
 };
@@ -159,10 +179,19 @@ void release_descriptors(struct server *server, int64_t deadline_ms);
 /* Returns true if every worker has done so, except those that have missed a deadline. */
 bool are_descriptors_released(struct server *server);
 
+/* watch-budget.c */
+
+/* Reads the user's inotify limits, and creates the instance if they allow it. */
+void init_watches(struct server *server);
+/* Adapts to the user's other file servers. The main thread calls it periodically. It never waits for a disk. */
+void balance_watches(struct server *server);
+/* Counts one more watch. Returns false if there is no room for it now. */
+bool reserve_watch(struct server *server, bool is_directory);
+/* Undoes a successful reserve_watch. */
+void release_watch(struct server *server, bool is_directory);
+
 /* watches.c */
 
-/* Creates the inotify instance. */
-void init_watches(struct watches *watches);
 /* Reads all pending inotify events, and queues each for the worker that owns its watch. */
 void distribute_events(struct server *server);
 /* Returns true if the workers have handled the first `count` events. The caller must hold the lock. */

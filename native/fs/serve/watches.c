@@ -2,7 +2,6 @@
  * Manages the inotify(7) watches of all filesystems, and passes each event to the worker that owns the watch.
  * Events are numbered, so that a control command can wait until all earlier ones have been handled.
  */
-#include <stdio.h>
 #include <string.h>
 #include <sys/inotify.h>
 #include <unistd.h>
@@ -17,32 +16,10 @@ enum {
 	QUEUED_BYTES_MAX = 4 * 1024 * 1024,
 };
 
-/* Returns an eighth of the user's inotify watch limit, leaving the rest for other programs. */
-static size_t read_watch_budget(void)
-{
-	unsigned limit = 8192;
-	FILE *stream = fopen("/proc/sys/fs/inotify/max_user_watches", "re");
-	if (stream != NULL && fscanf(stream, "%u", &limit) != 1)
-		limit = 8192;
-	if (stream != NULL)
-		fclose(stream);
-	return limit / 8;
-}
-
-void init_watches(struct watches *watches)
-{
-	/* This may fail, because some systems allow only 128 inotify instances per user. */
-	watches->inotify = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
-	watches->limit = read_watch_budget();
-}
-
 int add_watch(struct filesystem *fs, const char *path)
 {
 	struct watches *watches = &fs->server->watches;
-	pthread_mutex_lock(&fs->server->lock);
-	bool is_full = watches->owners.count >= watches->limit;
-	pthread_mutex_unlock(&fs->server->lock);
-	int watch = is_full ? -1 : inotify_add_watch(watches->inotify, path, WATCH_MASK);
+	int watch = inotify_add_watch(watches->inotify, path, WATCH_MASK);
 	if (watch < 0)
 		return -1;
 	pthread_mutex_lock(&fs->server->lock);

@@ -1,0 +1,73 @@
+/**
+ * Tests that a user's file servers together use at most half of the inotify limits, and stay correct
+ * at that bound. The real limits are system-wide, so files with lower values are mounted over them.
+ */
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import type { ScenarioLab } from '../../../fixtures/scenario-lab.ts';
+
+const limits = '/proc/sys/user/max_inotify';
+
+/** Defines the tests. */
+export default function testWatchBudget(lab: ScenarioLab): void {
+  const run = (script: string) => lab.runThroughDsh(`${functions}\n${script}`, { user: 'ben' });
+
+  beforeAll(() =>
+    lab.runAsRoot(
+      'h1',
+      `echo 400 >/run/watches; mount --bind /run/watches ${limits}_watches
+      echo 6 >/run/instances; mount --bind /run/instances ${limits}_instances`,
+    ),
+  );
+  afterAll(() => lab.runAsRoot('h1', `umount ${limits}_watches ${limits}_instances`));
+
+  test('commands on several nodes stay within the share, and see every local change', async () => {
+    const script = `make_tree 200; mkdir links in
+      (cd in; via a sh -c 'touch up; until [ -e down ]; do sleep 0.1; done; basename $(/bin/pwd -P)') &
+      wait_for test -e in/up
+      for round in 1 2; do
+        for agent in a b c; do
+          via $agent grep -r . tree | sort | cmp - <(grep -r . tree | sort)
+          [ $(watches | wc -l) -le 200 ] || echo too many watches
+        done
+        [ $round = 2 ] || python3 -c 'import os
+for i in range(200):
+    if i % 2: os.link(f"tree/{i}/f", f"links/{i}"); open(f"links/{i}", "w").write("new")
+    else: os.rename(f"tree/{i}/f", f"tree/{i}/g")'
+      done; touch in/down; wait $!; echo $?`;
+    expect(await run(script)).toBe('in\n0\n');
+  });
+
+  test('new files and directories are cached at the bound, and a later server gets its part', async () => {
+    const script = `mkdir flat; seq 300 | split -l 1 - flat/; echo text >last
+      via a cat flat/* last >/dev/null; watches | grep -c "$(inode_of last)"
+      make_tree 200; via a find tree >/dev/null
+      is_cached() { via $1 ls $2/{0..29}/f >/dev/null; [ $(watches | grep -cf <(inode_of $2/*)) = 30 ]; }
+      mkdir a b; mkdir {a,b}/{0..29}; touch {a,b}/{0..29}/f
+      wait_for is_cached a a; via a cat flat/* >/dev/null; wait_for is_cached b b`;
+    expect(await run(script)).toBe('1\n');
+  });
+
+  test('a server without an instance is correct, and takes over from one that crashes', {
+    tags: ['full-suite'],
+  }, async () => {
+    const script = `via a true; first=$(servers); via b true; via c true
+      for text in one two; do echo $text >file; via d cat file; done; instances | wc -l
+      kill -KILL $first
+      has_taken_over() { via d cat file >/dev/null; watches | grep -q "$(inode_of file)"; }
+      wait_for has_taken_over; instances | wc -l`;
+    expect(await run(script)).toBe('one\ntwo\n3\n3\n');
+  });
+}
+
+/** `via NAME COMMAND...` runs a command through an agent of its own, with its own file server. */
+const functions = String.raw`install -d -m 700 /tmp/dsh-$UID
+via() { DSH_AGENT=/tmp/dsh-$UID/agent-$1 $on "${'$'}{@:2}"; }
+find_own() { for each in $(grep -lszP "$1" /proc/[0-9]*/cmdline); do
+  grep -qs "^Uid:.$UID\s" $(dirname $each)/status && echo $each | cut -d/ -f3; done; }
+servers() { find_own '^serve$'; }
+stop_agents() { kill $(find_own '/agent[.]cjs$') 2>/dev/null; while [ -n "$(servers)" ]; do sleep 0.05; done; }
+instances() { for pid in $(servers); do as_root find /proc/$pid/fd -lname '*inotify' 2>/dev/null; done; }
+watches() { as_root grep -hs ^inotify /dev/null $(instances | sed s/fd/fdinfo/); }
+inode_of() { printf ' ino:%x \n' $(stat -c %i "$@"); }
+make_tree() { mkdir -p $(seq -f tree/%g 0 $(($1 - 1))); for each in tree/*; do echo old >$each/f; done; }
+stop_agents; trap stop_agents EXIT`;
