@@ -7,7 +7,8 @@
 #   make -C native MUSL=            link the client against the same C library as the other programs
 #   make -C native SAN=1            build with AddressSanitizer and UBSan, in build/native/san
 #   make -C native DSH_WERROR=1     treat warnings as errors, as CI does
-#   make -C native fuzz             build build/native/fuzz-frames, always with both sanitizers
+#   make -C native fuzz-frames      build a fuzz target (or fuzz-server), in build/native/san; `npm run fuzz`
+#                                   adds LIBFUZZER=1 CC=clang, and builds it in build/native/libfuzzer
 #
 # `npm run test:native` tests the programs with sanitizers and under valgrind.
 
@@ -35,7 +36,8 @@ STATIC ?= $(shell echo 'int main(void) { return 0; }' | \
 
 OUTPUT := $(BUILD)
 ifeq ($(SAN),1)
-OUTPUT := $(BUILD)/san
+OUTPUT := $(BUILD)/$(if $(LIBFUZZER),libfuzzer,san)
+SANITIZE += $(if $(LIBFUZZER),-fsanitize=fuzzer)
 override CFLAGS += $(SANITIZE)
 override LDFLAGS += $(SANITIZE)
 # AddressSanitizer cannot check the fortified functions.
@@ -62,9 +64,11 @@ endif
 COMMON := $(wildcard common/*.c)
 CLIENT := $(filter-out client/musl/%,$(wildcard client/*.c client/*/*.c)) $(COMMON)
 RUNNER := $(wildcard runner/*.c) $(COMMON)
-FUZZED := runner/command.c $(COMMON)
 REMOTE_FS := $(wildcard fs/*.c fs/*/*.c) $(COMMON)
 LAUNCHER := launcher/main.c common/installation.c common/diagnostic.c common/memory.c
+FUZZ_COMMON := $(if $(LIBFUZZER),,fuzz/replay.c) $(COMMON)
+FUZZ_FRAMES := fuzz/frames.c runner/command.c $(FUZZ_COMMON)
+FUZZ_SERVER := $(filter-out fs/main.c,$(wildcard fuzz/server/*.c fs/*.c fs/serve/*.c)) $(FUZZ_COMMON)
 PROGRAMS := $(OUTPUT)/dsh $(OUTPUT)/dshexec-serve $(OUTPUT)/dsh-files $(OUTPUT)/dsh-node
 
 all: $(PROGRAMS) $(OUTPUT)/sh
@@ -80,7 +84,7 @@ $(OUTPUT)/dshexec-serve: $(RUNNER:%.c=$(OUTPUT)/%.o)
 $(OUTPUT)/dsh-files: $(REMOTE_FS:%.c=$(OUTPUT)/%.o)
 $(OUTPUT)/dsh-node: $(LAUNCHER:%.c=$(OUTPUT)/%.o)
 
-$(PROGRAMS):
+$(PROGRAMS) $(OUTPUT)/fuzz-frames $(OUTPUT)/fuzz-server:
 	$(CC) -pthread $(LINKING) $(RELRO) $(LDFLAGS) -o $@ $^
 
 # The recipe shell is the client under another name (client/recipe/recipe-shell.h).
@@ -108,14 +112,17 @@ $(OUTPUT)/client/options/options.o $(OUTPUT)/musl/client/options/options.o $(OUT
 sanitized:
 	@$(MAKE) --no-print-directory SAN=1 all
 
-fuzz: $(BUILD)/fuzz-frames
+# The fuzz targets. Without libFuzzer, they only replay inputs (fuzz/replay.c).
+fuzz-frames fuzz-server:
+	@$(MAKE) --no-print-directory SAN=1 $(BUILD)/$(if $(LIBFUZZER),libfuzzer,san)/$@
 
-$(BUILD)/fuzz-frames: fuzz-frames.c $(FUZZED) $(wildcard common/*.h runner/*.h) Makefile
-	@mkdir -p $(@D)
-	$(CC) $(OPTIONS) -iquote runner $(CFLAGS) $(SANITIZE) -o $@ fuzz-frames.c $(FUZZED)
+$(OUTPUT)/fuzz-frames: $(FUZZ_FRAMES:%.c=$(OUTPUT)/%.o)
+$(OUTPUT)/fuzz-server: $(FUZZ_SERVER:%.c=$(OUTPUT)/%.o)
+$(OUTPUT)/fuzz-server: LINKING := -Wl,--wrap=start_remote_shell,--wrap=_exit
+$(OUTPUT)/fuzz/%.o: OPTIONS += -iquote fuzz -iquote fs -iquote runner
 
 clean:
 	rm -rf $(BUILD)
 
-.PHONY: all sanitized fuzz clean
+.PHONY: all sanitized fuzz-frames fuzz-server clean
 -include $(wildcard $(OUTPUT)/*/*.d $(OUTPUT)/*/*/*.d $(OUTPUT)/*/*/*/*.d)

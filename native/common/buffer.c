@@ -16,7 +16,8 @@ size_t buffer_length(const struct buffer *buffer)
 
 const uint8_t *buffer_front(const struct buffer *buffer)
 {
-	return buffer->bytes + buffer->start;
+	/* C does not allow adding even 0 to a null pointer. */
+	return buffer->bytes == NULL ? NULL : buffer->bytes + buffer->start;
 }
 
 uint8_t *buffer_reserve(struct buffer *buffer, size_t length)

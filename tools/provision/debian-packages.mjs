@@ -34,6 +34,9 @@ export const kernelPackages = [
   { name: 'bc', program: 'bc' },
 ];
 
+/** The additional packages that `npm run fuzz` needs. */
+export const fuzzPackages = [{ name: 'clang', program: 'clang' }, { name: 'libclang-rt-dev' }];
+
 /** The packages for virtual machines that share a directory over NFS. */
 export const nfsPackages = [
   { name: 'user-mode-linux', program: 'linux.uml' },

@@ -1,14 +1,12 @@
 /** Fuzzes the native frame and command decoders under AddressSanitizer. */
-import { spawnSync } from 'node:child_process';
 import * as fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, it } from 'vitest';
 import { encodeCommand, commandDefaults } from '../../../src/core/wire/command.ts';
 import { encodeFrame } from '../../../src/core/wire/frame-codec.ts';
+import { readCorpus, replayInputs } from '../../fixtures/fuzz-target.ts';
 import { toBytes } from '../../fixtures/runner.ts';
-import { buildNativeTarget } from '../program.ts';
 
 const INPUTS = 5000;
-const program = buildNativeTarget('fuzz', 'fuzz-frames');
 
 const text = fc.uint8Array({ minLength: 0, maxLength: 12 });
 const fields = fc
@@ -59,22 +57,13 @@ const mutated = fc
     return copy.subarray(0, Math.max(copy.length - (cut > 20 ? cut - 20 : 0), 0));
   });
 
-function withLength(input: Uint8Array): Buffer {
-  const length = Buffer.alloc(4);
-  length.writeUInt32BE(input.length);
-  return Buffer.concat([length, input]);
-}
-
 describe('the decoders', () => {
   it(`survive ${INPUTS} mutated inputs`, () => {
-    const inputs = fc.sample(mutated, INPUTS);
-    const input = Buffer.concat(inputs.map(withLength));
-    const { status, stdout, stderr } = spawnSync(program, { input, encoding: 'utf8' });
-    expect({ status, stdout, stderr }).toEqual({
-      status: 0,
-      stdout: `${INPUTS} inputs\n`,
-      stderr: '',
-    });
+    replayInputs('frames', fc.sample(mutated, INPUTS));
+  });
+
+  it('survive their fuzzing corpus', () => {
+    replayInputs('frames', readCorpus('frames'));
   });
 
   it.each([
@@ -91,7 +80,6 @@ describe('the decoders', () => {
       umask: 0,
     };
     const start = encodeFrame(1, { type: 'start', fields: encodeCommand(command) });
-    const { status, stdout } = spawnSync(program, { input: withLength(start), encoding: 'utf8' });
-    expect({ status, stdout }).toEqual({ status: 0, stdout: '1 inputs\n' });
+    replayInputs('frames', [start]);
   });
 });

@@ -1,0 +1,15 @@
+/* The entry points of a fuzz target, as libFuzzer defines them. replay.c calls them without libFuzzer. */
+#ifndef DSH_FUZZ_H
+#define DSH_FUZZ_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+/* Prepares the target. It is called once, while the process has one thread. Returns 0. */
+int LLVMFuzzerInitialize(int *argc, char ***argv);
+/* Runs one input, and aborts the process on a finding. Returns 0. */
+int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length);
+/* Mutates an input in place, and returns its new length. A target need not define this function. */
+size_t LLVMFuzzerCustomMutator(uint8_t *bytes, size_t length, size_t capacity, unsigned seed);
+
+#endif
