@@ -97,6 +97,8 @@ enum message_type {
 	 * READDIR, which the remote node can then complete without a round trip.
 	 */
 	MESSAGE_READDIR_END,
+	/* The 64-bit number of a filesystem that is no longer mounted. No later lookup will lead into it. */
+	MESSAGE_UNMOUNTED,
 };
 
 /* The header of a message. `length` is the size of the body in bytes, without padding. */

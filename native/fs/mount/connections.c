@@ -24,9 +24,9 @@ static unsigned long get_mount_flags(const struct connection *connection)
  */
 static const char *format_mount_point(const struct connection *connection, char name[ANCHOR_NAME_BYTES])
 {
-	if (connection->filesystem == 0)
+	if (connection->anchor == (FUSE_ROOT_ID | connection->system_bit))
 		return connection->system_bit != 0 ? "system" : "caller";
-	return format_anchor_name(get_connection_anchor(connection), name);
+	return format_anchor_name(connection->anchor, name);
 }
 
 /* Mounts the connection. The mount is shared, so that the mounts made in it propagate to its bind mounts. */
@@ -64,19 +64,17 @@ static bool start_notifiers(struct remote_fs *fs, struct connection *connection)
 	return is_started;
 }
 
-struct connection *open_connection(struct remote_fs *fs, uint64_t filesystem, uint64_t system_bit)
+static struct connection *add_connection(struct remote_fs *fs, uint64_t filesystem, uint64_t system_bit)
 {
 	char name[ANCHOR_NAME_BYTES];
-	struct connection *connection = find_connection(fs, filesystem, system_bit);
 	size_t index = fs->connections.count;
-	if (connection != NULL || index == CONNECTIONS_MAX)
-		return connection;
-	connection = allocate(1, sizeof *connection);
+	struct connection *connection = allocate(1, sizeof *connection);
 	*connection = (struct connection){
 		.device = open_fuse_device(fs),
 		.filesystem = filesystem,
 		.system_bit = system_bit,
 		.request_bits = (uint64_t)index << CONNECTION_SHIFT | system_bit,
+		.anchor = (filesystem == 0 ? FUSE_ROOT_ID : filesystem << FILESYSTEM_SHIFT) | system_bit,
 		.mount_root = FUSE_ROOT_ID,
 	};
 	if (connection->device >= 0 && mount_connection(connection, format_mount_point(connection, name)) &&
@@ -90,6 +88,31 @@ struct connection *open_connection(struct remote_fs *fs, uint64_t filesystem, ui
 	if (connection->dentry_notifier.thread_id == 0)
 		free(connection);
 	return NULL;
+}
+
+/* Any inodes of the old filesystem that are still in use become foreign inodes. */
+static struct connection *reuse_connection(const struct remote_fs *fs, uint64_t filesystem,
+                                           uint64_t system_bit)
+{
+	for (size_t i = 0; i < fs->connections.count; i += 1) {
+		struct connection *each = fs->connections.all[i];
+		if (each->is_retired && each->system_bit == system_bit &&
+		    notifier_is_idle(&each->dentry_notifier) && notifier_is_idle(&each->content_notifier)) {
+			each->is_retired = false;
+			each->filesystem = filesystem;
+			return each;
+		}
+	}
+	return NULL;
+}
+
+struct connection *open_connection(struct remote_fs *fs, uint64_t filesystem, uint64_t system_bit)
+{
+	struct connection *connection = find_connection(fs, filesystem, system_bit);
+	if (connection != NULL)
+		return connection;
+	return fs->connections.count < CONNECTIONS_MAX ? add_connection(fs, filesystem, system_bit)
+	                                               : reuse_connection(fs, filesystem, system_bit);
 }
 
 struct connection *find_connection(const struct remote_fs *fs, uint64_t filesystem, uint64_t system_bit)
@@ -107,11 +130,11 @@ struct connection *find_request_connection(const struct remote_fs *fs, uint64_t 
 	return fs->connections.all[(request_id >> CONNECTION_SHIFT) % CONNECTIONS_MAX];
 }
 
-uint64_t get_connection_anchor(const struct connection *connection)
+void retire_connections(const struct remote_fs *fs, uint64_t filesystem)
 {
-	uint64_t nodeid =
-		connection->filesystem == 0 ? FUSE_ROOT_ID : connection->filesystem << FILESYSTEM_SHIFT;
-	return nodeid | connection->system_bit;
+	for (size_t i = 0; i < fs->connections.count; i += 1)
+		if (fs->connections.all[i]->filesystem == filesystem)
+			fs->connections.all[i]->is_retired = true;
 }
 
 /* A remount makes the kernel drop the unused dentries and send FORGET for their inodes. */

@@ -96,10 +96,14 @@ struct connection {
 	uint64_t system_bit;
 	/* The bits that are set in the ID of each request, so that its response finds this connection. */
 	uint64_t request_bits;
+	/* The ID of an anchor that exists as long as the connection does (staging.c). */
+	uint64_t anchor;
 	/* The nodeid of the most recently mounted directory of this filesystem. */
 	uint64_t mount_root;
 	/* The monotonic time of the latest request for a rename between directories, or 0. */
 	int64_t last_rename_ms;
+	/* True if the caller has unmounted the filesystem, so that another may take over the connection. */
+	bool is_retired;
 	/* True once the kernel has used an inode of another filesystem here (foreign-inodes.c). */
 	bool has_foreign_inodes;
 	/* Copies of the pending requests whose responses may need changes, keyed by request ID. */
@@ -142,15 +146,15 @@ struct submount {
 
 /*
  * Returns the connection for a filesystem, which is mounted in the working directory if it is new. Returns NULL
- * and sets errno on failure. Only the main thread may call this function.
+ * on failure. Only the main thread may call this function.
  */
 struct connection *open_connection(struct remote_fs *fs, uint64_t filesystem, uint64_t system_bit);
 /* Returns the connection for a filesystem, or NULL if it has none. */
 struct connection *find_connection(const struct remote_fs *fs, uint64_t filesystem, uint64_t system_bit);
 /* Returns the connection from which a request came, or NULL if the ID is invalid. */
 struct connection *find_request_connection(const struct remote_fs *fs, uint64_t request_id);
-/* Returns the ID of an anchor that exists as long as the connection does. */
-uint64_t get_connection_anchor(const struct connection *connection);
+/* Lets other filesystems reuse the connections of one that the caller has unmounted. */
+void retire_connections(const struct remote_fs *fs, uint64_t filesystem);
 /* Makes the kernel evict the unused dentries of all connections. Returns 0 or an errno value. */
 int prune_connections(const struct remote_fs *fs);
 

@@ -1,6 +1,6 @@
 /*
  * Serves "foreign" inodes: those that a process reaches through the connection of another filesystem, because
- * their own is not mounted there. That happens for a mount point that is not a directory, in a private mount
+ * their own is not mounted there. That happens in a private mount
  * namespace that a command has created, and beyond CONNECTIONS_MAX.
  *
  * The kernel may then have two inodes for one file. To keep them coherent, a writable connection caches nothing

@@ -107,6 +107,10 @@ static bool on_message(void *receiver, const struct message *message, const void
 	case MESSAGE_REMOVED:
 		prefetch_put_negative_entry(&fs->prefetched, body, message->length);
 		return true;
+	case MESSAGE_UNMOUNTED:
+		if (message->length == sizeof(uint64_t))
+			retire_connections(fs, *(const uint64_t *)body);
+		return true;
 	case MESSAGE_CONTROL:
 		on_control(fs, body, message->length);
 		return true;

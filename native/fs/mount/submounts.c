@@ -110,7 +110,7 @@ bool defer_until_mounted(struct remote_fs *fs, const struct connection *connecti
 	struct submount submount = {
 		.response = *response,
 		.root = root | connection->system_bit,
-		.source_anchor = get_connection_anchor(source),
+		.source_anchor = source->anchor,
 		.target_anchor = find_anchor(fs, connection, directory),
 		.is_same_connection = source == connection,
 		.expects_renames = now_ms() < connection->last_rename_ms + RENAME_PERIOD_MS,

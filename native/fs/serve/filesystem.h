@@ -74,6 +74,8 @@ struct filesystem {
 	/* True while a task to drop file watches is queued (watch-budget.c). */
 	atomic_bool is_evicting_watches;
 	struct mailbox mailbox;
+	/* The `st_dev` of the filesystem, once one of its root directories has been opened. */
+	dev_t device;
 	struct inode_table inodes;
 	struct locks locks;
 	/* The first write error of each remote file handle (write-errors.c). */

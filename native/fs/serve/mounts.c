@@ -212,6 +212,12 @@ static void retire_mount(struct server *server, struct mount *mount)
 		return;
 	mount->is_unmounted = true;
 	queue_path_event(server, mount->path, PATH_REMOUNTED);
+	const struct mount *other = server->mounts;
+	while (other != NULL && (other->fs != mount->fs || other->is_unmounted))
+		other = other->next;
+	if (other == NULL)
+		wire_send(&server->wire, MESSAGE_UNMOUNTED, &mount->fs->number, sizeof mount->fs->number,
+		          NULL, 0);
 }
 
 void retire_mounts(struct server *server, const struct mount_table_entry *removed)

@@ -52,6 +52,7 @@ static int open_root(struct filesystem *fs, struct inode *root, int flags)
 	inode_set_descriptor(&fs->inodes, &root->descriptor, descriptor);
 	if (is_same_file(&root->cached_attributes, &status))
 		return 0;
+	fs->device = device_of(&status);
 	root->is_autofs = root->mount->is_automount && fstatfs(descriptor, &filesystem) == 0 &&
 	                  filesystem.f_type == AUTOFS_SUPER_MAGIC;
 	unwatch_inode(fs, root);

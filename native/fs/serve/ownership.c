@@ -72,6 +72,9 @@ void to_fuse_attributes(const struct filesystem *fs, const struct statx *status,
 		.rdev = status->stx_rdev_major << 8 | (status->stx_rdev_minor & 0xff),
 		.blksize = status->stx_blksize,
 	};
+	/* A file that is mounted from another filesystem shares a device with its neighbors on the node. */
+	if (status->stx_attributes & STATX_ATTR_MOUNT_ROOT && device_of(status) != fs->device)
+		attributes->ino ^= (uint64_t)(status->stx_dev_major * 251 + status->stx_dev_minor) << 40;
 	map_owner(fs, status, attributes);
 }
 
