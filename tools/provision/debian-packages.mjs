@@ -53,6 +53,7 @@ export const testPackages = [
   { name: 'rsh-redone-client', program: 'rsh-redone-rsh' },
   { name: 'nftables', program: 'nft' },
   { name: 'bindfs', program: 'bindfs' },
+  { name: 'btrfs-progs', program: 'mkfs.btrfs' },
   { name: 'systemd', program: 'systemctl' },
   { name: 'rsync', program: 'rsync' },
   { name: 'parallel', program: 'parallel' },

@@ -1,5 +1,5 @@
 /** Tests that each of the caller's filesystems is a mount with its own device number. */
-import { describe } from 'vitest';
+import { beforeAll, describe } from 'vitest';
 import type { Scenario, ScenarioLab } from '../../../fixtures/scenario-lab.ts';
 
 /** Defines the tests. */
@@ -7,6 +7,12 @@ export default function testDevices(lab: ScenarioLab): void {
   lab.compare([...scenarios, ...sandboxScenarios]);
   describe('below a system directory', () =>
     lab.compare(scenarios.slice(0, 1), { parent: '/opt' }));
+  describe('rare cases', { tags: ['full-suite', 'btrfs-progs', 'bindfs', 'loop-devices'] }, () => {
+    beforeAll(async () => {
+      for (const name of ['mkfs.btrfs', 'btrfs', 'bindfs']) await lab.addProgram(name);
+    });
+    lab.compare(rareScenarios);
+  });
   describe('as root', { tags: ['full-suite'] }, () => {
     lab.compare(scenarios, { parent: '/opt', user: 'root' });
   });
@@ -99,6 +105,13 @@ near is not a mountpoint
     expected: 'same\nother\nsame\nother\nmoved/disk is a mountpoint\n',
   },
   {
+    title: 'a node-local directory can lie below or on a mount',
+    script: `mount_tmpfs disk 1m; mount_tmpfs disk/inner 1m; mkdir disk/plain; touch disk/{f,inner/f,plain/f}
+      \${on:+$on --node-dir $PWD/disk/plain --node-dir $PWD/disk/inner} sh -c 'find dis? -type f | sort'`,
+    expected: 'disk/f\ndisk/inner/f\ndisk/plain/f\n',
+    expectedThroughDsh: 'disk/f\n',
+  },
+  {
     title: 'the first access succeeds while another process renames files between directories',
     script: `for i in 1 2 3 4 5 6; do mount_tmpfs disks/$i 1m; touch disks/$i/f; done; mkdir a b; touch a/f
       $on python3 -c 'import os
@@ -110,6 +123,39 @@ for target, disks in ("b/f", "123"), ("disks/f", "456"):
     print(len({os.fstat(os.open(f"disks/{i}/f", os.O_RDONLY)).st_dev for i in disks}))
     os.mkdir("stop"); os.wait(); os.rmdir("stop")'`,
     expected: '3\n3\n',
+  },
+];
+
+const rareScenarios: readonly Scenario[] = [
+  {
+    title: 'each btrfs subvolume has its own device',
+    setup: `truncate -s 120m image; mkfs.btrfs -q image >/dev/null; mkdir disk; mount -o loop image disk
+      for name in a a/b; do btrfs -q subvolume create disk/$name; done; touch disk/a/b/f`,
+    script: `$on stat -c '%d %n' disk/a/b/f disk/a/b disk/a disk | ${numberDevices}; $on find disk -xdev`,
+    expected: '1 disk/a/b/f\n1 disk/a/b\n2 disk/a\n3 disk\ndisk\ndisk/a\n',
+  },
+  {
+    title: 'a mount stays in place below a network filesystem, whose names are never cached',
+    setup: 'mkdir -p source/disk network; bindfs source network',
+    script: `mount_tmpfs network/disk 1m; cd network; $on sh -c 'for i in 1 2 3; do
+        (cd disk; touch $i; basename $(/bin/pwd -P); ls ..; find .. -xdev -type f); done
+        grep -c " $PWD/disk " /proc/self/mountinfo'`,
+    expected: `${'disk\n'.repeat(6)}1\n`,
+  },
+  {
+    title: 'a mounted file differs from a neighbor with the same inode number',
+    script: `for name in a b; do mount_tmpfs $name 1m; echo $name >$name/f; done; touch a/mounted
+      as_root mount --bind b/f a/mounted; $on cp a/f a/mounted; cat b/f`,
+    expected: 'a\n',
+  },
+  {
+    title: 'there is no limit on the filesystems that come and go',
+    script: `coproc $on sh -c 'while read _; do mountpoint disk; done'
+      for i in $(seq 270); do
+        mount_tmpfs disk 1m; echo >&\${COPROC[1]}; read -u \${COPROC[0]} line; echo $line >>log
+        as_root umount -l disk
+      done; kill $COPROC_PID; uniq -c log`,
+    expected: '    270 disk is a mountpoint\n',
   },
 ];
 
