@@ -40,8 +40,11 @@ static void decode_command(const uint8_t *bytes, size_t length)
 static void decode_reports(const uint8_t *bytes, size_t length)
 {
 	struct file_report report;
-	for (size_t at = 0, used; (used = read_report(bytes + at, length - at, &report)) > 0; at += used)
+	char description[REPORT_DESCRIPTION_BYTES];
+	for (size_t at = 0, used; (used = read_report(bytes + at, length - at, &report)) > 0; at += used) {
 		touch(report.path, report.path_length);
+		describe_report(&report, description);
+	}
 }
 
 static void decode_payload(const struct frame *frame)
