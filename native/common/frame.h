@@ -122,6 +122,7 @@ enum command_tag {
 	TAG_INPUT_FILE = 30,
 	TAG_INPUT_PATH = 31,
 	TAG_INPUT_COPY = 32,
+	TAG_COMMAND_ID = 33,
 	TAG_COUNT,
 };
 

@@ -2,9 +2,26 @@
 #include "wire.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <unistd.h>
 
+/* Headers before Linux 5.16 lack this flag, and those kernels ignore it. */
+#ifndef FOPEN_NOFLUSH
+#define FOPEN_NOFLUSH (1 << 5)
+#endif
+
 enum { READ_BYTES = 256 * 1024 };
+
+struct fuse_open_out make_open_response(uint64_t request_id, uint32_t flags)
+{
+	/*
+	 * FOPEN_NOFLUSH saves a FLUSH on each close of a read-only handle. The kernel then reports only the last
+	 * close, as a RELEASE, so the handle's locks must be dropped at that point.
+	 */
+	bool is_read_only = (flags & O_ACCMODE) == O_RDONLY;
+	return (struct fuse_open_out){.fh = request_id,
+	                              .open_flags = FOPEN_KEEP_CACHE | (is_read_only ? FOPEN_NOFLUSH : 0)};
+}
 
 static size_t padded_length(size_t length)
 {

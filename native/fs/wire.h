@@ -24,8 +24,8 @@ enum message_type {
 	MESSAGE_HELLO = 1,
 	/*
 	 * A FUSE request from the remote kernel, optionally followed by the hash of the remote node's cached
-	 * copy of the content. A WRITE gets a response only if it is a write-back from the page cache. For any
-	 * other WRITE, the response to the next FLUSH reports errors.
+	 * copy of the content. The header's `pid` is replaced by the ID of the command that made the request, or 0
+	 * if there is none. RELEASE gets no response, and neither does a WRITE with WRITE_BEHIND_FLAG.
 	 */
 	MESSAGE_REQUEST,
 	/* A FUSE response. */
@@ -99,6 +99,12 @@ enum message_type {
 	MESSAGE_READDIR_END,
 	/* The 64-bit number of a filesystem that is no longer mounted. No later lookup will lead into it. */
 	MESSAGE_UNMOUNTED,
+	/* struct write_credit. It is sent before the response to the request that has changed it. */
+	MESSAGE_WRITE_CREDIT,
+	/* A handle through which a write has failed. Its later writes and closes must wait for their result. */
+	MESSAGE_WRITE_FAILED,
+	/* struct inode_hints. It is sent before the response that reveals the inode, and after each change. */
+	MESSAGE_HINTS,
 };
 
 /* The header of a message. `length` is the size of the body in bytes, without padding. */
@@ -168,9 +174,30 @@ struct pushed_content {
 	uint64_t request_count;
 };
 
+/* The body of MESSAGE_WRITE_CREDIT. */
+struct write_credit {
+	/* The filesystem's number (FILESYSTEM_SHIFT). Its credit is 0 until the first message. */
+	uint64_t filesystem;
+	/* How many bytes the remote node may acknowledge per handle before it must wait for a response. */
+	uint64_t bytes;
+};
+
+/* What the remote node must know about an inode, beyond its attributes. An inode starts without hints. */
+enum inode_hint {
+	/* Opening the file for reading may fail although its mode allows it, so the file server must decide. */
+	HINT_FORWARD_OPEN = 1 << 0,
+};
+
+/* The body of MESSAGE_HINTS. */
+struct inode_hints {
+	uint64_t nodeid;
+	/* A mask of `enum inode_hint`. */
+	uint64_t hints;
+};
+
 /* The protocol's version, size limits and timeouts. */
 enum {
-	FILES_VERSION = 4,
+	FILES_VERSION = 5,
 	/* The largest READ or WRITE, which is the kernel's limit. */
 	DATA_BYTES_MAX = 1024 * 1024,
 	/* The largest message body: the data of a READ or WRITE, plus its headers. */
@@ -184,11 +211,11 @@ enum {
 	FOREVER_SECONDS = 1000000000,
 };
 
-/*
- * A file handle is the ID of the request that opened the file. This bit is set in the handle if that request
- * also created the file.
- */
-#define CREATED_HANDLE_BIT (UINT64_C(1) << 63)
+/* Set in the `write_flags` of a WRITE that the remote node has already acknowledged to its kernel. */
+#define WRITE_BEHIND_FLAG (UINT32_C(1) << 31)
+
+/* Opcodes that headers before Linux 6.1 may lack. */
+enum { OPCODE_SYNCFS = 50, OPCODE_TMPFILE = 51 };
 
 /*
  * The bits of a nodeid from this position up identify the local filesystem that contains the inode. The
@@ -210,6 +237,12 @@ enum {
 
 /* Marks the start of the protocol, because a login shell's startup files may print text before it. */
 #define FILES_PREAMBLE "\0dsh-files-1\n"
+
+/*
+ * Returns the response to an OPEN with these open(2) flags, which either end may give. A file handle is the ID of
+ * the request that opened the file.
+ */
+struct fuse_open_out make_open_response(uint64_t request_id, uint32_t flags);
 
 /* A buffered connection over a pair of non-blocking descriptors. */
 struct wire {

@@ -117,6 +117,8 @@ struct command {
 	 * command joins (join-namespace.h). Otherwise 0.
 	 */
 	uint64_t namespace_pid;
+	/* With file forwarding, the ID under which the file server knows the command (command-registry.h). */
+	uint32_t id;
 	/* The caller's supplementary groups, which apply in those namespaces. */
 	gid_t *groups;
 	size_t group_count;

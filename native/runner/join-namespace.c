@@ -14,6 +14,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "command-registry.h"
 #include "host-variables.h"
 #include "memory.h"
 
@@ -105,7 +106,8 @@ bool join_namespace(const struct command *command, struct failure *failure)
 	errno = ESRCH;
 	if (pid == 0)
 		return true;
-	if (is_dsh_files_process(pid) && join_user_and_mount_namespaces(pid)) {
+	if (is_dsh_files_process(pid) && join_user_and_mount_namespaces(pid) &&
+	    register_command(command->id)) {
 		/* This fails harmlessly if the user namespace maps only the caller's IDs. */
 		if (setgroups(command->group_count, command->groups) < 0)
 			errno = 0;

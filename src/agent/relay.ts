@@ -16,6 +16,7 @@ import {
   isFinalFrame,
   STREAM_WINDOW_BYTES,
 } from '../core/wire/frame.ts';
+import type { FileEvent } from './filesystem/file-server-process.ts';
 import type { Channel, RemoteJob } from './transport/channel.ts';
 
 /**
@@ -36,11 +37,13 @@ export interface CommandFiles {
   retain?(): void;
   /** Releases the files after the command has exited or was abandoned. Call it at least once. */
   release?(): void;
+  /** Passes the file server's events about the command to `listener`, until the files are released. */
+  subscribe?(listener: (event: FileEvent) => void): void;
   /**
-   * Releases the files after the command has exited. Resolves with an error message if a forwarded
-   * write failed on the local node while the command ran, and otherwise with an empty string.
+   * Releases the files after the command has exited. Resolves once they are closed on the local node
+   * and the last event has been delivered. Rejects if file forwarding has failed.
    */
-  releaseAndCheckWrites?(): Promise<string>;
+  close?(): Promise<void>;
 }
 
 /** The relay of one command. */

@@ -254,6 +254,7 @@ async function relayCommand(
     minNice: isLocal ? 0 : nice,
   });
   const startSentMs = Date.now();
+  const closeFiles = watchFiles(files, invocation);
 
   function reportOutcome(frame: FinalFrame): void {
     const hasReason = frame.type === 'failed' || frame.type === 'lost';
@@ -279,7 +280,7 @@ async function relayCommand(
     onFinalFrame(frame) {
       // Report the outcome immediately, so that it reaches the client together with the last
       // output.
-      if (!files.releaseAndCheckWrites && frame.type !== 'failed') reportOutcome(frame);
+      if (!closeFiles && frame.type !== 'failed') reportOutcome(frame);
     },
   });
   if (result.kind === 'disconnected') return result;
@@ -292,29 +293,35 @@ async function relayCommand(
   if (frame.type === 'failed' && frame.reason === 'no-node') {
     return { kind: 'gpu-conflict', reason: frame.message };
   }
-  if (files.releaseAndCheckWrites)
-    reportOutcome(await applyWriteErrors(frame, invocation, files.releaseAndCheckWrites));
+  if (closeFiles) reportOutcome(await closeFiles(frame));
   else if (frame.type === 'failed') reportOutcome(frame);
   return { kind: 'finished' };
 }
 
 /**
- * Waits until the command's writes to forwarded files have completed, and returns the final frame
- * to report. If a write failed on the local node, exit status 0 becomes 1, so that the command does
- * not appear to have succeeded.
+ * Shows the user what the file server reports about the command. With file forwarding, returns a
+ * function that closes the command's files and resolves to the final frame to report. If the file
+ * server has reported a failure, such as a lost write, exit status 0 becomes 1.
  */
-async function applyWriteErrors(
-  frame: FinalFrame,
+function watchFiles(
+  { subscribe, close }: CommandFiles,
   { relay, reply }: Invocation,
-  releaseAndCheckWrites: () => Promise<string>,
-): Promise<FinalFrame> {
-  try {
-    const writeError = await releaseAndCheckWrites();
-    if (writeError === '') return frame;
-    reply({ type: 'notice', message: writeError });
-    return frame.type === 'exited' && frame.status === 0 ? { ...frame, status: 1 } : frame;
-  } catch (error) {
-    const message = `file forwarding failed: ${(error as Error).message}`;
-    return { type: 'lost', pid: relay.pid, message };
-  }
+): ((frame: FinalFrame) => Promise<FinalFrame>) | undefined {
+  if (!subscribe || !close) return undefined;
+  let hasFailed = false;
+  subscribe(({ kind, message }) => {
+    hasFailed ||= kind === 'failure';
+    reply({ type: 'notice', message });
+  });
+  return async (frame) => {
+    try {
+      await close();
+    } catch (error) {
+      const message = `file forwarding failed: ${(error as Error).message}`;
+      return { type: 'lost', pid: relay.pid, message };
+    }
+    return hasFailed && frame.type === 'exited' && frame.status === 0
+      ? { ...frame, status: 1 }
+      : frame;
+  };
 }

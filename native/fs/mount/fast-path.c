@@ -9,11 +9,6 @@
 
 #include "mount.h"
 
-/* Headers before Linux 5.16 lack this flag, and those kernels ignore it. */
-#ifndef FOPEN_NOFLUSH
-#define FOPEN_NOFLUSH (1 << 5)
-#endif
-
 /* Negotiates FUSE features. The kernel caches dentries, attributes and content until they are invalidated. */
 static void respond_to_init(struct remote_fs *fs, const struct fuse_in_header *header)
 {
@@ -23,9 +18,10 @@ static void respond_to_init(struct remote_fs *fs, const struct fuse_in_header *h
 		.major = FUSE_KERNEL_VERSION,
 		.minor = 31,
 		.max_readahead = offered->max_readahead,
-		.flags = offered->flags & (FUSE_ASYNC_READ | FUSE_BIG_WRITES | FUSE_PARALLEL_DIROPS |
-	                                   FUSE_MAX_PAGES | FUSE_CACHE_SYMLINKS | FUSE_DO_READDIRPLUS |
-	                                   FUSE_EXPLICIT_INVAL_DATA | FUSE_HANDLE_KILLPRIV | lock_flags),
+		.flags = offered->flags &
+	                 (FUSE_ASYNC_READ | FUSE_BIG_WRITES | FUSE_PARALLEL_DIROPS | FUSE_MAX_PAGES |
+	                  FUSE_CACHE_SYMLINKS | FUSE_DO_READDIRPLUS | FUSE_EXPLICIT_INVAL_DATA |
+	                  FUSE_HANDLE_KILLPRIV | FUSE_ATOMIC_O_TRUNC | lock_flags),
 		.max_background = 64,
 		.congestion_threshold = 48,
 		.max_write = DATA_BYTES_MAX,
@@ -42,19 +38,25 @@ static void respond_to_init(struct remote_fs *fs, const struct fuse_in_header *h
 static bool is_noop_flush(const struct remote_fs *fs, const struct fuse_in_header *header)
 {
 	const struct fuse_flush_in *in = (const void *)(header + 1);
-	return (in->fh & CREATED_HANDLE_BIT) == 0 &&
-	       map_get(&fs->written_or_locked, header->nodeid) == NULL &&
-	       !handles_has_written_or_locked(&fs->handles, in->fh);
+	const struct handle *handle = handles_find(&fs->handles, in->fh);
+	return map_get(&fs->locked, header->nodeid) == NULL &&
+	       (handle == NULL || !(handle->needs_flush || handle->has_failed));
 }
 
-/* Releases the handle. Returns true if the file server must see the RELEASE too. */
-static bool release_handle(struct remote_fs *fs, const struct fuse_in_header *header)
+/* Returns true for a RELEASE of a handle that the file server does not know. */
+static bool is_noop_release(const struct remote_fs *fs, const struct fuse_in_header *header)
 {
 	const struct fuse_release_in *in = (const void *)(header + 1);
-	return handles_release(&fs->handles, in->fh) || (in->release_flags & FUSE_RELEASE_FLOCK_UNLOCK) != 0;
+	return handles_find(&fs->handles, in->fh) == NULL && !(in->release_flags & FUSE_RELEASE_FLOCK_UNLOCK);
 }
 
-static void respond_to_open(struct remote_fs *fs, const struct fuse_in_header *header)
+bool has_hint(const struct remote_fs *fs, uint64_t nodeid, enum inode_hint hint)
+{
+	return ((uintptr_t)map_get(&fs->hints, nodeid) & hint) != 0;
+}
+
+/* Responds to an OPEN for reading. Returns false if the file server must open the file. */
+static bool try_open(struct remote_fs *fs, const struct fuse_in_header *header)
 {
 	/*
 	 * If another file has replaced this one at its path, fail with ESTALE so that the kernel repeats the
@@ -66,23 +68,20 @@ static void respond_to_open(struct remote_fs *fs, const struct fuse_in_header *h
 	if (refused_pid != NULL && refused_pid != pid && pid != NULL) {
 		map_put(&fs->replaced, header->nodeid, pid);
 		kernel_respond(fs, header, ESTALE, "", 0);
-		return;
+		return true;
 	}
-	/*
-	 * FOPEN_NOFLUSH saves a FLUSH on each close of a read-only handle. The kernel then reports only the
-	 * last close, as a RELEASE, so the handle's locks must be dropped at that point.
-	 */
 	const struct fuse_open_in *in = (const void *)(header + 1);
-	bool may_write = (in->flags & O_ACCMODE) != O_RDONLY;
-	struct fuse_open_out opened = {
-		.fh = header->unique,
-		.open_flags = FOPEN_KEEP_CACHE | (may_write ? 0 : FOPEN_NOFLUSH),
-	};
+	if (in->flags & O_TRUNC)
+		return false;
 	if (prefetch_store_in_kernel(&fs->prefetched, header->nodeid,
 	                             find_request_connection(fs, header->unique)->device))
 		wire_send(&fs->wire, MESSAGE_PREFETCH_OPENED, &header->nodeid, sizeof header->nodeid, NULL,
 		          0);
+	if ((in->flags & O_ACCMODE) != O_RDONLY || has_hint(fs, header->nodeid, HINT_FORWARD_OPEN))
+		return false;
+	struct fuse_open_out opened = make_open_response(header->unique, in->flags);
 	kernel_respond(fs, header, 0, &opened, sizeof opened);
+	return true;
 }
 
 static void respond_to_opendir(struct remote_fs *fs, const struct fuse_in_header *header)
@@ -198,8 +197,7 @@ bool try_fast_path(struct remote_fs *fs, const struct fuse_in_header *header)
 		respond_to_init(fs, header);
 		return true;
 	case FUSE_OPEN:
-		respond_to_open(fs, header);
-		return true;
+		return try_open(fs, header);
 	case FUSE_GETATTR:
 		return try_cached_getattr(fs, header);
 	case FUSE_LOOKUP:
@@ -229,7 +227,7 @@ bool try_fast_path(struct remote_fs *fs, const struct fuse_in_header *header)
 		return true;
 	case FUSE_FLUSH:
 	case FUSE_RELEASE:
-		if (header->opcode == FUSE_FLUSH ? !is_noop_flush(fs, header) : release_handle(fs, header))
+		if (header->opcode == FUSE_FLUSH ? !is_noop_flush(fs, header) : !is_noop_release(fs, header))
 			return false;
 		kernel_respond(fs, header, 0, "", 0);
 		return true;

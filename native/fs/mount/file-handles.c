@@ -1,80 +1,60 @@
 /*
- * Tracks open handles on the remote node. Their state determines whether closing a file must wait for the file
- * server, and which directory handle may use the kernel's readdir cache.
+ * Tracks open handles on the remote node. Their state determines whether writing or closing a file must wait for
+ * the file server, and which directory handle may use the kernel's readdir cache.
  */
 #include <stdlib.h>
 
 #include "memory.h"
 #include "mount.h"
 
-/* The state of a file handle, from its first write or lock until the kernel releases it. */
-struct handle {
-	uint64_t id;
-	bool has_locked;
-	/* True if a write or lock request has been sent, and no later FLUSH has succeeded yet. */
-	bool is_unconfirmed;
-	/*
-	 * The request ID of the FLUSH in progress, or 0 if there is none. A new write or lock request resets
-	 * this field to 0, because an earlier FLUSH cannot confirm that request.
-	 */
-	uint64_t flush_request_id;
-};
-
-static void forget_pending_flush(struct handles *handles, struct handle *handle)
+struct handle *handles_find(const struct handles *handles, uint64_t id)
 {
-	map_put(&handles->by_flush, handle->flush_request_id, NULL);
-	handle->flush_request_id = 0;
+	return map_get(&handles->by_id, id);
 }
 
-void handles_record_write_or_lock(struct handles *handles, uint64_t id, bool is_lock)
+struct handle *handles_add(struct handles *handles, uint64_t id, const struct fuse_in_header *request)
 {
-	struct handle *handle = map_get(&handles->by_id, id);
-	if (handle == NULL) {
-		handle = allocate(1, sizeof *handle);
-		handle->id = id;
-		map_put(&handles->by_id, id, handle);
-	}
-	handle->has_locked = handle->has_locked || is_lock;
-	handle->is_unconfirmed = true;
-	forget_pending_flush(handles, handle);
+	struct handle *handle = allocate(1, sizeof *handle);
+	*handle = (struct handle){
+		.id = id, .command = request->pid, .filesystem = request->nodeid >> FILESYSTEM_SHIFT};
+	map_put(&handles->by_id, id, handle);
+	return handle;
 }
 
-bool handles_has_written_or_locked(const struct handles *handles, uint64_t id)
+void handles_await_response(struct handles *handles, struct handle *handle,
+                            const struct fuse_in_header *request)
 {
-	return map_get(&handles->by_id, id) != NULL;
-}
-
-bool handles_begin_flush(struct handles *handles, uint64_t id, uint64_t request_id)
-{
-	struct handle *handle = map_get(&handles->by_id, id);
-	if (handle == NULL || !handle->is_unconfirmed)
-		return false;
-	forget_pending_flush(handles, handle);
-	handle->flush_request_id = request_id;
-	map_put(&handles->by_flush, request_id, handle);
-	return true;
+	map_put(&handles->by_request, handle->pending_request, NULL);
+	handle->pending_request = request == NULL ? 0 : request->unique;
+	handle->pending_opcode = request == NULL ? 0 : request->opcode;
+	if (request != NULL)
+		map_put(&handles->by_request, request->unique, handle);
 }
 
 void handles_record_response(struct handles *handles, const struct fuse_out_header *response, size_t length)
 {
 	struct handle *handle =
-		length < sizeof *response ? NULL : map_get(&handles->by_flush, response->unique);
+		length < sizeof *response ? NULL : map_get(&handles->by_request, response->unique);
 	if (handle == NULL)
 		return;
-	handle->is_unconfirmed = response->error != 0;
-	forget_pending_flush(handles, handle);
+	if (response->unique == handle->id && response->error != 0) {
+		/* The open has failed, so no RELEASE will follow. */
+		handles_remove(handles, handle);
+		return;
+	}
+	if (handle->pending_opcode == FUSE_FLUSH && response->error == 0)
+		handle->needs_flush = false;
+	handles->unconfirmed_bytes -= handle->unconfirmed_bytes;
+	handle->unconfirmed_bytes = 0;
+	handles_await_response(handles, handle, NULL);
 }
 
-bool handles_release(struct handles *handles, uint64_t id)
+void handles_remove(struct handles *handles, struct handle *handle)
 {
-	struct handle *handle = map_get(&handles->by_id, id);
-	if (handle == NULL)
-		return false;
-	bool has_file_server_state = handle->has_locked || handle->is_unconfirmed;
-	forget_pending_flush(handles, handle);
-	map_put(&handles->by_id, id, NULL);
+	handles_await_response(handles, handle, NULL);
+	handles->unconfirmed_bytes -= handle->unconfirmed_bytes;
+	map_put(&handles->by_id, handle->id, NULL);
 	free(handle);
-	return has_file_server_state;
 }
 
 /*

@@ -10,9 +10,6 @@
 
 #include "mount.h"
 
-/* Headers before Linux 6.1 lack this opcode. */
-enum { OPCODE_TMPFILE = 51 };
-
 /* Keeps the files of different filesystems distinct, although they share a device number here. */
 static uint64_t make_distinct(uint64_t inode_number, uint64_t nodeid)
 {

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "clock.h"
+#include "command-registry.h"
 #include "diagnostic.h"
 #include "descriptors.h"
 #include "mount.h"
@@ -66,6 +67,11 @@ static void on_control(struct remote_fs *fs, const uint32_t *id, size_t length)
 	wire_send(&fs->wire, MESSAGE_CONTROL_RESULT, &result, sizeof result, NULL, 0);
 }
 
+static void on_hints(struct remote_fs *fs, const struct inode_hints *message)
+{
+	map_put(&fs->hints, message->nodeid, (void *)(uintptr_t)message->hints);
+}
+
 static bool on_message(void *receiver, const struct message *message, const void *body)
 {
 	struct remote_fs *fs = receiver;
@@ -76,6 +82,7 @@ static bool on_message(void *receiver, const struct message *message, const void
 		kernel_send(fs, body, message->length);
 		return true;
 	case MESSAGE_ORDERED_RESPONSE:
+		handles_record_response(&fs->handles, body, message->length);
 		disk_cache_record_response(&fs->disk_cache, body, message->length);
 		barrier_add(fs, MESSAGE_ORDERED_RESPONSE, body, message->length);
 		return true;
@@ -110,6 +117,18 @@ static bool on_message(void *receiver, const struct message *message, const void
 	case MESSAGE_UNMOUNTED:
 		if (message->length == sizeof(uint64_t))
 			retire_connections(fs, *(const uint64_t *)body);
+		return true;
+	case MESSAGE_WRITE_CREDIT:
+		if (message->length == sizeof(struct write_credit))
+			set_write_credit(&fs->handles, body);
+		return true;
+	case MESSAGE_WRITE_FAILED:
+		if (message->length == sizeof(uint64_t))
+			record_write_failure(&fs->handles, *(const uint64_t *)body);
+		return true;
+	case MESSAGE_HINTS:
+		if (message->length == sizeof(struct inode_hints))
+			on_hints(fs, body);
 		return true;
 	case MESSAGE_CONTROL:
 		on_control(fs, body, message->length);
@@ -168,6 +187,8 @@ int run_mount(struct caller_ids caller)
 	if (namespace_create(&fs, caller) < 0)
 		return 1;
 	struct hello hello = {FILES_VERSION, (uint32_t)getpid(), fs.mapped_id_count};
+	/* The root directory is now the one that will become /.dsh. Without the registry, no command can start. */
+	fs.command_registry = open("/" COMMAND_REGISTRY_NAME, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 	fs.deadline_ms = now_ms() + PEER_TIMEOUT_MS;
 	set_nonblocking(STDIN_FILENO);
 	set_nonblocking(STDOUT_FILENO);

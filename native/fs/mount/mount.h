@@ -32,14 +32,35 @@ struct prefetch_cache {
 	char removed_name[NAME_MAX + 1];
 };
 
-/*
- * The open file handles that have been used to write or lock, and the directory handles that use the readdir
- * cache.
- */
+/* A file handle that is open for writing, or that has been used for locking. */
+struct handle {
+	uint64_t id;
+	/* The command that opened the file. Requests that the kernel makes on its own, such as RELEASE, have none. */
+	uint32_t command;
+	/* The number of the file's filesystem (FILESYSTEM_SHIFT). */
+	uint64_t filesystem;
+	/* True if the open created or truncated the file. */
+	bool was_empty;
+	/* True if the handle has written or locked since its last successful FLUSH, so that close(2) must wait. */
+	bool needs_flush;
+	/* True if a write has failed (MESSAGE_WRITE_FAILED). */
+	bool has_failed;
+	/* The size of the acknowledged writes that no response has confirmed yet (write-behind.c). */
+	size_t unconfirmed_bytes;
+	/* The request whose response will confirm them, or 0. */
+	uint64_t pending_request;
+	uint32_t pending_opcode;
+};
+
+/* The open file handles that the file server knows, and the directory handles that use the readdir cache. */
 struct handles {
-	/* Two indexes of struct handle: by handle ID, and by the request ID of the handle's pending FLUSH. */
+	/* Two indexes of struct handle: by `id`, and by `pending_request`. */
 	struct map by_id;
-	struct map by_flush;
+	struct map by_request;
+	/* The sum over all handles. */
+	size_t unconfirmed_bytes;
+	/* The bytes of each filesystem's latest MESSAGE_WRITE_CREDIT, in place of a pointer. */
+	struct map write_credits;
 	/*
 	 * The directories that have an open handle using the kernel's readdir cache, keyed by nodeid and mount.
 	 */
@@ -76,11 +97,12 @@ struct remote_fs {
 	/* The threads that mount the caller's filesystems. Only the second may block (staging.c). */
 	struct notifier mounter;
 	struct notifier in_place_mounter;
-	/*
-	 * The nodeids of the files that a process has locked, or has written through a handle other than the
-	 * one that created the file.
-	 */
-	struct map written_or_locked;
+	/* A descriptor for the command registry (command-registry.h). */
+	int command_registry;
+	/* The nodeids of the files that a process has locked. Closing any handle of such a file releases locks. */
+	struct map locked;
+	/* Each inode's mask of `enum inode_hint`, in place of a pointer. */
+	struct map hints;
 	struct handles handles;
 	/*
 	 * The files that may have been replaced by another file at the same path, while the kernel still caches
@@ -149,33 +171,44 @@ bool is_system_mount(const struct fuse_in_header *header);
 
 /* Completes a request without a round trip if possible. Returns false if it must go to the file server. */
 bool try_fast_path(struct remote_fs *fs, const struct fuse_in_header *header);
+/* Returns true if the file server has given the inode this hint. */
+bool has_hint(const struct remote_fs *fs, uint64_t nodeid, enum inode_hint hint);
 /* Records a MESSAGE_READDIR_END, so that the kernel's final READDIR needs no round trip. */
 void record_readdir_end(struct remote_fs *fs, const struct readdir_end *end, size_t length);
 
 /* file-handles.c */
 
-/* Records that a write or a lock request on this handle is being sent to the file server. */
-void handles_record_write_or_lock(struct handles *handles, uint64_t id, bool is_lock);
-/* Returns true if the handle has been used to write or lock. */
-bool handles_has_written_or_locked(const struct handles *handles, uint64_t id);
-/*
- * Records that a FLUSH is being sent. Returns true if the file server has not yet confirmed some write or lock
- * request on the handle. In that case, close(2) must wait for the response to the FLUSH.
- */
-bool handles_begin_flush(struct handles *handles, uint64_t id, uint64_t request_id);
-/*
- * Inspects a response. If it reports that a recorded FLUSH succeeded, the write and lock requests sent before
- * that FLUSH count as confirmed.
- */
+/* Returns the handle with this ID, or NULL. */
+struct handle *handles_find(const struct handles *handles, uint64_t id);
+/* Adds a handle for the inode and the command of a request that is being forwarded. */
+struct handle *handles_add(struct handles *handles, uint64_t id, const struct fuse_in_header *request);
+/* Records the request whose response confirms the handle's open and its writes so far. NULL means none. */
+void handles_await_response(struct handles *handles, struct handle *handle,
+                            const struct fuse_in_header *request);
+/* Inspects a response, which may be one that a handle awaits. */
 void handles_record_response(struct handles *handles, const struct fuse_out_header *response, size_t length);
-/* Frees the handle's state. Returns true if the file server may still hold locks or a write error for it. */
-bool handles_release(struct handles *handles, uint64_t id);
+/* Frees a handle. */
+void handles_remove(struct handles *handles, struct handle *handle);
 /* Returns the response to OPENDIR. Pass its `fh` to handles_release_directory. */
 struct fuse_open_out handles_open_directory(struct handles *handles, uint64_t directory);
 /*
  * Releases a directory handle, so that the next handle for that directory may use the kernel's readdir cache.
  */
 void handles_release_directory(struct handles *handles, uint64_t id);
+
+/* write-behind.c */
+
+/* Prepares a WRITE for forwarding, and acknowledges it at once if that is safe. */
+void prepare_write(struct remote_fs *fs, struct fuse_in_header *header, struct handle *handle);
+/* Handles MESSAGE_WRITE_CREDIT. */
+void set_write_credit(struct handles *handles, const struct write_credit *credit);
+/* Handles MESSAGE_WRITE_FAILED for the handle with this ID. */
+void record_write_failure(struct handles *handles, uint64_t id);
+
+/* command-lookup.c */
+
+/* Returns the ID of the command to which a thread belongs, or 0. */
+uint32_t find_command_of_process(const struct remote_fs *fs, uint32_t thread);
 
 /* watchdog.c */
 
@@ -219,10 +252,10 @@ const void *prefetch_find(const struct prefetch_cache *prefetched, uint64_t node
 void prefetch_put_attributes(struct prefetch_cache *prefetched, const struct pushed_attributes *pushed);
 /*
  * Updates the cache after a process on this node has written to a file. The content of a small file that
- * started out empty is retained, because programs soon read it back. If the write uses the handle that created
- * the file, the cached size is updated. A write through any other handle drops the cached attributes.
+ * started out empty is retained, because programs soon read it back. If the handle created or truncated the file (`was_empty`), the cached size is updated. Otherwise the cached attributes are dropped.
  */
-void prefetch_apply_write(struct prefetch_cache *prefetched, uint64_t nodeid, const struct fuse_write_in *in);
+void prefetch_apply_write(struct prefetch_cache *prefetched, uint64_t nodeid, const struct fuse_write_in *in,
+                          bool was_empty);
 /* Caches the body of MESSAGE_REMOVED as a negative entry, replacing the previous one. */
 void prefetch_put_negative_entry(struct prefetch_cache *prefetched, const void *removed, size_t length);
 /*

@@ -1,8 +1,9 @@
 /*
  * Reads FUSE requests from the remote kernel and passes them through to the file server, updating the caches on
- * the way. Writes are acknowledged immediately (write-behind).
+ * the way.
  */
 #include <errno.h>
+#include <fcntl.h>
 #include <unistd.h>
 
 #include "mount.h"
@@ -29,22 +30,10 @@ void cache_pushed_content(struct remote_fs *fs, const struct pushed_content *pus
 		prefetch_put_content(&fs->prefetched, pushed->nodeid, content, length);
 }
 
-static void track_write_or_lock(struct remote_fs *fs, const struct fuse_in_header *header)
-{
-	const struct fuse_write_in *in = (const void *)(header + 1);
-	if (header->opcode != FUSE_WRITE || (in->fh & CREATED_HANDLE_BIT) == 0)
-		map_put(&fs->written_or_locked, header->nodeid, fs);
-	if (header->opcode == FUSE_WRITE) {
-		handles_record_write_or_lock(&fs->handles, in->fh, false);
-		*last_write_slot(fs, header->nodeid) = fs->request_count;
-		prefetch_apply_write(&fs->prefetched, header->nodeid, in);
-	}
-}
-
 static void forget_inode(struct remote_fs *fs, uint64_t nodeid, bool is_system_mount)
 {
 	if (!is_system_mount) {
-		map_put(&fs->written_or_locked, nodeid, NULL);
+		map_put(&fs->locked, nodeid, NULL);
 		map_put(&fs->replaced, nodeid, NULL);
 	}
 	prefetch_invalidate(&fs->prefetched, nodeid);
@@ -62,18 +51,50 @@ static void handle_forget(struct remote_fs *fs, const struct fuse_in_header *hea
 			forget_inode(fs, each[i].nodeid, is_system_mount(header));
 }
 
-/*
- * Acknowledges a write without waiting for the file server; a failure is reported when the file is closed. The
- * exception is a write-back from the page cache, which can arrive after the close. The file server responds to
- * such a write itself.
- */
-static void acknowledge_write(struct remote_fs *fs, const struct fuse_in_header *header)
+/* Returns the handle that a request uses, or NULL. */
+static struct handle *find_request_handle(const struct remote_fs *fs, const struct fuse_in_header *header)
 {
-	const struct fuse_write_in *in = (const void *)(header + 1);
-	if (in->write_flags & FUSE_WRITE_CACHE)
+	switch (header->opcode) {
+	case FUSE_WRITE:
+	case FUSE_FLUSH:
+	case FUSE_FSYNC:
+	case FUSE_RELEASE:
+	case FUSE_GETLK:
+	case FUSE_SETLK:
+	case FUSE_SETLKW:
+		/* The structure of each of these requests starts with the handle. */
+		return handles_find(&fs->handles, *(const uint64_t *)(header + 1));
+	default:
+		return NULL;
+	}
+}
+
+static void prepare_open(struct remote_fs *fs, const struct fuse_in_header *header)
+{
+	/* struct fuse_create_in starts with the flags too. */
+	const struct fuse_open_in *in = (const void *)(header + 1);
+	bool is_new_file = header->opcode != FUSE_OPEN;
+	if (is_new_file) {
+		prefetch_drop_negative_entry(&fs->prefetched, header->nodeid);
+	} else if (in->flags & O_TRUNC) {
+		*last_write_slot(fs, header->nodeid) = fs->request_count;
+		prefetch_invalidate(&fs->prefetched, header->nodeid);
+	}
+	if (!is_new_file && (in->flags & O_ACCMODE) == O_RDONLY)
 		return;
-	struct fuse_write_out out = {.size = in->size};
-	kernel_respond(fs, header, 0, &out, sizeof out);
+	struct handle *handle = handles_add(&fs->handles, header->unique, header);
+	handle->was_empty = is_new_file || in->flags & O_TRUNC;
+	handles_await_response(&fs->handles, handle, header);
+}
+
+static void prepare_lock(struct remote_fs *fs, const struct fuse_in_header *header, struct handle *handle)
+{
+	if (handle == NULL)
+		handle = handles_add(&fs->handles, ((const struct fuse_lk_in *)(header + 1))->fh, header);
+	handle->needs_flush = true;
+	if (handle->pending_opcode == FUSE_FLUSH)
+		handles_await_response(&fs->handles, handle, NULL);
+	map_put(&fs->locked, header->nodeid, fs);
 }
 
 /*
@@ -81,24 +102,39 @@ static void acknowledge_write(struct remote_fs *fs, const struct fuse_in_header 
  * inherited. The exception is a handle with a write or lock that the file server has not confirmed yet. Closing
  * such a handle waits for the file server, so that the program sees any failure.
  */
-static void acknowledge_flush_if_confirmed(struct remote_fs *fs, const struct fuse_in_header *header)
+static void prepare_flush(struct remote_fs *fs, const struct fuse_in_header *header, struct handle *handle)
 {
-	const struct fuse_flush_in *in = (const void *)(header + 1);
-	if (!handles_begin_flush(&fs->handles, in->fh, header->unique))
+	if (handle != NULL && (handle->needs_flush || handle->has_failed))
+		handles_await_response(&fs->handles, handle, header);
+	else
 		kernel_respond(fs, header, 0, "", 0);
 }
 
-static void prepare_to_forward(struct remote_fs *fs, const struct fuse_in_header *header)
+static void prepare_to_forward(struct remote_fs *fs, struct fuse_in_header *header, struct handle *handle)
 {
 	switch (header->opcode) {
+	case FUSE_OPEN:
+	case FUSE_CREATE:
+	case OPCODE_TMPFILE:
+		prepare_open(fs, header);
+		break;
 	case FUSE_WRITE:
-		track_write_or_lock(fs, header);
-		acknowledge_write(fs, header);
+		*last_write_slot(fs, header->nodeid) = fs->request_count;
+		if (handle != NULL)
+			prepare_write(fs, header, handle);
 		break;
 	case FUSE_FLUSH:
-		acknowledge_flush_if_confirmed(fs, header);
+		prepare_flush(fs, header, handle);
 		break;
-	case FUSE_CREATE:
+	case FUSE_FSYNC:
+		if (handle != NULL)
+			handles_await_response(&fs->handles, handle, header);
+		break;
+	case FUSE_RELEASE:
+		if (handle != NULL)
+			handles_remove(&fs->handles, handle);
+		kernel_respond(fs, header, 0, "", 0);
+		break;
 	case FUSE_MKNOD:
 	case FUSE_MKDIR:
 	case FUSE_SYMLINK:
@@ -116,9 +152,7 @@ static void prepare_to_forward(struct remote_fs *fs, const struct fuse_in_header
 	case FUSE_GETLK:
 	case FUSE_SETLK:
 	case FUSE_SETLKW:
-		track_write_or_lock(fs, header);
-		handles_record_write_or_lock(&fs->handles, ((const struct fuse_lk_in *)(header + 1))->fh,
-		                             true);
+		prepare_lock(fs, header, handle);
 		break;
 	case FUSE_FORGET:
 	case FUSE_BATCH_FORGET:
@@ -129,12 +163,14 @@ static void prepare_to_forward(struct remote_fs *fs, const struct fuse_in_header
 	}
 }
 
-static void forward_request(struct remote_fs *fs, const struct fuse_in_header *header)
+static void forward_request(struct remote_fs *fs, struct fuse_in_header *header)
 {
 	uint8_t hash[HASH_BYTES];
 	fs->request_count += 1;
 	size_t hash_length = disk_cache_begin_request(&fs->disk_cache, header, hash);
-	prepare_to_forward(fs, header);
+	struct handle *handle = find_request_handle(fs, header);
+	header->pid = handle != NULL ? handle->command : find_command_of_process(fs, header->pid);
+	prepare_to_forward(fs, header, handle);
 	wire_send(&fs->wire, MESSAGE_REQUEST, header, header->len, hash, hash_length);
 }
 

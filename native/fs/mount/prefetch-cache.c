@@ -166,14 +166,15 @@ static void cache_written_data(struct prefetch_cache *prefetched, uint64_t nodei
 		content->out.size = (uint32_t)end;
 }
 
-void prefetch_apply_write(struct prefetch_cache *prefetched, uint64_t nodeid, const struct fuse_write_in *in)
+void prefetch_apply_write(struct prefetch_cache *prefetched, uint64_t nodeid, const struct fuse_write_in *in,
+                          bool was_empty)
 {
 	cache_written_data(prefetched, nodeid, in);
 	struct fuse_attr_out *copy = map_get(&prefetched->attributes, nodeid);
 	uint64_t end = in->offset + in->size;
 	if (copy == NULL)
 		return;
-	if ((in->fh & CREATED_HANDLE_BIT) == 0) {
+	if (!was_empty) {
 		drop_attributes(prefetched, nodeid);
 		return;
 	}

@@ -32,12 +32,30 @@ static int set_owner(const struct inode *inode, const struct fuse_setattr_in *in
 	return fchownat(inode->descriptor, "", user, group, AT_EMPTY_PATH | AT_SYMLINK_NOFOLLOW);
 }
 
-static int set_size(struct filesystem *fs, struct inode *inode, uint64_t size)
+static int set_mode(struct filesystem *fs, struct inode *inode, mode_t mode)
 {
-	int descriptor = acquire_write_descriptor(fs, inode);
-	int error = descriptor < 0 || ftruncate(descriptor, (off_t)size) < 0 ? errno : 0;
-	errno = release_write_descriptor(fs, inode, descriptor, error);
-	return errno == 0 ? 0 : -1;
+	char fd_path[64];
+	if (!(mode & S_IRUSR))
+		retain_read_access(fs, inode);
+	return chmod(proc_fd_path(inode, fd_path), mode);
+}
+
+static int set_size(struct filesystem *fs, const struct request *request)
+{
+	const struct fuse_setattr_in *in = request->in;
+	struct inode *inode = request->inode;
+	char fd_path[64];
+	struct handle *handle = in->valid & FATTR_FH ? find_handle(fs, inode, in->fh) : NULL;
+	bool is_destructive =
+		in->size < inode->cached_attributes.stx_size && (handle == NULL || !handle->was_empty);
+	errno = is_destructive ? check_destruction(fs->server, request->command, inode) : 0;
+	if (errno != 0 || (handle != NULL && get_handle_descriptor(fs, handle) < 0))
+		return -1;
+	if ((handle != NULL ? ftruncate(handle->descriptor, (off_t)in->size)
+	                    : truncate(proc_fd_path(inode, fd_path), (off_t)in->size)) < 0)
+		return -1;
+	record_truncation(fs->server, request->command, inode, in->size);
+	return 0;
 }
 
 static struct timespec to_timespec(uint32_t valid, uint32_t set_flag, uint32_t now_flag, uint64_t seconds,
@@ -65,7 +83,6 @@ static int set_times(struct filesystem *fs, const struct inode *inode, const str
 
 int do_setattr(struct filesystem *fs, struct request *request)
 {
-	char fd_path[64];
 	const uint32_t time_flags = FATTR_ATIME | FATTR_MTIME | FATTR_ATIME_NOW | FATTR_MTIME_NOW;
 	const struct fuse_setattr_in *in = request->in;
 	struct inode *inode = request->inode;
@@ -75,9 +92,9 @@ int do_setattr(struct filesystem *fs, struct request *request)
 	error = check_write(&fs->server->policy, inode);
 	if (error != 0)
 		return error;
-	if ((in->valid & FATTR_MODE && chmod(proc_fd_path(inode, fd_path), in->mode & 07777) < 0) ||
+	if ((in->valid & FATTR_MODE && set_mode(fs, inode, in->mode & 07777) < 0) ||
 	    (in->valid & (FATTR_UID | FATTR_GID) && set_owner(inode, in) < 0) ||
-	    (in->valid & FATTR_SIZE && set_size(fs, inode, in->size) < 0) ||
+	    (in->valid & FATTR_SIZE && set_size(fs, request) < 0) ||
 	    (in->valid & time_flags && set_times(fs, inode, in) < 0))
 		return errno;
 	error = do_getattr(fs, request);

@@ -12,12 +12,18 @@
  *   ID check-unused           fail with EBUSY while a remote process uses the namespace
  *   ID export PATH            add a command's working directory to the export policy
  *   ID unexport PATH          remove that directory again, because the command has exited
+ *   ID begin COMMAND          register the numeric ID of a command that is about to start
+ *   ID end COMMAND            report what the command has lost, once its files are closed
+ *   ID end COMMAND now        the same, without waiting for files that background processes may keep open
  *   ID sync                   respond once the remote kernel has processed all invalidations so far
  *   ID release                close descriptors, so that filesystems can be unmounted. Sent when no command runs
  *
  * A response is the ID, followed by an error message on failure. ID 0 marks unsolicited lines. The first such
  * line is sent when the remote namespaces are ready, and holds the PID of the remote process whose namespaces
- * commands join. Later lines with ID 0 report failed writes.
+ * commands join. Later lines with ID 0 are events:
+ *
+ *   0 notice COMMAND TEXT     show TEXT to the command's user
+ *   0 failure COMMAND TEXT    the same, and the command must not appear to have succeeded
  */
 #include "control.h"
 
@@ -28,6 +34,7 @@
 #include <unistd.h>
 
 #include "clock.h"
+#include "commands.h"
 #include "diagnostic.h"
 #include "filesystem.h"
 #include "memory.h"
@@ -47,14 +54,21 @@ struct barrier {
 		BARRIER_CHANGES,
 		/* Waits until the workers have closed their descriptors, or until the deadline. */
 		BARRIER_RELEASE,
+		/*
+		 * Waits until `command` has closed its files, or until the deadline. A RELEASE may arrive after the
+		 * command's exit, and a program cannot be executed while it is open for writing.
+		 */
+		BARRIER_END,
 	} kind;
 	uint64_t event_count;
+	uint32_t command;
 	int64_t deadline_ms;
 	/* For BARRIER_CHANGES, the MESSAGE_CONTROL to send afterward (wire.h). */
 	char text[];
 };
 
-static void add_barrier(struct control *control, uint32_t id, enum barrier_kind kind, const char *text)
+static struct barrier *add_barrier(struct control *control, uint32_t id, enum barrier_kind kind,
+                                   const char *text)
 {
 	struct barrier **link = &control->barriers;
 	while (*link != NULL)
@@ -68,8 +82,9 @@ static void add_barrier(struct control *control, uint32_t id, enum barrier_kind 
 		distribute_events(control->server);
 	pthread_mutex_lock(&control->server->lock);
 	barrier->event_count = control->server->watches.event_count;
-	control->server->has_barriers = true;
 	pthread_mutex_unlock(&control->server->lock);
+	control->server->has_barriers = true;
+	return barrier;
 }
 
 static void send_control(struct server *server, uint32_t id, const char *text)
@@ -103,6 +118,15 @@ static void mount_on_node(struct control *control, uint32_t id, const char *argu
 	add_barrier(control, id, BARRIER_CHANGES, arguments);
 }
 
+static void await_end(struct control *control, uint32_t id, const char *arguments)
+{
+	char *rest;
+	struct barrier *barrier = add_barrier(control, id, BARRIER_END, "");
+	barrier->command = (uint32_t)strtoul(arguments, &rest, 10);
+	if (strcmp(rest, " now") == 0)
+		barrier->deadline_ms = 0;
+}
+
 static void on_control_command(struct control *control, char *line)
 {
 	struct server *server = control->server;
@@ -114,6 +138,11 @@ static void on_control_command(struct control *control, char *line)
 		*arguments++ = '\0';
 	if (strcmp(name, "sync") == 0) {
 		add_barrier(control, id, BARRIER_CHANGES, "");
+	} else if (strcmp(name, "begin") == 0) {
+		begin_command(server, (uint32_t)strtoul(arguments, NULL, 10));
+		send_to_agent(id, "%s", "");
+	} else if (strcmp(name, "end") == 0) {
+		await_end(control, id, arguments);
 	} else if (strcmp(name, "release") == 0) {
 		release_descriptors(server, now_ms() + CLOSE_TIMEOUT_MS);
 		add_barrier(control, id, BARRIER_RELEASE, "");
@@ -148,27 +177,37 @@ bool read_control_commands(struct control *control)
 	return buffer_length(input) < LINE_BYTES_MAX;
 }
 
-/* Completes a barrier if its wait is over. Returns false if it must keep waiting. */
-static bool try_barrier(struct control *control, const struct barrier *barrier)
+static bool is_ready(struct server *server, const struct barrier *barrier)
+{
+	bool result;
+	if (barrier->kind == BARRIER_RELEASE)
+		return are_descriptors_released(server);
+	if (barrier->kind == BARRIER_END) {
+		struct command *command = acquire_command(server, barrier->command);
+		result = command->handle_count == 0;
+		release_command(command);
+		return result;
+	}
+	pthread_mutex_lock(&server->lock);
+	result = are_events_handled(server, barrier->event_count);
+	pthread_mutex_unlock(&server->lock);
+	return result;
+}
+
+static void complete_barrier(struct control *control, const struct barrier *barrier)
 {
 	struct server *server = control->server;
-	pthread_mutex_lock(&server->lock);
-	bool is_ready = are_events_handled(server, barrier->event_count);
 	uint64_t invalidation_count = server->invalidation_count;
-	pthread_mutex_unlock(&server->lock);
-	if (barrier->kind == BARRIER_RELEASE)
-		is_ready = are_descriptors_released(server);
-	if (!is_ready && now_ms() < barrier->deadline_ms)
-		return false;
+	if (barrier->kind == BARRIER_END)
+		end_command(server, barrier->command);
 	/* Usually nothing has changed before a `sync`, and no round trip is needed. */
 	if (barrier->kind != BARRIER_CHANGES ||
 	    (barrier->text[0] == '\0' && control->acknowledged_invalidation_count == invalidation_count)) {
 		send_to_agent(barrier->id, "%s", "");
-		return true;
+		return;
 	}
 	control->pending_sync = (struct sync_point){barrier->id, invalidation_count};
 	send_control(server, barrier->id, barrier->text);
-	return true;
 }
 
 int64_t complete_barriers(struct control *control)
@@ -180,7 +219,9 @@ int64_t complete_barriers(struct control *control)
 	bool is_change_pending = false;
 	for (struct barrier **link = &control->barriers, *each; (each = *link) != NULL;) {
 		bool is_change = each->kind == BARRIER_CHANGES;
-		if (!(is_change && is_change_pending) && try_barrier(control, each)) {
+		if (!(is_change && is_change_pending) &&
+		    (is_ready(control->server, each) || now_ms() >= each->deadline_ms)) {
+			complete_barrier(control, each);
 			*link = each->next;
 			free(each);
 			continue;
@@ -189,9 +230,7 @@ int64_t complete_barriers(struct control *control)
 		deadline_ms = each->deadline_ms < deadline_ms ? each->deadline_ms : deadline_ms;
 		link = &each->next;
 	}
-	pthread_mutex_lock(&control->server->lock);
 	control->server->has_barriers = control->barriers != NULL;
-	pthread_mutex_unlock(&control->server->lock);
 	return deadline_ms;
 }
 

@@ -7,7 +7,7 @@
 #include <sys/resource.h>
 
 #include "clock.h"
-#include "filesystem.h"
+#include "handles.h"
 
 /*
  * The part of the descriptor limit that the cache leaves free, for descriptors that are always open and for
@@ -39,28 +39,39 @@ static bool is_over_budget(const struct filesystem *fs)
 static void evict(struct filesystem *fs, struct inode *inode)
 {
 	lru_move(inode, NULL);
-	close_write_descriptor(fs, inode);
 	/* An inode without a name cannot be reopened, so it stays open until the kernel sends FORGET. */
 	if (inode->dentries != NULL || inode->mount != NULL)
 		inode_close_descriptor(&fs->inodes, &inode->descriptor);
 }
 
+/* Closes the descriptor of the next handle in turn. Returns false if all are closed. */
+static bool evict_handle(struct filesystem *fs)
+{
+	for (size_t i = 0; i <= fs->handles.count; i += 1) {
+		struct handle *handle = map_next(&fs->handles, &fs->handle_eviction_cursor);
+		if (handle == NULL)
+			fs->handle_eviction_cursor = 0;
+		/* The current request may be using the remaining open inodes, and a file without a name cannot be reopened. */
+		if (handle == NULL || handle->descriptor < 0 || handle->inode->list != NULL ||
+		    handle->inode->dentries == NULL)
+			continue;
+		close_handle_descriptor(fs, handle);
+		return true;
+	}
+	return false;
+}
+
 /*
- * Files being written are evicted last. An evicted file cannot be reopened if a local process has renamed it in
- * the meantime, as log rotation does.
+ * Handles are evicted last. Their files cannot be reopened if a local process has renamed them in the meantime, as
+ * log rotation does, and the next write then fails.
  */
 void evict_descriptors(struct filesystem *fs)
 {
-	struct inode_table *table = &fs->inodes;
-	while (table->open_inodes.count > PINNED_INODES && is_over_budget(fs)) {
-		struct inode *inode = table->open_inodes.least_recent;
-		if (inode->write_descriptor >= 0)
-			lru_move(inode, &table->inodes_being_written);
-		else
-			evict(fs, inode);
-	}
-	while (table->inodes_being_written.count > 0 && is_over_budget(fs))
-		evict(fs, table->inodes_being_written.least_recent);
+	struct lru_list *open_inodes = &fs->inodes.open_inodes;
+	while (open_inodes->count > PINNED_INODES && is_over_budget(fs))
+		evict(fs, open_inodes->least_recent);
+	while (is_over_budget(fs) && evict_handle(fs))
+		continue;
 }
 
 static void run_shrink(struct filesystem *fs, struct task *task)
@@ -87,7 +98,7 @@ static void run_release(struct filesystem *fs, struct task *task)
 	const struct inode *root = inode_find(&fs->inodes, FUSE_ROOT_ID);
 	for (struct inode *inode = fs->inodes.open_inodes.least_recent, *next; inode != NULL; inode = next) {
 		next = inode->more_recent;
-		if (inode->write_descriptor < 0 && !is_on_same_mount(inode, &server->home_status) &&
+		if (!is_on_same_mount(inode, &server->home_status) &&
 		    (root == NULL || !is_on_same_mount(inode, &root->cached_attributes)))
 			evict(fs, inode);
 	}

@@ -29,8 +29,10 @@ static int make_link(struct filesystem *fs, const struct request *request, const
 	errno = inode == NULL ? EXDEV : open_inode(fs, inode);
 	if (errno == 0 && inode->is_below_ssh_directory)
 		errno = EACCES;
+	/* A file from O_TMPFILE has no name yet, but its path shows the directory in which it was created. */
 	if (errno == 0)
-		errno = inode_path(inode, from) && entry_path(request->inode, name, to)
+		errno = (inode_path(inode, from) || inode->is_created_remotely) &&
+		                        entry_path(request->inode, name, to)
 		                ? check_move(&fs->server->policy, from, to)
 		                : ENOENT;
 	if (errno != 0)
@@ -109,7 +111,17 @@ static struct inode *open_before_name_change(struct filesystem *fs, struct inode
 	return inode;
 }
 
-static void unlink_dentry(struct filesystem *fs, struct inode *directory, const char *name)
+/* Returns true if a remote process may go on to read the file after its last name has been removed. */
+static bool is_open_for_reading(const struct inode *inode)
+{
+	const struct handle *each = inode->handles;
+	while (each != NULL && (each->flags & O_ACCMODE) != O_RDWR)
+		each = each->next;
+	return each != NULL;
+}
+
+static void unlink_dentry(struct filesystem *fs, const struct command *command, struct inode *directory,
+                          const char *name)
 {
 	struct dentry *entry = dentry_find(&fs->inodes, directory, name);
 	struct inode *inode = entry == NULL ? NULL : entry->inode;
@@ -117,8 +129,11 @@ static void unlink_dentry(struct filesystem *fs, struct inode *directory, const 
 		dentry_remove(&fs->inodes, entry);
 	if (inode == NULL)
 		return;
-	if (!is_still_linked(inode))
+	if (!is_still_linked(inode)) {
 		inode_unhash(&fs->inodes, inode);
+		if (!is_open_for_reading(inode))
+			record_truncation(fs->server, command, inode, 0);
+	}
 	reconcile_remote_change(fs, inode, 1);
 }
 
@@ -129,11 +144,13 @@ int do_remove(struct filesystem *fs, struct request *request)
 	int error = read_and_check_name(fs, request, directory, true, &name);
 	if (error != 0)
 		return error;
-	open_before_name_change(fs, directory, name);
+	error = check_destruction(fs->server, request->command, open_before_name_change(fs, directory, name));
+	if (error != 0)
+		return error;
 	int flags = request->header->opcode == FUSE_RMDIR ? AT_REMOVEDIR : 0;
 	if (unlinkat(directory->descriptor, name, flags) < 0)
 		return errno;
-	unlink_dentry(fs, directory, name);
+	unlink_dentry(fs, request->command, directory, name);
 	refresh_and_push_attributes(fs, directory);
 	/*
 	 * Cache a negative dentry, because compilers remove a file before recreating it. If a local process
@@ -171,6 +188,23 @@ static int check_rename(const struct filesystem *fs, const struct inode *from, c
 	return check_move(&fs->server->policy, old_path, new_path);
 }
 
+/*
+ * Checks that a rename destroys no data because of a failed write (failed-writes.c). `inode` is the file to move,
+ * or NULL if it is unknown. Returns 0 or an errno value.
+ */
+static int check_replacement(struct filesystem *fs, const struct request *request, const struct inode *inode,
+                             struct inode *directory, const char *name)
+{
+	struct statx status;
+	int error = inode == NULL ? 0 : find_failed_write(fs->server, inode);
+	if ((error == 0 && request->command->lost_write_count == 0) ||
+	    stat_file(directory->descriptor, name, &status) == ENOENT)
+		return 0;
+	return error != 0 ? error
+	                  : check_destruction(fs->server, request->command,
+	                                      open_before_name_change(fs, directory, name));
+}
+
 int do_rename(struct filesystem *fs, struct request *request)
 {
 	/* FUSE_RENAME has only the first field of this structure. */
@@ -194,12 +228,18 @@ int do_rename(struct filesystem *fs, struct request *request)
 		return error;
 	struct inode *inode = open_before_name_change(fs, from, name);
 	struct inode *destination_inode = open_before_name_change(fs, to, new_name);
+	if (!(flags & RENAME_NOREPLACE))
+		error = check_replacement(fs, request, inode, to, new_name);
+	if (error == 0 && is_exchange)
+		error = check_replacement(fs, request, destination_inode, from, name);
+	if (error != 0)
+		return error;
 	if (renameat2(from->descriptor, name, to->descriptor, new_name, flags) < 0)
 		return errno;
 	/* Renaming one hard link onto another link to the same file changes nothing. */
 	if (inode != destination_inode || inode == NULL) {
 		if (!is_exchange)
-			unlink_dentry(fs, to, new_name);
+			unlink_dentry(fs, request->command, to, new_name);
 		struct dentry *entry = dentry_find(&fs->inodes, from, name);
 		if (entry != NULL)
 			dentry_remove(&fs->inodes, entry);

@@ -21,6 +21,7 @@ static const struct operation {
 	[FUSE_RENAME] = {do_rename, sizeof(struct fuse_rename_in)},
 	[FUSE_RENAME2] = {do_rename, sizeof(struct fuse_rename2_in)},
 	[FUSE_LINK] = {do_make_entry, sizeof(struct fuse_link_in)},
+	[FUSE_OPEN] = {do_open, sizeof(struct fuse_open_in)},
 	[FUSE_READ] = {do_read, sizeof(struct fuse_read_in)},
 	[FUSE_WRITE] = {do_write, sizeof(struct fuse_write_in)},
 	[FUSE_STATFS] = {do_statfs, 0},
@@ -36,6 +37,8 @@ static const struct operation {
 	[FUSE_SETLK] = {do_setlk, sizeof(struct fuse_lk_in)},
 	[FUSE_SETLKW] = {do_setlk, sizeof(struct fuse_lk_in)},
 	[FUSE_RELEASE] = {do_release, sizeof(struct fuse_release_in)},
+	[OPCODE_SYNCFS] = {do_syncfs, 0},
+	[OPCODE_TMPFILE] = {do_tmpfile, sizeof(struct fuse_create_in)},
 };
 
 static int run_handler(struct filesystem *fs, struct request *request)
@@ -49,7 +52,8 @@ static int run_handler(struct filesystem *fs, struct request *request)
 		return ENOSYS;
 	if (request->inode == NULL)
 		return ESTALE;
-	if (length < operation.fixed_length)
+	/* A handle's ID is that of the request that opened it, so no later request may have that ID. */
+	if (length < operation.fixed_length || map_get(&fs->handles, header->unique) != NULL)
 		return EINVAL;
 	request->payload = (const uint8_t *)request->in + operation.fixed_length;
 	request->payload_length = length - operation.fixed_length;
@@ -70,6 +74,7 @@ void dispatch_request(struct filesystem *fs, struct task *task)
 	fs->is_system_mount = (header->unique & SYSTEM_MOUNT_BIT) != 0;
 	struct request request = {
 		.task = task,
+		.command = task->command,
 		.header = header,
 		.in = header + 1,
 		.inode = get_inode(fs, header->nodeid),
@@ -83,5 +88,5 @@ void dispatch_request(struct filesystem *fs, struct task *task)
 		send_response(fs->server, header, error, request.out, request.out_length);
 	if (header->opcode == FUSE_READ && (error == 0 || error == NO_RESPONSE))
 		push_readahead(fs, &request, error == NO_RESPONSE);
-	free_task(fs->server, task);
+	finish_request(fs->server, task);
 }

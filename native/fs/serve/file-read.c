@@ -5,12 +5,22 @@
 
 #include "request.h"
 
+/* Returns a new descriptor for reading, or -1 with errno set. A handle stays readable whatever the file's mode. */
+static int open_for_reading(struct filesystem *fs, struct inode *inode, uint64_t handle_id)
+{
+	const struct handle *handle = find_handle(fs, inode, handle_id);
+	if (handle == NULL || (handle->flags & O_ACCMODE) != O_RDWR || open_inode(fs, inode) != 0 ||
+	    handle->descriptor < 0)
+		return open_contents(fs, inode, O_RDONLY);
+	return fcntl(handle->descriptor, F_DUPFD_CLOEXEC, 0);
+}
+
 int do_read(struct filesystem *fs, struct request *request)
 {
 	const struct fuse_read_in *in = request->in;
 	if (in->size > DATA_BYTES_MAX)
 		return EINVAL;
-	int descriptor = open_contents(fs, request->inode, O_RDONLY);
+	int descriptor = open_for_reading(fs, request->inode, in->fh);
 	if (descriptor < 0)
 		return errno;
 	/*
@@ -56,7 +66,7 @@ int do_read(struct filesystem *fs, struct request *request)
 int do_lseek(struct filesystem *fs, struct request *request)
 {
 	const struct fuse_lseek_in *in = request->in;
-	int descriptor = open_contents(fs, request->inode, O_RDONLY);
+	int descriptor = open_for_reading(fs, request->inode, in->fh);
 	if (descriptor < 0)
 		return errno;
 	off_t offset = lseek(descriptor, (off_t)in->offset, (int)in->whence);

@@ -1,7 +1,4 @@
-/*
- * Handles CREATE, WRITE, FLUSH and FALLOCATE. This is where a remote command's data is written to the local
- * disk.
- */
+/* Handles WRITE, FLUSH and FALLOCATE. This is where a remote command's data is written to the local disk. */
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/uio.h>
@@ -9,125 +6,77 @@
 
 #include "request.h"
 
-/*
- * Returns true if `descriptor` refers to the regular file `inode`. Another process may have replaced the file,
- * even by a FIFO.
- */
-static bool is_descriptor_of(const struct inode *inode, int descriptor)
+/* Writes the request's data, and counts the bytes in `*written`. Returns 0 or an errno value. */
+static int write_all(int descriptor, const struct request *request, size_t *written)
 {
-	struct statx opened;
-	return S_ISREG(inode->cached_attributes.stx_mode) && stat_file(descriptor, "", &opened) == 0 &&
-	       is_same_file(&inode->cached_attributes, &opened);
-}
-
-/* Builds the response to CREATE. Takes ownership of `descriptor`, which refers to the new file. */
-static int respond_to_create(struct filesystem *fs, struct request *request, const char *name, int descriptor)
-{
-	struct {
-		struct fuse_entry_out entry;
-		struct fuse_open_out open;
-	} *out = init_response(request, sizeof *out);
-	struct inode *directory = request->inode;
-	int error = lookup_entry(fs, directory, name, &out->entry);
-	struct inode *inode = inode_find(&fs->inodes, out->entry.nodeid);
-	if (error == 0 && inode != NULL && !is_descriptor_of(inode, descriptor)) {
-		/* ESTALE makes the kernel repeat the lookup. */
-		error = ESTALE;
-		forget_inode(fs, inode, 1);
-		inode = NULL;
-	}
-	uint64_t handle = CREATED_HANDLE_BIT | request->header->unique;
-	if (inode == NULL || inode->write_descriptor >= 0) {
-		close(descriptor);
-	} else {
-		/* Retain the descriptor, because the file's mode may forbid reopening it. */
-		inode_set_descriptor(&fs->inodes, &inode->write_descriptor, descriptor);
-		inode->write_handle = handle;
-	}
-	if (inode != NULL) {
-		inode->is_created_remotely = true;
-		inode->close_epoch = fs->epoch;
-		record_remote_change(fs, inode);
-		refresh_and_push_attributes(fs, directory);
-		/* The kernel repeatedly requests the size while the file is being written. */
-		push_attributes(fs, inode);
-	}
-	out->open = (struct fuse_open_out){.fh = handle, .open_flags = FOPEN_KEEP_CACHE};
-	return error;
-}
-
-int do_create(struct filesystem *fs, struct request *request)
-{
-	const struct fuse_create_in *in = request->in;
-	const char *name;
-	int error = read_and_check_name(fs, request, request->inode, true, &name);
-	if (error != 0)
-		return error;
-	int descriptor = openat(request->inode->descriptor, name, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC,
-	                        in->mode & 07777);
-	if (descriptor >= 0) {
-		chown_to_creator(request, descriptor, "");
-		return respond_to_create(fs, request, name, descriptor);
-	}
-	/*
-	 * EEXIST means that a local process created the file first. Unless the open is exclusive, return
-	 * ESTALE, which makes the kernel repeat the lookup and open that file.
-	 */
-	return errno == EEXIST && !(in->flags & O_EXCL) ? ESTALE : errno;
-}
-
-static int write_all(int descriptor, const struct request *request, const struct fuse_write_in *in)
-{
-	if (in->size > request->payload_length)
-		return EIO;
-	bool is_append = (in->flags & O_APPEND) != 0;
-	for (size_t written = 0; written < in->size;) {
-		struct iovec unwritten = {(void *)(request->payload + written), in->size - written};
-		off_t at = (off_t)(in->offset + written);
-		ssize_t count = pwritev2(descriptor, &unwritten, 1, at, is_append ? RWF_APPEND : 0);
-		if (count < 0)
-			return errno;
-		written += (size_t)count;
+	const struct fuse_write_in *in = request->in;
+	while (*written < in->size) {
+		struct iovec unwritten = {(void *)(request->payload + *written), in->size - *written};
+		off_t at = (off_t)(in->offset + *written);
+		ssize_t count =
+			pwritev2(descriptor, &unwritten, 1, at, in->flags & O_APPEND ? RWF_APPEND : 0);
+		if (count <= 0)
+			return count < 0 ? errno : EIO;
+		*written += (size_t)count;
 	}
 	return 0;
 }
 
+static int write_through_handle(struct filesystem *fs, const struct request *request, struct handle *handle,
+                                size_t *written)
+{
+	const struct fuse_write_in *in = request->in;
+	struct inode *inode = handle->inode;
+	bool is_append = (in->flags & O_APPEND) != 0;
+	bool is_overwrite =
+		!handle->was_empty && !is_append && in->offset < inode->cached_attributes.stx_size;
+	int error = is_overwrite ? check_destruction(fs->server, handle->command, inode) : 0;
+	if (error != 0)
+		return error;
+	open_inode(fs, inode);
+	int descriptor = get_handle_descriptor(fs, handle);
+	if (descriptor < 0)
+		return errno;
+	handle->is_dirty = true;
+	error = write_all(descriptor, request, written);
+	refresh_after_write(fs, inode);
+	record_rewrite(fs->server, handle, (struct byte_range){in->offset, in->offset + *written}, is_append);
+	/* If another process has appended too, the remote kernel has cached the data at the wrong offset. */
+	if (is_append && inode->cached_attributes.stx_size != in->offset + *written)
+		invalidate_inode(fs, inode);
+	return error;
+}
+
 /*
- * Handles WRITE. A request that comes directly from write(2) gets no response, because the remote node has
- * already reported success to its kernel. Only a write-back from the remote page cache (FUSE_WRITE_CACHE) gets
- * one.
+ * There are three kinds of WRITE. One that the remote node has already acknowledged (WRITE_BEHIND_FLAG) gets no
+ * response. A write-back from the page cache (FUSE_WRITE_CACHE) gets one, but no program is waiting for it. Only
+ * the result of any other write reaches the program.
  */
 int do_write(struct filesystem *fs, struct request *request)
 {
 	const struct fuse_write_in *in = request->in;
-	struct inode *inode = request->inode;
-	/*
-	 * A write-back uses a temporary descriptor, because the request may arrive after the remote process has
-	 * closed the file. Nothing would then close a retained descriptor, and a file that is open for writing
-	 * cannot be executed (ETXTBSY).
-	 */
-	bool is_write_back = (in->write_flags & FUSE_WRITE_CACHE) != 0;
-	open_inode(fs, inode);
-	switch_write_handle(fs, inode, in->fh);
-	int descriptor = acquire_write_descriptor(fs, inode);
-	int error = descriptor < 0 ? errno : write_all(descriptor, request, in);
-	if (is_write_back)
-		error = release_write_descriptor(fs, inode, descriptor, error);
-	else if (descriptor != inode->write_descriptor)
-		inode_set_descriptor(&fs->inodes, &inode->write_descriptor, descriptor);
-	refresh_after_write(fs, inode);
+	struct handle *handle = find_handle(fs, request->inode, in->fh);
+	if (handle == NULL || in->size > request->payload_length)
+		return EBADF;
+	bool is_awaited = !(in->write_flags & (WRITE_BEHIND_FLAG | FUSE_WRITE_CACHE));
+	size_t written = 0;
+	int error = handle->error != 0 ? handle->error : write_through_handle(fs, request, handle, &written);
+	/* As locally, a short write is not an error. The program gets the error if it writes the rest. */
+	if (is_awaited && written > 0)
+		error = 0;
 	if (error != 0)
-		record_write_error(fs, inode, in->fh, error);
-	else if (in->flags & O_APPEND && inode->cached_attributes.stx_size != in->offset + in->size)
-		/*
-		 * Another process has appended too, so the remote kernel has cached the data at the wrong
-		 * offset.
-		 */
-		invalidate_inode(fs, inode);
-	if (!is_write_back)
+		record_failed_write(fs, handle,
+		                    (struct byte_range){in->offset + written, in->offset + in->size}, error,
+		                    is_awaited);
+	if (in->write_flags & WRITE_BEHIND_FLAG)
 		return NO_RESPONSE;
+	if (is_awaited) {
+		report_to_program(fs->server, handle->command, handle->inode, handle);
+		update_write_credit(fs, handle);
+	}
+	push_attributes(fs, handle->inode);
 	struct fuse_write_out *out = init_response(request, sizeof *out);
-	out->size = in->size;
+	out->size = (uint32_t)written;
 	return error;
 }
 
@@ -135,26 +84,33 @@ int do_flush(struct filesystem *fs, struct request *request)
 {
 	const struct fuse_flush_in *in = request->in;
 	struct inode *inode = request->inode;
-	open_inode(fs, inode);
-	/* Close before unlocking, so that on a network filesystem the next owner of the lock sees the data. */
-	close_write_descriptor(fs, inode);
+	struct handle *handle = find_handle(fs, inode, in->fh);
+	/* Flush before unlocking, so that on a network filesystem the next owner of the lock sees the data. */
+	if (handle != NULL && handle->is_dirty) {
+		flush_handle(fs, handle);
+		open_inode(fs, inode);
+		reconcile_remote_change(fs, inode, 0);
+	}
 	drop_locks(fs, inode->nodeid, in->lock_owner);
-	reconcile_remote_change(fs, inode, 0);
-	/*
-	 * Read the inotify events immediately. This minimizes the window in which another process's close event
-	 * could be mistaken for the file server's own close above.
-	 */
-	handle_local_changes(fs);
-	return get_write_error(fs, in->fh);
+	return handle == NULL ? 0 : handle->error;
 }
 
 int do_fallocate(struct filesystem *fs, struct request *request)
 {
 	const struct fuse_fallocate_in *in = request->in;
-	int descriptor = acquire_write_descriptor(fs, request->inode);
-	bool is_done = descriptor >= 0 &&
-	               fallocate(descriptor, (int)in->mode, (off_t)in->offset, (off_t)in->length) == 0;
-	int error = release_write_descriptor(fs, request->inode, descriptor, is_done ? 0 : errno);
-	refresh_and_push_attributes(fs, request->inode);
+	struct handle *handle = find_handle(fs, request->inode, in->fh);
+	if (handle == NULL)
+		return EBADF;
+	/* All other modes remove, zero or shift data. */
+	bool is_destructive = (in->mode & ~(uint32_t)FALLOC_FL_KEEP_SIZE) != 0 && !handle->was_empty;
+	int error = is_destructive ? check_destruction(fs->server, handle->command, handle->inode) : 0;
+	if (error != 0)
+		return error;
+	open_inode(fs, handle->inode);
+	int descriptor = get_handle_descriptor(fs, handle);
+	if (descriptor < 0 || fallocate(descriptor, (int)in->mode, (off_t)in->offset, (off_t)in->length) < 0)
+		error = errno;
+	refresh_and_push_attributes(fs, handle->inode);
+	update_write_credit(fs, handle);
 	return error;
 }

@@ -25,6 +25,10 @@ struct task {
 	/* True if the request runs for the second time, after its `offload` has finished with `offload_error`. */
 	bool is_resumed;
 	int offload_error;
+	/* For a request: its command, its filesystem, and where it counts as pending (request-order.c). */
+	struct command *command;
+	struct filesystem *destination;
+	struct pending_writes *counted_in;
 	size_t length;
 	_Alignas(uint64_t) uint8_t bytes[];
 };
@@ -58,6 +62,8 @@ struct locks {
 	size_t owner_count;
 	/* Blocked requests, in order of arrival. */
 	struct lock_waiter *waiters;
+	/* The last request that was interrupted before it arrived here (request-order.c). */
+	uint64_t early_interrupt;
 };
 
 /* A filesystem. The members after `mailbox` belong to its worker. */
@@ -78,8 +84,12 @@ struct filesystem {
 	dev_t device;
 	struct inode_table inodes;
 	struct locks locks;
-	/* The first write error of each remote file handle (write-errors.c). */
-	struct map write_errors;
+	/* The struct handle for each handle ID (handles.h), and where their eviction continues. */
+	struct map handles;
+	size_t handle_eviction_cursor;
+	/* The last MESSAGE_WRITE_CREDIT, and the time of the last write that failed unexpectedly, or 0. */
+	uint64_t write_credit_bytes;
+	int64_t last_write_error_ms;
 	/* The body of the current response, with a capacity of DATA_BYTES_MAX. */
 	void *response;
 	/* The `sequence` of the latest request that the worker has started. */
@@ -115,6 +125,8 @@ struct task *create_task(struct server *server, task_function *run, const void *
 void free_task(struct server *server, struct task *task);
 /* Appends a task to the filesystem's queue. Any thread may call this function. */
 void post_task(struct filesystem *fs, struct task *task);
+/* Like post_task, for a caller that holds the server's lock. */
+void append_task(struct filesystem *fs, struct task *task);
 /* Starts or wakes the worker, because its mailbox has changed. The caller must hold the server's lock. */
 void wake_worker(struct filesystem *fs);
 /* Starts a detached thread. Returns false if the system is out of threads. */
@@ -215,6 +227,8 @@ void limit_dentries(struct filesystem *fs);
  */
 bool can_add_dentry(const struct filesystem *fs);
 
+/* Sets the inode's mask of `enum inode_hint`, and tells the remote node if it has changed. */
+void set_inode_hints(struct filesystem *fs, struct inode *inode, uint32_t hints);
 /* Handles FORGET: subtracts `nlookup` from the lookup count, and frees the inode when the count reaches 0. */
 void forget_inode(struct filesystem *fs, struct inode *inode, uint64_t nlookup);
 
@@ -286,15 +300,10 @@ int enter_directory(struct filesystem *fs, struct inode *directory);
  */
 int open_contents(struct filesystem *fs, struct inode *inode, int flags);
 /*
- * Returns the inode's `write_descriptor` if it is open, or else opens a temporary descriptor for writing.
- * Returns -1 with errno set on failure. After use, pass the result to release_write_descriptor.
+ * Keeps a file readable for the remote processes that have it open, although its mode is about to forbid that.
+ * The file server does not learn when they open or close it.
  */
-int acquire_write_descriptor(struct filesystem *fs, struct inode *inode);
-/*
- * Closes `descriptor` if acquire_write_descriptor opened it temporarily. `error` is the result of the operation
- * on the descriptor. Returns `error` if it is not 0, and otherwise the errno value of a failed close, or 0.
- */
-int release_write_descriptor(struct filesystem *fs, struct inode *inode, int descriptor, int error);
+void retain_read_access(struct filesystem *fs, struct inode *inode);
 /* Writes the /proc/self/fd path of the inode's descriptor to `link`, and returns `link`. */
 const char *proc_fd_path(const struct inode *inode, char link[64]);
 /*
@@ -316,26 +325,6 @@ dev_t device_of(const struct statx *status);
 void evict_descriptors(struct filesystem *fs);
 /* Makes all workers evict descriptors, because a new worker has reduced their share of the limit. */
 void shrink_descriptor_caches(struct server *server);
-
-/* write-errors.c */
-
-/* Returns the errno value of the first failed write through a remote file handle, or 0. */
-int get_write_error(const struct filesystem *fs, uint64_t handle);
-/* Discards a handle's write error when the handle is released. */
-void clear_write_error(struct filesystem *fs, struct inode *inode, uint64_t handle);
-/* Records a failed write and invalidates the inode. A handle's first error is also reported to the agent. */
-void record_write_error(struct filesystem *fs, struct inode *inode, uint64_t handle, int error);
-/*
- * Closes the inode's `write_descriptor` if it is open. If the close fails, the error is recorded for the handle
- * that wrote last.
- */
-void close_write_descriptor(struct filesystem *fs, struct inode *inode);
-/*
- * Records that `handle` now uses the inode's `write_descriptor`. If another handle used the descriptor last,
- * flushes that handle's writes first, so that a delayed error is attributed to the right handle. Call this
- * function before using the descriptor.
- */
-void switch_write_handle(struct filesystem *fs, struct inode *inode, uint64_t handle);
 
 /* lookup.c */
 

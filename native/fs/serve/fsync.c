@@ -1,4 +1,7 @@
-/* Handles FSYNC. Flushing a file to disk can take seconds, so the call runs in its own thread (offload.c). */
+/*
+ * Handles FSYNC, FSYNCDIR and SYNCFS. Flushing to disk can take seconds, so each call runs in a thread of its own
+ * (offload.c).
+ */
 #include <errno.h>
 #include <fcntl.h>
 #include <unistd.h>
@@ -11,19 +14,53 @@ static int call_fsync(int descriptor, const char *name)
 	return fsync(descriptor) < 0 ? errno : 0;
 }
 
+static int call_syncfs(int descriptor, const char *name)
+{
+	(void)name;
+	return syncfs(descriptor) < 0 ? errno : 0;
+}
+
+/* Returns a new descriptor through which the inode can be synced, or -1 with errno set. */
+static int open_for_sync(struct filesystem *fs, struct inode *inode, struct handle *handle)
+{
+	if (handle != NULL && get_handle_descriptor(fs, handle) >= 0)
+		return fcntl(handle->descriptor, F_DUPFD_CLOEXEC, 0);
+	if (!S_ISDIR(inode->cached_attributes.stx_mode))
+		return open_contents(fs, inode, O_RDONLY);
+	char link[64];
+	errno = enter_directory(fs, inode);
+	return errno != 0 ? -1 : open(proc_fd_path(inode, link), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+}
+
 int do_fsync(struct filesystem *fs, struct request *request)
 {
 	const struct fuse_fsync_in *in = request->in;
 	struct inode *inode = request->inode;
+	struct handle *handle = find_handle(fs, inode, in->fh);
+	if (request->task->is_resumed) {
+		int error = request->task->offload_error;
+		/* The kernel has dropped the data that it could not write, so a second fsync must not succeed. */
+		if (error != 0 && error != EINVAL && handle != NULL)
+			record_failed_write(fs, handle, WHOLE_FILE, error, true);
+		return error;
+	}
+	/* fsync covers the whole file, so it reports the command's lost writes through any handle. */
+	int error = report_to_program(fs->server, handle != NULL ? handle->command : request->command, inode,
+	                              NULL);
+	if (handle != NULL && handle->error != 0)
+		error = handle->error;
+	if (error != 0)
+		return error;
+	if (handle != NULL)
+		update_write_credit(fs, handle);
+	int descriptor = open_for_sync(fs, inode, handle);
+	return descriptor < 0 ? errno : offload_call(fs, request, call_fsync, descriptor, NULL);
+}
+
+int do_syncfs(struct filesystem *fs, struct request *request)
+{
 	if (request->task->is_resumed)
 		return request->task->offload_error;
-	if (!S_ISREG(inode->cached_attributes.stx_mode))
-		return 0;
-	switch_write_handle(fs, inode, in->fh);
-	/* fsync covers the whole file, so it reports a failed write no matter which handle made that write. */
-	if (inode->failed_handle_count > 0)
-		return inode->write_error;
-	int descriptor = inode->write_descriptor >= 0 ? fcntl(inode->write_descriptor, F_DUPFD_CLOEXEC, 0)
-	                                              : open_contents(fs, inode, O_RDONLY);
-	return descriptor < 0 ? errno : offload_call(fs, request, call_fsync, descriptor, NULL);
+	int descriptor = open_for_sync(fs, request->inode, request->inode->handles);
+	return descriptor < 0 ? errno : offload_call(fs, request, call_syncfs, descriptor, NULL);
 }

@@ -48,7 +48,6 @@ struct inode *inode_add(struct inode_table *table, uint64_t nodeid, const struct
 	*inode = (struct inode){
 		.nodeid = nodeid != 0 ? nodeid : ++table->last_nodeid,
 		.descriptor = -1,
-		.write_descriptor = -1,
 		.watch = -1,
 		/*
 		 * Disable prefetching until a file in the directory has been read (record_read in lookup.c).
@@ -84,7 +83,6 @@ void inode_free(struct inode_table *table, struct inode *inode)
 		dentry_remove(table, inode->children);
 	lru_move(inode, NULL);
 	inode_close_descriptor(table, &inode->descriptor);
-	inode_close_descriptor(table, &inode->write_descriptor);
 	snapshot_free(&inode->listing);
 	map_put(&table->by_nodeid, inode->nodeid, NULL);
 	free(inode);

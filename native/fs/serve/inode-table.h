@@ -56,15 +56,12 @@ struct inode {
 	struct lru_list *list;
 	struct inode *less_recent;
 	struct inode *more_recent;
-	/* An O_PATH descriptor, or -1. */
+	/* An O_PATH descriptor, or -1. After retain_read_access, it is open for reading instead. */
 	int descriptor;
-	/*
-	 * A descriptor for writing, or -1. It is open from the first write until the remote process closes the
-	 * file.
-	 */
-	int write_descriptor;
-	/* The remote file handle that last wrote through `write_descriptor`. */
-	uint64_t write_handle;
+	/* The handles through which the file is open for writing (handles.h). */
+	struct handle *handles;
+	/* The mask of `enum inode_hint` that the remote node has been sent. */
+	uint32_t hints;
 	/* The inotify(7) watch descriptor, or -1. */
 	int watch;
 	/* True if the remote kernel may have cached content, because it has read the file. */
@@ -76,9 +73,6 @@ struct inode {
 	uint64_t remote_change_epoch;
 	/* The epoch in which the file server last closed the file after writing. */
 	uint64_t close_epoch;
-	/* The number of open remote handles with a failed write to this file, and the last such error. */
-	unsigned failed_handle_count;
-	int write_error;
 	/* True if the remote node created the file. */
 	bool is_created_remotely;
 	/*
@@ -126,14 +120,9 @@ struct inode_table {
 	size_t dentry_count;
 	/* Atomic, because other workers take nodeids for the roots of mounts. */
 	_Atomic uint64_t last_nodeid;
-	/*
-	 * Two lists from which inodes are chosen when descriptors run short (descriptor-cache.c). The
-	 * descriptors of `open_inodes` may be closed at any time, and those of `inodes_being_written` only as a
-	 * last resort.
-	 */
+	/* The inodes whose descriptors may be closed when descriptors run short (descriptor-cache.c). */
 	struct lru_list open_inodes;
-	struct lru_list inodes_being_written;
-	/* The number of open descriptors that the inodes hold in `descriptor` and `write_descriptor`. */
+	/* The number of open descriptors that the inodes and their handles hold. */
 	size_t descriptor_count;
 };
 
@@ -153,12 +142,9 @@ void inode_unhash(struct inode_table *table, struct inode *inode);
 /* Frees an inode and its dentries. Remove its watch first. */
 void inode_free(struct inode_table *table, struct inode *inode);
 
-/*
- * Stores a descriptor in `field` and counts it. `field` points to an inode's `descriptor` or
- * `write_descriptor`, which must currently be -1.
- */
+/* Stores a descriptor in `field`, the `descriptor` of an inode or a handle, and counts it. */
 void inode_set_descriptor(struct inode_table *table, int *field, int descriptor);
-/* Closes an inode's `descriptor` or `write_descriptor` if it is open. Returns the result of close(2), or 0. */
+/* Closes the descriptor in `field` if it is open. Returns the result of close(2), or 0. */
 int inode_close_descriptor(struct inode_table *table, int *field);
 /*
  * Moves the inode to the most recently used end of `list`. If `list` is NULL, only removes the inode from its

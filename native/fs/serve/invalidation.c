@@ -143,11 +143,20 @@ void prune_remote_dentries(struct server *server)
 	             sizeof "prune");
 }
 
+void set_inode_hints(struct filesystem *fs, struct inode *inode, uint32_t hints)
+{
+	if (inode->hints != hints)
+		send_message(fs->server, MESSAGE_HINTS, &(struct inode_hints){inode->nodeid, hints},
+		             sizeof(struct inode_hints), NULL, 0);
+	inode->hints = hints;
+}
+
 void forget_inode(struct filesystem *fs, struct inode *inode, uint64_t nlookup)
 {
 	inode->nlookup -= nlookup < inode->nlookup ? nlookup : inode->nlookup;
-	if (inode->nlookup > 0 || inode->mount != NULL)
+	if (inode->nlookup > 0 || inode->handles != NULL || inode->mount != NULL)
 		return;
+	set_inode_hints(fs, inode, 0);
 	unwatch_inode(fs, inode);
 	inode_free(&fs->inodes, inode);
 }

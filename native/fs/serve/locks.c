@@ -1,7 +1,4 @@
-/*
- * Handles flock(2) and fcntl(2) locks, and RELEASE. Locks are taken on the local node, so they apply across
- * nodes.
- */
+/* Handles flock(2) and fcntl(2) locks. Locks are taken on the local node, so they apply across nodes. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
@@ -124,6 +121,8 @@ int do_setlk(struct filesystem *fs, struct request *request)
 	int error = try_lock(fs, request->inode, in);
 	if (error != EAGAIN || request->header->opcode != FUSE_SETLKW)
 		return invalidate_after_lock(fs, request->inode, error);
+	if (fs->locks.early_interrupt == request->header->unique)
+		return EINTR;
 	struct lock_waiter **pprev = &fs->locks.waiters;
 	while (*pprev != NULL)
 		pprev = &(*pprev)->next;
@@ -165,11 +164,7 @@ void drop_locks(struct filesystem *fs, uint64_t nodeid, uint64_t owner)
 		remove_owner(&fs->locks, pprev);
 }
 
-/*
- * Drops the locks that were taken through a file handle. This is needed for a read-only handle, because the
- * file server learns only from the RELEASE request that such a handle was closed.
- */
-static void drop_handle_locks(struct locks *locks, uint64_t handle)
+void drop_handle_locks(struct locks *locks, uint64_t handle)
 {
 	struct lock_owner **pprev = &locks->owners;
 	while (*pprev != NULL)
@@ -177,15 +172,6 @@ static void drop_handle_locks(struct locks *locks, uint64_t handle)
 			remove_owner(locks, pprev);
 		else
 			pprev = &(*pprev)->next;
-}
-
-int do_release(struct filesystem *fs, struct request *request)
-{
-	const struct fuse_release_in *in = request->in;
-	drop_locks(fs, request->inode->nodeid, in->lock_owner);
-	drop_handle_locks(&fs->locks, in->fh);
-	clear_write_error(fs, request->inode, in->fh);
-	return 0;
 }
 
 static void complete_waiter(struct filesystem *fs, struct lock_waiter **pprev, int error)
@@ -222,4 +208,6 @@ void interrupt_lock_request(struct filesystem *fs, uint64_t unique)
 		pprev = &(*pprev)->next;
 	if (*pprev != NULL)
 		complete_waiter(fs, pprev, EINTR);
+	else
+		fs->locks.early_interrupt = unique;
 }

@@ -9,7 +9,7 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
-#include "filesystem.h"
+#include "handles.h"
 
 const char *proc_fd_path(const struct inode *inode, char link[64])
 {
@@ -106,6 +106,19 @@ static int open_by_path(struct filesystem *fs, struct inode *inode)
 	return descriptor;
 }
 
+/* Opens an inode through one of its handles, which follow renames, or else by its path. */
+static int reopen(struct filesystem *fs, struct inode *inode)
+{
+	char link[64];
+	const struct handle *handle = inode->handles;
+	while (handle != NULL && handle->descriptor < 0)
+		handle = handle->next;
+	if (handle == NULL)
+		return open_by_path(fs, inode);
+	snprintf(link, sizeof link, "/proc/self/fd/%d", handle->descriptor);
+	return open(link, O_PATH | O_CLOEXEC);
+}
+
 int open_inode(struct filesystem *fs, struct inode *inode)
 {
 	struct statx status;
@@ -115,7 +128,7 @@ int open_inode(struct filesystem *fs, struct inode *inode)
 	evict_descriptors(fs);
 	if (inode->mount != NULL)
 		return open_root(fs, inode, 0);
-	int descriptor = open_by_path(fs, inode);
+	int descriptor = reopen(fs, inode);
 	if (descriptor < 0)
 		return errno == ENOENT || errno == ENOTDIR ? ESTALE : errno;
 	int error = stat_file(descriptor, "", &status);
@@ -138,57 +151,31 @@ int enter_directory(struct filesystem *fs, struct inode *directory)
 	                                                              : error;
 }
 
-/*
- * Opens a file whose mode forbids the access, by changing the mode temporarily. This is needed because the file
- * server opens a file only when data is read or written, which is later than the remote process's open(2). The
- * mode may deny the access by then, for example because the process created the file read-only, or called
- * chmod(2) after opening it.
- */
-static int open_overriding_mode(const char *link, int flags)
-{
-	struct stat status;
-	if (stat(link, &status) < 0 || chmod(link, (status.st_mode & 07777) | 0600) < 0) {
-		errno = EACCES;
-		return -1;
-	}
-	int descriptor = open(link, flags | O_CLOEXEC | O_NONBLOCK);
-	int error = errno;
-	chmod(link, status.st_mode & 07777);
-	errno = error;
-	return descriptor;
-}
-
 int open_contents(struct filesystem *fs, struct inode *inode, int flags)
 {
 	char link[64];
 	/* The remote kernel handles FIFOs and devices itself, so only an attacker would request them. */
 	int error = S_ISREG(inode->cached_attributes.stx_mode) ? open_inode(fs, inode) : EINVAL;
-	if (error == 0)
-		error = flags == O_RDONLY ? check_restrictions_if_root(&fs->server->policy, inode, S_IROTH)
-		                          : check_write(&fs->server->policy, inode);
+	if (error == 0 && (flags & O_ACCMODE) != O_WRONLY)
+		error = check_restrictions_if_root(&fs->server->policy, inode, S_IROTH);
+	if (error == 0 && flags != O_RDONLY)
+		error = check_write(&fs->server->policy, inode);
 	if (error != 0) {
 		errno = error;
 		return -1;
 	}
 	int descriptor = open(proc_fd_path(inode, link), flags | O_CLOEXEC | O_NONBLOCK);
-	/*
-	 * Never override the mode for the root user. The remote kernel lets root open any file, so an override
-	 * could grant an access that an NFS server denies.
-	 */
-	bool may_override_mode = getuid() != 0;
-	return descriptor < 0 && errno == EACCES && may_override_mode ? open_overriding_mode(link, flags)
-	                                                              : descriptor;
+	bool is_denied = descriptor < 0 && errno == EACCES && flags == O_RDONLY;
+	if (is_denied && !(fcntl(inode->descriptor, F_GETFL) & O_PATH))
+		return fcntl(inode->descriptor, F_DUPFD_CLOEXEC, 0);
+	return descriptor;
 }
 
-int acquire_write_descriptor(struct filesystem *fs, struct inode *inode)
+void retain_read_access(struct filesystem *fs, struct inode *inode)
 {
-	return inode->write_descriptor >= 0 ? inode->write_descriptor : open_contents(fs, inode, O_WRONLY);
-}
-
-int release_write_descriptor(struct filesystem *fs, struct inode *inode, int descriptor, int error)
-{
-	if (descriptor < 0 || descriptor == inode->write_descriptor)
-		return error;
-	inode->close_epoch = fs->epoch;
-	return close(descriptor) < 0 && error == 0 ? errno : error;
+	int descriptor = open_contents(fs, inode, O_RDONLY);
+	if (descriptor < 0)
+		return;
+	inode_close_descriptor(&fs->inodes, &inode->descriptor);
+	inode_set_descriptor(&fs->inodes, &inode->descriptor, descriptor);
 }

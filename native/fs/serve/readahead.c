@@ -73,10 +73,10 @@ void push_readahead(struct filesystem *fs, const struct request *request, bool i
 		struct inode *next = entry->inode;
 		/*
 		 * Skip everything except nonempty regular files. Also skip a file that has its own inotify
-		 * watch, because the watch shows that the file has already been read.
+		 * watch, because the watch shows that the file has already been read, and one that is being written.
 		 */
 		if (next == NULL || !S_ISREG(next->cached_attributes.stx_mode) ||
-		    next->cached_attributes.stx_size == 0 || next->watch >= 0)
+		    next->cached_attributes.stx_size == 0 || next->watch >= 0 || next->handles != NULL)
 			continue;
 		if (pushed_count == directory->readahead_window ||
 		    next->cached_attributes.stx_size > bytes_left || !push_content(fs, next, is_cache_hit)) {

@@ -2,11 +2,13 @@
 #ifndef DSH_FS_REQUEST_H
 #define DSH_FS_REQUEST_H
 
-#include "filesystem.h"
+#include "handles.h"
 
 /* A request in progress, with the buffer for its response. */
 struct request {
 	struct task *task;
+	/* The command that made the request. */
+	struct command *command;
 	const struct fuse_in_header *header;
 	/* The opcode's structure from <linux/fuse.h>. */
 	const void *in;
@@ -45,12 +47,21 @@ request_handler do_readdir;
 request_handler do_getattr, do_setattr, do_statfs;
 /* Handle READ and LSEEK (file-read.c). */
 request_handler do_read, do_lseek;
-/* Handle CREATE, WRITE, FLUSH and FALLOCATE (file-write.c). */
-request_handler do_create, do_write, do_flush, do_fallocate;
-/* Handles FSYNC and FSYNCDIR (fsync.c). */
-request_handler do_fsync;
-/* Handle SETLK and SETLKW, GETLK, and RELEASE (locks.c). */
-request_handler do_setlk, do_getlk, do_release;
+/* Handle OPEN, CREATE, TMPFILE and RELEASE (file-open.c). */
+request_handler do_open, do_create, do_tmpfile, do_release;
+/* Handle WRITE, FLUSH and FALLOCATE (file-write.c). */
+request_handler do_write, do_flush, do_fallocate;
+/* Handle FSYNC and FSYNCDIR, and SYNCFS (fsync.c). */
+request_handler do_fsync, do_syncfs;
+/* Handle SETLK and SETLKW, and GETLK (locks.c). */
+request_handler do_setlk, do_getlk;
+
+/* request-order.c */
+
+/* Queues a request for the worker of `fs`, behind its command's earlier writes to any filesystem. */
+void post_request(struct filesystem *fs, struct task *task);
+/* Frees a task that post_request has queued. */
+void finish_request(struct server *server, struct task *task);
 
 /* dispatch.c */
 
@@ -138,6 +149,11 @@ void push_attributes(struct filesystem *fs, struct inode *inode);
 
 /* Releases a lock owner's locks on a file, because the owner has closed the file. */
 void drop_locks(struct filesystem *fs, uint64_t nodeid, uint64_t owner);
+/*
+ * Releases the locks that were taken through a file handle. This is needed for a read-only handle, because the
+ * file server learns only from the RELEASE request that such a handle was closed.
+ */
+void drop_handle_locks(struct locks *locks, uint64_t handle);
 /* Fails the blocked lock request `unique` with EINTR, because the remote process was interrupted. */
 void interrupt_lock_request(struct filesystem *fs, uint64_t unique);
 

@@ -94,7 +94,7 @@ bool route_request(struct server *server, const uint8_t *bytes, size_t length)
 	}
 	struct task *task = create_task(server, dispatch_request, bytes, length);
 	task->sequence = server->request_count;
-	post_task(fs, task);
+	post_request(fs, task);
 	return true;
 }
 

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "clock.h"
+#include "commands.h"
 #include "control.h"
 #include "descriptors.h"
 #include "diagnostic.h"
@@ -148,6 +149,7 @@ static int init_server(struct server *server, int shell_socket, const char *home
 	server->wakeup = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
 	if (server->wakeup < 0)
 		return errno;
+	begin_command(server, 0);
 	init_watches(server);
 	policy_protect_home(&server->policy, home);
 	policy_add_working_directory(&server->policy, home);

@@ -65,6 +65,8 @@ struct server {
 	atomic_size_t backlog_bytes;
 	/* The number of requests received from the remote node. Only the main thread uses it. */
 	uint64_t request_count;
+	/* True while a control command waits for workers, which must then report their progress (control.c). */
+	atomic_bool has_barriers;
 	/* An eventfd(2) that wakes the main thread. */
 	int wakeup;
 
@@ -75,7 +77,7 @@ struct server {
 	/* Signaled when the send queue is no longer congested. */
 	pthread_cond_t can_send;
 	/* The number of invalidations sent. */
-	uint64_t invalidation_count;
+	_Atomic uint64_t invalidation_count;
 	/* The filesystems, indexed by their number. */
 	struct filesystem **filesystems;
 	size_t filesystem_count;
@@ -84,8 +86,10 @@ struct server {
 	/* Atomic, because workers read the list without the lock. */
 	struct mount_point *_Atomic mount_points;
 	struct watches watches;
-	/* True while a control command waits for workers, which must then report their progress (control.c). */
-	bool has_barriers;
+	/* The struct command for each ID (commands.h). */
+	struct map commands;
+	/* The records of failed writes, keyed by inode number (failed-writes.c). */
+	struct map failed_writes;
 };
 
 /* serve.c */

@@ -48,12 +48,23 @@ void free_task(struct server *server, struct task *task)
 	free(task);
 }
 
+static void link_task(struct mailbox *mailbox, struct task *task)
+{
+	task->next = NULL;
+	*mailbox->last = task;
+	mailbox->last = &task->next;
+}
+
+void append_task(struct filesystem *fs, struct task *task)
+{
+	link_task(&fs->mailbox, task);
+	wake_worker(fs);
+}
+
 void post_task(struct filesystem *fs, struct task *task)
 {
 	pthread_mutex_lock(&fs->server->lock);
-	task->next = NULL;
-	*fs->mailbox.last = task;
-	fs->mailbox.last = &task->next;
+	link_task(&fs->mailbox, task);
 	bool is_running = fs->mailbox.is_running;
 	if (!is_running)
 		wake_worker(fs);

@@ -13,7 +13,7 @@
  */
 import { findNativeProgram } from '../../system/native-programs.ts';
 import type { Channel } from '../transport/channel.ts';
-import { startFileServer } from './file-server-process.ts';
+import { type FileEvent, startFileServer } from './file-server-process.ts';
 import { isWithin } from './mount-table.ts';
 import type { CommandFiles } from '../relay.ts';
 import { isShared, type FilesystemSharing } from './shared-filesystems.ts';
@@ -118,41 +118,54 @@ async function joinSession(
   sharing: FilesystemSharing,
   options: MountOptions,
 ): Promise<CommandFiles> {
-  const { writeErrors, runControlCommand } = session;
+  const { listeners, runControlCommand } = session;
   const { directory, home } = options;
   const plan = await session.applyMountPlan(sharing);
-  const earlierErrorCount = writeErrors.length;
+  const commandId = session.nextCommandId();
   const needsExport = !isWithin(directory, home) && getMountSource(plan, directory) === 'caller';
   const namespaceUser = session.users.add(() => {
     // Ignore a failure: the session may have stopped, which also revokes the export.
     if (needsExport) runControlCommand(`unexport ${directory}`).catch(() => {});
   });
+  let hasBackgroundProcesses = false;
+  let ending: Promise<void> | undefined;
+
+  function end(): Promise<void> {
+    ending ??= runControlCommand(`end ${commandId}${hasBackgroundProcesses ? ' now' : ''}`).finally(
+      () => {
+        listeners.delete(commandId);
+        return namespaceUser.release();
+      },
+    );
+    return ending;
+  }
+
   try {
     // The command must see all local changes that were made before it was invoked.
     await Promise.all([
       needsExport && runControlCommand(`export ${directory}`),
+      runControlCommand(`begin ${commandId}`),
       runControlCommand('sync'),
     ]);
   } catch (error) {
-    void namespaceUser.release();
+    end().catch(() => {});
     throw error;
   }
   return {
     launchParameters: {
       namespacePid: session.namespacePid,
+      commandId,
       mountGeneration: sharing.mountGeneration,
     },
     hasLocalTimestamps: !isShared(sharing, directory),
     flushInvalidations: () => runControlCommand('sync'),
-    retain: namespaceUser.retain,
-    release: () => void namespaceUser.release(),
-    async releaseAndCheckWrites() {
-      await session.flushErrors();
-      await namespaceUser.release();
-      // A failed write cannot be attributed to one command, so every command that was running at
-      // the time gets the error.
-      return writeErrors[earlierErrorCount] ?? '';
+    subscribe: (listener) => void listeners.set(commandId, listener),
+    retain() {
+      hasBackgroundProcesses = true;
+      namespaceUser.retain();
     },
+    release: () => void end().catch(() => {}),
+    close: end,
   };
 }
 
@@ -162,13 +175,10 @@ interface Session {
   readonly namespacePid: number;
   /** The commands and background processes that use the mount namespace. */
   readonly users: NamespaceUsers;
-  /** The messages about remote writes that failed on the local node, in order of arrival. */
-  readonly writeErrors: readonly string[];
-  /**
-   * Resolves once `writeErrors` contains every error that the file server has reported so far.
-   * Rejects if the session has stopped.
-   */
-  flushErrors(): Promise<void>;
+  /** The functions that receive the events of each running command, by command ID. */
+  readonly listeners: Map<number, (event: FileEvent) => void>;
+  /** Returns the ID for a new command. */
+  nextCommandId(): number;
   /** Runs a control command on the file server. Rejects with the reason if it fails. */
   runControlCommand(command: string): Promise<void>;
   /**
@@ -200,7 +210,7 @@ async function startSession(
   }
 
   let applied: { sharing: FilesystemSharing; plan: MountPlan; done: Promise<unknown> } | undefined;
-  const { writeErrors, flushErrors } = server;
+  let lastCommandId = 0;
   try {
     await runControlCommand(`export ${options.home}`);
     if (options.usesNodeSystem) await runControlCommand('mount node-system');
@@ -217,8 +227,8 @@ async function startSession(
       onIdle: () => runControlCommand('release').catch(() => {}),
     }),
     stop: server.stop,
-    writeErrors,
-    flushErrors,
+    listeners: server.listeners,
+    nextCommandId: () => (lastCommandId += 1),
     runControlCommand,
     async applyMountPlan(sharing) {
       if (applied?.sharing !== sharing) {

@@ -8,6 +8,14 @@ import { formatDuration } from '../../core/text/quantity.ts';
 import { createLineSplitter } from '../../system/line-splitter.ts';
 import { trackLastLine, spawnWithPipes } from '../transport/ssh.ts';
 
+/** Something that the file server reports about a command. */
+export interface FileEvent {
+  /** A `failure` means that the command must not appear to have succeeded. */
+  readonly kind: 'notice' | 'failure';
+  /** One line for the user. */
+  readonly message: string;
+}
+
 interface FileServer {
   /**
    * The PID of the remote process that holds the mount namespace. The file server prints it as its
@@ -19,13 +27,8 @@ interface FileServer {
    * Rejects if the file server has exited.
    */
   send(command: string): Promise<string>;
-  /** The messages about remote writes that failed on the local node, in order of arrival. */
-  readonly writeErrors: readonly string[];
-  /**
-   * Resolves once `writeErrors` contains every error that the file server has reported so far.
-   * Rejects if the file server has exited.
-   */
-  flushErrors(): Promise<void>;
+  /** The functions that receive the events of each running command, by command ID. */
+  readonly listeners: Map<number, (event: FileEvent) => void>;
   stop(): void;
   /** Rejects when the process exits, with the last line of its standard error as the message. */
   readonly exited: Promise<never>;
@@ -46,15 +49,16 @@ export async function startFileServer(
   const child = await spawnWithPipes(argv, environment);
   const exited = rejectOnExit(child);
   const pending = createPendingCommands(exited);
-  const writeErrors: string[] = [];
+  const listeners = new Map<number, (event: FileEvent) => void>();
   const splitter = createLineSplitter(LINE_BYTES_MAX);
   let lastCommandId = 0;
 
   child.stdout.on('data', (chunk: Buffer) => {
     for (const line of splitter.push(chunk)) {
-      const [, commandId, text] = /^(\d+) (.*)$/.exec(line) ?? [];
-      // A line that is not the response to a pending command reports a failed write.
-      if (!pending.resolve(Number(commandId), text!)) writeErrors.push(text!);
+      const [, commandId, text] = /^(\d+) (.*)$/s.exec(line) ?? [];
+      if (pending.resolve(Number(commandId), text!)) continue;
+      const [, kind, id, message = ''] = /^(notice|failure) (\d+) (.*)$/s.exec(text!) ?? [];
+      listeners.get(Number(id))?.({ kind: kind as FileEvent['kind'], message });
     }
   });
 
@@ -76,13 +80,7 @@ export async function startFileServer(
       child.stdin.write(`${lastCommandId} ${command}\n`);
       return pending.add(lastCommandId);
     },
-    writeErrors,
-    async flushErrors() {
-      // The file server reports a failed write before the remote command exits. So the agent reads
-      // that report no later than the event loop iteration in which it learns of the exit.
-      await new Promise(setImmediate);
-      if (child.stdout.readableEnded) await exited;
-    },
+    listeners,
     stop: () => void child.stdin.destroy(),
     exited,
   };

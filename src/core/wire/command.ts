@@ -92,6 +92,8 @@ export const commandTags = {
   inputPath: 31,
   /** The whole content of that file, in case the remote node cannot open it. */
   inputCopy: 32,
+  /** With file forwarding, the nonzero ID under which the file server knows the command. */
+  commandId: 33,
 } as const;
 
 /** One bit for each of the file descriptors 0, 1 and 2. */

@@ -17,6 +17,8 @@ export interface LaunchParameters {
    * namespace of that process.
    */
   readonly namespacePid?: number;
+  /** With file forwarding, the nonzero ID under which the file server knows the command. */
+  readonly commandId?: number;
   /** The GPU locks to acquire, as `formatGpuLock` returns them. */
   readonly gpus?: readonly string[];
   /**
@@ -49,6 +51,7 @@ export function appendLaunchParameters(
   const fields = encodeFields([
     [commandTags.mountGeneration, parameters.mountGeneration],
     [commandTags.namespacePid, parameters.namespacePid],
+    [commandTags.commandId, parameters.commandId],
     ...gpus.map((lock) => [commandTags.gpu, lock] as const),
     ...environmentOverrides.map((variable) => [commandTags.environmentOverride, variable] as const),
     [commandTags.minNice, parameters.minNice],

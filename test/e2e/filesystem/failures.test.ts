@@ -6,15 +6,13 @@ import { runCommand } from '../../../tools/lab/run-command.ts';
 import { useForwardingLab, forwardingTags } from '../../fixtures/forwarding-lab.ts';
 
 describe('file forwarding', { tags: forwardingTags }, () => {
-  const { lab, directory, run, read } = useForwardingLab();
+  const { lab, run, read } = useForwardingLab();
 
   test('fails the remote command if the local disk is full', async () => {
     const line = `mkdir small; mount -t tmpfs -o size=1M none small; cd small; dsh -H h2 sh -c 'head -c 2000000 /dev/zero >f'`;
     const { status, stderr } = await run(line);
     expect(status).toBe(1);
-    expect(stderr).toContain(
-      `${directory()}/small/f could not be written on the local node: No space left on device`,
-    );
+    expect(stderr).toContain('No space left on device');
   });
 
   test('follows local mounts and does not keep them busy', async () => {

@@ -27,6 +27,7 @@ import {
 import {
   encodeStruct,
   encodeNames,
+  encodeOpenRequest,
   opcodes,
   parseReaddirplus,
 } from '../../../fixtures/fuse-protocol.ts';
@@ -115,12 +116,7 @@ test(
       expect(
         await attacker.errnoOf(opcodes.link, await attacker.lookUpPath(attacker.home), link),
       ).toBe(EXDEV);
-      attacker.node.post(
-        opcodes.write,
-        file,
-        Buffer.concat([encodeStruct(0n, 0n, 3, 0, 0n, 0, 0), encodeNames('new')]),
-      );
-      expect(await attacker.errnoOf(opcodes.flush, file, encodeStruct(0n, 0n, 0n))).toBe(EROFS);
+      expect(await attacker.errnoOf(opcodes.open, file, encodeOpenRequest(1))).toBe(EROFS);
       expect(readFileSync(join(system, 'public'), 'utf8')).toBe('content');
       const rename = Buffer.concat([encodeStruct(ROOT_NODE_ID), encodeNames('opt', 'other')]);
       expect(await attacker.errnoOf(opcodes.rename, ROOT_NODE_ID, rename)).toBe(EROFS);

@@ -26,6 +26,7 @@ import {
 import {
   encodeStruct,
   encodeNames,
+  encodeOpenRequest,
   notificationCodes,
   opcodes,
   parseReaddirplus,
@@ -123,12 +124,7 @@ test('exports the ssh configuration read-only, without private keys', async () =
   expect(await attacker.errnoOf(opcodes.setattr, config, Buffer.alloc(88))).toBe(EACCES);
   const link = Buffer.concat([encodeStruct(config), encodeNames('link')]);
   expect(await attacker.errnoOf(opcodes.link, top, link)).toBe(EACCES);
-  attacker.node.post(
-    opcodes.write,
-    config,
-    Buffer.concat([encodeStruct(0n, 0n, 3, 0, 0n, 0, 0), encodeNames('new')]),
-  );
-  expect(await attacker.errnoOf(opcodes.flush, config, encodeStruct(0n, 0n, 0n))).toBe(EACCES);
+  expect(await attacker.errnoOf(opcodes.open, config, encodeOpenRequest(1))).toBe(EACCES);
 });
 
 test('hides the secrets of a home directory at another path', async () => {
@@ -181,12 +177,9 @@ test('synthesizes mount points for node-local paths, even over existing files', 
   expect((await attacker.node.request(opcodes.read, file, encodeReadRequest())).body).toHaveLength(
     0,
   );
-  attacker.node.post(
-    opcodes.write,
-    file,
-    Buffer.concat([encodeStruct(0n, 0n, 3, 0, 0n, 0, 0), encodeNames('new')]),
+  expect(await attacker.errnoOf(opcodes.open, file, encodeOpenRequest(1))).toBe(
+    constants.errno.EROFS,
   );
-  await attacker.node.sendControlCommand('sync');
   expect(readFileSync(join(attacker.home, 'work/file'), 'utf8')).toBe('content');
 });
 

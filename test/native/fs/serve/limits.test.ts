@@ -10,6 +10,8 @@ import { type MaliciousNode, startMaliciousNode } from '../../../fixtures/malici
 import {
   encodeStruct,
   encodeNames,
+  encodeOpenRequest,
+  encodeWriteBehind,
   opcodes,
   parseEntry,
   parseReaddirplus,
@@ -48,8 +50,7 @@ test('more files can be written concurrently than the descriptor limit', async (
     files.push({ nodeid: parseEntry(body).nodeId, handle: body.readBigUInt64LE(128) });
   }
   for (const { nodeid, handle } of files) {
-    const header = encodeStruct(handle, 0n, 4, 0, 0n, 0, 0);
-    remote.node.post(opcodes.write, nodeid, Buffer.concat([header, Buffer.from('text')]));
+    remote.node.post(opcodes.write, nodeid, encodeWriteBehind(handle, 0, 'text'));
   }
   for (const [i, { nodeid, handle }] of files.entries()) {
     expect(await remote.errnoOf(opcodes.flush, nodeid, encodeStruct(handle, 0n, 0n))).toBe(0);
@@ -62,17 +63,19 @@ test('a file that is being written survives descriptor eviction and a local rena
   for (let i = 0; i < 300; i += 1) fs.mkdirSync(join(remote.home, `work/${i}`));
   const work = await remote.lookUpPath(join(remote.home, 'work'));
   const file = await remote.lookUp(work, 'file');
-  const write = (offset: bigint, text: string): bigint =>
-    remote.node.post(
-      opcodes.write,
-      file,
-      Buffer.concat([encodeStruct(7n, offset, 4, 0, 0n, 0, 0), Buffer.from(text)]),
-    );
-  write(0n, 'one ');
+  const { body } = await remote.node.request(
+    opcodes.open,
+    file,
+    encodeOpenRequest(fs.constants.O_WRONLY),
+  );
+  const handle = body.readBigUInt64LE(0);
+  const write = (offset: number, text: string): bigint =>
+    remote.node.post(opcodes.write, file, encodeWriteBehind(handle, offset, text));
+  write(0, 'one ');
   await remote.node.request(opcodes.readdirplus, work, listRequest(0n, 65_536));
   fs.renameSync(join(remote.home, 'work/file'), join(remote.home, 'rotated'));
-  write(4n, 'two ');
-  expect(await remote.errnoOf(opcodes.flush, file, encodeStruct(7n, 0n, 0n))).toBe(0);
+  write(4, 'two ');
+  expect(await remote.errnoOf(opcodes.flush, file, encodeStruct(handle, 0n, 0n))).toBe(0);
   expect(fs.readFileSync(join(remote.home, 'rotated'), 'utf8')).toBe('one two ');
 });
 

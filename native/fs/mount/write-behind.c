@@ -1,0 +1,81 @@
+/*
+ * Write-behind: reports success for a write(2) before the file server has performed it, which saves a round trip.
+ * If such a write then fails, the program cannot react as it would locally (serve/failed-writes.c). So a write
+ * waits for the file server whenever failure is likely, or would be harmful.
+ */
+#include <fcntl.h>
+
+#include "mount.h"
+
+enum {
+	/* The cost of a write in the file server's queue, in addition to its data. */
+	WRITE_OVERHEAD_BYTES = 128,
+	/*
+	 * Bounds the data that piles up in the file server while a disk is blocked. Above this total, each handle
+	 * gets only a small window, so that other commands still make progress.
+	 */
+	UNCONFIRMED_BYTES_MAX = 64 * 1024 * 1024,
+	SMALL_WINDOW_BYTES = 64 * 1024,
+};
+
+/* Returns true if the handle's command has unconfirmed writes on another filesystem. */
+static bool is_writing_elsewhere(const struct handles *handles, const struct handle *handle)
+{
+	size_t cursor = 0;
+	for (const struct handle *each; (each = map_next(&handles->by_id, &cursor)) != NULL;)
+		if (each->unconfirmed_bytes > 0 && each->command == handle->command &&
+		    each->filesystem != handle->filesystem)
+			return true;
+	return false;
+}
+
+static bool may_write_behind(const struct handles *handles, const struct handle *handle,
+                             const struct fuse_write_in *in)
+{
+	uintptr_t window = (uintptr_t)map_get(&handles->write_credits, handle->filesystem);
+	if (handles->unconfirmed_bytes > UNCONFIRMED_BYTES_MAX && window > SMALL_WINDOW_BYTES)
+		window = SMALL_WINDOW_BYTES;
+	/* A write-back from the page cache is asynchronous already. */
+	if (in->write_flags & FUSE_WRITE_CACHE || handle->has_failed ||
+	    handle->unconfirmed_bytes + in->size > window)
+		return false;
+	/*
+	 * Existing data must not be overwritten before the command's earlier writes, such as a backup, have
+	 * succeeded. Across filesystems, the file server keeps that order only for requests that are waited for.
+	 */
+	bool may_overwrite = !handle->was_empty && !(in->flags & O_APPEND);
+	return !may_overwrite || !is_writing_elsewhere(handles, handle);
+}
+
+void prepare_write(struct remote_fs *fs, struct fuse_in_header *header, struct handle *handle)
+{
+	struct fuse_write_in *in = (void *)(header + 1);
+	handle->needs_flush = true;
+	if (!may_write_behind(&fs->handles, handle, in)) {
+		/* The write may fail or be short, so its effect is unknown. */
+		prefetch_invalidate(&fs->prefetched, header->nodeid);
+		handles_await_response(&fs->handles, handle,
+		                       in->write_flags & FUSE_WRITE_CACHE ? NULL : header);
+		return;
+	}
+	/* The response to an earlier request cannot confirm this write. */
+	handles_await_response(&fs->handles, handle, NULL);
+	handle->unconfirmed_bytes += in->size + WRITE_OVERHEAD_BYTES;
+	fs->handles.unconfirmed_bytes += in->size + WRITE_OVERHEAD_BYTES;
+	prefetch_apply_write(&fs->prefetched, header->nodeid, in, handle->was_empty);
+	in->write_flags |= WRITE_BEHIND_FLAG;
+	kernel_respond(fs, header, 0, &(struct fuse_write_out){.size = in->size},
+	               sizeof(struct fuse_write_out));
+}
+
+void set_write_credit(struct handles *handles, const struct write_credit *credit)
+{
+	map_put(&handles->write_credits, credit->filesystem, (void *)(uintptr_t)credit->bytes);
+}
+
+void record_write_failure(struct handles *handles, uint64_t id)
+{
+	struct handle *handle = handles_find(handles, id);
+	if (handle != NULL)
+		handle->has_failed = true;
+}

@@ -1,0 +1,51 @@
+/*
+ * The commands that run on the remote node. Each request names its command, so that an error or a delay reaches
+ * only the command that caused it. A hostile node can forge that ID, so it must never grant access.
+ */
+#ifndef DSH_COMMANDS_H
+#define DSH_COMMANDS_H
+
+#include "server.h"
+
+/* The number of a command's acknowledged writes that are waiting in one filesystem's queue (request-order.c). */
+struct pending_writes {
+	struct pending_writes *next;
+	struct filesystem *fs;
+	size_t count;
+};
+
+/*
+ * A command. The one with ID 0 stands for all processes that belong to none, such as daemons that
+ * have outlived theirs.
+ */
+struct command {
+	uint32_t id;
+	/* The command is freed when the agent has ended it, and no task or handle refers to it. */
+	atomic_uint reference_count;
+	/* True until the agent ends the command. Never true for ID 0. */
+	atomic_bool is_running;
+	/* The number of files that the command has open for writing. */
+	atomic_uint handle_count;
+	/* The number of the command's failed writes, and of those that are lost writes (failed-writes.c). */
+	atomic_uint failed_write_count;
+	atomic_uint lost_write_count;
+	/* Guarded by the server's lock. */
+	struct pending_writes *pending_writes;
+};
+
+/* Registers a command that is about to start. */
+void begin_command(struct server *server, uint32_t id);
+/* Reports the writes that the command has lost, and unregisters it. */
+void end_command(struct server *server, uint32_t id);
+/* Returns the command with this ID, or else the one with ID 0. Pass the result to release_command. */
+struct command *acquire_command(struct server *server, uint32_t id);
+/* Drops a reference to a command. Accepts NULL. */
+void release_command(struct command *command);
+/* Prints a line on the user's terminal, if the command is still running. */
+__attribute__((format(printf, 2, 3))) void notify_command(const struct command *command, const char *format,
+                                                          ...);
+/* Like notify_command, and also makes dsh exit with a nonzero status. */
+__attribute__((format(printf, 2, 3))) void fail_command(const struct command *command, const char *format,
+                                                        ...);
+
+#endif

@@ -1,0 +1,248 @@
+/*
+ * Records the writes that have failed, so that no data is destroyed on the assumption that they succeeded.
+ *
+ * A failed write is "reported" once its program has got the error from write(2) or fsync(2). Until then it is
+ * "lost": the remote node has acknowledged it, and at most close(2) has failed, which many programs ignore.
+ *
+ * - A file with a failed write cannot replace another file.
+ * - A command with a lost write cannot destroy other files, or open that file for reading.
+ * - A command that exits with a lost write fails.
+ *
+ * A record is dropped when the command removes, truncates or rewrites the failed part, or exits.
+ */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "clock.h"
+#include "handles.h"
+#include "memory.h"
+
+enum {
+	/* Bounds the records of processes that belong to no running command, which no exit ever discards. */
+	BACKGROUND_RECORDS_MAX = 10 * 1000,
+	/* The number of files that are named when a command exits. */
+	NAMED_FILES_MAX = 3,
+};
+
+/* A command's failed writes to one file. The records are in the server's `failed_writes`, under its lock. */
+struct failed_write {
+	/* The next record for the same inode number. */
+	struct failed_write *next;
+	/* Identifies the file, whose inode the remote kernel may forget. */
+	struct statx status;
+	struct command *command;
+	/* The handle through which the writes were made, or 0 if there were several. */
+	uint64_t handle;
+	struct byte_range range;
+	int error;
+	bool is_reported;
+	char path[];
+};
+
+/* Returns the first record from `each` on that is about `inode` and, unless `command` is NULL, concerns it. */
+static struct failed_write *find_from(struct failed_write *each, const struct command *command,
+                                      const struct inode *inode)
+{
+	/* Processes that have outlived their commands cannot be told apart. */
+	while (each != NULL && (!is_same_file(&each->status, &inode->cached_attributes) ||
+	                        (command != NULL && each->command != command &&
+	                         (each->command->is_running || command->is_running))))
+		each = each->next;
+	return each;
+}
+
+static struct failed_write *find_first(const struct server *server, const struct command *command,
+                                       const struct inode *inode)
+{
+	return find_from(map_get(&server->failed_writes, inode->cached_attributes.stx_ino), command, inode);
+}
+
+static void add_record(struct server *server, struct failed_write added, const char *path)
+{
+	struct failed_write *record = allocate(1, sizeof *record + strlen(path) + 1);
+	*record = added;
+	strcpy(record->path, path);
+	record->next = map_get(&server->failed_writes, record->status.stx_ino);
+	map_put(&server->failed_writes, record->status.stx_ino, record);
+	record->command->reference_count += 1;
+	record->command->failed_write_count += 1;
+	record->command->lost_write_count += !record->is_reported;
+}
+
+static void remove_record(struct server *server, struct failed_write *record)
+{
+	struct failed_write *previous = map_get(&server->failed_writes, record->status.stx_ino);
+	if (previous == record)
+		map_put(&server->failed_writes, record->status.stx_ino, record->next);
+	while (previous != record && previous->next != record)
+		previous = previous->next;
+	previous->next = record->next;
+	record->command->failed_write_count -= 1;
+	record->command->lost_write_count -= !record->is_reported;
+	release_command(record->command);
+	free(record);
+}
+
+static void make_error_stick(struct filesystem *fs, struct handle *handle, int error)
+{
+	/* The remote page cache may hold data that the file lacks. */
+	handle->inode->is_cached_remotely = true;
+	invalidate_inode(fs, handle->inode);
+	if (handle->error != 0)
+		return;
+	handle->error = error;
+	send_message(fs->server, MESSAGE_WRITE_FAILED, &handle->id, sizeof handle->id, NULL, 0);
+	set_inode_hints(fs, handle->inode, handle->inode->hints | HINT_FORWARD_OPEN);
+}
+
+void record_failed_write(struct filesystem *fs, struct handle *handle, struct byte_range range, int error,
+                         bool is_reported)
+{
+	char path[PATH_MAX];
+	struct server *server = fs->server;
+	const struct inode *inode = handle->inode;
+	struct command *command = handle->command;
+	make_error_stick(fs, handle, error);
+	if (!is_reported) {
+		fs->last_write_error_ms = now_ms();
+		update_write_credit(fs, handle);
+	}
+	if (!inode_path(inode, path))
+		strcpy(path, "a temporary file");
+	pthread_mutex_lock(&server->lock);
+	struct failed_write *record = find_first(server, command, inode);
+	while (record != NULL && record->is_reported != is_reported)
+		record = find_from(record->next, command, inode);
+	if (record != NULL) {
+		record->handle = record->handle == handle->id ? handle->id : 0;
+		record->range.start = range.start < record->range.start ? range.start : record->range.start;
+		record->range.end = range.end > record->range.end ? range.end : record->range.end;
+	} else if (command->is_running || server->failed_writes.count < BACKGROUND_RECORDS_MAX) {
+		add_record(server,
+		           (struct failed_write){NULL, inode->cached_attributes, command, handle->id, range,
+		                                 error, is_reported},
+		           path);
+	}
+	pthread_mutex_unlock(&server->lock);
+}
+
+int report_to_program(struct server *server, const struct command *command, const struct inode *inode,
+                      const struct handle *handle)
+{
+	int error = 0;
+	pthread_mutex_lock(&server->lock);
+	for (struct failed_write *each = find_first(server, command, inode); each != NULL;
+	     each = find_from(each->next, command, inode)) {
+		if (each->is_reported || (handle != NULL && each->handle != handle->id))
+			continue;
+		each->is_reported = true;
+		each->command->lost_write_count -= 1;
+		error = each->error;
+	}
+	pthread_mutex_unlock(&server->lock);
+	return error;
+}
+
+void record_rewrite(struct server *server, const struct handle *handle, struct byte_range range,
+                    bool is_append)
+{
+	pthread_mutex_lock(&server->lock);
+	for (struct failed_write *each = find_first(server, handle->command, handle->inode), *next;
+	     each != NULL; each = next) {
+		next = find_from(each->next, handle->command, handle->inode);
+		/* A program that knows of the failure resumes where it must. Any other append merely follows the gap. */
+		if (range.start > each->range.start || range.end <= each->range.start ||
+		    (is_append && !each->is_reported))
+			continue;
+		each->range.start = range.end;
+		if (each->is_reported || each->range.start >= each->range.end)
+			remove_record(server, each);
+	}
+	pthread_mutex_unlock(&server->lock);
+}
+
+void record_truncation(struct server *server, const struct command *command, const struct inode *inode,
+                       uint64_t size)
+{
+	pthread_mutex_lock(&server->lock);
+	for (struct failed_write *each = find_first(server, NULL, inode), *next; each != NULL; each = next) {
+		next = find_from(each->next, NULL, inode);
+		/* Another command must still learn that it has lost a write. */
+		if (size <= each->range.start &&
+		    (each->is_reported || find_from(each, command, inode) == each))
+			remove_record(server, each);
+	}
+	pthread_mutex_unlock(&server->lock);
+}
+
+int find_lost_write(struct server *server, const struct command *command, const struct inode *inode)
+{
+	pthread_mutex_lock(&server->lock);
+	struct failed_write *record = find_first(server, command, inode);
+	while (record != NULL && (record->is_reported || !command->is_running))
+		record = find_from(record->next, command, inode);
+	int error = record == NULL ? 0 : record->error;
+	pthread_mutex_unlock(&server->lock);
+	return error;
+}
+
+int find_failed_write(struct server *server, const struct inode *inode)
+{
+	pthread_mutex_lock(&server->lock);
+	const struct failed_write *record = find_first(server, NULL, inode);
+	int error = record == NULL ? 0 : record->error;
+	pthread_mutex_unlock(&server->lock);
+	return error;
+}
+
+int check_destruction(struct server *server, const struct command *command, const struct inode *inode)
+{
+	if (command->lost_write_count == 0 || !command->is_running)
+		return 0;
+	const struct statx *status = inode == NULL ? NULL : &inode->cached_attributes;
+	if (inode != NULL && (S_ISDIR(status->stx_mode) || status->stx_size == 0 ||
+	                      find_lost_write(server, command, inode) != 0))
+		return 0;
+	int error = 0;
+	size_t cursor = 0;
+	pthread_mutex_lock(&server->lock);
+	for (struct failed_write *each;
+	     error == 0 && (each = map_next(&server->failed_writes, &cursor)) != NULL;)
+		for (; each != NULL; each = each->next)
+			if (each->command == command && !each->is_reported)
+				error = each->error;
+	pthread_mutex_unlock(&server->lock);
+	return error;
+}
+
+/* Returns the command's records in an array that the caller frees. The caller must hold the lock. */
+static struct failed_write **list_records(const struct server *server, const struct command *command)
+{
+	struct failed_write **records = allocate(command->failed_write_count, sizeof *records);
+	size_t cursor = 0, count = 0;
+	for (struct failed_write *each; (each = map_next(&server->failed_writes, &cursor)) != NULL;)
+		for (; each != NULL; each = each->next)
+			if (each->command == command)
+				records[count++] = each;
+	return records;
+}
+
+void report_lost_writes(struct server *server, struct command *command)
+{
+	if (command->failed_write_count == 0)
+		return;
+	pthread_mutex_lock(&server->lock);
+	unsigned count = command->failed_write_count, lost_count = 0;
+	struct failed_write **records = list_records(server, command);
+	for (unsigned i = 0; i < count; i += 1) {
+		if (!records[i]->is_reported && ++lost_count <= NAMED_FILES_MAX)
+			fail_command(command, "%s could not be written on the local node: %s",
+			             records[i]->path, strerror(records[i]->error));
+		remove_record(server, records[i]);
+	}
+	pthread_mutex_unlock(&server->lock);
+	free(records);
+	if (lost_count > NAMED_FILES_MAX)
+		fail_command(command, "%u more files could not be written", lost_count - NAMED_FILES_MAX);
+}

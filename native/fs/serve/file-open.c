@@ -1,0 +1,145 @@
+/*
+ * Handles OPEN, CREATE, TMPFILE and RELEASE. The remote node forwards an OPEN only if it is for writing, or if the
+ * inode has HINT_FORWARD_OPEN.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <unistd.h>
+
+#include "request.h"
+
+/* Returns the flags with which to open the local file. */
+static int to_local_flags(const struct inode *inode, uint32_t flags)
+{
+	/* Each WRITE says whether it appends, but an append-only file (chattr(1)) cannot be opened otherwise. */
+	bool is_append_only = (inode->cached_attributes.stx_attributes & STATX_ATTR_APPEND) != 0;
+	return (int)flags & (O_ACCMODE | O_TRUNC | (is_append_only ? O_APPEND : 0));
+}
+
+int do_open(struct filesystem *fs, struct request *request)
+{
+	const struct fuse_open_in *in = request->in;
+	struct inode *inode = request->inode;
+	int flags = to_local_flags(inode, in->flags);
+	bool is_read_only = (flags & O_ACCMODE) == O_RDONLY;
+	int error = flags & O_TRUNC ? check_destruction(fs->server, request->command, inode)
+	            : is_read_only  ? find_lost_write(fs->server, request->command, inode)
+	                            : 0;
+	int descriptor = error == 0 ? open_contents(fs, inode, flags) : -1;
+	if (descriptor < 0)
+		return error != 0 ? error : errno;
+	if (flags & O_TRUNC) {
+		record_truncation(fs->server, request->command, inode, 0);
+		refresh_and_push_attributes(fs, inode);
+	}
+	struct fuse_open_out *out = init_response(request, sizeof *out);
+	*out = make_open_response(request->header->unique, in->flags);
+	if (is_read_only)
+		close(descriptor);
+	else
+		add_handle(fs, out->fh, inode, request->command, descriptor, flags & ~O_TRUNC)->was_empty =
+			(flags & O_TRUNC) != 0;
+	return 0;
+}
+
+/* The response to CREATE and TMPFILE. */
+struct create_response {
+	struct fuse_entry_out entry;
+	struct fuse_open_out open;
+};
+
+/* Completes the response for a new file, and gives `descriptor` to its handle. */
+static void open_new_file(struct filesystem *fs, struct request *request, struct inode *inode, int descriptor)
+{
+	struct create_response *out = request->out;
+	out->open = make_open_response(request->header->unique, O_RDWR);
+	add_handle(fs, out->open.fh, inode, request->command, descriptor, O_RDWR)->was_empty = true;
+	/* The filesystem may have reused the inode number of a file with a failed write. */
+	record_truncation(fs->server, request->command, inode, 0);
+	inode->is_created_remotely = true;
+	record_remote_change(fs, inode);
+	/* The kernel repeatedly requests the size while the file is being written. */
+	push_attributes(fs, inode);
+}
+
+/*
+ * Returns true if `descriptor` refers to the regular file `inode`. Another process may have replaced the file,
+ * even by a FIFO.
+ */
+static bool is_descriptor_of(const struct inode *inode, int descriptor)
+{
+	struct statx opened;
+	return inode != NULL && S_ISREG(inode->cached_attributes.stx_mode) &&
+	       stat_file(descriptor, "", &opened) == 0 && is_same_file(&inode->cached_attributes, &opened);
+}
+
+int do_create(struct filesystem *fs, struct request *request)
+{
+	const struct fuse_create_in *in = request->in;
+	struct inode *directory = request->inode;
+	const char *name;
+	int error = read_and_check_name(fs, request, directory, true, &name);
+	if (error != 0)
+		return error;
+	int descriptor =
+		openat(directory->descriptor, name, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, in->mode & 07777);
+	/*
+	 * EEXIST means that a local process created the file first. Unless the open is exclusive, return ESTALE,
+	 * which makes the kernel repeat the lookup and open that file.
+	 */
+	if (descriptor < 0)
+		return errno == EEXIST && !(in->flags & O_EXCL) ? ESTALE : errno;
+	chown_to_creator(request, descriptor, "");
+	struct create_response *out = init_response(request, sizeof *out);
+	error = lookup_entry(fs, directory, name, &out->entry);
+	struct inode *inode = inode_find(&fs->inodes, out->entry.nodeid);
+	if (error != 0 || !is_descriptor_of(inode, descriptor)) {
+		if (inode != NULL)
+			forget_inode(fs, inode, 1);
+		close(descriptor);
+		return error != 0 ? error : ESTALE;
+	}
+	open_new_file(fs, request, inode, descriptor);
+	refresh_and_push_attributes(fs, directory);
+	return 0;
+}
+
+int do_tmpfile(struct filesystem *fs, struct request *request)
+{
+	const struct fuse_create_in *in = request->in;
+	struct statx status;
+	int error = enter_directory(fs, request->inode);
+	if (error == 0)
+		error = check_write(&fs->server->policy, request->inode);
+	if (error != 0)
+		return error;
+	int flags = O_TMPFILE | O_RDWR | O_CLOEXEC | (in->flags & O_EXCL);
+	int descriptor = openat(request->inode->descriptor, ".", flags, in->mode & 07777);
+	if (descriptor < 0)
+		return errno;
+	chown_to_creator(request, descriptor, "");
+	if ((error = stat_file(descriptor, "", &status)) != 0) {
+		close(descriptor);
+		return error;
+	}
+	struct inode *inode = inode_add(&fs->inodes, 0, &status);
+	inode->nlookup = 1;
+	struct create_response *out = init_response(request, sizeof *out);
+	out->entry.nodeid = inode->nodeid;
+	to_fuse_attributes(fs, &status, &out->entry.attr);
+	open_new_file(fs, request, inode, descriptor);
+	if (open_inode(fs, inode) == 0)
+		watch_inode(fs, inode);
+	return 0;
+}
+
+int do_release(struct filesystem *fs, struct request *request)
+{
+	const struct fuse_release_in *in = request->in;
+	struct handle *handle = find_handle(fs, request->inode, in->fh);
+	drop_locks(fs, request->inode->nodeid, in->lock_owner);
+	drop_handle_locks(&fs->locks, in->fh);
+	if (handle != NULL)
+		remove_handle(fs, handle);
+	return NO_RESPONSE;
+}

@@ -1,0 +1,102 @@
+/*
+ * Keeps a command's requests in order across filesystems. The remote node acknowledges writes early, so a program
+ * may go on to unlock, rename or remove a file on one filesystem while its data still waits for another. Such a
+ * request first passes through the queue of each filesystem on which its command has acknowledged writes.
+ */
+#include "memory.h"
+#include "request.h"
+
+static bool is_write_with_flag(const struct fuse_in_header *header, uint32_t flag)
+{
+	const struct fuse_write_in *in = (const void *)(header + 1);
+	return header->opcode == FUSE_WRITE && header->len >= sizeof *header + sizeof *in &&
+	       in->write_flags & flag;
+}
+
+static bool must_follow_writes(const struct fuse_in_header *header)
+{
+	switch (header->opcode) {
+	case FUSE_LOOKUP:
+	case FUSE_GETATTR:
+	case FUSE_READLINK:
+	case FUSE_READ:
+	case FUSE_READDIR:
+	case FUSE_READDIRPLUS:
+	case FUSE_LSEEK:
+	case FUSE_STATFS:
+	case FUSE_GETXATTR:
+	case FUSE_LISTXATTR:
+		return false;
+	default:
+		/* An acknowledged write must not be overtaken by a later read of its own file. */
+		return !is_write_with_flag(header, WRITE_BEHIND_FLAG | FUSE_WRITE_CACHE);
+	}
+}
+
+static struct pending_writes *get_pending_writes(struct command *command, struct filesystem *fs)
+{
+	struct pending_writes **link = &command->pending_writes;
+	while (*link != NULL && (*link)->fs != fs)
+		link = &(*link)->next;
+	if (*link == NULL) {
+		*link = allocate(1, sizeof **link);
+		(*link)->fs = fs;
+	}
+	return *link;
+}
+
+static task_function pass_on;
+
+/*
+ * Queues the task behind the first of the remaining writes, starting at `each`, or else for its destination. A
+ * task that passes through a queue counts as a pending write, so that later requests cannot overtake it.
+ */
+static void queue_behind(struct task *task, struct pending_writes *each)
+{
+	while (each != NULL && (each->count == 0 || each->fs == task->destination))
+		each = each->next;
+	task->counted_in = each;
+	task->run = each != NULL ? pass_on : dispatch_request;
+	if (each != NULL)
+		each->count += 1;
+	append_task(each != NULL ? each->fs : task->destination, task);
+}
+
+static void pass_on(struct filesystem *fs, struct task *task)
+{
+	pthread_mutex_lock(&fs->server->lock);
+	task->counted_in->count -= 1;
+	queue_behind(task, task->counted_in->next);
+	pthread_mutex_unlock(&fs->server->lock);
+}
+
+void post_request(struct filesystem *fs, struct task *task)
+{
+	const struct fuse_in_header *header = (const void *)task->bytes;
+	struct command *command = task->command = acquire_command(fs->server, header->pid);
+	task->destination = fs;
+	pthread_mutex_lock(&fs->server->lock);
+	struct pending_writes *earlier = must_follow_writes(header) ? command->pending_writes : NULL;
+	while (earlier != NULL && (earlier->count == 0 || earlier->fs == fs))
+		earlier = earlier->next;
+	if (earlier != NULL) {
+		queue_behind(task, earlier);
+	} else if (is_write_with_flag(header, WRITE_BEHIND_FLAG)) {
+		task->counted_in = get_pending_writes(command, fs);
+		task->counted_in->count += 1;
+	}
+	pthread_mutex_unlock(&fs->server->lock);
+	if (earlier == NULL)
+		post_task(fs, task);
+}
+
+void finish_request(struct server *server, struct task *task)
+{
+	if (task->counted_in != NULL) {
+		pthread_mutex_lock(&server->lock);
+		task->counted_in->count -= 1;
+		pthread_mutex_unlock(&server->lock);
+	}
+	release_command(task->command);
+	free_task(server, task);
+}
