@@ -44,8 +44,11 @@ describe('the remote filesystem', { tags: scenarioLabTags }, () => {
         ['while it mounts a directory', '$on --node-dir /srv/hung/x true'],
         [
           'while it invalidates a name in a locked directory',
-          // dsh itself would hang on an argument that names the directory.
-          `HUNG=/srv/hung $on sh -c 'test -e /srv/new; touch up; test -e $HUNG' & until [ -e up ]; do sleep 0.1; done
+          // rmdir(2) only looks the hung directory up. rename(2) locks /srv, and then checks that
+          // directory's permissions. dsh itself would hang on an argument that names it.
+          `HUNG=/srv/hung $on perl -e '-e "/srv/new"; mkdir "/srv/to"; mkdir "up";
+            rmdir $ENV{HUNG}; rename $ENV{HUNG}, "/srv/to/x"' &
+          until [ -e up ]; do sleep 0.1; done
           while kill -0 $!; do touch /srv/new; $on rm /srv/new; done`,
         ],
       ])('%s', async (__, script) => {

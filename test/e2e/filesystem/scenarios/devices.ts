@@ -57,13 +57,14 @@ g
   },
   {
     title: 'the first access may cross several mounts, hold a lock or send no request',
-    script: `for path in a a/b a/b/c/d path made; do mount_tmpfs $path 1m; done; echo deep >a/b/c/d/f
+    script: `for path in a a/b a/b/c/d path made into; do mount_tmpfs $path 1m; done; echo deep >a/b/c/d/f
       $on python3 -c 'import os
 print(open("a/b/" + "c/d/f").read(), end="")
-print(os.fstat(os.open("path", os.O_PATH)).st_dev != os.stat(".").st_dev)
-os.system("mkdir -p made/x")'
+print(os.fstat(os.open("path", os.O_PATH)).st_dev != os.stat(".").st_dev, flush=True)
+os.system("mkdir -p made/x sub; touch sub/moved; mv sub/moved into; ls into")'
       $on stat -c '%d %n' made/x made a a/b a/b/c a/b/c/d/../.. a/b/c/d | ${numberDevices}`,
-    expected: 'deep\nTrue\n1 made/x\n1 made\n2 a\n3 a/b\n3 a/b/c\n3 a/b/c/d/../..\n4 a/b/c/d\n',
+    expected:
+      'deep\nTrue\nmoved\n1 made/x\n1 made\n2 a\n3 a/b\n3 a/b/c\n3 a/b/c/d/../..\n4 a/b/c/d\n',
   },
   {
     title: 'a bind mount has the device of its source, and is a mount point',
@@ -113,16 +114,18 @@ near is not a mountpoint
   },
   {
     title: 'the first access succeeds while another process renames files between directories',
-    script: `for i in 1 2 3 4 5 6; do mount_tmpfs disks/$i 1m; touch disks/$i/f; done; mkdir a b; touch a/f
+    script: `for i in 1 2 3 4; do mount_tmpfs disks/$i 1m; touch disks/$i/f; done; mkdir a b; touch a/f
       $on python3 -c 'import os
-for target, disks in ("b/f", "123"), ("disks/f", "456"):
-    if not os.fork():
-        while not os.path.exists("stop"): os.rename("a/f", target); os.rename(target, "a/f")
-        os._exit(0)
-    while not os.path.exists(target): pass
-    print(len({os.fstat(os.open(f"disks/{i}/f", os.O_RDONLY)).st_dev for i in disks}))
-    os.mkdir("stop"); os.wait(); os.rmdir("stop")'`,
-    expected: '3\n3\n',
+if not os.fork():
+    while not os.path.exists("stop"): os.rename("a/f", "b/f"); os.rename("b/f", "a/f")
+    os._exit(0)
+while not os.path.exists("b/f"): pass
+try:
+    # mkdir(2) holds the lock of the directory during its lookup.
+    os.makedirs("disks/4", exist_ok=True)
+    print(len({os.fstat(os.open(f"disks/{i}/f", os.O_RDONLY)).st_dev for i in "1234"}))
+finally: os.mkdir("stop"); os.wait()'`,
+    expected: '4\n',
   },
 ];
 
