@@ -24,8 +24,6 @@ enum {
 	STEPS_MAX = 64,
 	/* How many of the latest nodeids and handles a step can refer to. */
 	RECENT_COUNT = 4,
-	/* FUSE_TMPFILE, which older kernel headers lack. */
-	OPCODE_TMPFILE = 51,
 };
 
 /* An input is a sequence of steps. Every value of every member is valid. */
@@ -116,7 +114,7 @@ void start_session(struct session *session);
 void send_request(struct session *session, const struct fuse_in_header *header, size_t length);
 /* Sends a control command (serve/control.c), and waits for its response. */
 void send_control_command(struct session *session, const char *command);
-/* Sends what is queued on the wire, disconnects, and waits until the server has finished. */
+/* Ends the first command, disconnects, and waits until the server has finished. */
 void end_session(struct session *session);
 
 /* steps.c */
@@ -135,8 +133,8 @@ struct request_buffer {
 /* Builds a valid request for `opcode` from the step. It may send LOOKUP requests to get nodeids. */
 void build_request(struct session *session, const struct step *step, uint32_t opcode,
                    struct request_buffer *request);
-/* Returns the nodeid of the working directory, or 0 if the server refuses to look it up. */
-uint64_t look_up_working_directory(struct session *session);
+/* Returns the nodeid of an entry of `tree_entries`, or 0 if the server refuses to look it up. */
+uint64_t look_up_path(struct session *session, const char *path);
 /* Returns one of the file names that are worth trying. */
 const char *select_name(uint8_t selector);
 

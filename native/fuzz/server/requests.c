@@ -73,29 +73,41 @@ static uint64_t look_up_entry(struct session *session, size_t index)
 	return session->path_nodeids[index] = session->nodeids[0] == latest ? 0 : session->nodeids[0];
 }
 
-uint64_t look_up_working_directory(struct session *session)
+uint64_t look_up_path(struct session *session, const char *path)
 {
 	size_t index = 0;
-	while (strcmp(tree_entries[index].path, WORKING_DIRECTORY) != 0)
+	while (strcmp(tree_entries[index].path, path) != 0)
 		index += 1;
 	return look_up_entry(session, index);
 }
 
-/* Favors the working directory, where most changes are allowed. */
+/* Favors the working directory, where most changes are allowed, and the full disk. */
 static uint64_t select_nodeid(struct session *session, uint8_t selector)
 {
 	if (selector < 8)
 		return FUSE_ROOT_ID;
+	if (selector < 24)
+		return look_up_path(session, selector % 2 ? "/tmp/a" : "/tmp");
 	if (selector < 64)
-		return look_up_working_directory(session);
+		return look_up_path(session, WORKING_DIRECTORY);
 	return selector < 128 ? session->nodeids[selector % RECENT_COUNT]
 	                      : look_up_entry(session, selector % tree_entry_count);
+}
+
+/* Opens a file in the working directory or on the full disk, so that there is a handle to use. */
+static void open_first_file(struct session *session, uint8_t selector)
+{
+	struct request_buffer request;
+	init_request(session, FUSE_OPEN,
+	             look_up_path(session, selector % 2 ? "/tmp/a" : WORKING_DIRECTORY "/a"), &request);
+	APPEND(&request, fuse_open_in, .flags = O_RDWR);
+	send_request(session, &request.header, request.header.len);
 }
 
 /* Appends the body of a request that refers to a handle. Returns false for other opcodes. */
 static bool append_file_request(struct request_buffer *request, const struct step *step, uint64_t fh)
 {
-	uint64_t owner = step->names[1] % 3, offset = VARIANT(step, 0, 0, 3, 4096, 8190);
+	uint64_t owner = step->names[1] % 3, offset = VARIANT(step, 0, 0, 3, 4096, 8190, 0, 1 << 30);
 	uint32_t size = 1u + step->names[0];
 	switch (request->header.opcode) {
 	case FUSE_READ:
@@ -105,7 +117,9 @@ static bool append_file_request(struct request_buffer *request, const struct ste
 		return true;
 	case FUSE_WRITE:
 		APPEND(request, fuse_write_in, .fh = fh, .offset = offset, .size = size,
-		       .write_flags = owner == 1 ? FUSE_WRITE_CACHE : 0, .flags = owner == 2 ? O_APPEND : 0);
+		       .write_flags =
+		               VARIANT(step, 0, WRITE_BEHIND_FLAG, WRITE_BEHIND_FLAG, FUSE_WRITE_CACHE),
+		       .flags = owner == 2 ? O_APPEND : 0);
 		request->header.len += size;
 		return true;
 	case FUSE_FSYNC:
@@ -226,7 +240,11 @@ static int append_inode_request(struct request_buffer *request, const struct ste
 void build_request(struct session *session, const struct step *step, uint32_t opcode,
                    struct request_buffer *request)
 {
+	if (opcode == FUSE_WRITE && session->files[0].nodeid == 0)
+		open_first_file(session, step->nodes[0]);
 	const struct open_file *file = &session->files[step->variant % RECENT_COUNT];
+	while (file > session->files && file->nodeid == 0)
+		file -= 1;
 	uint64_t other = select_nodeid(session, step->nodes[1]);
 	init_request(session, opcode, select_nodeid(session, step->nodes[0]), request);
 	if (opcode >= FUSE_SETXATTR && opcode <= FUSE_REMOVEXATTR) {

@@ -50,9 +50,9 @@ static void create_entry(const struct tree_entry *entry)
 		      path);
 		close(file);
 	}
-	/* A second filesystem, which fills up quickly. */
+	/* A second filesystem, which its one file fills. */
 	if (strcmp(path, "tmp") == 0)
-		check(mount("small", path, "tmpfs", MS_NOSUID | MS_NODEV, "size=8k,nr_inodes=6"), path);
+		check(mount("small", path, "tmpfs", MS_NOSUID | MS_NODEV, "size=4k,nr_inodes=6"), path);
 	check(chmod(path, entry->mode & 07777), path);
 }
 

@@ -133,6 +133,8 @@ void send_control_command(struct session *session, const char *command)
 
 void end_session(struct session *session)
 {
+	if (!session->is_out_of_step)
+		send_control_command(session, "end 1 now");
 	wire_flush(&session->wire);
 	shutdown(session->wire.output, SHUT_WR);
 	while (!session->has_ended)

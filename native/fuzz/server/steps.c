@@ -67,9 +67,9 @@ static void send_control(struct session *session, const struct step *step)
 		"release",
 		"check-unused",
 		"begin 1",
-		"end 1",
+		"end 1 now",
 		"begin 2",
-		"end 2",
+		"end 2 now",
 		"export /tmp",
 		"unexport /tmp",
 		"mount node-system",
@@ -130,7 +130,13 @@ static void send_any_message(struct session *session, const struct step *step)
 
 void run_step(struct session *session, const struct step *step)
 {
-	uint32_t action = step->action % ACTION_COUNT;
+	/* Half of the steps are requests that build up or use the state of open files. */
+	static const uint8_t frequent[] = {FUSE_WRITE,  FUSE_WRITE,   FUSE_WRITE,   FUSE_WRITE,
+	                                   FUSE_OPEN,   FUSE_CREATE,  FUSE_RELEASE, FUSE_FLUSH,
+	                                   FUSE_FSYNC,  FUSE_SETATTR, FUSE_SETLKW,  FUSE_SETLK,
+	                                   FUSE_RENAME, FUSE_UNLINK,  FUSE_READ,    FUSE_READDIRPLUS};
+	uint32_t action =
+		step->action < 128 ? step->action % ACTION_COUNT : frequent[step->action % sizeof frequent];
 	if (action < ACTION_CONTROL)
 		send_fuse_request(session, step, action);
 	else if (action < ACTION_LOCAL_CHANGE)

@@ -62,7 +62,8 @@ __attribute__((no_sanitize("address"))) _Noreturn void __wrap__exit(int status)
 			exchange->counters[i] = __start___sancov_cntrs[i] != 0;
 		exchange->has_exited = true;
 		/* Let the driver go on now, because the kernel takes long to free an inotify instance. */
-		shutdown(STDOUT_FILENO, SHUT_RDWR);
+		close(STDIN_FILENO);
+		close(STDOUT_FILENO);
 	}
 	_Exit(status);
 }
@@ -98,7 +99,7 @@ static void run_input(void)
 		.directory = check(open("." WORKING_DIRECTORY, O_PATH), WORKING_DIRECTORY),
 	};
 	start_session(&session);
-	if (look_up_working_directory(&session) == 0)
+	if (look_up_path(&session, WORKING_DIRECTORY) == 0)
 		fail("the file server refuses valid requests, so fuzzing would prove nothing");
 	for (size_t i = 0; i < exchange->step_count && !session.has_ended && !session.is_out_of_step; i += 1)
 		run_step(&session, &exchange->steps[i]);
