@@ -21,6 +21,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "command-registry.h"
 #include "diagnostic.h"
 #include "descriptors.h"
 #include "mount.h"
@@ -52,6 +53,12 @@ static bool enter_hidden_root(void)
 	       mount("dsh", temporary_root, "tmpfs", MS_NOSUID | MS_NODEV, "mode=755") == 0 &&
 	       chdir(temporary_root) == 0 && mkdir("node", 0755) == 0 &&
 	       syscall(SYS_pivot_root, ".", "node") == 0 && chdir("/") == 0;
+}
+
+static bool create_command_registry(struct remote_fs *fs)
+{
+	fs->command_registry = open(COMMAND_REGISTRY_NAME, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+	return fs->command_registry >= 0;
 }
 
 static bool start_threads(struct remote_fs *fs)
@@ -90,8 +97,9 @@ int namespace_create(struct remote_fs *fs, struct caller_ids caller)
 	if (device < 0)
 		print_diagnostic("%s: /dev/fuse: %s; load the fuse module and give the device mode 0666",
 		                 error_prefix, strerror(errno));
-	else if (close(device) == 0 && enter_hidden_root() && start_threads(fs) &&
-	         open_connection(fs, 0, 0) != NULL && open_connection(fs, 0, SYSTEM_MOUNT_BIT) != NULL)
+	else if (close(device) == 0 && enter_hidden_root() && create_command_registry(fs) &&
+	         start_threads(fs) && open_connection(fs, 0, 0) != NULL &&
+	         open_connection(fs, 0, SYSTEM_MOUNT_BIT) != NULL)
 		return 0;
 	else
 		print_diagnostic("%s: mount: %s", error_prefix, strerror(errno));
@@ -146,6 +154,8 @@ static bool cover_hidden_root(void)
 	return create_anchor("caller") && create_anchor("system") && mkdir("root", 0755) == 0 &&
 	       bind_as_slave("caller", "root") &&
 	       mount("dsh", "root/.dsh", "tmpfs", MS_NOSUID | MS_NODEV, "mode=755") == 0 &&
+	       mknod("root/.dsh/" COMMAND_REGISTRY_NAME, S_IFREG | 0600, 0) == 0 &&
+	       mount(COMMAND_REGISTRY_NAME, "root/.dsh/" COMMAND_REGISTRY_NAME, NULL, MS_BIND, NULL) == 0 &&
 	       mkdir("root/.dsh/node", 0755) == 0 &&
 	       mount("node", "root/.dsh/node", NULL, MS_MOVE, NULL) == 0 &&
 	       mount("root", "/", NULL, MS_MOVE, NULL) == 0 && chroot("/..") == 0;

@@ -9,7 +9,6 @@
 #include <unistd.h>
 
 #include "clock.h"
-#include "command-registry.h"
 #include "diagnostic.h"
 #include "descriptors.h"
 #include "mount.h"
@@ -187,8 +186,6 @@ int run_mount(struct caller_ids caller)
 	if (namespace_create(&fs, caller) < 0)
 		return 1;
 	struct hello hello = {FILES_VERSION, (uint32_t)getpid(), fs.mapped_id_count};
-	/* The root directory is now the one that will become /.dsh. Without the registry, no command can start. */
-	fs.command_registry = open("/" COMMAND_REGISTRY_NAME, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 	fs.deadline_ms = now_ms() + PEER_TIMEOUT_MS;
 	set_nonblocking(STDIN_FILENO);
 	set_nonblocking(STDOUT_FILENO);
