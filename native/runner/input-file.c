@@ -35,6 +35,14 @@ static bool is_same_file(const struct input_file *file, const struct stat *statu
 static int open_by_path(const struct input_file *file)
 {
 	struct stat status;
+	int access_mode = file->flags & O_ACCMODE;
+	/*
+	 * The supervisor has capabilities in its user namespace, so open(2) would succeed for a file that the
+	 * file server then refuses to read. access(2) ignores them.
+	 */
+	if (access(file->path, (access_mode == O_WRONLY ? 0 : R_OK) | (access_mode == O_RDONLY ? 0 : W_OK)) <
+	    0)
+		return -1;
 	/* O_NONBLOCK keeps a named pipe that has taken the file's place from blocking the call. */
 	int opened = open(file->path, file->flags | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
 	if (opened < 0)
