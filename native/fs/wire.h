@@ -186,6 +186,14 @@ struct write_credit {
 enum inode_hint {
 	/* Opening the file for reading may fail although its mode allows it, so the file server must decide. */
 	HINT_FORWARD_OPEN = 1 << 0,
+	/* The file may have extended attributes (xattr-names.h). Otherwise the node reports that it has none. */
+	HINT_HAS_XATTRS = 1 << 8,
+};
+
+/* The start of a SETXATTR request. Newer headers extend struct fuse_setxattr_in, but dsh negotiates this form. */
+struct setxattr_in {
+	uint32_t size;
+	uint32_t flags;
 };
 
 /* The body of MESSAGE_HINTS. */

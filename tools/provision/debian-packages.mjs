@@ -56,6 +56,7 @@ export const testPackages = [
   { name: 'btrfs-progs', program: 'mkfs.btrfs' },
   { name: 'systemd', program: 'systemctl' },
   { name: 'rsync', program: 'rsync' },
+  { name: 'acl', program: 'setfacl' },
   { name: 'parallel', program: 'parallel' },
   { name: 'pdsh', program: 'pdsh' },
   { name: 'distcc', program: 'distcc' },

@@ -8,6 +8,15 @@
 #include <string.h>
 
 #include "mount.h"
+#include "xattr-names.h"
+
+/*
+ * With this flag, the kernel does not ask for `security.capability` before every write. Headers before Linux 5.11
+ * lack it, and those kernels ignore it.
+ */
+#ifndef FUSE_HANDLE_KILLPRIV_V2
+#define FUSE_HANDLE_KILLPRIV_V2 (1 << 28)
+#endif
 
 /* Negotiates FUSE features. The kernel caches dentries, attributes and content until they are invalidated. */
 static void respond_to_init(struct remote_fs *fs, const struct fuse_in_header *header)
@@ -21,7 +30,8 @@ static void respond_to_init(struct remote_fs *fs, const struct fuse_in_header *h
 		.flags = offered->flags &
 	                 (FUSE_ASYNC_READ | FUSE_BIG_WRITES | FUSE_PARALLEL_DIROPS | FUSE_MAX_PAGES |
 	                  FUSE_CACHE_SYMLINKS | FUSE_DO_READDIRPLUS | FUSE_EXPLICIT_INVAL_DATA |
-	                  FUSE_HANDLE_KILLPRIV | FUSE_ATOMIC_O_TRUNC | lock_flags),
+	                  FUSE_HANDLE_KILLPRIV | FUSE_HANDLE_KILLPRIV_V2 | FUSE_POSIX_ACL | FUSE_DONT_MASK |
+	                  FUSE_ATOMIC_O_TRUNC | lock_flags),
 		.max_background = 64,
 		.congestion_threshold = 48,
 		.max_write = DATA_BYTES_MAX,
@@ -169,6 +179,25 @@ static bool try_readdir_end(struct remote_fs *fs, const struct fuse_in_header *h
 }
 
 /*
+ * Responds to GETXATTR or LISTXATTR if there is nothing to find, as for most files. The kernel sends these for
+ * permission checks and writes, and so do `ls -l` and `cp`. Returns false if the file server must look.
+ */
+static bool try_absent_xattr(struct remote_fs *fs, const struct fuse_in_header *header)
+{
+	static const struct fuse_getxattr_out empty_list;
+	const struct fuse_getxattr_in *in = (const void *)(header + 1);
+	bool is_list = header->opcode == FUSE_LISTXATTR;
+	if (!is_list && !is_exported_xattr((const char *)(in + 1)))
+		kernel_respond(fs, header, EOPNOTSUPP, "", 0);
+	else if (has_hint(fs, header->nodeid, HINT_HAS_XATTRS))
+		return false;
+	else
+		kernel_respond(fs, header, is_list ? 0 : ENODATA, &empty_list,
+		               is_list && in->size == 0 ? sizeof empty_list : 0);
+	return true;
+}
+
+/*
  * Completes the kinds of request that have no purpose on the read-only system mount. Returns false for all
  * others.
  */
@@ -216,11 +245,7 @@ bool try_fast_path(struct remote_fs *fs, const struct fuse_in_header *header)
 		return true;
 	case FUSE_GETXATTR:
 	case FUSE_LISTXATTR:
-	case FUSE_SETXATTR:
-	case FUSE_REMOVEXATTR:
-		/* After ENOSYS the kernel stops sending these requests. */
-		kernel_respond(fs, header, ENOSYS, "", 0);
-		return true;
+		return try_absent_xattr(fs, header);
 	case FUSE_IOCTL:
 		/* Avoid a round trip, because Python calls isatty(3) on each file that it loads. */
 		kernel_respond(fs, header, ENOTTY, "", 0);

@@ -19,17 +19,11 @@ int do_getattr(struct filesystem *fs, struct request *request)
 	error = stat_file(inode->descriptor, "", &status);
 	if (error != 0)
 		return error;
-	out->attr_valid = is_change_detectable(inode, &status) ? FOREVER_SECONDS : 0;
+	out->attr_valid =
+		is_change_detectable(inode, &status) && !has_setid_bits(&status) ? FOREVER_SECONDS : 0;
 	record_sent_attributes(fs, inode, &status);
-	to_fuse_attributes(fs, &status, &out->attr);
+	to_fuse_attributes(fs, inode, &status, &out->attr);
 	return 0;
-}
-
-static int set_owner(const struct inode *inode, const struct fuse_setattr_in *in)
-{
-	uid_t user = in->valid & FATTR_UID ? in->uid : (uid_t)-1;
-	gid_t group = in->valid & FATTR_GID ? in->gid : (gid_t)-1;
-	return fchownat(inode->descriptor, "", user, group, AT_EMPTY_PATH | AT_SYMLINK_NOFOLLOW);
 }
 
 static int set_mode(struct filesystem *fs, struct inode *inode, mode_t mode)
@@ -51,6 +45,7 @@ static int set_size(struct filesystem *fs, const struct request *request)
 	errno = is_destructive ? check_destruction(fs->server, request->command, inode) : 0;
 	if (errno != 0 || (handle != NULL && get_handle_descriptor(fs, handle) < 0))
 		return -1;
+	clear_setid_bits(fs, request);
 	if ((handle != NULL ? ftruncate(handle->descriptor, (off_t)in->size)
 	                    : truncate(proc_fd_path(inode, fd_path), (off_t)in->size)) < 0)
 		return -1;
@@ -93,10 +88,11 @@ int do_setattr(struct filesystem *fs, struct request *request)
 	if (error != 0)
 		return error;
 	if ((in->valid & FATTR_MODE && set_mode(fs, inode, in->mode & 07777) < 0) ||
-	    (in->valid & (FATTR_UID | FATTR_GID) && set_owner(inode, in) < 0) ||
-	    (in->valid & FATTR_SIZE && set_size(fs, request) < 0) ||
+	    (errno = set_owner(fs, request)) != 0 || (in->valid & FATTR_SIZE && set_size(fs, request) < 0) ||
 	    (in->valid & time_flags && set_times(fs, inode, in) < 0))
 		return errno;
+	restore_copied_ownership(fs, request, in->valid);
+	inode->identity.is_probed = false;
 	error = do_getattr(fs, request);
 	record_remote_change(fs, inode);
 	push_attributes(fs, inode);

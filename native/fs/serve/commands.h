@@ -29,6 +29,8 @@ struct command {
 	/* The number of the command's failed writes, and of those that are lost writes (failed-writes.c). */
 	atomic_uint failed_write_count;
 	atomic_uint lost_write_count;
+	/* True once the user has been told about substitute IDs (owner-changes.c). */
+	atomic_bool has_ownership_notice;
 	/* Guarded by the server's lock. */
 	struct pending_writes *pending_writes;
 };

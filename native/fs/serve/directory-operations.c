@@ -56,9 +56,12 @@ static int create_entry(struct filesystem *fs, const struct request *request, co
 		errno = EPERM;
 		return S_ISCHR(new_node->mode) || S_ISBLK(new_node->mode)
 		               ? -1
-		               : mknodat(directory, name, new_node->mode, 0);
+		               : mknodat(directory, name,
+		                         apply_umask(request->inode, new_node->mode, new_node->umask), 0);
 	case FUSE_MKDIR:
-		return mkdirat(directory, name, new_directory->mode & 07777);
+		return mkdirat(
+			directory, name,
+			apply_umask(request->inode, new_directory->mode & 07777, new_directory->umask));
 	case FUSE_SYMLINK:
 		errno = EINVAL;
 		return memchr(target, '\0', request->payload_length) == NULL
@@ -78,7 +81,7 @@ int do_make_entry(struct filesystem *fs, struct request *request)
 	if (create_entry(fs, request, name) < 0)
 		return errno;
 	if (request->header->opcode != FUSE_LINK)
-		chown_to_creator(request, request->inode->descriptor, name);
+		chown_to_creator(fs, request, request->inode->descriptor, name);
 	struct fuse_entry_out *out = init_response(request, sizeof *out);
 	error = lookup_entry(fs, request->inode, name, out);
 	struct inode *created = error == 0 ? inode_find(&fs->inodes, out->nodeid) : NULL;
@@ -89,8 +92,10 @@ int do_make_entry(struct filesystem *fs, struct request *request)
 		 */
 		if (created->nlookup > 1)
 			out->attr_valid = 0;
-		created->is_created_remotely =
-			created->is_created_remotely || request->header->opcode != FUSE_LINK;
+		if (request->header->opcode != FUSE_LINK) {
+			created->is_created_remotely = true;
+			created->identity.creator = request->command->id;
+		}
 		record_remote_change(fs, created);
 		refresh_and_push_attributes(fs, request->inode);
 	}
@@ -238,6 +243,7 @@ int do_rename(struct filesystem *fs, struct request *request)
 		return errno;
 	/* Renaming one hard link onto another link to the same file changes nothing. */
 	if (inode != destination_inode || inode == NULL) {
+		restore_replaced_ownership(fs, request, inode, destination_inode);
 		if (!is_exchange)
 			unlink_dentry(fs, request->command, to, new_name);
 		struct dentry *entry = dentry_find(&fs->inodes, from, name);

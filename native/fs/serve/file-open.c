@@ -29,6 +29,7 @@ int do_open(struct filesystem *fs, struct request *request)
 	if (descriptor < 0)
 		return error != 0 ? error : errno;
 	if (flags & O_TRUNC) {
+		clear_setid_bits(fs, request);
 		record_truncation(fs->server, request->command, inode, 0);
 		refresh_and_push_attributes(fs, inode);
 	}
@@ -57,6 +58,7 @@ static void open_new_file(struct filesystem *fs, struct request *request, struct
 	/* The filesystem may have reused the inode number of a file with a failed write. */
 	record_truncation(fs->server, request->command, inode, 0);
 	inode->is_created_remotely = true;
+	inode->identity.creator = request->command->id;
 	record_remote_change(fs, inode);
 	/* The kernel repeatedly requests the size while the file is being written. */
 	push_attributes(fs, inode);
@@ -81,15 +83,15 @@ int do_create(struct filesystem *fs, struct request *request)
 	int error = read_and_check_name(fs, request, directory, true, &name);
 	if (error != 0)
 		return error;
-	int descriptor =
-		openat(directory->descriptor, name, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, in->mode & 07777);
+	mode_t mode = apply_umask(directory, in->mode & 07777, in->umask);
+	int descriptor = openat(directory->descriptor, name, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, mode);
 	/*
 	 * EEXIST means that a local process created the file first. Unless the open is exclusive, return ESTALE,
 	 * which makes the kernel repeat the lookup and open that file.
 	 */
 	if (descriptor < 0)
 		return errno == EEXIST && !(in->flags & O_EXCL) ? ESTALE : errno;
-	chown_to_creator(request, descriptor, "");
+	chown_to_creator(fs, request, descriptor, "");
 	struct create_response *out = init_response(request, sizeof *out);
 	error = lookup_entry(fs, directory, name, &out->entry);
 	struct inode *inode = inode_find(&fs->inodes, out->entry.nodeid);
@@ -114,10 +116,11 @@ int do_tmpfile(struct filesystem *fs, struct request *request)
 	if (error != 0)
 		return error;
 	int flags = O_TMPFILE | O_RDWR | O_CLOEXEC | (in->flags & O_EXCL);
-	int descriptor = openat(request->inode->descriptor, ".", flags, in->mode & 07777);
+	mode_t mode = apply_umask(request->inode, in->mode & 07777, in->umask);
+	int descriptor = openat(request->inode->descriptor, ".", flags, mode);
 	if (descriptor < 0)
 		return errno;
-	chown_to_creator(request, descriptor, "");
+	chown_to_creator(fs, request, descriptor, "");
 	if ((error = stat_file(descriptor, "", &status)) != 0) {
 		close(descriptor);
 		return error;
@@ -126,7 +129,7 @@ int do_tmpfile(struct filesystem *fs, struct request *request)
 	inode->nlookup = 1;
 	struct create_response *out = init_response(request, sizeof *out);
 	out->entry.nodeid = inode->nodeid;
-	to_fuse_attributes(fs, &status, &out->entry.attr);
+	to_fuse_attributes(fs, inode, &status, &out->entry.attr);
 	open_new_file(fs, request, inode, descriptor);
 	if (open_inode(fs, inode) == 0)
 		watch_inode(fs, inode);

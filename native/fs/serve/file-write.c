@@ -38,6 +38,7 @@ static int write_through_handle(struct filesystem *fs, const struct request *req
 	if (descriptor < 0)
 		return errno;
 	handle->is_dirty = true;
+	clear_setid_bits(fs, request);
 	error = write_all(descriptor, request, written);
 	refresh_after_write(fs, inode);
 	record_rewrite(fs->server, handle, (struct byte_range){in->offset, in->offset + *written}, is_append);
@@ -107,6 +108,7 @@ int do_fallocate(struct filesystem *fs, struct request *request)
 	if (error != 0)
 		return error;
 	open_inode(fs, handle->inode);
+	clear_setid_bits(fs, request);
 	int descriptor = get_handle_descriptor(fs, handle);
 	if (descriptor < 0 || fallocate(descriptor, (int)in->mode, (off_t)in->offset, (off_t)in->length) < 0)
 		error = errno;

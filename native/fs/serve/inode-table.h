@@ -14,6 +14,7 @@
 #include <stdint.h>
 #include <sys/stat.h>
 
+#include "identity.h"
 #include "map.h"
 #include "directory-snapshot.h"
 
@@ -62,6 +63,7 @@ struct inode {
 	struct handle *handles;
 	/* The mask of `enum inode_hint` that the remote node has been sent. */
 	uint32_t hints;
+	struct inode_identity identity;
 	/* The inotify(7) watch descriptor, or -1. */
 	int watch;
 	/* True if the remote kernel may have cached content, because it has read the file. */

@@ -51,6 +51,7 @@ void invalidate_inode(struct filesystem *fs, struct inode *inode)
 	if (!inode->is_cached_remotely)
 		return;
 	inode->is_cached_remotely = false;
+	expire_permissions(fs, inode);
 	/* A length of 0 invalidates the whole file. */
 	struct fuse_notify_inval_inode_out body = {.ino = inode->nodeid};
 	send_invalidation(fs, FUSE_NOTIFY_INVAL_INODE, &body, sizeof body, NULL);
@@ -157,6 +158,7 @@ void forget_inode(struct filesystem *fs, struct inode *inode, uint64_t nlookup)
 	if (inode->nlookup > 0 || inode->handles != NULL || inode->mount != NULL)
 		return;
 	set_inode_hints(fs, inode, 0);
+	originals_remove(&inode->identity.originals);
 	unwatch_inode(fs, inode);
 	inode_free(&fs->inodes, inode);
 }

@@ -83,7 +83,7 @@ int lookup_entry(struct filesystem *fs, struct inode *directory, const char *nam
 		return error;
 	if (mount != NULL) {
 		respond_with_mount(fs, directory, name, mount, out);
-		to_fuse_attributes(fs, &status, &out->attr);
+		to_fuse_attributes(fs, NULL, &status, &out->attr);
 		out->attr.rdev = MOUNT_ROOT_RDEV;
 		return 0;
 	}
@@ -109,10 +109,10 @@ int lookup_entry(struct filesystem *fs, struct inode *directory, const char *nam
 	*out = (struct fuse_entry_out){
 		.nodeid = inode->nodeid,
 		.entry_valid = cache_seconds,
-		.attr_valid = cache_seconds,
+		.attr_valid = has_setid_bits(&status) ? 0 : cache_seconds,
 	};
 	record_sent_attributes(fs, inode, &status);
-	to_fuse_attributes(fs, &status, &out->attr);
+	to_fuse_attributes(fs, inode, &status, &out->attr);
 	return 0;
 }
 

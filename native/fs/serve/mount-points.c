@@ -130,7 +130,7 @@ void lookup_mount_point(struct filesystem *fs, struct mount_point *mount_point, 
 		.entry_valid = FOREVER_SECONDS,
 		.attr_valid = FOREVER_SECONDS,
 	};
-	to_fuse_attributes(fs, &inode->cached_attributes, &out->attr);
+	to_fuse_attributes(fs, NULL, &inode->cached_attributes, &out->attr);
 }
 
 int handle_mount_point_request(struct filesystem *fs, struct request *request)
@@ -151,7 +151,7 @@ int handle_mount_point_request(struct filesystem *fs, struct request *request)
 		return 0;
 	case FUSE_GETATTR:
 		*attributes = (struct fuse_attr_out){.attr_valid = FOREVER_SECONDS};
-		to_fuse_attributes(fs, &request->inode->cached_attributes, &attributes->attr);
+		to_fuse_attributes(fs, NULL, &request->inode->cached_attributes, &attributes->attr);
 		request->out_length = sizeof *attributes;
 		return 0;
 	case FUSE_READ:

@@ -1,63 +1,138 @@
 /*
- * Translates file ownership and attributes between the local node and the remote node's user namespace. The
- * "local user" is the user who invoked dsh, and as whom the file server runs.
+ * Chooses the owner, group and mode that the remote kernel sees. That kernel refuses to write, rename or remove
+ * a file whose owner or group is unmapped, so an unmapped ID is replaced by a substitute (id-map.h).
+ *
+ * If the remote user namespace has a single UID and GID, these are the only possible substitutes. Another user's
+ * file is then shown as the local user's where necessary, and as nobody's otherwise.
  */
-#include <fcntl.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include "request.h"
+#include "xattr-names.h"
 
-static bool is_in_group(uint32_t group)
+void init_identity(struct identity *identity, uint32_t mapped_id_count)
 {
-	static gid_t groups[1024];
-	static int count = -1;
-	if (count < 0)
-		count = getgroups(sizeof groups / sizeof groups[0], groups);
-	for (int i = 0; i < count; i += 1)
-		if (groups[i] == group)
-			return true;
-	return group == getgid();
+	id_map_init(&identity->ids, mapped_id_count);
+	pthread_mutex_init(&identity->originals.lock, NULL);
 }
 
-/* Returns the local user's permissions on another user's file, as rwx bits. */
-static uint16_t local_user_permissions(const struct statx *status)
+static bool is_own(const struct id_map *ids, const struct statx *status)
 {
-	if (getuid() == 0)
-		return S_ISDIR(status->stx_mode) || (status->stx_mode & 0111) ? 7 : 6;
-	return (is_in_group(status->stx_gid) ? status->stx_mode >> 3 : status->stx_mode) & 7;
+	return status->stx_uid == ids->own_ids[USER_ID];
+}
+
+/* Returns the permissions that the mode of another user's file grants. */
+static uint8_t permissions_by_mode(const struct id_map *ids, const struct statx *status)
+{
+	return (is_in_group(ids, status->stx_gid) ? status->stx_mode >> 3 : status->stx_mode) & 7;
+}
+
+/* Asks the local kernel, because ACLs, capabilities and NFS servers can all override the mode. */
+static uint8_t probe_permissions(const char *path)
+{
+	uint8_t permissions = 0;
+	for (uint8_t bit = X_OK; bit <= R_OK; bit <<= 1)
+		permissions |= access(path, bit) == 0 ? bit : 0;
+	return permissions;
+}
+
+static void probe(const struct id_map *ids, struct inode *inode, const struct statx *status)
+{
+	char path[64];
+	struct inode_identity *state = &inode->identity;
+	if (state->is_probed && state->probed_ctime.tv_sec == status->stx_ctime.tv_sec &&
+	    state->probed_ctime.tv_nsec == status->stx_ctime.tv_nsec)
+		return;
+	state->is_probed = inode->descriptor >= 0 || S_ISLNK(status->stx_mode);
+	state->probed_ctime = status->stx_ctime;
+	state->permissions = permissions_by_mode(ids, status);
+	state->has_xattrs = !state->is_probed;
+	state->has_acl = false;
+	if (inode->descriptor < 0 || S_ISLNK(status->stx_mode))
+		return;
+	state->has_xattrs = has_exported_xattrs(proc_fd_path(inode, path));
+	if (is_own(ids, status))
+		return;
+	state->has_acl = state->has_xattrs && getxattr(path, ACCESS_ACL_NAME, NULL, 0) > 0;
+	state->permissions = probe_permissions(path);
 }
 
 /*
- * Sets the owner and mode that the remote kernel sees. If the user namespace maps only the local user, the
- * kernel refuses to write to a file with any other owner or group. So every file that the local user may write
- * is reported as belonging to that user. The file server still makes the final permission check.
- *
- * System directories such as /usr are forwarded through a separate, read-only mount. On that mount, files that
- * the local user may read are also reported as belonging to that user. Their real owner is not mapped and would
- * appear as `nobody`, and ssh and zsh reject configuration files that `nobody` owns.
+ * Returns true if the local user may remove another user's file. In a sticky directory, a symlink of the
+ * directory's owner also counts, because the kernel follows it only while the two are shown with the same owner.
  */
-static void map_owner(const struct filesystem *fs, const struct statx *status, struct fuse_attr *attributes)
+static bool is_removable(const struct id_map *ids, const struct inode *inode, const struct statx *status)
 {
-	attributes->mode = status->stx_mode;
-	attributes->uid = status->stx_uid;
-	attributes->gid = status->stx_gid;
-	if (fs->server->maps_all_ids)
-		return;
-	uint16_t permissions = local_user_permissions(status);
-	/* True if the local user has each read and execute permission that the owner has. */
-	bool has_owner_access = (status->stx_mode >> 6 & 5 & ~permissions) == 0;
-	bool is_treated_as_owner = status->stx_uid == getuid() || (fs->is_system_mount && has_owner_access);
-	/* The mode of a symlink is meaningless. */
-	if (!is_treated_as_owner && (S_ISLNK(status->stx_mode) || !(permissions & 2)))
-		return;
-	attributes->uid = getuid();
-	attributes->gid = getgid();
-	if (!is_treated_as_owner)
-		attributes->mode = (uint16_t)((status->stx_mode & ~0700) | permissions << 6);
+	for (const struct dentry *entry = inode->dentries; entry != NULL; entry = entry->alias_next) {
+		const struct statx *directory = &entry->directory->cached_attributes;
+		bool is_protected = (directory->stx_mode & S_ISVTX) != 0 &&
+		                    !(S_ISLNK(status->stx_mode) && status->stx_uid == directory->stx_uid);
+		if (is_own(ids, directory) ||
+		    (entry->directory->identity.permissions & W_OK && !is_protected))
+			return true;
+	}
+	return false;
 }
 
-void to_fuse_attributes(const struct filesystem *fs, const struct statx *status, struct fuse_attr *attributes)
+/* Returns true if the remote kernel would treat another user's file wrongly unless it is shown as the user's. */
+static bool must_show_as_own(const struct filesystem *fs, const struct inode *inode,
+                             const struct statx *status)
 {
+	const struct id_map *ids = &fs->server->identity.ids;
+	const struct inode_identity *state = &inode->identity;
+	bool exceeds_mode = (state->permissions & ~permissions_by_mode(ids, status)) != 0;
+	/* The remote kernel knows about ACLs and the root user, but not about the rules of an NFS server. */
+	if (!is_single_id(ids))
+		return exceeds_mode && !state->has_acl && ids->own_ids[USER_ID] != 0;
+	if (exceeds_mode || state->has_acl)
+		return true;
+	/* ssh and zsh reject configuration files that nobody owns. The system mount is read-only anyway. */
+	if (fs->is_system_mount)
+		return (status->stx_mode >> 6 & (R_OK | X_OK) & ~state->permissions) == 0;
+	return (state->permissions & W_OK && !S_ISLNK(status->stx_mode)) || is_removable(ids, inode, status);
+}
+
+static void map_owner(struct filesystem *fs, const struct inode *inode, const struct statx *status,
+                      struct fuse_attr *attributes)
+{
+	struct id_map *ids = &fs->server->identity.ids;
+	attributes->uid = to_remote_id(ids, USER_ID, status->stx_uid);
+	attributes->gid = to_remote_id(ids, GROUP_ID, status->stx_gid);
+	if (!is_own(ids, status) && must_show_as_own(fs, inode, status)) {
+		attributes->uid = ids->own_ids[USER_ID];
+		/* The owner's bits now decide. Keep those that make no difference. */
+		uint32_t kept = ids->own_ids[USER_ID] == 0 ? 7 : fs->is_system_mount ? W_OK : 0;
+		uint32_t bits = (status->stx_mode >> 6 & kept) | (inode->identity.permissions & ~kept);
+		attributes->mode = (status->stx_mode & ~0700u) | bits << 6;
+	}
+	bool is_member = is_in_group(ids, status->stx_gid);
+	if (!is_single_id(ids) || (attributes->uid != ids->own_ids[USER_ID] && !is_member))
+		return;
+	attributes->gid = ids->own_ids[GROUP_ID];
+	if (is_member && attributes->gid != status->stx_gid)
+		fs->server->identity.has_shown_other_group = true;
+}
+
+static void update_hints(struct filesystem *fs, struct inode *inode, const struct statx *status)
+{
+	const struct id_map *ids = &fs->server->identity.ids;
+	const struct inode_identity *state = &inode->identity;
+	uint32_t hints = state->has_xattrs ? inode->hints | HINT_HAS_XATTRS
+	                                   : inode->hints & ~(uint32_t)HINT_HAS_XATTRS;
+	/* An NFS server may refuse what the mode allows, especially to the root user. */
+	bool seems_readable =
+		ids->own_ids[USER_ID] == 0 || (permissions_by_mode(ids, status) & R_OK && !state->has_acl);
+	if (S_ISREG(status->stx_mode) && !is_own(ids, status) && seems_readable &&
+	    !(state->permissions & R_OK))
+		hints |= HINT_FORWARD_OPEN;
+	set_inode_hints(fs, inode, hints);
+}
+
+void to_fuse_attributes(struct filesystem *fs, struct inode *inode, const struct statx *status,
+                        struct fuse_attr *attributes)
+{
+	struct id_map *ids = &fs->server->identity.ids;
 	*attributes = (struct fuse_attr){
 		.ino = status->stx_ino,
 		.size = status->stx_size,
@@ -68,6 +143,7 @@ void to_fuse_attributes(const struct filesystem *fs, const struct statx *status,
 		.atimensec = status->stx_atime.tv_nsec,
 		.mtimensec = status->stx_mtime.tv_nsec,
 		.ctimensec = status->stx_ctime.tv_nsec,
+		.mode = status->stx_mode,
 		.nlink = status->stx_nlink,
 		.rdev = status->stx_rdev_major << 8 | (status->stx_rdev_minor & 0xff),
 		.blksize = status->stx_blksize,
@@ -75,19 +151,26 @@ void to_fuse_attributes(const struct filesystem *fs, const struct statx *status,
 	/* A file that is mounted from another filesystem shares a device with its neighbors on the node. */
 	if (status->stx_attributes & STATX_ATTR_MOUNT_ROOT && device_of(status) != fs->device)
 		attributes->ino ^= (uint64_t)(status->stx_dev_major * 251 + status->stx_dev_minor) << 40;
-	map_owner(fs, status, attributes);
+	if (inode == NULL) {
+		/* Any mapped owner will do. The kernel requests a mount's real attributes before it uses them. */
+		attributes->uid = is_single_id(ids) ? ids->own_ids[USER_ID]
+		                                    : to_remote_id(ids, USER_ID, status->stx_uid);
+		attributes->gid = is_single_id(ids) ? ids->own_ids[GROUP_ID]
+		                                    : to_remote_id(ids, GROUP_ID, status->stx_gid);
+		return;
+	}
+	probe(ids, inode, status);
+	map_owner(fs, inode, status, attributes);
+	update_hints(fs, inode, status);
+	inode->identity.shown_mode = (uint16_t)attributes->mode;
+	if (is_single_id(ids))
+		originals_put(&fs->server->identity.originals, &inode->identity.originals, status,
+		              attributes->mode, inode->dentries == NULL ? "" : inode->dentries->name);
 }
 
-void chown_to_creator(const struct request *request, int descriptor, const char *name)
+void expire_permissions(struct filesystem *fs, struct inode *inode)
 {
-	uid_t user = request->header->uid;
-	/* In a setgid directory, the file inherits the directory's group. */
-	gid_t group = request->inode->cached_attributes.stx_mode & S_ISGID ? (gid_t)-1 : request->header->gid;
-	if (getuid() == 0 && (user != 0 || request->header->gid != 0) &&
-	    fchownat(descriptor, name, user, group, AT_EMPTY_PATH | AT_SYMLINK_NOFOLLOW) < 0) {
-		/*
-		 * Ignore the failure, because the file has been created anyway. The filesystem does not store
-		 * owners, or is an NFS export with root_squash.
-		 */
-	}
+	inode->identity.is_probed = false;
+	/* The remote kernel may ask for an extended attribute without requesting the attributes first. */
+	set_inode_hints(fs, inode, inode->hints | HINT_HAS_XATTRS);
 }

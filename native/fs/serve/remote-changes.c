@@ -15,9 +15,10 @@ void push_attributes(struct filesystem *fs, struct inode *inode)
 		return;
 	inode->is_cached_remotely = true;
 	struct pushed_attributes pushed = {.nodeid = inode->nodeid, .request_count = fs->request_count};
+	const struct statx *status = &inode->cached_attributes;
 	pushed.attributes.attr_valid =
-		is_change_detectable(inode, &inode->cached_attributes) ? FOREVER_SECONDS : 0;
-	to_fuse_attributes(fs, &inode->cached_attributes, &pushed.attributes.attr);
+		is_change_detectable(inode, status) && !has_setid_bits(status) ? FOREVER_SECONDS : 0;
+	to_fuse_attributes(fs, inode, status, &pushed.attributes.attr);
 	send_message(fs->server, MESSAGE_ATTRIBUTES, &pushed, sizeof pushed, NULL, 0);
 }
 

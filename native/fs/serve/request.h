@@ -45,6 +45,8 @@ request_handler do_readlink, do_make_entry, do_remove, do_rename;
 request_handler do_readdir;
 /* Handle GETATTR, SETATTR and STATFS (attributes.c). */
 request_handler do_getattr, do_setattr, do_statfs;
+/* Handle GETXATTR, LISTXATTR, and SETXATTR and REMOVEXATTR (xattrs.c). */
+request_handler do_getxattr, do_listxattr, do_change_xattr;
 /* Handle READ and LSEEK (file-read.c). */
 request_handler do_read, do_lseek;
 /* Handle OPEN, CREATE, TMPFILE and RELEASE (file-open.c). */
@@ -119,18 +121,6 @@ struct mount_point *find_mount_point(const struct filesystem *fs, const struct i
 void lookup_mount_point(struct filesystem *fs, struct mount_point *mount_point, struct fuse_entry_out *out);
 /* Handles any request that addresses a synthetic mount point. */
 request_handler handle_mount_point_request;
-
-/* ownership.c */
-
-/* Converts a file's status to FUSE attributes, with the owner that the remote kernel is to see. */
-void to_fuse_attributes(const struct filesystem *fs, const struct statx *status,
-                        struct fuse_attr *attributes);
-/*
- * If the file server runs as the root user, gives a new file to the user who owns the requesting remote
- * process. That user need not be root, because root's commands may switch users. `name` is the new file's name
- * in the directory `descriptor`, or is empty if `descriptor` refers to the file itself.
- */
-void chown_to_creator(const struct request *request, int descriptor, const char *name);
 
 /* readahead.c */
 

@@ -53,7 +53,7 @@ static bool on_hello(struct session *session, const struct hello *hello, size_t 
 		return false;
 	}
 	session->has_hello = true;
-	session->server.maps_all_ids = hello->mapped_id_count != 0;
+	init_identity(&session->server.identity, hello->mapped_id_count);
 	session->control.remote_pid = hello->pid;
 	return true;
 }

@@ -16,6 +16,7 @@
 #include <stdbool.h>
 
 #include "export-policy.h"
+#include "identity.h"
 #include "map.h"
 #include "watch-ledger.h"
 #include "wire.h"
@@ -54,8 +55,7 @@ struct watches {
 struct server {
 	/* The members up to `lock` are constant once requests arrive, or need no lock. */
 	struct export_policy policy;
-	/* True if the remote user namespace maps all IDs, not only the local user's. */
-	bool maps_all_ids;
+	struct identity identity;
 	/* The status of the local user's home directory. */
 	struct statx home_status;
 	/* The process's limit on open descriptors, and the number of workers that share it. */

@@ -61,8 +61,8 @@ add_test(NAME p COMMAND p)`;
 
   describe('stress-ng', { tags: ['stress-ng'] }, () => {
     test('reports no filesystem failures', async () => {
-      // Stressors that do not test files, and xattr, because extended attributes are not supported.
-      const excluded = 'binderfs,dup,eventfd,ioprio,procfs,xattr';
+      // Stressors that do not test files.
+      const excluded = 'binderfs,dup,eventfd,ioprio,procfs';
       const output = await run(`mkdir stress; cd stress
         dsh -H h2 stress-ng --class filesystem -x ${excluded} --sequential 1 -t 1 --verify \\
           --temp-path . 2>&1; cd ..; rmdir stress`);

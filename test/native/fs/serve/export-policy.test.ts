@@ -34,7 +34,7 @@ import {
 import { createTemporaryDirectory } from '../../../fixtures/temporary-directory.ts';
 import { buildNativeTarget, buildNativeProgram } from '../../program.ts';
 
-const { ENOENT, EACCES, EBUSY, EINVAL, ESTALE, EPERM, ELOOP } = constants.errno;
+const { ENOENT, EACCES, EBUSY, EINVAL, ESTALE, EPERM, ELOOP, EOPNOTSUPP } = constants.errno;
 const program = buildNativeProgram('dsh-files');
 const tempDirectory = createTemporaryDirectory();
 let attacker: MaliciousNode;
@@ -51,6 +51,26 @@ test('serves an exported file', async () => {
   const file = await attacker.lookUp(await attacker.lookUpPath(attacker.home), 'work', 'file');
   const { error, body } = await attacker.node.request(opcodes.read, file, encodeReadRequest());
   expect([error, String(body)]).toEqual([0, 'content']);
+});
+
+test('limits extended attributes to user.* and ACLs, and to what the policy allows', async () => {
+  const set = (file: bigint, name: string): Promise<number> =>
+    attacker.errnoOf(
+      opcodes.setxattr,
+      file,
+      Buffer.concat([encodeStruct(0, 0), encodeNames(name)]),
+    );
+  const file = await attacker.lookUpPath(join(attacker.home, 'work/file'));
+  for (const name of ['security.capability', 'security.a', 'trusted.a', 'system.nfs4_acl']) {
+    expect(await set(file, name), name).toBe(EOPNOTSUPP);
+    expect(await attacker.errnoOf(opcodes.removexattr, file, encodeNames(name))).toBe(EOPNOTSUPP);
+    const get = Buffer.concat([encodeStruct(64, 0), encodeNames(name)]);
+    expect(await attacker.errnoOf(opcodes.getxattr, file, get), name).toBe(EOPNOTSUPP);
+  }
+  const config = await attacker.lookUpPath(join(attacker.home, '.ssh/config'));
+  for (const name of ['user.a', 'system.posix_acl_access']) {
+    expect(await set(config, name), name).toBe(EACCES);
+  }
 });
 
 test('omits content that matches the hash in the request', async () => {

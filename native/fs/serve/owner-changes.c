@@ -1,0 +1,136 @@
+/* Sets the owner and mode of new files, handles chown(2), and clears setuid and setgid bits. */
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/xattr.h>
+#include <unistd.h>
+
+#include "request.h"
+#include "xattr-names.h"
+
+/* The argument with which chown(2) leaves an ID as it is. */
+#define UNCHANGED ((uint32_t)-1)
+
+mode_t apply_umask(const struct inode *directory, mode_t mode, mode_t mask)
+{
+	char path[64];
+	return getxattr(proc_fd_path(directory, path), DEFAULT_ACL_NAME, NULL, 0) > 0 ? mode
+	                                                                              : mode & ~(mask & 0777);
+}
+
+static int change_owner(int descriptor, const char *name, uid_t user, gid_t group)
+{
+	return fchownat(descriptor, name, user, group, AT_EMPTY_PATH | AT_SYMLINK_NOFOLLOW);
+}
+
+void chown_to_creator(struct filesystem *fs, const struct request *request, int descriptor, const char *name)
+{
+	struct id_map *ids = &fs->server->identity.ids;
+	uint32_t user = request->header->uid, group = request->header->gid;
+	if (ids->own_ids[USER_ID] != 0 || (user == 0 && group == ids->own_ids[GROUP_ID]) ||
+	    !to_local_id(ids, USER_ID, &user) || !to_local_id(ids, GROUP_ID, &group))
+		return;
+	/* In a setgid directory, the file inherits the directory's group. */
+	if (request->inode->cached_attributes.stx_mode & S_ISGID)
+		group = UNCHANGED;
+	if (change_owner(descriptor, name, user, group) < 0) {
+		/*
+		 * Ignore the failure, because the file has been created anyway. The filesystem does not store
+		 * owners, or is an NFS export with root_squash.
+		 */
+	}
+}
+
+/* Returns true if the chown looks like a step in copying a file's attributes to a new file. */
+static bool is_copying(const struct request *request, bool sets_both_ids)
+{
+	const struct inode *inode = request->inode;
+	bool is_finishing = inode->identity.has_set_mtime || S_ISLNK(inode->cached_attributes.stx_mode);
+	return is_creator(request, inode) && (inode->handles != NULL || (sets_both_ids && is_finishing));
+}
+
+/*
+ * Handles a chown to the single UID or GID, which may be meant literally or stand for any other ID. So the file
+ * keeps its IDs, and the user is told unless the original of a copy will supply them (copies.c). A request for
+ * just one ID is probably literal, and fails. Returns 0 or an errno value.
+ */
+static int check_ambiguous_chown(struct filesystem *fs, const struct request *request, uint32_t user,
+                                 uint32_t group)
+{
+	const struct statx *status = &request->inode->cached_attributes;
+	bool sets_both_ids = user != UNCHANGED && group != UNCHANGED;
+	bool is_change = (user != UNCHANGED && user != status->stx_uid) ||
+	                 (group != UNCHANGED && group != status->stx_gid);
+	bool may_be_change = group != UNCHANGED && fs->server->identity.has_shown_other_group;
+	if (is_copying(request, sets_both_ids) || (!is_change && !may_be_change))
+		return 0;
+	notify_about_ownership(request, request->inode, "kept the owner and group of");
+	return is_change && !sets_both_ids ? EINVAL : 0;
+}
+
+int set_owner(struct filesystem *fs, const struct request *request)
+{
+	const struct fuse_setattr_in *in = request->in;
+	struct id_map *ids = &fs->server->identity.ids;
+	uint32_t user = in->valid & FATTR_UID ? in->uid : UNCHANGED;
+	uint32_t group = in->valid & FATTR_GID ? in->gid : UNCHANGED;
+	/*
+	 * An empty SETATTR is either chown(-1, -1), or precedes a write that clears the setuid bit. That write is
+	 * allowed even where the chown is not.
+	 */
+	if (user == UNCHANGED && group == UNCHANGED)
+		return in->valid != 0 || change_owner(request->inode->descriptor, "", user, group) == 0 ||
+		                       errno == EPERM
+		               ? 0
+		               : errno;
+	if ((user != UNCHANGED && !to_local_id(ids, USER_ID, &user)) ||
+	    (group != UNCHANGED && !to_local_id(ids, GROUP_ID, &group)))
+		return EINVAL;
+	uint32_t own_user = ids->own_ids[USER_ID];
+	if (is_single_id(ids) && (own_user == 0 || own_user == request->inode->cached_attributes.stx_uid)) {
+		int error = check_ambiguous_chown(fs, request, user, group);
+		if (error != 0)
+			return error;
+		/* The call still updates the ctime, and clears the setuid and setgid bits. */
+		user = group = UNCHANGED;
+	}
+	return change_owner(request->inode->descriptor, "", user, group) < 0 ? errno : 0;
+}
+
+void notify_about_ownership(const struct request *request, const struct inode *inode, const char *action)
+{
+	char path[PATH_MAX];
+	if (!atomic_exchange(&request->command->has_ownership_notice, true))
+		notify_command(request->command,
+		               "%s %s, because the node maps only your own UID and GID; "
+		               "set up uidmap there (see NODE REQUIREMENTS in man dsh)",
+		               action, inode_path(inode, path) ? path : "a file");
+}
+
+static mode_t get_setid_bits(const struct statx *status)
+{
+	/* Without execute permission for the group, the setgid bit grants nothing. */
+	mode_t bits = status->stx_mode & S_IXGRP ? S_ISUID | S_ISGID : S_ISUID;
+	return S_ISREG(status->stx_mode) ? status->stx_mode & bits : 0;
+}
+
+bool has_setid_bits(const struct statx *status)
+{
+	return get_setid_bits(status) != 0;
+}
+
+void clear_setid_bits(struct filesystem *fs, const struct request *request)
+{
+	char link[64], path[PATH_MAX];
+	const struct inode *inode = request->inode;
+	struct statx status;
+	if (fs->server->identity.ids.own_ids[USER_ID] != 0 ||
+	    stat_file(inode->descriptor, "", &status) != 0 || !has_setid_bits(&status))
+		return;
+	/* Locally, a write by root keeps the bits. But a node that could do that could plant a setuid program. */
+	if (chmod(proc_fd_path(inode, link), status.stx_mode & 07777 & ~get_setid_bits(&status)) == 0 &&
+	    request->header->uid == 0 && inode_path(inode, path))
+		notify_command(request->command,
+		               "cleared the setuid and setgid bits of %s, because a remote "
+		               "command changed it; set them again locally",
+		               path);
+}
