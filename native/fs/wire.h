@@ -25,7 +25,8 @@ enum message_type {
 	/*
 	 * A FUSE request from the remote kernel, optionally followed by the hash of the remote node's cached
 	 * copy of the content. The header's `pid` is replaced by the ID of the command that made the request, or 0
-	 * if there is none. RELEASE gets no response, and neither does a WRITE with WRITE_BEHIND_FLAG.
+	 * if there is none. RELEASE gets no response, and neither does a WRITE with WRITE_BEHIND_FLAG. A
+	 * write-back from the page cache also says which bytes have changed (block-diff.h).
 	 */
 	MESSAGE_REQUEST,
 	/* A FUSE response. */
@@ -60,7 +61,7 @@ enum message_type {
 	 * carries the request ID of the LOOKUP whose response follows.
 	 */
 	MESSAGE_PREFETCHED,
-	/* The nodeid of a prefetched file that a remote process has now opened. */
+	/* The nodeid of a prefetched file that a remote process has now opened, or of a program that it executes. */
 	MESSAGE_PREFETCH_OPENED,
 	/*
 	 * The nodeid of a file that has been removed or replaced. The remote kernel may have cached names for
@@ -105,6 +106,16 @@ enum message_type {
 	MESSAGE_WRITE_FAILED,
 	/* struct inode_hints. It is sent before the response that reveals the inode, and after each change. */
 	MESSAGE_HINTS,
+	/*
+	 * struct changed_program, followed by the file's path. The remote node must kill the processes that run the
+	 * file, before it handles later messages.
+	 */
+	MESSAGE_PROGRAM_CHANGED,
+	/*
+	 * The response to MESSAGE_PROGRAM_CHANGED: one message with a 32-bit command ID and the path for each command
+	 * that has lost a process, and then one with an empty body.
+	 */
+	MESSAGE_PROGRAM_KILLED,
 };
 
 /* The header of a message. `length` is the size of the body in bytes, without padding. */
@@ -203,13 +214,25 @@ struct inode_hints {
 	uint64_t hints;
 };
 
+/* The response to CREATE and TMPFILE. */
+struct create_response {
+	struct fuse_entry_out entry;
+	struct fuse_open_out open;
+};
+
+/* The start of MESSAGE_PROGRAM_CHANGED. */
+struct changed_program {
+	uint64_t nodeid;
+	uint64_t inode_number;
+};
+
 /* The protocol's version, size limits and timeouts. */
 enum {
 	FILES_VERSION = 5,
 	/* The largest READ or WRITE, which is the kernel's limit. */
 	DATA_BYTES_MAX = 1024 * 1024,
-	/* The largest message body: the data of a READ or WRITE, plus its headers. */
-	MESSAGE_BYTES_LIMIT = DATA_BYTES_MAX + 8192,
+	/* The largest message body: the data of a READ or WRITE, plus its headers and diffs (block-diff.h). */
+	MESSAGE_BYTES_LIMIT = DATA_BYTES_MAX + DATA_BYTES_MAX / 7 + 8192,
 	/* Files up to this size are prefetched. */
 	PREFETCH_BYTES_MAX = 256 * 1024,
 	HEARTBEAT_INTERVAL_MS = 1000,

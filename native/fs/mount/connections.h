@@ -50,6 +50,10 @@ struct notification {
 		NOTIFICATION_CONTROL,
 		/* A struct submount to attach. */
 		NOTIFICATION_SUBMOUNT,
+		/* A struct twin_eviction, which completes once the earlier items have. */
+		NOTIFICATION_TWIN_EVICTION,
+		/* A struct program_search to run (running-programs.c). */
+		NOTIFICATION_PROGRAM_SEARCH,
 		/* A struct submount to stage next to its mount point. */
 		NOTIFICATION_SUBMOUNT_IN_PLACE,
 	} kind;

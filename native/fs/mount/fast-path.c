@@ -18,6 +18,9 @@
 #define FUSE_HANDLE_KILLPRIV_V2 (1 << 28)
 #endif
 
+/* The kernel's __FMODE_EXEC, which is among the flags of an OPEN for execve(2). */
+enum { EXECUTE_FLAG = 0x20 };
+
 /* Negotiates FUSE features. The kernel caches dentries, attributes and content until they are invalidated. */
 static void respond_to_init(struct remote_fs *fs, const struct fuse_in_header *header)
 {
@@ -83,8 +86,12 @@ static bool try_open(struct remote_fs *fs, const struct fuse_in_header *header)
 	const struct fuse_open_in *in = (const void *)(header + 1);
 	if (in->flags & O_TRUNC)
 		return false;
-	if (prefetch_store_in_kernel(&fs->prefetched, header->nodeid,
-	                             find_request_connection(fs, header->unique)->device))
+	/* The kernel is about to drop the pages of a file that gets a twin. READ finds the content later. */
+	bool needs_twin = (in->flags & O_ACCMODE) == O_RDWR || has_twin(&fs->twins, header->nodeid);
+	bool is_stored =
+		!needs_twin && prefetch_store_in_kernel(&fs->prefetched, header->nodeid,
+	                                                find_request_connection(fs, header->unique)->device);
+	if (is_stored || in->flags & EXECUTE_FLAG)
 		wire_send(&fs->wire, MESSAGE_PREFETCH_OPENED, &header->nodeid, sizeof header->nodeid, NULL,
 		          0);
 	if ((in->flags & O_ACCMODE) != O_RDONLY || has_hint(fs, header->nodeid, HINT_FORWARD_OPEN))

@@ -48,6 +48,9 @@ bool kernel_receive(struct remote_fs *fs, struct connection *connection, void *b
 	if (request->opcode == FUSE_INTERRUPT)
 		((struct fuse_interrupt_in *)(request + 1))->unique |= connection->request_bits;
 	inspect_request(connection, request);
+	/* The kernel caches no pages of a foreign inode. */
+	if (connection->system_bit == 0 && !is_foreign(connection, request))
+		twins_record_request(fs, request);
 	return true;
 }
 
@@ -86,6 +89,8 @@ static void route_response(struct remote_fs *fs, const struct fuse_out_header *h
 	struct connection *connection = find_request_connection(fs, header->unique);
 	if (connection == NULL)
 		return;
+	struct create_response changed;
+	body = twins_record_response(fs, header, body, &changed);
 	struct fuse_in_header *request = map_get(&connection->inspected_requests, header->unique);
 	if (request == NULL) {
 		write_response(connection, *header, body);

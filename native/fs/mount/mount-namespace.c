@@ -69,6 +69,7 @@ static bool start_threads(struct remote_fs *fs)
 	int mount_table = openat(fs->proc, "self/mountinfo", O_RDONLY | O_CLOEXEC);
 	bool is_started = mount_table >= 0 && notifier_start(&fs->mounter, fs, mount_table) &&
 	                  notifier_start(&fs->in_place_mounter, fs, -1) &&
+	                  notifier_start(&fs->program_searcher, fs, fs->proc) &&
 	                  notifier_start(&fs->controller, fs, -1);
 	close_descriptor(&mount_table);
 	return is_started;

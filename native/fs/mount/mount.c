@@ -129,6 +129,9 @@ static bool on_message(void *receiver, const struct message *message, const void
 		if (message->length == sizeof(struct inode_hints))
 			on_hints(fs, body);
 		return true;
+	case MESSAGE_PROGRAM_CHANGED:
+		stop_changed_program(fs, body, message->length);
+		return true;
 	case MESSAGE_CONTROL:
 		on_control(fs, body, message->length);
 		return true;
@@ -178,11 +181,13 @@ int run_mount(struct caller_ids caller)
 	umask(022);
 	signal(SIGPIPE, SIG_IGN);
 	signal(SIGHUP, SIG_IGN);
+	signal(SIGXFSZ, SIG_IGN);
 	/* A core dump would be written to the filesystem that this process itself serves. */
 	setrlimit(RLIMIT_CORE, &(struct rlimit){0});
 	fs.proc = open("/proc", O_PATH | O_DIRECTORY | O_CLOEXEC);
 	fs.dev = open("/dev", O_PATH | O_DIRECTORY | O_CLOEXEC);
 	disk_cache_open(&fs.disk_cache);
+	copy_store_open(&fs.twins.store, fs.disk_cache.directory);
 	if (namespace_create(&fs, caller) < 0)
 		return 1;
 	struct hello hello = {FILES_VERSION, (uint32_t)getpid(), fs.mapped_id_count};

@@ -16,6 +16,7 @@
 #include "connections.h"
 #include "map.h"
 #include "disk-cache.h"
+#include "sparse-copy.h"
 #include "wire.h"
 
 /* The in-memory cache of content and attributes that arrived before any process requested them. */
@@ -67,6 +68,25 @@ struct handles {
 	struct map cached_directories;
 };
 
+/* The number of closed files whose twins are retained. */
+enum { RETAINED_TWINS_MAX = 16 };
+
+/* The twins, which are copies of the cached pages of files that may have a shared mapping (twins.c). */
+struct twins {
+	struct map by_nodeid;
+	/* The pending requests whose responses affect a twin, keyed by request ID. */
+	struct map requests;
+	/* The nodeids of the most recently closed files, latest first. */
+	uint64_t retained[RETAINED_TWINS_MAX];
+	struct copy_store store;
+};
+
+/* The body of NOTIFICATION_TWIN_EVICTION: the kernel has dropped the pages that it had before `generation`. */
+struct twin_eviction {
+	uint64_t nodeid;
+	uint64_t generation;
+};
+
 /* The caller's IDs on the local node. */
 struct caller_ids {
 	uid_t user;
@@ -97,6 +117,9 @@ struct remote_fs {
 	/* The threads that mount the caller's filesystems. Only the second may block (staging.c). */
 	struct notifier mounter;
 	struct notifier in_place_mounter;
+	/* The thread that finds the processes of a changed program, and the number of unfinished searches. */
+	struct notifier program_searcher;
+	size_t program_search_count;
 	/* A descriptor for the command registry (command-registry.h). */
 	int command_registry;
 	/* The nodeids of the files that a process has locked. Closing any handle of such a file releases locks. */
@@ -104,6 +127,7 @@ struct remote_fs {
 	/* Each inode's mask of `enum inode_hint`, in place of a pointer. */
 	struct map hints;
 	struct handles handles;
+	struct twins twins;
 	/*
 	 * The files that may have been replaced by another file at the same path, while the kernel still caches
 	 * the old dentry. The key is the nodeid. The value is the PID of the last process whose open failed
@@ -209,6 +233,37 @@ void record_write_failure(struct handles *handles, uint64_t id);
 
 /* Returns the ID of the command to which a thread belongs, or 0. */
 uint32_t find_command_of_process(const struct remote_fs *fs, uint32_t thread);
+
+/* twins.c */
+
+/*
+ * Inspects a request from the kernel. Appends the diffs to a write-back (block-diff.h), so the request's buffer
+ * must hold MESSAGE_BYTES_LIMIT.
+ */
+void twins_record_request(struct remote_fs *fs, struct fuse_in_header *header);
+/*
+ * Inspects a response just before the kernel gets it. If the response opens a file, this may change it, and then
+ * returns a copy of `body` in `changed`. Otherwise returns `body`.
+ */
+const void *twins_record_response(struct remote_fs *fs, const struct fuse_out_header *header,
+                                  const void *body, struct create_response *changed);
+/* Returns true if the file has a twin. Its pages must then enter the page cache through requests only. */
+bool has_twin(const struct twins *twins, uint64_t nodeid);
+/* Frees the copies of the pages that the kernel has dropped. */
+void twins_finish_eviction(struct twins *twins, const struct twin_eviction *eviction);
+/* Frees a file's twin, unless the file is open for reading and writing. */
+void twins_forget(struct twins *twins, uint64_t nodeid);
+
+/* running-programs.c */
+
+struct program_search;
+
+/* Handles MESSAGE_PROGRAM_CHANGED. Waits briefly for the search for processes, so that they are killed at once. */
+void stop_changed_program(struct remote_fs *fs, const struct changed_program *program, size_t length);
+/* Finds the processes that run the program. This may block. `proc` is the node's /proc. */
+void search_for_program(int proc, struct program_search *search);
+/* Kills the processes that a search has found, and reports them to the file server. */
+void finish_program_search(struct remote_fs *fs, struct program_search *search);
 
 /* watchdog.c */
 

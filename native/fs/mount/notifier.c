@@ -79,6 +79,10 @@ void complete_notifier_item(struct remote_fs *fs)
 		kernel_send(fs, item->bytes, ((const struct fuse_out_header *)(void *)item->bytes)->len);
 	else if (item->kind == NOTIFICATION_BARRIER)
 		barrier_reach(fs, item->bytes);
+	else if (item->kind == NOTIFICATION_TWIN_EVICTION)
+		twins_finish_eviction(&fs->twins, (const void *)item->bytes);
+	else if (item->kind == NOTIFICATION_PROGRAM_SEARCH)
+		finish_program_search(fs, (void *)item->bytes);
 	else
 		wire_send(&fs->wire, MESSAGE_CONTROL_RESULT, &item->result, sizeof item->result, NULL, 0);
 	sem_post(&item->delivered);
@@ -100,6 +104,8 @@ static void process_notification(struct notifier *notifier, struct notification 
 		notification->result = run_control_command(notifier->fs, notification->bytes);
 	else if (notification->kind == NOTIFICATION_SUBMOUNT)
 		attach_submount(notifier->fs, notifier->descriptor, (void *)notification->bytes);
+	else if (notification->kind == NOTIFICATION_PROGRAM_SEARCH)
+		search_for_program(notifier->descriptor, (void *)notification->bytes);
 	pass_to_main_thread(notifier, notification);
 }
 

@@ -35,6 +35,7 @@ static void forget_inode(struct remote_fs *fs, uint64_t nodeid, bool is_system_m
 	if (!is_system_mount) {
 		map_put(&fs->locked, nodeid, NULL);
 		map_put(&fs->replaced, nodeid, NULL);
+		twins_forget(&fs->twins, nodeid);
 	}
 	prefetch_invalidate(&fs->prefetched, nodeid);
 	path_table_remove(&fs->disk_cache.paths, nodeid);

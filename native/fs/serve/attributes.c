@@ -93,6 +93,10 @@ int do_setattr(struct filesystem *fs, struct request *request)
 		return errno;
 	restore_copied_ownership(fs, request, in->valid);
 	inode->identity.is_probed = false;
+	/* A new mtime alone must not count as new content (program-changes.c). */
+	struct statx status;
+	if (in->valid & time_flags && stat_file(inode->descriptor, "", &status) == 0)
+		inode->cached_attributes.stx_mtime = status.stx_mtime;
 	error = do_getattr(fs, request);
 	record_remote_change(fs, inode);
 	push_attributes(fs, inode);

@@ -50,7 +50,8 @@ struct barrier {
 	struct barrier *next;
 	uint32_t id;
 	enum barrier_kind {
-		/* Waits until the first `event_count` local changes have been turned into invalidations. */
+		/* Waits until the first `event_count` local changes have been turned into invalidations, and
+		 * until `writer_check` has covered the changes that cause no events. */
 		BARRIER_CHANGES,
 		/* Waits until the workers have closed their descriptors, or until the deadline. */
 		BARRIER_RELEASE,
@@ -61,6 +62,7 @@ struct barrier {
 		BARRIER_END,
 	} kind;
 	uint64_t event_count;
+	uint64_t writer_check;
 	uint32_t command;
 	int64_t deadline_ms;
 	/* For BARRIER_CHANGES, the MESSAGE_CONTROL to send afterward (wire.h). */
@@ -78,8 +80,10 @@ static struct barrier *add_barrier(struct control *control, uint32_t id, enum ba
 	barrier->kind = kind;
 	barrier->deadline_ms = kind == BARRIER_CHANGES ? NEVER : now_ms() + CLOSE_TIMEOUT_MS;
 	strcpy(barrier->text, text);
-	if (kind == BARRIER_CHANGES)
+	if (kind == BARRIER_CHANGES) {
 		distribute_events(control->server);
+		barrier->writer_check = start_writer_checks(control->server);
+	}
 	pthread_mutex_lock(&control->server->lock);
 	barrier->event_count = control->server->watches.event_count;
 	pthread_mutex_unlock(&control->server->lock);
@@ -184,14 +188,14 @@ static bool is_ready(struct server *server, const struct barrier *barrier)
 		return are_descriptors_released(server);
 	if (barrier->kind == BARRIER_END) {
 		struct command *command = acquire_command(server, barrier->command);
-		result = command->handle_count == 0;
+		result = command->handle_count == 0 && server->pending_program_changes == 0;
 		release_command(command);
 		return result;
 	}
 	pthread_mutex_lock(&server->lock);
 	result = are_events_handled(server, barrier->event_count);
 	pthread_mutex_unlock(&server->lock);
-	return result;
+	return result && are_writers_checked(server, barrier->writer_check);
 }
 
 static void complete_barrier(struct control *control, const struct barrier *barrier)

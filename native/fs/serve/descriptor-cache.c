@@ -68,8 +68,17 @@ static bool evict_handle(struct filesystem *fs)
 void evict_descriptors(struct filesystem *fs)
 {
 	struct lru_list *open_inodes = &fs->inodes.open_inodes;
-	while (open_inodes->count > PINNED_INODES && is_over_budget(fs))
-		evict(fs, open_inodes->least_recent);
+	struct lru_list *programs = &fs->inodes.open_programs;
+	while (open_inodes->count > PINNED_INODES && is_over_budget(fs)) {
+		struct inode *inode = open_inodes->least_recent;
+		/* A running program needs its descriptor once it has been replaced. Whatever is read has a watch. */
+		if (may_be_program(inode) && (inode->is_read || inode->watch >= 0))
+			lru_move(inode, programs);
+		else
+			evict(fs, inode);
+	}
+	while (programs->count > 0 && is_over_budget(fs))
+		evict(fs, programs->least_recent);
 	while (is_over_budget(fs) && evict_handle(fs))
 		continue;
 }
@@ -96,6 +105,8 @@ static void run_release(struct filesystem *fs, struct task *task)
 {
 	struct server *server = fs->server;
 	const struct inode *root = inode_find(&fs->inodes, FUSE_ROOT_ID);
+	while (fs->inodes.open_programs.count > 0)
+		lru_move(fs->inodes.open_programs.least_recent, &fs->inodes.open_inodes);
 	for (struct inode *inode = fs->inodes.open_inodes.least_recent, *next; inode != NULL; inode = next) {
 		next = inode->more_recent;
 		if (!is_on_same_mount(inode, &server->home_status) &&

@@ -28,6 +28,9 @@ int do_open(struct filesystem *fs, struct request *request)
 	int descriptor = error == 0 ? open_contents(fs, inode, flags) : -1;
 	if (descriptor < 0)
 		return error != 0 ? error : errno;
+	/* The remote kernel protects a running program itself, but only from writes through the same mount. */
+	if (flags & O_TRUNC && inode->is_on_system_mount)
+		report_program_change(fs, inode);
 	if (flags & O_TRUNC) {
 		clear_setid_bits(fs, request);
 		record_truncation(fs->server, request->command, inode, 0);
@@ -43,12 +46,6 @@ int do_open(struct filesystem *fs, struct request *request)
 	return 0;
 }
 
-/* The response to CREATE and TMPFILE. */
-struct create_response {
-	struct fuse_entry_out entry;
-	struct fuse_open_out open;
-};
-
 /* Completes the response for a new file, and gives `descriptor` to its handle. */
 static void open_new_file(struct filesystem *fs, struct request *request, struct inode *inode, int descriptor)
 {
@@ -59,6 +56,10 @@ static void open_new_file(struct filesystem *fs, struct request *request, struct
 	record_truncation(fs->server, request->command, inode, 0);
 	inode->is_created_remotely = true;
 	inode->identity.creator = request->command->id;
+	/* The kernel caches what is written, and only the file's own watch reports that others open it. */
+	if (open_inode(fs, inode) == 0)
+		watch_inode(fs, inode);
+	inode->may_have_writer = false;
 	record_remote_change(fs, inode);
 	/* The kernel repeatedly requests the size while the file is being written. */
 	push_attributes(fs, inode);
@@ -131,8 +132,6 @@ int do_tmpfile(struct filesystem *fs, struct request *request)
 	out->entry.nodeid = inode->nodeid;
 	to_fuse_attributes(fs, inode, &status, &out->entry.attr);
 	open_new_file(fs, request, inode, descriptor);
-	if (open_inode(fs, inode) == 0)
-		watch_inode(fs, inode);
 	return 0;
 }
 

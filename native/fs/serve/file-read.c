@@ -21,8 +21,12 @@ int do_read(struct filesystem *fs, struct request *request)
 	if (in->size > DATA_BYTES_MAX)
 		return EINVAL;
 	int descriptor = open_for_reading(fs, request->inode, in->fh);
-	if (descriptor < 0)
-		return errno;
+	int error = descriptor < 0 ? errno : 0;
+	/* The file was replaced while its descriptor was closed. */
+	if (error == ESTALE)
+		report_program_change(fs, request->inode);
+	if (error != 0)
+		return error;
 	/*
 	 * Put an inotify watch on the file itself. The file may have a hard link in an unwatched directory, and
 	 * a write through that link would go unnoticed. Without a watch, the kernel must stop trusting the cached
@@ -32,7 +36,6 @@ int do_read(struct filesystem *fs, struct request *request)
 	    is_change_detectable(request->inode, &request->inode->cached_attributes))
 		invalidate_inode(fs, request->inode);
 	record_read(request->inode);
-	int error = 0;
 	while (request->out_length < in->size) {
 		size_t length = request->out_length;
 		ssize_t count = pread(descriptor, (uint8_t *)request->out + length, in->size - length,

@@ -37,9 +37,15 @@ static int write_through_handle(struct filesystem *fs, const struct request *req
 	int descriptor = get_handle_descriptor(fs, handle);
 	if (descriptor < 0)
 		return errno;
+	/* As for O_TRUNC in do_open. */
+	if (!handle->is_dirty && inode->is_on_system_mount)
+		report_program_change(fs, inode);
 	handle->is_dirty = true;
 	clear_setid_bits(fs, request);
-	error = write_all(descriptor, request, written);
+	if (!(in->write_flags & FUSE_WRITE_CACHE))
+		error = write_all(descriptor, request, written);
+	else if ((error = store_write_back(fs, request, handle)) == 0)
+		*written = in->size;
 	refresh_after_write(fs, inode);
 	record_rewrite(fs->server, handle, (struct byte_range){in->offset, in->offset + *written}, is_append);
 	/* If another process has appended too, the remote kernel has cached the data at the wrong offset. */

@@ -42,7 +42,7 @@ struct mailbox {
 	struct buffer events;
 	/* The number of the oldest event that the worker has not finished handling, or 0. */
 	uint64_t oldest_event;
-	/* The number of the first event in `events`. */
+	/* The number of the first numbered event in `events`, or 0. */
 	uint64_t first_queued_event;
 	/* True if `events` was full, and events were lost. */
 	bool has_dropped_events;
@@ -62,8 +62,21 @@ struct locks {
 	size_t owner_count;
 	/* Blocked requests, in order of arrival. */
 	struct lock_waiter *waiters;
+	/* The databases that the remote node is using (database-locks.c). */
+	struct gate *gates;
 	/* The last request that was interrupted before it arrived here (request-order.c). */
 	uint64_t early_interrupt;
+};
+
+/* The progress of a worker's checks for other writers (other-writers.c). */
+struct writer_check {
+	/* True if the filesystem may have suspects. */
+	atomic_bool is_needed;
+	/* The numbers of the latest check that the main thread has requested, and that the worker has completed. */
+	uint64_t requested;
+	_Atomic uint64_t completed;
+	/* The time after which commands stop waiting for the next check. */
+	_Atomic int64_t deadline_ms;
 };
 
 /* A filesystem. The members after `mailbox` belong to its worker. */
@@ -79,11 +92,14 @@ struct filesystem {
 	_Atomic int64_t release_deadline_ms;
 	/* True while a task to drop file watches is queued (watch-budget.c). */
 	atomic_bool is_evicting_watches;
+	struct writer_check writer_check;
 	struct mailbox mailbox;
 	/* The `st_dev` of the filesystem, once one of its root directories has been opened. */
 	dev_t device;
 	struct inode_table inodes;
 	struct locks locks;
+	/* The cached files that other processes may have open for writing, keyed by nodeid (other-writers.c). */
+	struct map suspects;
 	/* The struct handle for each handle ID (handles.h), and where their eviction continues. */
 	struct map handles;
 	size_t handle_eviction_cursor;
@@ -198,12 +214,14 @@ void queue_event(struct filesystem *fs, int watch, uint32_t mask, const char *na
  */
 bool take_events(struct filesystem *fs, struct buffer *events);
 /* Adds an inotify watch for `path`, after reserve_watch. Returns its descriptor, or -1 if no new watch is available. */
-int add_watch(struct filesystem *fs, const char *path);
+int add_watch(struct filesystem *fs, const char *path, bool reports_opens);
 /* Removes a watch that add_watch has returned, if the kernel has not removed it already. */
 void remove_watch(struct filesystem *fs, int watch);
 
 /* invalidation.c */
 
+/* Returns true if two timestamps are equal. */
+bool is_same_time(const struct statx_timestamp *one, const struct statx_timestamp *other);
 /* Invalidates the remote kernel's dentry for `name` in `directory`. */
 void invalidate_dentry(struct filesystem *fs, const struct inode *directory, const char *name);
 /* Invalidates the remote kernel's attributes and content for an inode, if it has cached any. */
@@ -278,6 +296,43 @@ void unwatch_inode(struct filesystem *fs, struct inode *inode);
 bool needs_own_watch(const struct inode *inode, const struct statx *status);
 /* Returns true if every change to the file is reported by a watch on the inode or on its directory. */
 bool is_change_detectable(const struct inode *inode, const struct statx *status);
+
+/* watch-budget.c */
+
+/* Drops a file from the remote cache, and removes its watch. */
+void evict_file_watch(struct filesystem *fs, struct inode *inode);
+
+/* other-writers.c */
+
+/* Returns true if the file's watch is to report opens. */
+bool can_detect_writers(const struct filesystem *fs, const struct inode *inode);
+/* Handles IN_OPEN. */
+void record_open_event(struct filesystem *fs, struct inode *inode);
+/*
+ * Opens and watches a regular file whose inode is open, without regard to the export policy. Use it for every such
+ * open, so that the event is not taken for another process's. Returns a descriptor, or -1 with errno set.
+ */
+int open_file(struct filesystem *fs, struct inode *inode, int flags);
+/* Invalidates the inode if another process may be changing the file through a mapping. */
+void invalidate_if_being_written(struct filesystem *fs, struct inode *inode);
+
+/* program-changes.c */
+
+/* Returns true if the file could be a program or a shared library. */
+bool may_be_program(const struct inode *inode);
+/*
+ * Calls report_program_change if the file's status or the inotify event `mask`, which may be 0, shows new content.
+ * Call it before updating the cached status.
+ */
+void report_if_overwritten(struct filesystem *fs, struct inode *inode, const struct statx *current,
+                           uint32_t mask);
+/* Makes the remote node kill the processes that run the file, because its content is gone. */
+void report_program_change(struct filesystem *fs, struct inode *inode);
+
+/* database-locks.c */
+
+/* Records that another process has opened the file, in case it is a database that the remote node is using. */
+void record_database_contention(struct locks *locks, const struct inode *inode);
 
 /* open-inode.c */
 

@@ -68,6 +68,15 @@ struct inode {
 	int watch;
 	/* True if the remote kernel may have cached content, because it has read the file. */
 	bool is_read;
+	/* True if another process may have the file open for writing (other-writers.c). */
+	bool may_have_writer;
+	/* How often the file has been reopened to find that out. */
+	uint8_t reopen_count;
+	/* True if the file has looked like a program, and true once its change has been reported (program-changes.c). */
+	bool was_program;
+	bool is_change_reported;
+	/* True if the file has been used through a read-only mount of system directories. */
+	bool is_on_system_mount;
 	/*
 	 * The epoch in which the remote node last changed the file. An epoch is the time between two reads of
 	 * the inotify queue (`epoch` in struct server).
@@ -75,6 +84,8 @@ struct inode {
 	uint64_t remote_change_epoch;
 	/* The epoch in which the file server last closed the file after writing. */
 	uint64_t close_epoch;
+	/* The epoch in which the file server last opened the file. */
+	uint64_t open_epoch;
 	/* True if the remote node created the file. */
 	bool is_created_remotely;
 	/*
@@ -124,6 +135,8 @@ struct inode_table {
 	_Atomic uint64_t last_nodeid;
 	/* The inodes whose descriptors may be closed when descriptors run short (descriptor-cache.c). */
 	struct lru_list open_inodes;
+	/* Those among them that a remote process may be running, which are closed later. */
+	struct lru_list open_programs;
 	/* The number of open descriptors that the inodes and their handles hold. */
 	size_t descriptor_count;
 };

@@ -50,7 +50,7 @@ void invalidate_inode(struct filesystem *fs, struct inode *inode)
 	 */
 	if (!inode->is_cached_remotely)
 		return;
-	inode->is_cached_remotely = false;
+	inode->is_cached_remotely = inode->is_change_reported = false;
 	expire_permissions(fs, inode);
 	/* A length of 0 invalidates the whole file. */
 	struct fuse_notify_inval_inode_out body = {.ino = inode->nodeid};
@@ -65,7 +65,7 @@ void report_replaced(struct filesystem *fs, const struct inode *inode)
 			report_replaced(fs, entry->inode);
 }
 
-static bool is_same_time(const struct statx_timestamp *one, const struct statx_timestamp *other)
+bool is_same_time(const struct statx_timestamp *one, const struct statx_timestamp *other)
 {
 	return one->tv_sec == other->tv_sec && one->tv_nsec == other->tv_nsec;
 }
@@ -85,6 +85,7 @@ void invalidate_if_changed(struct filesystem *fs, struct inode *inode, const str
 {
 	if (is_unchanged(&inode->cached_attributes, current))
 		return;
+	report_if_overwritten(fs, inode, current, 0);
 	inode->cached_attributes = *current;
 	invalidate_inode(fs, inode);
 }
@@ -97,6 +98,7 @@ void record_sent_attributes(struct filesystem *fs, struct inode *inode, const st
 	else
 		invalidate_if_changed(fs, inode, status);
 	inode->is_cached_remotely = true;
+	inode->is_on_system_mount |= fs->is_system_mount;
 }
 
 /*

@@ -34,6 +34,7 @@ static void invalidate_after_event(struct filesystem *fs, struct inode *inode, c
 		invalidate_if_changed(fs, inode, current);
 		return;
 	}
+	report_if_overwritten(fs, inode, current, mask);
 	inode->cached_attributes = *current;
 	invalidate_inode(fs, inode);
 }
@@ -184,6 +185,10 @@ static void handle_event(struct filesystem *fs, const struct inotify_event *even
 		unwatch_inode(fs, inode);
 		return;
 	}
+	if (event->mask == IN_OPEN) {
+		record_open_event(fs, inode);
+		return;
+	}
 	bool was_open = inode->descriptor >= 0;
 	/* Most events concern files that the remote node has not cached, such as another compiler's output. */
 	bool may_affect_dentry = event->len > 0 && (event->mask & (IN_CREATE | IN_MOVED_TO) ||
@@ -193,7 +198,7 @@ static void handle_event(struct filesystem *fs, const struct inotify_event *even
 	/* Directories change often, so skip a directory whose attributes have already been invalidated. */
 	bool may_have_new_status =
 		event->len == 0 || event->mask & (IN_CREATE | IN_DELETE | IN_MOVED_FROM | IN_MOVED_TO);
-	if (may_have_new_status && inode->is_cached_remotely)
+	if (may_have_new_status && (inode->is_cached_remotely || may_be_program(inode)))
 		revalidate_inode(fs, inode, event->mask);
 	close_unless_was_open(fs, inode, was_open);
 }
@@ -246,9 +251,11 @@ bool watch_inode(struct filesystem *fs, struct inode *inode)
 	bool is_directory = S_ISDIR(inode->cached_attributes.stx_mode);
 	if (!reserve_watch(fs->server, is_directory))
 		return false;
-	inode->watch = add_watch(fs, link);
+	inode->may_have_writer = can_detect_writers(fs, inode);
+	inode->watch = add_watch(fs, link, inode->may_have_writer);
 	if (inode->watch < 0) {
 		release_watch(fs->server, is_directory);
+		inode->may_have_writer = false;
 		return false;
 	}
 	map_put(&fs->inodes.by_watch, (uint64_t)inode->watch, inode);
@@ -269,6 +276,8 @@ void unwatch_inode(struct filesystem *fs, struct inode *inode)
 		return;
 	map_put(&fs->inodes.by_watch, (uint64_t)inode->watch, NULL);
 	remove_watch(fs, inode->watch);
+	map_put(&fs->suspects, inode->nodeid, NULL);
+	inode->may_have_writer = false;
 	inode->watch = -1;
 	bool is_directory = S_ISDIR(inode->cached_attributes.stx_mode);
 	release_watch(fs->server, is_directory);

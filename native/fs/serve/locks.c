@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/file.h>
 #include <unistd.h>
 
@@ -25,11 +26,13 @@ struct lock_owner {
 	int descriptor;
 };
 
-/* A blocking lock request (SETLKW) that has not been granted yet. */
+/* A lock request. SETLKW waits for other owners, and any request waits for the gate of a database. */
 struct lock_waiter {
 	struct lock_waiter *next;
 	struct fuse_in_header header;
 	struct fuse_lk_in request_body;
+	struct command *command;
+	struct gate_wait gate_wait;
 };
 
 /*
@@ -44,7 +47,7 @@ static int open_for_locks(struct filesystem *fs, struct inode *inode, bool is_fl
 	bool may_write = S_ISREG(inode->cached_attributes.stx_mode) && open_inode(fs, inode) == 0 &&
 	                 check_write(&fs->server->policy, inode) == 0 &&
 	                 (!is_flock || mount_kind_of_path(proc_fd_path(inode, link)) != MOUNT_LOCAL);
-	int descriptor = may_write ? open(proc_fd_path(inode, link), O_RDWR | O_CLOEXEC | O_NONBLOCK) : -1;
+	int descriptor = may_write ? open_file(fs, inode, O_RDWR) : -1;
 	return descriptor < 0 ? open_contents(fs, inode, O_RDONLY) : descriptor;
 }
 
@@ -88,64 +91,89 @@ static struct flock to_fcntl_lock(const struct fuse_file_lock *lock)
 	};
 }
 
-/* Returns 0 or an errno value. EAGAIN means that another owner holds a conflicting lock. */
-static int try_lock(struct filesystem *fs, struct inode *inode, const struct fuse_lk_in *in)
+static int test_lock(struct filesystem *fs, struct inode *inode, int descriptor, const struct fuse_lk_in *in,
+                     struct fuse_lk_out *out)
 {
-	static const int operations[] = {[F_RDLCK] = LOCK_SH, [F_WRLCK] = LOCK_EX, [F_UNLCK] = LOCK_UN};
-	if (in->lk.type > F_UNLCK)
-		return EINVAL;
-	int descriptor = get_owner_descriptor(fs, inode, in);
-	if (descriptor < 0)
-		return errno;
-	struct flock range = to_fcntl_lock(&in->lk);
-	int result = in->lk_flags & FUSE_LK_FLOCK ? flock(descriptor, operations[in->lk.type] | LOCK_NB)
-	                                          : fcntl(descriptor, F_OFD_SETLK, &range);
-	return result < 0 ? errno : 0;
+	struct flock found = to_fcntl_lock(&in->lk);
+	int error = pass_database_gate(fs, inode, descriptor, &found, NULL);
+	bool is_moved = (uint64_t)found.l_start != in->lk.start;
+	if (error != 0 || fcntl(descriptor, F_OFD_GETLK, &found) < 0)
+		return error != 0 ? error : errno;
+	uint64_t start = is_moved ? in->lk.start : (uint64_t)found.l_start;
+	/* The PID is omitted because it would be meaningless on the remote node. */
+	out->lk = (struct fuse_file_lock){
+		.type = (uint32_t)found.l_type,
+		.start = start,
+		.end = found.l_len == 0 ? INT64_MAX : start + (uint64_t)found.l_len - 1,
+	};
+	return 0;
 }
 
-/*
- * Sends pending invalidations, because a process that has just acquired a lock must see what the lock's earlier
- * holders wrote. `error` is the result of the attempt to lock, and is returned unchanged.
- */
-static int invalidate_after_lock(struct filesystem *fs, struct inode *inode, int error)
+static int set_lock(struct filesystem *fs, struct inode *inode, int descriptor,
+                    const struct lock_waiter *lock)
 {
-	if (error == 0 && !watch_inode(fs, inode))
-		invalidate_inode(fs, inode);
-	handle_local_changes(fs);
+	static const int operations[] = {[F_RDLCK] = LOCK_SH, [F_WRLCK] = LOCK_EX, [F_UNLCK] = LOCK_UN};
+	const struct fuse_lk_in *in = &lock->request_body;
+	if (in->lk_flags & FUSE_LK_FLOCK)
+		return flock(descriptor, operations[in->lk.type] | LOCK_NB) < 0 ? errno : 0;
+	struct flock range = to_fcntl_lock(&in->lk);
+	int error = pass_database_gate(fs, inode, descriptor, &range, lock->command);
+	if (error == 0 && fcntl(descriptor, F_OFD_SETLK, &range) < 0)
+		error = errno;
+	if ((uint64_t)range.l_start != in->lk.start || range.l_len == 0)
+		release_unused_gates(&fs->locks);
 	return error;
 }
 
-int do_setlk(struct filesystem *fs, struct request *request)
+/* Sends pending invalidations, because a process that has acquired a lock must see what earlier holders wrote. */
+static void invalidate_after_lock(struct filesystem *fs, struct inode *inode)
 {
-	const struct fuse_lk_in *in = request->in;
-	int error = try_lock(fs, request->inode, in);
-	if (error != EAGAIN || request->header->opcode != FUSE_SETLKW)
-		return invalidate_after_lock(fs, request->inode, error);
+	if (!watch_inode(fs, inode))
+		invalidate_inode(fs, inode);
+	handle_local_changes(fs);
+	if (!has_database_gate(&fs->locks, inode))
+		invalidate_if_being_written(fs, inode);
+}
+
+/* Attempts a lock request, and responds to it. Returns false if it must wait instead. */
+static bool try_lock(struct filesystem *fs, struct lock_waiter *lock)
+{
+	const struct fuse_lk_in *in = &lock->request_body;
+	struct inode *inode = inode_find(&fs->inodes, lock->header.nodeid);
+	bool is_test = lock->header.opcode == FUSE_GETLK;
+	struct fuse_lk_out out = {0};
+	int descriptor = -1, error = inode == NULL ? ESTALE : in->lk.type > F_UNLCK ? EINVAL : 0;
+	if (error == 0 && (descriptor = get_owner_descriptor(fs, inode, in)) < 0)
+		error = errno;
+	if (error == 0)
+		error = is_test ? test_lock(fs, inode, descriptor, in, &out)
+		                : set_lock(fs, inode, descriptor, lock);
+	if ((error == EAGAIN && lock->header.opcode == FUSE_SETLKW) ||
+	    (error == EBUSY &&
+	     keep_waiting_for_gate(&lock->gate_wait, inode, (off_t)in->lk.start, lock->command)))
+		return false;
+	if (error == 0 && !is_test)
+		invalidate_after_lock(fs, inode);
+	send_response(fs->server, &lock->header, error == EBUSY ? ENOLCK : error, &out,
+	              is_test ? sizeof out : 0);
+	return true;
+}
+
+int do_lock(struct filesystem *fs, struct request *request)
+{
+	struct lock_waiter lock = {.header = *request->header,
+	                           .request_body = *(const struct fuse_lk_in *)request->in,
+	                           .command = request->command};
+	if (try_lock(fs, &lock))
+		return NO_RESPONSE;
 	if (fs->locks.early_interrupt == request->header->unique)
 		return EINTR;
 	struct lock_waiter **pprev = &fs->locks.waiters;
 	while (*pprev != NULL)
 		pprev = &(*pprev)->next;
-	*pprev = allocate(1, sizeof **pprev);
-	**pprev = (struct lock_waiter){.header = *request->header, .request_body = *in};
+	*pprev = memcpy(allocate(1, sizeof lock), &lock, sizeof lock);
+	lock.command->reference_count += 1;
 	return NO_RESPONSE;
-}
-
-int do_getlk(struct filesystem *fs, struct request *request)
-{
-	const struct fuse_lk_in *in = request->in;
-	int descriptor = get_owner_descriptor(fs, request->inode, in);
-	struct flock found = to_fcntl_lock(&in->lk);
-	if (descriptor < 0 || fcntl(descriptor, F_OFD_GETLK, &found) < 0)
-		return errno;
-	struct fuse_lk_out *out = init_response(request, sizeof *out);
-	/* The PID is omitted because it would be meaningless on the remote node. */
-	out->lk = (struct fuse_file_lock){
-		.type = (uint32_t)found.l_type,
-		.start = (uint64_t)found.l_start,
-		.end = found.l_len == 0 ? INT64_MAX : (uint64_t)(found.l_start + found.l_len - 1),
-	};
-	return 0;
 }
 
 static void remove_owner(struct locks *locks, struct lock_owner **pprev)
@@ -155,6 +183,7 @@ static void remove_owner(struct locks *locks, struct lock_owner **pprev)
 	close(owner->descriptor);
 	free(owner);
 	locks->owner_count -= 1;
+	release_unused_gates(locks);
 }
 
 void drop_locks(struct filesystem *fs, uint64_t nodeid, uint64_t owner)
@@ -174,31 +203,28 @@ void drop_handle_locks(struct locks *locks, uint64_t handle)
 			pprev = &(*pprev)->next;
 }
 
-static void complete_waiter(struct filesystem *fs, struct lock_waiter **pprev, int error)
+static void remove_waiter(struct lock_waiter **pprev)
 {
 	struct lock_waiter *waiter = *pprev;
-	struct inode *inode = inode_find(&fs->inodes, waiter->header.nodeid);
 	*pprev = waiter->next;
-	send_response(fs->server, &waiter->header, invalidate_after_lock(fs, inode, error), NULL, 0);
+	release_command(waiter->command);
 	free(waiter);
 }
 
 void retry_locks(struct filesystem *fs)
 {
 	struct lock_waiter **pprev = &fs->locks.waiters;
-	while (*pprev != NULL) {
-		struct inode *inode = inode_find(&fs->inodes, (*pprev)->header.nodeid);
-		int error = inode == NULL ? ESTALE : try_lock(fs, inode, &(*pprev)->request_body);
-		if (error == EAGAIN)
-			pprev = &(*pprev)->next;
+	while (*pprev != NULL)
+		if (try_lock(fs, *pprev))
+			remove_waiter(pprev);
 		else
-			complete_waiter(fs, pprev, error);
-	}
+			pprev = &(*pprev)->next;
+	send_gate_notices(&fs->locks);
 }
 
 int lock_retry_timeout_ms(const struct locks *locks)
 {
-	return locks->waiters == NULL ? -1 : RETRY_MS;
+	return locks->waiters == NULL ? gate_notice_timeout_ms(locks) : RETRY_MS;
 }
 
 void interrupt_lock_request(struct filesystem *fs, uint64_t unique)
@@ -206,8 +232,10 @@ void interrupt_lock_request(struct filesystem *fs, uint64_t unique)
 	struct lock_waiter **pprev = &fs->locks.waiters;
 	while (*pprev != NULL && (*pprev)->header.unique != unique)
 		pprev = &(*pprev)->next;
-	if (*pprev != NULL)
-		complete_waiter(fs, pprev, EINTR);
-	else
+	if (*pprev == NULL) {
 		fs->locks.early_interrupt = unique;
+		return;
+	}
+	send_response(fs->server, &(*pprev)->header, EINTR, NULL, 0);
+	remove_waiter(pprev);
 }

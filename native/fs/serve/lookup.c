@@ -132,7 +132,6 @@ void record_prefetch_hit(struct inode *inode)
 static void prefetch(struct filesystem *fs, const struct request *request, struct inode *inode)
 {
 	uint8_t bytes[PREFETCH_BYTES_MAX + 1];
-	char link[64];
 	struct inode *directory = request->inode;
 	uint64_t size = inode->cached_attributes.stx_size;
 	/* Prefetch only on the first lookup. After that, a remote command may have modified the file. */
@@ -144,7 +143,7 @@ static void prefetch(struct filesystem *fs, const struct request *request, struc
 	 * Avoid open_contents, which may change the file's mode temporarily. Such a change is not justified for
 	 * a file that no process has tried to read.
 	 */
-	int descriptor = open(proc_fd_path(inode, link), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+	int descriptor = open_file(fs, inode, O_RDONLY);
 	ssize_t length = descriptor < 0 ? -1 : pread(descriptor, bytes, sizeof bytes, 0);
 	if (descriptor >= 0)
 		close(descriptor);

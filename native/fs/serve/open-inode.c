@@ -153,7 +153,6 @@ int enter_directory(struct filesystem *fs, struct inode *directory)
 
 int open_contents(struct filesystem *fs, struct inode *inode, int flags)
 {
-	char link[64];
 	/* The remote kernel handles FIFOs and devices itself, so only an attacker would request them. */
 	int error = S_ISREG(inode->cached_attributes.stx_mode) ? open_inode(fs, inode) : EINVAL;
 	if (error == 0 && (flags & O_ACCMODE) != O_WRONLY)
@@ -164,7 +163,7 @@ int open_contents(struct filesystem *fs, struct inode *inode, int flags)
 		errno = error;
 		return -1;
 	}
-	int descriptor = open(proc_fd_path(inode, link), flags | O_CLOEXEC | O_NONBLOCK);
+	int descriptor = open_file(fs, inode, flags);
 	bool is_denied = descriptor < 0 && errno == EACCES && flags == O_RDONLY;
 	if (is_denied && !(fcntl(inode->descriptor, F_GETFL) & O_PATH))
 		return fcntl(inode->descriptor, F_DUPFD_CLOEXEC, 0);

@@ -34,12 +34,11 @@ static bool push_content(struct filesystem *fs, struct inode *inode, bool is_has
 {
 	uint8_t hash[HASH_BYTES];
 	uint8_t bytes[WINDOW_BYTES_MAX + 1];
-	char link[64];
 	uint64_t size = inode->cached_attributes.stx_size;
 	if (check_restrictions_if_root(&fs->server->policy, inode, S_IROTH) != 0 ||
 	    open_inode(fs, inode) != 0 || !watch_inode(fs, inode))
 		return false;
-	int descriptor = open(proc_fd_path(inode, link), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+	int descriptor = open_file(fs, inode, O_RDONLY);
 	ssize_t length = descriptor < 0 ? -1 : pread(descriptor, bytes, sizeof bytes, 0);
 	if (descriptor >= 0)
 		close(descriptor);

@@ -2,6 +2,8 @@
 #ifndef DSH_FS_REQUEST_H
 #define DSH_FS_REQUEST_H
 
+#include <fcntl.h>
+
 #include "handles.h"
 
 /* A request in progress, with the buffer for its response. */
@@ -55,8 +57,8 @@ request_handler do_open, do_create, do_tmpfile, do_release;
 request_handler do_write, do_flush, do_fallocate;
 /* Handle FSYNC and FSYNCDIR, and SYNCFS (fsync.c). */
 request_handler do_fsync, do_syncfs;
-/* Handle SETLK and SETLKW, and GETLK (locks.c). */
-request_handler do_setlk, do_getlk;
+/* Handles GETLK, SETLK and SETLKW (locks.c). */
+request_handler do_lock;
 
 /* request-order.c */
 
@@ -134,6 +136,41 @@ void push_readahead(struct filesystem *fs, const struct request *request, bool i
 
 /* Sends the inode's cached attributes to the remote node, before the remote kernel requests them. */
 void push_attributes(struct filesystem *fs, struct inode *inode);
+
+/* write-back.c */
+
+/*
+ * Stores the changed bytes of a WRITE with FUSE_WRITE_CACHE through the handle's open descriptor. Uses the response
+ * buffer as scratch space. Returns 0 or an errno value.
+ */
+int store_write_back(struct filesystem *fs, const struct request *request, const struct handle *handle);
+
+/* database-locks.c */
+
+/* The state of a lock request that waits for another machine to close a database. It starts out zeroed. */
+struct gate_wait {
+	int64_t start_ms;
+	bool is_announced;
+};
+
+/*
+ * Prepares an fcntl(2) lock through `descriptor`. If the lock attaches to a database, takes that database's gate
+ * for `command`, and moves `range`. `command` is NULL if the lock is only being tested. Returns 0, EBUSY if
+ * another machine is using the database, or another errno value.
+ */
+int pass_database_gate(struct filesystem *fs, struct inode *inode, int descriptor, struct flock *range,
+                       struct command *command);
+/* Lets other machines use the databases to which no remote process is attached any more. */
+void release_unused_gates(struct locks *locks);
+/* Returns true if the remote node holds the gate of this file. */
+bool has_database_gate(const struct locks *locks, const struct inode *inode);
+/* Tells a command why its lock on `byte` has to wait, when that is due. Returns false if the wait has timed out. */
+bool keep_waiting_for_gate(struct gate_wait *wait, const struct inode *inode, off_t byte,
+                           const struct command *command);
+/* Returns the time until send_gate_notices has work, or -1. */
+int gate_notice_timeout_ms(const struct locks *locks);
+/* Tells the commands that have kept another machine out of a database for a while. */
+void send_gate_notices(struct locks *locks);
 
 /* locks.c */
 

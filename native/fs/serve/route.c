@@ -101,8 +101,12 @@ bool route_request(struct server *server, const uint8_t *bytes, size_t length)
 static void run_prefetch_hit(struct filesystem *fs, struct task *task)
 {
 	struct inode *inode = inode_find(&fs->inodes, *(const uint64_t *)(const void *)task->bytes);
-	if (inode != NULL)
+	if (inode != NULL) {
 		record_prefetch_hit(inode);
+		/* With a descriptor, a running program keeps its content when its file is replaced. */
+		fs->needs_release = true;
+		open_inode(fs, inode);
+	}
 	free_task(fs->server, task);
 }
 

@@ -71,6 +71,8 @@ static bool on_message(void *receiver, const struct message *message, const void
 			return false;
 		route_prefetch_hit(&session->server, *(const uint64_t *)body);
 		return true;
+	case MESSAGE_PROGRAM_KILLED:
+		return on_program_killed(&session->server, body, message->length);
 	case MESSAGE_CONTROL_RESULT:
 		return message->length == sizeof(struct control_result) &&
 		       on_control_result(&session->control, body);
@@ -169,6 +171,8 @@ int run_server(char *const argv[])
 	umask(0);
 	/* Let the kernel reap children. */
 	signal(SIGCHLD, SIG_IGN);
+	/* The kernel signals an open that meets a lease (other-writers.c). */
+	signal(SIGIO, SIG_IGN);
 	int error = shell_socket < 0 ? errno : init_server(&session.server, shell_socket, argv[0]);
 	if (error != 0) {
 		print_diagnostic("cannot serve files: %s", strerror(error));

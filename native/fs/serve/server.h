@@ -67,6 +67,10 @@ struct server {
 	uint64_t request_count;
 	/* True while a control command waits for workers, which must then report their progress (control.c). */
 	atomic_bool has_barriers;
+	/* The number of the latest check for other writers (other-writers.c). Only the main thread uses it. */
+	uint64_t writer_check_count;
+	/* The number of MESSAGE_PROGRAM_CHANGED that the remote node has yet to respond to. */
+	atomic_uint pending_program_changes;
 	/* An eventfd(2) that wakes the main thread. */
 	int wakeup;
 
@@ -182,6 +186,18 @@ int raise_descriptor_limit(void);
 void release_descriptors(struct server *server, int64_t deadline_ms);
 /* Returns true if every worker has done so, except those that have missed a deadline. */
 bool are_descriptors_released(struct server *server);
+
+/* other-writers.c */
+
+/* Asks the workers to invalidate the files that other processes have open for writing. Returns the check's number. */
+uint64_t start_writer_checks(struct server *server);
+/* Returns true if every worker has done so, except those that have missed a deadline. */
+bool are_writers_checked(struct server *server, uint64_t check);
+
+/* program-changes.c */
+
+/* Handles MESSAGE_PROGRAM_KILLED, whose body starts at `id`. Returns false on a protocol violation. */
+bool on_program_killed(struct server *server, const uint32_t *id, size_t length);
 
 /* watch-budget.c */
 

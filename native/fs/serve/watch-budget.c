@@ -116,17 +116,21 @@ static bool take_prune_turn(struct watch_budget *budget)
 	return true;
 }
 
+void evict_file_watch(struct filesystem *fs, struct inode *inode)
+{
+	invalidate_inode(fs, inode);
+	unwatch_inode(fs, inode);
+	inode->is_read = false;
+}
+
 /* Drops the oldest quarter of a filesystem's file watches. The kernel numbers watches in order of creation. */
 static void run_eviction(struct filesystem *fs, struct task *task)
 {
 	size_t retained_count = fs->file_watch_count - fs->file_watch_count / 4;
 	while (fs->file_watch_count > retained_count) {
 		struct inode *inode = map_get(&fs->inodes.by_watch, (uint64_t)fs->oldest_file_watch);
-		if (inode != NULL && !S_ISDIR(inode->cached_attributes.stx_mode)) {
-			invalidate_inode(fs, inode);
-			unwatch_inode(fs, inode);
-			inode->is_read = false;
-		}
+		if (inode != NULL && !S_ISDIR(inode->cached_attributes.stx_mode))
+			evict_file_watch(fs, inode);
 		fs->oldest_file_watch = (fs->oldest_file_watch + 1) & INT32_MAX;
 	}
 	fs->is_evicting_watches = false;

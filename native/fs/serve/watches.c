@@ -16,10 +16,10 @@ enum {
 	QUEUED_BYTES_MAX = 4 * 1024 * 1024,
 };
 
-int add_watch(struct filesystem *fs, const char *path)
+int add_watch(struct filesystem *fs, const char *path, bool reports_opens)
 {
 	struct watches *watches = &fs->server->watches;
-	int watch = inotify_add_watch(watches->inotify, path, WATCH_MASK);
+	int watch = inotify_add_watch(watches->inotify, path, WATCH_MASK | (reports_opens ? IN_OPEN : 0));
 	if (watch < 0)
 		return -1;
 	pthread_mutex_lock(&fs->server->lock);
@@ -57,11 +57,16 @@ static void append_event(struct buffer *events, int watch, uint32_t mask, const 
 void queue_event(struct filesystem *fs, int watch, uint32_t mask, const char *name)
 {
 	struct mailbox *mailbox = &fs->mailbox;
-	uint64_t number = ++fs->server->watches.event_count;
+	/* An open changes nothing, and happens even on a frozen disk, so no command waits for it. */
+	uint64_t number = mask == IN_OPEN ? 0 : ++fs->server->watches.event_count;
+	if (mask == IN_OPEN)
+		fs->writer_check.is_needed = true;
 	if (buffer_length(&mailbox->events) == 0) {
-		mailbox->first_queued_event = number;
+		mailbox->first_queued_event = 0;
 		wake_worker(fs);
 	}
+	if (mailbox->first_queued_event == 0)
+		mailbox->first_queued_event = number;
 	if (mailbox->oldest_event == 0)
 		mailbox->oldest_event = number;
 	bool is_dispensable = !(mask & (IN_IGNORED | PATH_REMOUNTED | PATH_COVERED));

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "block-diff.h"
 #include "harness.h"
 
 #define COUNT(array) (sizeof(array) / sizeof(array)[0])
@@ -104,6 +105,22 @@ static void open_first_file(struct session *session, uint8_t selector)
 	send_request(session, &request.header, request.header.len);
 }
 
+/* Appends the data of a WRITE. A write-back claims to change every other byte from zero. */
+static void append_write_data(struct request_buffer *request, uint32_t size)
+{
+	static const uint8_t zeros[256];
+	const struct fuse_write_in *in = (const void *)request->body;
+	uint8_t *data = request->body + sizeof *in;
+	request->header.len += size;
+	if (!(in->write_flags & FUSE_WRITE_CACHE))
+		return;
+	for (size_t i = 0; i < size; i += 2)
+		data[i] = 'x';
+	struct block_diff diff = diff_block(zeros, data, size);
+	memcpy(data + size, &diff, sizeof diff);
+	request->header.len += sizeof diff;
+}
+
 /* Appends the body of a request that refers to a handle. Returns false for other opcodes. */
 static bool append_file_request(struct request_buffer *request, const struct step *step, uint64_t fh)
 {
@@ -120,7 +137,7 @@ static bool append_file_request(struct request_buffer *request, const struct ste
 		       .write_flags =
 		               VARIANT(step, 0, WRITE_BEHIND_FLAG, WRITE_BEHIND_FLAG, FUSE_WRITE_CACHE),
 		       .flags = owner == 2 ? O_APPEND : 0);
-		request->header.len += size;
+		append_write_data(request, size);
 		return true;
 	case FUSE_FSYNC:
 	case FUSE_FSYNCDIR:

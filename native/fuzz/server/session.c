@@ -55,6 +55,8 @@ static bool on_message(void *receiver, const struct message *message, const void
 		struct control_result result = {.id = *(const uint32_t *)body};
 		wire_send(&session->wire, MESSAGE_CONTROL_RESULT, &result, sizeof result, NULL, 0);
 	}
+	if (message->type == MESSAGE_PROGRAM_CHANGED)
+		wire_send(&session->wire, MESSAGE_PROGRAM_KILLED, NULL, 0, NULL, 0);
 	if (message->type != MESSAGE_RESPONSE && message->type != MESSAGE_ORDERED_RESPONSE)
 		return true;
 	if (out->len != message->length || out->error > 0 || out->error <= -512)

@@ -58,6 +58,21 @@ test('more files can be written concurrently than the descriptor limit', async (
   }
 });
 
+test('a program that has been read survives descriptor eviction and its replacement', async () => {
+  remote = await startMaliciousNode(program, tempDirectory, { launcher: 'ulimit -n 64; exec' });
+  const path = join(remote.home, 'work/sim');
+  fs.writeFileSync(path, 'old', { mode: 0o755 });
+  for (let i = 0; i < 300; i += 1) fs.mkdirSync(join(remote.home, `work/${i}`));
+  const work = await remote.lookUpPath(join(remote.home, 'work'));
+  const sim = await remote.lookUp(work, 'sim');
+  await remote.node.request(opcodes.read, sim, listRequest(0n, 1));
+  await remote.node.request(opcodes.readdirplus, work, listRequest(0n, 65_536));
+  fs.rmSync(path);
+  fs.writeFileSync(path, 'new');
+  const { body } = await remote.node.request(opcodes.read, sim, listRequest(0n, 4096));
+  expect(body.toString()).toBe('old');
+});
+
 test('a file that is being written survives descriptor eviction and a local rename', async () => {
   remote = await startMaliciousNode(program, tempDirectory, { launcher: 'ulimit -n 64; exec' });
   for (let i = 0; i < 300; i += 1) fs.mkdirSync(join(remote.home, `work/${i}`));
