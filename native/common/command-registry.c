@@ -4,6 +4,11 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include "descriptors.h"
+
+/* The descriptor through which this process holds its lock. */
+static int own_entry = -1;
+
 static struct flock entry_of(pid_t pid, uint32_t id)
 {
 	return (struct flock){
@@ -12,13 +17,15 @@ static struct flock entry_of(pid_t pid, uint32_t id)
 
 bool register_command(uint32_t id)
 {
-	/* Closing the file removes the previous entry. */
-	static int registry = -1;
-	if (registry >= 0)
-		close(registry);
-	registry = open("/.dsh/" COMMAND_REGISTRY_NAME, O_WRONLY | O_CLOEXEC);
+	unregister_command();
+	own_entry = open("/.dsh/" COMMAND_REGISTRY_NAME, O_WRONLY | O_CLOEXEC);
 	struct flock entry = entry_of(getpid(), id);
-	return registry >= 0 && fcntl(registry, F_SETLK, &entry) == 0;
+	return own_entry >= 0 && fcntl(own_entry, F_SETLK, &entry) == 0;
+}
+
+void unregister_command(void)
+{
+	close_descriptor(&own_entry);
 }
 
 uint32_t find_registered_command(int registry, pid_t pid)

@@ -21,6 +21,8 @@
  * have joined the mount namespace. Returns false and sets errno on failure.
  */
 bool register_command(uint32_t id);
+/* Removes the entry of this process, if it has one. */
+void unregister_command(void);
 /* Returns the ID of the command whose supervisor is `pid`, or 0. `registry` is a descriptor for the registry. */
 uint32_t find_registered_command(int registry, pid_t pid);
 

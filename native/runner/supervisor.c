@@ -32,6 +32,7 @@
 #include <unistd.h>
 
 #include "clock.h"
+#include "command-registry.h"
 #include "command.h"
 #include "descriptors.h"
 #include "input-file.h"
@@ -143,9 +144,20 @@ static bool become_supervisor(struct supervisor *self, const struct endpoints *e
 /* Replaces the command's input pipe with the caller's regular file, if possible. Returns false on an error. */
 static bool attach_input_file(struct supervisor *self, const struct endpoints *ends)
 {
-	if (!self->command->input_file.is_present)
+	const struct command *command = self->command;
+	if (!command->input_file.is_present)
 		return true;
-	self->input_file = open_input_file(&self->command->input_file, &self->input_method);
+	/*
+	 * If the export policy refuses the file, the user need not be told, because the command still gets the
+	 * data. But a handle for writing must belong to the command, so that a lost write fails it.
+	 */
+	bool is_anonymous =
+		command->namespace_pid != 0 && (command->input_file.flags & O_ACCMODE) == O_RDONLY;
+	if (is_anonymous)
+		unregister_command();
+	self->input_file = open_input_file(&command->input_file, &self->input_method);
+	if (is_anonymous && !register_command(command->id))
+		return false;
 	return self->input_file < 0 || dup3(self->input_file, ends->command[STDIN_FILENO], O_CLOEXEC) >= 0;
 }
 

@@ -79,6 +79,13 @@ const scenarios: readonly Scenario[] = [
     expected: '3\n1\nX\n3\nY\n',
   },
   {
+    title: 'a write to a full disk fails the command',
+    hasBystander: true,
+    script: `mount_tmpfs small 64k; : >small/f
+      $on sh -c 'head -c 100000 /dev/zero >&0' <>small/f 2>/dev/null; echo $?`,
+    expected: '1\n',
+  },
+  {
     title: 'a write to a deleted file fails instead of being lost',
     script: `seq 3 >f; exec <>f; rm f
       for target in '&0' /dev/stdin; do $on sh -c "echo X >$target || echo failed" 2>/dev/null; done`,
