@@ -99,6 +99,8 @@ extern const struct tree_entry {
 } tree_entries[];
 /* The number of `tree_entries`. */
 extern const size_t tree_entry_count;
+/* The rules of the export policy that protect those entries, terminated by NULL. */
+extern const char *const tree_rules[];
 /* Mounts a small tmpfs at `root`, and creates the entries in it. */
 void create_tree(const char *root);
 /* Fails if a protected file has changed, and unmounts the tree. */

@@ -35,6 +35,17 @@ const struct tree_entry tree_entries[] = {
 };
 const size_t tree_entry_count = sizeof tree_entries / sizeof tree_entries[0];
 
+const char *const tree_rules[] = {
+	"secret " HOME_DIRECTORY "/.netrc",
+	"secret " HOME_DIRECTORY "/.ssh",
+	"secret " HOME_DIRECTORY "/.config/gh",
+	"secret krb5cc*",
+	"readable " HOME_DIRECTORY "/.ssh/config*",
+	"read-only " HOME_DIRECTORY "/.bashrc",
+	"private " HOME_DIRECTORY "/.*",
+	NULL,
+};
+
 /* Creates an entry below the current directory. */
 static void create_entry(const struct tree_entry *entry)
 {

@@ -108,6 +108,8 @@ void start_session(struct session *session)
 	wire_send(&session->wire, MESSAGE_HELLO, &hello, sizeof hello, NULL, 0);
 	wire_send(&session->wire, MESSAGE_CONTROL_RESULT, &(struct control_result){0},
 	          sizeof(struct control_result), NULL, 0);
+	for (const char *const *rule = tree_rules; *rule != NULL; rule += 1)
+		dprintf(session->control, "0 add-rule %s\n", *rule);
 	send_control_command(session, "begin 1");
 	send_control_command(session, "begin 2");
 }
