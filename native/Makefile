@@ -118,7 +118,7 @@ fuzz-frames fuzz-server:
 
 $(OUTPUT)/fuzz-frames: $(FUZZ_FRAMES:%.c=$(OUTPUT)/%.o)
 $(OUTPUT)/fuzz-server: $(FUZZ_SERVER:%.c=$(OUTPUT)/%.o)
-$(OUTPUT)/fuzz-server: LINKING := -Wl,--wrap=start_remote_shell,--wrap=_exit
+$(OUTPUT)/fuzz-server: LINKING := -Wl,--wrap=start_remote_shell,--wrap=_exit,--wrap=pwritev64v2,--wrap=setxattr
 $(OUTPUT)/fuzz/%.o: OPTIONS += -iquote fuzz -iquote fs -iquote runner
 
 clean:
