@@ -94,7 +94,7 @@ int do_make_entry(struct filesystem *fs, struct request *request)
 			out->attr_valid = 0;
 		if (request->header->opcode != FUSE_LINK) {
 			created->is_created_remotely = true;
-			created->identity.creator = request->command->id;
+			start_copy(request, created, COPY_CREATED);
 		}
 		record_remote_change(fs, created);
 		refresh_and_push_attributes(fs, request->inode);

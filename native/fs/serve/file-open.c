@@ -33,6 +33,7 @@ int do_open(struct filesystem *fs, struct request *request)
 		report_program_change(fs, inode);
 	if (flags & O_TRUNC) {
 		clear_setid_bits(fs, request);
+		start_copy(request, inode, COPY_TRUNCATED);
 		record_truncation(fs->server, request->command, inode, 0);
 		refresh_and_push_attributes(fs, inode);
 	}
@@ -55,7 +56,7 @@ static void open_new_file(struct filesystem *fs, struct request *request, struct
 	/* The filesystem may have reused the inode number of a file with a failed write. */
 	record_truncation(fs->server, request->command, inode, 0);
 	inode->is_created_remotely = true;
-	inode->identity.creator = request->command->id;
+	start_copy(request, inode, COPY_CREATED);
 	/* The kernel caches what is written, and only the file's own watch reports that others open it. */
 	if (open_inode(fs, inode) == 0)
 		watch_inode(fs, inode);

@@ -23,6 +23,17 @@ struct identity {
 	atomic_bool has_shown_other_group;
 };
 
+/* What a remote command has done to a file that may be a copy of another one (copies.c). */
+struct copy_state {
+	enum copy_start { COPY_NONE, COPY_CREATED, COPY_TRUNCATED } start;
+	/* The ID of that command. */
+	uint32_t command;
+	bool has_set_owner;
+	bool has_set_mode;
+	bool has_set_mtime;
+	bool has_found_original;
+};
+
 /* The state of one inode. It starts out zeroed. */
 struct inode_identity {
 	/* Whether the next three fields are current, as long as the file has this ctime. */
@@ -36,12 +47,7 @@ struct inode_identity {
 	/* The mode that the remote kernel was last shown. */
 	uint16_t shown_mode;
 	struct original_entries originals;
-	/* If a remote command created the file: that command, and what it has done since (copies.c). */
-	uint32_t creator;
-	bool has_set_owner;
-	bool has_set_mode;
-	bool has_set_mtime;
-	bool has_found_original;
+	struct copy_state copy;
 };
 
 /* ownership.c */
@@ -87,7 +93,9 @@ void clear_setid_bits(struct filesystem *fs, const struct request *request);
 
 /* copies.c */
 
-/* Returns true if the request's command created the inode. */
+/* Records that the request has created or truncated the inode. */
+void start_copy(const struct request *request, struct inode *inode, enum copy_start start);
+/* Returns true if the request's command created or truncated the inode. */
 bool is_creator(const struct request *request, const struct inode *inode);
 /*
  * Records that the request has set attributes of its open inode; `valid` holds their FATTR flags. If that makes

@@ -44,7 +44,7 @@ void chown_to_creator(struct filesystem *fs, const struct request *request, int 
 static bool is_copying(const struct request *request, bool sets_both_ids)
 {
 	const struct inode *inode = request->inode;
-	bool is_finishing = inode->identity.has_set_mtime || S_ISLNK(inode->cached_attributes.stx_mode);
+	bool is_finishing = inode->identity.copy.has_set_mtime || S_ISLNK(inode->cached_attributes.stx_mode);
 	return is_creator(request, inode) && (inode->handles != NULL || (sets_both_ids && is_finishing));
 }
 

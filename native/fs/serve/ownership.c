@@ -173,4 +173,12 @@ void expire_permissions(struct filesystem *fs, struct inode *inode)
 	inode->identity.is_probed = false;
 	/* The remote kernel may ask for an extended attribute without requesting the attributes first. */
 	set_inode_hints(fs, inode, inode->hints | HINT_HAS_XATTRS);
+	const struct id_map *ids = &fs->server->identity.ids;
+	uint32_t changed_bits = inode->identity.shown_mode ^ inode->cached_attributes.stx_mode;
+	if (!is_single_id(ids) || (changed_bits & (S_ISVTX | S_IWGRP | S_IWOTH)) == 0)
+		return;
+	/* The owner that is shown for another user's file depends on its directory (is_removable). */
+	for (const struct dentry *entry = inode->children; entry != NULL; entry = entry->next)
+		if (entry->inode != NULL && !is_own(ids, &entry->inode->cached_attributes))
+			invalidate_inode(fs, entry->inode);
 }

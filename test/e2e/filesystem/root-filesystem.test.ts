@@ -163,11 +163,8 @@ const allowedDifferences: readonly (readonly [string, RegExp])[] = [
     'system directories are read-only',
     /^file \/(?:boot|etc|opt|usr|var)\b.*, access: \[(True|False), True/,
   ],
+  ['setuid bits', /^(?:left program |dsh: cleared the setuid )/],
   ['the filesystem type is FUSE', /^(?:space f_flag|filesystem|try device|left null) /],
-  [
-    'extended attributes and unnamed files',
-    /^(?:try .*(?:unnamed file|attribute)|file .*, attributes:) /,
-  ],
 ];
 
 /**
@@ -223,7 +220,7 @@ describe('on a node with a different operating system', { tags: heterogeneousTag
         ([, pattern]) => !found.some((text) => pattern.test(text)),
       );
       expect(unused.map(([reason]) => reason)).toEqual(
-        user === 'root' ? [] : ['system directories are read-only'],
+        user === 'root' ? [] : ['system directories are read-only', 'setuid bits'],
       );
     });
   });

@@ -120,6 +120,19 @@ const common: readonly Scenario[] = [
     expected: 'anna\nbig\n',
   },
   {
+    title: 'overwriting a file in place gives it the group that it gets locally',
+    setup: teamFiles,
+    script: `cd plain; touch copy; chmod 640 f
+      $on sh -ec 'cp -p f copy; vi -es -c "set nocp backupskip= backupcopy=yes" -c s/a/b/ -c wq g'; stat -c %G copy g`,
+    expected: 'crew\ncrew\n',
+  },
+  {
+    title: "another user's file can be removed once its directory allows that",
+    setup: 'install -d -o dora -g big team; touch team/f; chown dora:far team/f',
+    script: `$on rm -f team/f 2>/dev/null; echo $?; as_root chmod g+w team; $on rm -f team/f; ls team`,
+    expected: '1\n',
+  },
+  {
     title: "rewriting another user's file keeps its mode and group",
     setup: 'echo a >f; chown dora:big f; chmod 644 f',
     script: `$on sh -ec 'cp -p f g; sed -i s/a/b/ f'; stat -c %U:%G:%a f g`,
