@@ -82,6 +82,7 @@ export const testPackages = [
   { name: 'python3-pytest', file: '/usr/lib/python3/dist-packages/pytest' },
   { name: 'python3-pytest-xdist', file: '/usr/lib/python3/dist-packages/xdist' },
   { name: 'stress-ng', program: 'stress-ng' },
+  { name: 'fio', program: 'fio' },
   { name: 'clang-format', program: 'clang-format' },
   { name: 'shellcheck', program: 'shellcheck' },
   { name: 'valgrind', program: 'valgrind' },

@@ -21,6 +21,12 @@ const scenarios: readonly Scenario[] = [
     expected: 'hello\nbuild\n',
   },
   {
+    title: 'parallel commands in one directory all reach its parent',
+    script: `echo 'int x;' >a.c; mkdir build; cd build
+      for i in $(seq 8); do $on gcc -c ../a.c -o $i.o & done; wait; ls | wc -l`,
+    expected: '8\n',
+  },
+  {
     title: 'a command that starts in /etc hides no file from later ones',
     script: `(cd /etc; $on true); $on grep -c -m1 localhost /etc/hosts`,
     expected: '1\n',

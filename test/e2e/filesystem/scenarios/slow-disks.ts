@@ -1,0 +1,73 @@
+/** Tests that a frozen disk or a dead file server blocks only the commands that touch it. */
+import type { Scenario, ScenarioLab } from '../../../fixtures/scenario-lab.ts';
+
+/** Defines the tests. */
+export default function testSlowDisks(lab: ScenarioLab): void {
+  lab.compare(scenarios, { hasBystander: true });
+}
+
+/** Checks that the running bystander makes progress, and that a new command works. */
+const checkOthers = `timeout 60 $on sh -c 'ls >/dev/null; head -c 3M /dev/zero >new; mv new newer; rm newer; echo works'
+  touch ping; wait_for test -e pong`;
+
+/** Starts a command in the same directory that writes a file when `checkOthers` asks for it. */
+const startNeighbor = `$on sh -c 'touch up; until [ -e ping ]; do sleep 0.1; done; echo >tmp; mv tmp pong' &
+  neighbor=$!; wait_for test -e up`;
+
+/** Waits until a thread on this host sleeps in a kernel function that matches the pattern. */
+function waitForBlockedThread(pattern: string): string {
+  return `wait_for as_root sh -c "grep -qsE '${pattern}' /proc/[0-9]*/task/*/wchan"`;
+}
+
+const waitForFrozenThread = waitForBlockedThread('percpu_rwsem_wait|sb_start_write');
+
+/** Mounts a FUSE filesystem whose server never responds, like a dead NFS server. */
+const mountHung = `mkdir hung; exec 3<>/dev/fuse
+  as_root mount -ci -t fuse -o fd=3,rootmode=40000,user_id=0,group_id=0,allow_other hung $PWD/hung
+  sleep 1000 >/dev/null 2>&1 & server=$!; exec 3>&-`;
+
+/** Runs `commands` on a disk that freezes once they have opened descriptor 3 on it. */
+function freezeDuring(commands: string, whileFrozen = ''): string {
+  return `mount_ext4 disk 256M; ${startNeighbor}
+    $on bash -ec 'exec 3>disk/f; touch opened; until [ -e frozen ]; do sleep 0.1; done; ${commands}' &
+    wait_for test -e opened; as_root fsfreeze -f disk; touch frozen; ${waitForFrozenThread}
+    ${whileFrozen}
+    ${checkOthers}; wait $neighbor; echo $?; as_root fsfreeze -u disk; wait $!; echo $?`;
+}
+
+const scenarios: readonly Scenario[] = [
+  {
+    title: 'a frozen disk blocks only the command that creates a file on it',
+    tags: ['loop-devices'],
+    script: `${freezeDuring('touch disk/g')}; ls disk`,
+    expected: 'works\n0\n0\nf\ng\n',
+  },
+  {
+    title: 'a heavy writer on a frozen disk blocks nobody else, and loses nothing',
+    tags: ['loop-devices'],
+    script: `${freezeDuring('head -c 100M /dev/zero >&3')}; wc -c <disk/f`,
+    expected: 'works\n0\n0\n104857600\n',
+  },
+  {
+    title: 'many commands that wait for a frozen disk block nobody else',
+    tags: ['loop-devices', 'full-suite'],
+    script: `${freezeDuring('for i in $(seq 100); do { mkdir disk/$i; echo >disk/$i/f; } & done; wait')}
+      ls disk/*/f | wc -l`,
+    expected: 'works\n0\n0\n100\n',
+  },
+  {
+    title: 'a disk that stays frozen for longer than the heartbeat timeout fails no command',
+    tags: ['loop-devices', 'full-suite'],
+    script: `${freezeDuring('head -c 100M /dev/zero >&3', '[ -z "$on" ] || sleep 25')}; wc -c <disk/f`,
+    expected: 'works\n0\n0\n104857600\n',
+  },
+  {
+    title: 'a dead file server blocks only the command that uses it, and its end fails no other',
+    // The path is in a variable, because dsh itself examines the files that arguments name.
+    script: `${mountHung}; ${startNeighbor}
+      FILE=hung/f $on sh -c 'cat $FILE' 2>/dev/null &
+      ${waitForBlockedThread('fuse_get_req|request_wait_answer')}
+      ${checkOthers.replace('ls >', 'echo * >')}; kill $server; wait $!; echo $?; wait $neighbor; echo $?`,
+    expected: 'works\n1\n0\n',
+  },
+];
