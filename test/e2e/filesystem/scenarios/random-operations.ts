@@ -1,0 +1,32 @@
+/**
+ * The differential test: runs random file operations directly and through dsh, with a small disk
+ * and with injected ENOSPC, EDQUOT and EIO. `../fixtures/compare_operations.py` has the oracle.
+ */
+import { cpSync } from 'node:fs';
+import { expect, test } from 'vitest';
+import type { ScenarioLab } from '../../../fixtures/scenario-lab.ts';
+import { testSeed } from '../../../fixtures/seed.ts';
+
+const OPERATIONS = Number(process.env['DSH_FILES_OPERATIONS'] ?? 1500);
+const TIMEOUT_MS = 300_000 + OPERATIONS * 50;
+
+/** Defines the test. */
+export default function testRandomOperations(lab: ScenarioLab): void {
+  const options = { timeout: 2 * TIMEOUT_MS };
+  test('give the local result, or fail and keep the old data', options, async () => {
+    cpSync(`${import.meta.dirname}/../fixtures`, `${lab.hosts.shared}/python`, { recursive: true });
+    const script = `export -f as_root mount_tmpfs
+      python3 -B compare_operations.py ${testSeed} ${OPERATIONS} $on`;
+    const output = await lab.runThroughDsh(script, {
+      setup: `cp ${lab.hosts.shared}/python/*.py .`,
+      hasFaults: true,
+      hasBystander: true,
+      timeoutMs: TIMEOUT_MS,
+    });
+    expect(output.startsWith('{'), output).toBe(true);
+    console.log(output);
+    // Otherwise, the faults have stopped working.
+    const counts = ['same', 'visible failure', 'ENOSPC', 'EDQUOT', 'EIO'];
+    expect(Object.keys(JSON.parse(output))).toEqual(expect.arrayContaining(counts));
+  });
+}
