@@ -60,10 +60,17 @@ static bool is_entry_for_device(const char *line, dev_t device)
 	       makedev(device_major, device_minor) == device;
 }
 
-enum mount_kind mount_kind_of_device(dev_t device)
+enum mount_kind mount_kind_in_table(FILE *mounts, dev_t device)
 {
 	char line[LINE_BYTES];
 	enum mount_kind kind = MOUNT_LOCAL;
+	while (kind == MOUNT_LOCAL && fgets(line, sizeof line, mounts) != NULL)
+		kind = is_entry_for_device(line, device) ? mount_kind_of_entry(line) : MOUNT_LOCAL;
+	return kind;
+}
+
+enum mount_kind mount_kind_of_device(dev_t device)
+{
 	/*
 	 * A filesystem on a local block device has a nonzero major number, so the mount table is not needed.
 	 */
@@ -77,8 +84,7 @@ enum mount_kind mount_kind_of_device(dev_t device)
 		print_diagnostic("cannot read %s: %s", mount_table, strerror(errno));
 		_Exit(EXIT_NOT_STARTED);
 	}
-	while (kind == MOUNT_LOCAL && fgets(line, sizeof line, mounts) != NULL)
-		kind = is_entry_for_device(line, device) ? mount_kind_of_entry(line) : MOUNT_LOCAL;
+	enum mount_kind kind = mount_kind_in_table(mounts, device);
 	fclose(mounts);
 	return kind;
 }

@@ -2,6 +2,7 @@
 #ifndef DSH_MOUNT_KIND_H
 #define DSH_MOUNT_KIND_H
 
+#include <stdio.h>
 #include <sys/types.h>
 
 /* The kind of a mounted filesystem. */
@@ -20,6 +21,8 @@ enum mount_kind {
  * network filesystem, because that server might hang. Exits if the mount table exists but cannot be read.
  */
 enum mount_kind mount_kind_of_device(dev_t device);
+/* Like mount_kind_of_device, but reads an open mountinfo file. */
+enum mount_kind mount_kind_in_table(FILE *mounts, dev_t device);
 /*
  * Like mount_kind_of_device, for the filesystem that contains `path`. Returns MOUNT_LOCAL if statx(2) fails.
  */

@@ -15,6 +15,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <sys/ioctl.h>
 
 #include "buffer.h"
 
@@ -51,8 +52,8 @@ enum message_type {
 	/* Shows that the sender is alive. The body is empty. */
 	MESSAGE_HEARTBEAT,
 	/*
-	 * A FUSE response that may prompt a command to read changed data, for example because it grants a lock
-	 * or reveals a file. Before the remote node passes this response to its kernel, it must deliver all
+	 * A FUSE response that may prompt a command to read changed data, for example because it
+	 * reveals a file. Before the remote node passes this response to its kernel, it must deliver all
 	 * earlier invalidations of file content.
 	 */
 	MESSAGE_ORDERED_RESPONSE,
@@ -116,6 +117,8 @@ enum message_type {
 	 * that has lost a process, and then one with an empty body.
 	 */
 	MESSAGE_PROGRAM_KILLED,
+	/* A FUSE response that grants a lock. It must follow all earlier invalidations, also those of dentries. */
+	MESSAGE_LOCK_RESPONSE,
 };
 
 /* The header of a message. `length` is the size of the body in bytes, without padding. */
@@ -256,6 +259,14 @@ enum { OPCODE_SYNCFS = 50, OPCODE_TMPFILE = 51 };
 
 /* The `rdev` of a looked-up directory that is the root of a mount. The kernel ignores it for directories. */
 #define MOUNT_ROOT_RDEV 1
+
+/*
+ * An ioctl(2) on a directory that stands for a non-blocking flock(2), for which FUSE has no request
+ * (mount/directory-locks.c). The argument is LOCK_SH, LOCK_EX or LOCK_UN, plus the ID of the
+ * thread that called flock, shifted left by FLOCK_THREAD_SHIFT. The RELEASEDIR that ends the lock gets no response.
+ */
+#define DIRECTORY_FLOCK_IOCTL _IO(0xd5, 1)
+#define FLOCK_THREAD_SHIFT 8
 
 /* The ID of a MESSAGE_CONTROL whose result is ignored. */
 #define CONTROL_ID_IGNORED UINT32_MAX

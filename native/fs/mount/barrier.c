@@ -29,7 +29,7 @@ static void release_if_reached(struct remote_fs *fs, struct barrier *barrier)
 	struct control_result result = {0};
 	if (barrier->pending_count > 0)
 		return;
-	if (barrier->type == MESSAGE_ORDERED_RESPONSE) {
+	if (barrier->type != MESSAGE_CONTROL) {
 		kernel_send(fs, barrier->body, barrier->length);
 	} else if (barrier->length > sizeof result.id + 1) {
 		notifier_add(&fs->controller, NOTIFICATION_CONTROL, barrier->body, barrier->length);
@@ -51,7 +51,7 @@ void barrier_add(struct remote_fs *fs, enum message_type type, const void *body,
 	memcpy(barrier->body, body, length);
 	for (size_t i = 0; i < fs->connections.count; i += 1) {
 		wait_for_notifier(barrier, &fs->connections.all[i]->content_notifier);
-		if (type == MESSAGE_CONTROL)
+		if (type != MESSAGE_ORDERED_RESPONSE)
 			wait_for_notifier(barrier, &fs->connections.all[i]->dentry_notifier);
 	}
 	release_if_reached(fs, barrier);

@@ -223,7 +223,7 @@ void complete_notifier_item(struct remote_fs *fs);
 /* barrier.c */
 
 /*
- * Handles a MESSAGE_ORDERED_RESPONSE or a MESSAGE_CONTROL once the kernel has processed the earlier
+ * Handles MESSAGE_ORDERED_RESPONSE, MESSAGE_LOCK_RESPONSE or MESSAGE_CONTROL once the kernel has processed the earlier
  * invalidations that it depends on.
  */
 void barrier_add(struct remote_fs *fs, enum message_type type, const void *body, size_t length);

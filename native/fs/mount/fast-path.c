@@ -103,9 +103,7 @@ static bool try_open(struct remote_fs *fs, const struct fuse_in_header *header)
 
 static void respond_to_opendir(struct remote_fs *fs, const struct fuse_in_header *header)
 {
-	/* Each of the two mounts has its own cache. */
-	uint64_t directory = header->nodeid | (header->unique & SYSTEM_MOUNT_BIT);
-	struct fuse_open_out opened = handles_open_directory(&fs->handles, directory);
+	struct fuse_open_out opened = handles_open_directory(&fs->handles, header);
 	kernel_respond(fs, header, 0, &opened, sizeof opened);
 }
 
@@ -224,6 +222,12 @@ static bool try_system_mount_request(struct remote_fs *fs, const struct fuse_in_
 	}
 }
 
+static bool is_directory_flock(const struct fuse_in_header *header)
+{
+	const struct fuse_ioctl_in *in = (const void *)(header + 1);
+	return in->cmd == DIRECTORY_FLOCK_IOCTL && in->flags & FUSE_IOCTL_DIR;
+}
+
 bool try_fast_path(struct remote_fs *fs, const struct fuse_in_header *header)
 {
 	if (is_system_mount(header) && try_system_mount_request(fs, header))
@@ -247,13 +251,17 @@ bool try_fast_path(struct remote_fs *fs, const struct fuse_in_header *header)
 		respond_to_opendir(fs, header);
 		return true;
 	case FUSE_RELEASEDIR:
-		handles_release_directory(&fs->handles, ((const struct fuse_release_in *)(header + 1))->fh);
+		handles_release_directory(&fs->handles, header);
+		if (!is_noop_release(fs, header))
+			return false;
 		kernel_respond(fs, header, 0, "", 0);
 		return true;
 	case FUSE_GETXATTR:
 	case FUSE_LISTXATTR:
 		return try_absent_xattr(fs, header);
 	case FUSE_IOCTL:
+		if (is_directory_flock(header))
+			return false;
 		/* Avoid a round trip, because Python calls isatty(3) on each file that it loads. */
 		kernel_respond(fs, header, ENOTTY, "", 0);
 		return true;

@@ -7,6 +7,9 @@
 #include "memory.h"
 #include "mount.h"
 
+/* Set in the ID of the directory handle that uses the readdir cache. */
+#define CACHING_HANDLE_BIT (UINT64_C(1) << 63)
+
 struct handle *handles_find(const struct handles *handles, uint64_t id)
 {
 	return map_get(&handles->by_id, id);
@@ -57,20 +60,28 @@ void handles_remove(struct handles *handles, struct handle *handle)
 	free(handle);
 }
 
+/* A system mount has its own readdir cache. */
+static uint64_t readdir_cache_key(const struct fuse_in_header *request)
+{
+	return request->nodeid | (request->unique & SYSTEM_MOUNT_BIT);
+}
+
 /*
  * The kernel has one cached listing per directory. If one reader refills the listing while a second reader is
  * halfway through, the second can miss entries or reach the end early (fuse_readdir_cached in Linux). So only
  * one open handle of a directory uses that cache, and concurrent readers query the file server.
  */
-struct fuse_open_out handles_open_directory(struct handles *handles, uint64_t directory)
+struct fuse_open_out handles_open_directory(struct handles *handles, const struct fuse_in_header *request)
 {
-	if (map_get(&handles->cached_directories, directory) != NULL)
-		return (struct fuse_open_out){.open_flags = FOPEN_KEEP_CACHE};
-	map_put(&handles->cached_directories, directory, handles);
-	return (struct fuse_open_out){.fh = directory, .open_flags = FOPEN_KEEP_CACHE | FOPEN_CACHE_DIR};
+	if (map_get(&handles->cached_directories, readdir_cache_key(request)) != NULL)
+		return (struct fuse_open_out){.fh = request->unique, .open_flags = FOPEN_KEEP_CACHE};
+	map_put(&handles->cached_directories, readdir_cache_key(request), handles);
+	return (struct fuse_open_out){.fh = request->unique | CACHING_HANDLE_BIT,
+	                              .open_flags = FOPEN_KEEP_CACHE | FOPEN_CACHE_DIR};
 }
 
-void handles_release_directory(struct handles *handles, uint64_t id)
+void handles_release_directory(struct handles *handles, const struct fuse_in_header *request)
 {
-	map_put(&handles->cached_directories, id, NULL);
+	if (((const struct fuse_release_in *)(request + 1))->fh & CACHING_HANDLE_BIT)
+		map_put(&handles->cached_directories, readdir_cache_key(request), NULL);
 }

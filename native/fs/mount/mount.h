@@ -213,12 +213,12 @@ void handles_await_response(struct handles *handles, struct handle *handle,
 void handles_record_response(struct handles *handles, const struct fuse_out_header *response, size_t length);
 /* Frees a handle. */
 void handles_remove(struct handles *handles, struct handle *handle);
-/* Returns the response to OPENDIR. Pass its `fh` to handles_release_directory. */
-struct fuse_open_out handles_open_directory(struct handles *handles, uint64_t directory);
+/* Returns the response to OPENDIR. Pass the matching RELEASEDIR to handles_release_directory. */
+struct fuse_open_out handles_open_directory(struct handles *handles, const struct fuse_in_header *request);
 /*
  * Releases a directory handle, so that the next handle for that directory may use the kernel's readdir cache.
  */
-void handles_release_directory(struct handles *handles, uint64_t id);
+void handles_release_directory(struct handles *handles, const struct fuse_in_header *request);
 
 /* write-behind.c */
 
@@ -279,6 +279,20 @@ bool watchdog_add_device(const struct remote_fs *fs, int clone);
  * Returns false and sets errno on failure.
  */
 bool unshare_notifier_descriptors(const struct remote_fs *fs, int descriptor);
+
+/* lock-broker.c */
+
+/*
+ * Forks the lock broker, unless the kernel is too old for it. `proc` is the node's /proc. Call it in the hidden
+ * root, before starting any thread. Returns false and sets errno on failure.
+ */
+bool lock_broker_start(int proc);
+
+/* directory-locks.c */
+
+struct seccomp_notif;
+/* Responds, now or from another thread, to a flock(2) call that `listener` has intercepted. Never blocks. */
+void handle_flock_call(int proc, int listener, const struct seccomp_notif *notification);
 
 /* namespace-usage.c */
 

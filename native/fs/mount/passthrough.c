@@ -60,6 +60,8 @@ static struct handle *find_request_handle(const struct remote_fs *fs, const stru
 	case FUSE_FLUSH:
 	case FUSE_FSYNC:
 	case FUSE_RELEASE:
+	case FUSE_RELEASEDIR:
+	case FUSE_IOCTL:
 	case FUSE_GETLK:
 	case FUSE_SETLK:
 	case FUSE_SETLKW:
@@ -131,7 +133,12 @@ static void prepare_to_forward(struct remote_fs *fs, struct fuse_in_header *head
 		if (handle != NULL)
 			handles_await_response(&fs->handles, handle, header);
 		break;
+	case FUSE_IOCTL:
+		if (handle == NULL)
+			handles_add(&fs->handles, ((const struct fuse_ioctl_in *)(header + 1))->fh, header);
+		break;
 	case FUSE_RELEASE:
+	case FUSE_RELEASEDIR:
 		if (handle != NULL)
 			handles_remove(&fs->handles, handle);
 		kernel_respond(fs, header, 0, "", 0);
@@ -170,6 +177,10 @@ static void forward_request(struct remote_fs *fs, struct fuse_in_header *header)
 	fs->request_count += 1;
 	size_t hash_length = disk_cache_begin_request(&fs->disk_cache, header, hash);
 	struct handle *handle = find_request_handle(fs, header);
+	/* The lock broker makes this request on behalf of another process. */
+	if (header->opcode == FUSE_IOCTL)
+		header->pid =
+			(uint32_t)(((const struct fuse_ioctl_in *)(header + 1))->arg >> FLOCK_THREAD_SHIFT);
 	header->pid = handle != NULL ? handle->command : find_command_of_process(fs, header->pid);
 	prepare_to_forward(fs, header, handle);
 	wire_send(&fs->wire, MESSAGE_REQUEST, header, header->len, hash, hash_length);

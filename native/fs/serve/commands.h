@@ -24,7 +24,7 @@ struct command {
 	atomic_uint reference_count;
 	/* True until the agent ends the command. Never true for ID 0. */
 	atomic_bool is_running;
-	/* The number of files that the command has open for writing. */
+	/* The number of files that the command has open for writing, and of directories that it has locked. */
 	atomic_uint handle_count;
 	/* The number of the command's failed writes, and of those that are lost writes (failed-writes.c). */
 	atomic_uint failed_write_count;

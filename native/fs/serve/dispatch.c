@@ -40,6 +40,8 @@ static const struct operation {
 	[FUSE_GETLK] = {do_lock, sizeof(struct fuse_lk_in)},
 	[FUSE_SETLK] = {do_lock, sizeof(struct fuse_lk_in)},
 	[FUSE_SETLKW] = {do_lock, sizeof(struct fuse_lk_in)},
+	[FUSE_IOCTL] = {do_ioctl, sizeof(struct fuse_ioctl_in)},
+	[FUSE_RELEASEDIR] = {do_releasedir, sizeof(struct fuse_release_in)},
 	[FUSE_RELEASE] = {do_release, sizeof(struct fuse_release_in)},
 	[OPCODE_SYNCFS] = {do_syncfs, 0},
 	[OPCODE_TMPFILE] = {do_tmpfile, sizeof(struct fuse_create_in)},

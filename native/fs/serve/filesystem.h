@@ -100,6 +100,8 @@ struct filesystem {
 	struct locks locks;
 	/* The cached files that other processes may have open for writing, keyed by nodeid (other-writers.c). */
 	struct map suspects;
+	/* The remote directory handles that have been used for locking, by ID (directory-flock.c). */
+	struct map directory_handles;
 	/* The struct handle for each handle ID (handles.h), and where their eviction continues. */
 	struct map handles;
 	size_t handle_eviction_cursor;

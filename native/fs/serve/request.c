@@ -18,8 +18,6 @@ static enum message_type response_type(uint32_t opcode)
 	case FUSE_MKDIR:
 	case FUSE_LINK:
 	case FUSE_SYMLINK:
-	case FUSE_SETLK:
-	case FUSE_SETLKW:
 		return MESSAGE_ORDERED_RESPONSE;
 	default:
 		return MESSAGE_RESPONSE;
@@ -34,7 +32,11 @@ void send_response(struct server *server, const struct fuse_in_header *header, i
 		.error = -error,
 		.unique = header->unique,
 	};
-	send_message(server, response_type(header->opcode), &out, sizeof out, body, out.len - sizeof out);
+	uint32_t opcode = header->opcode;
+	if (error == 0 && (opcode == FUSE_SETLK || opcode == FUSE_SETLKW || opcode == FUSE_IOCTL))
+		send_lock_response(server, &out, body);
+	else
+		send_message(server, response_type(opcode), &out, sizeof out, body, out.len - sizeof out);
 }
 
 bool matches_cached_hash(const struct request *request, const void *content, size_t length)

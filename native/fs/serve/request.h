@@ -59,6 +59,8 @@ request_handler do_write, do_flush, do_fallocate;
 request_handler do_fsync, do_syncfs;
 /* Handles GETLK, SETLK and SETLKW (locks.c). */
 request_handler do_lock;
+/* Handle flock(2) on a directory, and the RELEASEDIR that ends the lock (directory-flock.c). */
+request_handler do_ioctl, do_releasedir;
 
 /* request-order.c */
 
@@ -171,6 +173,11 @@ bool keep_waiting_for_gate(struct gate_wait *wait, const struct inode *inode, of
 int gate_notice_timeout_ms(const struct locks *locks);
 /* Tells the commands that have kept another machine out of a database for a while. */
 void send_gate_notices(struct locks *locks);
+
+/* lock-response.c */
+
+/* Sends a successful response to SETLK, SETLKW or DIRECTORY_FLOCK_IOCTL, possibly later and from another worker. */
+void send_lock_response(struct server *server, const struct fuse_out_header *header, const void *body);
 
 /* locks.c */
 

@@ -57,7 +57,8 @@ static bool on_message(void *receiver, const struct message *message, const void
 	}
 	if (message->type == MESSAGE_PROGRAM_CHANGED)
 		wire_send(&session->wire, MESSAGE_PROGRAM_KILLED, NULL, 0, NULL, 0);
-	if (message->type != MESSAGE_RESPONSE && message->type != MESSAGE_ORDERED_RESPONSE)
+	if (message->type != MESSAGE_RESPONSE && message->type != MESSAGE_ORDERED_RESPONSE &&
+	    message->type != MESSAGE_LOCK_RESPONSE)
 		return true;
 	if (out->len != message->length || out->error > 0 || out->error <= -512)
 		fail("the kernel would reject this response");

@@ -1,0 +1,59 @@
+/*
+ * What the runner and `dsh-files mount` share in order to intercept flock(2).
+ *
+ * The kernel never tells a FUSE filesystem about flock(2) on a directory, so such a lock would exclude only
+ * processes on the same node. Commands therefore run under a seccomp filter (runner/flock-filter.c) that hands
+ * each flock(2) call to the lock broker (fs/mount/lock-broker.c). See seccomp_unotify(2).
+ */
+#ifndef DSH_FLOCK_INTERCEPTION_H
+#define DSH_FLOCK_INTERCEPTION_H
+
+#include <linux/seccomp.h>
+#include <linux/types.h>
+#include <sys/ioctl.h>
+#include <sys/socket.h>
+
+/*
+ * The name of the broker's datagram socket in the working directory of `dsh-files mount`. Each datagram carries one seccomp listener. The socket
+ * does not exist if the kernel is too old.
+ */
+#define LOCK_BROKER_SOCKET "lock-broker"
+
+/* Ancillary data with space for a listener's descriptor. */
+union listener_control {
+	struct cmsghdr header;
+	char bytes[CMSG_SPACE(sizeof(int))];
+};
+
+/* Headers before Linux 4.17, 5.0 and 5.5 lack these definitions. */
+#ifndef SECCOMP_FILTER_FLAG_SPEC_ALLOW
+#define SECCOMP_FILTER_FLAG_SPEC_ALLOW (1UL << 2)
+#endif
+
+#ifndef SECCOMP_RET_USER_NOTIF
+#define SECCOMP_RET_USER_NOTIF 0x7fc00000U
+#define SECCOMP_FILTER_FLAG_NEW_LISTENER (1UL << 3)
+#define SECCOMP_IOCTL_NOTIF_RECV _IOWR('!', 0, struct seccomp_notif)
+#define SECCOMP_IOCTL_NOTIF_SEND _IOWR('!', 1, struct seccomp_notif_resp)
+#define SECCOMP_IOCTL_NOTIF_ID_VALID _IOW('!', 2, __u64)
+
+struct seccomp_notif {
+	__u64 id;
+	__u32 pid;
+	__u32 flags;
+	struct seccomp_data data;
+};
+
+struct seccomp_notif_resp {
+	__u64 id;
+	__s64 val;
+	__s32 error;
+	__u32 flags;
+};
+#endif
+
+#ifndef SECCOMP_USER_NOTIF_FLAG_CONTINUE
+#define SECCOMP_USER_NOTIF_FLAG_CONTINUE (1UL << 0)
+#endif
+
+#endif

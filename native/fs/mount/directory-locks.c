@@ -1,0 +1,209 @@
+/*
+ * Performs flock(2) on a forwarded directory on behalf of an intercepted process (lock-broker.c).
+ *
+ * The broker duplicates the process's descriptor and calls DIRECTORY_FLOCK_IOCTL on it. That request reaches
+ * the file server with the handle of the open directory, and the file server holds the lock until the handle is
+ * released. So the lock belongs to the open file description, as flock(2) requires.
+ *
+ * The kernel does not announce that a signal has interrupted an intercepted call. A blocking call is therefore
+ * a series of non-blocking attempts, each made only if the process is still waiting. No request is ever left
+ * queued, where it could take the lock long after the process has given up.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/syscall.h>
+#include <sys/sysmacros.h>
+#include <unistd.h>
+
+#include "flock-interception.h"
+#include "memory.h"
+#include "mount-kind.h"
+#include "mount.h"
+#include "statx.h"
+
+/* Headers before Linux 5.6 and 6.9 lack these definitions. */
+#ifndef SYS_pidfd_getfd
+#define SYS_pidfd_getfd 438
+#endif
+#ifndef SYS_pidfd_open
+#define SYS_pidfd_open 434
+#endif
+#ifndef PIDFD_THREAD
+#define PIDFD_THREAD O_EXCL
+#endif
+
+/* The pause between attempts doubles up to this limit. */
+enum { RETRY_MS_MAX = 32 };
+/* A result other than 0 or an errno value: the kernel must execute the call itself. */
+enum { LEAVE_TO_KERNEL = -1 };
+
+/* An intercepted call of flock(`descriptor`, `operation`). */
+struct call {
+	/* The node's /proc. */
+	int proc;
+	/* The seccomp listener, and its ID for the call. */
+	int listener;
+	uint64_t id;
+	pid_t thread_id;
+	int descriptor;
+	int operation;
+};
+
+/*
+ * The calling threads for which an attempt is in progress. A thread whose call was interrupted may already have
+ * made the next one, which must not overtake that attempt.
+ */
+static struct map attempts;
+static pthread_mutex_t attempts_lock = PTHREAD_MUTEX_INITIALIZER;
+static pthread_cond_t attempt_ended = PTHREAD_COND_INITIALIZER;
+
+static void respond(const struct call *call, int result)
+{
+	struct seccomp_notif_resp response = {.id = call->id};
+	if (result == LEAVE_TO_KERNEL)
+		response.flags = SECCOMP_USER_NOTIF_FLAG_CONTINUE;
+	else
+		response.error = -result;
+	ioctl(call->listener, SECCOMP_IOCTL_NOTIF_SEND, &response);
+}
+
+/* Reads the cached type and device of the file to lock. Fails for a process that is not dumpable. */
+static bool stat_target(const struct call *call, struct statx *status)
+{
+	char path[64];
+	snprintf(path, sizeof path, "%d/fd/%d", call->thread_id, call->descriptor);
+	return statx(call->proc, path, AT_STATX_DONT_SYNC, STATX_TYPE, status) == 0;
+}
+
+/* Returns 0 for a forwarded directory, LEAVE_TO_KERNEL for any other file, and ENOLCK if that is unknown. */
+static int classify_target(const struct call *call, const struct statx *status)
+{
+	if (!S_ISDIR(status->stx_mode))
+		return LEAVE_TO_KERNEL;
+	int file = openat(call->proc, "self/mountinfo", O_RDONLY | O_CLOEXEC);
+	FILE *mounts = file < 0 ? NULL : fdopen(file, "r");
+	if (mounts == NULL)
+		return ENOLCK;
+	enum mount_kind kind =
+		mount_kind_in_table(mounts, makedev(status->stx_dev_major, status->stx_dev_minor));
+	fclose(mounts);
+	return kind == MOUNT_FORWARDED ? 0 : LEAVE_TO_KERNEL;
+}
+
+/* Returns the ID of the calling thread's process, or 0. */
+static pid_t read_process_id(const struct call *call)
+{
+	char path[64], text[512] = "";
+	snprintf(path, sizeof path, "%d/status", call->thread_id);
+	int file = openat(call->proc, path, O_RDONLY | O_CLOEXEC);
+	const char *field = read(file, text, sizeof text - 1) > 0 ? strstr(text, "\nTgid:") : NULL;
+	close(file);
+	return field == NULL ? 0 : atoi(field + strlen("\nTgid:"));
+}
+
+/* Returns a duplicate of the call's descriptor, or -1. */
+static int duplicate_target(const struct call *call)
+{
+	int process = (int)syscall(SYS_pidfd_open, call->thread_id, PIDFD_THREAD);
+	if (process < 0)
+		process = (int)syscall(SYS_pidfd_open, read_process_id(call), 0);
+	int duplicate = (int)syscall(SYS_pidfd_getfd, process, call->descriptor, 0);
+	close(process);
+	return duplicate;
+}
+
+static void set_attempt_in_progress(const struct call *call, bool is_in_progress)
+{
+	pthread_mutex_lock(&attempts_lock);
+	while (is_in_progress && map_get(&attempts, (uint64_t)call->thread_id) != NULL)
+		pthread_cond_wait(&attempt_ended, &attempts_lock);
+	map_put(&attempts, (uint64_t)call->thread_id, is_in_progress ? &attempts : NULL);
+	pthread_cond_broadcast(&attempt_ended);
+	pthread_mutex_unlock(&attempts_lock);
+}
+
+/* Makes one non-blocking attempt. Returns 0 or an errno value. */
+static int attempt_lock(const struct call *call, int directory)
+{
+	int error = EINTR;
+	long argument = (long)call->thread_id << FLOCK_THREAD_SHIFT | (call->operation & ~LOCK_NB);
+	set_attempt_in_progress(call, true);
+	if (ioctl(call->listener, SECCOMP_IOCTL_NOTIF_ID_VALID, &call->id) == 0)
+		error = ioctl(directory, DIRECTORY_FLOCK_IOCTL, argument) < 0 ? errno : 0;
+	set_attempt_in_progress(call, false);
+	return error;
+}
+
+static int lock_directory(const struct call *call, int directory)
+{
+	for (int pause_ms = 1;; pause_ms = pause_ms < RETRY_MS_MAX ? 2 * pause_ms : pause_ms) {
+		int error = attempt_lock(call, directory);
+		if (error != EWOULDBLOCK || call->operation & LOCK_NB)
+			return error;
+		poll(NULL, 0, pause_ms);
+	}
+}
+
+/* Returns 0, an errno value or LEAVE_TO_KERNEL. */
+static int perform_call(const struct call *call)
+{
+	struct statx status;
+	int target = duplicate_target(call);
+	bool has_status =
+		target < 0 ? stat_target(call, &status)
+			   : statx(target, "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, STATX_TYPE, &status) == 0;
+	int result = has_status ? classify_target(call, &status) : LEAVE_TO_KERNEL;
+	/* A security module may forbid the duplication. Failing is better than a lock that excludes nobody. */
+	if (result == 0)
+		result = target < 0 ? ENOLCK : lock_directory(call, target);
+	/* Close before responding, so that the process's own close is the last one and releases the lock. */
+	close(target);
+	return result;
+}
+
+static void *run_call(void *argument)
+{
+	struct call *call = argument;
+	respond(call, perform_call(call));
+	close(call->listener);
+	free(call);
+	return NULL;
+}
+
+/* Gives the call a thread, so that a slow disk on the local node delays no other call. */
+static bool start_call(const struct call *call)
+{
+	pthread_t thread;
+	struct call *copy = allocate(1, sizeof *copy);
+	*copy = *call;
+	copy->listener = dup(call->listener);
+	if (copy->listener >= 0 && pthread_create(&thread, NULL, run_call, copy) == 0)
+		return pthread_detach(thread) == 0;
+	close(copy->listener);
+	free(copy);
+	return false;
+}
+
+void handle_flock_call(int proc, int listener, const struct seccomp_notif *notification)
+{
+	struct statx status;
+	struct call call = {
+		.proc = proc,
+		.listener = listener,
+		.id = notification->id,
+		.thread_id = (pid_t)notification->pid,
+		.descriptor = (int)notification->data.args[0],
+		.operation = (int)notification->data.args[1],
+	};
+	int kind = call.operation & ~LOCK_NB;
+	bool is_valid = kind == LOCK_SH || kind == LOCK_EX || kind == LOCK_UN;
+	if (!is_valid || (stat_target(&call, &status) && !S_ISDIR(status.stx_mode)))
+		respond(&call, LEAVE_TO_KERNEL);
+	else if (!start_call(&call))
+		respond(&call, ENOLCK);
+}

@@ -1,0 +1,67 @@
+/* Installs the seccomp filter that intercepts flock(2), and sends its listener to the lock broker. */
+#include "flock-filter.h"
+
+#include <linux/audit.h>
+#include <linux/filter.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/syscall.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include "flock-interception.h"
+
+/* The number of flock(2) for 32-bit x86 and ARM programs. */
+enum { SYS_FLOCK_32_BIT = 143 };
+
+/*
+ * Returns the filter's listener, or -1. The filter reads no arguments, so the kernel caches its verdicts and
+ * does not run it for other system calls.
+ */
+static int install_filter(void)
+{
+	struct sock_filter instructions[] = {
+		BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, arch)),
+		BPF_JUMP(BPF_JMP | BPF_JSET | BPF_K, __AUDIT_ARCH_64BIT, 0, 2),
+		BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr)),
+		BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_flock, 2, 3),
+		BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr)),
+		BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_FLOCK_32_BIT, 0, 1),
+		BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_USER_NOTIF),
+		BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW),
+	};
+	struct sock_fprog program = {sizeof instructions / sizeof instructions[0], instructions};
+	/* Without SPEC_ALLOW, kernels before 5.16 enable speculation mitigations that slow down the command. */
+	return (int)syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER,
+	                    SECCOMP_FILTER_FLAG_NEW_LISTENER | SECCOMP_FILTER_FLAG_SPEC_ALLOW, &program);
+}
+
+static void send_listener(int broker, int listener)
+{
+	union listener_control control = {
+		.header = {.cmsg_level = SOL_SOCKET,
+	                   .cmsg_type = SCM_RIGHTS,
+	                   .cmsg_len = CMSG_LEN(sizeof listener)},
+	};
+	memcpy(CMSG_DATA(&control.header), &listener, sizeof listener);
+	/* If this fails, the filter has no listener, and flock(2) fails with ENOSYS. */
+	sendmsg(broker, &(struct msghdr){.msg_control = &control, .msg_controllen = sizeof control},
+	        MSG_NOSIGNAL);
+}
+
+void intercept_flock(uint64_t namespace_pid)
+{
+	struct sockaddr_un address = {.sun_family = AF_UNIX};
+	snprintf(address.sun_path, sizeof address.sun_path, "/proc/%ju/cwd/" LOCK_BROKER_SOCKET,
+	         (uintmax_t)namespace_pid);
+	int broker = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	if (broker < 0)
+		return;
+	int listener = connect(broker, (const void *)&address, sizeof address) == 0 ? install_filter() : -1;
+	if (listener >= 0) {
+		send_listener(broker, listener);
+		close(listener);
+	}
+	close(broker);
+}
