@@ -164,6 +164,7 @@ const allowedDifferences: readonly (readonly [string, RegExp])[] = [
     /^file \/(?:boot|etc|opt|usr|var)\b.*, access: \[(True|False), True/,
   ],
   ['setuid bits', /^(?:left program |dsh: cleared the setuid )/],
+  ['a seccomp filter intercepts flock', /^status Seccomp:/],
   ['the filesystem type is FUSE', /^(?:space f_flag|filesystem|try device|left null) /],
 ];
 
