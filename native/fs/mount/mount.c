@@ -81,12 +81,10 @@ static bool on_message(void *receiver, const struct message *message, const void
 		kernel_send(fs, body, message->length);
 		return true;
 	case MESSAGE_ORDERED_RESPONSE:
+	case MESSAGE_LOCK_RESPONSE:
 		handles_record_response(&fs->handles, body, message->length);
 		disk_cache_record_response(&fs->disk_cache, body, message->length);
-		barrier_add(fs, MESSAGE_ORDERED_RESPONSE, body, message->length);
-		return true;
-	case MESSAGE_LOCK_RESPONSE:
-		barrier_add(fs, MESSAGE_LOCK_RESPONSE, body, message->length);
+		barrier_add(fs, message->type, body, message->length);
 		return true;
 	case MESSAGE_INVALIDATE:
 		on_invalidate(fs, body, message->length);

@@ -13,7 +13,7 @@
 
 /* The local counterpart of a remote directory handle. It holds references to the inode and the command. */
 struct directory_handle {
-	struct inode *inode;
+	uint64_t nodeid;
 	struct command *command;
 	int descriptor;
 };
@@ -23,14 +23,16 @@ static struct directory_handle *add_directory_handle(struct filesystem *fs, stru
                                                      uint64_t id)
 {
 	struct inode *inode = request->inode;
+	char link[64];
 	errno = enter_directory(fs, inode);
 	if (errno == 0)
 		errno = check_restrictions_if_root(&fs->server->policy, inode, S_IROTH);
-	int descriptor = errno != 0 ? -1 : openat(inode->descriptor, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	int descriptor =
+		errno != 0 ? -1 : open(proc_fd_path(inode, link), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (descriptor < 0)
 		return NULL;
 	struct directory_handle *handle = allocate(1, sizeof *handle);
-	*handle = (struct directory_handle){.inode = inode, .command = request->command};
+	*handle = (struct directory_handle){.nodeid = inode->nodeid, .command = request->command};
 	inode_set_descriptor(&fs->inodes, &handle->descriptor, descriptor);
 	inode->nlookup += 1;
 	handle->command->reference_count += 1;
@@ -59,11 +61,11 @@ int do_releasedir(struct filesystem *fs, struct request *request)
 {
 	const struct fuse_release_in *in = request->in;
 	struct directory_handle *handle = map_get(&fs->directory_handles, in->fh);
-	if (handle == NULL || handle->inode != request->inode)
+	if (handle == NULL || handle->nodeid != request->inode->nodeid)
 		return NO_RESPONSE;
 	map_put(&fs->directory_handles, in->fh, NULL);
 	inode_close_descriptor(&fs->inodes, &handle->descriptor);
-	forget_inode(fs, handle->inode, 1);
+	forget_inode(fs, request->inode, 1);
 	if (--handle->command->handle_count == 0 && fs->server->has_barriers)
 		wake_main_thread(fs->server);
 	release_command(handle->command);

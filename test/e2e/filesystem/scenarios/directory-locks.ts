@@ -40,12 +40,12 @@ const scenarios: readonly Scenario[] = [
     expected: 'one\n',
   },
   {
-    title: 'each holder sees the files that the previous one wrote, created and removed',
-    script: `echo 0 >d/count; touch d/0
+    title: 'each holder sees what the previous one has changed, even on another filesystem',
+    script: `mount_tmpfs lock 64k; echo 0 >d/count; touch d/0
       echo 'read n <d/count; rm d/$n; [ ! -e d/$((n + 1)) ]; [ ! -e d/$((n + 2)) ]
         touch d/$((n + 1)); echo $((n + 1)) >d/count' >step
       for where in '' "$on" "$on" "$other"; do
-        $where sh -c 'for i in $(seq 25); do flock d sh -e step || echo failed; done' &
+        $where sh -c 'for i in $(seq 25); do flock lock sh -e step || echo failed; done' &
       done; wait; cat d/count; ls d`,
     expected: '100\n100\ncount\n',
   },
@@ -104,6 +104,12 @@ int main(void) {
 END
       flock d ./hold & wait_for test -e held; $on ./locker; wait`,
     expected: '-1 0 -1 -1 0 0\n',
+  },
+  {
+    title: 'a lock is free as soon as dsh has exited',
+    script:
+      'for i in $(seq 20); do $on flock d true; flock -n d true || echo held; done; echo done',
+    expected: 'done\n',
   },
   {
     title: 'a directory of the node itself is locked there',
