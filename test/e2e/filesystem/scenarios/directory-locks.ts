@@ -112,6 +112,25 @@ END
     expected: 'done\n',
   },
   {
+    title: 'a lock applies to a sandboxed process, and to the 32-bit system call on x86',
+    tags: ['full-suite'],
+    script: `gcc -o locker -x c - <<'END'
+#include <fcntl.h>
+#include <sys/file.h>
+int main(void) {
+  int directory = open("d", O_RDONLY), result = 143;
+#ifdef __x86_64__
+  asm volatile("int $0x80" : "+a"(result) : "b"(directory), "c"(LOCK_EX | LOCK_NB) : "r8", "r9", "r10", "r11");
+#else
+  result = flock(directory, LOCK_EX | LOCK_NB);
+#endif
+  return result != 0;
+}
+END
+      $on ./locker; echo $?; flock d $on ./locker; echo $?; flock -s d $on unshare -Upf sh probe`,
+    expected: '0\n1\ns.\n',
+  },
+  {
     title: 'a directory of the node itself is locked there',
     script: `$on flock -n /dev/shm sh -c 'flock -n /dev/shm true; echo $?'`,
     expected: '1\n',
