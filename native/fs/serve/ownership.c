@@ -32,7 +32,7 @@ static uint8_t permissions_by_mode(const struct id_map *ids, const struct statx 
 static uint8_t probe_permissions(const char *path)
 {
 	uint8_t permissions = 0;
-	for (uint8_t bit = X_OK; bit <= R_OK; bit <<= 1)
+	for (uint8_t bit = X_OK; bit <= R_OK; bit = (uint8_t)(bit * 2))
 		permissions |= access(path, bit) == 0 ? bit : 0;
 	return permissions;
 }
