@@ -93,6 +93,9 @@ int do_setattr(struct filesystem *fs, struct request *request)
 		return errno;
 	restore_copied_ownership(fs, request, in->valid);
 	inode->identity.is_probed = false;
+	/* The kernel applies a truncation to its own cache, and SQLite truncates after each checkpoint. */
+	if (in->valid & FATTR_SIZE && !inode->is_on_system_mount)
+		refresh_after_write(fs, inode);
 	/* A new mtime alone must not count as new content (program-changes.c). */
 	struct statx status;
 	if (in->valid & time_flags && stat_file(inode->descriptor, "", &status) == 0)

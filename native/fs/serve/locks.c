@@ -176,29 +176,35 @@ int do_lock(struct filesystem *fs, struct request *request)
 	return NO_RESPONSE;
 }
 
-static void remove_owner(struct locks *locks, struct lock_owner **pprev)
+static void remove_owner(struct filesystem *fs, struct lock_owner **pprev)
 {
 	struct lock_owner *owner = *pprev;
+	struct inode *inode = inode_find(&fs->inodes, owner->nodeid);
+	/* The event of this close must not cost a database its cached pages. */
+	if (inode != NULL && (fcntl(owner->descriptor, F_GETFL) & O_ACCMODE) == O_RDWR) {
+		inode->close_epoch = fs->epoch;
+		record_remote_change(fs, inode);
+	}
 	*pprev = owner->next;
 	close(owner->descriptor);
 	free(owner);
-	locks->owner_count -= 1;
-	release_unused_gates(locks);
+	fs->locks.owner_count -= 1;
+	release_unused_gates(&fs->locks);
 }
 
 void drop_locks(struct filesystem *fs, uint64_t nodeid, uint64_t owner)
 {
 	struct lock_owner **pprev = find_owner(&fs->locks, nodeid, owner);
 	if (*pprev != NULL)
-		remove_owner(&fs->locks, pprev);
+		remove_owner(fs, pprev);
 }
 
-void drop_handle_locks(struct locks *locks, uint64_t handle)
+void drop_handle_locks(struct filesystem *fs, uint64_t handle)
 {
-	struct lock_owner **pprev = &locks->owners;
+	struct lock_owner **pprev = &fs->locks.owners;
 	while (*pprev != NULL)
 		if ((*pprev)->handle == handle)
-			remove_owner(locks, pprev);
+			remove_owner(fs, pprev);
 		else
 			pprev = &(*pprev)->next;
 }

@@ -187,7 +187,7 @@ void drop_locks(struct filesystem *fs, uint64_t nodeid, uint64_t owner);
  * Releases the locks that were taken through a file handle. This is needed for a read-only handle, because the
  * file server learns only from the RELEASE request that such a handle was closed.
  */
-void drop_handle_locks(struct locks *locks, uint64_t handle);
+void drop_handle_locks(struct filesystem *fs, uint64_t handle);
 /* Fails the blocked lock request `unique` with EINTR, because the remote process was interrupted. */
 void interrupt_lock_request(struct filesystem *fs, uint64_t unique);
 

@@ -43,6 +43,17 @@ static bool is_changed(const struct write_back *back, size_t index)
 	return is_byte_changed(&back->diffs[index / DIFF_BLOCK_BYTES], index % DIFF_BLOCK_BYTES);
 }
 
+/* Finds the next run of changed bytes at or after `*start`. Returns its length, or 0 if there is none. */
+static size_t find_run(const struct write_back *back, size_t *start)
+{
+	while (*start < back->length && !is_changed(back, *start))
+		*start += 1;
+	size_t end = *start;
+	while (end < back->length && is_changed(back, end))
+		end += 1;
+	return end - *start;
+}
+
 /*
  * Compares the write-back with the file's current content, and shortens it to the end of the file. Sets
  * `*is_stale` if others have changed any byte in its range. Returns 0 or an errno value, which is EDEADLK if
@@ -54,28 +65,21 @@ static int compare_with_file(struct write_back *back, uint8_t *current, bool *is
 	ssize_t count = pread(back->descriptor, current, full_length, (off_t)back->offset);
 	if (count < 0)
 		return errno;
-	back->length = (size_t)count;
-	for (size_t at = 0; at < back->length; at += DIFF_BLOCK_BYTES) {
+	size_t end = (size_t)count, first_cut_change = end;
+	if (find_run(back, &first_cut_change) == 0)
+		first_cut_change = SIZE_MAX;
+	memset(current + end, 0, full_length - end);
+	back->length = end;
+	for (size_t at = 0; at < end; at += DIFF_BLOCK_BYTES) {
 		size_t length = full_length - at < DIFF_BLOCK_BYTES ? full_length - at : DIFF_BLOCK_BYTES;
-		/* The checksum of a block that has been truncated cannot be verified. */
-		if (at + length <= back->length &&
+		/* A checksum cannot be verified if some of its bytes have been truncated. */
+		if (at + length <= first_cut_change &&
 		    !diff_applies_to(&back->diffs[at / DIFF_BLOCK_BYTES], current + at, length))
 			return EDEADLK;
 	}
 	for (size_t i = 0; i < back->length; i += 1)
 		*is_stale |= (current[i] != back->data[i]) & !is_changed(back, i);
 	return 0;
-}
-
-/* Finds the next run of changed bytes at or after `*start`. Returns its length, or 0 if there is none. */
-static size_t find_run(const struct write_back *back, size_t *start)
-{
-	while (*start < back->length && !is_changed(back, *start))
-		*start += 1;
-	size_t end = *start;
-	while (end < back->length && is_changed(back, end))
-		end += 1;
-	return end - *start;
 }
 
 static bool copy_runs(const struct write_back *back, uint8_t *target)

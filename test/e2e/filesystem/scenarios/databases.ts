@@ -61,6 +61,27 @@ const scenarios: readonly Scenario[] = [
     expectedThroughDsh: /^0\n40 ok\ndsh: another machine has opened .*\/r\.db.*\n$/,
   },
   {
+    title: 'a second mount on the same node counts as another machine',
+    script: `${prepare}; $on python3 insert.py a 2>/dev/null & wait_for test -s a
+      $on \${on:+--node-dir /scratch} python3 insert.py 2>errors & wait_for is_waiting_or_done errors
+      rm a; wait $!; echo $?; wait; python3 count.py; cat errors`,
+    expected: '0\n40 ok\n',
+    expectedThroughDsh: /^0\n40 ok\ndsh: waiting for .*\/r\.db: another machine .*\n$/,
+  },
+  {
+    title: 'a database stays cached between commands',
+    script: `${prepare}; python3 insert.py; cat >cached.py <<'END'
+import ctypes, mmap, sqlite3
+with open('r.db', 'r+b') as f, mmap.mmap(f.fileno(), 0) as m:
+    pages = (ctypes.c_ubyte * (len(m) // mmap.PAGESIZE))()
+    ctypes.CDLL(None).mincore(ctypes.byref(ctypes.c_char.from_buffer(m)), len(m), pages)
+    print(any(pages)); m[:]
+db = sqlite3.connect('r.db'); db.execute('insert into t values (1)'); db.commit(); db.close()
+END
+      $on python3 cached.py >/dev/null; $on python3 cached.py`,
+    expected: 'True\n',
+  },
+  {
     title: 'a signal ends the wait',
     script: `${prepare}; python3 insert.py a & wait_for test -s a
       $on sh -c 'echo $$ >pid; python3 count.py >/dev/null; exec sleep 600' 2>errors &

@@ -86,6 +86,12 @@ END
     hasBystander: true,
   },
   {
+    title: 'an old change does not end up in a file that has been rewritten',
+    script: `${functions}; printf 0123456789 >a; mapped a 'm[0] = 65' ''; printf abc >a; resume; cat a`,
+    expected: 'status 0\nabc',
+    expectedThroughDsh: /^status 1\nabcdsh: .*\/a: another machine changed the same bytes/,
+  },
+  {
     title: 'a mapping fails visibly on a full disk',
     script: `mount_tmpfs small 64k; truncate -s 1M small/a
       ($on python3 -c 'import mmap; f = open("small/a", "r+b"); mmap.mmap(f.fileno(), 0)[:] = b"x" * 2**20'
