@@ -122,6 +122,8 @@ static void revalidate_all(struct filesystem *fs)
 	for (struct inode *inode; (inode = map_next(&fs->inodes.by_nodeid, &cursor)) != NULL;) {
 		if (inode->watch < 0)
 			continue;
+		/* The event of an open may have been lost too. The next READ tests for a writer. */
+		inode->may_have_writer |= can_detect_writers(fs, inode);
 		bool was_open = inode->descriptor >= 0;
 		/* Each iteration may open another file, which can evict the directory's descriptor. */
 		for (struct dentry *entry = inode->children, *next;
