@@ -200,6 +200,10 @@ struct write_credit {
 enum inode_hint {
 	/* Opening the file for reading may fail although its mode allows it, so the file server must decide. */
 	HINT_FORWARD_OPEN = 1 << 0,
+	/* The same, because of the export policy. */
+	HINT_PROTECTED = 1 << 1,
+	/* The file is protected or owner-only, so its content must not be written to the node's disk. */
+	HINT_PRIVATE = 1 << 2,
 	/* The file may have extended attributes (xattr-names.h). Otherwise the node reports that it has none. */
 	HINT_HAS_XATTRS = 1 << 8,
 };

@@ -12,6 +12,7 @@ import type { FinalFrame, Frame } from '../core/wire/frame.ts';
 import { readUser } from '../system/user.ts';
 import type { Channel, ChannelPool } from './transport/channel.ts';
 import { checkClockSkew } from './filesystem/clock-skew.ts';
+import { readCommandContext } from './filesystem/command-grants.ts';
 import { formatOutcome } from './placement/daemon-connection.ts';
 import type { RunnerPlacement } from './placement/request-node.ts';
 import type { UnusableNodes } from './placement/unusable-nodes.ts';
@@ -205,8 +206,10 @@ async function prepareFiles(
       `${directory} is node-local and cannot be forwarded; change to another directory`,
     );
   }
+  const context = readCommandContext(request.command, directory);
+  const options = { ...mountOptions, allowedPaths: request.allowedPaths, context };
   try {
-    const files = await forwarding.forward(sharing, mountOptions, channel, target);
+    const files = await forwarding.forward(sharing, options, channel, target);
     unusableNodes.recordSuccess(node);
     return { ...files, launchParameters: { ...input, ...files.launchParameters } };
   } catch (error) {
@@ -305,13 +308,18 @@ async function relayCommand(
  */
 function watchFiles(
   { subscribe, close }: CommandFiles,
-  { relay, reply }: Invocation,
+  { request, relay, reply }: Invocation,
 ): ((frame: FinalFrame) => Promise<FinalFrame>) | undefined {
   if (!subscribe || !close) return undefined;
   let hasFailed = false;
+  const deferred: Frame[] = [];
   subscribe(({ kind, message }) => {
     hasFailed ||= kind === 'failure';
-    reply({ type: 'notice', message });
+    // ssh tries to read its keys even if ssh-agent has them, so that matters only after a failure.
+    const isProbe =
+      request.environment['SSH_AUTH_SOCK'] && /may not read [^;]*\/\.ssh\//.test(message);
+    if (isProbe) deferred.push({ type: 'notice', message });
+    else reply({ type: 'notice', message });
   });
   return async (frame) => {
     try {
@@ -320,6 +328,7 @@ function watchFiles(
       const message = `file forwarding failed: ${(error as Error).message}`;
       return { type: 'lost', pid: relay.pid, message };
     }
+    if (frame.type !== 'exited' || frame.status !== 0) for (const notice of deferred) reply(notice);
     return hasFailed && frame.type === 'exited' && frame.status === 0
       ? { ...frame, status: 1 }
       : frame;

@@ -29,6 +29,7 @@ enum option_id {
 	OPTION_UNTIL_EOF,
 	OPTION_VERBOSE,
 	OPTION_QUIET,
+	OPTION_ALLOW,
 	OPTION_NODE_DIR,
 	OPTION_NODE_SYSTEM,
 	OPTION_COHERENCE,
@@ -37,7 +38,7 @@ enum option_id {
 	OPTION_VERSION,
 };
 
-enum { OPTION_COUNT = 28 };
+enum { OPTION_COUNT = 29 };
 
 static const struct option_spec {
 	/* The short option, or 0 if there is none. */
@@ -70,6 +71,7 @@ static const struct option_spec {
 	[OPTION_UNTIL_EOF] = {0, "--until-eof", no_argument, NULL, NULL},
 	[OPTION_VERBOSE] = {'v', "--verbose", no_argument, NULL, NULL},
 	[OPTION_QUIET] = {'q', "--quiet", no_argument, NULL, NULL},
+	[OPTION_ALLOW] = {0, "--allow", required_argument, "PATH", NULL},
 	[OPTION_NODE_DIR] = {0, "--node-dir", required_argument, "DIR", NULL},
 	[OPTION_NODE_SYSTEM] = {0, "--node-system", no_argument, NULL, NULL},
 	[OPTION_COHERENCE] = {0, "--coherence", required_argument, "WHEN", (const char *const[]){"auto", "on", "off", NULL}},
@@ -129,6 +131,8 @@ static const char *const dshctl_commands[] = {"up", "down", "doctor", "status", 
 	"  -q, --quiet                 print errors, but no notices\n" \
 	"\n" \
 	"Files:\n" \
+	"      --allow <PATH>          let the remote node read and change a protected\n" \
+	"                              PATH\n" \
 	"      --node-dir <DIR>        use the remote node's own DIR, such as /scratch\n" \
 	"      --node-system           use the remote node's own programs and libraries\n" \
 	"      --coherence <WHEN>      wait until the local and the remote node see the\n" \

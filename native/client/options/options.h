@@ -93,6 +93,8 @@ struct options {
 	/* --host and --exclude. Each value is a comma-separated list of node names. */
 	struct string_list allowed_nodes;
 	struct string_list excluded_nodes;
+	/* Paths that the export policy does not protect (--allow). */
+	struct string_list allowed_paths;
 	/* Directories that stay node-local instead of being forwarded. */
 	struct string_list node_directories;
 	/* True if the command uses the remote node's own programs and libraries (--node-system). */

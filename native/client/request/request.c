@@ -47,6 +47,7 @@ enum {
 	TAG_STDIN_PATH = 63,
 	TAG_STDIN_COPY = 64,
 	TAG_IS_STDIN_OWNER_ONLY = 65,
+	TAG_ALLOWED_PATH = 66,
 };
 
 static void put_terminal(struct buffer *buffer, const struct terminal *terminal)
@@ -128,15 +129,15 @@ static void put_nodes(struct buffer *buffer, uint16_t tag, const struct string_l
 	}
 }
 
-/* Adds the directories from --node-dir, which may be relative, and from the colon-separated DSH_NODE_DIRS. */
-static void put_node_directories(struct buffer *buffer, const struct string_list *option_paths,
-                                 const char *current_directory)
+/* Adds the paths from an option, which may be relative, and from a colon-separated environment variable. */
+static void put_paths(struct buffer *buffer, uint16_t tag, const struct string_list *option_paths,
+                      const char *variable, const char *current_directory)
 {
-	const char *next = getenv("DSH_NODE_DIRS");
+	const char *next = getenv(variable);
 	for (size_t i = 0; i < option_paths->count; i += 1) {
 		const char *path = option_paths->values[i];
-		size_t field = open_field(buffer, TAG_NODE_DIRECTORY);
-		if (path[0] != '/') {
+		size_t field = open_field(buffer, tag);
+		if (path[0] != '/' && !(tag == TAG_ALLOWED_PATH && path[0] == '~')) {
 			buffer_append(buffer, current_directory, strlen(current_directory));
 			buffer_append(buffer, "/", 1);
 		}
@@ -145,8 +146,8 @@ static void put_node_directories(struct buffer *buffer, const struct string_list
 	}
 	while (next != NULL && *next != '\0') {
 		size_t length = strcspn(next, ":");
-		if (next[0] == '/')
-			put_bytes(buffer, TAG_NODE_DIRECTORY, next, length);
+		if (next[0] == '/' || (tag == TAG_ALLOWED_PATH && next[0] == '~'))
+			put_bytes(buffer, tag, next, length);
 		next += next[length] == ':' ? length + 1 : length;
 	}
 }
@@ -194,7 +195,8 @@ static void put_request(struct request *request, const char *directory)
 	close_field(buffer, command);
 	put_input_sources(buffer, &request->stdio->input_file);
 	put_text(buffer, TAG_REAL_DIRECTORY, physical_directory());
-	put_node_directories(buffer, &options->node_directories, directory);
+	put_paths(buffer, TAG_NODE_DIRECTORY, &options->node_directories, "DSH_NODE_DIRS", directory);
+	put_paths(buffer, TAG_ALLOWED_PATH, &options->allowed_paths, "DSH_ALLOW", directory);
 	put_nonzero_number(buffer, TAG_NODE_SYSTEM, options->uses_node_system);
 	put_nodes(buffer, TAG_ONLY, &options->allowed_nodes);
 	put_nodes(buffer, TAG_EXCLUDE, &options->excluded_nodes);

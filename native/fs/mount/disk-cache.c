@@ -39,9 +39,10 @@ struct pending_request {
 	char path[];
 };
 
-void disk_cache_open(struct disk_cache *cache)
+void disk_cache_open(struct disk_cache *cache, const struct map *hints)
 {
 	struct private_directory private_directory;
+	cache->hints = hints;
 	cache->root = open("/", O_PATH | O_DIRECTORY | O_CLOEXEC);
 	/*
 	 * Opening the cache directory fails if the disk is full, or if another user has already created a
@@ -180,6 +181,19 @@ static void write_cache_file(struct disk_cache *cache, const char *path, const s
 	close(file);
 }
 
+/*
+ * Returns true if a file must stay off the disk. Also removes what was cached while its mode was less strict. The
+ * file server never prefetches such a file, so only the response to a READ can contain it.
+ */
+static bool evict_if_private(const struct disk_cache *cache, uint64_t nodeid, const char *path)
+{
+	char name[CACHE_FILE_NAME_BYTES];
+	if (((uintptr_t)map_get(cache->hints, nodeid) & HINT_PRIVATE) == 0)
+		return false;
+	unlinkat(cache->directory, cache_file_name(path, name), 0);
+	return true;
+}
+
 void disk_cache_record_response(struct disk_cache *cache, const struct fuse_out_header *response,
                                 size_t length)
 {
@@ -201,7 +215,8 @@ void disk_cache_record_response(struct disk_cache *cache, const struct fuse_out_
 	}
 	uint64_t nodeid = pending_request->header.nodeid;
 	if (response->error == 0 && pending_request->header.opcode == FUSE_READ) {
-		write_cache_file(cache, pending_request->path, &pending_request->range, body, length);
+		if (!evict_if_private(cache, nodeid, pending_request->path))
+			write_cache_file(cache, pending_request->path, &pending_request->range, body, length);
 	} else if (response->error == 0 && pending_request->header.opcode == FUSE_READDIRPLUS) {
 		path_table_add_listing(&cache->paths, nodeid, body, length);
 	} else if (response->error == 0 && length >= sizeof(struct fuse_entry_out)) {
@@ -223,6 +238,7 @@ const void *disk_cache_rebuild_response(struct disk_cache *cache, const void *he
 	memcpy(completed, header, *length);
 	*length += pending_request->candidate_length;
 	if (pending_request->header.opcode == FUSE_READ) {
+		evict_if_private(cache, pending_request->header.nodeid, pending_request->path);
 		free(cache->last_result);
 		cache->last_result = pending_request->candidate;
 		pending_request->candidate = NULL;

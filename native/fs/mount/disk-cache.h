@@ -34,6 +34,8 @@ struct disk_cache {
 	/* The least that a file or a write counts against the budget. */
 	_Atomic int64_t charge_min_bytes;
 	atomic_bool is_evicting;
+	/* Each inode's mask of `enum inode_hint`. Files with HINT_PRIVATE are not cached. */
+	const struct map *hints;
 	/* The path table, keyed by nodeid. */
 	struct map paths;
 	/* Requests whose responses have not arrived, keyed by request ID. */
@@ -43,7 +45,7 @@ struct disk_cache {
 };
 
 /* Opens the cache. Call it before the mount namespace hides the node's own files. */
-void disk_cache_open(struct disk_cache *cache);
+void disk_cache_open(struct disk_cache *cache, const struct map *hints);
 /*
  * Registers a request that is about to be forwarded, and hashes its candidate into `hash`. Returns the number
  * of bytes to append to the request: HASH_BYTES, or 0 if there is no candidate.

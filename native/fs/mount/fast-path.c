@@ -94,7 +94,8 @@ static bool try_open(struct remote_fs *fs, const struct fuse_in_header *header)
 	if (is_stored || in->flags & EXECUTE_FLAG)
 		wire_send(&fs->wire, MESSAGE_PREFETCH_OPENED, &header->nodeid, sizeof header->nodeid, NULL,
 		          0);
-	if ((in->flags & O_ACCMODE) != O_RDONLY || has_hint(fs, header->nodeid, HINT_FORWARD_OPEN))
+	if ((in->flags & O_ACCMODE) != O_RDONLY ||
+	    has_hint(fs, header->nodeid, HINT_FORWARD_OPEN | HINT_PROTECTED))
 		return false;
 	struct fuse_open_out opened = make_open_response(header->unique, in->flags);
 	kernel_respond(fs, header, 0, &opened, sizeof opened);

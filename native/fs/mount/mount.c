@@ -187,7 +187,7 @@ int run_mount(struct caller_ids caller)
 	setrlimit(RLIMIT_CORE, &(struct rlimit){0});
 	fs.proc = open("/proc", O_PATH | O_DIRECTORY | O_CLOEXEC);
 	fs.dev = open("/dev", O_PATH | O_DIRECTORY | O_CLOEXEC);
-	disk_cache_open(&fs.disk_cache);
+	disk_cache_open(&fs.disk_cache, &fs.hints);
 	copy_store_open(&fs.twins.store, fs.disk_cache.directory);
 	if (namespace_create(&fs, caller) < 0)
 		return 1;

@@ -84,7 +84,9 @@ int do_setattr(struct filesystem *fs, struct request *request)
 	int error = open_inode(fs, inode);
 	if (error != 0)
 		return error;
-	error = check_write(&fs->server->policy, inode);
+	error = check_write(fs, inode);
+	if (error == 0 && in->valid & FATTR_MODE)
+		error = check_mode_change(fs, inode, in->mode);
 	if (error != 0)
 		return error;
 	if ((in->valid & FATTR_MODE && set_mode(fs, inode, in->mode & 07777) < 0) ||

@@ -31,6 +31,7 @@ struct command {
 	atomic_uint lost_write_count;
 	/* True once the user has been told about substitute IDs (owner-changes.c). */
 	atomic_bool has_ownership_notice;
+	struct reported_refusals refusals;
 	/* Guarded by the server's lock. */
 	struct pending_writes *pending_writes;
 };

@@ -12,11 +12,14 @@
  *   ID check-unused           fail with EBUSY while a remote process uses the namespace
  *   ID export PATH            add a command's working directory to the export policy
  *   ID unexport PATH          remove that directory again, because the command has exited
+ *   ID add-rule KIND PATTERN  add a rule to the export policy (path-rules.h); KIND is `secret`, `read-only`...
+ *   ID remove-rule ...        remove such a rule
  *   ID begin COMMAND          register the numeric ID of a command that is about to start
  *   ID end COMMAND            report what the command has lost, once its files are closed
  *   ID end COMMAND now        the same, without waiting for files that background processes may keep open
  *   ID sync                   respond once the remote kernel has processed all invalidations so far
  *   ID release                close descriptors, so that filesystems can be unmounted. Sent when no command runs
+ *   ID release all            the same if no process is left either. Refuse requests until the next `begin`
  *
  * A response is the ID, followed by an error message on failure. ID 0 marks unsolicited lines. The first such
  * line is sent when the remote namespaces are ready, and holds the PID of the remote process whose namespaces
@@ -103,7 +106,7 @@ static void send_control(struct server *server, uint32_t id, const char *text)
 static void export_directory(struct control *control, uint32_t id, const char *path)
 {
 	char text[LINE_BYTES_MAX];
-	policy_add_working_directory(&control->server->policy, path);
+	change_rule(control->server, RULE_WORKING, path, true);
 	snprintf(text, sizeof text, "caller %s", path);
 	/* The directory may just have been replaced, in which case the remote node must mount the new one. */
 	if (is_system_path(path))
@@ -143,18 +146,23 @@ static void on_control_command(struct control *control, char *line)
 	if (strcmp(name, "sync") == 0) {
 		add_barrier(control, id, BARRIER_CHANGES, "");
 	} else if (strcmp(name, "begin") == 0) {
+		server->policy.is_suspended = false;
 		begin_command(server, (uint32_t)strtoul(arguments, NULL, 10));
 		send_to_agent(id, "%s", "");
 	} else if (strcmp(name, "end") == 0) {
 		await_end(control, id, arguments);
 	} else if (strcmp(name, "release") == 0) {
+		server->policy.is_suspended = strcmp(arguments, "all") == 0;
 		release_descriptors(server, now_ms() + CLOSE_TIMEOUT_MS);
 		add_barrier(control, id, BARRIER_RELEASE, "");
 	} else if (strcmp(name, "export") == 0) {
 		export_directory(control, id, arguments);
 	} else if (strcmp(name, "unexport") == 0) {
-		policy_remove_working_directory(&server->policy, arguments);
+		change_rule(server, RULE_WORKING, arguments, false);
 		send_to_agent(id, "%s", "");
+	} else if (strcmp(name, "add-rule") == 0 || strcmp(name, "remove-rule") == 0) {
+		send_to_agent(id, "%s",
+		              change_rule_by_name(server, arguments, name[0] == 'a') ? "" : "unknown rule");
 	} else if (strcmp(name, "mount") == 0) {
 		mount_on_node(control, id, arguments);
 	} else if (strcmp(name, "check-unused") == 0) {

@@ -26,7 +26,7 @@ static struct directory_handle *add_directory_handle(struct filesystem *fs, stru
 	char link[64];
 	errno = enter_directory(fs, inode);
 	if (errno == 0)
-		errno = check_restrictions_if_root(&fs->server->policy, inode, S_IROTH);
+		errno = check_directory_access(fs, inode, S_IROTH);
 	int descriptor =
 		errno != 0 ? -1 : open(proc_fd_path(inode, link), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (descriptor < 0)

@@ -20,6 +20,13 @@ int do_readlink(struct filesystem *fs, struct request *request)
 	return 0;
 }
 
+static int check_link(struct filesystem *fs, const struct inode *inode, const char *from, const char *to)
+{
+	struct statx status;
+	int error = stat_file(inode->descriptor, "", &status);
+	return error != 0 ? error : check_move(fs, from, &status, to);
+}
+
 /* Creates a hard link. Returns 0, or -1 with errno set. */
 static int make_link(struct filesystem *fs, const struct request *request, const char *name)
 {
@@ -27,13 +34,11 @@ static int make_link(struct filesystem *fs, const struct request *request, const
 	const struct fuse_link_in *in = request->in;
 	struct inode *inode = inode_find(&fs->inodes, in->oldnodeid);
 	errno = inode == NULL ? EXDEV : open_inode(fs, inode);
-	if (errno == 0 && inode->is_below_ssh_directory)
-		errno = EACCES;
 	/* A file from O_TMPFILE has no name yet, but its path shows the directory in which it was created. */
 	if (errno == 0)
 		errno = (inode_path(inode, from) || inode->is_created_remotely) &&
 		                        entry_path(request->inode, name, to)
-		                ? check_move(&fs->server->policy, from, to)
+		                ? check_link(fs, inode, from, to)
 		                : ENOENT;
 	if (errno != 0)
 		return -1;
@@ -72,10 +77,24 @@ static int create_entry(struct filesystem *fs, const struct request *request, co
 	}
 }
 
+/* Reads the name of a new entry, and checks that the export policy permits the entry. */
+static int check_new_entry(struct filesystem *fs, struct request *request, const char **name)
+{
+	uint32_t opcode = request->header->opcode;
+	mode_t mode = opcode == FUSE_MKNOD     ? ((const struct fuse_mknod_in *)request->in)->mode
+	              : opcode == FUSE_SYMLINK ? S_IFLNK
+	                                       : 0;
+	int error = read_and_check_name(fs, request, request->inode, true, name);
+	/* ssh continues without its control socket in ~/.ssh only after this error. */
+	if (error == EACCES && S_ISSOCK(mode))
+		return EINVAL;
+	return error != 0 ? error : check_creation(fs, request->inode, *name, mode);
+}
+
 int do_make_entry(struct filesystem *fs, struct request *request)
 {
 	const char *name;
-	int error = read_and_check_name(fs, request, request->inode, true, &name);
+	int error = check_new_entry(fs, request, &name);
 	if (error != 0)
 		return error;
 	if (create_entry(fs, request, name) < 0)
@@ -182,15 +201,17 @@ static void move_dentry(struct filesystem *fs, struct inode *directory, const ch
 		dentry_set(&fs->inodes, directory, name, inode);
 }
 
-static int check_rename(const struct filesystem *fs, const struct inode *from, const char *name,
+static int check_rename(struct filesystem *fs, const struct inode *from, const char *name,
                         const struct inode *to, const char *new_name)
 {
 	char old_path[PATH_BYTES], new_path[PATH_BYTES];
-	if (has_secret_below(&fs->server->policy, from, name))
-		return EACCES;
+	struct statx status;
+	int error = stat_file_with_flags(from->descriptor, name, AT_STATX_DONT_SYNC, &status);
+	if (error != 0)
+		return error;
 	if (!entry_path(from, name, old_path) || !entry_path(to, new_name, new_path))
 		return ENOENT;
-	return check_move(&fs->server->policy, old_path, new_path);
+	return check_move(fs, old_path, &status, new_path);
 }
 
 /*

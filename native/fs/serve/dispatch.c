@@ -1,5 +1,6 @@
 /* Validates each FUSE request and dispatches it to the handler for its opcode. */
 #include <errno.h>
+#include <string.h>
 
 #include "request.h"
 
@@ -47,6 +48,34 @@ static const struct operation {
 	[OPCODE_TMPFILE] = {do_tmpfile, sizeof(struct fuse_create_in)},
 };
 
+/*
+ * Returns true for the requests that are served while none of the user's processes runs in the mount. Files that
+ * are open for writing must not lose data. And if the lookup of a cached directory fails, the remote kernel
+ * detaches the mounts below it.
+ */
+static bool is_always_served(const struct filesystem *fs, const struct request *request)
+{
+	const char *name = (const char *)request->payload;
+	const struct dentry *entry;
+	switch (request->header->opcode) {
+	case FUSE_WRITE:
+	case FUSE_FLUSH:
+	case FUSE_RELEASE:
+	case FUSE_RELEASEDIR:
+		return true;
+	case FUSE_LOOKUP:
+		if (memchr(name, '\0', request->payload_length) == NULL)
+			return false;
+		entry = dentry_find(&fs->inodes, request->inode, name);
+		return find_mount_point(fs, request->inode, name, false) != NULL ||
+		       (entry != NULL &&
+		        (entry->mount != NULL ||
+		         (entry->inode != NULL && S_ISDIR(entry->inode->cached_attributes.stx_mode))));
+	default:
+		return false;
+	}
+}
+
 static int run_handler(struct filesystem *fs, struct request *request)
 {
 	const struct fuse_in_header *header = request->header;
@@ -63,6 +92,8 @@ static int run_handler(struct filesystem *fs, struct request *request)
 		return EINVAL;
 	request->payload = (const uint8_t *)request->in + operation.fixed_length;
 	request->payload_length = length - operation.fixed_length;
+	if (fs->server->policy.is_suspended && !is_always_served(fs, request))
+		return EACCES;
 	return request->inode->mount_point != NULL ? handle_mount_point_request(fs, request)
 	                                           : operation.handle(fs, request);
 }
@@ -87,7 +118,10 @@ void dispatch_request(struct filesystem *fs, struct task *task)
 		.cached_hash = header->len < task->length ? task->bytes + header->len : NULL,
 		.out = fs->response,
 	};
+	fs->refusal.action = NULL;
 	int error = run_handler(fs, &request);
+	if (error == EACCES || error == EPERM)
+		report_refusal(fs, task->command);
 	if (error == SUSPENDED)
 		return;
 	if (error != NO_RESPONSE)

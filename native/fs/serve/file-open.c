@@ -1,6 +1,6 @@
 /*
  * Handles OPEN, CREATE, TMPFILE and RELEASE. The remote node forwards an OPEN only if it is for writing, or if the
- * inode has HINT_FORWARD_OPEN.
+ * inode has HINT_FORWARD_OPEN or HINT_PROTECTED.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -61,6 +61,8 @@ static void open_new_file(struct filesystem *fs, struct request *request, struct
 	if (open_inode(fs, inode) == 0)
 		watch_inode(fs, inode);
 	inode->may_have_writer = false;
+	if (inode->hints & HINT_PROTECTED)
+		update_access_hints(fs, inode);
 	record_remote_change(fs, inode);
 	/* The kernel repeatedly requests the size while the file is being written. */
 	push_attributes(fs, inode);
@@ -83,6 +85,8 @@ int do_create(struct filesystem *fs, struct request *request)
 	struct inode *directory = request->inode;
 	const char *name;
 	int error = read_and_check_name(fs, request, directory, true, &name);
+	if (error == 0)
+		error = check_creation(fs, directory, name, S_IFREG | (in->mode & 07777));
 	if (error != 0)
 		return error;
 	mode_t mode = apply_umask(directory, in->mode & 07777, in->umask);
@@ -114,7 +118,9 @@ int do_tmpfile(struct filesystem *fs, struct request *request)
 	struct statx status;
 	int error = enter_directory(fs, request->inode);
 	if (error == 0)
-		error = check_write(&fs->server->policy, request->inode);
+		error = check_write(fs, request->inode);
+	if (error == 0)
+		error = check_creation(fs, request->inode, "(unnamed)", S_IFREG | (in->mode & 07777));
 	if (error != 0)
 		return error;
 	int flags = O_TMPFILE | O_RDWR | O_CLOEXEC | (in->flags & O_EXCL);

@@ -93,7 +93,14 @@ struct filesystem {
 	/* True while a task to drop file watches is queued (watch-budget.c). */
 	atomic_bool is_evicting_watches;
 	struct writer_check writer_check;
+	/* The `grant_tags` of all inodes, and those whose rules have been removed since (policy-control.c). */
+	_Atomic uint64_t grant_tags;
+	_Atomic uint64_t revoked_tags;
 	struct mailbox mailbox;
+	/* What the export policy has refused during the current request. */
+	struct refusal refusal;
+	/* The owner-only files that the remote node has created and its kernel has forgotten (path-access.c). */
+	struct map created_files;
 	/* The `st_dev` of the filesystem, once one of its root directories has been opened. */
 	dev_t device;
 	struct inode_table inodes;
@@ -206,6 +213,8 @@ enum path_event {
 	PATH_REMOUNTED = 1 << 16,
 	/* A synthetic mount point now covers the path (mount-points.c). */
 	PATH_COVERED = 1 << 17,
+	/* A rule of the export policy was removed (policy-control.c). This event has no path. */
+	GRANT_REVOKED = 1 << 18,
 };
 
 /* Queues an event for the worker. `name` may be NULL. The caller must hold the server's lock. */

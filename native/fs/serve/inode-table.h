@@ -88,12 +88,8 @@ struct inode {
 	uint64_t open_epoch;
 	/* True if the remote node created the file. */
 	bool is_created_remotely;
-	/*
-	 * Whether the inode is the `.ssh` directory, and whether it lies below that directory. In both cases
-	 * the inode is read-only. Only the public files in `.ssh` are exported (export-policy.c).
-	 */
-	bool is_ssh_directory;
-	bool is_below_ssh_directory;
+	/* The tags of the rules that make the file readable (struct access in export-policy.h). */
+	uint64_t grant_tags;
 	/*
 	 * Set if the inode is not a real file, but a placeholder on which the remote node mounts a node-local
 	 * path (mount-points.c).

@@ -86,6 +86,9 @@ void invalidate_if_changed(struct filesystem *fs, struct inode *inode, const str
 	if (is_unchanged(&inode->cached_attributes, current))
 		return;
 	report_if_overwritten(fs, inode, current, 0);
+	/* The file may have become protected. The next OPEN evaluates the rules. */
+	if (S_ISREG(current->stx_mode) && is_owner_only(current->stx_mode) && !(inode->hints & HINT_PRIVATE))
+		set_inode_hints(fs, inode, inode->hints | HINT_PROTECTED | HINT_PRIVATE);
 	inode->cached_attributes = *current;
 	invalidate_inode(fs, inode);
 }
@@ -159,6 +162,7 @@ void forget_inode(struct filesystem *fs, struct inode *inode, uint64_t nlookup)
 	inode->nlookup -= nlookup < inode->nlookup ? nlookup : inode->nlookup;
 	if (inode->nlookup > 0 || inode->handles != NULL || inode->mount != NULL)
 		return;
+	remember_creation(fs, inode);
 	set_inode_hints(fs, inode, 0);
 	originals_remove(&inode->identity.originals);
 	unwatch_inode(fs, inode);

@@ -176,6 +176,10 @@ static void handle_event(struct filesystem *fs, const struct inotify_event *even
 		revalidate_all(fs);
 		return;
 	}
+	if (event->mask & GRANT_REVOKED) {
+		revoke_granted_files(fs);
+		return;
+	}
 	if (event->mask & (PATH_REMOUNTED | PATH_COVERED)) {
 		handle_path_event(fs, event);
 		return;

@@ -92,10 +92,6 @@ int lookup_entry(struct filesystem *fs, struct inode *directory, const char *nam
 		inode = inode_add(&fs->inodes, 0, &status);
 	inode->nlookup += 1;
 	update_dentry(fs, directory, name, inode);
-	inode->is_ssh_directory =
-		inode->is_ssh_directory || is_ssh_directory(&fs->server->policy, directory, name);
-	inode->is_below_ssh_directory = inode->is_below_ssh_directory || directory->is_ssh_directory ||
-	                                directory->is_below_ssh_directory;
 	/*
 	 * Open the inode now, because a remote process may keep using the file after a local process has
 	 * replaced it.
@@ -112,6 +108,7 @@ int lookup_entry(struct filesystem *fs, struct inode *directory, const char *nam
 		.attr_valid = has_setid_bits(&status) ? 0 : cache_seconds,
 	};
 	record_sent_attributes(fs, inode, &status);
+	update_access_hints(fs, inode);
 	to_fuse_attributes(fs, inode, &status, &out->attr);
 	return 0;
 }
@@ -137,7 +134,7 @@ static void prefetch(struct filesystem *fs, const struct request *request, struc
 	/* Prefetch only on the first lookup. After that, a remote command may have modified the file. */
 	if (!S_ISREG(inode->cached_attributes.stx_mode) || inode->nlookup != 1 || size == 0 ||
 	    size > PREFETCH_BYTES_MAX || directory->unopened_prefetch_count >= UNOPENED_PREFETCHES_MAX ||
-	    check_restrictions_if_root(&fs->server->policy, inode, S_IROTH) != 0 || !watch_inode(fs, inode))
+	    inode->descriptor < 0 || (inode->hints & HINT_PRIVATE) != 0 || !watch_inode(fs, inode))
 		return;
 	/*
 	 * Avoid open_contents, which may change the file's mode temporarily. Such a change is not justified for

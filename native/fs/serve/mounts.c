@@ -147,9 +147,7 @@ static int cross_into(struct server *server, const struct inode *directory, cons
 int stat_entry(struct filesystem *fs, const struct inode *directory, const char *name, struct statx *status,
                struct mount **mount)
 {
-	/* Another worker would not know that the rules for `.ssh` apply. */
-	bool may_cross = !directory->is_ssh_directory && !directory->is_below_ssh_directory;
-	*mount = may_cross ? find_hanging_mount(fs, directory, name) : NULL;
+	*mount = find_hanging_mount(fs, directory, name);
 	if (*mount != NULL) {
 		*status = (struct statx){.stx_ino = FUSE_ROOT_ID, .stx_mode = S_IFDIR | 0755, .stx_nlink = 2};
 		return 0;
@@ -169,7 +167,7 @@ int stat_entry(struct filesystem *fs, const struct inode *directory, const char 
 		return 0;
 	if (!wanted.is_automount && !may_device_hang(fs->server, wanted.device))
 		error = reject_pseudo_filesystem(directory, name, status);
-	if (error != 0 || !may_cross || !S_ISDIR(status->stx_mode))
+	if (error != 0 || !S_ISDIR(status->stx_mode))
 		return error;
 	return cross_into(fs->server, directory, name, wanted, mount);
 }

@@ -156,9 +156,9 @@ int open_contents(struct filesystem *fs, struct inode *inode, int flags)
 	/* The remote kernel handles FIFOs and devices itself, so only an attacker would request them. */
 	int error = S_ISREG(inode->cached_attributes.stx_mode) ? open_inode(fs, inode) : EINVAL;
 	if (error == 0 && (flags & O_ACCMODE) != O_WRONLY)
-		error = check_restrictions_if_root(&fs->server->policy, inode, S_IROTH);
+		error = check_read(fs, inode);
 	if (error == 0 && flags != O_RDONLY)
-		error = check_write(&fs->server->policy, inode);
+		error = check_write(fs, inode);
 	if (error != 0) {
 		errno = error;
 		return -1;

@@ -35,8 +35,7 @@ static bool push_content(struct filesystem *fs, struct inode *inode, bool is_has
 	uint8_t hash[HASH_BYTES];
 	uint8_t bytes[WINDOW_BYTES_MAX + 1];
 	uint64_t size = inode->cached_attributes.stx_size;
-	if (check_restrictions_if_root(&fs->server->policy, inode, S_IROTH) != 0 ||
-	    open_inode(fs, inode) != 0 || !watch_inode(fs, inode))
+	if (open_inode(fs, inode) != 0 || !may_prefetch(fs, inode) || !watch_inode(fs, inode))
 		return false;
 	int descriptor = open_file(fs, inode, O_RDONLY);
 	ssize_t length = descriptor < 0 ? -1 : pread(descriptor, bytes, sizeof bytes, 0);
@@ -71,11 +70,12 @@ void push_readahead(struct filesystem *fs, const struct request *request, bool i
 	for (struct dentry *entry = inode->dentries; (entry = next_listed(entry)) != NULL;) {
 		struct inode *next = entry->inode;
 		/*
-		 * Skip everything except nonempty regular files. Also skip a file that has its own inotify
+		 * Skip everything except nonempty regular files that are not private. Also skip a file that has its own inotify
 		 * watch, because the watch shows that the file has already been read, and one that is being written.
 		 */
 		if (next == NULL || !S_ISREG(next->cached_attributes.stx_mode) ||
-		    next->cached_attributes.stx_size == 0 || next->watch >= 0 || next->handles != NULL)
+		    next->cached_attributes.stx_size == 0 || next->hints & HINT_PRIVATE || next->watch >= 0 ||
+		    next->handles != NULL)
 			continue;
 		if (pushed_count == directory->readahead_window ||
 		    next->cached_attributes.stx_size > bytes_left || !push_content(fs, next, is_cache_hit)) {

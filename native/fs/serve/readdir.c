@@ -24,8 +24,7 @@ static int refresh_snapshot(struct filesystem *fs, struct inode *directory)
 		return errno;
 	const struct dirent *found;
 	for (errno = 0; (found = readdir(stream)) != NULL; errno = 0)
-		if (!is_secret(&fs->server->policy, directory, found->d_name))
-			snapshot_add(&fresh, found);
+		snapshot_add(&fresh, found);
 	int error = errno;
 	closedir(stream);
 	if (error == 0)
@@ -66,7 +65,7 @@ static void write_entry_out(struct filesystem *fs, struct inode *directory, cons
 	bool needs_lookup = !directory->is_autofs && strcmp(name, ".") != 0 && strcmp(name, "..") != 0;
 	/* Reopen the directory, because looking up the earlier entries may have evicted its descriptor. */
 	if (!needs_lookup || open_inode(fs, directory) != 0 ||
-	    check_restrictions_if_root(&fs->server->policy, directory, S_IXOTH) != 0 ||
+	    check_directory_access(fs, directory, S_IXOTH) != 0 ||
 	    lookup_entry(fs, directory, name, &entry) != 0)
 		entry = (struct fuse_entry_out){0};
 	memcpy(at, &entry, sizeof entry);
@@ -79,7 +78,7 @@ int do_readdir(struct filesystem *fs, struct request *request)
 	const struct snapshot *listing = &directory->listing;
 	int error = enter_directory(fs, directory);
 	if (error == 0)
-		error = check_restrictions_if_root(&fs->server->policy, directory, S_IROTH);
+		error = check_directory_access(fs, directory, S_IROTH);
 	/* The kernel caches the listing too. */
 	directory->is_cached_remotely = true;
 	if (error == 0 && (in->offset == 0 || listing->count == 0))

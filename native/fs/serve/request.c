@@ -61,21 +61,6 @@ static int check_name(const char *name)
 	return strlen(name) > NAME_MAX ? ENAMETOOLONG : 0;
 }
 
-/*
- * Returns the error for accessing a file in `.ssh` that is not exported, such as a private key. The error is
- * chosen so that ssh still works in a remote command:
- *
- *   - ENOENT for looking up a file, because ssh skips a private key that does not exist.
- *   - EINVAL for a change, or for looking up a subdirectory. ssh tries to create its control socket in `.ssh`
- *     or a subdirectory, and continues without the socket only if the error says that the path is invalid.
- */
-static int ssh_secret_error(const struct inode *directory, const char *name, bool is_change)
-{
-	struct statx status;
-	bool is_directory = stat_file(directory->descriptor, name, &status) == 0 && S_ISDIR(status.stx_mode);
-	return is_change || is_directory ? EINVAL : ENOENT;
-}
-
 int read_and_check_name(struct filesystem *fs, struct request *request, struct inode *directory,
                         bool is_change, const char **name)
 {
@@ -90,8 +75,6 @@ int read_and_check_name(struct filesystem *fs, struct request *request, struct i
 	request->payload = end + 1;
 	if (find_mount_point(fs, directory, *name, true) != NULL)
 		return is_change ? EBUSY : 0;
-	if (is_secret(&fs->server->policy, directory, *name))
-		return directory->is_ssh_directory ? ssh_secret_error(directory, *name, is_change) : EACCES;
-	return is_change ? check_entry_change(&fs->server->policy, directory, *name)
-	                 : check_restrictions_if_root(&fs->server->policy, directory, S_IXOTH);
+	return is_change ? check_entry_change(fs, directory, *name)
+	                 : check_directory_access(fs, directory, S_IXOTH);
 }

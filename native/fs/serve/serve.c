@@ -15,6 +15,7 @@
 #include "control.h"
 #include "descriptors.h"
 #include "diagnostic.h"
+#include "sandbox.h"
 #include "filesystem.h"
 
 enum {
@@ -153,8 +154,8 @@ static int init_server(struct server *server, int shell_socket, const char *home
 		return errno;
 	begin_command(server, 0);
 	init_watches(server);
-	policy_protect_home(&server->policy, home);
-	policy_add_working_directory(&server->policy, home);
+	pthread_mutex_init(&server->policy.lock, NULL);
+	change_rule(server, RULE_WORKING, home, true);
 	stat_file(AT_FDCWD, home, &server->home_status);
 	read_mount_table(server);
 	add_default_mount_points(server);
@@ -178,6 +179,7 @@ int run_server(char *const argv[])
 		print_diagnostic("cannot serve files: %s", strerror(error));
 		return 1;
 	}
+	enter_sandbox();
 	while (poll_once(&session))
 		continue;
 	/* Skip cleanup, because the kernel frees everything faster. */

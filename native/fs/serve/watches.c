@@ -69,7 +69,7 @@ void queue_event(struct filesystem *fs, int watch, uint32_t mask, const char *na
 		mailbox->first_queued_event = number;
 	if (mailbox->oldest_event == 0)
 		mailbox->oldest_event = number;
-	bool is_dispensable = !(mask & (IN_IGNORED | PATH_REMOUNTED | PATH_COVERED));
+	bool is_dispensable = !(mask & (IN_IGNORED | PATH_REMOUNTED | PATH_COVERED | GRANT_REVOKED));
 	if (is_dispensable && buffer_length(&mailbox->events) > QUEUED_BYTES_MAX)
 		mailbox->has_dropped_events = true;
 	else

@@ -66,7 +66,7 @@ int do_getxattr(struct filesystem *fs, struct request *request)
 	int error = read_xattr_name(fs, request, &name);
 	/* An ACL is as public as the mode. Other attributes count as content. */
 	if (error == 0 && !is_acl_xattr(name))
-		error = check_restrictions_if_root(&fs->server->policy, request->inode, S_IROTH);
+		error = check_read(fs, request->inode);
 	if (error != 0)
 		return error;
 	ssize_t result = getxattr(proc_fd_path(request->inode, path), name, request->out, XATTR_SIZE_MAX);
@@ -110,6 +110,38 @@ static int write_value(struct filesystem *fs, struct request *request, const cha
 	                                                                                             : 0;
 }
 
+/*
+ * Checks a new access ACL like the mode that it implies. Programs such as cp set plain modes this way too. An
+ * entry for a named user or group counts as access for everyone.
+ */
+static int check_acl_change(struct filesystem *fs, const struct request *request)
+{
+	enum {
+		HEADER_BYTES = 4,
+		ENTRY_BYTES = 8,
+		OWNER = 0x01,
+		OWNING_GROUP = 0x04,
+		MASK = 0x10,
+		OTHERS = 0x20
+	};
+	struct statx status;
+	int error = stat_file(request->inode->descriptor, "", &status);
+	if (error != 0)
+		return error;
+	mode_t mode = status.stx_mode & 07000;
+	for (size_t at = HEADER_BYTES; at + ENTRY_BYTES <= request->payload_length; at += ENTRY_BYTES) {
+		uint8_t tag = request->payload[at];
+		mode_t permissions = request->payload[at + 2] & 07;
+		if (tag == OWNING_GROUP || tag == MASK)
+			mode |= permissions << 3;
+		else if (tag == OTHERS)
+			mode |= permissions;
+		else if (tag != OWNER)
+			mode |= permissions << 3 | permissions;
+	}
+	return check_mode_change(fs, request->inode, mode);
+}
+
 int do_change_xattr(struct filesystem *fs, struct request *request)
 {
 	char path[64];
@@ -117,7 +149,9 @@ int do_change_xattr(struct filesystem *fs, struct request *request)
 	struct inode *inode = request->inode;
 	int error = read_xattr_name(fs, request, &name);
 	if (error == 0)
-		error = check_write(&fs->server->policy, inode);
+		error = check_write(fs, inode);
+	if (error == 0 && strcmp(name, ACCESS_ACL_NAME) == 0 && request->header->opcode == FUSE_SETXATTR)
+		error = check_acl_change(fs, request);
 	if (error != 0)
 		return error;
 	if (request->header->opcode == FUSE_SETXATTR)

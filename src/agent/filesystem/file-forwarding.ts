@@ -14,6 +14,9 @@
 import { findNativeProgram } from '../../system/native-programs.ts';
 import type { Channel } from '../transport/channel.ts';
 import { type FileEvent, startFileServer } from './file-server-process.ts';
+import type { CommandContext } from './command-grants.ts';
+import { createRuleFinder, type CommandRules, type RuleFinder } from './export-policy.ts';
+import { createSessionRules, type SessionRules } from './session-rules.ts';
 import { isWithin } from './mount-table.ts';
 import type { CommandFiles } from '../relay.ts';
 import { isShared, type FilesystemSharing } from './shared-filesystems.ts';
@@ -29,7 +32,7 @@ export interface FileForwarding {
    */
   forward(
     sharing: FilesystemSharing,
-    options: MountOptions,
+    options: ForwardingOptions,
     channel: Channel,
     target: SshTarget,
   ): Promise<CommandFiles>;
@@ -40,6 +43,13 @@ export interface FileForwarding {
    * and no process uses the session's files.
    */
   close(): void;
+}
+
+/** The parts of a request that determine its mount namespace and its export policy. */
+export interface ForwardingOptions extends MountOptions {
+  /** The paths given with --allow. */
+  readonly allowedPaths: readonly string[];
+  readonly context: CommandContext;
 }
 
 /**
@@ -57,6 +67,7 @@ const RETRY_AFTER_MS = 60_000;
 export function createFileForwarding(timeoutMs: number): FileForwarding {
   const sessionsByChannel = new Map<Channel, Map<string, Promise<Session>>>();
   const runningSessions = new Set<Session>();
+  let findRules: RuleFinder | undefined;
 
   function getSessions(channel: Channel): Map<string, Promise<Session>> {
     const existing = sessionsByChannel.get(channel);
@@ -69,15 +80,19 @@ export function createFileForwarding(timeoutMs: number): FileForwarding {
 
   /**
    * Returns the session for a command, starting one if necessary. Commands on one channel share a
-   * session if they have the same --node-system and --node-dir settings.
+   * session if they have the same --node-system, --node-dir and --allow settings.
    */
   function getOrStartSession(
-    options: MountOptions,
+    options: ForwardingOptions,
     channel: Channel,
     target: SshTarget,
   ): Promise<Session> {
     const channelSessions = getSessions(channel);
-    const key = JSON.stringify([options.usesNodeSystem, options.nodeDirectories]);
+    const key = JSON.stringify([
+      options.usesNodeSystem,
+      options.nodeDirectories,
+      options.allowedPaths,
+    ]);
     const session = channelSessions.get(key) ?? startSession(options, channel, target, timeoutMs);
     if (channelSessions.has(key)) return session;
     channelSessions.set(key, session);
@@ -99,7 +114,12 @@ export function createFileForwarding(timeoutMs: number): FileForwarding {
 
   return {
     async forward(sharing, options, channel, target) {
-      return joinSession(await getOrStartSession(options, channel, target), sharing, options);
+      findRules ??= createRuleFinder(options.home);
+      const [session, rules] = await Promise.all([
+        getOrStartSession(options, channel, target),
+        findRules(options.context, options.allowedPaths, sharing),
+      ]);
+      return joinSession(session, sharing, options, rules);
     },
     hasBackgroundProcesses: () =>
       [...runningSessions].some(({ users }) => users.hasBackgroundProcesses()),
@@ -116,14 +136,16 @@ export function createFileForwarding(timeoutMs: number): FileForwarding {
 async function joinSession(
   session: Session,
   sharing: FilesystemSharing,
-  options: MountOptions,
+  options: ForwardingOptions,
+  rules: CommandRules,
 ): Promise<CommandFiles> {
   const { listeners, runControlCommand } = session;
   const { directory, home } = options;
-  const plan = await session.applyMountPlan(sharing);
   const commandId = session.nextCommandId();
-  const needsExport = !isWithin(directory, home) && getMountSource(plan, directory) === 'caller';
+  const withdrawRules = session.applyRules(rules);
+  let needsExport = false;
   const namespaceUser = session.users.add(() => {
+    withdrawRules();
     // Ignore a failure: the session may have stopped, which also revokes the export.
     if (needsExport) runControlCommand(`unexport ${directory}`).catch(() => {});
   });
@@ -141,10 +163,13 @@ async function joinSession(
   }
 
   try {
+    // `begin` comes first, because until then the file server refuses the lookups of a mount.
+    runControlCommand(`begin ${commandId}`).catch(() => {});
+    const plan = await session.applyMountPlan(sharing);
+    needsExport = !isWithin(directory, home) && getMountSource(plan, directory) === 'caller';
     // The command must see all local changes that were made before it was invoked.
     await Promise.all([
       needsExport && runControlCommand(`export ${directory}`),
-      runControlCommand(`begin ${commandId}`),
       runControlCommand('sync'),
     ]);
   } catch (error) {
@@ -177,6 +202,8 @@ interface Session {
   readonly users: NamespaceUsers;
   /** The functions that receive the events of each running command, by command ID. */
   readonly listeners: Map<number, (event: FileEvent) => void>;
+  /** Adds a command's rules to the export policy. */
+  readonly applyRules: SessionRules;
   /** Returns the ID for a new command. */
   nextCommandId(): number;
   /** Runs a control command on the file server. Rejects with the reason if it fails. */
@@ -190,7 +217,7 @@ interface Session {
 }
 
 async function startSession(
-  options: MountOptions,
+  options: ForwardingOptions,
   channel: Channel,
   target: SshTarget,
   timeoutMs: number,
@@ -224,8 +251,11 @@ async function startSession(
       isInUse: async () => /busy/i.test(await server.send('check-unused').catch(() => '')),
       // Tell the file server to close its file descriptors, because open descriptors prevent the
       // local node's filesystems from being unmounted.
-      onIdle: () => runControlCommand('release').catch(() => {}),
+      onIdle: (hasBackgroundProcesses) =>
+        runControlCommand(hasBackgroundProcesses ? 'release' : 'release all').catch(() => {}),
     }),
+    // A failure means that the session has stopped, which the command's other steps report.
+    applyRules: createSessionRules((command) => void server.send(command).catch(() => {})),
     stop: server.stop,
     listeners: server.listeners,
     nextCommandId: () => (lastCommandId += 1),

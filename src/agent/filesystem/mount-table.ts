@@ -3,6 +3,8 @@
 interface Mount {
   /** The device number, as in `st_dev` of stat(2). */
   readonly device: bigint;
+  /** The directory of the filesystem that is mounted, which is `/` unless this is a bind mount. */
+  readonly root: string;
   /** The mount source, such as `server:/export`. */
   readonly source: string;
   /** Whether this is a network filesystem, which other nodes may also mount. */
@@ -22,12 +24,10 @@ export type MountTable = ReadonlyMap<string, Mount>;
 export function parseMountTable(text: string): MountTable {
   const mounts = new Map<string, Mount>();
   for (const line of text.split('\n')) {
-    const [, , majorAndMinor, , escapedPath] = line.split(' ');
+    const [, , majorAndMinor, escapedRoot, escapedPath] = line.split(' ');
     const [type, source] = line.split(' - ')[1]?.split(' ') ?? [];
     if (!majorAndMinor || !escapedPath || !type) continue;
-    const path = escapedPath.replace(/\\(\d{3})/g, (_, code) =>
-      String.fromCharCode(parseInt(code, 8)),
-    );
+    const path = unescapePath(escapedPath);
     // Skip this mount, because control commands for `dsh-files serve` cannot contain a newline. Its
     // files are still forwarded, like those of any other directory.
     if (path.includes('\n')) continue;
@@ -37,11 +37,16 @@ export function parseMountTable(text: string): MountTable {
     const [major, minor] = majorAndMinor.split(':').map(BigInt);
     mounts.set(path, {
       device: makeDevice(major!, minor!),
+      root: unescapePath(escapedRoot!),
       source: source ?? '',
       isNetwork: networkTypePattern.test(type),
     });
   }
   return mounts;
+}
+
+function unescapePath(path: string): string {
+  return path.replace(/\\(\d{3})/g, (_, code) => String.fromCharCode(parseInt(code, 8)));
 }
 
 /** Returns whether `path` is `directory` or lies below it. Both must be normalized and absolute. */

@@ -39,7 +39,7 @@ interface NamespaceUsersOptions {
    * Called when the last command exits, and again when the last background process does. Never
    * rejects.
    */
-  onIdle(): Promise<void>;
+  onIdle(hasBackgroundProcesses: boolean): Promise<void>;
 }
 
 const POLL_INTERVAL_MS = 1000;
@@ -64,7 +64,7 @@ export function createNamespaceUsers({ isInUse, onIdle }: NamespaceUsersOptions)
       await sleep(POLL_INTERVAL_MS);
     }
     polling = undefined;
-    if (commandCount === 0) await onIdle();
+    if (commandCount === 0) await onIdle(false);
   }
 
   function whenUnused(): Promise<void> {
@@ -88,7 +88,7 @@ export function createNamespaceUsers({ isInUse, onIdle }: NamespaceUsersOptions)
           deferredRevocations.push(revoke);
           void whenUnused();
         } else revoke();
-        if (commandCount === 0) await onIdle();
+        if (commandCount === 0) await onIdle(polling !== undefined);
       },
     };
   }

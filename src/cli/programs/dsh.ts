@@ -160,6 +160,12 @@ function addFileOptions(dsh: Command): void {
   dsh
     .optionsGroup('Files:')
     .option(
+      '--allow <PATH>',
+      `let the remote node read and change a protected PATH
+
+By default, a remote node cannot read your credentials or change your start-up files. This option lifts that protection for a file, or for a directory and everything in it. It may be repeated, and applies in addition to the paths in \`DSH_ALLOW\`.`,
+    )
+    .option(
       '--node-dir <DIR>',
       `use the remote node's own DIR, such as /scratch
 

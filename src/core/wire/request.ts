@@ -57,6 +57,8 @@ export const requestTags = {
   stdinPath: 63,
   stdinCopy: 64,
   isStdinOwnerOnly: 65,
+  /** `--allow`: a path, repeated. */
+  allowedPath: 66,
 } as const;
 
 /** A client's request to run a command. */
@@ -90,6 +92,8 @@ export interface Request {
    * Absolute paths for which the command uses the remote node's files instead of forwarded ones.
    */
   readonly nodeDirectories: readonly string[];
+  /** The paths that the export policy does not protect. Each starts with `/` or `~`. */
+  readonly allowedPaths: readonly string[];
   /**
    * The command uses the remote node's system directories (programs, libraries and settings)
    * instead of forwarded ones.
@@ -163,6 +167,7 @@ export function decodeRequest(bytes: Uint8Array): Result<Request> {
       clientPid: number(requestTags.clientPid) ?? 0,
       directory: texts(requestTags.realDirectory)[0] ?? '',
       nodeDirectories: texts(requestTags.nodeDirectory),
+      allowedPaths: texts(requestTags.allowedPath),
       usesNodeSystem: number(requestTags.usesNodeSystem) === 1,
       ...(wait && { wait }),
       handsOverDetachedJob: number(requestTags.handsOverDetachedJob) === 1,

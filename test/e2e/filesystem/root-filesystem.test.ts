@@ -163,7 +163,8 @@ const allowedDifferences: readonly (readonly [string, RegExp])[] = [
     'system directories are read-only',
     /^file \/(?:boot|etc|opt|usr|var)\b.*, access: \[(True|False), True/,
   ],
-  ['setuid bits', /^(?:left program |dsh: cleared the setuid )/],
+  ['setuid bits', /^(?:try set-user-id |left program )/],
+  ['notices about refusals', /^dsh: remote commands may not /],
   ['a seccomp filter intercepts flock', /^status Seccomp:/],
   ['the filesystem type is FUSE', /^(?:space f_flag|filesystem|try device|left null) /],
 ];

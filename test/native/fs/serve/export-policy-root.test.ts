@@ -11,7 +11,6 @@ import {
   readdirSync,
   readFileSync,
   rmSync,
-  symlinkSync,
   writeFileSync,
 } from 'node:fs';
 import { constants } from 'node:os';
@@ -57,29 +56,16 @@ afterEach(async () => {
   await attacker.node.exited;
 });
 
-test(
-  "hides another user's secrets when root works in that user's home directory",
-  asRoot,
-  async () => {
-    const other = mkdtempSync(`${tempDirectory}/home/dsh-`);
-    try {
-      mkdirSync(join(other, 'settings/aws'), { recursive: true });
-      symlinkSync('settings/aws', join(other, '.aws'));
-      await attacker.node.sendControlCommand(`export ${toServerPath(other)}`);
-      const top = await attacker.lookUpPath(toServerPath(other));
-      expect(await attacker.errnoOf(opcodes.lookup, top, encodeNames('.aws'))).toBe(EACCES);
-      expect(
-        await attacker.errnoOf(
-          opcodes.lookup,
-          await attacker.lookUp(top, 'settings'),
-          encodeNames('aws'),
-        ),
-      ).toBe(EACCES);
-    } finally {
-      rmSync(other, { recursive: true });
-    }
-  },
-);
+test("protects another user's secrets when root works in that user's home", asRoot, async () => {
+  mkdirSync(`${tempDirectory}/home/ann/.aws`, { recursive: true });
+  writeFileSync(`${tempDirectory}/home/ann/.aws/credentials`, 'secret');
+  await attacker.node.sendControlCommand('export /home/ann');
+  const file = await attacker.lookUpPath('/home/ann/.aws/credentials');
+  expect(await attacker.errnoOf(opcodes.read, file, encodeReadRequest())).toBe(EACCES);
+  const create = Buffer.concat([Buffer.alloc(16), encodeNames('.bashrc')]);
+  const home = await attacker.lookUpPath('/home/ann');
+  expect(await attacker.errnoOf(opcodes.create, home, create)).toBe(EACCES);
+});
 
 test('does not export a procfs that is mounted inside a chroot', asRoot, async () => {
   const jail = await attacker.lookUp(await attacker.lookUpPath(attacker.home), 'jail');

@@ -4,7 +4,6 @@
  */
 import { execFileSync } from 'node:child_process';
 import {
-  existsSync,
   linkSync,
   mkdirSync,
   readdirSync,
@@ -29,7 +28,6 @@ import {
   encodeOpenRequest,
   notificationCodes,
   opcodes,
-  parseReaddirplus,
 } from '../../../fixtures/fuse-protocol.ts';
 import { createTemporaryDirectory } from '../../../fixtures/temporary-directory.ts';
 import { buildNativeTarget, buildNativeProgram } from '../../program.ts';
@@ -97,74 +95,6 @@ test('resolves one name per lookup, and never follows symlinks', async () => {
     await attacker.errnoOf(opcodes.read, link, encodeReadRequest()),
   );
   expect(await attacker.errnoOf(opcodes.lookup, 4711n, encodeNames('x'))).toBe(ESTALE);
-});
-
-test('hides secrets, even if they are reached through a symlink or the node tries to rename them', async () => {
-  const top = await attacker.lookUpPath(attacker.home);
-  const config = await attacker.lookUp(top, '.config');
-  expect(await attacker.errnoOf(opcodes.lookup, config, encodeNames('gcloud'))).toBe(EACCES);
-  expect(
-    await attacker.errnoOf(
-      opcodes.lookup,
-      await attacker.lookUp(top, 'settings'),
-      encodeNames('kube'),
-    ),
-  ).toBe(EACCES);
-  const to = Buffer.alloc(8);
-  to.writeBigUInt64LE(top);
-  const rename = (from: string): Buffer => Buffer.concat([to, encodeNames(from, 'other')]);
-  expect(await attacker.errnoOf(opcodes.rename, top, rename('.ssh'))).toBe(EACCES);
-  expect(await attacker.errnoOf(opcodes.rename, top, rename('.config'))).toBe(EACCES);
-  expect(await attacker.errnoOf(opcodes.rename, config, rename('gcloud'))).toBe(EACCES);
-  const exchange = Buffer.concat([
-    to,
-    Buffer.of(2, 0, 0, 0, 0, 0, 0, 0),
-    encodeNames('work', '.config'),
-  ]);
-  expect(await attacker.errnoOf(opcodes.rename2, top, exchange)).toBe(EACCES);
-  expect(existsSync(join(attacker.home, '.config/gcloud/token'))).toBe(true);
-});
-
-test('exports the ssh configuration read-only, without private keys', async () => {
-  const top = await attacker.lookUpPath(attacker.home);
-  const directory = await attacker.lookUp(top, '.ssh');
-  const config = await attacker.lookUp(directory, 'config');
-  const { body } = await attacker.node.request(opcodes.read, config, encodeReadRequest());
-  expect(String(body)).toBe('settings');
-  expect(await attacker.errnoOf(opcodes.lookup, directory, encodeNames('id'))).toBe(ENOENT);
-  const listed = await attacker.node.request(
-    opcodes.readdirplus,
-    directory,
-    encodeReadRequest(4096),
-  );
-  expect(parseReaddirplus(listed.body).map(([name]) => name)).not.toContain('id');
-  const create = Buffer.concat([Buffer.alloc(16), encodeNames('config.new')]);
-  expect(await attacker.errnoOf(opcodes.create, directory, create)).toBe(EACCES);
-  expect(await attacker.errnoOf(opcodes.unlink, directory, encodeNames('config'))).toBe(EACCES);
-  expect(await attacker.errnoOf(opcodes.setattr, config, Buffer.alloc(88))).toBe(EACCES);
-  const link = Buffer.concat([encodeStruct(config), encodeNames('link')]);
-  expect(await attacker.errnoOf(opcodes.link, top, link)).toBe(EACCES);
-  expect(await attacker.errnoOf(opcodes.open, config, encodeOpenRequest(1))).toBe(EACCES);
-});
-
-test('hides the secrets of a home directory at another path', async () => {
-  const ann = join(attacker.directory, 'data/home/ann');
-  mkdirSync(join(ann, '.aws'), { recursive: true });
-  mkdirSync(join(ann, '.docker'));
-  writeFileSync(join(ann, '.docker/config.json'), 'secret');
-  writeFileSync(join(ann, '.docker/Dockerfile'), '');
-  const top = await attacker.lookUpPath(ann);
-  expect(await attacker.errnoOf(opcodes.lookup, top, encodeNames('.aws'))).toBe(EACCES);
-  expect(await attacker.errnoOf(opcodes.lookup, top, encodeNames('.AWS'))).toBe(EACCES);
-  const docker = await attacker.lookUp(top, '.docker');
-  expect(await attacker.errnoOf(opcodes.lookup, docker, encodeNames('config.json'))).toBe(EACCES);
-  const { body } = await attacker.node.request(
-    opcodes.readdirplus,
-    docker,
-    encodeReadRequest(4096),
-  );
-  expect(parseReaddirplus(body).map(([name]) => name)).toContain('Dockerfile');
-  expect(parseReaddirplus(body).map(([name]) => name)).not.toContain('config.json');
 });
 
 test('replaces kernel filesystems with empty mount points', async () => {

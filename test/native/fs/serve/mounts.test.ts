@@ -53,9 +53,11 @@ describe('a malicious node', { tags: ['root', 'fuse', 'bindfs'] }, () => {
     expect(String(body)).toBe(readFileSync(join(attacker.home, 'source/file'), 'utf8'));
   });
 
-  test('cannot see a mount in .ssh', async () => {
-    const ssh = await attacker.lookUpPath(join(attacker.home, '.ssh'));
-    expect(await attacker.errnoOf(opcodes.lookup, ssh, encodeNames('vault'))).not.toBe(0);
+  test('cannot read a file in a mount in .ssh', async () => {
+    const file = await attacker.lookUpPath(join(attacker.home, '.ssh/vault/file'));
+    expect(await attacker.errnoOf(opcodes.read, file, encodeReadRequest())).toBe(
+      constants.errno.EACCES,
+    );
   });
 
   test('cannot replace a mount point with a symlink to a secret', async () => {

@@ -60,6 +60,7 @@ const request = fc.record({
   clientPid: count,
   directory: fc.string(),
   nodeDirectories: names,
+  allowedPaths: names,
   usesNodeSystem: fc.boolean(),
   isRecipe: fc.boolean(),
   allowsLocalFallback: fc.boolean(),
