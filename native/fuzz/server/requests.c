@@ -2,6 +2,8 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <string.h>
+#include <sys/file.h>
+#include <sys/ioctl.h>
 #include <sys/stat.h>
 
 #include "block-diff.h"
@@ -162,6 +164,10 @@ static bool append_file_request(struct request_buffer *request, const struct ste
 	case FUSE_FALLOCATE:
 		APPEND(request, fuse_fallocate_in, .fh = fh, .offset = offset, .length = size * 64,
 		       .mode = size % 4);
+		return true;
+	case FUSE_IOCTL:
+		APPEND(request, fuse_ioctl_in, .fh = owner, .cmd = DIRECTORY_FLOCK_IOCTL,
+		       .arg = VARIANT(step, LOCK_EX, LOCK_SH, LOCK_UN));
 		return true;
 	case FUSE_LSEEK:
 		APPEND(request, fuse_lseek_in, .fh = fh, .offset = offset, .whence = size % 5);
