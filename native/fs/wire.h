@@ -252,8 +252,8 @@ enum {
 /* Set in the `write_flags` of a WRITE that the remote node has already acknowledged to its kernel. */
 #define WRITE_BEHIND_FLAG (UINT32_C(1) << 31)
 
-/* Opcodes that headers before Linux 6.1 may lack. */
-enum { OPCODE_SYNCFS = 50, OPCODE_TMPFILE = 51 };
+/* Headers before Linux 6.1 lack this opcode. */
+enum { OPCODE_TMPFILE = 51 };
 
 /*
  * The bits of a nodeid from this position up identify the local filesystem that contains the inode. The
@@ -265,12 +265,14 @@ enum { OPCODE_SYNCFS = 50, OPCODE_TMPFILE = 51 };
 #define MOUNT_ROOT_RDEV 1
 
 /*
- * An ioctl(2) on a directory that stands for a non-blocking flock(2), for which FUSE has no request
- * (mount/directory-locks.c). The argument is LOCK_SH, LOCK_EX or LOCK_UN, plus the ID of the
- * thread that called flock, shifted left by FLOCK_THREAD_SHIFT. The RELEASEDIR that ends the lock gets no response.
+ * The ioctl(2) commands that stand for system calls for which FUSE has no request (mount/intercepted-calls.c). The
+ * argument is the ID of the calling thread, shifted left by IOCTL_THREAD_SHIFT. DIRECTORY_FLOCK_IOCTL, a
+ * non-blocking flock(2), adds LOCK_SH, LOCK_EX or LOCK_UN. The RELEASEDIR that ends the lock gets no response.
  */
 #define DIRECTORY_FLOCK_IOCTL _IO(0xd5, 1)
-#define FLOCK_THREAD_SHIFT 8
+#define SYNCFS_IOCTL _IO(0xd5, 2)
+#define SYNC_IOCTL _IO(0xd5, 3)
+#define IOCTL_THREAD_SHIFT 8
 
 /* The ID of a MESSAGE_CONTROL whose result is ignored. */
 #define CONTROL_ID_IGNORED UINT32_MAX

@@ -15,7 +15,7 @@
 #include <unistd.h>
 
 #include "command-registry.h"
-#include "flock-filter.h"
+#include "syscall-filter.h"
 #include "host-variables.h"
 #include "memory.h"
 
@@ -94,7 +94,7 @@ static bool join_user_and_mount_namespaces(uint64_t pid)
 		return true;
 	if (!join_one_namespace(pid, "user", CLONE_NEWUSER) || !join_one_namespace(pid, "mnt", CLONE_NEWNS))
 		return false;
-	intercept_flock(pid);
+	intercept_syscalls(pid);
 	for (char **each = environ; *each != NULL; each += 1)
 		if (is_host_variable(*each))
 			*each = prefix_path_with_node_root(*each);

@@ -223,10 +223,11 @@ static bool try_system_mount_request(struct remote_fs *fs, const struct fuse_in_
 	}
 }
 
-static bool is_directory_flock(const struct fuse_in_header *header)
+static bool is_intercepted_call(const struct fuse_in_header *header)
 {
 	const struct fuse_ioctl_in *in = (const void *)(header + 1);
-	return in->cmd == DIRECTORY_FLOCK_IOCTL && in->flags & FUSE_IOCTL_DIR;
+	return (in->cmd == DIRECTORY_FLOCK_IOCTL && in->flags & FUSE_IOCTL_DIR) || in->cmd == SYNCFS_IOCTL ||
+	       in->cmd == SYNC_IOCTL;
 }
 
 bool try_fast_path(struct remote_fs *fs, const struct fuse_in_header *header)
@@ -261,7 +262,7 @@ bool try_fast_path(struct remote_fs *fs, const struct fuse_in_header *header)
 	case FUSE_LISTXATTR:
 		return try_absent_xattr(fs, header);
 	case FUSE_IOCTL:
-		if (is_directory_flock(header))
+		if (is_intercepted_call(header))
 			return false;
 		/* Avoid a round trip, because Python calls isatty(3) on each file that it loads. */
 		kernel_respond(fs, header, ENOTTY, "", 0);

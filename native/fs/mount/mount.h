@@ -280,19 +280,19 @@ bool watchdog_add_device(const struct remote_fs *fs, int clone);
  */
 bool unshare_notifier_descriptors(const struct remote_fs *fs, int descriptor);
 
-/* lock-broker.c */
+/* syscall-broker.c */
 
 /*
- * Forks the lock broker, unless the kernel is too old for it. `proc` is the node's /proc. Call it in the hidden
+ * Forks the syscall broker, unless the kernel is too old for it. `proc` is the node's /proc. Call it in the hidden
  * root, before starting any thread. Returns false and sets errno on failure.
  */
-bool lock_broker_start(int proc);
+bool syscall_broker_start(int proc);
 
-/* directory-locks.c */
+/* intercepted-calls.c */
 
 struct seccomp_notif;
-/* Responds, now or from another thread, to a flock(2) call that `listener` has intercepted. Never blocks. */
-void handle_flock_call(int proc, int listener, const struct seccomp_notif *notification);
+/* Responds, now or from another thread, to a call that `listener` has intercepted. Never blocks. */
+void handle_intercepted_call(int proc, int listener, const struct seccomp_notif *notification);
 
 /* namespace-usage.c */
 

@@ -177,10 +177,10 @@ static void forward_request(struct remote_fs *fs, struct fuse_in_header *header)
 	fs->request_count += 1;
 	size_t hash_length = disk_cache_begin_request(&fs->disk_cache, header, hash);
 	struct handle *handle = find_request_handle(fs, header);
-	/* The lock broker makes this request on behalf of another process. */
+	/* The syscall broker makes this request on behalf of another process. */
 	if (header->opcode == FUSE_IOCTL)
 		header->pid =
-			(uint32_t)(((const struct fuse_ioctl_in *)(header + 1))->arg >> FLOCK_THREAD_SHIFT);
+			(uint32_t)(((const struct fuse_ioctl_in *)(header + 1))->arg >> IOCTL_THREAD_SHIFT);
 	header->pid = handle != NULL ? handle->command : find_command_of_process(fs, header->pid);
 	prepare_to_forward(fs, header, handle);
 	wire_send(&fs->wire, MESSAGE_REQUEST, header, header->len, hash, hash_length);

@@ -42,12 +42,10 @@ static struct directory_handle *add_directory_handle(struct filesystem *fs, stru
 	return handle;
 }
 
-int do_ioctl(struct filesystem *fs, struct request *request)
+int do_directory_flock(struct filesystem *fs, struct request *request)
 {
 	const struct fuse_ioctl_in *in = request->in;
 	int operation = (int)(in->arg & (LOCK_SH | LOCK_EX | LOCK_UN));
-	if (in->cmd != DIRECTORY_FLOCK_IOCTL)
-		return ENOTTY;
 	struct directory_handle *handle = map_get(&fs->directory_handles, in->fh);
 	if (handle == NULL && (handle = add_directory_handle(fs, request, in->fh)) == NULL)
 		return errno;

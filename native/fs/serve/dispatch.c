@@ -4,6 +4,14 @@
 
 #include "request.h"
 
+static int do_ioctl(struct filesystem *fs, struct request *request)
+{
+	const struct fuse_ioctl_in *in = request->in;
+	if (in->cmd == SYNCFS_IOCTL || in->cmd == SYNC_IOCTL)
+		return do_syncfs(fs, request);
+	return in->cmd == DIRECTORY_FLOCK_IOCTL ? do_directory_flock(fs, request) : ENOTTY;
+}
+
 /* The handler for each opcode. */
 static const struct operation {
 	request_handler *handle;
@@ -44,7 +52,6 @@ static const struct operation {
 	[FUSE_IOCTL] = {do_ioctl, sizeof(struct fuse_ioctl_in)},
 	[FUSE_RELEASEDIR] = {do_releasedir, sizeof(struct fuse_release_in)},
 	[FUSE_RELEASE] = {do_release, sizeof(struct fuse_release_in)},
-	[OPCODE_SYNCFS] = {do_syncfs, 0},
 	[OPCODE_TMPFILE] = {do_tmpfile, sizeof(struct fuse_create_in)},
 };
 

@@ -1,5 +1,5 @@
 /*
- * Handles FSYNC, FSYNCDIR and SYNCFS. Flushing to disk can take seconds, so each call runs in a thread of its own
+ * Handles fsync(2), syncfs(2) and sync(2). Flushing to disk can take seconds, so each call runs in a thread of its own
  * (offload.c).
  */
 #include <errno.h>
@@ -18,6 +18,13 @@ static int call_syncfs(int descriptor, const char *name)
 {
 	(void)name;
 	return syncfs(descriptor) < 0 ? errno : 0;
+}
+
+static int call_sync(int descriptor, const char *name)
+{
+	(void)descriptor, (void)name;
+	sync();
+	return 0;
 }
 
 /* Returns a new descriptor through which the inode can be synced, or -1 with errno set. */
@@ -59,8 +66,15 @@ int do_fsync(struct filesystem *fs, struct request *request)
 
 int do_syncfs(struct filesystem *fs, struct request *request)
 {
-	if (request->task->is_resumed)
-		return request->task->offload_error;
+	const struct fuse_ioctl_in *in = request->in;
+	if (request->task->is_resumed) {
+		init_response(request, sizeof(struct fuse_ioctl_out));
+		/* Success would say that all of the command's data is on the disk. */
+		int error = request->task->offload_error;
+		return error != 0 ? error : check_destruction(fs->server, request->command, NULL);
+	}
 	int descriptor = open_for_sync(fs, request->inode, request->inode->handles);
-	return descriptor < 0 ? errno : offload_call(fs, request, call_syncfs, descriptor, NULL);
+	return descriptor < 0 ? errno
+	                      : offload_call(fs, request, in->cmd == SYNC_IOCTL ? call_sync : call_syncfs,
+	                                     descriptor, NULL);
 }

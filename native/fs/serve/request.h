@@ -55,12 +55,12 @@ request_handler do_read, do_lseek;
 request_handler do_open, do_create, do_tmpfile, do_release;
 /* Handle WRITE, FLUSH and FALLOCATE (file-write.c). */
 request_handler do_write, do_flush, do_fallocate;
-/* Handle FSYNC and FSYNCDIR, and SYNCFS (fsync.c). */
+/* Handle FSYNC and FSYNCDIR, and SYNCFS_IOCTL and SYNC_IOCTL (fsync.c). */
 request_handler do_fsync, do_syncfs;
 /* Handles GETLK, SETLK and SETLKW (locks.c). */
 request_handler do_lock;
 /* Handle flock(2) on a directory, and the RELEASEDIR that ends the lock (directory-flock.c). */
-request_handler do_ioctl, do_releasedir;
+request_handler do_directory_flock, do_releasedir;
 
 /* request-order.c */
 

@@ -1,13 +1,14 @@
 /*
- * What the runner and `dsh-files mount` share in order to intercept flock(2).
+ * What the runner and `dsh-files mount` share in order to intercept the system calls that the kernel never passes
+ * on to a FUSE filesystem: flock(2) on a directory, syncfs(2) and sync(2).
  *
- * The kernel never tells a FUSE filesystem about flock(2) on a directory, so such a lock would exclude only
- * processes on the same node. Commands therefore run under a seccomp filter (runner/flock-filter.c) that hands
- * each flock(2) call to the lock broker (fs/mount/lock-broker.c). See seccomp_unotify(2).
+ * Commands run under a seccomp filter (runner/syscall-filter.c) that hands each such call to the syscall broker
+ * (fs/mount/syscall-broker.c). See seccomp_unotify(2).
  */
-#ifndef DSH_FLOCK_INTERCEPTION_H
-#define DSH_FLOCK_INTERCEPTION_H
+#ifndef DSH_INTERCEPTION_H
+#define DSH_INTERCEPTION_H
 
+#include <linux/audit.h>
 #include <linux/seccomp.h>
 #include <linux/types.h>
 #include <sys/ioctl.h>
@@ -17,7 +18,18 @@
  * The name of the broker's datagram socket in the working directory of `dsh-files mount`. Each datagram carries one seccomp listener. The socket
  * does not exist if the kernel is too old.
  */
-#define LOCK_BROKER_SOCKET "lock-broker"
+#define SYSCALL_BROKER_SOCKET "syscall-broker"
+
+/* The numbers of the intercepted system calls in 32-bit programs. */
+enum {
+	SYS_FLOCK_32_BIT = 143,
+	SYS_SYNC_32_BIT = 36,
+#ifdef __aarch64__
+	SYS_SYNCFS_32_BIT = 373,
+#else
+	SYS_SYNCFS_32_BIT = 344,
+#endif
+};
 
 /* Ancillary data with space for a listener's descriptor. */
 union listener_control {

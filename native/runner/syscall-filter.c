@@ -1,7 +1,6 @@
-/* Installs the seccomp filter that intercepts flock(2), and sends its listener to the lock broker. */
-#include "flock-filter.h"
+/* Installs the seccomp filter that intercepts system calls, and sends its listener to the syscall broker. */
+#include "syscall-filter.h"
 
-#include <linux/audit.h>
 #include <linux/filter.h>
 #include <stddef.h>
 #include <stdio.h>
@@ -10,10 +9,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "flock-interception.h"
-
-/* The number of flock(2) for 32-bit x86 and ARM programs. */
-enum { SYS_FLOCK_32_BIT = 143 };
+#include "interception.h"
 
 /*
  * Returns the filter's listener, or -1. The filter reads no arguments, so the kernel caches its verdicts and
@@ -23,11 +19,15 @@ static int install_filter(void)
 {
 	struct sock_filter instructions[] = {
 		BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, arch)),
-		BPF_JUMP(BPF_JMP | BPF_JSET | BPF_K, __AUDIT_ARCH_64BIT, 0, 2),
+		BPF_JUMP(BPF_JMP | BPF_JSET | BPF_K, __AUDIT_ARCH_64BIT, 0, 4),
 		BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr)),
-		BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_flock, 2, 3),
+		BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_flock, 6, 0),
+		BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_syncfs, 5, 0),
+		BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_sync, 4, 5),
 		BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr)),
-		BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_FLOCK_32_BIT, 0, 1),
+		BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_FLOCK_32_BIT, 2, 0),
+		BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_SYNCFS_32_BIT, 1, 0),
+		BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_SYNC_32_BIT, 0, 1),
 		BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_USER_NOTIF),
 		BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW),
 	};
@@ -45,15 +45,15 @@ static void send_listener(int broker, int listener)
 	                   .cmsg_len = CMSG_LEN(sizeof listener)},
 	};
 	memcpy(CMSG_DATA(&control.header), &listener, sizeof listener);
-	/* If this fails, the filter has no listener, and flock(2) fails with ENOSYS. */
+	/* If this fails, the filter has no listener, and the intercepted calls fail with ENOSYS. */
 	sendmsg(broker, &(struct msghdr){.msg_control = &control, .msg_controllen = sizeof control},
 	        MSG_NOSIGNAL);
 }
 
-void intercept_flock(uint64_t namespace_pid)
+void intercept_syscalls(uint64_t namespace_pid)
 {
 	struct sockaddr_un address = {.sun_family = AF_UNIX};
-	snprintf(address.sun_path, sizeof address.sun_path, "/proc/%ju/cwd/" LOCK_BROKER_SOCKET,
+	snprintf(address.sun_path, sizeof address.sun_path, "/proc/%ju/cwd/" SYSCALL_BROKER_SOCKET,
 	         (uintmax_t)namespace_pid);
 	int broker = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 	if (broker < 0)

@@ -1,11 +1,11 @@
 /*
- * Performs flock(2) on a forwarded directory on behalf of an intercepted process (lock-broker.c).
+ * Performs flock(2), syncfs(2) and sync(2) on behalf of an intercepted process (syscall-broker.c).
  *
- * The broker duplicates the process's descriptor and calls DIRECTORY_FLOCK_IOCTL on it. That request reaches
- * the file server with the handle of the open directory, and the file server holds the lock until the handle is
- * released. So the lock belongs to the open file description, as flock(2) requires.
+ * The broker duplicates the process's descriptor and calls an ioctl on it (wire.h). For flock(2), that request
+ * reaches the file server with the handle of the open directory, and the file server holds the lock until the handle
+ * is released. So the lock belongs to the open file description, as flock(2) requires.
  *
- * The kernel does not announce that a signal has interrupted an intercepted call. A blocking call is therefore
+ * The kernel does not announce that a signal has interrupted an intercepted call. A blocking flock(2) is therefore
  * a series of non-blocking attempts, each made only if the process is still waiting. No request is ever left
  * queued, where it could take the lock long after the process has given up.
  */
@@ -20,7 +20,7 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
-#include "flock-interception.h"
+#include "interception.h"
 #include "memory.h"
 #include "mount-kind.h"
 #include "mount.h"
@@ -42,8 +42,9 @@ enum { RETRY_MS_MAX = 32 };
 /* A result other than 0 or an errno value: the kernel must execute the call itself. */
 enum { LEAVE_TO_KERNEL = -1 };
 
-/* An intercepted call of flock(`descriptor`, `operation`). */
+/* An intercepted call: flock(`descriptor`, `operation`), syncfs(`descriptor`) or sync(). */
 struct call {
+	enum call_kind { CALL_FLOCK, CALL_SYNCFS, CALL_SYNC } kind;
 	/* The node's /proc. */
 	int proc;
 	/* The seccomp listener, and its ID for the call. */
@@ -80,15 +81,21 @@ static bool stat_target(const struct call *call, struct statx *status)
 	return statx(call->proc, path, AT_STATX_DONT_SYNC, STATX_TYPE, status) == 0;
 }
 
-/* Returns 0 for a forwarded directory, LEAVE_TO_KERNEL for any other file, and ENOLCK if that is unknown. */
+/* Returns the error for a call that cannot be passed on. Failing is better than having no effect. */
+static int failure_of(const struct call *call)
+{
+	return call->kind == CALL_FLOCK ? ENOLCK : EIO;
+}
+
+/* Returns 0 if the call concerns the file server, LEAVE_TO_KERNEL if not, and an errno value if that is unknown. */
 static int classify_target(const struct call *call, const struct statx *status)
 {
-	if (!S_ISDIR(status->stx_mode))
+	if (call->kind == CALL_FLOCK && !S_ISDIR(status->stx_mode))
 		return LEAVE_TO_KERNEL;
 	int file = openat(call->proc, "self/mountinfo", O_RDONLY | O_CLOEXEC);
 	FILE *mounts = file < 0 ? NULL : fdopen(file, "r");
 	if (mounts == NULL)
-		return ENOLCK;
+		return failure_of(call);
 	enum mount_kind kind =
 		mount_kind_in_table(mounts, makedev(status->stx_dev_major, status->stx_dev_minor));
 	fclose(mounts);
@@ -106,9 +113,13 @@ static pid_t read_process_id(const struct call *call)
 	return field == NULL ? 0 : atoi(field + strlen("\nTgid:"));
 }
 
-/* Returns a duplicate of the call's descriptor, or -1. */
+/* Returns a duplicate of the call's descriptor, or -1. For sync(2), opens the process's root directory instead. */
 static int duplicate_target(const struct call *call)
 {
+	char path[64];
+	snprintf(path, sizeof path, "%d/root", call->thread_id);
+	if (call->kind == CALL_SYNC)
+		return openat(call->proc, path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	int process = (int)syscall(SYS_pidfd_open, call->thread_id, PIDFD_THREAD);
 	if (process < 0)
 		process = (int)syscall(SYS_pidfd_open, read_process_id(call), 0);
@@ -131,7 +142,7 @@ static void set_attempt_in_progress(const struct call *call, bool is_in_progress
 static int attempt_lock(const struct call *call, int directory)
 {
 	int error = EINTR;
-	long argument = (long)call->thread_id << FLOCK_THREAD_SHIFT | (call->operation & ~LOCK_NB);
+	long argument = (long)call->thread_id << IOCTL_THREAD_SHIFT | (call->operation & ~LOCK_NB);
 	set_attempt_in_progress(call, true);
 	if (ioctl(call->listener, SECCOMP_IOCTL_NOTIF_ID_VALID, &call->id) == 0)
 		error = ioctl(directory, DIRECTORY_FLOCK_IOCTL, argument) < 0 ? errno : 0;
@@ -149,6 +160,18 @@ static int lock_directory(const struct call *call, int directory)
 	}
 }
 
+/* Writes back this node's dirty pages, and then flushes the local node's. Returns 0 or an errno value. */
+static int sync_filesystem(const struct call *call, int target)
+{
+	long argument = (long)call->thread_id << IOCTL_THREAD_SHIFT;
+	if (call->kind == CALL_SYNCFS)
+		return syncfs(target) < 0 || ioctl(target, SYNCFS_IOCTL, argument) < 0 ? errno : 0;
+	sync();
+	/* sync(2) cannot fail. */
+	ioctl(target, SYNC_IOCTL, argument);
+	return 0;
+}
+
 /* Returns 0, an errno value or LEAVE_TO_KERNEL. */
 static int perform_call(const struct call *call)
 {
@@ -158,9 +181,12 @@ static int perform_call(const struct call *call)
 		target < 0 ? stat_target(call, &status)
 			   : statx(target, "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, STATX_TYPE, &status) == 0;
 	int result = has_status ? classify_target(call, &status) : LEAVE_TO_KERNEL;
-	/* A security module may forbid the duplication. Failing is better than a lock that excludes nobody. */
-	if (result == 0)
-		result = target < 0 ? ENOLCK : lock_directory(call, target);
+	/* A security module may forbid the duplication. */
+	if (result == 0 && target < 0)
+		result = failure_of(call);
+	else if (result == 0)
+		result = call->kind == CALL_FLOCK ? lock_directory(call, target)
+		                                  : sync_filesystem(call, target);
 	/* Close before responding, so that the process's own close is the last one and releases the lock. */
 	close(target);
 	return result;
@@ -189,10 +215,19 @@ static bool start_call(const struct call *call)
 	return false;
 }
 
-void handle_flock_call(int proc, int listener, const struct seccomp_notif *notification)
+static enum call_kind kind_of(const struct seccomp_data *data)
+{
+	bool is_64_bit = (data->arch & __AUDIT_ARCH_64BIT) != 0;
+	if (data->nr == (is_64_bit ? SYS_flock : SYS_FLOCK_32_BIT))
+		return CALL_FLOCK;
+	return data->nr == (is_64_bit ? SYS_sync : SYS_SYNC_32_BIT) ? CALL_SYNC : CALL_SYNCFS;
+}
+
+void handle_intercepted_call(int proc, int listener, const struct seccomp_notif *notification)
 {
 	struct statx status;
 	struct call call = {
+		.kind = kind_of(&notification->data),
 		.proc = proc,
 		.listener = listener,
 		.id = notification->id,
@@ -200,10 +235,12 @@ void handle_flock_call(int proc, int listener, const struct seccomp_notif *notif
 		.descriptor = (int)notification->data.args[0],
 		.operation = (int)notification->data.args[1],
 	};
-	int kind = call.operation & ~LOCK_NB;
-	bool is_valid = kind == LOCK_SH || kind == LOCK_EX || kind == LOCK_UN;
-	if (!is_valid || (stat_target(&call, &status) && !S_ISDIR(status.stx_mode)))
+	int mode = call.operation & ~LOCK_NB;
+	bool is_valid = mode == LOCK_SH || mode == LOCK_EX || mode == LOCK_UN;
+	/* Most calls lock a regular file, for which FUSE has a request. */
+	if (call.kind == CALL_FLOCK &&
+	    (!is_valid || (stat_target(&call, &status) && !S_ISDIR(status.stx_mode))))
 		respond(&call, LEAVE_TO_KERNEL);
 	else if (!start_call(&call))
-		respond(&call, ENOLCK);
+		respond(&call, failure_of(&call));
 }

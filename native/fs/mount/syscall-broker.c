@@ -1,7 +1,6 @@
 /*
- * The lock broker: a child process that receives the flock(2) calls of all processes in the mount namespace
- * (flock-interception.h). It returns most calls to the kernel at once, and passes those on directories to
- * directory-locks.c. It lives as long as the mount, so it also serves daemons that outlive their command.
+ * The syscall broker: a child process that receives the intercepted system calls of all processes in the mount namespace
+ * (interception.h). intercepted-calls.c handles each call. The broker lives as long as the mount, so it also serves daemons that outlive their command.
  */
 #include <signal.h>
 #include <stdio.h>
@@ -14,7 +13,7 @@
 #include <unistd.h>
 
 #include "descriptors.h"
-#include "flock-interception.h"
+#include "interception.h"
 #include "mount.h"
 
 /* Linux 5.9 completed the interface: earlier kernels do not report that a listener has no users left. */
@@ -49,7 +48,7 @@ static void receive_call(int proc, int listener)
 	struct seccomp_notif call = {0};
 	/* This fails if a signal has interrupted the call in the meantime. */
 	if (ioctl(listener, SECCOMP_IOCTL_NOTIF_RECV, &call) == 0)
-		handle_flock_call(proc, listener, &call);
+		handle_intercepted_call(proc, listener, &call);
 }
 
 static void remove_listener(int epoll, int listener)
@@ -82,9 +81,9 @@ _Noreturn static void run_broker(int proc, int epoll, int socket, pid_t parent)
 	}
 }
 
-bool lock_broker_start(int proc)
+bool syscall_broker_start(int proc)
 {
-	static const struct sockaddr_un address = {AF_UNIX, LOCK_BROKER_SOCKET};
+	static const struct sockaddr_un address = {AF_UNIX, SYSCALL_BROKER_SOCKET};
 	if (!is_kernel_supported())
 		return true;
 	int epoll = epoll_create1(EPOLL_CLOEXEC), listeners = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
