@@ -27,6 +27,8 @@ const struct tree_entry tree_entries[] = {
 	{HOME_DIRECTORY "/.config", S_IFDIR | 0755, NULL, false},
 	{HOME_DIRECTORY "/.config/gh", S_IFDIR | 0755, NULL, false},
 	{HOME_DIRECTORY "/.config/gh/a", S_IFREG | 0644, SECRET, true},
+	{HOME_DIRECTORY "/.bashrc", S_IFREG | 0644, "a start-up file", true},
+	{HOME_DIRECTORY "/.config/a", S_IFREG | 0600, SECRET, true},
 	{"/usr", S_IFDIR | 0755, NULL, false},
 	{"/usr/a", S_IFREG | 0755, "a system file", true},
 	{"/proc", S_IFDIR | 0755, NULL, false},
