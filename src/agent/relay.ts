@@ -17,7 +17,7 @@ import {
   STREAM_WINDOW_BYTES,
 } from '../core/wire/frame.ts';
 import type { FileEvent } from './filesystem/file-server-process.ts';
-import type { Channel, RemoteJob } from './transport/channel.ts';
+import type { Channel, RemoteJob, RemoteJobHandlers } from './transport/channel.ts';
 
 /**
  * How a command accesses the caller's files on its node. The optional members are present only with
@@ -33,6 +33,8 @@ export interface CommandFiles {
    * the remote clock does not matter.
    */
   readonly hasLocalTimestamps?: boolean;
+  /** Aborted, with a one-line reason, if file forwarding stops. The command is then lost. */
+  readonly stopSignal?: AbortSignal;
   /** Records that the command has left processes running, which still need its files. */
   retain?(): void;
   /** Releases the files after the command has exited or was abandoned. Call it at least once. */
@@ -177,7 +179,7 @@ export function createRelay(reply: (frame: Frame) => void): Relay {
   ): Promise<RunResult> {
     releaseFiles = files.release;
     return new Promise((resolve) => {
-      const job = channel.start(command, {
+      const job = startJob(channel, command, files, {
         onFrame(frame) {
           if (frame.type === 'background') return files.retain?.();
           if (!isFinalFrame(frame)) return handleRunnerFrame(frame, handlers);
@@ -205,6 +207,45 @@ export function createRelay(reply: (frame: Frame) => void): Relay {
   }
 
   return relay;
+}
+
+/**
+ * Starts a job like `Channel.start`, and treats the end of its file forwarding as a lost connection.
+ * Without its files, the command might continue and appear to succeed.
+ */
+function startJob(
+  channel: Channel,
+  command: Uint8Array,
+  { stopSignal }: CommandFiles,
+  handlers: RemoteJobHandlers,
+): RemoteJob | undefined {
+  if (!stopSignal) return channel.start(command, handlers);
+  if (stopSignal.aborted) return undefined;
+  const stopListening = (): void => stopSignal.removeEventListener('abort', onStop);
+  const job = channel.start(command, {
+    onFrame(frame) {
+      if (isFinalFrame(frame)) stopListening();
+      handlers.onFrame(frame);
+    },
+    onDisconnect(reason) {
+      stopListening();
+      handlers.onDisconnect(reason);
+    },
+  });
+  if (!job) return undefined;
+
+  function abandon(): void {
+    stopListening();
+    job?.abandon();
+  }
+
+  function onStop(): void {
+    abandon();
+    handlers.onDisconnect(String(stopSignal?.reason));
+  }
+
+  stopSignal.addEventListener('abort', onStop);
+  return { send: job.send, abandon };
 }
 
 /** The frames that the client has sent, buffered for a retry. */
@@ -252,7 +293,7 @@ function orderAfterInvalidations(
       if (frame.type === 'signal')
         barriers.push(sleep(SIGNAL_DELAY_MS_MAX, undefined, { ref: false }));
       const forwarded = Promise.race(barriers).then(() => job.send(copy));
-      // This rejects only if file forwarding has failed, which closes the channel anyway.
+      // This rejects only if file forwarding has failed, which ends the command anyway.
       forwarded.catch(() => {});
       if (frame.type !== 'signal') previousFrameSent = forwarded;
     },

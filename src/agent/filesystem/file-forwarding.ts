@@ -11,6 +11,7 @@
  * `unexport PATH` revokes that access. `mount SOURCE PATH` mounts a path in the namespace. `sync`
  * waits until the remote node has processed all cache invalidations so far.
  */
+import { setMaxListeners } from 'node:events';
 import { findNativeProgram } from '../../system/native-programs.ts';
 import type { Channel } from '../transport/channel.ts';
 import { type FileEvent, startFileServer } from './file-server-process.ts';
@@ -97,7 +98,11 @@ export function createFileForwarding(timeoutMs: number): FileForwarding {
     if (channelSessions.has(key)) return session;
     channelSessions.set(key, session);
     session.then(
-      (started) => stopWhenUnused(started, channel),
+      (started) => {
+        // The next command starts a new session.
+        started.stopSignal.addEventListener('abort', () => channelSessions.delete(key));
+        return stopWhenUnused(started, channel);
+      },
       // Cache the failure, because otherwise each of many commands would wait for the same error.
       () => setTimeout(() => channelSessions.delete(key), RETRY_AFTER_MS).unref(),
     );
@@ -183,6 +188,7 @@ async function joinSession(
       mountGeneration: sharing.mountGeneration,
     },
     hasLocalTimestamps: !isShared(sharing, directory),
+    stopSignal: session.stopSignal,
     flushInvalidations: () => runControlCommand('sync'),
     subscribe: (listener) => void listeners.set(commandId, listener),
     retain() {
@@ -204,6 +210,8 @@ interface Session {
   readonly listeners: Map<number, (event: FileEvent) => void>;
   /** Adds a command's rules to the export policy. */
   readonly applyRules: SessionRules;
+  /** Aborted when the file server exits. Other sessions on the channel are not affected. */
+  readonly stopSignal: AbortSignal;
   /** Returns the ID for a new command. */
   nextCommandId(): number;
   /** Runs a control command on the file server. Rejects with the reason if it fails. */
@@ -227,9 +235,10 @@ async function startSession(
   const remoteShellArgv = sshArgv(target, `files ${process.getuid!()} ${[...groups].join(',')}`);
   const argv = [program, 'serve', options.home, ...remoteShellArgv] as const;
   const server = await startFileServer(argv, target.environment, timeoutMs);
-  // If the file server exits, close the channel. Otherwise remote commands would continue without
-  // their files, and might appear to succeed.
-  server.exited.catch((error: Error) => channel.close(`file forwarding stopped: ${error.message}`));
+  const stopped = new AbortController();
+  // Each running command adds a listener.
+  setMaxListeners(0, stopped.signal);
+  server.exited.catch((error: Error) => stopped.abort(`file forwarding stopped: ${error.message}`));
 
   async function runControlCommand(command: string): Promise<void> {
     const reason = await server.send(command);
@@ -257,6 +266,7 @@ async function startSession(
     // A failure means that the session has stopped, which the command's other steps report.
     applyRules: createSessionRules((command) => void server.send(command).catch(() => {})),
     stop: server.stop,
+    stopSignal: stopped.signal,
     listeners: server.listeners,
     nextCommandId: () => (lastCommandId += 1),
     runControlCommand,

@@ -39,7 +39,8 @@ export interface Channel {
   close(reason: string): void;
 }
 
-interface RemoteJobHandlers {
+/** The functions that receive a job's frames, or learn that it is lost. */
+export interface RemoteJobHandlers {
   /**
    * Called for each frame that the runner sends about the job. It is not called again after the
    * _final frame_, which reports the job's outcome. The frame's bytes are valid only during the

@@ -70,4 +70,15 @@ const scenarios: readonly Scenario[] = [
       ${checkOthers.replace('ls >', 'echo * >')}; kill $server; wait $!; echo $?; wait $neighbor; echo $?`,
     expected: 'works\n1\n0\n',
   },
+  {
+    title: 'the end of one mount namespace does not affect the commands in another',
+    script: `list_servers() { grep -lszx 'serv[e]' /proc/[0-9]*/cmdline | cut -d/ -f3; }
+      others=$(list_servers)
+      $on \${on:+--node-dir /media} sh -c 'touch up; until [ -e down ]; do sleep 0.1; done' 2>/dev/null &
+      wait_for test -e up
+      if [ -n "$on" ]; then kill -9 $(list_servers | grep -vxF "$others"); else touch down; fi
+      wait $!; echo $?; $on \${on:+--node-dir /media} echo reconnected`,
+    expected: '0\nreconnected\n',
+    expectedThroughDsh: '123\nreconnected\n',
+  },
 ];
