@@ -18,7 +18,9 @@ static int refresh_snapshot(struct filesystem *fs, struct inode *directory)
 {
 	struct snapshot fresh = {0};
 	watch_inode(fs, directory);
-	int descriptor = openat(directory->descriptor, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	/* Opening "." would require search permission, which a listing does not. */
+	char link[64];
+	int descriptor = open(proc_fd_path(directory, link), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	DIR *stream = descriptor < 0 ? NULL : fdopendir(descriptor);
 	if (stream == NULL)
 		return errno;

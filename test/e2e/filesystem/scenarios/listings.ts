@@ -53,6 +53,11 @@ END
     expected: 'True\n',
   },
   {
+    title: 'a listing needs no search permission',
+    script: `mkdir q; touch q/f; chmod 444 q; $on ls q`,
+    expected: 'f\n',
+  },
+  {
     title: 'a listing has the same order as on the local node, even after changes',
     script: `mkdir q; for round in 1 2 3; do
         (cd q; touch $(seq -f $round-%g 200); rm 1-$round); cmp <(ls -U q) <($on ls -U q) && echo same
