@@ -7,7 +7,10 @@ import { expect, test } from 'vitest';
 import type { ScenarioLab } from '../../../fixtures/scenario-lab.ts';
 import { testSeed } from '../../../fixtures/seed.ts';
 
-const OPERATIONS = Number(process.env['DSH_FILES_OPERATIONS'] ?? 1500);
+const requested = process.env['DSH_FILES_OPERATIONS'];
+const OPERATIONS = Number(requested ?? 1500);
+/** The short run is fixed, so that it is sure to meet each kind of fault. */
+const SEED = requested ? testSeed : 1;
 const TIMEOUT_MS = 300_000 + OPERATIONS * 50;
 
 /** Defines the test. */
@@ -16,7 +19,7 @@ export default function testRandomOperations(lab: ScenarioLab): void {
   test('give the local result, or fail and keep the old data', options, async () => {
     cpSync(`${import.meta.dirname}/../fixtures`, `${lab.hosts.shared}/python`, { recursive: true });
     const script = `export -f as_root mount_tmpfs
-      python3 -B compare_operations.py ${testSeed} ${OPERATIONS} $on`;
+      python3 -B compare_operations.py ${SEED} ${OPERATIONS} $on`;
     const output = await lab.runThroughDsh(script, {
       setup: `cp ${lab.hosts.shared}/python/*.py .`,
       hasFaults: true,
