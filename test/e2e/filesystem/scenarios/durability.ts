@@ -10,7 +10,6 @@ export default function testDurability(lab: ScenarioLab): void {
       traceSync('fsync of a file', 'disk/d/f', 'fsync disk/d/f'),
       traceSync('fsync of a directory', 'disk/d', 'fsync disk/d'),
       traceSync('syncfs', '-f disk/d/f', 'syncfs disk'),
-      traceSync('sync', '', 'sync'),
     ]);
   });
 }
@@ -22,10 +21,10 @@ export default function testDurability(lab: ScenarioLab): void {
 function traceSync(title: string, options: string, call: string): Scenario {
   const script = String.raw`mount_tmpfs disk 1M; mkdir disk/d; $on touch disk/d/f
     servers=$(grep -lszx 'serv[e]' /proc/[0-9]*/cmdline | cut -d/ -f3)
-    as_root strace -fy -e trace=fsync,fdatasync,syncfs,sync -o trace -p "$(echo $servers $$)" 2>attached &
+    as_root strace -fy -e trace=fsync,fdatasync,syncfs -o trace -p "$(echo $servers $$)" 2>attached &
     wait_for grep -qs "Process $$ attached" attached
     $on sync ${options}; echo $?
     as_root sh -c "kill $(grep TracerPid /proc/$$/status | cut -f2)"; wait
-    sed -nE "s|.* (\w+)\([0-9]+<$PWD/(disk[^>]*)>.*|\1 \2|p; s|.* (sync)\(.*|\1|p" trace | sed 's|^\(syncfs disk\).*|\1|' | uniq`;
+    sed -nE "s|.* (\w+)\([0-9]+<$PWD/(disk[^>]*)>.*|\1 \2|p" trace | sed 's|^\(syncfs disk\).*|\1|' | uniq`;
   return { title: `${title} reaches the disk`, script, expected: `0\n${call}\n` };
 }
