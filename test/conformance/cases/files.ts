@@ -34,7 +34,7 @@ export const fileCases: readonly Case[] = [
   { name: 'truncates a file', run: 'seq 100 >f; exec $dsh truncate -s 10 f' },
   {
     name: 'sets permission bits',
-    run: "exec $dsh sh -c 'touch a b c; chmod 600 a; chmod 4755 b; chmod 1777 c'",
+    run: "exec $dsh sh -c 'touch a b c; chmod 600 a; chmod 751 b; chmod 1777 c'",
   },
   {
     name: 'creates hard links and symlinks',

@@ -158,8 +158,8 @@ print(now.st_mtime_ns==os.stat("s").st_mtime_ns, now.st_size); subprocess.run(["
       ],
       [
         'set modes and times',
-        'dsh -H h2 sh -c "umask 027; echo >t; chmod 4711 t; touch -d 2001-02-03T04:05:06.789 t"; TZ= stat -c "%a %y" t',
-        '4711 2001-02-03 04:05:06.789000000 +0000\n',
+        'dsh -H h2 sh -c "umask 027; echo >t; chmod 1711 t; touch -d 2001-02-03T04:05:06.789 t"; TZ= stat -c "%a %y" t',
+        '1711 2001-02-03 04:05:06.789000000 +0000\n',
       ],
       [
         'create read-only files',

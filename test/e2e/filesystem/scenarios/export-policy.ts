@@ -98,7 +98,7 @@ const refused: readonly Scenario[] = [
   {
     title: 'a copy of protected files fails, and a search names only the first few',
     script: `mkdir ~/.many; (cd ~/.many; umask 077; for i in $(seq 40); do echo s >$i; done)
-      $on ls -l ~/.many | wc -l; $on cp -a ~/.many copy 2>errors; echo $?; grep -c ^dsh: errors; rm -r ~/.many`,
+      $on ls -l ~/.many | wc -l; $on cp -a ~/.many copy 2>errors; echo $?; grep -o 'dsh: ' errors | wc -l; rm -r ~/.many`,
     expected: '41\n0\n0\n',
     expectedThroughDsh: '41\n1\n11\n',
   },
@@ -128,7 +128,7 @@ const refused: readonly Scenario[] = [
   },
   {
     title: 'protects the records of detached jobs',
-    script: `MY_TOKEN=x dsh -q --detach true >/dev/null; cd /var/tmp/dsh-$UID/jobs; job=$PWD/$(ls | head -1); cd
+    script: `MY_TOKEN=x dsh -q --detach true >/dev/null; job=$(dirname $(grep -l MY_TOKEN /var/tmp/dsh-$UID/jobs/*/environment | head -1))
       $on sh -c "grep -c MY_TOKEN $job/environment; touch $job/environment; echo \\$?" 2>/dev/null`,
     expected: '1\n0\n',
     expectedThroughDsh: '1\n',

@@ -1,0 +1,22 @@
+/** Tests what a process can do in the file server's sandbox. */
+import { execFileSync } from 'node:child_process';
+import { expect, test } from 'vitest';
+import { projectDirectory } from '../../../../tools/lab/project-paths.ts';
+import { createTemporaryDirectory } from '../../../fixtures/temporary-directory.ts';
+
+const cwd = createTemporaryDirectory();
+
+test('leaves only file operations', () => {
+  const serve = `${projectDirectory}/native/fs/serve`;
+  const sources = [`${import.meta.dirname}/sandbox-probe.c`, `${serve}/sandbox.c`];
+  execFileSync('cc', ['-D_GNU_SOURCE', `-I${serve}`, '-o', 'probe', ...sources], { cwd });
+  const [landlock, ...results] = execFileSync('./probe', { cwd }).toString().trim().split('\n');
+  expect(results, landlock).toEqual([
+    'rename: yes',
+    landlock === 'Landlock: yes' ? 'other process: no' : expect.anything(),
+    'socket: no',
+    'signal: no',
+    'fork: no',
+    'exec: no',
+  ]);
+});
