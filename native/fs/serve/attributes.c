@@ -31,7 +31,7 @@ static int set_mode(struct filesystem *fs, struct inode *inode, mode_t mode)
 	char fd_path[64];
 	if (!(mode & S_IRUSR))
 		retain_read_access(fs, inode);
-	return chmod(proc_fd_path(inode, fd_path), mode);
+	return BLOCKING_CALL(fs, chmod(proc_fd_path(inode, fd_path), mode));
 }
 
 static int set_size(struct filesystem *fs, const struct request *request)
@@ -46,8 +46,8 @@ static int set_size(struct filesystem *fs, const struct request *request)
 	if (errno != 0 || (handle != NULL && get_handle_descriptor(fs, handle) < 0))
 		return -1;
 	clear_setid_bits(fs, request);
-	if ((handle != NULL ? ftruncate(handle->descriptor, (off_t)in->size)
-	                    : truncate(proc_fd_path(inode, fd_path), (off_t)in->size)) < 0)
+	if ((handle != NULL ? BLOCKING_CALL(fs, ftruncate(handle->descriptor, (off_t)in->size))
+	                    : BLOCKING_CALL(fs, truncate(proc_fd_path(inode, fd_path), (off_t)in->size))) < 0)
 		return -1;
 	record_truncation(fs->server, request->command, inode, in->size);
 	return 0;
@@ -73,7 +73,7 @@ static int set_times(struct filesystem *fs, const struct inode *inode, const str
 	struct inode *directory = inode->dentries == NULL ? NULL : inode->dentries->directory;
 	if (S_ISLNK(inode->cached_attributes.stx_mode) && directory != NULL && open_inode(fs, directory) == 0)
 		return utimensat(directory->descriptor, inode->dentries->name, times, AT_SYMLINK_NOFOLLOW);
-	return utimensat(AT_FDCWD, proc_fd_path(inode, fd_path), times, 0);
+	return BLOCKING_CALL(fs, utimensat(AT_FDCWD, proc_fd_path(inode, fd_path), times, 0));
 }
 
 int do_setattr(struct filesystem *fs, struct request *request)

@@ -69,6 +69,9 @@ void evict_descriptors(struct filesystem *fs)
 {
 	struct lru_list *open_inodes = &fs->inodes.open_inodes;
 	struct lru_list *programs = &fs->inodes.open_programs;
+	/* A stand-in must not close the descriptors that the blocked worker is using. */
+	if (fs->blocked_since_ms != 0)
+		return;
 	while (open_inodes->count > PINNED_INODES && is_over_budget(fs)) {
 		struct inode *inode = open_inodes->least_recent;
 		/* A running program needs its descriptor once it has been replaced. Whatever is read has a watch. */

@@ -42,8 +42,8 @@ static int make_link(struct filesystem *fs, const struct request *request, const
 		                : ENOENT;
 	if (errno != 0)
 		return -1;
-	return linkat(AT_FDCWD, proc_fd_path(inode, fd_path), request->inode->descriptor, name,
-	              AT_SYMLINK_FOLLOW);
+	return BLOCKING_CALL(fs, linkat(AT_FDCWD, proc_fd_path(inode, fd_path), request->inode->descriptor,
+	                                name, AT_SYMLINK_FOLLOW));
 }
 
 /* Performs MKNOD, MKDIR, SYMLINK or LINK. Returns 0, or -1 with errno set. */
@@ -61,17 +61,19 @@ static int create_entry(struct filesystem *fs, const struct request *request, co
 		errno = EPERM;
 		return S_ISCHR(new_node->mode) || S_ISBLK(new_node->mode)
 		               ? -1
-		               : mknodat(directory, name,
-		                         apply_umask(request->inode, new_node->mode, new_node->umask), 0);
+		               : BLOCKING_CALL(fs, mknodat(directory, name,
+		                                           apply_umask(request->inode, new_node->mode,
+		                                                       new_node->umask),
+		                                           0));
 	case FUSE_MKDIR:
-		return mkdirat(
-			directory, name,
-			apply_umask(request->inode, new_directory->mode & 07777, new_directory->umask));
+		return BLOCKING_CALL(fs, mkdirat(directory, name,
+		                                 apply_umask(request->inode, new_directory->mode & 07777,
+		                                             new_directory->umask)));
 	case FUSE_SYMLINK:
 		errno = EINVAL;
 		return memchr(target, '\0', request->payload_length) == NULL
 		               ? -1
-		               : symlinkat(target, directory, name);
+		               : BLOCKING_CALL(fs, symlinkat(target, directory, name));
 	default:
 		return make_link(fs, request, name);
 	}
@@ -172,7 +174,7 @@ int do_remove(struct filesystem *fs, struct request *request)
 	if (error != 0)
 		return error;
 	int flags = request->header->opcode == FUSE_RMDIR ? AT_REMOVEDIR : 0;
-	if (unlinkat(directory->descriptor, name, flags) < 0)
+	if (BLOCKING_CALL(fs, unlinkat(directory->descriptor, name, flags)) < 0)
 		return errno;
 	unlink_dentry(fs, request->command, directory, name);
 	refresh_and_push_attributes(fs, directory);
@@ -260,7 +262,7 @@ int do_rename(struct filesystem *fs, struct request *request)
 		error = check_replacement(fs, request, destination_inode, from, name);
 	if (error != 0)
 		return error;
-	if (renameat2(from->descriptor, name, to->descriptor, new_name, flags) < 0)
+	if (BLOCKING_CALL(fs, renameat2(from->descriptor, name, to->descriptor, new_name, flags)) < 0)
 		return errno;
 	/* Renaming one hard link onto another link to the same file changes nothing. */
 	if (inode != destination_inode || inode == NULL) {

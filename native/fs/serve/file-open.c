@@ -90,7 +90,8 @@ int do_create(struct filesystem *fs, struct request *request)
 	if (error != 0)
 		return error;
 	mode_t mode = apply_umask(directory, in->mode & 07777, in->umask);
-	int descriptor = openat(directory->descriptor, name, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, mode);
+	int descriptor = BLOCKING_CALL(
+		fs, openat(directory->descriptor, name, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, mode));
 	/*
 	 * EEXIST means that a local process created the file first. Unless the open is exclusive, return ESTALE,
 	 * which makes the kernel repeat the lookup and open that file.
@@ -125,7 +126,7 @@ int do_tmpfile(struct filesystem *fs, struct request *request)
 		return error;
 	int flags = O_TMPFILE | O_RDWR | O_CLOEXEC | (in->flags & O_EXCL);
 	mode_t mode = apply_umask(request->inode, in->mode & 07777, in->umask);
-	int descriptor = openat(request->inode->descriptor, ".", flags, mode);
+	int descriptor = BLOCKING_CALL(fs, openat(request->inode->descriptor, ".", flags, mode));
 	if (descriptor < 0)
 		return errno;
 	chown_to_creator(fs, request, descriptor, "");

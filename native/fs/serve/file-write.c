@@ -43,7 +43,7 @@ static int write_through_handle(struct filesystem *fs, const struct request *req
 	handle->is_dirty = true;
 	clear_setid_bits(fs, request);
 	if (!(in->write_flags & FUSE_WRITE_CACHE))
-		error = write_all(descriptor, request, written);
+		error = BLOCKING_CALL(fs, write_all(descriptor, request, written));
 	else if ((error = store_write_back(fs, request, handle)) == 0)
 		*written = in->size;
 	refresh_after_write(fs, inode);
@@ -116,7 +116,8 @@ int do_fallocate(struct filesystem *fs, struct request *request)
 	open_inode(fs, handle->inode);
 	clear_setid_bits(fs, request);
 	int descriptor = get_handle_descriptor(fs, handle);
-	if (descriptor < 0 || fallocate(descriptor, (int)in->mode, (off_t)in->offset, (off_t)in->length) < 0)
+	if (descriptor < 0 ||
+	    BLOCKING_CALL(fs, fallocate(descriptor, (int)in->mode, (off_t)in->offset, (off_t)in->length)) < 0)
 		error = errno;
 	refresh_and_push_attributes(fs, handle->inode);
 	update_write_credit(fs, handle);

@@ -96,6 +96,10 @@ struct filesystem {
 	/* The `grant_tags` of all inodes, and those whose rules have been removed since (policy-control.c). */
 	_Atomic uint64_t grant_tags;
 	_Atomic uint64_t revoked_tags;
+	/* When the worker entered its current BLOCKING_CALL, or 0. It cannot leave while a stand-in holds the lock. */
+	_Atomic int64_t blocked_since_ms;
+	pthread_mutex_t stand_in_lock;
+	atomic_bool has_stand_in;
 	struct mailbox mailbox;
 	/* What the export policy has refused during the current request. */
 	struct refusal refusal;
@@ -156,6 +160,17 @@ void append_task(struct filesystem *fs, struct task *task);
 void wake_worker(struct filesystem *fs);
 /* Starts a detached thread. Returns false if the system is out of threads. */
 bool start_thread(void *(*run)(void *argument), void *argument);
+
+/* stand-in.c */
+
+/*
+ * Evaluates a call that modifies the disk, and so may block on a frozen filesystem. Meanwhile, another thread may
+ * handle local changes, which frees dentries but neither frees inodes nor closes their descriptors.
+ */
+#define BLOCKING_CALL(fs, call) (begin_blocking_call(fs), end_blocking_call(fs, call))
+/* The two halves of BLOCKING_CALL. The second returns `result` and preserves errno. */
+void begin_blocking_call(struct filesystem *fs);
+int end_blocking_call(struct filesystem *fs, int result);
 
 /* route.c */
 

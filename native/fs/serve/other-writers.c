@@ -68,7 +68,8 @@ int open_file(struct filesystem *fs, struct inode *inode, int flags)
 		close(open_file(fs, inode, O_RDONLY));
 	inode->open_epoch = fs->remote_change_epoch = fs->epoch;
 	int descriptor, retry_count = 0;
-	while ((descriptor = open(proc_fd_path(inode, link), flags | O_CLOEXEC | O_NONBLOCK)) < 0 &&
+	while ((descriptor = BLOCKING_CALL(
+			fs, open(proc_fd_path(inode, link), flags | O_CLOEXEC | O_NONBLOCK))) < 0 &&
 	       errno == EWOULDBLOCK && retry_count++ < LEASE_RETRIES_MAX)
 		nanosleep(&(struct timespec){.tv_nsec = 1000 * 1000}, NULL);
 	if (descriptor >= 0 && flags == O_RDONLY && inode->may_have_writer)

@@ -93,7 +93,7 @@ int set_owner(struct filesystem *fs, const struct request *request)
 		/* The call still updates the ctime, and clears the setuid and setgid bits. */
 		user = group = UNCHANGED;
 	}
-	return change_owner(request->inode->descriptor, "", user, group) < 0 ? errno : 0;
+	return BLOCKING_CALL(fs, change_owner(request->inode->descriptor, "", user, group)) < 0 ? errno : 0;
 }
 
 void notify_about_ownership(const struct request *request, const struct inode *inode, const char *action)

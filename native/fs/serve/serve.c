@@ -99,6 +99,17 @@ static void run_periodic_work_if_due(struct session *session)
 	session->next_heartbeat_ms = now_ms() + HEARTBEAT_INTERVAL_MS;
 }
 
+/* Completes the control commands and the lock grants whose local changes the workers have handled. */
+static void complete_waits(struct session *session)
+{
+	session->barrier_deadline_ms = complete_barriers(&session->control);
+	if (!send_due_lock_responses(&session->server) && !session->server.has_barriers)
+		return;
+	int64_t check_ms = start_stand_ins(&session->server);
+	if (check_ms < session->barrier_deadline_ms)
+		session->barrier_deadline_ms = check_ms;
+}
+
 static bool has_queued_messages(struct server *server)
 {
 	pthread_mutex_lock(&server->lock);
@@ -136,7 +147,7 @@ static bool poll_once(struct session *session)
 	if ((watched[FROM_NODE].revents && !receive_messages(session)) ||
 	    (watched[FROM_AGENT].revents && !read_control_commands(&session->control)))
 		return false;
-	session->barrier_deadline_ms = complete_barriers(&session->control);
+	complete_waits(session);
 	run_periodic_work_if_due(session);
 	return flush_messages(server);
 }

@@ -92,6 +92,8 @@ struct server {
 	struct watches watches;
 	/* The struct command for each ID (commands.h). */
 	struct map commands;
+	/* The granted locks whose responses wait for local changes (lock-response.c). */
+	struct lock_response *lock_responses;
 	/* The records of failed writes, keyed by inode number (failed-writes.c). */
 	struct map failed_writes;
 };
@@ -135,6 +137,16 @@ __attribute__((format(printf, 2, 3))) void send_to_agent(uint32_t id, const char
 bool route_request(struct server *server, const uint8_t *bytes, size_t length);
 /* Passes a MESSAGE_PREFETCH_OPENED to the worker that owns the inode. */
 void route_prefetch_hit(struct server *server, uint64_t nodeid);
+
+/* stand-in.c */
+
+/* Starts a stand-in for each blocked worker that has local changes. Returns when to call again, or NEVER. */
+int64_t start_stand_ins(struct server *server);
+
+/* lock-response.c */
+
+/* Sends the responses whose local changes have been handled. Returns true if others are still waiting. */
+bool send_due_lock_responses(struct server *server);
 
 /* mount-table.c */
 

@@ -121,7 +121,7 @@ bool take_events(struct filesystem *fs, struct buffer *events)
 	*events = mailbox->events;
 	mailbox->events = (struct buffer){0};
 	bool has_events = buffer_length(events) > 0;
-	if (mailbox->oldest_event != 0 && fs->server->has_barriers)
+	if (mailbox->oldest_event != 0 && (fs->server->has_barriers || fs->server->lock_responses != NULL))
 		wake_main_thread(fs->server);
 	mailbox->oldest_event = has_events ? mailbox->first_queued_event : 0;
 	pthread_mutex_unlock(&fs->server->lock);

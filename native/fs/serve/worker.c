@@ -23,6 +23,7 @@ struct filesystem *add_filesystem(struct server *server)
 	fs->epoch = 1;
 	fs->inodes.last_nodeid = fs->number << FILESYSTEM_SHIFT;
 	fs->mailbox.last = &fs->mailbox.first;
+	pthread_mutex_init(&fs->stand_in_lock, NULL);
 	pthread_condattr_t attributes;
 	pthread_condattr_init(&attributes);
 	pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);

@@ -166,5 +166,5 @@ int store_write_back(struct filesystem *fs, const struct request *request, const
 		return 0;
 	/* Unlike a write, a store to a mapping would leave these bits set. */
 	bool may_map = (handle->inode->cached_attributes.stx_mode & (S_ISUID | S_ISGID)) == 0;
-	return may_map && store_through_mapping(&back) ? 0 : store_through_writes(&back);
+	return BLOCKING_CALL(fs, may_map && store_through_mapping(&back) ? 0 : store_through_writes(&back));
 }

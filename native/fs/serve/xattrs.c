@@ -106,8 +106,10 @@ static int write_value(struct filesystem *fs, struct request *request, const cha
 		notify_about_ownership(request, request->inode, "cannot set the ACL of");
 	if (error != 0)
 		return error;
-	return setxattr(proc_fd_path(request->inode, path), name, value, length, (int)in->flags) < 0 ? errno
-	                                                                                             : 0;
+	return BLOCKING_CALL(fs, setxattr(proc_fd_path(request->inode, path), name, value, length,
+	                                  (int)in->flags)) < 0
+	               ? errno
+	               : 0;
 }
 
 /*
@@ -157,7 +159,7 @@ int do_change_xattr(struct filesystem *fs, struct request *request)
 	if (request->header->opcode == FUSE_SETXATTR)
 		error = write_value(fs, request, name);
 	else
-		error = removexattr(proc_fd_path(inode, path), name) < 0 ? errno : 0;
+		error = BLOCKING_CALL(fs, removexattr(proc_fd_path(inode, path), name)) < 0 ? errno : 0;
 	if (error != 0)
 		return error;
 	/* An access ACL includes the mode. */

@@ -43,6 +43,16 @@ const scenarios: readonly Scenario[] = [
     expected: 'works\n0\n0\nf\ng\n',
   },
   {
+    title: 'a local close on a frozen disk delays neither new commands nor locks',
+    tags: ['loop-devices'],
+    script: `mount_ext4 disk 256M; echo old >disk/log; $on cat disk/log
+      sh -c 'exec 4>>disk/log; touch opened; until [ -e close ]; do sleep 0.1; done' & writer=$!
+      wait_for test -e opened; as_root fsfreeze -f disk; $on touch disk/g & ${waitForFrozenThread}
+      touch close lock; wait $writer; timeout 60 $on flock lock echo works
+      as_root fsfreeze -u disk; wait $!; echo $?`,
+    expected: 'old\nworks\n0\n',
+  },
+  {
     title: 'a heavy writer on a frozen disk blocks nobody else, and loses nothing',
     tags: ['loop-devices'],
     script: `${freezeDuring('head -c 100M /dev/zero >&3')}; wc -c <disk/f`,
