@@ -11,6 +11,9 @@ import { homedir, hostname } from 'node:os';
 const uid = process.getuid!();
 const { env } = process;
 
+/** dsh's state, relative to the home directory. */
+export const HOME_STATE_DIRECTORY = '.local/state/dsh';
+
 /**
  * The paths of the private directories. Each function returns an unchecked path, so pass it to
  * `verifyPrivateDirectory` before reading or writing in it.
@@ -21,7 +24,7 @@ export const privatePaths = {
   /** Detached jobs and the cache of file contents. */
   persistent: () => `/var/tmp/dsh-${uid}`,
   /** The spool directory, where the Slurm-compatible commands keep their jobs. */
-  slurm: () => env['DSH_SLURM_SPOOL'] || `${homedir()}/.local/state/dsh/slurm/${hostname()}`,
+  slurm: () => env['DSH_SLURM_SPOOL'] || `${homedir()}/${HOME_STATE_DIRECTORY}/slurm/${hostname()}`,
   /**
    * The default directories for shims, and the manifests that record which shims `dshctl shims`
    * installed.

@@ -6,7 +6,7 @@
  * owner-only file under one of the home directory's dot-names cannot be read. The lists below name
  * the files that have the first property, and the exceptions to the second.
  */
-import { privatePaths } from '../../system/private-directory.ts';
+import { HOME_STATE_DIRECTORY, privatePaths } from '../../system/private-directory.ts';
 
 /** A rule, which covers the paths that match `path` and everything below them. */
 export interface Rule {
@@ -93,7 +93,7 @@ const secrets = words(`.ssh .gnupg .aws .azure .config/gcloud .config/gh .config
   .config/git/credentials .kube .my.cnf .netrc .password-store .pgpass .pypirc .vault-token
   .cargo/credentials* .local/share/keyrings .mozilla .config/google-chrome .config/chromium
   snap/firefox snap/chromium .cache/mozilla .cache/google-chrome .cache/chromium
-  .cache/huggingface/token .cache/huggingface/stored_tokens .mamba/auth .local/state/dsh`);
+  .cache/huggingface/token .cache/huggingface/stored_tokens .mamba/auth ${HOME_STATE_DIRECTORY}`);
 
 /** What ssh needs in a remote command. It gets its keys from a forwarded ssh-agent. */
 const publicSshFiles = words('.ssh/config* .ssh/known_hosts* .ssh/*.pub');
