@@ -222,7 +222,7 @@ describe('on a node with a different operating system', { tags: heterogeneousTag
         ([, pattern]) => !found.some((text) => pattern.test(text)),
       );
       expect(unused.map(([reason]) => reason)).toEqual(
-        user === 'root' ? [] : ['system directories are read-only', 'setuid bits'],
+        user === 'root' ? [] : ['system directories are read-only'],
       );
     });
   });
