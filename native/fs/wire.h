@@ -261,6 +261,12 @@ enum { OPCODE_TMPFILE = 51 };
  */
 #define FILESYSTEM_SHIFT 40
 
+/*
+ * The nodeid of `/`. It is not FUSE_ROOT_ID, because the kernel creates a connection's root inode before it has
+ * negotiated ACLs, and so never caches that inode's ACL. Every absolute path would cost a request.
+ */
+#define ROOT_NODEID 2
+
 /* The `rdev` of a looked-up directory that is the root of a mount. The kernel ignores it for directories. */
 #define MOUNT_ROOT_RDEV 1
 

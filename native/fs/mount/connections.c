@@ -19,17 +19,9 @@ static unsigned long get_mount_flags(const struct connection *connection)
 }
 
 /*
- * The connections of filesystem 0 have the caller's `/` as their root. Any other filesystem can be mounted in
- * several places with different roots, so the root of its connection is a staging directory (staging.c).
+ * Mounts the connection, whose root is a staging directory (staging.c). The mount is shared, so that the mounts made
+ * in it propagate to its bind mounts.
  */
-static const char *format_mount_point(const struct connection *connection, char name[ANCHOR_NAME_BYTES])
-{
-	if (connection->anchor == (FUSE_ROOT_ID | connection->system_bit))
-		return connection->system_bit != 0 ? "system" : "caller";
-	return format_anchor_name(connection->anchor, name);
-}
-
-/* Mounts the connection. The mount is shared, so that the mounts made in it propagate to its bind mounts. */
 static bool mount_connection(struct connection *connection, const char *path)
 {
 	char options[160];
@@ -74,10 +66,11 @@ static struct connection *add_connection(struct remote_fs *fs, uint64_t filesyst
 		.filesystem = filesystem,
 		.system_bit = system_bit,
 		.request_bits = (uint64_t)index << CONNECTION_SHIFT | system_bit,
-		.anchor = (filesystem == 0 ? FUSE_ROOT_ID : filesystem << FILESYSTEM_SHIFT) | system_bit,
-		.mount_root = FUSE_ROOT_ID,
+		.anchor = filesystem << FILESYSTEM_SHIFT | system_bit,
+		.mount_root = ROOT_NODEID,
 	};
-	if (connection->device >= 0 && mount_connection(connection, format_mount_point(connection, name)) &&
+	if (connection->device >= 0 &&
+	    mount_connection(connection, format_anchor_name(connection->anchor, name)) &&
 	    start_notifiers(fs, connection)) {
 		fs->connections.all[index] = connection;
 		fs->connections.count += 1;
@@ -144,8 +137,8 @@ int prune_connections(const struct remote_fs *fs)
 	int error = 0;
 	for (size_t i = 0; i < fs->connections.count; i += 1) {
 		const struct connection *each = fs->connections.all[i];
-		if (mount(NULL, format_mount_point(each, name), NULL, MS_REMOUNT | get_mount_flags(each),
-		          NULL) < 0)
+		if (mount(NULL, format_anchor_name(each->anchor, name), NULL,
+		          MS_REMOUNT | get_mount_flags(each), NULL) < 0)
 			error = errno;
 	}
 	return error;

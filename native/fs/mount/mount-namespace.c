@@ -146,14 +146,26 @@ static int bind_system_directories(const char *tree)
 	return error == ENOENT ? 0 : error;
 }
 
+/* Binds the caller's `/` from one of the two connections of its filesystem to the new directory `tree`. */
+static bool create_tree(const char *tree, uint64_t system_bit)
+{
+	char source[2 * ANCHOR_NAME_BYTES], connection[ANCHOR_NAME_BYTES], root[ANCHOR_NAME_BYTES];
+	snprintf(source, sizeof source, "%s/%s", format_anchor_name(system_bit, connection),
+	         format_anchor_name(ROOT_NODEID | system_bit, root));
+	/* The tree passes its mounts on to the commands' bind mounts, but not back to the connection. */
+	return mkdir(tree, 0755) == 0 && mount(source, tree, NULL, MS_BIND, NULL) == 0 &&
+	       mount(NULL, tree, NULL, MS_PRIVATE, NULL) == 0 &&
+	       mount(NULL, tree, NULL, MS_SHARED, NULL) == 0 && create_anchor(tree);
+}
+
 /*
  * Covers the hidden root with the caller's `/`. Processes that join the namespace get the topmost mount as
  * their root directory, and `/..` resolves to that mount too.
  */
 static bool cover_hidden_root(void)
 {
-	return create_anchor("caller") && create_anchor("system") && mkdir("root", 0755) == 0 &&
-	       bind_as_slave("caller", "root") &&
+	return create_tree("caller", 0) && create_tree("system", SYSTEM_MOUNT_BIT) &&
+	       mkdir("root", 0755) == 0 && bind_as_slave("caller", "root") &&
 	       mount("dsh", "root/.dsh", "tmpfs", MS_NOSUID | MS_NODEV, "mode=755") == 0 &&
 	       mknod("root/.dsh/" COMMAND_REGISTRY_NAME, S_IFREG | 0600, 0) == 0 &&
 	       mount(COMMAND_REGISTRY_NAME, "root/.dsh/" COMMAND_REGISTRY_NAME, NULL, MS_BIND, NULL) == 0 &&

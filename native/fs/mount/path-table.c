@@ -5,12 +5,13 @@
 #include <string.h>
 
 #include "memory.h"
+#include "wire.h"
 
 bool path_table_resolve(const struct map *paths, uint64_t nodeid, const char *name, char path[PATH_MAX])
 {
 	size_t at = PATH_MAX - 1;
 	path[at] = '\0';
-	while (name != NULL || nodeid != FUSE_ROOT_ID) {
+	while (name != NULL || nodeid != ROOT_NODEID) {
 		const struct path_entry *entry = name == NULL ? map_get(paths, nodeid) : NULL;
 		if (entry != NULL) {
 			name = entry->name;

@@ -46,8 +46,7 @@ bool try_staging_request(struct remote_fs *fs, const struct connection *connecti
 	bool is_mounter = request->pid == fs->mounter.thread_id;
 	bool is_own_thread = is_mounter || request->pid == fs->in_place_mounter.thread_id ||
 	                     request->pid == fs->controller.thread_id;
-	bool is_staging = (request->nodeid & STAGING_BIT) != 0 ||
-	                  (request->nodeid == FUSE_ROOT_ID && connection->filesystem != 0);
+	bool is_staging = (request->nodeid & STAGING_BIT) != 0 || request->nodeid == FUSE_ROOT_ID;
 	if (request->opcode == FUSE_LOOKUP && is_own_thread && strcmp(name, STAGING_NAME) == 0) {
 		respond_with_directory(fs, connection, request, request->nodeid | STAGING_BIT);
 	} else if (request->opcode == FUSE_LOOKUP && is_own_thread && strstr(name, STAGED_SUFFIX) != NULL) {

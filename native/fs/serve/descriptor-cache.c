@@ -107,7 +107,7 @@ static bool is_on_same_mount(const struct inode *inode, const struct statx *othe
 static void run_release(struct filesystem *fs, struct task *task)
 {
 	struct server *server = fs->server;
-	const struct inode *root = inode_find(&fs->inodes, FUSE_ROOT_ID);
+	const struct inode *root = inode_find(&fs->inodes, ROOT_NODEID);
 	while (fs->inodes.open_programs.count > 0)
 		lru_move(fs->inodes.open_programs.least_recent, &fs->inodes.open_inodes);
 	for (struct inode *inode = fs->inodes.open_inodes.least_recent, *next; inode != NULL; inode = next) {

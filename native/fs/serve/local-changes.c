@@ -240,9 +240,11 @@ bool is_change_detectable(const struct inode *inode, const struct statx *status)
 static bool is_on_watched_filesystem(const struct inode *inode)
 {
 	const struct inode *directory = inode->dentries == NULL ? NULL : inode->dentries->directory;
-	return directory != NULL && directory->watch >= 0 &&
-	       directory->cached_attributes.stx_dev_major == inode->cached_attributes.stx_dev_major &&
-	       directory->cached_attributes.stx_dev_minor == inode->cached_attributes.stx_dev_minor;
+	if (directory == NULL || directory->watch < 0)
+		return false;
+	const struct statx *one = &directory->cached_attributes, *other = &inode->cached_attributes;
+	return device_of(one) == device_of(other) ||
+	       (one->stx_mnt_id != 0 && one->stx_mnt_id == other->stx_mnt_id);
 }
 
 bool watch_inode(struct filesystem *fs, struct inode *inode)

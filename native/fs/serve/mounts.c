@@ -165,6 +165,10 @@ int stat_entry(struct filesystem *fs, const struct inode *directory, const char 
 	if (wanted.device == device_of(&directory->cached_attributes) &&
 	    wanted.id == directory->cached_attributes.stx_mnt_id && !wanted.is_automount)
 		return 0;
+	/* overlayfs gives each layer's files a device of their own. */
+	if (wanted.id != 0 && wanted.id == directory->cached_attributes.stx_mnt_id &&
+	    !S_ISDIR(status->stx_mode))
+		return 0;
 	if (!wanted.is_automount && !may_device_hang(fs->server, wanted.device))
 		error = reject_pseudo_filesystem(directory, name, status);
 	if (error != 0 || !S_ISDIR(status->stx_mode))
@@ -206,7 +210,7 @@ int open_mount(const struct mount *mount, int flags)
 /* Makes the next lookup of the mount point register a new mount, because Linux reuses devices and mount IDs. */
 static void retire_mount(struct server *server, struct mount *mount)
 {
-	if (mount->is_unmounted || mount->nodeid == FUSE_ROOT_ID)
+	if (mount->is_unmounted || mount->nodeid == ROOT_NODEID)
 		return;
 	mount->is_unmounted = true;
 	queue_path_event(server, mount->path, PATH_REMOUNTED);

@@ -21,7 +21,7 @@ struct filesystem *add_filesystem(struct server *server)
 	fs->server = server;
 	fs->number = server->filesystem_count;
 	fs->epoch = 1;
-	fs->inodes.last_nodeid = fs->number << FILESYSTEM_SHIFT;
+	fs->inodes.last_nodeid = (fs->number << FILESYSTEM_SHIFT) + ROOT_NODEID - 1;
 	fs->mailbox.last = &fs->mailbox.first;
 	pthread_mutex_init(&fs->stand_in_lock, NULL);
 	pthread_condattr_t attributes;

@@ -61,7 +61,7 @@ static uint64_t look_up_entry(struct session *session, size_t index)
 {
 	const char *path = tree_entries[index].path, *name = strrchr(path, '/') + 1;
 	size_t parent_length = (size_t)(name - 1 - path);
-	uint64_t parent = FUSE_ROOT_ID;
+	uint64_t parent = ROOT_NODEID;
 	if (session->path_nodeids[index] != 0)
 		return session->path_nodeids[index];
 	for (size_t i = 0; i < index; i += 1)
@@ -88,7 +88,7 @@ uint64_t look_up_path(struct session *session, const char *path)
 static uint64_t select_nodeid(struct session *session, uint8_t selector)
 {
 	if (selector < 8)
-		return FUSE_ROOT_ID;
+		return ROOT_NODEID;
 	if (selector < 24)
 		return look_up_path(session, selector % 2 ? "/tmp/a" : "/tmp");
 	if (selector < 64)
