@@ -140,10 +140,11 @@ static bool poll_once(struct session *session)
 		eventfd_read(server->wakeup, &(eventfd_t){0});
 	if (watched[MOUNT_TABLE].revents)
 		read_mount_table(server);
-	if (watched[INOTIFY].revents) {
+	if (watched[INOTIFY].revents)
 		distribute_events(server);
+	/* A request often causes events, which its worker reads at once. */
+	if (watched[INOTIFY].revents || (watched[FROM_NODE].revents && batch_ms == 0))
 		session->next_event_batch_ms = now_ms() + EVENT_BATCH_MS;
-	}
 	if ((watched[FROM_NODE].revents && !receive_messages(session)) ||
 	    (watched[FROM_AGENT].revents && !read_control_commands(&session->control)))
 		return false;
