@@ -195,6 +195,7 @@ int run_mount(struct caller_ids caller)
 	fs.deadline_ms = now_ms() + PEER_TIMEOUT_MS;
 	set_nonblocking(STDIN_FILENO);
 	set_nonblocking(STDOUT_FILENO);
+	set_nonblocking(fs.notifier_pipe[0]);
 	buffer_append(&fs.wire.queued, FILES_PREAMBLE, sizeof FILES_PREAMBLE - 1);
 	wire_send(&fs.wire, MESSAGE_HELLO, &hello, sizeof hello, NULL, 0);
 	/*

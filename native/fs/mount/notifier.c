@@ -71,6 +71,7 @@ static void pass_to_main_thread(const struct notifier *notifier, struct notifica
 void complete_notifier_item(struct remote_fs *fs)
 {
 	struct notification *item;
+	/* stop_changed_program may have taken the item since the pipe was polled. */
 	if (read(fs->notifier_pipe[0], &item, sizeof item) != sizeof item)
 		return;
 	if (item->kind == NOTIFICATION_RESPONSE)
