@@ -59,18 +59,25 @@ static void test_for_writer(struct filesystem *fs, struct inode *inode, int desc
 	set_suspect(fs, inode, has_writer);
 }
 
-int open_file(struct filesystem *fs, struct inode *inode, int flags)
+/* Opening for reading does not wait for a frozen disk, and readahead holds a dentry that a stand-in could free. */
+static int try_open(struct filesystem *fs, const struct inode *inode, int flags)
 {
 	char link[64];
+	proc_fd_path(inode, link);
+	return flags == O_RDONLY ? open(link, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
+	                         : BLOCKING_CALL(fs, open(link, flags | O_CLOEXEC | O_NONBLOCK));
+}
+
+int open_file(struct filesystem *fs, struct inode *inode, int flags)
+{
 	watch_inode(fs, inode);
 	/* Test first, because the test cannot tell this process from other writers. */
 	if (flags != O_RDONLY && inode->may_have_writer)
 		close(open_file(fs, inode, O_RDONLY));
 	inode->open_epoch = fs->remote_change_epoch = fs->epoch;
 	int descriptor, retry_count = 0;
-	while ((descriptor = BLOCKING_CALL(
-			fs, open(proc_fd_path(inode, link), flags | O_CLOEXEC | O_NONBLOCK))) < 0 &&
-	       errno == EWOULDBLOCK && retry_count++ < LEASE_RETRIES_MAX)
+	while ((descriptor = try_open(fs, inode, flags)) < 0 && errno == EWOULDBLOCK &&
+	       retry_count++ < LEASE_RETRIES_MAX)
 		nanosleep(&(struct timespec){.tv_nsec = 1000 * 1000}, NULL);
 	if (descriptor >= 0 && flags == O_RDONLY && inode->may_have_writer)
 		test_for_writer(fs, inode, descriptor);
