@@ -38,6 +38,7 @@ struct inode *inode_find_by_status(const struct inode_table *table, const struct
 void inode_rehash(struct inode_table *table, struct inode *inode, const struct statx *status)
 {
 	inode->cached_attributes = *status;
+	inode->hashed_ino = status->stx_ino;
 	inode->next_same_ino = map_get(&table->by_ino, status->stx_ino);
 	map_put(&table->by_ino, status->stx_ino, inode);
 }
@@ -61,9 +62,9 @@ struct inode *inode_add(struct inode_table *table, uint64_t nodeid, const struct
 
 void inode_unhash(struct inode_table *table, struct inode *inode)
 {
-	struct inode *first = map_get(&table->by_ino, inode->cached_attributes.stx_ino);
+	struct inode *first = map_get(&table->by_ino, inode->hashed_ino);
 	if (first == inode) {
-		map_put(&table->by_ino, inode->cached_attributes.stx_ino, inode->next_same_ino);
+		map_put(&table->by_ino, inode->hashed_ino, inode->next_same_ino);
 	} else {
 		struct inode *previous = first;
 		while (previous != NULL && previous->next_same_ino != inode)

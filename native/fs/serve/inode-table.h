@@ -53,6 +53,8 @@ struct inode {
 	 * filesystem.
 	 */
 	struct inode *next_same_ino;
+	/* The inode's key in `by_ino`. The number in its status may change, as after a copy-up on overlayfs. */
+	uint64_t hashed_ino;
 	/* The LRU list that contains the inode, or NULL, and its neighbors in that list. */
 	struct lru_list *list;
 	struct inode *less_recent;
