@@ -234,11 +234,10 @@ enum path_event {
 
 /* Queues an event for the worker. `name` may be NULL. The caller must hold the server's lock. */
 void queue_event(struct filesystem *fs, int watch, uint32_t mask, const char *name);
-/*
- * Marks the events that the worker took last as handled, and moves all newer ones to `events`. Returns false if
- * there are none.
- */
-bool take_events(struct filesystem *fs, struct buffer *events);
+/* Returns all pending events. The caller frees them, and calls finish_events if there were any. */
+struct buffer take_events(struct filesystem *fs);
+/* Marks the events that the worker took last as handled. */
+void finish_events(struct filesystem *fs);
 /* Adds an inotify watch for `path`, after reserve_watch. Returns its descriptor, or -1 if no new watch is available. */
 int add_watch(struct filesystem *fs, const char *path, bool reports_opens);
 /* Removes a watch that add_watch has returned, if the kernel has not removed it already. */

@@ -211,12 +211,16 @@ static void handle_event(struct filesystem *fs, const struct inotify_event *even
 
 void handle_local_changes(struct filesystem *fs)
 {
-	for (struct buffer events; take_events(fs, &events); buffer_free(&events))
-		for (size_t offset = 0; offset < buffer_length(&events);) {
-			const struct inotify_event *event = (const void *)(buffer_front(&events) + offset);
-			handle_event(fs, event);
-			offset += sizeof *event + event->len;
-		}
+	/* Later events wait for the next call, because a busy local process would never let this one end. */
+	struct buffer events = take_events(fs);
+	for (size_t offset = 0; offset < buffer_length(&events);) {
+		const struct inotify_event *event = (const void *)(buffer_front(&events) + offset);
+		handle_event(fs, event);
+		offset += sizeof *event + event->len;
+	}
+	if (buffer_length(&events) > 0)
+		finish_events(fs);
+	buffer_free(&events);
 	fs->epoch += 1;
 }
 

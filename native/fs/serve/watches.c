@@ -12,6 +12,8 @@ enum {
 	WATCH_MASK = IN_ATTRIB | IN_CLOSE_WRITE | IN_CREATE | IN_DELETE | IN_MODIFY | IN_MOVED_FROM |
 	             IN_MOVED_TO | IN_MASK_ADD,
 	READ_BYTES = 64 * 1024,
+	/* An event with the longest name and its padding. FUSE allows names beyond NAME_MAX. */
+	EVENT_BYTES_MAX = 2 * sizeof(struct inotify_event) + PATH_MAX,
 	/* If a blocked worker accumulates this many bytes of events, they are replaced by IN_Q_OVERFLOW. */
 	QUEUED_BYTES_MAX = 4 * 1024 * 1024,
 };
@@ -61,10 +63,8 @@ void queue_event(struct filesystem *fs, int watch, uint32_t mask, const char *na
 	uint64_t number = mask == IN_OPEN ? 0 : ++fs->server->watches.event_count;
 	if (mask == IN_OPEN)
 		fs->writer_check.is_needed = true;
-	if (buffer_length(&mailbox->events) == 0) {
-		mailbox->first_queued_event = 0;
+	if (buffer_length(&mailbox->events) == 0)
 		wake_worker(fs);
-	}
 	if (mailbox->first_queued_event == 0)
 		mailbox->first_queued_event = number;
 	if (mailbox->oldest_event == 0)
@@ -94,12 +94,16 @@ static void distribute_event(struct server *server, const struct inotify_event *
 static void distribute_events_locked(struct server *server)
 {
 	_Alignas(struct inotify_event) char bytes[READ_BYTES];
-	for (ssize_t length; (length = read(server->watches.inotify, bytes, sizeof bytes)) > 0;)
-		for (char *at = bytes; at < bytes + length;) {
-			const struct inotify_event *event = (const void *)at;
+	ssize_t length;
+	/* A read that leaves room for another event has emptied the queue. */
+	do {
+		length = read(server->watches.inotify, bytes, sizeof bytes);
+		for (ssize_t offset = 0; offset < length;) {
+			const struct inotify_event *event = (const void *)(bytes + offset);
 			distribute_event(server, event);
-			at += sizeof *event + event->len;
+			offset += (ssize_t)(sizeof *event + event->len);
 		}
+	} while (length > READ_BYTES - EVENT_BYTES_MAX);
 }
 
 void distribute_events(struct server *server)
@@ -109,7 +113,7 @@ void distribute_events(struct server *server)
 	pthread_mutex_unlock(&server->lock);
 }
 
-bool take_events(struct filesystem *fs, struct buffer *events)
+struct buffer take_events(struct filesystem *fs)
 {
 	struct mailbox *mailbox = &fs->mailbox;
 	pthread_mutex_lock(&fs->server->lock);
@@ -118,14 +122,21 @@ bool take_events(struct filesystem *fs, struct buffer *events)
 	if (mailbox->has_dropped_events)
 		append_event(&mailbox->events, -1, IN_Q_OVERFLOW, NULL);
 	mailbox->has_dropped_events = false;
-	*events = mailbox->events;
+	struct buffer events = mailbox->events;
 	mailbox->events = (struct buffer){0};
-	bool has_events = buffer_length(events) > 0;
+	mailbox->first_queued_event = 0;
+	pthread_mutex_unlock(&fs->server->lock);
+	return events;
+}
+
+void finish_events(struct filesystem *fs)
+{
+	struct mailbox *mailbox = &fs->mailbox;
+	pthread_mutex_lock(&fs->server->lock);
 	if (mailbox->oldest_event != 0 && (fs->server->has_barriers || fs->server->lock_responses != NULL))
 		wake_main_thread(fs->server);
-	mailbox->oldest_event = has_events ? mailbox->first_queued_event : 0;
+	mailbox->oldest_event = mailbox->first_queued_event;
 	pthread_mutex_unlock(&fs->server->lock);
-	return has_events;
 }
 
 bool are_events_handled(const struct server *server, uint64_t count)

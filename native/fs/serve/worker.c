@@ -81,7 +81,7 @@ static bool has_work(const struct mailbox *mailbox)
 }
 
 /*
- * Waits for the next task. Sets `*task` to NULL if there are events to handle or locks to retry instead. Returns
+ * Waits for the next task. Sets `*task` to NULL if there are only events to handle or locks to retry. Returns
  * false if the worker is to exit.
  */
 static bool wait_for_work(struct filesystem *fs, struct task **task)
@@ -93,7 +93,7 @@ static bool wait_for_work(struct filesystem *fs, struct task **task)
 	pthread_mutex_lock(&fs->server->lock);
 	while (!has_work(mailbox) && pthread_cond_timedwait(&mailbox->has_work, &fs->server->lock, &due) == 0)
 		continue;
-	*task = buffer_length(&mailbox->events) > 0 ? NULL : mailbox->first;
+	*task = mailbox->first;
 	bool is_running = mailbox->is_running = has_work(mailbox) || retry_ms >= 0;
 	if (*task != NULL && (mailbox->first = (*task)->next) == NULL)
 		mailbox->last = &mailbox->first;
