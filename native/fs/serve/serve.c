@@ -186,6 +186,8 @@ int run_server(char *const argv[])
 	signal(SIGCHLD, SIG_IGN);
 	/* The kernel signals an open that meets a lease (other-writers.c). */
 	signal(SIGIO, SIG_IGN);
+	/* A write beyond RLIMIT_FSIZE must fail only its own command. */
+	signal(SIGXFSZ, SIG_IGN);
 	int error = shell_socket < 0 ? errno : init_server(&session.server, shell_socket, argv[0]);
 	if (error != 0) {
 		print_diagnostic("cannot serve files: %s", strerror(error));

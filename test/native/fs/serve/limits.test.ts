@@ -1,8 +1,9 @@
 /**
- * Tests the file server at its descriptor limit, and with directories that change while they are
+ * Tests the file server at its resource limits, and with directories that change while they are
  * listed.
  */
 import * as fs from 'node:fs';
+import { constants } from 'node:os';
 import { join } from 'node:path';
 import * as fc from 'fast-check';
 import { afterEach, expect, test } from 'vitest';
@@ -56,6 +57,16 @@ test('more files can be written concurrently than the descriptor limit', async (
     expect(await remote.errnoOf(opcodes.flush, nodeid, encodeStruct(handle, 0n, 0n))).toBe(0);
     expect(fs.readFileSync(join(remote.home, `work/${i}`), 'utf8')).toBe('text');
   }
+});
+
+test('a write beyond the file size limit fails, and the server continues', async () => {
+  remote = await startMaliciousNode(program, tempDirectory, { launcher: 'ulimit -f 1; exec' });
+  const file = await remote.lookUpPath(join(remote.home, 'work/file'));
+  const opened = await remote.node.request(opcodes.open, file, encodeOpenRequest(1));
+  const handle = opened.body.readBigUInt64LE(0);
+  remote.node.post(opcodes.write, file, encodeWriteBehind(handle, 4096, 'text'));
+  const flushed = remote.errnoOf(opcodes.flush, file, encodeStruct(handle, 0n, 0n));
+  expect(await Promise.race([flushed, remote.node.exited])).toBe(constants.errno.EFBIG);
 });
 
 test('a program that has been read survives descriptor eviction and its replacement', async () => {
