@@ -24,12 +24,22 @@ static enum message_type response_type(uint32_t opcode)
 	}
 }
 
+/*
+ * NFS and other filesystems let kernel-internal codes escape. The remote kernel would reject such a response, and
+ * its process would wait forever.
+ */
+static int to_fuse_error(int error)
+{
+	enum { FIRST_INTERNAL_ERROR = 512, INTERNAL_NOT_SUPPORTED = 524 };
+	return error < FIRST_INTERNAL_ERROR ? error : error == INTERNAL_NOT_SUPPORTED ? EOPNOTSUPP : EIO;
+}
+
 void send_response(struct server *server, const struct fuse_in_header *header, int error, const void *body,
                    size_t length)
 {
 	struct fuse_out_header out = {
 		.len = (uint32_t)(sizeof out + (error == 0 ? length : 0)),
-		.error = -error,
+		.error = -to_fuse_error(error),
 		.unique = header->unique,
 	};
 	uint32_t opcode = header->opcode;
