@@ -92,7 +92,8 @@ static int run_handler(struct filesystem *fs, struct request *request)
 		operation = operations[header->opcode];
 	if (operation.handle == NULL)
 		return ENOSYS;
-	if (request->inode == NULL)
+	/* FORGET may overtake a RELEASE (request-order.c), whose locks must still end. */
+	if (request->inode == NULL && header->opcode != FUSE_RELEASE)
 		return ESTALE;
 	/* A handle's ID is that of the request that opened it, so no later request may have that ID. */
 	if (length < operation.fixed_length || map_get(&fs->handles, header->unique) != NULL)
@@ -101,8 +102,9 @@ static int run_handler(struct filesystem *fs, struct request *request)
 	request->payload_length = length - operation.fixed_length;
 	if (fs->server->policy.is_suspended && !is_always_served(fs, request))
 		return EACCES;
-	return request->inode->mount_point != NULL ? handle_mount_point_request(fs, request)
-	                                           : operation.handle(fs, request);
+	return request->inode != NULL && request->inode->mount_point != NULL
+	               ? handle_mount_point_request(fs, request)
+	               : operation.handle(fs, request);
 }
 
 void dispatch_request(struct filesystem *fs, struct task *task)

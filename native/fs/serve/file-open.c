@@ -147,7 +147,7 @@ int do_release(struct filesystem *fs, struct request *request)
 {
 	const struct fuse_release_in *in = request->in;
 	struct handle *handle = find_handle(fs, request->inode, in->fh);
-	drop_locks(fs, request->inode->nodeid, in->lock_owner);
+	drop_locks(fs, request->header->nodeid, in->lock_owner);
 	drop_handle_locks(fs, in->fh);
 	if (handle != NULL)
 		remove_handle(fs, handle);

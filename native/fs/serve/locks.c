@@ -143,6 +143,9 @@ static bool try_lock(struct filesystem *fs, struct lock_waiter *lock)
 	bool is_test = lock->header.opcode == FUSE_GETLK;
 	struct fuse_lk_out out = {0};
 	int descriptor = -1, error = inode == NULL ? ESTALE : in->lk.type > F_UNLCK ? EINVAL : 0;
+	/* After an eviction, a database could not be recognized by its path. */
+	if (error == 0)
+		open_inode(fs, inode);
 	if (error == 0 && (descriptor = get_owner_descriptor(fs, inode, in)) < 0)
 		error = errno;
 	if (error == 0)

@@ -21,7 +21,7 @@ struct request {
 	size_t payload_length;
 	/* The hash of the remote node's cached copy of the requested content (mount/disk-cache.h), or NULL. */
 	const uint8_t *cached_hash;
-	/* The inode that the request addresses. */
+	/* The inode that the request addresses. For RELEASE, it may be NULL. */
 	struct inode *inode;
 	/* The body of the response, with a capacity of DATA_BYTES_MAX. */
 	void *out;

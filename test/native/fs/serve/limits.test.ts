@@ -69,6 +69,20 @@ test('a write beyond the file size limit fails, and the server continues', async
   expect(await Promise.race([flushed, remote.node.exited])).toBe(constants.errno.EFBIG);
 });
 
+test('a lock ends with its handle, even if FORGET overtakes RELEASE', async () => {
+  remote = await startMaliciousNode(program, tempDirectory);
+  const path = join(remote.home, 'work/file');
+  const tryLock = (file: bigint, owner: bigint): Promise<number> =>
+    // An exclusive flock(2), through a handle with the same ID as its owner.
+    remote.errnoOf(opcodes.setlk, file, encodeStruct(owner, owner, 0n, 0n, 1, 0, 1, 0));
+  const file = await remote.lookUpPath(path);
+  expect(await tryLock(file, 1000n)).toBe(0);
+  expect(await tryLock(file, 1001n)).toBe(constants.errno.EAGAIN);
+  remote.node.post(opcodes.forget, file, encodeStruct(1n));
+  remote.node.post(opcodes.release, file, encodeStruct(1000n, 0, 0, 1000n));
+  expect(await tryLock(await remote.lookUpPath(path), 1002n)).toBe(0);
+});
+
 test('a program that has been read survives descriptor eviction and its replacement', async () => {
   remote = await startMaliciousNode(program, tempDirectory, { launcher: 'ulimit -n 64; exec' });
   const path = join(remote.home, 'work/sim');
