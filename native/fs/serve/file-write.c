@@ -47,7 +47,10 @@ static int write_through_handle(struct filesystem *fs, const struct request *req
 	else if ((error = store_write_back(fs, request, handle)) == 0)
 		*written = in->size;
 	refresh_after_write(fs, inode);
-	record_rewrite(fs->server, handle, (struct byte_range){in->offset, in->offset + *written}, is_append);
+	/* A write-back stores only the changed bytes, so it may have left a gap as it was. */
+	if (!(in->write_flags & FUSE_WRITE_CACHE))
+		record_rewrite(fs->server, handle, (struct byte_range){in->offset, in->offset + *written},
+		               is_append);
 	/* If another process has appended too, the remote kernel has cached the data at the wrong offset. */
 	if (is_append && inode->cached_attributes.stx_size != in->offset + *written)
 		invalidate_inode(fs, inode);

@@ -94,6 +94,8 @@ static uint64_t compute_write_credit(const struct filesystem *fs, const struct h
 	struct statfs space;
 	if (fs->last_write_error_ms != 0 && now_ms() < fs->last_write_error_ms + CREDIT_SUSPENSION_MS)
 		return 0;
+	if (handle->descriptor < 0)
+		return fs->write_credit_bytes;
 	/* Filesystems without a fixed size report 0 blocks. */
 	if (fstatfs(handle->descriptor, &space) < 0 || space.f_blocks == 0)
 		return CREDIT_BYTES_MAX;
