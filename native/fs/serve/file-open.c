@@ -8,6 +8,9 @@
 
 #include "request.h"
 
+/* Eviction frees the descriptor of a handle, so only this keeps a node from exhausting memory. */
+enum { HANDLES_MAX = 1000 * 1000 };
+
 /* Returns the flags with which to open the local file. */
 static int to_local_flags(const struct inode *inode, uint32_t flags)
 {
@@ -22,6 +25,8 @@ int do_open(struct filesystem *fs, struct request *request)
 	struct inode *inode = request->inode;
 	int flags = to_local_flags(inode, in->flags);
 	bool is_read_only = (flags & O_ACCMODE) == O_RDONLY;
+	if (!is_read_only && fs->handles.count >= HANDLES_MAX)
+		return ENFILE;
 	int error = flags & O_TRUNC ? check_destruction(fs->server, request->command, inode)
 	            : is_read_only  ? find_lost_write(fs->server, request->command, inode)
 	                            : 0;

@@ -88,10 +88,9 @@ bool route_request(struct server *server, const uint8_t *bytes, size_t length)
 	if (route_one_way_request(server, header))
 		return true;
 	struct filesystem *fs = find_filesystem(server, header->nodeid >> FILESYSTEM_SHIFT);
-	if (fs == NULL) {
-		send_response(server, header, ESTALE, NULL, 0);
-		return true;
-	}
+	/* A worker responds even to a forged nodeid, because workers wait while the send queue is congested. */
+	if (fs == NULL)
+		fs = find_filesystem(server, 0);
 	struct task *task = create_task(server, dispatch_request, bytes, length);
 	task->sequence = server->request_count;
 	post_request(fs, task);
