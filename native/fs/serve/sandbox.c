@@ -77,7 +77,7 @@ static const uint32_t allowed_calls[] = {
 	SYS_openat, CALL_OPENAT2, SYS_statx, SYS_fstat, SYS_newfstatat, SYS_statfs, SYS_fstatfs, SYS_getdents64,
 	SYS_readlinkat, SYS_faccessat, CALL_FACCESSAT2, SYS_mkdirat, SYS_mknodat, SYS_symlinkat, SYS_linkat,
 	SYS_unlinkat, SYS_renameat, SYS_renameat2, SYS_truncate, SYS_fchmod, SYS_fchmodat, SYS_fchown,
-	SYS_fchownat, SYS_utimensat, SYS_umask, SYS_getxattr, SYS_lgetxattr, SYS_fgetxattr, SYS_setxattr,
+	SYS_fchownat, SYS_utimensat, SYS_getxattr, SYS_lgetxattr, SYS_fgetxattr, SYS_setxattr,
 	SYS_lsetxattr, SYS_fsetxattr, SYS_listxattr, SYS_llistxattr, SYS_flistxattr, SYS_removexattr,
 	SYS_lremovexattr, SYS_fremovexattr,
 	/* Memory and threads. */
@@ -91,6 +91,7 @@ static const uint32_t allowed_calls[] = {
 	/* Time and facts about this process. */
 	SYS_clock_gettime, SYS_gettimeofday, SYS_nanosleep, SYS_clock_nanosleep, SYS_getrandom, SYS_getpid,
 	SYS_gettid, SYS_getuid, SYS_geteuid, SYS_getgid, SYS_getegid, SYS_getgroups, SYS_getrlimit, SYS_uname,
+	SYS_sysinfo,
 #ifdef __x86_64__
 	SYS_open, SYS_stat, SYS_lstat, SYS_access, SYS_readlink, SYS_mkdir, SYS_unlink, SYS_rename, SYS_chmod,
 	SYS_chown, SYS_poll, SYS_pipe, SYS_dup2, SYS_time,
@@ -133,8 +134,6 @@ static void apply_seccomp(void)
 		emit(&filter, BPF_RET, SECCOMP_RET_ALLOW, 0, 0);
 	}
 	allow_with_argument(&filter, SYS_clone, 0, CLONE_THREAD, CLONE_THREAD);
-	/* A worker thread may have a umask of its own. */
-	allow_with_argument(&filter, SYS_unshare, 0, UINT32_MAX, CLONE_FS);
 	allow_with_argument(&filter, SYS_tgkill, 0, UINT32_MAX, (uint32_t)getpid());
 	allow_with_argument(&filter, SYS_prlimit64, 0, UINT32_MAX, 0);
 	allow_with_argument(&filter, SYS_ioctl, 1, UINT32_MAX, FIONREAD);
