@@ -283,10 +283,7 @@ enum { OPCODE_TMPFILE = 51 };
 /* The ID of a MESSAGE_CONTROL whose result is ignored. */
 #define CONTROL_ID_IGNORED UINT32_MAX
 
-/*
- * Set in the ID of each request that comes from the remote node's second, read-only mount, which forwards
- * system directories such as /usr.
- */
+/* Set in the ID of each request from a read-only mount of system directories, such as /usr (mount/connections.h). */
 #define SYSTEM_MOUNT_BIT (UINT64_C(1) << 62)
 
 /* Marks the start of the protocol, because a login shell's startup files may print text before it. */

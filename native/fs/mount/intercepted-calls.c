@@ -102,17 +102,6 @@ static int classify_target(const struct call *call, const struct statx *status)
 	return kind == MOUNT_FORWARDED ? 0 : LEAVE_TO_KERNEL;
 }
 
-/* Returns the ID of the calling thread's process, or 0. */
-static pid_t read_process_id(const struct call *call)
-{
-	char path[64], text[512] = "";
-	snprintf(path, sizeof path, "%d/status", call->thread_id);
-	int file = openat(call->proc, path, O_RDONLY | O_CLOEXEC);
-	const char *field = read(file, text, sizeof text - 1) > 0 ? strstr(text, "\nTgid:") : NULL;
-	close(file);
-	return field == NULL ? 0 : atoi(field + strlen("\nTgid:"));
-}
-
 /* Returns a duplicate of the call's descriptor, or -1. For sync(2), opens the process's root directory instead. */
 static int duplicate_target(const struct call *call)
 {
@@ -122,7 +111,8 @@ static int duplicate_target(const struct call *call)
 		return openat(call->proc, path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	int process = (int)syscall(SYS_pidfd_open, call->thread_id, PIDFD_THREAD);
 	if (process < 0)
-		process = (int)syscall(SYS_pidfd_open, read_process_id(call), 0);
+		process = (int)syscall(SYS_pidfd_open,
+		                       read_status_pid(call->proc, call->thread_id, "\nTgid:"), 0);
 	int duplicate = (int)syscall(SYS_pidfd_getfd, process, call->descriptor, 0);
 	close(process);
 	return duplicate;

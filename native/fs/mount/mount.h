@@ -231,6 +231,11 @@ void record_write_failure(struct handles *handles, uint64_t id);
 
 /* command-lookup.c */
 
+/*
+ * Returns the ID that follows `label` in a thread's `status` file, or 0. `proc` is the node's /proc. Reading `stat`
+ * instead would wait for a process in execve(2), which may itself be waiting for this filesystem.
+ */
+pid_t read_status_pid(int proc, pid_t pid, const char *label);
 /* Returns the ID of the command to which a thread belongs, or 0. */
 uint32_t find_command_of_process(const struct remote_fs *fs, uint32_t thread);
 

@@ -107,6 +107,8 @@ bool is_owner_only(mode_t mode);
 bool is_created_remotely(const struct filesystem *fs, const struct statx *status);
 /* Remembers who created an inode that is about to be freed, if that may matter later. */
 void remember_creation(struct filesystem *fs, const struct inode *inode);
+/* Returns the rest of `path` if it is `directory` or lies below it, and otherwise NULL. */
+const char *path_below(const char *path, const char *directory);
 /* Returns true if `path` is a system directory or lies in one, other than in /var/tmp. */
 bool is_system_path(const char *path);
 /*

@@ -81,7 +81,7 @@ struct inode {
 	bool is_on_system_mount;
 	/*
 	 * The epoch in which the remote node last changed the file. An epoch is the time between two reads of
-	 * the inotify queue (`epoch` in struct server).
+	 * the inotify queue (`epoch` in struct filesystem).
 	 */
 	uint64_t remote_change_epoch;
 	/* The epoch in which the file server last closed the file after writing. */

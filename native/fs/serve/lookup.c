@@ -136,10 +136,7 @@ static void prefetch(struct filesystem *fs, const struct request *request, struc
 	    size > PREFETCH_BYTES_MAX || directory->unopened_prefetch_count >= UNOPENED_PREFETCHES_MAX ||
 	    inode->descriptor < 0 || (inode->hints & HINT_PRIVATE) != 0 || !watch_inode(fs, inode))
 		return;
-	/*
-	 * Avoid open_contents, which may change the file's mode temporarily. Such a change is not justified for
-	 * a file that no process has tried to read.
-	 */
+	/* The lookup has just evaluated the export policy, which marks every protected file as private. */
 	int descriptor = open_file(fs, inode, O_RDONLY);
 	ssize_t length = descriptor < 0 ? -1 : pread(descriptor, bytes, sizeof bytes, 0);
 	if (descriptor >= 0)

@@ -13,15 +13,6 @@
 #include "filesystem.h"
 #include "memory.h"
 
-/* Returns the rest of `path` if it is `directory` or lies below it, and otherwise NULL. */
-static const char *path_below(const char *path, const char *directory)
-{
-	size_t length = strcmp(directory, "/") == 0 ? 0 : strlen(directory);
-	bool is_below =
-		strncmp(path, directory, length) == 0 && (path[length] == '/' || path[length] == '\0');
-	return is_below ? path + length : NULL;
-}
-
 static bool is_same_mount(const struct mount *mount, const struct mount *wanted)
 {
 	if (mount->is_unmounted || mount->is_automount != wanted->is_automount)

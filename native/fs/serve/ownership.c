@@ -41,8 +41,7 @@ static void probe(const struct id_map *ids, struct inode *inode, const struct st
 {
 	char path[64];
 	struct inode_identity *state = &inode->identity;
-	if (state->is_probed && state->probed_ctime.tv_sec == status->stx_ctime.tv_sec &&
-	    state->probed_ctime.tv_nsec == status->stx_ctime.tv_nsec)
+	if (state->is_probed && is_same_time(&state->probed_ctime, &status->stx_ctime))
 		return;
 	state->is_probed = inode->descriptor >= 0 || S_ISLNK(status->stx_mode);
 	state->probed_ctime = status->stx_ctime;

@@ -22,10 +22,12 @@ static struct rule_match match_rules(struct filesystem *fs, const char *path)
 	return match;
 }
 
-static bool is_at_or_below(const char *path, const char *directory)
+const char *path_below(const char *path, const char *directory)
 {
-	size_t length = strlen(directory);
-	return strncmp(path, directory, length) == 0 && (path[length] == '/' || path[length] == '\0');
+	size_t length = strcmp(directory, "/") == 0 ? 0 : strlen(directory);
+	bool is_below =
+		strncmp(path, directory, length) == 0 && (path[length] == '/' || path[length] == '\0');
+	return is_below ? path + length : NULL;
 }
 
 /*
@@ -34,7 +36,7 @@ static bool is_at_or_below(const char *path, const char *directory)
  */
 static bool is_in_tmp(const char *path)
 {
-	return is_at_or_below(path, "/tmp") || is_at_or_below(path, "/var/tmp");
+	return path_below(path, "/tmp") != NULL || path_below(path, "/var/tmp") != NULL;
 }
 
 bool is_system_path(const char *path)
@@ -194,8 +196,7 @@ static bool is_pseudo_filesystem(const struct statfs *status)
 int reject_pseudo_filesystem(const struct inode *directory, const char *name, const struct statx *status)
 {
 	struct statfs filesystem;
-	if (status->stx_dev_major == directory->cached_attributes.stx_dev_major &&
-	    status->stx_dev_minor == directory->cached_attributes.stx_dev_minor)
+	if (device_of(status) == device_of(&directory->cached_attributes))
 		return 0;
 	int descriptor = openat(directory->descriptor, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
 	int error = descriptor < 0 || fstatfs(descriptor, &filesystem) < 0 ? errno : 0;
