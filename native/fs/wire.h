@@ -62,7 +62,7 @@ enum message_type {
 	 * carries the request ID of the LOOKUP whose response follows.
 	 */
 	MESSAGE_PREFETCHED,
-	/* The nodeid of a prefetched file that a remote process has now opened, or of a program that it executes. */
+	/* The nodeid of a prefetched file that a remote process has now opened, or of a program or library that it runs. */
 	MESSAGE_PREFETCH_OPENED,
 	/*
 	 * The nodeid of a file that has been removed or replaced. The remote kernel may have cached names for
@@ -204,6 +204,8 @@ enum inode_hint {
 	HINT_PROTECTED = 1 << 1,
 	/* The file is protected or owner-only, so its content must not be written to the node's disk. */
 	HINT_PRIVATE = 1 << 2,
+	/* The node must send MESSAGE_PREFETCH_OPENED for each open, as it does for each execve(2). */
+	HINT_REPORT_OPEN = 1 << 3,
 	/* The file may have extended attributes (xattr-names.h). Otherwise the node reports that it has none. */
 	HINT_HAS_XATTRS = 1 << 8,
 };

@@ -91,7 +91,7 @@ static bool try_open(struct remote_fs *fs, const struct fuse_in_header *header)
 	bool is_stored =
 		!needs_twin && prefetch_store_in_kernel(&fs->prefetched, header->nodeid,
 	                                                find_request_connection(fs, header->unique)->device);
-	if (is_stored || in->flags & EXECUTE_FLAG)
+	if (is_stored || in->flags & EXECUTE_FLAG || has_hint(fs, header->nodeid, HINT_REPORT_OPEN))
 		wire_send(&fs->wire, MESSAGE_PREFETCH_OPENED, &header->nodeid, sizeof header->nodeid, NULL,
 		          0);
 	if ((in->flags & O_ACCMODE) != O_RDONLY ||

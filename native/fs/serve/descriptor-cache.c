@@ -104,16 +104,21 @@ static bool is_on_same_mount(const struct inode *inode, const struct statx *othe
 	       inode->cached_attributes.stx_mnt_id == other->stx_mnt_id;
 }
 
+bool is_released_when_idle(const struct filesystem *fs, const struct inode *inode)
+{
+	const struct inode *root = inode_find(&fs->inodes, ROOT_NODEID);
+	return !is_on_same_mount(inode, &fs->server->home_status) &&
+	       (root == NULL || !is_on_same_mount(inode, &root->cached_attributes));
+}
+
 static void run_release(struct filesystem *fs, struct task *task)
 {
 	struct server *server = fs->server;
-	const struct inode *root = inode_find(&fs->inodes, ROOT_NODEID);
 	while (fs->inodes.open_programs.count > 0)
 		lru_move(fs->inodes.open_programs.least_recent, &fs->inodes.open_inodes);
 	for (struct inode *inode = fs->inodes.open_inodes.least_recent, *next; inode != NULL; inode = next) {
 		next = inode->more_recent;
-		if (!is_on_same_mount(inode, &server->home_status) &&
-		    (root == NULL || !is_on_same_mount(inode, &root->cached_attributes)))
+		if (is_released_when_idle(fs, inode))
 			evict(fs, inode);
 	}
 	free_task(server, task);

@@ -36,6 +36,7 @@ int do_read(struct filesystem *fs, struct request *request)
 	    is_change_detectable(request->inode, &request->inode->cached_attributes))
 		invalidate_inode(fs, request->inode);
 	record_read(request->inode);
+	record_program_use(fs, request->inode);
 	while (request->out_length < in->size) {
 		size_t length = request->out_length;
 		ssize_t count = pread(descriptor, (uint8_t *)request->out + length, in->size - length,

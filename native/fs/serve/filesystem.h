@@ -342,6 +342,8 @@ void invalidate_if_being_written(struct filesystem *fs, struct inode *inode);
 
 /* Returns true if the file could be a program or a shared library. */
 bool may_be_program(const struct inode *inode);
+/* Prepares for changes to a file that the remote node has read, if it could be running that file. */
+void record_program_use(struct filesystem *fs, struct inode *inode);
 /*
  * Calls report_program_change if the file's status or the inotify event `mask`, which may be 0, shows new content.
  * Call it before updating the cached status.
@@ -400,6 +402,8 @@ dev_t device_of(const struct statx *status);
  * Closes the descriptors of the least recently used inodes, until enough descriptors are free for a request.
  */
 void evict_descriptors(struct filesystem *fs);
+/* Returns true if the inode's descriptor is closed while no command runs, so that its filesystem can be unmounted. */
+bool is_released_when_idle(const struct filesystem *fs, const struct inode *inode);
 /* Makes all workers evict descriptors, because a new worker has reduced their share of the limit. */
 void shrink_descriptor_caches(struct server *server);
 

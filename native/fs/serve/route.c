@@ -104,7 +104,8 @@ static void run_prefetch_hit(struct filesystem *fs, struct task *task)
 		record_prefetch_hit(inode);
 		/* With a descriptor, a running program keeps its content when its file is replaced. */
 		fs->needs_release = true;
-		open_inode(fs, inode);
+		if (open_inode(fs, inode) == 0)
+			record_program_use(fs, inode);
 	}
 	free_task(fs->server, task);
 }

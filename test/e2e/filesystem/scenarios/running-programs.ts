@@ -37,7 +37,7 @@ const scenarios: readonly Scenario[] = [
   {
     title: 'a program is touched, linked, renamed and replaced',
     script: `${functions}; cp /bin/bash sim; start ./sim
-      touch sim; chmod 700 sim; touch -d 2001-01-01 sim; $on touch -m sim; ln sim link; mv sim old; cp /bin/dash sim
+      touch -m sim; $on true; touch sim; chmod 700 sim; touch -d 2001-01-01 sim; $on touch -m sim; ln sim link; mv sim old; cp /bin/dash sim
       mv sim old; rm link; resume`,
     expected: '42\nstatus 0\n',
   },
@@ -45,6 +45,18 @@ const scenarios: readonly Scenario[] = [
     title: 'a program on another filesystem is replaced during its second run',
     script: `${functions}; mount_tmpfs disk 8m; cd disk; cp /bin/bash sim; $on ./sim -c :
       start ./sim; install /bin/dash sim; resume`,
+    expected: '42\nstatus 0\n',
+  },
+  {
+    title: 'a library on another filesystem is replaced during its second use',
+    script: `mount_tmpfs disk 8m; cd disk
+      echo 'const char data[4 << 20] = {[3 << 20] = 42};' | gcc -shared -xc -o libdata.so -
+      load='import ctypes, os, time; data = (ctypes.c_byte * (4 << 20)).in_dll(ctypes.CDLL("./libdata.so"), "data")'
+      $on python3 -c "$load"
+      $on python3 -c "$load; os.mkdir('paused')
+while os.path.exists('paused'): time.sleep(0.02)
+print(data[3 << 20])" &
+      wait_for test -e paused; install /bin/true libdata.so; rmdir paused; wait $!; echo "status $?"`,
     expected: '42\nstatus 0\n',
   },
   {
