@@ -37,7 +37,7 @@ union listener_control {
 	char bytes[CMSG_SPACE(sizeof(int))];
 };
 
-/* Headers before Linux 4.17, 5.0 and 5.5 lack these definitions. */
+/* Headers before Linux 4.17, 5.0, 5.5 and 5.19 lack these definitions. */
 #ifndef SECCOMP_FILTER_FLAG_SPEC_ALLOW
 #define SECCOMP_FILTER_FLAG_SPEC_ALLOW (1UL << 2)
 #endif
@@ -66,6 +66,10 @@ struct seccomp_notif_resp {
 
 #ifndef SECCOMP_USER_NOTIF_FLAG_CONTINUE
 #define SECCOMP_USER_NOTIF_FLAG_CONTINUE (1UL << 0)
+#endif
+
+#ifndef SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV
+#define SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV (1UL << 5)
 #endif
 
 #endif

@@ -33,8 +33,12 @@ static int install_filter(void)
 	};
 	struct sock_fprog program = {sizeof instructions / sizeof instructions[0], instructions};
 	/* Without SPEC_ALLOW, kernels before 5.16 enable speculation mitigations that slow down the command. */
-	return (int)syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER,
-	                    SECCOMP_FILTER_FLAG_NEW_LISTENER | SECCOMP_FILTER_FLAG_SPEC_ALLOW, &program);
+	unsigned long flags = SECCOMP_FILTER_FLAG_NEW_LISTENER | SECCOMP_FILTER_FLAG_SPEC_ALLOW;
+	/* Since Linux 5.19, signals can be kept from interrupting a call that the broker is performing. */
+	long listener = syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER,
+	                        flags | SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV, &program);
+	return (int)(listener >= 0 ? listener
+	                           : syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, flags, &program));
 }
 
 static void send_listener(int broker, int listener)

@@ -8,18 +8,24 @@
 #include "command-registry.h"
 #include "mount.h"
 
-pid_t read_status_pid(int proc, pid_t pid, const char *label)
+const char *read_status_field(int proc, pid_t pid, const char *label, char text[STATUS_BYTES])
 {
-	char path[32], text[512];
+	char path[32];
 	snprintf(path, sizeof path, "%d/status", pid);
 	int file = openat(proc, path, O_RDONLY | O_CLOEXEC);
 	if (file < 0)
-		return 0;
-	ssize_t length = read(file, text, sizeof text - 1);
+		return "";
+	ssize_t length = read(file, text, STATUS_BYTES - 1);
 	close(file);
 	text[length > 0 ? length : 0] = '\0';
 	const char *field = strstr(text, label);
-	return field == NULL ? 0 : atoi(field + strlen(label));
+	return field == NULL ? "" : field + strlen(label);
+}
+
+pid_t read_status_pid(int proc, pid_t pid, const char *label)
+{
+	char text[STATUS_BYTES];
+	return atoi(read_status_field(proc, pid, label, text));
 }
 
 uint32_t find_command_of_process(const struct remote_fs *fs, uint32_t thread)

@@ -41,6 +41,8 @@
 enum { RETRY_MS_MAX = 32 };
 /* A result other than 0 or an errno value: the kernel must execute the call itself. */
 enum { LEAVE_TO_KERNEL = -1 };
+/* The kernel's internal result of an interrupted call. It restarts the call, or fails it with EINTR. */
+enum { ERESTARTSYS = 512 };
 
 /* An intercepted call: flock(`descriptor`, `operation`), syncfs(`descriptor`) or sync(). */
 struct call {
@@ -140,6 +142,13 @@ static int attempt_lock(const struct call *call, int directory)
 	return error;
 }
 
+/* A signal does not end the thread's wait (syscall-filter.c), but turns it into an uninterruptible one. */
+static bool has_pending_signal(const struct call *call)
+{
+	char status[STATUS_BYTES];
+	return *read_status_field(call->proc, call->thread_id, "\nState:\t", status) == 'D';
+}
+
 static int lock_directory(const struct call *call, int directory)
 {
 	for (int pause_ms = 1;; pause_ms = pause_ms < RETRY_MS_MAX ? 2 * pause_ms : pause_ms) {
@@ -147,6 +156,8 @@ static int lock_directory(const struct call *call, int directory)
 		if (error != EWOULDBLOCK || call->operation & LOCK_NB)
 			return error;
 		poll(NULL, 0, pause_ms);
+		if (has_pending_signal(call))
+			return ERESTARTSYS;
 	}
 }
 

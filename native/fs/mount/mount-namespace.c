@@ -63,7 +63,7 @@ static bool create_command_registry(struct remote_fs *fs)
 
 static bool start_threads(struct remote_fs *fs)
 {
-	if (!syscall_broker_start(fs->proc) || !watchdog_start(fs) || pipe2(fs->notifier_pipe, O_CLOEXEC) < 0)
+	if (!syscall_broker_start(fs) || !watchdog_start(fs) || pipe2(fs->notifier_pipe, O_CLOEXEC) < 0)
 		return false;
 	/* This descriptor keeps listing the mounts of the hidden root after the root directory has changed. */
 	int mount_table = openat(fs->proc, "self/mountinfo", O_RDONLY | O_CLOEXEC);

@@ -151,12 +151,13 @@ static bool receive_messages(struct remote_fs *fs)
 
 static bool poll_once(struct remote_fs *fs)
 {
-	enum { FROM_SERVER, TO_SERVER, NOTIFIERS, FIRST_CONNECTION };
+	enum { FROM_SERVER, TO_SERVER, NOTIFIERS, BROKER, FIRST_CONNECTION };
 	struct wire *wire = &fs->wire;
 	struct pollfd watched[FIRST_CONNECTION + CONNECTIONS_MAX] = {
 		[FROM_SERVER] = {.fd = wire->input, .events = POLLIN},
 		[TO_SERVER] = {.fd = buffer_length(&wire->queued) > 0 ? wire->output : -1, .events = POLLOUT},
 		[NOTIFIERS] = {.fd = fs->notifier_pipe[0], .events = POLLIN},
+		[BROKER] = {.fd = fs->broker_lifeline, .events = POLLIN},
 	};
 	/* Backpressure: processes that write faster than the network block until the queue drains. */
 	size_t count = wire_is_congested(wire) ? 0 : fs->connections.count;
@@ -165,6 +166,9 @@ static bool poll_once(struct remote_fs *fs)
 			(struct pollfd){.fd = fs->connections.all[i]->device, .events = POLLIN};
 	if (poll(watched, FIRST_CONNECTION + count, ms_until(fs->deadline_ms)) < 0)
 		return errno == EINTR;
+	/* Without the broker, new commands would lock directories on this node only. */
+	if (watched[BROKER].revents)
+		return false;
 	if (watched[FROM_SERVER].revents && !receive_messages(fs))
 		return false;
 	for (size_t i = 0; i < count; i += 1)

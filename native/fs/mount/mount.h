@@ -104,6 +104,8 @@ struct remote_fs {
 	 * the last thread has exited.
 	 */
 	int all_threads_lifeline;
+	/* A pipe that reaches end of file if the syscall broker dies, or -1. */
+	int broker_lifeline;
 	/* Descriptors for the remote node's /proc and /dev. */
 	int proc;
 	int dev;
@@ -231,10 +233,14 @@ void record_write_failure(struct handles *handles, uint64_t id);
 
 /* command-lookup.c */
 
+/* How much of a thread's `status` file is read. */
+enum { STATUS_BYTES = 512 };
 /*
- * Returns the ID that follows `label` in a thread's `status` file, or 0. `proc` is the node's /proc. Reading `stat`
- * instead would wait for a process in execve(2), which may itself be waiting for this filesystem.
+ * Reads a thread's `status` file into `text`, and returns what follows `label`, or "". `proc` is the node's /proc.
+ * Reading `stat` instead would wait for a process in execve(2), which may itself be waiting for this filesystem.
  */
+const char *read_status_field(int proc, pid_t pid, const char *label, char text[STATUS_BYTES]);
+/* Like read_status_field, but returns the field as a process ID, or 0. */
 pid_t read_status_pid(int proc, pid_t pid, const char *label);
 /* Returns the ID of the command to which a thread belongs, or 0. */
 uint32_t find_command_of_process(const struct remote_fs *fs, uint32_t thread);
@@ -288,10 +294,10 @@ bool unshare_notifier_descriptors(const struct remote_fs *fs, int descriptor);
 /* syscall-broker.c */
 
 /*
- * Forks the syscall broker, unless the kernel is too old for it. `proc` is the node's /proc. Call it in the hidden
- * root, before starting any thread. Returns false and sets errno on failure.
+ * Forks the syscall broker, unless the kernel is too old for it. Call it in the hidden root,
+ * before starting any thread. Returns false and sets errno on failure.
  */
-bool syscall_broker_start(int proc);
+bool syscall_broker_start(struct remote_fs *fs);
 
 /* intercepted-calls.c */
 

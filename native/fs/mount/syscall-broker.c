@@ -2,6 +2,7 @@
  * The syscall broker: a child process that receives the intercepted system calls of all processes in the mount namespace
  * (interception.h). intercepted-calls.c handles each call. The broker lives as long as the mount, so it also serves daemons that outlive their command.
  */
+#include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -58,10 +59,10 @@ static void remove_listener(int epoll, int listener)
 	close(listener);
 }
 
-_Noreturn static void run_broker(int proc, int epoll, int socket, pid_t parent)
+_Noreturn static void run_broker(int proc, int epoll, int socket, int lifeline, pid_t parent)
 {
 	struct rlimit files;
-	close_descriptors_except((int[]){proc, epoll, socket}, 3);
+	close_descriptors_except((int[]){proc, epoll, socket, lifeline}, 4);
 	prctl(PR_SET_PDEATHSIG, SIGKILL);
 	if (getppid() != parent)
 		_exit(0);
@@ -81,18 +82,22 @@ _Noreturn static void run_broker(int proc, int epoll, int socket, pid_t parent)
 	}
 }
 
-bool syscall_broker_start(int proc)
+bool syscall_broker_start(struct remote_fs *fs)
 {
 	static const struct sockaddr_un address = {AF_UNIX, SYSCALL_BROKER_SOCKET};
+	int lifeline[2];
+	fs->broker_lifeline = -1;
 	if (!is_kernel_supported())
 		return true;
 	int epoll = epoll_create1(EPOLL_CLOEXEC), listeners = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 	if (epoll < 0 || listeners < 0 || bind(listeners, (const void *)&address, sizeof address) < 0 ||
-	    !add_to_epoll(epoll, listeners))
+	    !add_to_epoll(epoll, listeners) || pipe2(lifeline, O_CLOEXEC) < 0)
 		return false;
 	pid_t parent = getpid(), child = fork();
 	if (child == 0)
-		run_broker(proc, epoll, listeners, parent);
+		run_broker(fs->proc, epoll, listeners, lifeline[1], parent);
+	fs->broker_lifeline = lifeline[0];
+	close(lifeline[1]);
 	close(epoll);
 	close(listeners);
 	return child > 0;

@@ -68,6 +68,25 @@ const scenarios: readonly Scenario[] = [
     expected: '124\n137\n1\nsx.\n',
   },
   {
+    title: 'a signal handler interrupts a waiter, which does not get the lock',
+    script: `exec 9<d; flock 9; $on python3 -c 'import ctypes, os, signal
+libc = ctypes.CDLL(None, use_errno=True); signal.signal(signal.SIGALRM, lambda *_: 0)
+directory = os.open("d", os.O_RDONLY); signal.setitimer(signal.ITIMER_REAL, 0.1, 0.1)
+print(libc.flock(directory, 2), os.strerror(ctypes.get_errno())); signal.alarm(0)' 9<&-`,
+    expected: '-1 Interrupted system call\n',
+  },
+  {
+    title: 'locks still apply after the syscall broker was killed',
+    tags: ['full-suite'],
+    script: `$on ./hold 2>/dev/null & wait_for test -e held
+      # The broker is the first child of each mount process.
+      [ -z "$on" ] || ssh h2 'for mount in $(pgrep -x -u $UID dsh-files); do
+        broker=$(pgrep -o -P $mount) && kill -9 $broker; done'
+      [ -z "$on" ] || timeout 60 tail --pid=$! -s 0.05 -f /dev/null
+      release; flock -x d $on sh probe`,
+    expected: '.\n',
+  },
+  {
     title: 'a daemon can lock after its command has ended',
     script: `$on setsid -f sh -c 'until [ -e go ]; do sleep 0.05; done; flock d ./hold' >/dev/null 2>&1
       touch go; wait_for test -e held; sh probe; touch stop; flock -w 60 d echo released`,
