@@ -243,5 +243,6 @@ void handle_intercepted_call(int proc, int listener, const struct seccomp_notif 
 	    (!is_valid || (stat_target(&call, &status) && !S_ISDIR(status.stx_mode))))
 		respond(&call, LEAVE_TO_KERNEL);
 	else if (!start_call(&call))
-		respond(&call, failure_of(&call));
+		/* sync(2) has no way to report a failure, so it is worth delaying other calls. */
+		respond(&call, call.kind == CALL_SYNC ? perform_call(&call) : failure_of(&call));
 }

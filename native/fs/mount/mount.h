@@ -302,7 +302,7 @@ bool syscall_broker_start(struct remote_fs *fs);
 /* intercepted-calls.c */
 
 struct seccomp_notif;
-/* Responds, now or from another thread, to a call that `listener` has intercepted. Never blocks. */
+/* Responds, now or from another thread, to a call that `listener` has intercepted. Blocks only if it is out of threads. */
 void handle_intercepted_call(int proc, int listener, const struct seccomp_notif *notification);
 
 /* namespace-usage.c */

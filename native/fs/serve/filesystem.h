@@ -50,6 +50,8 @@ struct mailbox {
 	size_t watch_count;
 	/* Whether the worker thread exists. It starts on demand, and exits when it has been idle for a while. */
 	bool is_running;
+	/* If the thread could not be started, the time at which the file server gives up. Otherwise 0. */
+	int64_t start_deadline_ms;
 	pthread_cond_t has_work;
 };
 
@@ -155,6 +157,8 @@ void post_task(struct filesystem *fs, struct task *task);
 void append_task(struct filesystem *fs, struct task *task);
 /* Starts or wakes the worker, because its mailbox has changed. The caller must hold the server's lock. */
 void wake_worker(struct filesystem *fs);
+/* Starts the workers for which no thread was available. Call it periodically. */
+void retry_worker_starts(struct server *server);
 /* Starts a detached thread. Returns false if the system is out of threads. */
 bool start_thread(void *(*run)(void *argument), void *argument);
 

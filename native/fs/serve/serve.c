@@ -96,6 +96,7 @@ static void run_periodic_work_if_due(struct session *session)
 		return;
 	send_message(&session->server, MESSAGE_HEARTBEAT, NULL, 0, NULL, 0);
 	balance_watches(&session->server);
+	retry_worker_starts(&session->server);
 	session->next_heartbeat_ms = now_ms() + HEARTBEAT_INTERVAL_MS;
 }
 

@@ -11,6 +11,8 @@
 enum {
 	/* A worker that has been idle for this long exits, because a node may see hundreds of mounts. */
 	IDLE_MS = 30 * 1000,
+	/* How long to retry starting a worker. Other programs may briefly use up the limit on processes. */
+	START_TIMEOUT_MS = 60 * 1000,
 	/* musl's default of 128 KiB is too small for recursion over a directory tree. */
 	STACK_BYTES = 4 * 1024 * 1024,
 };
@@ -131,11 +133,24 @@ void wake_worker(struct filesystem *fs)
 		fs->server->worker_count += 1;
 	if (fs->mailbox.is_running) {
 		pthread_cond_signal(&fs->mailbox.has_work);
-	} else if (!(fs->mailbox.is_running = start_thread(run_worker, fs))) {
+	} else if ((fs->mailbox.is_running = start_thread(run_worker, fs))) {
+		fs->mailbox.start_deadline_ms = 0;
+	} else if (fs->mailbox.start_deadline_ms == 0) {
+		fs->mailbox.start_deadline_ms = now_ms() + START_TIMEOUT_MS;
+	} else if (fs->mailbox.start_deadline_ms <= now_ms()) {
 		print_diagnostic(
 			"cannot start a thread on the local node; raise the limit on processes (ulimit -u)");
 		_Exit(1);
 	}
+}
+
+void retry_worker_starts(struct server *server)
+{
+	pthread_mutex_lock(&server->lock);
+	for (size_t i = 0; i < server->filesystem_count; i += 1)
+		if (server->filesystems[i]->mailbox.start_deadline_ms != 0)
+			wake_worker(server->filesystems[i]);
+	pthread_mutex_unlock(&server->lock);
 }
 
 bool start_thread(void *(*run)(void *argument), void *argument)

@@ -180,4 +180,14 @@ const sandboxScenarios: readonly Scenario[] = [
         echo outside >b/f; rm b/g; inside "cat b/f; ls b"'`,
     expected: 'a\na\nnew\ninside\nnew\nchanged\noutside\nf\n',
   },
+  {
+    title: 'a new filesystem is first used while the caller is briefly out of processes',
+    tags: ['full-suite'],
+    script: `limit() { for pid in $(pgrep -x -u $UID dsh-files); do prlimit --nproc=$1: -p $pid; done; }
+      $on true; mount_tmpfs disk 1m; echo content >disk/file; limit 1
+      $on sh -c ': >started; cat disk/file' & wait_for test -e started
+      sleep 1; limit $(ulimit -u); wait $!`,
+    expected: 'content\n',
+    hasBystander: true,
+  },
 ];
