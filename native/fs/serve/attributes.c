@@ -1,6 +1,7 @@
 /* Handles GETATTR, SETATTR and STATFS. */
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <sys/stat.h>
 #include <sys/vfs.h>
 #include <unistd.h>
@@ -71,9 +72,13 @@ static int set_times(struct filesystem *fs, const struct inode *inode, const str
 		to_timespec(in->valid, FATTR_MTIME, FATTR_MTIME_NOW, in->mtime, in->mtimensec),
 	};
 	struct inode *directory = inode->dentries == NULL ? NULL : inode->dentries->directory;
-	if (S_ISLNK(inode->cached_attributes.stx_mode) && directory != NULL && open_inode(fs, directory) == 0)
-		return utimensat(directory->descriptor, inode->dentries->name, times, AT_SYMLINK_NOFOLLOW);
-	return BLOCKING_CALL(fs, utimensat(AT_FDCWD, proc_fd_path(inode, fd_path), times, 0));
+	if (!S_ISLNK(inode->cached_attributes.stx_mode) || directory == NULL ||
+	    open_inode(fs, directory) != 0)
+		return BLOCKING_CALL(fs, utimensat(AT_FDCWD, proc_fd_path(inode, fd_path), times, 0));
+	/* A stand-in may free the dentry. */
+	char name[NAME_MAX + 1];
+	snprintf(name, sizeof name, "%s", inode->dentries->name);
+	return BLOCKING_CALL(fs, utimensat(directory->descriptor, name, times, AT_SYMLINK_NOFOLLOW));
 }
 
 int do_setattr(struct filesystem *fs, struct request *request)

@@ -78,7 +78,9 @@ int set_owner(struct filesystem *fs, const struct request *request)
 	 * allowed even where the chown is not.
 	 */
 	if (user == UNCHANGED && group == UNCHANGED)
-		return in->valid != 0 || change_owner(request->inode->descriptor, "", user, group) == 0 ||
+		return in->valid != 0 ||
+		                       BLOCKING_CALL(fs, change_owner(request->inode->descriptor, "", user,
+		                                                      group)) == 0 ||
 		                       errno == EPERM
 		               ? 0
 		               : errno;
@@ -127,8 +129,9 @@ void clear_setid_bits(struct filesystem *fs, const struct request *request)
 	    stat_file(inode->descriptor, "", &status) != 0 || !has_setid_bits(&status))
 		return;
 	/* Locally, a write by root keeps the bits. But a node that could do that could plant a setuid program. */
-	if (chmod(proc_fd_path(inode, link), status.stx_mode & 07777 & ~get_setid_bits(&status)) == 0 &&
-	    request->header->uid == 0 && inode_path(inode, path))
+	mode_t mode = status.stx_mode & 07777 & ~get_setid_bits(&status);
+	if (BLOCKING_CALL(fs, chmod(proc_fd_path(inode, link), mode)) == 0 && request->header->uid == 0 &&
+	    inode_path(inode, path))
 		notify_command(request->command,
 		               "cleared the setuid and setgid bits of %s, because a remote "
 		               "command changed it; set them again locally",
