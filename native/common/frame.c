@@ -48,6 +48,7 @@ static const struct payload_rule rules[] = {
 	[FRAME_ACCEPTED] = {"accepted", 0, MESSAGE_BYTES_MAX, false},
 	[FRAME_BACKGROUND] = {"background", 0, 0, false},
 	[FRAME_INPUT_OFFSET] = {"input-offset", INPUT_OFFSET_BYTES, INPUT_OFFSET_BYTES, false},
+	[FRAME_ERROR] = {"error", 0, MESSAGE_BYTES_MAX, false},
 };
 
 static bool is_known_type(uint8_t type)

@@ -319,7 +319,7 @@ function watchFiles(
     const isProbe =
       request.environment['SSH_AUTH_SOCK'] && /may not read [^;]*\/\.ssh\//.test(message);
     if (isProbe) deferred.push({ type: 'notice', message });
-    else reply({ type: 'notice', message });
+    else reply({ type: kind === 'failure' ? 'error' : 'notice', message });
   });
   return async (frame) => {
     try {

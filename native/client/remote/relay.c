@@ -125,7 +125,7 @@ static void print_notice(const struct relay *relay, const struct frame *frame)
 	size_t length = frame->length;
 	while (length > 0 && strchr(" \n\r\t", frame->payload[length - 1]) != NULL)
 		length -= 1;
-	if (!relay->options->is_quiet)
+	if (frame->type == FRAME_ERROR || !relay->options->is_quiet)
 		print_diagnostic("%.*s", (int)length, (const char *)frame->payload);
 }
 
@@ -176,6 +176,7 @@ static bool handle_frame(struct relay *relay, const struct frame *frame)
 	struct streams *streams = &relay->streams;
 	switch (frame->type) {
 	case FRAME_NOTICE:
+	case FRAME_ERROR:
 		print_notice(relay, frame);
 		return true;
 	case FRAME_PLACED:

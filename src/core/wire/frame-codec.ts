@@ -39,6 +39,7 @@ const layouts: { readonly [T in FrameType]: { readonly [field: string]: FieldKin
   resize: { rows: 2, columns: 2 },
   abandon: {},
   notice: { message: 'text' },
+  error: { message: 'text' },
   ping: {},
   pong: {},
   stopped: { signal: 1 },

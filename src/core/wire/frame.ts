@@ -96,6 +96,7 @@ export type Frame =
   | { readonly type: 'signal' | 'stopped'; readonly signal: number }
   | { readonly type: 'resize'; readonly rows: number; readonly columns: number }
   | { readonly type: 'notice'; readonly message: string }
+  | { readonly type: 'error'; readonly message: string }
   | { readonly type: 'abandon' | 'ping' | 'pong' | 'keys' | 'background' }
   | { readonly type: 'timed-out' }
   | { readonly type: 'exit-pending'; readonly final: FinalFrame }
@@ -172,6 +173,8 @@ export const frameTypes: { readonly [T in FrameType]: number } = {
    * reopened (1), copied (2) or piped (3).
    */
   'input-offset': 31,
+  /** From the agent to the client. Like NOTICE, but explains a failure, so `-q` does not hide it. */
+  error: 32,
 };
 
 /** Returns whether a frame is the last one of its command. */

@@ -202,14 +202,15 @@ describe('a remote command', () => {
     expect(await waitForExit(child)).toMatchObject({ status: 124, stderr: '' });
   });
 
-  test('prints notices unless -q is given', async () => {
+  test('prints errors, and notices unless -q is given', async () => {
     for (const [args, stderr] of [
-      [['true'], 'dsh: busy\n'],
-      [['-q', 'true'], ''],
+      [['true'], 'dsh: busy\ndsh: lost\n'],
+      [['-q', 'true'], 'dsh: lost\n'],
     ] as const) {
       const child = dsh.start(args);
       const client = await agent.accept();
       client.send({ type: 'notice', message: 'busy' });
+      client.send({ type: 'error', message: 'lost' });
       client.send({ type: 'exited', status: 0 });
       expect(await waitForExit(child)).toMatchObject({ status: 0, stderr });
     }

@@ -45,6 +45,7 @@ const frame: fc.Arbitrary<Frame> = fc.oneof(
   fc.record({ type: of('credit'), stream, bytes: u32 }),
   fc.record({ type: of('resize'), rows: u16, columns: u16 }),
   fc.record({ type: of('notice'), message: text }),
+  fc.record({ type: of('error'), message: text }),
   fc.record({ type: of('input-offset'), method: fc.nat(3), offset: fc.maxSafeNat() }),
   fc.record({ type: of('usage'), cpuMs: fc.nat() }),
   fc.record({ type: of('modes'), fields: fc.uint8Array({ minLength: 49, maxLength: 49 }) }),
