@@ -57,12 +57,21 @@ void invalidate_inode(struct filesystem *fs, struct inode *inode)
 	send_invalidation(fs, FUSE_NOTIFY_INVAL_INODE, &body, sizeof body, NULL);
 }
 
-void report_replaced(struct filesystem *fs, const struct inode *inode)
+/* The depth is bounded, because a node can nest directories at will, and stale dentries can form a cycle. */
+static void report_tree_replaced(struct filesystem *fs, const struct inode *inode, unsigned depth)
 {
 	send_message(fs->server, MESSAGE_REPLACED, &inode->nodeid, sizeof inode->nodeid, NULL, 0);
-	for (const struct dentry *entry = inode->children; entry != NULL; entry = entry->next)
-		if (entry->inode != NULL)
-			report_replaced(fs, entry->inode);
+	for (const struct dentry *entry = inode->children; entry != NULL && depth < PATH_MAX / 2;
+	     entry = entry->next)
+		/* Following only each inode's first name visits it once. */
+		if (entry->inode != NULL &&
+		    (entry->inode->dentries == entry || entry->inode->children == NULL))
+			report_tree_replaced(fs, entry->inode, depth + 1);
+}
+
+void report_replaced(struct filesystem *fs, const struct inode *inode)
+{
+	report_tree_replaced(fs, inode, 0);
 }
 
 bool is_same_time(const struct statx_timestamp *one, const struct statx_timestamp *other)

@@ -70,7 +70,7 @@ static void apply_landlock(void)
 static const uint32_t allowed_calls[] = {
 	/* Descriptors. */
 	SYS_read, SYS_write, SYS_readv, SYS_writev, SYS_pread64, SYS_pwrite64, SYS_preadv, SYS_pwritev,
-	SYS_preadv2, SYS_pwritev2, SYS_lseek, SYS_close, CALL_CLOSE_RANGE, SYS_dup, SYS_dup3, SYS_fcntl,
+	SYS_preadv2, SYS_pwritev2, SYS_lseek, SYS_close, CALL_CLOSE_RANGE, SYS_dup, SYS_dup3,
 	SYS_flock, SYS_ppoll, SYS_pipe2, SYS_eventfd2, SYS_signalfd4, SYS_fsync, SYS_fdatasync, SYS_syncfs, SYS_sync,
 	SYS_ftruncate, SYS_fallocate, SYS_inotify_init1, SYS_inotify_add_watch, SYS_inotify_rm_watch,
 	/* Files. */
@@ -122,6 +122,17 @@ static void allow_with_argument(struct filter *filter, uint32_t call, unsigned a
 	emit(filter, BPF_RET, SECCOMP_RET_ERRNO | EPERM, 0, 0);
 }
 
+/* Denies the fcntl(2) commands that direct a descriptor's signals at another process. */
+static void deny_signal_owners(struct filter *filter)
+{
+	emit(filter, BPF_JMP | BPF_JEQ, SYS_fcntl, 0, 5);
+	emit(filter, BPF_LD | BPF_ABS, offsetof(struct seccomp_data, args) + 8, 0, 0);
+	emit(filter, BPF_JMP | BPF_JEQ, F_SETOWN, 1, 0);
+	emit(filter, BPF_JMP | BPF_JEQ, F_SETOWN_EX, 0, 1);
+	emit(filter, BPF_RET, SECCOMP_RET_ERRNO | EPERM, 0, 0);
+	emit(filter, BPF_RET, SECCOMP_RET_ALLOW, 0, 0);
+}
+
 static void apply_seccomp(void)
 {
 	struct filter filter = {0};
@@ -133,6 +144,7 @@ static void apply_seccomp(void)
 		emit(&filter, BPF_JMP | BPF_JEQ, allowed_calls[i], 0, 1);
 		emit(&filter, BPF_RET, SECCOMP_RET_ALLOW, 0, 0);
 	}
+	deny_signal_owners(&filter);
 	allow_with_argument(&filter, SYS_clone, 0, CLONE_THREAD, CLONE_THREAD);
 	allow_with_argument(&filter, SYS_tgkill, 0, UINT32_MAX, (uint32_t)getpid());
 	allow_with_argument(&filter, SYS_prlimit64, 0, UINT32_MAX, 0);

@@ -26,6 +26,7 @@ int main(void)
 	report("other process", open(path, O_RDONLY));
 	report("socket", socket(AF_UNIX, SOCK_STREAM, 0));
 	report("signal", kill(parent, 0));
+	report("signal owner", fcntl(STDIN_FILENO, F_SETOWN, parent));
 	report("fork", fork());
 	report("exec", execl("/bin/true", "true", (char *)NULL));
 	return 0;

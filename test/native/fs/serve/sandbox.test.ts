@@ -16,6 +16,7 @@ test('leaves only file operations', () => {
     landlock === 'Landlock: yes' ? 'other process: no' : expect.anything(),
     'socket: no',
     'signal: no',
+    'signal owner: no',
     'fork: no',
     'exec: no',
   ]);
