@@ -36,9 +36,10 @@ function runStressor(name: string): Scenario {
     : '';
   return {
     title: `${name} passes`,
+    // The chmod stressor tries the setuid bit, and tolerates the refusal.
     script: `mount_ext4 disk 1G; cd disk
       $on stress-ng --${name} 1 ${limits} -t 1 --verify &>../log; echo $?
-      grep -E 'fail:|error:|skipping|dsh:' ../log; ls -A`,
+      grep -E 'fail:|error:|skipping|dsh:' ../log | grep -v 'may not set the setuid'; ls -A`,
     expected: '0\n',
   };
 }
