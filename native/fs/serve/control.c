@@ -46,6 +46,8 @@ enum {
 	LINE_BYTES_MAX = PATH_MAX + 64,
 	/* How long a command's exit may wait for descriptors to be closed, which a blocked worker cannot do. */
 	CLOSE_TIMEOUT_MS = 1000,
+	/* How long responses may wait for those of pending barriers, because each wakeup of the agent is costly. */
+	RESPONSE_BATCH_MS = 2,
 };
 
 /* A control command that waits for workers. */
@@ -53,8 +55,10 @@ struct barrier {
 	struct barrier *next;
 	uint32_t id;
 	enum barrier_kind {
-		/* Waits until the first `event_count` local changes have been turned into invalidations, and
-		 * until `writer_check` has covered the changes that cause no events. */
+		/*
+		 * Waits until the first `event_count` local changes have been turned into invalidations, and until
+		 * `writer_check` has covered the changes that cause no events.
+		 */
 		BARRIER_CHANGES,
 		/* Waits until the workers have closed their descriptors, or until the deadline. */
 		BARRIER_RELEASE,
@@ -222,11 +226,22 @@ static void complete_barrier(struct control *control, const struct barrier *barr
 	send_control(server, barrier->id, barrier->text);
 }
 
+/* Sends the buffered responses if they are due. Returns when to call again, or NEVER. */
+static int64_t flush_responses(struct control *control)
+{
+	if (control->barriers == NULL)
+		control->flush_deadline_ms = 0;
+	else if (control->flush_deadline_ms == 0)
+		control->flush_deadline_ms = now_ms() + RESPONSE_BATCH_MS;
+	if (now_ms() < control->flush_deadline_ms)
+		return control->flush_deadline_ms;
+	fflush(stdout);
+	return NEVER;
+}
+
 int64_t complete_barriers(struct control *control)
 {
 	int64_t deadline_ms = NEVER;
-	if (control->barriers == NULL)
-		return deadline_ms;
 	/* The node must run the commands in order, because one mount may lie below another. */
 	bool is_change_pending = false;
 	for (struct barrier **link = &control->barriers, *each; (each = *link) != NULL;) {
@@ -243,7 +258,8 @@ int64_t complete_barriers(struct control *control)
 		link = &each->next;
 	}
 	control->server->has_barriers = control->barriers != NULL;
-	return deadline_ms;
+	int64_t flush_ms = flush_responses(control);
+	return flush_ms < deadline_ms ? flush_ms : deadline_ms;
 }
 
 bool on_control_result(struct control *control, const struct control_result *result)

@@ -11,6 +11,8 @@ struct control {
 	struct buffer input;
 	/* The control commands that wait for workers, in order of arrival. */
 	struct barrier *barriers;
+	/* When the buffered responses must be sent although barriers remain, or 0 if no barrier does. */
+	int64_t flush_deadline_ms;
 	/* The PID of the remote process whose namespaces commands join. */
 	uint32_t remote_pid;
 	/*
@@ -28,7 +30,7 @@ struct control {
 /* Reads and handles control commands. Returns false if the agent has disconnected. */
 bool read_control_commands(struct control *control);
 /*
- * Completes the control commands whose wait is over. Call it in each iteration of the event loop. Returns the
+ * Completes the control commands whose wait is over, and sends the responses. Call it in each iteration of the event loop. Returns the
  * earliest deadline of those that remain, or NEVER.
  */
 int64_t complete_barriers(struct control *control);

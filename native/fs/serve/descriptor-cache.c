@@ -132,7 +132,7 @@ void release_descriptors(struct server *server, int64_t deadline_ms)
 	struct filesystem *fs;
 	/* A blocked worker keeps its first deadline, so that it delays only one command. */
 	for (uint64_t number = 0; (fs = find_filesystem(server, number)) != NULL; number += 1)
-		if (fs->needs_release &&
+		if (fs->needs_release && fs->has_releasable_inodes &&
 		    atomic_compare_exchange_strong(&fs->release_deadline_ms, &(int64_t){0}, deadline_ms))
 			post_task(fs, create_task(server, run_release, "", 0));
 }

@@ -90,6 +90,8 @@ struct filesystem {
 	atomic_bool is_used;
 	/* True if a request may have opened descriptors since the last `release` command (descriptor-cache.c). */
 	atomic_bool needs_release;
+	/* True once an inode has been opened that such a command would close. */
+	atomic_bool has_releasable_inodes;
 	/* While the worker has yet to run a `release` command: the time after which the agent stops waiting. */
 	_Atomic int64_t release_deadline_ms;
 	/* True while a task to drop file watches is queued (watch-budget.c). */

@@ -60,6 +60,8 @@ void init_identity(struct identity *identity, uint32_t mapped_id_count);
  */
 void to_fuse_attributes(struct filesystem *fs, struct inode *inode, const struct statx *status,
                         struct fuse_attr *attributes);
+/* Keeps the known permissions valid although the file server's own write has changed the ctime to that of `status`. */
+void retain_permissions(struct inode *inode, const struct statx *status);
 /* Records that the file's permissions or extended attributes may have changed. */
 void expire_permissions(struct filesystem *fs, struct inode *inode);
 

@@ -209,13 +209,30 @@ static void handle_event(struct filesystem *fs, const struct inotify_event *even
 	close_unless_was_open(fs, inode, was_open);
 }
 
+/* Returns true if a file's own watch merely repeats the previous event, which came from its directory. */
+static bool is_repetition(const struct filesystem *fs, const struct inotify_event *previous,
+                          const struct inotify_event *event)
+{
+	if (previous == NULL || previous->len == 0 || event->len > 0 || event->mask != previous->mask ||
+	    !(event->mask & (IN_MODIFY | IN_CLOSE_WRITE)))
+		return false;
+	const struct inode *directory = map_get(&fs->inodes.by_watch, (uint64_t)previous->wd);
+	const struct dentry *entry =
+		directory == NULL ? NULL : dentry_find(&fs->inodes, directory, previous->name);
+	return entry != NULL && entry->inode != NULL && entry->inode->watch == event->wd &&
+	       directory->descriptor >= 0;
+}
+
 void handle_local_changes(struct filesystem *fs)
 {
 	/* Later events wait for the next call, because a busy local process would never let this one end. */
 	struct buffer events = take_events(fs);
+	const struct inotify_event *previous = NULL;
 	for (size_t offset = 0; offset < buffer_length(&events);) {
 		const struct inotify_event *event = (const void *)(buffer_front(&events) + offset);
-		handle_event(fs, event);
+		if (!is_repetition(fs, previous, event))
+			handle_event(fs, event);
+		previous = event;
 		offset += sizeof *event + event->len;
 	}
 	if (buffer_length(&events) > 0)

@@ -55,6 +55,8 @@ static int open_root(struct filesystem *fs, struct inode *root, int flags)
 	fs->device = device_of(&status);
 	root->is_autofs = root->mount->is_automount && fstatfs(descriptor, &filesystem) == 0 &&
 	                  filesystem.f_type == AUTOFS_SUPER_MAGIC;
+	if (is_released_when_idle(fs, root))
+		fs->has_releasable_inodes = true;
 	unwatch_inode(fs, root);
 	inode_unhash(&fs->inodes, root);
 	inode_rehash(&fs->inodes, root, &status);
@@ -139,6 +141,8 @@ int open_inode(struct filesystem *fs, struct inode *inode)
 		return error;
 	}
 	inode_set_descriptor(&fs->inodes, &inode->descriptor, descriptor);
+	if (is_released_when_idle(fs, inode))
+		fs->has_releasable_inodes = true;
 	return 0;
 }
 

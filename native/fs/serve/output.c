@@ -54,5 +54,6 @@ void send_to_agent(uint32_t id, const char *format, ...)
 		if (iscntrl((unsigned char)*at))
 			*at = '?';
 	printf("%u %s\n", id, text);
-	fflush(stdout);
+	if (id == 0)
+		fflush(stdout);
 }

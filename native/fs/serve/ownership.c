@@ -167,6 +167,15 @@ void to_fuse_attributes(struct filesystem *fs, struct inode *inode, const struct
 		              attributes->mode, inode->dentries == NULL ? "" : inode->dentries->name);
 }
 
+void retain_permissions(struct inode *inode, const struct statx *status)
+{
+	const struct statx *old = &inode->cached_attributes;
+	if (is_same_time(&inode->identity.probed_ctime, &old->stx_ctime) &&
+	    old->stx_mode == status->stx_mode && old->stx_uid == status->stx_uid &&
+	    old->stx_gid == status->stx_gid)
+		inode->identity.probed_ctime = status->stx_ctime;
+}
+
 void expire_permissions(struct filesystem *fs, struct inode *inode)
 {
 	inode->identity.is_probed = false;

@@ -33,8 +33,10 @@ void refresh_after_write(struct filesystem *fs, struct inode *inode)
 	struct statx status;
 	record_remote_change(fs, inode);
 	inode->is_hashed = false;
-	if (inode->descriptor >= 0 && stat_file(inode->descriptor, "", &status) == 0)
-		inode->cached_attributes = status;
+	if (inode->descriptor < 0 || stat_file(inode->descriptor, "", &status) != 0)
+		return;
+	retain_permissions(inode, &status);
+	inode->cached_attributes = status;
 }
 
 void refresh_and_push_attributes(struct filesystem *fs, struct inode *inode)

@@ -154,10 +154,22 @@ static bool poll_once(struct session *session)
 	return flush_messages(server);
 }
 
+static void init_lock(pthread_mutex_t *lock)
+{
+	pthread_mutexattr_t attributes;
+	pthread_mutexattr_init(&attributes);
+#ifdef __GLIBC__
+	/* The lock is held only briefly, so spinning is cheaper than sleeping. */
+	pthread_mutexattr_settype(&attributes, PTHREAD_MUTEX_ADAPTIVE_NP);
+#endif
+	pthread_mutex_init(lock, &attributes);
+	pthread_mutexattr_destroy(&attributes);
+}
+
 /* Sets up the state that all threads share. Returns 0 or an errno value. */
 static int init_server(struct server *server, int shell_socket, const char *home)
 {
-	pthread_mutex_init(&server->lock, NULL);
+	init_lock(&server->lock);
 	pthread_cond_init(&server->can_send, NULL);
 	set_nonblocking(shell_socket);
 	server->wire = (struct wire){.input = shell_socket, .output = shell_socket};

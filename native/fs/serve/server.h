@@ -128,7 +128,10 @@ bool flush_messages(struct server *server);
 void flush_worker_messages(struct server *server);
 /* Makes the main thread run its event loop once more. */
 void wake_main_thread(const struct server *server);
-/* Writes a line to the agent, as control.c describes. Masks control characters, for the user's terminal. */
+/*
+ * Writes a line to the agent, as control.c describes. Masks control characters, for the user's terminal. A line with
+ * a nonzero ID stays buffered until complete_barriers flushes it.
+ */
 __attribute__((format(printf, 2, 3))) void send_to_agent(uint32_t id, const char *format, ...);
 
 /* route.c */

@@ -136,6 +136,9 @@ void finish_events(struct filesystem *fs)
 	if (mailbox->oldest_event != 0 && (fs->server->has_barriers || fs->server->lock_responses != NULL))
 		wake_main_thread(fs->server);
 	mailbox->oldest_event = mailbox->first_queued_event;
+	/* Most opens turn out to be the file server's own. */
+	if (buffer_length(&mailbox->events) == 0 && fs->suspects.count == 0)
+		fs->writer_check.is_needed = false;
 	pthread_mutex_unlock(&fs->server->lock);
 }
 

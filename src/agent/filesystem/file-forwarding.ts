@@ -158,12 +158,13 @@ async function joinSession(
   let ending: Promise<void> | undefined;
 
   function end(): Promise<void> {
-    ending ??= runControlCommand(`end ${commandId}${hasBackgroundProcesses ? ' now' : ''}`).finally(
-      () => {
-        listeners.delete(commandId);
-        return namespaceUser.release();
-      },
-    );
+    // Both go out at once, so that the file server responds to them together.
+    ending ??= Promise.all([
+      runControlCommand(`end ${commandId}${hasBackgroundProcesses ? ' now' : ''}`),
+      namespaceUser.release(),
+    ])
+      .then(() => {})
+      .finally(() => listeners.delete(commandId));
     return ending;
   }
 
