@@ -37,6 +37,8 @@ struct failed_write {
 	struct byte_range range;
 	int error;
 	bool is_reported;
+	/* True if the writes went to a file that their handle had created or truncated. */
+	bool was_empty;
 	char path[];
 };
 
@@ -115,13 +117,14 @@ void record_failed_write(struct filesystem *fs, struct handle *handle, struct by
 	while (record != NULL && record->is_reported != is_reported)
 		record = find_from(record->next, command, inode);
 	if (record != NULL) {
+		record->was_empty = record->was_empty && handle->was_empty;
 		record->handle = record->handle == handle->id ? handle->id : 0;
 		record->range.start = range.start < record->range.start ? range.start : record->range.start;
 		record->range.end = range.end > record->range.end ? range.end : record->range.end;
 	} else if (command->is_running || server->failed_writes.count < BACKGROUND_RECORDS_MAX) {
 		add_record(server,
 		           (struct failed_write){NULL, inode->cached_attributes, command, handle->id, range,
-		                                 error, is_reported},
+		                                 error, is_reported, handle->was_empty},
 		           path);
 	}
 	pthread_mutex_unlock(&server->lock);
@@ -196,22 +199,41 @@ int find_failed_write(struct server *server, const struct inode *inode)
 	return error;
 }
 
+/* Returns true if the file holds nothing but the incomplete output of the command. The caller must hold the lock. */
+static bool is_failed_output(const struct server *server, const struct command *command,
+                             const struct inode *inode)
+{
+	struct failed_write *record = find_first(server, command, inode);
+	while (record != NULL && (record->is_reported || !record->was_empty))
+		record = find_from(record->next, command, inode);
+	return record != NULL;
+}
+
+/* Returns the errno value of a lost write to any file but `inode`, or 0. The caller must hold the lock. */
+static int find_other_lost_write(const struct server *server, const struct command *command,
+                                 const struct inode *inode)
+{
+	size_t cursor = 0;
+	for (const struct failed_write *each; (each = map_next(&server->failed_writes, &cursor)) != NULL;)
+		for (; each != NULL; each = each->next)
+			if (each->command == command && !each->is_reported &&
+			    (inode == NULL || !is_same_file(&each->status, &inode->cached_attributes)))
+				return each->error;
+	return 0;
+}
+
 int check_destruction(struct server *server, const struct command *command, const struct inode *inode)
 {
 	if (command->lost_write_count == 0 || !command->is_running)
 		return 0;
-	const struct statx *status = inode == NULL ? NULL : &inode->cached_attributes;
-	if (inode != NULL && (S_ISDIR(status->stx_mode) || status->stx_size == 0 ||
-	                      find_lost_write(server, command, inode) != 0))
+	if (inode != NULL &&
+	    (S_ISDIR(inode->cached_attributes.stx_mode) || inode->cached_attributes.stx_size == 0))
 		return 0;
-	int error = 0;
-	size_t cursor = 0;
 	pthread_mutex_lock(&server->lock);
-	for (struct failed_write *each;
-	     error == 0 && (each = map_next(&server->failed_writes, &cursor)) != NULL;)
-		for (; each != NULL; each = each->next)
-			if (each->command == command && !each->is_reported)
-				error = each->error;
+	/* A lost write to this file is no excuse by itself, because it may be an overwrite that this check has refused. */
+	int error = inode != NULL && is_failed_output(server, command, inode)
+	                    ? 0
+	                    : find_other_lost_write(server, command, inode);
 	pthread_mutex_unlock(&server->lock);
 	return error;
 }

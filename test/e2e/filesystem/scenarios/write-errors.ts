@@ -117,6 +117,15 @@ END`,
 ];
 
 const protection: readonly Scenario[] = [
+  {
+    title: 'a refused overwrite does not make its file removable',
+    script: `$on python3 - <<'END' 2>/dev/null; echo $?; cat state
+import os
+backup, state = os.open('backup', os.O_CREAT | os.O_WRONLY), os.open('state', os.O_RDWR)
+os.write(backup, b'<EDQUOT>'); os.write(state, b'new'); os.unlink('state')
+END`,
+    expected: '1\nprecious\n',
+  },
   ...[
     ['rename the file over another', 'mv tmp state'],
     ['rename a link to the file over another', 'ln tmp link && mv link state'],
