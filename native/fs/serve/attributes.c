@@ -8,7 +8,7 @@
 
 #include "request.h"
 
-int do_getattr(struct filesystem *fs, struct request *request)
+static int respond_with_attributes(struct filesystem *fs, struct request *request)
 {
 	struct inode *inode = request->inode;
 	struct fuse_attr_out *out = init_response(request, sizeof *out);
@@ -25,6 +25,23 @@ int do_getattr(struct filesystem *fs, struct request *request)
 	record_sent_attributes(fs, inode, &status);
 	to_fuse_attributes(fs, inode, &status, &out->attr);
 	return 0;
+}
+
+int do_getattr(struct filesystem *fs, struct request *request)
+{
+	const struct fuse_getattr_in *in = request->in;
+	int lost_error = find_lost_write(fs->server, request->command, request->inode);
+	if (lost_error == 0)
+		return respond_with_attributes(fs, request);
+	/*
+	 * Before a read beyond the end of the file, the kernel requests expired attributes with the handle. Fail, so
+	 * that the lost data does not look like the end of the file.
+	 */
+	if (request->payload_length >= sizeof *in && in->getattr_flags & FUSE_GETATTR_FH)
+		return lost_error;
+	int error = respond_with_attributes(fs, request);
+	((struct fuse_attr_out *)request->out)->attr_valid = 0;
+	return error;
 }
 
 static int set_mode(struct filesystem *fs, struct inode *inode, mode_t mode)
@@ -107,7 +124,7 @@ int do_setattr(struct filesystem *fs, struct request *request)
 	struct statx status;
 	if (in->valid & time_flags && stat_file(inode->descriptor, "", &status) == 0)
 		inode->cached_attributes.stx_mtime = status.stx_mtime;
-	error = do_getattr(fs, request);
+	error = respond_with_attributes(fs, request);
 	record_remote_change(fs, inode);
 	push_attributes(fs, inode);
 	return error;

@@ -5,7 +5,7 @@
  * "lost": the remote node has acknowledged it, and at most close(2) has failed, which many programs ignore.
  *
  * - A file with a failed write cannot replace another file.
- * - A command with a lost write cannot destroy other files, or open that file for reading.
+ * - A command with a lost write cannot destroy other files, or read that file.
  * - A command that exits with a lost write fails.
  *
  * A record is dropped when the command removes, truncates or rewrites the failed part, or exits.
@@ -181,6 +181,8 @@ void record_truncation(struct server *server, const struct command *command, con
 
 int find_lost_write(struct server *server, const struct command *command, const struct inode *inode)
 {
+	if (command->lost_write_count == 0)
+		return 0;
 	pthread_mutex_lock(&server->lock);
 	struct failed_write *record = find_first(server, command, inode);
 	while (record != NULL && (record->is_reported || !command->is_running))

@@ -20,7 +20,8 @@ int do_read(struct filesystem *fs, struct request *request)
 	const struct fuse_read_in *in = request->in;
 	if (in->size > DATA_BYTES_MAX)
 		return EINVAL;
-	int descriptor = open_for_reading(fs, request->inode, in->fh);
+	errno = find_lost_write(fs->server, request->command, request->inode);
+	int descriptor = errno != 0 ? -1 : open_for_reading(fs, request->inode, in->fh);
 	int error = descriptor < 0 ? errno : 0;
 	/* The file was replaced while its descriptor was closed. */
 	if (error == ESTALE)

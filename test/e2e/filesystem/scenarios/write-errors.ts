@@ -118,6 +118,16 @@ END`,
 
 const protection: readonly Scenario[] = [
   {
+    title: 'lost data does not read as the end of the file',
+    script: `$on python3 - <<'END' 2>/dev/null; echo $?
+import os
+f = os.open('tmp', os.O_CREAT | os.O_RDWR); os.write(f, b'<EIO>')
+os.mkdir('later'); os.fstat(f); print(os.pread(f, 9, 0))
+os.close(f); os.unlink('tmp')
+END`,
+    expected: '1\n',
+  },
+  {
     title: 'a refused overwrite does not make its file removable',
     script: `$on python3 - <<'END' 2>/dev/null; echo $?; cat state
 import os
