@@ -137,7 +137,7 @@ static struct inode *open_before_name_change(struct filesystem *fs, struct inode
 	return inode;
 }
 
-/* Returns true if a remote process may go on to read the file after its last name has been removed. */
+/* Returns true if a remote process may still read the file after its last name has been removed. */
 static bool is_open_for_reading(const struct inode *inode)
 {
 	const struct handle *each = inode->handles;

@@ -1,6 +1,6 @@
 /*
  * Keeps a command's requests in order across filesystems. The remote node acknowledges writes early, so a program
- * may go on to unlock, rename or remove a file on one filesystem while its data still waits for another. Such a
+ * may proceed to unlock, rename or remove a file on one filesystem while its data still waits for another. Such a
  * request first passes through the queue of each filesystem on which its command has acknowledged writes.
  */
 #include "memory.h"

@@ -61,7 +61,7 @@ __attribute__((no_sanitize("address"))) _Noreturn void __wrap__exit(int status)
 		for (size_t i = 0; i < counter_count; i += 1)
 			exchange->counters[i] = __start___sancov_cntrs[i] != 0;
 		exchange->has_exited = true;
-		/* Let the driver go on now, because the kernel takes long to free an inotify instance. */
+		/* Let the driver continue, because the kernel takes long to free an inotify instance. */
 		close(STDIN_FILENO);
 		close(STDOUT_FILENO);
 	}
