@@ -294,6 +294,7 @@ const struct options *build_remote_detach_options(const struct options *original
 		.has_null_stdin = true,
 		.terminal = TERMINAL_NEVER,
 		.cpus = 1,
+		.lease_ms = original->lease_ms,
 		.coherence = original->coherence,
 		.coherence_timeout_ms = original->coherence_timeout_ms,
 		.node_directories = original->node_directories,

@@ -22,6 +22,7 @@ enum option_id {
 	OPTION_SH,
 	OPTION_DETACH,
 	OPTION_TIMEOUT,
+	OPTION_LEASE,
 	OPTION_RETRY,
 	OPTION_NO_STDIN,
 	OPTION_TERMINAL,
@@ -38,7 +39,7 @@ enum option_id {
 	OPTION_VERSION,
 };
 
-enum { OPTION_COUNT = 29 };
+enum { OPTION_COUNT = 30 };
 
 static const struct option_spec {
 	/* The short option, or 0 if there is none. */
@@ -64,6 +65,7 @@ static const struct option_spec {
 	[OPTION_SH] = {0, "--sh", required_argument, "SCRIPT", NULL},
 	[OPTION_DETACH] = {0, "--detach", optional_argument, "NODE", NULL},
 	[OPTION_TIMEOUT] = {0, "--timeout", required_argument, "DURATION", NULL},
+	[OPTION_LEASE] = {0, "--lease", required_argument, "DURATION", NULL},
 	[OPTION_RETRY] = {0, "--retry", required_argument, "N", NULL},
 	[OPTION_NO_STDIN] = {'n', "--no-stdin", no_argument, NULL, NULL},
 	[OPTION_TERMINAL] = {'t', "--terminal", no_argument, NULL, NULL},
@@ -119,6 +121,8 @@ static const char *const dshctl_commands[] = {"up", "down", "doctor", "status", 
 	"                              the job, which may still run anywhere\n" \
 	"      --timeout <DURATION>    kill the command after DURATION, such as 30, 1.5,\n" \
 	"                              2m or 1h\n" \
+	"      --lease <DURATION>      let the command survive an outage of up to\n" \
+	"                              DURATION (default: $DSH_LEASE, or 24h)\n" \
 	"      --retry <N>             retry up to N times if the connection is lost\n" \
 	"\n" \
 	"Input and output:\n" \

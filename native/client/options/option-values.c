@@ -116,6 +116,14 @@ uint64_t parse_duration(const char *name, const char *text)
 	return ms;
 }
 
+uint64_t parse_lease(const char *name, const char *text)
+{
+	uint64_t ms;
+	if (!try_parse_duration(text, &ms) || ms < 1000)
+		usage_error("%s %s: expected a duration from 1s to 24d, such as 30, 10m or 12h", name, text);
+	return ms;
+}
+
 size_t parse_choice(const char *name, const char *text, const char *const choices[])
 {
 	char expected[DIAGNOSTIC_BYTES_MAX] = "";

@@ -26,6 +26,8 @@ uint64_t parse_count(const char *name, const char *text, uint64_t minimum, uint6
 uint64_t parse_size(const char *name, const char *text);
 /* Parses a duration such as 1.5 (seconds), 2m or 1h30m, and returns milliseconds. */
 uint64_t parse_duration(const char *name, const char *text);
+/* Like parse_duration, but requires at least one second, the interval between heartbeats. */
+uint64_t parse_lease(const char *name, const char *text);
 /* Returns the index of `text` in the NULL-terminated `choices`. */
 size_t parse_choice(const char *name, const char *text, const char *const choices[]);
 /* Validates a comma-separated list of node names, and adds it to `list` as one value. */

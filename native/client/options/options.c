@@ -80,6 +80,7 @@ static void set_option(enum option_id id, char *value)
 	case OPTION_SH:                shell_script = value; break;
 	case OPTION_DETACH:            parsed.detach_node = value; parsed.is_detached = true; break;
 	case OPTION_TIMEOUT:           parsed.timeout_ms = parse_duration(name, value); break;
+	case OPTION_LEASE:             parsed.lease_ms = parse_lease(name, value); break;
 	case OPTION_RETRY:             parsed.retries = parse_count(name, value, 0, COUNT_MAX); break;
 	case OPTION_NO_STDIN:          parsed.has_null_stdin = true; break;
 	case OPTION_TERMINAL:          parsed.terminal = TERMINAL_ALWAYS; break;
@@ -109,10 +110,13 @@ static void apply_defaults(void)
 	const char *remote_shell = getenv_nonempty("DSH_RSH");
 	const char *coherence = getenv_nonempty("DSH_COHERENCE");
 	const char *timeout = getenv_nonempty("DSH_COHERENCE_TIMEOUT");
+	const char *lease = getenv_nonempty("DSH_LEASE");
 	if (parsed.remote_shell == NULL)
 		parsed.remote_shell = remote_shell != NULL ? remote_shell : "ssh";
 	if (!is_given[OPTION_COHERENCE])
 		parsed.coherence = parse_coherence("DSH_COHERENCE", coherence != NULL ? coherence : "auto");
+	if (!is_given[OPTION_LEASE] && lease != NULL)
+		parsed.lease_ms = parse_lease("DSH_LEASE", lease);
 	parsed.uses_node_system |= getenv_nonempty("DSH_NODE_SYSTEM") != NULL;
 	if (!is_given[OPTION_COHERENCE_TIMEOUT])
 		parsed.coherence_timeout_ms = timeout != NULL

@@ -87,6 +87,8 @@ struct options {
 	uint64_t retries;
 	/* The command's time limit (--timeout), or 0 for no limit. */
 	uint64_t timeout_ms;
+	/* The longest outage that the command survives (--lease), or 0 for the agent's default. */
+	uint64_t lease_ms;
 	enum coherence_mode coherence;
 	/* The timeout of the coherence barrier, or 0 for no limit. */
 	uint64_t coherence_timeout_ms;

@@ -125,6 +125,20 @@ static bool has_unread_stdin(void)
 	       (fstat(STDIN_FILENO, &status) < 0 || !S_ISREG(status.st_mode));
 }
 
+/*
+ * Returns the lease of a recipe command, or 0 for the agent's default. A build waits that long for a node that
+ * has disappeared, so DSH_LEASE, which users raise for their long jobs, can only shorten it.
+ */
+static uint64_t choose_recipe_lease_ms(uint64_t general_lease_ms)
+{
+	/* Mirrors the agent's default for recipe commands. */
+	enum { DEFAULT_RECIPE_LEASE_MS = 15000 };
+	const char *lease = getenv_nonempty("DSH_RECIPE_LEASE");
+	if (lease != NULL)
+		return parse_lease("DSH_RECIPE_LEASE", lease);
+	return general_lease_ms < DEFAULT_RECIPE_LEASE_MS ? general_lease_ms : 0;
+}
+
 /* Returns the options of `dsh ARGV...`, marked as a recipe command that may fall back to the local node. */
 static struct options *build_recipe_options(char *argv[])
 {
@@ -138,6 +152,7 @@ static struct options *build_recipe_options(char *argv[])
 	memcpy(dsh_argv + 1, argv, (size_t)argc * sizeof(char *));
 	options = *read_options(argc + 1, dsh_argv);
 	options.is_recipe = options.allows_local_fallback = true;
+	options.lease_ms = choose_recipe_lease_ms(options.lease_ms);
 	return &options;
 }
 

@@ -128,6 +128,12 @@ The job has no standard input and no terminal, and continues after you log out. 
 The command receives SIGTERM, followed by SIGKILL two seconds later. A DURATION of 0 means no limit.`,
     )
     .option(
+      '--lease <DURATION>',
+      `let the command survive an outage of up to DURATION (default: $DSH_LEASE, or 24h)
+
+While the remote node is unreachable, the command keeps running and dsh keeps reconnecting. The command pauses at its next access to a forwarded file, or once 1 MiB of its output is waiting. If the lease expires, the node sends the command SIGTERM and then SIGKILL, and dsh exits with status 123. DURATION is from 1s to 24d.`,
+    )
+    .option(
       '--retry <N>',
       `retry up to N times if the connection is lost
 

@@ -59,6 +59,7 @@ export const requestTags = {
   isStdinOwnerOnly: 65,
   /** `--allow`: a path, repeated. */
   allowedPath: 66,
+  leaseMs: 67,
 } as const;
 
 /** A client's request to run a command. */
@@ -77,6 +78,8 @@ export interface Request {
   /** The remote shell command, with its options. */
   readonly remoteShell: string;
   readonly retries: number;
+  /** The longest outage that the command survives. Absent unless the user has set it. */
+  readonly leaseMs?: number;
   /**
    * `NAME=value` entries for the agent and for the remote shell that the agent starts. They do not
    * affect the command's environment.
@@ -141,6 +144,7 @@ export function decodeRequest(bytes: Uint8Array): Result<Request> {
   const [detached] = texts(requestTags.detached);
   const [stdinPath] = all(requestTags.stdinPath);
   const [stdinCopy] = all(requestTags.stdinCopy);
+  const leaseMs = number(requestTags.leaseMs);
   const limitMs = number(requestTags.waitMs);
   const gpus = number(requestTags.gpus) ?? 0;
   const gpuMemoryBytes = number(requestTags.gpuMemoryBytes) ?? 0;
@@ -163,6 +167,7 @@ export function decodeRequest(bytes: Uint8Array): Result<Request> {
       requireCluster: number(requestTags.requireCluster) === 1,
       remoteShell: texts(requestTags.remoteShell)[0] ?? 'ssh',
       retries: number(requestTags.retries) ?? 0,
+      ...(leaseMs !== undefined && { leaseMs }),
       remoteShellEnvironment: texts(requestTags.remoteShellEnvironment),
       clientPid: number(requestTags.clientPid) ?? 0,
       directory: texts(requestTags.realDirectory)[0] ?? '',

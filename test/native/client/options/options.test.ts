@@ -38,6 +38,9 @@ test.each([
   [['--mem=1.5m'], { memoryBytes: 1.5 * 2 ** 20 }],
   [['--mem=1T'], { memoryBytes: 2 ** 40 }],
   [['--mem=8GiB'], { memoryBytes: 2 ** 33 }],
+  [['--lease=1'], { leaseMs: 1000 }],
+  [['--lease', '12h'], { leaseMs: 43_200_000 }],
+  [['--lease=24d'], { leaseMs: 2_073_600_000 }],
   [['--fallback=fail'], { requireCluster: true, allowsLocalFallback: false }],
   [
     ['--fallback=fail', '--fallback', 'local'],
@@ -123,6 +126,12 @@ test('an option overrides its environment variable, and an empty variable is ign
   expect(await waitForExit(dsh.start(['--version'], { env: wrong }))).toMatchObject({ status: 0 });
 });
 
+test('sends a lease only if --lease or DSH_LEASE sets one', async () => {
+  expect(await captureRequest([], { DSH_LEASE: '' })).not.toHaveProperty('leaseMs');
+  expect(await captureRequest([], { DSH_LEASE: '2m' })).toMatchObject({ leaseMs: 120_000 });
+  expect(await captureRequest(['--lease=5'], { DSH_LEASE: 'x' })).toMatchObject({ leaseMs: 5000 });
+});
+
 describe('a usage error is one line that names the option, the value and the fix', () => {
   const noCommand = 'no command was given; try dsh -v hostname, or see dsh --help';
   const duration = 'expected seconds such as 5 or 1.5, or 2m, 1h, up to 24d';
@@ -173,6 +182,10 @@ describe('a usage error is one line that names the option, the value and the fix
     ...['5x', '25d', '', '.', '-1', '5 s'].map((text) => [
       [`--timeout=${text}`, 'ls'],
       `--timeout ${text}: ${duration}`,
+    ]),
+    ...['0', '999ms', '25d', '99999999999999999999h', 'forever'].map((text) => [
+      [`--lease=${text}`, 'ls'],
+      `--lease ${text}: expected a duration from 1s to 24d, such as 30, 10m or 12h`,
     ]),
     ...['2 GB', '', 'G', '1GBs', '-1', '999999999999999T'].map((text) => [
       [`--mem=${text}`, 'ls'],

@@ -60,6 +60,21 @@ describe('a recipe command', () => {
     expect(await waitForExit(other)).toMatchObject({ status: 0 });
   });
 
+  test('gets a longer lease only from DSH_RECIPE_LEASE', async () => {
+    await run(`${busy('first')}; true`);
+    for (const [environment, leaseMs] of [
+      [{ DSH_LEASE: '3' }, 3000],
+      [{ DSH_LEASE: '7d' }, undefined],
+      [{ DSH_LEASE: '3', DSH_RECIPE_LEASE: '1h' }, 3_600_000],
+    ] as const) {
+      const recipe = startCommand(`${busy('first')}; true`, environment);
+      const client = await agent.accept();
+      expect(client.request.leaseMs).toBe(leaseMs);
+      client.send({ type: 'exited', status: 1 });
+      await waitForExit(recipe);
+    }
+  });
+
   test('whose connection is lost leaves no partial target for the next run of make', async () => {
     const command = `${busy('first')}; true`;
     await run(command);
