@@ -94,11 +94,12 @@ export async function disconnectLinkFor(
 }
 
 /** Runs ip(8) commands in the network namespace of a process. */
-function runIpCommands(pid: number, commands: readonly string[]): Promise<void> {
+export function runIpCommands(pid: number, commands: readonly string[]): Promise<void> {
   return runInNetworkNamespace(pid, ['ip', '-batch', '-'], `${commands.join('\n')}\n`);
 }
 
-async function runInNetworkNamespace(
+/** Runs a program of this system in the network namespace of a process. It must succeed. */
+export async function runInNetworkNamespace(
   pid: number,
   command: readonly string[],
   input = '',

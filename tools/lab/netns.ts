@@ -16,6 +16,7 @@ import {
   setLinkState,
   startBridge,
 } from './netns-bridge.ts';
+import { createNetnsFaults, type NetnsFaults } from './netns-faults.ts';
 import { ports } from './network.ts';
 import type { ProcessIdentity } from './process-table.ts';
 import { createQuotas } from './cpu-quota.ts';
@@ -40,8 +41,8 @@ export interface NetnsOptions extends LabOptions {
 }
 
 /** A lab host whose network can be disrupted. */
-export interface NetnsHost extends LabHost {
-  /** Silently drops all packets to and from the host until `reconnect` is called. */
+export interface NetnsHost extends LabHost, NetnsFaults {
+  /** Takes the host's link down until `reconnect` is called. See also `cut`. */
   disconnect(): Promise<void>;
   reconnect(): Promise<void>;
   /** Replaces the host's firewall with these nft(8) chains, such as `sshOnlyFirewall`. */
@@ -86,6 +87,7 @@ export async function startNetnsLab(options: NetnsOptions): Promise<NetnsLab> {
 
   const hosts = lab.hosts.map((host) => ({
     ...host,
+    ...createNetnsFaults(host, initPids.get(host.name)!, bridgePid),
     disconnect: () => setLinkState(bridgePid, host.name, 'down'),
     reconnect: () => setLinkState(bridgePid, host.name, 'up'),
     setFirewall: (chains: string) => loadFirewall(initPids.get(host.name)!, chains),
