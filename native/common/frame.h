@@ -76,6 +76,7 @@ enum frame_type {
 	FRAME_BACKGROUND = 30,
 	FRAME_INPUT_OFFSET = 31,
 	FRAME_ERROR = 32,
+	FRAME_CONNECTION = 33,
 };
 
 /* How a command got the regular file on the caller's stdin (runner/input-file.h): INPUT_OFFSET's first byte. */

@@ -229,8 +229,9 @@ _Noreturn static void exit_with_job_id(const struct options *options)
 		_exit(1);
 	}
 	if (!options->is_quiet)
-		print_diagnostic("you may log out, but the job is lost if %s is shut down or suspended",
-		                 node);
+		print_diagnostic(
+			"you may log out, but the job may pause if %s is suspended, and is lost if it is shut down",
+			node);
 	_exit(0);
 }
 

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <poll.h>
+#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -16,6 +17,8 @@
 enum {
 	/* Longer than an agent on a busy node takes to respond, but shorter than a user would wait. */
 	PONG_TIMEOUT_MS = 10000,
+	/* The agent reports an outage within this time. */
+	OUTAGE_DETECTION_MS = 6000,
 };
 
 /*
@@ -125,8 +128,13 @@ static void print_notice(const struct relay *relay, const struct frame *frame)
 	size_t length = frame->length;
 	while (length > 0 && strchr(" \n\r\t", frame->payload[length - 1]) != NULL)
 		length -= 1;
-	if (frame->type == FRAME_ERROR || !relay->options->is_quiet)
-		print_diagnostic("%.*s", (int)length, (const char *)frame->payload);
+	if (frame->type != FRAME_ERROR && relay->options->is_quiet)
+		return;
+	/* An interactive program leaves the cursor anywhere, and may have turned off newline translation. */
+	bool is_interactive = terminal_has_command_modes(relay->terminal) && isatty(STDERR_FILENO);
+	if (is_interactive)
+		fputs("\r\n", stderr);
+	print_diagnostic("%.*s%s", (int)length, (const char *)frame->payload, is_interactive ? "\r" : "");
 }
 
 static void record_node(struct relay *relay, const struct frame *frame)
@@ -165,6 +173,24 @@ static void handle_stopped(struct relay *relay, int number)
 	if (stop != STOP_CANCELED)
 		stop_by_signal(number, stop == STOP_NONE);
 	continue_command(relay);
+}
+
+/* Completes a ^Z during an outage, without waiting for the command to stop. */
+static void stop_while_disconnected(struct relay *relay)
+{
+	/* The command stops if the connection returns in the meantime. */
+	link_flush(&relay->link);
+	terminal_suspend(relay->terminal);
+	continue_command(relay);
+}
+
+static void handle_connection(struct relay *relay, bool is_connected)
+{
+	terminal_set_disconnected(relay->terminal, !is_connected);
+	/* An older request did reach the command, which ignored it. */
+	if (!is_connected && relay->stop == STOP_REQUESTED &&
+	    now_ms() - relay->stop_request_ms < OUTAGE_DETECTION_MS)
+		stop_while_disconnected(relay);
 }
 
 /*
@@ -218,6 +244,9 @@ static bool handle_frame(struct relay *relay, const struct frame *frame)
 		return true;
 	case FRAME_PONG:
 		relay->pong_deadline_ms = 0;
+		return true;
+	case FRAME_CONNECTION:
+		handle_connection(relay, frame->payload[0] != 0);
 		return true;
 	case FRAME_STOPPED:
 		if (streams->is_open)
@@ -274,8 +303,8 @@ static void handle_frames(struct relay *relay, struct outcome *outcome)
 }
 
 /*
- * Sends a PING after a forwarded signal, and sets a deadline for the response. Without this check, dsh would
- * keep queuing signals for a stopped agent, and ^C would have no effect.
+ * Sends a PING after a request to terminate, and sets a deadline for the response. Without this check, dsh
+ * would keep queuing signals for a stopped agent, and ^C would have no effect. Other signals can wait.
  */
 static void send_ping(struct relay *relay)
 {
@@ -292,15 +321,20 @@ static void send_ping(struct relay *relay)
 static void forward_signal(struct relay *relay, int number, struct outcome *outcome)
 {
 	relay->sent_signals |= UINT64_C(1) << (number - 1);
-	if (number == SIGTSTP)
-		relay->stop = STOP_REQUESTED;
-	if (!relay->has_exited) {
-		link_send_byte(&relay->link, CLIENT_JOB, FRAME_SIGNAL, (uint8_t)number);
-		send_ping(relay);
+	if (relay->has_exited) {
+		*outcome = (struct outcome){.kind = OUTCOME_SIGNALED, .value = number};
+		relay->is_finished = true;
 		return;
 	}
-	*outcome = (struct outcome){.kind = OUTCOME_SIGNALED, .value = number};
-	relay->is_finished = true;
+	link_send_byte(&relay->link, CLIENT_JOB, FRAME_SIGNAL, (uint8_t)number);
+	if (number == SIGINT || number == SIGQUIT || number == SIGTERM || number == SIGHUP)
+		send_ping(relay);
+	if (number != SIGTSTP)
+		return;
+	relay->stop = STOP_REQUESTED;
+	relay->stop_request_ms = now_ms();
+	if (relay->terminal->is_disconnected)
+		stop_while_disconnected(relay);
 }
 
 static void handle_signal(struct relay *relay, int number, struct outcome *outcome)
@@ -413,6 +447,8 @@ enum relay_result relay_command(struct relay *relay, struct outcome *outcome)
 	    relay->remote_pid == 0 && outcome->kind == OUTCOME_NOT_STARTED)
 		return fall_back_to_local(relay->options, outcome);
 	finish_input(relay);
+	if (outcome->kind == OUTCOME_LOST || relay->terminal->is_disconnected)
+		terminal_discard_input(relay->terminal);
 	/*
 	 * After a normal exit, keep the terminal modes that a command such as stty has set, as a local command
 	 * would.

@@ -57,11 +57,13 @@ struct relay {
 	/* The pid of the remote process, or 0 until it has started. */
 	uint32_t remote_pid;
 	enum stop_state stop;
+	/* When SIGTSTP was last forwarded. */
+	int64_t stop_request_ms;
 	/* The signals forwarded to the command, with signal 1 in bit 0. */
 	uint64_t sent_signals;
 	/*
-	 * The deadline for the agent's PONG, which acknowledges a forwarded signal, or 0 if no PONG is
-	 * outstanding.
+	 * The deadline for the agent's PONG, which acknowledges a request to terminate, or 0 if no PONG
+	 * is outstanding.
 	 */
 	int64_t pong_deadline_ms;
 	/* True if the agent missed that deadline. */

@@ -1,9 +1,12 @@
 /* Reads, applies and restores the modes of the local terminal. */
 #include "terminal.h"
 
+#include <signal.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "frame.h"
+#include "signals.h"
 
 enum { CONTROL_D = 4 };
 
@@ -71,6 +74,20 @@ void terminal_init(struct terminal *terminal, struct stdio_setup *stdio, enum te
 	terminal_modes_write(&modes, terminal->initial_remote_modes);
 }
 
+static void set_command_modes(const struct terminal *terminal)
+{
+	const struct termios *original = &terminal->original_modes;
+	struct termios modes = terminal->command_modes;
+	if (terminal->is_disconnected) {
+		/* Without NOFLSH, a signal discards the keystrokes that were meant for the command. */
+		modes.c_lflag = (modes.c_lflag | (original->c_lflag & ISIG)) & ~(tcflag_t)NOFLSH;
+		modes.c_cc[VINTR] = original->c_cc[VINTR];
+		modes.c_cc[VQUIT] = original->c_cc[VQUIT];
+		modes.c_cc[VSUSP] = original->c_cc[VSUSP];
+	}
+	tcsetattr(terminal->descriptor, TCSANOW, &modes);
+}
+
 void terminal_apply_modes(struct terminal *terminal, const uint8_t *bytes)
 {
 	struct termios modes;
@@ -87,7 +104,32 @@ void terminal_apply_modes(struct terminal *terminal, const uint8_t *bytes)
 	terminal_modes_read(bytes, &modes);
 	modes.c_lflag = (modes.c_lflag & ~(tcflag_t)EXTPROC) | extproc;
 	terminal->translates_newlines = translates_newlines(&modes);
-	tcsetattr(terminal->descriptor, TCSANOW, &modes);
+	terminal->command_modes = modes;
+	set_command_modes(terminal);
+}
+
+bool terminal_has_command_modes(const struct terminal *terminal)
+{
+	const struct termios *original = &terminal->original_modes, *current = &terminal->command_modes;
+	return terminal->has_changed_modes && (current->c_lflag != original->c_lflag ||
+	                                       memcmp(current->c_cc, original->c_cc, VEOL2 + 1) != 0);
+}
+
+void terminal_set_disconnected(struct terminal *terminal, bool is_disconnected)
+{
+	terminal->is_disconnected = is_disconnected;
+	if (terminal_has_command_modes(terminal) && !is_in_background(terminal->descriptor))
+		set_command_modes(terminal);
+}
+
+void terminal_suspend(struct terminal *terminal)
+{
+	bool has_command_modes = terminal_has_command_modes(terminal);
+	if (has_command_modes)
+		terminal_restore(terminal);
+	stop_by_signal(SIGTSTP, false);
+	if (has_command_modes)
+		set_command_modes(terminal);
 }
 
 void terminal_restore(struct terminal *terminal)
@@ -97,4 +139,10 @@ void terminal_restore(struct terminal *terminal)
 	 */
 	if (terminal->has_changed_modes && !is_in_background(terminal->descriptor))
 		tcsetattr(terminal->descriptor, TCSANOW, &terminal->original_modes);
+}
+
+void terminal_discard_input(const struct terminal *terminal)
+{
+	if (terminal_has_command_modes(terminal) && !is_in_background(terminal->descriptor))
+		tcflush(terminal->descriptor, TCIFLUSH);
 }

@@ -40,6 +40,13 @@ struct terminal {
 	 */
 	bool has_changed_modes;
 	struct termios original_modes;
+	/* The modes that the command set last. Valid if `has_changed_modes` is true. */
+	struct termios command_modes;
+	/*
+	 * True during an outage. The keys for signals then keep their original meaning even in raw mode, because
+	 * the command cannot react to them, and the user would have no way out.
+	 */
+	bool is_disconnected;
 };
 
 /*
@@ -64,7 +71,15 @@ void terminal_init(struct terminal *terminal, struct stdio_setup *stdio, enum te
  * background, the kernel stops it with SIGTTOU, just as it would stop a local command.
  */
 void terminal_apply_modes(struct terminal *terminal, const uint8_t *modes);
+/* Returns whether the command currently uses its own input modes, as an editor or a shell prompt does. */
+bool terminal_has_command_modes(const struct terminal *terminal);
+/* Records that an outage has begun or ended, and adjusts the local terminal. Typed input stays queued. */
+void terminal_set_disconnected(struct terminal *terminal, bool is_disconnected);
+/* Stops dsh with SIGTSTP, and gives the local terminal its original modes until dsh is continued. */
+void terminal_suspend(struct terminal *terminal);
 /* Restores the local terminal's original modes, in case the command exited without restoring them. */
 void terminal_restore(struct terminal *terminal);
+/* Discards unread keystrokes for an interactive command, so that the local shell does not execute them. */
+void terminal_discard_input(const struct terminal *terminal);
 
 #endif

@@ -53,6 +53,7 @@ const layouts: { readonly [T in FrameType]: { readonly [field: string]: FieldKin
   accepted: { node: 'text' },
   background: {},
   'input-offset': { method: 1, offset: 8 },
+  connection: { isConnected: 1 },
 };
 
 /** The layouts by frame type number. */

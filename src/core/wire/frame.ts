@@ -102,6 +102,7 @@ export type Frame =
   | { readonly type: 'exit-pending'; readonly final: FinalFrame }
   | { readonly type: 'clock'; readonly timeMs: number }
   | { readonly type: 'input-offset'; readonly method: number; readonly offset: number }
+  | { readonly type: 'connection'; readonly isConnected: 0 | 1 }
   | { readonly type: 'usage'; readonly cpuMs: number };
 
 /** A frame that reports a command's outcome. No other frame of that command follows it. */
@@ -175,6 +176,11 @@ export const frameTypes: { readonly [T in FrameType]: number } = {
   'input-offset': 31,
   /** From the agent to the client. Like NOTICE, but explains a failure, so `-q` does not hide it. */
   error: 32,
+  /**
+   * From the agent to the client: an outage has begun or ended. During an outage, the client handles
+   * ^C and ^Z without the remote terminal.
+   */
+  connection: 33,
 };
 
 /** Returns whether a frame is the last one of its command. */

@@ -36,7 +36,7 @@ describe('detached jobs without a shared filesystem', {
       'export XDG_RUNTIME_DIR=$(mktemp -d); for name in a b; do ~/.local/bin/dsh --detach --gpus 1 sh train $name; done; rm -r $XDG_RUNTIME_DIR';
     const { stdout } = await sh(`ssh -tt h1 '${login}'`);
     expect(stdout).toContain(
-      'h1:d2\r\ndsh: you may log out, but the job is lost if h1 is shut down or suspended',
+      'h1:d2\r\ndsh: you may log out, but the job may pause if h1 is suspended, and is lost if it is shut down',
     );
     await waitForStart('a');
     const result = await sh(

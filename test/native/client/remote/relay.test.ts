@@ -130,14 +130,17 @@ describe('a remote command', () => {
     );
   });
 
-  test('is reported as lost if the agent does not acknowledge a signal', async () => {
+  test('is reported as lost if the agent does not acknowledge a request to terminate', async () => {
     // The cases run concurrently, because each takes 10 s.
     const responsive = await runPlaced('exec $DSH true');
     const paused = await runPlaced('exec $DSH true');
     const unresponsive = await runPlaced('exec $DSH true');
     const unread = await runPlaced('mkfifo $$; exec $DSH yes 5<>$$ >&5');
+    const notified = await runPlaced('exec $DSH true');
+    notified.child.kill('SIGUSR1');
+    await notified.client.expect('signal');
     for (const { client, child } of [responsive, paused, unresponsive, unread]) {
-      child.kill('SIGUSR1');
+      child.kill('SIGTERM');
       await client.expect('ping');
     }
     responsive.client.send({ type: 'pong' });
@@ -152,7 +155,7 @@ describe('a remote command', () => {
     expect(await waitForExit(unread.child)).toMatchObject(lost);
     paused.child.kill('SIGCONT');
     await paused.client.expect('signal');
-    for (const { client, child } of [responsive, paused]) {
+    for (const { client, child } of [responsive, paused, notified]) {
       client.send({ type: 'exited', status: 3 });
       expect(await waitForExit(child)).toMatchObject({ status: 3, stderr: '' });
     }

@@ -224,6 +224,74 @@ describe('job control', () => {
   });
 });
 
+describe('during an outage', () => {
+  /** Starts an editor in raw mode under a shell with job control, and then disconnects it. */
+  async function disconnectEditor(rest: string) {
+    const script = `set -m; trap : INT; stty -g >modes; $DSH vi; echo "status $?"; stty -g | cmp modes && echo same; ${rest}`;
+    const child = atTerminal(`exec sh -c ${quote(script)}`);
+    const client = await acceptAndStart();
+    // No flags and no control characters, except for VMIN.
+    const modes = Buffer.from(client.command.modes!).fill(0, 0, 8).fill(0, 12).fill(1, 23, 24);
+    client.send({ type: 'modes', fields: modes });
+    client.send({ type: 'connection', isConnected: 0 });
+    client.send({ type: 'notice', message: 'away' });
+    await waitForOutput(child, '\r\ndsh: away\r\n');
+    return { child, client };
+  }
+
+  test('^C is a signal even in raw mode', async () => {
+    const { child, client } = await disconnectEditor('');
+    child.stdin!.write('\x03');
+    expect(await client.expect('signal')).toEqual({ type: 'signal', signal: 2 });
+    client.send({ type: 'signaled', signal: 2 });
+    expect((await waitForExit(child)).stdout).toContain('status 130\r\nsame\r\n');
+  });
+
+  test('^Z stops dsh, and after fg, typed input waits for the connection', async () => {
+    const { child, client } = await disconnectEditor('fg');
+    child.stdin!.write('\x1a');
+    await waitForOutput(child, 'status 148\r\nsame\r\n');
+    expect(await client.expect('signal')).toEqual({ type: 'signal', signal: 20 });
+    expect(await client.expect('signal')).toEqual({ type: 'signal', signal: 18 });
+    child.stdin!.write('typed');
+    await client.expect('keys');
+    client.send({ type: 'connection', isConnected: 1 });
+    client.send({ type: 'stopped', signal: 20 });
+    client.send({ type: 'keys' });
+    expect((await client.expect('data')).bytes).toEqual(bytes('typed'));
+    child.stdin!.write('\x03');
+    await client.expect('keys');
+    client.send({ type: 'keys' });
+    expect((await client.expect('data')).bytes).toEqual(bytes('\x03'));
+    client.send({ type: 'exited', status: 0 });
+    await waitForExit(child);
+  });
+
+  test('input for a command that is then lost does not reach the local shell', async () => {
+    const { child, client } = await disconnectEditor('read -r line; echo "<$line>"');
+    child.stdin!.write('rm x\n');
+    await client.expect('keys');
+    client.send({ type: 'lost', pid: 7, message: 'gone' });
+    await waitForOutput(child, 'same');
+    child.stdin!.write('new\n');
+    expect((await waitForExit(child)).stdout).toContain('<new>');
+  });
+
+  test('a ^Z that preceded its detection stops dsh', async () => {
+    const child = dsh.start(['cat']);
+    const client = await acceptAndStart();
+    child.stdin!.write('x');
+    await client.expect('data');
+    child.kill('SIGTSTP');
+    await client.expect('signal');
+    client.send({ type: 'connection', isConnected: 0 });
+    await waitForState(child.pid!, 'T');
+    child.kill('SIGCONT');
+    client.send({ type: 'exited', status: 0 });
+    await waitForExit(child);
+  });
+});
+
 async function waitForState(pid: number, state: string): Promise<void> {
   await waitUntil(`process ${pid} to be ${state}`, () =>
     readFileSync(`/proc/${pid}/stat`, 'latin1').includes(`) ${state} `),
