@@ -10,6 +10,7 @@ import {
   openClient,
   renewDedicatedReservations,
   resumeJob,
+  markJobConnection,
   markJobStarted,
 } from './jobs/client-jobs.ts';
 import { type Cluster, explainUnknownNode, rosterOf } from './cluster/cluster.ts';
@@ -216,6 +217,9 @@ function handleRequest(context: Context, client: number, request: ControlRequest
       return;
     case 'started':
       markJobStarted(context, client, request.job, request.pid);
+      return;
+    case 'connection':
+      markJobConnection(context, client, request);
       return;
     case 'finished':
       finishJob(context, client, request.job, request.outcome, request.pid);

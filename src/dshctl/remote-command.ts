@@ -138,11 +138,13 @@ const forwardedSignals = ['SIGTERM', 'SIGHUP'] as const;
 /**
  * Runs `dshctl ARGS` on a remote node through dsh, which relays output, signals and the exit
  * status. If `onOutput` is given, the command's stdout is passed to it instead of being printed.
+ * Aborting `cancelSignal` terminates the command.
  */
 export async function runDshctlOn(
   node: string,
   args: readonly string[],
   onOutput?: (text: string) => void,
+  cancelSignal?: AbortSignal,
 ): Promise<number> {
   // `nodeLocalOptions` make the command see the remote node's own files instead of forwarded local
   // ones, because the remote node records its detached jobs in its own filesystem.
@@ -171,6 +173,7 @@ export async function runDshctlOn(
   );
   if (onOutput) child.stdout?.setEncoding('utf8').on('data', onOutput);
   for (const signal of forwardedSignals) process.on(signal, () => child.kill(signal));
+  cancelSignal?.addEventListener('abort', () => child.kill());
   // The terminal already sends SIGINT to both processes.
   process.on('SIGINT', () => {});
   const { exitCode, signal, originalMessage } = await child;

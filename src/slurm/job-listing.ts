@@ -3,6 +3,9 @@
  * fields. A _run_ is an ordinary job or one index of a job array (`job.ts`).
  */
 import { resolve } from 'node:path';
+import type { JobReport } from '../core/wire/control-report.ts';
+import { connectDaemon } from '../system/control-client.ts';
+import { listProcessTree } from '../system/process-tree.ts';
 import { readUser } from '../system/user.ts';
 import {
   findRuns,
@@ -17,6 +20,7 @@ import {
   stateCodes,
 } from './job.ts';
 import type { ParsedOptions } from './options.ts';
+import { isOnSubmittingNode } from './scheduler-requests.ts';
 import { createPendingReasonLookup, type SpoolSnapshot } from './scheduling-rules.ts';
 import type { SpoolContents } from './spool.ts';
 import { expandFilenamePattern, jobIdentityEnvironment } from './environment.ts';
@@ -56,11 +60,44 @@ export function selectRuns(
 export type RunFields = ReturnType<typeof describeRun>;
 
 /** Returns the printable fields of each run, including its pending reason. */
-export function describeRuns(runs: readonly JobRun[], spool: SpoolSnapshot): readonly RunFields[] {
+export async function describeRuns(
+  runs: readonly JobRun[],
+  spool: SpoolSnapshot,
+): Promise<readonly RunFields[]> {
   const reasonLookups = new Map(
     [...new Set(runs.map(({ job }) => job))].map((job) => [job, createReasonLookup(job, spool)]),
   );
-  return runs.map((jobRun) => describeRun(jobRun, reasonLookups.get(jobRun.job)!(jobRun)));
+  const isAnyRunning = runs.some(({ run }) => run.state === 'RUNNING');
+  const disconnected = isAnyRunning && isOnSubmittingNode ? await listDisconnectedJobs() : [];
+  return runs.map((jobRun) => {
+    const fields = describeRun(jobRun, reasonLookups.get(jobRun.job)!(jobRun));
+    const seconds = disconnected.find((each) => executesRun(each, jobRun))?.disconnectedSecondsAgo;
+    return seconds === undefined ? fields : withOutage(fields, Date.now() - seconds * 1000);
+  });
+}
+
+/** Returns the user's jobs that are in an outage, or none if the daemon does not respond. */
+async function listDisconnectedJobs(): Promise<readonly JobReport[]> {
+  const daemon = await connectDaemon();
+  const jobs = (await daemon?.jobs().catch(() => [])) ?? [];
+  daemon?.close();
+  return jobs.filter((job) => job.user === user && job.disconnectedSecondsAgo !== undefined);
+}
+
+function executesRun({ detached, clientPid }: JobReport, { job, run }: JobRun): boolean {
+  if (run.state !== 'RUNNING') return false;
+  if (!job.foregroundSrun) return detached !== undefined && detached === run.detached?.id;
+  return listProcessTree(job.foregroundSrun.pid).some(({ pid }) => pid === clientPid);
+}
+
+/** Slurm has no state for an outage, so the run stays RUNNING and gets a reason. */
+function withOutage(fields: RunFields, sinceMs: number): RunFields {
+  return {
+    ...fields,
+    reason: 'Disconnected',
+    nodeOrReason: `${fields.node}(Disconnected)`,
+    disconnectTime: formatTimestamp(sinceMs),
+  };
 }
 
 function createReasonLookup(job: Job, spool: SpoolSnapshot): (jobRun: JobRun) => string {
@@ -119,6 +156,7 @@ function describeRun(jobRun: JobRun, reason: string) {
     submit: formatTimestamp(job.submittedMs),
     start: formatTimestamp(run.startedMs),
     end: formatTimestamp(run.finishedMs),
+    disconnectTime: '',
     elapsedSeconds: String(seconds),
     elapsed: formatDuration(seconds),
     cpuTime: formatDuration(seconds * cpus),

@@ -127,14 +127,14 @@ function findDetachedJob({ detached, token }: Run): DetachedJob | undefined {
 /**
  * Returns dsh's last error message for a failed run. The script writes to its own files, so the
  * detached job's output holds only dsh's messages. Messages from before the run started are
- * ignored.
+ * ignored, and so is an outage that the run survived.
  */
 function findFailureReason({ directory, state, startedMs = 0 }: DetachedJob): Pick<Run, 'reason'> {
   const path = `${directory}/output`;
   const { mtimeMs = 0 } = statSync(path, { throwIfNoEntry: false }) ?? {};
   if (!('status' in state) || state.status === 0 || mtimeMs <= startedMs) return {};
   const reason = readFileSync(path, 'utf8').trim().split('\n').at(-1);
-  return reason ? { reason } : {};
+  return reason && !reason.endsWith(': connection restored') ? { reason } : {};
 }
 
 /**

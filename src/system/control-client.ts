@@ -73,6 +73,8 @@ export interface DaemonLink {
   about(): Promise<DaemonInfo>;
   /** Reports that a job has started. `pid` is the command's process ID on its node. */
   reportStarted(job: number, pid?: number): void;
+  /** Reports how long a job has been disconnected, or with undefined, that it is connected again. */
+  reportConnection(job: number, disconnectedMs: number | undefined): void;
   /**
    * Reports that a job has finished, which releases its reservation.
    *
@@ -172,6 +174,7 @@ function createDaemonLink(path: string, socket: Socket): DaemonLink {
     setDraining: (isDraining) =>
       request({ op: isDraining ? 'drain' : 'undrain' }, ['done', 'refused']),
     reportStarted: (job, pid) => notify({ op: 'started', job, pid }),
+    reportConnection: (job, disconnectedMs) => notify({ op: 'connection', job, disconnectedMs }),
     reportFinished: (job, outcome, pid) => notify({ op: 'finished', job, outcome, pid }),
     reportUnreachable: (job) => notify({ op: 'unreachable', job }),
     onClose,
@@ -231,7 +234,7 @@ function createRpcClient(path: string, socket: Socket): RpcClient {
     flush();
     socket.destroySoon();
     for (const { timer, reject } of inFlight.values()) {
-      clearTimeout(timer);
+      clearInterval(timer);
       reject(new Error(`dshd at ${path}: ${reason}`));
     }
     for (const listener of closeListeners) listener();
@@ -239,7 +242,7 @@ function createRpcClient(path: string, socket: Socket): RpcClient {
 
   readReplies(socket, close, (reply) => {
     const entry = inFlight.get(reply.id);
-    clearTimeout(entry?.timer);
+    clearInterval(entry?.timer);
     // The job is now queued, so the final response may take hours.
     if (reply.op === 'pending') return entry?.onPending?.(reply);
     inFlight.delete(reply.id);
@@ -261,10 +264,15 @@ function createRpcClient(path: string, socket: Socket): RpcClient {
         const seconds = onPending
           ? QUEUED_FIRST_RESPONSE_TIMEOUT_SECONDS
           : RESPONSE_TIMEOUT_SECONDS;
-        const timer = setTimeout(() => {
+        // Count ticks, so that the time during which this node was frozen counts as one second.
+        let ticks = 0;
+        const timer = setInterval(() => {
+          ticks += 1;
+          if (ticks < seconds) return;
+          clearInterval(timer);
           inFlight.delete(id);
           fail(` did not respond within ${formatDuration(seconds * 1000)}`);
-        }, seconds * 1000);
+        }, 1000);
         const onResponse = (response: FinalReply): void => {
           if ((expected as readonly string[]).includes(response.op)) resolve(response as never);
           else fail(`: unexpected response ${response.op}; expected ${expected.join(' or ')}`);

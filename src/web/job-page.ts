@@ -17,8 +17,9 @@ export function createJobPage(getModel: () => Model, jobId: number): View {
   function update(): void {
     const job = getModel().jobs.get(jobId);
     if (!job) return setText(summary, 'The daemon no longer has a record of this job.');
-    const elapsed = formatDuration(jobDurationMs(job, performance.now()));
-    setText(summary, `${job.command} – ${job.user}, ${describeJobStatus(job)}, ${elapsed}`);
+    const nowMs = performance.now();
+    const elapsed = formatDuration(jobDurationMs(job, nowMs));
+    setText(summary, `${job.command} – ${job.user}, ${describeJobStatus(job, nowMs)}, ${elapsed}`);
   }
 
   void fetchExplanation(jobId).then((result) => {

@@ -25,6 +25,7 @@ export interface NodeRow extends NodeStatus {
 export interface JobRow extends JobReport {
   readonly placedMs: number;
   readonly startedMs?: number;
+  readonly disconnectedMs?: number;
   readonly finishedMs?: number;
 }
 
@@ -120,11 +121,13 @@ function toJobRow(report: JobReport, nowMs: number, known: JobRow | undefined): 
   const at = (secondsAgo: number | undefined): number | undefined =>
     secondsAgo === undefined ? undefined : nowMs - secondsAgo * 1000;
   const startedMs = known?.startedMs ?? at(report.startedSecondsAgo);
+  const disconnectedMs = at(report.disconnectedSecondsAgo);
   const finishedMs = known?.finishedMs ?? at(report.finishedSecondsAgo);
   return {
     ...report,
     placedMs: known?.placedMs ?? nowMs - report.placedSecondsAgo * 1000,
     ...(startedMs === undefined ? {} : { startedMs }),
+    ...(disconnectedMs === undefined ? {} : { disconnectedMs }),
     ...(finishedMs === undefined ? {} : { finishedMs }),
   };
 }

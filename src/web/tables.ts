@@ -145,11 +145,14 @@ const jobColumns: readonly Column<JobRow>[] = [
 ];
 
 /** Returns a job's outcome if it has finished, and otherwise its state. */
-export function describeJobStatus({ node, outcome, startedMs, finishedMs }: JobRow): string {
+export function describeJobStatus(job: JobRow, nowMs: number): string {
+  const { node, outcome, startedMs, disconnectedMs, finishedMs } = job;
   if (finishedMs !== undefined) {
     if (outcome === undefined) return 'finished';
     return /^\d+$/.test(outcome) ? `exit ${outcome}` : outcome;
   }
+  if (disconnectedMs !== undefined)
+    return `disconnected for ${formatDuration(Math.max(0, nowMs - disconnectedMs))}`;
   if (startedMs !== undefined) return 'running';
   return node === '' ? 'pending' : 'placed';
 }

@@ -56,6 +56,8 @@ export interface Reservation {
    * a runner started the command.
    */
   reportStarted(pid?: number): void;
+  /** Reports that the connection to the command's node was lost or restored, for `dshctl jobs`. */
+  reportConnection(isConnected: boolean): void;
   /** Releases the reservation. `outcome` is what `dshctl jobs` shows for the job. */
   release(outcome?: string): void;
   /** Releases the reservation and reports that the node was unreachable. */
@@ -71,6 +73,8 @@ interface TrackedJob {
   link: DaemonLink;
   jobId: number;
   pid: number | undefined;
+  /** When the current outage began. Undefined while the command is connected. */
+  disconnectedAtMs: number | undefined;
 }
 
 /** Retry for a minute, which is enough for the daemon to be upgraded or restarted. */
@@ -103,6 +107,7 @@ export function createDaemonConnection(
     tracked.jobId = response.reply.job;
     // The command may have exited before the response arrived.
     if (!trackedJobs.has(tracked)) tracked.link.reportFinished(tracked.jobId);
+    else if (tracked.disconnectedAtMs !== undefined) sendConnectionState(tracked);
   }
 
   return {
@@ -114,6 +119,7 @@ export function createDaemonConnection(
         link,
         jobId: job,
         pid: undefined,
+        disconnectedAtMs: undefined,
       };
       let isStartReported = false;
       trackedJobs.add(tracked);
@@ -127,6 +133,10 @@ export function createDaemonConnection(
             isStartReported = true;
             if (trackedJobs.has(tracked)) tracked.link.reportStarted(tracked.jobId, pid);
           });
+        },
+        reportConnection(isConnected) {
+          tracked.disconnectedAtMs = isConnected ? undefined : Date.now();
+          sendConnectionState(tracked);
         },
         release(outcome) {
           if (!trackedJobs.delete(tracked)) return;
@@ -142,6 +152,10 @@ export function createDaemonConnection(
       };
     },
   };
+}
+
+function sendConnectionState({ link, jobId, disconnectedAtMs }: TrackedJob): void {
+  link.reportConnection(jobId, disconnectedAtMs && Math.max(0, Date.now() - disconnectedAtMs));
 }
 
 /** Maintains one current link to the daemon, and opens a new link after the current one closes. */

@@ -78,7 +78,12 @@ export interface Placer {
   close(): void;
 }
 
-const noReservation: Reservation = { reportStarted() {}, release() {}, reportUnreachable() {} };
+const noReservation: Reservation = {
+  reportStarted() {},
+  reportConnection() {},
+  release() {},
+  reportUnreachable() {},
+};
 
 /**
  * Creates a placer, which connects to daemons on demand.

@@ -10,7 +10,7 @@ import { recordPlacement } from '../placement/responses.ts';
 import { withdrawJob } from '../queue/pending-jobs.ts';
 import type { ControlRequest } from '../wire/control-request.ts';
 import { defaultConstraints } from '../wire/constraints.ts';
-import { registerFinish, registerStart } from './job-registry.ts';
+import { registerConnection, registerFinish, registerStart } from './job-registry.ts';
 
 /** Registers a new connection to the control socket. */
 export function openClient({ state }: Context, client: number): void {
@@ -58,6 +58,17 @@ export function markJobStarted(context: Context, client: number, job: number, pi
   if (placed.node === state.cluster.self.id)
     markStarted(state.reservations, placed.node, job, nowMs);
   else sendPacket(context, placed.node, { type: 'started', job });
+}
+
+/** Records that a client's job is disconnected or connected again. Its reservation is unaffected. */
+export function markJobConnection(
+  context: Context,
+  client: number,
+  { job, disconnectedMs }: Extract<ControlRequest, { op: 'connection' }>,
+): void {
+  if (!ownedJob(context, client, job)) return;
+  const sinceMs = disconnectedMs === undefined ? undefined : context.nowMs - disconnectedMs;
+  registerConnection(context.state.registry, job, sinceMs);
 }
 
 /**

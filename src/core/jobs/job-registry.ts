@@ -24,6 +24,8 @@ interface RegisteredJob {
   readonly cpus: number;
   readonly placedMs: number;
   startedMs: number | undefined;
+  /** When the current outage began. Undefined while the job is connected. */
+  disconnectedMs: number | undefined;
   finishedMs: number | undefined;
   /** The process ID on the job's node. */
   pid: number | undefined;
@@ -48,6 +50,7 @@ export function registerJob(
     cpus: placed.cpus,
     placedMs: placed.placedMs,
     startedMs: undefined,
+    disconnectedMs: undefined,
     finishedMs: undefined,
     pid: undefined,
     outcome: undefined,
@@ -67,6 +70,16 @@ export function registerStart(
   entry.pid = pid;
 }
 
+/** Records when a job was disconnected, or with undefined, that it is connected again. */
+export function registerConnection(
+  { unfinished }: JobRegistry,
+  job: number,
+  disconnectedMs: number | undefined,
+): void {
+  const entry = unfinished.get(job);
+  if (entry) entry.disconnectedMs = disconnectedMs;
+}
+
 /** Moves a job to the list of finished jobs and records its outcome. Ignores unknown jobs. */
 export function registerFinish(
   registry: JobRegistry,
@@ -77,6 +90,7 @@ export function registerFinish(
   const entry = registry.unfinished.get(job);
   if (!entry) return;
   registry.unfinished.delete(job);
+  entry.disconnectedMs = undefined;
   entry.finishedMs = nowMs;
   entry.outcome = outcome;
   registry.finished[registry.nextIndex] = entry;
@@ -96,7 +110,8 @@ export function listJobs(
 const noLabel: JobLabel = { user: '', command: '' };
 
 function toJobReport(entry: RegisteredJob, nowMs: number): JobReport {
-  const { job, node, label, cpus, placedMs, startedMs, finishedMs, outcome, pid } = entry;
+  const { job, node, label, cpus, placedMs, startedMs, disconnectedMs, finishedMs, outcome, pid } =
+    entry;
   const secondsAgo = (ms: number): number => (nowMs - ms) / 1000;
   return {
     job,
@@ -105,6 +120,7 @@ function toJobReport(entry: RegisteredJob, nowMs: number): JobReport {
     cpus,
     placedSecondsAgo: secondsAgo(placedMs),
     ...(startedMs === undefined ? {} : { startedSecondsAgo: secondsAgo(startedMs) }),
+    ...(disconnectedMs === undefined ? {} : { disconnectedSecondsAgo: secondsAgo(disconnectedMs) }),
     ...(finishedMs === undefined ? {} : { finishedSecondsAgo: secondsAgo(finishedMs) }),
     ...(outcome === undefined ? {} : { outcome }),
     ...(pid === undefined ? {} : { pid }),

@@ -46,6 +46,14 @@ export const jobReportSchema = v.pipe(
     startedSecondsAgo: v.exactOptional(
       v.pipe(nonNegative, v.description('Time since the job started.')),
     ),
+    disconnectedSecondsAgo: v.exactOptional(
+      v.pipe(
+        nonNegative,
+        v.description(
+          "Present during an outage: time since the connection to the job's node was lost.",
+        ),
+      ),
+    ),
     finishedSecondsAgo: v.exactOptional(
       v.pipe(nonNegative, v.description('Time since the job finished.')),
     ),

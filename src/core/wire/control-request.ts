@@ -100,6 +100,11 @@ const requestSchema = v.variant('op', [
    */
   v.object({ op: v.literal('unreachable'), job }),
   /**
+   * The connection to the job's node has been down for `disconnectedMs`. Without that field, the
+   * connection is restored.
+   */
+  v.object({ op: v.literal('connection'), job, disconnectedMs: v.optional(unsigned) }),
+  /**
    * Registers a job that is already running, after the daemon has restarted. The response is
    * `placed`, with a new job ID. This is unrelated to `dshctl resume`, which sends `undrain`.
    */

@@ -1,11 +1,11 @@
 /**
  * The control protocol on the daemon's Unix socket: one JSON object per line, in both directions.
  *
- * Every request (`control-request.ts`) has an `op`. The requests `started`, `finished` and
- * `unreachable` get no response. Every other request carries an `id` and gets one response with the
- * same `id`. Responses may arrive in any order. A `place` request may get `pending` responses
- * before its final one. A malformed line gets an `error` response. Closing the connection releases
- * all jobs that were placed through it.
+ * Every request (`control-request.ts`) has an `op`. The requests `started`, `connection`,
+ * `finished` and `unreachable` get no response. Every other request carries an `id` and gets one
+ * response with the same `id`. Responses may arrive in any order. A `place` request may get
+ * `pending` responses before its final one. A malformed line gets an `error` response. Closing the
+ * connection releases all jobs that were placed through it.
  *
  * There are two sockets. Any local user may connect to the control socket. The administrator's
  * socket has the same path plus `.admin`. Only root and the user that the daemon runs as can open

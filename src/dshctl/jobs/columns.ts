@@ -34,7 +34,7 @@ export const fromColumn: TextColumn<JobWithSubmittingNode> = {
 export const unfinishedColumns: readonly TextColumn<JobReport>[] = [
   { title: 'job', isNumber: true, text: jobIdOf },
   { title: 'user', isNumber: false, text: ({ user }) => user, dropPriority: 2 },
-  { title: 'node', isNumber: false, text: ({ node }) => node || 'pending' },
+  { title: 'node', isNumber: false, text: nodeText, color: outageColor },
   { title: 'cpus', isNumber: true, text: ({ cpus }) => formatCpus(cpus), dropPriority: 4 },
   {
     title: 'elapsed',
@@ -65,17 +65,30 @@ export const finishedColumns: readonly TextColumn<JobReport>[] = [
   { title: 'command', isNumber: false, text: ({ command }) => command },
 ];
 
+function nodeText(job: JobReport): string {
+  const outage = outageText(job);
+  return outage ? `${job.node} (${outage})` : job.node || 'pending';
+}
+
+function outageText({ disconnectedSecondsAgo: seconds }: JobReport): string | undefined {
+  return seconds === undefined ? undefined : `disconnected for ${formatDuration(seconds * 1000)}`;
+}
+
+function outageColor({ disconnectedSecondsAgo }: JobReport): Color | undefined {
+  return disconnectedSecondsAgo === undefined ? undefined : 'yellow';
+}
+
 /** Formats the time from a job's placement until it finished, or until now. */
 function elapsedText({ placedSecondsAgo, finishedSecondsAgo = 0 }: JobReport): string {
   return formatDuration((placedSecondsAgo - finishedSecondsAgo) * 1000);
 }
 
 function outcomeText(job: JobReport): string {
-  if (!isFinished(job)) return job.node === '' ? 'pending' : 'running';
+  if (!isFinished(job)) return job.node === '' ? 'pending' : (outageText(job) ?? 'running');
   return job.outcome ?? '-';
 }
 
 function outcomeColor(job: JobReport): Color | undefined {
-  if (!isFinished(job)) return 'cyan';
+  if (!isFinished(job)) return outageColor(job) ?? 'cyan';
   return job.outcome === undefined || job.outcome === '0' ? undefined : 'red';
 }

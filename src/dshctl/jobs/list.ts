@@ -44,9 +44,9 @@ export async function listJobs(daemon: DaemonLink): Promise<readonly JobReport[]
   const user = readUser().name;
   const daemonJobs = await daemon.jobs();
   // The daemon also lists the user's detached jobs, but the directory in which each detached job is
-  // recorded holds more data and outlasts the daemon's entry. So only the job number, CPUs and PID
-  // come from the daemon. The daemon may list a job once for each placement attempt, newest first,
-  // and the newest attempt is used.
+  // recorded holds more data and outlasts the daemon's entry. So only the job number, CPUs, PID
+  // and connection state come from the daemon. The daemon may list a job once for each placement
+  // attempt, newest first, and the newest attempt is used.
   const isOwnDetachedJob = (job: JobReport): boolean =>
     job.detached !== undefined && job.user === user;
   const newestAttempts = new Map(
@@ -56,8 +56,18 @@ export async function listJobs(daemon: DaemonLink): Promise<readonly JobReport[]
       .map((job) => [job.detached, job]),
   );
   const detached = listDetachedJobs().map((job) => {
-    const { job: number = 0, cpus = 1, pid } = newestAttempts.get(job.id) ?? {};
-    const fromDaemon = { job: number, cpus, ...(pid !== undefined && { pid }) };
+    const {
+      job: number = 0,
+      cpus = 1,
+      pid,
+      disconnectedSecondsAgo,
+    } = newestAttempts.get(job.id) ?? {};
+    const fromDaemon = {
+      job: number,
+      cpus,
+      ...(pid !== undefined && { pid }),
+      ...(disconnectedSecondsAgo !== undefined && { disconnectedSecondsAgo }),
+    };
     return { ...fromDaemon, detached: `${name}:${job.id}`, user, ...toJobReport(job) };
   });
   const others = daemonJobs.filter((job) => !isOwnDetachedJob(job)).map(withoutDetachedId);

@@ -37,9 +37,15 @@ export async function queryJobsOn<Job>(
   node: string,
   args: readonly string[],
   jobSchema: v.GenericSchema<Job>,
+  cancelSignal?: AbortSignal,
 ): Promise<readonly Job[]> {
   let output = '';
-  const status = await runDshctlOn(node, [...args, '--json'], (text) => (output += text));
+  const status = await runDshctlOn(
+    node,
+    [...args, '--json'],
+    (text) => (output += text),
+    cancelSignal,
+  );
   const schema = v.object({ jobs: v.pipe(v.array(jobSchema), v.nonEmpty()) });
   const response = validate(schema, parseRemoteJson(output));
   if (response.ok) return response.value.jobs;

@@ -8,6 +8,7 @@ import {
   readDetachedJob,
   watchExit,
 } from '../../system/detached-jobs.ts';
+import { ReportedFailure } from '../exit-status.ts';
 import { printJson, printDiagnostic } from '../output.ts';
 import type { JobId } from './job-id.ts';
 import { findLocalNodeName, queryJobsOn } from './submitting-node.ts';
@@ -70,10 +71,25 @@ async function waitLocal(node: string, jobId: string, timeoutMs: number): Promis
   return readWaitResult(node, jobId);
 }
 
+/** The time that a remote node has, after the timeout, to report a job's state. */
+const REMOTE_GRACE_MS = 10_000;
+const TIMER_MS_MAX = 2 ** 31 - 1;
+
 async function waitRemote(node: string, jobId: string, timeoutMs: number): Promise<WaitResult> {
-  const timeoutArgs = timeoutMs < Infinity ? ['--timeout', (timeoutMs / 1000).toFixed(3)] : [];
-  const [result] = await queryJobsOn(node, ['wait', ...timeoutArgs, jobId], waitResultSchema);
-  return result!;
+  if (timeoutMs === Infinity)
+    return (await queryJobsOn(node, ['wait', jobId], waitResultSchema))[0]!;
+  // The node enforces the timeout, but during an outage its response would wait for the whole lease.
+  const overdue = AbortSignal.timeout(
+    Math.min(Math.ceil(timeoutMs) + REMOTE_GRACE_MS, TIMER_MS_MAX),
+  );
+  const args = ['wait', '--timeout', (timeoutMs / 1000).toFixed(3), jobId];
+  try {
+    return (await queryJobsOn(node, args, waitResultSchema, overdue))[0]!;
+  } catch (error) {
+    if (!overdue.aborted) throw error;
+    printDiagnostic(`timed out waiting for ${node}:${jobId}; ${node} does not respond`);
+    throw new ReportedFailure(dshStatuses.timeout);
+  }
 }
 
 /** Returns the current state and exit status of a detached job of the local node. */

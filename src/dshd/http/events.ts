@@ -166,12 +166,13 @@ function fingerprintNode({ state, load, cpus, jobs, freeBytes, totalBytes, gpus 
 function fingerprintJob({
   node,
   startedSecondsAgo,
+  disconnectedSecondsAgo,
   finishedSecondsAgo,
   pid,
   outcome,
 }: Job): string {
   const stage = finishedSecondsAgo !== undefined ? 2 : startedSecondsAgo !== undefined ? 1 : 0;
-  return `${node} ${stage} ${pid} ${outcome}`;
+  return `${node} ${stage} ${disconnectedSecondsAgo !== undefined} ${pid} ${outcome}`;
 }
 
 function toEvent(event: 'snapshot' | 'change', current: ClusterUpdate): ServerEvent {

@@ -68,7 +68,7 @@ export async function sacct(args: readonly string[]): Promise<readonly string[]>
   const runs = selectRuns(contents, ids, options).filter(
     ({ job, run }) => job.submittedMs <= toMs && (run.finishedMs ?? Infinity) >= fromMs,
   );
-  const rows = describeRuns(runs, contents).map((row) =>
+  const rows = (await describeRuns(runs, contents)).map((row) =>
     columns.map(([, , key]) => row[key] || (key === 'node' ? 'None assigned' : '')),
   );
   const header = options.has('noheader') ? [] : [columns.map(([title]) => title)];

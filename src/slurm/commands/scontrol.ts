@@ -48,7 +48,7 @@ export async function scontrol(args: readonly string[]): Promise<number | readon
     ({ run }) => rest.length > 0 || (run.finishedMs ?? Infinity) > Date.now() - MIN_JOB_AGE_MS,
   );
   if (visible.length === 0) return ['No jobs in the system'];
-  return describeRuns(visible, contents)
+  return (await describeRuns(visible, contents))
     .map(formatJob)
     .map((lines) => (options.has('oneliner') ? lines.join(' ') : `${lines.join('\n   ')}\n`));
 }
@@ -75,5 +75,6 @@ function formatJob(run: RunFields): readonly string[] {
     `StdIn=${run.input}`,
     `StdOut=${run.output}`,
     `DshJob=${run.detachedJobId}`,
+    ...(run.disconnectTime ? [`DshDisconnectTime=${run.disconnectTime}`] : []),
   ];
 }

@@ -71,7 +71,7 @@ export async function squeue(args: readonly string[]): Promise<readonly string[]
     ({ run }) =>
       !isFinished(run) || (options.has('states') && run.finishedMs! > Date.now() - MIN_JOB_AGE_MS),
   );
-  const rows = describeRuns(runs, contents).map(shortenDurations);
+  const rows = (await describeRuns(runs, contents)).map(shortenDurations);
   const lines = (options.has('array') ? rows : collapsePending(rows, contents)).map((row) =>
     formatRow(row),
   );

@@ -103,7 +103,7 @@ test('messages from one event loop iteration are sent in one write, even just be
 describe('a missing response', () => {
   test('is an error after the timeout, and a late reservation is released', async () => {
     const { path, link, read, reply } = await startPeer();
-    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+    vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
     const rejection = expect(link.place(constraints)).rejects.toThrow(
       `dshd at ${path} did not respond within 10s`,
     );
@@ -147,7 +147,7 @@ describe('a peer that violates the protocol causes an error', () => {
   ])('%s', async (_case, bytes, message) => {
     const { link, read, socket } = await startPeer();
     // On a loaded host, transferring 16 MiB may take longer than the response timeout.
-    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+    vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
     const rejection = expect(link.place(constraints)).rejects.toThrow(message);
     await read();
     socket.write(bytes);

@@ -2,6 +2,13 @@
 import { afterEach, expect, test, vi } from 'vitest';
 import { createPendingNotifier } from '../../../../src/agent/placement/pending-notice.ts';
 
+const reservation = {
+  reportStarted() {},
+  reportConnection() {},
+  release() {},
+  reportUnreachable() {},
+};
+
 afterEach(() => void vi.useRealTimers());
 
 test('the time waited is an integer, as the daemon requires when a request is resent', async () => {
@@ -11,7 +18,7 @@ test('the time waited is an integer, as the daemon requires when a request is re
     reservation: undefined,
     isAbandoned: false,
   });
-  notice.onPending({ reportStarted() {}, release() {}, reportUnreachable() {} }, '1 GPU');
+  notice.onPending(reservation, '1 GPU');
   await new Promise((resolve) => setImmediate(resolve));
   expect(notice.waitedMs()).toSatisfy(Number.isInteger);
   notice.onPlaced({ node: 'h1' });
@@ -27,7 +34,7 @@ test('a command that queues again prints its pending reason again', () => {
     isAbandoned: false,
   });
   for (const node of ['h1', 'h2']) {
-    notice.onPending({ reportStarted() {}, release() {}, reportUnreachable() {} }, '1 GPU');
+    notice.onPending(reservation, '1 GPU');
     vi.advanceTimersByTime(2000);
     notice.onPlaced({ node });
   }
@@ -55,7 +62,7 @@ test.each([
       isAbandoned: false,
     });
     for (const node of ['h1', 'h2']) {
-      notice.onPending({ reportStarted() {}, release() {}, reportUnreachable() {} }, '2 CPUs');
+      notice.onPending(reservation, '2 CPUs');
       vi.advanceTimersByTime(ms);
       notice.onPlaced({ node });
     }

@@ -74,6 +74,26 @@ describe('the job registry', () => {
 });
 
 describe('a daemon', () => {
+  it('lists a job as disconnected until it is connected again or finishes', () => {
+    const cluster = createVirtualCluster({ nodes: [{ name: 'h1' }, { name: 'h2' }] });
+    const constraints = { only: ['h2'], exclude: [], cpus: 1, memoryBytes: 0 };
+    for (const id of [1, 2, 3]) cluster.send('h1', { op: 'place', id, constraints, label });
+    cluster.run(100);
+    for (const job of [1, 2, 3])
+      cluster.send('h1', { op: 'connection', job, disconnectedMs: 7000 });
+    cluster.send('h1', { op: 'connection', job: 2 });
+    cluster.send('h1', { op: 'finished', job: 1, outcome: 'lost' });
+    const replies: unknown[] = [];
+    cluster.onReply = (reply) => replies.push(reply);
+    cluster.send('h1', { op: 'jobs', id: 4 });
+    const connected: unknown = expect.not.objectContaining({
+      disconnectedSecondsAgo: expect.anything(),
+    });
+    expect(replies).toMatchObject([
+      { jobs: [{ job: 3, disconnectedSecondsAgo: 7 }, connected, connected] },
+    ]);
+  });
+
   it('lists the jobs that it placed, with the details that clients reported', () => {
     const cluster = createVirtualCluster({ nodes: [{ name: 'h1' }, { name: 'h2' }] });
     const constraints = { only: ['h2'], exclude: [], cpus: 2, memoryBytes: 0 };
