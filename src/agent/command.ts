@@ -20,6 +20,7 @@ import type { RecipeSlot, BuildThrottle } from './recipes/build-throttle.ts';
 import type { RunnerPlacement, Placer } from './placement/request-node.ts';
 import { createRelay } from './relay.ts';
 import type { JobRequest } from './request.ts';
+import { describeFence } from './filesystem/fence.ts';
 import { isInRunOrDevShm } from './filesystem/shared-filesystems.ts';
 import { createPendingNotifier } from './placement/pending-notice.ts';
 
@@ -226,14 +227,15 @@ function failOrRunLocally(invocation: CommandState, message: string): void {
 function handleFailedAttempt(
   invocation: CommandState,
   { node, reservation }: RunnerPlacement,
-  { kind, reason }: FailedAttempt,
+  { kind, reason, fence }: FailedAttempt,
 ): boolean {
   const { relay, request } = invocation;
   if (kind === 'disconnected') {
     reservation.release('lost');
     const message = `${node}: connection lost: ${reason}`;
-    invocation.failure = createLostFrame(relay.pid, message);
-    if (invocation.retriesLeft === 0 || !relay.isRetryable) return false;
+    invocation.failure = createLostFrame(relay.pid, message, describeFence(fence));
+    if (invocation.retriesLeft === 0 || !relay.isRetryable || fence?.isComplete === false)
+      return false;
     invocation.retriesLeft -= 1;
     notify(invocation, `${message}; retrying the command`);
     return true;
@@ -251,10 +253,10 @@ function handleFailedAttempt(
   return kind === 'unreachable' || relay.isRetryable;
 }
 
-function createLostFrame(pid: number, message: string): FinalFrame {
+function createLostFrame(pid: number, message: string, suffix = ''): FinalFrame {
   const consequence =
     pid === 0
       ? 'the command may have run'
       : `process ${pid} had started, and its outcome is unknown`;
-  return { type: 'lost', pid, message: `${message}; ${consequence}` };
+  return { type: 'lost', pid, message: `${message}; ${consequence}${suffix}` };
 }

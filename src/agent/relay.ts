@@ -16,6 +16,7 @@ import {
   isFinalFrame,
   STREAM_WINDOW_BYTES,
 } from '../core/wire/frame.ts';
+import type { Fence } from './filesystem/fence.ts';
 import type { FileEvent } from './filesystem/file-server-process.ts';
 import type { Channel, RemoteJob, RemoteJobHandlers } from './transport/channel.ts';
 
@@ -37,8 +38,18 @@ export interface CommandFiles {
   readonly stopSignal?: AbortSignal;
   /** Records that the command has left processes running, which still need its files. */
   retain?(): void;
-  /** Releases the files after the command has exited or was abandoned. Call it at least once. */
-  release?(): void;
+  /**
+   * Makes sure that the command changes no more files, closes its files and releases its locks. This
+   * needs no connection to the node. Call it before `release` or `close`. Never rejects.
+   *
+   * @param timeoutMs How long to wait for a local disk that does not respond.
+   */
+  fence?(timeoutMs?: number): Promise<Fence>;
+  /**
+   * Releases the files after the command has exited or was abandoned. Call it at least once. A
+   * command that `isRunning` is fenced first.
+   */
+  release?(isRunning?: boolean): void;
   /** Passes the file server's events about the command to `listener`, until the files are released. */
   subscribe?(listener: (event: FileEvent) => void): void;
   /**
@@ -129,7 +140,7 @@ const REPLAY_FRAMES_MAX = 1000;
  */
 export function createRelay(reply: (frame: Frame) => void): Relay {
   let remoteJob: RemoteJob | undefined;
-  let releaseFiles: (() => void) | undefined;
+  let currentFiles: CommandFiles | undefined;
   let replay: ReplayBuffer = { frames: [], bytes: 0 };
   const relay = { isRetryable: true, hasStarted: false, pid: 0, handleClientFrame, run, abandon };
 
@@ -177,7 +188,7 @@ export function createRelay(reply: (frame: Frame) => void): Relay {
     files: CommandFiles,
     handlers: RunHandlers,
   ): Promise<RunResult> {
-    releaseFiles = files.release;
+    currentFiles = files;
     return new Promise((resolve) => {
       const job = startJob(channel, command, files, {
         onFrame(frame) {
@@ -202,7 +213,7 @@ export function createRelay(reply: (frame: Frame) => void): Relay {
 
   function abandon(): boolean {
     remoteJob?.abandon();
-    releaseFiles?.();
+    currentFiles?.release?.(remoteJob !== undefined);
     return remoteJob !== undefined;
   }
 

@@ -26,6 +26,7 @@ import {
 } from './filesystem/shared-filesystems.ts';
 import type { SshTarget } from './transport/ssh.ts';
 import type { FileForwarding } from './filesystem/file-forwarding.ts';
+import { type Fence, fenceIfKilled } from './filesystem/fence.ts';
 import { planInputFile } from './filesystem/input-file.ts';
 import { isCallerPath, needsForwarding } from './filesystem/mount-plan.ts';
 
@@ -76,6 +77,8 @@ export interface FailedAttempt {
    */
   readonly kind: 'unreachable' | 'files-unavailable' | 'gpu-conflict' | 'disconnected';
   readonly reason: string;
+  /** Present if the command was `disconnected` while it used file forwarding. */
+  readonly fence?: Fence | undefined;
 }
 
 /**
@@ -286,7 +289,7 @@ async function relayCommand(
       if (!closeFiles && frame.type !== 'failed') reportOutcome(frame);
     },
   });
-  if (result.kind === 'disconnected') return result;
+  if (result.kind === 'disconnected') return { ...result, fence: await files.fence?.() };
   if (result.kind === 'not-sent') return toUnreachableAttempt(new Error('the connection was lost'));
   const { frame } = result;
   if (frame.type === 'failed' && frame.reason === 'no-directory') {
@@ -296,7 +299,8 @@ async function relayCommand(
   if (frame.type === 'failed' && frame.reason === 'no-node') {
     return { kind: 'gpu-conflict', reason: frame.message };
   }
-  if (closeFiles) reportOutcome(await closeFiles(frame));
+  if (closeFiles)
+    reportOutcome(await closeFiles(await fenceIfKilled(frame, files, invocation.reply)));
   else if (frame.type === 'failed') reportOutcome(frame);
   return { kind: 'finished' };
 }

@@ -1,17 +1,27 @@
 /* Keeps the table of running commands, and sends their messages to the agent. */
 #include "commands.h"
 
+#include <errno.h>
+#include <poll.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
+#include "descriptors.h"
 #include "handles.h"
 #include "memory.h"
+#include "sandbox.h"
 
-void begin_command(struct server *server, uint32_t id)
+/* Stands for all fenced commands that have ended, because their requests may arrive at any later time. */
+static struct command ended_fenced_command = {
+	.reference_count = 1, .fence = FENCE_CLOSING_FILES, .client_pidfd = -1};
+
+void begin_command(struct server *server, uint32_t id, pid_t client)
 {
 	struct command *command = allocate(1, sizeof *command);
-	*command = (struct command){.id = id, .reference_count = 1, .is_running = id != 0};
+	*command = (struct command){.id = id, .reference_count = 1, .is_running = id != 0, .client = client};
+	command->client_pidfd = client == 0 ? -1 : (int)syscall(CALL_PIDFD_OPEN, client, 0);
 	pthread_mutex_lock(&server->lock);
 	struct command *previous = map_get(&server->commands, id);
 	map_put(&server->commands, id, command);
@@ -23,8 +33,10 @@ void end_command(struct server *server, uint32_t id)
 {
 	pthread_mutex_lock(&server->lock);
 	struct command *command = id == 0 ? NULL : map_get(&server->commands, id);
+	bool is_fenced = command != NULL && command->fence != FENCE_NONE;
+	ended_fenced_command.reference_count += is_fenced;
 	if (command != NULL)
-		map_put(&server->commands, id, NULL);
+		map_put(&server->commands, id, is_fenced ? &ended_fenced_command : NULL);
 	pthread_mutex_unlock(&server->lock);
 	if (command == NULL)
 		return;
@@ -52,7 +64,28 @@ void release_command(struct command *command)
 		next = each->next;
 		free(each);
 	}
+	close_descriptor(&command->client_pidfd);
 	free(command);
+}
+
+void disown_handle(struct server *server, struct command **owner)
+{
+	(*owner)->handle_count -= 1;
+	release_command(*owner);
+	*owner = acquire_command(server, 0);
+	(*owner)->handle_count += 1;
+}
+
+bool has_client_exited(const struct command *command)
+{
+	if (command->client == 0)
+		return false;
+	/* Without a pidfd, as before Linux 5.3, the exit shows only once the process has been reaped. */
+	bool has_exited = command->client_pidfd < 0
+	                          ? getsid(command->client) < 0 && errno == ESRCH
+	                          : poll(&(struct pollfd){command->client_pidfd, POLLIN, 0}, 1, 0) > 0;
+	/* This is tested last, because a client exits normally as soon as its command has ended. */
+	return has_exited && command->is_running;
 }
 
 __attribute__((format(printf, 3, 0))) static void send_event(const struct command *command, const char *kind,

@@ -26,6 +26,16 @@ struct command {
 	atomic_bool is_running;
 	/* The number of files that the command has open for writing, and of directories that it has locked. */
 	atomic_uint handle_count;
+	/* The number of its lock owners (locks.c), and of the changes that workers are making for it (fence.h). */
+	atomic_uint lock_count;
+	atomic_uint change_count;
+	/* Whether the command is fenced, and what happens to its open files and its locks. */
+	_Atomic enum fence { FENCE_NONE, FENCE_KEEPING_FILES, FENCE_CLOSING_FILES } fence;
+	/* The number of open files that the agent has been told about. */
+	atomic_uint reported_file_count;
+	/* The dsh process that waits for the command, or 0, and a pidfd for that process, or -1. */
+	pid_t client;
+	int client_pidfd;
 	/* The number of the command's failed writes, and of those that are lost writes (failed-writes.c). */
 	atomic_uint failed_write_count;
 	atomic_uint lost_write_count;
@@ -36,14 +46,18 @@ struct command {
 	struct pending_writes *pending_writes;
 };
 
-/* Registers a command that is about to start. */
-void begin_command(struct server *server, uint32_t id);
-/* Reports the writes that the command has lost, and unregisters it. */
+/* Registers a command that is about to start. `client` is the PID of its dsh process, or 0 if that is unknown. */
+void begin_command(struct server *server, uint32_t id, pid_t client);
+/* Reports the writes that the command has lost, and unregisters it. A fenced ID stays fenced. */
 void end_command(struct server *server, uint32_t id);
 /* Returns the command with this ID, or else the one with ID 0. Pass the result to release_command. */
 struct command *acquire_command(struct server *server, uint32_t id);
 /* Drops a reference to a command. Accepts NULL. */
 void release_command(struct command *command);
+/* Passes a handle, whose reference to its command is `*owner`, to the command with ID 0. */
+void disown_handle(struct server *server, struct command **owner);
+/* Returns true if the command is running although its dsh process has exited, which the agent may not know yet. */
+bool has_client_exited(const struct command *command);
 /* Prints a line on the user's terminal, if the command is still running. */
 __attribute__((format(printf, 2, 3))) void notify_command(const struct command *command, const char *format,
                                                           ...);

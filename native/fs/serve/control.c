@@ -14,7 +14,11 @@
  *   ID unexport PATH          remove that directory again, because the command has exited
  *   ID add-rule KIND PATTERN  add a rule to the export policy (path-rules.h); KIND is `secret`, `read-only`...
  *   ID remove-rule ...        remove such a rule
- *   ID begin COMMAND          register the numeric ID of a command that is about to start
+ *   ID begin COMMAND [PID]    register the numeric ID of a command that is about to start. It can change files only
+ *                             while its client, PID, exists
+ *   ID fence COMMAND          refuse the command's changes from now on, close its files and release its locks. Send it
+ *                             before `end`. The response never waits for the node, but does wait for a blocked disk
+ *   ID fence COMMAND keep     the same, but leave files open and locked for background processes
  *   ID end COMMAND            report what the command has lost, once its files are closed
  *   ID end COMMAND now        the same, without waiting for files that background processes may keep open
  *   ID sync                   respond once the remote kernel has processed all invalidations so far
@@ -27,6 +31,7 @@
  *
  *   0 notice COMMAND TEXT     show TEXT to the command's user
  *   0 failure COMMAND TEXT    the same, and the command must not appear to have succeeded
+ *   0 open-file COMMAND PATH  the command had PATH open for writing when it was fenced, or when this process exited
  */
 #include "control.h"
 
@@ -39,7 +44,7 @@
 #include "clock.h"
 #include "commands.h"
 #include "diagnostic.h"
-#include "filesystem.h"
+#include "fence.h"
 #include "memory.h"
 
 enum {
@@ -67,10 +72,12 @@ struct barrier {
 		 * command's exit, and a program cannot be executed while it is open for writing.
 		 */
 		BARRIER_END,
+		/* Waits until the fence of `command` is complete. */
+		BARRIER_FENCE,
 	} kind;
 	uint64_t event_count;
 	uint64_t writer_check;
-	uint32_t command;
+	struct command *command;
 	int64_t deadline_ms;
 	/* For BARRIER_CHANGES, the MESSAGE_CONTROL to send afterward (wire.h). */
 	char text[];
@@ -85,7 +92,8 @@ static struct barrier *add_barrier(struct control *control, uint32_t id, enum ba
 	struct barrier *barrier = *link = allocate(1, sizeof *barrier + strlen(text) + 1);
 	barrier->id = id;
 	barrier->kind = kind;
-	barrier->deadline_ms = kind == BARRIER_CHANGES ? NEVER : now_ms() + CLOSE_TIMEOUT_MS;
+	barrier->deadline_ms =
+		kind == BARRIER_CHANGES || kind == BARRIER_FENCE ? NEVER : now_ms() + CLOSE_TIMEOUT_MS;
 	strcpy(barrier->text, text);
 	if (kind == BARRIER_CHANGES) {
 		distribute_events(control->server);
@@ -133,9 +141,22 @@ static void await_end(struct control *control, uint32_t id, const char *argument
 {
 	char *rest;
 	struct barrier *barrier = add_barrier(control, id, BARRIER_END, "");
-	barrier->command = (uint32_t)strtoul(arguments, &rest, 10);
+	barrier->command = acquire_command(control->server, (uint32_t)strtoul(arguments, &rest, 10));
 	if (strcmp(rest, " now") == 0)
 		barrier->deadline_ms = 0;
+}
+
+static void await_fence(struct control *control, uint32_t id, const char *arguments)
+{
+	char *rest;
+	struct command *command = acquire_command(control->server, (uint32_t)strtoul(arguments, &rest, 10));
+	if (command->is_running) {
+		add_barrier(control, id, BARRIER_FENCE, "")->command = command;
+		fence_command(control->server, command, strcmp(rest, " keep") == 0);
+	} else {
+		send_to_agent(id, "the command is not running");
+		release_command(command);
+	}
 }
 
 static void on_control_command(struct control *control, char *line)
@@ -151,10 +172,13 @@ static void on_control_command(struct control *control, char *line)
 		add_barrier(control, id, BARRIER_CHANGES, "");
 	} else if (strcmp(name, "begin") == 0) {
 		server->policy.is_suspended = false;
-		begin_command(server, (uint32_t)strtoul(arguments, NULL, 10));
+		uint32_t command = (uint32_t)strtoul(arguments, &arguments, 10);
+		begin_command(server, command, atoi(arguments));
 		send_to_agent(id, "%s", "");
 	} else if (strcmp(name, "end") == 0) {
 		await_end(control, id, arguments);
+	} else if (strcmp(name, "fence") == 0) {
+		await_fence(control, id, arguments);
 	} else if (strcmp(name, "release") == 0) {
 		server->policy.is_suspended = strcmp(arguments, "all") == 0;
 		release_descriptors(server, now_ms() + CLOSE_TIMEOUT_MS);
@@ -195,17 +219,14 @@ bool read_control_commands(struct control *control)
 
 static bool is_ready(struct server *server, const struct barrier *barrier)
 {
-	bool result;
 	if (barrier->kind == BARRIER_RELEASE)
 		return are_descriptors_released(server);
-	if (barrier->kind == BARRIER_END) {
-		struct command *command = acquire_command(server, barrier->command);
-		result = command->handle_count == 0 && server->pending_program_changes == 0;
-		release_command(command);
-		return result;
-	}
+	if (barrier->kind == BARRIER_END)
+		return barrier->command->handle_count == 0 && server->pending_program_changes == 0;
+	if (barrier->kind == BARRIER_FENCE)
+		return is_fence_complete(barrier->command);
 	pthread_mutex_lock(&server->lock);
-	result = are_events_handled(server, barrier->event_count);
+	bool result = are_events_handled(server, barrier->event_count);
 	pthread_mutex_unlock(&server->lock);
 	return result && are_writers_checked(server, barrier->writer_check);
 }
@@ -215,7 +236,8 @@ static void complete_barrier(struct control *control, const struct barrier *barr
 	struct server *server = control->server;
 	uint64_t invalidation_count = server->invalidation_count;
 	if (barrier->kind == BARRIER_END)
-		end_command(server, barrier->command);
+		end_command(server, barrier->command->id);
+	release_command(barrier->command);
 	/* Usually nothing has changed before a `sync`, and no round trip is needed. */
 	if (barrier->kind != BARRIER_CHANGES ||
 	    (barrier->text[0] == '\0' && control->acknowledged_invalidation_count == invalidation_count)) {

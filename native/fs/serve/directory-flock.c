@@ -70,3 +70,15 @@ int do_releasedir(struct filesystem *fs, struct request *request)
 	free(handle);
 	return NO_RESPONSE;
 }
+
+void release_fenced_directories(struct filesystem *fs)
+{
+	size_t cursor = 0;
+	for (struct directory_handle *each; (each = map_next(&fs->directory_handles, &cursor)) != NULL;) {
+		if (each->command->fence == FENCE_NONE)
+			continue;
+		if (each->command->fence == FENCE_CLOSING_FILES)
+			flock(each->descriptor, LOCK_UN);
+		disown_handle(fs->server, &each->command);
+	}
+}

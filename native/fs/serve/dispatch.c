@@ -2,7 +2,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "request.h"
+#include "fence.h"
 
 static int do_ioctl(struct filesystem *fs, struct request *request)
 {
@@ -104,7 +104,7 @@ static int run_handler(struct filesystem *fs, struct request *request)
 		return EACCES;
 	return request->inode != NULL && request->inode->mount_point != NULL
 	               ? handle_mount_point_request(fs, request)
-	               : operation.handle(fs, request);
+	               : run_unless_fenced(fs, request, operation.handle);
 }
 
 void dispatch_request(struct filesystem *fs, struct task *task)

@@ -97,6 +97,8 @@ struct filesystem {
 	/* True while a task to drop file watches is queued (watch-budget.c). */
 	atomic_bool is_evicting_watches;
 	struct writer_check writer_check;
+	/* True if a command has been fenced since the worker last released the files of such commands (fence.h). */
+	atomic_bool has_new_fence;
 	/* The `grant_tags` of all inodes, and those whose rules have been removed since (policy-control.c). */
 	_Atomic uint64_t grant_tags;
 	_Atomic uint64_t revoked_tags;

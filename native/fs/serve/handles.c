@@ -19,6 +19,7 @@ enum {
 	CREDIT_DIVISOR = 16,
 	/* After a failure that the free space did not predict, such as EDQUOT, writes wait for this long. */
 	CREDIT_SUSPENSION_MS = 10 * 1000,
+	REPORTED_FILES_MAX = 100,
 };
 
 struct handle *add_handle(struct filesystem *fs, uint64_t id, struct inode *inode, struct command *command,
@@ -71,6 +72,15 @@ void close_handle_descriptor(struct filesystem *fs, struct handle *handle)
 	if (inode_close_descriptor(&fs->inodes, &handle->descriptor) < 0 && handle->is_dirty)
 		record_failed_write(fs, handle, WHOLE_FILE, errno, false);
 	handle->is_dirty = false;
+}
+
+void report_open_file(struct filesystem *fs, const struct handle *handle)
+{
+	char path[PATH_MAX];
+	struct command *command = handle->command;
+	if (command->is_running && open_inode(fs, handle->inode) == 0 && inode_path(handle->inode, path) &&
+	    command->reported_file_count++ < REPORTED_FILES_MAX)
+		send_to_agent(0, "open-file %u %s", command->id, path);
 }
 
 void remove_handle(struct filesystem *fs, struct handle *handle)

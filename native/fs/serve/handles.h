@@ -41,6 +41,8 @@ int get_handle_descriptor(struct filesystem *fs, struct handle *handle);
 void flush_handle(struct filesystem *fs, struct handle *handle);
 /* Closes the handle's descriptor if it is open, and records any failure. */
 void close_handle_descriptor(struct filesystem *fs, struct handle *handle);
+/* Tells the agent that the handle's command did not get to close this file. Only the first few are reported. */
+void report_open_file(struct filesystem *fs, const struct handle *handle);
 /* Closes and frees a handle. */
 void remove_handle(struct filesystem *fs, struct handle *handle);
 /* Tells the remote node how much it may write to the handle's filesystem without waiting, if that has changed. */

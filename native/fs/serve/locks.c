@@ -6,9 +6,9 @@
 #include <sys/file.h>
 #include <unistd.h>
 
+#include "fence.h"
 #include "memory.h"
 #include "mount-kind.h"
-#include "request.h"
 
 enum { RETRY_MS = 10 };
 
@@ -23,6 +23,8 @@ struct lock_owner {
 	uint64_t id;
 	/* The file handle through which the owner took its first lock. */
 	uint64_t handle;
+	/* The command that took that lock, or NULL once it has been fenced. */
+	struct command *command;
 	int descriptor;
 };
 
@@ -61,8 +63,9 @@ static struct lock_owner **find_owner(struct locks *locks, uint64_t nodeid, uint
 }
 
 /* Returns the lock owner's descriptor, opening it on first use, or -1 with errno set. */
-static int get_owner_descriptor(struct filesystem *fs, struct inode *inode, const struct fuse_lk_in *in)
+static int get_owner_descriptor(struct filesystem *fs, struct inode *inode, const struct lock_waiter *lock)
 {
+	const struct fuse_lk_in *in = &lock->request_body;
 	struct lock_owner **pprev = find_owner(&fs->locks, inode->nodeid, in->owner);
 	if (*pprev != NULL)
 		return (*pprev)->descriptor;
@@ -74,8 +77,11 @@ static int get_owner_descriptor(struct filesystem *fs, struct inode *inode, cons
 		.nodeid = inode->nodeid,
 		.id = in->owner,
 		.handle = in->fh,
+		.command = lock->command,
 		.descriptor = descriptor,
 	};
+	lock->command->reference_count += 1;
+	lock->command->lock_count += 1;
 	fs->locks.owner_count += 1;
 	return descriptor;
 }
@@ -146,7 +152,7 @@ static bool try_lock(struct filesystem *fs, struct lock_waiter *lock)
 	/* After an eviction, a database could not be recognized by its path. */
 	if (error == 0)
 		open_inode(fs, inode);
-	if (error == 0 && (descriptor = get_owner_descriptor(fs, inode, in)) < 0)
+	if (error == 0 && (descriptor = get_owner_descriptor(fs, inode, lock)) < 0)
 		error = errno;
 	if (error == 0)
 		error = is_test ? test_lock(fs, inode, descriptor, in, &out)
@@ -179,6 +185,13 @@ int do_lock(struct filesystem *fs, struct request *request)
 	return NO_RESPONSE;
 }
 
+static void detach_from_command(struct command *command)
+{
+	if (command != NULL)
+		command->lock_count -= 1;
+	release_command(command);
+}
+
 static void remove_owner(struct filesystem *fs, struct lock_owner **pprev)
 {
 	struct lock_owner *owner = *pprev;
@@ -190,9 +203,10 @@ static void remove_owner(struct filesystem *fs, struct lock_owner **pprev)
 	}
 	*pprev = owner->next;
 	close(owner->descriptor);
-	free(owner);
 	fs->locks.owner_count -= 1;
 	release_unused_gates(&fs->locks);
+	detach_from_command(owner->command);
+	free(owner);
 }
 
 void drop_locks(struct filesystem *fs, uint64_t nodeid, uint64_t owner)
@@ -212,6 +226,22 @@ void drop_handle_locks(struct filesystem *fs, uint64_t handle)
 			pprev = &(*pprev)->next;
 }
 
+void release_fenced_locks(struct filesystem *fs)
+{
+	for (struct lock_owner **pprev = &fs->locks.owners, *owner; (owner = *pprev) != NULL;) {
+		enum fence fence = owner->command == NULL ? FENCE_NONE : owner->command->fence;
+		if (fence == FENCE_CLOSING_FILES) {
+			remove_owner(fs, pprev);
+			continue;
+		}
+		if (fence == FENCE_KEEPING_FILES) {
+			detach_from_command(owner->command);
+			owner->command = NULL;
+		}
+		pprev = &owner->next;
+	}
+}
+
 static void remove_waiter(struct lock_waiter **pprev)
 {
 	struct lock_waiter *waiter = *pprev;
@@ -220,11 +250,23 @@ static void remove_waiter(struct lock_waiter **pprev)
 	free(waiter);
 }
 
+/* Like try_lock, but fails the request if its command has been fenced in the meantime. */
+static bool retry_lock(struct filesystem *fs, struct lock_waiter *waiter)
+{
+	if (!begin_change(fs->server, waiter->command)) {
+		send_response(fs->server, &waiter->header, EIO, NULL, 0);
+		return true;
+	}
+	bool is_done = try_lock(fs, waiter);
+	end_change(fs->server, waiter->command);
+	return is_done;
+}
+
 void retry_locks(struct filesystem *fs)
 {
 	struct lock_waiter **pprev = &fs->locks.waiters;
 	while (*pprev != NULL)
-		if (try_lock(fs, *pprev))
+		if (retry_lock(fs, *pprev))
 			remove_waiter(pprev);
 		else
 			pprev = &(*pprev)->next;

@@ -25,17 +25,20 @@ bool flush_messages(struct server *server)
 	return is_connected;
 }
 
-void flush_worker_messages(struct server *server)
+bool flush_worker_messages(struct server *server, const atomic_bool *is_interrupted)
 {
 	pthread_mutex_lock(&server->lock);
 	wire_flush(&server->wire);
 	/* The main thread sends the rest, or finds that the node has disconnected. */
 	if (buffer_length(&server->wire.queued) > 0)
 		wake_main_thread(server);
-	while (wire_is_congested(&server->wire))
+	while (wire_is_congested(&server->wire) && !*is_interrupted)
 		pthread_cond_wait(&server->can_send, &server->lock);
-	pthread_cond_broadcast(&server->can_send);
+	bool can_send = !wire_is_congested(&server->wire);
+	if (can_send)
+		pthread_cond_broadcast(&server->can_send);
 	pthread_mutex_unlock(&server->lock);
+	return can_send;
 }
 
 void wake_main_thread(const struct server *server)

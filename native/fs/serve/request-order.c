@@ -13,9 +13,9 @@ static bool is_write_with_flag(const struct fuse_in_header *header, uint32_t fla
 	       in->write_flags & flag;
 }
 
-static bool must_follow_writes(const struct fuse_in_header *header)
+bool is_query(uint32_t opcode)
 {
-	switch (header->opcode) {
+	switch (opcode) {
 	case FUSE_LOOKUP:
 	case FUSE_GETATTR:
 	case FUSE_READLINK:
@@ -26,11 +26,16 @@ static bool must_follow_writes(const struct fuse_in_header *header)
 	case FUSE_STATFS:
 	case FUSE_GETXATTR:
 	case FUSE_LISTXATTR:
-		return false;
+		return true;
 	default:
-		/* An acknowledged write must not be overtaken by a later read of its own file. */
-		return !is_write_with_flag(header, WRITE_BEHIND_FLAG | FUSE_WRITE_CACHE);
+		return false;
 	}
+}
+
+static bool must_follow_writes(const struct fuse_in_header *header)
+{
+	/* An acknowledged write must not be overtaken by a later read of its own file. */
+	return !is_query(header->opcode) && !is_write_with_flag(header, WRITE_BEHIND_FLAG | FUSE_WRITE_CACHE);
 }
 
 static struct pending_writes *get_pending_writes(struct command *command, struct filesystem *fs)

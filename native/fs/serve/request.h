@@ -62,8 +62,15 @@ request_handler do_lock;
 /* Handle flock(2) on a directory, and the RELEASEDIR that ends the lock (directory-flock.c). */
 request_handler do_directory_flock, do_releasedir;
 
+/* directory-flock.c */
+
+/* Takes the locked directories away from fenced commands, and unlocks them unless the fence keeps files. */
+void release_fenced_directories(struct filesystem *fs);
+
 /* request-order.c */
 
+/* Returns true for the opcodes that only read data or metadata. */
+bool is_query(uint32_t opcode);
 /* Queues a request for the worker of `fs`, behind its command's earlier writes to any filesystem. */
 void post_request(struct filesystem *fs, struct task *task);
 /* Frees a task that post_request has queued. */
@@ -188,6 +195,8 @@ void drop_locks(struct filesystem *fs, uint64_t nodeid, uint64_t owner);
  * file server learns only from the RELEASE request that such a handle was closed.
  */
 void drop_handle_locks(struct filesystem *fs, uint64_t handle);
+/* Takes the locks away from fenced commands, and releases them unless the fence keeps files. */
+void release_fenced_locks(struct filesystem *fs);
 /* Fails the blocked lock request `unique` with EINTR, because the remote process was interrupted. */
 void interrupt_lock_request(struct filesystem *fs, uint64_t unique);
 

@@ -92,6 +92,8 @@ static const uint32_t allowed_calls[] = {
 	SYS_clock_gettime, SYS_gettimeofday, SYS_nanosleep, SYS_clock_nanosleep, SYS_getrandom, SYS_getpid,
 	SYS_gettid, SYS_getuid, SYS_geteuid, SYS_getgid, SYS_getegid, SYS_getgroups, SYS_getrlimit, SYS_uname,
 	SYS_sysinfo,
+	/* Whether a client still exists. */
+	CALL_PIDFD_OPEN, SYS_getsid,
 #ifdef __x86_64__
 	SYS_open, SYS_stat, SYS_lstat, SYS_access, SYS_readlink, SYS_mkdir, SYS_unlink, SYS_rename, SYS_chmod,
 	SYS_chown, SYS_poll, SYS_pipe, SYS_dup2, SYS_time,

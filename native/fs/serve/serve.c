@@ -16,7 +16,7 @@
 #include "descriptors.h"
 #include "diagnostic.h"
 #include "sandbox.h"
-#include "filesystem.h"
+#include "fence.h"
 
 enum {
 	/*
@@ -177,7 +177,7 @@ static int init_server(struct server *server, int shell_socket, const char *home
 	server->wakeup = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
 	if (server->wakeup < 0)
 		return errno;
-	begin_command(server, 0);
+	begin_command(server, 0, 0);
 	init_watches(server);
 	pthread_mutex_init(&server->policy.lock, NULL);
 	change_rule(server, RULE_WORKING, home, true);
@@ -209,6 +209,7 @@ int run_server(char *const argv[])
 	enter_sandbox();
 	while (poll_once(&session))
 		continue;
+	fence_all_commands(&session.server);
 	/* Skip cleanup, because the kernel frees everything faster. */
 	_exit(0);
 }

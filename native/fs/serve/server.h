@@ -124,8 +124,11 @@ void send_message(struct server *server, enum message_type type, const void *hea
                   const void *rest, size_t rest_length);
 /* Writes queued messages without blocking. For the main thread. Returns false if the node has disconnected. */
 bool flush_messages(struct server *server);
-/* Writes queued messages, and waits while the send queue is congested. For workers. */
-void flush_worker_messages(struct server *server);
+/*
+ * Writes queued messages, and waits while the send queue is congested. For workers. Returns false if it has stopped
+ * waiting because of `is_interrupted`, whose setter must signal `can_send`.
+ */
+bool flush_worker_messages(struct server *server, const atomic_bool *is_interrupted);
 /* Makes the main thread run its event loop once more. */
 void wake_main_thread(const struct server *server);
 /*

@@ -5,7 +5,7 @@
 
 #include "clock.h"
 #include "diagnostic.h"
-#include "filesystem.h"
+#include "fence.h"
 #include "memory.h"
 
 enum {
@@ -77,9 +77,9 @@ void post_task(struct filesystem *fs, struct task *task)
 		pthread_cond_signal(&fs->mailbox.has_work);
 }
 
-static bool has_work(const struct mailbox *mailbox)
+static bool has_work(const struct filesystem *fs)
 {
-	return mailbox->first != NULL || buffer_length(&mailbox->events) > 0;
+	return fs->mailbox.first != NULL || buffer_length(&fs->mailbox.events) > 0 || fs->has_new_fence;
 }
 
 /*
@@ -93,14 +93,22 @@ static bool wait_for_work(struct filesystem *fs, struct task **task)
 	int64_t due_ms = now_ms() + (retry_ms < 0 ? IDLE_MS : retry_ms);
 	const struct timespec due = {due_ms / 1000, due_ms % 1000 * 1000 * 1000};
 	pthread_mutex_lock(&fs->server->lock);
-	while (!has_work(mailbox) && pthread_cond_timedwait(&mailbox->has_work, &fs->server->lock, &due) == 0)
+	while (!has_work(fs) && pthread_cond_timedwait(&mailbox->has_work, &fs->server->lock, &due) == 0)
 		continue;
 	*task = mailbox->first;
-	bool is_running = mailbox->is_running = has_work(mailbox) || retry_ms >= 0;
+	bool is_running = mailbox->is_running = has_work(fs) || retry_ms >= 0;
 	if (*task != NULL && (mailbox->first = (*task)->next) == NULL)
 		mailbox->last = &mailbox->first;
 	pthread_mutex_unlock(&fs->server->lock);
 	return is_running;
+}
+
+/* During an outage, the send queue may stay congested for hours. A fence cannot wait for that. */
+static void flush_and_fence(struct filesystem *fs)
+{
+	do
+		release_fenced_files(fs);
+	while (!flush_worker_messages(fs->server, &fs->has_new_fence));
 }
 
 static void *run_worker(void *argument)
@@ -111,7 +119,7 @@ static void *run_worker(void *argument)
 	for (struct task *task; wait_for_work(fs, &task);) {
 		if (task != NULL) {
 			task->run(fs, task);
-			flush_worker_messages(fs->server);
+			flush_and_fence(fs);
 		}
 		/*
 		 * Read the events of a remote change at once. That minimizes the window in which a local change
@@ -121,7 +129,7 @@ static void *run_worker(void *argument)
 			handle_local_changes(fs);
 		retry_locks(fs);
 		evict_descriptors(fs);
-		flush_worker_messages(fs->server);
+		flush_and_fence(fs);
 	}
 	free(response);
 	return NULL;

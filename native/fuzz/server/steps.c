@@ -75,6 +75,8 @@ static void send_control(struct session *session, const struct step *step)
 		"mount node-system",
 		"mount node " WORKING_DIRECTORY "/d/c",
 		"mount node-file /etc/a",
+		"fence 1",
+		"fence 2 keep",
 	};
 	send_control_command(session, commands[step->variant % (sizeof commands / sizeof commands[0])]);
 }

@@ -16,6 +16,7 @@ import { findNativeProgram } from '../../system/native-programs.ts';
 import type { Channel } from '../transport/channel.ts';
 import { type FileEvent, startFileServer } from './file-server-process.ts';
 import type { CommandContext } from './command-grants.ts';
+import { awaitFence } from './fence.ts';
 import { createRuleFinder, type CommandRules, type RuleFinder } from './export-policy.ts';
 import { createSessionRules, type SessionRules } from './session-rules.ts';
 import { isWithin } from './mount-table.ts';
@@ -156,6 +157,17 @@ async function joinSession(
   });
   let hasBackgroundProcesses = false;
   let ending: Promise<void> | undefined;
+  let fencing: Promise<string> | undefined;
+  let onEvent: ((event: FileEvent) => void) | undefined;
+  const openFiles = new Set<string>();
+  listeners.set(commandId, (event) =>
+    event.kind === 'open-file' ? openFiles.add(event.message) : onEvent?.(event),
+  );
+
+  function fence(): Promise<string> {
+    fencing ??= session.send(`fence ${commandId}${hasBackgroundProcesses ? ' keep' : ''}`);
+    return fencing;
+  }
 
   function end(): Promise<void> {
     // Both go out at once, so that the file server responds to them together.
@@ -191,12 +203,16 @@ async function joinSession(
     hasLocalTimestamps: !isShared(sharing, directory),
     stopSignal: session.stopSignal,
     flushInvalidations: () => runControlCommand('sync'),
-    subscribe: (listener) => void listeners.set(commandId, listener),
+    subscribe: (listener) => void (onEvent = listener),
+    fence: (timeoutMs) => awaitFence(fence(), openFiles, timeoutMs),
     retain() {
       hasBackgroundProcesses = true;
       namespaceUser.retain();
     },
-    release: () => void end().catch(() => {}),
+    release(isRunning) {
+      if (isRunning) fence().catch(() => {});
+      end().catch(() => {});
+    },
     close: end,
   };
 }
@@ -215,6 +231,8 @@ interface Session {
   readonly stopSignal: AbortSignal;
   /** Returns the ID for a new command. */
   nextCommandId(): number;
+  /** Sends a control command. Resolves with its error message, and rejects if the server has exited. */
+  send(command: string): Promise<string>;
   /** Runs a control command on the file server. Rejects with the reason if it fails. */
   runControlCommand(command: string): Promise<void>;
   /**
@@ -266,6 +284,7 @@ async function startSession(
     }),
     // A failure means that the session has stopped, which the command's other steps report.
     applyRules: createSessionRules((command) => void server.send(command).catch(() => {})),
+    send: server.send,
     stop: server.stop,
     stopSignal: stopped.signal,
     listeners: server.listeners,

@@ -10,9 +10,12 @@ import { trackLastLine, spawnWithPipes } from '../transport/ssh.ts';
 
 /** Something that the file server reports about a command. */
 export interface FileEvent {
-  /** A `failure` means that the command must not appear to have succeeded. */
-  readonly kind: 'notice' | 'failure';
-  /** One line for the user. */
+  /**
+   * A `failure` means that the command must not appear to have succeeded. An `open-file` is one that
+   * the command had open for writing when it was lost or killed.
+   */
+  readonly kind: 'notice' | 'failure' | 'open-file';
+  /** One line for the user, or the path of the open file. */
   readonly message: string;
 }
 
@@ -57,7 +60,7 @@ export async function startFileServer(
     for (const line of splitter.push(chunk)) {
       const [, commandId, text] = /^(\d+) (.*)$/s.exec(line) ?? [];
       if (pending.resolve(Number(commandId), text!)) continue;
-      const [, kind, id, message = ''] = /^(notice|failure) (\d+) (.*)$/s.exec(text!) ?? [];
+      const [, kind, id, message = ''] = /^([a-z-]+) (\d+) (.*)$/s.exec(text!) ?? [];
       listeners.get(Number(id))?.({ kind: kind as FileEvent['kind'], message });
     }
   });

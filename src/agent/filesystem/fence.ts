@@ -1,0 +1,78 @@
+/**
+ * Fences a command that is lost or killed, so that none of its later writes reaches the caller's
+ * disk, and describes the result to the user. The file server enforces the fence
+ * (native/fs/serve/fence.h).
+ */
+import type { FinalFrame, Frame } from '../../core/wire/frame.ts';
+
+/** The result of fencing a command. */
+export interface Fence {
+  /**
+   * False if a local disk did not respond in time. One change per filesystem may then still take
+   * effect, and files may stay open and locked, so the command must not be run again.
+   */
+  readonly isComplete: boolean;
+  /** The absolute paths of up to 100 files that the command had open for writing. */
+  readonly openFiles: readonly string[];
+}
+
+const LOST_TIMEOUT_MS = 10_000;
+/** Short, because a user who has pressed ^C is waiting. */
+const KILLED_TIMEOUT_MS = 400;
+/** These limits keep the message within a frame, and readable. */
+const NAMED_FILES_MAX = 5;
+const NAMED_BYTES_MAX = 1500;
+
+/**
+ * Waits for the file server's response to `fence`.
+ *
+ * @param openFiles The paths that the file server reports before it responds.
+ */
+export async function awaitFence(
+  response: Promise<string>,
+  openFiles: ReadonlySet<string>,
+  timeoutMs = LOST_TIMEOUT_MS,
+): Promise<Fence> {
+  const isComplete = await new Promise<boolean>((resolve) => {
+    // If this process has been stopped, the response may be waiting to be read.
+    const timer = setTimeout(() => setImmediate(resolve, false), timeoutMs);
+    // A rejection means that the file server has exited, so it cannot change anything either.
+    void response
+      .catch(() => '')
+      .then((error) => resolve(error === ''))
+      .finally(() => clearTimeout(timer));
+  });
+  return { isComplete, openFiles: [...openFiles].toSorted() };
+}
+
+/** Fences the command unless it has exited by itself. Resolves to the final frame to report. */
+export async function fenceIfKilled(
+  frame: FinalFrame,
+  files: { fence?(timeoutMs?: number): Promise<Fence> },
+  reply: (frame: Frame) => void,
+): Promise<FinalFrame> {
+  if (frame.type === 'lost')
+    return { ...frame, message: `${frame.message}${describeFence(await files.fence?.())}` };
+  if (frame.type !== 'signaled' && frame.type !== 'timed-out') return frame;
+  const fence = await files.fence?.(KILLED_TIMEOUT_MS);
+  if (fence?.isComplete === false)
+    reply({ type: 'error', message: `the command was killed${describeFence(fence)}` });
+  return frame;
+}
+
+/** Returns the clauses to append to a message about a lost command. Each starts with a semicolon. */
+export function describeFence(fence: Fence | undefined): string {
+  if (!fence) return '';
+  const warning = fence.isComplete
+    ? ''
+    : '; a local disk is not responding, so its last change may still take effect';
+  return `${describeOpenFiles(fence.openFiles)}${warning}`;
+}
+
+function describeOpenFiles(paths: readonly string[]): string {
+  if (paths.length === 0) return '';
+  const named = paths.slice(0, NAMED_FILES_MAX);
+  while (Buffer.byteLength(named.join(', ')) > NAMED_BYTES_MAX) named.pop();
+  if (named.length < paths.length) named.push('...');
+  return `; these files were open for writing and may be incomplete: ${named.join(', ')}`;
+}
