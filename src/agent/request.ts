@@ -1,5 +1,5 @@
 /** Parses a client's REQUEST frame, including the fields that only the agent interprets. */
-import { basename } from 'node:path';
+import { basename, resolve } from 'node:path';
 import type { Result } from '../core/result.ts';
 import { splitArguments } from '../core/text/shell-command.ts';
 import { decodeRequest, type Request } from '../core/wire/request.ts';
@@ -37,7 +37,9 @@ export function parseRequest(fields: Uint8Array): Result<JobRequest> {
     const separator = entry.indexOf('=');
     environment[entry.slice(0, separator)] = entry.slice(separator + 1);
   }
-  return { ok: true, value: { ...others, remoteShell: argv.value, environment } };
+  // The client only prefixes relative paths, so they may still contain `.`, `..` or a final slash.
+  const nodeDirectories = others.nodeDirectories.map((path) => resolve('/', path));
+  return { ok: true, value: { ...others, nodeDirectories, remoteShell: argv.value, environment } };
 }
 
 const requestVariablePattern =

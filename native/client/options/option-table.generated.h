@@ -123,7 +123,7 @@ static const char *const dshctl_commands[] = {"up", "down", "doctor", "status", 
 	"                              2m or 1h\n" \
 	"      --lease <DURATION>      let the command survive an outage of up to\n" \
 	"                              DURATION (default: $DSH_LEASE, or 24h)\n" \
-	"      --retry <N>             retry up to N times if the connection is lost\n" \
+	"      --retry <N>             retry up to N times if the command is lost\n" \
 	"\n" \
 	"Input and output:\n" \
 	"  -n, --no-stdin              read standard input from /dev/null\n" \
@@ -151,7 +151,7 @@ static const char *const dshctl_commands[] = {"up", "down", "doctor", "status", 
 	"\n" \
 	"Exit status:\n" \
 	"  The status of COMMAND, or one of these: 122 (files out of date),\n" \
-	"  123 (connection lost), 124 (timeout), 125 (not started),\n" \
+	"  123 (command lost), 124 (timeout), 125 (not started),\n" \
 	"  126 (not executable), 127 (not found).\n" \
 	"\n" \
 	"Examples:\n" \

@@ -191,12 +191,14 @@ static void put_request(struct request *request, const char *directory)
 {
 	const struct options *options = request->options;
 	struct buffer *buffer = &request->frames;
+	const char *real_directory = physical_directory();
 	size_t command = open_field(buffer, TAG_COMMAND);
 	put_command_fields(buffer, request, directory);
 	close_field(buffer, command);
 	put_input_sources(buffer, &request->stdio->input_file);
-	put_text(buffer, TAG_REAL_DIRECTORY, physical_directory());
-	put_paths(buffer, TAG_NODE_DIRECTORY, &options->node_directories, "DSH_NODE_DIRS", directory);
+	put_text(buffer, TAG_REAL_DIRECTORY, real_directory);
+	put_paths(buffer, TAG_NODE_DIRECTORY, &options->node_directories, "DSH_NODE_DIRS",
+	          real_directory[0] != '\0' ? real_directory : directory);
 	put_paths(buffer, TAG_ALLOWED_PATH, &options->allowed_paths, "DSH_ALLOW", directory);
 	put_nonzero_number(buffer, TAG_NODE_SYSTEM, options->uses_node_system);
 	put_nodes(buffer, TAG_ONLY, &options->allowed_nodes);
