@@ -197,7 +197,7 @@ async function prepareFiles(
   }
   if (handsOverDetachedJob) {
     throw new Error(
-      'the node does not share your working directory, so the job cannot be detached on it; use --detach without a node',
+      'the node does not share your working directory, so the job cannot be detached on it; use --detach without a node, or copy the directory there and add --node-dir .',
     );
   }
   // The file server reads one control command per line, so a newline in the path would inject a

@@ -8,7 +8,7 @@ import { createProgram, formatExamples } from '../program.ts';
 const EXIT_STATUS_HELP = `
 Exit status:
   The status of COMMAND, or one of these: 122 (files out of date),
-  123 (connection lost), 124 (timeout), 125 (not started),
+  123 (command lost), 124 (timeout), 125 (not started),
   126 (not executable), 127 (not found).`;
 
 /** Returns the definition of dsh's options and help. */
@@ -119,7 +119,7 @@ function addExecutionOptions(dsh: Command): void {
       '--detach [NODE]',
       `run in the background and print the job ID; if NODE is given, that node submits and supervises the job, which may still run anywhere
 
-The job has no standard input and no terminal, and continues after you log out. Pass its ID, such as \`newton:d3\`, to \`dshctl logs\`, \`wait\`, \`kill\` or \`rerun\`. Without NODE, the job is lost if the local node is shut down or suspended. With NODE, the job does not depend on the local node. The working directory must then be on a filesystem that is shared with NODE, and the job uses the programs installed on NODE.`,
+The job has no standard input and no terminal, and continues after you log out. Pass its ID, such as \`newton:d3\`, to \`dshctl logs\`, \`wait\`, \`kill\` or \`rerun\`. Without NODE, the job pauses at its next file access while the local node is suspended, and is lost if that node is shut down. With NODE, the job does not depend on the local node. The working directory must then be on a filesystem that is shared with NODE, or be named by \`--node-dir\`, and the job uses the programs installed on NODE.`,
     )
     .option(
       '--timeout <DURATION>',
@@ -135,9 +135,9 @@ While the remote node is unreachable, the command keeps running and dsh keeps re
     )
     .option(
       '--retry <N>',
-      `retry up to N times if the connection is lost
+      `retry up to N times if the command is lost
 
-dsh retries on another node. It does so only if the command has printed no output, read no input and received no signal. A detached job is retried unconditionally, on any node.`,
+A command is lost when its lease expires or its node reboots. To move on soon after a node fails, also pass a short \`--lease\`. dsh retries on another node. It does so only if the command has printed no output, read no input and received no signal. A detached job is retried unconditionally, on any node.`,
     );
 }
 

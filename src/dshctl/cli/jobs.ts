@@ -97,7 +97,7 @@ export function defineWait(program: Command): void {
       'Wait until all given detached jobs have finished. Ctrl-C leaves them running.\n\n' +
         'The exit status is 0 if all jobs succeeded. If any failed, the first failed job on the ' +
         "command line determines the exit status: it is that job's own exit status, 128+N if " +
-        'signal N killed the job, or 123 if dsh lost track of the job, as when its node goes down.',
+        'signal N killed the job, or 123 if dsh lost track of the job, as when its node reboots.',
     )
     .argument('<JOB...>', DETACHED_ID_HELP, collectJobArguments)
     .option(
