@@ -1,5 +1,5 @@
-# Builds the native programs: the client (client/), the runner (runner/), the remote filesystem (fs/) and the
-# Node.js launcher (launcher/), with their shared code (common/).
+# Builds the native programs: the client (client/), the runner (runner/), the remote filesystem (fs/), the
+# transport (transport/) and the Node.js launcher (launcher/), with their shared code (common/).
 # They need only a C11 compiler and libc (glibc or musl).
 #
 #   make -C native                  build the programs in build/native
@@ -65,11 +65,12 @@ COMMON := $(wildcard common/*.c)
 CLIENT := $(filter-out client/musl/%,$(wildcard client/*.c client/*/*.c)) $(COMMON)
 RUNNER := $(wildcard runner/*.c) $(COMMON)
 REMOTE_FS := $(wildcard fs/*.c fs/*/*.c) $(COMMON)
+TRANSPORT := $(wildcard transport/*.c) $(COMMON)
 LAUNCHER := launcher/main.c common/installation.c common/diagnostic.c common/memory.c
 FUZZ_COMMON := $(if $(LIBFUZZER),,fuzz/replay.c) $(COMMON)
 FUZZ_FRAMES := fuzz/frames.c runner/command.c $(FUZZ_COMMON)
 FUZZ_SERVER := $(filter-out fs/main.c,$(wildcard fuzz/server/*.c fs/*.c fs/serve/*.c)) $(FUZZ_COMMON)
-PROGRAMS := $(OUTPUT)/dsh $(OUTPUT)/dshexec-serve $(OUTPUT)/dsh-files $(OUTPUT)/dsh-node
+PROGRAMS := $(OUTPUT)/dsh $(OUTPUT)/dshexec-serve $(OUTPUT)/dsh-files $(OUTPUT)/dsh-transport $(OUTPUT)/dsh-node
 
 all: $(PROGRAMS) $(OUTPUT)/sh
 
@@ -82,6 +83,7 @@ $(OUTPUT)/dsh: $(CLIENT:%.c=$(OUTPUT)/%.o)
 endif
 $(OUTPUT)/dshexec-serve: $(RUNNER:%.c=$(OUTPUT)/%.o)
 $(OUTPUT)/dsh-files: $(REMOTE_FS:%.c=$(OUTPUT)/%.o)
+$(OUTPUT)/dsh-transport: $(TRANSPORT:%.c=$(OUTPUT)/%.o)
 $(OUTPUT)/dsh-node: $(LAUNCHER:%.c=$(OUTPUT)/%.o)
 
 $(PROGRAMS) $(OUTPUT)/fuzz-frames $(OUTPUT)/fuzz-server:

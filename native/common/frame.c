@@ -50,6 +50,7 @@ static const struct payload_rule rules[] = {
 	[FRAME_INPUT_OFFSET] = {"input-offset", INPUT_OFFSET_BYTES, INPUT_OFFSET_BYTES, false},
 	[FRAME_ERROR] = {"error", 0, MESSAGE_BYTES_MAX, false},
 	[FRAME_CONNECTION] = {"connection", 1, 1, false},
+	[FRAME_HEARTBEAT] = {"heartbeat", 8, 8, false},
 };
 
 static bool is_known_type(uint8_t type)

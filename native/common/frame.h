@@ -12,7 +12,7 @@
 
 /* The protocol's version and limits. */
 enum {
-	PROTOCOL_VERSION = 4,
+	PROTOCOL_VERSION = 5,
 	/*
 	 * The job number (see `struct frame`) that a client and the agent use in their frames. It is constant
 	 * because their connection carries only one command.
@@ -33,8 +33,8 @@ enum {
 	KEYBOARD_STREAM = 3,
 	/* The payload of INPUT_OFFSET: an input_method and a file offset. */
 	INPUT_OFFSET_BYTES = 9,
-	HEARTBEAT_MS = 5000,
-	HEARTBEATS_MISSED_MAX = 2,
+	/* Added to every lease, because the time from which it is counted may precede an outage by this much. */
+	LEASE_SLACK_MS = 2000,
 };
 
 /* The type byte of a frame header. `frameTypes` in src/core/wire/frame.ts describes the types. */
@@ -77,6 +77,7 @@ enum frame_type {
 	FRAME_INPUT_OFFSET = 31,
 	FRAME_ERROR = 32,
 	FRAME_CONNECTION = 33,
+	FRAME_HEARTBEAT = 36,
 };
 
 /* How a command got the regular file on the caller's stdin (runner/input-file.h): INPUT_OFFSET's first byte. */
@@ -125,6 +126,7 @@ enum command_tag {
 	TAG_INPUT_PATH = 31,
 	TAG_INPUT_COPY = 32,
 	TAG_COMMAND_ID = 33,
+	TAG_LEASE_MS = 34,
 	TAG_COUNT,
 };
 
@@ -173,12 +175,6 @@ struct failure {
 /* Fills in `failure`. A message that is too long is truncated. */
 __attribute__((format(printf, 3, 4))) void failure_set(struct failure *failure, enum failure_reason reason,
                                                        const char *format, ...);
-
-/* The capability bits of HELLO. */
-enum capability {
-	/* Set by an agent that sends PING every HEARTBEAT_MS while commands run. */
-	CAPABILITY_HEARTBEATS = 32,
-};
 
 /* A decoded frame. It does not own `payload`. */
 struct frame {

@@ -49,14 +49,12 @@ enum message_type {
 	 * ready.
 	 */
 	MESSAGE_CONTROL_RESULT,
-	/* Shows that the sender is alive. The body is empty. */
-	MESSAGE_HEARTBEAT,
 	/*
 	 * A FUSE response that may prompt a command to read changed data, for example because it
 	 * reveals a file. Before the remote node passes this response to its kernel, it must deliver all
 	 * earlier invalidations of file content.
 	 */
-	MESSAGE_ORDERED_RESPONSE,
+	MESSAGE_ORDERED_RESPONSE = 8,
 	/*
 	 * A FUSE_NOTIFY_STORE with the whole content of a file that no remote process has opened yet. It
 	 * carries the request ID of the LOOKUP whose response follows.
@@ -237,16 +235,13 @@ struct changed_program {
 
 /* The protocol's version, size limits and timeouts. */
 enum {
-	FILES_VERSION = 5,
+	FILES_VERSION = 6,
 	/* The largest READ or WRITE, which is the kernel's limit. */
 	DATA_BYTES_MAX = 1024 * 1024,
 	/* The largest message body: the data of a READ or WRITE, plus its headers and diffs (block-diff.h). */
 	MESSAGE_BYTES_LIMIT = DATA_BYTES_MAX + DATA_BYTES_MAX / 7 + 8192,
 	/* Files up to this size are prefetched. */
 	PREFETCH_BYTES_MAX = 256 * 1024,
-	HEARTBEAT_INTERVAL_MS = 1000,
-	/* The remote node disconnects after receiving nothing from the file server for this long. */
-	PEER_TIMEOUT_MS = 10000,
 	/* A cache timeout that never expires in practice. The file server invalidates entries explicitly. */
 	FOREVER_SECONDS = 1000000000,
 };

@@ -192,6 +192,7 @@ static void read_numbers(struct command *command, const struct field last_fields
 	uint64_t min_nice = number_or_default(&last_fields[TAG_MIN_NICE], UINT64_MAX);
 	command->min_nice = min_nice < NICE_OFFSET ? (int)min_nice : -1;
 	command->timeout_ms = number_or_default(&last_fields[TAG_TIMEOUT_MS], 0);
+	command->lease_ms = number_or_default(&last_fields[TAG_LEASE_MS], 0);
 	command->waits_for_eof = number_or_default(&last_fields[TAG_WAIT_FOR_EOF], 0) == 1;
 	command->ignored_signals = number_or_default(&last_fields[TAG_IGNORED_SIGNALS], 0);
 	command->needs_barrier = last_fields[TAG_COHERENCE_MS].length == NUMBER_BYTES;

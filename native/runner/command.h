@@ -80,6 +80,7 @@ struct command {
 	/* Limits in bytes and milliseconds. 0 means no limit. */
 	uint64_t memory_limit;
 	uint64_t timeout_ms;
+	uint64_t lease_ms;
 	/*
 	 * True if the job finishes only when its output reaches end of file. If a background process holds the
 	 * output open, the job may therefore finish long after the command has exited.

@@ -11,21 +11,24 @@
 	"dsh-classic, in the directory of the file LOCK and with umask MASK.\n" \
 	"\n" \
 	"Modes, which communicate over standard input and output:\n" \
-	"      --serve               run the commands that dsh sends from another node\n" \
-	"      --files <UID> <GIDS>  mount the files that dsh forwards from another node;\n" \
-	"                            UID and the comma-separated GIDS, primary group\n" \
-	"                            first, are the user's IDs on that node\n" \
-	"      --tunnel <DAEMON>     relay gossip to a dshd when UDP is blocked; DAEMON\n" \
-	"                            selects your single-user cluster (own) or the\n" \
-	"                            system-wide cluster (system) (choices: \"own\",\n" \
-	"                            \"system\")\n" \
-	"      --probe               run any JavaScript program from standard input;\n" \
-	"                            dshctl uses this to check the node, and to start or\n" \
-	"                            stop its daemon\n" \
+	"      --transport <ACTION> <ID>\n" \
+	"                              start, resume or stop the connection ID, which\n" \
+	"                              outlives this login and carries the next two modes\n" \
+	"      --serve                 run the commands that dsh sends from another node\n" \
+	"      --files <UID> <GIDS>    mount the files that dsh forwards from another\n" \
+	"                              node; UID and the comma-separated GIDS, primary\n" \
+	"                              group first, are the user's IDs on that node\n" \
+	"      --tunnel <DAEMON>       relay gossip to a dshd when UDP is blocked; DAEMON\n" \
+	"                              selects your single-user cluster (own) or the\n" \
+	"                              system-wide cluster (system) (choices: \"own\",\n" \
+	"                              \"system\")\n" \
+	"      --probe                 run any JavaScript program from standard input;\n" \
+	"                              dshctl uses this to check the node, and to start\n" \
+	"                              or stop its daemon\n" \
 	"\n" \
 	"Options:\n" \
-	"  -h, --help                print this help\n" \
-	"      --version             print the version\n" \
+	"  -h, --help                  print this help\n" \
+	"      --version               print the version\n" \
 	"\n" \
 	"Examples:\n" \
 	"  # Check that a login on h2 finds dshexec\n" \

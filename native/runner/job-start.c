@@ -24,6 +24,7 @@ static struct job *create_job(uint32_t number, const struct command *command, co
 	job->started_due_ms = NEVER;
 	job->namespace_pid = command->namespace_pid;
 	job->min_nice = command->min_nice;
+	job->lease_ms = command->lease_ms;
 	job->waits_for_eof = command->waits_for_eof;
 	sink_init(&job->input, ends->input, number, 0);
 	job->input_offset = command->input_file.offset;

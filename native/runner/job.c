@@ -16,6 +16,9 @@
 #include "descriptors.h"
 #include "supervisor-socket.h"
 #include "endpoints.h"
+#include "lease.h"
+
+enum { ABANDON_GRACE_MS = 1000 };
 
 static void send_to_supervisor(const struct job *job, enum supervisor_message_type type, int value,
                                pid_t target)
@@ -54,20 +57,19 @@ static void send_lost(const struct job *job, struct link *link)
 	uint8_t payload[4 + MESSAGE_BYTES_MAX];
 	write_u32(payload, (uint32_t)job->command_pid);
 	char *text = (char *)payload + 4;
-	int length =
-		job->command_pid > 0
-			? snprintf(text, MESSAGE_BYTES_MAX,
-	                           "the supervisor of process %d was killed, which also killed that process",
-	                           job->command_pid)
-			: snprintf(text, MESSAGE_BYTES_MAX,
-	                           "the supervisor of the command was killed; the command may have run");
+	const char *cause = job->is_expired ? "the lease expired during an outage"
+	                                    : "the command's supervisor was killed";
+	int length = job->command_pid > 0
+	                     ? snprintf(text, MESSAGE_BYTES_MAX, "%s, so process %d was terminated", cause,
+	                                job->command_pid)
+	                     : snprintf(text, MESSAGE_BYTES_MAX, "%s; the command may have run", cause);
 	link_send(link, job->number, FRAME_LOST, payload, 4 + (size_t)length);
 }
 
 static void send_final_frame(struct job *job, struct link *link)
 {
 	const struct job_outcome *outcome = &job->outcome;
-	if (outcome->type == FRAME_LOST)
+	if (outcome->type == FRAME_LOST || job->is_expired)
 		send_lost(job, link);
 	else if (outcome->type == FRAME_TIMED_OUT)
 		link_send(link, job->number, FRAME_TIMED_OUT, NULL, 0);
@@ -137,7 +139,7 @@ static void set_outcome(struct job *job, uint8_t type, int value, struct link *l
 		return;
 	for (int stream = 0; stream < STREAM_COUNT; stream += 1)
 		source_limit_to_buffered(&job->outputs[stream]);
-	if (is_waiting_for_credit(job) && type != FRAME_LOST)
+	if (is_waiting_for_credit(job) && type != FRAME_LOST && !job->is_expired)
 		link_send(link, job->number, FRAME_EXIT_PENDING, payload,
 		          type == FRAME_TIMED_OUT ? 1 : sizeof payload);
 }
@@ -274,13 +276,21 @@ bool job_handle_frame(struct job *job, const struct frame *frame, struct link *l
 		break;
 	case FRAME_ABANDON:
 		job->is_abandoned = true;
-		send_to_supervisor(job, MESSAGE_TERMINATE, 0, 0);
+		send_to_supervisor(job, MESSAGE_TERMINATE, ABANDON_GRACE_MS, 0);
 		break;
 	default:
 		break;
 	}
 	finish_if_complete(job, link);
 	return true;
+}
+
+void job_expire(struct job *job, struct link *link)
+{
+	send_to_supervisor(job, MESSAGE_TERMINATE, lease_grace_ms(job->lease_ms), 0);
+	job->lease_ms = 0;
+	job->is_abandoned = job->is_expired = true;
+	finish_if_complete(job, link);
 }
 
 static int watch_output(const struct source *output, struct watch_list *list)

@@ -1,4 +1,4 @@
-/* The runner's event loop: handles the agent's frames, polls all jobs, and monitors the agent's heartbeats. */
+/* The runner's event loop: handles the agent's frames, polls all jobs, and enforces the leases. */
 #include "runner.h"
 
 #include <errno.h>
@@ -14,11 +14,9 @@
 #include "directory-check.h"
 #include "priority.h"
 #include "job.h"
+#include "lease.h"
 #include "link.h"
 #include "memory.h"
-
-/* Precedes the first frame, so that the agent can skip any output from the remote shell's startup files. */
-static const char preamble[] = "\0dsh-runner-1\n";
 
 struct runner {
 	struct link link;
@@ -28,13 +26,9 @@ struct runner {
 	/* The index of the job that is handled first. It rotates in each iteration, for fairness. */
 	size_t first_job_index;
 	struct watch_list list;
-	/*
-	 * True if the agent sends heartbeats (PING frames) while commands run; see
-	 * src/agent/transport/heartbeat.ts.
-	 */
-	bool agent_sends_heartbeats;
-	unsigned missed_heartbeats;
-	int64_t next_heartbeat_ms;
+	struct heartbeats heartbeats;
+	/* How long the runner waits for the agent once it has no jobs, or 0 for no limit. */
+	uint64_t lease_ms;
 	struct mount_tracker mount_tracker;
 	struct supervisor_pool pool;
 };
@@ -42,7 +36,6 @@ struct runner {
 static void send_hello(struct link *link)
 {
 	uint8_t hello[8];
-	buffer_append(&link->queued, preamble, sizeof preamble - 1);
 	write_u32(hello, PROTOCOL_VERSION);
 	write_u32(hello + 4, 0);
 	link_send(link, 0, FRAME_HELLO, hello, sizeof hello);
@@ -83,8 +76,14 @@ static void on_start(struct runner *runner, const struct frame *frame)
 	}
 	if (command.min_nice < 0)
 		command.min_nice = command.is_directory_check ? 0 : default_min_nice();
-	if (command.mount_generation != NO_MOUNT_GENERATION &&
-	    !record_and_check_generation(&runner->mount_tracker, command.mount_generation))
+	if (runner->lease_ms < command.lease_ms)
+		runner->lease_ms = command.lease_ms;
+	/* An outage has delayed this frame, and the agent may already have run the command elsewhere. */
+	if (lease_deadline_ms(&runner->heartbeats, command.lease_ms) <= now_ms())
+		reject_job(runner, frame->job, FAILURE_NO_NODE,
+		           "the lease expired before the command arrived");
+	else if (command.mount_generation != NO_MOUNT_GENERATION &&
+	         !record_and_check_generation(&runner->mount_tracker, command.mount_generation))
 		reject_job(runner, frame->job, FAILURE_NO_DIRECTORY,
 		           "the mounts on the remote node have just changed; try again");
 	else
@@ -102,7 +101,6 @@ static bool on_frame(struct runner *runner, const struct frame *frame)
 	switch (frame->type) {
 	case FRAME_HELLO:
 		version = read_u32(frame->payload);
-		runner->agent_sends_heartbeats = (read_u32(frame->payload + 4) & CAPABILITY_HEARTBEATS) != 0;
 		if (version == PROTOCOL_VERSION)
 			return true;
 		print_diagnostic("protocol error: the agent speaks version %u, expected %d", version,
@@ -110,6 +108,11 @@ static bool on_frame(struct runner *runner, const struct frame *frame)
 		return false;
 	case FRAME_PING:
 		link_send(&runner->link, frame->job, FRAME_PONG, NULL, 0);
+		return true;
+	case FRAME_HEARTBEAT:
+		record_heartbeat(&runner->heartbeats);
+		runner->lease_ms = read_u64(frame->payload);
+		link_send(&runner->link, 0, FRAME_HEARTBEAT, frame->payload, frame->length);
 		return true;
 	case FRAME_START:
 		if (job == NULL) {
@@ -137,7 +140,6 @@ static enum link_state receive_frames(struct runner *runner)
 	enum frame_read_result state;
 	char reason[FRAME_REASON_BYTES];
 	enum link_state link_state = link_receive(&runner->link);
-	runner->missed_heartbeats = 0;
 	while ((state = link_peek_frame(&runner->link, &frame, reason)) == FRAME_COMPLETE) {
 		if (!on_frame(runner, &frame))
 			return LINK_INVALID;
@@ -163,24 +165,28 @@ static void remove_finished_jobs(struct runner *runner)
 	runner->job_count = remaining;
 }
 
-static bool expects_heartbeats(const struct runner *runner)
+/* Returns when the next lease expires. The runner's own counts only once all jobs have finished. */
+static int64_t next_expiry_ms(const struct runner *runner)
 {
-	return runner->agent_sends_heartbeats && runner->job_count > 0;
+	int64_t earliest_ms =
+		runner->job_count > 0 ? NEVER : lease_deadline_ms(&runner->heartbeats, runner->lease_ms);
+	for (size_t i = 0; i < runner->job_count; i += 1) {
+		int64_t deadline_ms = lease_deadline_ms(&runner->heartbeats, runner->jobs[i]->lease_ms);
+		earliest_ms = deadline_ms < earliest_ms ? deadline_ms : earliest_ms;
+	}
+	return earliest_ms;
 }
 
-/*
- * Counts the agent's missed heartbeats, and returns false if there are too many. Without heartbeats, a network
- * failure would go unnoticed.
- */
-static bool check_heartbeats(struct runner *runner)
+/* Terminates the jobs whose leases have expired. Returns false if the runner's own lease has. */
+static bool enforce_leases(struct runner *runner)
 {
-	if (!expects_heartbeats(runner))
-		runner->missed_heartbeats = 0;
-	else if (now_ms() >= runner->next_heartbeat_ms) {
-		runner->missed_heartbeats += 1;
-		runner->next_heartbeat_ms = now_ms() + HEARTBEAT_MS;
-	}
-	return runner->missed_heartbeats <= HEARTBEATS_MISSED_MAX;
+	int64_t time_ms = now_ms();
+	if (time_ms < next_expiry_ms(runner))
+		return true;
+	for (size_t i = 0; i < runner->job_count; i += 1)
+		if (lease_deadline_ms(&runner->heartbeats, runner->jobs[i]->lease_ms) <= time_ms)
+			job_expire(runner->jobs[i], &runner->link);
+	return runner->job_count > 0;
 }
 
 /* Waits for events. Returns the watch list index of the link's input, or -1. */
@@ -190,7 +196,7 @@ static int wait_for_events(struct runner *runner)
 	struct link *link = &runner->link;
 	list->count = 0;
 	list->has_immediate_work = false;
-	list->wait_ms = expects_heartbeats(runner) ? ms_until(runner->next_heartbeat_ms) : -1;
+	list->wait_ms = ms_until(next_expiry_ms(runner));
 	/*
 	 * The link's output is always at index 0, even with nothing to write, so that poll(2) reports when the
 	 * agent closes it.
@@ -218,13 +224,9 @@ static enum link_state poll_once(struct runner *runner)
 	runner->first_job_index = count > 0 ? (runner->first_job_index + 1) % count : 0;
 	if (watch_is_ready(&runner->list, input_watch_index))
 		state = receive_frames(runner);
-	remove_finished_jobs(runner);
-	/*
-	 * Treat an unresponsive agent as a closed link. The runner then exits, and the supervisors kill their
-	 * commands.
-	 */
-	if (!check_heartbeats(runner))
+	if (!enforce_leases(runner))
 		return LINK_CLOSED;
+	remove_finished_jobs(runner);
 	return state == LINK_OPEN ? link_flush(&runner->link) : state;
 }
 
@@ -241,7 +243,8 @@ static void free_runner(struct runner *runner)
 
 bool serve_agent(int input, int output)
 {
-	struct runner runner = {.link = {.input = input, .output = output}};
+	struct runner runner = {.link = {.input = input, .output = output},
+	                        .heartbeats = {now_ms(), now_ms()}};
 	enum link_state state;
 	mount_tracker_open(&runner.mount_tracker);
 	send_hello(&runner.link);

@@ -55,8 +55,8 @@ enum supervisor_message_type {
 	 */
 	MESSAGE_SIGNAL,
 	/*
-	 * The client has abandoned the job (an ABANDON frame). The supervisor sends SIGTERM to all of the job's
-	 * processes and SIGKILL after a grace period, and then exits.
+	 * The client has abandoned the job, or its lease has expired. The supervisor sends SIGTERM to all of the job's
+	 * processes and SIGKILL after `value` milliseconds, and then exits.
 	 */
 	MESSAGE_TERMINATE,
 	/*

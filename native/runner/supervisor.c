@@ -41,8 +41,6 @@
 #include "mount-kind.h"
 #include "join-namespace.h"
 
-enum { TERMINATE_GRACE_MS = 1000 };
-
 /* Indexes into the poll(2) array. */
 enum { EXEC_PIPE, SUPERVISOR_SOCKET, SIGNALS, COHERENCE, WATCHED_COUNT };
 
@@ -83,7 +81,7 @@ static void on_runner_message(struct supervisor *self)
 		send_signal(self, message.value, message.target);
 	} else if (message.type == MESSAGE_TERMINATE) {
 		self->is_abandoned = true;
-		begin_termination(self, TERMINATE_GRACE_MS);
+		begin_termination(self, message.value);
 	} else if (message.type == MESSAGE_RELEASE) {
 		terminate_leftovers(self);
 		_exit(0);

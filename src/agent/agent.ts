@@ -5,7 +5,7 @@
  *
  * A command passes through `client-connection.ts`, `command.ts`, `run-on-node.ts` and `relay.ts`.
  */
-import { createChannelPool } from './transport/channel.ts';
+import { createChannelPool } from './transport/channel-pool.ts';
 import { type Client, serveClient } from './client-connection.ts';
 import type { Services } from './command.ts';
 import { createBuildThrottle } from './recipes/build-throttle.ts';
@@ -24,7 +24,7 @@ import { listenAt } from './transport/listener.ts';
 interface AgentOptions {
   readonly socketPath: string;
   readonly environment: NodeJS.ProcessEnv;
-  /** The longest time from starting ssh to receiving the runner's HELLO. */
+  /** The longest time for a login, for the runner's HELLO, and for mounting the caller's files. */
   readonly connectTimeoutMs?: number;
   /**
    * How long to wait for a filesystem to respond when checking whether a remote node shares that
@@ -84,7 +84,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
     isFirstTime: createFirstTimeCheck(),
     environment: withoutRequestVariables(environment),
   };
-  const { placer, channels, forwarding } = services;
+  const { placer, channels } = services;
   const clients = new Set<Client>();
   let lastUsedMs = performance.now();
   let isListening = true;
@@ -103,7 +103,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
       clients.add(client);
     },
     isIdle() {
-      if (forwarding.hasBackgroundProcesses()) lastUsedMs = performance.now();
+      if (channels.isInUse()) lastUsedMs = performance.now();
       // Without a channel there is no ssh connection worth keeping open, so exit soon. This matters
       // in a sandbox with a private /tmp, where every command starts a new agent.
       const defaultSeconds =
@@ -127,12 +127,12 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
 
   /**
    * Finishes stopping once no client remains. An agent that no longer listens still serves its
-   * existing clients.
+   * existing clients, and the processes that their commands have left running.
    */
   function finishStoppingIfNoClients(): void {
     if (clients.size > 0) return;
     placer.close();
-    void channels.close().then(resolveStopped);
+    void channels.closeWhenUnused().then(resolveStopped);
   }
 
   return {
@@ -140,7 +140,6 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
     stop() {
       listener.close();
       for (const client of clients) client.stop();
-      forwarding.close();
       void channels.close();
     },
     stopped,

@@ -6,7 +6,6 @@
  * would lose the input and signals that the first attempt received. While a retry is possible, the
  * client's frames are buffered so that they can be replayed to the next attempt.
  */
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { LaunchParameters } from '../core/wire/launch-parameters.ts';
 import { readNewestCtimeMs } from '../core/wire/file-report.ts';
 import {
@@ -18,7 +17,9 @@ import {
 } from '../core/wire/frame.ts';
 import type { Fence } from './filesystem/fence.ts';
 import type { FileEvent } from './filesystem/file-server-process.ts';
-import type { Channel, RemoteJob, RemoteJobHandlers } from './transport/channel.ts';
+import { type Attempt, copyFrame, startRemoteJob } from './remote-job.ts';
+import type { RemoteJob } from './transport/channel.ts';
+import type { LeaseHolder } from './transport/leases.ts';
 
 /**
  * How a command accesses the caller's files on its node. The optional members are present only with
@@ -36,8 +37,9 @@ export interface CommandFiles {
   readonly hasLocalTimestamps?: boolean;
   /** Aborted, with a one-line reason, if file forwarding stops. The command is then lost. */
   readonly stopSignal?: AbortSignal;
-  /** Records that the command has left processes running, which still need its files. */
-  retain?(): void;
+  /** Records that the command has left processes running, which still need its files. Resolves when
+   * they have exited. */
+  retain?(): Promise<void>;
   /**
    * Makes sure that the command changes no more files, closes its files and releases its locks. This
    * needs no connection to the node. Call it before `release` or `close`. Never rejects.
@@ -73,12 +75,7 @@ export interface Relay {
    */
   handleClientFrame(frame: Frame): boolean;
   /** Starts the command on a channel and relays frames until it exits. */
-  run(
-    channel: Channel,
-    command: Uint8Array,
-    files: CommandFiles,
-    handlers: RunHandlers,
-  ): Promise<RunResult>;
+  run(attempt: Attempt, handlers: RunHandlers): Promise<RunResult>;
   /**
    * Terminates the command. Returns false if the command was not running: either START has not been
    * sent, or the final frame, which reports the command's outcome, has already arrived.
@@ -86,7 +83,7 @@ export interface Relay {
   abandon(): boolean;
 }
 
-interface RunHandlers {
+interface RunHandlers extends Omit<LeaseHolder, 'onLost'> {
   onStarted(pid: number): void;
   /** Receives the remote node's clock, in milliseconds since the epoch. */
   onNodeClock(timeMs: number): void;
@@ -104,10 +101,11 @@ interface RunHandlers {
 
 /**
  * The result of one attempt. `disconnected` means that the channel was lost after START was sent.
- * `not-sent` means that it was lost before START was sent.
+ * `not-sent` means that it was lost before START was sent. `isUnconfirmed` marks an outcome that
+ * does not come from the node, because a signal has canceled the command during an outage.
  */
 type RunResult =
-  | { readonly kind: 'finished'; readonly frame: FinalFrame }
+  | { readonly kind: 'finished'; readonly frame: FinalFrame; readonly isUnconfirmed?: true }
   | { readonly kind: 'disconnected'; readonly reason: string }
   | { readonly kind: 'not-sent' };
 
@@ -182,81 +180,37 @@ export function createRelay(reply: (frame: Frame) => void): Relay {
     else if (passThroughFrameTypes.has(frame.type)) reply(frame);
   }
 
-  function run(
-    channel: Channel,
-    command: Uint8Array,
-    files: CommandFiles,
-    handlers: RunHandlers,
-  ): Promise<RunResult> {
-    currentFiles = files;
+  function run(attempt: Attempt, handlers: RunHandlers): Promise<RunResult> {
+    currentFiles = attempt.files;
     return new Promise((resolve) => {
-      const job = startJob(channel, command, files, {
+      function finish(result: RunResult): void {
+        remoteJob = undefined;
+        resolve(result);
+      }
+      remoteJob = startRemoteJob(attempt, {
+        ...handlers,
         onFrame(frame) {
-          if (frame.type === 'background') return files.retain?.();
           if (!isFinalFrame(frame)) return handleRunnerFrame(frame, handlers);
-          remoteJob = undefined;
+          finish({ kind: 'finished', frame });
           handlers.onFinalFrame(frame);
-          resolve({ kind: 'finished', frame });
         },
-        onDisconnect(reason) {
-          remoteJob = undefined;
-          resolve({ kind: 'disconnected', reason });
-        },
+        onLost: (reason) => finish({ kind: 'disconnected', reason }),
+        onCanceled: (signal) =>
+          finish({ kind: 'finished', frame: { type: 'signaled', signal }, isUnconfirmed: true }),
       });
-      if (!job) return resolve({ kind: 'not-sent' });
-      const flush = files.flushInvalidations;
-      remoteJob = flush ? orderAfterInvalidations(job, flush) : job;
+      if (!remoteJob) return resolve({ kind: 'not-sent' });
       relay.pid = 0;
       for (const frame of replay.frames) sendToCommand(remoteJob, frame);
     });
   }
 
   function abandon(): boolean {
-    remoteJob?.abandon();
+    void remoteJob?.abandon();
     currentFiles?.release?.(remoteJob !== undefined);
     return remoteJob !== undefined;
   }
 
   return relay;
-}
-
-/**
- * Starts a job like `Channel.start`, and treats the end of its file forwarding as a lost connection.
- * Without its files, the command might continue and appear to succeed.
- */
-function startJob(
-  channel: Channel,
-  command: Uint8Array,
-  { stopSignal }: CommandFiles,
-  handlers: RemoteJobHandlers,
-): RemoteJob | undefined {
-  if (!stopSignal) return channel.start(command, handlers);
-  if (stopSignal.aborted) return undefined;
-  const stopListening = (): void => stopSignal.removeEventListener('abort', onStop);
-  const job = channel.start(command, {
-    onFrame(frame) {
-      if (isFinalFrame(frame)) stopListening();
-      handlers.onFrame(frame);
-    },
-    onDisconnect(reason) {
-      stopListening();
-      handlers.onDisconnect(reason);
-    },
-  });
-  if (!job) return undefined;
-
-  function abandon(): void {
-    stopListening();
-    job?.abandon();
-  }
-
-  function onStop(): void {
-    abandon();
-    handlers.onDisconnect(String(stopSignal?.reason));
-  }
-
-  stopSignal.addEventListener('abort', onStop);
-  return { send: job.send, abandon };
 }
 
 /** The frames that the client has sent, buffered for a retry. */
@@ -276,45 +230,4 @@ function bufferFrame(replay: ReplayBuffer, frame: Frame): boolean {
     return false;
   replay.frames.push(copyFrame(frame));
   return true;
-}
-
-/** The longest time that a signal waits for earlier frames and cache invalidations. */
-const SIGNAL_DELAY_MS_MAX = 1000;
-
-/**
- * Wraps a job so that each frame is sent only after the remote node has processed all earlier cache
- * invalidations.
- *
- * With file forwarding, input and signals travel over one ssh connection, and invalidations over
- * another. Input or a signal may prompt the command to read a changed file, so neither may overtake
- * the invalidation of that file.
- */
-function orderAfterInvalidations(
-  job: RemoteJob,
-  flushInvalidations: () => Promise<void>,
-): RemoteJob {
-  let previousFrameSent = Promise.resolve();
-  return {
-    abandon: job.abandon,
-    send(frame) {
-      if (frame.type === 'credit') return job.send(frame);
-      const copy = copyFrame(frame);
-      const barriers: Promise<unknown>[] = [Promise.all([previousFrameSent, flushInvalidations()])];
-      // If a local filesystem hangs, ^C must still interrupt the command.
-      if (frame.type === 'signal')
-        barriers.push(sleep(SIGNAL_DELAY_MS_MAX, undefined, { ref: false }));
-      const forwarded = Promise.race(barriers).then(() => job.send(copy));
-      // This rejects only if file forwarding has failed, which ends the command anyway.
-      forwarded.catch(() => {});
-      if (frame.type !== 'signal') previousFrameSent = forwarded;
-    },
-  };
-}
-
-/**
- * Copies a frame so that it can be stored. The bytes of a received frame are valid only during the
- * handler call that delivers it.
- */
-function copyFrame(frame: Frame): Frame {
-  return frame.type === 'data' ? { ...frame, bytes: new Uint8Array(frame.bytes) } : frame;
 }

@@ -10,9 +10,12 @@ import { quoteForShell } from '../core/text/shell-command.ts';
 import { appendLaunchParameters } from '../core/wire/launch-parameters.ts';
 import type { FinalFrame, Frame } from '../core/wire/frame.ts';
 import { readUser } from '../system/user.ts';
-import type { Channel, ChannelPool } from './transport/channel.ts';
+import type { Channel } from './transport/channel.ts';
+import type { ChannelPool } from './transport/channel-pool.ts';
+import { DEFAULT_LEASE_MS, SHORT_LEASE_MS } from './transport/leases.ts';
 import { checkClockSkew } from './filesystem/clock-skew.ts';
 import { readCommandContext } from './filesystem/command-grants.ts';
+import { createOutageReporter } from './outage-reporter.ts';
 import { formatOutcome } from './placement/daemon-connection.ts';
 import type { RunnerPlacement } from './placement/request-node.ts';
 import type { UnusableNodes } from './placement/unusable-nodes.ts';
@@ -24,7 +27,6 @@ import {
   type SharingDetector,
   type FilesystemSharing,
 } from './filesystem/shared-filesystems.ts';
-import type { SshTarget } from './transport/ssh.ts';
 import type { FileForwarding } from './filesystem/file-forwarding.ts';
 import { type Fence, fenceIfKilled } from './filesystem/fence.ts';
 import { planInputFile } from './filesystem/input-file.ts';
@@ -114,7 +116,9 @@ export async function runOnNode(
       ...request.environment,
     },
   };
-  const channel = await services.channels.open(target).catch(returnError);
+  const channel = await services.channels
+    .open(target, request.only.length === 1)
+    .catch(returnError);
   if (channel instanceof Error) return toUnreachableAttempt(channel);
   if (placement.isLocal) {
     const launchParameters = planInputFile(request, () => true);
@@ -126,12 +130,11 @@ export async function runOnNode(
       .compare(channel, staleSharing)
       .catch(returnError);
     if (sharing instanceof Error) return toUnreachableAttempt(sharing);
-    const files = await prepareFiles(
-      invocation,
-      placement,
-      { channel, target, sharing },
-      services,
+    const files = await giveUpInOutage(
+      channel,
+      prepareFiles(invocation, placement, { channel, sharing }, services),
     ).catch(returnError);
+    if (files instanceof Error && !channel.isConnected()) return toUnreachableAttempt(files);
     if (files instanceof Error) return { kind: 'files-unavailable', reason: files.message };
     const result = await relayCommand(invocation, placement, channel, files).finally(() =>
       files.release?.(),
@@ -143,9 +146,27 @@ export async function runOnNode(
   }
 }
 
+/** Waits for a command's files under a short lease, because the command can still run elsewhere. */
+function giveUpInOutage(
+  channel: Channel,
+  preparation: Promise<CommandFiles>,
+): Promise<CommandFiles> {
+  return new Promise((resolve, reject) => {
+    const releaseLease = channel.acquireLease(SHORT_LEASE_MS, {
+      onLost() {
+        reject(new Error('the connection was lost'));
+        preparation.then(
+          (files) => files.release?.(),
+          () => {},
+        );
+      },
+    });
+    preparation.finally(releaseLease).then(resolve, reject);
+  });
+}
+
 interface ConnectedNode {
   readonly channel: Channel;
-  readonly target: SshTarget;
   readonly sharing: FilesystemSharing;
 }
 
@@ -168,7 +189,7 @@ function findHome(): string {
 async function prepareFiles(
   { request }: Invocation,
   { node }: RunnerPlacement,
-  { channel, target, sharing }: ConnectedNode,
+  { channel, sharing }: ConnectedNode,
   { forwarding, unusableNodes }: NodeServices,
 ): Promise<CommandFiles> {
   const { directory, nodeDirectories, handsOverDetachedJob, only } = request;
@@ -212,7 +233,7 @@ async function prepareFiles(
   const context = readCommandContext(request.command, directory);
   const options = { ...mountOptions, allowedPaths: request.allowedPaths, context };
   try {
-    const files = await forwarding.forward(sharing, options, channel, target);
+    const files = await forwarding.forward(sharing, options, channel);
     unusableNodes.recordSuccess(node);
     return { ...files, launchParameters: { ...input, ...files.launchParameters } };
   } catch (error) {
@@ -224,7 +245,7 @@ async function prepareFiles(
       ? ''
       : '; the node shares your directories, so --node-system would work';
     const reason = `${(error as Error).message}${hint}`;
-    unusableNodes.recordFailure(node, reason);
+    if (channel.isConnected()) unusableNodes.recordFailure(node, reason);
     throw new Error(reason, { cause: error });
   }
 }
@@ -240,10 +261,11 @@ function toUnreachableAttempt({ message }: Error): FailedAttempt {
 /** Sends the command to the runner and relays its frames until it exits. */
 async function relayCommand(
   invocation: Invocation,
-  { node, gpus, nice, isLocal, reservation }: RunnerPlacement,
+  placement: RunnerPlacement,
   channel: Channel,
   files: CommandFiles,
 ): Promise<AttemptResult> {
+  const { node, gpus, nice, isLocal, reservation } = placement;
   const { request, relay } = invocation;
   if (invocation.node !== node) {
     invocation.node = node;
@@ -268,7 +290,10 @@ async function relayCommand(
     reservation.release(formatOutcome(frame));
   }
 
-  const result = await relay.run(channel, command, files, {
+  const leaseMs = request.leaseMs ?? (request.isRecipe ? SHORT_LEASE_MS : DEFAULT_LEASE_MS);
+  const attempt = { channel, command, files, leaseMs };
+  const result = await relay.run(attempt, {
+    ...createOutageReporter(invocation, placement),
     onStarted(pid) {
       invocation.sendAccepted?.();
       reservation.reportStarted(pid);
@@ -295,13 +320,17 @@ async function relayCommand(
   if (frame.type === 'failed' && frame.reason === 'no-directory') {
     return { kind: 'files-unavailable', reason: frame.message };
   }
-  // The runner sends `no-node` if it could not lock one of the GPUs.
+  // The runner sends `no-node` if it could not lock one of the GPUs, or if an outage delayed START.
   if (frame.type === 'failed' && frame.reason === 'no-node') {
     return { kind: 'gpu-conflict', reason: frame.message };
   }
+  if (result.isUnconfirmed) {
+    const message = `${node} is not responding; the command will be stopped when it does, or when its lease expires`;
+    invocation.reply({ type: 'error', message });
+  }
   if (closeFiles)
     reportOutcome(await closeFiles(await fenceIfKilled(frame, files, invocation.reply)));
-  else if (frame.type === 'failed') reportOutcome(frame);
+  else if (frame.type === 'failed' || result.isUnconfirmed) reportOutcome(frame);
   return { kind: 'finished' };
 }
 

@@ -9,6 +9,8 @@ import { dirname, join } from 'node:path';
  * Returns the path of a native program that was installed with this version, for the local
  * architecture.
  */
-export function findNativeProgram(name: 'dsh' | 'dsh-files' | 'dsh-node'): string {
+export function findNativeProgram(
+  name: 'dsh' | 'dsh-files' | 'dsh-node' | 'dsh-transport',
+): string {
   return join(dirname(process.argv[1]!), machine(), name);
 }

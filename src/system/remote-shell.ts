@@ -10,11 +10,13 @@ import { basename } from 'node:path';
  * @param shell The remote shell program and its options. Empty means ssh.
  * @param destination A host, or `slurm:JOB@NODE` for a node of one of the user's Slurm jobs. Such a
  *   node is reached with srun and needs no remote shell.
+ * @param outlastsOutages Whether ssh should wait for an unreachable host for as long as TCP does.
  */
 export function remoteArgv(
   shell: readonly string[],
   destination: string,
   command: string,
+  { outlastsOutages = false } = {},
 ): [string, ...string[]] {
   const slurmTarget = /^slurm:(\d+)@(.+)$/.exec(destination);
   if (slurmTarget) {
@@ -22,7 +24,8 @@ export function remoteArgv(
     return ['srun', `--jobid=${job}`, `--nodelist=${node}`, ...srunOptions, 'sh', '-c', command];
   }
   const [program = 'ssh', ...options] = shell;
-  if (basename(program) === 'ssh') options.push(...unattendedSshOptions);
+  if (basename(program) === 'ssh')
+    options.push(...unattendedSshOptions, `-oServerAliveInterval=${outlastsOutages ? 0 : 5}`);
   return [program, ...options, destination, command];
 }
 
@@ -51,7 +54,6 @@ const unattendedSshOptions = [
   '-T',
   '-oBatchMode=yes',
   '-oConnectTimeout=10',
-  '-oServerAliveInterval=5',
   '-oServerAliveCountMax=3',
   '-oControlMaster=no',
   '-oControlPath=none',

@@ -18,7 +18,7 @@ if ((await make`make --no-print-directory -s ${jobsOption} -C native`).failed) p
 
 const target = `dist/${machine()}`;
 mkdirSync(target, { recursive: true });
-for (const name of ['dsh', 'dsh-files', 'dsh-node', 'dshexec-serve', 'sh']) {
+for (const name of ['dsh', 'dsh-files', 'dsh-node', 'dsh-transport', 'dshexec-serve', 'sh']) {
   // Copy and then rename, because a running executable cannot be overwritten.
   copyFileSync(`build/native/${name}`, `${target}/${name}.new`);
   renameSync(`${target}/${name}.new`, `${target}/${name}`);

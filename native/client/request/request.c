@@ -48,7 +48,7 @@ enum {
 	TAG_STDIN_COPY = 64,
 	TAG_IS_STDIN_OWNER_ONLY = 65,
 	TAG_ALLOWED_PATH = 66,
-	TAG_LEASE_MS = 67,
+	TAG_REQUESTED_LEASE_MS = 67,
 };
 
 static void put_terminal(struct buffer *buffer, const struct terminal *terminal)
@@ -225,7 +225,7 @@ static void put_request(struct request *request, const char *directory)
 	put_text(buffer, TAG_REMOTE_SHELL, options->remote_shell);
 	/* The agent must not retry a detached job, because the job's supervisor does that. */
 	put_nonzero_number(buffer, TAG_RETRIES, options->is_detached ? 0 : options->retries);
-	put_nonzero_number(buffer, TAG_LEASE_MS, options->lease_ms);
+	put_nonzero_number(buffer, TAG_REQUESTED_LEASE_MS, options->lease_ms);
 	put_number(buffer, TAG_CLIENT_PID, (uint64_t)getpid());
 	put_remote_shell_environment(buffer);
 }

@@ -137,16 +137,8 @@ static bool on_message(void *receiver, const struct message *message, const void
 		on_control(fs, body, message->length);
 		return true;
 	default:
-		return message->type == MESSAGE_HEARTBEAT;
-	}
-}
-
-static bool receive_messages(struct remote_fs *fs)
-{
-	if (!wire_fill(&fs->wire))
 		return false;
-	fs->deadline_ms = now_ms() + PEER_TIMEOUT_MS;
-	return wire_dispatch(&fs->wire, on_message, fs);
+	}
 }
 
 static bool poll_once(struct remote_fs *fs)
@@ -164,12 +156,12 @@ static bool poll_once(struct remote_fs *fs)
 	for (size_t i = 0; i < count; i += 1)
 		watched[FIRST_CONNECTION + i] =
 			(struct pollfd){.fd = fs->connections.all[i]->device, .events = POLLIN};
-	if (poll(watched, FIRST_CONNECTION + count, ms_until(fs->deadline_ms)) < 0)
+	if (poll(watched, FIRST_CONNECTION + count, -1) < 0)
 		return errno == EINTR;
 	/* Without the broker, new commands would lock directories on this node only. */
 	if (watched[BROKER].revents)
 		return false;
-	if (watched[FROM_SERVER].revents && !receive_messages(fs))
+	if (watched[FROM_SERVER].revents && !(wire_fill(wire) && wire_dispatch(wire, on_message, fs)))
 		return false;
 	for (size_t i = 0; i < count; i += 1)
 		if (watched[FIRST_CONNECTION + i].revents &&
@@ -177,7 +169,7 @@ static bool poll_once(struct remote_fs *fs)
 			return false;
 	if (watched[NOTIFIERS].revents)
 		complete_notifier_item(fs);
-	return now_ms() < fs->deadline_ms && wire_flush(wire);
+	return wire_flush(wire);
 }
 
 int run_mount(struct caller_ids caller)
@@ -196,7 +188,6 @@ int run_mount(struct caller_ids caller)
 	if (namespace_create(&fs, caller) < 0)
 		return 1;
 	struct hello hello = {FILES_VERSION, (uint32_t)getpid(), fs.mapped_id_count};
-	fs.deadline_ms = now_ms() + PEER_TIMEOUT_MS;
 	set_nonblocking(STDIN_FILENO);
 	set_nonblocking(STDOUT_FILENO);
 	set_nonblocking(fs.notifier_pipe[0]);

@@ -149,10 +149,6 @@ struct remote_fs {
 	uint64_t request_count;
 	uint64_t last_writes[1024];
 	struct disk_cache disk_cache;
-	/*
-	 * The monotonic time at which this process disconnects, unless more data arrives from the file server.
-	 */
-	int64_t deadline_ms;
 };
 
 /* mount.c */

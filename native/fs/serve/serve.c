@@ -1,6 +1,6 @@
 /*
- * The event loop of `dsh-files serve`, which starts `dsh-files mount` on the remote node over ssh, and passes its
- * requests to the workers. This thread never waits for a disk, so heartbeats show whether the connection works.
+ * The event loop of `dsh-files serve`, which starts `dsh-files mount` on the remote node, and passes its
+ * requests to the workers. This thread never waits for a disk, so a slow disk delays only its own requests.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -29,6 +29,7 @@ enum {
 	 * change would otherwise wake the file server. Workers read pending events before each request anyway.
 	 */
 	EVENT_BATCH_MS = 2,
+	PERIODIC_WORK_MS = 1000,
 };
 
 /* The state of the event loop. */
@@ -40,7 +41,7 @@ struct session {
 	bool has_hello;
 	/* A descriptor for mountinfo, on which poll(2) reports mounts and unmounts. */
 	int mountinfo;
-	int64_t next_heartbeat_ms;
+	int64_t next_periodic_work_ms;
 	int64_t next_event_batch_ms;
 	int64_t barrier_deadline_ms;
 };
@@ -78,7 +79,7 @@ static bool on_message(void *receiver, const struct message *message, const void
 		return message->length == sizeof(struct control_result) &&
 		       on_control_result(&session->control, body);
 	default:
-		return message->type == MESSAGE_HEARTBEAT;
+		return false;
 	}
 }
 
@@ -92,12 +93,11 @@ static bool receive_messages(struct session *session)
 
 static void run_periodic_work_if_due(struct session *session)
 {
-	if (now_ms() < session->next_heartbeat_ms)
+	if (now_ms() < session->next_periodic_work_ms)
 		return;
-	send_message(&session->server, MESSAGE_HEARTBEAT, NULL, 0, NULL, 0);
 	balance_watches(&session->server);
 	retry_worker_starts(&session->server);
-	session->next_heartbeat_ms = now_ms() + HEARTBEAT_INTERVAL_MS;
+	session->next_periodic_work_ms = now_ms() + PERIODIC_WORK_MS;
 }
 
 /* Completes the control commands and the lock grants whose local changes the workers have handled. */
@@ -133,8 +133,8 @@ static bool poll_once(struct session *session)
 		[MOUNT_TABLE] = {.fd = session->mountinfo, .events = POLLPRI},
 		[WAKEUP] = {.fd = server->wakeup, .events = POLLIN},
 	};
-	int wait_ms =
-		min_timeout_ms(ms_until(session->next_heartbeat_ms), ms_until(session->barrier_deadline_ms));
+	int wait_ms = min_timeout_ms(ms_until(session->next_periodic_work_ms),
+	                             ms_until(session->barrier_deadline_ms));
 	if (poll(watched, COUNT, min_timeout_ms(wait_ms, batch_ms == 0 ? -1 : batch_ms)) < 0)
 		return errno == EINTR;
 	if (watched[WAKEUP].revents)

@@ -3,7 +3,7 @@
  * that do not share those files.
  *
  * For each such node, `dsh-files serve` runs locally (`file-server-process.ts`) and `dsh-files
- * mount` runs remotely, connected by a dedicated ssh. That pair is a _session_. Commands join the
+ * mount` runs remotely, connected by a stream of the channel's transport. That pair is a _session_. Commands join the
  * mount namespace that `dsh-files mount` creates.
  *
  * The agent drives the file server with _control commands_, which are listed in
@@ -22,11 +22,10 @@ import { createSessionRules, type SessionRules } from './session-rules.ts';
 import { isWithin } from './mount-table.ts';
 import type { CommandFiles } from '../relay.ts';
 import { isShared, type FilesystemSharing } from './shared-filesystems.ts';
-import { type SshTarget, sshArgv } from '../transport/ssh.ts';
 import { getMountSource, planMounts, type MountPlan, type MountOptions } from './mount-plan.ts';
 import { createNamespaceUsers, type NamespaceUsers } from './namespace-users.ts';
 
-/** The agent's file forwarding sessions on all nodes. */
+/** The agent's file forwarding sessions on all nodes. A session ends with its channel. */
 export interface FileForwarding {
   /**
    * Prepares the mount namespace for a command on the channel's node, starting file forwarding if
@@ -36,15 +35,7 @@ export interface FileForwarding {
     sharing: FilesystemSharing,
     options: ForwardingOptions,
     channel: Channel,
-    target: SshTarget,
   ): Promise<CommandFiles>;
-  /** Returns whether a process that has outlived its command may still be using forwarded files. */
-  hasBackgroundProcesses(): boolean;
-  /**
-   * Stops all sessions immediately. Without this call, a session stops once its channel has closed
-   * and no process uses the session's files.
-   */
-  close(): void;
 }
 
 /** The parts of a request that determine its mount namespace and its export policy. */
@@ -68,7 +59,6 @@ const RETRY_AFTER_MS = 60_000;
  */
 export function createFileForwarding(timeoutMs: number): FileForwarding {
   const sessionsByChannel = new Map<Channel, Map<string, Promise<Session>>>();
-  const runningSessions = new Set<Session>();
   let findRules: RuleFinder | undefined;
 
   function getSessions(channel: Channel): Map<string, Promise<Session>> {
@@ -84,53 +74,37 @@ export function createFileForwarding(timeoutMs: number): FileForwarding {
    * Returns the session for a command, starting one if necessary. Commands on one channel share a
    * session if they have the same --node-system, --node-dir and --allow settings.
    */
-  function getOrStartSession(
-    options: ForwardingOptions,
-    channel: Channel,
-    target: SshTarget,
-  ): Promise<Session> {
+  function getOrStartSession(options: ForwardingOptions, channel: Channel): Promise<Session> {
     const channelSessions = getSessions(channel);
     const key = JSON.stringify([
       options.usesNodeSystem,
       options.nodeDirectories,
       options.allowedPaths,
     ]);
-    const session = channelSessions.get(key) ?? startSession(options, channel, target, timeoutMs);
+    const session = channelSessions.get(key) ?? startSession(options, channel, timeoutMs);
     if (channelSessions.has(key)) return session;
     channelSessions.set(key, session);
     session.then(
-      (started) => {
-        // The next command starts a new session.
-        started.stopSignal.addEventListener('abort', () => channelSessions.delete(key));
-        return stopWhenUnused(started, channel);
-      },
+      // The next command starts a new session.
+      ({ stopSignal }) => stopSignal.addEventListener('abort', () => channelSessions.delete(key)),
       // Cache the failure, because otherwise each of many commands would wait for the same error.
-      () => setTimeout(() => channelSessions.delete(key), RETRY_AFTER_MS).unref(),
+      () =>
+        setTimeout(
+          () => channelSessions.delete(key),
+          channel.isConnected() ? RETRY_AFTER_MS : 0,
+        ).unref(),
     );
     return session;
   }
 
-  async function stopWhenUnused(session: Session, channel: Channel): Promise<void> {
-    runningSessions.add(session);
-    await channel.closed;
-    await session.users.whenUnused();
-    session.stop();
-    runningSessions.delete(session);
-  }
-
   return {
-    async forward(sharing, options, channel, target) {
+    async forward(sharing, options, channel) {
       findRules ??= createRuleFinder(options.home);
       const [session, rules] = await Promise.all([
-        getOrStartSession(options, channel, target),
+        getOrStartSession(options, channel),
         findRules(options.context, options.allowedPaths, sharing),
       ]);
       return joinSession(session, sharing, options, rules);
-    },
-    hasBackgroundProcesses: () =>
-      [...runningSessions].some(({ users }) => users.hasBackgroundProcesses()),
-    close() {
-      for (const session of runningSessions) session.stop();
     },
   };
 }
@@ -207,7 +181,7 @@ async function joinSession(
     fence: (timeoutMs) => awaitFence(fence(), openFiles, timeoutMs),
     retain() {
       hasBackgroundProcesses = true;
-      namespaceUser.retain();
+      return namespaceUser.retain();
     },
     release(isRunning) {
       if (isRunning) fence().catch(() => {});
@@ -240,20 +214,17 @@ interface Session {
    * and the rest is forwarded.
    */
   applyMountPlan(sharing: FilesystemSharing): Promise<MountPlan>;
-  stop(): void;
 }
 
 async function startSession(
   options: ForwardingOptions,
   channel: Channel,
-  target: SshTarget,
   timeoutMs: number,
 ): Promise<Session> {
   const program = findNativeProgram('dsh-files');
   const groups = new Set([process.getgid!(), ...process.getgroups!()]);
-  const remoteShellArgv = sshArgv(target, `files ${process.getuid!()} ${[...groups].join(',')}`);
-  const argv = [program, 'serve', options.home, ...remoteShellArgv] as const;
-  const server = await startFileServer(argv, target.environment, timeoutMs);
+  const streamArgv = channel.getStreamArgv(`--files ${process.getuid!()} ${[...groups].join(',')}`);
+  const server = await startFileServer([program, 'serve', options.home, ...streamArgv], timeoutMs);
   const stopped = new AbortController();
   // Each running command adds a listener.
   setMaxListeners(0, stopped.signal);
@@ -270,7 +241,7 @@ async function startSession(
     await runControlCommand(`export ${options.home}`);
     if (options.usesNodeSystem) await runControlCommand('mount node-system');
   } catch (error) {
-    void channel.closed.then(server.stop);
+    server.stop();
     throw error;
   }
   return {
@@ -285,7 +256,6 @@ async function startSession(
     // A failure means that the session has stopped, which the command's other steps report.
     applyRules: createSessionRules((command) => void server.send(command).catch(() => {})),
     send: server.send,
-    stop: server.stop,
     stopSignal: stopped.signal,
     listeners: server.listeners,
     nextCommandId: () => (lastCommandId += 1),

@@ -46,10 +46,9 @@ const LINE_BYTES_MAX = 16_384;
  */
 export async function startFileServer(
   argv: readonly [string, ...string[]],
-  environment: NodeJS.ProcessEnv,
   timeoutMs: number,
 ): Promise<FileServer> {
-  const child = await spawnWithPipes(argv, environment);
+  const child = await spawnWithPipes(argv, process.env);
   const exited = rejectOnExit(child);
   const pending = createPendingCommands(exited);
   const listeners = new Map<number, (event: FileEvent) => void>();
@@ -65,7 +64,7 @@ export async function startFileServer(
     }
   });
 
-  // A timeout is needed because sshd may accept a login that then hangs. The file server's first
+  // A timeout is needed because mounting may hang on the node. The file server's first
   // line has the ID 0.
   const namespacePid = await new Promise<string>((resolve, reject) => {
     const timer = setTimeout(() => {

@@ -16,15 +16,14 @@ export interface NamespaceUsers {
    * called once all the command's processes have exited.
    */
   add(revoke: () => void): NamespaceUser;
-  /** Returns whether a process has outlived its command and may still be running. */
-  hasBackgroundProcesses(): boolean;
-  /** Resolves when no remote process uses the namespace, or the namespace is gone. */
-  whenUnused(): Promise<void>;
 }
 
 interface NamespaceUser {
-  /** Records that the command has left processes running. Call it before `release`. */
-  retain(): void;
+  /**
+   * Records that the command has left processes running. Call it before `release`. Resolves when no
+   * remote process uses the namespace any more, or the namespace is gone.
+   */
+  retain(): Promise<void>;
   /**
    * Unregisters the command. If it was the last command, this resolves only after `onIdle` has
    * finished. Idempotent.
@@ -67,31 +66,24 @@ export function createNamespaceUsers({ isInUse, onIdle }: NamespaceUsersOptions)
     if (commandCount === 0) await onIdle(false);
   }
 
-  function whenUnused(): Promise<void> {
-    polling ??= poll();
-    return polling;
-  }
-
   function add(revoke: () => void): NamespaceUser {
-    let hasLeftProcessesRunning = false;
+    let onUnused: (() => void) | undefined;
     let isReleased = false;
     commandCount += 1;
     return {
-      retain() {
-        hasLeftProcessesRunning = true;
-      },
+      retain: () => new Promise((resolve) => void (onUnused = resolve)),
       async release() {
         if (isReleased) return;
         isReleased = true;
         commandCount -= 1;
-        if (hasLeftProcessesRunning) {
+        if (onUnused) {
           deferredRevocations.push(revoke);
-          void whenUnused();
+          void (polling ??= poll()).then(onUnused);
         } else revoke();
         if (commandCount === 0) await onIdle(polling !== undefined);
       },
     };
   }
 
-  return { add, hasBackgroundProcesses: () => polling !== undefined, whenUnused };
+  return { add };
 }

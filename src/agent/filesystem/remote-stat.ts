@@ -6,6 +6,7 @@ import { encodeCommand, commandDefaults } from '../../core/wire/command.ts';
 import { appendLaunchParameters } from '../../core/wire/launch-parameters.ts';
 import { encodeFileReport } from '../../core/wire/file-report.ts';
 import type { Channel } from '../transport/channel.ts';
+import { SHORT_LEASE_MS } from '../transport/leases.ts';
 
 /** A directory's device and inode numbers. Device numbers are meaningful only within one kernel. */
 export interface DirectoryId {
@@ -107,15 +108,19 @@ function runDirectoryCheck(
   return new Promise((resolve, reject) => {
     let output = '';
     const onLost = (): void => reject(new Error('the connection was lost'));
-    const job = channel.start(appendLaunchParameters(command, { isDirectoryCheck: true }), {
-      onFrame(frame) {
-        if (frame.type === 'data') output += Buffer.from(frame.bytes).toString();
-        if (frame.type === 'exited') resolve(frame.status === 0 ? output : '');
-        else if (frame.type === 'failed' || frame.type === 'timed-out') resolve('');
-        else if (frame.type === 'signaled' || frame.type === 'lost') onLost();
+    const job = channel.start(
+      appendLaunchParameters(command, { isDirectoryCheck: true }),
+      SHORT_LEASE_MS,
+      {
+        onFrame(frame) {
+          if (frame.type === 'data') output += Buffer.from(frame.bytes).toString();
+          if (frame.type === 'exited') resolve(frame.status === 0 ? output : '');
+          else if (frame.type === 'failed' || frame.type === 'timed-out') resolve('');
+          else if (frame.type === 'signaled' || frame.type === 'lost') onLost();
+        },
+        onLost,
       },
-      onDisconnect: onLost,
-    });
+    );
     if (!job) onLost();
   });
 }

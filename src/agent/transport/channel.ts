@@ -1,165 +1,87 @@
-/**
- * Channels to remote nodes. A channel is one ssh connection to a runner, and multiplexes many jobs.
- * There is at most one channel per node; it is opened on first use and then reused.
- */
-import { setMaxListeners } from 'node:events';
+/** A channel: the stream of frames between the agent and one runner, which multiplexes many jobs. */
 import { formatDuration } from '../../core/text/quantity.ts';
-import { capabilities, type Frame, isFinalFrame, PROTOCOL_VERSION } from '../../core/wire/frame.ts';
+import { type Frame, isFinalFrame, PROTOCOL_VERSION } from '../../core/wire/frame.ts';
+import { appendLaunchParameters } from '../../core/wire/launch-parameters.ts';
+import { type Connection, monitorConnection } from './connection.ts';
 import { createFrameLink } from './frame-link.ts';
-import { createHeartbeatMonitor, HEARTBEAT_TIMEOUT_SECONDS } from './heartbeat.ts';
-import { type Runner, type SshTarget, startRunner } from './ssh.ts';
+import type { LeaseHolder } from './leases.ts';
+import type { SshTarget } from './ssh.ts';
+import { startTransport, type Transport } from './transport.ts';
 
-/** The agent's pool of channels. */
-export interface ChannelPool {
-  /**
-   * Resolves with a responsive channel to the target. Rejects with the reason why the node is
-   * unreachable.
-   */
-  open(target: SshTarget): Promise<Channel>;
-  /** Returns the number of open channels, and the total number of jobs running on them. */
-  counts(): { readonly channels: number; readonly jobs: number };
-  /**
-   * Closes all channels, including those still being opened. Each runner then terminates its jobs.
-   */
-  close(): Promise<void>;
-}
-
-/** A connection to the runner on one node. */
-export interface Channel {
+/** A channel to the runner on one node. It stays open through outages while it has leases. */
+export interface Channel extends Connection, Pick<Transport, 'getStreamArgv' | 'updateTarget'> {
   /** Resolves with a one-line reason when the channel has closed. */
   readonly closed: Promise<string>;
-  /** Returns true if the runner sent a frame recently, or responds to a PING in time. */
-  isResponsive(): Promise<boolean>;
   jobCount(): number;
   /**
    * Starts a job by sending its encoded command in a START frame. Returns undefined, having sent
    * nothing, if the channel is already closed.
    */
-  start(command: Uint8Array, handlers: RemoteJobHandlers): RemoteJob | undefined;
+  start(command: Uint8Array, leaseMs: number, handlers: RemoteJobHandlers): RemoteJob | undefined;
+  /** Closes the channel. The runner kills its jobs. */
   close(reason: string): void;
 }
 
 /** The functions that receive a job's frames, or learn that it is lost. */
-export interface RemoteJobHandlers {
+export interface RemoteJobHandlers extends LeaseHolder {
   /**
-   * Called for each frame that the runner sends about the job. It is not called again after the
+   * Called for each frame that the runner sends about the job. No handler is called after the
    * _final frame_, which reports the job's outcome. The frame's bytes are valid only during the
    * call.
    */
   onFrame(frame: Frame): void;
-  /** Called if the channel is lost before a final frame arrives. */
-  onDisconnect(reason: string): void;
 }
 
 /** A job that was started on a channel. */
 export interface RemoteJob {
   send(frame: Frame): void;
-  /** Makes the runner terminate the job. The handlers are not called again. */
-  abandon(): void;
+  /**
+   * Makes the runner terminate the job. The handlers are not called again. Resolves once the job
+   * has stopped, which during an outage may take until its lease expires. Unless the runner has
+   * confirmed that, the result is the reason why the job is lost.
+   */
+  abandon(): Promise<string | undefined>;
 }
 
 /**
- * Creates an empty channel pool.
+ * Opens a channel. Rejects with the reason why the node is unreachable.
  *
- * @param timeoutMs The longest time from starting ssh to receiving the runner's HELLO.
+ * @param timeoutMs The longest time for a login, and then for the runner's HELLO.
+ * @param shutdown Closes the channel, even while it is being opened.
  */
-export function createChannelPool(timeoutMs: number): ChannelPool {
-  // Holds promises, so that concurrent jobs for one node share a connection attempt.
-  const channelAttempts = new Map<string, Promise<Channel>>();
-  const openChannels = new Set<Channel>();
-  const shutdown = new AbortController();
-  // Each channel adds a listener, and there is no limit on the number of channels.
-  setMaxListeners(0, shutdown.signal);
-
-  function evict(key: string, attempt: Promise<Channel>): void {
-    if (channelAttempts.get(key) === attempt) channelAttempts.delete(key);
-  }
-
-  function startAttempt(key: string, target: SshTarget): Promise<Channel> {
-    const attempt = openChannel(target, timeoutMs, shutdown.signal);
-    channelAttempts.set(key, attempt);
-    const whenClosed = attempt.then(async (channel) => {
-      openChannels.add(channel);
-      await channel.closed;
-      openChannels.delete(channel);
-    });
-    // Ignore a failure, because `open` already rejects with it.
-    void whenClosed.catch(() => {}).then(() => evict(key, attempt));
-    return attempt;
-  }
-
-  return {
-    async open(target) {
-      const { remoteShell, destination, environment } = target;
-      const key = JSON.stringify([remoteShell, destination, environment['DSH_EXEC']]);
-      // The loop runs at most twice, because a newly opened channel has just received a frame and
-      // so counts as responsive.
-      for (;;) {
-        const attempt = channelAttempts.get(key) ?? startAttempt(key, target);
-        const channel = await attempt;
-        if (await channel.isResponsive()) return channel;
-        // The channel's jobs may still finish normally, so keep the channel open. ssh decides
-        // whether the connection is lost.
-        if (channel.jobCount() > 0) throw new Error('the existing connection is not responding');
-        channel.close('the existing connection did not respond');
-        evict(key, attempt);
-      }
-    },
-    counts() {
-      const jobs = [...openChannels].reduce((sum, channel) => sum + channel.jobCount(), 0);
-      return { channels: openChannels.size, jobs };
-    },
-    async close() {
-      shutdown.abort();
-      await Promise.allSettled(
-        [...channelAttempts.values()].map(async (attempt) => (await attempt).closed),
-      );
-    },
-  };
-}
-
-/**
- * Opens a channel. On failure, stops ssh and rejects with the reason why the node is unreachable.
- */
-async function openChannel(
+export async function openChannel(
   target: SshTarget,
   timeoutMs: number,
   shutdown: AbortSignal,
 ): Promise<Channel> {
-  const runner = await startRunner(target);
-  const stop = (): void => runner.stop('this dsh agent was stopped');
+  const { channel, version } = createChannel(await startTransport(target, timeoutMs, shutdown));
   const timer = setTimeout(
-    () => runner.stop(`no response within ${formatDuration(timeoutMs)}`),
+    channel.close,
     timeoutMs,
+    `no response within ${formatDuration(timeoutMs)}`,
   );
-  shutdown.addEventListener('abort', stop);
-  if (shutdown.aborted) stop();
-  const failed = runner.exited.then((reason): never => {
-    shutdown.removeEventListener('abort', stop);
-    throw new Error(reason);
-  });
-  try {
-    await Promise.race([runner.ready, failed]);
-    const { channel, version } = createChannel(runner);
-    const remoteVersion = await Promise.race([version, failed]);
-    if (remoteVersion === PROTOCOL_VERSION) return channel;
-    runner.stop(
-      `its dshexec uses protocol version ${remoteVersion}, but the local dsh uses ${PROTOCOL_VERSION}; ` +
+  const result = await Promise.race([version, channel.closed]);
+  clearTimeout(timer);
+  if (result === PROTOCOL_VERSION) return channel;
+  if (typeof result === 'number') {
+    channel.close(
+      `its dshexec uses protocol version ${result}, but the local dsh uses ${PROTOCOL_VERSION}; ` +
         'install the same dsh version on both nodes',
     );
-    return await failed;
-  } finally {
-    clearTimeout(timer);
   }
+  throw new Error(await channel.closed);
 }
 
-/** Wraps a runner in a channel. `version` resolves when the runner's HELLO arrives. */
-function createChannel(runner: Runner): { channel: Channel; version: Promise<number> } {
-  /**
-   * The running jobs, by their number on this channel. Number 0 marks frames about the channel
-   * itself.
-   */
-  const jobs = new Map<number, RemoteJobHandlers>();
+/** A job that the runner has not reported as finished. */
+interface ActiveJob {
+  handlers: RemoteJobHandlers;
+  readonly releaseLease: () => void;
+}
+
+/** Wraps a transport in a channel. `version` resolves when the runner's HELLO arrives. */
+function createChannel(transport: Transport): { channel: Channel; version: Promise<number> } {
+  /** The jobs by their number on this channel. Number 0 marks frames about the channel itself. */
+  const jobs = new Map<number, ActiveJob>();
   let lastJobNumber = 0;
   let isClosed = false;
   let onHello: (version: number) => void;
@@ -167,57 +89,71 @@ function createChannel(runner: Runner): { channel: Channel; version: Promise<num
     onHello = resolve;
   });
 
-  function onFrame(job: number, frame: Frame): void {
-    heartbeat.recordActivity();
-    if (job !== 0) {
-      const handlers = jobs.get(job);
-      if (isFinalFrame(frame)) jobs.delete(job);
-      handlers?.onFrame(frame);
-    } else if (frame.type === 'hello') onHello(frame.version);
-    else if (frame.type === 'ping') link.send(0, { type: 'pong' });
+  function onFrame(number: number, frame: Frame): void {
+    connection.recordFrame(frame);
+    if (number === 0 && frame.type === 'hello') onHello(frame.version);
+    const job = jobs.get(number);
+    if (job && isFinalFrame(frame)) {
+      jobs.delete(number);
+      job.releaseLease();
+    }
+    job?.handlers.onFrame(frame);
   }
 
-  function close(reason: string): void {
+  function close(reason?: string): void {
     isClosed = true;
-    heartbeat.stop();
-    runner.stop(reason);
+    transport.stop(reason);
   }
 
-  const link = createFrameLink(runner.input, runner.output, { onFrame, onClose: close });
-  const heartbeat = createHeartbeatMonitor({
-    isBusy: () => jobs.size > 0,
-    sendPing: () => link.send(0, { type: 'ping' }),
-    onTimeout: () => close(`no response for ${formatDuration(HEARTBEAT_TIMEOUT_SECONDS * 1000)}`),
-  });
-  const hello = { version: PROTOCOL_VERSION, capabilities: capabilities.heartbeats };
-  link.send(0, { type: 'hello', ...hello });
-  runner.input.resume();
+  function start(command: Uint8Array, leaseMs: number, handlers: RemoteJobHandlers): RemoteJob {
+    const number = (lastJobNumber += 1);
+    const send = (frame: Frame): void => link.send(number, frame);
+    const job: ActiveJob = {
+      handlers,
+      releaseLease: connection.acquireLease(leaseMs, {
+        onConnectionChange: (isConnected) => job.handlers.onConnectionChange?.(isConnected),
+        onProblem: (message) => job.handlers.onProblem?.(message),
+        onLost(reason) {
+          jobs.delete(number);
+          send({ type: 'abandon' });
+          job.handlers.onLost(reason);
+        },
+      }),
+    };
+    jobs.set(number, job);
+    send({ type: 'start', fields: appendLaunchParameters(command, { leaseMs }) });
+    let stopped: Promise<string | undefined> | undefined;
+    const abandon = (): Promise<string | undefined> =>
+      (stopped ??= new Promise((resolve) => {
+        if (!jobs.has(number)) return resolve(undefined);
+        job.handlers = {
+          onFrame: (frame) => isFinalFrame(frame) && resolve(undefined),
+          onLost: resolve,
+        };
+        send({ type: 'abandon' });
+      }));
+    return { send, abandon };
+  }
 
-  const closed = runner.exited.then((reason) => {
-    close(reason);
-    const orphaned = [...jobs.values()];
-    jobs.clear();
-    for (const handlers of orphaned) handlers.onDisconnect(reason);
+  const link = createFrameLink(transport.socket, transport.socket, {
+    onFrame,
+    // Unless the runner has violated the protocol, the transport knows the reason best.
+    onClose: (reason) => close(reason.startsWith('protocol error') ? reason : undefined),
+  });
+  link.send(0, { type: 'hello', version: PROTOCOL_VERSION, capabilities: 0 });
+  const connection = monitorConnection(transport, (frame) => link.send(0, frame));
+  const closed = transport.exited.then((reason) => {
+    isClosed = true;
+    connection.close(reason);
     return reason;
   });
-
   const channel: Channel = {
+    ...connection,
     closed,
-    isResponsive: heartbeat.isResponsive,
+    getStreamArgv: transport.getStreamArgv,
+    updateTarget: transport.updateTarget,
     jobCount: () => jobs.size,
-    start(command, handlers) {
-      if (isClosed) return undefined;
-      lastJobNumber += 1;
-      const job = lastJobNumber;
-      jobs.set(job, handlers);
-      link.send(job, { type: 'start', fields: command });
-      return {
-        send: (frame) => link.send(job, frame),
-        abandon() {
-          if (jobs.delete(job)) link.send(job, { type: 'abandon' });
-        },
-      };
-    },
+    start: (...args) => (isClosed ? undefined : start(...args)),
     close,
   };
   return { channel, version };

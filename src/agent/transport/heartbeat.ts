@@ -1,101 +1,90 @@
 /**
- * Detects a channel that has died without any error, as after an unplugged cable, a power failure
- * or a hung remote shell. ssh detects such failures only if configured to, and only on its own side
- * of the connection. Other remote shells never do.
+ * Measures how long a channel has been silent. An unplugged cable, a suspended laptop or a frozen
+ * node causes no error, so the agent sends a HEARTBEAT every HEARTBEAT_MS, and the runner echoes it.
  *
- * While commands run, the agent sends a PING every HEARTBEAT_MS and the runner responds with PONG.
- * If either side receives nothing for HEARTBEATS_MISSED_MAX heartbeats, it treats the connection as
- * lost when the next heartbeat is due, 10 to 15 s after the last frame. Both sides count heartbeats
- * rather than time, so a node that was suspended for a minute has missed only one.
- *
- * An idle channel carries no heartbeats, so it may have died unnoticed. Sending START on a dead
- * channel is harmful, because the agent must then assume that the command may have run. So if a
- * channel has received nothing for PROBE_AFTER_MS, the agent probes it with a PING before the next
- * START. A busy channel needs no probe, because the frames of other commands prove that the channel
- * works.
+ * Silence is counted in intervals rather than read from a clock, so the time for which the agent
+ * itself was suspended does not count against the node.
  */
+import { HEARTBEAT_MS } from '../../core/wire/frame.ts';
 
-/** The interval between heartbeats. */
-export const HEARTBEAT_MS = 5000;
-/** How many consecutive heartbeats may be missed before the connection counts as lost. */
-export const HEARTBEATS_MISSED_MAX = 2;
-/** The longest time from the last frame to the timeout. Used in messages. */
-export const HEARTBEAT_TIMEOUT_SECONDS = ((HEARTBEATS_MISSED_MAX + 1) * HEARTBEAT_MS) / 1000;
-const PROBE_AFTER_MS = 2000;
-/**
- * How long to wait for the response to the PING that precedes START. A loaded node may miss this
- * short deadline, but that is harmless: the command has not started yet and can run on another
- * node.
- */
-const PONG_TIMEOUT_MS = 3000;
-
-/** Monitors the liveness of one channel's peer. */
+/** Monitors one channel's peer. */
 export interface HeartbeatMonitor {
-  /** Records that a frame arrived from the peer. */
-  recordActivity(): void;
+  /** Records that a frame has arrived from the peer. */
+  recordFrame(isHeartbeat: boolean): void;
+  /** Returns true if a frame has arrived so recently that a START would hardly be lost. */
+  hasRecentFrame(): boolean;
+  /** Resolves with whether another frame arrives in time. */
+  waitForFrame(timeoutMs: number): Promise<boolean>;
   /** Stops monitoring, because the channel has closed. */
   stop(): void;
-  /** Returns true if the peer sent a frame recently, or responds to a PING in time. */
-  isResponsive(): Promise<boolean>;
 }
 
 interface HeartbeatHandlers {
-  /** Returns whether any command is running. If not, no heartbeats are sent or expected. */
-  isBusy(): boolean;
-  sendPing(): void;
-  /** Called once, when the peer has missed too many heartbeats. */
-  onTimeout(): void;
+  sendHeartbeat(): void;
+  /** Called in every interval, with a lower bound on the time since the last frame. */
+  onInterval(silenceMs: number): void;
 }
 
-/** Creates a heartbeat monitor and starts its timer. */
+const RECENT_MS = 2 * HEARTBEAT_MS;
+/**
+ * A heartbeat renews the lease only as of the previous echo (`frame.ts`), which may itself predate
+ * an outage. So after a late echo, this many heartbeats follow without a pause.
+ */
+const CATCH_UP_COUNT = 2;
+
+/** Creates a monitor, sends the first heartbeat and starts the timer. */
 export function createHeartbeatMonitor(handlers: HeartbeatHandlers): HeartbeatMonitor {
-  let missed = 0;
-  let lastSeenMs = performance.now();
+  const waiters = new Set<(hasFrame: boolean) => void>();
+  let silentIntervals = 0;
+  // Only the wall clock advances while the computer is suspended.
+  let lastFrameMs = Date.now();
+  let isEchoPending = false;
+  let catchUpCount = 0;
   let isStopped = false;
-  /** Concurrent calls of `isResponsive` share one PING. */
-  let probe: Promise<boolean> | undefined;
-  let resolveProbe: ((hasResponded: boolean) => void) | undefined;
 
-  const timer = setInterval(() => {
-    if (!handlers.isBusy()) missed = 0;
-    else if (missed === HEARTBEATS_MISSED_MAX) {
-      clearInterval(timer);
-      handlers.onTimeout();
-    } else {
-      missed += 1;
-      handlers.sendPing();
-    }
-  }, HEARTBEAT_MS);
-
-  function startProbe(): Promise<boolean> {
-    handlers.sendPing();
-    return new Promise((resolve) => {
-      const deadline = setTimeout(() => resolveProbe?.(false), PONG_TIMEOUT_MS);
-      resolveProbe = (hasResponded) => {
-        clearTimeout(deadline);
-        probe = undefined;
-        resolveProbe = undefined;
-        resolve(hasResponded);
-      };
-    });
+  function sendHeartbeat(): void {
+    isEchoPending = true;
+    handlers.sendHeartbeat();
   }
 
+  const timer = setInterval(() => {
+    if (isEchoPending) catchUpCount = CATCH_UP_COUNT;
+    else sendHeartbeat();
+    silentIntervals += 1;
+    handlers.onInterval((silentIntervals - 1) * HEARTBEAT_MS);
+  }, HEARTBEAT_MS);
+  sendHeartbeat();
+
   return {
-    recordActivity() {
-      missed = 0;
-      lastSeenMs = performance.now();
-      resolveProbe?.(true);
+    recordFrame(isHeartbeat) {
+      silentIntervals = 0;
+      if (Date.now() - lastFrameMs >= RECENT_MS) catchUpCount = CATCH_UP_COUNT;
+      lastFrameMs = Date.now();
+      for (const resolve of waiters) resolve(true);
+      if (!isHeartbeat) return;
+      isEchoPending = false;
+      if (catchUpCount === 0) return;
+      catchUpCount -= 1;
+      sendHeartbeat();
+    },
+    hasRecentFrame: () => !isStopped && Math.abs(Date.now() - lastFrameMs) < RECENT_MS,
+    waitForFrame(timeoutMs) {
+      if (isStopped) return Promise.resolve(false);
+      return new Promise((resolve) => {
+        // If the agent itself was delayed, the frame may be waiting, so poll for input once more.
+        const deadline = setTimeout(() => setImmediate(finish, false), timeoutMs);
+        function finish(hasFrame: boolean): void {
+          clearTimeout(deadline);
+          waiters.delete(finish);
+          resolve(hasFrame);
+        }
+        waiters.add(finish);
+      });
     },
     stop() {
       isStopped = true;
       clearInterval(timer);
-      resolveProbe?.(false);
-    },
-    async isResponsive() {
-      if (isStopped) return false;
-      if (performance.now() - lastSeenMs < PROBE_AFTER_MS) return true;
-      probe ??= startProbe();
-      return probe;
+      for (const resolve of waiters) resolve(false);
     },
   };
 }

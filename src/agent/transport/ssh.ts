@@ -1,8 +1,7 @@
-/** Starts and stops the ssh process, or other remote shell, that runs dshexec on a node. */
+/** The command line of the remote shell that runs dshexec on a node, and helpers for child processes. */
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
-import type { Readable, Writable } from 'node:stream';
+import type { Readable } from 'node:stream';
 import { dshexecCommand } from '../../core/text/shell-command.ts';
-import { PREAMBLE_NOISE_BYTES_MAX, RUNNER_PREAMBLE } from '../../core/wire/frame.ts';
 import { remoteArgv } from '../../system/remote-shell.ts';
 
 /** How to reach a node with the remote shell. */
@@ -21,7 +20,7 @@ export interface SshTarget {
  * Returns the argv that starts dshexec on the target.
  *
  * @param mode The option that selects what dshexec does, without its leading dashes, followed by
- *   any arguments. For example, `serve` starts a runner.
+ *   any arguments.
  * @throws If ssh would parse the destination as an option. Destinations may come from other nodes'
  *   daemons, so they are untrusted.
  */
@@ -33,92 +32,31 @@ export function sshArgv(
     throw new Error(`'${destination}': expected a host that does not begin with '-'`);
   }
   const command = `${dshexecCommand(environment['DSH_EXEC'])} --${mode}`;
-  return remoteArgv(remoteShell, destination, command);
+  return remoteArgv(remoteShell, destination, command, { outlastsOutages: true });
 }
 
-/** A runner, as seen through the remote shell process that started it. */
-export interface Runner {
-  /**
-   * Resolves when the runner's first frame can be read from `input`. That stream starts out paused,
-   * so the reader must resume it.
-   */
-  readonly ready: Promise<void>;
-  /** The stream from the runner: ssh's stdout. */
-  readonly input: Readable;
-  /** The stream to the runner: ssh's stdin. */
-  readonly output: Writable;
-  /** Resolves with a one-line reason when ssh has exited. */
-  readonly exited: Promise<string>;
-  /** Closes ssh's stdin, and kills ssh unless it exits by itself. */
-  stop(reason: string): void;
-}
-
-/** The time between closing ssh's stdin and SIGKILL. ssh normally exits within one round trip. */
-const STOP_GRACE_MS = 500;
 /**
  * How long to wait for EOF on stderr after ssh has exited. Another process may hold the pipe open.
  */
 const STDERR_GRACE_MS = 200;
 
 /**
- * Starts a runner on the target through the remote shell.
- *
- * @throws If the remote shell cannot be started.
- */
-export async function startRunner(target: SshTarget): Promise<Runner> {
-  const argv = sshArgv(target, 'serve');
-  const child = await spawnWithPipes(argv, target.environment);
-  const getLastErrorLine = trackLastLine(child.stderr);
-  let stopReason: string | undefined;
-  /**
-   * Any output that precedes the runner's preamble, such as what the login shell's startup files
-   * print. The preamble is a fixed byte sequence with which the runner begins its output.
-   */
-  let noise = Buffer.alloc(0);
-
-  function stop(reason: string): void {
-    if (stopReason !== undefined) return;
-    stopReason = reason;
-    child.stdin.destroy();
-    const timer = setTimeout(() => child.kill('SIGKILL'), STOP_GRACE_MS);
-    child.once('exit', () => clearTimeout(timer));
-  }
-
-  const ready = new Promise<void>((resolve) => {
-    child.stdout.on('data', function skipNoise(chunk: Buffer): void {
-      noise = Buffer.concat([noise, chunk]);
-      const preambleOffset = noise.indexOf(RUNNER_PREAMBLE);
-      if (preambleOffset >= 0) {
-        child.stdout.off('data', skipNoise);
-        child.stdout.pause();
-        child.stdout.unshift(noise.subarray(preambleOffset + RUNNER_PREAMBLE.length));
-        noise = Buffer.alloc(0);
-        resolve();
-      } else if (noise.length > PREAMBLE_NOISE_BYTES_MAX) {
-        stop('received unexpected output instead of a response from dshexec');
-      }
-    });
-  });
-  const exited = waitForExit(child).then((exitDescription) => {
-    const detail = getLastErrorLine() || lastLineOf(noise) || `${argv[0]} ${exitDescription}`;
-    return stopReason === undefined ? detail : `${stopReason} (${detail})`;
-  });
-  return { ready, input: child.stdout, output: child.stdin, exited, stop };
-}
-
-/**
- * Spawns a program with piped stdio.
+ * Spawns a program whose first `pipeCount` descriptors are sockets to this process.
  *
  * @throws A one-line error if the program cannot be started.
  */
 export function spawnWithPipes(
   [program, ...args]: readonly [string, ...string[]],
   environment: NodeJS.ProcessEnv,
+  pipeCount = 3,
 ): Promise<ChildProcessWithoutNullStreams> {
   return new Promise((resolve, reject) => {
     // Do not touch the child's pipes before the `spawn` event. If no file descriptors are left, the
     // pipes do not exist.
-    const child = spawn(program, args, { env: environment, stdio: 'pipe' });
+    const child = spawn(program, args, {
+      env: environment,
+      stdio: Array<'pipe'>(pipeCount).fill('pipe'),
+    });
     child.once('spawn', () => {
       // A write to an exiting process fails with EPIPE. The exit is reported separately.
       child.stdin.on('error', () => {});
@@ -142,7 +80,8 @@ export function trackLastLine(stream: Readable): () => string {
   return () => lastLineOf(tail);
 }
 
-function lastLineOf(bytes: Buffer): string {
+/** Returns the last nonblank line of a program's output, or an empty string. */
+export function lastLineOf(bytes: Buffer): string {
   const lines = bytes
     .subarray(-TAIL_BYTES)
     .toString('utf8')
@@ -154,7 +93,7 @@ function lastLineOf(bytes: Buffer): string {
  * Resolves with a description of the exit, once the process has exited and its stderr has been
  * read.
  */
-function waitForExit(child: ChildProcessWithoutNullStreams): Promise<string> {
+export function waitForExit(child: ChildProcessWithoutNullStreams): Promise<string> {
   return new Promise((resolve) => {
     child.once('exit', (status, signal) => {
       const description =

@@ -15,6 +15,10 @@ export function createDshexec(): Command {
       'The remote helper that dsh starts over ssh. The second form runs one command for dsh-classic, in the directory of the file LOCK and with umask MASK.',
     )
     .optionsGroup('Modes, which communicate over standard input and output:')
+    .option(
+      '--transport <ACTION> <ID>',
+      'start, resume or stop the connection ID, which outlives this login and carries the next two modes',
+    )
     .option('--serve', 'run the commands that dsh sends from another node')
     .option(
       '--files <UID> <GIDS>',

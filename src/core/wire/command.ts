@@ -94,6 +94,8 @@ export const commandTags = {
   inputCopy: 32,
   /** With file forwarding, the nonzero ID under which the file server knows the command. */
   commandId: 33,
+  /** How long the command may run without a heartbeat from the agent (`frame.ts`). */
+  leaseMs: 34,
 } as const;
 
 /** One bit for each of the file descriptors 0, 1 and 2. */

@@ -10,8 +10,9 @@
  *
  * A connection between client and agent carries one command, whose job number is 1. A channel
  * between agent and runner multiplexes many commands. The agent numbers them from 1, and never
- * reuses a number. Both sides start with HELLO. Before its HELLO, the runner prints RUNNER_PREAMBLE,
- * so that the agent can skip any text that the login shell's startup files have printed.
+ * reuses a number. Both sides start with HELLO. A channel runs over the resumable transport
+ * (`native/transport/packet.h`), which may split DATA frames and reorder the frames of different jobs.
+ * SIGNAL, ABANDON, RESIZE, CREDIT, BROKEN and keyboard input may also pass their own job's frames.
  *
  * The frames of one command are:
  *
@@ -24,7 +25,12 @@
  * arrive at any time before STARTED, so the client reads no input for the command until STARTED.
  * CLOCK accompanies STARTED and gives the agent the remote node's wall clock.
  *
- * If a channel breaks after START, the outcome is unknown and the client gets LOST. If the request
+ * The agent sends HEARTBEAT every HEARTBEAT_MS, but only after the runner has echoed the previous one.
+ * A heartbeat therefore proves that the agent has received the previous echo, and the runner counts
+ * all leases from the time at which it sent that echo. So no delay in the network can make a lease
+ * last longer on the runner than on the agent, which counts from the last frame that it received.
+ *
+ * If a channel closes or a lease expires after START, the outcome is unknown and the client gets LOST. If the request
  * allows retries, the command is instead rerun on another node, under two conditions. First, the
  * command has not yet sent any frame on its streams, because a rerun would duplicate its output.
  * Second, no DATA or SIGNAL frame has been sent to the command, because a rerun would not receive
@@ -55,11 +61,7 @@ import type { FailureReason } from '../outcome.ts';
  * also part of the name of the agent's socket, so incrementing it keeps new clients from using an
  * agent that was started before an upgrade.
  */
-export const PROTOCOL_VERSION = 4;
-/** The marker that separates a login shell's output from the runner's first frame. */
-export const RUNNER_PREAMBLE = '\0dsh-runner-1\n';
-/** How much login shell output may precede the preamble before the channel is closed. */
-export const PREAMBLE_NOISE_BYTES_MAX = 65_536;
+export const PROTOCOL_VERSION = 5;
 /** The size of a frame's length, job and type. */
 export const FRAME_HEADER_BYTES = 9;
 /**
@@ -67,8 +69,10 @@ export const FRAME_HEADER_BYTES = 9;
  * Linux accepts (6 MiB).
  */
 export const FRAME_PAYLOAD_BYTES_MAX = 8 * 1024 * 1024;
-/** The capability bits of HELLO. An agent sets `heartbeats` if it sends PING while commands run. */
-export const capabilities = { heartbeats: 32 } as const;
+/** The interval between heartbeats. */
+export const HEARTBEAT_MS = 1000;
+/** Added to every lease, because the runner's starting point may precede an outage by this much. */
+export const LEASE_SLACK_MS = 2 * HEARTBEAT_MS;
 /** The maximum number of stream bytes in one DATA frame. */
 export const DATA_BYTES_MAX = 65_536;
 /** The flow control window: how many bytes of a stream may be sent before a CREDIT is needed. */
@@ -100,6 +104,7 @@ export type Frame =
   | { readonly type: 'abandon' | 'ping' | 'pong' | 'keys' | 'background' }
   | { readonly type: 'timed-out' }
   | { readonly type: 'exit-pending'; readonly final: FinalFrame }
+  | { readonly type: 'heartbeat'; readonly leaseMs: number }
   | { readonly type: 'clock'; readonly timeMs: number }
   | { readonly type: 'input-offset'; readonly method: number; readonly offset: number }
   | { readonly type: 'connection'; readonly isConnected: 0 | 1 }
@@ -181,7 +186,14 @@ export const frameTypes: { readonly [T in FrameType]: number } = {
    * ^C and ^Z without the remote terminal.
    */
   connection: 33,
+  /** Carries how long the runner must wait for the agent, even if it has no jobs. */
+  heartbeat: 36,
 };
+
+/** Returns the time between SIGTERM and SIGKILL for a command whose lease has expired. */
+export function getLeaseGraceMs(leaseMs: number): number {
+  return Math.min(Math.max(Math.floor(leaseMs / 8), 1000), 30_000);
+}
 
 /** Returns whether a frame is the last one of its command. */
 export function isFinalFrame(frame: Frame): frame is FinalFrame {

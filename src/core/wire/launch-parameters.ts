@@ -19,6 +19,8 @@ export interface LaunchParameters {
   readonly namespacePid?: number;
   /** With file forwarding, the nonzero ID under which the file server knows the command. */
   readonly commandId?: number;
+  /** How long the command may run without a heartbeat from the agent. If absent, forever. */
+  readonly leaseMs?: number;
   /** The GPU locks to acquire, as `formatGpuLock` returns them. */
   readonly gpus?: readonly string[];
   /**
@@ -52,6 +54,7 @@ export function appendLaunchParameters(
     [commandTags.mountGeneration, parameters.mountGeneration],
     [commandTags.namespacePid, parameters.namespacePid],
     [commandTags.commandId, parameters.commandId],
+    [commandTags.leaseMs, parameters.leaseMs],
     ...gpus.map((lock) => [commandTags.gpu, lock] as const),
     ...environmentOverrides.map((variable) => [commandTags.environmentOverride, variable] as const),
     [commandTags.minNice, parameters.minNice],

@@ -4,7 +4,8 @@ import { chmodSync, copyFileSync, mkdirSync, readFileSync, rmSync, symlinkSync }
 import { machine } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { RUNNER_PREAMBLE } from '../../../src/core/wire/frame.ts';
+import { PROTOCOL_VERSION } from '../../../src/core/wire/frame.ts';
+import { encodeFrame } from '../../../src/core/wire/frame-codec.ts';
 import { copyRunner, nativeRunner } from '../program.ts';
 import { startRunner, toBytes } from '../../fixtures/runner.ts';
 import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
@@ -31,16 +32,20 @@ function run(argv: readonly string[]) {
   return { status, stdout, stderr };
 }
 
+const hello = Buffer.from(
+  encodeFrame(0, { type: 'hello', version: PROTOCOL_VERSION, capabilities: 0 }),
+).toString();
+
 describe('dshexec', () => {
   it('prints the version for --version', () => {
     const { version } = JSON.parse(readFileSync('package.json', 'utf8'));
     expect(run(['--version'])).toEqual({ status: 0, stdout: `dshexec ${version}\n`, stderr: '' });
   });
 
-  it('prints the preamble for --serve, and exits at the end of its input', () => {
+  it('sends HELLO for --serve, and exits at the end of its input', () => {
     const { status, stdout, stderr } = run(['--serve']);
     expect({ status, stderr }).toEqual({ status: 0, stderr: '' });
-    expect(stdout.startsWith(RUNNER_PREAMBLE)).toBe(true);
+    expect(stdout).toBe(hello);
   });
 
   it('prints a one-line error if the runner is missing', () => {
@@ -68,10 +73,10 @@ describe('the runner', () => {
     expect({ status, stdout }).toEqual({ status: 0, stdout: `dshexec ${version}\n` });
   });
 
-  it('prints the preamble, and exits at the end of its input', () => {
+  it('sends HELLO, and exits at the end of its input', () => {
     const { status, stdout, stderr } = serve(['--serve'], Buffer.alloc(0));
     expect({ status, stderr }).toEqual({ status: 0, stderr: '' });
-    expect(stdout.startsWith(RUNNER_PREAMBLE)).toBe(true);
+    expect(stdout).toBe(hello);
   });
 
   it.each([[[]], [['--serve', 'x']], [['more']]])('prints a usage error for %j', (argv) => {
@@ -87,7 +92,7 @@ describe('the runner', () => {
     runner.channel.send({ type: 'hello', version: 9, capabilities: 0 });
     expect(await runner.exited).toEqual({
       status: 125,
-      stderr: 'dshexec: protocol error: the agent speaks version 9, expected 4\n',
+      stderr: 'dshexec: protocol error: the agent speaks version 9, expected 5\n',
     });
   });
 

@@ -1,15 +1,9 @@
 /** Stress-tests the runner with many jobs and much data. Timings are printed, not asserted. */
 import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { readdirSync } from 'node:fs';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { encodeCommand, commandDefaults } from '../../../src/core/wire/command.ts';
-import {
-  DATA_BYTES_MAX,
-  isFinalFrame,
-  RUNNER_PREAMBLE,
-  STREAM_WINDOW_BYTES,
-} from '../../../src/core/wire/frame.ts';
+import { DATA_BYTES_MAX, isFinalFrame, STREAM_WINDOW_BYTES } from '../../../src/core/wire/frame.ts';
 import { createFrameLink } from '../../../src/agent/transport/frame-link.ts';
 import { startRunner, type TestRunner, toBytes } from '../../fixtures/runner.ts';
 import { childrenOf, peakMemoryBytes } from '../processes.ts';
@@ -25,8 +19,6 @@ const TIMEOUT_MS = 600_000;
  */
 async function streamThroughCat(totalBytes: number) {
   const child = spawn(nativeRunner, ['--serve'], { stdio: ['pipe', 'pipe', 'inherit'] });
-  await once(child.stdout, 'readable');
-  child.stdout.read(RUNNER_PREAMBLE.length);
   const chunk = new Uint8Array(DATA_BYTES_MAX);
   let sent = 0;
   let window = STREAM_WINDOW_BYTES;

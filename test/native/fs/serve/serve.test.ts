@@ -119,24 +119,6 @@ test('SEEK_DATA skips the hole in a sparse file', async () => {
   expect(Number(body.readBigUInt64LE(0))).toBe(MIB);
 });
 
-test('heartbeats continue while a slow disk handles queued requests', {
-  tags: ['strace'],
-}, async () => {
-  // Each mkdir takes longer than the heartbeat interval. The delay is in microseconds.
-  await start('exec strace -D -f -o /dev/null -e inject=mkdirat:delay_enter=1100000');
-  const { node, home: top } = kernel;
-  const heartbeatsAtReplies = new Set<number>();
-  await Promise.all(
-    ['a', 'b', 'c'].map((name) => {
-      const request = Buffer.concat([encodeStruct(0o755, 0), encodeNames(name)]);
-      return node.request(opcodes.mkdir, top.nodeId, request, () => {
-        heartbeatsAtReplies.add(node.heartbeats);
-      });
-    }),
-  );
-  expect(heartbeatsAtReplies.size, 'a heartbeat separates every two replies').toBe(3);
-});
-
 /** Mounts a network filesystem that never responds. */
 const mountHungFilesystem = `exec unshare -m sh -c '
   mkdir "$3/dead" && exec 3<>/dev/fuse &&

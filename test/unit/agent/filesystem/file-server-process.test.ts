@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { startFileServer } from '../../../../src/agent/filesystem/file-server-process.ts';
 
 test('a login that hangs times out', async () => {
-  const started = startFileServer(['sleep', '1000'], process.env, 100);
+  const started = startFileServer(['sleep', '1000'], 100);
   await expect(started).rejects.toThrow('no response within 100ms');
 });
 
@@ -15,7 +15,7 @@ test('running out of file descriptors fails the start without crashing the agent
   } catch {
     // All descriptors are now in use.
   }
-  const started = startFileServer(['sleep', '1000'], process.env, 60_000);
+  const started = startFileServer(['sleep', '1000'], 60_000);
   for (const file of files) closeSync(file);
   await expect(started).rejects.toThrow(/^cannot run sleep: spawn sleep EMFILE$/);
 });

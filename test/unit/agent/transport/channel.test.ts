@@ -77,10 +77,8 @@ test('a channel that died while it was idle is replaced', async () => {
 test('an unresponsive idle channel is replaced before a command is sent', async () => {
   harness = await startHarness(programs, ['ignores-ping']);
   const first = await runOnce();
-  // The fake clock starts at 0.
-  const nowMs = performance.now();
-  vi.useFakeTimers({ toFake: ['performance'] });
-  vi.advanceTimersByTime(nowMs + 60_000);
+  // A suspended computer has only its wall clock to tell.
+  vi.setSystemTime(Date.now() + 60_000);
   const second = await runOnce();
   expect(second).not.toBe(first);
   expect(readCalls()).toHaveLength(2);

@@ -1,0 +1,184 @@
+/*
+ * The remote end, which starts the runner and the remote filesystems, and outlives any one login. Each login
+ * hands over its standard input and output, and then only waits, because sshd closes them when it exits.
+ *
+ * This end has no timeout of its own. It exits with the runner, which enforces the lease.
+ */
+#include "transport.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "control-socket.h"
+#include "descriptors.h"
+#include "diagnostic.h"
+#include "installation.h"
+
+enum { ARGUMENTS_MAX = 8, FIRST_LOGIN_TIMEOUT_MS = 60 * 1000 };
+
+/* The texts of the two requests. */
+static const char attach_request[] = "attach";
+static const char stop_request[] = "stop";
+
+struct remote_end {
+	/* The first member, so that open_stream can find the others. */
+	struct transport transport;
+	const char *dshexec;
+	/* The control connection of the login that provides the current connection, or -1. */
+	int login;
+};
+
+_Noreturn static void exec_program(const char *dshexec, const struct packet *open, int socket, int errors)
+{
+	char *argv[ARGUMENTS_MAX + 1] = {(char *)dshexec};
+	char *arguments = strndup((const char *)open->payload, open->length);
+	for (size_t i = 1; i < ARGUMENTS_MAX; i += 1)
+		argv[i] = strsep(&arguments, " ");
+	dup2(socket, STDIN_FILENO);
+	dup2(socket, STDOUT_FILENO);
+	dup2(errors, STDERR_FILENO);
+	signal(SIGCHLD, SIG_DFL);
+	signal(SIGPIPE, SIG_DFL);
+	execv(dshexec, argv);
+	print_diagnostic("cannot run %s: %s", dshexec, strerror(errno));
+	_exit(EXIT_NOT_FOUND);
+}
+
+static void open_stream(struct transport *transport, const struct packet *open)
+{
+	int sockets[2] = {-1, -1}, errors[2] = {-1, -1};
+	bool has_descriptors = socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, sockets) == 0 &&
+	                       pipe2(errors, O_CLOEXEC) == 0;
+	pid_t child = has_descriptors ? fork() : -1;
+	if (child == 0)
+		exec_program(((struct remote_end *)transport)->dshexec, open, sockets[1], errors[1]);
+	if (child > 0) {
+		set_nonblocking(errors[0]);
+		add_stream(transport, open->stream, sockets[0])->error_input = errors[0];
+	} else {
+		char reason[128];
+		int length = snprintf(reason, sizeof reason, "cannot start a process on the node: %s\n",
+		                      strerror(errno));
+		sequencer_send(&transport->sequencer, (struct packet){PACKET_CLOSE, open->stream,
+		                                                      (uint8_t *)reason, (size_t)length});
+		close_descriptor(&sockets[0]);
+		close_descriptor(&errors[0]);
+	}
+	close_descriptor(&sockets[1]);
+	close_descriptor(&errors[1]);
+}
+
+/* Lets the current login exit. The byte tells it that this end is still running. */
+static void release_login(struct remote_end *self)
+{
+	if (self->login >= 0)
+		send(self->login, "", 1, MSG_DONTWAIT);
+	close_descriptor(&self->login);
+}
+
+static void handle_request(struct remote_end *self, struct control_request *request)
+{
+	static const char preamble[] = TRANSPORT_PREAMBLE;
+	if (strcmp(request->text, stop_request) == 0)
+		exit(0);
+	set_nonblocking(request->descriptors[1]);
+	/* A login that the agent has given up must not displace a connection that works. */
+	if (write(request->descriptors[1], preamble, sizeof preamble - 1) != sizeof preamble - 1) {
+		send(request->socket, "", 1, MSG_DONTWAIT);
+		control_close(request);
+		return;
+	}
+	release_login(self);
+	self->login = request->socket;
+	transport_reconnect(&self->transport, request->descriptors[0], request->descriptors[1]);
+}
+
+static bool poll_once(struct remote_end *self, int listener, const char *id)
+{
+	static struct control_request request;
+	struct transport *transport = &self->transport;
+	transport->list.count = 0;
+	int listener_index = watch_add(&transport->list, listener, POLLIN);
+	if (!transport_poll(transport))
+		return false;
+	if (transport->input < 0)
+		release_login(self);
+	if (watch_is_ready(&transport->list, listener_index) && control_accept(listener, id, &request))
+		handle_request(self, &request);
+	return true;
+}
+
+_Noreturn static void run_remote_end(int listener, const char *id, const char *dshexec)
+{
+	static const char serve[] = "--serve";
+	static struct remote_end self = {.login = -1};
+	static struct control_request first_login = {.socket = -1};
+	setsid();
+	close_descriptors_except(&listener, 1);
+	open_missing_standard_descriptors();
+	lock_installation();
+	signal(SIGPIPE, SIG_IGN);
+	/* Let the kernel reap the programs. Their streams show when they exit. */
+	signal(SIGCHLD, SIG_IGN);
+	transport_init(&self.transport);
+	self.dshexec = dshexec;
+	self.transport.open_stream = open_stream;
+	open_stream(&self.transport,
+	            &(struct packet){PACKET_OPEN, CHANNEL_STREAM, (const uint8_t *)serve, sizeof serve - 1});
+	while (!control_accept(listener, id, &first_login))
+		if (poll(&(struct pollfd){.fd = listener, .events = POLLIN}, 1, FIRST_LOGIN_TIMEOUT_MS) == 0)
+			exit(0);
+	handle_request(&self, &first_login);
+	/* Until the agent's first packet has arrived, the runner has no lease, and so nobody to wait for. */
+	while (find_stream(&self.transport, CHANNEL_STREAM) != NULL &&
+	       (self.transport.input >= 0 || self.transport.sequencer.received_offset > 0) &&
+	       poll_once(&self, listener, id))
+		continue;
+	transport_finish(&self.transport);
+	exit(0);
+}
+
+bool start_remote_end(const char *id, const char *dshexec)
+{
+	int listener = control_listen(END_REMOTE, id);
+	pid_t child = listener < 0 ? -1 : fork();
+	if (child == 0)
+		run_remote_end(listener, id, dshexec);
+	if (child < 0)
+		print_diagnostic("cannot start the remote end of the transport: %s", strerror(errno));
+	close_descriptor(&listener);
+	return child > 0;
+}
+
+/* Sends a request, and waits until the remote end is done with it or sshd has gone. Returns an exit status. */
+static int run_request(const char *id, const char *text)
+{
+	int connection = control_send(END_REMOTE, id, text, (int[]){STDIN_FILENO, STDOUT_FILENO});
+	if (connection < 0 && errno != ECONNREFUSED) {
+		print_diagnostic("cannot reach the remote end of the transport: %s", strerror(errno));
+		return EXIT_NOT_STARTED;
+	}
+	if (connection < 0)
+		return EXIT_LOST;
+	struct pollfd watched[] = {{.fd = connection, .events = POLLIN}, {.fd = STDOUT_FILENO}};
+	while (poll(watched, 2, -1) < 0 && errno == EINTR)
+		continue;
+	return watched[0].revents != 0 && read(connection, &(char){0}, 1) <= 0 ? EXIT_LOST : 0;
+}
+
+int attach_login(const char *id)
+{
+	return run_request(id, attach_request);
+}
+
+int stop_remote_end(const char *id)
+{
+	int status = run_request(id, stop_request);
+	return status == EXIT_LOST ? 0 : status;
+}

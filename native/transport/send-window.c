@@ -1,0 +1,73 @@
+/* Measures round trips and adapts the send window to them. */
+#include "send-window.h"
+
+#include "clock.h"
+
+enum {
+	/* The tolerated queueing delay, on top of half the base round-trip time. It absorbs Wi-Fi's jitter. */
+	TARGET_DELAY_MS = 40,
+	/* Acknowledgments per window. A stream that becomes active waits for at most one of these parts. */
+	PART_COUNT = 4,
+	/* Less room than this counts as none, so that packets do not become tiny. */
+	ALLOWANCE_BYTES_MIN = 1024,
+};
+
+static size_t clamp(size_t value, size_t min, size_t max)
+{
+	return value < min ? min : value > max ? max : value;
+}
+
+void send_window_reset(struct send_window *self)
+{
+	*self = (struct send_window){.bytes = 2 * WINDOW_BYTES_MIN, .base_rtt_ms = NEVER};
+}
+
+size_t send_window_allowance(const struct send_window *self, const struct sequencer *sequencer)
+{
+	size_t used_bytes = sequencer_unacknowledged_bytes(sequencer);
+	if (used_bytes + ALLOWANCE_BYTES_MIN > self->bytes)
+		return 0;
+	return clamp(self->bytes - used_bytes, 0,
+	             clamp(self->bytes / PART_COUNT, 0, PACKET_PAYLOAD_BYTES_MAX));
+}
+
+static int64_t target_rtt_ms(const struct send_window *self)
+{
+	return self->base_rtt_ms + self->base_rtt_ms / 2 + TARGET_DELAY_MS;
+}
+
+static void finish_sample(struct send_window *self, int64_t rtt_ms)
+{
+	/*
+	 * A delay that persists with the smallest window comes from other traffic or a new route. Accepting it keeps
+	 * the transport from starving beside a download.
+	 */
+	if (rtt_ms < self->base_rtt_ms || (self->bytes == WINDOW_BYTES_MIN && rtt_ms > target_rtt_ms(self)))
+		self->base_rtt_ms = rtt_ms;
+	size_t ideal_bytes = (size_t)((int64_t)self->bytes * target_rtt_ms(self) / (rtt_ms + 1));
+	size_t limit_bytes = clamp(self->was_full ? 2 * self->bytes : self->bytes, 0, WINDOW_BYTES_MAX);
+	self->bytes = clamp(ideal_bytes, WINDOW_BYTES_MIN, limit_bytes);
+	self->sample_offset = 0;
+}
+
+static void request_ack(struct send_window *self, struct sequencer *sequencer, int64_t time_ms)
+{
+	sequencer_send(sequencer, (struct packet){.type = PACKET_ACK_REQUEST});
+	self->requested_offset = sequencer_end_offset(sequencer);
+	if (self->sample_offset != 0)
+		return;
+	self->sample_offset = self->requested_offset;
+	self->sample_start_ms = time_ms;
+	self->was_full = false;
+}
+
+void send_window_update(struct send_window *self, struct sequencer *sequencer, int64_t time_ms)
+{
+	if (self->sample_offset != 0 && sequencer->acknowledged_offset >= self->sample_offset)
+		finish_sample(self, time_ms - self->sample_start_ms);
+	if (self->requested_offset < sequencer->acknowledged_offset)
+		self->requested_offset = sequencer->acknowledged_offset;
+	if (sequencer_end_offset(sequencer) - self->requested_offset >= self->bytes / PART_COUNT)
+		request_ack(self, sequencer, time_ms);
+	self->was_full = self->was_full || send_window_allowance(self, sequencer) == 0;
+}

@@ -1,0 +1,105 @@
+/*
+ * One end of the transport. It connects local sockets, its _streams_, to the other end through the current
+ * _connection_, which is the standard input and output of an ssh login. This header declares what the files that
+ * perform I/O share.
+ */
+#ifndef DSH_TRANSPORT_H
+#define DSH_TRANSPORT_H
+
+#include "frame-scheduler.h"
+#include "link.h"
+#include "send-window.h"
+
+/* How much of a program's standard error is retained, to explain why its stream has closed. */
+enum { ERROR_TAIL_BYTES = 1024 };
+
+/* A byte stream between a program on each node. */
+struct stream {
+	struct stream *next;
+	uint32_t number;
+	int socket;
+	/* At the local end, where to report why the stream has closed. Otherwise -1. */
+	int error_output;
+	/* At the remote end, a pipe from the program's standard error, and what it printed last. Otherwise -1. */
+	int error_input;
+	struct buffer error_tail;
+	/* How many more bytes the peer accepts, and how many have been delivered since the last CREDIT. */
+	uint64_t credit_bytes;
+	size_t delivered_bytes;
+	/* Received data that the socket has not accepted yet. */
+	struct buffer pending;
+	/* True once the peer has closed the stream, and once the socket has reached end of file. */
+	bool is_closed_by_peer;
+	bool has_eof;
+	/* True if the socket may have more to read. */
+	bool is_readable;
+	/* The indexes of `socket` and `error_input` in the watch list, or -1. */
+	int socket_watch_index;
+	int error_watch_index;
+};
+
+/* The state of one end. */
+struct transport {
+	struct sequencer sequencer;
+	struct send_window window;
+	/* The connection's descriptors, or -1 during an outage. */
+	int input;
+	int output;
+	/* The open streams, least recently served first. */
+	struct stream *streams;
+	/* The outgoing frames of CHANNEL_STREAM. */
+	struct frame_scheduler frames;
+	/* Handles PACKET_OPEN. NULL at the local end, because a node must not start anything there. */
+	void (*open_stream)(struct transport *self, const struct packet *packet);
+	struct watch_list list;
+};
+
+/* transport.c */
+
+/* Initializes an end that has no connection and no streams yet. */
+void transport_init(struct transport *self);
+/* Replaces the connection. Takes ownership of both descriptors, which are distinct, or both -1 for none. */
+void transport_reconnect(struct transport *self, int input, int output);
+/*
+ * Waits for an event on the connection, a stream or a descriptor that the caller has just put in `list`, and
+ * moves data. Returns false once the channel has closed. Exits the process if the peer violates the protocol.
+ */
+bool transport_poll(struct transport *self);
+/* Writes the remaining packets, unless that takes too long. Call it before exiting. */
+void transport_finish(struct transport *self);
+
+/* streams.c */
+
+/* Adds a stream, which takes ownership of `socket`. */
+struct stream *add_stream(struct transport *self, uint32_t number, int socket);
+/* Returns the open stream with this number, or NULL. */
+struct stream *find_stream(const struct transport *self, uint32_t number);
+/* Adds the streams' descriptors to the watch list. */
+void watch_streams(struct transport *self);
+/* Handles a DATA, CREDIT or CLOSE packet. Returns false on a protocol violation. */
+bool deliver_packet(struct transport *self, const struct packet *packet);
+/* Handles the events in the watch list, and turns as much input into packets as the window allows. */
+void serve_streams(struct transport *self);
+
+/* local.c */
+
+/* Runs the local end, whose channel is the socket on descriptor 3. Prints a line once it is ready. Returns an exit status. */
+int run_local_end(const char *id);
+/* Executes a remote shell, whose input and output become the connection once the remote end responds. */
+int exec_login(const char *id, char *const argv[]);
+/* Connects the socket on standard input to a new `dshexec ARGUMENTS` on the node. Returns an exit status. */
+int request_stream(const char *id, const char *arguments);
+
+/* remote.c */
+
+/* Forks the remote end, whose streams run the program `dshexec`. Returns false after printing an error. */
+bool start_remote_end(const char *id, const char *dshexec);
+/*
+ * Makes standard input and output the remote end's connection, and waits until it is replaced or lost. Returns
+ * EXIT_LOST if the remote end has exited, and otherwise another exit status.
+ */
+int attach_login(const char *id);
+/* Makes the remote end exit, if it still runs. Returns an exit status. */
+int stop_remote_end(const char *id);
+
+#endif

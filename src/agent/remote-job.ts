@@ -1,0 +1,133 @@
+/**
+ * Starts a command on a channel, and ties it to its forwarded files and to its user's patience: it
+ * is lost with its files, and a signal cancels it even if the node is unreachable.
+ */
+import { constants } from 'node:os';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type Frame, isFinalFrame } from '../core/wire/frame.ts';
+import type { CommandFiles } from './relay.ts';
+import type { Channel, RemoteJob, RemoteJobHandlers } from './transport/channel.ts';
+
+/** One attempt to run a command. */
+export interface Attempt {
+  readonly channel: Channel;
+  /** The payload of START. */
+  readonly command: Uint8Array;
+  readonly files: CommandFiles;
+  readonly leaseMs: number;
+}
+
+/** The handlers of an attempt. A final frame, `onLost` or `onCanceled` ends it. */
+export interface AttemptHandlers extends RemoteJobHandlers {
+  /** Called if a signal to terminate could not be delivered, so the job was abandoned instead. */
+  onCanceled(signal: number): void;
+}
+
+/**
+ * How long each signal that asks for termination waits for the node to show that it is reachable.
+ * The first two come from the keyboard, and must return the prompt within 2 s. The others wait
+ * longer, so that a brief stall does not cost a job its chance to checkpoint.
+ */
+const signalTimeoutsMs = new Map([
+  [constants.signals.SIGINT, 1300],
+  [constants.signals.SIGQUIT, 1300],
+  [constants.signals.SIGTERM, 5000],
+  [constants.signals.SIGHUP, 5000],
+]);
+
+/** Starts the job like `Channel.start`. Returns undefined if its channel or its files are gone. */
+export function startRemoteJob(attempt: Attempt, handlers: AttemptHandlers): RemoteJob | undefined {
+  const { channel, command, files, leaseMs } = attempt;
+  let hasEnded = false;
+  if (files.stopSignal?.aborted) return undefined;
+
+  /** Returns true the first time that it is called. */
+  function end(): boolean {
+    files.stopSignal?.removeEventListener('abort', onFilesLost);
+    return !hasEnded && (hasEnded = true);
+  }
+
+  // Without its files, the command might continue and appear to succeed.
+  function onFilesLost(): void {
+    void job
+      ?.abandon()
+      .then((reason) => end() && handlers.onLost(reason ?? String(files.stopSignal?.reason)));
+  }
+
+  async function cancelIfUnreachable(signal: number): Promise<void> {
+    const timeoutMs = signalTimeoutsMs.get(signal);
+    if (timeoutMs === undefined) return;
+    if (channel.isConnected() && (await channel.probe(timeoutMs))) return;
+    if (!end()) return;
+    void job?.abandon();
+    handlers.onCanceled(signal);
+  }
+
+  const job = channel.start(command, leaseMs, {
+    ...handlers,
+    onFrame(frame) {
+      if (frame.type === 'background') return retainFiles(attempt);
+      if (isFinalFrame(frame)) end();
+      handlers.onFrame(frame);
+    },
+    onLost: (reason) => end() && handlers.onLost(reason),
+  });
+  if (!job) return undefined;
+  files.stopSignal?.addEventListener('abort', onFilesLost);
+  const send = files.flushInvalidations
+    ? orderAfterInvalidations(job, files.flushInvalidations)
+    : job.send;
+  return {
+    send(frame) {
+      send(frame);
+      if (frame.type === 'signal') void cancelIfUnreachable(frame.signal);
+    },
+    abandon() {
+      end();
+      return job.abandon();
+    },
+  };
+}
+
+/** Passes the command's lease on to the processes that it has left running. */
+function retainFiles({ channel, files, leaseMs }: Attempt): void {
+  void files.retain?.().finally(channel.acquireLease(leaseMs, { onLost() {} }));
+}
+
+/** The longest time that a signal waits for earlier frames and cache invalidations. */
+const SIGNAL_DELAY_MS_MAX = 500;
+
+/**
+ * Returns a function that sends each frame to the job only after the remote node has processed all earlier cache
+ * invalidations.
+ *
+ * With file forwarding, input and signals travel in one stream of the transport, and invalidations
+ * in another. Input or a signal may prompt the command to read a changed file, so neither may overtake
+ * the invalidation of that file.
+ */
+function orderAfterInvalidations(
+  job: RemoteJob,
+  flushInvalidations: () => Promise<void>,
+): RemoteJob['send'] {
+  let previousFrameSent = Promise.resolve();
+  return (frame) => {
+    if (frame.type === 'credit') return job.send(frame);
+    const copy = copyFrame(frame);
+    const barriers: Promise<unknown>[] = [Promise.all([previousFrameSent, flushInvalidations()])];
+    // If a local filesystem hangs, ^C must still interrupt the command.
+    if (frame.type === 'signal')
+      barriers.push(sleep(SIGNAL_DELAY_MS_MAX, undefined, { ref: false }));
+    const forwarded = Promise.race(barriers).then(() => job.send(copy));
+    // This rejects only if file forwarding has failed, which ends the command anyway.
+    forwarded.catch(() => {});
+    if (frame.type !== 'signal') previousFrameSent = forwarded;
+  };
+}
+
+/**
+ * Copies a frame so that it can be stored. The bytes of a received frame are valid only during the
+ * handler call that delivers it.
+ */
+export function copyFrame(frame: Frame): Frame {
+  return frame.type === 'data' ? { ...frame, bytes: new Uint8Array(frame.bytes) } : frame;
+}

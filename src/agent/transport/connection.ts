@@ -1,0 +1,100 @@
+/**
+ * Keeps a transport connected for as long as any lease on it lasts: detects outages, reconnects,
+ * informs the leases' holders, and expires their leases.
+ */
+import type { Frame } from '../../core/wire/frame.ts';
+import { createHeartbeatMonitor } from './heartbeat.ts';
+import { createLeases, type LeaseHolder, SHORT_LEASE_MS } from './leases.ts';
+import type { Transport } from './transport.ts';
+
+/** The state of the connection to one node. */
+export interface Connection {
+  /** Returns false during an outage. */
+  isConnected(): boolean;
+  /** Returns true if the runner has sent a frame recently, or responds in time. */
+  isResponsive(timeoutMs: number): Promise<boolean>;
+  /** Returns true if the runner responds in time from now on. */
+  probe(timeoutMs: number): Promise<boolean>;
+  /** Keeps the channel open through outages up to this long. Returns a function that ends that. */
+  acquireLease(leaseMs: number, holder: LeaseHolder): () => void;
+  hasLeases(): boolean;
+}
+
+/** The functions that only the connection's channel calls. */
+export interface ConnectionControl {
+  /** Records that a frame has arrived from the runner. */
+  recordFrame(frame: Frame): void;
+  /** Ends all leases and stops the timer. */
+  close(reason: string): void;
+}
+
+/** An outage begins after this much silence, or when ssh exits. */
+const OUTAGE_SILENCE_MS = 4000;
+
+/**
+ * Starts monitoring a transport.
+ *
+ * @param send Sends a frame about the channel itself to the runner.
+ */
+export function monitorConnection(
+  transport: Transport,
+  send: (frame: Frame) => void,
+): Connection & ConnectionControl {
+  const leases = createLeases();
+  const hasLeases = (): boolean => leases.getHolders().length > 0;
+  let isConnected = true;
+  /** The latest reason why a login has ended during this outage. */
+  let lastError = '';
+
+  function setConnected(value: boolean): void {
+    if (isConnected === value) return;
+    isConnected = value;
+    if (isConnected) transport.resetBackoff();
+    for (const holder of leases.getHolders()) holder.onConnectionChange?.(isConnected);
+  }
+
+  const heartbeat = createHeartbeatMonitor({
+    sendHeartbeat: () => send({ type: 'heartbeat', leaseMs: leases.getChannelLeaseMs() }),
+    onInterval(silenceMs) {
+      if (silenceMs >= OUTAGE_SILENCE_MS) setConnected(false);
+      if (isConnected) return;
+      leases.expire(silenceMs, lastError);
+      if (hasLeases() || silenceMs < SHORT_LEASE_MS) transport.reconnect();
+      else transport.stop('the connection was lost');
+    },
+  });
+
+  function probe(timeoutMs: number): Promise<boolean> {
+    send({ type: 'ping' });
+    return heartbeat.waitForFrame(timeoutMs);
+  }
+
+  transport.onLoginExit(({ kind, reason }) => {
+    setConnected(false);
+    if (kind === 'rejected' && reason !== lastError)
+      for (const holder of leases.getHolders())
+        holder.onProblem?.(`cannot log in again: ${reason}`);
+    lastError = reason;
+    transport.reconnect();
+  });
+
+  return {
+    isConnected: () => isConnected,
+    isResponsive: async (timeoutMs) =>
+      (isConnected && heartbeat.hasRecentFrame()) || probe(timeoutMs),
+    probe,
+    acquireLease: leases.acquire,
+    hasLeases,
+    recordFrame(frame) {
+      heartbeat.recordFrame(frame.type === 'heartbeat');
+      // Frames that arrive after ssh has exited were sent before that.
+      if (isConnected || !transport.hasLogin()) return;
+      lastError = '';
+      setConnected(true);
+    },
+    close(reason) {
+      heartbeat.stop();
+      leases.close(reason);
+    },
+  };
+}

@@ -1,0 +1,74 @@
+/**
+ * The leases of one channel. A lease says for how long an outage its holder waits, and is the only
+ * timeout that can end a command.
+ *
+ * The runner enforces the same lease, counted from an earlier moment (`frame.ts`). Here a lease
+ * expires only once the runner must have killed the command, so a rerun cannot overlap with it.
+ */
+import { formatDuration } from '../../core/text/quantity.ts';
+import { getLeaseGraceMs, LEASE_SLACK_MS } from '../../core/wire/frame.ts';
+
+/** The default lease of a command. It outlasts a night with the laptop closed. */
+export const DEFAULT_LEASE_MS = 24 * 3_600_000;
+/**
+ * The lease of work that is cheaper to repeat than to wait for: recipe commands, the preparation of
+ * a command, and an idle channel.
+ */
+export const SHORT_LEASE_MS = 15_000;
+
+/** The functions through which a lease's holder follows an outage. */
+export interface LeaseHolder {
+  /** Called when an outage begins and when it ends. */
+  onConnectionChange?(isConnected: boolean): void;
+  /** Called with a problem that prolongs the outage, and that the user may be able to fix. */
+  onProblem?(message: string): void;
+  /** Called if the lease expires or the channel closes before the lease is released. */
+  onLost(reason: string): void;
+}
+
+/** The current leases of a channel. */
+export interface Leases {
+  /** Adds a lease, and returns a function that releases it. */
+  acquire(leaseMs: number, holder: LeaseHolder): () => void;
+  getHolders(): readonly LeaseHolder[];
+  /** Returns how long the runner must wait for the agent: the longest lease, or the short one. */
+  getChannelLeaseMs(): number;
+  /** Ends the leases that have expired. `detail` is appended to their reason, if it is not empty. */
+  expire(silenceMs: number, detail: string): void;
+  /** Ends all leases. */
+  close(reason: string): void;
+}
+
+/** The time that the runner may take to kill a command's processes after the grace period. */
+const KILL_MS = 1000;
+
+/** Creates an empty set of leases. */
+export function createLeases(): Leases {
+  const leases = new Set<{ readonly leaseMs: number; readonly holder: LeaseHolder }>();
+  return {
+    acquire(leaseMs, holder) {
+      const lease = { leaseMs, holder };
+      leases.add(lease);
+      return () => void leases.delete(lease);
+    },
+    getHolders: () => [...leases].map(({ holder }) => holder),
+    getChannelLeaseMs: () =>
+      [...leases].reduce((longestMs, { leaseMs }) => Math.max(longestMs, leaseMs), SHORT_LEASE_MS),
+    expire(silenceMs, detail) {
+      for (const lease of leases) {
+        const { leaseMs, holder } = lease;
+        if (silenceMs < leaseMs + LEASE_SLACK_MS + getLeaseGraceMs(leaseMs) + KILL_MS) continue;
+        leases.delete(lease);
+        holder.onLost(
+          `the lease of ${formatDuration(leaseMs)} has expired${detail && ` (${detail})`}`,
+        );
+      }
+    },
+    close(reason) {
+      for (const lease of leases) {
+        leases.delete(lease);
+        lease.holder.onLost(reason);
+      }
+    },
+  };
+}

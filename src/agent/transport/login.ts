@@ -1,0 +1,114 @@
+/** One ssh login that carries a transport, or tries to. */
+import { exitStatuses } from '../../core/outcome.ts';
+import { formatDuration } from '../../core/text/quantity.ts';
+import { findNativeProgram } from '../../system/native-programs.ts';
+import {
+  lastLineOf,
+  type SshTarget,
+  spawnWithPipes,
+  sshArgv,
+  trackLastLine,
+  waitForExit,
+} from './ssh.ts';
+
+/** A running ssh, or other remote shell. */
+export interface Login {
+  /** Resolves with true once the remote end has responded, or with false if ssh exits first. */
+  readonly responded: Promise<boolean>;
+  /** Resolves when ssh has exited. */
+  readonly exited: Promise<LoginExit>;
+  /** Kills ssh. */
+  kill(reason: string): void;
+}
+
+/** How a login has ended. */
+export interface LoginExit {
+  /**
+   * - `gone`: the node is reachable, but the transport's remote end no longer exists.
+   * - `rejected`: authentication has failed.
+   * - `failed`: anything else, such as a network error.
+   */
+  readonly kind: 'gone' | 'rejected' | 'failed';
+  /** One line. */
+  readonly reason: string;
+}
+
+/** What a login does with the remote end (`native/transport/main.c`). */
+export type LoginAction = 'start' | 'resume' | 'stop';
+
+/** Separates the login shell's output from the first packet (`native/transport/packet.h`). */
+const PREAMBLE = '\0dsh-transport-1\n';
+/** How much output may precede the preamble. */
+const NOISE_BYTES_MAX = 65_536;
+const rejectionPattern =
+  /Permission denied \(|authentication failures|Host key verification failed|^Access denied/i;
+const endedSlurmJobPattern = /^srun: .*(?:expired|invalid job|already complet)/i;
+
+/**
+ * Logs in to the target, for the transport `id`. A failure shows in the result's promises.
+ *
+ * @param timeoutMs How long the remote end may take to respond.
+ * @throws If the target is invalid, or no process can be started.
+ */
+export async function startLogin(
+  target: SshTarget,
+  action: LoginAction,
+  id: string,
+  timeoutMs: number,
+): Promise<Login> {
+  const argv = sshArgv(target, `transport ${action} ${id}`);
+  // ssh gets a socket to the local end, which copies the output up to the preamble to `stdout`.
+  const wrapper = action === 'stop' ? [] : [findNativeProgram('dsh-transport'), 'login', id];
+  // Nobody expects a prompt in the middle of a command, even if the first login may show one.
+  const environment =
+    action === 'start'
+      ? target.environment
+      : { ...target.environment, SSH_ASKPASS_REQUIRE: 'never' };
+  const child = await spawnWithPipes([...wrapper, ...argv] as typeof argv, environment);
+  const getLastErrorLine = trackLastLine(child.stderr);
+  const timer = setTimeout(
+    () => kill(`no response within ${formatDuration(timeoutMs)}`),
+    timeoutMs,
+  );
+  let killReason: string | undefined;
+  let noise = Buffer.alloc(0);
+
+  function kill(reason: string): void {
+    killReason ??= reason;
+    child.kill('SIGKILL');
+  }
+
+  const exited = waitForExit(child).then((description): LoginExit => {
+    clearTimeout(timer);
+    const output = getLastErrorLine().replace(/^dsh-transport: /, '') || lastLineOf(noise);
+    const kind = classifyExit(child.exitCode, output);
+    if (killReason === undefined) return { kind, reason: output || `${argv[0]} ${description}` };
+    return { kind, reason: output ? `${killReason} (${output})` : killReason };
+  });
+  const responded = new Promise<boolean>((resolve) => {
+    void exited.then(() => resolve(false));
+    child.stdout.on('data', (chunk: Buffer) => {
+      noise = Buffer.concat([noise, chunk]);
+      if (noise.includes(PREAMBLE)) {
+        noise = Buffer.alloc(0);
+        clearTimeout(timer);
+        resolve(true);
+      } else if (noise.length > NOISE_BYTES_MAX) {
+        child.stdout.destroy();
+        kill('received unexpected output instead of a response from dshexec');
+      }
+    });
+  });
+  return { responded, exited, kill };
+}
+
+function classifyExit(status: number | null, output: string): LoginExit['kind'] {
+  // dshexec is not found if a reboot has emptied /tmp.
+  if (
+    status === exitStatuses.lost ||
+    status === exitStatuses.notFound ||
+    endedSlurmJobPattern.test(output)
+  )
+    return 'gone';
+  return rejectionPattern.test(output) ? 'rejected' : 'failed';
+}
