@@ -123,8 +123,17 @@ $(OUTPUT)/fuzz-server: $(FUZZ_SERVER:%.c=$(OUTPUT)/%.o)
 $(OUTPUT)/fuzz-server: LINKING := -Wl,--wrap=start_remote_shell,--wrap=_exit,--wrap=pwritev64v2,--wrap=setxattr
 $(OUTPUT)/fuzz/%.o: OPTIONS += -iquote fuzz -iquote fs -iquote runner
 
+# The tests of the transport's state machines.
+SIMULATIONS := $(patsubst ../test/native/transport/%.c,$(OUTPUT)/%,$(wildcard ../test/native/transport/*.c))
+simulations: $(SIMULATIONS)
+sanitized-simulations:
+	@$(MAKE) --no-print-directory SAN=1 simulations
+
+$(SIMULATIONS): $(OUTPUT)/%: ../test/native/transport/%.c $(filter-out %/main.o,$(TRANSPORT:%.c=$(OUTPUT)/%.o))
+	$(CC) $(OPTIONS) -iquote transport $(CFLAGS) $(LDFLAGS) -o $@ $^
+
 clean:
 	rm -rf $(BUILD)
 
-.PHONY: all sanitized fuzz-frames fuzz-server clean
+.PHONY: all sanitized fuzz-frames fuzz-server simulations sanitized-simulations clean
 -include $(wildcard $(OUTPUT)/*/*.d $(OUTPUT)/*/*/*.d $(OUTPUT)/*/*/*/*.d)

@@ -18,8 +18,11 @@ enum { WINDOW_BYTES_MIN = 16 * 1024, WINDOW_BYTES_MAX = 4 * 1024 * 1024 };
 /* The window of one connection. Initialize it with send_window_reset. */
 struct send_window {
 	size_t bytes;
-	/* The round-trip time of the path with empty queues, or NEVER until it has been measured. */
+	/* The round-trip time of the path with empty queues, or NEVER, and when it was measured. */
 	int64_t base_rtt_ms;
+	int64_t base_measured_ms;
+	/* While that time is being measured again, the number of samples still to take. */
+	int probe_samples_left;
 	/* The offset that follows the latest ACK_REQUEST. */
 	uint64_t requested_offset;
 	/* The ACK_REQUEST that is being timed: the offset that follows it, or 0, and when it was queued. */

@@ -93,6 +93,7 @@ static void read_connection(struct transport *self)
 bool transport_poll(struct transport *self)
 {
 	struct watch_list *list = &self->list;
+	send_window_update(&self->window, &self->sequencer, now_ms());
 	if (write_connection(self))
 		watch_add(list, self->output, POLLOUT);
 	int input_index = watch_add(list, self->input, POLLIN);
