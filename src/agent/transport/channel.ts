@@ -72,12 +72,6 @@ export async function openChannel(
   throw new Error(await channel.closed);
 }
 
-/** A job that the runner has not reported as finished. */
-interface ActiveJob {
-  handlers: RemoteJobHandlers;
-  readonly releaseLease: () => void;
-}
-
 /** Wraps a transport in a channel. `version` resolves when the runner's HELLO arrives. */
 function createChannel(transport: Transport): { channel: Channel; version: Promise<number> } {
   /** The jobs by their number on this channel. Number 0 marks frames about the channel itself. */
@@ -92,47 +86,12 @@ function createChannel(transport: Transport): { channel: Channel; version: Promi
   function onFrame(number: number, frame: Frame): void {
     connection.recordFrame(frame);
     if (number === 0 && frame.type === 'hello') onHello(frame.version);
-    const job = jobs.get(number);
-    if (job && isFinalFrame(frame)) {
-      jobs.delete(number);
-      job.releaseLease();
-    }
-    job?.handlers.onFrame(frame);
+    jobs.get(number)?.receive(frame);
   }
 
   function close(reason?: string): void {
     isClosed = true;
     transport.stop(reason);
-  }
-
-  function start(command: Uint8Array, leaseMs: number, handlers: RemoteJobHandlers): RemoteJob {
-    const number = (lastJobNumber += 1);
-    const send = (frame: Frame): void => link.send(number, frame);
-    const job: ActiveJob = {
-      handlers,
-      releaseLease: connection.acquireLease(leaseMs, {
-        onConnectionChange: (isConnected) => job.handlers.onConnectionChange?.(isConnected),
-        onProblem: (message) => job.handlers.onProblem?.(message),
-        onLost(reason) {
-          jobs.delete(number);
-          send({ type: 'abandon' });
-          job.handlers.onLost(reason);
-        },
-      }),
-    };
-    jobs.set(number, job);
-    send({ type: 'start', fields: appendLaunchParameters(command, { leaseMs }) });
-    let stopped: Promise<string | undefined> | undefined;
-    const abandon = (): Promise<string | undefined> =>
-      (stopped ??= new Promise((resolve) => {
-        if (!jobs.has(number)) return resolve(undefined);
-        job.handlers = {
-          onFrame: (frame) => isFinalFrame(frame) && resolve(undefined),
-          onLost: resolve,
-        };
-        send({ type: 'abandon' });
-      }));
-    return { send, abandon };
   }
 
   const link = createFrameLink(transport.socket, transport.socket, {
@@ -153,8 +112,65 @@ function createChannel(transport: Transport): { channel: Channel; version: Promi
     getStreamArgv: transport.getStreamArgv,
     updateTarget: transport.updateTarget,
     jobCount: () => jobs.size,
-    start: (...args) => (isClosed ? undefined : start(...args)),
+    start(command, leaseMs, handlers) {
+      if (isClosed) return undefined;
+      const number = (lastJobNumber += 1);
+      const send = (frame: Frame): void => link.send(number, frame);
+      const job = createJob(connection, leaseMs, handlers, {
+        send,
+        onEnd: () => jobs.delete(number),
+      });
+      jobs.set(number, job);
+      send({ type: 'start', fields: appendLaunchParameters(command, { leaseMs }) });
+      return job;
+    },
     close,
   };
   return { channel, version };
+}
+
+interface ActiveJob extends RemoteJob {
+  receive(frame: Frame): void;
+}
+
+/** Creates a job that holds a lease until its final frame arrives, even after it is abandoned. */
+function createJob(
+  connection: Connection,
+  leaseMs: number,
+  firstHandlers: RemoteJobHandlers,
+  { send, onEnd }: { send(frame: Frame): void; onEnd(): void },
+): ActiveJob {
+  let handlers: RemoteJobHandlers | undefined = firstHandlers;
+  let resolveStopped: (reason: string | undefined) => void;
+  const stopped = new Promise<string | undefined>((resolve) => {
+    resolveStopped = resolve;
+  });
+
+  function end(reason?: string): void {
+    releaseLease();
+    onEnd();
+    resolveStopped(reason);
+  }
+
+  const releaseLease = connection.acquireLease(leaseMs, {
+    onConnectionChange: (isConnected) => handlers?.onConnectionChange?.(isConnected),
+    onProblem: (message) => handlers?.onProblem?.(message),
+    onLost(reason) {
+      end(reason);
+      send({ type: 'abandon' });
+      handlers?.onLost(reason);
+    },
+  });
+  return {
+    send,
+    receive(frame) {
+      if (isFinalFrame(frame)) end();
+      handlers?.onFrame(frame);
+    },
+    abandon() {
+      if (handlers) send({ type: 'abandon' });
+      handlers = undefined;
+      return stopped;
+    },
+  };
 }

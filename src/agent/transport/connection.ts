@@ -37,7 +37,7 @@ const OUTAGE_SILENCE_MS = 4000;
  * @param send Sends a frame about the channel itself to the runner.
  */
 export function monitorConnection(
-  transport: Transport,
+  transport: Pick<Transport, 'onLoginExit' | 'hasLogin' | 'reconnect' | 'resetBackoff' | 'stop'>,
   send: (frame: Frame) => void,
 ): Connection & ConnectionControl {
   const leases = createLeases();

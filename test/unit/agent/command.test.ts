@@ -269,7 +269,9 @@ describe('a client that disconnects', () => {
     client.close();
     await expectReservationsReleased();
     await eventually(() => expect(() => process.kill(child, 0)).toThrow('ESRCH'));
-    expect(harness.agent.counts()).toEqual({ clients: 0, channels: 1, jobs: 0 });
+    await eventually(() =>
+      expect(harness.agent.counts()).toEqual({ clients: 0, channels: 1, jobs: 0 }),
+    );
   });
 
   test('while the channel is being opened has its reservation released', async () => {

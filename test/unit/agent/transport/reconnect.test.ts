@@ -1,0 +1,48 @@
+/** Tests when the agent logs in again, in virtual time. */
+import { expect, test } from 'vitest';
+import { createReconnectSchedule } from '../../../../src/agent/transport/reconnect.ts';
+
+type Result = 'responded' | 'rejected' | 'failed';
+
+/** Returns the seconds at which logins start, if each ends with `result` after `loginSeconds`. */
+function listLogins(result: Result, loginSeconds: number, outageSeconds: number): number[] {
+  const schedule = createReconnectSchedule();
+  const starts: number[] = [];
+  for (let second = 0; second < outageSeconds; second += 1) {
+    if (starts.slice(-2).includes(second - loginSeconds))
+      schedule.recordResult(result, second * 1000);
+    if (schedule.shouldLogIn(second * 1000)) starts.push(second);
+  }
+  return starts;
+}
+
+function findLongestGap(starts: readonly number[]): number {
+  return Math.max(...starts.slice(1).map((start, index) => start - starts[index]!));
+}
+
+test('a login that gets no reply is overlapped, but by only one other', () => {
+  expect(listLogins('failed', 1000, 120)).toEqual([0, 5]);
+});
+
+test('network errors are retried promptly at first, and less often after hours', () => {
+  expect(findLongestGap(listLogins('failed', 1, 120))).toBe(2);
+  expect(findLongestGap(listLogins('failed', 10, 120))).toBeLessThanOrEqual(6);
+  expect(findLongestGap(listLogins('failed', 1, 86_400))).toBe(31);
+});
+
+test.each(['rejected', 'responded'] as const)(
+  'logins that are %s without ending the outage stay below the limit of fail2ban',
+  (result) => {
+    const starts = listLogins(result, 1, 7200);
+    expect(starts.filter((start) => start <= 600)).toHaveLength(4);
+    expect(findLongestGap(starts)).toBe(601);
+  },
+);
+
+test('a new outage starts without the backoff of the previous one', () => {
+  const schedule = createReconnectSchedule();
+  expect(schedule.shouldLogIn(0)).toBe(true);
+  schedule.reset();
+  schedule.recordResult('rejected', 1);
+  expect(schedule.shouldLogIn(2)).toBe(true);
+});
