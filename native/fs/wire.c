@@ -3,14 +3,22 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
+
+#include "memory.h"
 
 /* Headers before Linux 5.16 lack this flag, and those kernels ignore it. */
 #ifndef FOPEN_NOFLUSH
 #define FOPEN_NOFLUSH (1 << 5)
 #endif
 
-enum { READ_BYTES = 256 * 1024 };
+enum {
+	READ_BYTES = 256 * 1024,
+	/* More than the reads that a kernel normally has pending, plus an invalidation for each name that it caches. */
+	UNSENT_BYTES_MAX = 64 * 1024 * 1024,
+};
 
 struct fuse_open_out make_open_response(uint64_t request_id, uint32_t flags)
 {
@@ -21,6 +29,25 @@ struct fuse_open_out make_open_response(uint64_t request_id, uint32_t flags)
 	bool is_read_only = (flags & O_ACCMODE) == O_RDONLY;
 	return (struct fuse_open_out){.fh = request_id,
 	                              .open_flags = FOPEN_KEEP_CACHE | (is_read_only ? FOPEN_NOFLUSH : 0)};
+}
+
+bool is_query(uint32_t opcode)
+{
+	switch (opcode) {
+	case FUSE_LOOKUP:
+	case FUSE_GETATTR:
+	case FUSE_READLINK:
+	case FUSE_READ:
+	case FUSE_READDIR:
+	case FUSE_READDIRPLUS:
+	case FUSE_LSEEK:
+	case FUSE_STATFS:
+	case FUSE_GETXATTR:
+	case FUSE_LISTXATTR:
+		return true;
+	default:
+		return false;
+	}
 }
 
 static size_t padded_length(size_t length)
@@ -40,19 +67,28 @@ void wire_send(struct wire *wire, enum message_type type, const void *header, si
 
 bool wire_is_congested(const struct wire *wire)
 {
-	return buffer_length(&wire->queued) > 8 * DATA_BYTES_MAX;
+	return buffer_length(&wire->queued) + wire->deferred.bytes > UNSENT_BYTES_MAX;
 }
 
 bool wire_flush(struct wire *wire)
 {
-	while (buffer_length(&wire->queued) > 0) {
-		ssize_t written =
-			write(wire->output, buffer_front(&wire->queued), buffer_length(&wire->queued));
-		if (written < 0)
+	size_t *bytes_until_turn = &wire->deferred.bytes_until_turn;
+	for (;;) {
+		take_turn_if_due(wire);
+		size_t length = buffer_length(&wire->queued);
+		if (length == 0)
+			return true;
+		quantum_update(&wire->quantum, wire->output);
+		ssize_t result = write(wire->output, buffer_front(&wire->queued), length);
+		size_t written = result < 0 ? 0 : (size_t)result;
+		quantum_record_write(&wire->quantum, written, length);
+		if (result < 0)
 			return errno == EAGAIN || errno == EINTR;
-		buffer_consume(&wire->queued, (size_t)written);
+		buffer_consume(&wire->queued, written);
+		*bytes_until_turn -= written < *bytes_until_turn ? written : *bytes_until_turn;
+		if (written < length)
+			return true;
 	}
-	return true;
 }
 
 bool wire_fill(struct wire *wire)
@@ -61,6 +97,40 @@ bool wire_fill(struct wire *wire)
 	if (length > 0)
 		buffer_commit(&wire->received, (size_t)length);
 	return length > 0 || (length < 0 && (errno == EAGAIN || errno == EINTR));
+}
+
+/* Adds a fragment with `length` bytes of data to its message. Returns false if it does not fit there. */
+static bool add_fragment(struct incomplete_message *message, const struct fragment *fragment, size_t length)
+{
+	size_t end = fragment->offset + length;
+	if (length == 0 || fragment->length > MESSAGE_BYTES_LIMIT)
+		return false;
+	if (end == fragment->length) {
+		free(message->body);
+		*message = (struct incomplete_message){
+			{fragment->length, fragment->type}, end, reallocate(NULL, end, 1)};
+	}
+	if (end != message->missing_bytes)
+		return false;
+	memcpy(message->body + fragment->offset, fragment + 1, length);
+	message->missing_bytes = fragment->offset;
+	return true;
+}
+
+static bool dispatch_fragment(struct wire *wire, const struct fragment *fragment, size_t length,
+                              message_handler *handle, void *receiver)
+{
+	if (length < sizeof *fragment || fragment->flow >= FLOWS_MAX)
+		return false;
+	struct incomplete_message *message = &wire->incomplete[fragment->flow];
+	if (!add_fragment(message, fragment, length - sizeof *fragment))
+		return false;
+	if (message->missing_bytes > 0)
+		return true;
+	bool is_valid = handle(receiver, &message->header, message->body);
+	free(message->body);
+	message->body = NULL;
+	return is_valid;
 }
 
 bool wire_dispatch(struct wire *wire, message_handler *handle, void *receiver)
@@ -75,7 +145,10 @@ bool wire_dispatch(struct wire *wire, message_handler *handle, void *receiver)
 		size_t total_length = sizeof *message + padded_length(message->length);
 		if (length < total_length)
 			return true;
-		if (!handle(receiver, message, message + 1))
+		const void *body = message + 1;
+		if (message->type == MESSAGE_FRAGMENT
+		            ? !dispatch_fragment(wire, body, message->length, handle, receiver)
+		            : !handle(receiver, message, body))
 			return false;
 		buffer_consume(&wire->received, total_length);
 	}

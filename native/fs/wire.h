@@ -7,6 +7,14 @@
  * ARM64.
  *
  * A "nodeid" is FUSE's ID for an inode. Data is "pushed" if the file server sends it before it is requested.
+ *
+ * Messages take effect in the order in which they arrive, and a fragmented one arrives with its last fragment.
+ * They are sent in order too, except that file data may be deferred (fair-queue.h) and then overtaken:
+ *
+ * - The remote node defers a WRITE before it acknowledges or counts it, so nothing depends on its place in the
+ *   order yet. mount/deferred-requests.c lists the requests that must follow it all the same.
+ * - The file server defers the response to a READ, and MESSAGE_CONTENT. It sends them before it reports any change
+ *   to their file, so the content is as valid on arrival as if it had been read later.
  */
 #ifndef DSH_WIRE_H
 #define DSH_WIRE_H
@@ -18,6 +26,8 @@
 #include <sys/ioctl.h>
 
 #include "buffer.h"
+#include "fair-queue.h"
+#include "quantum.h"
 
 /* The message types. Each comment describes the body. */
 enum message_type {
@@ -117,12 +127,28 @@ enum message_type {
 	MESSAGE_PROGRAM_KILLED,
 	/* A FUSE response that grants a lock. It must follow all earlier invalidations, also those of dentries. */
 	MESSAGE_LOCK_RESPONSE,
+	/* struct fragment, followed by a part of another message's body. Either end may send it. */
+	MESSAGE_FRAGMENT,
 };
 
 /* The header of a message. `length` is the size of the body in bytes, without padding. */
 struct message {
 	uint32_t length;
 	uint32_t type;
+};
+
+/*
+ * The start of MESSAGE_FRAGMENT. A body is sent from its end to its start, so that its headers can change until the
+ * last moment. The first fragment of a message discards any incomplete message of the same flow.
+ */
+struct fragment {
+	/* Below FLOWS_MAX. */
+	uint32_t flow;
+	/* The type and the length of the whole message. */
+	uint32_t type;
+	uint32_t length;
+	/* The position of this part in the body. It is 0 in the last fragment. */
+	uint32_t offset;
 };
 
 /* The body of MESSAGE_HELLO. */
@@ -292,12 +318,27 @@ enum { OPCODE_TMPFILE = 51 };
  */
 struct fuse_open_out make_open_response(uint64_t request_id, uint32_t flags);
 
+/* Returns true for the opcodes that only read data or metadata. */
+bool is_query(uint32_t opcode);
+
+/* A message whose last fragment has not arrived. */
+struct incomplete_message {
+	struct message header;
+	/* The number of bytes at the start of the body that are still missing. */
+	size_t missing_bytes;
+	uint8_t *body;
+};
+
 /* A buffered connection over a pair of non-blocking descriptors. */
 struct wire {
 	int input;
 	int output;
 	struct buffer received;
+	struct incomplete_message incomplete[FLOWS_MAX];
+	/* The send queue. After wire_flush, it is empty only if no message is deferred either. */
 	struct buffer queued;
+	struct fair_queue deferred;
+	struct quantum quantum;
 };
 
 /* Handles one received message. Returns false on a protocol violation. */
@@ -310,12 +351,13 @@ typedef bool message_handler(void *receiver, const struct message *message, cons
 void wire_send(struct wire *wire, enum message_type type, const void *header, size_t header_length,
                const void *rest, size_t rest_length);
 /*
- * Returns true if the send queue is too long. Until the queue has drained, stop reading any input that would
- * add to it.
+ * Returns true if the unsent messages take too much memory. Until they have drained, stop any activity that could
+ * add to them without limit.
  */
 bool wire_is_congested(const struct wire *wire);
 /*
- * Writes as much of the send queue as possible without blocking. Returns false if the peer has disconnected.
+ * Writes as much of the send queue and of the deferred messages as possible without blocking. Returns false if the
+ * peer has disconnected.
  */
 bool wire_flush(struct wire *wire);
 /* Reads available input into the receive buffer. Returns false if the peer has disconnected. */

@@ -94,7 +94,8 @@ static bool try_open(struct remote_fs *fs, const struct fuse_in_header *header)
 	if (is_stored || in->flags & EXECUTE_FLAG || has_hint(fs, header->nodeid, HINT_REPORT_OPEN))
 		wire_send(&fs->wire, MESSAGE_PREFETCH_OPENED, &header->nodeid, sizeof header->nodeid, NULL,
 		          0);
-	if ((in->flags & O_ACCMODE) != O_RDONLY ||
+	/* During a long outage an open eventually waits, or a process could fill the send queue with those reports. */
+	if ((in->flags & O_ACCMODE) != O_RDONLY || wire_is_congested(&fs->wire) ||
 	    has_hint(fs, header->nodeid, HINT_FORWARD_OPEN | HINT_PROTECTED))
 		return false;
 	struct fuse_open_out opened = make_open_response(header->unique, in->flags);
@@ -138,7 +139,7 @@ static bool try_cached_read(struct remote_fs *fs, const struct fuse_in_header *h
 	const struct fuse_read_in *in = (const void *)(header + 1);
 	size_t length;
 	const void *content = prefetch_find(&fs->prefetched, header->nodeid, in, &length);
-	if (content == NULL)
+	if (content == NULL || has_deferred_access(fs, header->nodeid))
 		return false;
 	kernel_respond(fs, header, 0, content, length);
 	if (is_system_mount(header) && in->offset == 0)
@@ -258,6 +259,8 @@ bool try_fast_path(struct remote_fs *fs, const struct fuse_in_header *header)
 			return false;
 		kernel_respond(fs, header, 0, "", 0);
 		return true;
+	case FUSE_INTERRUPT:
+		return try_cancel_write(fs, header);
 	case FUSE_GETXATTR:
 	case FUSE_LISTXATTR:
 		return try_absent_xattr(fs, header);

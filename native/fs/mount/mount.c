@@ -151,8 +151,7 @@ static bool poll_once(struct remote_fs *fs)
 		[NOTIFIERS] = {.fd = fs->notifier_pipe[0], .events = POLLIN},
 		[BROKER] = {.fd = fs->broker_lifeline, .events = POLLIN},
 	};
-	/* Backpressure: processes that write faster than the network block until the queue drains. */
-	size_t count = wire_is_congested(wire) ? 0 : fs->connections.count;
+	size_t count = fs->connections.count;
 	for (size_t i = 0; i < count; i += 1)
 		watched[FIRST_CONNECTION + i] =
 			(struct pollfd){.fd = fs->connections.all[i]->device, .events = POLLIN};
@@ -175,6 +174,7 @@ static bool poll_once(struct remote_fs *fs)
 int run_mount(struct caller_ids caller)
 {
 	struct remote_fs fs = {.wire = {.input = STDIN_FILENO, .output = STDOUT_FILENO}};
+	fs.wire.deferred = (struct fair_queue){.on_commit = commit_deferred_request, .sender = &fs};
 	umask(022);
 	signal(SIGPIPE, SIG_IGN);
 	signal(SIGHUP, SIG_IGN);

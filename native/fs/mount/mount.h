@@ -163,6 +163,8 @@ int run_mount(struct caller_ids caller);
 
 /* Reads and handles a batch of requests from one connection. Returns false if the filesystem was unmounted. */
 bool handle_kernel_requests(struct remote_fs *fs, struct connection *connection);
+/* Updates the caches for a deferred request that is about to be sent, as `on_commit` in struct fair_queue. */
+void commit_deferred_request(void *fs, struct deferred_message *message);
 /*
  * Caches attributes that the file server has pushed (sent without a request). Ignores them if a process on this
  * node has written to the file since the file server read them.
@@ -171,6 +173,19 @@ void cache_pushed_attributes(struct remote_fs *fs, const struct pushed_attribute
 /* Caches pushed content of `length` bytes, under the same condition as cache_pushed_attributes. */
 void cache_pushed_content(struct remote_fs *fs, const struct pushed_content *pushed, const void *content,
                           size_t length);
+
+/* deferred-requests.c */
+
+/* Defers a command's request, followed by `hash`, if it must wait. Returns false if it can be forwarded now. */
+bool try_defer_request(struct remote_fs *fs, const struct fuse_in_header *header, uint32_t command,
+                       const uint8_t *hash, size_t hash_length);
+/* Returns true if a READ or WRITE of the file is deferred. */
+bool has_deferred_access(const struct remote_fs *fs, uint64_t nodeid);
+/*
+ * Fails the deferred WRITE that an INTERRUPT refers to, if a signal is terminating its process. As on a local disk,
+ * other signals do not interrupt a write. Returns false if nothing was done.
+ */
+bool try_cancel_write(struct remote_fs *fs, const struct fuse_in_header *interrupt);
 
 /* fuse-device.c */
 
@@ -230,7 +245,7 @@ void record_write_failure(struct handles *handles, uint64_t id);
 /* command-lookup.c */
 
 /* How much of a thread's `status` file is read. */
-enum { STATUS_BYTES = 512 };
+enum { STATUS_BYTES = 4096 };
 /*
  * Reads a thread's `status` file into `text`, and returns what follows `label`, or "". `proc` is the node's /proc.
  * Reading `stat` instead would wait for a process in execve(2), which may itself be waiting for this filesystem.

@@ -103,13 +103,14 @@ static void prepare_lock(struct remote_fs *fs, const struct fuse_in_header *head
 /*
  * Responds to a FLUSH immediately, because FLUSH requests are frequent: every subshell closes the files that it
  * inherited. The exception is a handle with a write or lock that the file server has not confirmed yet. Closing
- * such a handle waits for the file server, so that the program sees any failure.
+ * such a handle waits for the file server, so that the program sees any failure. During a long outage every FLUSH
+ * eventually waits, or a process could fill the send queue with them.
  */
 static void prepare_flush(struct remote_fs *fs, const struct fuse_in_header *header, struct handle *handle)
 {
 	if (handle != NULL && (handle->needs_flush || handle->has_failed))
 		handles_await_response(&fs->handles, handle, header);
-	else
+	else if (!wire_is_congested(&fs->wire))
 		kernel_respond(fs, header, 0, "", 0);
 }
 
@@ -171,18 +172,39 @@ static void prepare_to_forward(struct remote_fs *fs, struct fuse_in_header *head
 	}
 }
 
+/* Gives a request its place in the order of messages. It must be queued for sending next. */
+static void commit_request(struct remote_fs *fs, struct fuse_in_header *header, uint32_t command)
+{
+	fs->request_count += 1;
+	header->pid = command;
+	prepare_to_forward(fs, header, find_request_handle(fs, header));
+}
+
+void commit_deferred_request(void *fs, struct deferred_message *message)
+{
+	commit_request(fs, (void *)message->body, message->label.command);
+}
+
+static uint32_t find_request_command(const struct remote_fs *fs, const struct fuse_in_header *header)
+{
+	const struct handle *handle = find_request_handle(fs, header);
+	const struct fuse_ioctl_in *ioctl = (const void *)(header + 1);
+	if (handle != NULL)
+		return handle->command;
+	/* The syscall broker makes an IOCTL on behalf of another process. */
+	return find_command_of_process(fs, header->opcode == FUSE_IOCTL
+	                                           ? (uint32_t)(ioctl->arg >> IOCTL_THREAD_SHIFT)
+	                                           : header->pid);
+}
+
 static void forward_request(struct remote_fs *fs, struct fuse_in_header *header)
 {
 	uint8_t hash[HASH_BYTES];
-	fs->request_count += 1;
 	size_t hash_length = disk_cache_begin_request(&fs->disk_cache, header, hash);
-	struct handle *handle = find_request_handle(fs, header);
-	/* The syscall broker makes this request on behalf of another process. */
-	if (header->opcode == FUSE_IOCTL)
-		header->pid =
-			(uint32_t)(((const struct fuse_ioctl_in *)(header + 1))->arg >> IOCTL_THREAD_SHIFT);
-	header->pid = handle != NULL ? handle->command : find_command_of_process(fs, header->pid);
-	prepare_to_forward(fs, header, handle);
+	uint32_t command = find_request_command(fs, header);
+	if (try_defer_request(fs, header, command, hash, hash_length))
+		return;
+	commit_request(fs, header, command);
 	wire_send(&fs->wire, MESSAGE_REQUEST, header, header->len, hash, hash_length);
 }
 

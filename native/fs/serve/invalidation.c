@@ -52,6 +52,7 @@ void invalidate_inode(struct filesystem *fs, struct inode *inode)
 		return;
 	inode->is_cached_remotely = inode->is_change_reported = false;
 	expire_permissions(fs, inode);
+	expedite_content(fs->server, inode->nodeid);
 	/* A length of 0 invalidates the whole file. */
 	struct fuse_notify_inval_inode_out body = {.ino = inode->nodeid};
 	send_invalidation(fs, FUSE_NOTIFY_INVAL_INODE, &body, sizeof body, NULL);
@@ -160,9 +161,12 @@ void prune_remote_dentries(struct server *server)
 
 void set_inode_hints(struct filesystem *fs, struct inode *inode, uint32_t hints)
 {
-	if (inode->hints != hints)
-		send_message(fs->server, MESSAGE_HINTS, &(struct inode_hints){inode->nodeid, hints},
-		             sizeof(struct inode_hints), NULL, 0);
+	if (inode->hints == hints)
+		return;
+	if ((inode->hints ^ hints) & HINT_PRIVATE)
+		expedite_content(fs->server, inode->nodeid);
+	send_message(fs->server, MESSAGE_HINTS, &(struct inode_hints){inode->nodeid, hints},
+	             sizeof(struct inode_hints), NULL, 0);
 	inode->hints = hints;
 }
 

@@ -17,6 +17,9 @@
  */
 enum { UNOPENED_PREFETCHES_MAX = 8 };
 
+/* Nothing may overtake prefetched content, so on a slow link a file of more quanta is left to READ requests. */
+enum { PREFETCH_QUANTA_MAX = 8 };
+
 /*
  * Points a dentry at `inode`. If the dentry pointed to another inode, also sends an invalidation. The response
  * to the current request would not correct the remote kernel's dentry by itself, for two reasons. The kernel
@@ -143,6 +146,9 @@ static void prefetch(struct filesystem *fs, const struct request *request, struc
 		close(descriptor);
 	if (length < 0 || (uint64_t)length != size)
 		return;
+	bool is_cache_hit = matches_cached_hash(request, bytes, size);
+	if (!is_cache_hit && size > PREFETCH_QUANTA_MAX * get_quantum_bytes(fs->server))
+		return;
 	struct {
 		struct fuse_out_header header;
 		struct fuse_notify_store_out store;
@@ -152,7 +158,6 @@ static void prefetch(struct filesystem *fs, const struct request *request, struc
 		.store = {.nodeid = inode->nodeid, .size = (uint32_t)size},
 	};
 	directory->unopened_prefetch_count += 1;
-	bool is_cache_hit = matches_cached_hash(request, bytes, size);
 	send_message(fs->server, is_cache_hit ? MESSAGE_NOT_MODIFIED : MESSAGE_PREFETCHED, &notification,
 	             sizeof notification, bytes, is_cache_hit ? 0 : size);
 }

@@ -15,6 +15,41 @@ void send_message(struct server *server, enum message_type type, const void *hea
 	pthread_mutex_unlock(&server->lock);
 }
 
+static bool concerns_file(const struct deferred_message *message, const void *nodeid)
+{
+	return message->label.nodeid == *(const uint64_t *)nodeid;
+}
+
+void send_content(struct server *server, struct message_label label, const void *header, size_t header_length,
+                  const void *content, size_t length)
+{
+	struct wire *wire = &server->wire;
+	pthread_mutex_lock(&server->lock);
+	struct flow *flow = choose_flow(wire, label.command, header_length + length);
+	if (flow != NULL)
+		defer_message(wire, flow, label, header, header_length, content, length);
+	else
+		wire_send(wire, label.type, header, header_length, content, length);
+	pthread_mutex_unlock(&server->lock);
+}
+
+void expedite_content(struct server *server, uint64_t nodeid)
+{
+	pthread_mutex_lock(&server->lock);
+	struct flow *flow = find_flow_to_follow(&server->wire, concerns_file, &nodeid);
+	if (flow != NULL)
+		expedite_flow(&server->wire, flow);
+	pthread_mutex_unlock(&server->lock);
+}
+
+size_t get_quantum_bytes(struct server *server)
+{
+	pthread_mutex_lock(&server->lock);
+	size_t bytes = quantum_update(&server->wire.quantum, server->wire.output);
+	pthread_mutex_unlock(&server->lock);
+	return bytes;
+}
+
 bool flush_messages(struct server *server)
 {
 	pthread_mutex_lock(&server->lock);

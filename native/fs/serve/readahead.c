@@ -30,7 +30,7 @@ static struct dentry *next_listed(const struct dentry *entry)
  * Pushes a file's content. With `is_hash_only`, pushes just its hash, which suffices if the content is in the
  * remote node's disk cache. Returns false if nothing was sent.
  */
-static bool push_content(struct filesystem *fs, struct inode *inode, bool is_hash_only)
+static bool push_content(struct filesystem *fs, struct inode *inode, uint32_t command, bool is_hash_only)
 {
 	uint8_t hash[HASH_BYTES];
 	uint8_t bytes[WINDOW_BYTES_MAX + 1];
@@ -45,10 +45,13 @@ static bool push_content(struct filesystem *fs, struct inode *inode, bool is_has
 		return false;
 	inode->is_cached_remotely = true;
 	struct pushed_content pushed = {inode->nodeid, fs->request_count};
-	if (is_hash_only)
+	if (is_hash_only) {
 		hash_bytes(bytes, size, hash);
-	send_message(fs->server, is_hash_only ? MESSAGE_CONTENT_HASH : MESSAGE_CONTENT, &pushed,
-	             sizeof pushed, is_hash_only ? hash : bytes, is_hash_only ? sizeof hash : size);
+		send_message(fs->server, MESSAGE_CONTENT_HASH, &pushed, sizeof pushed, hash, sizeof hash);
+	} else {
+		send_content(fs->server, (struct message_label){MESSAGE_CONTENT, command, inode->nodeid},
+		             &pushed, sizeof pushed, bytes, size);
+	}
 	push_attributes(fs, inode);
 	return true;
 }
@@ -78,7 +81,8 @@ void push_readahead(struct filesystem *fs, const struct request *request, bool i
 		    next->handles != NULL)
 			continue;
 		if (pushed_count == directory->readahead_window ||
-		    next->cached_attributes.stx_size > bytes_left || !push_content(fs, next, is_cache_hit)) {
+		    next->cached_attributes.stx_size > bytes_left ||
+		    !push_content(fs, next, request->header->pid, is_cache_hit)) {
 			directory->readahead_next = next->nodeid;
 			return;
 		}

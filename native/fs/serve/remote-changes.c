@@ -26,6 +26,7 @@ void record_remote_change(struct filesystem *fs, struct inode *inode)
 {
 	inode->remote_change_epoch = fs->remote_change_epoch = fs->epoch;
 	inode->is_cached_remotely = true;
+	expedite_content(fs->server, inode->nodeid);
 }
 
 void refresh_after_write(struct filesystem *fs, struct inode *inode)

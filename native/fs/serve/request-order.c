@@ -13,25 +13,6 @@ static bool is_write_with_flag(const struct fuse_in_header *header, uint32_t fla
 	       in->write_flags & flag;
 }
 
-bool is_query(uint32_t opcode)
-{
-	switch (opcode) {
-	case FUSE_LOOKUP:
-	case FUSE_GETATTR:
-	case FUSE_READLINK:
-	case FUSE_READ:
-	case FUSE_READDIR:
-	case FUSE_READDIRPLUS:
-	case FUSE_LSEEK:
-	case FUSE_STATFS:
-	case FUSE_GETXATTR:
-	case FUSE_LISTXATTR:
-		return true;
-	default:
-		return false;
-	}
-}
-
 static bool must_follow_writes(const struct fuse_in_header *header)
 {
 	/* An acknowledged write must not be overtaken by a later read of its own file. */

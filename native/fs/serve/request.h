@@ -69,8 +69,6 @@ void release_fenced_directories(struct filesystem *fs);
 
 /* request-order.c */
 
-/* Returns true for the opcodes that only read data or metadata. */
-bool is_query(uint32_t opcode);
 /* Queues a request for the worker of `fs`, behind its command's earlier writes to any filesystem. */
 void post_request(struct filesystem *fs, struct task *task);
 /* Frees a task that post_request has queued. */

@@ -19,6 +19,7 @@
 #include <stdint.h>
 #include <sys/ioctl.h>
 #include <sys/prctl.h>
+#include <sys/socket.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -150,6 +151,7 @@ static void apply_seccomp(void)
 	allow_with_argument(&filter, SYS_clone, 0, CLONE_THREAD, CLONE_THREAD);
 	allow_with_argument(&filter, SYS_tgkill, 0, UINT32_MAX, (uint32_t)getpid());
 	allow_with_argument(&filter, SYS_prlimit64, 0, UINT32_MAX, 0);
+	allow_with_argument(&filter, SYS_setsockopt, 2, UINT32_MAX, SO_SNDBUF);
 	allow_with_argument(&filter, SYS_ioctl, 1, UINT32_MAX, FIONREAD);
 	/*
 	 * After ENOSYS, the C library replaces a recent call with an older one, such as clone3 with clone. Other

@@ -122,6 +122,13 @@ bool skip_preamble(struct wire *wire, bool *is_found);
 /* Queues a message for the remote node, like wire_send. Any thread may call this function. */
 void send_message(struct server *server, enum message_type type, const void *header, size_t header_length,
                   const void *rest, size_t rest_length);
+/* Like send_message, for a message with a file's content. Later messages may overtake it (fair-queue.h). */
+void send_content(struct server *server, struct message_label label, const void *header, size_t header_length,
+                  const void *content, size_t length);
+/* Keeps later messages from overtaking a file's content. Call it before reporting any change to the file. */
+void expedite_content(struct server *server, uint64_t nodeid);
+/* Returns the connection's quantum (quantum.h). */
+size_t get_quantum_bytes(struct server *server);
 /* Writes queued messages without blocking. For the main thread. Returns false if the node has disconnected. */
 bool flush_messages(struct server *server);
 /*

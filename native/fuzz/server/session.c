@@ -149,5 +149,7 @@ void end_session(struct session *session)
 	close(session->directory);
 	buffer_free(&session->wire.received);
 	buffer_free(&session->wire.queued);
+	for (size_t i = 0; i < FLOWS_MAX; i += 1)
+		free(session->wire.incomplete[i].body);
 	buffer_free(&session->control_lines);
 }

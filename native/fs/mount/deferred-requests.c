@@ -1,0 +1,100 @@
+/*
+ * Decides which requests wait in the fair queue (fair-queue.h). A deferred request is not acknowledged, so the
+ * kernel treats it as concurrent with all others, and they may overtake it. There are two exceptions:
+ *
+ * - The reads and writes of one file keep their order. The kernel unlocks a page before its WRITE has completed,
+ *   so it may read the page again or write it back meanwhile.
+ * - A command's changes follow its write-backs. Before Linux 6.16, munmap(2) does not wait for those.
+ */
+#include <errno.h>
+#include <signal.h>
+#include <stdlib.h>
+
+#include "mount.h"
+
+/* A request that is about to be forwarded or deferred. */
+struct new_request {
+	const struct fuse_in_header *header;
+	uint32_t command;
+};
+
+static const struct fuse_in_header *get_header(const struct deferred_message *message)
+{
+	return (const void *)message->body;
+}
+
+static bool is_read_or_write(const struct fuse_in_header *header)
+{
+	return header->opcode == FUSE_READ || header->opcode == FUSE_WRITE;
+}
+
+static bool accesses_file(const struct deferred_message *message, const void *nodeid)
+{
+	return is_read_or_write(get_header(message)) && message->label.nodeid == *(const uint64_t *)nodeid;
+}
+
+static bool is_interrupted_by(const struct deferred_message *message, const void *interrupt)
+{
+	const struct fuse_interrupt_in *in = (const void *)((const struct fuse_in_header *)interrupt + 1);
+	return get_header(message)->unique == in->unique;
+}
+
+/* Returns true for a write-back, and for any request that can only have been deferred in order to follow one. */
+static bool holds_back_changes(const struct fuse_in_header *header)
+{
+	const struct fuse_write_in *in = (const void *)(header + 1);
+	return !is_read_or_write(header) ||
+	       (header->opcode == FUSE_WRITE && in->write_flags & FUSE_WRITE_CACHE);
+}
+
+static bool must_precede(const struct deferred_message *earlier, const void *context)
+{
+	const struct new_request *request = context;
+	const struct fuse_in_header *header = request->header;
+	if (header->opcode == FUSE_FORGET || header->opcode == FUSE_BATCH_FORGET)
+		return false;
+	/* The file server ignores the interruption of a lock request that it has not seen. */
+	if (header->opcode == FUSE_INTERRUPT)
+		return is_interrupted_by(earlier, header) && !is_read_or_write(get_header(earlier));
+	return (is_read_or_write(header) && accesses_file(earlier, &header->nodeid)) ||
+	       (earlier->label.command == request->command && holds_back_changes(get_header(earlier)) &&
+	        !is_query(header->opcode));
+}
+
+bool try_defer_request(struct remote_fs *fs, const struct fuse_in_header *header, uint32_t command,
+                       const uint8_t *hash, size_t hash_length)
+{
+	struct flow *flow =
+		find_flow_to_follow(&fs->wire, must_precede, &(struct new_request){header, command});
+	if (flow == NULL && header->opcode == FUSE_WRITE)
+		flow = choose_flow(&fs->wire, command, header->len);
+	if (flow != NULL)
+		defer_message(&fs->wire, flow,
+		              (struct message_label){MESSAGE_REQUEST, command, header->nodeid}, header,
+		              header->len, hash, hash_length);
+	return flow != NULL;
+}
+
+bool has_deferred_access(const struct remote_fs *fs, uint64_t nodeid)
+{
+	return find_deferred_message(&fs->wire, accesses_file, &nodeid) != NULL;
+}
+
+/* The kernel turns a signal that terminates a process into a pending SIGKILL for each of its threads. */
+static bool is_terminating(const struct remote_fs *fs, uint32_t thread)
+{
+	char text[STATUS_BYTES];
+	uint64_t pending = strtoull(read_status_field(fs->proc, (pid_t)thread, "\nSigPnd:", text), NULL, 16);
+	return (pending & 1 << (SIGKILL - 1)) != 0;
+}
+
+bool try_cancel_write(struct remote_fs *fs, const struct fuse_in_header *interrupt)
+{
+	struct deferred_message *message = find_deferred_message(&fs->wire, is_interrupted_by, interrupt);
+	if (message == NULL || get_header(message)->opcode != FUSE_WRITE ||
+	    !is_terminating(fs, get_header(message)->pid))
+		return false;
+	kernel_respond(fs, get_header(message), EINTR, "", 0);
+	cancel_deferred_message(&fs->wire, message);
+	return true;
+}
