@@ -51,6 +51,8 @@ static const struct payload_rule rules[] = {
 	[FRAME_ERROR] = {"error", 0, MESSAGE_BYTES_MAX, false},
 	[FRAME_CONNECTION] = {"connection", 1, 1, false},
 	[FRAME_HEARTBEAT] = {"heartbeat", 8, 8, false},
+	[FRAME_LOCK] = {"lock", 0, MESSAGE_BYTES_MAX, false},
+	[FRAME_LOCK_RESULT] = {"lock-result", 1, 1, false},
 };
 
 static bool is_known_type(uint8_t type)

@@ -78,6 +78,8 @@ enum frame_type {
 	FRAME_ERROR = 32,
 	FRAME_CONNECTION = 33,
 	FRAME_HEARTBEAT = 36,
+	FRAME_LOCK = 37,
+	FRAME_LOCK_RESULT = 38,
 };
 
 /* How a command got the regular file on the caller's stdin (runner/input-file.h): INPUT_OFFSET's first byte. */
@@ -127,6 +129,7 @@ enum command_tag {
 	TAG_INPUT_COPY = 32,
 	TAG_COMMAND_ID = 33,
 	TAG_LEASE_MS = 34,
+	TAG_RESOURCE_LOCK = 35,
 	TAG_COUNT,
 };
 

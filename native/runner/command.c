@@ -149,6 +149,8 @@ static void read_string_or_repeated_field(struct command *command, struct string
 		read_argument_file(command, copier, field);
 	else if (field->tag == TAG_GPU)
 		command->gpus[command->gpu_count++] = copy_string_field(copier, field);
+	else if (field->tag == TAG_RESOURCE_LOCK)
+		command->resource_lock = copy_string_field(copier, field);
 	else if (field->tag == TAG_ENVIRONMENT_OVERRIDE)
 		read_environment_override(command, copier, field);
 }

@@ -110,9 +110,11 @@ struct command {
 	 * NO_MOUNT_GENERATION.
 	 */
 	uint64_t mount_generation;
-	/* The GPUs, whole or fractional, that are reserved for this command (gpu-locks.c). */
+	/* The GPUs, whole or fractional, that are reserved for this command (job-locks.c). */
 	const char **gpus;
 	size_t gpu_count;
+	/* The CPUs and memory that are reserved for this command (resource-locks.h), or NULL. */
+	const char *resource_lock;
 	/*
 	 * With file forwarding, the PID of the `dsh-files mount` process, whose user and mount namespaces the
 	 * command joins (join-namespace.h). Otherwise 0.

@@ -64,13 +64,13 @@ static bool fork_supervisor(struct job *job, const struct command *command, stru
 /*
  * Sends the command to a suitable idle supervisor. Returns false if there is none. A supervisor cannot leave a
  * namespace that it has joined, so it then suits only commands that use the same namespace. A command with a
- * terminal or GPUs always needs a new supervisor.
+ * terminal or locks always needs a new supervisor.
  */
 static bool reuse_supervisor(struct job *job, const struct frame *start_frame, const struct command *command,
                              const struct endpoints *ends, struct supervisor_pool *pool)
 {
 	bool can_reuse = command->terminals == 0 && command->gpu_count == 0 &&
-	                 start_frame->length <= MESSAGE_START_BYTES_MAX;
+	                 command->resource_lock == NULL && start_frame->length <= MESSAGE_START_BYTES_MAX;
 	for (size_t i = pool->count; can_reuse && i-- > 0;) {
 		struct idle_supervisor idle = pool->list[i];
 		if ((idle.namespace_pid != 0 && idle.namespace_pid != command->namespace_pid) ||

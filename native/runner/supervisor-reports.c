@@ -14,6 +14,7 @@
 #include "clock.h"
 #include "descriptors.h"
 #include "host-variables.h"
+#include "resource-locks.h"
 
 /* A longer time limit than this (35 years) is treated as none. */
 #define TIMEOUT_MS_MAX (UINT64_C(1) << 40)
@@ -40,6 +41,7 @@ void send_to_runner(const struct supervisor *self, enum supervisor_message_type 
 void report_failure(struct supervisor *self, const struct failure *failure)
 {
 	self->has_failed_to_start = true;
+	release_resource_lock();
 	send_message(self, MESSAGE_FAILED, (int)failure->reason, failure->message, failure->length);
 }
 
@@ -194,6 +196,8 @@ static void report_input_offset(struct supervisor *self)
 
 void report_exit(struct supervisor *self, enum supervisor_message_type type)
 {
+	/* The daemon checks the lock as soon as it hears of the exit. */
+	release_resource_lock();
 	report_input_offset(self);
 	/* Skip the file changes of an abandoned command, because no client is waiting for them. */
 	bool should_report_changes = self->coherence != NULL && !self->is_abandoned;

@@ -229,7 +229,7 @@ static void run_command(struct supervisor *self, struct endpoints *ends)
 {
 	const struct command *command = self->command;
 	struct failure failure;
-	if (!lock_gpus(command, &failure) || !join_namespace(command, &failure) ||
+	if (!acquire_locks(command, &failure) || !join_namespace(command, &failure) ||
 	    (should_run_coherence_barrier(command) && !wait_for_coherence(self, &failure))) {
 		report_failure(self, &failure);
 		_exit(0);

@@ -109,14 +109,14 @@ void report_exit(struct supervisor *self, enum supervisor_message_type type);
  */
 void poll_pending_exit(struct supervisor *self);
 
-/* gpu-locks.c */
+/* job-locks.c */
 
 /*
- * Acquires the locks for the command's GPUs; the command inherits the locks. Returns false and sets `failure`
- * if another job has locked one of the GPUs. The supervisor must then exit, to release any locks that it has
- * already acquired.
+ * Acquires the command's resource lock and GPU locks; the command inherits the latter. Returns false and sets
+ * `failure` if another job has locked what the command needs. The supervisor must then exit, to release any
+ * GPU locks that it has already acquired.
  */
-bool lock_gpus(const struct command *command, struct failure *failure);
+bool acquire_locks(const struct command *command, struct failure *failure);
 
 /* termination.c */
 

@@ -8,8 +8,10 @@
  * the client.
  */
 import { hostname } from 'node:os';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { FinalFrame, Frame } from '../core/wire/frame.ts';
 import {
+  type AttemptResult,
   type Invocation,
   type FailedAttempt,
   type NodeServices,
@@ -17,7 +19,7 @@ import {
 } from './run-on-node.ts';
 import { formatOutcome, type Reservation } from './placement/daemon-connection.ts';
 import type { RecipeSlot, BuildThrottle } from './recipes/build-throttle.ts';
-import type { RunnerPlacement, Placer } from './placement/request-node.ts';
+import type { ChosenNode, Placer } from './placement/request-node.ts';
 import { createRelay } from './relay.ts';
 import type { JobRequest } from './request.ts';
 import { describeFence } from './filesystem/fence.ts';
@@ -57,7 +59,17 @@ interface CommandState extends Invocation {
    */
   previousFailureNotice: string | undefined;
   retriesLeft: number;
+  /** Set while the client is trying to take a resource lock. */
+  onLockResult?: (isAcquired: boolean) => void;
 }
+
+/**
+ * The longest pause after a node has rejected a job. It is random, so that two jobs that each got a part of
+ * the resources do not collide again.
+ */
+const REJECTION_PAUSE_MS_MAX = 200;
+/** After this many rejections, a job that does not queue gives up on each node that rejects it. */
+const REJECTIONS_MAX = 3;
 
 /**
  * Starts placing and running a command.
@@ -122,6 +134,7 @@ export function startCommand(
       else reply({ type: 'failed', reason: 'no-node', message });
     },
     onFrame(frame) {
+      if (frame.type === 'lock-result') return invocation.onLockResult?.(frame.isAcquired === 1);
       if (relay.handleClientFrame(frame)) return;
       abandon();
       const message = 'the client sent too much data before the command started';
@@ -131,7 +144,7 @@ export function startCommand(
 }
 
 async function placeAndRun(invocation: CommandState): Promise<void> {
-  const { request, relay, services } = invocation;
+  const { request, services } = invocation;
   const { placer, unusableNodes } = services;
   await invocation.slot?.granted;
   if (request.detached !== undefined) {
@@ -147,6 +160,7 @@ async function placeAndRun(invocation: CommandState): Promise<void> {
   let skippedUnusableNodes =
     unusable?.nodes.filter((node) => !request.exclude.includes(node)) ?? [];
   const excludedNodes = new Set([...request.exclude, ...skippedUnusableNodes]);
+  let rejections = 0;
   while (!invocation.isAbandoned) {
     const isLocalOnly =
       isInRunOrDevShm(request.directory) ||
@@ -178,23 +192,45 @@ async function placeAndRun(invocation: CommandState): Promise<void> {
     if (invocation.previousFailureNotice) notify(invocation, invocation.previousFailureNotice);
     invocation.notifyOnce('dshd', placement.notice);
     invocation.notifyOnce('directories', unusableNodes.getNodesToSkip(request)?.message);
-    if (placement.kind === 'runner') {
-      const result = await runOnNode(invocation, placement, services);
-      if (result.kind === 'finished') return;
-      // Nothing is wrong with the node, so it stays eligible while the job queues again.
-      if (result.kind === 'gpu-conflict') excludedNodes.delete(node);
-      if (!handleFailedAttempt(invocation, placement, result))
-        return invocation.reply(invocation.failure!);
-    } else if (relay.hasStarted) {
-      // The placement is on the local node, but the client cannot run the command itself, because
-      // an earlier attempt has consumed some input.
-      reservation.release();
-    } else {
-      reservation.reportStarted();
-      invocation.sendAccepted?.();
-      return invocation.reply({ type: 'run-local', node });
+    const result =
+      placement.kind === 'runner'
+        ? await runOnNode(invocation, placement, services)
+        : await runInClient(invocation, placement);
+    if (result?.kind === 'finished') return;
+    if (result && !handleFailedAttempt(invocation, placement, result))
+      return invocation.reply(invocation.failure!);
+    if (result?.kind === 'rejected' && (request.wait || ++rejections < REJECTIONS_MAX)) {
+      // Nothing is wrong with the node, so it stays eligible.
+      excludedNodes.delete(node);
+      await sleep(Math.random() * REJECTION_PAUSE_MS_MAX);
     }
   }
+}
+
+/**
+ * Tells the client to run the command itself, once it holds the command's resource lock. Resolves
+ * to undefined if the client cannot do that, because an earlier attempt has consumed some input.
+ */
+async function runInClient(
+  invocation: CommandState,
+  { node, reservation, resourceLock }: ChosenNode,
+): Promise<AttemptResult | undefined> {
+  if (invocation.relay.hasStarted) {
+    reservation.release();
+    return undefined;
+  }
+  if (resourceLock !== undefined) {
+    const isAcquired = await new Promise<boolean>((resolve) => {
+      invocation.onLockResult = resolve;
+      invocation.reply({ type: 'lock', lock: resourceLock });
+    });
+    if (!isAcquired)
+      return { kind: 'rejected', reason: 'other jobs hold the requested CPUs or memory' };
+  }
+  reservation.reportStarted();
+  invocation.sendAccepted?.();
+  invocation.reply({ type: 'run-local', node });
+  return { kind: 'finished' };
 }
 
 function notify({ reply }: Invocation, message: string): void {
@@ -226,7 +262,7 @@ function failOrRunLocally(invocation: CommandState, message: string): void {
  */
 function handleFailedAttempt(
   invocation: CommandState,
-  { node, reservation }: RunnerPlacement,
+  { node, reservation }: ChosenNode,
   { kind, reason, fence }: FailedAttempt,
 ): boolean {
   const { relay, request } = invocation;
@@ -242,15 +278,15 @@ function handleFailedAttempt(
   }
   if (kind === 'unreachable') reservation.reportUnreachable();
   else reservation.release('not started');
-  if (kind === 'gpu-conflict') return true;
+  if (kind === 'rejected' && request.wait) return true;
   const message = `${node}: ${reason}`;
   // If an earlier attempt was disconnected, the outcome stays unknown.
   if (invocation.failure?.type !== 'lost') {
-    const failureReason = kind === 'unreachable' ? 'no-node' : 'no-directory';
+    const failureReason = kind === 'files-unavailable' ? 'no-directory' : 'no-node';
     invocation.failure = { type: 'failed', reason: failureReason, message };
   }
   if (request.verbosity > 0) invocation.previousFailureNotice = `${message}; trying another node`;
-  return kind === 'unreachable' || relay.isRetryable;
+  return kind !== 'files-unavailable' || relay.isRetryable;
 }
 
 function createLostFrame(pid: number, message: string, suffix = ''): FinalFrame {

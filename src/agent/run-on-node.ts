@@ -65,7 +65,7 @@ export interface NodeServices {
 }
 
 /** `finished` means that the client has received the command's outcome. */
-type AttemptResult = { readonly kind: 'finished' } | FailedAttempt;
+export type AttemptResult = { readonly kind: 'finished' } | FailedAttempt;
 
 /**
  * An attempt that produced no outcome. The command has not run, unless `kind` is `disconnected`.
@@ -74,10 +74,11 @@ export interface FailedAttempt {
   /**
    * - `unreachable`: no channel to the node could be opened.
    * - `files-unavailable`: the node cannot access the caller's files.
-   * - `gpu-conflict`: another job has locked one of the GPUs without the daemon's knowledge.
+   * - `rejected`: another job has locked the CPUs, memory or GPUs without the daemon's knowledge, or
+   *   the command arrived too late.
    * - `disconnected`: the channel was lost after the command was sent.
    */
-  readonly kind: 'unreachable' | 'files-unavailable' | 'gpu-conflict' | 'disconnected';
+  readonly kind: 'unreachable' | 'files-unavailable' | 'rejected' | 'disconnected';
   readonly reason: string;
   /** Present if the command was `disconnected` while it used file forwarding. */
   readonly fence?: Fence | undefined;
@@ -265,7 +266,7 @@ async function relayCommand(
   channel: Channel,
   files: CommandFiles,
 ): Promise<AttemptResult> {
-  const { node, gpus, nice, isLocal, reservation } = placement;
+  const { node, gpus, nice, isLocal, reservation, resourceLock } = placement;
   const { request, relay } = invocation;
   if (invocation.node !== node) {
     invocation.node = node;
@@ -279,6 +280,7 @@ async function relayCommand(
   const command = appendLaunchParameters(request.command, {
     ...files.launchParameters,
     ...(gpus && { gpus: gpus.map(formatGpuLock), environmentOverrides: gpuEnvironment(gpus) }),
+    resourceLock,
     minNice: isLocal ? 0 : nice,
   });
   const startSentMs = Date.now();
@@ -320,9 +322,9 @@ async function relayCommand(
   if (frame.type === 'failed' && frame.reason === 'no-directory') {
     return { kind: 'files-unavailable', reason: frame.message };
   }
-  // The runner sends `no-node` if it could not lock one of the GPUs, or if an outage delayed START.
+  // The runner sends `no-node` if it could not lock the job's resources, or if an outage delayed START.
   if (frame.type === 'failed' && frame.reason === 'no-node') {
-    return { kind: 'gpu-conflict', reason: frame.message };
+    return { kind: 'rejected', reason: frame.message };
   }
   if (result.isUnconfirmed) {
     const message = `${node} is not responding; the command will be stopped when it does, or when its lease expires`;

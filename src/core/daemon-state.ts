@@ -17,6 +17,7 @@ import {
   type LoadEstimate,
   type Allocation,
 } from './load/reservation-table.ts';
+import type { ForeignJobs } from './load/foreign-jobs.ts';
 import type { Policy } from './placement/cost.ts';
 import type {
   NodeSelection,
@@ -64,6 +65,7 @@ export interface PlacedJob extends Allocation {
   readonly node: number;
   /** When the job entered the queue. Undefined if it was placed without queueing. */
   readonly queuedMs: number | undefined;
+  isStarted: boolean;
 }
 
 /**
@@ -152,6 +154,8 @@ export interface DaemonState {
    * The GPUs of other nodes, by node ID. Retained while a node is down, because it may come back.
    */
   readonly gpus: Map<number, readonly Gpu[]>;
+  /** The foreign jobs that other nodes last listed, by node ID. Use `listForeignJobs`. */
+  readonly foreignJobs: Map<number, readonly ForeignJobs[]>;
   /** The jobs, from any dispatcher, that are waiting for the local node's resources. */
   readonly queue: Queue;
   /** The pending jobs of local clients, by job ID. */
@@ -268,6 +272,7 @@ export function createDaemonState(options: DaemonOptions, nowMs: number): Daemon
     selections: new Map(),
     requestsToEnqueue: [],
     gpus: new Map(),
+    foreignJobs: new Map(),
     queue: createQueue(),
     pendingJobs: new Map(),
     nodesWithPendingRequests: new Set(),

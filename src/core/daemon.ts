@@ -8,7 +8,6 @@ import {
   finishUnreachableJob,
   checkJobLimit,
   openClient,
-  renewDedicatedReservations,
   resumeJob,
   markJobConnection,
   markJobStarted,
@@ -31,11 +30,15 @@ import {
 import { explainJob } from './placement/explain.ts';
 import { disseminate, sendStateTo, schedulePush } from './gossip/dissemination.ts';
 import { remapReplayState } from './gossip/replay-protection.ts';
+import { renewReservations } from './jobs/reservations.ts';
+import type { ResourceLock } from './load/resource-locks.ts';
 import { listJobs } from './jobs/job-registry.ts';
 import {
   releaseDispatcherReservations,
   decayReservations,
+  expireLocks,
   updateLoadEstimate,
+  updateLocks,
 } from './load/reservation-table.ts';
 import type { Policy } from './placement/cost.ts';
 import { receive } from './gossip/receive.ts';
@@ -61,6 +64,8 @@ export type DaemonEvent =
        */
       readonly clockMs?: number;
     }
+  /** All resource locks in the local node's pool. See `needsLocks`. */
+  | { readonly type: 'locks-read'; readonly locks: readonly ResourceLock[] }
   /**
    * `from` is the ID of the node that owns the source address, or undefined for an unknown address.
    */
@@ -98,9 +103,7 @@ export function step(
   // `wakeup` event, so that all those replies are read first.
   if (event.type === 'wakeup') handleSelectionTimeouts(context);
   if (isTick) {
-    // Renew reservations first, so that a node recovering from a network partition does not offer
-    // CPUs that are dedicated to a running job.
-    renewDedicatedReservations(context);
+    renewReservations(context);
     refreshPendingJobs(context);
   }
   runScheduler(context);
@@ -117,6 +120,13 @@ export function nextWakeup(state: DaemonState): number {
     nextSelectionDeadline(state.selections),
     nextSchedulerDeadline(state),
   );
+}
+
+/**
+ * Returns whether the next event must be `locks-read`, without delay.
+ */
+export function needsLocks({ reservations }: DaemonState): boolean {
+  return reservations.hasStaleLocks;
 }
 
 /**
@@ -138,7 +148,11 @@ function handleEvent(context: Context, event: DaemonEvent): void {
       state.measurement = event.measurement;
       state.estimate = updateLoadEstimate(state.estimate, event.measurement.runnable, nowMs);
       decayReservations(state.reservations, nowMs);
+      expireLocks(state.reservations, nowMs);
       if (event.clockMs !== undefined) state.wallOffsetMs = event.clockMs - nowMs;
+      return;
+    case 'locks-read':
+      updateLocks(state.reservations, event.locks, nowMs);
       return;
     case 'datagram':
       receive(context, event.from, event.bytes);

@@ -1,5 +1,6 @@
 /** Formats the node and GPU tables of `dshctl status` and `dshctl top`. */
 import { type Gpu, shareableBytes } from '../core/gpus.ts';
+import { describeForeignJobs } from '../core/load/foreign-jobs.ts';
 import { type Color, formatTable, type TextColumn } from '../core/text/text-table.ts';
 import type { NodeStatus } from '../core/wire/control.ts';
 import { formatCount, formatCpus, formatDuration, formatSize } from '../core/text/quantity.ts';
@@ -36,6 +37,17 @@ export function summarizeNodes(nodes: readonly NodeStatus[]): string {
   const cpus = formatCpus(sum((node) => node.cpus));
   const jobs = sum((node) => node.jobs);
   return `${eligible.length} of ${nodes.length} nodes usable, load ${load} on ${cpus} cpus, ${free} free, ${formatCount(jobs, 'job')}`;
+}
+
+/** Returns one line for each node and user with foreign jobs, optionally for only one user. */
+export function formatForeignJobs(nodes: readonly NodeStatus[], user?: string): string[] {
+  return nodes
+    .toSorted(compareNames)
+    .flatMap(({ name, foreignJobs = [] }) =>
+      foreignJobs
+        .filter((jobs) => user === undefined || jobs.user === user)
+        .map((jobs) => describeForeignJobs(name, jobs)),
+    );
 }
 
 const BAR_WIDTH = 10;

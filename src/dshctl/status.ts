@@ -2,7 +2,7 @@
 import type { NodeStatus } from '../core/wire/control.ts';
 import { withDaemon } from './daemon-client.ts';
 import { compareBy, type SortField } from './node-order.ts';
-import { formatGpus, formatNodes, summarizeNodes } from './node-table.ts';
+import { formatForeignJobs, formatGpus, formatNodes, summarizeNodes } from './node-table.ts';
 import { printJson, printLines } from './output.ts';
 import { detectScreen } from './screen.ts';
 
@@ -32,6 +32,7 @@ function formatStatus(nodes: readonly NodeStatus[]): string[] {
   return [
     ...formatNodes(nodes, screen),
     screen.paint('dim', summarizeNodes(nodes)),
+    ...formatForeignJobs(nodes),
     ...(gpus.length > 0 ? ['', ...gpus] : []),
   ];
 }

@@ -12,6 +12,7 @@ import { createEngine, type Engine } from './engine.ts';
 import { type GpuMonitor, startGpuMonitor } from './gpu-monitor.ts';
 import { startHttp } from './http/server.ts';
 import { type ControlSocket, openControlSocket } from './control-socket.ts';
+import { createLockReader } from './lock-reader.ts';
 import type { Log } from './log.ts';
 import { createMeasurer, type Measurer } from './measure.ts';
 import { type Network, openNetwork } from './network.ts';
@@ -96,6 +97,7 @@ async function assemble(
       clockMs: Date.now(),
       measurement: measurer.sample(),
       perform: (effect) => perform(effect),
+      readLocks: createLockReader(options.procfs),
       routeOf: (node) => network.routeOf(node),
       onIdleEnd: () => sampler.sampleSoon(),
     }),

@@ -2,14 +2,16 @@
  * Drives the daemon's state machine (`core/daemon.ts`, "the core"): feeds it one event at a time,
  * performs the resulting effects immediately, and maintains its single wakeup timer.
  */
+import { poolOf } from '../core/cluster/cluster.ts';
 import {
   createDaemonState,
   type DaemonOptions,
   type Effect,
   isInUse,
 } from '../core/daemon-state.ts';
-import { type DaemonEvent, knownNodes, nextWakeup, step } from '../core/daemon.ts';
+import { type DaemonEvent, knownNodes, needsLocks, nextWakeup, step } from '../core/daemon.ts';
 import { createHistory, type History, sampleHistory, getHistory } from '../core/history.ts';
+import type { ResourceLock } from '../core/load/resource-locks.ts';
 import type { ControlReply, NodeStatus } from '../core/wire/control.ts';
 import type { HistoryResponse } from '../core/wire/web-api.ts';
 import type { JobConstraints } from '../core/wire/constraints.ts';
@@ -46,6 +48,8 @@ export interface Engine {
 
 interface EngineOptions extends DaemonOptions {
   perform(effect: Effect): void;
+  /** Returns the resource locks that are held in a pool of the local node. */
+  readLocks(pool: string): readonly ResourceLock[];
   /** Called when an idle period ends, that is, when `isInUse` changes from false to true. */
   onIdleEnd(): void;
 }
@@ -54,7 +58,8 @@ interface EngineOptions extends DaemonOptions {
 const PORT_CLIENT = 0;
 
 /** Creates the core's initial state and an engine that runs it in real time. */
-export function createEngine({ perform, onIdleEnd, ...options }: EngineOptions): Engine {
+export function createEngine(engineOptions: EngineOptions): Engine {
+  const { perform, readLocks, onIdleEnd, ...options } = engineOptions;
   const clock = createClock();
   const state = createDaemonState(options, clock());
   let wasInUse = false;
@@ -80,6 +85,8 @@ export function createEngine({ perform, onIdleEnd, ...options }: EngineOptions):
     if (isInUseNow && !wasInUse) onIdleEnd();
     wasInUse = isInUseNow;
     scheduleWakeup();
+    if (needsLocks(state))
+      dispatch({ type: 'locks-read', locks: readLocks(poolOf(state.cluster.self)) });
     return response;
   }
 

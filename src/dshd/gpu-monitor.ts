@@ -13,6 +13,7 @@ import {
 import { startNvidiaMonitor } from './nvidia.ts';
 import type { DshdOptions } from './options.ts';
 import { listNames, readLink, readText } from '../system/read-files.ts';
+import { createUserNameLookup } from './user-names.ts';
 
 /** A source of the current state of all local GPUs. */
 export interface GpuMonitor {
@@ -58,44 +59,6 @@ function createAncestryTest(procfs: string): GpuUsage['isDescendant'] {
     return ancestorsByPid.get(pid)!;
   }
   return (pid, ancestor) => listAncestors(pid).includes(ancestor);
-}
-
-interface UserNameLookup {
-  byUid(uid: number): string;
-  byPid(pid: number): string;
-}
-
-/** How long /etc/passwd is cached. */
-const USER_CACHE_MS = 60_000;
-
-/**
- * Returns functions that look up user names for display. They read only /etc/passwd, so a user who
- * exists only in a directory service such as LDAP is shown by ID.
- */
-function createUserNameLookup(procfs: string): UserNameLookup {
-  let names = new Map<number, string>();
-  let lastReadMs = -Infinity;
-
-  function byUid(uid: number): string {
-    if (performance.now() - lastReadMs > USER_CACHE_MS) {
-      names = readPasswd();
-      lastReadMs = performance.now();
-    }
-    return names.get(uid) ?? String(uid);
-  }
-
-  return {
-    byUid,
-    byPid(pid) {
-      const uid = /^Uid:\s+(\d+)/m.exec(readText(`${procfs}/${pid}/status`) ?? '')?.[1];
-      return uid === undefined ? '' : byUid(Number(uid));
-    },
-  };
-}
-
-function readPasswd(): Map<number, string> {
-  const rows = (readText('/etc/passwd') ?? '').split('\n').map((row) => row.split(':'));
-  return new Map(rows.map(([name = '', , uid]) => [Number(uid), name]));
 }
 
 const AMD_VENDOR = '0x1002';

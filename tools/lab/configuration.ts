@@ -88,7 +88,8 @@ export function knownHostsLine(host: HostInfo, publicKey: string): string {
 }
 
 /**
- * Returns the contents of the cluster file, from which dshd reads the list of nodes.
+ * Returns the contents of the cluster file, from which dshd reads the list of nodes. Each host
+ * has its own pool, because loopback hosts see each other's resource locks, even across labs.
  *
  * @param formatFields Returns a host's weight and attributes, or an empty string.
  */
@@ -98,7 +99,9 @@ export function formatClusterFile(
 ): string {
   return joinLines(
     hosts.map((host, index) =>
-      [host.name, formatFields(host, index), `address=${host.address}`].filter(Boolean).join(' '),
+      [host.name, formatFields(host, index), `address=${host.address}`, `pool=${host.address}`]
+        .filter(Boolean)
+        .join(' '),
     ),
   );
 }

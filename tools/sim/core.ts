@@ -4,5 +4,5 @@
  * `patched-core.ts` replaces source lines in `src/core`, which injects a bug or varies a constant.
  */
 export { createDaemonState, isInUse } from '../../src/core/daemon-state.ts';
-export { nextWakeup, step } from '../../src/core/daemon.ts';
+export { needsLocks, nextWakeup, step } from '../../src/core/daemon.ts';
 export { builtinPolicies } from '../../src/core/placement/cost.ts';

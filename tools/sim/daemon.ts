@@ -6,6 +6,7 @@ import type { Cluster } from '../../src/core/cluster/cluster.ts';
 import type { DaemonState, Effect, Measurement } from '../../src/core/daemon-state.ts';
 import type { DaemonEvent } from '../../src/core/daemon.ts';
 import { type Authenticator, encodeVersion } from '../../src/core/wire/packet.ts';
+import type { ResourceLock } from '../../src/core/load/resource-locks.ts';
 import type { Policy } from '../../src/core/placement/cost.ts';
 import type { ControlReply } from '../../src/core/wire/control.ts';
 import type { ControlRequest } from '../../src/core/wire/control-request.ts';
@@ -36,6 +37,8 @@ interface DaemonSetup {
   readonly authenticator?: Authenticator | undefined;
   /** Measures the node's load and memory. */
   sample(): Measurement;
+  /** Returns the resource locks on the node. Default: none. */
+  readLocks?(): readonly ResourceLock[];
   /** Sends a packet to the node with the ID `to`. */
   send(to: number, bytes: Uint8Array): void;
 }
@@ -274,6 +277,8 @@ function handleEvent(internals: DaemonInternals, event: DaemonEvent): void {
   daemon.onStep?.(daemon, event, effects, localMs);
   for (const effect of effects) applyEffect(internals, effect);
   scheduleWakeup(internals);
+  if (setup.core.needsLocks(state))
+    handleEvent(internals, { type: 'locks-read', locks: setup.readLocks?.() ?? [] });
 }
 
 function applyEffect({ setup, replyCallbacks }: DaemonInternals, effect: Effect): void {

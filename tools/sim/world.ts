@@ -5,6 +5,7 @@
 import { type ClusterNode, createRoster, defaultNode } from '../../src/core/cluster/cluster.ts';
 import type { Measurement } from '../../src/core/daemon-state.ts';
 import type { LocalGpu } from '../../src/core/gpus.ts';
+import type { ResourceLock } from '../../src/core/load/resource-locks.ts';
 import { type VirtualClock, createVirtualClock } from './clock.ts';
 import * as unmodifiedCore from './core.ts';
 import { type Core, createDaemon, type Daemon, type StepObserver } from './daemon.ts';
@@ -52,6 +53,8 @@ export interface WorldNode {
   readonly daemon: Daemon;
   /** The IDs of the GPUs that jobs have locked. */
   readonly lockedGpus: Set<string>;
+  /** The resource locks that jobs hold, each with the time at which it was taken. */
+  readonly resourceLocks: Map<Omit<ResourceLock, 'heldMs'>, number>;
   /** The time at which the node crashed, or undefined while it is up. */
   downSinceMs: number | undefined;
 }
@@ -95,17 +98,22 @@ export function createWorld(options: WorldOptions): World {
     const host = createHost(clock, spec);
     const kernel = createKernel(host, random(`kernel ${index}`)());
     const lockedGpus = new Set<string>();
-    const daemon = createNodeDaemon(index, () => {
+    const resourceLocks: WorldNode['resourceLocks'] = new Map();
+    const daemon = createNodeDaemon(index, resourceLocks, () => {
       const measurement = kernel.sample();
       return spec.gpus
         ? { ...measurement, gpus: listGpus(index, spec.gpus, lockedGpus) }
         : measurement;
     });
     const node = members[index]!;
-    return { index, node, spec, host, daemon, lockedGpus, downSinceMs: undefined };
+    return { index, node, spec, host, daemon, lockedGpus, resourceLocks, downSinceMs: undefined };
   });
 
-  function createNodeDaemon(index: number, sample: () => Measurement): Daemon {
+  function createNodeDaemon(
+    index: number,
+    locks: WorldNode['resourceLocks'],
+    sample: () => Measurement,
+  ): Daemon {
     const daemonRandom = random(`daemon ${index}`);
     return createDaemon({
       core,
@@ -118,6 +126,8 @@ export function createWorld(options: WorldOptions): World {
       cluster: { self: members[index]!, peers: [], roster },
       authenticator: options.isAuthenticated ? createAuthenticator(seed) : undefined,
       sample,
+      readLocks: () =>
+        [...locks].map(([lock, atMs]) => ({ ...lock, heldMs: clock.nowMs() - atMs })),
       send: (to, bytes) => network.send(index, indices.get(to)!, bytes),
     });
   }
@@ -166,6 +176,7 @@ function crashNode(node: WorldNode, nowMs: number): void {
   node.downSinceMs = nowMs;
   node.host.killAll();
   node.lockedGpus.clear();
+  node.resourceLocks.clear();
   node.daemon.kill();
 }
 

@@ -16,6 +16,7 @@
 #include "installation.h"
 #include "options/hints.h"
 #include "program.h"
+#include "resource-locks.h"
 
 /* Stands in for "no timeout": 35 years. */
 #define TIMEOUT_MS_MAX (UINT64_C(1) << 40)
@@ -283,10 +284,13 @@ void run_local(struct relay *relay, struct outcome *outcome)
 {
 	if (needs_supervision(relay)) {
 		run_supervised(relay, outcome);
+		/* The daemon checks the lock as soon as it hears of the exit. */
+		release_resource_lock();
 		if (relay->is_placed_locally)
 			send_outcome(&relay->link, outcome);
 		return;
 	}
 	pass_agent_socket_to_command(relay->link.input);
+	pass_resource_lock_to_command();
 	exec_command(relay, outcome);
 }

@@ -13,6 +13,7 @@
 #include "diagnostic.h"
 #include "link.h"
 #include "memory.h"
+#include "resource-locks.h"
 
 enum {
 	/* Longer than an agent on a busy node takes to respond, but shorter than a user would wait. */
@@ -193,6 +194,14 @@ static void handle_connection(struct relay *relay, bool is_connected)
 		stop_while_disconnected(relay);
 }
 
+/* Tries to take the resource lock of a command that will run locally, and tells the agent the result. */
+static void handle_lock(struct relay *relay, const struct frame *frame)
+{
+	char lock[MESSAGE_BYTES_MAX + 1];
+	snprintf(lock, sizeof lock, "%.*s", (int)frame->length, (const char *)frame->payload);
+	link_send_byte(&relay->link, CLIENT_JOB, FRAME_LOCK_RESULT, acquire_resource_lock(lock));
+}
+
 /*
  * Handles a frame that does not carry the command's outcome. Returns false if the agent has exceeded its flow
  * control window.
@@ -208,6 +217,9 @@ static bool handle_frame(struct relay *relay, const struct frame *frame)
 	case FRAME_PLACED:
 		out_of_memory_status = EXIT_LOST;
 		record_node(relay, frame);
+		return true;
+	case FRAME_LOCK:
+		handle_lock(relay, frame);
 		return true;
 	case FRAME_RUN_LOCAL:
 		relay->is_placed_locally = true;

@@ -29,12 +29,13 @@ interface ReconnectingLink {
   /** Sends a request, connecting first if necessary. Never rejects. */
   request<Reply>(send: DaemonRequest<Reply>): Promise<DaemonResponse<Reply>>;
   /**
-   * Retries a request until a restarted daemon responds, `isCanceled` returns true, or a minute has
-   * passed.
+   * Retries a request until a restarted daemon responds, `isCanceled` returns true, or `attemptsMax`
+   * attempts have failed. By default, they take a minute.
    */
   requestAfterRestart(
     send: DaemonRequest<PlaceReply>,
     isCanceled: () => boolean,
+    attemptsMax?: number,
   ): Promise<DaemonResponse<PlaceReply>>;
   close(): void;
 }
@@ -98,15 +99,17 @@ export function createDaemonConnection(
 
   async function registerAgain(tracked: TrackedJob): Promise<void> {
     const { details, placedAtMs } = tracked;
+    const isFinished = (): boolean => !trackedJobs.has(tracked);
     const response = await reconnectingLink.requestAfterRestart(
       (link) => link.resume({ ...details, runMs: Date.now() - placedAtMs, pid: tracked.pid }),
-      () => !trackedJobs.has(tracked),
+      isFinished,
+      Infinity,
     );
     if (!response.link || response.reply.op !== 'placed') return;
     tracked.link = response.link;
     tracked.jobId = response.reply.job;
     // The command may have exited before the response arrived.
-    if (!trackedJobs.has(tracked)) tracked.link.reportFinished(tracked.jobId);
+    if (isFinished()) tracked.link.reportFinished(tracked.jobId);
     else if (tracked.disconnectedAtMs !== undefined) sendConnectionState(tracked);
   }
 
@@ -214,14 +217,10 @@ function createReconnectingLink(
 
   return {
     request,
-    async requestAfterRestart(send, isCanceled) {
+    async requestAfterRestart(send, isCanceled, attemptsMax = RECONNECT_ATTEMPTS) {
       let response: DaemonResponse<PlaceReply> = { link: undefined, reason: '' };
       const shouldGiveUp = (): boolean => isClosed || isCanceled();
-      for (
-        let tries = 0;
-        !response.link && tries < RECONNECT_ATTEMPTS && !shouldGiveUp();
-        tries += 1
-      ) {
+      for (let tries = 0; !response.link && tries < attemptsMax && !shouldGiveUp(); tries += 1) {
         await new Promise((resolve) => setTimeout(resolve, RECONNECT_INTERVAL_MS));
         if (!shouldGiveUp()) response = await request(send);
       }

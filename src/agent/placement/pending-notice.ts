@@ -108,7 +108,7 @@ export function createPendingNotifier(invocation: PendingInvocation): PendingNot
       clearTimeout(acceptTimer);
       acceptTimer = undefined;
       // Reset the notices, because the command may become pending again. That happens if another
-      // job locks the chosen GPU before the command starts.
+      // job locks the chosen resources before the command starts.
       noticeTimer = undefined;
       reportedReason = undefined;
       if (isDetailed && waitedMs() >= DETAILED_NOTICE_DELAY_MS) {

@@ -3,8 +3,10 @@
  * running.
  */
 import { availableParallelism, hostname, loadavg } from 'node:os';
+import { DEFAULT_POOL } from '../../core/cluster/cluster.ts';
 import type { GrantedGpu } from '../../core/gpus.ts';
 import { toAllocation } from '../../core/load/reservation-table.ts';
+import { formatResourceLock, needsLock } from '../../core/load/resource-locks.ts';
 import { LABEL_COMMAND_MAX } from '../../core/wire/constraints.ts';
 import type { JobLabel } from '../../core/wire/control-request.ts';
 import { peekArguments } from '../../core/wire/command.ts';
@@ -26,9 +28,12 @@ export type Placement =
   | ClientPlacement
   | { readonly kind: 'refused'; readonly reason: string };
 
-interface ChosenNode {
+/** What every successful placement has. */
+export interface ChosenNode {
   readonly node: string;
   readonly reservation: Reservation;
+  /** The resource lock that the command must hold, as `formatResourceLock` returns it. */
+  readonly resourceLock?: string | undefined;
   /** The lines that `dsh -vv` prints to explain why this node was chosen. */
   readonly explanation?: readonly string[];
   /** A notice to show once per terminal session. */
@@ -137,10 +142,12 @@ export function createPlacer(environment: NodeJS.ProcessEnv): Placer {
       if (!response.link) return placeWithoutDaemon(request, response.reason);
       const { link, reply } = response;
       if (reply.op === 'refused') return { kind: 'refused', reason: reply.reason };
-      const { job, node, destination, gpus, isLocal, nice } = reply;
+      const { job, node, destination, gpus, isLocal, nice, lock } = reply;
+      const details = { node, ...allocation, ...(lock && { lockId: lock.id }), label };
       const chosen = {
         node,
-        reservation: daemon.trackReservation(link, job, { node, ...allocation, label }),
+        reservation: daemon.trackReservation(link, job, details),
+        resourceLock: lock && formatResourceLock(lock, request),
         explanation: request.verbosity < 2 ? [] : await requestExplanation(link, job),
       };
       if (isLocal && !gpus) return { kind: 'client', ...chosen };
@@ -196,7 +203,10 @@ function placeWithoutDaemon(request: JobRequest, reason: string): Placement {
   if (requireCluster || wait) return { kind: 'refused', reason };
   if (only.length > 0) return { kind: 'refused', reason: `${reason}, so no node can be chosen` };
   const notice = `${reason}; running locally (run dshctl doctor to find out why)`;
-  return { kind: 'client', node: hostname(), reservation: noReservation, notice };
+  // Without a capacity, the lock always succeeds. It only informs the daemons on this node.
+  const grant = { id: 0, pool: DEFAULT_POOL, totalCpus: 0, totalBytes: 0 };
+  const resourceLock = needsLock(request) ? formatResourceLock(grant, request) : undefined;
+  return { kind: 'client', node: hostname(), reservation: noReservation, resourceLock, notice };
 }
 
 /** Returns the explanation for `-vv`. If the daemon has none, the command runs without it. */

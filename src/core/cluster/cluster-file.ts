@@ -3,8 +3,8 @@
  *
  *     nodename [loadweight [memweight]] [key=value ...]
  *
- * Blank lines and everything after `#` are ignored. The keys are address, ssh, cpus, speed, tags
- * and nice.
+ * Blank lines and everything after `#` are ignored. The keys are address, ssh, cpus, speed, tags,
+ * nice and pool.
  */
 import * as v from 'valibot';
 import { addressesOf, type ClusterNode, defaultNode } from './cluster.ts';
@@ -164,6 +164,14 @@ const attributeDefinitions: {
       v.string(),
       v.regex(/^1?\d$/),
       v.transform((nice) => ({ nice: Number(nice) })),
+    ),
+  },
+  pool: {
+    expected: 'at most 32 letters, digits, dots, hyphens and underscores',
+    schema: v.pipe(
+      v.string(),
+      v.regex(/^[\w.-]{1,32}$/),
+      v.transform((pool) => ({ pool })),
     ),
   },
 };

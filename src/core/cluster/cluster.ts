@@ -32,6 +32,21 @@ export interface ClusterNode {
    * interactive session on the node, otherwise 0.
    */
   readonly nice?: number;
+  /** See `poolOf`. */
+  readonly pool?: string;
+}
+
+/** The pool of a node that has its host to itself. */
+export const DEFAULT_POOL = 'default';
+
+/**
+ * Returns the name of a node's _pool_: the CPUs and memory that its jobs draw on. Nodes on the same
+ * host count each other's resource locks only if they have the same pool. Each Slurm allocation has
+ * its own CPUs and memory, and so its own pool.
+ */
+export function poolOf({ pool, destination }: ClusterNode): string {
+  const slurmJob = /^slurm:(\d{1,20})@/.exec(destination)?.[1];
+  return pool ?? (slurmJob === undefined ? DEFAULT_POOL : `slurm-${slurmJob}`);
 }
 
 /** The cluster from the perspective of one daemon. */

@@ -10,7 +10,8 @@ import { buildDigests } from '../jobs/client-jobs.ts';
 import { type Context, isInUse } from '../daemon-state.ts';
 import { copyReports, dropExpired, mergeReport, mergeRelayed, TICK_MS } from './table.ts';
 import { requestPeerTable } from './hello.ts';
-import { releaseDispatcherReservations } from '../load/reservation-table.ts';
+import { listForeignJobs } from '../load/foreign-jobs.ts';
+import { countReservedCpus, releaseDispatcherReservations } from '../load/reservation-table.ts';
 import { advanceSequence, localLoad, localReport } from '../load/local-load.ts';
 import { emptyDigest, reconcile } from '../load/reconcile.ts';
 import {
@@ -23,6 +24,7 @@ import {
 } from './peers.ts';
 import { sendPacket } from './send.ts';
 import { localGpus } from '../queue/free-resources.ts';
+import { encodeForeignJobs } from '../wire/foreign-job-list.ts';
 import { encodeGpus } from '../wire/gpu-list.ts';
 import type { StateBody } from '../wire/packet.ts';
 import { encodeLoadReport, LOAD_REPORT_BYTES, readNodeId } from '../wire/load-report.ts';
@@ -72,7 +74,7 @@ export function disseminate(context: Context): void {
  * cancels any scheduled push. Call this at the end of every step of the daemon (`../daemon.ts`).
  */
 export function schedulePush({ state, nowMs }: Context): void {
-  if (Math.abs(state.reservations.liveCpus - state.lastSentReservedCpus) >= PUSH_CPUS) {
+  if (Math.abs(countReservedCpus(state.reservations) - state.lastSentReservedCpus) >= PUSH_CPUS) {
     state.nextPushMs ??= Math.max(nowMs + PUSH_DELAY_MS, state.lastSentMs + PUSH_INTERVAL_MS);
     return;
   }
@@ -127,7 +129,7 @@ function sendStatePackets(context: Context, relayedReportCount: number): void {
   state.nextPushMs = undefined;
   state.lastSentMs = nowMs;
   state.lastSentLoad = localLoad(state);
-  state.lastSentReservedCpus = state.reservations.liveCpus;
+  state.lastSentReservedCpus = countReservedCpus(state.reservations);
   advanceSequence(context);
   const ownReport = encodeLoadReport(localReport(state, nowMs));
   const reports = appendRelayedReports(context, ownReport, relayedReportCount);
@@ -140,6 +142,7 @@ function sendStatePackets(context: Context, relayedReportCount: number): void {
     sendPacket(context, id, { type: 'state', ...digest, version, reports });
   }
   if (localGpus(state).length > 0) sendGpus(context, recipients);
+  sendForeignJobs(context, recipients);
   // On each tick, every node that runs jobs placed by this daemon needs a digest (summary) of those
   // jobs. A node that stops receiving digests releases the jobs' reservations.
   for (const [id, digest] of digests) {
@@ -162,6 +165,15 @@ export function sendGpus(context: Context, nodeIndexes: Iterable<number>): void 
   const list = encodeGpus(localGpus(state));
   for (const nodeIndex of nodeIndexes)
     sendPacket(context, state.roster.nodes[nodeIndex]!.id, { type: 'gpus', encoded: list });
+}
+
+/** Sends the list of the local foreign jobs, if there are any. Like GPU lists, it is not relayed. */
+export function sendForeignJobs(context: Context, nodeIndexes: Iterable<number>): void {
+  const { state } = context;
+  if (state.reservations.foreignLocks.length === 0) return;
+  const encoded = encodeForeignJobs(listForeignJobs(state, state.selfIndex));
+  for (const nodeIndex of nodeIndexes)
+    sendPacket(context, state.roster.nodes[nodeIndex]!.id, { type: 'foreign', encoded });
 }
 
 function appendRelayedReports(

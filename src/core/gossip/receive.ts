@@ -8,7 +8,7 @@
  */
 import { type Context, type DaemonState, wallClockMs } from '../daemon-state.ts';
 import { receiveReply } from '../placement/choose-node.ts';
-import { receiveState, sendGpus } from './dissemination.ts';
+import { receiveState, sendForeignJobs, sendGpus } from './dissemination.ts';
 import {
   adoptEpoch,
   checkEpoch,
@@ -35,6 +35,7 @@ import {
   receivePendingRequests,
 } from '../queue/node-queue.ts';
 import { receiveOffer } from '../queue/pending-jobs.ts';
+import { decodeForeignJobs } from '../wire/foreign-job-list.ts';
 import { decodeGpus } from '../wire/gpu-list.ts';
 import { encodeLoadReport } from '../wire/load-report.ts';
 import { decodeOffer, decodePendingRequests } from '../wire/queue-packets.ts';
@@ -169,14 +170,14 @@ function handlePacket(context: Context, nodeIndex: number, { sender, body }: Pac
       if (gpus) state.gpus.set(sender, gpus);
       return;
     }
-    case 'pending': {
-      const pendingRequests = decodePendingRequests(body.encoded);
-      if (!pendingRequests) return;
-      receivePendingRequests(context, sender, pendingRequests);
-      if (pendingRequests.some(({ resources }) => resources.gpus > 0))
-        sendGpus(context, [nodeIndex]);
+    case 'foreign': {
+      const owners = decodeForeignJobs(body.encoded);
+      if (owners) state.foreignJobs.set(sender, owners);
       return;
     }
+    case 'pending':
+      receivePending(context, nodeIndex, body.encoded);
+      return;
     case 'offer': {
       const offer = decodeOffer(body.encoded);
       if (offer?.epoch === state.epoch) receiveOffer(context, nodeIndex, offer.job, offer.gpus);
@@ -185,13 +186,20 @@ function handlePacket(context: Context, nodeIndex: number, { sender, body }: Pac
   }
 }
 
+function receivePending(context: Context, nodeIndex: number, encoded: Uint8Array): void {
+  const pendingRequests = decodePendingRequests(encoded);
+  if (!pendingRequests) return;
+  receivePendingRequests(context, context.state.roster.nodes[nodeIndex]!.id, pendingRequests);
+  if (pendingRequests.some(({ resources }) => resources.gpus > 0)) sendGpus(context, [nodeIndex]);
+  sendForeignJobs(context, [nodeIndex]);
+}
+
 function receiveReserve(context: Context, dispatcher: number, body: ReserveBody): void {
   const { state, nowMs } = context;
   const { nonce, job } = body;
   reserve(state.reservations, { dispatcher, job, ...toAllocation(body) }, nowMs);
-  // A dispatcher renews the reservation of dedicated CPUs on every tick. No STARTED packet follows
-  // a renewal, so the job counts as started now.
-  if (body.hasDedicatedCpus) markStarted(state.reservations, dispatcher, job, nowMs);
+  // No STARTED packet follows the renewal of a running job's reservation.
+  if (body.isStarted) markStarted(state.reservations, dispatcher, job, nowMs);
   state.jobsConfirmedMs.set(dispatcher, nowMs);
   removeOffer(state.queue, dispatcher, job);
   state.lastRequestMs = nowMs;

@@ -4,13 +4,14 @@
  */
 import type { Backoff, Client, Context, PlacedJob } from '../daemon-state.ts';
 import { sendPacket } from '../gossip/send.ts';
-import { markFinished, markStarted, reserve, toAllocation } from '../load/reservation-table.ts';
+import { markFinished, markStarted, toAllocation } from '../load/reservation-table.ts';
 import { addJobToHash, emptyDigest, type JobDigest } from '../load/reconcile.ts';
 import { recordPlacement } from '../placement/responses.ts';
 import { withdrawJob } from '../queue/pending-jobs.ts';
 import type { ControlRequest } from '../wire/control-request.ts';
 import { defaultConstraints } from '../wire/constraints.ts';
 import { registerConnection, registerFinish, registerStart } from './job-registry.ts';
+import { requestReservation } from './reservations.ts';
 
 /** Registers a new connection to the control socket. */
 export function openClient({ state }: Context, client: number): void {
@@ -54,6 +55,7 @@ export function markJobStarted(context: Context, client: number, job: number, pi
   if (!placed) return;
   const { state, nowMs } = context;
   state.clients.get(client)?.unreachable.delete(placed.node);
+  placed.isStarted = true;
   registerStart(state.registry, job, pid, nowMs);
   if (placed.node === state.cluster.self.id)
     markStarted(state.reservations, placed.node, job, nowMs);
@@ -138,34 +140,17 @@ function extendBackoff(previous: Backoff | undefined, nowMs: number): Backoff {
   return { failures, untilMs: nowMs + backoffMs };
 }
 
-/**
- * Returns a digest (count, hash and reserved memory) of this daemon's jobs on each node that has
- * any, by node ID.
- */
+/** Returns a digest (count and hash) of this daemon's jobs on each node that has any, by node ID. */
 export function buildDigests(jobs: ReadonlyMap<number, PlacedJob>): Map<number, JobDigest> {
   const digests = new Map<number, JobDigest>();
-  for (const [job, { node, memoryBytes }] of jobs) {
+  for (const [job, { node }] of jobs) {
     const before = digests.get(node) ?? emptyDigest;
     digests.set(node, {
       liveJobs: before.liveJobs + 1,
       jobsHash: addJobToHash(before.jobsHash, job),
-      memoryBytes: before.memoryBytes + memoryBytes,
     });
   }
   return digests;
-}
-
-/**
- * Resends the reservation of every remote job that has dedicated CPUs. Call this on every tick. A
- * node that has restarted rebuilds its reservations from job digests (`buildDigests`), but a digest
- * does not say which jobs have dedicated CPUs.
- */
-export function renewDedicatedReservations(context: Context): void {
-  const { jobs, cluster } = context.state;
-  for (const [job, placed] of jobs) {
-    if (!placed.hasDedicatedCpus || placed.node === cluster.self.id) continue;
-    sendPacket(context, placed.node, { type: 'reserve', nonce: 0, job, ...toAllocation(placed) });
-  }
 }
 
 /** Returns the job only if it belongs to this client. */
@@ -193,11 +178,7 @@ export function resumeJob(
   }
   state.lastJobId += 1;
   const job = state.lastJobId;
-  const node = state.roster.nodes[nodeIndex]!.id;
-  const reservation = { job, ...toAllocation(request) };
-  if (nodeIndex === state.selfIndex)
-    reserve(state.reservations, { dispatcher: node, ...reservation }, nowMs);
-  else sendPacket(context, node, { type: 'reserve', nonce: 0, ...reservation });
+  requestReservation(context, state.roster.nodes[nodeIndex]!.id, job, request);
   const constraints = { ...defaultConstraints, ...toAllocation(request) };
   const placement = recordPlacement(
     context,

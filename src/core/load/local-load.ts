@@ -2,7 +2,9 @@
 import type { Context, DaemonState } from '../daemon-state.ts';
 import type { LoadReport } from '../wire/load-report.ts';
 import {
+  countDedicatedCpus,
   countLiveJobs,
+  countReservedCpus,
   LOAD_TAU_MS,
   LOADAVG_TAU_MS,
   availableMemoryBytes,
@@ -31,6 +33,7 @@ export function localReport(state: DaemonState, nowMs: number): LoadReport {
     draining: state.draining || measurement.isDrained === true,
     hasMemoryPressure: measurement.memoryPressure > MEMORY_PRESSURE_MAX,
     hasGpus: (measurement.gpus?.length ?? 0) > 0,
+    hasForeignJobs: reservations.foreignLocks.length > 0,
   };
 }
 
@@ -40,7 +43,7 @@ export function localReport(state: DaemonState, nowMs: number): LoadReport {
  * job has dedicated CPUs, the load is at least the sum of all reservations.
  */
 export function localLoad({ estimate, reservations }: DaemonState): number {
-  const minLoad = reservations.dedicatedCpus > 0 ? reservations.liveCpus : 0;
+  const minLoad = countDedicatedCpus(reservations) > 0 ? countReservedCpus(reservations) : 0;
   return Math.max(minLoad, estimate.runnable + unmeasuredLoad(reservations, LOAD_TAU_MS));
 }
 

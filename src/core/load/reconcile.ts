@@ -8,22 +8,17 @@ import {
   type ReservationEntry,
   markFinished,
   markStarted,
-  setReservedMemory,
   reserve,
 } from './reservation-table.ts';
 
-/**
- * A summary of one dispatcher's jobs on one node: their count, a 16-bit hash of their IDs, and
- * their reserved memory.
- */
+/** A summary of one dispatcher's jobs on one node: their count, and a 16-bit hash of their IDs. */
 export interface JobDigest {
   readonly liveJobs: number;
   readonly jobsHash: number;
-  readonly memoryBytes: number;
 }
 
 /** The digest of a dispatcher that has no jobs on the node. */
-export const emptyDigest: JobDigest = { liveJobs: 0, jobsHash: 0, memoryBytes: 0 };
+export const emptyDigest: JobDigest = { liveJobs: 0, jobsHash: 0 };
 
 /**
  * Adds a job ID to a digest's hash. The hash is a sum, so the order of the jobs does not matter.
@@ -57,7 +52,6 @@ export function reconcile(
   for (let missing = digest.liveJobs - remaining; missing > 0; missing -= 1) {
     if (!addPlaceholder(reservations, dispatcher, nowMs)) break;
   }
-  reconcileMemory(reservations, dispatcher, digest.memoryBytes);
 }
 
 /** Returns the entries to release because the digest no longer includes them. */
@@ -75,26 +69,6 @@ function findStaleEntries(
   }
   const finished = surplus === 1 ? findFinishedEntry(live, releasable, jobsHash) : undefined;
   return finished ? [finished] : releasable.slice(0, Math.max(0, surplus));
-}
-
-/**
- * Makes the dispatcher's reserved memory match its digest. Any memory that the known entries do not
- * account for is assigned to one placeholder. After the local daemon restarts, no entries are
- * known, so that placeholder gets all the memory in the digest.
- */
-function reconcileMemory(
-  reservations: ReservationTable,
-  dispatcher: number,
-  memoryBytes: number,
-): void {
-  let placeholder: ReservationEntry | undefined;
-  let assignedBytes = 0;
-  for (const entry of reservations.jobs.get(dispatcher)?.values() ?? []) {
-    if (entry.job < 0 && !placeholder) placeholder = entry;
-    else assignedBytes += entry.memoryBytes;
-  }
-  if (placeholder)
-    setReservedMemory(reservations, placeholder, Math.max(0, memoryBytes - assignedBytes));
 }
 
 /** Returns the entry whose removal makes the hash match, if there is one. */

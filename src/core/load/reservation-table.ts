@@ -19,6 +19,7 @@
  * the same rate. One number per tau therefore covers every job that ever ran.
  */
 import type { GrantedGpu } from '../gpus.ts';
+import type { ResourceLock } from './resource-locks.ts';
 
 /**
  * Measured free memory is assumed to catch up with a new job's reservation exponentially, with this
@@ -26,6 +27,8 @@ import type { GrantedGpu } from '../gpus.ts';
  */
 const MEMORY_TAU_MS = 5000;
 const ENTRIES_MAX = 65_536;
+/** Just under the idle sampling interval, so that locks are read at least once a second. */
+const LOCKS_TTL_MS = 950;
 
 /** The CPUs and memory that a job reserves on its node. */
 export interface Allocation {
@@ -36,11 +39,19 @@ export interface Allocation {
    * it is idle.
    */
   readonly hasDedicatedCpus?: true;
+  /** Identifies the job's resource lock, if it needs one. Never 0. */
+  readonly lockId?: number;
 }
 
 /** Copies the fields of an `Allocation` from a larger object. */
-export function toAllocation({ cpus, memoryBytes, hasDedicatedCpus }: Allocation): Allocation {
-  return { cpus, memoryBytes, ...(hasDedicatedCpus && { hasDedicatedCpus }) };
+export function toAllocation(source: Allocation): Allocation {
+  const { cpus, memoryBytes, hasDedicatedCpus, lockId } = source;
+  return {
+    cpus,
+    memoryBytes,
+    ...(hasDedicatedCpus && { hasDedicatedCpus }),
+    ...(lockId !== undefined && { lockId }),
+  };
 }
 
 /**
@@ -56,7 +67,8 @@ export interface Reservation extends Allocation {
 /** A reservation and the progress of its job. */
 export interface ReservationEntry extends Reservation {
   readonly reservedMs: number;
-  memoryBytes: number;
+  /** An offer has none until its dispatcher accepts it. */
+  lockId?: number;
   /** Undefined until the job starts. */
   startedMs: number | undefined;
   isFinished: boolean;
@@ -93,6 +105,15 @@ export interface ReservationTable {
   readonly withMemory: Set<ReservationEntry>;
   /** Jobs that have GPUs, or had some when the node was last sampled. */
   readonly withGpus: Set<ReservationEntry>;
+  /** The lock IDs of the live jobs. */
+  readonly lockIds: Set<number>;
+  /** The resource locks on the node that belong to no live job, as read at `locksReadMs`. */
+  foreignLocks: readonly ResourceLock[];
+  /** CPUs that are dedicated to the jobs in `foreignLocks`. */
+  foreignCpus: number;
+  locksReadMs: number;
+  /** The locks must be read again before the node makes another offer. */
+  hasStaleLocks: boolean;
   /**
    * Counts down from 0 to assign IDs to placeholder entries, which represent jobs whose RESERVE
    * packet was lost (`reconcile.ts`).
@@ -116,6 +137,11 @@ export function createReservationTable(tauMs: number, loadavgTauMs: number): Res
     decayingSums: [createDecayingSum(tauMs), createDecayingSum(loadavgTauMs)],
     withMemory: new Set(),
     withGpus: new Set(),
+    lockIds: new Set(),
+    foreignLocks: [],
+    foreignCpus: 0,
+    locksReadMs: -Infinity,
+    hasStaleLocks: true,
     lastPlaceholderId: 0,
   };
 }
@@ -133,7 +159,11 @@ export function reserve(
 ): boolean {
   const { dispatcher, job, cpus } = reservation;
   const entries = reservations.jobs.get(dispatcher) ?? new Map<number, ReservationEntry>();
-  if (entries.has(job)) return true;
+  const existing = entries.get(job);
+  if (existing) {
+    adoptLock(reservations, existing, reservation.lockId);
+    return true;
+  }
   if (entries.size >= ENTRIES_MAX - reservations.liveJobCount) return false;
   reservations.jobs.set(dispatcher, entries);
   const entry = { ...reservation, reservedMs: nowMs, startedMs: undefined, isFinished: false };
@@ -142,9 +172,47 @@ export function reserve(
   reservations.liveCpus += cpus;
   if (entry.hasDedicatedCpus) reservations.dedicatedCpus += Math.ceil(cpus);
   reservations.startingCpus += cpus;
-  setReservedMemory(reservations, entry, reservation.memoryBytes);
+  if (entry.memoryBytes > 0) reservations.withMemory.add(entry);
   if (reservation.gpus) reservations.withGpus.add(entry);
+  adoptLock(reservations, entry, reservation.lockId);
   return true;
+}
+
+/** Links an entry to its job's lock, which then no longer counts as foreign. */
+function adoptLock(
+  reservations: ReservationTable,
+  entry: ReservationEntry,
+  lockId: number | undefined,
+): void {
+  if (lockId === undefined || reservations.lockIds.has(lockId)) return;
+  entry.lockId = lockId;
+  reservations.lockIds.add(lockId);
+  setForeignLocks(reservations, reservations.foreignLocks);
+}
+
+/** Records all resource locks that are held on the node now. */
+export function updateLocks(
+  reservations: ReservationTable,
+  locks: readonly ResourceLock[],
+  nowMs: number,
+): void {
+  setForeignLocks(reservations, locks);
+  reservations.locksReadMs = nowMs;
+  reservations.hasStaleLocks = false;
+}
+
+function setForeignLocks(reservations: ReservationTable, locks: readonly ResourceLock[]): void {
+  reservations.foreignLocks = locks.filter(({ id }) => !reservations.lockIds.has(id));
+  reservations.foreignCpus = reservations.foreignLocks.reduce((sum, { cpus }) => sum + cpus, 0);
+}
+
+/**
+ * Marks the locks as stale if it is time to read them again. Call this with each load sample. While
+ * foreign jobs are running, every sample reads the locks, because nothing else reports their exit.
+ */
+export function expireLocks(reservations: ReservationTable, nowMs: number): void {
+  const isDue = nowMs - reservations.locksReadMs >= LOCKS_TTL_MS;
+  reservations.hasStaleLocks ||= isDue || reservations.foreignLocks.length > 0;
 }
 
 /** Marks a reserved job as started. Ignores jobs that are unknown or already started. */
@@ -180,6 +248,11 @@ export function markFinished(
   reservations.liveCpus -= entry.cpus;
   if (entry.hasDedicatedCpus) reservations.dedicatedCpus -= Math.ceil(entry.cpus);
   reservations.withMemory.delete(entry);
+  if (entry.lockId !== undefined) {
+    // Only the kernel knows whether the job is really gone.
+    reservations.lockIds.delete(entry.lockId);
+    reservations.hasStaleLocks = true;
+  }
   entry.isFinished = true;
   // A job that never ran left no trace in the measured load.
   if (entry.startedMs === undefined) reservations.startingCpus -= entry.cpus;
@@ -198,19 +271,9 @@ export function cancelReservation(
   if (entry) reservations.withGpus.delete(entry);
 }
 
-/** Changes how much memory an entry reserves. */
-export function setReservedMemory(
-  reservations: ReservationTable,
-  entry: ReservationEntry,
-  memoryBytes: number,
-): void {
-  entry.memoryBytes = memoryBytes;
-  if (memoryBytes > 0) reservations.withMemory.add(entry);
-  else reservations.withMemory.delete(entry);
-}
-
 /**
  * Releases all reservations of a dispatcher that is down, has restarted or has left the cluster.
+ * The resource locks of its running jobs then count as foreign.
  */
 export function releaseDispatcherReservations(
   reservations: ReservationTable,
@@ -255,23 +318,35 @@ export function unmeasuredLoad(reservations: ReservationTable, tauMs: number): n
  * that it reserved.
  */
 export function availableMemoryBytes(
-  { withMemory }: ReservationTable,
+  { withMemory, foreignLocks, locksReadMs }: ReservationTable,
   { freeBytes, totalBytes }: { readonly freeBytes: number; readonly totalBytes: number },
   nowMs: number,
 ): number {
   let unmeasuredBytes = 0;
   let reservedBytes = 0;
-  for (const { memoryBytes, startedMs } of withMemory) {
-    const runMs = Math.max(0, nowMs - (startedMs ?? nowMs));
-    unmeasuredBytes += memoryBytes * Math.exp(-runMs / MEMORY_TAU_MS);
+  const add = (memoryBytes: number, runMs: number): void => {
+    unmeasuredBytes += memoryBytes * Math.exp(-Math.max(0, runMs) / MEMORY_TAU_MS);
     reservedBytes += memoryBytes;
-  }
+  };
+  for (const { memoryBytes, startedMs = nowMs } of withMemory) add(memoryBytes, nowMs - startedMs);
+  for (const { memoryBytes, heldMs } of foreignLocks)
+    add(memoryBytes, heldMs + nowMs - locksReadMs);
   return Math.max(0, Math.min(freeBytes - unmeasuredBytes, totalBytes - reservedBytes));
 }
 
-/** Returns the number of jobs that have a reservation. */
+/** Returns the number of jobs that have a reservation or a resource lock. */
 export function countLiveJobs(reservations: ReservationTable): number {
-  return reservations.liveJobCount;
+  return reservations.liveJobCount + reservations.foreignLocks.length;
+}
+
+/** Returns the CPUs of all reservations and foreign jobs. */
+export function countReservedCpus({ liveCpus, foreignCpus }: ReservationTable): number {
+  return liveCpus + foreignCpus;
+}
+
+/** Returns the CPUs that are dedicated to jobs, including foreign jobs. */
+export function countDedicatedCpus({ dedicatedCpus, foreignCpus }: ReservationTable): number {
+  return dedicatedCpus + foreignCpus;
 }
 
 function queueImpulse(reservations: ReservationTable, cpus: number, atMs: number): void {

@@ -24,7 +24,8 @@
 import type { Context } from '../daemon-state.ts';
 import { sendPacket } from '../gossip/send.ts';
 import { TICK_MS } from '../gossip/table.ts';
-import { cancelReservation, reserve, toAllocation } from '../load/reservation-table.ts';
+import { requestReservation } from '../jobs/reservations.ts';
+import { cancelReservation } from '../load/reservation-table.ts';
 import { explainRefusal, recordPlacement, refuse } from './responses.ts';
 import { drawShortlist, findCheapest, evaluateNodes, selectCandidates } from './candidates.ts';
 import { recordDecision } from './explain.ts';
@@ -237,17 +238,10 @@ function reserveOn(context: Context, selection: NodeSelection, nodeIndex: number
   state.lastJobId += 1;
   const job = state.lastJobId;
   selection.reservation = { nodeIndex, job };
-  if (nodeIndex === state.selfIndex) {
-    reserve(
-      state.reservations,
-      { dispatcher: node, job, ...toAllocation(request.constraints) },
-      nowMs,
-    );
-    return;
-  }
+  requestReservation(context, node, job, request.constraints, nonce);
+  if (nodeIndex === state.selfIndex) return;
   outstanding.add(nodeIndex);
   state.virtualLoads.set(nonce, { node, cpus, memoryBytes, untilMs: nowMs + TICK_MS });
-  sendPacket(context, node, { type: 'reserve', nonce, job, ...toAllocation(request.constraints) });
 }
 
 function releaseReservation(context: Context, { reservation, nonce }: NodeSelection): void {

@@ -4,7 +4,8 @@
  */
 import type { Context, DaemonState } from '../daemon-state.ts';
 import { registerJob } from '../jobs/job-registry.ts';
-import { toAllocation } from '../load/reservation-table.ts';
+import { assignLockId, grantLock } from '../jobs/reservations.ts';
+import { describeForeignJobs, listForeignJobs } from '../load/foreign-jobs.ts';
 import { listReportedGpus } from '../queue/free-resources.ts';
 import type { NodeStatus, NodeState, Placement } from '../wire/control.ts';
 import { decodeVersion } from '../wire/packet.ts';
@@ -16,7 +17,7 @@ import {
   type EvaluationContext,
   evaluateNode,
 } from './evaluate.ts';
-import type { Evaluation, PlacementRequest } from './placement-state.ts';
+import { type Evaluation, exclusionNotes, type PlacementRequest } from './placement-state.ts';
 
 /**
  * Records that a client's job is placed on a node, and returns the placement to send to the client.
@@ -32,7 +33,9 @@ export function recordPlacement(
 ): Placement {
   const { id: node, name, destination, nice } = state.roster.nodes[nodeIndex]!;
   state.clients.get(client)?.jobs.add(job);
-  state.jobs.set(job, { client, node, ...toAllocation(constraints), queuedMs });
+  const allocation = assignLockId(state, job, constraints);
+  const { lockId } = allocation;
+  state.jobs.set(job, { client, node, ...allocation, queuedMs, isStarted: false });
   registerJob(state.registry, { job, node: name, cpus: constraints.cpus, placedMs }, label);
   return {
     job,
@@ -40,6 +43,7 @@ export function recordPlacement(
     destination,
     isLocal: nodeIndex === state.selfIndex,
     ...(nice !== undefined && { nice }),
+    ...(lockId !== undefined && { lock: grantLock(state, nodeIndex, lockId) }),
   };
 }
 
@@ -59,7 +63,11 @@ const LISTED_NODES_MAX = 8;
 /** Returns an error message that lists why each node cannot run the job. */
 export function explainRefusal({ state, nowMs }: Context, request: PlacementRequest): string {
   const nodes = listNodes(state, request, nowMs);
-  const reasons = nodes.slice(0, LISTED_NODES_MAX).map(({ name, note }) => `${name}: ${note}`);
+  const reasons = nodes.slice(0, LISTED_NODES_MAX).map(({ name, note, foreignJobs = [] }) => {
+    const isShortOfMemory = note === exclusionNotes['too-little-memory'];
+    const holder = isShortOfMemory && foreignJobs.find(({ memoryBytes }) => memoryBytes > 0);
+    return `${name}: ${note}${holder ? `, and ${describeForeignJobs(name, holder)}` : ''}`;
+  });
   const more = nodes.length > LISTED_NODES_MAX ? '; ...' : '';
   return `no node can run the command (${reasons.join('; ')}${more})`;
 }
@@ -134,6 +142,7 @@ function toNodeStatus(evaluationContext: EvaluationContext, evaluation: Evaluati
   const isEligible = exclusion === undefined;
   const version = decodeVersion(self ? state.version : state.table.versions[nodeIndex]!);
   const gpus = listReportedGpus(state, nodeIndex);
+  const foreignJobs = listForeignJobs(state, nodeIndex);
   const route = state.routeOf?.(state.roster.nodes[nodeIndex]!.id);
   return {
     name,
@@ -154,6 +163,7 @@ function toNodeStatus(evaluationContext: EvaluationContext, evaluation: Evaluati
     ...(route && { route }),
     ...(version !== undefined && { version }),
     ...(gpus.length > 0 && { gpus }),
+    ...(foreignJobs.length > 0 && { foreignJobs }),
     note: describeExclusion(evaluationContext, evaluation),
   };
 }

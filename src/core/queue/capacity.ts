@@ -5,6 +5,7 @@
 import type { Context, DaemonState } from '../daemon-state.ts';
 import { TICK_MS } from '../gossip/table.ts';
 import type { Gpu } from '../gpus.ts';
+import { getCapacity } from '../jobs/reservations.ts';
 import { explainRefusal } from '../placement/responses.ts';
 import type { PlacementRequest } from '../placement/placement-state.ts';
 import {
@@ -13,15 +14,12 @@ import {
   type EvaluationContext,
   evaluateNode,
 } from '../placement/evaluate.ts';
+import { HAS_GPUS, LOAD_REPORT_BYTES, readFlags, readNodeId } from '../wire/load-report.ts';
 import {
-  HAS_GPUS,
-  LOAD_REPORT_BYTES,
-  readCpus,
-  readFlags,
-  readNodeId,
-  readTotalBytes,
-} from '../wire/load-report.ts';
-import { describeResources, describeAvailability } from './pending-reasons.ts';
+  describeResources,
+  describeAvailability,
+  describeForeignHolders,
+} from './pending-reasons.ts';
 import { listEmptiestSharedGpus, listNodeGpus } from './free-resources.ts';
 import { type ResourceRequest, toResourceRequest } from './resource-request.ts';
 import type { PendingJob } from './queue-state.ts';
@@ -95,18 +93,13 @@ function hasReported({ selfIndex, table }: DaemonState, nodeIndex: number): bool
   return nodeIndex === selfIndex || readNodeId(table.reports, nodeIndex * LOAD_REPORT_BYTES) !== 0;
 }
 
-/**
- * Returns whether the node could meet the request when idle. Capacity does not change while a node
- * is down, so this uses the node's last report, however old.
- */
+/** Returns whether the node could meet the request when idle, even if it is down now. */
 function hasCapacity(state: DaemonState, nodeIndex: number, resources: ResourceRequest): boolean {
-  const { measurement, roster, selfIndex } = state;
   const { reports } = state.table;
   const at = nodeIndex * LOAD_REPORT_BYTES;
-  const isSelf = nodeIndex === selfIndex;
-  const cpus = roster.nodes[nodeIndex]!.cpus ?? (isSelf ? measurement.cpus : readCpus(reports, at));
-  const totalBytes = isSelf ? measurement.totalBytes : readTotalBytes(reports, at);
-  if (resources.cpus > Math.ceil(cpus) || resources.memoryBytes > totalBytes) return false;
+  const isSelf = nodeIndex === state.selfIndex;
+  const { totalCpus, totalBytes } = getCapacity(state, nodeIndex);
+  if (resources.cpus > Math.ceil(totalCpus) || resources.memoryBytes > totalBytes) return false;
   const gpus = listNodeGpus(state, nodeIndex);
   // The node's report says that it has GPUs, but its GPU list has not arrived. Assume that the GPUs
   // suffice, because in a large cluster, a node may send the list only after this daemon has
@@ -124,7 +117,7 @@ function hasCapacity(state: DaemonState, nodeIndex: number, resources: ResourceR
 export interface JobClass {
   /** The nodes that could run these jobs. */
   readonly nodeIndexes: readonly number[];
-  /** A description of where GPUs are free, for the pending reason. */
+  /** For the pending reason: where GPUs are free, or which foreign jobs are in the way. */
   readonly availability: string;
   /**
    * Set only for single-GPU jobs. Among the shared GPUs that are large enough for the job, the
@@ -158,7 +151,8 @@ export function computeJobClass(context: Context, request: PlacementRequest): Jo
   const nodeIndexes = state.roster.nodes
     .map((_, nodeIndex) => nodeIndex)
     .filter((nodeIndex) => canServe(evaluationContext, nodeIndex, resources));
-  if (resources.gpus === 0) return { nodeIndexes, availability: '' };
+  if (resources.gpus === 0)
+    return { nodeIndexes, availability: describeForeignHolders(state, nodeIndexes, resources) };
   const gpus = nodeIndexes.flatMap((nodeIndex) =>
     listNodeGpus(state, nodeIndex).map((gpu) => ({ ...gpu, nodeIndex })),
   );

@@ -9,6 +9,7 @@ import {
   shareableBytes,
 } from '../gpus.ts';
 import { localReport } from '../load/local-load.ts';
+import { countDedicatedCpus } from '../load/reservation-table.ts';
 import { LOAD_REPORT_BYTES, readTotalBytes } from '../wire/load-report.ts';
 import type { ResourceRequest } from './resource-request.ts';
 
@@ -40,7 +41,7 @@ export function getFreeResources(state: DaemonState, nowMs: number): FreeResourc
   const { cpus, load, freeBytes, totalBytes } = localReport(state, nowMs);
   return {
     cpus: Math.ceil(cpus) + OVERSUBSCRIBED_CPUS - load,
-    undedicatedCpus: Math.ceil(cpus) - state.reservations.dedicatedCpus,
+    undedicatedCpus: Math.ceil(cpus) - countDedicatedCpus(state.reservations),
     memoryBytes: freeBytes,
     gpus: localGpus(state)
       .map((gpu) => fillInUnifiedMemorySize(gpu, totalBytes))

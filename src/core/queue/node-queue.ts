@@ -65,6 +65,7 @@ export function receivePendingRequests(
 export function makeOffers({ state, nowMs }: Context): readonly Offer[] {
   const { queue, reservations, startedMs } = state;
   if (queue.entries.length === 0 || nowMs < startedMs + STARTUP_DELAY_MS) return [];
+  if (reservations.hasStaleLocks) return [];
   const { hasMemoryPressure, draining } = localReport(state, nowMs);
   if (hasMemoryPressure || state.draining) return [];
   const free = getFreeResources(state, nowMs);

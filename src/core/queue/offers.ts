@@ -6,7 +6,8 @@
 import type { Context, DaemonState } from '../daemon-state.ts';
 import type { GrantedGpu } from '../gpus.ts';
 import { sendPacket } from '../gossip/send.ts';
-import { cancelReservation, toAllocation } from '../load/reservation-table.ts';
+import { requestReservation } from '../jobs/reservations.ts';
+import { cancelReservation } from '../load/reservation-table.ts';
 import { removeOffer } from './node-queue.ts';
 import { gpuShareCost, listNodeGpus } from './free-resources.ts';
 import type { PendingJob } from './queue-state.ts';
@@ -67,14 +68,7 @@ export function clearOffers({ pendingJobs }: DaemonState): void {
 export function acceptOffer(context: Context, node: number, { job, request }: PendingJob): void {
   const { state } = context;
   if (node === state.cluster.self.id) removeOffer(state.queue, node, job);
-  else {
-    sendPacket(context, node, {
-      type: 'reserve',
-      nonce: 0,
-      job,
-      ...toAllocation(request.constraints),
-    });
-  }
+  requestReservation(context, node, job, request.constraints);
 }
 
 /** Declines a node's offer, which releases its reservation. */

@@ -10,6 +10,7 @@ import { sendPacket } from '../gossip/send.ts';
 import type { Context, DaemonState } from '../daemon-state.ts';
 import type { GrantedGpu } from '../gpus.ts';
 import { registerFinish, registerJob } from '../jobs/job-registry.ts';
+import { needsLock } from '../load/resource-locks.ts';
 import { recordPlacement, refuse } from '../placement/responses.ts';
 import { recordOfferDecision } from '../placement/explain.ts';
 import type { PlacementRequest } from '../placement/placement-state.ts';
@@ -218,13 +219,16 @@ export function expirePendingJobs(context: Context): void {
     if (pending.untilMs > nowMs) continue;
     const { constraints } = pending.request;
     const limit = formatDuration(constraints.wait!.limitMs!);
-    const resources = describeResources(toResourceRequest(constraints));
-    dequeueAndRefuse(context, pending, `timed out after ${limit}: no node had ${resources} free`);
+    const resources = toResourceRequest(constraints);
+    const holders =
+      resources.gpus === 0 ? computeJobClass(context, pending.request).availability : '';
+    const reason = `timed out after ${limit}: no node had ${describeResources(resources)} free`;
+    dequeueAndRefuse(context, pending, `${reason}${holders}`);
   }
 }
 
 /**
- * Sends each GPU job's pending reason to its client, if the reason has changed.
+ * Sends each job's pending reason to its client, if the reason has changed.
  *
  * A queued job stays pending even if the GPUs that it needs disappear for a while, because a driver
  * update or a reboot may be in progress.
@@ -235,15 +239,16 @@ function reportPendingReasons(context: Context, classes: JobClassCache): void {
   for (const pending of state.pendingJobs.values()) {
     const { request, job } = pending;
     const { client, id, constraints } = request;
-    // Jobs without GPUs get no updates, because they wait only briefly and hundreds of them may be
-    // pending.
-    if (constraints.wait?.gpus === 0) continue;
+    // Jobs that need only a free CPU get no updates, because they wait only briefly and hundreds of
+    // them may be pending.
+    const hasGpus = constraints.wait?.gpus !== 0;
+    if (!hasGpus && !needsLock(constraints)) continue;
     const reason = describePendingReason(
       toResourceRequest(constraints),
       jobsAhead,
       getJobClass(context, classes, pending).availability,
     );
-    jobsAhead += 1;
+    if (hasGpus) jobsAhead += 1;
     if (reason === pending.reason) continue;
     pending.reason = reason;
     effects.push({ type: 'reply', client, reply: { op: 'pending', id, job, reason } });

@@ -1,6 +1,8 @@
 /** Formats pending reasons: the text that tells users why a job has not started. */
-import type { Context } from '../daemon-state.ts';
+import type { Context, DaemonState } from '../daemon-state.ts';
 import { type Gpu, shareableBytes } from '../gpus.ts';
+import { describeForeignJobs, listForeignJobs } from '../load/foreign-jobs.ts';
+import { needsLock } from '../load/resource-locks.ts';
 import { formatCount, formatDuration, formatSize } from '../text/quantity.ts';
 import { listNodeGpus } from './free-resources.ts';
 import type { ResourceRequest } from './resource-request.ts';
@@ -68,6 +70,26 @@ export function describeAvailability(
 }
 
 /**
+ * Names the foreign jobs that hold CPUs or memory on the given nodes, as a suffix for a pending
+ * reason. The user could not find them with `dshctl jobs`.
+ */
+export function describeForeignHolders(
+  state: DaemonState,
+  nodeIndexes: readonly number[],
+  resources: ResourceRequest,
+): string {
+  const holders = needsLock(resources) ? listForeignHolders(state, nodeIndexes) : [];
+  return holders.length === 0 ? '' : `: ${shorten(holders, 1).join(', ')}`;
+}
+
+function listForeignHolders(state: DaemonState, nodeIndexes: readonly number[]): string[] {
+  return nodeIndexes.flatMap((nodeIndex) => {
+    const { name } = state.roster.nodes[nodeIndex]!;
+    return listForeignJobs(state, nodeIndex).map((jobs) => describeForeignJobs(name, jobs));
+  });
+}
+
+/**
  * Lists who is using the requested resources on the given nodes, and for how long. Returns one line
  * per GPU or job.
  */
@@ -77,11 +99,12 @@ export function listHolders(
   resources: ResourceRequest,
 ): readonly string[] {
   const names = nodeIndexes.map((nodeIndex) => state.roster.nodes[nodeIndex]!.name);
+  const foreignHolders = listForeignHolders(state, nodeIndexes);
   if (resources.gpus > 0) {
     const gpus = nodeIndexes.flatMap((nodeIndex, at) =>
       listNodeGpus(state, nodeIndex).map((gpu) => `${names[at]}:${gpu.index} ${describeGpu(gpu)}`),
     );
-    return shorten(gpus, LISTED_HOLDERS_MAX);
+    return shorten([...gpus, ...foreignHolders], LISTED_HOLDERS_MAX);
   }
   const jobs = [...state.registry.unfinished.values()]
     .filter(({ node }) => names.includes(node))
@@ -90,7 +113,7 @@ export function listHolders(
       return `${label.user} has held ${formatCount(cpus, 'CPU')} on ${node} for ${elapsed}: ${label.command}`;
     });
   return [
-    ...shorten(jobs, LISTED_HOLDERS_MAX),
+    ...shorten([...jobs, ...foreignHolders], LISTED_HOLDERS_MAX),
     'run dshctl jobs --all to include jobs from other nodes',
   ];
 }

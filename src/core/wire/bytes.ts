@@ -4,7 +4,7 @@
  * A cursor that never throws. Past the end of its input it returns zeros and records the failure,
  * so a decoder can read all its fields and then check `isExhausted` or `hasFailed` once.
  */
-interface ByteReader {
+export interface ByteReader {
   u8(): number;
   u16(): number;
   u32(): number;
@@ -19,7 +19,7 @@ interface ByteReader {
   isExhausted(): boolean;
 }
 
-interface ByteWriter {
+export interface ByteWriter {
   u8(value: number): void;
   u16(value: number): void;
   u32(value: number): void;

@@ -96,6 +96,8 @@ export const commandTags = {
   commandId: 33,
   /** How long the command may run without a heartbeat from the agent (`frame.ts`). */
   leaseMs: 34,
+  /** The resource lock to acquire (see `formatResourceLock`). */
+  resourceLock: 35,
 } as const;
 
 /** One bit for each of the file descriptors 0, 1 and 2. */

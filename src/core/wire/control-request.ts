@@ -115,6 +115,8 @@ const requestSchema = v.variant('op', [
     cpus: cpusSchema,
     memoryBytes: unsigned,
     hasDedicatedCpus: v.exactOptional(v.literal(true)),
+    /** The ID of the resource lock that the job holds. */
+    lockId: v.exactOptional(v.pipe(unsigned, v.minValue(1), v.maxValue(2 ** 32 - 1))),
     /** How long the job has been running. */
     runMs: unsigned,
     pid,

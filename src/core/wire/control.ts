@@ -13,6 +13,8 @@
  */
 import * as v from 'valibot';
 import { gpuSchema, grantedGpuSchema } from '../gpus.ts';
+import { foreignJobsSchema } from '../load/foreign-jobs.ts';
+import { lockGrantSchema } from '../load/resource-locks.ts';
 import { type Infer, nonNegative, parseJson, unsigned } from '../schema.ts';
 import type { DaemonInfo, Counters, DecisionReport, JobReport } from './control-report.ts';
 import type { ControlRequest } from './control-request.ts';
@@ -81,6 +83,8 @@ const replySchema = v.variant('op', [
     nice: v.exactOptional(unsigned),
     /** The only GPUs that the job may use. */
     gpus: v.exactOptional(v.array(grantedGpuSchema)),
+    /** Present if the job must take a resource lock. */
+    lock: v.exactOptional(lockGrantSchema),
   }),
   /**
    * The job is pending, and `placed` or `refused` will follow with the same `id`. The daemon
@@ -156,6 +160,9 @@ export const nodeStatusSchema = v.pipe(
     ),
     version: v.exactOptional(v.pipe(v.string(), v.description('Version of its dshd, if known.'))),
     gpus: v.exactOptional(v.pipe(v.array(gpuSchema), v.description('Missing if it has none.'))),
+    foreignJobs: v.exactOptional(
+      v.pipe(v.array(foreignJobsSchema), v.description('Missing if it has none.')),
+    ),
     note: v.pipe(
       v.string(),
       v.description('Why it is excluded or is a last resort. May be empty.'),

@@ -26,6 +26,8 @@ const layouts: { readonly [T in FrameType]: { readonly [field: string]: FieldKin
   start: { fields: 'bytes' },
   placed: { node: 'text' },
   'run-local': { node: 'text' },
+  lock: { lock: 'text' },
+  'lock-result': { isAcquired: 1 },
   started: { pid: 4 },
   failed: { reason: 1, message: 'text' },
   exited: { status: 1 },

@@ -25,6 +25,9 @@
  * arrive at any time before STARTED, so the client reads no input for the command until STARTED.
  * CLOCK accompanies STARTED and gives the agent the remote node's wall clock.
  *
+ * If a local command needs a resource lock, LOCK precedes RUN_LOCAL. The client responds with
+ * LOCK_RESULT, and if it did not get the lock, the command is placed again.
+ *
  * The agent sends HEARTBEAT every HEARTBEAT_MS, but only after the runner has echoed the previous one.
  * A heartbeat therefore proves that the agent has received the previous echo, and the runner counts
  * all leases from the time at which it sent that echo. So no delay in the network can make a lease
@@ -89,6 +92,8 @@ export type Frame =
   | { readonly type: 'hello'; readonly version: number; readonly capabilities: number }
   | { readonly type: 'request' | 'start' | 'changed' | 'modes'; readonly fields: Uint8Array }
   | { readonly type: 'placed' | 'run-local' | 'accepted'; readonly node: string }
+  | { readonly type: 'lock'; readonly lock: string }
+  | { readonly type: 'lock-result'; readonly isAcquired: number }
   | { readonly type: 'started'; readonly pid: number }
   | { readonly type: 'failed'; readonly reason: FailureReason; readonly message: string }
   | { readonly type: 'exited'; readonly status: number }
@@ -188,6 +193,10 @@ export const frameTypes: { readonly [T in FrameType]: number } = {
   connection: 33,
   /** Carries how long the runner must wait for the agent, even if it has no jobs. */
   heartbeat: 36,
+  /** Asks the client to take a resource lock (`formatResourceLock`). */
+  lock: 37,
+  /** 1 if the client holds the lock, 0 if other jobs have locked too much. */
+  'lock-result': 38,
 };
 
 /** Returns the time between SIGTERM and SIGKILL for a command whose lease has expired. */

@@ -16,7 +16,7 @@
  */
 import { type Gpu, gpuStates } from '../gpus.ts';
 import { cleanText } from '../text/clean-text.ts';
-import { createReader, createWriter } from './bytes.ts';
+import { type ByteReader, type ByteWriter, createReader, createWriter } from './bytes.ts';
 import { decodeMemory, encodeMemory } from './load-report.ts';
 
 /** The maximum number of GPUs per node. More would not fit in one packet. */
@@ -27,11 +27,6 @@ const UNKNOWN_UTILIZATION = 255;
 /** Encodes up to GPUS_MAX GPUs. Their IDs are omitted, and long strings are truncated. */
 export function encodeGpus(gpus: readonly Gpu[]): Uint8Array {
   const writer = createWriter();
-  const writeText = (value: string): void => {
-    const bytes = new TextEncoder().encode(value).subarray(0, TEXT_BYTES_MAX);
-    writer.u8(bytes.byteLength);
-    writer.bytes(bytes);
-  };
   for (const gpu of gpus.slice(0, GPUS_MAX)) {
     const { index, kind, model, utilization, state, user } = gpu;
     writer.u8(index);
@@ -42,8 +37,8 @@ export function encodeGpus(gpus: readonly Gpu[]): Uint8Array {
       writer.u16(encodeMemory(bytes));
     }
     writer.u32(gpu.heldSeconds);
-    writeText(model);
-    writeText(user);
+    writeText(writer, model);
+    writeText(writer, user);
   }
   return writer.finish();
 }
@@ -51,8 +46,6 @@ export function encodeGpus(gpus: readonly Gpu[]): Uint8Array {
 /** Decodes a GPU list and sanitizes its strings. Returns undefined if it is malformed. */
 export function decodeGpus(bytes: Uint8Array): Gpu[] | undefined {
   const reader = createReader(bytes);
-  const readText = (): string =>
-    cleanText(new TextDecoder().decode(reader.bytes(reader.u8())), TEXT_BYTES_MAX);
   const gpus: Gpu[] = [];
   while (reader.remaining() > 0 && !reader.hasFailed() && gpus.length < GPUS_MAX) {
     const [index, kind, state, busy] = [reader.u8(), reader.u8(), reader.u8(), reader.u8()];
@@ -64,11 +57,23 @@ export function decodeGpus(bytes: Uint8Array): Gpu[] | undefined {
       reservedBytes: decodeMemory(reader.u16()),
       externalBytes: decodeMemory(reader.u16()),
       heldSeconds: reader.u32(),
-      model: readText(),
+      model: readText(reader),
       ...(busy !== UNKNOWN_UTILIZATION && { utilization: busy / 100 }),
       state: gpuStates[state] ?? 'unusable',
-      user: readText(),
+      user: readText(reader),
     });
   }
   return reader.isExhausted() ? gpus : undefined;
+}
+
+/** Writes a short text after a length byte. A longer text is truncated. */
+export function writeText(writer: ByteWriter, text: string): void {
+  const bytes = new TextEncoder().encode(text).subarray(0, TEXT_BYTES_MAX);
+  writer.u8(bytes.byteLength);
+  writer.bytes(bytes);
+}
+
+/** Reads and sanitizes a text that `writeText` wrote. */
+export function readText(reader: ByteReader): string {
+  return cleanText(new TextDecoder().decode(reader.bytes(reader.u8())), TEXT_BYTES_MAX);
 }

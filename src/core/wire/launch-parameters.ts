@@ -23,6 +23,8 @@ export interface LaunchParameters {
   readonly leaseMs?: number;
   /** The GPU locks to acquire, as `formatGpuLock` returns them. */
   readonly gpus?: readonly string[];
+  /** The resource lock to acquire, as `formatResourceLock` returns it. */
+  readonly resourceLock?: string | undefined;
   /**
    * `NAME=value` entries that replace the caller's environment variables of the same name, such as
    * the variables that select GPUs.
@@ -57,6 +59,7 @@ export function appendLaunchParameters(
     [commandTags.leaseMs, parameters.leaseMs],
     ...gpus.map((lock) => [commandTags.gpu, lock] as const),
     ...environmentOverrides.map((variable) => [commandTags.environmentOverride, variable] as const),
+    [commandTags.resourceLock, parameters.resourceLock],
     [commandTags.minNice, parameters.minNice],
     [commandTags.inputPath, parameters.inputPath],
     [commandTags.inputCopy, parameters.inputCopy],

@@ -8,7 +8,7 @@
  *     load         12 bits   in 1/64
  *     load average 12 bits   in 1/64
  *     CPUs         12 bits   in 1/8
- *     flags         4 bits   1: draining, 2: memory pressure, 4: has GPUs
+ *     flags         4 bits   1: draining, 2: memory pressure, 4: has GPUs, 8: has foreign jobs
  *     total memory  2 bytes  in KiB; 11-bit mantissa and 5-bit exponent, rounded down
  *     jobs          1 byte   5-bit mantissa and 3-bit exponent, rounded down
  *
@@ -48,6 +48,8 @@ export interface LoadReport {
   readonly hasMemoryPressure: boolean;
   /** The GPU list itself is sent in a GPUS packet. */
   readonly hasGpus: boolean;
+  /** Their owners are sent in a FOREIGN packet. */
+  readonly hasForeignJobs: boolean;
 }
 
 /**
@@ -79,7 +81,8 @@ export function encodeLoadReport(report: LoadReport): Uint8Array {
   const flags =
     (report.draining ? DRAINING : 0) |
     (report.hasMemoryPressure ? MEMORY_PRESSURE : 0) |
-    (report.hasGpus ? HAS_GPUS : 0);
+    (report.hasGpus ? HAS_GPUS : 0) |
+    (report.hasForeignJobs ? HAS_FOREIGN_JOBS : 0);
   writeU16(bytes, 14, (cpus << 4) | flags);
   writeU16(bytes, 16, total);
   bytes[18] = encodeMinifloat(report.jobs, COUNT_FORMAT, Math.floor);
@@ -104,6 +107,7 @@ export function decodeLoadReport(bytes: Uint8Array, at: number): LoadReport {
     draining: (flags & DRAINING) !== 0,
     hasMemoryPressure: (flags & MEMORY_PRESSURE) !== 0,
     hasGpus: (flags & HAS_GPUS) !== 0,
+    hasForeignJobs: (flags & HAS_FOREIGN_JOBS) !== 0,
   };
 }
 
@@ -164,6 +168,8 @@ const DRAINING = 1;
 const MEMORY_PRESSURE = 2;
 /** The flag bit of a node that has GPUs. */
 export const HAS_GPUS = 4;
+/** The flag bit of a node that has foreign jobs (`../load/foreign-jobs.ts`). */
+export const HAS_FOREIGN_JOBS = 8;
 
 /**
  * Overwrites the age of an encoded report. A daemon that relays a report uses this to add the time

@@ -32,8 +32,7 @@ export function encodePacket({ sender, epoch, counter, body }: Packet): Uint8Arr
   const bytes = new Uint8Array(PACKET_HEADER_BYTES + bodyLength(body));
   writeU16(bytes, 0, PACKET_MAGIC);
   bytes[packetOffsets.version] = PACKET_VERSION;
-  bytes[packetOffsets.type] =
-    packetTypes['hasDedicatedCpus' in body ? 'reserveDedicated' : body.type];
+  bytes[packetOffsets.type] = packetTypes[body.type];
   writeU32(bytes, packetOffsets.sender, sender);
   writeU48(bytes, packetOffsets.epoch, epoch);
   writeU48(bytes, packetOffsets.counter, counter);
@@ -69,15 +68,19 @@ export function decodePacket(bytes: Uint8Array): Packet | undefined {
 
 /** Body lengths, excluding load reports. */
 const fixedBodyBytes = {
-  state: 9,
+  state: 7,
   probe: 4,
   reply: 4,
-  reserve: 12,
+  reserve: 17,
   started: 4,
   release: 4,
   hello: 6,
   welcome: 8,
 } as const;
+
+/** The flags of RESERVE. */
+const DEDICATED = 1;
+const STARTED = 2;
 
 function bodyLength(body: PacketBody): number {
   if ('encoded' in body) return body.encoded.byteLength;
@@ -93,7 +96,6 @@ function writeBody(bytes: Uint8Array, at: number, body: PacketBody): void {
       writeU16(bytes, at + 2, body.jobsHash);
       writeU16(bytes, at + 4, body.version >>> 8);
       bytes[at + 6] = body.version;
-      writeU16(bytes, at + 7, encodeMemory(body.memoryBytes));
       bytes.set(body.reports, at + fixedBodyBytes.state);
       return;
     case 'probe':
@@ -108,6 +110,8 @@ function writeBody(bytes: Uint8Array, at: number, body: PacketBody): void {
       writeU32(bytes, at + 4, body.job);
       writeU16(bytes, at + 8, clampToU16(body.cpus * 8));
       writeU16(bytes, at + 10, encodeMemory(body.memoryBytes));
+      writeU32(bytes, at + 12, body.lockId ?? 0);
+      bytes[at + 16] = (body.hasDedicatedCpus ? DEDICATED : 0) | (body.isStarted ? STARTED : 0);
       return;
     case 'started':
     case 'release':
@@ -124,6 +128,7 @@ function writeBody(bytes: Uint8Array, at: number, body: PacketBody): void {
       bytes.set(body.reports, at + fixedBodyBytes.welcome);
       return;
     case 'gpus':
+    case 'foreign':
     case 'pending':
     case 'offer':
       bytes.set(body.encoded, at);
@@ -142,7 +147,6 @@ function readBody(type: number, bytes: Uint8Array, at: number): PacketBody | und
         liveJobs: readU16(bytes, at),
         jobsHash: readU16(bytes, at + 2),
         version: (readU16(bytes, at + 4) << 8) | bytes[at + 6]!,
-        memoryBytes: decodeMemory(readU16(bytes, at + 7)),
         reports,
       };
     }
@@ -156,16 +160,7 @@ function readBody(type: number, bytes: Uint8Array, at: number): PacketBody | und
       return { type: 'reply', nonce: readU32(bytes, at), report };
     }
     case packetTypes.reserve:
-    case packetTypes.reserveDedicated:
-      if (length !== fixedBodyBytes.reserve) return undefined;
-      return {
-        type: 'reserve',
-        nonce: readU32(bytes, at),
-        job: readU32(bytes, at + 4),
-        cpus: readU16(bytes, at + 8) / 8,
-        memoryBytes: decodeMemory(readU16(bytes, at + 10)),
-        ...(type === packetTypes.reserveDedicated && { hasDedicatedCpus: true }),
-      };
+      return length === fixedBodyBytes.reserve ? readReserve(bytes, at) : undefined;
     case packetTypes.started:
       return length === fixedBodyBytes.started
         ? { type: 'started', job: readU32(bytes, at) }
@@ -186,6 +181,8 @@ function readBody(type: number, bytes: Uint8Array, at: number): PacketBody | und
     }
     case packetTypes.gpus:
       return { type: 'gpus', encoded: bytes.subarray(at) };
+    case packetTypes.foreign:
+      return { type: 'foreign', encoded: bytes.subarray(at) };
     case packetTypes.pending:
       return { type: 'pending', encoded: bytes.subarray(at) };
     case packetTypes.offer:
@@ -193,6 +190,21 @@ function readBody(type: number, bytes: Uint8Array, at: number): PacketBody | und
     default:
       return undefined;
   }
+}
+
+function readReserve(bytes: Uint8Array, at: number): PacketBody {
+  const lockId = readU32(bytes, at + 12);
+  const flags = bytes[at + 16]!;
+  return {
+    type: 'reserve',
+    nonce: readU32(bytes, at),
+    job: readU32(bytes, at + 4),
+    cpus: readU16(bytes, at + 8) / 8,
+    memoryBytes: decodeMemory(readU16(bytes, at + 10)),
+    ...(lockId !== 0 && { lockId }),
+    ...((flags & DEDICATED) !== 0 && { hasDedicatedCpus: true }),
+    ...((flags & STARTED) !== 0 && { isStarted: true }),
+  };
 }
 
 /** Returns the bytes from `at` onward if they hold a whole number of reports within the limits. */

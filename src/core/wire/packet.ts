@@ -13,29 +13,29 @@
  *
  * The body depends on the type. Each field name below is followed by its size in bytes:
  *
- *     STATE    live jobs 2, hash 2, version 3, memory 2, then load reports: the sender's own and
+ *     STATE    live jobs 2, hash 2, version 3, then load reports: the sender's own and
  *              up to 64 relayed ones
  *     PROBE    nonce 4; requests the receiver's current load report
  *     REPLY    nonce 4, one load report; the response to PROBE and RESERVE
- *     RESERVE  nonce 4, job 4, CPUs 2 (in eighths), memory 2
- *     RESERVE_DEDICATED
- *              like RESERVE, for CPUs that count as busy until the job finishes; sent every tick
+ *     RESERVE  nonce 4, job 4, CPUs 2 (in eighths), memory 2, lock ID 4 (0: none), flags 1 (1: the
+ *              CPUs are dedicated, 2: the job has started); sent every tick if the job has a lock
  *     STARTED  job 4
  *     RELEASE  job 4; the job has finished, or its reservation or offer is not needed
  *     HELLO    nonce 4, page 2; requests one page (up to 64) of the load reports that the receiver
  *              holds. By repeating the nonce in WELCOME, the receiver proves its current epoch
  *     WELCOME  nonce 4 (that of the HELLO), page 2, pages 2, up to 64 load reports
  *     GPUS     the sender's GPUs; see gpu-list.ts
+ *     FOREIGN  the foreign jobs on the sender; see foreign-job-list.ts
  *     PENDING  the sender's pending jobs that the receiver could run; see queue-packets.ts
  *     OFFER    what the sender has reserved for one of the receiver's jobs; see queue-packets.ts
  *
- * In STATE, `live jobs` counts the unfinished jobs that the sender placed on the receiver, `hash` is
- * a hash of their IDs, and `memory` is their reserved memory. These fields describe the whole set
+ * In STATE, `live jobs` counts the unfinished jobs that the sender placed on the receiver, and
+ * `hash` is a hash of their IDs. These fields describe the whole set
  * rather than a change to it, so the effect of a lost packet is corrected within a tick. `version`
  * is the sender's dsh version, one byte per component.
  *
- * `load-report.ts` specifies a load report. A STATE with one report is 65 bytes, or 93 with IPv4
- * and UDP headers (113 with IPv6). One with 65 reports is 1,281 bytes.
+ * `load-report.ts` specifies a load report. A STATE with one report is 63 bytes, or 91 with IPv4
+ * and UDP headers (111 with IPv6). One with 65 reports is 1,279 bytes.
  */
 import type { LoadReport } from './load-report.ts';
 
@@ -46,7 +46,7 @@ import type { LoadReport } from './load-report.ts';
  * node is upgraded. It would not help if new daemons accepted the previous version, because old
  * daemons would still refuse the new one. Prefer adding packet types, which old daemons ignore.
  */
-export const PACKET_VERSION = 7;
+export const PACKET_VERSION = 8;
 /** The maximum size of a packet. */
 export const PACKET_BYTES_MAX = 1400;
 /** The size of the header, including the MAC. */
@@ -61,9 +61,7 @@ export const WELCOME_REPORTS_MAX = 64;
 /** The most pages of load reports that a daemon holds, enough for the largest allowed cluster. */
 export const PAGES_MAX = 256;
 
-/**
- * The body of RESERVE and RESERVE_DEDICATED, which reserve resources for one of the sender's jobs.
- */
+/** The body of RESERVE, which reserves resources for one of the sender's jobs. */
 export interface ReserveBody {
   readonly type: 'reserve';
   /** 0 if no reply is expected. */
@@ -71,8 +69,9 @@ export interface ReserveBody {
   readonly job: number;
   readonly cpus: number;
   readonly memoryBytes: number;
-  /** If true, the packet is sent as RESERVE_DEDICATED. */
   readonly hasDedicatedCpus?: true;
+  readonly lockId?: number;
+  readonly isStarted?: true;
 }
 
 /** The body of STATE, the periodic gossip packet. */
@@ -80,7 +79,6 @@ export interface StateBody {
   readonly type: 'state';
   readonly liveJobs: number;
   readonly jobsHash: number;
-  readonly memoryBytes: number;
   readonly version: VersionNumber;
   /** Encoded load reports, LOAD_REPORT_BYTES each: the sender's own, then the relayed ones. */
   readonly reports: Uint8Array;
@@ -102,7 +100,7 @@ export type PacketBody =
       readonly pages: number;
       readonly reports: Uint8Array;
     }
-  | { readonly type: 'gpus' | 'pending' | 'offer'; readonly encoded: Uint8Array };
+  | { readonly type: 'gpus' | 'foreign' | 'pending' | 'offer'; readonly encoded: Uint8Array };
 
 /** The header fields that identify a packet and protect it against replay. */
 export interface PacketHeader {
@@ -130,7 +128,7 @@ export const packetOffsets = {
 } as const;
 /** The size of the truncated HMAC. */
 export const MAC_BYTES = 16;
-/** The wire number of each packet type. Append new types and never renumber. */
+/** The wire number of each packet type. Append new types and never renumber. 9 and 12 are retired. */
 export const packetTypes = {
   state: 1,
   probe: 2,
@@ -140,13 +138,10 @@ export const packetTypes = {
   release: 6,
   hello: 7,
   welcome: 8,
-  /**
-   * The GPUS packet had the type number 9 before GPU sharing changed its format. Do not reuse 9.
-   */
-  gpus: 13,
   pending: 10,
   offer: 11,
-  reserveDedicated: 12,
+  gpus: 13,
+  foreign: 14,
 } as const;
 
 /**

@@ -13,7 +13,9 @@ export function defineStatus(program: Command): void {
       'Show the state, load, free memory, jobs and GPUs of each node. A * marks the local node. ' +
         'Load is the number of runnable processes, averaged over the last second, plus jobs that ' +
         "are about to start. Age is the time since the node's last load report. Cost is the " +
-        'placement cost of one more job; the node with the lowest cost gets that job.',
+        'placement cost of one more job; the node with the lowest cost gets that job. Lines below ' +
+        'the table name the users who hold CPUs or memory for jobs of another cluster, or of a ' +
+        'caller that is unreachable.',
     )
     .addOption(sortOption('name'))
     .addOption(

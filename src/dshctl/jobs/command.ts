@@ -3,10 +3,12 @@ import { formatDecision } from '../../core/placement/decision-table.ts';
 import { quoteForShell } from '../../core/text/shell-command.ts';
 import { formatTable } from '../../core/text/text-table.ts';
 import type { JobReport } from '../../core/wire/control-report.ts';
+import type { DaemonLink } from '../../system/control-client.ts';
 import { exitStatuses } from '../exit-status.ts';
 import { resolveRemoteShell, type ShellOptions } from '../remote-shell.ts';
 import { findNode, withDaemon } from '../daemon-client.ts';
-import { printJson, printLines } from '../output.ts';
+import { formatForeignJobs } from '../node-table.ts';
+import { printDiagnostic, printJson, printLines } from '../output.ts';
 import { detectScreen } from '../screen.ts';
 import { isDetached, type JobId } from './job-id.ts';
 import { listClusterJobs, listJobs } from './list.ts';
@@ -38,6 +40,7 @@ export async function showJobs(options: JobsOptions): Promise<number> {
   const shell = resolveRemoteShell(options);
   const found = await withDaemon(async (daemon) => {
     if (node !== undefined) await findNode(daemon, node);
+    if (all && !finished && !failed) await printForeignJobs(daemon, options);
     if (all) return listClusterJobs(daemon, shell, remoteFilterArgs(options));
     return { jobs: await listJobs(daemon), isComplete: true };
   });
@@ -46,6 +49,15 @@ export async function showJobs(options: JobsOptions): Promise<number> {
   if (json) printJson({ jobs });
   else printLines(formatTable(all ? [fromColumn, ...columns] : columns, jobs, detectScreen()));
   return found.isComplete ? exitStatuses.success : exitStatuses.failure;
+}
+
+/**
+ * Names the users who hold resources for jobs that no reachable node of this cluster can list. This
+ * goes to stderr, so that stdout remains a table.
+ */
+async function printForeignJobs(daemon: DaemonLink, { user, node }: JobsOptions): Promise<void> {
+  const nodes = (await daemon.nodes()).filter(({ name }) => node === undefined || name === node);
+  for (const line of formatForeignJobs(nodes, user)) printDiagnostic(line);
 }
 
 /**

@@ -32,7 +32,7 @@ test.each(nativePrograms)('%s has full RELRO', (name) => {
   expectFullRelro(`${nativeProgramDirectory}/${name}`);
 });
 
-test.each(['common/private-directory.o', 'runner/gpu-locks.o', 'fs/mount/mount-namespace.o'])(
+test.each(['common/private-directory.o', 'common/node-locks.o', 'fs/mount/mount-namespace.o'])(
   'the built %s has the stack protector and fortified calls',
   (name) => expectHardenedObject(`${projectDirectory}/build/native/${name}`),
 );

@@ -277,4 +277,33 @@ export const mutations: readonly Mutation[] = [
     invariant: 'I10',
     patches: [{ file: 'daemon.ts', find: 'refreshPendingJobs(context);', replace: '' }],
   },
+  {
+    description: 'a node ignores the CPUs of jobs that have a lock but no reservation',
+    invariant: 'I11',
+    patches: [
+      {
+        file: 'load/reservation-table.ts',
+        find: 'return dedicatedCpus + foreignCpus;',
+        replace: 'return dedicatedCpus;',
+      },
+    ],
+  },
+  {
+    description: 'a node does not read the locks again when it drops a reservation',
+    invariant: 'I11',
+    patches: [
+      {
+        file: 'load/reservation-table.ts',
+        find: 'reservations.hasStaleLocks = true;',
+        replace: '',
+      },
+    ],
+  },
+  {
+    description: 'a job gets a new lock ID when its dispatcher restarts, and so counts twice',
+    invariant: 'I11',
+    patches: [
+      { file: 'jobs/reservations.ts', find: 'request.lockId !== undefined || ', replace: '' },
+    ],
+  },
 ];

@@ -14,6 +14,7 @@ export interface Trial {
   readonly scenario: Scenario;
   readonly cpuWorkload: CpuUsers;
   readonly gpuUsers: GpuUsers;
+  readonly resourceUsers: ResourceUsers;
   /** The observers to call each time that a daemon has handled an event. */
   readonly observers: StepObserver[];
   /** Records a violation of an invariant. */
@@ -64,6 +65,18 @@ export interface GpuUsers {
   readonly pending: ReadonlySet<GpuRequest>;
   /** The number of placements that granted more or fewer GPUs than requested. */
   wrongGpuGrants: number;
+}
+
+/** A simulated user's job that requests dedicated CPUs or memory. */
+export interface ResourceJob {
+  /** Absent until the command has taken its lock. */
+  running?: { readonly target: WorldNode; readonly lockId: number };
+}
+
+/** The simulated users who queue for dedicated CPUs and memory. */
+export interface ResourceUsers {
+  /** The pending and running jobs. */
+  readonly jobs: ReadonlySet<ResourceJob>;
 }
 
 /** A failed invariant check. */

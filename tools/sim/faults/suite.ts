@@ -27,6 +27,7 @@ export const invariants: readonly (readonly [string, string])[] = [
   ['I8', 'every request gets a response in time'],
   ['I9', 'no idle node is starved'],
   ['I10', 'no pending request is lost'],
+  ['I11', 'dedicated CPUs and memory are never overcommitted'],
 ];
 
 /** The trials that one worker process runs. */

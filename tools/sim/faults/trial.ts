@@ -23,6 +23,8 @@ import {
 import { createCpuUsers } from './cpu-users.ts';
 import { faultClasses, faultClassNames } from './fault-classes.ts';
 import { createGpuUsers } from './gpu-users.ts';
+import { checkResourceLocks } from './lock-checks.ts';
+import { createResourceUsers } from './resource-users.ts';
 import { type Check, drawScenario, type Scenario, type Trial, type Violation } from './scenario.ts';
 
 interface TrialResult {
@@ -55,6 +57,7 @@ const checks: readonly Check[] = [
   checkResponses,
   checkFairness,
   checkGpuQueue,
+  checkResourceLocks,
 ];
 
 /** The maximum number of violations to record, because a broken core would report thousands. */
@@ -76,6 +79,7 @@ export function runTrial({ seed, nodes, without = [], core }: TrialOptions): Tri
     scenario,
     cpuWorkload: createCpuUsers(world, scenario),
     gpuUsers: createGpuUsers(world, scenario),
+    resourceUsers: createResourceUsers(world, scenario),
     observers: [],
     reportViolation(invariant, description) {
       if (violations.length < VIOLATIONS_MAX)

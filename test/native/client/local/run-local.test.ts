@@ -37,6 +37,30 @@ describe('a local command', () => {
     await client.closed;
   });
 
+  test.each([
+    ['in place of dsh', ''],
+    ['under supervision', '--wait'],
+  ])('holds its resource lock until it exits, if it runs %s', async (_, options) => {
+    const lock = { type: 'lock', lock: `test-${process.pid}/7/2,2,2/0,0,1` } as const;
+    // In a new session, dsh leads its process group, as under an interactive shell.
+    const first = dsh.shell(`exec "$DSH" ${options} sh -c 'echo; cat'`, { detached: true });
+    const holder = await agent.accept();
+    holder.send(lock);
+    expect(await holder.expect('lock-result')).toMatchObject({ isAcquired: 1 });
+    holder.send({ type: 'run-local', node: 'h1' });
+    await once(first.stdout!, 'readable');
+    const second = dsh.start(['true']);
+    const rival = await agent.accept();
+    rival.send(lock);
+    expect(await rival.expect('lock-result')).toMatchObject({ isAcquired: 0 });
+    first.stdin!.end();
+    await waitForExit(first);
+    rival.send(lock);
+    expect(await rival.expect('lock-result')).toMatchObject({ isAcquired: 1 });
+    rival.send({ type: 'run-local', node: 'h1' });
+    expect(await waitForExit(second)).toMatchObject({ status: 0 });
+  });
+
   test('outlives the agent', async () => {
     const child = dsh.start(['sh', '-c', 'echo ready; cat; exit 4']);
     const client = await agent.accept();

@@ -29,6 +29,7 @@ function merge(table: Table, nodeIndex: number, sequence: number, ageMs = 0, now
     draining: false,
     hasMemoryPressure: false,
     hasGpus: false,
+    hasForeignJobs: false,
   };
   return mergeReport(table, nodeIndex, encodeLoadReport(report), 0, nowMs);
 }

@@ -157,22 +157,6 @@ describe('reconciliation with a job digest', () => {
     expect(countLiveJobs(reservations)).toBe(2);
   });
 
-  it('restores the memory that jobs reserved before the node restarted', () => {
-    const memory = { freeBytes: 100, totalBytes: 100 };
-    const reservations = createReservationTable();
-    const applyDigest = (liveJobs: number, memoryBytes: number): void =>
-      reconcile(reservations, 7, { liveJobs, jobsHash: 0, memoryBytes }, 60_000, 1500);
-    applyDigest(3, 70);
-    expect(availableMemoryBytes(reservations, memory, 120_000)).toBe(30);
-    reserve(reservations, { dispatcher: 7, job: 4, cpus: 1, memoryBytes: 10 }, 60_000);
-    applyDigest(4, 80);
-    expect(availableMemoryBytes(reservations, memory, 120_000)).toBe(20);
-    applyDigest(2, 10);
-    expect(availableMemoryBytes(reservations, memory, 120_000)).toBe(90);
-    applyDigest(0, 0);
-    expect(availableMemoryBytes(reservations, memory, 120_000)).toBe(90);
-  });
-
   it('replaces the entries with placeholders if the count matches but the hash does not', () => {
     const reservations = createReservationTable();
     reserve(reservations, { dispatcher: 7, job: 1, cpus: 8, memoryBytes: 0 }, 0);

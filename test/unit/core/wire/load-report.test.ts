@@ -30,6 +30,7 @@ const measured: fc.Arbitrary<LoadReport> = fc.record({
   draining: fc.boolean(),
   hasMemoryPressure: fc.boolean(),
   hasGpus: fc.boolean(),
+  hasForeignJobs: fc.boolean(),
 });
 
 describe('a load report', () => {
@@ -51,6 +52,7 @@ describe('a load report', () => {
         draining: report.draining,
         hasMemoryPressure: report.hasMemoryPressure,
         hasGpus: report.hasGpus,
+        hasForeignJobs: report.hasForeignJobs,
       });
       expect(decoded.ageMs).toBeGreaterThanOrEqual(report.ageMs);
       expect(decoded.ageMs).toBeLessThanOrEqual(report.ageMs * 1.008 + 4);

@@ -37,19 +37,24 @@ const body: fc.Arbitrary<PacketBody> = fc.oneof(
     type: fc.constant('state' as const),
     liveJobs: u16,
     jobsHash: u16,
-    memoryBytes: memory,
     version: fc.nat(0xffffff),
     reports: reportBytes(1, 1 + RELAYED_REPORTS_MAX),
   }),
   fc.record({ type: fc.constant('probe' as const), nonce: u32 }),
   fc.record({ type: fc.constant('reply' as const), nonce: u32, report: arbitraryLoadReport }),
-  fc.record({
-    type: fc.constant('reserve' as const),
-    nonce: u32,
-    job: u32,
-    cpus: eighths,
-    memoryBytes: memory,
-  }),
+  fc.record(
+    {
+      type: fc.constant('reserve' as const),
+      nonce: u32,
+      job: u32,
+      cpus: eighths,
+      memoryBytes: memory,
+      lockId: u32.filter((id) => id > 0),
+      hasDedicatedCpus: fc.constant(true as const),
+      isStarted: fc.constant(true as const),
+    },
+    { requiredKeys: ['type', 'nonce', 'job', 'cpus', 'memoryBytes'] },
+  ),
   fc.record({ type: fc.constantFrom('started' as const, 'release' as const), job: u32 }),
   fc.record({ type: fc.constant('hello' as const), nonce: u32, page: u16 }),
   fc.record({
@@ -105,8 +110,8 @@ describe('packets', () => {
   });
 
   it.each([
-    { reports: 1, bytes: 93 },
-    { reports: 1 + RELAYED_REPORTS_MAX, bytes: 1309 },
+    { reports: 1, bytes: 91 },
+    { reports: 1 + RELAYED_REPORTS_MAX, bytes: 1307 },
   ])('take $bytes bytes on the wire for a STATE with $reports reports', ({ reports, bytes }) => {
     const sent = encodePacket({
       sender: 1,

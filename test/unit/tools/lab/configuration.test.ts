@@ -21,16 +21,16 @@ const h1 = { name: 'h1', address: '127.9.0.11', directory: '/tmp/lab/h1' };
 const h2 = { name: 'h2', address: '127.9.0.12', directory: '/tmp/lab/h2' };
 
 describe('the cluster file of a lab', () => {
-  test('lists every host with its address', () => {
+  test('lists every host with its address and its own pool', () => {
     expect(formatClusterFile([h1, h2], () => '')).toBe(
-      'h1 address=127.9.0.11\nh2 address=127.9.0.12\n',
+      'h1 address=127.9.0.11 pool=127.9.0.11\nh2 address=127.9.0.12 pool=127.9.0.12\n',
     );
   });
 
   test('puts weights and attributes between the name and the address', () => {
     const fields = (_: unknown, index: number): string => ['2', '1 0.5 cpus=4'][index]!;
     expect(formatClusterFile([h1, h2], fields)).toBe(
-      'h1 2 address=127.9.0.11\nh2 1 0.5 cpus=4 address=127.9.0.12\n',
+      'h1 2 address=127.9.0.11 pool=127.9.0.11\nh2 1 0.5 cpus=4 address=127.9.0.12 pool=127.9.0.12\n',
     );
   });
 });

@@ -1,0 +1,108 @@
+/**
+ * Resource locks: the kernel's record of the dedicated CPUs and the memory that running jobs hold.
+ *
+ * A reservation lasts only while the job's dispatcher confirms it, and only its own cluster knows
+ * it. So the job's supervisor also takes a lock (`native/common/resource-locks.c`), which every
+ * daemon on the node can see. A reservation and its lock have the same ID, and count once. A lock
+ * without a reservation is _foreign_: its job belongs to another cluster, or to a dispatcher that
+ * is unreachable.
+ *
+ * @see docs/internals/decisions/0035-resource-locks.md
+ */
+import * as v from 'valibot';
+import { MEBIBYTE } from '../gpus.ts';
+import { type Infer, nonNegative, unsigned } from '../schema.ts';
+
+/** A running job's lock, as any user of the node may have advertised it. */
+export interface ResourceLock {
+  /** The `lockId` of the job's reservation, or 0 if no daemon placed the job. */
+  readonly id: number;
+  /** Dedicated CPUs; 0 if the job holds only memory. */
+  readonly cpus: number;
+  readonly memoryBytes: number;
+  readonly uid: number;
+  readonly user: string;
+  readonly heldMs: number;
+}
+
+/** What a dispatcher tells the agent about the lock that a job must take. */
+export type LockGrant = Infer<typeof lockGrantSchema>;
+
+/** The JSON representation of a `LockGrant`. */
+export const lockGrantSchema = v.object({
+  id: unsigned,
+  /** See `poolOf` in `../cluster/cluster.ts`. */
+  pool: v.string(),
+  /** The node's capacity, or 0 if it is unknown. */
+  totalCpus: nonNegative,
+  totalBytes: nonNegative,
+});
+
+/** The parts of a resource request that determine its lock. */
+interface LockRequest {
+  readonly cpus: number;
+  readonly memoryBytes: number;
+  readonly hasDedicatedCpus?: true;
+  readonly wait?: { readonly gpus: number } | undefined;
+}
+
+/** Returns whether a job holds resources even while it is idle. Other jobs take no lock. */
+export function needsLock({ hasDedicatedCpus, memoryBytes }: LockRequest): boolean {
+  return hasDedicatedCpus === true || memoryBytes > 0;
+}
+
+/**
+ * Reports and reservations round memory sizes down by up to 1 in 1024. With this margin, the kernel
+ * never refuses memory that the node's daemon has counted as free.
+ */
+const MEMORY_MARGIN = 1 + 1 / 256;
+
+/**
+ * Formats the lock that a supervisor must take as `POOL/ID/CPUS/MEMORY`. Each resource has the form
+ * `WANTED,REQUIRED,TOTAL`, with memory in MiB. The job starts only if it gets the required amounts.
+ */
+export function formatResourceLock(grant: LockGrant, request: LockRequest): string {
+  const cpus = request.hasDedicatedCpus ? Math.ceil(request.cpus) : 0;
+  // Only a queued job without GPUs waits for free CPUs (see `tryFit`).
+  const requiredCpus = request.wait?.gpus === 0 ? cpus : 0;
+  const mebibytes = Math.floor(request.memoryBytes / MEBIBYTE);
+  const totalMebibytes = Math.ceil((grant.totalBytes * MEMORY_MARGIN) / MEBIBYTE);
+  const formatResource = (wanted: number, required: number, total: number): string =>
+    `${wanted},${Math.min(required, total)},${total}`;
+  return [
+    grant.pool,
+    grant.id,
+    formatResource(cpus, requiredCpus, Math.ceil(grant.totalCpus)),
+    formatResource(mebibytes, mebibytes, totalMebibytes),
+  ].join('/');
+}
+
+/** The most locks that a daemon counts, because any user can advertise any number of them. */
+export const LOCKS_MAX = 4096;
+
+/** `@dsh-job/POOL/ID/CPUS/MIB/UID/PID/SINCE`, where SINCE is in seconds since boot. */
+const lockPattern =
+  / @dsh-job\/([\w.-]{1,32})\/(\d{1,10})\/(\d{1,4})\/(\d{1,9})\/(\d{1,10})\/\d{1,7}\/(\d{1,10})$/gm;
+
+/**
+ * Parses the resource locks of one pool in /proc/net/unix, where each appears as an abstract socket
+ * name. Ignores malformed names.
+ */
+export function parseResourceLocks(
+  text: string,
+  pool: string,
+  uptimeSeconds: number,
+  getUserName: (uid: number) => string,
+): ResourceLock[] {
+  // The file may change while it is read, in which case a line can appear twice.
+  const locks = new Map<string, ResourceLock>();
+  for (const [name, lockPool, ...numbers] of text.matchAll(lockPattern)) {
+    const [id = 0, cpus = 0, mebibytes = 0, uid = 0, sinceSeconds = 0] = numbers.map(Number);
+    if (lockPool !== pool || uid >= 2 ** 32) continue;
+    const heldMs = 1000 * Math.max(0, uptimeSeconds - sinceSeconds);
+    const memoryBytes = mebibytes * MEBIBYTE;
+    locks.set(name, { id, cpus, memoryBytes, uid, user: getUserName(uid), heldMs });
+    if (locks.size === LOCKS_MAX) break;
+  }
+  return [...locks.values()];
+}
