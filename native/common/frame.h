@@ -80,6 +80,7 @@ enum frame_type {
 	FRAME_HEARTBEAT = 36,
 	FRAME_LOCK = 37,
 	FRAME_LOCK_RESULT = 38,
+	FRAME_FRAGMENT = 39,
 };
 
 /* How a command got the regular file on the caller's stdin (runner/input-file.h): INPUT_OFFSET's first byte. */

@@ -247,6 +247,7 @@ bool job_handle_frame(struct job *job, const struct frame *frame, struct link *l
 	const uint8_t *payload = frame->payload;
 	switch (frame->type) {
 	case FRAME_DATA:
+	case FRAME_FRAGMENT:
 		if (payload[0] == KEYBOARD_STREAM)
 			return keyboard_write(job, link, payload + 1, frame->length - 1);
 		return payload[0] != STDIN_FILENO ||

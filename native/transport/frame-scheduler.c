@@ -80,12 +80,12 @@ static void sort_input(struct frame_scheduler *self)
 	}
 }
 
-/* Takes the start of the DATA frame at the front of `frames`, and leaves the rest there as a shorter frame. */
+/* Takes the start of the DATA frame at the front of `frames` as a FRAGMENT, and leaves the rest there. */
 static size_t split_data(struct buffer *frames, const struct frame *frame, uint8_t *output, size_t capacity)
 {
 	size_t data_bytes = capacity - DATA_PREFIX_BYTES;
 	memcpy(output, buffer_front(frames), capacity);
-	frame_write_header(output, frame->job, FRAME_DATA, 1 + data_bytes);
+	frame_write_header(output, frame->job, FRAME_FRAGMENT, 1 + data_bytes);
 	buffer_consume(frames, data_bytes);
 	uint8_t *rest = (uint8_t *)buffer_front(frames);
 	frame_write_header(rest, frame->job, FRAME_DATA, frame->length - data_bytes);

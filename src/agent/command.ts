@@ -28,7 +28,7 @@ import { createPendingNotifier } from './placement/pending-notice.ts';
 
 /** A command in progress, as its client connection controls it. */
 export interface Command {
-  /** Handles a frame from the client. The frame's bytes are valid only during the call. */
+  /** Handles a frame from the client. */
   onFrame(frame: Frame): void;
   /** Records the outcome of a command that the client ran itself. */
   onLocalExit(frame: FinalFrame): void;

@@ -17,7 +17,7 @@ import {
 } from '../core/wire/frame.ts';
 import type { Fence } from './filesystem/fence.ts';
 import type { FileEvent } from './filesystem/file-server-process.ts';
-import { type Attempt, copyFrame, startRemoteJob } from './remote-job.ts';
+import { type Attempt, startRemoteJob } from './remote-job.ts';
 import type { RemoteJob } from './transport/channel.ts';
 import type { LeaseHolder } from './transport/leases.ts';
 
@@ -70,7 +70,7 @@ export interface Relay {
   /** The command's process ID on its node, or 0 until the current attempt has sent STARTED. */
   readonly pid: number;
   /**
-   * Handles a frame from the client. The frame's bytes are valid only during the call. Returns
+   * Handles a frame from the client. Returns
    * false if the command has not started and the client has overflowed the replay buffer.
    */
   handleClientFrame(frame: Frame): boolean;
@@ -228,6 +228,6 @@ function bufferFrame(replay: ReplayBuffer, frame: Frame): boolean {
   if (frame.type === 'data') replay.bytes += frame.bytes.length;
   if (replay.frames.length === REPLAY_FRAMES_MAX || replay.bytes > STREAM_WINDOW_BYTES)
     return false;
-  replay.frames.push(copyFrame(frame));
+  replay.frames.push(frame);
   return true;
 }

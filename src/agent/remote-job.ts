@@ -4,7 +4,7 @@
  */
 import { constants } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Frame, isFinalFrame } from '../core/wire/frame.ts';
+import { isFinalFrame, type Stream, STREAM_WINDOW_BYTES } from '../core/wire/frame.ts';
 import type { CommandFiles } from './relay.ts';
 import type { Channel, RemoteJob, RemoteJobHandlers } from './transport/channel.ts';
 
@@ -77,8 +77,10 @@ export function startRemoteJob(attempt: Attempt, handlers: AttemptHandlers): Rem
   const send = files.flushInvalidations
     ? orderAfterInvalidations(job, files.flushInvalidations)
     : job.send;
+  const addCredit = batchCredit(job);
   return {
     send(frame) {
+      if (frame.type === 'credit') return addCredit(frame.stream, frame.bytes);
       send(frame);
       if (frame.type === 'signal') void cancelIfUnreachable(frame.signal);
     },
@@ -111,13 +113,11 @@ function orderAfterInvalidations(
 ): RemoteJob['send'] {
   let previousFrameSent = Promise.resolve();
   return (frame) => {
-    if (frame.type === 'credit') return job.send(frame);
-    const copy = copyFrame(frame);
     const barriers: Promise<unknown>[] = [Promise.all([previousFrameSent, flushInvalidations()])];
     // If a local filesystem hangs, ^C must still interrupt the command.
     if (frame.type === 'signal')
       barriers.push(sleep(SIGNAL_DELAY_MS_MAX, undefined, { ref: false }));
-    const forwarded = Promise.race(barriers).then(() => job.send(copy));
+    const forwarded = Promise.race(barriers).then(() => job.send(frame));
     // This rejects only if file forwarding has failed, which ends the command anyway.
     forwarded.catch(() => {});
     if (frame.type !== 'signal') previousFrameSent = forwarded;
@@ -125,9 +125,15 @@ function orderAfterInvalidations(
 }
 
 /**
- * Copies a frame so that it can be stored. The bytes of a received frame are valid only during the
- * handler call that delivers it.
+ * Returns a function that adds up credit, and sends it in batches. The client grants credit for each
+ * write, and passing that on would cost a packet each time.
  */
-export function copyFrame(frame: Frame): Frame {
-  return frame.type === 'data' ? { ...frame, bytes: new Uint8Array(frame.bytes) } : frame;
+function batchCredit(job: RemoteJob): (stream: Stream, bytes: number) => void {
+  const pendingBytes = [0, 0, 0, 0];
+  return (stream, bytes) => {
+    const totalBytes = pendingBytes[stream]! + bytes;
+    const isDue = totalBytes >= STREAM_WINDOW_BYTES / 4;
+    pendingBytes[stream] = isDue ? 0 : totalBytes;
+    if (isDue) job.send({ type: 'credit', stream, bytes: totalBytes });
+  };
 }

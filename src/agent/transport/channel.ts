@@ -1,6 +1,11 @@
 /** A channel: the stream of frames between the agent and one runner, which multiplexes many jobs. */
 import { formatDuration } from '../../core/text/quantity.ts';
-import { type Frame, isFinalFrame, PROTOCOL_VERSION } from '../../core/wire/frame.ts';
+import {
+  DATA_BYTES_MAX,
+  type Frame,
+  isFinalFrame,
+  PROTOCOL_VERSION,
+} from '../../core/wire/frame.ts';
 import { appendLaunchParameters } from '../../core/wire/launch-parameters.ts';
 import { type Connection, monitorConnection } from './connection.ts';
 import { createFrameLink } from './frame-link.ts';
@@ -26,8 +31,7 @@ export interface Channel extends Connection, Pick<Transport, 'getStreamArgv' | '
 export interface RemoteJobHandlers extends LeaseHolder {
   /**
    * Called for each frame that the runner sends about the job. No handler is called after the
-   * _final frame_, which reports the job's outcome. The frame's bytes are valid only during the
-   * call.
+   * _final frame_, which reports the job's outcome.
    */
   onFrame(frame: Frame): void;
 }
@@ -141,6 +145,7 @@ function createJob(
   { send, onEnd }: { send(frame: Frame): void; onEnd(): void },
 ): ActiveJob {
   let handlers: RemoteJobHandlers | undefined = firstHandlers;
+  const joinFragments = createFragmentJoiner();
   let resolveStopped: (reason: string | undefined) => void;
   const stopped = new Promise<string | undefined>((resolve) => {
     resolveStopped = resolve;
@@ -165,12 +170,24 @@ function createJob(
     send,
     receive(frame) {
       if (isFinalFrame(frame)) end();
-      handlers?.onFrame(frame);
+      const whole = joinFragments(frame);
+      if (whole) handlers?.onFrame(whole);
     },
     abandon() {
       if (handlers) send({ type: 'abandon' });
       handlers = undefined;
       return stopped;
     },
+  };
+}
+
+/** Returns a function that holds back a job's FRAGMENT frames, and prepends them to its next DATA. */
+function createFragmentJoiner(): (frame: Frame) => Frame | undefined {
+  let held: Uint8Array | undefined;
+  return (frame) => {
+    if (frame.type !== 'fragment' && frame.type !== 'data') return frame;
+    const bytes = held ? Buffer.concat([held, frame.bytes]) : frame.bytes;
+    held = frame.type === 'fragment' && bytes.length < DATA_BYTES_MAX ? bytes : undefined;
+    return held ? undefined : { type: 'data', stream: frame.stream, bytes };
   };
 }

@@ -4,12 +4,13 @@
  */
 import type { Readable, Writable } from 'node:stream';
 import type { Frame } from '../../core/wire/frame.ts';
-import { createFrameSplitter, encodeFrame } from '../../core/wire/frame-codec.ts';
+import { createFrameSplitter, encodeFrameParts } from '../../core/wire/frame-codec.ts';
 
 /** The sending side of a framed connection. */
 export interface FrameLink {
   /**
    * Queues a frame. All frames queued in one event loop callback are sent in a single write.
+   * The frame's bytes are not copied, so they must not change afterward.
    *
    * @param job The number that identifies a command on this connection, or 0 for a frame about the
    *   connection itself.
@@ -22,10 +23,7 @@ export interface FrameLink {
 }
 
 interface FrameLinkHandlers {
-  /**
-   * Called for each received frame. The frame's bytes are valid only during the call, so copy any
-   * bytes that are needed later.
-   */
+  /** Called for each received frame. */
   onFrame(job: number, frame: Frame): void;
   /**
    * Called once, when the connection closes or the peer violates the protocol. `reason` says which.
@@ -94,9 +92,9 @@ export function createFrameLink(
     send(job, frame) {
       if (isClosed || isWriteClosed) return;
       if (queue.length === 0) process.nextTick(flush);
-      const bytes = encodeFrame(job, frame);
-      queue.push(bytes);
-      queuedBytes += bytes.byteLength;
+      const [header, rest] = encodeFrameParts(job, frame);
+      queue.push(header, rest);
+      queuedBytes += header.byteLength + rest.byteLength;
     },
     end() {
       if (isClosed || isWriteClosed) return;

@@ -34,6 +34,7 @@ const layouts: { readonly [T in FrameType]: { readonly [field: string]: FieldKin
   signaled: { signal: 1 },
   lost: { pid: 4, message: 'text' },
   data: { stream: 1, bytes: 'bytes' },
+  fragment: { stream: 1, bytes: 'bytes' },
   eof: { stream: 1 },
   broken: { stream: 1 },
   credit: { stream: 1, bytes: 4 },
@@ -78,6 +79,12 @@ const utf8Decoder = new TextDecoder();
  * @throws RangeError if the payload exceeds FRAME_PAYLOAD_BYTES_MAX.
  */
 export function encodeFrame(job: number, frame: Frame): Uint8Array {
+  const parts = encodeFrameParts(job, frame);
+  return concatChunks(parts, parts[0].byteLength + parts[1].byteLength);
+}
+
+/** Like `encodeFrame`, but returns the frame in two parts, of which the second is not a copy. */
+export function encodeFrameParts(job: number, frame: Frame): [Uint8Array, Uint8Array] {
   const values = frame as unknown as { readonly [field: string]: unknown };
   const integerBytes: number[] = [];
   let rest: Uint8Array = new Uint8Array(0);
@@ -95,14 +102,13 @@ export function encodeFrame(job: number, frame: Frame): Uint8Array {
   }
   const payloadBytes = integerBytes.length + rest.byteLength;
   if (payloadBytes > FRAME_PAYLOAD_BYTES_MAX) throw new RangeError('frame payload too large');
-  const bytes = new Uint8Array(FRAME_HEADER_BYTES + payloadBytes);
+  const bytes = new Uint8Array(FRAME_HEADER_BYTES + integerBytes.length);
   const view = new DataView(bytes.buffer);
   view.setUint32(0, payloadBytes);
   view.setUint32(4, job);
   view.setUint8(TYPE_OFFSET, frameTypes[frame.type]);
   bytes.set(integerBytes, FRAME_HEADER_BYTES);
-  bytes.set(rest, FRAME_HEADER_BYTES + integerBytes.length);
-  return bytes;
+  return [bytes, rest];
 }
 
 interface JobFrame {
@@ -118,7 +124,7 @@ interface FrameSplitter {
   readonly error: string | undefined;
   /**
    * Consumes a chunk of any size and returns the frames that the chunk completes. The byte fields
-   * of these frames share memory with the chunks, so copy any field that must outlive the call.
+   * of these frames share memory with the chunks, so the chunks must not be reused.
    */
   push(chunk: Uint8Array): JobFrame[];
 }
@@ -220,7 +226,8 @@ function decodeFinalFrame(bytes: Uint8Array): Frame | string | undefined {
 
 function isValid(frame: Frame): boolean {
   if ('stream' in frame && frame.stream > 3) return false;
-  if (frame.type === 'data') return frame.bytes.byteLength <= DATA_BYTES_MAX;
+  if (frame.type === 'data' || frame.type === 'fragment')
+    return frame.bytes.byteLength <= DATA_BYTES_MAX;
   if (frame.type === 'modes') return frame.fields.byteLength === MODES_BYTES;
   if (frame.type === 'heartbeat') return Number.isSafeInteger(frame.leaseMs);
   if (frame.type === 'clock') return Number.isSafeInteger(frame.timeMs);

@@ -100,6 +100,7 @@ export type Frame =
   | { readonly type: 'signaled'; readonly signal: number }
   | { readonly type: 'lost'; readonly pid: number; readonly message: string }
   | { readonly type: 'data'; readonly stream: Stream; readonly bytes: Uint8Array }
+  | { readonly type: 'fragment'; readonly stream: Stream; readonly bytes: Uint8Array }
   | { readonly type: 'eof' | 'broken'; readonly stream: Stream }
   | { readonly type: 'credit'; readonly stream: Stream; readonly bytes: number }
   | { readonly type: 'signal' | 'stopped'; readonly signal: number }
@@ -197,6 +198,11 @@ export const frameTypes: { readonly [T in FrameType]: number } = {
   lock: 37,
   /** 1 if the client holds the lock, 0 if other jobs have locked too much. */
   'lock-result': 38,
+  /**
+   * A leading part of a DATA frame that the transport has split. The agent rejoins the parts, so that
+   * the lines of commands that share an output file do not get mixed.
+   */
+  fragment: 39,
 };
 
 /** Returns the time between SIGTERM and SIGKILL for a command whose lease has expired. */

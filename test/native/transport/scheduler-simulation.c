@@ -52,7 +52,8 @@ static bool check_frames(struct link *sink, bool expects_signal)
 		} else if (frame.type == FRAME_NOTICE) {
 			CHECK(read_u64(frame.payload) == job->data_bytes + job->notice_count++);
 		} else {
-			CHECK(frame.type == FRAME_DATA && frame.payload[0] == 1 && !expects_signal);
+			CHECK((frame.type == FRAME_DATA || frame.type == FRAME_FRAGMENT) &&
+			      frame.payload[0] == 1 && !expects_signal);
 			for (size_t i = 1; i < frame.length; i += 1)
 				CHECK(frame.payload[i] == expected_byte(frame.job, job->data_bytes++));
 		}

@@ -292,6 +292,13 @@ test('frames for unknown jobs do not affect other commands', async () => {
   expect(await Promise.all(finalFrames)).toMatchObject([{ status: 7 }, { status: 7 }]);
 });
 
+test('output arrives in the pieces in which it was written, although the transport splits it', async () => {
+  harness = await startHarness(programs, ['h2']);
+  // A new connection sends only 8 KiB at a time.
+  const client = harness.run('dd if=/dev/zero bs=60000 count=1 2>/dev/null');
+  expect((await client.take('data')).bytes).toHaveLength(60_000);
+});
+
 test('a slow reader stalls only its own command', async () => {
   harness = await startHarness(programs, ['h2']);
   const slow = harness.run('head -c 4000000 /dev/zero; echo done >&2');
