@@ -7,7 +7,7 @@
  */
 import { createChannelPool } from './transport/channel-pool.ts';
 import { type Client, serveClient } from './client-connection.ts';
-import type { Services } from './command.ts';
+import type { Services } from './command-state.ts';
 import { createBuildThrottle } from './recipes/build-throttle.ts';
 import {
   createSentinelFiles,

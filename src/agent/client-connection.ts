@@ -4,7 +4,8 @@
  */
 import type { Socket } from 'node:net';
 import { type Frame, isFinalFrame, PROTOCOL_VERSION } from '../core/wire/frame.ts';
-import { type Command, type Services, startCommand } from './command.ts';
+import { type Command, startCommand } from './command.ts';
+import type { Services } from './command-state.ts';
 import { createFrameLink } from './transport/frame-link.ts';
 import { parseRequest } from './request.ts';
 

@@ -1,23 +1,13 @@
 /**
  * Relays frames between a client and its command, across all attempts to run that command.
- *
- * If the channel is lost during an attempt, the command can be retried as long as it has exchanged
- * no data with the client. Once data has been exchanged, a retry would deliver output twice, and
- * would lose the input and signals that the first attempt received. While a retry is possible, the
- * client's frames are buffered so that they can be replayed to the next attempt.
  */
 import type { LaunchParameters } from '../core/wire/launch-parameters.ts';
 import { readNewestCtimeMs } from '../core/wire/file-report.ts';
-import {
-  type FinalFrame,
-  type Frame,
-  type FrameType,
-  isFinalFrame,
-  STREAM_WINDOW_BYTES,
-} from '../core/wire/frame.ts';
+import { type FinalFrame, type Frame, type FrameType, isFinalFrame } from '../core/wire/frame.ts';
 import type { Fence } from './filesystem/fence.ts';
 import type { FileEvent } from './filesystem/file-server-process.ts';
 import { type Attempt, startRemoteJob } from './remote-job.ts';
+import type { ReplayBuffer } from './replay-buffer.ts';
 import type { RemoteJob } from './transport/channel.ts';
 import type { LeaseHolder } from './transport/leases.ts';
 
@@ -35,6 +25,8 @@ export interface CommandFiles {
    * the remote clock does not matter.
    */
   readonly hasLocalTimestamps?: boolean;
+  /** For a recipe command, a directory in which it can change files that its journal misses. */
+  readonly unobservedDirectory?: string | undefined;
   /** Aborted, with a one-line reason, if file forwarding stops. The command is then lost. */
   readonly stopSignal?: AbortSignal;
   /** Records that the command has left processes running, which still need its files. Resolves when
@@ -63,8 +55,6 @@ export interface CommandFiles {
 
 /** The relay of one command. */
 export interface Relay {
-  /** Whether the command may still be run again. */
-  readonly isRetryable: boolean;
   /** Whether the client has received STARTED from any attempt. */
   readonly hasStarted: boolean;
   /** The command's process ID on its node, or 0 until the current attempt has sent STARTED. */
@@ -110,8 +100,8 @@ type RunResult =
   | { readonly kind: 'not-sent' };
 
 /**
- * The frames that carry or control the command's input and output. Relaying one to the client rules
- * out a retry.
+ * The frames that carry or control the command's input and output. Relaying one to the client may
+ * rule out a retry.
  */
 const streamFrameTypes: ReadonlySet<FrameType> = new Set([
   'data',
@@ -129,36 +119,28 @@ const passThroughFrameTypes: ReadonlySet<FrameType> = new Set([
   'usage',
   'input-offset',
 ]);
-const REPLAY_FRAMES_MAX = 1000;
 
 /**
  * Creates the relay for one command.
  *
  * @param reply Sends a frame to the client.
  */
-export function createRelay(reply: (frame: Frame) => void): Relay {
+export function createRelay(reply: (frame: Frame) => void, replay: ReplayBuffer): Relay {
   let remoteJob: RemoteJob | undefined;
   let currentFiles: CommandFiles | undefined;
-  let replay: ReplayBuffer = { frames: [], bytes: 0 };
-  const relay = { isRetryable: true, hasStarted: false, pid: 0, handleClientFrame, run, abandon };
-
-  function disableRetry(): void {
-    relay.isRetryable = false;
-    replay = { frames: [], bytes: 0 };
-  }
+  const relay = { hasStarted: false, pid: 0, handleClientFrame, run, abandon };
 
   function handleClientFrame(frame: Frame): boolean {
     // Buffer the frame first, because `sendToCommand` may discard the buffer.
-    const isBuffered = !relay.isRetryable || frame.type === 'credit' || bufferFrame(replay, frame);
+    const isBuffered = replay.add(frame);
     if (remoteJob) sendToCommand(remoteJob, frame);
     // If the command is already running, an overflow only means that it can no longer be retried.
-    if (!isBuffered && remoteJob) disableRetry();
     return isBuffered || remoteJob !== undefined;
   }
 
   function sendToCommand(job: RemoteJob, frame: Frame): void {
     job.send(frame);
-    if (frame.type === 'data' || frame.type === 'signal') disableRetry();
+    replay.onSent(frame);
   }
 
   function handleRunnerFrame(frame: Frame, handlers: RunHandlers): void {
@@ -170,7 +152,7 @@ export function createRelay(reply: (frame: Frame) => void): Relay {
       relay.pid = frame.pid;
       handlers.onStarted(frame.pid);
     } else if (streamFrameTypes.has(frame.type)) {
-      disableRetry();
+      replay.onReceived(frame);
       reply(frame);
     } else if (frame.type === 'changed') {
       const timestampMs = readNewestCtimeMs(frame.fields);
@@ -211,23 +193,4 @@ export function createRelay(reply: (frame: Frame) => void): Relay {
   }
 
   return relay;
-}
-
-/** The frames that the client has sent, buffered for a retry. */
-interface ReplayBuffer {
-  frames: Frame[];
-  /** The total size of the buffered input data. */
-  bytes: number;
-}
-
-/** Appends a frame to the buffer. Returns false if the buffer is full. */
-function bufferFrame(replay: ReplayBuffer, frame: Frame): boolean {
-  // Only the latest window size matters, and a user may keep resizing the window for hours.
-  if (frame.type === 'resize')
-    replay.frames = replay.frames.filter(({ type }) => type !== 'resize');
-  if (frame.type === 'data') replay.bytes += frame.bytes.length;
-  if (replay.frames.length === REPLAY_FRAMES_MAX || replay.bytes > STREAM_WINDOW_BYTES)
-    return false;
-  replay.frames.push(frame);
-  return true;
 }

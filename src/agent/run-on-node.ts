@@ -28,9 +28,15 @@ import {
   type FilesystemSharing,
 } from './filesystem/shared-filesystems.ts';
 import type { FileForwarding } from './filesystem/file-forwarding.ts';
-import { type Fence, fenceIfKilled } from './filesystem/fence.ts';
+import { fenceIfKilled } from './filesystem/fence.ts';
 import { planInputFile } from './filesystem/input-file.ts';
-import { isCallerPath, needsForwarding } from './filesystem/mount-plan.ts';
+import type { LostFiles } from './retry.ts';
+import {
+  findUnobservedDirectory,
+  isCallerPath,
+  type MountOptions,
+  needsForwarding,
+} from './filesystem/mount-plan.ts';
 
 /** One invocation of `dsh`: a command that a client is waiting for. */
 export interface Invocation {
@@ -68,20 +74,20 @@ export interface NodeServices {
 export type AttemptResult = { readonly kind: 'finished' } | FailedAttempt;
 
 /**
- * An attempt that produced no outcome. The command has not run, unless `kind` is `disconnected`.
+ * An attempt that produced no outcome. The command has not run, unless `kind` is `disconnected` or
+ * `lost`.
  */
-export interface FailedAttempt {
+export interface FailedAttempt extends LostFiles {
   /**
    * - `unreachable`: no channel to the node could be opened.
    * - `files-unavailable`: the node cannot access the caller's files.
    * - `rejected`: another job has locked the CPUs, memory or GPUs without the daemon's knowledge, or
    *   the command arrived too late.
    * - `disconnected`: the channel was lost after the command was sent.
+   * - `lost`: the channel works, but the command's outcome is unknown, as when its lease has expired.
    */
-  readonly kind: 'unreachable' | 'files-unavailable' | 'rejected' | 'disconnected';
+  readonly kind: 'unreachable' | 'files-unavailable' | 'rejected' | 'disconnected' | 'lost';
   readonly reason: string;
-  /** Present if the command was `disconnected` while it used file forwarding. */
-  readonly fence?: Fence | undefined;
 }
 
 /**
@@ -193,29 +199,24 @@ async function prepareFiles(
   { channel, sharing }: ConnectedNode,
   { forwarding, unusableNodes }: NodeServices,
 ): Promise<CommandFiles> {
-  const { directory, nodeDirectories, handsOverDetachedJob, only } = request;
-  const isOtherArchitecture = sharing.architecture !== machine();
-  if (isOtherArchitecture && only.length === 0) {
+  const { directory, handsOverDetachedJob, only } = request;
+  if (sharing.architecture !== machine() && only.length === 0) {
     const reason = `the node has a different architecture, ${sharing.architecture}; use -H ${node} to run the command on it anyway`;
     unusableNodes.recordFailure(node, reason);
     throw new Error(reason);
   }
-  const isRootNodeLocal = [...sharing.nodeDirectories, ...nodeDirectories].includes('/');
-  // `handsOverDetachedJob` means --detach=NODE. Such a job must not depend on the local node, so it
-  // uses the remote node's system and home directories. A node of another architecture also uses
-  // its own system directories, because it cannot run the local node's programs.
-  const usesNodeSystem =
-    request.usesNodeSystem || isRootNodeLocal || handsOverDetachedJob || isOtherArchitecture;
-  const mountOptions = {
-    directory,
-    home: handsOverDetachedJob ? directory : home,
-    nodeDirectories,
-    usesNodeSystem,
-  };
+  const mountOptions = chooseMountOptions(request, sharing);
   const input = planInputFile(request, (path) => isCallerPath(sharing, mountOptions, path));
+  const isRerunnable = request.isRecipe && request.retries > 0;
+  const unobservedDirectory = isRerunnable
+    ? findUnobservedDirectory(sharing, mountOptions)
+    : undefined;
   if (!needsForwarding(sharing, mountOptions)) {
     unusableNodes.recordSuccess(node);
-    return { launchParameters: { ...input, mountGeneration: sharing.mountGeneration } };
+    return {
+      launchParameters: { ...input, mountGeneration: sharing.mountGeneration },
+      unobservedDirectory,
+    };
   }
   if (handsOverDetachedJob) {
     throw new Error(
@@ -232,11 +233,20 @@ async function prepareFiles(
     );
   }
   const context = readCommandContext(request.command, directory);
-  const options = { ...mountOptions, allowedPaths: request.allowedPaths, context };
+  const options = {
+    ...mountOptions,
+    allowedPaths: request.allowedPaths,
+    context,
+    hasJournal: isRerunnable && unobservedDirectory === undefined,
+  };
   try {
     const files = await forwarding.forward(sharing, options, channel);
     unusableNodes.recordSuccess(node);
-    return { ...files, launchParameters: { ...input, ...files.launchParameters } };
+    return {
+      ...files,
+      launchParameters: { ...input, ...files.launchParameters },
+      unobservedDirectory,
+    };
   } catch (error) {
     const needsForwardingWithNodeSystem = needsForwarding(sharing, {
       ...mountOptions,
@@ -249,6 +259,25 @@ async function prepareFiles(
     if (channel.isConnected()) unusableNodes.recordFailure(node, reason);
     throw new Error(reason, { cause: error });
   }
+}
+
+function chooseMountOptions(request: JobRequest, sharing: FilesystemSharing): MountOptions {
+  const { directory, nodeDirectories, handsOverDetachedJob } = request;
+  const isRootNodeLocal = [...sharing.nodeDirectories, ...nodeDirectories].includes('/');
+  // `handsOverDetachedJob` means --detach=NODE. Such a job must not depend on the local node, so it
+  // uses the remote node's system and home directories. A node of another architecture also uses
+  // its own system directories, because it cannot run the local node's programs.
+  const usesNodeSystem =
+    request.usesNodeSystem ||
+    isRootNodeLocal ||
+    handsOverDetachedJob ||
+    sharing.architecture !== machine();
+  return {
+    directory,
+    home: handsOverDetachedJob ? directory : home,
+    nodeDirectories,
+    usesNodeSystem,
+  };
 }
 
 function returnError(error: Error): Error {
@@ -287,8 +316,9 @@ async function relayCommand(
   const closeFiles = watchFiles(files, invocation);
 
   function reportOutcome(frame: FinalFrame): void {
-    const hasReason = frame.type === 'failed' || frame.type === 'lost';
-    invocation.reply(hasReason ? { ...frame, message: `${node}: ${frame.message}` } : frame);
+    invocation.reply(
+      frame.type === 'failed' ? { ...frame, message: `${node}: ${frame.message}` } : frame,
+    );
     reservation.release(formatOutcome(frame));
   }
 
@@ -313,10 +343,10 @@ async function relayCommand(
     onFinalFrame(frame) {
       // Report the outcome immediately, so that it reaches the client together with the last
       // output.
-      if (!closeFiles && frame.type !== 'failed') reportOutcome(frame);
+      if (!closeFiles && frame.type !== 'failed' && frame.type !== 'lost') reportOutcome(frame);
     },
   });
-  if (result.kind === 'disconnected') return { ...result, fence: await files.fence?.() };
+  if (result.kind === 'disconnected') return { ...result, ...(await fenceLostFiles(files)) };
   if (result.kind === 'not-sent') return toUnreachableAttempt(new Error('the connection was lost'));
   const { frame } = result;
   if (frame.type === 'failed' && frame.reason === 'no-directory') {
@@ -330,10 +360,18 @@ async function relayCommand(
     const message = `${node} is not responding; the command will be stopped when it does, or when its lease expires`;
     invocation.reply({ type: 'error', message });
   }
-  if (closeFiles)
-    reportOutcome(await closeFiles(await fenceIfKilled(frame, files, invocation.reply)));
-  else if (frame.type === 'failed' || result.isUnconfirmed) reportOutcome(frame);
+  const outcome =
+    closeFiles && frame.type !== 'lost'
+      ? await closeFiles(await fenceIfKilled(frame, files, invocation.reply))
+      : frame;
+  if (outcome.type === 'lost')
+    return { kind: 'lost', reason: outcome.message, ...(await fenceLostFiles(files)) };
+  if (closeFiles || outcome.type === 'failed' || result.isUnconfirmed) reportOutcome(outcome);
   return { kind: 'finished' };
+}
+
+async function fenceLostFiles(files: CommandFiles): Promise<LostFiles> {
+  return { fence: await files.fence?.(), unobservedDirectory: files.unobservedDirectory };
 }
 
 /**

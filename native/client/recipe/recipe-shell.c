@@ -152,6 +152,8 @@ static struct options *build_recipe_options(char *argv[])
 	memcpy(dsh_argv + 1, argv, (size_t)argc * sizeof(char *));
 	options = *read_options(argc + 1, dsh_argv);
 	options.is_recipe = options.allows_local_fallback = true;
+	/* The agent runs the second rerun locally, so a third would gain nothing. */
+	options.retries = getenv_nonempty("DSH_NO_RERUN") != NULL ? 0 : 2;
 	options.lease_ms = choose_recipe_lease_ms(options.lease_ms);
 	return &options;
 }

@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "descriptors.h"
-#include "handles.h"
+#include "journal.h"
 #include "memory.h"
 #include "sandbox.h"
 
@@ -17,11 +17,12 @@
 static struct command ended_fenced_command = {
 	.reference_count = 1, .fence = FENCE_CLOSING_FILES, .client_pidfd = -1};
 
-void begin_command(struct server *server, uint32_t id, pid_t client)
+void begin_command(struct server *server, uint32_t id, pid_t client, bool has_journal)
 {
 	struct command *command = allocate(1, sizeof *command);
 	*command = (struct command){.id = id, .reference_count = 1, .is_running = id != 0, .client = client};
 	command->client_pidfd = client == 0 ? -1 : (int)syscall(CALL_PIDFD_OPEN, client, 0);
+	command->journal = has_journal ? create_journal(server) : NULL;
 	pthread_mutex_lock(&server->lock);
 	struct command *previous = map_get(&server->commands, id);
 	map_put(&server->commands, id, command);
@@ -65,6 +66,7 @@ void release_command(struct command *command)
 		free(each);
 	}
 	close_descriptor(&command->client_pidfd);
+	free_journal(command->journal);
 	free(command);
 }
 

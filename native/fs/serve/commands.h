@@ -42,12 +42,14 @@ struct command {
 	/* True once the user has been told about substitute IDs (owner-changes.c). */
 	atomic_bool has_ownership_notice;
 	struct reported_refusals refusals;
+	/* NULL unless the command may have to be rolled back (journal.h). */
+	struct journal *journal;
 	/* Guarded by the server's lock. */
 	struct pending_writes *pending_writes;
 };
 
 /* Registers a command that is about to start. `client` is the PID of its dsh process, or 0 if that is unknown. */
-void begin_command(struct server *server, uint32_t id, pid_t client);
+void begin_command(struct server *server, uint32_t id, pid_t client, bool has_journal);
 /* Reports the writes that the command has lost, and unregisters it. A fenced ID stays fenced. */
 void end_command(struct server *server, uint32_t id);
 /* Returns the command with this ID, or else the one with ID 0. Pass the result to release_command. */

@@ -7,6 +7,8 @@
  *   ID mount caller PATH      mount the local node's PATH at the same path in the mount namespace
  *   ID mount system PATH      the same, read-only
  *   ID mount node PATH        mount the remote node's PATH at the same path
+ *   ID mount watched PATH     the same, and let the journals reflect whether it is used (mount-points.c)
+ *   ID watch-mounts           count such uses from now on. Send it after the mounts, which use the paths too
  *   ID mount node-file PATH   the same for a file
  *   ID mount node-system      the same for all system directories (/usr, /etc and so on)
  *   ID check-unused           fail with EBUSY while a remote process uses the namespace
@@ -16,6 +18,7 @@
  *   ID remove-rule ...        remove such a rule
  *   ID begin COMMAND [PID]    register the numeric ID of a command that is about to start. It can change files only
  *                             while its client, PID, exists
+ *   ID begin ... journal      the same, and keep a journal (journal.h), which is reported once the command is fenced
  *   ID fence COMMAND          refuse the command's changes from now on, close its files and release its locks. Send it
  *                             before `end`. The response never waits for the node, but does wait for a blocked disk
  *   ID fence COMMAND keep     the same, but leave files open and locked for background processes
@@ -32,6 +35,9 @@
  *   0 notice COMMAND TEXT     show TEXT to the command's user
  *   0 failure COMMAND TEXT    the same, and the command must not appear to have succeeded
  *   0 open-file COMMAND PATH  the command had PATH open for writing when it was fenced, or when this process exited
+ *   0 created COMMAND TYPE DEVICE INODE SIZE CTIME_NS HEX_PATH
+ *                             an entry of a journal; TYPE is `d` for a directory, `r` for a renamed one, or `f`
+ *   0 journal COMMAND TEXT    the end of a journal; TEXT is empty, or says why no rollback is possible
  */
 #include "control.h"
 
@@ -45,6 +51,7 @@
 #include "commands.h"
 #include "diagnostic.h"
 #include "fence.h"
+#include "journal.h"
 #include "memory.h"
 
 enum {
@@ -129,7 +136,14 @@ static void export_directory(struct control *control, uint32_t id, const char *p
 
 static void mount_on_node(struct control *control, uint32_t id, const char *arguments)
 {
+	char text[LINE_BYTES_MAX];
 	const char *path = strchr(arguments, '/');
+	if (path != NULL && strncmp(arguments, "watched ", 8) == 0) {
+		add_watched_mount_point(control->server, path);
+		snprintf(text, sizeof text, "node %s", path);
+		add_barrier(control, id, BARRIER_CHANGES, text);
+		return;
+	}
 	if (strcmp(arguments, "node-system") == 0)
 		add_system_mount_points(control->server);
 	else if (path != NULL && strncmp(arguments, "node", 4) == 0)
@@ -173,7 +187,7 @@ static void on_control_command(struct control *control, char *line)
 	} else if (strcmp(name, "begin") == 0) {
 		server->policy.is_suspended = false;
 		uint32_t command = (uint32_t)strtoul(arguments, &arguments, 10);
-		begin_command(server, command, atoi(arguments));
+		begin_command(server, command, atoi(arguments), strstr(arguments, " journal") != NULL);
 		send_to_agent(id, "%s", "");
 	} else if (strcmp(name, "end") == 0) {
 		await_end(control, id, arguments);
@@ -193,6 +207,9 @@ static void on_control_command(struct control *control, char *line)
 		              change_rule_by_name(server, arguments, name[0] == 'a') ? "" : "unknown rule");
 	} else if (strcmp(name, "mount") == 0) {
 		mount_on_node(control, id, arguments);
+	} else if (strcmp(name, "watch-mounts") == 0) {
+		server->is_watching_mounts = true;
+		send_to_agent(id, "%s", "");
 	} else if (strcmp(name, "check-unused") == 0) {
 		send_control(server, id, "unused");
 	} else {
@@ -237,6 +254,8 @@ static void complete_barrier(struct control *control, const struct barrier *barr
 	uint64_t invalidation_count = server->invalidation_count;
 	if (barrier->kind == BARRIER_END)
 		end_command(server, barrier->command->id);
+	if (barrier->kind == BARRIER_FENCE)
+		report_journal(server, barrier->command);
 	release_command(barrier->command);
 	/* Usually nothing has changed before a `sync`, and no round trip is needed. */
 	if (barrier->kind != BARRIER_CHANGES ||

@@ -6,6 +6,7 @@
 #include <sys/eventfd.h>
 
 #include "clock.h"
+#include "journal.h"
 
 enum { EXIT_TIMEOUT_MS = 1000 };
 
@@ -44,6 +45,9 @@ void fence_all_commands(struct server *server)
 		while (each->is_running && !is_fence_complete(each) &&
 		       poll(&wakeup, 1, ms_until(deadline_ms)) > 0)
 			eventfd_read(server->wakeup, &(eventfd_t){0});
+	for (size_t cursor = 0; (each = map_next(&server->commands, &cursor)) != NULL;)
+		if (is_fence_complete(each))
+			report_journal(server, each);
 }
 
 /* Returns true if the request neither changes a file nor takes a lock. */
@@ -90,7 +94,7 @@ int run_unless_fenced(struct filesystem *fs, struct request *request, request_ha
 		return handler(fs, request);
 	if (!begin_change(fs->server, command))
 		return request->header->opcode == FUSE_WRITE ? refuse_write(fs, request) : EIO;
-	int result = handler(fs, request);
+	int result = run_with_journal(fs, request, handler);
 	end_change(fs->server, command);
 	return result;
 }

@@ -14,7 +14,7 @@
 void fence_command(struct server *server, struct command *command, bool keeps_files);
 /* Returns true once a fenced command has no change in progress, and its files have been released. */
 bool is_fence_complete(const struct command *command);
-/* Fences all running commands and waits briefly, so that the agent learns their open files before this process exits. */
+/* Fences all running commands and waits briefly, so that the agent learns their open files and journals before this process exits. */
 void fence_all_commands(struct server *server);
 /* Runs `handler`, unless the request would change something and its command is fenced. */
 int run_unless_fenced(struct filesystem *fs, struct request *request, request_handler *handler);

@@ -2,6 +2,9 @@
  * Synthetic mount points: empty directories and files on which the remote node mounts node-local paths such as
  * /proc. A synthetic mount point exists whatever the local node has at the same path. Local changes never
  * invalidate it, because an invalidation would detach the mount.
+ *
+ * The file server sees nothing of what happens below a mount point. But as long as the kernel may not cache the mount
+ * point's name, no process can get there without a lookup. So a "watched" mount point is uncached until its first use.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -24,6 +27,7 @@ struct mount_point {
 	 * node lacks that directory.
 	 */
 	atomic_bool is_ancestor;
+	atomic_bool is_watched;
 	/* The nodeid that the latest lookup returned. */
 	_Atomic uint64_t nodeid;
 };
@@ -65,6 +69,14 @@ void add_mount_point(struct server *server, const char *path, bool is_directory)
 	}
 	queue_path_event(server, path, PATH_COVERED);
 	pthread_mutex_unlock(&server->lock);
+}
+
+void add_watched_mount_point(struct server *server, const char *path)
+{
+	add_mount_point(server, path, true);
+	for (struct mount_point *each = server->mount_points; each != NULL; each = each->next)
+		if (strcmp(each->path, path) == 0)
+			each->is_watched = true;
 }
 
 void add_default_mount_points(struct server *server)
@@ -124,10 +136,13 @@ void lookup_mount_point(struct filesystem *fs, struct mount_point *mount_point, 
 		inode->mount_point = mount_point;
 		mount_point->nodeid = inode->nodeid;
 	}
+	struct server *server = fs->server;
+	if (mount_point->is_watched && server->is_watching_mounts && server->entered_mount == NULL)
+		server->entered_mount = mount_point->path;
 	inode->nlookup += 1;
 	*out = (struct fuse_entry_out){
 		.nodeid = inode->nodeid,
-		.entry_valid = FOREVER_SECONDS,
+		.entry_valid = mount_point->is_watched && server->entered_mount == NULL ? 0 : FOREVER_SECONDS,
 		.attr_valid = FOREVER_SECONDS,
 	};
 	to_fuse_attributes(fs, NULL, &inode->cached_attributes, &out->attr);

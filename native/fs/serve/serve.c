@@ -177,7 +177,7 @@ static int init_server(struct server *server, int shell_socket, const char *home
 	server->wakeup = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
 	if (server->wakeup < 0)
 		return errno;
-	begin_command(server, 0, 0);
+	begin_command(server, 0, 0, false);
 	init_watches(server);
 	pthread_mutex_init(&server->policy.lock, NULL);
 	change_rule(server, RULE_WORKING, home, true);

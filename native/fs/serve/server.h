@@ -71,6 +71,11 @@ struct server {
 	uint64_t writer_check_count;
 	/* The number of MESSAGE_PROGRAM_CHANGED that the remote node has yet to respond to. */
 	atomic_uint pending_program_changes;
+	/* The number of changes that were made by processes that belong to no command (journal.h). */
+	_Atomic uint64_t unattributed_change_count;
+	/* Whether lookups of watched mount points count, and the path of the first that has, or NULL (mount-points.c). */
+	atomic_bool is_watching_mounts;
+	const char *_Atomic entered_mount;
 	/* An eventfd(2) that wakes the main thread. */
 	int wakeup;
 
@@ -195,6 +200,8 @@ void queue_path_event(struct server *server, const char *path, uint32_t event);
  * empty placeholder on which the remote node mounts a node-local directory or file.
  */
 void add_mount_point(struct server *server, const char *path, bool is_directory);
+/* Adds a mount point for a directory whose first use the journals must reflect. */
+void add_watched_mount_point(struct server *server, const char *path);
 /* Adds the mount points for the paths that are always node-local, such as /proc. */
 void add_default_mount_points(struct server *server);
 /* Adds mount points for the system directories that the local node lacks. */

@@ -4,6 +4,8 @@
  * (native/fs/serve/fence.h).
  */
 import type { FinalFrame, Frame } from '../../core/wire/frame.ts';
+import type { FileEvent } from './file-server-process.ts';
+import { type Journal, parseJournal } from './journal.ts';
 
 /** The result of fencing a command. */
 export interface Fence {
@@ -14,6 +16,8 @@ export interface Fence {
   readonly isComplete: boolean;
   /** The absolute paths of up to 100 files that the command had open for writing. */
   readonly openFiles: readonly string[];
+  /** What the command has changed. A failure unless it had a journal. */
+  readonly journal: Journal;
 }
 
 const LOST_TIMEOUT_MS = 10_000;
@@ -26,11 +30,11 @@ const NAMED_BYTES_MAX = 1500;
 /**
  * Waits for the file server's response to `fence`.
  *
- * @param openFiles The paths that the file server reports before it responds.
+ * @param events The open files and the journal, which the file server reports before it responds.
  */
 export async function awaitFence(
   response: Promise<string>,
-  openFiles: ReadonlySet<string>,
+  events: readonly FileEvent[],
   timeoutMs = LOST_TIMEOUT_MS,
 ): Promise<Fence> {
   const isComplete = await new Promise<boolean>((resolve) => {
@@ -42,17 +46,25 @@ export async function awaitFence(
       .then((error) => resolve(error === ''))
       .finally(() => clearTimeout(timer));
   });
-  return { isComplete, openFiles: [...openFiles].toSorted() };
+  const openFiles = events.flatMap(({ kind, message }) => (kind === 'open-file' ? [message] : []));
+  return {
+    isComplete,
+    openFiles: [...new Set(openFiles)].toSorted(),
+    journal: parseJournal(events),
+  };
 }
 
-/** Fences the command unless it has exited by itself. Resolves to the final frame to report. */
+/** Returns whether an event is part of the result of a fence, rather than a message for the user. */
+export function isFenceEvent({ kind }: FileEvent): boolean {
+  return kind !== 'notice' && kind !== 'failure';
+}
+
+/** Fences the command if a signal or its time limit has killed it. Resolves to the final frame to report. */
 export async function fenceIfKilled(
   frame: FinalFrame,
   files: { fence?(timeoutMs?: number): Promise<Fence> },
   reply: (frame: Frame) => void,
 ): Promise<FinalFrame> {
-  if (frame.type === 'lost')
-    return { ...frame, message: `${frame.message}${describeFence(await files.fence?.())}` };
   if (frame.type !== 'signaled' && frame.type !== 'timed-out') return frame;
   const fence = await files.fence?.(KILLED_TIMEOUT_MS);
   if (fence?.isComplete === false)

@@ -16,13 +16,19 @@ import { findNativeProgram } from '../../system/native-programs.ts';
 import type { Channel } from '../transport/channel.ts';
 import { type FileEvent, startFileServer } from './file-server-process.ts';
 import type { CommandContext } from './command-grants.ts';
-import { awaitFence } from './fence.ts';
+import { awaitFence, isFenceEvent } from './fence.ts';
 import { createRuleFinder, type CommandRules, type RuleFinder } from './export-policy.ts';
 import { createSessionRules, type SessionRules } from './session-rules.ts';
 import { isWithin } from './mount-table.ts';
 import type { CommandFiles } from '../relay.ts';
 import { isShared, type FilesystemSharing } from './shared-filesystems.ts';
-import { getMountSource, planMounts, type MountPlan, type MountOptions } from './mount-plan.ts';
+import {
+  getMountSource,
+  listUnobservedDirectories,
+  planMounts,
+  type MountPlan,
+  type MountOptions,
+} from './mount-plan.ts';
 import { createNamespaceUsers, type NamespaceUsers } from './namespace-users.ts';
 
 /** The agent's file forwarding sessions on all nodes. A session ends with its channel. */
@@ -43,6 +49,13 @@ export interface ForwardingOptions extends MountOptions {
   /** The paths given with --allow. */
   readonly allowedPaths: readonly string[];
   readonly context: CommandContext;
+  /** Whether the file server records what the command changes, for a rollback. */
+  readonly hasJournal: boolean;
+}
+
+interface SessionOptions extends ForwardingOptions {
+  /** Whether the journals must reflect that a command has entered a directory that is not forwarded. */
+  readonly watchesMounts: boolean;
 }
 
 /**
@@ -73,13 +86,15 @@ export function createFileForwarding(timeoutMs: number): FileForwarding {
   /**
    * Returns the session for a command, starting one if necessary. Commands on one channel share a
    * session if they have the same --node-system, --node-dir and --allow settings.
+   * Watching a mount makes its first use wait for the local node, so that gets a session of its own.
    */
-  function getOrStartSession(options: ForwardingOptions, channel: Channel): Promise<Session> {
+  function getOrStartSession(options: SessionOptions, channel: Channel): Promise<Session> {
     const channelSessions = getSessions(channel);
     const key = JSON.stringify([
       options.usesNodeSystem,
       options.nodeDirectories,
       options.allowedPaths,
+      options.watchesMounts,
     ]);
     const session = channelSessions.get(key) ?? startSession(options, channel, timeoutMs);
     if (channelSessions.has(key)) return session;
@@ -100,8 +115,10 @@ export function createFileForwarding(timeoutMs: number): FileForwarding {
   return {
     async forward(sharing, options, channel) {
       findRules ??= createRuleFinder(options.home);
+      const watchesMounts =
+        options.hasJournal && listUnobservedDirectories(sharing, options).length > 0;
       const [session, rules] = await Promise.all([
-        getOrStartSession(options, channel),
+        getOrStartSession({ ...options, watchesMounts }, channel),
         findRules(options.context, options.allowedPaths, sharing),
       ]);
       return joinSession(session, sharing, options, rules);
@@ -133,9 +150,9 @@ async function joinSession(
   let ending: Promise<void> | undefined;
   let fencing: Promise<string> | undefined;
   let onEvent: ((event: FileEvent) => void) | undefined;
-  const openFiles = new Set<string>();
+  const fenceEvents: FileEvent[] = [];
   listeners.set(commandId, (event) =>
-    event.kind === 'open-file' ? openFiles.add(event.message) : onEvent?.(event),
+    isFenceEvent(event) ? fenceEvents.push(event) : onEvent?.(event),
   );
 
   function fence(): Promise<string> {
@@ -156,7 +173,7 @@ async function joinSession(
 
   try {
     // `begin` comes first, because until then the file server refuses the lookups of a mount.
-    runControlCommand(`begin ${commandId}`).catch(() => {});
+    runControlCommand(`begin ${commandId}${options.hasJournal ? ' journal' : ''}`).catch(() => {});
     const plan = await session.applyMountPlan(sharing);
     needsExport = !isWithin(directory, home) && getMountSource(plan, directory) === 'caller';
     // The command must see all local changes that were made before it was invoked.
@@ -178,7 +195,7 @@ async function joinSession(
     stopSignal: session.stopSignal,
     flushInvalidations: () => runControlCommand('sync'),
     subscribe: (listener) => void (onEvent = listener),
-    fence: (timeoutMs) => awaitFence(fence(), openFiles, timeoutMs),
+    fence: (timeoutMs) => awaitFence(fence(), fenceEvents, timeoutMs),
     retain() {
       hasBackgroundProcesses = true;
       return namespaceUser.retain();
@@ -217,7 +234,7 @@ interface Session {
 }
 
 async function startSession(
-  options: ForwardingOptions,
+  options: SessionOptions,
   channel: Channel,
   timeoutMs: number,
 ): Promise<Session> {
@@ -264,11 +281,19 @@ async function startSession(
       if (applied?.sharing !== sharing) {
         const plan = planMounts(sharing, options);
         const removed = [...(applied?.plan.keys() ?? [])].filter((path) => !plan.has(path));
+        const watched = options.watchesMounts ? listUnobservedDirectories(sharing, options) : [];
         const commands = [
           ...removed.map((path) => `mount caller ${path}`),
-          ...[...plan].map(([path, source]) => `mount ${source} ${path}`),
+          ...[...plan].map(([path, source]) => {
+            const isWatched = source === 'node' && watched.some((each) => isWithin(each, path));
+            return `mount ${isWatched ? 'watched' : source} ${path}`;
+          }),
         ];
-        applied = { sharing, plan, done: Promise.all(commands.map(runControlCommand)) };
+        const mounted = Promise.all(commands.map(runControlCommand));
+        const done = mounted.then(() =>
+          options.watchesMounts ? runControlCommand('watch-mounts') : undefined,
+        );
+        applied = { sharing, plan, done };
       }
       const { plan, done } = applied;
       await done;

@@ -12,10 +12,11 @@ import { trackLastLine, spawnWithPipes } from '../transport/ssh.ts';
 export interface FileEvent {
   /**
    * A `failure` means that the command must not appear to have succeeded. An `open-file` is one that
-   * the command had open for writing when it was lost or killed.
+   * the command had open for writing when it was lost or killed. `created` and `journal` make up
+   * its journal (`journal.ts`).
    */
-  readonly kind: 'notice' | 'failure' | 'open-file';
-  /** One line for the user, or the path of the open file. */
+  readonly kind: 'notice' | 'failure' | 'open-file' | 'created' | 'journal';
+  /** One line for the user, the path of the open file, or a line of the journal. */
   readonly message: string;
 }
 

@@ -62,6 +62,38 @@ export function needsForwarding(sharing: FilesystemSharing, options: MountOption
   );
 }
 
+/**
+ * Returns the directories in which a command can change files without the file server's knowledge,
+ * and where a run on another node might see those changes.
+ */
+export function listUnobservedDirectories(
+  sharing: FilesystemSharing,
+  options: MountOptions,
+): readonly string[] {
+  const sharedPaths = [...sharing.isSharedByMountPoint].flatMap(([path, isSharedMount]) =>
+    isSharedMount && !isNodeLocalPath(path) && !sharing.readOnlyMountPoints.includes(path)
+      ? [path]
+      : [],
+  );
+  // A directory that is declared node-local is often a network filesystem.
+  return [...sharedPaths, ...listNodeDirectories(sharing, options)];
+}
+
+/**
+ * Returns an unobserved directory that the command starts in, or can enter unnoticed. For any other,
+ * the file server sees the lookup of its mount point (native/fs/serve/mount-points.c).
+ */
+export function findUnobservedDirectory(
+  sharing: FilesystemSharing,
+  options: MountOptions,
+): string | undefined {
+  return listUnobservedDirectories(sharing, options).find(
+    (path) =>
+      isWithin(options.directory, path) ||
+      (options.usesNodeSystem && systemPathPattern.test(`${path}/`)),
+  );
+}
+
 /** Returns whether an absolute path names the same file for the command as for its caller. */
 export function isCallerPath(
   sharing: FilesystemSharing,

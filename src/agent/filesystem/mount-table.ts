@@ -9,6 +9,7 @@ interface Mount {
   readonly source: string;
   /** Whether this is a network filesystem, which other nodes may also mount. */
   readonly isNetwork: boolean;
+  readonly isReadOnly: boolean;
 }
 
 /** The visible mounts by mount point, in mount order. */
@@ -24,7 +25,7 @@ export type MountTable = ReadonlyMap<string, Mount>;
 export function parseMountTable(text: string): MountTable {
   const mounts = new Map<string, Mount>();
   for (const line of text.split('\n')) {
-    const [, , majorAndMinor, escapedRoot, escapedPath] = line.split(' ');
+    const [, , majorAndMinor, escapedRoot, escapedPath, options] = line.split(' ');
     const [type, source] = line.split(' - ')[1]?.split(' ') ?? [];
     if (!majorAndMinor || !escapedPath || !type) continue;
     const path = unescapePath(escapedPath);
@@ -40,6 +41,7 @@ export function parseMountTable(text: string): MountTable {
       root: unescapePath(escapedRoot!),
       source: source ?? '',
       isNetwork: networkTypePattern.test(type),
+      isReadOnly: options?.split(',')[0] === 'ro',
     });
   }
   return mounts;

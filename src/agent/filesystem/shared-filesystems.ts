@@ -36,6 +36,8 @@ export interface FilesystemSharing {
   readonly nodeDirectories: readonly string[];
   /** Maps each local or remote mount point to whether both nodes have the same filesystem at it. */
   readonly isSharedByMountPoint: ReadonlyMap<string, boolean>;
+  /** The mount points that are read-only on the remote node. */
+  readonly readOnlyMountPoints: readonly string[];
 }
 
 /** Compares mounts with remote nodes and caches the results. */
@@ -155,6 +157,9 @@ async function compareMounts(
     architecture: remoteNode.architecture,
     nodeDirectories: remoteNode.nodeDirectories,
     isSharedByMountPoint,
+    readOnlyMountPoints: [...isSharedByMountPoint.keys()].filter(
+      (path) => remoteMounts.get(findMountPoint(remoteMounts.keys(), path))?.isReadOnly,
+    ),
   };
 }
 

@@ -49,7 +49,7 @@ export interface RunnerPlacement extends ChosenNode {
   readonly gpus?: readonly GrantedGpu[] | undefined;
   /**
    * Whether this is the local node. A local GPU job also needs a runner, because only a runner can
-   * lock GPUs. That runner is started without ssh.
+   * lock GPUs, and so does a retry. That runner is started without ssh.
    */
   readonly isLocal: boolean;
 }
@@ -83,7 +83,8 @@ export interface Placer {
   close(): void;
 }
 
-const noReservation: Reservation = {
+/** The reservation of a command that the daemon has not placed. */
+export const noReservation: Reservation = {
   reportStarted() {},
   reportConnection() {},
   release() {},

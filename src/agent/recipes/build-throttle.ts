@@ -22,6 +22,11 @@ export interface BuildThrottle {
 export interface RecipeSlot {
   /** Resolves when the command may start. */
   readonly granted: Promise<void>;
+  /**
+   * Gives a granted slot up, and resolves when the command may run again. The slots are recounted
+   * first, so that the commands of a lost node do not overload the remaining ones.
+   */
+  requeue(listNodes: ListNodes): Promise<void>;
   /** Frees the slot, or leaves the queue. Call it exactly once. */
   release(): void;
 }
@@ -73,19 +78,33 @@ export function createBuildThrottle(): BuildThrottle {
     isPolling = false;
   }
 
+  function enqueue(grant: () => void, listNodes: ListNodes): void {
+    queue.add(grant);
+    admit(slotCount);
+    const needsPoll = queue.size > 0 || performance.now() - lastCountedAtMs > RECOUNT_INTERVAL_MS;
+    if (needsPoll && !isPolling) void poll(listNodes);
+  }
+
   return {
     acquire(listNodes) {
-      let grant!: () => void;
-      const granted = new Promise<void>((resolve) => {
-        grant = resolve;
-      });
-      queue.add(grant);
-      admit(slotCount);
-      const needsPoll = queue.size > 0 || performance.now() - lastCountedAtMs > RECOUNT_INTERVAL_MS;
-      if (needsPoll && !isPolling) void poll(listNodes);
+      let onGranted!: () => void;
+      let isReleased = false;
+      const grant = (): void => onGranted();
+      const waitForSlot = (list: ListNodes): Promise<void> =>
+        new Promise((resolve) => {
+          onGranted = resolve;
+          enqueue(grant, list);
+        });
       return {
-        granted,
+        granted: waitForSlot(listNodes),
+        async requeue(listRemainingNodes) {
+          slotCount = Math.max(1, countSlots(await listRemainingNodes()));
+          if (isReleased) return;
+          runningCount -= 1;
+          await waitForSlot(listRemainingNodes);
+        },
         release() {
+          isReleased = true;
           if (!queue.delete(grant)) runningCount -= 1;
           admit(slotCount);
         },

@@ -33,11 +33,9 @@
  * all leases from the time at which it sent that echo. So no delay in the network can make a lease
  * last longer on the runner than on the agent, which counts from the last frame that it received.
  *
- * If a channel closes or a lease expires after START, the outcome is unknown and the client gets LOST. If the request
- * allows retries, the command is instead rerun on another node, under two conditions. First, the
- * command has not yet sent any frame on its streams, because a rerun would duplicate its output.
- * Second, no DATA or SIGNAL frame has been sent to the command, because a rerun would not receive
- * those frames. After a rerun, the client sees NOTICE and PLACED again, but STARTED at most once.
+ * If a channel closes or a lease expires after START, the outcome is unknown and the client gets
+ * LOST, unless the command is rerun on another node (`src/agent/retry.ts`). After a rerun, the
+ * client sees NOTICE and PLACED again, but STARTED at most once.
  *
  * Streams are numbered like file descriptors: 0 flows to the command, and 1 and 2 from it. Stream 3
  * carries keyboard input from the client's terminal. The client sends KEYS when keystrokes are

@@ -246,11 +246,22 @@ describe('a lost channel', () => {
     });
   });
 
-  test('causes no retry on the local node, because the client may already have read the input', async () => {
-    harness = await startHarness(programs, ['dies-when-started', 'local', 'h2']);
-    const client = harness.run('exit 6', { retries: 1 });
+  test('causes a retry on the local node through a runner, which gets the buffered input', async () => {
+    harness = await startHarness(programs, ['dies-when-started', 'local']);
+    const client = harness.run('read -r word || exit 6', { retries: 1 });
+    client.send({ type: 'eof', stream: 0 });
     expect(await client.takeFinalFrame()).toMatchObject({ type: 'exited', status: 6 });
     expect(client.frames.all.some(({ type }) => type === 'run-local')).toBe(false);
+  });
+
+  test('causes no rerun of a recipe command on a node that shares its files', async () => {
+    harness = await startHarness(programs, ['dies-when-started', 'h2']);
+    expect(
+      await harness.run('true', { retries: 2, isRecipe: true }).takeFinalFrame(),
+    ).toMatchObject({
+      type: 'lost',
+      message: expect.stringContaining('not rerun because dsh cannot tell what it has changed'),
+    });
   });
 
   test('is what the client is told if no other node is reachable for a retry', async () => {

@@ -22,6 +22,7 @@ function share(
     mountGeneration: 1,
     architecture: 'x86_64',
     nodeDirectories,
+    readOnlyMountPoints: [],
     isSharedByMountPoint: new Map(Object.entries(isSharedByMountPoint)),
   };
 }

@@ -32,6 +32,24 @@ test('busy nodes get one slot per CPU plus two, and a released slot is granted a
   expect(granted).toHaveLength(10);
 });
 
+test('the commands of a lost node wait for the slots of the remaining ones', async () => {
+  const nodes = [
+    { cpus: 2, load: 9 },
+    { cpus: 18, load: 99 },
+  ];
+  const granted = acquireSlots(nodes);
+  await vi.advanceTimersByTimeAsync(2000);
+  expect(granted).toHaveLength(20);
+  const rerun: RecipeSlot[] = [];
+  for (const slot of granted.slice(2))
+    void slot.requeue(async () => nodes.slice(0, 1)).then(() => rerun.push(slot));
+  await vi.advanceTimersByTimeAsync(5000);
+  expect(rerun).toHaveLength(2);
+  granted[0]!.release();
+  await vi.advanceTimersByTimeAsync(0);
+  expect(rerun).toHaveLength(3);
+});
+
 test('commands that use no CPU do not block the queue', async () => {
   const granted = acquireSlots([{ cpus: 2, load: 0.1 }]);
   await vi.advanceTimersByTimeAsync(0);

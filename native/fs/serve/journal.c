@@ -1,0 +1,175 @@
+/* Stores the entries of a journal, and reports them to the agent. */
+#include "journal.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "memory.h"
+
+enum {
+	/* Enough for about 10,000 names. */
+	JOURNAL_BYTES_MAX = 4 * 1024 * 1024,
+	/* A longer path would not fit into a line for the agent. */
+	ENTRY_PATH_BYTES_MAX = PATH_MAX - 128,
+};
+
+struct journal *create_journal(const struct server *server)
+{
+	struct journal *journal = allocate(1, sizeof *journal);
+	pthread_mutex_init(&journal->lock, NULL);
+	journal->unattributed_change_count = server->unattributed_change_count;
+	return journal;
+}
+
+static void free_entry(struct journal *journal, struct journal_entry **link)
+{
+	struct journal_entry *entry = *link;
+	*link = entry->next;
+	journal->bytes -= sizeof *entry + strlen(entry->path);
+	free(entry->path);
+	free(entry);
+}
+
+void free_journal(struct journal *journal)
+{
+	if (journal == NULL)
+		return;
+	while (journal->entries != NULL)
+		free_entry(journal, &journal->entries);
+	pthread_mutex_destroy(&journal->lock);
+	free(journal->obstacle);
+	free(journal);
+}
+
+static void report_entry(uint32_t command, const struct journal_entry *entry)
+{
+	char path[2 * ENTRY_PATH_BYTES_MAX + 1] = "";
+	const struct statx *status = &entry->status;
+	for (size_t i = 0; entry->path[i] != '\0'; i += 1)
+		snprintf(path + 2 * i, 3, "%02x", (unsigned char)entry->path[i]);
+	send_to_agent(0, "created %u %c %llu %llu %llu %lld%09u %s", command,
+	              !S_ISDIR(status->stx_mode) ? 'f'
+	              : entry->is_renamed        ? 'r'
+	                                         : 'd',
+	              (unsigned long long)device_of(status), (unsigned long long)status->stx_ino,
+	              (unsigned long long)status->stx_size, (long long)status->stx_ctime.tv_sec,
+	              status->stx_ctime.tv_nsec, path);
+}
+
+void report_journal(const struct server *server, const struct command *command)
+{
+	struct journal *journal = command->journal;
+	if (journal == NULL || journal->is_reported)
+		return;
+	pthread_mutex_lock(&journal->lock);
+	journal->is_reported = true;
+	if (command->fence == FENCE_KEEPING_FILES)
+		set_obstacle(journal, "it has left processes running");
+	if (server->entered_mount != NULL)
+		set_obstacle(journal, "dsh cannot tell what it has changed in %s, which is not forwarded",
+		             server->entered_mount);
+	/* A server such as sccache may have worked for the command, or the command's supervisor may have died. */
+	if (journal->unattributed_change_count != server->unattributed_change_count)
+		set_obstacle(journal, "a background process on the node has changed files");
+	for (const struct journal_entry *each = journal->entries; each != NULL; each = each->next)
+		report_entry(command->id, each);
+	send_to_agent(0, "journal %u %s", command->id, journal->obstacle == NULL ? "" : journal->obstacle);
+	pthread_mutex_unlock(&journal->lock);
+}
+
+void set_obstacle(struct journal *journal, const char *format, ...)
+{
+	if (journal->obstacle != NULL)
+		return;
+	va_list arguments;
+	va_start(arguments, format);
+	vsnprintf(journal->obstacle = allocate(PATH_BYTES, 1), PATH_BYTES, format, arguments);
+	va_end(arguments);
+	while (journal->entries != NULL)
+		free_entry(journal, &journal->entries);
+}
+
+void expect_own_file(struct journal *journal, const struct statx *status, const char *path)
+{
+	const struct journal_entry *entry = journal->entries;
+	while (entry != NULL && !is_same_file(&entry->status, status))
+		entry = entry->next;
+	if (entry == NULL)
+		set_obstacle(journal, "it has changed %s, which it did not create", path);
+	/* A directory changes with its names, and the agent never removes one that is not empty. */
+	else if (!S_ISDIR(status->stx_mode) && (entry->status.stx_size != status->stx_size ||
+	                                        !is_same_time(&entry->status.stx_ctime, &status->stx_ctime)))
+		set_obstacle(journal, "another process has changed %s", path);
+}
+
+void update_entries(struct journal *journal, const struct statx *status)
+{
+	for (struct journal_entry *each = journal->entries; each != NULL; each = each->next)
+		if (is_same_file(&each->status, status))
+			each->status = *status;
+}
+
+/* Sets an entry's path to `head` followed by `tail`, which may point into the old path. Returns false on overflow. */
+static bool set_path(struct journal *journal, struct journal_entry *entry, const char *head, const char *tail)
+{
+	size_t length = strlen(head) + strlen(tail);
+	char *path = allocate(length + 1, 1);
+	snprintf(path, length + 1, "%s%s", head, tail);
+	journal->bytes += length - (entry->path == NULL ? 0 : strlen(entry->path));
+	free(entry->path);
+	entry->path = path;
+	return journal->bytes <= JOURNAL_BYTES_MAX && length <= ENTRY_PATH_BYTES_MAX;
+}
+
+static void overflow(struct journal *journal)
+{
+	set_obstacle(journal, "it has created more files than dsh keeps track of");
+}
+
+void add_entry(struct journal *journal, const char *path, const struct statx *status)
+{
+	if (journal->obstacle != NULL)
+		return;
+	struct journal_entry *entry = allocate(1, sizeof *entry);
+	*entry = (struct journal_entry){.next = journal->entries, .status = *status};
+	journal->entries = entry;
+	journal->bytes += sizeof *entry;
+	if (!set_path(journal, entry, path, ""))
+		overflow(journal);
+}
+
+void remove_entry(struct journal *journal, const char *path)
+{
+	struct journal_entry **link = &journal->entries;
+	while (*link != NULL && strcmp((*link)->path, path) != 0)
+		link = &(*link)->next;
+	if (*link != NULL)
+		free_entry(journal, link);
+	else
+		set_obstacle(journal, "it has removed %s, which it did not create", path);
+}
+
+/* Returns the part of `path` that follows `top`, or NULL if the path is not at or below `top`. */
+static const char *strip_top(const char *path, const char *top)
+{
+	size_t length = strlen(top);
+	bool is_within = strncmp(path, top, length) == 0 && (path[length] == '\0' || path[length] == '/');
+	return is_within ? path + length : NULL;
+}
+
+void rename_entries(struct journal *journal, const char *from, const char *to, bool is_exchange)
+{
+	for (struct journal_entry *each = journal->entries; each != NULL; each = each->next) {
+		const char *forward = strip_top(each->path, from);
+		const char *tail = forward == NULL && is_exchange ? strip_top(each->path, to) : forward;
+		if (tail == NULL)
+			continue;
+		each->is_renamed = true;
+		if (!set_path(journal, each, forward != NULL ? to : from, tail)) {
+			overflow(journal);
+			return;
+		}
+	}
+}

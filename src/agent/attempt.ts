@@ -1,0 +1,122 @@
+/** Runs a command where it has been placed, and decides whether it may be placed again if that fails. */
+import type { Frame } from '../core/wire/frame.ts';
+import { type CommandState, listBuildNodes, notify } from './command-state.ts';
+import { describeFence } from './filesystem/fence.ts';
+import type { ChosenNode, Placement, RunnerPlacement } from './placement/request-node.ts';
+import { prepareRetry } from './retry.ts';
+import { type AttemptResult, type FailedAttempt, runOnNode } from './run-on-node.ts';
+
+/**
+ * Makes one attempt. Resolves to `done` if the client needs nothing more, and otherwise to the
+ * reason why the command must be placed again.
+ */
+export async function runAttempt(
+  invocation: CommandState,
+  placement: Exclude<Placement, { kind: 'refused' }>,
+): Promise<'done' | FailedAttempt['kind']> {
+  invocation.isBetweenAttempts = false;
+  const result =
+    placement.kind === 'client' && !invocation.relay.hasStarted
+      ? await runInClient(invocation, placement)
+      : await runOnNode(
+          invocation,
+          placement.kind === 'runner' ? placement : toLocalRunner(placement),
+          invocation.services,
+        );
+  if (result.kind === 'finished') return 'done';
+  const mayContinue =
+    result.kind === 'disconnected' || result.kind === 'lost'
+      ? await handleLostAttempt(invocation, placement, result)
+      : handleFailedStart(invocation, placement, result);
+  if (!mayContinue) invocation.reply(invocation.failure!);
+  return mayContinue ? result.kind : 'done';
+}
+
+/** Tells the client to run the command itself, once it holds the command's resource lock. */
+async function runInClient(
+  invocation: CommandState,
+  { node, reservation, resourceLock }: ChosenNode,
+): Promise<AttemptResult> {
+  if (resourceLock !== undefined) {
+    const isAcquired = await new Promise<boolean>((resolve) => {
+      invocation.onLockResult = resolve;
+      invocation.reply({ type: 'lock', lock: resourceLock });
+    });
+    if (!isAcquired)
+      return { kind: 'rejected', reason: 'other jobs hold the requested CPUs or memory' };
+  }
+  reservation.reportStarted();
+  invocation.sendAccepted?.();
+  invocation.reply({ type: 'run-local', node });
+  return { kind: 'finished' };
+}
+
+/**
+ * Returns the placement for a retry on the local node. The client cannot run the command itself,
+ * because it has begun to relay streams, and may have sent input that must be replayed.
+ */
+function toLocalRunner(placement: ChosenNode): RunnerPlacement {
+  return { ...placement, kind: 'runner', isLocal: true, destination: placement.node };
+}
+
+/**
+ * Releases the reservation of a command that may have run, and prepares a retry. Resolves to false
+ * if there is to be none. If no retry starts, `invocation.failure` is the command's outcome.
+ */
+async function handleLostAttempt(
+  invocation: CommandState,
+  { node, reservation }: ChosenNode,
+  lost: FailedAttempt,
+): Promise<boolean> {
+  const { relay, request, lostNodes } = invocation;
+  reservation.release('lost');
+  const cause = `${node}: ${lost.kind === 'lost' ? '' : 'connection lost: '}${lost.reason}`;
+  const summary = lost.kind === 'lost' ? cause : createLostFrame(relay.pid, cause).message;
+  const fail = (suffix: string): void => {
+    invocation.failure = { type: 'lost', pid: relay.pid, message: `${summary}${suffix}` };
+  };
+  fail(describeFence(lost.fence));
+  if (lostNodes.length === request.retries || invocation.isAbandoned) return false;
+  invocation.isBetweenAttempts = true;
+  const obstacle = await prepareRetry(invocation, lost);
+  if (obstacle !== undefined) {
+    fail(`; it was not rerun because ${obstacle}${describeFence(lost.fence)}`);
+    return false;
+  }
+  lostNodes.push(node);
+  notify(invocation, `${cause}; retrying the command`);
+  await invocation.slot?.requeue(() => listBuildNodes(request, invocation.services, lostNodes));
+  return true;
+}
+
+/**
+ * Releases the reservation of a command that did not start, and records the failure. Returns whether
+ * another node may be tried.
+ */
+function handleFailedStart(
+  invocation: CommandState,
+  { node, reservation }: ChosenNode,
+  { kind, reason }: FailedAttempt,
+): boolean {
+  const { replay, request } = invocation;
+  if (kind === 'unreachable') reservation.reportUnreachable();
+  else reservation.release('not started');
+  if (kind === 'rejected' && request.wait) return true;
+  const message = `${node}: ${reason}`;
+  // If an earlier attempt was disconnected, the outcome stays unknown.
+  if (invocation.failure?.type !== 'lost') {
+    const failureReason = kind === 'files-unavailable' ? 'no-directory' : 'no-node';
+    invocation.failure = { type: 'failed', reason: failureReason, message };
+  }
+  if (request.verbosity > 0) invocation.previousFailureNotice = `${message}; trying another node`;
+  return kind !== 'files-unavailable' || replay.obstacle === undefined;
+}
+
+/** Returns the final frame of a command whose process ID is `pid`, or 0 if that is unknown. */
+export function createLostFrame(pid: number, message: string): Extract<Frame, { type: 'lost' }> {
+  const consequence =
+    pid === 0
+      ? 'the command may have run'
+      : `process ${pid} had started, and its outcome is unknown`;
+  return { type: 'lost', pid, message: `${message}; ${consequence}` };
+}

@@ -1,0 +1,97 @@
+/** The state that a command keeps across all attempts to run it. */
+import type { FinalFrame, Frame } from '../core/wire/frame.ts';
+import type { Reservation } from './placement/daemon-connection.ts';
+import type { Placer } from './placement/request-node.ts';
+import type { BuildThrottle, NodeLoad, RecipeSlot } from './recipes/build-throttle.ts';
+import { createRecipeOutput } from './recipes/recipe-output.ts';
+import { createRelay } from './relay.ts';
+import { createReplayBuffer } from './replay-buffer.ts';
+import type { JobRequest } from './request.ts';
+import type { LostCommand } from './retry.ts';
+import type { Invocation, NodeServices } from './run-on-node.ts';
+
+/** The agent-wide services that all commands share. */
+export interface Services extends NodeServices {
+  readonly placer: Placer;
+  readonly buildThrottle: BuildThrottle;
+  /** Returns true the first time it sees a key. Used to suppress repeated notices. */
+  isFirstTime(key: string): boolean;
+}
+
+/** All that the agent knows about one command. */
+export interface CommandState extends Invocation, LostCommand {
+  /** The slot in the build throttle, if dsh-make submitted this command. */
+  readonly slot: RecipeSlot | undefined;
+  readonly services: Services;
+  reservation: Reservation | undefined;
+  /** The final frame that the client receives if no other node is left. */
+  failure: FinalFrame | undefined;
+  /**
+   * With -v, a notice that says why the previous node failed. The notice is shown when the next
+   * node is tried.
+   */
+  previousFailureNotice: string | undefined;
+  /** The nodes on which the command was lost, and after which it is being retried. */
+  readonly lostNodes: string[];
+  /** True from the loss of an attempt until the next one has a node. */
+  isBetweenAttempts: boolean;
+  /** Set while the client is trying to take a resource lock. */
+  onLockResult?: (isAcquired: boolean) => void;
+}
+
+/** Creates the state of a new command. A recipe command also requests its slot. */
+export function createCommandState(
+  request: JobRequest,
+  sendToClient: (frame: Frame) => void,
+  services: Services,
+): CommandState {
+  const output =
+    request.isRecipe && request.retries > 0
+      ? createRecipeOutput(sendToClient, (bytes) =>
+          relay.handleClientFrame({ type: 'credit', stream: 1, bytes }),
+        )
+      : undefined;
+  const reply = output?.send ?? sendToClient;
+  const replay = createReplayBuffer(output !== undefined);
+  const relay = createRelay(reply, replay);
+  const invocation: CommandState = {
+    slot: request.isRecipe
+      ? services.buildThrottle.acquire(() => listBuildNodes(request, services, []))
+      : undefined,
+    output,
+    replay,
+    request,
+    relay,
+    reply,
+    notifyOnce(topic, message) {
+      if (message && services.isFirstTime(`${request.session} ${topic}`))
+        notify(invocation, message);
+    },
+    services,
+    node: '',
+    reservation: undefined,
+    failure: undefined,
+    previousFailureNotice: undefined,
+    lostNodes: [],
+    isBetweenAttempts: false,
+    isAbandoned: false,
+  };
+  return invocation;
+}
+
+/** Returns the nodes whose CPUs count for the build throttle. */
+export function listBuildNodes(
+  request: JobRequest,
+  { placer, unusableNodes }: Services,
+  lostNodes: readonly string[],
+): Promise<readonly NodeLoad[]> {
+  return placer.listNodes(request, [
+    ...(unusableNodes.getNodesToSkip(request)?.nodes ?? []),
+    ...lostNodes,
+  ]);
+}
+
+/** Shows a notice to the command's user. */
+export function notify({ reply }: Invocation, message: string): void {
+  reply({ type: 'notice', message });
+}

@@ -1,0 +1,91 @@
+/**
+ * Finds out from /proc what the rest of a build is doing, after one of its recipe commands was lost.
+ * The agent's own records would not do, because most local recipe commands never contact it.
+ */
+import { constants, readlinkSync } from 'node:fs';
+import { lstat, readdir, readFile, readlink } from 'node:fs/promises';
+import { resolve } from 'node:path';
+import { readProcess } from '../../system/process-tree.ts';
+
+/** The files that other processes depend on. Paths have one character for each byte. */
+export interface FileUsers {
+  /** The files that are open for writing, locally or through the file server of any node. */
+  readonly writtenPaths: ReadonlySet<string>;
+  /** The working directories of the running recipe commands, and each of their words as a path. */
+  readonly recipePaths: readonly string[];
+}
+
+interface ScannedProcess {
+  readonly pid: string;
+  readonly writtenPaths: readonly string[];
+  readonly recipePaths: readonly string[];
+}
+
+let latestScan: Promise<unknown> = Promise.resolve();
+let queuedScan: Promise<ScannedProcess[]> | undefined;
+
+/** Scans the user's processes, except the lost command's client and its ancestors, such as make. */
+export async function findFileUsers(clientPid: number): Promise<FileUsers> {
+  // A node takes many commands with it, so they share a scan, but never one that has already begun.
+  latestScan = queuedScan ??= latestScan.then(scanProcesses, scanProcesses);
+  const processes = await queuedScan;
+  const lineage = listLineage(clientPid);
+  const others = processes.filter(({ pid }) => !lineage.includes(pid));
+  return {
+    writtenPaths: new Set(others.flatMap(({ writtenPaths }) => writtenPaths)),
+    recipePaths: others.flatMap(({ recipePaths }) => recipePaths),
+  };
+}
+
+async function scanProcesses(): Promise<ScannedProcess[]> {
+  queuedScan = undefined;
+  const processes: ScannedProcess[] = [];
+  for (const pid of (await readdir('/proc')).filter((name) => /^\d+$/.test(name))) {
+    // A process may exit at any time, or belong to another user.
+    const writtenPaths = await listWrittenPaths(pid).catch(() => []);
+    processes.push({ pid, writtenPaths, recipePaths: await listRecipePaths(pid).catch(() => []) });
+  }
+  return processes;
+}
+
+async function listWrittenPaths(pid: string): Promise<string[]> {
+  async function readIfWritable(descriptor: string): Promise<string[]> {
+    const link = `/proc/${pid}/fd/${descriptor}`;
+    // The link's mode is the descriptor's access mode.
+    return (await lstat(link)).mode & constants.S_IWUSR ? [await readlink(link, 'latin1')] : [];
+  }
+  const descriptors = await readdir(`/proc/${pid}/fd`);
+  return (
+    await Promise.all(descriptors.map((each) => readIfWritable(each).catch(() => [])))
+  ).flat();
+}
+
+async function listRecipePaths(pid: string): Promise<string[]> {
+  const directory = await readlink(`/proc/${pid}/cwd`, 'latin1');
+  if (!/(?:^|\0)MAKELEVEL=/.test(await readFile(`/proc/${pid}/environ`, 'latin1'))) return [];
+  const commandLine = (await readFile(`/proc/${pid}/cmdline`, 'latin1')).replaceAll('\0', ' ');
+  // A compiler does not need its search directories to exist.
+  const words = commandLine
+    .replace(/ -(?:I|L|isystem|iquote) *\S+/g, '')
+    .split(/ -o|[\t\n "'`;&|<>()=,]/);
+  return [...new Set(words)].map((word) => resolve(directory, word));
+}
+
+/** Returns a process followed by its ancestors. */
+function listLineage(pid: number): string[] {
+  return readProcess(String(pid)).flatMap(({ parent }) => [String(pid), ...listLineage(parent)]);
+}
+
+/**
+ * Returns whether make may be reading a recipe command's output as a value, as it does for
+ * $(shell). The output then goes to a pipe that is not make's own output.
+ */
+export function isOutputCaptured(clientPid: number): boolean {
+  const [client, make] = listLineage(clientPid);
+  try {
+    const output = readlinkSync(`/proc/${client}/fd/1`);
+    return output.startsWith('pipe:') && output !== readlinkSync(`/proc/${make}/fd/1`);
+  } catch {
+    return true;
+  }
+}
