@@ -316,9 +316,8 @@ async function relayCommand(
   const closeFiles = watchFiles(files, invocation);
 
   function reportOutcome(frame: FinalFrame): void {
-    invocation.reply(
-      frame.type === 'failed' ? { ...frame, message: `${node}: ${frame.message}` } : frame,
-    );
+    const hasReason = frame.type === 'failed';
+    invocation.reply(hasReason ? { ...frame, message: `${node}: ${frame.message}` } : frame);
     reservation.release(formatOutcome(frame));
   }
 

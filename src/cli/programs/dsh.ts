@@ -137,7 +137,7 @@ While the remote node is unreachable, the command keeps running and dsh keeps re
       '--retry <N>',
       `retry up to N times if the command is lost
 
-A command is lost when its lease expires or its node reboots. To move on soon after a node fails, also pass a short \`--lease\`. dsh retries on another node. It does so only if the command has printed no output, read no input and received no signal. A detached job is retried unconditionally, on any node.`,
+A command is lost when its lease expires or its node reboots. To move on soon after a node fails, also pass a short \`--lease\`. dsh retries on another node, which may be the local one. It does so only if the command has printed no output, read no input and received no signal. A detached job is retried unconditionally, on any node.`,
     );
 }
 
