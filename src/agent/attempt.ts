@@ -14,7 +14,6 @@ export async function runAttempt(
   invocation: CommandState,
   placement: Exclude<Placement, { kind: 'refused' }>,
 ): Promise<'done' | FailedAttempt['kind']> {
-  invocation.isBetweenAttempts = false;
   const result =
     placement.kind === 'client' && !invocation.relay.hasStarted
       ? await runInClient(invocation, placement)
@@ -24,6 +23,7 @@ export async function runAttempt(
           invocation.services,
         );
   if (result.kind === 'finished') return 'done';
+  invocation.isBetweenAttempts = true;
   const mayContinue =
     result.kind === 'disconnected' || result.kind === 'lost'
       ? await handleLostAttempt(invocation, placement, result)
@@ -77,7 +77,6 @@ async function handleLostAttempt(
   };
   fail(describeFence(lost.fence));
   if (lostNodes.length === request.retries || invocation.isAbandoned) return false;
-  invocation.isBetweenAttempts = true;
   const obstacle = await prepareRetry(invocation, lost);
   if (obstacle !== undefined) {
     fail(`; it was not rerun because ${obstacle}${describeFence(lost.fence)}`);

@@ -33,8 +33,6 @@ export interface CommandState extends Invocation, LostCommand {
   previousFailureNotice: string | undefined;
   /** The nodes on which the command was lost, and after which it is being retried. */
   readonly lostNodes: string[];
-  /** True from the loss of an attempt until the next one has a node. */
-  isBetweenAttempts: boolean;
   /** Set while the client is trying to take a resource lock. */
   onLockResult?: (isAcquired: boolean) => void;
 }

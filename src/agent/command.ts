@@ -160,6 +160,7 @@ async function placeAndRun(invocation: CommandState): Promise<void> {
     }
   }
 }
+
 /**
  * Handles the case in which no node is left to try: falls back to the local node if the request
  * allows a fallback, and fails otherwise.

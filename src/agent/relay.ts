@@ -73,7 +73,8 @@ export interface Relay {
   abandon(): boolean;
 }
 
-interface RunHandlers extends Omit<LeaseHolder, 'onLost'> {
+/** The functions that observe one attempt. */
+export interface RunHandlers extends Omit<LeaseHolder, 'onLost'> {
   onStarted(pid: number): void;
   /** Receives the remote node's clock, in milliseconds since the epoch. */
   onNodeClock(timeMs: number): void;

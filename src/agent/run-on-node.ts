@@ -19,7 +19,7 @@ import { createOutageReporter } from './outage-reporter.ts';
 import { formatOutcome } from './placement/daemon-connection.ts';
 import type { RunnerPlacement } from './placement/request-node.ts';
 import type { UnusableNodes } from './placement/unusable-nodes.ts';
-import type { CommandFiles, Relay } from './relay.ts';
+import type { CommandFiles, Relay, RunHandlers } from './relay.ts';
 import type { JobRequest } from './request.ts';
 import {
   isInRunOrDevShm,
@@ -58,6 +58,8 @@ export interface Invocation {
   node: string;
   /** Whether the client has disconnected, or the agent has given up on the command. */
   isAbandoned: boolean;
+  /** True from the failure of an attempt until the command is sent to the next node. */
+  isBetweenAttempts: boolean;
 }
 
 /** The agent-wide services that running a command on a node requires. */
@@ -312,7 +314,7 @@ async function relayCommand(
     resourceLock,
     minNice: isLocal ? 0 : nice,
   });
-  const startSentMs = Date.now();
+  invocation.isBetweenAttempts = false;
   const closeFiles = watchFiles(files, invocation);
 
   function reportOutcome(frame: FinalFrame): void {
@@ -329,16 +331,7 @@ async function relayCommand(
       invocation.sendAccepted?.();
       reservation.reportStarted(pid);
     },
-    onNodeClock(timeMs) {
-      if (files.hasLocalTimestamps) return;
-      invocation.notifyOnce('clock', checkClockSkew(request.command, node, timeMs, startSentMs));
-    },
-    onNfsTimestamp(timestampMs) {
-      invocation.notifyOnce(
-        'clock',
-        checkClockSkew(request.command, undefined, timestampMs, startSentMs),
-      );
-    },
+    ...createClockChecks(invocation, node, files),
     onFinalFrame(frame) {
       // Report the outcome immediately, so that it reaches the client together with the last
       // output.
@@ -367,6 +360,24 @@ async function relayCommand(
     return { kind: 'lost', reason: outcome.message, ...(await fenceLostFiles(files)) };
   if (closeFiles || outcome.type === 'failed' || result.isUnconfirmed) reportOutcome(outcome);
   return { kind: 'finished' };
+}
+
+/** Returns the handlers that warn about clock skew. Call it when START is sent. */
+function createClockChecks(
+  invocation: Invocation,
+  node: string,
+  files: CommandFiles,
+): Pick<RunHandlers, 'onNodeClock' | 'onNfsTimestamp'> {
+  const startSentMs = Date.now();
+  const check = (clockOwner: string | undefined, timeMs: number): void =>
+    invocation.notifyOnce(
+      'clock',
+      checkClockSkew(invocation.request.command, clockOwner, timeMs, startSentMs),
+    );
+  return {
+    onNodeClock: (timeMs) => (files.hasLocalTimestamps ? undefined : check(node, timeMs)),
+    onNfsTimestamp: (timestampMs) => check(undefined, timestampMs),
+  };
 }
 
 async function fenceLostFiles(files: CommandFiles): Promise<LostFiles> {
