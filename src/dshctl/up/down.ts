@@ -1,6 +1,6 @@
 /** Implements `dshctl down`, which stops the cluster or removes nodes from it. */
 import { explainUnknownNode } from '../../core/cluster/cluster.ts';
-import { listDetachedJobs } from '../../system/detached-jobs.ts';
+import { type DetachedJob, listDetachedJobs, signalDetached } from '../../system/detached-jobs.ts';
 import { exitError, exitStatuses } from '../exit-status.ts';
 import { type RemoteShell, resolveRemoteShell, type ShellOptions } from '../remote-shell.ts';
 import { mapWithProgress, type Host } from '../remote-command.ts';
@@ -83,6 +83,9 @@ async function stopAll(
     const fix = 'wait for them, or kill them with --force';
     throw exitError(`there are detached jobs: ${names}; ${fix}`, exitStatuses.failure);
   }
+  // A job on an unreachable node would otherwise wait for that node until its lease expires.
+  const unreachable = inspected.filter(({ reason }) => reason !== undefined);
+  if (isForced) for (const job of listLocalJobsOn(unreachable)) signalDetached(job, 'SIGTERM');
   const canStop = (response: NodeResponse): boolean =>
     response.reason === undefined && !response.isInOtherCluster;
   const stoppable = inspected.filter(canStop).map(({ member }) => member);
@@ -109,16 +112,16 @@ function listAffectedJobs(
   const submittedFromInspected = inspected.flatMap(({ jobs = [], member }) =>
     jobs.map((id) => `${member.name}:${id}`),
   );
-  const locallySubmittedJobs = listDetachedJobs().filter(
+  const submittedLocally = listLocalJobsOn(inspected).map(({ id }) => `${localNode}:${id}`);
+  return [...new Set([...submittedFromInspected, ...submittedLocally])];
+}
+
+/** Returns the detached jobs that were submitted from the local node and run on one of `nodes`. */
+function listLocalJobsOn(nodes: readonly NodeResponse[]): readonly DetachedJob[] {
+  return listDetachedJobs().filter(
     ({ state, node }) =>
-      state.kind === 'running' && inspected.some(({ member }) => member.name === node),
+      state.kind === 'running' && nodes.some(({ member }) => member.name === node),
   );
-  return [
-    ...new Set([
-      ...submittedFromInspected,
-      ...locallySubmittedJobs.map(({ id }) => `${localNode}:${id}`),
-    ]),
-  ];
 }
 
 function sendToAll(
