@@ -5,21 +5,40 @@ import type { LeaseHolder } from './transport/leases.ts';
 
 /** Returns the handlers that report the outages of one attempt. */
 export function createOutageReporter(
-  { reply }: Invocation,
+  { request, reply }: Invocation,
   { node, reservation }: RunnerPlacement,
 ): Omit<LeaseHolder, 'onLost'> {
-  const notify = (message: string): void =>
-    reply({ type: 'notice', message: `${node}: ${message}` });
+  function notify(text: string): void {
+    const message = `${node}: ${text}`;
+    const isInBuild = request.isRecipe || request.isUnderMake;
+    if (!isInBuild || isFirstInTick(`${request.session} ${message}`))
+      reply({ type: 'notice', message });
+  }
+
   return {
     onConnectionChange(isConnected) {
+      // This precedes the notice, so that ^C works by the time the user reads it.
+      reply({ type: 'connection', isConnected: isConnected ? 1 : 0 });
       notify(
         isConnected
           ? 'connection restored'
           : 'connection lost; the command continues, reconnecting',
       );
-      reply({ type: 'connection', isConnected: isConnected ? 1 : 0 });
       reservation.reportConnection(isConnected);
     },
     onProblem: notify,
   };
+}
+
+const keysInTick = new Set<string>();
+
+/**
+ * Returns true the first time that it sees a key in this tick of the event loop. A channel informs
+ * all of its commands in one tick, so a build prints each notice once, not once per command.
+ */
+function isFirstInTick(key: string): boolean {
+  if (keysInTick.has(key)) return false;
+  keysInTick.add(key);
+  process.nextTick(() => keysInTick.delete(key));
+  return true;
 }

@@ -216,6 +216,8 @@ static bool handle_frame(struct relay *relay, const struct frame *frame)
 		return true;
 	case FRAME_PLACED:
 		out_of_memory_status = EXIT_LOST;
+		/* A retry ends the outage of the previous attempt. */
+		terminal_set_disconnected(relay->terminal, false);
 		record_node(relay, frame);
 		return true;
 	case FRAME_LOCK:

@@ -218,7 +218,7 @@ static void put_request(struct request *request, const char *directory)
 	put_nonzero_number(buffer, TAG_IS_RECIPE, options->is_recipe);
 	put_nonzero_number(buffer, TAG_HAS_DEDICATED_CPUS, options->has_dedicated_cpus);
 	put_nonzero_number(buffer, TAG_ALLOWS_LOCAL_FALLBACK, options->allows_local_fallback);
-	put_nonzero_number(buffer, TAG_IS_UNDER_MAKE, options->should_queue && getenv("MAKELEVEL") != NULL);
+	put_nonzero_number(buffer, TAG_IS_UNDER_MAKE, getenv("MAKELEVEL") != NULL);
 	put_number(buffer, TAG_SESSION, (uint64_t)getsid(0));
 	put_nonzero_number(buffer, TAG_VERBOSITY, options->verbosity);
 	put_nonzero_number(buffer, TAG_REQUIRE_CLUSTER, options->requires_cluster);

@@ -117,8 +117,8 @@ export interface Request {
   /** The command runs locally if it cannot be placed. */
   readonly allowsLocalFallback: boolean;
   /**
-   * The command may be queued and runs under `make` (MAKELEVEL is set). By default, dsh then does
-   * not print why the command is pending.
+   * The command runs under `make` (MAKELEVEL is set). By default, dsh then does not print why the
+   * command is pending, and reports an outage only once for the whole build.
    */
   readonly isUnderMake: boolean;
   /** The CPUs stay reserved even while the job is idle (`--cpus`). */

@@ -1,7 +1,12 @@
 /** Checks what a user sees and can do during an outage, including the recipe in the guide. */
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { readDocSection } from '../../../fixtures/doc-section.ts';
 import type { OutageLab } from '../../../fixtures/outage-lab.ts';
+
+const POLL = { timeout: 60_000, interval: 300 };
+const NOTICES = `dsh: h2: connection lost; the command continues, reconnecting
+dsh: h2: connection restored
+`;
 
 /** Imports a module and saves checkpoints only after the file `go` has appeared. */
 const TRAINING_SCRIPT = `import os, time
@@ -16,6 +21,59 @@ open('done', 'w').close()
 
 /** Defines the tests. */
 export default function defineTests(lab: OutageLab): void {
+  test('jobs are listed as disconnected, and can be canceled meanwhile', async () => {
+    await lab.check(`echo 'touch $1.started; until [ -e go ]; do sleep 0.2; done; echo $1; exit $2' >job
+      dshctl shims slurm --dir shims`);
+    // Slurm jobs wait for idle CPUs, which a busy machine lacks.
+    const editCluster = (edit: string) =>
+      lab.check(`sed -i '${edit}' /tmp/dsh-$UID/cluster; dshctl up`);
+    await editCluster('/^h2/s/$/ cpus=64/');
+    onTestFinished(async () => void (await editCluster('s/ cpus=64//')));
+    const slurm = 'PATH=$PWD/shims:$PATH;';
+    const srun = lab.run(`${slurm} srun -w h2 sh job srun 0`);
+    const batch = await lab.check(
+      `${slurm} sbatch --parsable -w h2 -o out --wrap 'sh job batch 3'`,
+    );
+    const foreground = lab.run('dsh -H h2 sh job foreground 0');
+    const kept = await lab.check('dsh --detach -H h2 sh job kept 0');
+    const killed = await lab.check('dsh --detach -H h2 sh job killed 0');
+    const build = lab.run(`echo 'a b c: ; @dsh -H h2 sh job $@ 0' | make -f - -j3 a b c`);
+    const names = ['foreground', 'srun', 'kept', 'killed', 'batch', 'a', 'b', 'c'];
+    for (const name of names) await lab.waitForFile(`${name}.started`);
+    const count = (command: string, text: string) => async () =>
+      (await lab.run(command)).stdout.split(text).length - 1;
+    const countDisconnected = count('dshctl jobs', 'h2 (disconnected for ');
+
+    await lab.host('h2').cut();
+    await expect.poll(countDisconnected, POLL).toBe(names.length);
+    await lab.check(
+      'kill $(cat /tmp/dsh-$UID/dshd.pid); wait_for eval "! dshctl status"; dshctl up --timeout 1 || true',
+    );
+    await expect
+      .poll(count('dshctl jobs --all --json --timeout 1', 'disconnectedSecondsAgo'), POLL)
+      .toBe(names.length);
+    expect(await lab.check(`${slurm} squeue -ho '%T %R'`)).toBe(
+      'RUNNING h2(Disconnected)\nRUNNING h2(Disconnected)',
+    );
+    expect(await lab.check(`${slurm} scontrol show job ${batch}`)).toMatch(/DshDisconnectTime=\d/);
+    expect(await lab.run(`dshctl wait --timeout 0.1 ${kept}`)).toMatchObject({ status: 124 });
+    expect(await lab.run(`dshctl kill ${killed}; dshctl wait ${killed}`)).toMatchObject({
+      status: 143,
+    });
+    await lab.host('h2').mend();
+
+    await expect.poll(countDisconnected, POLL).toBe(0);
+    await lab.check('touch go');
+    expect(await foreground).toMatchObject({ status: 0, stdout: 'foreground\n' });
+    expect(await build).toMatchObject({ status: 0, stderr: NOTICES });
+    expect(await srun).toMatchObject({ status: 0, stdout: 'srun\n' });
+    expect(await lab.check(`dshctl logs -f ${kept}`)).toBe(`${NOTICES}kept`);
+    await expect
+      .poll(count(`${slurm} scontrol show job ${batch}`, 'FAILED Reason=NonZeroExitCode'), POLL)
+      .toBe(1);
+    expect(lab.readFile('out')).toBe('batch\n');
+  });
+
   test('the documented training run saves checkpoints while the caller sleeps', async () => {
     const [start, fetch] = readDocSection(
       'docs/guide/outages.md',
