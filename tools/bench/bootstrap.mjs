@@ -21,6 +21,7 @@ const distributedCompilers = [
 ];
 
 const sourceUnpacker = { name: 'dpkg-dev', program: 'dpkg-source' };
+const rootBuilder = { name: 'mmdebstrap', program: 'mmdebstrap' };
 
 /**
  * The additional Debian packages that each benchmark needs, by the benchmark's name on the command
@@ -33,7 +34,7 @@ const packagesByBenchmark = {
     { name: 'parallel', program: 'parallel' },
     { name: 'slurm-wlm', program: 'slurmd' },
   ],
-  build: [sourceUnpacker, { name: 'mmdebstrap', program: 'mmdebstrap' }, ...distributedCompilers],
+  build: [sourceUnpacker, rootBuilder, ...distributedCompilers],
   kernel: [...kernelPackages, ...distributedCompilers],
   // A kernel build with added network latency, as if the hosts were far apart.
   apart: kernelPackages,
@@ -42,6 +43,7 @@ const packagesByBenchmark = {
     name,
   })),
   nfs: nfsPackages,
+  outages: [{ name: 'nftables', program: 'nft' }, rootBuilder],
   // Compares the CPU usage of dsh with that of distcc.
   usage: distributedCompilers.slice(0, 1),
 };
@@ -88,7 +90,7 @@ async function listMissingRequirements(args) {
   });
   const missingPrivileges = process.getuid?.() === 0 ? [] : ['root'];
   const missingFilesystems =
-    !isSelected('build') || (await ensureDebianRoots()) ? [] : ['debian-root'];
+    !['build', 'outages'].some(isSelected) || (await ensureDebianRoots()) ? [] : ['debian-root'];
   return [
     ...missingPrivileges,
     ...missingFilesystems,

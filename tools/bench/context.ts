@@ -11,10 +11,12 @@ export interface BenchOptions {
    * Whether to do fewer and shorter runs (`--quick`). Such runs show only that the benchmark works.
    */
   readonly isQuick: boolean;
-  /** In the build benchmarks, the name of the only tool or configuration to measure. */
+  /** In the build and outage benchmarks, the only tool, configuration or part to measure. */
   readonly only?: string | undefined;
   /** In the build benchmarks, the only value of `-j` to use. */
   readonly jobs?: number | undefined;
+  /** Another built checkout, to install on hosts with separate root filesystems. */
+  readonly checkout?: string | undefined;
 }
 
 /** The options and helper functions that each benchmark receives. */

@@ -20,6 +20,7 @@ import { writeReport } from './report.ts';
 import { formatTable, type RecordedRow, type ResultRow } from './result-row.ts';
 import { type BenchOptions, createContext, type BenchContext } from './context.ts';
 import { benchNfs } from './benchmarks/nfs.ts';
+import { benchOutages } from './benchmarks/outages.ts';
 import { benchIdenticalBuilds } from './benchmarks/identical-builds.ts';
 import { benchStream } from './benchmarks/stream.ts';
 import { benchThroughput } from './benchmarks/throughput.ts';
@@ -40,6 +41,7 @@ const benchmarks: Readonly<
   stream: benchStream,
   daemon: benchDaemon,
   nfs: benchNfs,
+  outages: benchOutages,
   usage: benchCpuOverhead,
   workloads: benchWorkloads,
 };
@@ -51,7 +53,8 @@ const program = createProgram('bench')
   )
   .option('--json <file>', 'also write the results to this file')
   .option('--quick', 'only check that the benchmarks work; the results are meaningless')
-  .option('--only <name>', 'in the kernel and build benchmarks, measure only this tool')
+  .option('--only <name>', 'in kernel, build and outages, measure only this tool or part')
+  .option('--checkout <directory>', 'in the outages benchmark, measure this built checkout')
   .option(
     '--jobs <n>',
     'in the kernel and build benchmarks, pass this -j to make',
@@ -64,9 +67,9 @@ const program = createProgram('bench')
       ['Measure one tool in one build', 'npm run bench -- build --only dsh-make --jobs 10'],
     ),
   )
-  .action((names, { json, quick = false, only, jobs }) => {
+  .action((names, { json, quick = false, only, jobs, checkout }) => {
     const selected = names.includes('all') ? Object.keys(benchmarks) : names;
-    return runBenchmarks(selected, { isQuick: quick, only, jobs }, json);
+    return runBenchmarks(selected, { isQuick: quick, only, jobs, checkout }, json);
   });
 
 program

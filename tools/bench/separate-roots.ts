@@ -8,7 +8,7 @@ import type { Lab } from '../lab/cluster.ts';
 import { runCommand } from '../lab/run-command.ts';
 import { LAB_VARIABLE } from '../lab/configuration.ts';
 import { destroyLab } from '../lab/teardown.ts';
-import { startNetnsLab } from '../lab/netns.ts';
+import { type NetnsLab, startNetnsLab } from '../lab/netns.ts';
 import { projectDirectory } from '../lab/project-paths.ts';
 import { runOn } from './bench-lab.ts';
 import type { BenchContext } from './context.ts';
@@ -23,8 +23,8 @@ const SOURCE_DIRECTORY_ON_H1 = '/root/source';
  */
 export async function startLabWithSeparateRoots(
   context: BenchContext,
-  options: { readonly hosts: number; readonly quotaPercent: number },
-): Promise<Lab> {
+  options: { readonly hosts: number; readonly quotaPercent?: number },
+): Promise<NetnsLab> {
   const directory = `${context.directory}/separate`;
   context.defer(() => destroyLab(directory));
   context.log(`${options.hosts} hosts with separate root filesystems`);
@@ -39,7 +39,7 @@ export async function startLabWithSeparateRoots(
       sshdOptions: [`SetEnv ${LAB_VARIABLE}=${directory}`],
     }),
   );
-  await installCluster(lab);
+  await installCluster(lab, context.checkout ?? projectDirectory);
   return lab;
 }
 
@@ -60,7 +60,7 @@ export async function copyToFirstHost(lab: Lab, tree: SourceTree): Promise<Sourc
  * Wraps `lab` so that commands do not get the lab's usual environment variables. Those variables
  * refer to programs and sockets that do not exist on a host with its own root filesystem.
  */
-function withoutLabVariables(lab: Lab): Lab {
+function withoutLabVariables(lab: NetnsLab): NetnsLab {
   const environment = { PATH, HOME: '/root', [LAB_VARIABLE]: lab.directory };
   return {
     ...lab,
@@ -73,10 +73,10 @@ function withoutLabVariables(lab: Lab): Lab {
   };
 }
 
-async function installCluster(lab: Lab): Promise<void> {
+async function installCluster(lab: Lab, checkout: string): Promise<void> {
   const stagingDirectory = `${lab.directory}/installation`;
   mkdirSync(stagingDirectory);
-  await execa({ cwd: projectDirectory })`make -s install DESTDIR=${stagingDirectory}`;
+  await execa({ cwd: checkout })`make -s install DESTDIR=${stagingDirectory}`;
   const others = lab.hosts.slice(1).map(({ name }) => name);
   const script = [
     `cp -a ${stagingDirectory}/usr/local/. /usr/local && rm -r ${stagingDirectory}`,
