@@ -4,11 +4,14 @@ import type { OutageLab } from '../../../fixtures/outage-lab.ts';
 
 /** Defines the tests. */
 export default function defineTests(lab: OutageLab): void {
-  // After the reboot, h2 no longer has dsh, whereas h3 has.
-  test.for([
-    ['h2', 'h3'],
-    ['h3', 'h2'],
-  ] as const)('commands on %s exit with 123, or are rerun on %s', async ([node, other]) => {
+  test('commands exit with 123 or are rerun, if the reboot removes dsh', () => check('h2', 'h3'));
+  test(
+    'commands exit with 123 or are rerun, if dsh stays installed',
+    { tags: ['full-suite'] },
+    () => check('h3', 'h2'),
+  );
+
+  async function check(node: string, other: string): Promise<void> {
     await lab.check(`echo 'hostname >>$1.runs; [ $(hostname) = ${other} ] || sleep 600' >job
       dshctl drain ${other} --for 1m`);
     const plain = lab.run(`dsh -H ${node} sh job plain`);
@@ -32,5 +35,5 @@ export default function defineTests(lab: OutageLab): void {
     for (const name of ['retried', 'both']) {
       expect(lab.readFile(`${name}.runs`)).toBe(`${node}\n${other}\n`);
     }
-  });
+  }
 }

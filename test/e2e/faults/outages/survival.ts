@@ -1,0 +1,75 @@
+/** Checks that foreground and detached commands survive each kind of outage. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { expect, test } from 'vitest';
+import type { OutageLab } from '../../../fixtures/outage-lab.ts';
+import { startWorkload } from '../fixtures/workload.ts';
+
+interface Outage {
+  start(): Promise<unknown> | void;
+  end?(): Promise<unknown>;
+  /** Whether the caller is stopped meanwhile, so that it may never notice the outage. */
+  readonly isCallerStopped?: boolean;
+}
+
+/** Defines the tests. */
+export default function defineTests(lab: OutageLab): void {
+  const outages = defineOutages(lab);
+  type Step = readonly [name: keyof typeof outages, seconds: number];
+
+  async function survive(steps: readonly Step[]): Promise<void> {
+    const workload = await startWorkload(lab);
+    await workload.waitForRoundTrip();
+    let [noticed, unnoticed] = [0, 0];
+    for (const [name, seconds] of steps) {
+      const outage: Outage = outages[name];
+      await outage.start();
+      await sleep(1000 * seconds);
+      if (outage.isCallerStopped) unnoticed++;
+      else await workload.waitForLosses(++noticed);
+      await outage.end?.();
+      await workload.waitForRoundTrip();
+    }
+    const counts = await workload.finish();
+    expect(counts, 'outages reported to each command').toEqual(counts.map(() => counts[0]));
+    expect(counts[0]).toBeGreaterThanOrEqual(noticed);
+    expect(counts[0]).toBeLessThanOrEqual(noticed + unnoticed);
+  }
+
+  test('commands survive a series of short outages', () =>
+    survive([
+      ['a cut', 8],
+      ['a killed ssh', 0],
+      ['a killed sshd', 0],
+      ['a new address of the caller', 0],
+      ['a suspended caller', 5],
+    ]));
+
+  test.for<Step>([
+    ['a cut', 8],
+    ['a cut', 45],
+    ['a cut', 120],
+    ['a suspended caller', 60],
+    ['a frozen node', 15],
+    ['a frozen caller', 15],
+  ])('commands survive %s for %d s', { tags: ['full-suite'] }, (step) => survive([step]));
+}
+
+function defineOutages(lab: OutageLab) {
+  return {
+    'a cut': { start: () => lab.host('h2').cut(), end: () => lab.host('h2').mend() },
+    'a killed ssh': { start: () => expect(lab.killSsh('h1')).toBeGreaterThan(0) },
+    'a killed sshd': { start: () => expect(lab.killSshSessions('h2')).toBeGreaterThan(0) },
+    'a new address of the caller': { start: () => lab.host('h1').setAddress('10.77.0.99') },
+    'a frozen node': { start: () => lab.host('h2').freeze(), end: () => lab.host('h2').thaw() },
+    'a frozen caller': {
+      start: () => lab.host('h1').freeze(),
+      end: () => lab.host('h1').thaw(),
+      isCallerStopped: true,
+    },
+    'a suspended caller': {
+      start: () => lab.suspend('h1'),
+      end: () => lab.wake('h1'),
+      isCallerStopped: true,
+    },
+  } satisfies Record<string, Outage>;
+}
