@@ -1,6 +1,6 @@
 /*
  * The local end, and the two helpers that hand it logins and streams. It has no policy: the agent decides when to
- * log in (src/agent/transport/reconnect.ts), and this end switches to whichever login responds.
+ * log in (src/agent/transport/reconnect-schedule.ts), and this end switches to whichever login responds.
  */
 #include "transport.h"
 

@@ -7,14 +7,17 @@
  *   dsh-transport local ID              the local end; descriptor 3 is the socket of the channel
  *   dsh-transport login ID SSH...       executes ssh as a new connection of the local end
  *   dsh-transport open ID ARGUMENTS     connects standard input to `dshexec ARGUMENTS` on the remote node
+ *   dsh-transport lock                  locks the file on standard input, or fails if it is locked
  *
  * On the remote node, `dshexec --transport` runs:
  *
  *   dsh-transport start ID DSHEXEC      starts the remote end, with this login as its connection
  *   dsh-transport resume ID DSHEXEC     makes this login its connection; exits with status 123 if it is gone
- *   dsh-transport stop ID DSHEXEC       makes it exit, which kills its commands
+ *   dsh-transport stop ID DSHEXEC       makes it exit, which kills its commands; status 123 confirms that
  */
 #include <string.h>
+#include <sys/file.h>
+#include <unistd.h>
 
 #include "control-socket.h"
 #include "diagnostic.h"
@@ -27,6 +30,8 @@ int main(int argc, char *argv[])
 	bool has_id = argc >= 3 && strlen(argv[2]) == TRANSPORT_ID_LENGTH;
 	const char *mode = has_id ? argv[1] : "";
 	const char *id = has_id ? argv[2] : "";
+	if (argc == 2 && strcmp(argv[1], "lock") == 0)
+		return flock(STDIN_FILENO, LOCK_EX | LOCK_NB) == 0 ? 0 : EXIT_NOT_STARTED;
 	if (argc == 3 && strcmp(mode, "local") == 0)
 		return run_local_end(id);
 	if (argc >= 4 && strcmp(mode, "login") == 0)

@@ -179,6 +179,5 @@ int attach_login(const char *id)
 
 int stop_remote_end(const char *id)
 {
-	int status = run_request(id, stop_request);
-	return status == EXIT_LOST ? 0 : status;
+	return run_request(id, stop_request);
 }

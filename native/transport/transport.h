@@ -99,7 +99,7 @@ bool start_remote_end(const char *id, const char *dshexec);
  * EXIT_LOST if the remote end has exited, and otherwise another exit status.
  */
 int attach_login(const char *id);
-/* Makes the remote end exit, if it still runs. Returns an exit status. */
+/* Makes the remote end exit, if it still runs. Returns EXIT_LOST once it is gone. */
 int stop_remote_end(const char *id);
 
 #endif

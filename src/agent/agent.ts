@@ -19,6 +19,7 @@ import { createUnusableNodes } from './placement/unusable-nodes.ts';
 import { withoutRequestVariables } from './request.ts';
 import { createSharingDetector } from './filesystem/shared-filesystems.ts';
 import { createFileForwarding } from './filesystem/file-forwarding.ts';
+import { createTransportRecords } from './transport/orphans.ts';
 import { listenAt } from './transport/listener.ts';
 
 interface AgentOptions {
@@ -70,10 +71,12 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   // Copy into a plain object, because each access to process.env calls getenv(3), and starting a
   // command takes many accesses.
   const environment = { ...options.environment };
+  const transportRecords = createTransportRecords(socketPath, connectTimeoutMs);
   const services: Services = {
+    transportRecords,
     placer: createPlacer(withoutRequestVariables(environment)),
     buildThrottle: createBuildThrottle(),
-    channels: createChannelPool(connectTimeoutMs),
+    channels: createChannelPool(connectTimeoutMs, transportRecords),
     sharingDetector: createSharingDetector(
       createSentinelFiles(socketPath),
       createDeviceMutex(),

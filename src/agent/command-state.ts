@@ -9,10 +9,12 @@ import { createReplayBuffer } from './replay-buffer.ts';
 import type { JobRequest } from './request.ts';
 import type { LostCommand } from './retry.ts';
 import type { Invocation, NodeServices } from './run-on-node.ts';
+import type { TransportRecords } from './transport/orphans.ts';
 
 /** The agent-wide services that all commands share. */
 export interface Services extends NodeServices {
   readonly placer: Placer;
+  readonly transportRecords: TransportRecords;
   readonly buildThrottle: BuildThrottle;
   /** Returns true the first time it sees a key. Used to suppress repeated notices. */
   isFirstTime(key: string): boolean;

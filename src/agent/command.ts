@@ -103,6 +103,11 @@ export function startCommand(
 async function placeAndRun(invocation: CommandState): Promise<void> {
   const { request, services } = invocation;
   const { placer, unusableNodes } = services;
+  // An orphan may hold the very resources that this command is about to wait for.
+  services.transportRecords.stopOrphans(() => ({
+    ...services.environment,
+    ...request.environment,
+  }));
   await invocation.slot?.granted;
   if (request.detached !== undefined) {
     const node = await placer.getLocalNodeName(request);

@@ -3,6 +3,7 @@ import { setMaxListeners } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { HEARTBEAT_MS } from '../../core/wire/frame.ts';
 import { type Channel, openChannel } from './channel.ts';
+import type { TransportRecords } from './orphans.ts';
 import type { SshTarget } from './ssh.ts';
 
 /** The agent's pool of channels. */
@@ -42,7 +43,7 @@ const PROBE_TIMEOUT_MS = 3000;
  *
  * @param timeoutMs The longest time for a login.
  */
-export function createChannelPool(timeoutMs: number): ChannelPool {
+export function createChannelPool(timeoutMs: number, records: TransportRecords): ChannelPool {
   // Holds promises, so that concurrent jobs for one node share a connection attempt.
   const channelAttempts = new Map<string, Promise<Channel>>();
   const openChannels = new Set<Channel>();
@@ -55,7 +56,7 @@ export function createChannelPool(timeoutMs: number): ChannelPool {
   }
 
   function startAttempt(key: string, target: SshTarget): Promise<Channel> {
-    const attempt = openChannel(target, timeoutMs, shutdown.signal);
+    const attempt = openChannel(target, { timeoutMs, shutdown: shutdown.signal, records });
     channelAttempts.set(key, attempt);
     const whenClosed = attempt.then(async (channel) => {
       openChannels.add(channel);

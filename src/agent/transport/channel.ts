@@ -11,7 +11,7 @@ import { type Connection, monitorConnection } from './connection.ts';
 import { createFrameLink } from './frame-link.ts';
 import type { LeaseHolder } from './leases.ts';
 import type { SshTarget } from './ssh.ts';
-import { startTransport, type Transport } from './transport.ts';
+import { startTransport, type Transport, type TransportContext } from './transport.ts';
 
 /** A channel to the runner on one node. It stays open through outages while it has leases. */
 export interface Channel extends Connection, Pick<Transport, 'getStreamArgv' | 'updateTarget'> {
@@ -47,18 +47,10 @@ export interface RemoteJob {
   abandon(): Promise<string | undefined>;
 }
 
-/**
- * Opens a channel. Rejects with the reason why the node is unreachable.
- *
- * @param timeoutMs The longest time for a login, and then for the runner's HELLO.
- * @param shutdown Closes the channel, even while it is being opened.
- */
-export async function openChannel(
-  target: SshTarget,
-  timeoutMs: number,
-  shutdown: AbortSignal,
-): Promise<Channel> {
-  const { channel, version } = createChannel(await startTransport(target, timeoutMs, shutdown));
+/** Opens a channel. Rejects with the reason why the node is unreachable. */
+export async function openChannel(target: SshTarget, context: TransportContext): Promise<Channel> {
+  const { timeoutMs } = context;
+  const { channel, version } = createChannel(await startTransport(target, context));
   const timer = setTimeout(
     channel.close,
     timeoutMs,

@@ -5,6 +5,7 @@
 import type { Frame } from '../../core/wire/frame.ts';
 import { createHeartbeatMonitor } from './heartbeat.ts';
 import { createLeases, type LeaseHolder, SHORT_LEASE_MS } from './leases.ts';
+import type { Reconnector } from './login-set.ts';
 import type { Transport } from './transport.ts';
 
 /** The state of the connection to one node. */
@@ -37,7 +38,7 @@ const OUTAGE_SILENCE_MS = 4000;
  * @param send Sends a frame about the channel itself to the runner.
  */
 export function monitorConnection(
-  transport: Pick<Transport, 'onLoginExit' | 'hasLogin' | 'reconnect' | 'resetBackoff' | 'stop'>,
+  transport: Omit<Reconnector, 'updateTarget'> & Pick<Transport, 'stop'>,
   send: (frame: Frame) => void,
 ): Connection & ConnectionControl {
   const leases = createLeases();

@@ -1,6 +1,6 @@
 /** Tests when the agent logs in again, in virtual time. */
 import { expect, test } from 'vitest';
-import { createReconnectSchedule } from '../../../../src/agent/transport/reconnect.ts';
+import { createReconnectSchedule } from '../../../../src/agent/transport/reconnect-schedule.ts';
 
 type Result = 'responded' | 'rejected' | 'failed';
 

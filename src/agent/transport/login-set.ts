@@ -1,0 +1,96 @@
+/** Manages the logins of one transport: the one that carries it, and those that are trying to. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type Login, type LoginAction, type LoginExit, startLogin } from './login.ts';
+import { createReconnectSchedule } from './reconnect-schedule.ts';
+import type { SshTarget } from './ssh.ts';
+
+/** The operations that keep a transport supplied with logins. */
+export interface Reconnector {
+  /** Returns true if an ssh is running that has reached the remote end. */
+  hasLogin(): boolean;
+  /** Sets the function to call when ssh exits, or a login fails while no ssh is left. */
+  onLoginExit(listener: (exit: LoginExit) => void): void;
+  /** Logs in again if that is due. Call it regularly during an outage. Keeps the current ssh. */
+  reconnect(): void;
+  /** Records that the outage is over, so that the next one starts without backoff. */
+  resetBackoff(): void;
+  /** Makes later logins use this target's credentials, since those of an earlier caller may be gone. */
+  updateTarget(target: SshTarget): void;
+}
+
+/** The logins of one transport. */
+export interface LoginSet extends Reconnector {
+  /** Starts a login. Resolves with undefined once it carries the transport, or with its failure. */
+  logIn(action: LoginAction): Promise<LoginExit | undefined>;
+  /**
+   * Ends all logins. Resolves with whether the remote end is known to be gone.
+   *
+   * @param shouldStopRemoteEnd Whether to log in once more, because the local end could not tell it.
+   */
+  close(shouldStopRemoteEnd: boolean): Promise<boolean>;
+}
+
+/** How long ssh may take to deliver the last packets. It normally exits within one round trip. */
+const CLOSE_GRACE_MS = 500;
+const CREDENTIAL_VARIABLES = ['SSH_AUTH_SOCK', 'KRB5CCNAME'];
+
+/**
+ * Creates an empty set for the transport `id`.
+ *
+ * @param timeoutMs How long each login may take.
+ */
+export function createLoginSet(id: string, firstTarget: SshTarget, timeoutMs: number): LoginSet {
+  const schedule = createReconnectSchedule();
+  const running = new Set<Login>();
+  let target = firstTarget;
+  let current: Login | undefined;
+  let listener: ((exit: LoginExit) => void) | undefined;
+  let isClosed = false;
+  let isRemoteEndGone = false;
+
+  async function logIn(action: LoginAction): Promise<LoginExit | undefined> {
+    const login = await startLogin(target, action, id, timeoutMs).catch((error: Error) => error);
+    if (login instanceof Error) return { kind: 'failed', reason: login.message };
+    running.add(login);
+    void login.exited.then((exit) => {
+      running.delete(login);
+      if (current === login) current = undefined;
+      isRemoteEndGone ||= exit.kind === 'gone';
+      if (!isClosed && (!current || isRemoteEndGone)) listener?.(exit);
+    });
+    if (isClosed && action !== 'stop') login.kill('the transport has ended');
+    if (!(await login.responded)) return login.exited;
+    current = login;
+    for (const other of running) if (other !== login) other.kill('replaced by another login');
+    return undefined;
+  }
+
+  return {
+    logIn,
+    hasLogin: () => current !== undefined,
+    onLoginExit: (newListener) => void (listener = newListener),
+    reconnect() {
+      if (isClosed || isRemoteEndGone || !schedule.shouldLogIn(performance.now())) return;
+      void logIn('resume').then((failure) =>
+        schedule.recordResult(failure?.kind ?? 'responded', performance.now()),
+      );
+    },
+    resetBackoff: schedule.reset,
+    updateTarget(latest) {
+      if (
+        CREDENTIAL_VARIABLES.some((name) => latest.environment[name] !== target.environment[name])
+      )
+        schedule.reset();
+      target = latest;
+    },
+    async close(shouldStopRemoteEnd) {
+      isClosed = true;
+      if (current)
+        await Promise.race([current.exited, sleep(CLOSE_GRACE_MS, undefined, { ref: false })]);
+      for (const login of running) login.kill('the transport has ended');
+      await Promise.all([...running].map((login) => login.exited));
+      if (shouldStopRemoteEnd) await logIn('stop');
+      return isRemoteEndGone;
+    },
+  };
+}

@@ -1,0 +1,122 @@
+/**
+ * Stops the remote ends that an earlier agent has left behind. If this node reboots, or the agent
+ * exits during an outage, the remote node sees only silence, and would keep the commands and their
+ * GPUs until the leases expire.
+ *
+ * So each transport has a record on disk, which its agent locks with flock(2). An unlocked record
+ * is an orphan. Unlike a PID, the lock means the same in every container and sandbox. All of this is
+ * best effort and happens in the background, so a full or slow disk affects no command.
+ */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { type FileHandle, mkdir, open, readdir, rm } from 'node:fs/promises';
+import { findNativeProgram } from '../../system/native-programs.ts';
+import { privatePaths, verifyPrivateDirectory } from '../../system/private-directory.ts';
+import { startLogin } from './login.ts';
+import type { SshTarget } from './ssh.ts';
+
+/** The records of the agents that use one socket path. */
+export interface TransportRecords {
+  /**
+   * Records a transport. Call the result when the transport has ended. Unless its remote end is
+   * known to be gone, the record becomes an orphan.
+   */
+  add(id: string, target: SshTarget): (isRemoteEndGone: boolean) => void;
+  /**
+   * Stops the orphans' remote ends, unless that was tried recently.
+   *
+   * @param getEnvironment Returns the environment for ssh, with the user's current credentials.
+   */
+  stopOrphans(getEnvironment: () => NodeJS.ProcessEnv): void;
+}
+
+/** The content of a record, as JSON. Its name is the transport's ID. */
+interface TransportRecord extends SshTarget {
+  readonly socketPath: string;
+}
+
+const SCAN_INTERVAL_MS = 600_000;
+/** An orphan whose node stays unreachable is forgotten after a week. */
+const ORPHAN_AGE_MS_MAX = 7 * 86_400_000;
+
+/**
+ * Creates the records of the agent at `socketPath`.
+ *
+ * @param timeoutMs How long a login may take.
+ */
+export function createTransportRecords(socketPath: string, timeoutMs: number): TransportRecords {
+  let lastScanMs = -Infinity;
+
+  async function stopIfOrphaned(
+    directory: string,
+    id: string,
+    environment: NodeJS.ProcessEnv,
+  ): Promise<void> {
+    const file = await open(`${directory}/${id}`, 'r+');
+    try {
+      const text = await file.readFile('utf8');
+      const record = text.endsWith('}') ? (JSON.parse(text) as TransportRecord) : undefined;
+      const isOld = Date.now() - (await file.stat()).mtimeMs > ORPHAN_AGE_MS_MAX;
+      const isOurs = record?.socketPath === socketPath;
+      if (!(isOurs || isOld) || !(await tryLock(file))) return;
+      const target = isOurs && {
+        ...record,
+        environment: { ...environment, ...record.environment },
+      };
+      const exit = target && (await (await startLogin(target, 'stop', id, timeoutMs)).exited);
+      // After a rejection, more attempts would only provoke the node.
+      if (isOld || (exit && exit.kind !== 'failed')) await rm(`${directory}/${id}`);
+    } finally {
+      await file.close();
+    }
+  }
+
+  return {
+    add(id, { destination, remoteShell, environment: { DSH_EXEC = '' } }) {
+      const record = { socketPath, destination, remoteShell, environment: { DSH_EXEC } };
+      const creation = createRecord(id, record).catch(() => undefined);
+      return (isRemoteEndGone) =>
+        void creation.then((close) => close?.(isRemoteEndGone)).catch(() => {});
+    },
+    stopOrphans(getEnvironment) {
+      if (performance.now() - lastScanMs < SCAN_INTERVAL_MS) return;
+      lastScanMs = performance.now();
+      void listRecords().then(
+        ([directory, ids]) =>
+          Promise.allSettled(ids.map((id) => stopIfOrphaned(directory, id, getEnvironment()))),
+        () => {},
+      );
+    },
+  };
+}
+
+async function createRecord(
+  id: string,
+  record: TransportRecord,
+): Promise<(shouldRemove: boolean) => Promise<void>> {
+  const directory = `${verifyPrivateDirectory(privatePaths.persistent(), { create: true })}/transports`;
+  await mkdir(directory, { recursive: true, mode: 0o700 });
+  const file = await open(`${directory}/${id}`, 'wx', 0o600);
+  // The record stays empty unless it is locked, so that it is never mistaken for an orphan.
+  if (await tryLock(file)) await file.writeFile(JSON.stringify(record)).catch(() => {});
+  return async (shouldRemove) => {
+    if (shouldRemove) await rm(`${directory}/${id}`, { force: true });
+    await file.close();
+  };
+}
+
+async function listRecords(): Promise<[directory: string, ids: string[]]> {
+  const parent = verifyPrivateDirectory(privatePaths.persistent());
+  const directory = `${parent}/transports`;
+  const names = parent === undefined ? [] : await readdir(directory);
+  return [directory, names.filter((name) => /^[0-9a-f]{32}$/.test(name))];
+}
+
+/** Locks a file until it is closed. Node.js has no flock(2), so a child locks the shared descriptor. */
+async function tryLock(file: FileHandle): Promise<boolean> {
+  const child = spawn(findNativeProgram('dsh-transport'), ['lock'], {
+    stdio: [file.fd, 'ignore', 'ignore'],
+  });
+  const [status] = await once(child, 'exit');
+  return status === 0;
+}

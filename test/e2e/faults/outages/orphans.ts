@@ -1,0 +1,39 @@
+/** Checks that commands do not wait out their leases for a caller that is known to be gone. */
+import { expect, test } from 'vitest';
+import type { OutageLab } from '../../../fixtures/outage-lab.ts';
+
+/** Defines the tests. */
+export default function defineTests(lab: OutageLab): void {
+  const job = `dsh -H h2 sh -c 'touch started; exec sleep 600'`;
+  const isRunning = (): boolean => lab.listLeftovers('h2').includes('sleep 600');
+
+  test('after the caller has crashed, its next agent stops the commands of the previous one', async () => {
+    await lab.check(`${job} >/dev/null 2>&1 &`);
+    await lab.waitForFile('started');
+    await lab.host('h2').disconnect();
+    await lab.check(`wait_for grep -rq h2 /var/tmp/dsh-$UID/transports
+      pkill -9 -u $UID -f 'agent[.]cjs|dsh-transpor[t]|dsh-file[s]' || true`);
+    await lab.host('h2').reconnect();
+    expect(isRunning()).toBe(true);
+    await lab.check('dsh -H h1 true');
+    await lab.waitUntilClean('h2');
+  });
+
+  test('an agent that is still running keeps its commands when another one starts', async () => {
+    const result = lab.run(
+      `dsh -H h2 sh -c 'touch started; until [ -e stop ]; do sleep 0.1; done'`,
+    );
+    await lab.waitForFile('started');
+    await lab.check(`wait_for grep -rq h2 /var/tmp/dsh-$UID/transports
+      rm /tmp/dsh-$UID/agent-*.sock; dsh -H h2 true; dsh -H h2 touch stop`);
+    expect(await result).toMatchObject({ status: 0, stderr: '' });
+  });
+
+  test('a command is stopped if the local end of its transport is killed', async () => {
+    const result = lab.run(job);
+    await lab.waitForFile('started');
+    await lab.check(`pkill -9 -u $UID -f 'dsh-transport loca[l]'`);
+    expect(await result).toMatchObject({ status: 123 });
+    await lab.waitUntilClean('h2');
+  });
+}
