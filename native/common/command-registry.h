@@ -3,8 +3,10 @@
  * command descend from its supervisor (runner/supervisor.c), so it is enough to register supervisors.
  *
  * The registry is an empty file in the mount namespace, and an entry is an fcntl(2) lock on it: the lock's start
- * encodes the supervisor's PID, and its length is the command's ID. The kernel removes the entry when the
+ * encodes the supervisor's PID, and its length is the command's ID with flags. The kernel removes the entry when the
  * supervisor exits, so a reused PID is never mistaken for it.
+ *
+ * In the other direction, `dsh-files mount` locks the byte at a command's ID to hold back the report of its exit.
  */
 #ifndef DSH_COMMAND_REGISTRY_H
 #define DSH_COMMAND_REGISTRY_H
@@ -16,14 +18,34 @@
 /* The registry's name in /.dsh. */
 #define COMMAND_REGISTRY_NAME "commands"
 
+/* The flag of a command that has exited by itself, so that its daemons will keep running. */
+#define COMMAND_EXITED (UINT32_C(1) << 30)
+/* The flag of a command whose outcome no longer matters, and whose processes are about to be killed. */
+#define COMMAND_CANCELED (UINT32_C(1) << 31)
+#define COMMAND_ID_MASK (COMMAND_EXITED - 1)
+
+/* Whether changes that a command's killed processes have made are still on their way to the caller's disk. */
+enum changes_in_flight {
+	CHANGES_NONE,
+	CHANGES_IN_FLIGHT,
+	/* They wait for a disk that does not respond. */
+	CHANGES_BLOCKED,
+};
+
 /*
  * Registers this process as the supervisor of command `id`, in place of any earlier command. The process must
  * have joined the mount namespace. Returns false and sets errno on failure.
  */
 bool register_command(uint32_t id);
+/* Adds a flag to the entry of this process, if it has one. */
+void flag_command(uint32_t flag);
 /* Removes the entry of this process, if it has one. */
 void unregister_command(void);
-/* Returns the ID of the command whose supervisor is `pid`, or 0. `registry` is a descriptor for the registry. */
+/* Returns the ID and flags of the command whose supervisor is `pid`, or 0. `registry` is a descriptor for the registry. */
 uint32_t find_registered_command(int registry, pid_t pid);
+/* Publishes the state of a command's changes. Only `dsh-files mount` calls this function. */
+void set_changes_in_flight(int registry, uint32_t id, enum changes_in_flight state);
+/* Returns that state for the command of this process. */
+enum changes_in_flight get_changes_in_flight(void);
 
 #endif

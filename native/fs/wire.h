@@ -129,6 +129,8 @@ enum message_type {
 	MESSAGE_LOCK_RESPONSE,
 	/* struct fragment, followed by a part of another message's body. Either end may send it. */
 	MESSAGE_FRAGMENT,
+	/* The 64-bit number of a filesystem that has not responded for a while. It is repeated every second. */
+	MESSAGE_FILESYSTEM_BLOCKED,
 };
 
 /* The header of a message. `length` is the size of the body in bytes, without padding. */
@@ -274,6 +276,12 @@ enum {
 
 /* Set in the `write_flags` of a WRITE that the remote node has already acknowledged to its kernel. */
 #define WRITE_BEHIND_FLAG (UINT32_C(1) << 31)
+
+/* Set in the `release_flags` of a RELEASE if the file is closed because its command has been canceled. */
+#define RELEASE_CANCELED_FLAG (UINT32_C(1) << 31)
+
+/* Set in the command ID of a request from a process that has its own session, and so may outlive the command. */
+#define DAEMON_BIT (UINT32_C(1) << 31)
 
 /* Headers before Linux 6.1 lack this opcode. */
 enum { OPCODE_TMPFILE = 51 };

@@ -12,6 +12,7 @@
 
 #include "bytes.h"
 #include "clock.h"
+#include "command-registry.h"
 #include "descriptors.h"
 #include "host-variables.h"
 #include "resource-locks.h"
@@ -207,7 +208,7 @@ void report_exit(struct supervisor *self, enum supervisor_message_type type)
 	}
 	if (should_report_changes)
 		send_changes_unknown(self);
-	send_to_runner(self, type, self->status);
+	send_exit(self, type);
 }
 
 void poll_pending_exit(struct supervisor *self)
@@ -225,6 +226,22 @@ void poll_pending_exit(struct supervisor *self)
 		send_changes_unknown(self);
 		break;
 	}
-	send_to_runner(self, self->pending_exit_type, self->status);
+	send_exit(self, self->pending_exit_type);
 	self->pending_exit_type = 0;
+}
+
+void send_exit(struct supervisor *self, enum supervisor_message_type type)
+{
+	static const char notice[] =
+		"a local disk is not responding, so the command's last writes may be missing";
+	enum changes_in_flight changes = self->is_abandoned ? CHANGES_NONE : get_changes_in_flight();
+	/* Whoever has asked for the command to stop does not want to wait for a disk that may never respond. */
+	bool gives_up = changes == CHANGES_BLOCKED && (self->is_signaled || self->is_timed_out);
+	self->delayed_exit_type = changes == CHANGES_NONE || gives_up ? 0 : type;
+	if (gives_up)
+		send_message(self, MESSAGE_NOTICE, 0, notice, sizeof notice - 1);
+	if (self->delayed_exit_type == 0)
+		send_to_runner(self, type, self->status);
+	else
+		self->is_reusable = false;
 }

@@ -41,6 +41,9 @@
 #include "mount-kind.h"
 #include "join-namespace.h"
 
+/* How often to retry a delayed exit message. */
+enum { EXIT_RETRY_MS = 50 };
+
 /* Indexes into the poll(2) array. */
 enum { EXEC_PIPE, SUPERVISOR_SOCKET, SIGNALS, COHERENCE, WATCHED_COUNT };
 
@@ -78,10 +81,12 @@ static void on_runner_message(struct supervisor *self)
 		break;
 	}
 	if (message.type == MESSAGE_SIGNAL) {
+		self->is_signaled = true;
 		send_signal(self, message.value, message.target);
 	} else if (message.type == MESSAGE_TERMINATE) {
 		self->is_abandoned = true;
 		begin_termination(self, message.value);
+		flag_command(COMMAND_CANCELED);
 	} else if (message.type == MESSAGE_RELEASE) {
 		terminate_leftovers(self);
 		_exit(0);
@@ -209,6 +214,8 @@ static int64_t next_deadline_ms(const struct supervisor *self)
 	int64_t due_ms = self->pending_exit_type != 0 ? worker_due_ms(&self->coherence->worker) : NEVER;
 	if (!self->is_session_priority_set)
 		due_ms = now_ms() + AUTOGROUP_RETRY_MS;
+	if (self->delayed_exit_type != 0)
+		due_ms = now_ms() + EXIT_RETRY_MS;
 	return due_ms < self->deadline_ms ? due_ms : self->deadline_ms;
 }
 
@@ -262,6 +269,8 @@ static void run_command(struct supervisor *self, struct endpoints *ends)
 			on_signals(self);
 		if (self->pending_exit_type != 0)
 			poll_pending_exit(self);
+		if (self->delayed_exit_type != 0)
+			send_exit(self, self->delayed_exit_type);
 		if (self->deadline_ms != NEVER && now_ms() >= self->deadline_ms)
 			handle_deadline(self);
 	}

@@ -60,6 +60,8 @@ struct supervisor {
 	bool is_terminating;
 	bool is_abandoned;
 	bool is_timed_out;
+	/* True once a signal from the client has been passed on. */
+	bool is_signaled;
 	/* The state of the coherence barrier, or NULL if the command needs no barrier. */
 	struct coherence_check *coherence;
 	/*
@@ -67,6 +69,8 @@ struct supervisor {
 	 * files has been collected, or 0 if no such message is pending.
 	 */
 	enum supervisor_message_type pending_exit_type;
+	/* The same for a message that waits for the changes of killed processes (command-registry.h). */
+	enum supervisor_message_type delayed_exit_type;
 	/* The command's time limit, or 0 for none. */
 	uint64_t timeout_ms;
 	/* When the time limit or the grace period expires. */
@@ -108,6 +112,11 @@ void report_exit(struct supervisor *self, enum supervisor_message_type type);
  * for the user.
  */
 void poll_pending_exit(struct supervisor *self);
+/*
+ * Sends the exit message, unless changes of the command's killed processes are still in flight. Then sets
+ * `delayed_exit_type`, and must be called again periodically.
+ */
+void send_exit(struct supervisor *self, enum supervisor_message_type type);
 
 /* job-locks.c */
 

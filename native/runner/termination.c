@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "clock.h"
+#include "command-registry.h"
 #include "descendants.h"
 #include "descriptors.h"
 #include "join-namespace.h"
@@ -60,8 +61,10 @@ static void on_command_exit(struct supervisor *self, bool is_childless)
 		return;
 	self->is_reusable =
 		is_childless && !has_terminal && self->coherence == NULL && self->command->gpu_count == 0;
-	if (!is_childless && self->command->namespace_pid != 0)
+	if (!is_childless && self->command->namespace_pid != 0) {
+		flag_command(COMMAND_EXITED);
 		send_to_runner(self, MESSAGE_BACKGROUND, 0);
+	}
 	report_exit(self, MESSAGE_EXITED);
 }
 
@@ -155,6 +158,7 @@ static void freeze_and_kill(void)
  */
 void kill_descendants(struct supervisor *self)
 {
+	flag_command(COMMAND_CANCELED);
 	/*
 	 * Once the command has been reaped, the kernel may reuse its PID as the ID of an unrelated process
 	 * group.

@@ -28,7 +28,14 @@ import {
   type FilesystemSharing,
 } from './filesystem/shared-filesystems.ts';
 import type { FileForwarding } from './filesystem/file-forwarding.ts';
-import { fenceIfKilled } from './filesystem/fence.ts';
+import {
+  describeFence,
+  fenceIfKilled,
+  getWatchablePid,
+  CANCELED_TIMEOUT_MS,
+  UNLIMITED_TIMEOUT_MS,
+} from './filesystem/fence.ts';
+import { watchFiles } from './filesystem/file-events.ts';
 import { planInputFile } from './filesystem/input-file.ts';
 import type { LostFiles } from './retry.ts';
 import {
@@ -239,6 +246,7 @@ async function prepareFiles(
     ...mountOptions,
     allowedPaths: request.allowedPaths,
     context,
+    clientPid: getWatchablePid(request),
     hasJournal: isRerunnable && unobservedDirectory === undefined,
   };
   try {
@@ -338,7 +346,8 @@ async function relayCommand(
       if (!closeFiles && frame.type !== 'failed' && frame.type !== 'lost') reportOutcome(frame);
     },
   });
-  if (result.kind === 'disconnected') return { ...result, ...(await fenceLostFiles(files)) };
+  if (result.kind === 'disconnected')
+    return { ...result, ...(await fenceLostFiles(invocation, files)) };
   if (result.kind === 'not-sent') return toUnreachableAttempt(new Error('the connection was lost'));
   const { frame } = result;
   if (frame.type === 'failed' && frame.reason === 'no-directory') {
@@ -349,16 +358,19 @@ async function relayCommand(
     return { kind: 'rejected', reason: frame.message };
   }
   if (result.isUnconfirmed) {
-    const message = `${node} is not responding; the command will be stopped when it does, or when its lease expires`;
+    const fence = describeFence(await files.fence?.(CANCELED_TIMEOUT_MS));
+    const message = `${node} is not responding; the command will be stopped when it does, or when its lease expires${fence}`;
     invocation.reply({ type: 'error', message });
+    reportOutcome(frame);
+    return { kind: 'finished' };
   }
   const outcome =
     closeFiles && frame.type !== 'lost'
       ? await closeFiles(await fenceIfKilled(frame, files, invocation.reply))
       : frame;
   if (outcome.type === 'lost')
-    return { kind: 'lost', reason: outcome.message, ...(await fenceLostFiles(files)) };
-  if (closeFiles || outcome.type === 'failed' || result.isUnconfirmed) reportOutcome(outcome);
+    return { kind: 'lost', reason: outcome.message, ...(await fenceLostFiles(invocation, files)) };
+  if (closeFiles || outcome.type === 'failed') reportOutcome(outcome);
   return { kind: 'finished' };
 }
 
@@ -380,40 +392,9 @@ function createClockChecks(
   };
 }
 
-async function fenceLostFiles(files: CommandFiles): Promise<LostFiles> {
-  return { fence: await files.fence?.(), unobservedDirectory: files.unobservedDirectory };
-}
-
-/**
- * Shows the user what the file server reports about the command. With file forwarding, returns a
- * function that closes the command's files and resolves to the final frame to report. If the file
- * server has reported a failure, such as a lost write, exit status 0 becomes 1.
- */
-function watchFiles(
-  { subscribe, close }: CommandFiles,
-  { request, relay, reply }: Invocation,
-): ((frame: FinalFrame) => Promise<FinalFrame>) | undefined {
-  if (!subscribe || !close) return undefined;
-  let hasFailed = false;
-  const deferred: Frame[] = [];
-  subscribe(({ kind, message }) => {
-    hasFailed ||= kind === 'failure';
-    // ssh tries to read its keys even if ssh-agent has them, so that matters only after a failure.
-    const isProbe =
-      request.environment['SSH_AUTH_SOCK'] && /may not read [^;]*\/\.ssh\//.test(message);
-    if (isProbe) deferred.push({ type: 'notice', message });
-    else reply({ type: kind === 'failure' ? 'error' : 'notice', message });
-  });
-  return async (frame) => {
-    try {
-      await close();
-    } catch (error) {
-      const message = `file forwarding failed: ${(error as Error).message}`;
-      return { type: 'lost', pid: relay.pid, message };
-    }
-    if (frame.type !== 'exited' || frame.status !== 0) for (const notice of deferred) reply(notice);
-    return hasFailed && frame.type === 'exited' && frame.status === 0
-      ? { ...frame, status: 1 }
-      : frame;
-  };
+async function fenceLostFiles(invocation: Invocation, files: CommandFiles): Promise<LostFiles> {
+  invocation.isBetweenAttempts = true;
+  // A detached job is retried as soon as it is reported as lost, so it must wait for any disk.
+  const timeoutMs = invocation.request.detached === undefined ? undefined : UNLIMITED_TIMEOUT_MS;
+  return { fence: await files.fence?.(timeoutMs), unobservedDirectory: files.unobservedDirectory };
 }

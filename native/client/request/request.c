@@ -49,6 +49,7 @@ enum {
 	TAG_IS_STDIN_OWNER_ONLY = 65,
 	TAG_ALLOWED_PATH = 66,
 	TAG_REQUESTED_LEASE_MS = 67,
+	TAG_CLIENT_PID_NAMESPACE = 69,
 };
 
 static void put_terminal(struct buffer *buffer, const struct terminal *terminal)
@@ -187,6 +188,14 @@ static void put_input_sources(struct buffer *buffer, const struct input_file *fi
 	                   (file->status.st_mode & (S_IRGRP | S_IROTH)) == 0);
 }
 
+static void put_client_pid(struct buffer *buffer)
+{
+	struct stat namespace;
+	put_number(buffer, TAG_CLIENT_PID, (uint64_t)getpid());
+	if (stat("/proc/self/ns/pid", &namespace) == 0)
+		put_number(buffer, TAG_CLIENT_PID_NAMESPACE, namespace.st_ino);
+}
+
 static void put_request(struct request *request, const char *directory)
 {
 	const struct options *options = request->options;
@@ -226,7 +235,7 @@ static void put_request(struct request *request, const char *directory)
 	/* The agent must not retry a detached job, because the job's supervisor does that. */
 	put_nonzero_number(buffer, TAG_RETRIES, options->is_detached ? 0 : options->retries);
 	put_nonzero_number(buffer, TAG_REQUESTED_LEASE_MS, options->lease_ms);
-	put_number(buffer, TAG_CLIENT_PID, (uint64_t)getpid());
+	put_client_pid(buffer);
 	put_remote_shell_environment(buffer);
 }
 

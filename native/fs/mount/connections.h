@@ -198,11 +198,13 @@ const char *format_anchor_name(uint64_t id, char name[ANCHOR_NAME_BYTES]);
 void adapt_foreign_response(const struct connection *connection, const struct fuse_in_header *request,
                             uint8_t *body, size_t length);
 /*
- * If a request has changed a foreign inode, invalidates it on its own connection and delivers the response
- * afterwards. Returns false if the caller must deliver the response.
+ * If a request has changed a file or a directory without the knowledge of its filesystem's own connection,
+ * invalidates it there and delivers the response afterwards. Returns false if the caller must deliver the response.
  */
 bool defer_until_invalidated(const struct remote_fs *fs, const struct fuse_in_header *request,
                              const struct fuse_out_header *response);
+/* Returns true if the request changes a file or a directory. */
+bool is_change(const struct fuse_in_header *request);
 
 /* notifier.c */
 

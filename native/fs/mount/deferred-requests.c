@@ -7,8 +7,6 @@
  * - A command's changes follow its write-backs. Before Linux 6.16, munmap(2) does not wait for those.
  */
 #include <errno.h>
-#include <signal.h>
-#include <stdlib.h>
 
 #include "mount.h"
 
@@ -33,10 +31,9 @@ static bool accesses_file(const struct deferred_message *message, const void *no
 	return is_read_or_write(get_header(message)) && message->label.nodeid == *(const uint64_t *)nodeid;
 }
 
-static bool is_interrupted_by(const struct deferred_message *message, const void *interrupt)
+static bool has_id(const struct deferred_message *message, const void *id)
 {
-	const struct fuse_interrupt_in *in = (const void *)((const struct fuse_in_header *)interrupt + 1);
-	return get_header(message)->unique == in->unique;
+	return get_header(message)->unique == *(const uint64_t *)id;
 }
 
 /* Returns true for a write-back, and for any request that can only have been deferred in order to follow one. */
@@ -55,10 +52,11 @@ static bool must_precede(const struct deferred_message *earlier, const void *con
 		return false;
 	/* The file server ignores the interruption of a lock request that it has not seen. */
 	if (header->opcode == FUSE_INTERRUPT)
-		return is_interrupted_by(earlier, header) && !is_read_or_write(get_header(earlier));
+		return has_id(earlier, &((const struct fuse_interrupt_in *)(header + 1))->unique) &&
+		       !is_read_or_write(get_header(earlier));
 	return (is_read_or_write(header) && accesses_file(earlier, &header->nodeid)) ||
-	       (earlier->label.command == request->command && holds_back_changes(get_header(earlier)) &&
-	        !is_query(header->opcode));
+	       (((earlier->label.command ^ request->command) & ~DAEMON_BIT) == 0 &&
+	        holds_back_changes(get_header(earlier)) && !is_query(header->opcode));
 }
 
 bool try_defer_request(struct remote_fs *fs, const struct fuse_in_header *header, uint32_t command,
@@ -80,21 +78,15 @@ bool has_deferred_access(const struct remote_fs *fs, uint64_t nodeid)
 	return find_deferred_message(&fs->wire, accesses_file, &nodeid) != NULL;
 }
 
-/* The kernel turns a signal that terminates a process into a pending SIGKILL for each of its threads. */
-static bool is_terminating(const struct remote_fs *fs, uint32_t thread)
+bool try_cancel_write(struct remote_fs *fs, uint64_t id)
 {
-	char text[STATUS_BYTES];
-	uint64_t pending = strtoull(read_status_field(fs->proc, (pid_t)thread, "\nSigPnd:", text), NULL, 16);
-	return (pending & 1 << (SIGKILL - 1)) != 0;
-}
-
-bool try_cancel_write(struct remote_fs *fs, const struct fuse_in_header *interrupt)
-{
-	struct deferred_message *message = find_deferred_message(&fs->wire, is_interrupted_by, interrupt);
-	if (message == NULL || get_header(message)->opcode != FUSE_WRITE ||
-	    !is_terminating(fs, get_header(message)->pid))
+	const struct pending_request *request = map_get(&fs->pending.by_id, id);
+	if (request == NULL || request->header.opcode != FUSE_WRITE || is_made_by_kernel(&request->header))
 		return false;
-	kernel_respond(fs, get_header(message), EINTR, "", 0);
+	struct deferred_message *message = find_deferred_message(&fs->wire, has_id, &id);
+	if (message == NULL || !is_being_killed(fs, &request->origin))
+		return false;
+	kernel_respond(fs, get_header(message), EIO, "", 0);
 	cancel_deferred_message(&fs->wire, message);
 	return true;
 }

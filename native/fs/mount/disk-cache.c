@@ -26,7 +26,7 @@ enum {
 };
 
 /* A request whose response has not arrived yet. */
-struct pending_request {
+struct cache_request {
 	struct fuse_in_header header;
 	/* The range being read. Size 0 means the whole file, which must not exceed PREFETCH_BYTES_MAX. */
 	struct fuse_read_in range;
@@ -138,7 +138,7 @@ size_t disk_cache_begin_request(struct disk_cache *cache, const struct fuse_in_h
 	if ((name == NULL && header->opcode != FUSE_READ && header->opcode != FUSE_READDIRPLUS) ||
 	    !path_table_resolve(&cache->paths, header->nodeid, name, path))
 		return 0;
-	struct pending_request *pending_request = allocate(1, sizeof *pending_request + strlen(path) + 1);
+	struct cache_request *pending_request = allocate(1, sizeof *pending_request + strlen(path) + 1);
 	pending_request->header = *header;
 	strcpy(pending_request->path, path);
 	if (header->opcode == FUSE_READ)
@@ -153,7 +153,7 @@ size_t disk_cache_begin_request(struct disk_cache *cache, const struct fuse_in_h
 	return HASH_BYTES;
 }
 
-static void remove_pending_request(struct disk_cache *cache, struct pending_request *pending_request)
+static void remove_pending_request(struct disk_cache *cache, struct cache_request *pending_request)
 {
 	map_put(&cache->pending_requests, pending_request->header.unique, NULL);
 	free(pending_request->candidate);
@@ -197,7 +197,7 @@ static bool evict_if_private(const struct disk_cache *cache, uint64_t nodeid, co
 void disk_cache_record_response(struct disk_cache *cache, const struct fuse_out_header *response,
                                 size_t length)
 {
-	struct pending_request *pending_request =
+	struct cache_request *pending_request =
 		length < sizeof *response ? NULL : map_get(&cache->pending_requests, response->unique);
 	if (pending_request == NULL)
 		return;
@@ -230,7 +230,7 @@ void disk_cache_record_response(struct disk_cache *cache, const struct fuse_out_
 const void *disk_cache_rebuild_response(struct disk_cache *cache, const void *header, size_t *length)
 {
 	const struct fuse_out_header *response = header;
-	struct pending_request *pending_request =
+	struct cache_request *pending_request =
 		*length < sizeof *response ? NULL : map_get(&cache->pending_requests, response->unique);
 	if (pending_request == NULL || pending_request->candidate_length == 0 || *length > HEADER_BYTES_MAX)
 		return NULL;

@@ -260,7 +260,7 @@ bool try_fast_path(struct remote_fs *fs, const struct fuse_in_header *header)
 		kernel_respond(fs, header, 0, "", 0);
 		return true;
 	case FUSE_INTERRUPT:
-		return try_cancel_write(fs, header);
+		return try_cancel_write(fs, ((const struct fuse_interrupt_in *)(header + 1))->unique);
 	case FUSE_GETXATTR:
 	case FUSE_LISTXATTR:
 		return try_absent_xattr(fs, header);

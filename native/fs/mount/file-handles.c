@@ -15,12 +15,13 @@ struct handle *handles_find(const struct handles *handles, uint64_t id)
 	return map_get(&handles->by_id, id);
 }
 
-struct handle *handles_add(struct handles *handles, uint64_t id, const struct fuse_in_header *request)
+struct handle *handles_add(struct remote_fs *fs, uint64_t id, const struct fuse_in_header *request)
 {
+	const struct pending_request *pending = map_get(&fs->pending.by_id, request->unique);
 	struct handle *handle = allocate(1, sizeof *handle);
 	*handle = (struct handle){
-		.id = id, .command = request->pid, .filesystem = request->nodeid >> FILESYSTEM_SHIFT};
-	map_put(&handles->by_id, id, handle);
+		.id = id, .origin = pending->origin, .filesystem = request->nodeid >> FILESYSTEM_SHIFT};
+	map_put(&fs->handles.by_id, id, handle);
 	return handle;
 }
 

@@ -6,6 +6,7 @@
  * The kernel may then have two inodes for one file. To keep them coherent, a writable connection caches nothing
  * about a foreign inode, and a change through it invalidates the inode on the filesystem's own connection.
  */
+#include <fcntl.h>
 #include <string.h>
 
 #include "mount.h"
@@ -135,15 +136,21 @@ static const char *find_changed_name(const struct fuse_in_header *request)
 	}
 }
 
+bool is_change(const struct fuse_in_header *request)
+{
+	uint32_t opcode = request->opcode;
+	return opcode == FUSE_WRITE || opcode == FUSE_SETATTR || opcode == FUSE_FALLOCATE ||
+	       opcode == FUSE_SETXATTR || opcode == FUSE_REMOVEXATTR || find_changed_name(request) != NULL ||
+	       (opcode == FUSE_OPEN && ((const struct fuse_open_in *)(request + 1))->flags & O_TRUNC);
+}
+
 bool defer_until_invalidated(const struct remote_fs *fs, const struct fuse_in_header *request,
                              const struct fuse_out_header *response)
 {
 	struct connection *owner = find_connection(fs, request->nodeid >> FILESYSTEM_SHIFT, 0);
 	const char *name = find_changed_name(request);
 	uint32_t opcode = request->opcode;
-	bool changes_inode = opcode == FUSE_WRITE || opcode == FUSE_SETATTR || opcode == FUSE_FALLOCATE ||
-	                     opcode == FUSE_SETXATTR || opcode == FUSE_REMOVEXATTR;
-	if (owner == NULL || (name == NULL && !changes_inode))
+	if (owner == NULL || !is_change(request))
 		return false;
 	struct notifier *notifier = &owner->dentry_notifier;
 	if (name == NULL)

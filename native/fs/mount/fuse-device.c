@@ -109,12 +109,21 @@ static void route_response(struct remote_fs *fs, const struct fuse_out_header *h
 void kernel_send(struct remote_fs *fs, const void *bytes, size_t length)
 {
 	const struct fuse_out_header *header = bytes;
-	if (length >= sizeof *header && length == header->len)
+	if (length >= sizeof *header && length == header->len &&
+	    finish_pending_request(fs, header, header + 1))
 		route_response(fs, header, header + 1);
 }
 
 void kernel_respond(struct remote_fs *fs, const struct fuse_in_header *request, int error, const void *body,
                     size_t length)
+{
+	struct fuse_out_header header = {(uint32_t)(sizeof header + length), -error, request->unique};
+	if (finish_pending_request(fs, &header, body))
+		route_response(fs, &header, body);
+}
+
+void kernel_respond_early(struct remote_fs *fs, const struct fuse_in_header *request, int error,
+                          const void *body, size_t length)
 {
 	struct fuse_out_header header = {(uint32_t)(sizeof header + length), -error, request->unique};
 	route_response(fs, &header, body);

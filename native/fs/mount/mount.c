@@ -118,6 +118,10 @@ static bool on_message(void *receiver, const struct message *message, const void
 		if (message->length == sizeof(uint64_t))
 			retire_connections(fs, *(const uint64_t *)body);
 		return true;
+	case MESSAGE_FILESYSTEM_BLOCKED:
+		if (message->length == sizeof(uint64_t))
+			record_blocked_filesystem(fs, *(const uint64_t *)body);
+		return true;
 	case MESSAGE_WRITE_CREDIT:
 		if (message->length == sizeof(struct write_credit))
 			set_write_credit(&fs->handles, body);
@@ -145,6 +149,7 @@ static bool poll_once(struct remote_fs *fs)
 {
 	enum { FROM_SERVER, TO_SERVER, NOTIFIERS, BROKER, FIRST_CONNECTION };
 	struct wire *wire = &fs->wire;
+	int wait_ms = abandon_due_requests(fs);
 	struct pollfd watched[FIRST_CONNECTION + CONNECTIONS_MAX] = {
 		[FROM_SERVER] = {.fd = wire->input, .events = POLLIN},
 		[TO_SERVER] = {.fd = buffer_length(&wire->queued) > 0 ? wire->output : -1, .events = POLLOUT},
@@ -155,7 +160,7 @@ static bool poll_once(struct remote_fs *fs)
 	for (size_t i = 0; i < count; i += 1)
 		watched[FIRST_CONNECTION + i] =
 			(struct pollfd){.fd = fs->connections.all[i]->device, .events = POLLIN};
-	if (poll(watched, FIRST_CONNECTION + count, -1) < 0)
+	if (poll(watched, FIRST_CONNECTION + count, wait_ms) < 0)
 		return errno == EINTR;
 	/* Without the broker, new commands would lock directories on this node only. */
 	if (watched[BROKER].revents)

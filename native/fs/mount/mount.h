@@ -16,6 +16,7 @@
 #include "connections.h"
 #include "map.h"
 #include "disk-cache.h"
+#include "pending-requests.h"
 #include "sparse-copy.h"
 #include "wire.h"
 
@@ -36,8 +37,11 @@ struct prefetch_cache {
 /* A file handle that is open for writing, or that has been used for locking. */
 struct handle {
 	uint64_t id;
-	/* The command that opened the file. Requests that the kernel makes on its own, such as RELEASE, have none. */
-	uint32_t command;
+	/*
+	 * Who has opened the file, for the requests that the kernel makes on its own, such as RELEASE. `thread` is the
+	 * latest user, and `is_daemon` is true if any user was one.
+	 */
+	struct origin origin;
 	/* The number of the file's filesystem (FILESYSTEM_SHIFT). */
 	uint64_t filesystem;
 	/* True if the open created or truncated the file. */
@@ -129,6 +133,7 @@ struct remote_fs {
 	/* Each inode's mask of `enum inode_hint`, in place of a pointer. */
 	struct map hints;
 	struct handles handles;
+	struct pending_requests pending;
 	struct twins twins;
 	/*
 	 * The files that may have been replaced by another file at the same path, while the kernel still caches
@@ -182,10 +187,10 @@ bool try_defer_request(struct remote_fs *fs, const struct fuse_in_header *header
 /* Returns true if a READ or WRITE of the file is deferred. */
 bool has_deferred_access(const struct remote_fs *fs, uint64_t nodeid);
 /*
- * Fails the deferred WRITE that an INTERRUPT refers to, if a signal is terminating its process. As on a local disk,
- * other signals do not interrupt a write. Returns false if nothing was done.
+ * Fails and discards the deferred WRITE with this ID, if its process is being killed. As on a local disk, other signals
+ * do not interrupt a write. Returns false if nothing was done.
  */
-bool try_cancel_write(struct remote_fs *fs, const struct fuse_in_header *interrupt);
+bool try_cancel_write(struct remote_fs *fs, uint64_t id);
 
 /* fuse-device.c */
 
@@ -201,6 +206,9 @@ void kernel_invalidate(const struct remote_fs *fs, const struct fuse_out_header 
 /* Responds to `request`. `error` is a positive errno value, or 0. */
 void kernel_respond(struct remote_fs *fs, const struct fuse_in_header *request, int error, const void *body,
                     size_t length);
+/* Like kernel_respond, but a pending request stays pending (pending-requests.h). */
+void kernel_respond_early(struct remote_fs *fs, const struct fuse_in_header *request, int error,
+                          const void *body, size_t length);
 /* Returns true if the request came from a read-only mount of system directories. */
 bool is_system_mount(const struct fuse_in_header *header);
 
@@ -217,8 +225,8 @@ void record_readdir_end(struct remote_fs *fs, const struct readdir_end *end, siz
 
 /* Returns the handle with this ID, or NULL. */
 struct handle *handles_find(const struct handles *handles, uint64_t id);
-/* Adds a handle for the inode and the command of a request that is being forwarded. */
-struct handle *handles_add(struct handles *handles, uint64_t id, const struct fuse_in_header *request);
+/* Adds a handle for the inode and the origin of a pending request. */
+struct handle *handles_add(struct remote_fs *fs, uint64_t id, const struct fuse_in_header *request);
 /* Records the request whose response confirms the handle's open and its writes so far. NULL means none. */
 void handles_await_response(struct handles *handles, struct handle *handle,
                             const struct fuse_in_header *request);
@@ -253,8 +261,17 @@ enum { STATUS_BYTES = 4096 };
 const char *read_status_field(int proc, pid_t pid, const char *label, char text[STATUS_BYTES]);
 /* Like read_status_field, but returns the field as a process ID, or 0. */
 pid_t read_status_pid(int proc, pid_t pid, const char *label);
-/* Returns the ID of the command to which a thread belongs, or 0. */
-uint32_t find_command_of_process(const struct remote_fs *fs, uint32_t thread);
+/* Finds the command to which a thread belongs. */
+struct origin find_origin(const struct remote_fs *fs, pid_t thread);
+/* Returns true for a write-back or a release. The PID in such a request, if any, is that of an arbitrary thread. */
+bool is_made_by_kernel(const struct fuse_in_header *header);
+/* Finds out who has made a request. `handle` is the one that it uses, or NULL. */
+struct origin find_request_origin(const struct remote_fs *fs, const struct fuse_in_header *header,
+                                  struct handle *handle);
+/* Returns true if the supervisor has given up on the command or is gone, and the origin does not outlive that. */
+bool is_command_canceled(const struct remote_fs *fs, const struct origin *origin);
+/* Returns true if the origin's command is canceled, or a signal is terminating its thread. */
+bool is_being_killed(const struct remote_fs *fs, const struct origin *origin);
 
 /* twins.c */
 

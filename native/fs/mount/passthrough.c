@@ -85,7 +85,7 @@ static void prepare_open(struct remote_fs *fs, const struct fuse_in_header *head
 	}
 	if (!is_new_file && (in->flags & O_ACCMODE) == O_RDONLY)
 		return;
-	struct handle *handle = handles_add(&fs->handles, header->unique, header);
+	struct handle *handle = handles_add(fs, header->unique, header);
 	handle->was_empty = is_new_file || in->flags & O_TRUNC;
 	handles_await_response(&fs->handles, handle, header);
 }
@@ -93,7 +93,7 @@ static void prepare_open(struct remote_fs *fs, const struct fuse_in_header *head
 static void prepare_lock(struct remote_fs *fs, const struct fuse_in_header *header, struct handle *handle)
 {
 	if (handle == NULL)
-		handle = handles_add(&fs->handles, ((const struct fuse_lk_in *)(header + 1))->fh, header);
+		handle = handles_add(fs, ((const struct fuse_lk_in *)(header + 1))->fh, header);
 	handle->needs_flush = true;
 	if (handle->pending_opcode == FUSE_FLUSH)
 		handles_await_response(&fs->handles, handle, NULL);
@@ -136,10 +136,12 @@ static void prepare_to_forward(struct remote_fs *fs, struct fuse_in_header *head
 		break;
 	case FUSE_IOCTL:
 		if (handle == NULL)
-			handles_add(&fs->handles, ((const struct fuse_ioctl_in *)(header + 1))->fh, header);
+			handles_add(fs, ((const struct fuse_ioctl_in *)(header + 1))->fh, header);
 		break;
 	case FUSE_RELEASE:
 	case FUSE_RELEASEDIR:
+		if (handle != NULL && is_command_canceled(fs, &handle->origin))
+			((struct fuse_release_in *)(header + 1))->release_flags |= RELEASE_CANCELED_FLAG;
 		if (handle != NULL)
 			handles_remove(&fs->handles, handle);
 		kernel_respond(fs, header, 0, "", 0);
@@ -185,23 +187,14 @@ void commit_deferred_request(void *fs, struct deferred_message *message)
 	commit_request(fs, (void *)message->body, message->label.command);
 }
 
-static uint32_t find_request_command(const struct remote_fs *fs, const struct fuse_in_header *header)
-{
-	const struct handle *handle = find_request_handle(fs, header);
-	const struct fuse_ioctl_in *ioctl = (const void *)(header + 1);
-	if (handle != NULL)
-		return handle->command;
-	/* The syscall broker makes an IOCTL on behalf of another process. */
-	return find_command_of_process(fs, header->opcode == FUSE_IOCTL
-	                                           ? (uint32_t)(ioctl->arg >> IOCTL_THREAD_SHIFT)
-	                                           : header->pid);
-}
-
 static void forward_request(struct remote_fs *fs, struct fuse_in_header *header)
 {
 	uint8_t hash[HASH_BYTES];
+	struct origin origin = find_request_origin(fs, header, find_request_handle(fs, header));
+	if (!add_pending_request(fs, header, origin))
+		return;
 	size_t hash_length = disk_cache_begin_request(&fs->disk_cache, header, hash);
-	uint32_t command = find_request_command(fs, header);
+	uint32_t command = origin.command | (origin.is_daemon ? DAEMON_BIT : 0);
 	if (try_defer_request(fs, header, command, hash, hash_length))
 		return;
 	commit_request(fs, header, command);

@@ -101,7 +101,7 @@ void finish_program_search(struct remote_fs *fs, struct program_search *search)
 	struct map commands = {0};
 	/* Find all commands first, because killing a process changes the parent of its children. */
 	for (size_t i = 0; i < search->process_count; i += 1) {
-		uint32_t command = find_command_of_process(fs, (uint32_t)search->processes[i]);
+		uint32_t command = find_origin(fs, search->processes[i]).command;
 		if (map_get(&commands, command) == NULL)
 			wire_send(&fs->wire, MESSAGE_PROGRAM_KILLED, &command, sizeof command, search->path,
 			          strlen(search->path));

@@ -23,7 +23,7 @@ static bool is_writing_elsewhere(const struct handles *handles, const struct han
 {
 	size_t cursor = 0;
 	for (const struct handle *each; (each = map_next(&handles->by_id, &cursor)) != NULL;)
-		if (each->unconfirmed_bytes > 0 && each->command == handle->command &&
+		if (each->unconfirmed_bytes > 0 && each->origin.command == handle->origin.command &&
 		    each->filesystem != handle->filesystem)
 			return true;
 	return false;

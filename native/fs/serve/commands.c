@@ -13,9 +13,11 @@
 #include "memory.h"
 #include "sandbox.h"
 
-/* Stands for all fenced commands that have ended, because their requests may arrive at any later time. */
-static struct command ended_fenced_command = {
-	.reference_count = 1, .fence = FENCE_CLOSING_FILES, .client_pidfd = -1};
+/* These stand for all fenced commands that have ended, because their requests may arrive at any later time. */
+static struct command fenced_commands[] = {
+	[FENCE_KEEPING_FILES] = {.reference_count = 1, .fence = FENCE_KEEPING_FILES, .client_pidfd = -1},
+	[FENCE_CLOSING_FILES] = {.reference_count = 1, .fence = FENCE_CLOSING_FILES, .client_pidfd = -1},
+};
 
 void begin_command(struct server *server, uint32_t id, pid_t client, bool has_journal)
 {
@@ -35,9 +37,10 @@ void end_command(struct server *server, uint32_t id)
 	pthread_mutex_lock(&server->lock);
 	struct command *command = id == 0 ? NULL : map_get(&server->commands, id);
 	bool is_fenced = command != NULL && command->fence != FENCE_NONE;
-	ended_fenced_command.reference_count += is_fenced;
+	if (is_fenced)
+		fenced_commands[command->fence].reference_count += 1;
 	if (command != NULL)
-		map_put(&server->commands, id, is_fenced ? &ended_fenced_command : NULL);
+		map_put(&server->commands, id, is_fenced ? &fenced_commands[command->fence] : NULL);
 	pthread_mutex_unlock(&server->lock);
 	if (command == NULL)
 		return;

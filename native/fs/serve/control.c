@@ -19,9 +19,10 @@
  *   ID begin COMMAND [PID]    register the numeric ID of a command that is about to start. It can change files only
  *                             while its client, PID, exists
  *   ID begin ... journal      the same, and keep a journal (journal.h), which is reported once the command is fenced
+ *   ID drain COMMAND          wait briefly for the acknowledged writes of the command that have arrived
  *   ID fence COMMAND          refuse the command's changes from now on, close its files and release its locks. Send it
  *                             before `end`. The response never waits for the node, but does wait for a blocked disk
- *   ID fence COMMAND keep     the same, but leave files open and locked for background processes
+ *   ID fence COMMAND keep     the same, but leave files open and locked, and let its daemons continue
  *   ID end COMMAND            report what the command has lost, once its files are closed
  *   ID end COMMAND now        the same, without waiting for files that background processes may keep open
  *   ID sync                   respond once the remote kernel has processed all invalidations so far
@@ -79,6 +80,8 @@ struct barrier {
 		 * command's exit, and a program cannot be executed while it is open for writing.
 		 */
 		BARRIER_END,
+		/* Waits until `command` has no pending writes, or until the deadline. */
+		BARRIER_DRAIN,
 		/* Waits until the fence of `command` is complete. */
 		BARRIER_FENCE,
 	} kind;
@@ -191,6 +194,9 @@ static void on_control_command(struct control *control, char *line)
 		send_to_agent(id, "%s", "");
 	} else if (strcmp(name, "end") == 0) {
 		await_end(control, id, arguments);
+	} else if (strcmp(name, "drain") == 0) {
+		add_barrier(control, id, BARRIER_DRAIN, "")->command =
+			acquire_command(server, (uint32_t)strtoul(arguments, NULL, 10));
 	} else if (strcmp(name, "fence") == 0) {
 		await_fence(control, id, arguments);
 	} else if (strcmp(name, "release") == 0) {
@@ -240,6 +246,8 @@ static bool is_ready(struct server *server, const struct barrier *barrier)
 		return are_descriptors_released(server);
 	if (barrier->kind == BARRIER_END)
 		return barrier->command->handle_count == 0 && server->pending_program_changes == 0;
+	if (barrier->kind == BARRIER_DRAIN)
+		return !has_pending_writes(server, barrier->command);
 	if (barrier->kind == BARRIER_FENCE)
 		return is_fence_complete(barrier->command);
 	pthread_mutex_lock(&server->lock);

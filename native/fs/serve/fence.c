@@ -92,18 +92,20 @@ int run_unless_fenced(struct filesystem *fs, struct request *request, request_ha
 	struct command *command = request->command;
 	if (is_harmless(request))
 		return handler(fs, request);
-	if (!begin_change(fs->server, command))
+	if (!begin_change(fs->server, command, request->header))
 		return request->header->opcode == FUSE_WRITE ? refuse_write(fs, request) : EIO;
 	int result = run_with_journal(fs, request, handler);
 	end_change(fs->server, command);
 	return result;
 }
 
-bool begin_change(struct server *server, struct command *command)
+bool begin_change(struct server *server, struct command *command, const struct fuse_in_header *header)
 {
 	/* Counting comes first, so that either this thread sees the fence, or the main thread sees the change. */
 	command->change_count += 1;
-	if (command->fence == FENCE_NONE && !has_client_exited(command))
+	enum fence fence = command->fence;
+	if (fence == FENCE_NONE ? !has_client_exited(command)
+	                        : fence == FENCE_KEEPING_FILES && header->pid & DAEMON_BIT)
 		return true;
 	end_change(server, command);
 	return false;

@@ -8,8 +8,8 @@
 #include "request.h"
 
 /*
- * Fences a command, and asks the workers to release its files. With `keeps_files`, they stay open and locked for the
- * processes that it has left behind. Only the main thread may call this function.
+ * Fences a command, and asks the workers to release its files. With `keeps_files`, they stay open and locked, and
+ * the daemons that it has left behind are exempt. Only the main thread may call this function.
  */
 void fence_command(struct server *server, struct command *command, bool keeps_files);
 /* Returns true once a fenced command has no change in progress, and its files have been released. */
@@ -18,8 +18,8 @@ bool is_fence_complete(const struct command *command);
 void fence_all_commands(struct server *server);
 /* Runs `handler`, unless the request would change something and its command is fenced. */
 int run_unless_fenced(struct filesystem *fs, struct request *request, request_handler *handler);
-/* Returns false if the command is fenced. Otherwise no fence is complete until end_change is called. */
-bool begin_change(struct server *server, struct command *command);
+/* Returns false if a fence applies to the request. Otherwise no fence is complete until end_change is called. */
+bool begin_change(struct server *server, struct command *command, const struct fuse_in_header *header);
 /* Ends what a successful begin_change has begun. */
 void end_change(struct server *server, struct command *command);
 /* Releases the files of fenced commands, if fence_command has asked this worker to. */

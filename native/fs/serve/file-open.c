@@ -154,6 +154,8 @@ int do_release(struct filesystem *fs, struct request *request)
 	struct handle *handle = find_handle(fs, request->inode, in->fh);
 	drop_locks(fs, request->header->nodeid, in->lock_owner);
 	drop_handle_locks(fs, in->fh);
+	if (handle != NULL && in->release_flags & RELEASE_CANCELED_FLAG)
+		report_open_file(fs, handle);
 	if (handle != NULL)
 		remove_handle(fs, handle);
 	return NO_RESPONSE;

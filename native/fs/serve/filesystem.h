@@ -102,6 +102,8 @@ struct filesystem {
 	/* The `grant_tags` of all inodes, and those whose rules have been removed since (policy-control.c). */
 	_Atomic uint64_t grant_tags;
 	_Atomic uint64_t revoked_tags;
+	/* When the worker started its current task, or 0. */
+	_Atomic int64_t task_start_ms;
 	/* When the worker entered its current BLOCKING_CALL, or 0. It cannot leave while a stand-in holds the lock. */
 	_Atomic int64_t blocked_since_ms;
 	pthread_mutex_t stand_in_lock;
@@ -163,6 +165,8 @@ void append_task(struct filesystem *fs, struct task *task);
 void wake_worker(struct filesystem *fs);
 /* Starts the workers for which no thread was available. Call it periodically. */
 void retry_worker_starts(struct server *server);
+/* Sends MESSAGE_FILESYSTEM_BLOCKED for each worker that is stuck in a task. Call it periodically. */
+void report_blocked_workers(struct server *server);
 /* Starts a detached thread. Returns false if the system is out of threads. */
 bool start_thread(void *(*run)(void *argument), void *argument);
 

@@ -253,7 +253,7 @@ static void remove_waiter(struct lock_waiter **pprev)
 /* Like try_lock, but fails the request if its command has been fenced in the meantime. */
 static bool retry_lock(struct filesystem *fs, struct lock_waiter *waiter)
 {
-	if (!begin_change(fs->server, waiter->command)) {
+	if (!begin_change(fs->server, waiter->command, &waiter->header)) {
 		send_response(fs->server, &waiter->header, EIO, NULL, 0);
 		return true;
 	}

@@ -59,7 +59,7 @@ static void pass_on(struct filesystem *fs, struct task *task)
 void post_request(struct filesystem *fs, struct task *task)
 {
 	const struct fuse_in_header *header = (const void *)task->bytes;
-	struct command *command = task->command = acquire_command(fs->server, header->pid);
+	struct command *command = task->command = acquire_command(fs->server, header->pid & ~DAEMON_BIT);
 	task->destination = fs;
 	pthread_mutex_lock(&fs->server->lock);
 	struct pending_writes *earlier = must_follow_writes(header) ? command->pending_writes : NULL;
@@ -76,12 +76,24 @@ void post_request(struct filesystem *fs, struct task *task)
 		post_task(fs, task);
 }
 
+bool has_pending_writes(struct server *server, const struct command *command)
+{
+	pthread_mutex_lock(&server->lock);
+	const struct pending_writes *each = command->pending_writes;
+	while (each != NULL && each->count == 0)
+		each = each->next;
+	pthread_mutex_unlock(&server->lock);
+	return each != NULL;
+}
+
 void finish_request(struct server *server, struct task *task)
 {
 	if (task->counted_in != NULL) {
 		pthread_mutex_lock(&server->lock);
-		task->counted_in->count -= 1;
+		bool is_drained = --task->counted_in->count == 0;
 		pthread_mutex_unlock(&server->lock);
+		if (is_drained && server->has_barriers)
+			wake_main_thread(server);
 	}
 	release_command(task->command);
 	free_task(server, task);

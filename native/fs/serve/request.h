@@ -71,6 +71,8 @@ void release_fenced_directories(struct filesystem *fs);
 
 /* Queues a request for the worker of `fs`, behind its command's earlier writes to any filesystem. */
 void post_request(struct filesystem *fs, struct task *task);
+/* Returns true if any acknowledged write of the command is still queued. */
+bool has_pending_writes(struct server *server, const struct command *command);
 /* Frees a task that post_request has queued. */
 void finish_request(struct server *server, struct task *task);
 

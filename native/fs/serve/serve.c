@@ -97,6 +97,7 @@ static void run_periodic_work_if_due(struct session *session)
 		return;
 	balance_watches(&session->server);
 	retry_worker_starts(&session->server);
+	report_blocked_workers(&session->server);
 	session->next_periodic_work_ms = now_ms() + PERIODIC_WORK_MS;
 }
 

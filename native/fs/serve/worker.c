@@ -13,6 +13,8 @@ enum {
 	IDLE_MS = 30 * 1000,
 	/* How long to retry starting a worker. Other programs may briefly use up the limit on processes. */
 	START_TIMEOUT_MS = 60 * 1000,
+	/* A worker counts as blocked once a single task has taken this long. */
+	BLOCKED_MS = 1000,
 	/* musl's default of 128 KiB is too small for recursion over a directory tree. */
 	STACK_BYTES = 4 * 1024 * 1024,
 };
@@ -118,7 +120,9 @@ static void *run_worker(void *argument)
 	void *response = fs->response = reallocate(NULL, DATA_BYTES_MAX, 1);
 	for (struct task *task; wait_for_work(fs, &task);) {
 		if (task != NULL) {
+			fs->task_start_ms = now_ms();
 			task->run(fs, task);
+			fs->task_start_ms = 0;
 			flush_and_fence(fs);
 		}
 		/*
@@ -158,6 +162,18 @@ void retry_worker_starts(struct server *server)
 	for (size_t i = 0; i < server->filesystem_count; i += 1)
 		if (server->filesystems[i]->mailbox.start_deadline_ms != 0)
 			wake_worker(server->filesystems[i]);
+	pthread_mutex_unlock(&server->lock);
+}
+
+void report_blocked_workers(struct server *server)
+{
+	pthread_mutex_lock(&server->lock);
+	for (uint64_t number = 0; number < server->filesystem_count && !wire_is_congested(&server->wire);
+	     number += 1) {
+		int64_t start_ms = server->filesystems[number]->task_start_ms;
+		if (start_ms != 0 && now_ms() - start_ms >= BLOCKED_MS)
+			wire_send(&server->wire, MESSAGE_FILESYSTEM_BLOCKED, &number, sizeof number, NULL, 0);
+	}
 	pthread_mutex_unlock(&server->lock);
 }
 

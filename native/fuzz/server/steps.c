@@ -47,6 +47,8 @@ static void send_fuse_request(struct session *session, const struct step *step, 
 	struct fuse_in_header *header = &request.buffer.header;
 	build_request(session, step, opcode, &request.buffer);
 	header->pid = step->flags & FROM_OTHER_COMMAND ? 2 : step->flags & FROM_UNKNOWN_COMMAND ? 0 : 1;
+	if (step->flags & FROM_OTHER_COMMAND && step->flags & FROM_UNKNOWN_COMMAND)
+		header->pid |= DAEMON_BIT;
 	if ((step->flags & FROM_SYSTEM_MOUNT) == FROM_SYSTEM_MOUNT)
 		header->unique |= SYSTEM_MOUNT_BIT;
 	if ((step->flags & TRUNCATED) == TRUNCATED)
@@ -75,6 +77,7 @@ static void send_control(struct session *session, const struct step *step)
 		"mount node-system",
 		"mount node " WORKING_DIRECTORY "/d/c",
 		"mount node-file /etc/a",
+		"drain 1",
 		"fence 1",
 		"fence 2 keep",
 	};

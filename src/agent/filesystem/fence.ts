@@ -3,7 +3,10 @@
  * disk, and describes the result to the user. The file server enforces the fence
  * (native/fs/serve/fence.h).
  */
+import { statSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { FinalFrame, Frame } from '../../core/wire/frame.ts';
+import type { Request } from '../../core/wire/request.ts';
 import type { FileEvent } from './file-server-process.ts';
 import { type Journal, parseJournal } from './journal.ts';
 
@@ -20,12 +23,63 @@ export interface Fence {
   readonly journal: Journal;
 }
 
+const DRAIN_TIMEOUT_MS = 1000;
 const LOST_TIMEOUT_MS = 10_000;
-/** Short, because a user who has pressed ^C is waiting. */
-const KILLED_TIMEOUT_MS = 400;
+const KILLED_TIMEOUT_MS = 1000;
+/** How long to wait for a fence after ^C during an outage, which must return the prompt within 2 s. */
+export const CANCELED_TIMEOUT_MS = 400;
+/** The longest delay that a timer accepts, about 25 days. */
+export const UNLIMITED_TIMEOUT_MS = 2 ** 31 - 1;
 /** These limits keep the message within a frame, and readable. */
 const NAMED_FILES_MAX = 5;
 const NAMED_BYTES_MAX = 1500;
+
+const pidNamespace = statSync('/proc/self/ns/pid', { throwIfNoEntry: false })?.ino ?? 0;
+
+/**
+ * Returns the PID with which the file server can watch the client, or 0. The file server notices a
+ * killed client by itself, because a script may write to the command's files before the agent does.
+ */
+export function getWatchablePid(
+  request: Pick<Request, 'clientPid' | 'clientPidNamespace'>,
+): number {
+  return request.clientPidNamespace === pidNamespace ? request.clientPid : 0;
+}
+
+/** Sends the control commands that fence one command. */
+interface Fencer {
+  /** Whether `drain` has been called, so that the command must be fenced before it ends. */
+  isDraining: boolean;
+  /**
+   * Waits briefly for the writes that the node has acknowledged so far. A process that has exited has
+   * waited for its own, but one that the command has left behind has not.
+   */
+  drain(): Promise<void>;
+  /** Sends `fence` on the first call. Returns the file server's response. */
+  send(): Promise<string>;
+}
+
+/** Creates the fencer of a command that the file server knows. */
+export function createFencer(
+  server: { send(command: string): Promise<string> },
+  commandId: number,
+  hasBackgroundProcesses: () => boolean,
+): Fencer {
+  let response: Promise<string> | undefined;
+  return {
+    isDraining: false,
+    async drain() {
+      this.isDraining = true;
+      if (!hasBackgroundProcesses()) return;
+      // The node responds to this command at once, and the response follows those writes.
+      const drained = server.send('check-unused').then(() => server.send(`drain ${commandId}`));
+      const timeout = sleep(DRAIN_TIMEOUT_MS, undefined, { ref: false });
+      await Promise.race([drained.catch(() => {}), timeout]);
+    },
+    send: () =>
+      (response ??= server.send(`fence ${commandId}${hasBackgroundProcesses() ? ' keep' : ''}`)),
+  };
+}
 
 /**
  * Waits for the file server's response to `fence`.

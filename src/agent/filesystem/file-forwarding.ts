@@ -16,7 +16,7 @@ import { findNativeProgram } from '../../system/native-programs.ts';
 import type { Channel } from '../transport/channel.ts';
 import { type FileEvent, startFileServer } from './file-server-process.ts';
 import type { CommandContext } from './command-grants.ts';
-import { awaitFence, isFenceEvent } from './fence.ts';
+import { awaitFence, createFencer, isFenceEvent } from './fence.ts';
 import { createRuleFinder, type CommandRules, type RuleFinder } from './export-policy.ts';
 import { createSessionRules, type SessionRules } from './session-rules.ts';
 import { isWithin } from './mount-table.ts';
@@ -49,6 +49,8 @@ export interface ForwardingOptions extends MountOptions {
   /** The paths given with --allow. */
   readonly allowedPaths: readonly string[];
   readonly context: CommandContext;
+  /** The process without which the command must not change files, or 0. */
+  readonly clientPid: number;
   /** Whether the file server records what the command changes, for a rollback. */
   readonly hasJournal: boolean;
 }
@@ -148,17 +150,12 @@ async function joinSession(
   });
   let hasBackgroundProcesses = false;
   let ending: Promise<void> | undefined;
-  let fencing: Promise<string> | undefined;
   let onEvent: ((event: FileEvent) => void) | undefined;
   const fenceEvents: FileEvent[] = [];
   listeners.set(commandId, (event) =>
     isFenceEvent(event) ? fenceEvents.push(event) : onEvent?.(event),
   );
-
-  function fence(): Promise<string> {
-    fencing ??= session.send(`fence ${commandId}${hasBackgroundProcesses ? ' keep' : ''}`);
-    return fencing;
-  }
+  const fencer = createFencer(session, commandId, () => hasBackgroundProcesses);
 
   function end(): Promise<void> {
     // Both go out at once, so that the file server responds to them together.
@@ -173,7 +170,9 @@ async function joinSession(
 
   try {
     // `begin` comes first, because until then the file server refuses the lookups of a mount.
-    runControlCommand(`begin ${commandId}${options.hasJournal ? ' journal' : ''}`).catch(() => {});
+    runControlCommand(
+      `begin ${commandId} ${options.clientPid}${options.hasJournal ? ' journal' : ''}`,
+    ).catch(() => {});
     const plan = await session.applyMountPlan(sharing);
     needsExport = !isWithin(directory, home) && getMountSource(plan, directory) === 'caller';
     // The command must see all local changes that were made before it was invoked.
@@ -195,13 +194,14 @@ async function joinSession(
     stopSignal: session.stopSignal,
     flushInvalidations: () => runControlCommand('sync'),
     subscribe: (listener) => void (onEvent = listener),
-    fence: (timeoutMs) => awaitFence(fence(), fenceEvents, timeoutMs),
+    fence: (timeoutMs) =>
+      fencer.drain().then(() => awaitFence(fencer.send(), fenceEvents, timeoutMs)),
     retain() {
       hasBackgroundProcesses = true;
       return namespaceUser.retain();
     },
     release(isRunning) {
-      if (isRunning) fence().catch(() => {});
+      if (isRunning || fencer.isDraining) fencer.send().catch(() => {});
       end().catch(() => {});
     },
     close: end,

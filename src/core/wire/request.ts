@@ -60,6 +60,7 @@ export const requestTags = {
   /** `--allow`: a path, repeated. */
   allowedPath: 66,
   leaseMs: 67,
+  clientPidNamespace: 69,
 } as const;
 
 /** A client's request to run a command. */
@@ -87,6 +88,8 @@ export interface Request {
   readonly remoteShellEnvironment: readonly string[];
   /** The client's process ID, or 0 if unknown. */
   readonly clientPid: number;
+  /** The inode number of the PID namespace in which `clientPid` is valid. */
+  readonly clientPidNamespace?: number;
   /**
    * The working directory with symbolic links resolved, or empty if the client does not know it.
    */
@@ -145,6 +148,7 @@ export function decodeRequest(bytes: Uint8Array): Result<Request> {
   const [stdinPath] = all(requestTags.stdinPath);
   const [stdinCopy] = all(requestTags.stdinCopy);
   const leaseMs = number(requestTags.leaseMs);
+  const clientPidNamespace = number(requestTags.clientPidNamespace);
   const limitMs = number(requestTags.waitMs);
   const gpus = number(requestTags.gpus) ?? 0;
   const gpuMemoryBytes = number(requestTags.gpuMemoryBytes) ?? 0;
@@ -168,6 +172,7 @@ export function decodeRequest(bytes: Uint8Array): Result<Request> {
       remoteShell: texts(requestTags.remoteShell)[0] ?? 'ssh',
       retries: number(requestTags.retries) ?? 0,
       ...(leaseMs !== undefined && { leaseMs }),
+      ...(clientPidNamespace !== undefined && { clientPidNamespace }),
       remoteShellEnvironment: texts(requestTags.remoteShellEnvironment),
       clientPid: number(requestTags.clientPid) ?? 0,
       directory: texts(requestTags.realDirectory)[0] ?? '',

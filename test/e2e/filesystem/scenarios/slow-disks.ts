@@ -72,6 +72,16 @@ const scenarios: readonly Scenario[] = [
     expected: 'works\n0\n0\n104857600\n',
   },
   {
+    title: 'SIGTERM ends a command whose write waits for a frozen disk, with a warning',
+    tags: ['loop-devices', 'full-suite'],
+    script: `[ -n "$on" ] || exit 0; mount_ext4 disk 256M
+      $on sh -c 'exec >disk/f; touch opened; until [ -e frozen ]; do sleep 0.1; done; echo a; sleep 600' 2>errors &
+      wait_for test -e opened; as_root fsfreeze -f disk; touch frozen; ${waitForFrozenThread}
+      kill $!; wait $!; echo $?; grep -c 'its last change may still take effect' errors; as_root fsfreeze -u disk`,
+    expected: '',
+    expectedThroughDsh: '143\n1\n',
+  },
+  {
     title: 'a dead file server blocks only the command that uses it, and its end fails no other',
     // The path is in a variable, because dsh itself examines the files that arguments name.
     script: `${mountHung}; ${startNeighbor}

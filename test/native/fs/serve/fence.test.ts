@@ -17,6 +17,7 @@ const { encodeNames, encodeStruct, opcodes } = fuse;
 const { EIO } = constants.errno;
 const { O_CREAT, O_RDONLY, O_RDWR, O_TRUNC, O_WRONLY } = fs.constants;
 const DIRECTORY_FLOCK_IOCTL = 0xd501;
+const DAEMON_BIT = 2 ** 31;
 const program = buildNativeProgram('dsh-files');
 let kernel: FuseKernel;
 let node: FsClient;
@@ -162,6 +163,18 @@ test.for(['', ' keep'])('a daemon can use an inherited handle after `fence 1%s`'
   node.command = 0;
   await write(log, 'new');
   expect([read('rotated'), isLocked('rotated')]).toEqual(['new', mode !== '']);
+});
+
+test.for([
+  ['', EIO],
+  [' keep', 0],
+] as const)('after `fence 1%s`, a daemon of the command gets error %i', async ([mode, error]) => {
+  await start();
+  await node.sendControlCommand(`fence 1${mode}`);
+  await node.sendControlCommand('end 1');
+  expect(await makeDirectory('leftover')).toBe(EIO);
+  node.command = 1 + DAEMON_BIT;
+  expect(await makeDirectory('daemon')).toBe(error);
 });
 
 test('responds only after a change in progress has finished', { tags: ['strace'] }, async () => {
