@@ -89,23 +89,34 @@ describe('a per-user cluster', {
     await expectUsable(['h1', 'h2', 'h4']);
   });
 
-  test('can be upgraded while a command runs', async () => {
+  test('can be upgraded twice while a command runs, which then survives an outage', async () => {
     const wait = `until [ -e ${fresh.shared}/upgraded ]; do sleep 0.1; done; echo over`;
-    const running = runOk('h1', `cd ${fresh.shared}; dsh -H h2 sh -c 'echo >begun; ${wait}'`);
+    const command = `dsh -H h2 sh -c 'echo >begun; ${wait}' 2>notices`;
+    const running = runOk('h1', `cd ${fresh.shared}; ${command}`);
     await runOk(
       'h1',
-      `until [ -e ${fresh.shared}/begun ]; do sleep 0.1; done
-        cp -r ~/.local/lib/dsh/ new; printf bbbbbbbbbbbb >new/dist/digest; new/packaging/install; rm -r new
-        dshctl up; echo >${fresh.shared}/upgraded`,
+      `set -e; until [ -e ${fresh.shared}/begun ]; do sleep 0.1; done
+        for digest in bbbbbbbbbbbb cccccccccccc; do
+          cp -r ~/.local/lib/dsh/ new; printf $digest >new/dist/digest; new/packaging/install; rm -r new
+          dshctl up
+        done
+        cd ${fresh.shared}; pkill -KILL -f 'h2 .*--transpor[t] start'
+        until grep -q restored notices; do sleep 0.1; done; echo >upgraded`,
     );
     expect(await running).toBe('over\n');
     await expectUsable(['h1', 'h2', 'h4']);
   });
 
-  test('leaves nothing behind after dshctl down', async () => {
+  test('leaves nothing behind after dshctl down, not even the command of a crashed caller', async () => {
+    const command = `/tmp/dsh-$(id -u)/bin/dsh -H h1 sh -c 'echo; exec sleep 1000'`;
+    await runOk('h2', `{ ${command} 2>/dev/null & } | head -n 1`);
+    await runOk(
+      'h2',
+      `for signal in STOP KILL; do pkill -$signal -f 'agent[.]cjs|transpor[t]'; done`,
+    );
     await runOk('h1', 'dshctl down');
     for (const host of allHosts) {
-      const leftovers = `ls -d /tmp/dsh-* 2>/dev/null; pgrep -u anna -af dsh | cat`;
+      const leftovers = `ls -d /tmp/dsh-* 2>/dev/null; pgrep -u anna -af 'dsh|sleep 1000' | cat`;
       expect(await runOk(host, leftovers, 'root'), host).toBe('');
       expect(await runOk(host, listUnrelated, 'root'), host).toBe(unrelatedState);
     }

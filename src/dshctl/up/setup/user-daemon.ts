@@ -57,7 +57,7 @@ export async function stopUserCluster(): Promise<void> {
     ...listRunningJobs().map(({ group }) => -group),
     ...findListeners(`${privatePaths.temporary()}/dshd.sock`).map(pidOf),
     ...listProcesses()
-      .filter((each) => isAgent(each) || runsFrom(directory, each))
+      .filter((each) => isAgent(each) || isRemoteTransport(each) || runsFrom(directory, each))
       .map(pidOf),
   ]);
   for (const { pid } of listProcesses().filter((each) => isLockHolder(directory, each))) {
@@ -132,6 +132,16 @@ function isBatchScheduler({ pid, openFiles }: HostProcess): boolean {
 function isAgent(candidate: HostProcess): boolean {
   const root = findInstallationRoot(candidate);
   return root !== undefined && candidate.argv[2] === `${root}/dist/agent.cjs`;
+}
+
+/**
+ * Returns whether a process is the remote end of a transport. If its agent was unreachable when it
+ * stopped, its commands would otherwise run until their leases expire.
+ */
+function isRemoteTransport(candidate: HostProcess): boolean {
+  const [program = '', mode] = candidate.argv;
+  const isDsh = findInstallationRoot(candidate) !== undefined;
+  return isDsh && program.endsWith('/dsh-transport') && mode === 'start';
 }
 
 /**
