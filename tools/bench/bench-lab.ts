@@ -10,7 +10,14 @@ import type { HostInfo } from '../lab/configuration.ts';
 import { destroyLab } from '../lab/teardown.ts';
 import { startLabWithoutSsh, startLoopbackLab } from '../lab/loopback.ts';
 import { startNetnsLab } from '../lab/netns.ts';
-import { killProcessTrees, findByArguments, type ProcessIdentity } from '../lab/process-table.ts';
+import {
+  descendantsOf,
+  findByArguments,
+  listProcesses,
+  type ProcessIdentity,
+  signalProcess,
+  waitUntilExited,
+} from '../lab/process-table.ts';
 import type { BenchContext } from './context.ts';
 import { buildHelper } from './timing.ts';
 
@@ -108,7 +115,18 @@ export async function delayConnections(
 ): Promise<void> {
   const relay = await buildHelper(context, 'delay');
   appendFileSync(`${lab.directory}/ssh_config`, `ProxyCommand ${relay} ${delayMs} %h %p\n`);
-  for (const host of lab.hosts) await killProcessTrees(findAgents(host));
+  for (const host of lab.hosts) await killAgents(host);
+}
+
+/**
+ * Kills a host's agents, and waits for their child processes. Those must exit by themselves, so that
+ * they can tell the remote nodes, which would otherwise wait for a new login.
+ */
+export async function killAgents(host: HostInfo): Promise<void> {
+  const agents = findAgents(host);
+  const processes = descendantsOf(listProcesses(), agents);
+  for (const agent of agents) signalProcess(agent, 'SIGKILL');
+  await waitUntilExited(processes);
 }
 
 /** Returns the running agents of a host. */

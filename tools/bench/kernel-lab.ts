@@ -7,9 +7,8 @@ import { existsSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs'
 import { availableParallelism } from 'node:os';
 import { execa } from 'execa';
 import type { Lab } from '../lab/cluster.ts';
-import { killProcessTrees } from '../lab/process-table.ts';
 import { projectDirectory } from '../lab/project-paths.ts';
-import { findAgents, hideDirectoryOn, runOn, startBenchLab, warmUp } from './bench-lab.ts';
+import { hideDirectoryOn, killAgents, runOn, startBenchLab, warmUp } from './bench-lab.ts';
 import type { BenchContext } from './context.ts';
 import { makeCommand, type SourceTree } from './source-tree.ts';
 
@@ -75,9 +74,9 @@ export async function withForwardedTree<T>(
   work: () => Promise<T>,
 ): Promise<T> {
   const unhide = await hideDirectoryOn(lab, nodes, kernel.directory);
-  await killProcessTrees(findAgents(lab.host('h1')));
+  await killAgents(lab.host('h1'));
   const result = await work();
-  await killProcessTrees(findAgents(lab.host('h1')));
+  await killAgents(lab.host('h1'));
   await unhide();
   return result;
 }

@@ -4,8 +4,7 @@
  */
 import { mkdirSync } from 'node:fs';
 import type { Lab } from '../../lab/cluster.ts';
-import { killProcessTrees } from '../../lab/process-table.ts';
-import { findAgents, hideDirectoryOn, startBenchLab, warmUp } from '../bench-lab.ts';
+import { hideDirectoryOn, killAgents, startBenchLab, warmUp } from '../bench-lab.ts';
 import { type Statistic, median } from '../statistics.ts';
 import { plainSsh } from '../baselines/ssh.ts';
 import { makeRow, type ResultRow } from '../result-row.ts';
@@ -61,8 +60,7 @@ async function timeColdStart(
     ssh: { argv: [...plainSsh(lab), 'h2', 'true'] },
   };
   for (let round = 0; round < rounds; round += 1) {
-    // This also kills the agent's ssh, and with it the runner on the remote node.
-    await killProcessTrees(findAgents(lab.host('h1')));
+    await killAgents(lab.host('h1'));
     const times = await timeInterleaved(context, lab, 'h1', { commands, rounds: 1, directory });
     samples.dsh.push(...times.dsh);
     samples.ssh.push(...times.ssh);
