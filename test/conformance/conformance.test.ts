@@ -4,7 +4,7 @@
  * replace the programs under test:
  *
  *   DSH_TEST_CLIENT  the program to run as dsh
- *   DSH_TEST_RUNNER  the program that nodes run as `dshexec --serve`
+ *   DSH_TEST_RUNNER  the program that nodes run in place of `dshexec`
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -5,6 +5,7 @@
 import { acceptsConnections, readPort } from './network.ts';
 import {
   descendantsOf,
+  findByLoginAddress,
   suspendProcesses,
   listProcesses,
   type ProcessIdentity,
@@ -43,11 +44,11 @@ export interface HostBackend {
 
 /**
  * Creates the backend of a host that is only a loopback address. The host's processes are the
- * descendants of its servers.
+ * descendants of its servers and of its ssh logins, which may have ended.
  */
 export function createLoopbackBackend(address: string): HostBackend {
   const processes: HostBackend['processes'] = (recorded) =>
-    descendantsOf(listProcesses(), recorded);
+    descendantsOf(listProcesses(), [...recorded, ...findByLoginAddress(address)]);
   return {
     wrapCommand: (argv) => argv,
     start: async (program) => startProgram(program),

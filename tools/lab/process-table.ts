@@ -53,7 +53,7 @@ export function suspendProcesses(
   }
 }
 
-/** Returns the live processes among `roots`, and all their descendants. */
+/** Returns the live processes among `roots`, and then all their descendants, parents first. */
 export function descendantsOf(
   table: readonly ProcessEntry[],
   roots: readonly ProcessIdentity[],
@@ -138,6 +138,15 @@ export function readArguments(pid: number): readonly string[] {
  */
 export function findByEnvironment(assignment: string): readonly ProcessIdentity[] {
   return findByProcessFile('environ', (entries) => entries.includes(assignment));
+}
+
+/** Finds the roots of the process trees that ssh logins to `address` have started. */
+export function findByLoginAddress(address: string): readonly ProcessIdentity[] {
+  const found = findByProcessFile('environ', (entries) =>
+    entries.some((each) => each.startsWith('SSH_CONNECTION=') && each.split(' ')[2] === address),
+  );
+  const pids = new Set<number | undefined>(found.map(({ pid }) => pid));
+  return found.filter(({ pid }) => !pids.has(readProcess(pid)?.parent));
 }
 
 /** Finds the processes whose argv satisfies `matches`, except the current process. */

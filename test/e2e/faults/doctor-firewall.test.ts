@@ -21,7 +21,7 @@ describe('a firewall on one node', {
       .host('h2')
       .setFirewall(`chain ${hook} { type filter hook ${hook} priority 0; udp dport 8181 drop; }`);
   /** Simulates an older dshexec that does not support tunnels. */
-  const withoutTunnels = `DSH_EXEC="sh -c '[ \\$0 != --tunnel ] && exec \${DSH_EXEC:-dshexec} \\$0'"`;
+  const withoutTunnels = `DSH_EXEC="sh -c '[ \\$0 != --tunnel ] && exec \${DSH_EXEC:-dshexec} \\$0 \\$*'"`;
 
   function waitFor(expected: string, environment = ''): Promise<void> {
     return waitUntil(expected, async () => {

@@ -60,12 +60,12 @@ async function dsh(args: readonly string[], environment: NodeJS.ProcessEnv = {})
 
 /**
  * Returns an environment in which the first connection is dropped at `point`. Later connections are
- * unaffected.
+ * unaffected. After a `crash`, they find that dsh's processes on the node are gone.
  */
-function dropConnectionAt(point: string): NodeJS.ProcessEnv {
+function dropConnectionAt(point: string, fault: 'crash' | 'outage' = 'crash'): NodeJS.ProcessEnv {
   const flag = join(directory, 'flag');
   writeFileSync(flag, '');
-  const args = [process.execPath, droppingShell, `"${point}"`, flag, lab.remoteShell];
+  const args = [process.execPath, droppingShell, `"${point}"`, fault, flag, lab.remoteShell];
   return { DSH_RSH: args.join(' ') };
 }
 
@@ -77,6 +77,10 @@ async function waitForH3(): Promise<void> {
 
 const oneLine = (text: string): unknown =>
   expect.stringMatching(new RegExp(`^dsh: h3: .*${text}.*\n$`));
+
+const outageNotice = 'dsh: h3: connection lost; the command continues, reconnecting\n';
+const afterOutage = (text: string): unknown =>
+  expect.stringMatching(new RegExp(`^${outageNotice}dsh: h3: .*${text}.*\n$`));
 
 describe('when a node fails', { tags: ['openssh-server', 'openssh-client'] }, () => {
   beforeAll(async () => {
@@ -163,8 +167,18 @@ describe('when a node fails', { tags: ['openssh-server', 'openssh-client'] }, ()
       expect(result).toMatchObject({
         status: exitStatuses.lost,
         stdout: output,
-        stderr: oneLine('connection lost'),
+        stderr: afterOutage('the node has restarted'),
         runs,
+      });
+    });
+
+    test('the command runs exactly once if only the connection fails', async () => {
+      const args = ['--retry', '1', ...h3First, 'sh', '-c', script];
+      expect(await dsh(args, dropConnectionAt(point, 'outage'))).toMatchObject({
+        status: 0,
+        stdout: output,
+        stderr: `${outageNotice}dsh: h3: connection restored\n`,
+        runs: 1,
       });
     });
 
@@ -176,40 +190,13 @@ describe('when a node fails', { tags: ['openssh-server', 'openssh-client'] }, ()
     });
   });
 
-  describe('while the command runs', () => {
-    const runForever = `${append}; exec sleep 1000`;
-
-    async function loseWhileRunning(
-      args: readonly string[],
-      script: string,
-      output = '',
-    ): Promise<Run> {
-      const running = dsh([...args, ...h3First, 'sh', '-c', script]);
-      await waitUntil('the command to start', () => countLines() > 0 && read('output') === output);
-      await lab.host('h3').kill('all');
-      const result = await running;
-      await lab.host('h3').start();
-      await waitForH3();
-      return result;
-    }
-
-    test('the command is reported as lost and is not rerun', async () => {
-      expect(await loseWhileRunning([], runForever)).toMatchObject({
-        status: exitStatuses.lost,
-        stderr: oneLine('connection lost'),
-        runs: 1,
-      });
-    });
-
-    test('--retry reruns the command', async () => {
-      const once = `if [ -e log ]; then ${append}; else ${runForever}; fi`;
-      const result = await loseWhileRunning(['--retry', '1'], once);
-      expect(result).toMatchObject({ status: 0, stderr: oneLine('retrying the command'), runs: 2 });
-    });
-
-    test('--retry does not rerun a command that has produced output', async () => {
-      const result = await loseWhileRunning(['--retry', '1'], `echo out; ${runForever}`, 'out\n');
-      expect(result).toMatchObject({ status: exitStatuses.lost, stdout: 'out\n', runs: 1 });
-    });
+  // `outages/reboot.ts` tests a command that has produced no output.
+  test('after the command has produced output, --retry does not rerun it', async () => {
+    const script = `echo out; ${append}; exec sleep 1000`;
+    const running = dsh(['--retry', '1', ...h3First, 'sh', '-c', script]);
+    await waitUntil('the command to start', () => countLines() > 0 && read('output') === 'out\n');
+    await lab.host('h3').kill('all');
+    await lab.host('h3').start();
+    expect(await running).toMatchObject({ status: exitStatuses.lost, stdout: 'out\n', runs: 1 });
   });
 });

@@ -19,7 +19,6 @@ import {
   findComponent,
   type Component,
   countJobs,
-  HEARTBEAT_TIMEOUT_MS,
   startTwoHosts,
   warmUp,
 } from './fixtures/two-hosts.ts';
@@ -31,6 +30,8 @@ import {
 const CLEANUP_GOAL_MS = 2000;
 /** A generous deadline, because the test host may be busy. */
 const CLEANUP_TIMEOUT_MS = 30_000;
+/** Long enough for a busy host to renew it. */
+const LEASE_SECONDS = 4;
 const forever = 'sleep 1000';
 
 /** Scripts for the kinds of command. Each prints `up` when it is ready. */
@@ -60,19 +61,21 @@ interface Job {
 }
 
 /** Starts a command on h2 and returns once it is ready. */
-async function startJob(kind: CommandKind): Promise<Job> {
-  const job = await startScript(commands[kind]);
+async function startJob(kind: CommandKind, options: readonly string[] = []): Promise<Job> {
+  const job = await startScript(commands[kind], options);
   if (kind === 'is stopped') {
     for (const each of processesOf(job)) signalProcess(each, 'SIGSTOP');
   }
   return job;
 }
 
-async function startScript(script: string): Promise<Job> {
+async function startScript(script: string, options: readonly string[] = []): Promise<Job> {
   jobNumber += 1;
   const variable = `DSH_TEST_JOB=${process.pid}-${jobNumber}`;
   const [name, value] = variable.split('=');
-  const invocation = startDsh(lab, ['-H', 'h2', 'sh', '-c', script], { [name!]: value });
+  const invocation = startDsh(lab, [...options, '-H', 'h2', 'sh', '-c', script], {
+    [name!]: value,
+  });
   await waitUntil('the command to start', () => invocation.output() === 'up\n');
   return { invocation, variable };
 }
@@ -98,9 +101,9 @@ function findLeftovers(jobs: readonly Job[]): readonly ProcessIdentity[] {
   return [...new Map(found.map((each) => [each.pid, each])).values()];
 }
 
-async function expectCleanup(job: Job): Promise<void> {
+async function expectCleanup(...jobs: readonly Job[]): Promise<void> {
   const startMs = performance.now();
-  await expectNothingLeft([job], CLEANUP_TIMEOUT_MS);
+  await expectNothingLeft(jobs, CLEANUP_TIMEOUT_MS);
   slowestMs = Math.max(slowestMs, performance.now() - startMs);
 }
 
@@ -114,12 +117,12 @@ async function expectNothingLeft(jobs: readonly Job[], timeoutMs: number): Promi
   );
 }
 
-async function expectLost({ invocation }: Job): Promise<void> {
+async function expectLost({ invocation }: Job, notices = ''): Promise<void> {
   // A client that stopped along with its command notices the loss only when it is continued, as by
   // `fg`.
   invocation.resume();
   const { status, stderr } = await invocation.result;
-  expect(stderr).toMatch(/^dsh: [^\n]+\n$/);
+  expect(stderr).toMatch(new RegExp(`^${notices}dsh: [^\n]+\n$`));
   expect(status).toBe(exitStatuses.lost);
 }
 
@@ -150,17 +153,24 @@ describe('no process of a job survives', {
     });
   });
 
-  const killed: readonly Component[] = [
-    'agent',
-    'ssh client',
-    'connection',
-    'runner',
-    'supervisor',
-  ];
-  describe.each(killed)('SIGKILL of the %s', (component) => {
-    test.each(guaranteedKinds(component))('when the command %s', async (kind) => {
-      const job = await startJob(kind);
+  // These processes serve all commands, so one failure tests every kind.
+  test.each<Component>(['agent', 'local transport', 'remote transport', 'runner'])(
+    'SIGKILL of the %s',
+    async (component) => {
+      const jobs = await Promise.all(commandKinds.map((kind) => startJob(kind)));
       signalProcess(findComponent(lab, component), 'SIGKILL');
+      await expectCleanup(...jobs);
+      for (const job of jobs) await expectLost(job);
+    },
+  );
+
+  describe('SIGKILL of the supervisor', () => {
+    // A killed supervisor cannot clean up processes that are in their own session.
+    const escaped: readonly CommandKind[] = ['has daemonized', 'has a child in its own session'];
+    const guaranteed = commandKinds.filter((kind) => !escaped.includes(kind));
+    test.each(guaranteed)('when the command %s', async (kind) => {
+      const job = await startJob(kind);
+      signalProcess(findComponent(lab, 'supervisor'), 'SIGKILL');
       await expectCleanup(job);
       await expectLost(job);
     });
@@ -189,34 +199,16 @@ describe('no process of a job survives', {
     });
   });
 
-  // Runs all kinds of command at once, because detecting a network outage is slow.
-  test('a network outage', { tags: ['root', 'namespaces'] }, async () => {
-    const jobs = await Promise.all(commandKinds.map(startJob));
+  test('an outage that outlasts the lease', { tags: ['root', 'namespaces'] }, async () => {
+    const options = ['--lease', String(LEASE_SECONDS)];
+    const jobs = await Promise.all(commandKinds.map((kind) => startJob(kind, options)));
     const node = (lab as NetnsLab).host('h2');
     await node.disconnect();
     try {
-      const outageStartMs = performance.now();
-      await expectNothingLeft(jobs, HEARTBEAT_TIMEOUT_MS + CLEANUP_TIMEOUT_MS);
-      for (const { invocation } of jobs) invocation.resume();
-      await waitUntil(
-        'every client to exit',
-        () => jobs.every(({ invocation }) => invocation.hasExited()),
-        outageStartMs + HEARTBEAT_TIMEOUT_MS + CLEANUP_TIMEOUT_MS - performance.now(),
-      );
-      for (const job of jobs) await expectLost(job);
+      await expectNothingLeft(jobs, 1000 * LEASE_SECONDS + CLEANUP_TIMEOUT_MS);
+      for (const job of jobs) await expectLost(job, 'dsh: h2: connection lost; .*\n');
     } finally {
       await node.reconnect();
     }
   });
 });
-
-/**
- * Returns the kinds of command whose cleanup is guaranteed if `component` is killed. A killed
- * supervisor cannot clean up processes that are in their own session.
- */
-function guaranteedKinds(component: Component): readonly CommandKind[] {
-  const escaped: readonly CommandKind[] = ['has daemonized', 'has a child in its own session'];
-  return component === 'supervisor'
-    ? commandKinds.filter((kind) => !escaped.includes(kind))
-    : commandKinds;
-}

@@ -12,29 +12,21 @@ import { startLoopbackLab } from '../../../tools/lab/loopback.ts';
 import {
   childrenOf,
   type ProcessIdentity,
+  readArguments,
   signalProcess,
   waitUntilExited,
 } from '../../../tools/lab/process-table.ts';
 import { waitUntil } from '../../../tools/lab/wait.ts';
 import { exitStatuses } from '../../../src/core/outcome.ts';
-import {
-  type Invocation,
-  startDsh,
-  findComponent,
-  type Component,
-  HEARTBEAT_TIMEOUT_MS,
-} from './fixtures/two-hosts.ts';
+import { type Invocation, startDsh, findComponent, type Component } from './fixtures/two-hosts.ts';
 
 /** The defaults in sshd_config(5) of OpenSSH 9.2. */
 const defaultLimits = ['MaxSessions 10', 'MaxStartups 10:30:100'];
 const CONCURRENT_COMMANDS = 300;
 /** Each command starts a local Node.js process, which takes 100 ms on a CPU that may be shared. */
 const BURST_TIMEOUT_MS = 200_000;
-/**
- * After this much idle time, the agent pings a channel before it uses it (see the agent's
- * heartbeat).
- */
-const PING_AFTER_IDLE_MS = 2000;
+/** After this much silence, the agent pings a channel before it uses it (`heartbeat.ts`). */
+const PING_AFTER_SILENCE_MS = 2000;
 
 let lab: Lab;
 let directory: string;
@@ -78,7 +70,9 @@ describe('under the default limits of sshd', {
         () => countStarted() === CONCURRENT_COMMANDS,
         BURST_TIMEOUT_MS,
       );
-      const connections = childrenOf(findComponent(lab, 'agent'));
+      const connections = childrenOf(findComponent(lab, 'agent')).filter(
+        ({ pid }) => readArguments(pid)[0] === 'ssh',
+      );
       const opener = openSync(barrier, 'r+');
       const { status, stdout, stderr } = await burst;
       closeSync(opener);
@@ -94,7 +88,7 @@ describe('under the default limits of sshd', {
     2 * BURST_TIMEOUT_MS,
   );
 
-  const hanging: readonly Component[] = ['ssh client', 'connection', 'runner'];
+  const hanging: readonly Component[] = ['ssh client', 'connection', 'remote transport', 'runner'];
   describe.each(hanging)('when the %s for a node hangs', (component) => {
     let other: Invocation;
     let client: ProcessIdentity;
@@ -132,24 +126,36 @@ describe('under the default limits of sshd', {
       hang();
       await waitUntil(
         'the channel to require a ping',
-        () => performance.now() - lastSeenMs > PING_AFTER_IDLE_MS,
+        () => performance.now() - lastSeenMs > PING_AFTER_SILENCE_MS,
       );
       await expectNewConnection();
     });
 
-    test('a running command is reported as lost in time, and the next one gets a new connection', async () => {
-      const invocation = startDsh(lab, ['-H', 'h2', 'sh', '-c', 'echo up; exec sleep 1000']);
+    async function hangWhileRunning(options: readonly string[]): Promise<Invocation> {
+      const invocation = startDsh(lab, [...options, '-H', 'h2', 'sh', '-c', 'echo up; cat']);
       await waitUntil('the command to start', () => invocation.output() === 'up\n');
       hang();
-      await waitUntil(
-        'the client to exit',
-        () => invocation.hasExited(),
-        HEARTBEAT_TIMEOUT_MS + 30_000,
-      );
-      const { status, stderr } = await invocation.result;
-      expect(status).toBe(exitStatuses.lost);
-      expect(stderr).toMatch(/^dsh: h2: connection lost: no response for 15s.*\n$/);
-      await expectNewConnection();
-    });
+      return invocation;
+    }
+
+    if (component === 'ssh client' || component === 'connection') {
+      test('a running command continues over a new connection', async () => {
+        const invocation = await hangWhileRunning([]);
+        invocation.child.stdin!.end('input\n');
+        expect(await invocation.result).toMatchObject({
+          status: 0,
+          stderr: expect.stringMatching(/^dsh: h2: connection lost; .*\n.* restored\n$/),
+        });
+        expect(invocation.output()).toBe('up\ninput\n');
+        await expectNewConnection();
+      });
+    } else {
+      test('a running command is lost when its lease expires, and the next one gets a new connection', async () => {
+        const { status, stderr } = await (await hangWhileRunning(['--lease', '4'])).result;
+        expect(status).toBe(exitStatuses.lost);
+        expect(stderr).toMatch(/^dsh: h2: connection lost; .*\n.*the lease of 4s has expired.*\n$/);
+        await expectNewConnection();
+      });
+    }
   });
 });

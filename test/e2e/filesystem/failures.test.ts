@@ -30,19 +30,22 @@ describe('file forwarding', { tags: forwardingTags }, () => {
   });
 
   test.each([
-    ['the local file server', 'pkill -f "dsh-files serve"'],
-    ['the remote FUSE process', 'pkill -9 -f "dsh-files moun[t]"'],
-    ['the agent', 'pkill -9 -f "agent.cjs --agent"'],
-    ['the ssh client', 'pkill -9 -x ssh'],
-  ])('reports the command as lost and leaves no process behind if %s dies', async (_, kill) => {
-    const host = kill.includes('moun') ? 'h2' : 'h1';
-    await run('rm -f begun');
-    const running = run(`dsh -H h2 sh -c 'echo >begun; exec sleep 1000'`);
-    await run('until [ -e begun ]; do sleep 0.1; done');
-    await lab().runFrom(host, ['sh', '-c', kill]);
-    expect(await running).toMatchObject({ status: 123 });
-    expect(await lab().runFrom('h2', waitForCleanup(5))).toMatchObject({ status: 0 });
-  });
+    ['the local file server', 'h1', 'pkill -f "dsh-files serv[e]"'],
+    ['the remote FUSE process', 'h2', 'pkill -9 -f "dsh-files moun[t]"'],
+    ['the agent', 'h1', 'pkill -9 -f "agent.cjs --agen[t]"'],
+    ['the local end of the transport', 'h1', 'pkill -9 -x dsh-transport'],
+    ['the remote end of the transport', 'h2', 'pkill -9 -x dsh-transport'],
+  ])(
+    'reports the command as lost and leaves no process behind if %s dies',
+    async (_, host, kill) => {
+      await run('rm -f begun');
+      const running = run(`dsh -H h2 sh -c 'echo >begun; exec sleep 1000'`);
+      await run('until [ -e begun ]; do sleep 0.1; done');
+      await lab().runFrom(host, ['sh', '-c', kill]);
+      expect(await running).toMatchObject({ status: 123 });
+      expect(await lab().runFrom('h2', waitForCleanup(5))).toMatchObject({ status: 0 });
+    },
+  );
 
   test('keeps serving other commands while a filesystem in PATH hangs', async () => {
     // Mounts a FUSE filesystem whose requests are never served.
@@ -57,10 +60,12 @@ describe('file forwarding', { tags: forwardingTags }, () => {
     expect([125, 127]).toContain((await mistyped).status);
   });
 
-  test('times out on both nodes after a network outage, and recovers afterwards', async () => {
+  test('ends on both nodes when the lease expires, and recovers afterwards', {
+    tags: ['full-suite'],
+  }, async () => {
     const host = lab().host('h3');
     await run('rm -f begun');
-    const running = run(`dsh -H h3 sh -c 'echo >begun; exec sleep 1000'`);
+    const running = run(`dsh --lease 4 -H h3 sh -c 'echo >begun; exec sleep 1000'`);
     await run('until [ -e begun ]; do sleep 0.1; done');
     await host.disconnect();
     expect(await running).toMatchObject({ status: 123 });

@@ -30,10 +30,10 @@ describe('the remote filesystem', { tags: forwardingTags }, () => {
        dsh -H h2 sh -c 'exec 3<a; touch opened; until [ -e moved ]; do sleep .01; done; cat <&3'; wait`,
     ],
     [
-      'see a change that stdin announces, however slow the network is',
+      'see a change that stdin announces, however late its invalidation is',
       `echo old >a; mkdir b; mkfifo in; dsh -H h2 sh -c 'read x <a; echo >b/seen; read line; read x <a; echo $x' <in & exec 3>in
-       until [ -s b/seen ]; do sleep .01; done; ssh=$(pgrep -P $(pgrep -f 'dsh-files serv[e].* h2 '))
-       kill -STOP $ssh; echo new >a; echo >&3; sleep .3; kill -CONT $ssh; wait`,
+       until [ -s b/seen ]; do sleep .01; done
+       pkill -STOP dsh-files; echo new >a; echo >&3; sleep .3; pkill -CONT dsh-files; wait`,
     ],
   ])('lets a command %s', async (title, line) => {
     const directory = `'${title}'`;

@@ -37,7 +37,7 @@ describe('the remote filesystem', { tags: scenarioLabTags }, () => {
     });
 
     describe.each([
-      ['the connection is lost', 'h1', `kill -KILL $(${findServers})`],
+      ['the file server is killed', 'h1', `kill -KILL $(${findServers})`],
       ['it is killed', 'h2', `kill -KILL $(${listMounts(user)} | sort -n | head -1)`],
     ])('dsh-files exits if %s', (_, host, kill) => {
       test.each([

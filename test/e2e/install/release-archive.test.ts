@@ -120,7 +120,7 @@ describe('the release archive', { tags: ['gcc-aarch64-linux-gnu'] }, () => {
     beforeAll(async () => {
       writeFileSync(`${dist}/aarch64/node`, fakeNode(arm64), { mode: 0o755 });
       // The kernel cannot run aarch64 binaries, so replace each with a script that runs it in QEMU.
-      for (const name of ['dsh', 'dsh-node', 'dshexec-serve']) {
+      for (const name of ['dsh', 'dsh-node', 'dsh-transport', 'dshexec-serve']) {
         const real = `${dist}/aarch64/real-${name}`;
         renameSync(`${dist}/aarch64/${name}`, real);
         const script = `#!/bin/sh\nexec qemu-aarch64-static ${real} "$@"\n`;

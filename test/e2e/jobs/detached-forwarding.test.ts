@@ -45,10 +45,13 @@ describe('detached jobs without a shared filesystem', {
     expect(result.stdout).toBe('trained\ntrained\n');
   });
 
-  test('after the laptop sleeps, a running job is lost, a --retry job resumes from its checkpoint, and a pending job runs', async () => {
+  test('after the laptop sleeps for longer than the lease, a running job is lost, a --retry job resumes from its checkpoint, and a pending job runs', async () => {
     const start = async (options: string, name: string): Promise<string> =>
       (await sh(`dsh -q --detach ${options} --gpu-mem 60G sh train ${name}`)).stdout;
-    const [lost, retried] = [await start('', 'c'), await start('--retry 3', 'd')];
+    const [lost, retried] = [
+      await start('--lease 5', 'c'),
+      await start('--lease 5 --retry 3', 'd'),
+    ];
     await Promise.all(['c', 'd'].map(waitForStart));
     const pending = await start('', 'e');
     // Simulates sleep. pgrep sees only h1's processes, because each host has its own PID namespace.

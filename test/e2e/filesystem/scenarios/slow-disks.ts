@@ -66,7 +66,7 @@ const scenarios: readonly Scenario[] = [
     expected: 'works\n0\n0\n100\n',
   },
   {
-    title: 'a disk that stays frozen for longer than the heartbeat timeout fails no command',
+    title: 'a disk that stays frozen for longer than the short lease fails no command',
     tags: ['loop-devices', 'full-suite'],
     script: `${freezeDuring('head -c 100M /dev/zero >&3', '[ -z "$on" ] || sleep 25')}; wc -c <disk/f`,
     expected: 'works\n0\n0\n104857600\n',
