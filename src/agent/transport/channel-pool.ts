@@ -80,7 +80,7 @@ export function createChannelPool(timeoutMs: number, records: TransportRecords):
         channel.updateTarget(target);
         const isPatient = isOnlyChoice && channel.hasLeases();
         if (await channel.isResponsive(isPatient ? timeoutMs : PROBE_TIMEOUT_MS)) return channel;
-        if (channel.hasLeases())
+        if (channel.hasLeases() && !channel.isClosed())
           throw new Error('the connection is lost; dsh is trying to reconnect');
         channel.close('the existing connection did not respond');
         evict(key, attempt);

@@ -17,6 +17,8 @@ import { startTransport, type Transport, type TransportContext } from './transpo
 export interface Channel extends Connection, Pick<Transport, 'getStreamArgv' | 'updateTarget'> {
   /** Resolves with a one-line reason when the channel has closed. */
   readonly closed: Promise<string>;
+  /** Returns true as soon as the channel begins to close. */
+  isClosed(): boolean;
   jobCount(): number;
   /**
    * Starts a job by sending its encoded command in a START frame. Returns undefined, having sent
@@ -104,6 +106,8 @@ function createChannel(transport: Transport): { channel: Channel; version: Promi
   });
   const channel: Channel = {
     ...connection,
+    isResponsive: async (timeoutMs) => !isClosed && connection.isResponsive(timeoutMs),
+    isClosed: () => isClosed,
     closed,
     getStreamArgv: transport.getStreamArgv,
     updateTarget: transport.updateTarget,

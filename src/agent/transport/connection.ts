@@ -82,7 +82,7 @@ export function monitorConnection(
   return {
     isConnected: () => isConnected,
     isResponsive: async (timeoutMs) =>
-      (isConnected && heartbeat.hasRecentFrame()) || probe(timeoutMs),
+      (isConnected && transport.hasLogin() && heartbeat.hasRecentFrame()) || probe(timeoutMs),
     probe,
     acquireLease: leases.acquire,
     hasLeases,
