@@ -1,9 +1,9 @@
 /*
  * dsh-files: forwards the caller's files to commands on a remote node. The program has two modes:
  *
- *   dsh-files serve HOME_DIRECTORY SSH_COMMAND...
+ *   dsh-files serve HOME_DIRECTORY COMMAND...
  *       The file server, on the local node. The agent starts one per remote node. HOME_DIRECTORY is the
- *       caller's home. SSH_COMMAND is the command line that runs `dshexec --files` on the remote node.
+ *       caller's home. COMMAND connects its standard input and output to `dshexec --files` on that node.
  *   dsh-files mount UID GIDS
  *       The remote filesystem. `dshexec --files` starts it on the remote node, with the caller's IDs.
  */
@@ -24,6 +24,6 @@ int main(int argc, char *argv[])
 		return run_server(argv + 2);
 	if (argc == 4 && strcmp(argv[1], "mount") == 0)
 		return run_mount((struct caller_ids){(uid_t)strtoul(argv[2], NULL, 10), argv[3]});
-	print_diagnostic("expected 'serve HOME_DIRECTORY SSH_COMMAND...' or 'mount UID GIDS'");
+	print_diagnostic("expected 'serve HOME_DIRECTORY COMMAND...' or 'mount UID GIDS'");
 	return EXIT_NOT_STARTED;
 }

@@ -317,9 +317,6 @@ enum { OPCODE_TMPFILE = 51 };
 /* Set in the ID of each request from a read-only mount of system directories, such as /usr (mount/connections.h). */
 #define SYSTEM_MOUNT_BIT (UINT64_C(1) << 62)
 
-/* Marks the start of the protocol, because a login shell's startup files may print text before it. */
-#define FILES_PREAMBLE "\0dsh-files-1\n"
-
 /*
  * Returns the response to an OPEN with these open(2) flags, which either end may give. A file handle is the ID of
  * the request that opened the file.

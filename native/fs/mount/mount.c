@@ -196,7 +196,6 @@ int run_mount(struct caller_ids caller)
 	set_nonblocking(STDIN_FILENO);
 	set_nonblocking(STDOUT_FILENO);
 	set_nonblocking(fs.notifier_pipe[0]);
-	buffer_append(&fs.wire.queued, FILES_PREAMBLE, sizeof FILES_PREAMBLE - 1);
 	wire_send(&fs.wire, MESSAGE_HELLO, &hello, sizeof hello, NULL, 0);
 	/*
 	 * Queue the control command with the reserved ID 0, which makes a notifier thread run

@@ -36,8 +36,6 @@ enum {
 struct session {
 	struct server server;
 	struct control control;
-	/* Whether the preamble (FILES_PREAMBLE in wire.h) and MESSAGE_HELLO have arrived. */
-	bool has_preamble;
 	bool has_hello;
 	/* A descriptor for mountinfo, on which poll(2) reports mounts and unmounts. */
 	int mountinfo;
@@ -86,9 +84,7 @@ static bool on_message(void *receiver, const struct message *message, const void
 static bool receive_messages(struct session *session)
 {
 	struct wire *wire = &session->server.wire;
-	if (!wire_fill(wire) || (!session->has_preamble && !skip_preamble(wire, &session->has_preamble)))
-		return false;
-	return !session->has_preamble || wire_dispatch(wire, on_message, session);
+	return wire_fill(wire) && wire_dispatch(wire, on_message, session);
 }
 
 static void run_periodic_work_if_due(struct session *session)

@@ -116,11 +116,6 @@ int run_server(char *const argv[]);
 
 /* Starts the remote shell. Returns a socket connected to its stdin and stdout, or -1 with errno set. */
 int start_remote_shell(char *const argv[]);
-/*
- * Discards received input up to and including FILES_PREAMBLE, and sets `*is_found` to whether the preamble has
- * arrived. Returns false if too much input has arrived without it.
- */
-bool skip_preamble(struct wire *wire, bool *is_found);
 
 /* output.c */
 

@@ -105,7 +105,6 @@ void start_session(struct session *session)
 {
 	struct hello hello = {.version = FILES_VERSION, .pid = 1};
 	set_nonblocking(session->wire.input);
-	buffer_append(&session->wire.queued, FILES_PREAMBLE, sizeof FILES_PREAMBLE - 1);
 	wire_send(&session->wire, MESSAGE_HELLO, &hello, sizeof hello, NULL, 0);
 	wire_send(&session->wire, MESSAGE_CONTROL_RESULT, &(struct control_result){0},
 	          sizeof(struct control_result), NULL, 0);
