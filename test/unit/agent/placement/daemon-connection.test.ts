@@ -1,7 +1,7 @@
 /** Tests the agent's connection to dshd and the reservations made through it. */
 import { mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { createDaemonConnection } from '../../../../src/agent/placement/daemon-connection.ts';
 import { eventually } from '../../../fixtures/eventually.ts';
 import { createTemporaryDirectory } from '../../../fixtures/temporary-directory.ts';
@@ -41,6 +41,28 @@ test('reports the start and exit of a short command in one message', async () =>
   expect(daemon.notifications.all).toEqual([]);
   dshd.close();
   await daemon.close();
+});
+
+test('registers a running job again, with its lock, however long the daemon was down', async () => {
+  const path = join(createPrivateDirectory(), 'dshd');
+  const first = await startFakeDaemon(path, ['h1']);
+  const dshd = createDaemonConnection({}, [path]);
+  const allocation = { cpus: 1, memoryBytes: 2 ** 30 };
+  const { link } = await dshd.request((each) =>
+    each.place({ only: [], exclude: [], ...allocation }),
+  );
+  dshd.trackReservation(link!, 1, { node: 'h1', ...allocation, lockId: 7 });
+  vi.useFakeTimers({ toFake: ['setTimeout'] });
+  onTestFinished(() => void vi.useRealTimers());
+  await first.close();
+  for (let seconds = 0; seconds < 600; seconds += 1) await vi.advanceTimersByTimeAsync(1000);
+  const second = await startFakeDaemon(path, ['h1']);
+  await vi.waitFor(
+    () => expect(second.notifications.all).toMatchObject([{ op: 'resume', lockId: 7 }]),
+    20_000,
+  );
+  dshd.close();
+  await second.close();
 });
 
 /** The agent trusts a socket only in a directory of mode 0700. */
