@@ -15,6 +15,8 @@ END
 printf '%%.o: ; @sh job $@\n' >Makefile
 echo 'i=0; while [ $i -lt 100000 ]; do i=$((i+1)); done' >warm
 echo h2 >doomed
+# Forget the costs of earlier tests' commands.
+rm -f /tmp/dsh-$UID/*.lines
 dsh-make warm.o`;
 
 /** Defines the tests. */
@@ -29,6 +31,7 @@ export default function defineTests(lab: OutageLab): void {
     await lab.check(
       `${setup}\n${files.join('\n')}\ndshctl drain h1 --for 5m; dshctl drain h3 --for 5m`,
     );
+    await expect.poll(() => lab.check('dshctl status --names'), { timeout: 60_000 }).toBe('h2');
     return Object.keys(scripts).map((name) => `${name}.o`);
   }
 
@@ -68,6 +71,8 @@ END
       renames: 'mkdir tmp && echo one >tmp/file && mv tmp final && hang && cp final/file $1',
       changes: 'echo one >$1; echo more >>existing; hang',
       shares: 'echo one >$1; echo first >>log; hang',
+      lends: ': >open; hang',
+      mkdirs: 'mkdir -p out && hang && : >out/a && : >$1',
       disabled: 'echo one >$1; hang',
       scratch: 'echo one >$1; ls /mnt/; hang',
       bystander: 'echo one >$1; hang',
@@ -78,18 +83,24 @@ END
       echo 'bystander.o: export DSH_NODE_DIRS = /srv' >>Makefile`);
     const build = lab.run(`${make} ${targets.join(' ')} </dev/null`);
     await waitForHangs(targets);
-    await lab.check('echo second >>log');
+    // This recipe is the first of its kind, so it runs locally, without the agent's knowledge.
+    const neighbor = lab.run(`echo 'b: ; @mkdir -p out; exec 3>>open; touch ready; cd out; \
+      until [ -e ../end ]; do sleep 0.1; done; : >b' | ${make} -f -`);
+    await lab.check('echo second >>log; wait_for test -e ready');
     await lab.reboot('h2');
 
     const { status, stderr } = await build;
     expect(status).toBe(2);
+    await lab.check('touch end');
+    expect(await neighbor).toMatchObject({ status: 0 });
     expect(stderr).toMatch(
       /not rerun because it has changed \S+\/existing, which it did not create/,
     );
+    expect(stderr).toMatch(/not rerun because another process is using \S+\/open/);
     expect(stderr).toMatch(/not rerun because another process has changed \S+\/log/);
     expect(stderr).toMatch(/not rerun because dsh cannot tell what it has changed in \/mnt/);
     expect(await lab.check('echo *.o; cat appends.o renames.o existing log; ls final')).toBe(
-      'appends.o bystander.o renames.o\none\ntwo\none\nold\nmore\nfirst\nsecond\nfile',
+      'appends.o bystander.o mkdirs.o renames.o\none\ntwo\none\nold\nmore\nfirst\nsecond\nfile',
     );
   });
 
@@ -125,7 +136,7 @@ END
       lab.run(evaluate('differs')),
       lab.run(`seq 2 >input; { ${make} file.o; cat file.o -; } <input`),
       lab.run(`{ wait_for test -e ready; echo line; } | ${make} pipe.o`),
-      lab.run(`script -qec '${make} terminal.o' /dev/null < <(wait_for test -e done); touch done`),
+      lab.run(`mkfifo keys; script -qec '${make} terminal.o' /dev/null <>keys`),
     ]);
     await waitForHangs(targets);
     await lab.host('h2').cut();
