@@ -1,4 +1,4 @@
-/** Lists the user's detached jobs on this host, and removes the user's file cache. */
+/** Lists the user's detached jobs on this host, and removes the user's other persistent files. */
 import { readdirSync, rmdirSync, rmSync } from 'node:fs';
 import { listDetachedJobs } from '../../../system/detached-jobs.ts';
 import { verifyPrivateDirectory, privatePaths } from '../../../system/private-directory.ts';
@@ -11,11 +11,12 @@ export function listRunningJobs(): readonly { readonly id: string; readonly grou
   );
 }
 
-/** Removes the cache of forwarded files, but not the job logs in the same directory. */
-export function removeFileCache(): void {
+/** Removes the cache of forwarded files and the records of transports, but not the job logs. */
+export function removePersistentFiles(): void {
   const directory = findPersistentDirectory();
   if (directory === undefined) return;
-  rmSync(`${directory}/files`, { recursive: true, force: true });
+  for (const name of ['files', 'transports'])
+    rmSync(`${directory}/${name}`, { recursive: true, force: true });
   if (readdirSync(directory).length === 0) rmdirSync(directory);
 }
 

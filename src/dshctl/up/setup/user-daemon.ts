@@ -7,7 +7,7 @@ import { closeSync, openSync, realpathSync, rmSync } from 'node:fs';
 import { verifyPrivateDirectory, privatePaths } from '../../../system/private-directory.ts';
 import { readLink, readText } from '../../../system/read-files.ts';
 import { writeClusterFiles } from './files.ts';
-import { listRunningJobs, removeFileCache } from './jobs.ts';
+import { listRunningJobs, removePersistentFiles } from './jobs.ts';
 import {
   findListeners,
   findInstallationRoot,
@@ -64,7 +64,7 @@ export async function stopUserCluster(): Promise<void> {
     sendSignal(pid, 'SIGKILL');
   }
   rmSync(directory, { recursive: true, force: true });
-  removeFileCache();
+  removePersistentFiles();
 }
 
 /** Returns whether a running daemon has the installed version and the requested port. */
