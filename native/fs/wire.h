@@ -36,7 +36,9 @@ enum message_type {
 	/*
 	 * A FUSE request from the remote kernel, optionally followed by the hash of the remote node's cached
 	 * copy of the content. The header's `pid` is replaced by the ID of the command that made the request, or 0
-	 * if there is none. RELEASE gets no response, and neither does a WRITE with WRITE_BEHIND_FLAG. A
+	 * if there is none, and may have DAEMON_BIT.
+	 *
+	 * RELEASE gets no response, and neither does a WRITE with WRITE_BEHIND_FLAG. A
 	 * write-back from the page cache also says which bytes have changed (block-diff.h).
 	 */
 	MESSAGE_REQUEST,
