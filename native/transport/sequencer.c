@@ -24,7 +24,12 @@ void sequencer_send(struct sequencer *self, struct packet packet)
 
 uint8_t *sequencer_reserve(struct sequencer *self, size_t length)
 {
-	return buffer_reserve(&self->log, PACKET_HEADER_BYTES + length) + PACKET_HEADER_BYTES;
+	struct buffer *log = &self->log;
+	size_t total_bytes = PACKET_HEADER_BYTES + length;
+	/* Making room moves the whole backlog, so make enough of it for a while. */
+	if (log->capacity - log->end < total_bytes)
+		total_bytes += 2 * buffer_length(log);
+	return buffer_reserve(log, total_bytes) + PACKET_HEADER_BYTES;
 }
 
 uint64_t sequencer_end_offset(const struct sequencer *self)
