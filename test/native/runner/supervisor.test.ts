@@ -120,7 +120,7 @@ describe('a job', () => {
     expect(await job.finalFrame()).toEqual({
       type: 'lost',
       pid,
-      message: `the supervisor of process ${pid} was killed, which also killed that process`,
+      message: `the command's supervisor was killed, so process ${pid} was terminated`,
     });
     otherJob.send({ type: 'eof', stream: 0 });
     expect(await otherJob.finalFrame()).toEqual({ type: 'exited', status: 0 });
