@@ -43,7 +43,7 @@ export function createFrameLink(
   output: Writable,
   handlers: FrameLinkHandlers,
 ): FrameLink {
-  const splitter = createFrameSplitter();
+  const splitter = createFrameSplitter(Buffer.concat);
   let queue: Uint8Array[] = [];
   let queuedBytes = 0;
   let isClosed = false;

@@ -129,8 +129,12 @@ interface FrameSplitter {
   push(chunk: Uint8Array): JobFrame[];
 }
 
-/** Returns an incremental frame decoder for one direction of a connection. */
-export function createFrameSplitter(): FrameSplitter {
+/**
+ * Returns an incremental frame decoder for one direction of a connection.
+ *
+ * @param concat Joins chunks. `Buffer.concat` is faster than the default, which has to zero the memory.
+ */
+export function createFrameSplitter(concat = concatChunks): FrameSplitter {
   let pending: Uint8Array[] = [];
   let pendingBytes = 0;
   let neededBytes = FRAME_HEADER_BYTES;
@@ -142,7 +146,7 @@ export function createFrameSplitter(): FrameSplitter {
       pending.push(chunk);
       pendingBytes += chunk.byteLength;
       if (pendingBytes < neededBytes) return frames;
-      const bytes = pending.length === 1 ? chunk : concatChunks(pending, pendingBytes);
+      const bytes = pending.length === 1 ? chunk : concat(pending, pendingBytes);
       const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
       let at = 0;
       neededBytes = FRAME_HEADER_BYTES;
