@@ -19,10 +19,10 @@ export interface Termination {
  * `bash waiter NAME SCRIPT` creates the file NAME, and runs SCRIPT once the file `go` exists. It
  * records the time of SIGTERM in the node's /dev/shm/NAME, and then exits.
  */
-const waiter = `exec 3>/dev/shm/$1
+const waiter = `exec 3>/dev/shm/$1 4<&0
 trap 'echo $EPOCHREALTIME >&3; exit' TERM INT
 echo >$1
-[ -z "$2" ] || { until [ -e go ]; do sleep 0.1; done; eval "$2"; } <&0 &
+[ -z "$2" ] || { until [ -e go ]; do sleep 0.1; done; eval "$2"; } <&4 &
 while :; do sleep 600 & wait $!; done`;
 
 /**
