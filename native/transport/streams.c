@@ -66,8 +66,10 @@ static bool should_read(const struct transport *self, const struct stream *strea
 void watch_streams(struct transport *self)
 {
 	for (struct stream *each = self->streams; each != NULL; each = each->next) {
-		int events = (should_read(self, each) ? POLLIN : 0) |
-		             (buffer_length(&each->pending) > 0 ? POLLOUT : 0);
+		/* A stream must be known to have data before there is room, or the channel would take it all. */
+		bool is_watched =
+			should_read(self, each) || (each->number != CHANNEL_STREAM && !each->is_readable);
+		int events = (is_watched ? POLLIN : 0) | (buffer_length(&each->pending) > 0 ? POLLOUT : 0);
 		each->socket_watch_index = watch_add(&self->list, each->socket, (short)events);
 		each->error_watch_index =
 			each->error_input < 0 ? -1 : watch_add(&self->list, each->error_input, POLLIN);
@@ -152,7 +154,8 @@ static void handle_events(struct transport *self, struct stream *stream)
 		               write_socket(self, stream, buffer_front(pending), buffer_length(pending)));
 	if (watch_is_ready(&self->list, stream->error_watch_index))
 		read_errors(stream);
-	stream->is_readable = (events & ~POLLOUT) != 0;
+	stream->is_readable =
+		(events & ~POLLOUT) != 0 || (stream->is_readable && stream->number != CHANNEL_STREAM);
 	/* A program that has exited needs no more service, so do not wait for room to send its last output. */
 	if (!should_read(self, stream))
 		stream->has_eof = (events & (POLLHUP | POLLERR)) != 0;
