@@ -53,7 +53,11 @@ export function createNetnsFaults(host: LabHost, initPid: number, bridgePid: num
       await host.kill('all', 'SIGSTOP');
     },
     async thaw() {
-      await host.kill('all', 'SIGCONT');
+      // Children first, because on a frozen machine no parent sees a stopped child.
+      const youngestFirst = findInNamespace('pid', initPid).toSorted(
+        (a, b) => b.startTicks - a.startTicks || b.pid - a.pid,
+      );
+      for (const each of youngestFirst) signalProcess(each, 'SIGCONT');
       signalOutsideParents(initPid, 'SIGCONT');
     },
     async powerOff() {
