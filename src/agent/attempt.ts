@@ -25,7 +25,7 @@ export async function runAttempt(
   if (result.kind === 'finished') return 'done';
   invocation.isBetweenAttempts = true;
   const mayContinue =
-    result.kind === 'disconnected' || result.kind === 'lost'
+    result.kind === 'lost'
       ? await handleLostAttempt(invocation, placement, result)
       : handleFailedStart(invocation, placement, result);
   if (!mayContinue) invocation.reply(invocation.failure!);
@@ -70,8 +70,8 @@ async function handleLostAttempt(
 ): Promise<boolean> {
   const { relay, request, lostNodes } = invocation;
   reservation.release('lost');
-  const cause = `${node}: ${lost.kind === 'lost' ? '' : 'connection lost: '}${lost.reason}`;
-  const summary = lost.kind === 'lost' ? cause : createLostFrame(relay.pid, cause).message;
+  const cause = `${node}: ${lost.reason}`;
+  const summary = lost.isUnconfirmed ? createLostFrame(relay.pid, cause).message : cause;
   const fail = (suffix: string): void => {
     invocation.failure = { type: 'lost', pid: relay.pid, message: `${summary}${suffix}` };
   };
@@ -100,15 +100,17 @@ function handleFailedStart(
   const { replay, request } = invocation;
   if (kind === 'unreachable') reservation.reportUnreachable();
   else reservation.release('not started');
-  if (kind === 'rejected' && request.wait) return true;
+  // Input or a signal that was sent to this attempt would never reach the next one.
+  const mayContinue = replay.obstacle === undefined;
+  if (kind === 'rejected' && request.wait && mayContinue) return true;
   const message = `${node}: ${reason}`;
-  // If an earlier attempt was disconnected, the outcome stays unknown.
+  // If an earlier attempt was lost, the outcome stays unknown.
   if (invocation.failure?.type !== 'lost') {
     const failureReason = kind === 'files-unavailable' ? 'no-directory' : 'no-node';
     invocation.failure = { type: 'failed', reason: failureReason, message };
   }
   if (request.verbosity > 0) invocation.previousFailureNotice = `${message}; trying another node`;
-  return kind !== 'files-unavailable' || replay.obstacle === undefined;
+  return mayContinue;
 }
 
 /** Returns the final frame of a command whose process ID is `pid`, or 0 if that is unknown. */

@@ -94,6 +94,8 @@ export function startCommand(
       }
       if (relay.handleClientFrame(frame)) return;
       abandon();
+      if (relay.hasStarted)
+        return reply(createLostFrame(relay.pid, 'too much input arrived before the retry'));
       const message = 'the client sent too much data before the command started';
       reply({ type: 'failed', reason: 'bad-request', message });
     },

@@ -91,13 +91,13 @@ export interface RunHandlers extends Omit<LeaseHolder, 'onLost'> {
 }
 
 /**
- * The result of one attempt. `disconnected` means that the channel was lost after START was sent.
- * `not-sent` means that it was lost before START was sent. `isUnconfirmed` marks an outcome that
- * does not come from the node, because a signal has canceled the command during an outage.
+ * The result of one attempt. `lost` means that the lease expired, or the channel or file forwarding
+ * ended, after START was sent. `not-sent` means that one of them ended before. `isUnconfirmed` marks
+ * an outcome that does not come from the node, because a signal has canceled the command during an outage.
  */
 type RunResult =
   | { readonly kind: 'finished'; readonly frame: FinalFrame; readonly isUnconfirmed?: true }
-  | { readonly kind: 'disconnected'; readonly reason: string }
+  | { readonly kind: 'lost'; readonly reason: string }
   | { readonly kind: 'not-sent' };
 
 /**
@@ -177,7 +177,7 @@ export function createRelay(reply: (frame: Frame) => void, replay: ReplayBuffer)
           finish({ kind: 'finished', frame });
           handlers.onFinalFrame(frame);
         },
-        onLost: (reason) => finish({ kind: 'disconnected', reason }),
+        onLost: (reason) => finish({ kind: 'lost', reason }),
         onCanceled: (signal) =>
           finish({ kind: 'finished', frame: { type: 'signaled', signal }, isUnconfirmed: true }),
       });

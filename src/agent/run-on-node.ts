@@ -20,6 +20,7 @@ import { formatOutcome } from './placement/daemon-connection.ts';
 import type { RunnerPlacement } from './placement/request-node.ts';
 import type { UnusableNodes } from './placement/unusable-nodes.ts';
 import type { CommandFiles, Relay, RunHandlers } from './relay.ts';
+import type { ReplayBuffer } from './replay-buffer.ts';
 import type { JobRequest } from './request.ts';
 import {
   isInRunOrDevShm,
@@ -49,6 +50,7 @@ import {
 export interface Invocation {
   readonly request: JobRequest;
   readonly relay: Relay;
+  readonly replay: ReplayBuffer;
   /** Sends a frame to the client. */
   reply(frame: Frame): void;
   /**
@@ -82,21 +84,19 @@ export interface NodeServices {
 /** `finished` means that the client has received the command's outcome. */
 export type AttemptResult = { readonly kind: 'finished' } | FailedAttempt;
 
-/**
- * An attempt that produced no outcome. The command has not run, unless `kind` is `disconnected` or
- * `lost`.
- */
+/** An attempt that produced no outcome. The command has not run, unless `kind` is `lost`. */
 export interface FailedAttempt extends LostFiles {
   /**
    * - `unreachable`: no channel to the node could be opened.
    * - `files-unavailable`: the node cannot access the caller's files.
    * - `rejected`: another job has locked the CPUs, memory or GPUs without the daemon's knowledge, or
    *   the command arrived too late.
-   * - `disconnected`: the channel was lost after the command was sent.
-   * - `lost`: the channel works, but the command's outcome is unknown, as when its lease has expired.
+   * - `lost`: the command was sent, but its outcome is unknown, as when its lease has expired.
    */
-  readonly kind: 'unreachable' | 'files-unavailable' | 'rejected' | 'disconnected' | 'lost';
+  readonly kind: 'unreachable' | 'files-unavailable' | 'rejected' | 'lost';
   readonly reason: string;
+  /** Set if no final frame has arrived, so that `reason` does not say what became of the command. */
+  readonly isUnconfirmed?: true;
 }
 
 /**
@@ -157,7 +157,8 @@ export async function runOnNode(
     );
     // The node's mounts may have changed since `sharingDetector` compared them with the local
     // mounts. So compare them again and retry, but only once.
-    if (result.kind !== 'files-unavailable' || staleSharing) return result;
+    const mayRepeat = !staleSharing && invocation.replay.obstacle === undefined;
+    if (result.kind !== 'files-unavailable' || !mayRepeat) return result;
     staleSharing = sharing;
   }
 }
@@ -346,8 +347,11 @@ async function relayCommand(
       if (!closeFiles && frame.type !== 'failed' && frame.type !== 'lost') reportOutcome(frame);
     },
   });
-  if (result.kind === 'disconnected')
-    return { ...result, ...(await fenceLostFiles(invocation, files)) };
+  if (result.kind === 'lost') {
+    const lostFiles = await fenceLostFiles(invocation, files);
+    const reason = `connection lost: ${result.reason}`;
+    return { kind: 'lost', reason, isUnconfirmed: true, ...lostFiles };
+  }
   if (result.kind === 'not-sent') return toUnreachableAttempt(new Error('the connection was lost'));
   const { frame } = result;
   if (frame.type === 'failed' && frame.reason === 'no-directory') {

@@ -1,7 +1,4 @@
-/**
- * Sends and receives frames over a pair of byte streams: a socket, or the two pipes of an ssh
- * process.
- */
+/** Sends and receives frames over a socket, or over the two pipes of a process. */
 import type { Readable, Writable } from 'node:stream';
 import type { Frame } from '../../core/wire/frame.ts';
 import { createFrameSplitter, encodeFrameParts } from '../../core/wire/frame-codec.ts';
