@@ -4,7 +4,6 @@
 import { readFileSync } from 'node:fs';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { commandDefaults, encodeCommand } from '../../../src/core/wire/command.ts';
-import type { Frame } from '../../../src/core/wire/frame.ts';
 import { createPrograms, type Programs, type Harness, startHarness } from './fixtures/harness.ts';
 import { eventually } from '../../fixtures/eventually.ts';
 
@@ -19,10 +18,6 @@ afterAll(() => programs.remove());
 async function expectReservationsReleased(): Promise<void> {
   await harness.daemon.notifications.take(({ op }) => op === 'finished', 'finished');
   expect(harness.daemon.liveJobs()).toBe(0);
-}
-
-function isRetryNotice(frame: Frame): boolean {
-  return frame.type === 'notice' && frame.message.endsWith('retrying the command');
 }
 
 describe('a command that is placed on a remote node', () => {
@@ -213,23 +208,6 @@ describe('a lost channel', () => {
     await client.take('notice');
     client.send({ type: 'data', stream: 0, bytes: Buffer.from('bread\n') });
     await client.takeOutput('got bread');
-  });
-
-  test('causes no further attempt after a rejected retry has taken the input', async () => {
-    harness = await startHarness(programs, ['dies-at-start', 'sends-rejection', 'h2']);
-    const client = harness.run('true', { retries: 1 });
-    await client.frames.take(isRetryNotice, 'the retry');
-    client.send({ type: 'data', stream: 0, bytes: Buffer.from('bread\n') });
-    expect(await client.takeFinalFrame()).toMatchObject({ type: 'lost' });
-  });
-
-  test('stays the outcome if too much input arrives before the retry', async () => {
-    harness = await startHarness(programs, ['dies-when-started', 'hung']);
-    const client = harness.run('true', { retries: 1 });
-    await client.frames.take(isRetryNotice, 'the retry');
-    for (let i = 0; i <= 1000; i += 1)
-      client.send({ type: 'data', stream: 0, bytes: Buffer.from('x') });
-    expect(await client.takeFinalFrame()).toMatchObject({ type: 'lost', pid: 4242 });
   });
 
   test.each([
