@@ -81,6 +81,7 @@ enum frame_type {
 	FRAME_LOCK = 37,
 	FRAME_LOCK_RESULT = 38,
 	FRAME_FRAGMENT = 39,
+	FRAME_CONTINUED = 40,
 };
 
 /* How a command got the regular file on the caller's stdin (runner/input-file.h): INPUT_OFFSET's first byte. */

@@ -181,6 +181,9 @@ static void on_supervisor_message(struct job *job, const struct supervisor_messa
 		drain_output_and_modes(job, link);
 		link_send_byte(link, job->number, FRAME_STOPPED, (uint8_t)value);
 		break;
+	case MESSAGE_CONTINUED:
+		link_send(link, job->number, FRAME_CONTINUED, NULL, 0);
+		break;
 	case MESSAGE_EXITED:
 		job->has_reusable_supervisor = message->is_reusable;
 		write_u32(usage, message->cpu_ms);

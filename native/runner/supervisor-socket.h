@@ -25,6 +25,8 @@ enum supervisor_message_type {
 	MESSAGE_FAILED,
 	/* The command has been stopped, for example by ^Z. `value` is the signal. */
 	MESSAGE_STOPPED,
+	/* The command runs again. */
+	MESSAGE_CONTINUED,
 	/*
 	 * The command has exited, on its own or after MESSAGE_TERMINATE. `value` is its wait(2) status, and
 	 * `cpu_ms` is set.

@@ -69,7 +69,7 @@ static void on_command_exit(struct supervisor *self, bool is_childless)
 }
 
 /*
- * Reaps exited children, and notifies the runner if the command has stopped or exited. Returns true if no child
+ * Reaps exited children, and notifies the runner if the command has stopped, continued or exited. Returns true if no child
  * remains.
  */
 static bool reap_children(struct supervisor *self)
@@ -78,11 +78,15 @@ static bool reap_children(struct supervisor *self)
 	pid_t pid;
 	struct rusage usage;
 	bool was_reaped = self->is_reaped;
-	while ((pid = wait4(-1, &status, WNOHANG | WUNTRACED, &usage)) > 0) {
+	while ((pid = wait4(-1, &status, WNOHANG | WUNTRACED | WCONTINUED, &usage)) > 0) {
 		if (pid != self->command_pid)
 			continue;
 		if (WIFSTOPPED(status)) {
 			send_to_runner(self, MESSAGE_STOPPED, WSTOPSIG(status));
+			continue;
+		}
+		if (WIFCONTINUED(status)) {
+			send_to_runner(self, MESSAGE_CONTINUED, 0);
 			continue;
 		}
 		self->is_reaped = true;

@@ -3,11 +3,14 @@
  * frames.
  */
 import type { Socket } from 'node:net';
+import type { Result } from '../core/result.ts';
 import { type Frame, isFinalFrame, PROTOCOL_VERSION } from '../core/wire/frame.ts';
+import { type ClientWaker, createClientWaker } from './client-waker.ts';
+import { getWatchablePid } from './filesystem/fence.ts';
 import { type Command, startCommand } from './command.ts';
 import type { Services } from './command-state.ts';
 import { createFrameLink } from './transport/frame-link.ts';
-import { parseRequest } from './request.ts';
+import { type JobRequest, parseRequest } from './request.ts';
 
 /** A connected `dsh` client. */
 export interface Client {
@@ -36,6 +39,7 @@ export function serveClient(socket: Socket, services: Services, onDisconnect: ()
   let phase: 'hello' | 'request' | 'command' | 'done' = 'hello';
   let isHelloSent = false;
   let command: Command | undefined;
+  let waker: ClientWaker | undefined;
   const link = createFrameLink(socket, socket, { onFrame, onClose });
   let timer = setTimeout(link.destroy, REQUEST_TIMEOUT_MS);
 
@@ -48,6 +52,7 @@ export function serveClient(socket: Socket, services: Services, onDisconnect: ()
     if (phase === 'done') return;
     sendHello();
     link.send(CLIENT_JOB, frame);
+    waker?.onFrameToClient(frame);
     if (isFinalFrame(frame)) close();
     // After RUN_LOCAL, the client runs the command itself. The socket stays open until that command
     // exits.
@@ -68,6 +73,7 @@ export function serveClient(socket: Socket, services: Services, onDisconnect: ()
   }
 
   function onFrame(job: number, frame: Frame): void {
+    waker?.onFrameFromClient(frame);
     if (phase === 'hello') onHello(frame);
     else if (phase === 'request') onRequest(job, frame);
     else if (phase === 'command') {
@@ -88,22 +94,21 @@ export function serveClient(socket: Socket, services: Services, onDisconnect: ()
   }
 
   function onRequest(job: number, frame: Frame): void {
-    if (frame.type !== 'request' || job !== CLIENT_JOB) {
-      return rejectRequest(`expected REQUEST for job ${CLIENT_JOB}, not ${frame.type} for ${job}`);
-    }
-    const request = parseRequest(frame.fields.slice());
+    const request = readRequest(job, frame);
     if (!request.ok) return rejectRequest(request.reason);
     clearTimeout(timer);
     // Delay HELLO until the first reply, so that the client wakes up only once. If that reply is
     // slow, the timer sends HELLO by itself to show that the agent is alive.
     timer = setTimeout(sendHello, HELLO_DELAY_MS_MAX);
     phase = 'command';
+    waker = createClientWaker(getWatchablePid(request.value));
     command = startCommand(request.value, reply, services);
   }
 
   function onClose(): void {
     phase = 'done';
     clearTimeout(timer);
+    waker?.cancel();
     command?.abandon();
     onDisconnect();
   }
@@ -117,5 +122,13 @@ export function serveClient(socket: Socket, services: Services, onDisconnect: ()
       close();
       socket.destroySoon();
     },
+  };
+}
+
+function readRequest(job: number, frame: Frame): Result<JobRequest> {
+  if (frame.type === 'request' && job === CLIENT_JOB) return parseRequest(frame.fields.slice());
+  return {
+    ok: false,
+    reason: `expected REQUEST for job ${CLIENT_JOB}, not ${frame.type} for ${job}`,
   };
 }

@@ -115,6 +115,7 @@ const streamFrameTypes: ReadonlySet<FrameType> = new Set([
 const passThroughFrameTypes: ReadonlySet<FrameType> = new Set([
   'notice',
   'stopped',
+  'continued',
   'exit-pending',
   'keys',
   'usage',

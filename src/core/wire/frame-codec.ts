@@ -56,6 +56,7 @@ const layouts: { readonly [T in FrameType]: { readonly [field: string]: FieldKin
   usage: { cpuMs: 4 },
   accepted: { node: 'text' },
   background: {},
+  continued: {},
   'input-offset': { method: 1, offset: 8 },
   connection: { isConnected: 1 },
 };

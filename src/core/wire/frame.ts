@@ -105,7 +105,7 @@ export type Frame =
   | { readonly type: 'resize'; readonly rows: number; readonly columns: number }
   | { readonly type: 'notice'; readonly message: string }
   | { readonly type: 'error'; readonly message: string }
-  | { readonly type: 'abandon' | 'ping' | 'pong' | 'keys' | 'background' }
+  | { readonly type: 'abandon' | 'ping' | 'pong' | 'keys' | 'background' | 'continued' }
   | { readonly type: 'timed-out' }
   | { readonly type: 'exit-pending'; readonly final: FinalFrame }
   | { readonly type: 'heartbeat'; readonly leaseMs: number }
@@ -201,6 +201,8 @@ export const frameTypes: { readonly [T in FrameType]: number } = {
    * the lines of commands that share an output file do not get mixed.
    */
   fragment: 39,
+  /** The command runs again after STOPPED. */
+  continued: 40,
 };
 
 /** Returns the time between SIGTERM and SIGKILL for a command whose lease has expired. */
