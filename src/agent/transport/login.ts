@@ -25,7 +25,7 @@ export interface Login {
 export interface LoginExit {
   /**
    * - `gone`: the node is reachable, but the transport's remote end no longer exists.
-   * - `rejected`: authentication has failed.
+   * - `rejected`: authentication has failed, or the remote end is running but dshexec cannot.
    * - `failed`: anything else, such as a network error.
    */
   readonly kind: 'gone' | 'rejected' | 'failed';
@@ -56,7 +56,7 @@ export async function startLogin(
   id: string,
   timeoutMs: number,
 ): Promise<Login> {
-  const argv = sshArgv(target, `transport ${action} ${id}`);
+  const argv = sshArgv(target, `transport ${action} ${id}`, exitWithoutDshexec(id));
   // ssh gets a socket to the local end, which copies the output up to the preamble to `stdout`.
   const wrapper = action === 'stop' ? [] : [findNativeProgram('dsh-transport'), 'login', id];
   // Nobody expects a prompt in the middle of a command, even if the first login may show one.
@@ -102,8 +102,18 @@ export async function startLogin(
   return { responded, exited, kill };
 }
 
+/**
+ * Returns shell code for a node that lacks dshexec. A reboot may have emptied /tmp, but so may a
+ * cleanup, or the home directory may be unavailable. The remote end's control socket
+ * (`native/transport/control-socket.c`) shows whether the commands are still running.
+ */
+function exitWithoutDshexec(id: string): string {
+  const isRunning = `grep -qs @dsh-transport/r${id.slice(0, id.length / 2)} /proc/net/unix`;
+  return `${isRunning} && exit ${exitStatuses.notExecutable}; exit ${exitStatuses.notFound}`;
+}
+
 function classifyExit(status: number | null, output: string): LoginExit['kind'] {
-  // dshexec is not found if a reboot has emptied /tmp.
+  if (status === exitStatuses.notExecutable) return 'rejected';
   if (
     status === exitStatuses.lost ||
     status === exitStatuses.notFound ||

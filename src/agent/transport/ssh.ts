@@ -21,17 +21,19 @@ export interface SshTarget {
  *
  * @param mode The option that selects what dshexec does, without its leading dashes, followed by
  *   any arguments.
+ * @param ifMissing See `remoteProgramCommand`.
  * @throws If ssh would parse the destination as an option. Destinations may come from other nodes'
  *   daemons, so they are untrusted.
  */
 export function sshArgv(
   { destination, remoteShell, environment }: SshTarget,
   mode: string,
+  ifMissing?: string,
 ): [string, ...string[]] {
   if (!/^[^-]/.test(destination)) {
     throw new Error(`'${destination}': expected a host that does not begin with '-'`);
   }
-  const command = `${dshexecCommand(environment['DSH_EXEC'])} --${mode}`;
+  const command = `${dshexecCommand(environment['DSH_EXEC'], ifMissing)} --${mode}`;
   return remoteArgv(remoteShell, destination, command, { outlastsOutages: true });
 }
 

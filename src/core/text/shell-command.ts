@@ -46,9 +46,10 @@ export function quoteForShell(argument: string): string {
  * Arguments can be appended to the command line.
  *
  * @param override A command line to use instead, unless it is undefined or empty.
+ * @param ifMissing See `remoteProgramCommand`.
  */
-export function dshexecCommand(override: string | undefined): string {
-  return override || remoteProgramCommand('dshexec');
+export function dshexecCommand(override: string | undefined, ifMissing?: string): string {
+  return override || remoteProgramCommand('dshexec', ifMissing);
 }
 
 /**
@@ -57,12 +58,14 @@ export function dshexecCommand(override: string | undefined): string {
  * When ssh runs a command, the login shell reads few startup files, so programs in the user's own
  * installation are often missing from PATH. The command line therefore extends PATH. It does so in
  * sh, because the login shell may be csh or fish, which set environment variables differently.
+ *
+ * @param ifMissing Shell code without single quotes that exits if the program is not found.
  */
-export function remoteProgramCommand(name: string): string {
+export function remoteProgramCommand(name: string, ifMissing = 'exit 127'): string {
   // The message also fits a node that has rebooted, because a reboot removes the programs that
   // `dshctl up` copied to /tmp.
   const message = `${name} is not installed on that node: run dshctl up NODE`;
-  const check = `command -v ${name} >/dev/null || { echo "${message}" >&2; exit 127; }`;
+  const check = `command -v ${name} >/dev/null || { echo "${message}" >&2; ${ifMissing}; }`;
   return `sh -c '${PATH_SETUP}; ${check}; exec ${name} "$@"' sh`;
 }
 

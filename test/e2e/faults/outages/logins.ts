@@ -83,6 +83,16 @@ export default function defineTests(lab: OutageLab): void {
     await finish(/^dsh: h2: connection lost.*\n.*Permission denied.*\n.*restored\n$/);
   });
 
+  test('a missing dshexec is not mistaken for a reboot', { tags: ['full-suite'] }, async () => {
+    const finish = await startCommand();
+    await lab.check('cd /tmp/dsh-$UID; mv bin hidden', { host: 'h2' });
+    lab.killSsh('h1');
+    await lab
+      .waitForFile('notices', 'not installed')
+      .finally(() => lab.check('cd /tmp/dsh-$UID; mv hidden bin', { host: 'h2' }));
+    await finish(/^dsh: h2: connection lost.*\n.*not installed.*\n.*restored\n$/);
+  });
+
   test('another user cannot resume or stop a transport', async () => {
     const finish = await startCommand();
     const ssh = lab.listProcesses('h1').find(({ commandLine }) => commandLine.startsWith('ssh '))!;
