@@ -15,6 +15,11 @@ int64_t now_ms(void)
 	return read_ms(CLOCK_MONOTONIC);
 }
 
+int64_t boot_time_ms(void)
+{
+	return read_ms(CLOCK_BOOTTIME);
+}
+
 int64_t wall_clock_ms(void)
 {
 	return read_ms(CLOCK_REALTIME);

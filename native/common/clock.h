@@ -8,8 +8,10 @@
 /* A deadline that never expires. */
 #define NEVER INT64_MAX
 
-/* Returns the time on CLOCK_MONOTONIC. All deadlines use this clock. */
+/* Returns the time on CLOCK_MONOTONIC. All deadlines except leases use this clock. */
 int64_t now_ms(void);
+/* Returns the time on CLOCK_BOOTTIME, which also advances while the computer is suspended. */
+int64_t boot_time_ms(void);
 /* Returns the time since the Unix epoch, on CLOCK_REALTIME. */
 int64_t wall_clock_ms(void);
 /* Returns the time left until a deadline as a poll(2) timeout: 0 if it has passed, and -1 for NEVER. */

@@ -9,7 +9,7 @@ enum { GRACE_MS_MIN = 1000, GRACE_MS_MAX = 30000, LEASE_PER_GRACE = 8 };
 void record_heartbeat(struct heartbeats *heartbeats)
 {
 	heartbeats->renewed_ms = heartbeats->echoed_ms;
-	heartbeats->echoed_ms = now_ms();
+	heartbeats->echoed_ms = boot_time_ms();
 }
 
 int64_t lease_deadline_ms(const struct heartbeats *heartbeats, uint64_t lease_ms)

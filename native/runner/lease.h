@@ -7,7 +7,7 @@
 
 #include <stdint.h>
 
-/* The runner's record of the agent's heartbeats. Times are those of now_ms. */
+/* The runner's record of the agent's heartbeats. Times are those of boot_time_ms. */
 struct heartbeats {
 	/* When the runner last sent an echo, or its HELLO. */
 	int64_t echoed_ms;

@@ -18,6 +18,8 @@
 #include "link.h"
 #include "memory.h"
 
+enum { LEASE_CHECK_MS = 500 };
+
 struct runner {
 	struct link link;
 	struct job **jobs;
@@ -79,7 +81,7 @@ static void on_start(struct runner *runner, const struct frame *frame)
 	if (runner->lease_ms < command.lease_ms)
 		runner->lease_ms = command.lease_ms;
 	/* An outage has delayed this frame, and the agent may already have run the command elsewhere. */
-	if (lease_deadline_ms(&runner->heartbeats, command.lease_ms) <= now_ms())
+	if (lease_deadline_ms(&runner->heartbeats, command.lease_ms) <= boot_time_ms())
 		reject_job(runner, frame->job, FAILURE_NO_NODE,
 		           "the lease expired before the command arrived");
 	else if (command.mount_generation != NO_MOUNT_GENERATION &&
@@ -180,7 +182,7 @@ static int64_t next_expiry_ms(const struct runner *runner)
 /* Terminates the jobs whose leases have expired. Returns false if the runner's own lease has. */
 static bool enforce_leases(struct runner *runner)
 {
-	int64_t time_ms = now_ms();
+	int64_t time_ms = boot_time_ms();
 	if (time_ms < next_expiry_ms(runner))
 		return true;
 	for (size_t i = 0; i < runner->job_count; i += 1)
@@ -196,7 +198,8 @@ static int wait_for_events(struct runner *runner)
 	struct link *link = &runner->link;
 	list->count = 0;
 	list->has_immediate_work = false;
-	list->wait_ms = ms_until(next_expiry_ms(runner));
+	/* The timeout of poll(2) does not advance during a suspend, so check the leases at intervals. */
+	list->wait_ms = next_expiry_ms(runner) == NEVER ? -1 : LEASE_CHECK_MS;
 	/*
 	 * The link's output is always at index 0, even with nothing to write, so that poll(2) reports when the
 	 * agent closes it.
@@ -244,7 +247,7 @@ static void free_runner(struct runner *runner)
 bool serve_agent(int input, int output)
 {
 	struct runner runner = {.link = {.input = input, .output = output},
-	                        .heartbeats = {now_ms(), now_ms()}};
+	                        .heartbeats = {boot_time_ms(), boot_time_ms()}};
 	enum link_state state;
 	mount_tracker_open(&runner.mount_tracker);
 	send_hello(&runner.link);

@@ -8,7 +8,7 @@ import type { SshTarget } from './ssh.ts';
 export interface Reconnector {
   /** Returns true if an ssh is running that has reached the remote end. */
   hasLogin(): boolean;
-  /** Sets the function to call when ssh exits, or a login fails while no ssh is left. */
+  /** Sets the function to call when ssh exits, or logins fail and no ssh is likely to recover. */
   onLoginExit(listener: (exit: LoginExit) => void): void;
   /** Logs in again if that is due. Call it regularly during an outage. Keeps the current ssh. */
   reconnect(): void;
@@ -45,6 +45,7 @@ export function createLoginSet(id: string, firstTarget: SshTarget, timeoutMs: nu
   let target = firstTarget;
   let current: Login | undefined;
   let listener: ((exit: LoginExit) => void) | undefined;
+  let rejectionCount = 0;
   let isClosed = false;
   let isRemoteEndGone = false;
 
@@ -54,9 +55,15 @@ export function createLoginSet(id: string, firstTarget: SshTarget, timeoutMs: nu
     running.add(login);
     void login.exited.then((exit) => {
       running.delete(login);
-      if (current === login) current = undefined;
+      if (current === login) {
+        current = undefined;
+        schedule.recordDisconnect(performance.now());
+      }
+      rejectionCount += exit.kind === 'rejected' ? 1 : 0;
       isRemoteEndGone ||= exit.kind === 'gone';
-      if (!isClosed && (!current || isRemoteEndGone)) listener?.(exit);
+      // After the first rejection, the old ssh may still be about to recover.
+      const isRejectedAgain = exit.kind === 'rejected' && rejectionCount > 1;
+      if (!isClosed && (!current || isRemoteEndGone || isRejectedAgain)) listener?.(exit);
     });
     if (isClosed && action !== 'stop') login.kill('the transport has ended');
     if (!(await login.responded)) return login.exited;
@@ -75,7 +82,10 @@ export function createLoginSet(id: string, firstTarget: SshTarget, timeoutMs: nu
         schedule.recordResult(failure?.kind ?? 'responded', performance.now()),
       );
     },
-    resetBackoff: schedule.reset,
+    resetBackoff() {
+      rejectionCount = 0;
+      schedule.reset();
+    },
     updateTarget(latest) {
       if (
         CREDENTIAL_VARIABLES.some((name) => latest.environment[name] !== target.environment[name])

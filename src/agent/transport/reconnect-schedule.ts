@@ -10,6 +10,8 @@ export interface ReconnectSchedule {
   shouldLogIn(timeMs: number): boolean;
   /** Records that a pending login has reached the remote end, or has failed. */
   recordResult(result: 'responded' | LoginExit['kind'], timeMs: number): void;
+  /** Records that the ssh that carried the transport has exited, so there is nothing to wait for. */
+  recordDisconnect(timeMs: number): void;
   /** Forgets the outage, because it is over, or because there may be new credentials. */
   reset(): void;
 }
@@ -39,6 +41,7 @@ export function createReconnectSchedule(): ReconnectSchedule {
   let nextLoginMs = -Infinity;
   let backoffEndMs = -Infinity;
   let backoffMs = BACKOFF_MS_MIN;
+  let isRejected = false;
   return {
     shouldLogIn(timeMs) {
       if (pendingCount === PENDING_LOGINS_MAX || timeMs < Math.max(nextLoginMs, backoffEndMs))
@@ -56,8 +59,14 @@ export function createReconnectSchedule(): ReconnectSchedule {
         nextLoginMs = timeMs + Math.min(Math.max(delayMs, DELAY_MS_MIN), DELAY_MS_MAX);
         return;
       }
+      isRejected = result === 'rejected';
       backoffEndMs = timeMs + backoffMs;
       backoffMs = Math.min(backoffMs * BACKOFF_FACTOR, BACKOFF_MS_MAX);
+    },
+    recordDisconnect(timeMs) {
+      if (isRejected) return;
+      backoffEndMs = Math.min(backoffEndMs, timeMs + DELAY_MS_MIN);
+      nextLoginMs = Math.min(nextLoginMs, timeMs + DELAY_MS_MIN);
     },
     reset() {
       outageStartMs = undefined;

@@ -46,3 +46,14 @@ test('a new outage starts without the backoff of the previous one', () => {
   schedule.recordResult('rejected', 1);
   expect(schedule.shouldLogIn(2)).toBe(true);
 });
+
+test.each([
+  ['responded', true],
+  ['rejected', false],
+] as const)('after a login is %s, the exit of ssh lifts the backoff: %s', (result, isLifted) => {
+  const schedule = createReconnectSchedule();
+  schedule.shouldLogIn(0);
+  schedule.recordResult(result, 100);
+  schedule.recordDisconnect(200);
+  expect(schedule.shouldLogIn(1200)).toBe(isLifted);
+});
