@@ -278,15 +278,17 @@ describe('during an outage', () => {
   });
 
   test('a ^Z that preceded its detection stops dsh', async () => {
-    const child = dsh.start(['cat']);
+    // Use a job control shell, because SIGTSTP does not stop an orphaned process group.
+    const child = dsh.shell(`exec bash -c 'set -m; $DSH cat & wait -f $!'`);
     const client = await acceptAndStart();
+    const { clientPid } = client.request;
     child.stdin!.write('x');
     await client.expect('data');
-    child.kill('SIGTSTP');
+    process.kill(clientPid, 'SIGTSTP');
     await client.expect('signal');
     client.send({ type: 'connection', isConnected: 0 });
-    await waitForState(child.pid!, 'T');
-    child.kill('SIGCONT');
+    await waitForState(clientPid, 'T');
+    process.kill(clientPid, 'SIGCONT');
     client.send({ type: 'exited', status: 0 });
     await waitForExit(child);
   });
