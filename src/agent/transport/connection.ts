@@ -95,7 +95,7 @@ export function monitorConnection(
     },
     close(reason) {
       heartbeat.stop();
-      leases.close(reason);
+      leases.close(reason, heartbeat.getElapsedMs());
     },
   };
 }

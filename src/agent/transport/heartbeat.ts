@@ -13,6 +13,8 @@ export interface HeartbeatMonitor {
   recordFrame(isHeartbeat: boolean): void;
   /** Returns true if a frame has arrived so recently that a START would hardly be lost. */
   hasRecentFrame(): boolean;
+  /** Returns the time since the last frame, including any for which the agent was suspended. */
+  getElapsedMs(): number;
   /** Resolves with whether another frame arrives in time. */
   waitForFrame(timeoutMs: number): Promise<boolean>;
   /** Stops monitoring, because the channel has closed. */
@@ -68,6 +70,7 @@ export function createHeartbeatMonitor(handlers: HeartbeatHandlers): HeartbeatMo
       sendHeartbeat();
     },
     hasRecentFrame: () => !isStopped && Math.abs(Date.now() - lastFrameMs) < RECENT_MS,
+    getElapsedMs: () => Date.now() - lastFrameMs,
     waitForFrame(timeoutMs) {
       if (isStopped) return Promise.resolve(false);
       return new Promise((resolve) => {

@@ -35,8 +35,11 @@ export interface Leases {
   getChannelLeaseMs(): number;
   /** Ends the leases that have expired. `detail` is appended to their reason, if it is not empty. */
   expire(silenceMs: number, detail: string): void;
-  /** Ends all leases. */
-  close(reason: string): void;
+  /**
+   * Ends all leases. Those that `elapsedMs` since the last frame has outlasted are reported as
+   * expired, because that is why the runner is gone after a long suspend.
+   */
+  close(reason: string, elapsedMs: number): void;
 }
 
 /** The time that the runner may take to kill a command's processes after the grace period. */
@@ -59,16 +62,18 @@ export function createLeases(): Leases {
         const { leaseMs, holder } = lease;
         if (silenceMs < leaseMs + LEASE_SLACK_MS + getLeaseGraceMs(leaseMs) + KILL_MS) continue;
         leases.delete(lease);
-        holder.onLost(
-          `the lease of ${formatDuration(leaseMs)} has expired${detail && ` (${detail})`}`,
-        );
+        holder.onLost(`${describeExpiry(leaseMs)}${detail && ` (${detail})`}`);
       }
     },
-    close(reason) {
+    close(reason, elapsedMs) {
       for (const lease of leases) {
         leases.delete(lease);
-        lease.holder.onLost(reason);
+        lease.holder.onLost(elapsedMs > lease.leaseMs ? describeExpiry(lease.leaseMs) : reason);
       }
     },
   };
+}
+
+function describeExpiry(leaseMs: number): string {
+  return `the lease of ${formatDuration(leaseMs)} has expired`;
 }

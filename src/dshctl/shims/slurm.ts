@@ -18,7 +18,7 @@ export function createSlurmShims(dir: string | undefined): void {
   printLines([
     `Created ${commands.join(', ')}.`,
     formatPathHint(location.directory),
-    'Running jobs are lost if this node is powered off or suspended.',
+    'Running jobs are lost if this node is powered off, and pause while it is suspended.',
   ]);
   const real = listPrograms(location.directory, (name) => commands.includes(name));
   if (real.length > 0) {

@@ -100,3 +100,11 @@ test('a channel without leases is closed after a short outage', () => {
   vi.advanceTimersByTime(SHORT_LEASE_MS + 1000);
   expect(events).toEqual(['stop']);
 });
+
+test('a runner that is gone after a long suspend is explained by the lease', () => {
+  acquire(HOUR_MS);
+  acquire(3 * HOUR_MS);
+  vi.setSystemTime(Date.now() + 2 * HOUR_MS);
+  connection.close('the node has restarted');
+  expect(events).toEqual(['the lease of 1h has expired', 'the node has restarted']);
+});
