@@ -6,7 +6,7 @@
  * again. If the channel is lost after START, the outcome is unknown. The command is then reported
  * as lost, unless it can be retried (`retry.ts`).
  */
-import { constants, hostname } from 'node:os';
+import { hostname } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { FinalFrame, Frame } from '../core/wire/frame.ts';
 import { createLostFrame, runAttempt } from './attempt.ts';
@@ -15,6 +15,7 @@ import { isInRunOrDevShm } from './filesystem/shared-filesystems.ts';
 import { formatOutcome } from './placement/daemon-connection.ts';
 import { createPendingNotifier } from './placement/pending-notice.ts';
 import { noReservation } from './placement/request-node.ts';
+import { isTerminationSignal } from './remote-job.ts';
 import type { JobRequest } from './request.ts';
 
 /** A command in progress, as its client connection controls it. */
@@ -28,9 +29,6 @@ export interface Command {
   /** Reports to the client that the agent is stopping, without waiting for the command. */
   stop(message: string): void;
 }
-
-const { SIGHUP, SIGINT, SIGQUIT, SIGTERM } = constants.signals;
-const cancelingSignals: readonly number[] = [SIGHUP, SIGINT, SIGQUIT, SIGTERM];
 
 /**
  * The longest pause after a node has rejected a job. It is random, so that two jobs that each got a part of
@@ -87,7 +85,7 @@ export function startCommand(
       if (
         invocation.isBetweenAttempts &&
         frame.type === 'signal' &&
-        cancelingSignals.includes(frame.signal)
+        isTerminationSignal(frame.signal)
       ) {
         abandon();
         return reply({ type: 'signaled', signal: frame.signal });

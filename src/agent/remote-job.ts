@@ -91,6 +91,11 @@ export function startRemoteJob(attempt: Attempt, handlers: AttemptHandlers): Rem
   };
 }
 
+/** Returns true for a signal that cancels a command which it cannot reach. */
+export function isTerminationSignal(signal: number): boolean {
+  return signalTimeoutsMs.has(signal);
+}
+
 /** Passes the command's lease on to the processes that it has left running. */
 function retainFiles({ channel, files, leaseMs }: Attempt): void {
   void files.retain?.().finally(channel.acquireLease(leaseMs, { onLost() {} }));
