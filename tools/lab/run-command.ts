@@ -37,18 +37,23 @@ export async function runCommand(
   [program = '', ...args]: readonly string[],
   { directory, environment, input = '', timeoutMs = TIMEOUT_MS }: CommandOptions = {},
 ): Promise<CommandResult> {
-  const result = await execa(program, args, {
+  const subprocess = execa(program, args, {
     ...(directory !== undefined && { cwd: directory }),
     env: environment ?? process.env,
     extendEnv: false,
     input,
-    timeout: timeoutMs,
-    killSignal: 'SIGKILL',
     encoding: 'buffer',
     stripFinalNewline: false,
     maxBuffer: Infinity,
     reject: false,
   });
+  // execa's own timeout would keep waiting for descendants that have inherited the pipes.
+  const timer = setTimeout(() => {
+    subprocess.kill('SIGKILL');
+    subprocess.stdout.destroy();
+    subprocess.stderr.destroy();
+  }, timeoutMs);
+  const result = await subprocess.finally(() => clearTimeout(timer));
   const { exitCode: status = null, signal = null } = result;
   if (status === null && signal === null) throw result;
   const [stdoutBytes, stderrBytes] = [Buffer.from(result.stdout), Buffer.from(result.stderr)];
