@@ -5,10 +5,19 @@
  * a lab without ssh.
  */
 import { createHash } from 'node:crypto';
-import { chmodSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import {
+  chmodSync,
+  existsSync,
+  readdirSync,
+  readFileSync,
+  readlinkSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
+import { basename, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Lab } from '../../../tools/lab/cluster.ts';
+import type { LabHost } from '../../../tools/lab/host.ts';
 import { projectDirectory } from '../../../tools/lab/project-paths.ts';
 import { waitUntil } from '../../../tools/lab/wait.ts';
 import { startLab, transport } from '../../fixtures/ssh-lab.ts';
@@ -57,11 +66,13 @@ describe(`a build on four hosts ${transport}`, () => {
   test('succeeds with --retry if a host crashes with all its jobs', {
     tags: ['openssh-server'],
   }, async () => {
-    const building = build('dsh --retry 3 gcc');
-    await waitForObjects(6);
-    await lab.host('h2').kill('all');
+    const { hanging, waitForHang } = hangingCompiler();
+    // A host that stays down looks like an outage, so only the lease ends the wait for it.
+    const building = build(`dsh --lease 5 --retry 3 ${hanging}`);
+    const victim = await waitForHang();
+    await victim.kill('all');
     expect(await building).toEqual(direct);
-    await lab.host('h2').start();
+    await victim.start();
   });
 });
 
@@ -119,5 +130,30 @@ function countingCompiler(): { counted: string; workers(): string[] } {
   return {
     counted,
     workers: () => readFileSync(log, 'utf8').split('\n').filter(Boolean),
+  };
+}
+
+/**
+ * Creates a compiler wrapper whose first remote run hangs. A host that is chosen
+ * in advance may be idle when it crashes, and then nothing needs a retry.
+ */
+function hangingCompiler(): { hanging: string; waitForHang(): Promise<LabHost> } {
+  const hanging = join(directory, 'hanging-cc');
+  const marker = `${hanging}.host`;
+  const remoteHosts = ['h2', 'h3', 'h4'].map((name) => lab.host(name));
+  const script = `#!/bin/sh
+host=$(echo "$SSH_CONNECTION" | cut -d' ' -f3)
+case $host in ${remoteHosts.map(({ address }) => address).join('|')})
+  ln -s $host ${marker} 2>/dev/null && exec sleep 600
+esac
+exec gcc "$@"
+`;
+  writeFileSync(hanging, script, { mode: 0o755 });
+  return {
+    hanging,
+    async waitForHang() {
+      await waitUntil('a remote compiler', () => readdirSync(directory).includes(basename(marker)));
+      return remoteHosts.find(({ address }) => address === readlinkSync(marker))!;
+    },
   };
 }
