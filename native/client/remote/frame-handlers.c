@@ -1,0 +1,257 @@
+/* The client's handlers for frames from the agent. */
+#include "frame-handlers.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "bytes.h"
+#include "detach/detach.h"
+#include "diagnostic.h"
+#include "memory.h"
+#include "resource-locks.h"
+#include "signal-handlers.h"
+
+void handle_agent_loss(struct relay *relay, struct outcome *outcome, const char *reason)
+{
+	relay->is_finished = true;
+	/*
+	 * The agent sends a PLACED frame to the client before it sends the command to a remote node, and that
+	 * frame sets `node`. So if `node` is empty, the command cannot have run.
+	 */
+	if (relay->node[0] == '\0' && relay->remote_pid == 0)
+		outcome_not_started(outcome, "connection to the agent lost: %s", reason);
+	else if (relay->remote_pid == 0)
+		outcome_lost(outcome, "%s: connection to the agent lost: %s; the command may have run",
+		             relay->node, reason);
+	else
+		outcome_lost(outcome,
+		             "%s: connection to the agent lost: %s; "
+		             "process %u had started, and its outcome is unknown",
+		             relay->node, reason, relay->remote_pid);
+}
+
+static void copy_message(struct outcome *outcome, const uint8_t *text, size_t length)
+{
+	memcpy(outcome->message, text, length);
+	outcome->message[length] = '\0';
+}
+
+/*
+ * Stores an exit status, a failure or CPU usage in `outcome`. Returns true if the frame is the job's final
+ * frame, the one that reports how the command finished.
+ */
+static bool decode_outcome(const struct frame *frame, struct outcome *outcome)
+{
+	switch (frame->type) {
+	case FRAME_EXITED:
+		outcome->kind = OUTCOME_EXITED;
+		outcome->value = frame->payload[0];
+		return true;
+	case FRAME_SIGNALED:
+		outcome->kind = OUTCOME_SIGNALED;
+		outcome->value = frame->payload[0];
+		return true;
+	case FRAME_TIMED_OUT:
+		outcome->kind = OUTCOME_TIMED_OUT;
+		return true;
+	case FRAME_LOST:
+		outcome->kind = OUTCOME_LOST;
+		copy_message(outcome, frame->payload + 4, frame->length - 4);
+		return true;
+	case FRAME_FAILED:
+		outcome->kind = OUTCOME_NOT_STARTED;
+		outcome->value = frame->payload[0];
+		copy_message(outcome, frame->payload + 1, frame->length - 1);
+		return true;
+	case FRAME_USAGE:
+		outcome->cpu_ms = read_u32(frame->payload);
+		return false;
+	default:
+		return false;
+	}
+}
+
+bool was_killed_on_request(const struct relay *relay, const struct outcome *outcome)
+{
+	if (outcome->kind == OUTCOME_TIMED_OUT)
+		return true;
+	return outcome->kind == OUTCOME_SIGNALED && outcome->value >= 1 && outcome->value <= 64 &&
+	       (relay->sent_signals >> (outcome->value - 1) & 1) != 0;
+}
+
+/*
+ * Handles EXIT_PENDING, which means that the command has exited, but that the job's final frame will not be
+ * sent until the command's output has been read. The payload is a copy of that final frame. Returns false if
+ * the payload is malformed.
+ */
+static bool handle_exit_pending(struct relay *relay, const struct frame *frame, struct outcome *outcome)
+{
+	struct outcome pending_outcome = {0};
+	struct frame final = {
+		.type = frame->payload[0],
+		.payload = frame->payload + 1,
+		.length = frame->length - 1,
+	};
+	bool has_value = final.type == FRAME_EXITED || final.type == FRAME_SIGNALED;
+	if (final.length != (has_value ? 1 : 0) || !(has_value || final.type == FRAME_TIMED_OUT))
+		return false;
+	decode_outcome(&final, &pending_outcome);
+	relay->has_exited = true;
+	if (!was_killed_on_request(relay, &pending_outcome))
+		return true;
+	*outcome = pending_outcome;
+	relay->is_finished = true;
+	return true;
+}
+
+static void print_notice(const struct relay *relay, const struct frame *frame)
+{
+	size_t length = frame->length;
+	while (length > 0 && strchr(" \n\r\t", frame->payload[length - 1]) != NULL)
+		length -= 1;
+	if (frame->type != FRAME_ERROR && relay->options->is_quiet)
+		return;
+	/* An interactive program leaves the cursor anywhere, and may have turned off newline translation. */
+	bool is_interactive = terminal_has_command_modes(relay->terminal) && isatty(STDERR_FILENO);
+	if (is_interactive)
+		fputs("\r\n", stderr);
+	print_diagnostic("%.*s%s", (int)length, (const char *)frame->payload, is_interactive ? "\r" : "");
+}
+
+static void record_node(struct relay *relay, const struct frame *frame)
+{
+	memcpy(relay->node, frame->payload, frame->length);
+	relay->node[frame->length] = '\0';
+	if (relay->options->verbosity > 0)
+		print_diagnostic("%s", relay->node);
+}
+
+static void start_streams(struct relay *relay, uint32_t remote_pid)
+{
+	relay->remote_pid = remote_pid;
+	detach_notify_started(relay->node);
+	if (!relay->streams.is_open)
+		streams_open(&relay->streams, relay->stdio, relay->terminal);
+}
+
+/* Tries to take the resource lock of a command that will run locally, and tells the agent the result. */
+static void handle_lock(struct relay *relay, const struct frame *frame)
+{
+	char lock[MESSAGE_BYTES_MAX + 1];
+	snprintf(lock, sizeof lock, "%.*s", (int)frame->length, (const char *)frame->payload);
+	link_send_byte(&relay->link, CLIENT_JOB, FRAME_LOCK_RESULT, acquire_resource_lock(lock));
+}
+
+/*
+ * Handles a frame that does not carry the command's outcome. Returns false if the agent has exceeded its flow
+ * control window.
+ */
+static bool handle_frame(struct relay *relay, const struct frame *frame)
+{
+	struct streams *streams = &relay->streams;
+	switch (frame->type) {
+	case FRAME_NOTICE:
+	case FRAME_ERROR:
+		print_notice(relay, frame);
+		return true;
+	case FRAME_PLACED:
+		out_of_memory_status = EXIT_LOST;
+		/* A retry ends the outage of the previous attempt. */
+		terminal_set_disconnected(relay->terminal, false);
+		record_node(relay, frame);
+		return true;
+	case FRAME_LOCK:
+		handle_lock(relay, frame);
+		return true;
+	case FRAME_RUN_LOCAL:
+		relay->is_placed_locally = true;
+		record_node(relay, frame);
+		detach_notify_started(relay->node);
+		return true;
+	case FRAME_ACCEPTED:
+		detach_notify_accepted(frame->payload, frame->length);
+		return true;
+	case FRAME_STARTED:
+		start_streams(relay, read_u32(frame->payload));
+		return true;
+	case FRAME_DATA:
+		return streams_handle_data(streams, &relay->link, frame->payload[0], frame->payload + 1,
+		                           frame->length - 1);
+	case FRAME_CREDIT:
+		streams_handle_credit(streams, frame->payload[0], read_u32(frame->payload + 1));
+		return true;
+	case FRAME_BROKEN:
+		streams_handle_broken(streams, frame->payload[0]);
+		return true;
+	case FRAME_KEYS:
+		keyboard_handle_input_wanted(&streams->keyboard);
+		return true;
+	case FRAME_MODES:
+		streams_handle_modes(streams, frame->payload);
+		return true;
+	case FRAME_CHANGED:
+		buffer_append(&relay->changes, frame->payload, frame->length);
+		return true;
+	case FRAME_INPUT_OFFSET:
+		relay->input_result =
+			(struct input_result){frame->payload[0], (off_t)read_u64(frame->payload + 1)};
+		return true;
+	case FRAME_PONG:
+		relay->pong_deadline_ms = 0;
+		return true;
+	case FRAME_CONNECTION:
+		handle_connection(relay, frame->payload[0] != 0);
+		return true;
+	case FRAME_STOPPED:
+		if (streams->is_open)
+			handle_stopped(relay, frame->payload[0]);
+		return true;
+	default:
+		/*
+		 * EOF on an output needs no action, because the local outputs close when this process exits.
+		 */
+		return true;
+	}
+}
+
+static void report_peer_is_not_agent(const struct relay *relay, struct outcome *outcome)
+{
+	outcome_not_started(outcome, "expected a dsh agent at %s, but another program responded",
+	                    relay->connector->socket_path);
+}
+
+static void handle_hello(struct relay *relay, const struct frame *frame, struct outcome *outcome)
+{
+	bool is_agent = frame->type == FRAME_HELLO && read_u32(frame->payload) == PROTOCOL_VERSION;
+	relay->has_hello = true;
+	relay->is_finished = !is_agent;
+	agent_release_startup_lock(relay->connector);
+	if (!is_agent)
+		report_peer_is_not_agent(relay, outcome);
+}
+
+void handle_frames(struct relay *relay, struct outcome *outcome)
+{
+	struct frame frame;
+	char reason[FRAME_REASON_BYTES];
+	enum frame_read_result state = FRAME_PARTIAL;
+	while (!relay->is_finished && !relay->is_placed_locally &&
+	       (state = link_peek_frame(&relay->link, &frame, reason)) == FRAME_COMPLETE) {
+		if (!relay->has_hello) {
+			handle_hello(relay, &frame, outcome);
+		} else if (decode_outcome(&frame, outcome)) {
+			relay->is_finished = true;
+		} else if (frame.type == FRAME_EXIT_PENDING) {
+			if (!handle_exit_pending(relay, &frame, outcome))
+				handle_agent_loss(relay, outcome, "malformed exit-pending frame");
+		} else if (!handle_frame(relay, &frame))
+			handle_agent_loss(relay, outcome, "flow control window exceeded");
+		link_consume_frame(&relay->link, &frame);
+	}
+	if (relay->is_finished || state != FRAME_INVALID)
+		return;
+	handle_agent_loss(relay, outcome, reason);
+	if (!relay->has_hello)
+		report_peer_is_not_agent(relay, outcome);
+}
