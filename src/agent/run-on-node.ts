@@ -2,19 +2,15 @@
  * Makes one attempt to run a command on a chosen node: opens the channel, makes the caller's files
  * available on the node, and relays the command until it exits.
  */
-import { existsSync, realpathSync } from 'node:fs';
-import { machine } from 'node:os';
 import { dirname, join } from 'node:path';
 import { formatGpuLock, gpuEnvironment } from '../core/gpus.ts';
 import { quoteForShell } from '../core/text/shell-command.ts';
 import { appendLaunchParameters } from '../core/wire/launch-parameters.ts';
 import type { FinalFrame, Frame } from '../core/wire/frame.ts';
-import { readUser } from '../system/user.ts';
 import type { Channel } from './transport/channel.ts';
 import type { ChannelPool } from './transport/channel-pool.ts';
 import { DEFAULT_LEASE_MS, SHORT_LEASE_MS } from './transport/leases.ts';
 import { checkClockSkew } from './filesystem/clock-skew.ts';
-import { readCommandContext } from './filesystem/command-grants.ts';
 import { createOutageReporter } from './outage-reporter.ts';
 import { formatOutcome } from './placement/daemon-connection.ts';
 import type { RunnerPlacement } from './placement/request-node.ts';
@@ -22,29 +18,18 @@ import type { UnusableNodes } from './placement/unusable-nodes.ts';
 import type { CommandFiles, Relay, RunHandlers } from './relay.ts';
 import type { ReplayBuffer } from './replay-buffer.ts';
 import type { JobRequest } from './request.ts';
-import {
-  isInRunOrDevShm,
-  isShared,
-  type SharingDetector,
-  type FilesystemSharing,
-} from './filesystem/shared-filesystems.ts';
+import { prepareFiles } from './filesystem/prepare-files.ts';
+import type { FilesystemSharing, SharingDetector } from './filesystem/shared-filesystems.ts';
 import type { FileForwarding } from './filesystem/file-forwarding.ts';
 import {
   describeFence,
   fenceIfKilled,
-  getWatchablePid,
   CANCELED_TIMEOUT_MS,
   UNLIMITED_TIMEOUT_MS,
 } from './filesystem/fence.ts';
 import { watchFiles } from './filesystem/file-events.ts';
 import { planInputFile } from './filesystem/input-file.ts';
 import type { LostFiles } from './retry.ts';
-import {
-  findUnobservedDirectory,
-  isCallerPath,
-  type MountOptions,
-  needsForwarding,
-} from './filesystem/mount-plan.ts';
 
 /** One invocation of `dsh`: a command that a client is waiting for. */
 export interface Invocation {
@@ -148,7 +133,7 @@ export async function runOnNode(
     if (sharing instanceof Error) return toUnreachableAttempt(sharing);
     const files = await giveUpInOutage(
       channel,
-      prepareFiles(invocation, placement, { channel, sharing }, services),
+      prepareFiles(request, { node: placement.node, channel, sharing }, services),
     ).catch(returnError);
     if (files instanceof Error && !channel.isConnected()) return toUnreachableAttempt(files);
     if (files instanceof Error) return { kind: 'files-unavailable', reason: files.message };
@@ -180,115 +165,6 @@ function giveUpInOutage(
     });
     preparation.finally(releaseLease).then(resolve, reject);
   });
-}
-
-interface ConnectedNode {
-  readonly channel: Channel;
-  readonly sharing: FilesystemSharing;
-}
-
-const home = findHome();
-
-/**
- * Returns the home directory from the user database. Ignores $HOME for two reasons. The agent knows
- * only the $HOME of the first client, which started the agent. Also, the user's secrets are below
- * the real home directory.
- */
-function findHome(): string {
-  const path = readUser().home;
-  return existsSync(path) ? realpathSync(path) : path;
-}
-
-/**
- * Makes the caller's files available on the node. This uses file forwarding, unless the files are
- * all on shared filesystems. Rejects with the reason if the files cannot be made available.
- */
-async function prepareFiles(
-  { request }: Invocation,
-  { node }: RunnerPlacement,
-  { channel, sharing }: ConnectedNode,
-  { forwarding, unusableNodes }: NodeServices,
-): Promise<CommandFiles> {
-  const { directory, handsOverDetachedJob, only } = request;
-  if (sharing.architecture !== machine() && only.length === 0) {
-    const reason = `the node has a different architecture, ${sharing.architecture}; use -H ${node} to run the command on it anyway`;
-    unusableNodes.recordFailure(node, reason);
-    throw new Error(reason);
-  }
-  const mountOptions = chooseMountOptions(request, sharing);
-  const input = planInputFile(request, (path) => isCallerPath(sharing, mountOptions, path));
-  const isRerunnable = request.isRecipe && request.retries > 0;
-  const unobservedDirectory = isRerunnable
-    ? findUnobservedDirectory(sharing, mountOptions)
-    : undefined;
-  if (!needsForwarding(sharing, mountOptions)) {
-    unusableNodes.recordSuccess(node);
-    return {
-      launchParameters: { ...input, mountGeneration: sharing.mountGeneration },
-      unobservedDirectory,
-    };
-  }
-  if (handsOverDetachedJob) {
-    throw new Error(
-      'the node does not share your working directory, so the job cannot be detached on it; use --detach without a node, or copy the directory there and add --node-dir .',
-    );
-  }
-  // The file server reads one control command per line, so a newline in the path would inject a
-  // second command.
-  if (directory.includes('\n'))
-    throw new Error('the path of your working directory contains a newline');
-  if (isInRunOrDevShm(directory) && !isShared(sharing, directory)) {
-    throw new Error(
-      `${directory} is node-local and cannot be forwarded; change to another directory`,
-    );
-  }
-  const context = readCommandContext(request.command, directory);
-  const options = {
-    ...mountOptions,
-    allowedPaths: request.allowedPaths,
-    context,
-    clientPid: getWatchablePid(request),
-    hasJournal: isRerunnable && unobservedDirectory === undefined,
-  };
-  try {
-    const files = await forwarding.forward(sharing, options, channel);
-    unusableNodes.recordSuccess(node);
-    return {
-      ...files,
-      launchParameters: { ...input, ...files.launchParameters },
-      unobservedDirectory,
-    };
-  } catch (error) {
-    const needsForwardingWithNodeSystem = needsForwarding(sharing, {
-      ...mountOptions,
-      usesNodeSystem: true,
-    });
-    const hint = needsForwardingWithNodeSystem
-      ? ''
-      : '; the node shares your directories, so --node-system would work';
-    const reason = `${(error as Error).message}${hint}`;
-    if (channel.isConnected()) unusableNodes.recordFailure(node, reason);
-    throw new Error(reason, { cause: error });
-  }
-}
-
-function chooseMountOptions(request: JobRequest, sharing: FilesystemSharing): MountOptions {
-  const { directory, nodeDirectories, handsOverDetachedJob } = request;
-  const isRootNodeLocal = [...sharing.nodeDirectories, ...nodeDirectories].includes('/');
-  // `handsOverDetachedJob` means --detach=NODE. Such a job must not depend on the local node, so it
-  // uses the remote node's system and home directories. A node of another architecture also uses
-  // its own system directories, because it cannot run the local node's programs.
-  const usesNodeSystem =
-    request.usesNodeSystem ||
-    isRootNodeLocal ||
-    handsOverDetachedJob ||
-    sharing.architecture !== machine();
-  return {
-    directory,
-    home: handsOverDetachedJob ? directory : home,
-    nodeDirectories,
-    usesNodeSystem,
-  };
 }
 
 function returnError(error: Error): Error {

@@ -1,0 +1,133 @@
+/** Decides how a command reaches the caller's files on its node, and sets that up. */
+import { existsSync, realpathSync } from 'node:fs';
+import { machine } from 'node:os';
+import { readUser } from '../../system/user.ts';
+import type { UnusableNodes } from '../placement/unusable-nodes.ts';
+import type { CommandFiles } from '../relay.ts';
+import type { JobRequest } from '../request.ts';
+import type { Channel } from '../transport/channel.ts';
+import { readCommandContext } from './command-grants.ts';
+import { getWatchablePid } from './fence.ts';
+import type { FileForwarding } from './file-forwarding.ts';
+import { planInputFile } from './input-file.ts';
+import {
+  findUnobservedDirectory,
+  isCallerPath,
+  type MountOptions,
+  needsForwarding,
+} from './mount-plan.ts';
+import { type FilesystemSharing, isInRunOrDevShm, isShared } from './shared-filesystems.ts';
+
+interface ConnectedNode {
+  readonly node: string;
+  readonly channel: Channel;
+  readonly sharing: FilesystemSharing;
+}
+
+interface FileServices {
+  readonly forwarding: FileForwarding;
+  readonly unusableNodes: UnusableNodes;
+}
+
+const home = findHome();
+
+/**
+ * Makes the caller's files available on the node. This uses file forwarding, unless the files are
+ * all on shared filesystems. Rejects with the reason if the files cannot be made available.
+ */
+export async function prepareFiles(
+  request: JobRequest,
+  { node, channel, sharing }: ConnectedNode,
+  { forwarding, unusableNodes }: FileServices,
+): Promise<CommandFiles> {
+  const { directory, handsOverDetachedJob, only } = request;
+  if (sharing.architecture !== machine() && only.length === 0) {
+    const reason = `the node has a different architecture, ${sharing.architecture}; use -H ${node} to run the command on it anyway`;
+    unusableNodes.recordFailure(node, reason);
+    throw new Error(reason);
+  }
+  const mountOptions = chooseMountOptions(request, sharing);
+  const input = planInputFile(request, (path) => isCallerPath(sharing, mountOptions, path));
+  const isRerunnable = request.isRecipe && request.retries > 0;
+  const unobservedDirectory = isRerunnable
+    ? findUnobservedDirectory(sharing, mountOptions)
+    : undefined;
+  if (!needsForwarding(sharing, mountOptions)) {
+    unusableNodes.recordSuccess(node);
+    return {
+      launchParameters: { ...input, mountGeneration: sharing.mountGeneration },
+      unobservedDirectory,
+    };
+  }
+  if (handsOverDetachedJob) {
+    throw new Error(
+      'the node does not share your working directory, so the job cannot be detached on it; use --detach without a node, or copy the directory there and add --node-dir .',
+    );
+  }
+  // The file server reads one control command per line, so a newline in the path would inject a
+  // second command.
+  if (directory.includes('\n'))
+    throw new Error('the path of your working directory contains a newline');
+  if (isInRunOrDevShm(directory) && !isShared(sharing, directory)) {
+    throw new Error(
+      `${directory} is node-local and cannot be forwarded; change to another directory`,
+    );
+  }
+  const context = readCommandContext(request.command, directory);
+  const options = {
+    ...mountOptions,
+    allowedPaths: request.allowedPaths,
+    context,
+    clientPid: getWatchablePid(request),
+    hasJournal: isRerunnable && unobservedDirectory === undefined,
+  };
+  try {
+    const files = await forwarding.forward(sharing, options, channel);
+    unusableNodes.recordSuccess(node);
+    return {
+      ...files,
+      launchParameters: { ...input, ...files.launchParameters },
+      unobservedDirectory,
+    };
+  } catch (error) {
+    const needsForwardingWithNodeSystem = needsForwarding(sharing, {
+      ...mountOptions,
+      usesNodeSystem: true,
+    });
+    const hint = needsForwardingWithNodeSystem
+      ? ''
+      : '; the node shares your directories, so --node-system would work';
+    const reason = `${(error as Error).message}${hint}`;
+    if (channel.isConnected()) unusableNodes.recordFailure(node, reason);
+    throw new Error(reason, { cause: error });
+  }
+}
+
+function chooseMountOptions(request: JobRequest, sharing: FilesystemSharing): MountOptions {
+  const { directory, nodeDirectories, handsOverDetachedJob } = request;
+  const isRootNodeLocal = [...sharing.nodeDirectories, ...nodeDirectories].includes('/');
+  // `handsOverDetachedJob` means --detach=NODE. Such a job must not depend on the local node, so it
+  // uses the remote node's system and home directories. A node of another architecture also uses
+  // its own system directories, because it cannot run the local node's programs.
+  const usesNodeSystem =
+    request.usesNodeSystem ||
+    isRootNodeLocal ||
+    handsOverDetachedJob ||
+    sharing.architecture !== machine();
+  return {
+    directory,
+    home: handsOverDetachedJob ? directory : home,
+    nodeDirectories,
+    usesNodeSystem,
+  };
+}
+
+/**
+ * Returns the home directory from the user database. Ignores $HOME for two reasons. The agent knows
+ * only the $HOME of the first client, which started the agent. Also, the user's secrets are below
+ * the real home directory.
+ */
+function findHome(): string {
+  const path = readUser().home;
+  return existsSync(path) ? realpathSync(path) : path;
+}
