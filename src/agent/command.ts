@@ -177,7 +177,10 @@ async function failOrRunLocally(invocation: CommandState, message: string): Prom
     relay,
     failure = { type: 'failed', reason: 'no-node', message },
   } = invocation;
-  if (!request.allowsLocalFallback) return reply(failure);
+  if (!request.allowsLocalFallback) {
+    if (failure.type !== 'lost') return reply(failure);
+    return reply({ ...failure, message: `${failure.message}; it was not rerun: ${message}` });
+  }
   const notice = `${failure.type === 'failed' ? failure.message : message}; running locally`;
   if (request.isRecipe) invocation.notifyOnce('recipe', notice);
   else notify(invocation, notice);

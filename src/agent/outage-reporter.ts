@@ -1,7 +1,9 @@
 /** Tells a command's user, client and daemon about an outage while the command runs. */
+import { formatDuration } from '../core/text/quantity.ts';
 import type { RunnerPlacement } from './placement/request-node.ts';
+import type { JobRequest } from './request.ts';
 import type { Invocation } from './run-on-node.ts';
-import type { LeaseHolder } from './transport/leases.ts';
+import { DEFAULT_LEASE_MS, type LeaseHolder } from './transport/leases.ts';
 
 /** Returns the handlers that report the outages of one attempt. */
 export function createOutageReporter(
@@ -22,12 +24,18 @@ export function createOutageReporter(
       notify(
         isConnected
           ? 'connection restored'
-          : 'connection lost; the command continues, reconnecting',
+          : `connection lost; the command continues, reconnecting${getRetryHint(request)}`,
       );
       reservation.reportConnection(isConnected);
     },
     onProblem: notify,
   };
+}
+
+/** Someone who passed --retry may expect dsh to move on, as it would only with a short lease. */
+function getRetryHint({ retries, leaseMs, isRecipe }: JobRequest): string {
+  if (retries === 0 || isRecipe || leaseMs !== undefined) return '';
+  return ` (--retry waits up to ${formatDuration(DEFAULT_LEASE_MS)} for the node; see --lease)`;
 }
 
 const keysInTick = new Set<string>();

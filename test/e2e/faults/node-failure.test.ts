@@ -79,6 +79,7 @@ const oneLine = (text: string): unknown =>
   expect.stringMatching(new RegExp(`^dsh: h3: .*${text}.*\n$`));
 
 const outageNotice = 'dsh: h3: connection lost; the command continues, reconnecting\n';
+const retryOutageNotice = `${outageNotice.trim()} (--retry waits up to 1d for the node; see --lease)\n`;
 const afterOutage = (text: string): unknown =>
   expect.stringMatching(new RegExp(`^${outageNotice}dsh: h3: .*${text}.*\n$`));
 
@@ -177,7 +178,7 @@ describe('when a node fails', { tags: ['openssh-server', 'openssh-client'] }, ()
       expect(await dsh(args, dropConnectionAt(point, 'outage'))).toMatchObject({
         status: 0,
         stdout: output,
-        stderr: `${outageNotice}dsh: h3: connection restored\n`,
+        stderr: `${retryOutageNotice}dsh: h3: connection restored\n`,
         runs: 1,
       });
     });

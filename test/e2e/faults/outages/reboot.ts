@@ -16,9 +16,10 @@ export default function defineTests(lab: OutageLab): void {
       dshctl drain ${other} --for 1m`);
     const plain = lab.run(`dsh -H ${node} sh job plain`);
     const retried = lab.run('dsh -n -x h1 --retry 1 sh job retried');
+    const pinned = lab.run(`dsh -n -H ${node} --retry 1 sh job pinned`);
     const detached = await lab.check(`dsh --detach -H ${node} sh job detached`);
     const both = await lab.check('dsh --detach -x h1 --retry 1 sh job both');
-    for (const name of ['plain', 'retried', 'detached', 'both']) {
+    for (const name of ['plain', 'retried', 'pinned', 'detached', 'both']) {
       await lab.waitForFile(`${name}.runs`, node);
     }
     await lab.check(`dshctl resume ${other}`);
@@ -27,9 +28,10 @@ export default function defineTests(lab: OutageLab): void {
 
     expect(await plain).toMatchObject({ status: 123, stderr: expect.stringContaining(node) });
     expect(await lab.run(`dshctl wait ${detached}`)).toMatchObject({ status: 123 });
+    expect(await pinned).toMatchObject({ status: 123, stderr: expect.stringMatching(/not rerun/) });
     expect(await retried).toMatchObject({ status: 0 });
     expect(await lab.run(`dshctl wait ${both}`)).toMatchObject({ status: 0 });
-    for (const name of ['plain', 'detached']) {
+    for (const name of ['plain', 'pinned', 'detached']) {
       expect(lab.readFile(`${name}.runs`)).toBe(`${node}\n`);
     }
     for (const name of ['retried', 'both']) {
