@@ -93,7 +93,8 @@ export interface RunHandlers extends Omit<LeaseHolder, 'onLost'> {
 /**
  * The result of one attempt. `lost` means that the lease expired, or the channel or file forwarding
  * ended, after START was sent. `not-sent` means that one of them ended before. `isUnconfirmed` marks
- * an outcome that does not come from the node, because a signal has canceled the command during an outage.
+ * an outcome that does not come from the node, because a signal or --timeout has canceled the command
+ * during an outage.
  */
 type RunResult =
   | { readonly kind: 'finished'; readonly frame: FinalFrame; readonly isUnconfirmed?: true }
@@ -179,8 +180,7 @@ export function createRelay(reply: (frame: Frame) => void, replay: ReplayBuffer)
           handlers.onFinalFrame(frame);
         },
         onLost: (reason) => finish({ kind: 'lost', reason }),
-        onCanceled: (signal) =>
-          finish({ kind: 'finished', frame: { type: 'signaled', signal }, isUnconfirmed: true }),
+        onCanceled: (frame) => finish({ kind: 'finished', frame, isUnconfirmed: true }),
       });
       if (!remoteJob) return resolve({ kind: 'not-sent' });
       relay.pid = 0;

@@ -1,10 +1,16 @@
 /**
  * Starts a command on a channel, and ties it to its forwarded files and to its user's patience: it
- * is lost with its files, and a signal cancels it even if the node is unreachable.
+ * is lost with its files, and a signal or --timeout cancels it even if the node is unreachable.
  */
 import { constants } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { isFinalFrame, type Stream, STREAM_WINDOW_BYTES } from '../core/wire/frame.ts';
+import {
+  type FinalFrame,
+  isFinalFrame,
+  type Stream,
+  STREAM_WINDOW_BYTES,
+} from '../core/wire/frame.ts';
+import { createOutageTimeout } from './outage-timeout.ts';
 import type { CommandFiles } from './relay.ts';
 import type { Channel, RemoteJob, RemoteJobHandlers } from './transport/channel.ts';
 
@@ -15,12 +21,14 @@ export interface Attempt {
   readonly command: Uint8Array;
   readonly files: CommandFiles;
   readonly leaseMs: number;
+  /** Nobody is waiting for a detached job, so its real outcome matters more than its --timeout. */
+  readonly isDetached: boolean;
 }
 
 /** The handlers of an attempt. A final frame, `onLost` or `onCanceled` ends it. */
 export interface AttemptHandlers extends RemoteJobHandlers {
-  /** Called if a signal to terminate could not be delivered, so the job was abandoned instead. */
-  onCanceled(signal: number): void;
+  /** Called if the job was abandoned during an outage, with the outcome to report instead of its own. */
+  onCanceled(outcome: FinalFrame): void;
 }
 
 /**
@@ -40,9 +48,12 @@ export function startRemoteJob(attempt: Attempt, handlers: AttemptHandlers): Rem
   const { channel, command, files, leaseMs } = attempt;
   let hasEnded = false;
   if (files.stopSignal?.aborted) return undefined;
+  const timeout = createOutageTimeout(command, () => cancel({ type: 'timed-out' }));
+  if (attempt.isDetached) timeout.stop();
 
   /** Returns true the first time that it is called. */
   function end(): boolean {
+    timeout.stop();
     files.stopSignal?.removeEventListener('abort', onFilesLost);
     return !hasEnded && (hasEnded = true);
   }
@@ -57,18 +68,28 @@ export function startRemoteJob(attempt: Attempt, handlers: AttemptHandlers): Rem
   async function cancelIfUnreachable(signal: number): Promise<void> {
     const timeoutMs = signalTimeoutsMs.get(signal);
     if (timeoutMs === undefined) return;
-    if (channel.isConnected() && (await channel.probe(timeoutMs))) return;
+    const isReachable = channel.isConnected() && (await channel.probe(timeoutMs));
+    if (!isReachable) cancel({ type: 'signaled', signal });
+  }
+
+  function cancel(outcome: FinalFrame): void {
     if (!end()) return;
     void job?.abandon();
-    handlers.onCanceled(signal);
+    handlers.onCanceled(outcome);
   }
 
   const job = channel.start(command, leaseMs, {
     ...handlers,
     onFrame(frame) {
       if (frame.type === 'background') return retainFiles(attempt);
+      if (frame.type === 'started') timeout.onStarted();
+      if (frame.type === 'exit-pending') timeout.stop();
       if (isFinalFrame(frame)) end();
       handlers.onFrame(frame);
+    },
+    onConnectionChange(isConnected) {
+      timeout.onConnectionChange(isConnected);
+      handlers.onConnectionChange?.(isConnected);
     },
     onLost: (reason) => end() && handlers.onLost(reason),
   });

@@ -209,7 +209,7 @@ async function relayCommand(
   }
 
   const leaseMs = request.leaseMs ?? (request.isRecipe ? SHORT_LEASE_MS : DEFAULT_LEASE_MS);
-  const attempt = { channel, command, files, leaseMs };
+  const attempt = { channel, command, files, leaseMs, isDetached: request.detached !== undefined };
   const result = await relay.run(attempt, {
     ...createOutageReporter(invocation, placement),
     onStarted(pid) {
@@ -239,8 +239,14 @@ async function relayCommand(
   }
   if (result.isUnconfirmed) {
     const fence = describeFence(await files.fence?.(CANCELED_TIMEOUT_MS));
-    const message = `${node} is not responding; the command will be stopped when it does, or when its lease expires${fence}`;
-    invocation.reply({ type: 'error', message });
+    const consequence =
+      frame.type === 'timed-out'
+        ? '--timeout has expired, and the outcome of the command is unknown'
+        : 'the command will be stopped when it does, or when its lease expires';
+    invocation.reply({
+      type: 'error',
+      message: `${node} is not responding; ${consequence}${fence}`,
+    });
     reportOutcome(frame);
     return { kind: 'finished' };
   }

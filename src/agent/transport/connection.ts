@@ -84,7 +84,10 @@ export function monitorConnection(
     isResponsive: async (timeoutMs) =>
       (isConnected && transport.hasLogin() && heartbeat.hasRecentFrame()) || probe(timeoutMs),
     probe,
-    acquireLease: leases.acquire,
+    acquireLease(leaseMs, holder) {
+      if (!isConnected) holder.onConnectionChange?.(false);
+      return leases.acquire(leaseMs, holder);
+    },
     hasLeases,
     recordFrame(frame) {
       heartbeat.recordFrame(frame.type === 'heartbeat');

@@ -125,7 +125,7 @@ The job has no standard input and no terminal, and continues after you log out. 
       '--timeout <DURATION>',
       `kill the command after DURATION, such as 30, 1.5, 2m or 1h
 
-The command receives SIGTERM, followed by SIGKILL two seconds later. A DURATION of 0 means no limit.`,
+The command receives SIGTERM, followed by SIGKILL two seconds later. If the node is unreachable by then, dsh stops waiting for it, unless the job is detached. A DURATION of 0 means no limit.`,
     )
     .option(
       '--lease <DURATION>',

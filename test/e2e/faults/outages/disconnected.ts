@@ -82,6 +82,25 @@ export default function defineTests(lab: OutageLab): void {
     await lab.waitUntilClean('h2');
   });
 
+  test('--timeout ends the wait for the node, unless the job is detached', async () => {
+    await installWaiter();
+    const generous = lab.run('dsh --timeout 1h -H h2 bash waiter generous exit');
+    // This warms the node up, so that the short limits need not cover a cold start.
+    await lab.waitForFile('generous.runs', 'h2');
+    const limited = lab.run('dsh --timeout 10 -H h2 bash waiter limited');
+    const job = await lab.check('dsh --timeout 10 --detach -H h2 bash waiter detached');
+    for (const name of ['limited', 'detached']) await lab.waitForFile(`${name}.runs`, 'h2');
+    await disconnect();
+
+    const stderr = expect.stringContaining('h2 is not responding; --timeout has expired');
+    expect(await limited).toMatchObject({ status: 124, stderr });
+    expect(await lab.check('dshctl jobs')).toMatch(/disconnected.* waiter detached/);
+    signalProcess(findWaiters('generous')[0]!, 'SIGUSR1');
+    await lab.host('h2').mend();
+    expect(await generous).toMatchObject({ status: 0 });
+    expect(await lab.run(`dshctl wait ${job}`)).toMatchObject({ status: 124 });
+  });
+
   test('a checkpoint that an outage interrupts is whole', async () => {
     await lab.check('echo old >checkpoint; seq 400000 >expected; dsh -H h2 seq 0');
     await lab.host('h2').limitBandwidth(2000);
