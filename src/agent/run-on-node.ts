@@ -16,6 +16,7 @@ import { formatOutcome } from './placement/daemon-connection.ts';
 import type { RunnerPlacement } from './placement/request-node.ts';
 import type { UnusableNodes } from './placement/unusable-nodes.ts';
 import type { CommandFiles, Relay, RunHandlers } from './relay.ts';
+import type { Attempt } from './remote-job.ts';
 import type { ReplayBuffer } from './replay-buffer.ts';
 import type { JobRequest } from './request.ts';
 import { prepareFiles } from './filesystem/prepare-files.ts';
@@ -182,7 +183,7 @@ async function relayCommand(
   channel: Channel,
   files: CommandFiles,
 ): Promise<AttemptResult> {
-  const { node, gpus, nice, isLocal, reservation, resourceLock } = placement;
+  const { node, reservation } = placement;
   const { request, relay } = invocation;
   if (invocation.node !== node) {
     invocation.node = node;
@@ -193,12 +194,6 @@ async function relayCommand(
     await new Promise(process.nextTick);
   }
   if (invocation.isAbandoned) return { kind: 'finished' };
-  const command = appendLaunchParameters(request.command, {
-    ...files.launchParameters,
-    ...(gpus && { gpus: gpus.map(formatGpuLock), environmentOverrides: gpuEnvironment(gpus) }),
-    resourceLock,
-    minNice: isLocal ? 0 : nice,
-  });
   invocation.isBetweenAttempts = false;
   const closeFiles = watchFiles(files, invocation);
 
@@ -208,9 +203,7 @@ async function relayCommand(
     reservation.release(formatOutcome(frame));
   }
 
-  const leaseMs = request.leaseMs ?? (request.isRecipe ? SHORT_LEASE_MS : DEFAULT_LEASE_MS);
-  const attempt = { channel, command, files, leaseMs, isDetached: request.detached !== undefined };
-  const result = await relay.run(attempt, {
+  const result = await relay.run(createAttempt(request, placement, channel, files), {
     ...createOutageReporter(invocation, placement),
     onStarted(pid) {
       invocation.sendAccepted?.();
@@ -239,14 +232,8 @@ async function relayCommand(
   }
   if (result.isUnconfirmed) {
     const fence = describeFence(await files.fence?.(CANCELED_TIMEOUT_MS));
-    const consequence =
-      frame.type === 'timed-out'
-        ? '--timeout has expired, and the outcome of the command is unknown'
-        : 'the command will be stopped when it does, or when its lease expires';
-    invocation.reply({
-      type: 'error',
-      message: `${node} is not responding; ${consequence}${fence}`,
-    });
+    const message = `${node} is not responding; ${describeCancellation(frame)}${fence}`;
+    invocation.reply({ type: 'error', message });
     reportOutcome(frame);
     return { kind: 'finished' };
   }
@@ -258,6 +245,22 @@ async function relayCommand(
     return { kind: 'lost', reason: outcome.message, ...(await fenceLostFiles(invocation, files)) };
   if (closeFiles || outcome.type === 'failed') reportOutcome(outcome);
   return { kind: 'finished' };
+}
+
+function createAttempt(
+  request: JobRequest,
+  { gpus, nice, isLocal, resourceLock }: RunnerPlacement,
+  channel: Channel,
+  files: CommandFiles,
+): Attempt {
+  const command = appendLaunchParameters(request.command, {
+    ...files.launchParameters,
+    ...(gpus && { gpus: gpus.map(formatGpuLock), environmentOverrides: gpuEnvironment(gpus) }),
+    resourceLock,
+    minNice: isLocal ? 0 : nice,
+  });
+  const leaseMs = request.leaseMs ?? (request.isRecipe ? SHORT_LEASE_MS : DEFAULT_LEASE_MS);
+  return { channel, command, files, leaseMs, isDetached: request.detached !== undefined };
 }
 
 /** Returns the handlers that warn about clock skew. Call it when START is sent. */
@@ -283,4 +286,10 @@ async function fenceLostFiles(invocation: Invocation, files: CommandFiles): Prom
   // A detached job is retried as soon as it is reported as lost, so it must wait for any disk.
   const timeoutMs = invocation.request.detached === undefined ? undefined : UNLIMITED_TIMEOUT_MS;
   return { fence: await files.fence?.(timeoutMs), unobservedDirectory: files.unobservedDirectory };
+}
+
+function describeCancellation({ type }: FinalFrame): string {
+  return type === 'timed-out'
+    ? '--timeout has expired, and the outcome of the command is unknown'
+    : 'the command will be stopped when it does, or when its lease expires';
 }
