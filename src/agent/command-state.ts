@@ -3,6 +3,7 @@ import type { FinalFrame, Frame } from '../core/wire/frame.ts';
 import type { Reservation } from './placement/daemon-connection.ts';
 import type { Placer } from './placement/request-node.ts';
 import type { BuildThrottle, NodeLoad, RecipeSlot } from './recipes/build-throttle.ts';
+import { isOutputCaptured } from './recipes/local-processes.ts';
 import { createRecipeOutput } from './recipes/recipe-output.ts';
 import { createRelay } from './relay.ts';
 import { createReplayBuffer } from './replay-buffer.ts';
@@ -47,8 +48,10 @@ export function createCommandState(
 ): CommandState {
   const output =
     request.isRecipe && request.retries > 0
-      ? createRecipeOutput(sendToClient, (bytes) =>
-          relay.handleClientFrame({ type: 'credit', stream: 1, bytes }),
+      ? createRecipeOutput(
+          sendToClient,
+          (bytes) => relay.handleClientFrame({ type: 'credit', stream: 1, bytes }),
+          () => isOutputCaptured(request.clientPid),
         )
       : undefined;
   const reply = output?.send ?? sendToClient;

@@ -3,7 +3,7 @@
  * files. A recipe command is rerun only if dsh can undo all that it has done to them.
  */
 import type { Fence } from './filesystem/fence.ts';
-import { findFileUsers, isOutputCaptured } from './recipes/local-processes.ts';
+import { findFileUsers } from './recipes/local-processes.ts';
 import type { RecipeOutput } from './recipes/recipe-output.ts';
 import { rollBack } from './recipes/rollback.ts';
 import type { ReplayBuffer } from './replay-buffer.ts';
@@ -46,6 +46,6 @@ export async function prepareRetry(
   } catch (error) {
     return (error as Error).message;
   }
-  await output.restart(isOutputCaptured(request.clientPid));
+  await output.restart();
   return undefined;
 }

@@ -1,5 +1,5 @@
 /**
- * Finds out from /proc what the rest of a build is doing, after one of its recipe commands was lost.
+ * Finds out from /proc what the rest of a build is doing, so that a lost recipe command can be rerun.
  * The agent's own records would not do, because most local recipe commands never contact it.
  */
 import { constants, readlinkSync } from 'node:fs';
@@ -77,15 +77,22 @@ function listLineage(pid: number): string[] {
 }
 
 /**
- * Returns whether make may be reading a recipe command's output as a value, as it does for
- * $(shell). The output then goes to a pipe that is not make's own output.
+ * Returns whether make may be reading a recipe command's output as a value, as it does for $(shell) and
+ * $(shell $(MAKE)). The output then goes to a pipe that a make process has created.
  */
 export function isOutputCaptured(clientPid: number): boolean {
-  const [client, make] = listLineage(clientPid);
+  const output = readProcessLink(String(clientPid), 'fd/1');
+  if (output?.startsWith('pipe:') === false) return false;
+  const [, make, ...others] = listLineage(clientPid);
+  if (output === undefined || make === undefined) return true;
+  const creator = [make, ...others].find((pid) => readProcessLink(pid, 'fd/1') !== output);
+  return creator !== undefined && readProcessLink(creator, 'exe') === readProcessLink(make, 'exe');
+}
+
+function readProcessLink(pid: string, name: string): string | undefined {
   try {
-    const output = readlinkSync(`/proc/${client}/fd/1`);
-    return output.startsWith('pipe:') && output !== readlinkSync(`/proc/${make}/fd/1`);
+    return readlinkSync(`/proc/${pid}/${name}`);
   } catch {
-    return true;
+    return undefined;
   }
 }

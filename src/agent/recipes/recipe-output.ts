@@ -2,8 +2,16 @@
  * Makes the output of a recipe command and of its reruns look like that of one run. A rerun's
  * standard output is withheld for as long as it repeats what the client already has. Standard error
  * is printed again.
+ *
+ * Output that make reads as a value is held back until the command ends instead, because make would
+ * use a mixture of two runs whatever the exit status.
  */
-import { DATA_BYTES_MAX, type Frame, STREAM_WINDOW_BYTES } from '../../core/wire/frame.ts';
+import {
+  DATA_BYTES_MAX,
+  type Frame,
+  isFinalFrame,
+  STREAM_WINDOW_BYTES,
+} from '../../core/wire/frame.ts';
 
 /** The filter between a recipe command and its client. */
 export interface RecipeOutput {
@@ -16,37 +24,48 @@ export interface RecipeOutput {
   /**
    * Prepares for a rerun. Resolves when the client has written all earlier output, because the rerun
    * starts with a full flow control window.
-   *
-   * @param isCaptured Whether the command must fail if the rerun's output differs.
    */
-  restart(isCaptured: boolean): Promise<void>;
+  restart(): Promise<void>;
 }
 
 /** Withheld output earns no credit, so it must fit into the flow control window. */
 const RECORDED_BYTES_MAX = STREAM_WINDOW_BYTES / 2;
-const DIFFERENCE = "the rerun's output differs from that of the lost attempt";
+const DIFFERENCE = "the rerun's output differs from that of the lost attempt, so both are printed";
 
 /**
  * Creates the filter for one command.
  *
  * @param reply Sends a frame to the client.
  * @param grantCredit Lets the running attempt send more bytes of standard output.
+ * @param isCaptured Returns whether make reads the output as a value. Called only if there is output.
  */
 export function createRecipeOutput(
   reply: (frame: Frame) => void,
   grantCredit: (bytes: number) => void,
+  isCaptured: () => boolean,
 ): RecipeOutput {
   const writes = createWriteTracker();
-  /** The standard output that the client has received, and its size, which may exceed the record. */
+  /** The standard output so far, and its size, which may exceed the record. */
   let record = { chunks: [] as Uint8Array[], bytes: 0 };
   /** What a rerun is expected to print first, and how much of that it has printed. */
   let expected: { readonly bytes: Buffer; matchedBytes: number } | undefined;
-  let mustMatch = false;
-  let isCorrupt = false;
+  /** Whether the record is being held back from the client. Undefined until there is output. */
+  let isHeld: boolean | undefined;
 
   function print(bytes: Uint8Array): void {
+    isHeld ??= isCaptured();
     record.bytes += bytes.length;
     if (record.bytes <= RECORDED_BYTES_MAX) record.chunks.push(new Uint8Array(bytes));
+    else release();
+    if (!isHeld) write(bytes);
+  }
+
+  function release(): void {
+    if (isHeld) write(Buffer.concat(record.chunks));
+    isHeld = false;
+  }
+
+  function write(bytes: Uint8Array): void {
     for (let start = 0; start < bytes.length; start += DATA_BYTES_MAX)
       forward({ type: 'data', stream: 1, bytes: bytes.subarray(start, start + DATA_BYTES_MAX) });
   }
@@ -80,25 +99,23 @@ export function createRecipeOutput(
     const withheld = expected.bytes.subarray(0, expected.matchedBytes);
     expected = undefined;
     record = { chunks: [], bytes: 0 };
-    isCorrupt = mustMatch;
-    if (!isCorrupt) reply({ type: 'notice', message: `${DIFFERENCE}, so both are printed` });
+    reply({ type: 'notice', message: DIFFERENCE });
     print(withheld);
   }
 
   return {
     get obstacle() {
-      if (isCorrupt) return DIFFERENCE;
       return record.bytes > RECORDED_BYTES_MAX ? 'it has printed too much output' : undefined;
     },
     send(frame) {
       if (frame.type === 'data' && frame.stream === 1) return print(skipRepetition(frame.bytes));
-      if (frame.type !== 'exited') return forward(frame);
-      startOver();
-      reply(isCorrupt ? { type: 'lost', pid: 0, message: `${DIFFERENCE}; run make again` } : frame);
+      if (frame.type === 'exited') startOver();
+      if (isFinalFrame(frame) && frame.type !== 'lost') release();
+      forward(frame);
     },
     onClientFrame: writes.onClientFrame,
-    restart(isCaptured) {
-      mustMatch = isCaptured;
+    restart() {
+      if (isHeld) record = { chunks: [], bytes: 0 };
       if (record.bytes > 0) expected = { bytes: Buffer.concat(record.chunks), matchedBytes: 0 };
       return writes.whenWritten();
     },

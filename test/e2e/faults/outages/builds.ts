@@ -129,6 +129,7 @@ END
     const targets = await prepare({
       value: 'echo one; hang; echo two',
       differs: 'hostname; hang',
+      nested: 'hostname; hang',
       file: 'read x; hang; echo $x >$1',
       pipe: 'echo >ready; read x; hang; echo $x >$1',
       terminal: 'echo one; hang; echo two',
@@ -138,6 +139,7 @@ END
     const builds = Promise.all([
       lab.run(evaluate('value')),
       lab.run(evaluate('differs')),
+      lab.run(`echo 'all: ; @echo $(shell dsh-make -s nested.o)' | ${make} -f -`),
       lab.run(`seq 2 >input; { ${make} file.o; cat file.o -; } <input`),
       lab.run(`{ wait_for test -e ready; echo line; } | ${make} pipe.o`),
       lab.run(`mkfifo keys; script -qec '${make} terminal.o' /dev/null <>keys`),
@@ -145,12 +147,10 @@ END
     await waitForHangs(targets);
     await lab.host('h2').cut();
 
-    const [value, differs, file, pipe, terminal] = await builds;
+    const [value, differs, nested, file, pipe, terminal] = await builds;
     expect(value.stdout).toBe('one two 0\n');
-    expect(differs).toMatchObject({
-      stdout: expect.not.stringMatching(/ 0\n/),
-      stderr: expect.stringContaining('output differs'),
-    });
+    expect(differs.stdout).toMatch(/^h[13] 0\n$/);
+    expect(nested.stdout).toMatch(/^h[13]\n$/);
     expect(file).toMatchObject({ status: 0, stdout: '1\n2\n' });
     expect(pipe).toMatchObject({
       status: 2,

@@ -8,7 +8,11 @@ import type { Frame } from '../../../../src/core/wire/frame.ts';
 /** Runs attempts that each print some chunks. All but the last are lost. */
 async function runAttempts(attempts: readonly (readonly string[])[], isCaptured = false) {
   const result = { text: '', others: [] as string[], lastCreditBytes: 0 };
-  const output = createRecipeOutput(receive, (bytes) => (result.lastCreditBytes += bytes));
+  const output = createRecipeOutput(
+    receive,
+    (bytes) => (result.lastCreditBytes += bytes),
+    () => isCaptured,
+  );
   function receive(frame: Frame): void {
     if (frame.type !== 'data') return void result.others.push(frame.type);
     result.text += Buffer.from(frame.bytes).toString();
@@ -16,7 +20,7 @@ async function runAttempts(attempts: readonly (readonly string[])[], isCaptured 
     output.onClientFrame({ type: 'credit', stream: 1, bytes: frame.bytes.length });
   }
   for (const [index, chunks] of attempts.entries()) {
-    if (index > 0) await output.restart(isCaptured);
+    if (index > 0) await output.restart();
     result.lastCreditBytes = 0;
     for (const chunk of chunks) output.send({ type: 'data', stream: 1, bytes: Buffer.from(chunk) });
   }
@@ -32,7 +36,7 @@ test('the output appears once, and earns full credit, wherever the attempts are 
         ([length, chunkLength]) =>
           text.slice(0, length).match(new RegExp(`.{1,${chunkLength}}`, 'g')) ?? [],
       );
-      expect(await runAttempts(attempts, true)).toEqual({
+      expect(await runAttempts(attempts)).toEqual({
         text,
         others: ['exited'],
         lastCreditBytes: text.length,
@@ -42,7 +46,7 @@ test('the output appears once, and earns full credit, wherever the attempts are 
 });
 
 test.for([[['on ', 'h3', '.']], [['on ']]])(
-  'different output is printed in full, or fails if it is captured: %j',
+  'different output is printed in full, unless it is captured: %j',
   async ([rerun]) => {
     const attempts = [['on h2'], rerun!];
     expect(await runAttempts(attempts)).toEqual({
@@ -50,7 +54,30 @@ test.for([[['on ', 'h3', '.']], [['on ']]])(
       others: ['notice', 'exited'],
       lastCreditBytes: rerun!.join('').length,
     });
-    expect(await runAttempts(attempts, true)).toMatchObject({ others: ['lost'] });
+    expect(await runAttempts(attempts, true)).toMatchObject({
+      text: rerun!.join(''),
+      others: ['exited'],
+    });
+  },
+);
+
+test.for([
+  [{ type: 'signaled', signal: 9 }, [3], 3],
+  [{ type: 'lost', pid: 1, message: '' }, [3], 0],
+  [{ type: 'notice', message: '' }, [3], 0],
+  [{ type: 'notice', message: '' }, [500_000, 50_000, 3], 550_003],
+] as const)(
+  'captured output is held back until it is final or too long: %j %j',
+  ([frame, sizes, expected]) => {
+    let printedBytes = 0;
+    const output = createRecipeOutput(
+      (each) => (printedBytes += each.type === 'data' ? each.bytes.length : 0),
+      () => {},
+      () => true,
+    );
+    for (const size of sizes) output.send({ type: 'data', stream: 1, bytes: Buffer.alloc(size) });
+    output.send(frame);
+    expect(printedBytes).toBe(expected);
   },
 );
 
@@ -58,9 +85,10 @@ test('a rerun waits until the client has written the earlier output', async () =
   const output = createRecipeOutput(
     () => {},
     () => {},
+    () => false,
   );
   output.send({ type: 'data', stream: 2, bytes: Buffer.from('warning') });
-  const restarted = output.restart(false).then(() => 'restarted');
+  const restarted = output.restart().then(() => 'restarted');
   const poll = (): Promise<unknown> => Promise.race([restarted, setImmediate()]);
   output.onClientFrame({ type: 'credit', stream: 2, bytes: 6 });
   expect(await poll()).toBeUndefined();
@@ -72,6 +100,7 @@ test('output that is too long to compare rules out a rerun', () => {
   const output = createRecipeOutput(
     () => {},
     () => {},
+    () => false,
   );
   output.send({ type: 'data', stream: 1, bytes: Buffer.alloc(600_000) });
   expect(output.obstacle).toContain('too much output');
