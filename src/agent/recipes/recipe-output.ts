@@ -44,7 +44,7 @@ export function createRecipeOutput(
   grantCredit: (bytes: number) => void,
   isCaptured: () => boolean,
 ): RecipeOutput {
-  const writes = createWriteTracker();
+  const client = createClientWriter(reply);
   /** The standard output so far, and its size, which may exceed the record. */
   let record = { chunks: [] as Uint8Array[], bytes: 0 };
   /** What a rerun is expected to print first, and how much of that it has printed. */
@@ -57,22 +57,12 @@ export function createRecipeOutput(
     record.bytes += bytes.length;
     if (record.bytes <= RECORDED_BYTES_MAX) record.chunks.push(new Uint8Array(bytes));
     else release();
-    if (!isHeld) write(bytes);
+    if (!isHeld) client.print(bytes);
   }
 
   function release(): void {
-    if (isHeld) write(Buffer.concat(record.chunks));
+    if (isHeld) client.print(Buffer.concat(record.chunks));
     isHeld = false;
-  }
-
-  function write(bytes: Uint8Array): void {
-    for (let start = 0; start < bytes.length; start += DATA_BYTES_MAX)
-      forward({ type: 'data', stream: 1, bytes: bytes.subarray(start, start + DATA_BYTES_MAX) });
-  }
-
-  function forward(frame: Frame): void {
-    writes.onSent(frame);
-    reply(frame);
   }
 
   /** Returns the part of a rerun's output that is new. */
@@ -111,25 +101,27 @@ export function createRecipeOutput(
       if (frame.type === 'data' && frame.stream === 1) return print(skipRepetition(frame.bytes));
       if (frame.type === 'exited') startOver();
       if (isFinalFrame(frame) && frame.type !== 'lost') release();
-      forward(frame);
+      client.send(frame);
     },
-    onClientFrame: writes.onClientFrame,
+    onClientFrame: client.onClientFrame,
     restart() {
       if (isHeld) record = { chunks: [], bytes: 0 };
       if (record.bytes > 0) expected = { bytes: Buffer.concat(record.chunks), matchedBytes: 0 };
-      return writes.whenWritten();
+      return client.whenWritten();
     },
   };
 }
 
-/** Counts the output that the client has received but not yet written. */
-interface WriteTracker {
-  onSent(frame: Frame): void;
+/** Sends frames to the client, and counts the output that it has not yet written. */
+interface ClientWriter {
+  send(frame: Frame): void;
+  /** Sends standard output of any length. */
+  print(bytes: Uint8Array): void;
   readonly onClientFrame: (frame: Frame) => void;
   whenWritten(): Promise<void>;
 }
 
-function createWriteTracker(): WriteTracker {
+function createClientWriter(reply: (frame: Frame) => void): ClientWriter {
   const unwrittenBytes = [0, 0, 0, 0];
   let onWritten: (() => void) | undefined;
 
@@ -137,9 +129,16 @@ function createWriteTracker(): WriteTracker {
     if (unwrittenBytes.every((bytes) => bytes <= 0)) onWritten?.();
   }
 
+  function send(frame: Frame): void {
+    if (frame.type === 'data') unwrittenBytes[frame.stream]! += frame.bytes.length;
+    reply(frame);
+  }
+
   return {
-    onSent(frame) {
-      if (frame.type === 'data') unwrittenBytes[frame.stream]! += frame.bytes.length;
+    send,
+    print(bytes) {
+      for (let start = 0; start < bytes.length; start += DATA_BYTES_MAX)
+        send({ type: 'data', stream: 1, bytes: bytes.subarray(start, start + DATA_BYTES_MAX) });
     },
     onClientFrame(frame) {
       if (frame.type === 'credit') unwrittenBytes[frame.stream]! -= frame.bytes;
