@@ -36,4 +36,14 @@ export default function defineTests(lab: OutageLab): void {
     expect(await result).toMatchObject({ status: 123 });
     await lab.waitUntilClean('h2');
   });
+
+  test('a nested command is stopped when the lease of the outer one expires', {
+    tags: ['full-suite'],
+  }, async () => {
+    const result = lab.run(`dsh --lease 3 --allow ~/.ssh -H h3 ${job}`);
+    await Promise.race([result, lab.waitForFile('started')]);
+    await lab.host('h1').cut();
+    expect(await result).toMatchObject({ status: 123 });
+    await lab.waitUntilClean('h2');
+  });
 }
