@@ -37,6 +37,15 @@ export function kill(ids: readonly JobId[], signal: NodeJS.Signals): Promise<num
   });
 }
 
+/** Sends SIGTERM to the user's foreground jobs that were submitted here and run on one of `nodes`. */
+export async function terminateForegroundJobsOn(nodes: readonly string[]): Promise<void> {
+  // Without a daemon, no jobs are known.
+  const jobs = await withDaemon((daemon) => daemon.jobs()).catch(() => []);
+  for (const { job, node, detached } of jobs)
+    if (detached === undefined && nodes.includes(node))
+      await killForegroundJob(jobs, job, 'SIGTERM');
+}
+
 /** The process that currently has the PID of a job's client. */
 export interface KillTarget {
   readonly ageSeconds: number;

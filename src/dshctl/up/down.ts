@@ -5,6 +5,7 @@ import { exitError, exitStatuses } from '../exit-status.ts';
 import { type RemoteShell, resolveRemoteShell, type ShellOptions } from '../remote-shell.ts';
 import { mapWithProgress, type Host } from '../remote-command.ts';
 import { formatCount } from '../../core/text/quantity.ts';
+import { terminateForegroundJobsOn } from '../jobs/kill.ts';
 import { print } from '../output.ts';
 import { findLocalName, listMembers, readClusterFiles, removeNodes } from './cluster-files.ts';
 import { sendInspectOrStop } from './run-setup.ts';
@@ -83,9 +84,7 @@ async function stopAll(
     const fix = 'wait for them, or kill them with --force';
     throw exitError(`there are detached jobs: ${names}; ${fix}`, exitStatuses.failure);
   }
-  // A job on an unreachable node would otherwise wait for that node until its lease expires.
-  const unreachable = inspected.filter(({ reason }) => reason !== undefined);
-  if (isForced) for (const job of listLocalJobsOn(unreachable)) signalDetached(job, 'SIGTERM');
+  await cancelLocalJobsOn(inspected.filter(({ reason }) => reason !== undefined));
   const canStop = (response: NodeResponse): boolean =>
     response.reason === undefined && !response.isInOtherCluster;
   const stoppable = inspected.filter(canStop).map(({ member }) => member);
@@ -122,6 +121,13 @@ function listLocalJobsOn(nodes: readonly NodeResponse[]): readonly DetachedJob[]
     ({ state, node }) =>
       state.kind === 'running' && nodes.some(({ member }) => member.name === node),
   );
+}
+
+/** Cancels the jobs that would otherwise wait for unreachable nodes until their leases expire. */
+async function cancelLocalJobsOn(nodes: readonly NodeResponse[]): Promise<void> {
+  if (nodes.length === 0 || process.getuid!() === 0) return;
+  for (const job of listLocalJobsOn(nodes)) signalDetached(job, 'SIGTERM');
+  await terminateForegroundJobsOn(nodes.map(({ member }) => member.name));
 }
 
 function sendToAll(

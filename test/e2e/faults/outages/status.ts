@@ -74,6 +74,25 @@ export default function defineTests(lab: OutageLab): void {
     expect(lab.readFile('out')).toBe('batch\n');
   });
 
+  test('removing an unreachable node cancels the jobs that wait for it, and no others', {
+    tags: ['full-suite'],
+  }, async () => {
+    const job = `sh -c 'touch $(hostname); until [ -e go ]; do sleep 0.2; done'`;
+    const [canceled, kept] = ['h2', 'h3'].map((node) => lab.run(`dsh -H ${node} ${job}; exit`));
+    const detached = await lab.check('dsh --detach -H h2 sleep 600');
+    await Promise.all([lab.waitForFile('h2'), lab.waitForFile('h3')]);
+    await lab.host('h2').cut();
+    try {
+      await lab.run('dshctl down --force h2; touch go');
+      expect(await canceled).toMatchObject({ status: 143 });
+      expect(await lab.run(`dshctl wait ${detached}`)).toMatchObject({ status: 143 });
+      expect(await kept).toMatchObject({ status: 0 });
+    } finally {
+      await lab.host('h2').mend();
+      await lab.check('dshctl up h2');
+    }
+  });
+
   test('the documented training run saves checkpoints while the caller sleeps', async () => {
     const [start, fetch] = readDocSection(
       'docs/guide/outages.md',
