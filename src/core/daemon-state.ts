@@ -9,12 +9,14 @@ import { type Cluster, type Roster, rosterOf } from './cluster/cluster.ts';
 import { createReplayState, type ReplayState } from './gossip/replay-protection.ts';
 import { createJobRegistry, type JobRegistry } from './jobs/job-registry.ts';
 import {
-  createReservationTable,
   updateLoadEstimate,
-  type ReservationTable,
   LOAD_TAU_MS,
   LOADAVG_TAU_MS,
   type LoadEstimate,
+} from './load/load-estimate.ts';
+import {
+  createReservationTable,
+  type ReservationTable,
   type Allocation,
 } from './load/reservation-table.ts';
 import type { ForeignJobs } from './load/foreign-jobs.ts';

@@ -33,11 +33,11 @@ import { remapReplayState } from './gossip/replay-protection.ts';
 import { renewReservations } from './jobs/reservations.ts';
 import type { ResourceLock } from './load/resource-locks.ts';
 import { listJobs } from './jobs/job-registry.ts';
+import { updateLoadEstimate } from './load/load-estimate.ts';
 import {
   releaseDispatcherReservations,
   decayReservations,
   expireLocks,
-  updateLoadEstimate,
   updateLocks,
 } from './load/reservation-table.ts';
 import type { Policy } from './placement/cost.ts';

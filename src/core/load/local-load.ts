@@ -1,14 +1,12 @@
 /** Builds the local node's load report from its last measurement and its reservation table. */
 import type { Context, DaemonState } from '../daemon-state.ts';
 import type { LoadReport } from '../wire/load-report.ts';
+import { LOAD_TAU_MS, LOADAVG_TAU_MS, unmeasuredLoad } from './load-estimate.ts';
 import {
   countDedicatedCpus,
   countLiveJobs,
   countReservedCpus,
-  LOAD_TAU_MS,
-  LOADAVG_TAU_MS,
   availableMemoryBytes,
-  unmeasuredLoad,
 } from './reservation-table.ts';
 
 /**

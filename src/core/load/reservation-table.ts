@@ -1,24 +1,15 @@
 /**
- * The reservation table of a node: its reservations by dispatcher, and how much of their load the
- * measured average does not reflect yet. A job is live from its reservation until it finishes.
- *
- * Let r be an exponential moving average of the run queue with time constant tau. A CPU-bound job
- * that started at t_j contributes 1 - e^(-(t-t_j)/tau) to r. With e_j as the time at which a job
- * finished,
- *
- *     n(t) = r(t) + sum over live jobs      e^(-(t-t_j)/tau)
- *                 - sum over finished jobs (1 - e^(-(e_j-t_j)/tau)) e^(-(t-e_j)/tau)
- *
- * counts each job as exactly 1 from its reservation until it finishes: there is no gap before r
- * reflects it, no double counting, and no residue afterward. A sleeping job decays to 0, and a
- * parallel job converges to its real load. Until a job starts, t_j is the current time. r is only
- * as fresh as its last sample, so t is the time of that sample, and later starts and finishes count
- * in full.
- *
- * The sums are equivalent to an impulse of +1 at each start and -1 at each finish, all decaying at
- * the same rate. One number per tau therefore covers every job that ever ran.
+ * The reservation table of a node: its reservations by dispatcher, and the resource locks that have
+ * none. A job is live from its reservation until it finishes. The table records each start and
+ * finish, to correct the measured load (`load-estimate.ts`).
  */
 import type { GrantedGpu } from '../gpus.ts';
+import {
+  createLoadCorrection,
+  decayImpulses,
+  type LoadCorrection,
+  queueImpulse,
+} from './load-estimate.ts';
 import type { ResourceLock } from './resource-locks.ts';
 
 /**
@@ -74,14 +65,8 @@ export interface ReservationEntry extends Reservation {
   isFinished: boolean;
 }
 
-/** A sudden change in the load: positive `cpus` when a job starts, negative when it finishes. */
-interface Impulse {
-  readonly atMs: number;
-  readonly cpus: number;
-}
-
 /** The reservations on the local node, with running totals. */
-export interface ReservationTable {
+export interface ReservationTable extends LoadCorrection {
   /** By the dispatcher's node ID, then by job ID. */
   readonly jobs: Map<number, Map<number, ReservationEntry>>;
   /** The number of entries in `jobs`. */
@@ -90,17 +75,6 @@ export interface ReservationTable {
   liveCpus: number;
   /** CPUs that are dedicated to jobs, rounded up per job. */
   dedicatedCpus: number;
-  /** CPUs reserved by jobs that have not started yet. */
-  startingCpus: number;
-  /** Starts and finishes since the last load sample. */
-  recentImpulses: Impulse[];
-  /** The sum of the CPUs in `recentImpulses`. */
-  recentCpus: number;
-  /**
-   * The starts and finishes before the last load sample. One sum decays at the rate of dsh's run
-   * queue average, and the other at the rate of the kernel's load average.
-   */
-  readonly decayingSums: readonly [DecayingSum, DecayingSum];
   /** Live jobs that have reserved memory. */
   readonly withMemory: Set<ReservationEntry>;
   /** Jobs that have GPUs, or had some when the node was last sampled. */
@@ -127,14 +101,11 @@ export interface ReservationTable {
  */
 export function createReservationTable(tauMs: number, loadavgTauMs: number): ReservationTable {
   return {
+    ...createLoadCorrection(tauMs, loadavgTauMs),
     jobs: new Map(),
     liveJobCount: 0,
     liveCpus: 0,
     dedicatedCpus: 0,
-    startingCpus: 0,
-    recentImpulses: [],
-    recentCpus: 0,
-    decayingSums: [createDecayingSum(tauMs), createDecayingSum(loadavgTauMs)],
     withMemory: new Set(),
     withGpus: new Set(),
     lockIds: new Set(),
@@ -285,30 +256,11 @@ export function releaseDispatcherReservations(
   }
 }
 
-/**
- * Advances the table to a new load sample. The sample reflects earlier starts and finishes, so
- * their impulses begin to decay.
- */
+/** Advances the table to a new load sample, which reflects all earlier starts and finishes. */
 export function decayReservations(reservations: ReservationTable, sampledMs: number): void {
-  for (const decaying of reservations.decayingSums) {
-    decayTo(decaying, sampledMs);
-    for (const { atMs, cpus } of reservations.recentImpulses)
-      addImpulse(decaying, cpus, Math.min(atMs, sampledMs));
-  }
-  reservations.recentImpulses = [];
-  reservations.recentCpus = 0;
+  decayImpulses(reservations, sampledMs);
   for (const entry of reservations.withGpus)
     if (entry.isFinished) reservations.withGpus.delete(entry);
-}
-
-/**
- * Returns the load that a moving average did not yet reflect at its last sample. `tauMs` selects
- * the average by its time constant. The result is negative if the average still counts jobs that
- * have finished.
- */
-export function unmeasuredLoad(reservations: ReservationTable, tauMs: number): number {
-  const decaying = reservations.decayingSums.find((each) => each.tauMs === tauMs);
-  return (decaying?.sum ?? 0) + reservations.recentCpus + reservations.startingCpus;
 }
 
 /**
@@ -347,67 +299,4 @@ export function countReservedCpus({ liveCpus, foreignCpus }: ReservationTable): 
 /** Returns the CPUs that are dedicated to jobs, including foreign jobs. */
 export function countDedicatedCpus({ dedicatedCpus, foreignCpus }: ReservationTable): number {
   return dedicatedCpus + foreignCpus;
-}
-
-function queueImpulse(reservations: ReservationTable, cpus: number, atMs: number): void {
-  reservations.recentImpulses.push({ atMs, cpus });
-  reservations.recentCpus += cpus;
-}
-
-/** A sum of impulses that all decay by e^(-t/tau), stored as a single number. */
-export interface DecayingSum {
-  readonly tauMs: number;
-  /** The value of the sum at `atMs`. */
-  sum: number;
-  atMs: number;
-}
-
-function createDecayingSum(tauMs: number): DecayingSum {
-  return { tauMs, sum: 0, atMs: 0 };
-}
-
-/** Decays the sum to the time `toMs`. An earlier time has no effect. */
-function decayTo(decaying: DecayingSum, toMs: number): void {
-  if (toMs <= decaying.atMs) return;
-  decaying.sum *= Math.exp(-(toMs - decaying.atMs) / decaying.tauMs);
-  // Tiny remainders are meaningless as load, and arithmetic on very small numbers is slow.
-  if (Math.abs(decaying.sum) < 1e-9) decaying.sum = 0;
-  decaying.atMs = toMs;
-}
-
-/** Adds an impulse that occurred at `atMs`, which must not be later than the sum's own time. */
-function addImpulse(decaying: DecayingSum, amount: number, atMs: number): void {
-  decaying.sum += amount * Math.exp(-(decaying.atMs - atMs) / decaying.tauMs);
-}
-
-/**
- * The time constant of dsh's own run queue average.
- *
- * The kernel's load average is too slow for placement: it reflects 8% of a new job after one sample
- * and 63% after a minute (kernel/sched/loadavg.c). With tau = 1 s and a sample every 200 ms, this
- * average reflects 63% after a second, and reservations add the rest.
- */
-export const LOAD_TAU_MS = 1000;
-/** The time constant of the kernel's one-minute load average. */
-export const LOADAVG_TAU_MS = 60_000;
-
-/** An exponential moving average of the run queue. */
-export interface LoadEstimate {
-  /** The average number of runnable processes at `sampledMs`. */
-  readonly runnable: number;
-  readonly sampledMs: number;
-}
-
-/** Adds a sample to the moving average. The first sample initializes it. */
-export function updateLoadEstimate(
-  estimate: LoadEstimate | undefined,
-  runnable: number,
-  nowMs: number,
-): LoadEstimate {
-  if (!estimate) return { runnable, sampledMs: nowMs };
-  const weight = 1 - Math.exp(-(nowMs - estimate.sampledMs) / LOAD_TAU_MS);
-  return {
-    runnable: estimate.runnable + weight * (runnable - estimate.runnable),
-    sampledMs: nowMs,
-  };
 }

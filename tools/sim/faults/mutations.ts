@@ -166,7 +166,7 @@ export const mutations: readonly Mutation[] = [
     invariant: 'I4',
     patches: [
       {
-        file: 'load/reservation-table.ts',
+        file: 'load/load-estimate.ts',
         find: 'decaying.sum *= Math.exp(-(toMs - decaying.atMs) / decaying.tauMs);',
         replace: 'decaying.sum *= 1;',
       },

@@ -2,19 +2,21 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
-  countLiveJobs,
-  createReservationTable as createTableWithTimeConstants,
-  decayReservations,
   updateLoadEstimate,
-  type ReservationTable,
   LOAD_TAU_MS,
   LOADAVG_TAU_MS,
   type LoadEstimate,
+  unmeasuredLoad,
+} from '../../../../src/core/load/load-estimate.ts';
+import {
+  countLiveJobs,
+  createReservationTable as createTableWithTimeConstants,
+  decayReservations,
+  type ReservationTable,
   markFinished,
   markStarted,
   reserve,
   availableMemoryBytes,
-  unmeasuredLoad,
 } from '../../../../src/core/load/reservation-table.ts';
 import { addJobToHash, emptyDigest, reconcile } from '../../../../src/core/load/reconcile.ts';
 
