@@ -25,6 +25,7 @@ export const checks = {
   gpus: 'all GPU drivers respond',
   files: 'commands on all nodes can use your files',
   user: 'you have the same user ID on nodes that share your files',
+  logout: 'your processes outlive a logout',
 } as const;
 
 /** A problem that one check has found on one node. */
@@ -81,6 +82,7 @@ export function findProblems(
         fix: `log in as the user with ID ${majority}: set ssh=USER@${node.name} in the cluster file`,
       }),
     ),
+    ...nodes.flatMap(checkLogout),
   ];
 }
 
@@ -245,6 +247,18 @@ function checkFiles(
  */
 function uidOnSharedFilesystem({ facts }: ExaminedNode): number | undefined {
   return facts.directoryError === 'ENOENT' ? undefined : facts.uid;
+}
+
+function checkLogout({ name, facts }: ExaminedNode): Finding[] {
+  if (!facts.isKilledAtLogout) return [];
+  return [
+    {
+      check: 'logout',
+      node: name,
+      problem: 'systemd kills your processes at logout, so jobs are lost when their login ends',
+      fix: `add ${facts.user} to KillExcludeUsers in /etc/systemd/logind.conf, and restart systemd-logind`,
+    },
+  ];
 }
 
 /** A node whose value differs from the most common one. */

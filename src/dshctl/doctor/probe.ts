@@ -11,6 +11,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { DaemonInfo } from '../../core/wire/control-report.ts';
 import type { ControlReply, NodeStatus } from '../../core/wire/control.ts';
 import { daemonSocketPaths, isTrustedSocket } from '../../system/control-client.ts';
+import { readText } from '../../system/read-files.ts';
 import { readUser } from '../../system/user.ts';
 import {
   type DaemonFacts,
@@ -19,6 +20,7 @@ import {
   type ProbeRequest,
   readRootDirectoryId,
 } from './facts.ts';
+import { LOGIND_QUERY, killsUserProcesses } from './logind.ts';
 
 const RESPONSE_TIMEOUT_MS = 10_000;
 const PEER_WAIT_MS = 4500;
@@ -41,6 +43,7 @@ async function probe({ dshexec, directory, rootDirectoryId }: ProbeRequest): Pro
     directoryError,
     forwardingError:
       hasSameSystemFiles && directoryError !== 'ENOENT' ? '' : checkForwarding(dshexec),
+    isKilledAtLogout: isKilledAtLogout(),
     clockMs: Date.now(),
     elapsedMs: performance.now(),
   };
@@ -144,6 +147,12 @@ function checkForwarding(dshexec: string): string {
   if (status === 0) return '';
   const reason = stderr.trim().split('\n').at(-1)!.replace('dsh-files: ', '');
   return reason || `dshexec --files: status ${status}`;
+}
+
+function isKilledAtLogout(): boolean {
+  // A Slurm job step, or a login without PAM, belongs to no logind session.
+  const isInSession = /\/session-\w+\.scope$/m.test(readText('/proc/self/cgroup') ?? '');
+  return isInSession && killsUserProcesses(runTool(LOGIND_QUERY).stdout, readUser().name);
 }
 
 /** Creates a file in the directory. Returns the error code if that fails, and otherwise ''. */

@@ -30,7 +30,7 @@ function examined(name: string, change: Partial<NodeFacts> = {}, more = {}): Exa
   const nodes = names.map((other) => fakeNodeStatus(other, { self: other === name }));
   const daemon = { state: 'running', sockets: [], about: about as never, nodes } as const;
   const facts = { uid: 1000, user: 'ann', dshVersion: '1.0', daemon, directoryError: '' };
-  const others = { forwardingError: '', clockMs: 0, elapsedMs: 0 };
+  const others = { forwardingError: '', isKilledAtLogout: false, clockMs: 0, elapsedMs: 0 };
   const host = { name, destination: name, isLocal: name === 'h1', skewMs: 0 };
   return { ...host, facts: { ...facts, ...others, ...change }, ...more };
 }
@@ -103,6 +103,11 @@ test.each<[string, ExaminedNode, string[]]>([
     'a shared directory that is read-only',
     examined('h2', { directoryError: 'EROFS' }),
     ['h2 files: /home/ann is not writable (EROFS)'],
+  ],
+  [
+    'KillUserProcesses',
+    examined('h2', { isKilledAtLogout: true }),
+    ['h2 logout: systemd kills your processes at logout, so jobs are lost when their login ends'],
   ],
 ])('reports the expected findings for %s', (_, second, findings) => {
   expect(findingsOf(second)).toEqual(findings);
