@@ -9,7 +9,8 @@ import { terminateForegroundJobsOn } from '../jobs/kill.ts';
 import { print } from '../output.ts';
 import { findLocalName, listMembers, readClusterFiles, removeNodes } from './cluster-files.ts';
 import { sendInspectOrStop } from './run-setup.ts';
-import type { InspectRequest, SetupResponse } from './setup/protocol.ts';
+import { listTransports } from './setup/jobs.ts';
+import type { InspectRequest, SetupResponse, StopRequest } from './setup/protocol.ts';
 import { bringUp, formatResults } from './steps.ts';
 
 interface DownOptions extends ShellOptions {
@@ -88,12 +89,17 @@ async function stopAll(
   const canStop = (response: NodeResponse): boolean =>
     response.reason === undefined && !response.isInOtherCluster;
   const stoppable = inspected.filter(canStop).map(({ member }) => member);
+  // The local node's transports count even if only other nodes are stopped.
+  const transports = [
+    ...listTransports(),
+    ...inspected.filter(canStop).flatMap((response) => response.transports ?? []),
+  ];
   const stopped: NodeResponse[] = [];
   // The local node goes last, because stopping it may delete the installation from which this
   // dshctl is running.
   for (const isLocal of [false, true]) {
     const next = stoppable.filter((member) => member.isLocal === isLocal);
-    stopped.push(...(await sendToAll(next, shell, { op: 'stop' })));
+    stopped.push(...(await sendToAll(next, shell, { op: 'stop', transports })));
   }
   return [...inspected.filter((response) => !canStop(response)), ...stopped];
 }
@@ -133,7 +139,7 @@ async function cancelLocalJobsOn(nodes: readonly NodeResponse[]): Promise<void> 
 function sendToAll(
   members: readonly Host[],
   shell: RemoteShell,
-  request: InspectRequest | { readonly op: 'stop' },
+  request: InspectRequest | StopRequest,
 ): Promise<readonly NodeResponse[]> {
   return mapWithProgress('stopping dshd', members, async (member) => {
     try {

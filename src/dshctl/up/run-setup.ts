@@ -64,11 +64,9 @@ export async function sendInspectOrStop(
       });
     }
   }
-  const script = [
-    CHECK_STOPPED_SCRIPT,
-    ...(request.op === 'stop' ? [REMOVE_FILE_CACHE_SCRIPT] : []),
-  ].join('; ');
-  if ((await runOnHost(host, shell, script)).status === 0) return {};
+  const script = `${CHECK_STOPPED_SCRIPT}; ${fallbackScripts[request.op]}; exit 0`;
+  const { status, stdout } = await runOnHost(host, shell, script);
+  if (status === 0) return { transports: stdout.match(/^[0-9a-f]{32}$/gm) ?? [] };
   const fix = `repair it with dshctl up ${host.destination}, then run dshctl down again`;
   throw new Error(`dsh or its Node.js is missing on that node; ${fix}`);
 }
@@ -88,8 +86,11 @@ const CHECK_STOPPED_SCRIPT = [
   'grep -qF " $private/dshd.sock" /proc/net/unix; [ $? -eq 1 ] || exit 1',
 ].join('; ');
 
-const REMOVE_FILE_CACHE_SCRIPT =
-  'find_private_directory persistent && rm -rf "$private/files" && rmdir "$private"; exit 0';
+/** What remains of each request after a reboot, which spares the persistent directory. */
+const fallbackScripts = {
+  inspect: 'find_private_directory persistent && ls "$private/transports"',
+  stop: 'find_private_directory persistent && rm -rf "$private/files" "$private/transports" && rmdir "$private"',
+};
 
 /** Returns the source text of the setup program, preceded by the request that it must handle. */
 function buildSetupProgram(request: SetupRequest): string {

@@ -107,18 +107,35 @@ describe('a per-user cluster', {
     await expectUsable(['h1', 'h2', 'h4']);
   });
 
-  test('leaves nothing behind after dshctl down, not even the command of a crashed caller', async () => {
+  test('leaves nothing behind after dshctl down, not even the commands of crashed callers', async () => {
     const command = `/tmp/dsh-$(id -u)/bin/dsh -H h1 sh -c 'echo; exec sleep 1000'`;
-    await runOk('h2', `{ ${command} 2>/dev/null & } | head -n 1`);
-    await runOk(
-      'h2',
-      `for signal in STOP KILL; do pkill -$signal -f 'agent[.]cjs|transpor[t]'; done`,
-    );
+    for (const host of ['h2', 'h4']) {
+      await runOk(host, `{ ${command} 2>/dev/null & } | head -n 1`);
+      await runOk(
+        host,
+        `for signal in STOP KILL; do pkill -$signal -f 'agent[.]cjs|transpor[t]'; done`,
+      );
+    }
+    await reboot('h4');
     await runOk('h1', 'dshctl down');
     for (const host of allHosts) {
-      const leftovers = `ls -d /tmp/dsh-* 2>/dev/null; pgrep -u anna -af 'dsh|sleep 1000' | cat`;
+      const leftovers = `ls -d /tmp/dsh-* /var/tmp/dsh-*/transports 2>/dev/null; pgrep -u anna -af 'dsh|sleep 1000' | cat`;
       expect(await runOk(host, leftovers, 'root'), host).toBe('');
       expect(await runOk(host, listUnrelated, 'root'), host).toBe(unrelatedState);
     }
+  });
+
+  test("dshctl down spares the user's commands of a system-wide cluster", async () => {
+    await runOk('h1', 'dshctl up');
+    await fresh.install('h3', 'root');
+    await runOk('h3', 'dshctl up h1', 'root');
+    const script = 'touch /dev/shm/begun; until [ -e /dev/shm/down ]; do sleep 0.1; done; cat data';
+    const outsider = runOk('h3', `echo over >data; dsh -q -H h1 sh -c '${script}'`);
+    const stop =
+      'until [ -e /dev/shm/begun ]; do sleep 0.1; done; dshctl down; touch /dev/shm/down';
+    expect(await Promise.all([outsider, runOk('h1', stop)])).toEqual([
+      'over\n',
+      'stopped dshd on 1 node\n',
+    ]);
   });
 });

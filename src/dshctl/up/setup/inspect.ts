@@ -1,13 +1,13 @@
 /** Reports what stopping dsh on this host would affect. */
 import { verifyPrivateDirectory, privatePaths } from '../../../system/private-directory.ts';
 import { readText } from '../../../system/read-files.ts';
-import { listRunningJobs } from './jobs.ts';
+import { listRunningJobs, listTransports } from './jobs.ts';
 import type { InspectRequest, SetupResponse } from './protocol.ts';
 
 /**
- * Returns the detached jobs that are running on this host. Also returns whether this host belongs
- * to another cluster, which is so if its cluster file does not list the node on which `dshctl down`
- * runs.
+ * Returns this host's running detached jobs and its transports. Also returns whether this host
+ * belongs to another cluster, which is so if its cluster file does not list the node on which
+ * `dshctl down` runs.
  */
 export function inspect({ requestingNode }: InspectRequest): SetupResponse {
   const isRoot = process.getuid!() === 0;
@@ -20,5 +20,6 @@ export function inspect({ requestingNode }: InspectRequest): SetupResponse {
   return {
     isInOtherCluster: nodeNames !== undefined && !nodeNames.includes(requestingNode),
     jobs: jobs.map(({ id }) => id),
+    transports: listTransports(),
   };
 }

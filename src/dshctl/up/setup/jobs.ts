@@ -1,7 +1,8 @@
-/** Lists the user's detached jobs on this host, and removes the user's other persistent files. */
+/** Reads and cleans up the user's persistent directory on this host. */
 import { readdirSync, rmdirSync, rmSync } from 'node:fs';
 import { listDetachedJobs } from '../../../system/detached-jobs.ts';
 import { verifyPrivateDirectory, privatePaths } from '../../../system/private-directory.ts';
+import { listNames } from '../../../system/read-files.ts';
 
 /** Returns the ID and the process group of each running detached job. */
 export function listRunningJobs(): readonly { readonly id: string; readonly group: number }[] {
@@ -9,6 +10,15 @@ export function listRunningJobs(): readonly { readonly id: string; readonly grou
   return listDetachedJobs().flatMap(({ id, state }) =>
     state.kind === 'running' ? [{ id, group: state.pid }] : [],
   );
+}
+
+/**
+ * Returns the IDs of the transports that the user's agents have started from this host, and whose
+ * remote ends may still be running (`src/agent/transport/orphans.ts`).
+ */
+export function listTransports(): readonly string[] {
+  const directory = findPersistentDirectory();
+  return directory === undefined ? [] : listNames(`${directory}/transports`);
 }
 
 /** Removes the cache of forwarded files and the records of transports, but not the job logs. */

@@ -31,7 +31,7 @@ async function handle(request: SetupRequest): Promise<SetupResponse> {
     case 'inspect':
       return inspect(request);
     case 'stop':
-      await (isRoot ? stopSystemDaemon() : stopUserCluster());
+      await (isRoot ? stopSystemDaemon() : stopUserCluster(request.transports));
       return {};
   }
 }

@@ -3,7 +3,7 @@ import * as v from 'valibot';
 import type { Infer } from '../../../core/schema.ts';
 
 /** Any request to the setup program. */
-export type SetupRequest = StartRequest | InspectRequest | { readonly op: 'stop' };
+export type SetupRequest = StartRequest | InspectRequest | StopRequest;
 
 /** A request to write the configuration, and to start or reload dshd. */
 export interface StartRequest {
@@ -30,6 +30,13 @@ export interface InspectRequest {
   readonly requestingNode: string;
 }
 
+/** A request to stop dshd and, in a single-user cluster, the cluster's commands. */
+export interface StopRequest {
+  readonly op: 'stop';
+  /** The IDs of the transports that the cluster's nodes have started. */
+  readonly transports: readonly string[];
+}
+
 /** The response to any request. */
 export type SetupResponse = Infer<typeof responseSchema>;
 
@@ -44,6 +51,8 @@ export const responseSchema = v.object({
   isInOtherCluster: v.exactOptional(v.boolean()),
   /** For `inspect`: the IDs of the running detached jobs. */
   jobs: v.exactOptional(v.array(v.string())),
+  /** For `inspect`: the IDs of the transports that this host has started. */
+  transports: v.exactOptional(v.array(v.string())),
 });
 
 /**

@@ -38,13 +38,18 @@ export async function startUserDaemon(request: StartRequest): Promise<string> {
   // that step, so it must live as long as dshd. It stays alive by waiting for its child
   // `lockHolder`, which exits when dshd does. When the Slurm job finishes, Slurm sends SIGTERM
   // before SIGKILL, which leaves time to clean up.
-  if (request.isSlurmStep) process.once('SIGTERM', () => void stopUserCluster());
+  if (request.isSlurmStep) process.once('SIGTERM', () => void stopUserCluster([]));
   else lockHolder.unref();
   return `${filesSummary}dshd was started`;
 }
 
-/** Stops the cluster's processes and jobs on this host, and removes its files. */
-export async function stopUserCluster(): Promise<void> {
+/**
+ * Stops the cluster's processes and jobs on this host, and removes its files.
+ *
+ * @param transports The IDs of the cluster's transports. Others may carry the user's commands from
+ *   another cluster.
+ */
+export async function stopUserCluster(transports: readonly string[]): Promise<void> {
   // If the directory is missing, create it, so that no other user can create one at that path
   // during the cleanup.
   const directory = realpathSync(
@@ -57,7 +62,7 @@ export async function stopUserCluster(): Promise<void> {
     ...listRunningJobs().map(({ group }) => -group),
     ...findListeners(`${privatePaths.temporary()}/dshd.sock`).map(pidOf),
     ...listProcesses()
-      .filter((each) => isAgent(each) || isRemoteTransport(each) || runsFrom(directory, each))
+      .filter((each) => isAgent(each) || isRemoteEnd(transports, each) || runsFrom(directory, each))
       .map(pidOf),
   ]);
   for (const { pid } of listProcesses().filter((each) => isLockHolder(directory, each))) {
@@ -135,13 +140,12 @@ function isAgent(candidate: HostProcess): boolean {
 }
 
 /**
- * Returns whether a process is the remote end of a transport. If its agent was unreachable when it
- * stopped, its commands would otherwise run until their leases expire.
+ * Returns whether a process is the remote end of one of the transports. If its agent has crashed,
+ * its commands would otherwise run until their leases expire.
  */
-function isRemoteTransport(candidate: HostProcess): boolean {
-  const [program = '', mode] = candidate.argv;
-  const isDsh = findInstallationRoot(candidate) !== undefined;
-  return isDsh && program.endsWith('/dsh-transport') && mode === 'start';
+function isRemoteEnd(transports: readonly string[], { argv }: HostProcess): boolean {
+  const [program = '', mode, id = ''] = argv;
+  return program.endsWith('/dsh-transport') && mode === 'start' && transports.includes(id);
 }
 
 /**
