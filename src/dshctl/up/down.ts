@@ -107,13 +107,12 @@ async function stopAll(
 /**
  * Returns the detached jobs that would be killed by stopping the inspected nodes. These are the
  * jobs that were submitted from those nodes, and the jobs that run on those nodes but were
- * submitted from the local node. Stopping a system-wide cluster, as root does, kills no jobs.
+ * submitted from the local node.
  */
 function listAffectedJobs(
   inspected: readonly NodeResponse[],
   localNode: string,
 ): readonly string[] {
-  if (process.getuid!() === 0) return [];
   const submittedFromInspected = inspected.flatMap(({ jobs = [], member }) =>
     jobs.map((id) => `${member.name}:${id}`),
   );
@@ -121,8 +120,12 @@ function listAffectedJobs(
   return [...new Set([...submittedFromInspected, ...submittedLocally])];
 }
 
-/** Returns the detached jobs that were submitted from the local node and run on one of `nodes`. */
+/**
+ * Returns the detached jobs that were submitted from the local node and run on one of `nodes`. For
+ * root there are none, because stopping a system-wide cluster kills no jobs.
+ */
 function listLocalJobsOn(nodes: readonly NodeResponse[]): readonly DetachedJob[] {
+  if (process.getuid!() === 0) return [];
   return listDetachedJobs().filter(
     ({ state, node }) =>
       state.kind === 'running' && nodes.some(({ member }) => member.name === node),
