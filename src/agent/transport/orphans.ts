@@ -99,7 +99,8 @@ async function createRecord(
 ): Promise<(shouldRemove: boolean) => Promise<void>> {
   const directory = `${verifyPrivateDirectory(privatePaths.persistent(), { create: true })}/transports`;
   await mkdir(directory, { recursive: true, mode: 0o700 });
-  const file = await open(`${directory}/${id}`, 'wx', 0o600);
+  // systemd-tmpfiles does not remove a file that has the sticky bit, however old it is.
+  const file = await open(`${directory}/${id}`, 'wx', 0o1600);
   // The record stays empty unless it is locked, so that it is never mistaken for an orphan.
   if (await tryLock(file)) await file.writeFile(JSON.stringify(record)).catch(() => {});
   return async (shouldRemove) => {
