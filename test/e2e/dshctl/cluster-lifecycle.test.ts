@@ -120,7 +120,9 @@ describe('a per-user cluster', {
     await runOk('h1', 'dshctl down');
     for (const host of allHosts) {
       const leftovers = `ls -d /tmp/dsh-* /var/tmp/dsh-*/transports 2>/dev/null; pgrep -u anna -af 'dsh|sleep 1000' | cat`;
-      expect(await runOk(host, leftovers, 'root'), host).toBe('');
+      await expect
+        .poll(() => runOk(host, leftovers, 'root'), { timeout: 30_000, message: host })
+        .toBe('');
       expect(await runOk(host, listUnrelated, 'root'), host).toBe(unrelatedState);
     }
   });

@@ -128,8 +128,11 @@ describe('dshctl up as an ordinary user', { tags: requirements }, () => {
     }
     const removed = await fresh.run('h1', 'dshctl down --force h2', { user });
     expect(removed.stdout).toMatch(/^stopped dshd on 1 node\nh1 .*wrote cluster; .*\n$/);
-    expect((await fresh.run('h2', 'ls /tmp; pgrep -u anna')).stdout).toBe('');
     expect((await fresh.run('h1', 'dshctl logs -f d1', { user })).status).toBe(123);
+    // h1's agent may still be logged in, to find out what became of its transport.
+    await expect
+      .poll(() => fresh.run('h2', 'ls /tmp; pgrep -au anna'), { timeout: 30_000 })
+      .toMatchObject({ stdout: '' });
     expect((await fresh.run('h1', 'dshctl down', { user })).stdout).toBe(
       'stopped dshd on 1 node\n',
     );
