@@ -178,7 +178,8 @@ test.for([
 });
 
 test('responds only after a change in progress has finished', { tags: ['strace'] }, async () => {
-  await start('exec strace -D -f -o /dev/null -e inject=mkdirat:delay_enter=500000:delay_exit=1');
+  // mkdirat is held until strace is killed.
+  await start('exec strace -D -f -o /dev/null -e inject=mkdirat:delay_enter=300000000');
   const results = Promise.all([makeDirectory('started'), makeDirectory('queued')]);
   const readStates = (): string[] =>
     fs
@@ -186,8 +187,12 @@ test('responds only after a change in progress has finished', { tags: ['strace']
       .map((task) => fs.readFileSync(`/proc/${node.pid}/task/${task}/syscall`, 'utf8'));
   // The third argument of mkdirat is the mode.
   await eventually(() => expect(readStates().join('')).toMatch(/^\d+ \w+ \w+ 0x1ed /m));
-  await node.sendControlCommand('fence 1');
-  expect(fs.readdirSync(home)).toEqual(['started']);
+  const listing = node.sendControlCommand('fence 1').then(() => fs.readdirSync(home));
+  // Control commands are handled in order, so the fence is up when this one is acknowledged.
+  await node.sendControlCommand('begin 3');
+  const status = fs.readFileSync(`/proc/${node.pid}/status`, 'utf8');
+  process.kill(Number(/^TracerPid:\s*([1-9]\d*)/m.exec(status)![1]), 'SIGKILL');
+  expect(await listing).toEqual(['started']);
   expect(await results).toEqual([0, EIO]);
 });
 
