@@ -56,11 +56,13 @@ describe(`a build on four hosts ${transport}`, () => {
   test('succeeds if sshd and dshd on a host are killed during the build', {
     tags: ['openssh-server'],
   }, async () => {
-    const building = build('dsh gcc');
-    await waitForObjects(6);
-    await Promise.all([lab.host('h3').kill('sshd'), lab.host('h3').kill('dshd')]);
+    const { hanging, waitForHang, release } = hangingCompiler();
+    const building = build(`dsh ${hanging}`);
+    const victim = await waitForHang();
+    await Promise.all([victim.kill('sshd'), victim.kill('dshd')]);
+    release();
     expect(await building).toEqual(direct);
-    await lab.host('h3').start();
+    await victim.start();
   });
 
   test('succeeds with --retry if a host crashes with all its jobs', {
@@ -110,12 +112,6 @@ function digest(path: string): string {
   return createHash('sha256').update(readFileSync(path)).digest('hex');
 }
 
-async function waitForObjects(count: number): Promise<void> {
-  await waitUntil(`${count} objects`, () => {
-    return listOutputFiles().filter((path) => path.endsWith('.o')).length >= count;
-  });
-}
-
 /**
  * Creates a compiler wrapper that logs its host: the server address of the ssh connection, or the
  * name that tools/lab/direct-shell sets.
@@ -134,17 +130,19 @@ function countingCompiler(): { counted: string; workers(): string[] } {
 }
 
 /**
- * Creates a compiler wrapper whose first remote run hangs. A host that is chosen
- * in advance may be idle when it crashes, and then nothing needs a retry.
+ * Creates a compiler wrapper whose first remote run hangs until it is released. A host that is
+ * chosen in advance may be idle when it fails, and then the failure tests nothing.
  */
-function hangingCompiler(): { hanging: string; waitForHang(): Promise<LabHost> } {
+function hangingCompiler(): { hanging: string; waitForHang(): Promise<LabHost>; release(): void } {
   const hanging = join(directory, 'hanging-cc');
   const marker = `${hanging}.host`;
+  const gate = `${hanging}.released`;
+  for (const path of [marker, gate]) rmSync(path, { force: true });
   const remoteHosts = ['h2', 'h3', 'h4'].map((name) => lab.host(name));
   const script = `#!/bin/sh
 host=$(echo "$SSH_CONNECTION" | cut -d' ' -f3)
 case $host in ${remoteHosts.map(({ address }) => address).join('|')})
-  ln -s $host ${marker} 2>/dev/null && exec sleep 600
+  ln -s $host ${marker} 2>/dev/null && until [ -e ${gate} ]; do sleep 0.1; done
 esac
 exec gcc "$@"
 `;
@@ -155,5 +153,6 @@ exec gcc "$@"
       await waitUntil('a remote compiler', () => readdirSync(directory).includes(basename(marker)));
       return remoteHosts.find(({ address }) => address === readlinkSync(marker))!;
     },
+    release: () => writeFileSync(gate, ''),
   };
 }
