@@ -5,6 +5,13 @@ import { describe, expect, test } from 'vitest';
 import { runCommand } from '../../../tools/lab/run-command.ts';
 import { useForwardingLab, forwardingTags } from '../../fixtures/forwarding-lab.ts';
 
+/** A command that waits for the test's command and all dsh-files processes to exit. */
+const waitForCleanup = [
+  'sh',
+  '-c',
+  `for i in $(seq 300); do pgrep -f '[s]leep 1000|dsh-file[s]' >/dev/null || exit 0; sleep 0.1; done; ps ax; exit 1`,
+];
+
 describe('file forwarding', { tags: forwardingTags }, () => {
   const { lab, run, read } = useForwardingLab();
 
@@ -43,7 +50,7 @@ describe('file forwarding', { tags: forwardingTags }, () => {
       await run('until [ -e begun ]; do sleep 0.1; done');
       await lab().runFrom(host, ['sh', '-c', kill]);
       expect(await running).toMatchObject({ status: 123 });
-      expect(await lab().runFrom('h2', waitForCleanup(5))).toMatchObject({ status: 0 });
+      expect(await lab().runFrom('h2', waitForCleanup)).toMatchObject({ status: 0 });
     },
   );
 
@@ -69,18 +76,9 @@ describe('file forwarding', { tags: forwardingTags }, () => {
     await run('until [ -e begun ]; do sleep 0.1; done');
     await host.disconnect();
     expect(await running).toMatchObject({ status: 123 });
-    expect(await runCommand(host.wrapCommand(waitForCleanup(30)))).toMatchObject({ status: 0 });
+    expect(await runCommand(host.wrapCommand(waitForCleanup))).toMatchObject({ status: 0 });
     await host.reconnect();
     await run('until dsh -H h3 true; do sleep 0.1; done');
     expect(await read('echo new >f; dsh -H h3 cat f')).toBe('new\n');
   });
 });
-
-/**
- * Returns a command that waits up to `seconds` for the test's command and all dsh-files processes
- * to exit.
- */
-function waitForCleanup(seconds: number): readonly string[] {
-  const line = `for i in $(seq ${seconds * 10}); do pgrep -f '[s]leep 1000|dsh-file[s]' >/dev/null || exit 0; sleep 0.1; done; ps ax; exit 1`;
-  return ['sh', '-c', line];
-}

@@ -29,13 +29,8 @@ export default function defineTests(lab: OutageLab): void {
       ([name, text]) => `cat >${name} <<'END'\n${text}\nEND`,
     );
     await lab.check(`${setup}\n${files.join('\n')}`);
-    await preferH2();
+    await lab.drain('h1', 'h3');
     return Object.keys(scripts).map((name) => `${name}.o`);
-  }
-
-  async function preferH2(): Promise<void> {
-    await lab.check('dshctl drain h1 --for 5m; dshctl drain h3 --for 5m');
-    await expect.poll(() => lab.check('dshctl status --names'), { timeout: 60_000 }).toBe('h2');
   }
 
   async function waitForHangs(targets: readonly string[], node = 'h2'): Promise<void> {
@@ -52,7 +47,7 @@ program: $(patsubst %.c,obj/%.o,$(wildcard *.c)) ; @cc -o $@ $^
 obj/%.o: %.c ; @echo CC $@; mkdir -p obj; cc -O2 -MD -c -o $@ $<; [ $$(hostname) != h2 ] || { : >$@.hung; sleep 600; }
 END
       rm -f /tmp/dsh-$UID/*.lines; dsh-make obj/1.o; make; md5sum program obj/* >sums; rm -r program obj`);
-    await preferH2();
+    await lab.drain('h1', 'h3');
     const build = lab.run(make);
     await Promise.race([build, lab.check('wait_for compgen -G "obj/*.hung"')]);
     await lab.host('h2').cut();

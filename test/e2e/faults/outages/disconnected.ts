@@ -7,12 +7,12 @@ import type { OutageLab } from '../../../fixtures/outage-lab.ts';
 import { notices } from '../fixtures/workload.ts';
 
 /**
- * `waiter NAME` creates NAME.runs and waits. SIGUSR1 makes it run the shell code in its second
- * argument. It needs no forwarded file meanwhile, and logs SIGTERM to the node's /dev/shm/NAME.
+ * `waiter NAME` creates the node's /dev/shm/NAME.ready and waits. SIGUSR1 makes it run the shell code
+ * in its second argument. It needs no forwarded file meanwhile, and logs SIGTERM to /dev/shm/NAME.
  */
 const waiter = `exec 3>/dev/shm/$1 4<> <(:)
   trap 'echo TERM >&3' TERM; trap "$2" USR1
-  hostname >>$1.runs
+  read -t 0.01 <&4; : >/dev/shm/$1.ready
   while :; do read -t 0.2 <&4; done`;
 
 /** Defines the tests. */
@@ -21,6 +21,8 @@ export default function defineTests(lab: OutageLab): void {
     lab.listProcesses(host).filter(({ commandLine }) => pattern.test(commandLine));
   const findWaiters = (name = ''): HostProcess[] => find('h2', new RegExp(`^bash waiter ${name}`));
   const installWaiter = (): Promise<string> => lab.check('cat >waiter', { input: waiter });
+  const waitForWaiters = (names: string): Promise<string> =>
+    lab.check(`for name in ${names}; do wait_for rm /dev/shm/$name.ready; done`, { host: 'h2' });
 
   /** Cuts h2 off. Killing ssh saves the seconds that dsh would need to notice. */
   async function disconnect(): Promise<void> {
@@ -33,7 +35,7 @@ export default function defineTests(lab: OutageLab): void {
     const action = `'echo out; echo error >&2; exit 7'`;
     const foreground = lab.run(`dsh -H h2 bash waiter foreground ${action} 2>notices`);
     const job = await lab.check(`dsh --detach -H h2 bash waiter detached ${action}`);
-    for (const name of ['foreground', 'detached']) await lab.waitForFile(`${name}.runs`, 'h2');
+    await waitForWaiters('foreground detached');
     await disconnect();
     await lab.waitForFile('notices', notices.lost);
 
@@ -51,8 +53,8 @@ export default function defineTests(lab: OutageLab): void {
     await installWaiter();
     const interrupted = lab.run('dsh -H h2 bash waiter interrupted 2>notices; echo $?');
     const survivor = lab.run('dsh -H h2 bash waiter survivor "echo done; exit"');
-    for (const name of ['interrupted', 'survivor']) await lab.waitForFile(`${name}.runs`, 'h2');
-    await lab.check('dshctl drain h3');
+    await waitForWaiters('interrupted survivor');
+    await lab.drain('h3');
     await disconnect();
     await lab.waitForFile('notices', notices.lost);
 
@@ -71,7 +73,7 @@ export default function defineTests(lab: OutageLab): void {
     await installWaiter();
     const foreground = lab.run('dsh --lease 5 -H h2 bash waiter foreground');
     const job = await lab.check('dsh --lease 5 --detach -H h2 bash waiter detached');
-    for (const name of ['foreground', 'detached']) await lab.waitForFile(`${name}.runs`, 'h2');
+    await waitForWaiters('foreground detached');
     await lab.host('h2').cut();
 
     expect(await foreground).toMatchObject({ status: 123, stderr: expect.stringMatching(/lease/) });
@@ -130,7 +132,7 @@ export default function defineTests(lab: OutageLab): void {
     await installWaiter();
     const flood = `'for i in {1..200}; do printf %01048576d 0; echo $i >&3; done; exit'`;
     const result = lab.run(`dsh -H h2 bash waiter flood ${flood} 2>notices | wc -c`);
-    await lab.waitForFile('flood.runs', 'h2');
+    await waitForWaiters('flood');
     const bytesBefore = lab.measureMemory('h2');
     await lab.host('h2').cut();
     signalProcess(findWaiters()[0]!, 'SIGUSR1');

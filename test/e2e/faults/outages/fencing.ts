@@ -127,7 +127,7 @@ function defineOutageTests(lab: OutageLab): void {
 
   // With a neighbor, the connection to the node outlives the command in any case.
   test('a command that is given up beside another does not overwrite a newer file', python, () =>
-    giveUpWriter('dsh -H h2 sleep 600 >/dev/null 2>&1 &'),
+    giveUpWriter(`{ dsh -H h2 sh -c 'echo; exec sleep 600' 2>/dev/null & } | head -n 1`),
   );
   test('neither does one that is given up alone', { tags: ['python3', 'full-suite'] }, () =>
     giveUpWriter(''),

@@ -111,7 +111,7 @@ export default function defineTests(lab: OutageLab): void {
     tags: ['full-suite'],
   }, async () => {
     await startCommand();
-    await lab.check('dshctl drain h3');
+    await lab.drain('h3');
     await lab.refuseLogins('h2');
     lab.killSsh('h1');
     await lab.waitForFile('notices', notices.lost);

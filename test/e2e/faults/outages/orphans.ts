@@ -1,5 +1,6 @@
 /** Checks that commands do not wait out their leases for a caller that is known to be gone. */
 import { expect, test } from 'vitest';
+import { waitUntil } from '../../../../tools/lab/wait.ts';
 import type { OutageLab } from '../../../fixtures/outage-lab.ts';
 
 /** Defines the tests. */
@@ -9,7 +10,7 @@ export default function defineTests(lab: OutageLab): void {
 
   test('after the caller has crashed, its next agent stops the commands of the previous one', async () => {
     await lab.check(`${job} >/dev/null 2>&1 &`);
-    await lab.waitForFile('started');
+    await waitUntil('the command to have loaded its program', isRunning);
     await lab.host('h2').disconnect();
     await lab.check(`wait_for grep -rq h2 /var/tmp/dsh-$UID/transports
       pkill -9 -u $UID -f 'agent[.]cjs|dsh-transpor[t]|dsh-file[s]' || true`);

@@ -12,8 +12,8 @@ export default function defineTests(lab: OutageLab): void {
   );
 
   async function check(node: string, other: string): Promise<void> {
-    await lab.check(`echo 'hostname >>$1.runs; [ $(hostname) = ${other} ] || sleep 600' >job
-      dshctl drain ${other} --for 1m`);
+    await lab.check(`echo 'hostname >>$1.runs; [ $(hostname) = ${other} ] || sleep 600' >job`);
+    await lab.drain(other);
     const plain = lab.run(`dsh -H ${node} sh job plain`);
     const retried = lab.run('dsh -n -x h1 --retry 1 sh job retried');
     const pinned = lab.run(`dsh -n -H ${node} --retry 1 sh job pinned`);
