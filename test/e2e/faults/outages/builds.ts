@@ -168,6 +168,7 @@ END
       const targets = await prepare({ appends: 'echo one >>$1; hang; echo two >>$1' });
       const build = lab.run(`${make} appends.o`);
       await waitForHangs(targets);
+      // The children that these programs fork have the same command line.
       const [victim] = lab
         .listProcesses(host)
         .filter(({ commandLine }) => pattern.test(commandLine));
