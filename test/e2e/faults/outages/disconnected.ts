@@ -88,10 +88,10 @@ export default function defineTests(lab: OutageLab): void {
     await installWaiter();
     const generous = lab.run('dsh --timeout 1h -H h2 bash waiter generous exit');
     // This warms the node up, so that the short limits need not cover a cold start.
-    await lab.waitForFile('generous.runs', 'h2');
+    await waitForWaiters('generous');
     const limited = lab.run('dsh --timeout 10 -H h2 bash waiter limited');
     const job = await lab.check('dsh --timeout 10 --detach -H h2 bash waiter detached');
-    for (const name of ['limited', 'detached']) await lab.waitForFile(`${name}.runs`, 'h2');
+    await waitForWaiters('limited detached');
     await disconnect();
 
     const stderr = expect.stringContaining('h2 is not responding; --timeout has expired');
