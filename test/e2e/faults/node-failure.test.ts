@@ -20,8 +20,8 @@ const append = 'echo ran >>log';
 /** Redirects the output to a file, so that a test can read it while the command runs. */
 const dshScript = 'dsh "$@" >output; status=$?; cat output; exit $status';
 /**
- * Excluding h1 makes dsh try h3 and then h2. Because h3 has the lower weight, this holds however
- * late it responds on a busy host.
+ * Excluding h1 makes dsh try h3 and then h2, which is draining. A lower cost would not ensure that
+ * order, because a node that responds late loses to one that responds in time.
  */
 const h3First = ['-x', 'h1'];
 
@@ -70,9 +70,10 @@ function dropConnectionAt(point: string, fault: 'crash' | 'outage' = 'crash'): N
 }
 
 async function waitForH3(): Promise<void> {
-  await waitUntil('h1 to know h3', async () =>
-    (await lab.host('h1').statusTable()).includes('h3 ok '),
-  );
+  await waitUntil('h1 to prefer h3', async () => {
+    const table = await lab.host('h1').statusTable();
+    return table.includes('h3 ok ') && table.includes('h2 draining ');
+  });
 }
 
 const oneLine = (text: string): unknown =>
@@ -85,7 +86,9 @@ const afterOutage = (text: string): unknown =>
 
 describe('when a node fails', { tags: ['openssh-server', 'openssh-client'] }, () => {
   beforeAll(async () => {
-    lab = await startLoopbackLab({ hosts: 3, weights: [1, 50, 1] });
+    lab = await startLoopbackLab({ hosts: 3 });
+    expect(await lab.runFrom('h2', ['dshctl', 'drain', 'h2'])).toMatchObject({ status: 0 });
+    await waitForH3();
   });
   afterAll(() => lab.close());
   beforeEach(() => {
