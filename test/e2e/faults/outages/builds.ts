@@ -158,7 +158,7 @@ END
   });
 
   test.for([
-    ['the runner', 'h2', /dshexec-serve/, 0],
+    ['the runner', 'h2', /dshexec-serve --serve/, 0],
     ['the remote filesystem', 'h2', /dsh-files mount/, 0],
     ['the file server', 'h1', /dsh-files serve/, 2],
   ] as const)(

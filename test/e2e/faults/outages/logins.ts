@@ -95,7 +95,10 @@ export default function defineTests(lab: OutageLab): void {
 
   test('another user cannot resume or stop a transport', async () => {
     const finish = await startCommand();
-    const ssh = lab.listProcesses('h1').find(({ commandLine }) => commandLine.startsWith('ssh '))!;
+    // Other logins may be running, such as a daemon's tunnel after an earlier test's cut.
+    const ssh = lab
+      .listProcesses('h1')
+      .find(({ commandLine }) => /^ssh .*--transport start /s.test(commandLine))!;
     const [id] = /[0-9a-f]{32}/.exec(ssh.commandLine)!;
     const attack = (host: string, user: User, requests: string): Promise<string> =>
       lab.check(`python3 - ${id} ${requests}`, { host, user, input: attacker });
