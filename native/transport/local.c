@@ -54,6 +54,9 @@ static void switch_to_login(struct local_end *self, const struct login *login)
 {
 	transport_reconnect(&self->transport, fcntl(login->socket, F_DUPFD_CLOEXEC, 0),
 	                    fcntl(login->socket, F_DUPFD_CLOEXEC, 0));
+	/* The remote end follows when it receives a packet, and there may be none to replay. */
+	if (sequencer_end_offset(&self->transport.sequencer) > 0)
+		sequencer_send(&self->transport.sequencer, (struct packet){.type = PACKET_ACK});
 	for (size_t i = 0; i < PENDING_LOGINS_MAX; i += 1)
 		close_login(&self->logins[i]);
 }

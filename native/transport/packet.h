@@ -14,6 +14,9 @@
  *
  * Packets of all types are sequenced. A new connection starts with the oldest unacknowledged packet, and the
  * receiver skips those that it already has, so resuming needs no handshake.
+ *
+ * Several logins may get through at once, and the two ends may see them in a different order. So only the local end
+ * chooses: it takes the first that sends the preamble, and the remote end switches when a packet arrives on it.
  */
 #ifndef DSH_PACKET_H
 #define DSH_PACKET_H

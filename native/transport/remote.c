@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -20,11 +21,20 @@
 #include "diagnostic.h"
 #include "installation.h"
 
-enum { ARGUMENTS_MAX = 8, FIRST_LOGIN_TIMEOUT_MS = 60 * 1000 };
+enum { ARGUMENTS_MAX = 8, PENDING_LOGINS_MAX = 8, FIRST_LOGIN_TIMEOUT_MS = 60 * 1000 };
 
 /* The texts of the two requests. */
 static const char attach_request[] = "attach";
 static const char stop_request[] = "stop";
+
+/* A login that has been sent TRANSPORT_PREAMBLE, but that the local end has not chosen yet. */
+struct pending_login {
+	/* The control connection of the login's process. */
+	int control;
+	int input;
+	int output;
+	int watch_index;
+};
 
 struct remote_end {
 	/* The first member, so that open_stream can find the others. */
@@ -32,6 +42,9 @@ struct remote_end {
 	const char *dshexec;
 	/* The control connection of the login that provides the current connection, or -1. */
 	int login;
+	/* Oldest first. */
+	struct pending_login pending[PENDING_LOGINS_MAX];
+	size_t pending_count;
 };
 
 _Noreturn static void exec_program(const char *dshexec, const struct packet *open, int socket, int errors)
@@ -74,29 +87,69 @@ static void open_stream(struct transport *transport, const struct packet *open)
 	close_descriptor(&errors[1]);
 }
 
-/* Lets the current login exit. The byte tells it that this end is still running. */
-static void release_login(struct remote_end *self)
+/* Lets a login exit. The byte tells it that this end is still running. */
+static void release_login(int *control)
 {
-	if (self->login >= 0)
-		send(self->login, "", 1, MSG_DONTWAIT);
-	close_descriptor(&self->login);
+	if (*control >= 0)
+		send(*control, "", 1, MSG_DONTWAIT);
+	close_descriptor(control);
 }
 
-static void handle_request(struct remote_end *self, struct control_request *request)
+static struct pending_login take_pending(struct remote_end *self, size_t index)
+{
+	struct pending_login login = self->pending[index];
+	self->pending_count -= 1;
+	memmove(self->pending + index, self->pending + index + 1,
+	        (self->pending_count - index) * sizeof login);
+	return login;
+}
+
+static void drop_pending(struct remote_end *self, size_t index)
+{
+	struct pending_login login = take_pending(self, index);
+	release_login(&login.control);
+	close(login.input);
+	close(login.output);
+}
+
+/* The local end has given up the older logins, but may have started the newer ones since it chose this one. */
+static void switch_to_pending(struct remote_end *self, size_t index)
+{
+	struct pending_login login = take_pending(self, index);
+	for (size_t i = 0; i < index; i += 1)
+		drop_pending(self, 0);
+	release_login(&self->login);
+	self->login = login.control;
+	transport_reconnect(&self->transport, login.input, login.output);
+}
+
+/* Switches to a login on which the local end has sent data, and drops those that have ended. */
+static void check_pending(struct remote_end *self)
+{
+	for (size_t i = self->pending_count; i-- > 0;) {
+		int available_bytes = 0;
+		if (!watch_is_ready(&self->transport.list, self->pending[i].watch_index))
+			continue;
+		if (ioctl(self->pending[i].input, FIONREAD, &available_bytes) == 0 && available_bytes > 0) {
+			switch_to_pending(self, i);
+			return;
+		}
+		drop_pending(self, i);
+	}
+}
+
+static void handle_request(struct remote_end *self, const struct control_request *request)
 {
 	static const char preamble[] = TRANSPORT_PREAMBLE;
 	if (strcmp(request->text, stop_request) == 0)
 		exit(0);
-	set_nonblocking(request->descriptors[1]);
-	/* A login that the agent has given up must not displace a connection that works. */
-	if (write(request->descriptors[1], preamble, sizeof preamble - 1) != sizeof preamble - 1) {
-		send(request->socket, "", 1, MSG_DONTWAIT);
-		control_close(request);
-		return;
-	}
-	release_login(self);
-	self->login = request->socket;
-	transport_reconnect(&self->transport, request->descriptors[0], request->descriptors[1]);
+	if (self->pending_count == PENDING_LOGINS_MAX)
+		drop_pending(self, 0);
+	struct pending_login login = {request->socket, request->descriptors[0], request->descriptors[1], -1};
+	self->pending[self->pending_count++] = login;
+	set_nonblocking(login.output);
+	if (write(login.output, preamble, sizeof preamble - 1) != sizeof preamble - 1)
+		drop_pending(self, self->pending_count - 1);
 }
 
 static bool poll_once(struct remote_end *self, int listener, const char *id)
@@ -105,10 +158,13 @@ static bool poll_once(struct remote_end *self, int listener, const char *id)
 	struct transport *transport = &self->transport;
 	transport->list.count = 0;
 	int listener_index = watch_add(&transport->list, listener, POLLIN);
+	for (size_t i = 0; i < self->pending_count; i += 1)
+		self->pending[i].watch_index = watch_add(&transport->list, self->pending[i].input, POLLIN);
 	if (!transport_poll(transport))
 		return false;
 	if (transport->input < 0)
-		release_login(self);
+		release_login(&self->login);
+	check_pending(self);
 	if (watch_is_ready(&transport->list, listener_index) && control_accept(listener, id, &request))
 		handle_request(self, &request);
 	return true;
@@ -135,6 +191,9 @@ _Noreturn static void run_remote_end(int listener, const char *id, const char *d
 		if (poll(&(struct pollfd){.fd = listener, .events = POLLIN}, 1, FIRST_LOGIN_TIMEOUT_MS) == 0)
 			exit(0);
 	handle_request(&self, &first_login);
+	/* The first login has no rival, and waiting would add a round trip to every cold start. */
+	if (self.pending_count > 0)
+		switch_to_pending(&self, 0);
 	/* Until the agent's first packet has arrived, the runner has no lease, and so nobody to wait for. */
 	while (find_stream(&self.transport, CHANNEL_STREAM) != NULL &&
 	       (self.transport.input >= 0 || self.transport.sequencer.received_offset > 0) &&

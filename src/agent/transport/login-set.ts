@@ -55,8 +55,6 @@ export function createLoginSet(id: string, firstTarget: SshTarget, timeoutMs: nu
     running.add(login);
     void login.exited.then((exit) => {
       running.delete(login);
-      // The remote end releases the old login when a new one arrives, whose response may be slower.
-      const isReplaced = current === login && running.size > 0;
       if (current === login) {
         current = undefined;
         schedule.recordDisconnect(performance.now());
@@ -65,8 +63,7 @@ export function createLoginSet(id: string, firstTarget: SshTarget, timeoutMs: nu
       isRemoteEndGone ||= exit.kind === 'gone';
       // After the first rejection, the old ssh may still be about to recover.
       const isRejectedAgain = exit.kind === 'rejected' && rejectionCount > 1;
-      const isOutage = !current && !isReplaced;
-      if (!isClosed && (isOutage || isRemoteEndGone || isRejectedAgain)) listener?.(exit);
+      if (!isClosed && (!current || isRemoteEndGone || isRejectedAgain)) listener?.(exit);
     });
     if (isClosed && action !== 'stop') login.kill('the transport has ended');
     if (!(await login.responded)) return login.exited;

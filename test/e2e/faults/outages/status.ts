@@ -65,12 +65,9 @@ export default function defineTests(lab: OutageLab): void {
     await expect.poll(countDisconnected, POLL).toBe(0);
     await lab.check('touch go');
     expect(await foreground).toMatchObject({ status: 0, stdout: 'foreground\n' });
-    // Two logins that arrive at the same moment displace each other, which is a second, brief outage.
-    const { stderr: notices } = await foreground;
-    expect(notices).toBeOneOf([NOTICES, NOTICES + NOTICES]);
-    expect(await build).toMatchObject({ status: 0, stderr: notices });
+    expect(await build).toMatchObject({ status: 0, stderr: NOTICES });
     expect(await srun).toMatchObject({ status: 0, stdout: 'srun\n' });
-    expect(await lab.check(`dshctl logs -f ${kept}`)).toBe(`${notices}kept`);
+    expect(await lab.check(`dshctl logs -f ${kept}`)).toBe(`${NOTICES}kept`);
     await expect
       .poll(count(`${slurm} scontrol show job ${batch}`, 'FAILED Reason=NonZeroExitCode'), POLL)
       .toBe(1);

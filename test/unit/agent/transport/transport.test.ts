@@ -1,25 +1,20 @@
 /** Tests how a real transport moves from one login to the next. */
-import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { once } from 'node:events';
+import { execa } from 'execa';
 import { expect, onTestFinished, test } from 'vitest';
+import { createFrameLink } from '../../../../src/agent/transport/frame-link.ts';
 import type { LoginExit } from '../../../../src/agent/transport/login.ts';
 import { startTransport } from '../../../../src/agent/transport/transport.ts';
+import { PROTOCOL_VERSION } from '../../../../src/core/wire/frame.ts';
 import { eventually } from '../../../fixtures/eventually.ts';
 import { createPrograms } from '../fixtures/harness.ts';
 
-test('a login that exits before its successor has responded causes no outage', async () => {
-  const { directory, runner, remove } = await createPrograms();
-  const gate = join(directory, 'gate');
-  const script = `case $2 in
-    *'--transport resume'*) sh -c "$2" | { until [ -e ${gate} ]; do sleep 0.01; done; cat; } ;;
-    *) exec sh -c "$2" ;;
-  esac`;
-  const remoteShell = join(directory, 'slow-to-resume');
-  writeFileSync(remoteShell, `#!/bin/sh\n${script}\n`, { mode: 0o755 });
+test('logins that the local end has not chosen do not displace the one that it has', async () => {
+  const { runner, remove } = await createPrograms();
   const transport = await startTransport(
     {
       destination: 'h2',
-      remoteShell: [remoteShell],
+      remoteShell: ['sh', '-c', 'exec sh -c "$1"'],
       environment: { ...process.env, DSH_EXEC: runner },
     },
     {
@@ -35,10 +30,22 @@ test('a login that exits before its successor has responded causes no outage', a
   });
   const exits: LoginExit[] = [];
   transport.onLoginExit((exit) => exits.push(exit));
+  const received: string[] = [];
+  const link = createFrameLink(transport.socket, transport.socket, {
+    onFrame: (_, { type }) => received.push(type),
+    onClose() {},
+  });
+  link.send(0, { type: 'hello', version: PROTOCOL_VERSION, capabilities: 0 });
 
-  transport.reconnect();
-  await eventually(() => expect(transport.hasLogin()).toBe(false));
-  writeFileSync(gate, '');
-  await eventually(() => expect(transport.hasLogin()).toBe(true));
+  // More than the remote end keeps pending.
+  const id = transport.getStreamArgv('')[2]!;
+  const strays = Array.from({ length: 12 }, () => execa(runner, ['--transport', 'resume', id]));
+  await Promise.all(strays.map(({ stdout }) => once(stdout, 'data')));
+  link.send(0, { type: 'ping' });
+  await eventually(() => expect(exits.length > 0 || received.includes('pong')).toBe(true));
   expect(exits).toEqual([]);
+
+  // Their status is 0, which tells the agent that the remote end is still running.
+  for (const { stdin } of strays) stdin.end();
+  await Promise.all(strays);
 });
