@@ -16,11 +16,7 @@
 #include "descriptors.h"
 #include "diagnostic.h"
 
-enum {
-	CHANNEL_DESCRIPTOR = 3,
-	/* More than the agent attempts at once. */
-	PENDING_LOGINS_MAX = 8,
-};
+enum { CHANNEL_DESCRIPTOR = 3 };
 
 /* The text of a request that carries a login. Any other text is the arguments of a new stream. */
 static const char login_request[] = "login";

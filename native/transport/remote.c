@@ -21,7 +21,7 @@
 #include "diagnostic.h"
 #include "installation.h"
 
-enum { ARGUMENTS_MAX = 8, PENDING_LOGINS_MAX = 8, FIRST_LOGIN_TIMEOUT_MS = 60 * 1000 };
+enum { ARGUMENTS_MAX = 8, FIRST_LOGIN_TIMEOUT_MS = 60 * 1000 };
 
 /* The texts of the two requests. */
 static const char attach_request[] = "attach";
@@ -124,7 +124,7 @@ static void switch_to_pending(struct remote_end *self, size_t index)
 }
 
 /* Switches to a login on which the local end has sent data, and drops those that have ended. */
-static void check_pending(struct remote_end *self)
+static void handle_pending_logins(struct remote_end *self)
 {
 	for (size_t i = self->pending_count; i-- > 0;) {
 		int available_bytes = 0;
@@ -164,7 +164,7 @@ static bool poll_once(struct remote_end *self, int listener, const char *id)
 		return false;
 	if (transport->input < 0)
 		release_login(&self->login);
-	check_pending(self);
+	handle_pending_logins(self);
 	if (watch_is_ready(&transport->list, listener_index) && control_accept(listener, id, &request))
 		handle_request(self, &request);
 	return true;

@@ -10,6 +10,9 @@
 #include "link.h"
 #include "send-window.h"
 
+/* How many logins an end keeps until one is chosen. This is more than the agent attempts at once. */
+enum { PENDING_LOGINS_MAX = 8 };
+
 /* How much of a program's standard error is retained, to explain why its stream has closed. */
 enum { ERROR_TAIL_BYTES = 1024 };
 
