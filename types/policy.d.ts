@@ -33,6 +33,10 @@ export interface Candidate {
   readonly memoryWeight: number;
   /** Time since the metrics were measured. */
   readonly ageMs: number;
+  /** The round-trip time to the node: the minimum of the last few seconds. 0 for the local node. */
+  readonly rttMs: number;
+  /** Whether the job can start without a login or a mount. Always true for the local node. */
+  readonly isWarm: boolean;
   /** True for the local node, whose daemon is placing the job. */
   readonly self: boolean;
 }

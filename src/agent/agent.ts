@@ -16,6 +16,7 @@ import {
 } from './filesystem/sentinel-files.ts';
 import { createPlacer } from './placement/request-node.ts';
 import { createUnusableNodes } from './placement/unusable-nodes.ts';
+import { createWarmNodes } from './placement/warm-nodes.ts';
 import { withoutRequestVariables } from './request.ts';
 import { createSharingDetector } from './filesystem/shared-filesystems.ts';
 import { createFileForwarding } from './filesystem/file-forwarding.ts';
@@ -72,9 +73,10 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   // command takes many accesses.
   const environment = { ...options.environment };
   const transportRecords = createTransportRecords(socketPath, connectTimeoutMs);
+  const warmNodes = createWarmNodes();
   const services: Services = {
     transportRecords,
-    placer: createPlacer(withoutRequestVariables(environment)),
+    placer: createPlacer(withoutRequestVariables(environment), warmNodes),
     buildThrottle: createBuildThrottle(),
     channels: createChannelPool(connectTimeoutMs, transportRecords),
     sharingDetector: createSharingDetector(
@@ -84,6 +86,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
     ),
     forwarding: createFileForwarding(connectTimeoutMs),
     unusableNodes: createUnusableNodes(),
+    warmNodes,
     isFirstTime: createFirstTimeCheck(),
     environment: withoutRequestVariables(environment),
   };

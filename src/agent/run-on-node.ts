@@ -15,6 +15,7 @@ import { createOutageReporter } from './outage-reporter.ts';
 import { formatOutcome } from './placement/daemon-connection.ts';
 import type { RunnerPlacement } from './placement/request-node.ts';
 import type { UnusableNodes } from './placement/unusable-nodes.ts';
+import type { WarmNodes } from './placement/warm-nodes.ts';
 import type { CommandFiles, Relay, RunHandlers } from './relay.ts';
 import type { Attempt } from './remote-job.ts';
 import type { ReplayBuffer } from './replay-buffer.ts';
@@ -63,6 +64,7 @@ export interface NodeServices {
   readonly sharingDetector: SharingDetector;
   readonly forwarding: FileForwarding;
   readonly unusableNodes: UnusableNodes;
+  readonly warmNodes: WarmNodes;
   /** The base environment for a new ssh. The request's environment overrides it. */
   readonly environment: NodeJS.ProcessEnv;
 }
@@ -138,6 +140,7 @@ export async function runOnNode(
     ).catch(returnError);
     if (files instanceof Error && !channel.isConnected()) return toUnreachableAttempt(files);
     if (files instanceof Error) return { kind: 'files-unavailable', reason: files.message };
+    services.warmNodes.record(placement.node, channel, files.stopSignal);
     const result = await relayCommand(invocation, placement, channel, files).finally(() =>
       files.release?.(),
     );

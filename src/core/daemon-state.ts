@@ -7,6 +7,7 @@
  */
 import { type Cluster, type Roster, rosterOf } from './cluster/cluster.ts';
 import { createReplayState, type ReplayState } from './gossip/replay-protection.ts';
+import { createRoundTrips, type RoundTrips } from './gossip/round-trips.ts';
 import { createJobRegistry, type JobRegistry } from './jobs/job-registry.ts';
 import {
   updateLoadEstimate,
@@ -126,6 +127,7 @@ export interface DaemonState {
   /** The newest load report of every node. */
   table: Table;
   replayState: ReplayState;
+  readonly roundTrips: RoundTrips;
   /** Outstanding HELLO packets by node index, each with the nonce that the peer must echo. */
   readonly hellos: Map<number, { readonly nonce: number; readonly sentMs: number }>;
   /** How many times this daemon has asked peers for a copy of their `table` since it started. */
@@ -263,6 +265,7 @@ export function createDaemonState(options: DaemonOptions, nowMs: number): Daemon
     reservations: createReservationTable(LOAD_TAU_MS, LOADAVG_TAU_MS),
     table: createTable(roster),
     replayState: createReplayState(count),
+    roundTrips: createRoundTrips(),
     hellos: new Map(),
     tableRequestAttempts: 0,
     hasPeerTable: false,

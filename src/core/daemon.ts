@@ -201,7 +201,8 @@ function handleRequest(context: Context, client: number, request: ControlRequest
       respondWithBestNode(context, { ...request, client });
       return;
     case 'nodes': {
-      const nodes = listNodes(state, { client, constraints: defaultConstraints }, nowMs);
+      const { warmNodes } = request;
+      const nodes = listNodes(state, { client, constraints: defaultConstraints, warmNodes }, nowMs);
       effects.push({ type: 'reply', client, reply: { op: 'nodes', id: request.id, nodes } });
       return;
     }

@@ -11,7 +11,7 @@ import {
   decodeControlReply,
   type NodeStatus,
 } from '../core/wire/control.ts';
-import type { ControlRequest, JobLabel } from '../core/wire/control-request.ts';
+import type { ControlRequest } from '../core/wire/control-request.ts';
 import type { JobConstraints } from '../core/wire/constraints.ts';
 import { createLineSplitter } from './line-splitter.ts';
 import { verifyPrivateDirectory, privatePaths } from './private-directory.ts';
@@ -22,6 +22,8 @@ type RefusedReply = Extract<ControlReply, { op: 'refused' }>;
 export type PlaceReply = Extract<ControlReply, { op: 'placed' }> | RefusedReply;
 /** A running job, as described to a daemon that has restarted and no longer knows it. */
 export type RunningJob = Omit<Extract<ControlRequest, { op: 'resume' }>, 'op' | 'id'>;
+/** The fields of a placement request other than the job's constraints. */
+type PlaceContext = Omit<Extract<ControlRequest, { op: 'place' }>, 'op' | 'id' | 'constraints'>;
 type ExplainReply = Extract<ControlReply, { op: 'explained' }> | RefusedReply;
 type DrainReply = Extract<ControlReply, { op: 'done' }> | RefusedReply;
 
@@ -51,13 +53,13 @@ export interface DaemonLink {
    */
   place(
     constraints: JobConstraints,
-    label?: JobLabel,
+    context?: PlaceContext,
     onPending?: (reply: PendingReply) => void,
   ): Promise<PlaceReply>;
   /** Registers a running job with a restarted daemon. The job then belongs to this connection. */
   resume(job: RunningJob): Promise<PlaceReply>;
-  /** Returns every known node, best first. */
-  nodes(): Promise<readonly NodeStatus[]>;
+  /** Returns every known node, best first for a user who has the given warm nodes. */
+  nodes(warmNodes?: readonly string[]): Promise<readonly NodeStatus[]>;
   /** Returns an explanation of how the job's node was chosen. */
   explain(job: number): Promise<ExplainReply>;
   /** Returns the daemon's event counters. */
@@ -159,14 +161,10 @@ function createDaemonLink(path: string, socket: Socket): DaemonLink {
   const { notify, request, onClose, close } = createRpcClient(path, socket);
   return {
     path,
-    place: (constraints, label, onPending) =>
-      request(
-        { op: 'place', constraints, ...(label && { label }) },
-        ['placed', 'refused'],
-        onPending,
-      ),
+    place: (constraints, context, onPending) =>
+      request({ op: 'place', constraints, ...context }, ['placed', 'refused'], onPending),
     resume: (job) => request({ op: 'resume', ...job }, ['placed', 'refused']),
-    nodes: async () => (await request({ op: 'nodes' }, ['nodes'])).nodes,
+    nodes: async (warmNodes) => (await request({ op: 'nodes', warmNodes }, ['nodes'])).nodes,
     about: async () => (await request({ op: 'about' }, ['about'])).about,
     explain: (job) => request({ op: 'explain', job }, ['explained', 'refused']),
     counters: async () => (await request({ op: 'counters' }, ['counters'])).counters,

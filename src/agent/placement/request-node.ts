@@ -21,6 +21,7 @@ import type { NodeLoad } from '../recipes/build-throttle.ts';
 import type { JobRequest } from '../request.ts';
 import { createTunnelMaintainer } from '../transport/tunnels.ts';
 import type { PendingNotifier } from './pending-notice.ts';
+import type { WarmNodes } from './warm-nodes.ts';
 
 /** The result of a placement request. */
 export type Placement =
@@ -96,7 +97,7 @@ export const noReservation: Reservation = {
  *
  * @param environment The base environment for the ssh processes of tunnels.
  */
-export function createPlacer(environment: NodeJS.ProcessEnv): Placer {
+export function createPlacer(environment: NodeJS.ProcessEnv, warmNodes: WarmNodes): Placer {
   const ensureTunnels = createTunnelMaintainer(environment);
   const daemonConnections = new Map<string, DaemonConnection>();
 
@@ -126,9 +127,10 @@ export function createPlacer(environment: NodeJS.ProcessEnv): Placer {
         const localNode = isLocalOnly && request.only.length === 0 ? (await link.about()).node : '';
         const only = localNode === '' || excluded.has(localNode) ? request.only : [localNode];
         const constraints = { only, exclude: [...excluded], ...allocation };
-        if (!pendingNotifier) return link.place(constraints, label);
+        const context = { label, warmNodes: warmNodes.list() };
+        if (!pendingNotifier) return link.place(constraints, context);
         const wait = { ...request.wait!, waitedMs: pendingNotifier.waitedMs() };
-        return link.place({ ...constraints, wait }, label, ({ job, reason }) =>
+        return link.place({ ...constraints, wait }, context, ({ job, reason }) =>
           pendingNotifier.onPending(
             { ...noReservation, release: () => link.reportFinished(job) },
             reason,
@@ -157,7 +159,7 @@ export function createPlacer(environment: NodeJS.ProcessEnv): Placer {
     async listNodes(request, excluded = []) {
       const response = await getDaemonConnection(request).request(async (link) => {
         await ensureTunnels(link, request);
-        return link.nodes();
+        return link.nodes(warmNodes.list());
       });
       if (!response.link) return [{ cpus: availableParallelism(), load: loadavg()[0]! }];
       return response.reply.filter(

@@ -22,6 +22,7 @@ import {
   pickReportsToRelay,
   relayCount,
 } from './peers.ts';
+import { expireRoundTrips } from './round-trips.ts';
 import { sendPacket } from './send.ts';
 import { localGpus } from '../queue/free-resources.ts';
 import { encodeForeignJobs } from '../wire/foreign-job-list.ts';
@@ -63,6 +64,7 @@ export function disseminate(context: Context): void {
     sendStatePackets(context, relayCount(state));
     requestPeerTable(context);
     expireStale(context);
+    expireRoundTrips(state.roundTrips, nowMs);
   } else if (state.nextPushMs !== undefined && nowMs >= state.nextPushMs) {
     // A push is urgent and should be small, so relayed reports wait for the next tick.
     sendStatePackets(context, 0);

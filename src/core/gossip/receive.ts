@@ -25,6 +25,7 @@ import {
   toAllocation,
 } from '../load/reservation-table.ts';
 import { advanceSequence, localReport } from '../load/local-load.ts';
+import { recordTimestamps } from './round-trips.ts';
 import { sendPacket } from './send.ts';
 import { dropNode, mergeReport } from './table.ts';
 import type { Packet, RefusalKind, ReserveBody } from '../wire/packet.ts';
@@ -113,6 +114,7 @@ function receiveIfNew(
       ? acceptStateCounter(state.replayState, nodeIndex, counter)
       : acceptNonStateCounter(state.replayState, nodeIndex, counter);
   if (replayRefusal) return replayRefusal;
+  recordTimestamps(state.roundTrips, packet.sender, packet, context.nowMs);
   handlePacket(context, nodeIndex, packet);
   return undefined;
 }

@@ -2,6 +2,7 @@
 import type { Context } from '../daemon-state.ts';
 import type { PacketBody } from '../wire/packet.ts';
 import { encodePacket } from '../wire/packet-codec.ts';
+import { createTimestamps } from './round-trips.ts';
 
 /**
  * Adds the header to a packet body, authenticates the packet, and appends it to `effects`, the I/O
@@ -12,10 +13,13 @@ export function sendPacket({ state, nowMs, effects }: Context, to: number, body:
   // packets (`replay-protection.ts`).
   const elapsedMs = Math.floor(nowMs - state.startedMs);
   state.packetCounter = Math.max(state.packetCounter + 1, elapsedMs);
+  const { timestamp, echo } = createTimestamps(state.roundTrips, to, nowMs);
   const bytes = encodePacket({
     sender: state.cluster.self.id,
     epoch: state.epoch,
     counter: state.packetCounter,
+    timestamp,
+    echo,
     body,
   });
   state.authenticator.seal(bytes, to);

@@ -32,7 +32,8 @@ const SHORTLIST_SIZE = 6;
 
 /**
  * Evaluates nodes by their last load reports. If the job is restricted to certain nodes
- * (`constraints.only`), evaluates those. Otherwise, evaluates a sample of the cluster.
+ * (`constraints.only`), evaluates those. Otherwise, evaluates a sample of the cluster, and the warm
+ * nodes.
  */
 export function evaluateNodes(
   evaluationContext: EvaluationContext,
@@ -41,12 +42,25 @@ export function evaluateNodes(
   const evaluations: Evaluation[] = [];
   let preferredCount = 0;
   for (const nodeIndex of sampleNodes(evaluationContext, random)) {
-    if (evaluations.length >= SAMPLE_MIN && preferredCount >= PREFERRED_MIN) break;
+    if (evaluations.length >= SAMPLE_MIN && preferredCount >= PREFERRED_MIN)
+      return [...evaluations, ...evaluateMissedWarmNodes(evaluationContext, evaluations)];
     const evaluation = evaluateNode(evaluationContext, nodeIndex);
     evaluations.push(evaluation);
     if (evaluation.cost < Infinity && evaluation.lastResort === undefined) preferredCount += 1;
   }
   return evaluations;
+}
+
+function evaluateMissedWarmNodes(
+  evaluationContext: EvaluationContext,
+  sample: readonly Evaluation[],
+): Evaluation[] {
+  const missed = new Set(evaluationContext.warmNodes);
+  for (const { node } of sample) missed.delete(node.name);
+  return [...missed].flatMap((name) => {
+    const nodeIndex = evaluationContext.state.roster.indexByName.get(name);
+    return nodeIndex === undefined ? [] : evaluateNode(evaluationContext, nodeIndex);
+  });
 }
 
 /**

@@ -14,6 +14,9 @@
  * 7. The winner's reply shows whether other dispatchers have just reserved its free CPUs. If so,
  *    step 6 repeats once.
  *
+ * These times are for a fast link. `deadlines.ts` extends them for distant nodes, and skips the waits
+ * that are not worth a long round trip.
+ *
  * If there is only one candidate, it is chosen without waiting for a reply. With `--wait`, the
  * selection stops after step 4, and the job is queued if no CPU is free. The nodes then make
  * offers, as for `--gpus`; see `../queue/`.
@@ -28,6 +31,17 @@ import { requestReservation } from '../jobs/reservations.ts';
 import { cancelReservation } from '../load/reservation-table.ts';
 import { explainRefusal, recordPlacement, refuse } from './responses.ts';
 import { drawShortlist, findCheapest, evaluateNodes, selectCandidates } from './candidates.ts';
+import {
+  canSkipReply,
+  EXTENDED_TIMEOUT_MS,
+  getDelayMs,
+  getDueMs,
+  getSentMs,
+  HEDGE_DELAY_MS,
+  listAwaited,
+  PROBE_TIMEOUT_MS,
+  setDeadline,
+} from './deadlines.ts';
 import { recordDecision } from './explain.ts';
 import {
   createEvaluationContext,
@@ -36,20 +50,6 @@ import {
   evaluateNode,
 } from './evaluate.ts';
 import type { NodeSelection, PlacementRequest } from './placement-state.ts';
-
-/**
- * The daemon first contacts only the cheapest node on the shortlist. That node has this long to
- * reply before the others are probed too. On a LAN, a reply takes under 1 ms.
- */
-const HEDGE_DELAY_MS = 4;
-/** How long nodes have to reply. This is ample on any LAN, and too short for users to notice. */
-const PROBE_TIMEOUT_MS = 20;
-/**
- * The longer timeout that applies if every node that has replied is busy. In a container that has
- * used up its CPU quota, the kernel suspends dshd until the next quota period, and a period lasts
- * this long.
- */
-const EXTENDED_TIMEOUT_MS = 100;
 
 /**
  * Starts choosing a node for a job. The client gets its response either immediately, or once the
@@ -82,7 +82,9 @@ export function beginSelection(context: Context, request: PlacementRequest): voi
     outstanding: new Set(),
     latenciesMs: new Map(self && [[self.nodeIndex, 0]]),
     sentMs: nowMs,
-    deadlineMs: nowMs + HEDGE_DELAY_MS,
+    probeLagMs: 0,
+    timeoutMs: HEDGE_DELAY_MS,
+    deadlineMs: nowMs + HEDGE_DELAY_MS + getDelayMs(context, cheapest.nodeIndex),
     reservation: undefined,
     hasMoved: false,
   };
@@ -93,7 +95,10 @@ export function beginSelection(context: Context, request: PlacementRequest): voi
   }
   state.selections.set(selection.nonce, selection);
   if (cheapest !== self) reserveOn(context, selection, cheapest.nodeIndex);
-  if (!isFree || others.length === 0) probeOthers(context, selection);
+  if (isFree && !request.constraints.wait && canSkipReply(context, cheapest.nodeIndex)) {
+    selection.reason = 'it had just reported a free CPU, so dshd did not wait for its reply';
+    completeSelection(context, selection);
+  } else if (!isFree || others.length === 0) probeOthers(context, selection);
 }
 
 /**
@@ -107,7 +112,7 @@ export function receiveReply(context: Context, nodeIndex: number, nonce: number)
     state.virtualLoads.delete(nonce);
   const selection = state.selections.get(nonce);
   if (!selection?.outstanding.delete(nodeIndex)) return;
-  selection.latenciesMs.set(nodeIndex, nowMs - selection.sentMs);
+  selection.latenciesMs.set(nodeIndex, nowMs - getSentMs(selection, nodeIndex));
   const isFree = hasFreeCpu(
     evaluateNode(evaluationContextFor(context, selection), nodeIndex),
     selection.request.constraints,
@@ -116,7 +121,8 @@ export function receiveReply(context: Context, nodeIndex: number, nonce: number)
     completeSelection(context, selection);
   else if (selection.request.constraints.wait) deferToQueue(context, selection);
   else if (selection.unprobed.length > 0) probeOthers(context, selection);
-  else if (isFree || selection.outstanding.size === 0) decide(context, selection);
+  else if (isFree) decide(context, selection);
+  else awaitReplies(context, selection, selection.timeoutMs);
 }
 
 /** Advances the selections whose deadline has passed. */
@@ -125,11 +131,12 @@ export function handleSelectionTimeouts(context: Context): void {
   for (const selection of state.selections.values()) {
     if (selection.deadlineMs > nowMs) continue;
     if (selection.request.constraints.wait) deferToQueue(context, selection);
-    else if (selection.unprobed.length > 0) probeOthers(context, selection);
+    else if (selection.unprobed.length > 0) hedge(context, selection);
     else if (shouldExtendDeadline(context, selection))
-      selection.deadlineMs = selection.sentMs + EXTENDED_TIMEOUT_MS;
+      setDeadline(context, selection, EXTENDED_TIMEOUT_MS);
     else {
       for (const nodeIndex of selection.outstanding) {
+        if (getDueMs(context, selection, nodeIndex) > nowMs) continue;
         state.counters.probesMissed += 1;
         state.unresponsive.add(nodeIndex);
         selection.latenciesMs.delete(nodeIndex);
@@ -169,14 +176,37 @@ function deferToQueue(context: Context, selection: NodeSelection): void {
   if (state.clients.has(selection.request.client)) state.requestsToEnqueue.push(selection.request);
 }
 
+/** Probes the rest of the shortlist, because the node with the reservation is late. */
+function hedge(context: Context, selection: NodeSelection): void {
+  const { nodeIndex } = selection.reservation!;
+  // If the node has died, later placements should not wait for its long round trip again.
+  if (getDelayMs(context, nodeIndex) > EXTENDED_TIMEOUT_MS)
+    context.state.unresponsive.add(nodeIndex);
+  probeOthers(context, selection);
+}
+
 function probeOthers(context: Context, selection: NodeSelection): void {
-  const { nonce, unprobed, outstanding } = selection;
+  const { nonce, unprobed, outstanding, reservation, sentMs } = selection;
+  if (reservation)
+    selection.probeLagMs = Math.min(
+      context.nowMs - sentMs,
+      getDelayMs(context, reservation.nodeIndex),
+    );
   for (const nodeIndex of unprobed) {
     outstanding.add(nodeIndex);
     sendPacket(context, context.state.roster.nodes[nodeIndex]!.id, { type: 'probe', nonce });
   }
   selection.unprobed = [];
-  selection.deadlineMs = selection.sentMs + PROBE_TIMEOUT_MS;
+  awaitReplies(context, selection, PROBE_TIMEOUT_MS);
+}
+
+/** Sets the deadline for the outstanding replies, or decides now if none is worth waiting for. */
+function awaitReplies(context: Context, selection: NodeSelection, timeoutMs: number): void {
+  if (listAwaited(context, selection).length > 0) return setDeadline(context, selection, timeoutMs);
+  if (selection.outstanding.size > 0)
+    selection.reason =
+      'no distant node had reported a lower cost, so dshd did not wait for their replies';
+  decide(context, selection);
 }
 
 /**
@@ -184,9 +214,11 @@ function probeOthers(context: Context, selection: NodeSelection): void {
  * is busy, and at least one of the remaining nodes is not already known to be unresponsive.
  */
 function shouldExtendDeadline(context: Context, selection: NodeSelection): boolean {
-  const { outstanding, latenciesMs, deadlineMs, sentMs, request } = selection;
-  if (deadlineMs >= sentMs + EXTENDED_TIMEOUT_MS) return false;
-  if ([...outstanding].every((nodeIndex) => context.state.unresponsive.has(nodeIndex)))
+  const { latenciesMs, timeoutMs, request } = selection;
+  if (timeoutMs === EXTENDED_TIMEOUT_MS) return false;
+  if (
+    listAwaited(context, selection).every((nodeIndex) => context.state.unresponsive.has(nodeIndex))
+  )
     return false;
   const evaluationContext = evaluationContextFor(context, selection);
   return ![...latenciesMs.keys()].some((nodeIndex) =>
@@ -215,15 +247,15 @@ function decide(context: Context, selection: NodeSelection): void {
   }
   releaseReservation(context, selection);
   reserveOn(context, selection, nodeIndex);
-  if (nodeIndex === state.selfIndex || selection.hasMoved) {
+  if (nodeIndex === state.selfIndex || selection.hasMoved || canSkipReply(context, nodeIndex)) {
     completeSelection(context, selection);
     return;
   }
   selection.hasMoved = true;
   selection.sentMs = nowMs;
-  selection.deadlineMs = nowMs + PROBE_TIMEOUT_MS;
   outstanding.clear();
   outstanding.add(nodeIndex);
+  setDeadline(context, selection, PROBE_TIMEOUT_MS);
 }
 
 /**

@@ -3,6 +3,7 @@
  * wins, and ties are broken at random. `dshd --policy` selects a built-in policy or a user's
  * module.
  */
+import { FAST_RTT_MS } from '../gossip/round-trips.ts';
 import type { JobConstraints } from '../wire/constraints.ts';
 
 /** A node as a policy sees it. `types/policy.d.ts` publishes the same type. */
@@ -26,6 +27,10 @@ export interface Candidate {
   readonly memoryWeight: number;
   /** Time since the metrics were measured. */
   readonly ageMs: number;
+  /** The round-trip time to the node: the minimum of the last few seconds. 0 for the local node. */
+  readonly rttMs: number;
+  /** Whether the job can start without a login or a mount. Always true for the local node. */
+  readonly isWarm: boolean;
   /** True for the local node, whose daemon is placing the job. */
   readonly self: boolean;
 }
@@ -51,17 +56,20 @@ export const builtinPolicies: { readonly [name: string]: Policy } = {
   loadavg: createPolicy('loadavg', ({ loadavg }) => loadavg),
 };
 
-/** Returns a policy whose cost is a load term plus a memory term. */
+/** Returns a policy whose cost is the sum of a load term, a memory term and a link term. */
 function createPolicy(name: string, getLoad: (candidate: Candidate) => number): Policy {
-  const loadTerm = (candidate: Candidate, resources: JobResources): number =>
-    loadCost(candidate, getLoad(candidate), resources.cpus);
+  const loadTerm = (candidate: Candidate, { cpus }: JobResources): number =>
+    loadCost(candidate, getLoad(candidate) + cpus);
   return {
     name,
     cost: (candidate, resources) =>
-      loadTerm(candidate, resources) + memoryCost(candidate, resources.memoryBytes),
+      loadTerm(candidate, resources) +
+      memoryCost(candidate, resources.memoryBytes) +
+      linkCost(candidate),
     terms: (candidate, resources) => ({
       load: loadTerm(candidate, resources),
       memory: memoryCost(candidate, resources.memoryBytes),
+      link: linkCost(candidate),
     }),
   };
 }
@@ -70,8 +78,8 @@ function createPolicy(name: string, getLoad: (candidate: Candidate) => number): 
  * Estimates the job's slowdown on the node: processes per CPU, including the job, scaled by the
  * node's weight and speed.
  */
-function loadCost(candidate: Candidate, load: number, cpus: number): number {
-  return (candidate.loadWeight * (load + cpus)) / (candidate.cpus * candidate.speed);
+function loadCost(candidate: Candidate, load: number): number {
+  return (candidate.loadWeight * load) / (candidate.cpus * candidate.speed);
 }
 
 /**
@@ -86,4 +94,22 @@ function loadCost(candidate: Candidate, load: number, cpus: number): number {
 function memoryCost(candidate: Candidate, requestedBytes: number): number {
   const usedFraction = 1 - (candidate.freeBytes - requestedBytes) / candidate.totalBytes;
   return 2 ** (10 * (usedFraction - 1)) / candidate.memoryWeight;
+}
+
+/** The load, in processes, that a cold node counts as having in addition to its own. */
+const COLD_LOAD = 0.25;
+/** Likewise for each doubling of the round-trip time beyond that of a fast link. */
+const LOAD_PER_RTT_DOUBLING = 1 / 32;
+const DISTANCE_LOAD_MAX = 0.25;
+
+/**
+ * Returns the cost of a cold or distant node, which is 0 for a warm node on a fast link. It is at
+ * most that of half a process. So it decides between about equally loaded nodes, but a job that may
+ * run for hours never shares a CPU to save a login.
+ */
+function linkCost(candidate: Candidate): number {
+  const { rttMs, isWarm } = candidate;
+  const doublings = rttMs > FAST_RTT_MS ? Math.log2(rttMs / FAST_RTT_MS) : 0;
+  const distanceLoad = Math.min(DISTANCE_LOAD_MAX, LOAD_PER_RTT_DOUBLING * doublings);
+  return loadCost(candidate, distanceLoad + (isWarm ? 0 : COLD_LOAD));
 }

@@ -2,6 +2,7 @@
 import type { DaemonState } from '../daemon-state.ts';
 import { ageOf, msSinceLastSeen, type Table } from '../gossip/table.ts';
 import { usableAgeMs } from '../gossip/peers.ts';
+import { estimateRttMs } from '../gossip/round-trips.ts';
 import { localReport } from '../load/local-load.ts';
 import { formatDuration } from '../text/quantity.ts';
 import {
@@ -16,6 +17,7 @@ import {
   type Exclusion,
   exclusionNotes,
   type Evaluation,
+  type EvaluationRequest,
   type LastResort,
   lastResortNotes,
 } from './placement-state.ts';
@@ -30,6 +32,8 @@ const FREE_MEMORY_FRACTION_MIN = 0.05;
 export interface EvaluationContext {
   readonly state: DaemonState;
   readonly constraints: JobConstraints;
+  /** The names of the remote nodes that are warm. If undefined, all nodes count as warm. */
+  readonly warmNodes: ReadonlySet<string> | undefined;
   readonly nowMs: number;
   /** The local node's current load report. */
   readonly local: LoadReport;
@@ -50,13 +54,14 @@ export interface EvaluationContext {
 /** Prepares to evaluate nodes for a client's request at the time `nowMs`. */
 export function createEvaluationContext(
   state: DaemonState,
-  { client, constraints }: { readonly client: number; readonly constraints: JobConstraints },
+  { client, constraints, warmNodes }: EvaluationRequest,
   nowMs: number,
   reservedIndex?: number,
 ): EvaluationContext {
   return {
     state,
     constraints,
+    warmNodes: warmNodes && new Set(warmNodes),
     nowMs,
     // Round the local metrics as the wire format rounds those of remote nodes. Without this, the
     // rounding error would decide every tie between the local node and a remote one.
@@ -158,12 +163,13 @@ function sumVirtualLoads({ virtualLoads }: DaemonState, nowMs: number): Map<numb
 }
 
 function toCandidate(
-  { state, virtualLoad, reservedIndex, constraints }: EvaluationContext,
+  { state, virtualLoad, reservedIndex, constraints, warmNodes, nowMs }: EvaluationContext,
   nodeIndex: number,
   report: LoadReport,
   ageMs: number,
 ): Candidate {
   const { id, name, tags, speed, loadWeight, memoryWeight, cpus } = state.roster.nodes[nodeIndex]!;
+  const self = nodeIndex === state.selfIndex;
   const virtual = virtualLoad.get(id);
   const extraCpus = (virtual?.cpus ?? 0) - (nodeIndex === reservedIndex ? constraints.cpus : 0);
   const extraBytes =
@@ -181,7 +187,9 @@ function toCandidate(
     loadWeight,
     memoryWeight,
     ageMs,
-    self: nodeIndex === state.selfIndex,
+    rttMs: self ? 0 : estimateRttMs(state.roundTrips, id, nowMs),
+    isWarm: self || (warmNodes?.has(name) ?? true),
+    self,
   };
 }
 

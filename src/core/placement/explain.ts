@@ -8,7 +8,7 @@ import { listHolders } from '../queue/pending-reasons.ts';
 import { toResourceRequest } from '../queue/resource-request.ts';
 import type { PendingJob } from '../queue/queue-state.ts';
 import type { Context, DaemonState } from '../daemon-state.ts';
-import { formatSize } from '../text/quantity.ts';
+import { formatRtt, formatSize } from '../text/quantity.ts';
 import type { TextColumn } from '../text/text-table.ts';
 import type { ControlReply } from '../wire/control.ts';
 import type { DecisionReport, ExcludedNodes, ShortlistedNode } from '../wire/control-report.ts';
@@ -50,6 +50,8 @@ export const shortlistColumns: readonly TextColumn<ShortlistedNode>[] = [
   { title: 'load', isNumber: true, text: ({ load }) => load.toFixed(2) },
   { title: 'cpus', isNumber: true, text: ({ cpus }) => String(cpus) },
   { title: 'free', isNumber: true, text: ({ freeBytes }) => formatSize(freeBytes) },
+  { title: 'rtt', isNumber: true, text: ({ rttMs }) => formatRtt(rttMs) },
+  { title: 'warm', isNumber: false, text: ({ isWarm }) => (isWarm ? 'yes' : 'no') },
   {
     title: 'load source',
     isNumber: false,
@@ -119,7 +121,8 @@ export function recordDecision({ state, nowMs }: Context, selection: NodeSelecti
     reason:
       candidates.size === 1
         ? 'the only usable node'
-        : describeChoiceReason(selection, evaluateNode(evaluationContext, nodeIndex)),
+        : (selection.reason ??
+          describeChoiceReason(selection, evaluateNode(evaluationContext, nodeIndex))),
   });
 }
 
@@ -213,6 +216,8 @@ function describeShortlisted(
     load: node.load,
     cpus: node.cpus,
     freeBytes: node.freeBytes,
+    rttMs: node.rttMs,
+    isWarm: node.isWarm,
     cost: cost < Infinity ? cost : null,
     terms: evaluationContext.state.policy.terms?.(node, evaluationContext.constraints) ?? {},
     note: describeExclusion(evaluationContext, evaluation),

@@ -7,13 +7,19 @@ import type { JobConstraints } from '../wire/constraints.ts';
 import type { JobLabel } from '../wire/control-request.ts';
 import type { Candidate, JobResources } from './cost.ts';
 
-/** A client's request to choose a node for a job. */
-export interface PlacementRequest {
+/** What the evaluation of a node depends on, apart from the daemon's own state. */
+export interface EvaluationRequest {
   /** The daemon's ID for the client's connection. */
   readonly client: number;
+  readonly constraints: JobConstraints;
+  /** The names of the remote nodes that are warm for the client, or undefined if it cannot tell. */
+  readonly warmNodes?: readonly string[] | undefined;
+}
+
+/** A client's request to choose a node for a job. */
+export interface PlacementRequest extends EvaluationRequest {
   /** The ID of the request, which the response repeats. */
   readonly id: number;
-  readonly constraints: JobConstraints;
   readonly label?: JobLabel | undefined;
 }
 
@@ -43,10 +49,16 @@ export interface NodeSelection {
    * from this time.
    */
   sentMs: number;
+  /** How long the probes were held back by waiting for a distant node. 0 on a fast link. */
+  probeLagMs: number;
+  /** The time that a node on a fast link has to reply in the current step (`deadlines.ts`). */
+  timeoutMs: number;
   deadlineMs: number;
   reservation: SelectionReservation | undefined;
   /** The reservation has already moved to another node once, so the next choice is final. */
   hasMoved: boolean;
+  /** Why the node was chosen, if the replies do not show that. */
+  reason?: string;
 }
 
 /**

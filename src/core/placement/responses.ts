@@ -9,7 +9,6 @@ import { describeForeignJobs, listForeignJobs } from '../load/foreign-jobs.ts';
 import { listReportedGpus } from '../queue/free-resources.ts';
 import type { NodeStatus, NodeState, Placement } from '../wire/control.ts';
 import { decodeVersion } from '../wire/packet.ts';
-import type { JobConstraints } from '../wire/constraints.ts';
 import { findCheapest, evaluateNodes } from './candidates.ts';
 import {
   createEvaluationContext,
@@ -17,7 +16,12 @@ import {
   type EvaluationContext,
   evaluateNode,
 } from './evaluate.ts';
-import { type Evaluation, exclusionNotes, type PlacementRequest } from './placement-state.ts';
+import {
+  type Evaluation,
+  type EvaluationRequest,
+  exclusionNotes,
+  type PlacementRequest,
+} from './placement-state.ts';
 
 /**
  * Records that a client's job is placed on a node, and returns the placement to send to the client.
@@ -118,7 +122,7 @@ export function respondWithBestNode(context: Context, request: PlacementRequest)
  */
 export function listNodes(
   state: DaemonState,
-  request: { readonly client: number; readonly constraints: JobConstraints },
+  request: EvaluationRequest,
   nowMs: number,
 ): NodeStatus[] {
   const evaluationContext = createEvaluationContext(state, request, nowMs);
@@ -136,10 +140,11 @@ function compareCosts(a: Evaluation, b: Evaluation): number {
 }
 
 function toNodeStatus(evaluationContext: EvaluationContext, evaluation: Evaluation): NodeStatus {
-  const { state, constraints } = evaluationContext;
+  const { state, constraints, warmNodes } = evaluationContext;
   const { nodeIndex, node, cost, exclusion } = evaluation;
   const { name, load, loadavg, cpus, freeBytes, totalBytes, jobs, self } = node;
   const isEligible = exclusion === undefined;
+  const isUp = exclusion !== 'never-seen' && exclusion !== 'stale';
   const version = decodeVersion(self ? state.version : state.table.versions[nodeIndex]!);
   const gpus = listReportedGpus(state, nodeIndex);
   const foreignJobs = listForeignJobs(state, nodeIndex);
@@ -157,6 +162,8 @@ function toNodeStatus(evaluationContext: EvaluationContext, evaluation: Evaluati
     loadWeight: node.loadWeight,
     memoryWeight: node.memoryWeight,
     ageSeconds: node.ageMs / 1000,
+    ...(isUp && { rttMs: node.rttMs }),
+    ...(warmNodes && { isWarm: node.isWarm }),
     cost: isEligible ? cost : null,
     ...(isEligible && state.policy.terms && { terms: state.policy.terms(node, constraints) }),
     self,

@@ -12,6 +12,11 @@ export function formatDuration(ms: number): string {
   return prettyMilliseconds(Math.max(0, ms), options).replace(' ', '');
 }
 
+/** Formats a round-trip time as `0.3ms` or `30ms`. */
+export function formatRtt(ms: number): string {
+  return `${Number(ms.toFixed(ms < 10 ? 1 : 0))}ms`;
+}
+
 /** Formats a size as `512MiB` or `21.1GiB`. */
 export function formatSize(bytes: number): string {
   return Number.isFinite(bytes) ? prettyBytes(bytes, { binary: true, space: false }) : '-';

@@ -22,6 +22,8 @@ export const CPUS_MIN = 0.125;
 /** The largest CPU request. */
 export const CPUS_MAX = 4096;
 const NODE_NAMES_MAX = 4096;
+/** The most warm nodes that a request lists. Any others count as cold. */
+export const WARM_NODES_MAX = 200;
 
 /** The schema of a CPU request, which may be fractional. */
 export const cpusSchema = v.pipe(v.number(), v.minValue(CPUS_MIN), v.maxValue(CPUS_MAX));

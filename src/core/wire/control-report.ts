@@ -93,6 +93,8 @@ const shortlistedNodeSchema = v.pipe(
     load: nonNegative,
     cpus: nonNegative,
     freeBytes: v.number(),
+    rttMs: v.pipe(nonNegative, v.description('Round-trip time to the node.')),
+    isWarm: v.pipe(v.boolean(), v.description('Whether the job needed no login or mount there.')),
     cost: costSchema,
     terms: costTermsSchema,
     note: v.pipe(

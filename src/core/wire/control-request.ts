@@ -12,6 +12,7 @@ import {
   LABEL_USER_MAX,
   type JobConstraints,
   constraintsSchema,
+  WARM_NODES_MAX,
 } from './constraints.ts';
 
 /** A valid request, or the reason why it was rejected. */
@@ -77,6 +78,12 @@ const label = ignoreIfInvalid(
   ),
 );
 
+/**
+ * The remote nodes on which the client can start a command without a login or a mount. If it is
+ * missing, the client cannot tell, and no node is penalized for being cold.
+ */
+const warmNodes = v.optional(v.pipe(v.array(v.string()), v.maxLength(WARM_NODES_MAX)));
+
 /** The variants are tried in order, so the requests that every job makes come first. */
 const requestSchema = v.variant('op', [
   v.object({
@@ -84,6 +91,7 @@ const requestSchema = v.variant('op', [
     id,
     constraints: v.pipe(constraintsSchema, v.transform(dropInapplicableFractionalFlag)),
     label,
+    warmNodes,
   }),
   /** `outcome` is as in `JobReport`. `pid` is present if the client sent no `started` request. */
   v.object({
@@ -124,7 +132,7 @@ const requestSchema = v.variant('op', [
   }),
   /** Asks how the node was chosen for a job that this daemon placed recently. */
   v.object({ op: v.literal('explain'), id, job }),
-  v.object({ op: v.literal('nodes'), id }),
+  v.object({ op: v.literal('nodes'), id, warmNodes }),
   v.object({ op: v.literal('jobs'), id }),
   v.object({ op: v.literal('counters'), id }),
   v.object({ op: v.literal('about'), id }),

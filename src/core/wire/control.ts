@@ -147,6 +147,18 @@ export const nodeStatusSchema = v.pipe(
     loadWeight: v.pipe(nonNegative, v.description('As set in the cluster file.')),
     memoryWeight: v.pipe(nonNegative, v.description('As set in the cluster file.')),
     ageSeconds: v.pipe(nonNegative, v.description('Time since the metrics were measured.')),
+    rttMs: v.exactOptional(
+      v.pipe(nonNegative, v.description('Round-trip time to the node. Missing if it is not up.')),
+    ),
+    isWarm: v.exactOptional(
+      v.pipe(
+        v.boolean(),
+        v.description(
+          'Whether the user can start a command there without a login or a mount. ' +
+            'Missing if the request is not for a particular user.',
+        ),
+      ),
+    ),
     cost: costSchema,
     terms: v.exactOptional(costTermsSchema),
     self: v.pipe(v.boolean(), v.description('True for the node whose daemon responds.')),

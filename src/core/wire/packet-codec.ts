@@ -28,7 +28,14 @@ import {
 } from './load-report.ts';
 
 /** Encodes a packet with a zero key ID and MAC, which an `Authenticator` then fills in. */
-export function encodePacket({ sender, epoch, counter, body }: Packet): Uint8Array {
+export function encodePacket({
+  sender,
+  epoch,
+  counter,
+  timestamp,
+  echo,
+  body,
+}: Packet): Uint8Array {
   const bytes = new Uint8Array(PACKET_HEADER_BYTES + bodyLength(body));
   writeU16(bytes, 0, PACKET_MAGIC);
   bytes[packetOffsets.version] = PACKET_VERSION;
@@ -36,6 +43,8 @@ export function encodePacket({ sender, epoch, counter, body }: Packet): Uint8Arr
   writeU32(bytes, packetOffsets.sender, sender);
   writeU48(bytes, packetOffsets.epoch, epoch);
   writeU48(bytes, packetOffsets.counter, counter);
+  writeU32(bytes, packetOffsets.timestamp, timestamp);
+  writeU32(bytes, packetOffsets.echo, echo);
   writeBody(bytes, PACKET_HEADER_BYTES, body);
   return bytes;
 }
@@ -62,6 +71,8 @@ export function decodePacket(bytes: Uint8Array): Packet | undefined {
     sender: readU32(bytes, packetOffsets.sender),
     epoch: readU48(bytes, packetOffsets.epoch),
     counter: readU48(bytes, packetOffsets.counter),
+    timestamp: readU32(bytes, packetOffsets.timestamp),
+    echo: readU32(bytes, packetOffsets.echo),
     body,
   };
 }

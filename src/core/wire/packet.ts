@@ -2,14 +2,16 @@
  * The datagram protocol between daemons. Every packet starts with this big-endian header, with
  * sizes in bytes:
  *
- *     magic    2  "dS"
- *     version  1  PACKET_VERSION
- *     type     1  a number from `packetTypes`
- *     key ID   1  0: not authenticated
- *     sender   4  node ID
- *     epoch    6  the sender's start time, in milliseconds since 1970
- *     counter  6  milliseconds since the epoch above, but at least the previous counter plus 1
- *     MAC     16  zeros without a key; see `Authenticator`
+ *     magic      2  "dS"
+ *     version    1  PACKET_VERSION
+ *     type       1  a number from `packetTypes`
+ *     key ID     1  0: not authenticated
+ *     sender     4  node ID
+ *     epoch      6  the sender's start time, in milliseconds since 1970
+ *     counter    6  milliseconds since the epoch above, but at least the previous counter plus 1
+ *     MAC       16  zeros without a key; see `Authenticator`
+ *     timestamp  4  the sender's monotonic clock, in microseconds modulo 2^32
+ *     echo       4  the receiver's last timestamp, plus the microseconds since it arrived; 0: none
  *
  * The body depends on the type. Each field name below is followed by its size in bytes:
  *
@@ -34,8 +36,8 @@
  * rather than a change to it, so the effect of a lost packet is corrected within a tick. `version`
  * is the sender's dsh version, one byte per component.
  *
- * `load-report.ts` specifies a load report. A STATE with one report is 63 bytes, or 91 with IPv4
- * and UDP headers (111 with IPv6). One with 65 reports is 1,279 bytes.
+ * `load-report.ts` specifies a load report. A STATE with one report is 71 bytes, or 99 with IPv4
+ * and UDP headers (119 with IPv6). One with 65 reports is 1,287 bytes.
  */
 import type { LoadReport } from './load-report.ts';
 
@@ -46,11 +48,11 @@ import type { LoadReport } from './load-report.ts';
  * node is upgraded. It would not help if new daemons accepted the previous version, because old
  * daemons would still refuse the new one. Prefer adding packet types, which old daemons ignore.
  */
-export const PACKET_VERSION = 8;
+export const PACKET_VERSION = 9;
 /** The maximum size of a packet. */
 export const PACKET_BYTES_MAX = 1400;
 /** The size of the header, including the MAC. */
-export const PACKET_HEADER_BYTES = 37;
+export const PACKET_HEADER_BYTES = 45;
 /**
  * The most relayed reports per STATE. That many fit in an unfragmented datagram, even with IPv6
  * inside an IP tunnel.
@@ -109,8 +111,14 @@ export interface PacketHeader {
   readonly counter: number;
 }
 
+/** The header fields that measure the round-trip time (`../gossip/round-trips.ts`). */
+export interface PacketTimestamps {
+  readonly timestamp: number;
+  readonly echo: number;
+}
+
 /** A decoded packet. */
-export interface Packet extends PacketHeader {
+export interface Packet extends PacketHeader, PacketTimestamps {
   readonly body: PacketBody;
 }
 
@@ -125,6 +133,8 @@ export const packetOffsets = {
   epoch: 9,
   counter: 15,
   mac: 21,
+  timestamp: 37,
+  echo: 41,
 } as const;
 /** The size of the truncated HMAC. */
 export const MAC_BYTES = 16;

@@ -244,8 +244,8 @@ export const mutations: readonly Mutation[] = [
     patches: [
       {
         file: 'placement/choose-node.ts',
-        find: 'deadlineMs: nowMs + HEDGE_DELAY_MS,',
-        replace: 'deadlineMs: Infinity,',
+        find: 'deadlineMs: nowMs + HEDGE_DELAY_MS +',
+        replace: 'deadlineMs: Infinity +',
       },
     ],
   },

@@ -20,6 +20,8 @@ function createNodes(count: number, costOf: (nodeIndex: number) => number = () =
       loadWeight: 1,
       memoryWeight: 1,
       ageMs: 0,
+      rttMs: 0,
+      isWarm: true,
       self: false,
     },
     cost: costOf(nodeIndex),

@@ -124,17 +124,15 @@ describe('a selection that reserves the apparent best node first', () => {
 });
 
 describe('a node that replies late', () => {
-  /** A round trip takes 60 ms, three times the probe timeout. */
+  /** The other daemon is stalled for 60 ms, three times the probe timeout. */
   function placeUnderLoad(runnable: number): { readonly node: string; readonly elapsedMs: number } {
-    const cluster = createVirtualCluster({ nodes: four.slice(0, 2), delayMs: 30 });
+    const cluster = createVirtualCluster({ nodes: four.slice(0, 2) });
     cluster.run(3 * TICK_MS);
     for (let sample = 0; sample < 10; sample += 1) {
       cluster.measure('h1', { runnable });
       cluster.run(1000);
     }
-    // During the first placement, the daemon cannot tell a slow node from a dead one.
-    cluster.request('h1', 'place');
-    cluster.run(100);
+    cluster.stall('h2', 60);
     const startMs = cluster.nowMs();
     const reply = cluster.request('h1', 'place');
     return { node: reply.op === 'placed' ? reply.node : '', elapsedMs: cluster.nowMs() - startMs };

@@ -130,7 +130,8 @@ test('a draining node is skipped, and the decision says so', () => {
 
 function compared(node: string, cost: number, source: ShortlistedNode['source']): ShortlistedNode {
   const metrics = { load: cost, cpus: 1, freeBytes: 2 ** 30, ageSeconds: 1.5 };
-  return { node, source, cost, ...metrics, terms: {}, note: '' };
+  const link = { rttMs: source === 'self' ? 0 : 200 * cost, isWarm: source !== 'table' };
+  return { node, source, cost, ...metrics, ...link, terms: {}, note: '' };
 }
 
 const timedOut = compared('h2', 0.1, 'timeout');
@@ -156,10 +157,10 @@ test('a decision is formatted as a summary and a table of the shortlisted nodes'
   expect(formatDecision(decision)).toEqual([
     'job 7 placed on h3: the best of the nodes that responded in time',
     '4 of 4 nodes usable, compared by policy fresh',
-    'node   cost  load  cpus  free  load source         cost terms  note',
-    'h2    0.100  0.10     1  1GiB  probe timed out',
-    'h5    0.150  0.15     1  1GiB  last load report',
-    'h3    0.200  0.20     1  1GiB  responded in 1.0ms',
-    'h1    0.900  0.90     1  1GiB  local node',
+    'node   cost  load  cpus  free   rtt  warm  load source         cost terms  note',
+    'h2    0.100  0.10     1  1GiB  20ms  yes   probe timed out',
+    'h5    0.150  0.15     1  1GiB  30ms  no    last load report',
+    'h3    0.200  0.20     1  1GiB  40ms  yes   responded in 1.0ms',
+    'h1    0.900  0.90     1  1GiB   0ms  yes   local node',
   ]);
 });

@@ -69,6 +69,8 @@ const packet: fc.Arbitrary<Packet> = fc.record({
   sender: u32,
   epoch: u48,
   counter: u48,
+  timestamp: u32,
+  echo: u32,
   body,
 });
 
@@ -110,13 +112,15 @@ describe('packets', () => {
   });
 
   it.each([
-    { reports: 1, bytes: 91 },
-    { reports: 1 + RELAYED_REPORTS_MAX, bytes: 1307 },
+    { reports: 1, bytes: 99 },
+    { reports: 1 + RELAYED_REPORTS_MAX, bytes: 1315 },
   ])('take $bytes bytes on the wire for a STATE with $reports reports', ({ reports, bytes }) => {
     const sent = encodePacket({
       sender: 1,
       epoch: 1,
       counter: 1,
+      timestamp: 1,
+      echo: 0,
       body: {
         type: 'state',
         ...emptyDigest,

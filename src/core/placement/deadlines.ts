@@ -1,0 +1,82 @@
+/**
+ * Decides how long a selection (`choose-node.ts`) waits for which nodes. The timeouts are those of
+ * a fast link, and each node gets the delay of its own link in addition.
+ */
+import type { Context } from '../daemon-state.ts';
+import { estimateRttMs, linkDelayMs } from '../gossip/round-trips.ts';
+import { selectCandidates } from './candidates.ts';
+import { createEvaluationContext, evaluateNode } from './evaluate.ts';
+import type { NodeSelection } from './placement-state.ts';
+
+/**
+ * The daemon first contacts only the cheapest node on the shortlist. That node has this long to
+ * reply before the others are probed too. On a LAN, a reply takes under 1 ms.
+ */
+export const HEDGE_DELAY_MS = 4;
+/** How long nodes have to reply. This is ample on any LAN, and too short for users to notice. */
+export const PROBE_TIMEOUT_MS = 20;
+/**
+ * The longer timeout that applies if every node that has replied is busy. In a container that has
+ * used up its CPU quota, the kernel suspends dshd until the next quota period, and a period lasts
+ * this long.
+ */
+export const EXTENDED_TIMEOUT_MS = 100;
+
+/** Sets the selection's timeout, and its deadline to when the last awaited reply is due. */
+export function setDeadline(context: Context, selection: NodeSelection, timeoutMs: number): void {
+  selection.timeoutMs = timeoutMs;
+  const dueTimesMs = listAwaited(context, selection).map((nodeIndex) =>
+    getDueMs(context, selection, nodeIndex),
+  );
+  selection.deadlineMs = Math.max(selection.sentMs, ...dueTimesMs);
+}
+
+/**
+ * Returns the nodes whose replies are worth waiting for: the one with the reservation, those on
+ * fast links, and the distant ones whose last reports beat every node that has replied.
+ */
+export function listAwaited(context: Context, selection: NodeSelection): number[] {
+  const { request, reservation, outstanding, latenciesMs } = selection;
+  const isAlwaysAwaited = (nodeIndex: number): boolean =>
+    nodeIndex === reservation?.nodeIndex || getDelayMs(context, nodeIndex) === 0;
+  if ([...outstanding].every(isAlwaysAwaited)) return [...outstanding];
+  const { state, nowMs } = context;
+  const evaluationContext = createEvaluationContext(state, request, nowMs, reservation?.nodeIndex);
+  const replied = [...latenciesMs.keys()].map((each) => evaluateNode(evaluationContext, each));
+  const preferred = selectCandidates(replied).filter(({ lastResort }) => lastResort === undefined);
+  const bestCost = Math.min(...preferred.map(({ cost }) => cost));
+  return [...outstanding].filter(
+    (nodeIndex) =>
+      isAlwaysAwaited(nodeIndex) || evaluateNode(evaluationContext, nodeIndex).cost < bestCost,
+  );
+}
+
+/** Returns the time by which a node should have replied. */
+export function getDueMs(context: Context, selection: NodeSelection, nodeIndex: number): number {
+  return getSentMs(selection, nodeIndex) + selection.timeoutMs + getDelayMs(context, nodeIndex);
+}
+
+/** Returns the time from which a node's timeout and latency count. */
+export function getSentMs(
+  { sentMs, probeLagMs, reservation }: NodeSelection,
+  nodeIndex: number,
+): number {
+  return nodeIndex === reservation?.nodeIndex ? sentMs : sentMs + probeLagMs;
+}
+
+/** Returns the time that a node's link adds to its timeouts. It is 0 on a fast link. */
+export function getDelayMs({ state, nowMs }: Context, nodeIndex: number): number {
+  return linkDelayMs(state.roundTrips, state.roster.nodes[nodeIndex]!.id, nowMs);
+}
+
+/**
+ * Returns whether a node may be chosen without its reply to the reservation. That is so if the user
+ * would notice the round trip, and the node sent a packet a moment ago: a reply would show little
+ * more about its load, or about whether it is alive.
+ */
+export function canSkipReply({ state, nowMs }: Context, nodeIndex: number): boolean {
+  const { id } = state.roster.nodes[nodeIndex]!;
+  const rttMs = estimateRttMs(state.roundTrips, id, nowMs);
+  const silenceMs = nowMs - (state.roundTrips.peers.get(id)?.receivedMs ?? -Infinity);
+  return rttMs >= PROBE_TIMEOUT_MS && silenceMs <= EXTENDED_TIMEOUT_MS;
+}
