@@ -2,7 +2,6 @@
  * Starts and manipulates the lab that a benchmark runs on. A lab is a simulated cluster (see
  * `tools/lab/README.md`).
  */
-import { appendFileSync } from 'node:fs';
 import { execaSync } from 'execa';
 import type { Lab, LabOptions } from '../lab/cluster.ts';
 import type { CommandOptions } from '../lab/run-command.ts';
@@ -19,7 +18,6 @@ import {
   waitUntilExited,
 } from '../lab/process-table.ts';
 import type { BenchContext } from './context.ts';
-import { buildHelper } from './timing.ts';
 
 /** Options of a benchmark's lab. */
 export interface BenchLabOptions extends LabOptions {
@@ -102,20 +100,6 @@ export async function hideDirectoryOn(
   };
   await runOnAll(['mount', '-t', 'tmpfs', 'none', directory]);
   return () => runOnAll(['umount', directory]);
-}
-
-/**
- * Adds `delayMs` of latency in each direction to every new ssh connection. Also kills the dsh
- * agents, so that the next commands open new connections.
- */
-export async function delayConnections(
-  context: BenchContext,
-  lab: Lab,
-  delayMs: number,
-): Promise<void> {
-  const relay = await buildHelper(context, 'delay');
-  appendFileSync(`${lab.directory}/ssh_config`, `ProxyCommand ${relay} ${delayMs} %h %p\n`);
-  for (const host of lab.hosts) await killAgents(host);
 }
 
 /**

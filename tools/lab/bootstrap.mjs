@@ -8,20 +8,21 @@ import {
   labPackages,
   listMissingPackages,
 } from '../provision/debian-packages.mjs';
-import { ensureDebianRoots } from '../provision/debian-root.mjs';
+import { ensureDebianRoots, ensureWorkloadRoot } from '../provision/debian-root.mjs';
 import { addOpenSshToPath, ensureOpenSsh } from '../provision/openssh.mjs';
 import { exitWithError } from '../build/process.mjs';
 
 try {
   ensureBuild();
   // With --apart, each host gets its own root filesystem, which is a minimal Debian.
-  if (process.argv.includes('--apart')) {
+  const hasWorkloads = process.argv.includes('--workloads');
+  if (hasWorkloads || process.argv.includes('--apart')) {
     const missing = listMissingPackages([
       ...labPackages,
       { name: 'mmdebstrap', program: 'mmdebstrap' },
     ]);
     if (missing.length > 0) throw new Error(formatMissingPackagesMessage(missing));
-    await ensureDebianRoots();
+    await (hasWorkloads ? ensureWorkloadRoot() : ensureDebianRoots());
   }
   if (process.argv[2] === 'up') ensureOpenSsh();
   addOpenSshToPath();

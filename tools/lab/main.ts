@@ -2,15 +2,24 @@
  * The command line of `npm run lab`, which runs a lab: a cluster on this system, for experiments.
  * See `tools/lab/README.md`.
  */
+import { writeFileSync } from 'node:fs';
 import { constants } from 'node:os';
-import { Option } from '@commander-js/extra-typings';
+import { InvalidArgumentError, Option } from '@commander-js/extra-typings';
 import { execa } from 'execa';
+import prettyBytes from 'pretty-bytes';
 import { createProgram, formatExamples } from '../../src/cli/program.ts';
 import { integer } from '../../src/cli/option-values.ts';
 import { verifyPrivateDirectory, privatePaths } from '../../src/system/private-directory.ts';
 import { formatExports, type HostInfo, hostEnvironment, LAB_VARIABLE } from './configuration.ts';
 import { runDemo } from './demo.ts';
 import { destroyLab } from './teardown.ts';
+import {
+  createHostLink,
+  type HostLink,
+  type LinkName,
+  type LinkProfile,
+  linkProfiles,
+} from './link.ts';
 import { startLoopbackLab } from './loopback.ts';
 import { createLoopbackBackend, type HostBackend } from './host-backend.ts';
 import { findRecordedProcess, usesNamespaces, startNetnsLab, NO_HOST } from './netns.ts';
@@ -19,6 +28,7 @@ import { setLinkState } from './netns-bridge.ts';
 import { HOSTS_MAX, ports } from './network.ts';
 import { isAlive } from './process-table.ts';
 import { projectDirectory } from './project-paths.ts';
+import { installRequestTap, recordRequests, summarizeRequests } from './round-trips.ts';
 import { type LabState, readLabState } from './state-file.ts';
 import { cleanUpOnSignal } from './signal-cleanup.ts';
 import { usesUml, startUmlLab } from './uml.ts';
@@ -60,6 +70,12 @@ program
     }),
   )
   .addOption(
+    new Option('--workloads', 'like --apart, with Python, Rust and more installed').implies({
+      apart: true,
+      netns: true,
+    }),
+  )
+  .addOption(
     new Option('--uml', 'give each host its own kernel, with /mnt/work over NFS').conflicts([
       'apart',
       'netns',
@@ -70,10 +86,17 @@ program
     'with --netns, limit each host to this percentage of one CPU',
     integer(1, QUOTA_PERCENT_MAX),
   )
-  .action((hosts, { netns, apart = false, uml, quota }, command) => {
+  .action((hosts, { netns, apart = false, workloads, uml, quota }, command) => {
     if (quota !== undefined && !netns) command.error('--quota needs --netns');
     const kind = uml ? 'uml' : netns ? 'netns' : 'loopback';
-    return startLabAndPrintHints({ hosts, kind, quotaPercent: quota, hasSeparateRoots: apart });
+    const rootfs = workloads ? 'debian-workloads' : 'debian';
+    return startLabAndPrintHints({
+      hosts,
+      kind,
+      quotaPercent: quota,
+      hasSeparateRoots: apart,
+      rootfs,
+    });
   });
 
 program
@@ -94,6 +117,26 @@ program
   .command('status')
   .description('list the sshd and dshd of each host, and the nodes as h1 sees them')
   .action(async () => void process.stdout.write(await describeLab(requireLab())));
+
+program
+  .command('link')
+  .description("set the delay and bandwidth of a host's link (--netns)")
+  .argument('<host>')
+  .argument(
+    '<profile>',
+    `${Object.keys(linkProfiles).join(', ')} or RTT_MS:UP_MBIT:DOWN_MBIT`,
+    parseLinkProfile,
+  )
+  .action((host, profile) => findLink(requireLab(), host).setLink(profile));
+
+program
+  .command('count')
+  .description("run a command on h1, and count a node's file requests (--apart)")
+  .option('--list <file>', 'write each request to this file')
+  .argument('<node>')
+  .argument('<command...>')
+  .passThroughOptions()
+  .action((node, command, { list }) => execAndCount(node, command, list));
 
 program
   .command('cut')
@@ -119,6 +162,7 @@ interface UpOptions {
   readonly kind: 'loopback' | 'netns' | 'uml';
   readonly quotaPercent: number | undefined;
   readonly hasSeparateRoots: boolean;
+  readonly rootfs: 'debian' | 'debian-workloads';
 }
 
 async function startLabAndPrintHints({
@@ -126,6 +170,7 @@ async function startLabAndPrintHints({
   kind,
   quotaPercent,
   hasSeparateRoots,
+  rootfs,
 }: UpOptions): Promise<void> {
   if (readLabState(labDirectory)) {
     throw new Error(
@@ -137,6 +182,7 @@ async function startLabAndPrintHints({
   const start = { loopback: startLoopbackLab, netns: startNetnsLab, uml: startUmlLab }[kind];
   const separateRootOptions = {
     hasSeparateRoots,
+    rootfs,
     daemons: false,
     sshdOptions: [`SetEnv ${LAB_VARIABLE}=${labDirectory}`],
   };
@@ -165,6 +211,36 @@ async function startLabAndPrintHints({
 
 async function setHostLink(state: LabState, name: string, linkState: 'up' | 'down'): Promise<void> {
   await setLinkState(findBridgePid(state), findHost(state, name).name, linkState);
+}
+
+function parseLinkProfile(text: string): LinkProfile {
+  if (Object.hasOwn(linkProfiles, text)) return linkProfiles[text as LinkName];
+  if (!/^\d+(\.\d+)?(:\d+(\.\d+)?){2}$/.test(text)) {
+    throw new InvalidArgumentError('Expected a name such as wifi, or numbers such as 30:20:100.');
+  }
+  const [rttMs, up, down] = text.split(':').map(Number);
+  return { rttMs: rttMs!, upMegabitsPerSecond: up, downMegabitsPerSecond: down };
+}
+
+async function execAndCount(
+  name: string,
+  command: readonly string[],
+  listFile?: string,
+): Promise<void> {
+  const state = requireLab();
+  const [node, link] = [findHost(state, name), findLink(state, name)];
+  await installRequestTap(node);
+  const before = link.countLinkBytes();
+  const requests = await recordRequests(node, () => execOnHost('h1', command));
+  const { up, down } = link.countLinkBytes();
+  const traffic = `${prettyBytes(down - before.down)} to ${name}, ${prettyBytes(up - before.up)} back`;
+  console.error(`${summarizeRequests(requests)}; ${traffic}`);
+  if (listFile === undefined) return;
+  const lines = requests.map(
+    ({ roundTrip, operation, path, error }) =>
+      `${roundTrip} ${operation} ${path}${error ? ` (errno ${error})` : ''}\n`,
+  );
+  writeFileSync(listFile, lines.join(''));
 }
 
 /** Runs a command on a host, and exits with its status. */
@@ -233,6 +309,11 @@ function backendOf(state: LabState, name: string): HostBackend {
   }
   if (!usesNamespaces(state)) return createLoopbackBackend(host.address);
   return createNetnsBackend(host, findRecordedProcess(state, 'host', name).pid);
+}
+
+function findLink(state: LabState, name: string): HostLink {
+  const host = findHost(state, name);
+  return createHostLink(host, findRecordedProcess(state, 'host', name).pid, findBridgePid(state));
 }
 
 function findBridgePid(state: LabState): number {

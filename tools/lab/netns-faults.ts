@@ -1,5 +1,6 @@
 /** Injects the faults of real networks and machines into a host of a netns lab (`netns.ts`). */
 import type { LabHost } from './host.ts';
+import type { HostLink } from './link.ts';
 import { runInNetworkNamespace, runIpCommands } from './netns-bridge.ts';
 import { findInNamespace, listProcesses, signalProcess } from './process-table.ts';
 
@@ -12,8 +13,8 @@ export interface NetnsFaults {
   cut(): Promise<void>;
   mend(): Promise<void>;
   /**
-   * Limits the host's link in both directions, behind a queue of `QUEUE_DEPTH`. Without an
-   * argument, removes the limit.
+   * Replaces the host's link profile with a limit in both directions, behind a queue of
+   * `QUEUE_DEPTH_MS`. Without an argument, restores the profile `none`.
    */
   limitBandwidth(kilobitsPerSecond?: number): Promise<void>;
   /** Gives the host another address in the lab's network. Without an argument, restores its own. */
@@ -29,10 +30,14 @@ export interface NetnsFaults {
 }
 
 /** How long a packet can wait in front of a limited link. Home routers have queues this deep. */
-const QUEUE_DEPTH = '2s';
+const QUEUE_DEPTH_MS = 2000;
 
 /** Creates the faults of the host whose init process has the given PID. */
-export function createNetnsFaults(host: LabHost, initPid: number, bridgePid: number): NetnsFaults {
+export function createNetnsFaults(
+  host: LabHost & HostLink,
+  initPid: number,
+  bridgePid: number,
+): NetnsFaults {
   const table = `table bridge cut_${host.name}`;
   const dropRules = ['iifname', 'oifname'].map((end) => `${end} ${host.name} ether type ip drop;`);
   const dropChain = `chain forward { type filter hook forward priority 0; ${dropRules.join(' ')} }`;
@@ -42,9 +47,10 @@ export function createNetnsFaults(host: LabHost, initPid: number, bridgePid: num
   return {
     cut,
     mend: () => runNft(`add ${table}; delete ${table}`),
-    async limitBandwidth(kilobitsPerSecond) {
-      await setQueue(bridgePid, host.name, kilobitsPerSecond);
-      await setQueue(initPid, 'eth0', kilobitsPerSecond);
+    limitBandwidth(kilobitsPerSecond) {
+      const rate = kilobitsPerSecond && kilobitsPerSecond / 1000;
+      const rates = { upMegabitsPerSecond: rate, downMegabitsPerSecond: rate };
+      return host.setLink({ rttMs: 0, ...rates, queueMs: QUEUE_DEPTH_MS });
     },
     setAddress: (address = host.address) =>
       runIpCommands(initPid, ['address flush dev eth0', `address add ${address}/24 dev eth0`]),
@@ -66,14 +72,6 @@ export function createNetnsFaults(host: LabHost, initPid: number, bridgePid: num
       await runInNetworkNamespace(initPid, ['ss', '--kill', '--tcp', 'state', 'connected']);
     },
   };
-}
-
-function setQueue(pid: number, device: string, kilobitsPerSecond?: number): Promise<void> {
-  const queue =
-    kilobitsPerSecond === undefined
-      ? 'pfifo'
-      : `tbf rate ${kilobitsPerSecond}kbit burst 4k latency ${QUEUE_DEPTH}`;
-  return runInNetworkNamespace(pid, `tc qdisc replace dev ${device} root ${queue}`.split(' '));
 }
 
 /**

@@ -8,6 +8,7 @@ import { execa } from 'execa';
 import { type Lab, type LabOptions, startLabWithDriver, type LabDriver } from './cluster.ts';
 import { LAB_VARIABLE } from './configuration.ts';
 import type { ProcessRegistry, LabHost } from './host.ts';
+import { createHostLink, type HostLink } from './link.ts';
 import { createNetnsBackend, startInit, writeEntryScripts } from './netns-host.ts';
 import {
   connectHost,
@@ -33,6 +34,8 @@ export interface NetnsOptions extends LabOptions {
    * shares with this system is the lab's directory.
    */
   readonly hasSeparateRoots?: boolean;
+  /** With `hasSeparateRoots`, the root filesystem in `build/`. Default: `debian`. */
+  readonly rootfs?: 'debian' | 'debian-workloads';
   /**
    * With `hasSeparateRoots`, the name of one host that differs from the others: its root filesystem
    * has another Debian release and no compiler.
@@ -41,7 +44,7 @@ export interface NetnsOptions extends LabOptions {
 }
 
 /** A lab host whose network can be disrupted. */
-export interface NetnsHost extends LabHost, NetnsFaults {
+export interface NetnsHost extends LabHost, HostLink, NetnsFaults {
   /** Takes the host's link down until `reconnect` is called. See also `cut`. */
   disconnect(): Promise<void>;
   reconnect(): Promise<void>;
@@ -85,7 +88,11 @@ export async function startNetnsLab(options: NetnsOptions): Promise<NetnsLab> {
     options,
   );
 
-  const hosts = lab.hosts.map((host) => ({
+  const linkedHosts = lab.hosts.map((host) => ({
+    ...host,
+    ...createHostLink(host, initPids.get(host.name)!, bridgePid),
+  }));
+  const hosts = linkedHosts.map((host) => ({
     ...host,
     ...createNetnsFaults(host, initPids.get(host.name)!, bridgePid),
     disconnect: () => setLinkState(bridgePid, host.name, 'down'),
@@ -150,6 +157,7 @@ async function bootHosts(
     initPids,
     quotaPercent,
     hasSeparateRoots,
+    rootfs = 'debian',
     otherReleaseHost,
   }: { readonly bridgePid: number; readonly initPids: Map<string, number> } & Partial<NetnsOptions>,
 ): ReturnType<LabDriver['boot']> {
@@ -161,7 +169,7 @@ async function bootHosts(
   writeFileSync(hostsFile, `127.0.0.1 localhost\n${lines.join('')}`);
 
   for (const info of hostInfos) {
-    const rootfsName = info.name === otherReleaseHost ? 'debian-other' : 'debian';
+    const rootfsName = info.name === otherReleaseHost ? 'debian-other' : rootfs;
     const rootArguments = hasSeparateRoots ? [findDebianRoot(rootfsName), directory] : [];
     const environment = {
       ...environmentWithLabVariable(directory),
@@ -182,9 +190,7 @@ async function bootHosts(
 function findDebianRoot(name: string): string {
   const root = `${projectDirectory}/build/${name}`;
   if (existsSync(root)) return root;
-  throw new Error(
-    `${root} is missing: create it with npm run lab -- up --apart, as root on Debian`,
-  );
+  throw new Error(`${root} is missing: create it with npm run provision, as root on Debian`);
 }
 
 /**

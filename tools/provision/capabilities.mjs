@@ -25,6 +25,10 @@ export const capabilityProbes = {
   // The minimal Debian root filesystems for lab hosts (debian-root.mjs).
   'debian-root': () =>
     ['debian', 'debian-other'].every((name) => existsSync(`${projectDirectory}/build/${name}`)),
+  'workload-root': () =>
+    existsSync(`${projectDirectory}/build/debian-workloads/srv/node-project/node_modules`),
+  // Link profiles with a delay (`tools/lab/link.ts`).
+  'tap-devices': () => canUnshare(['--net'], 'ip tuntap add tap mode tap'),
 };
 
 const labHostNamespaces = ['--net', '--uts', '--mount', '--mount-proc', '--pid', '--fork'];

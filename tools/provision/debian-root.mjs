@@ -2,13 +2,22 @@
  * Creates minimal Debian root filesystems with sshd. A test cluster (`tools/lab`) uses them for
  * hosts that must share no files with the underlying system. `build/debian` uses the underlying system's
  * Debian release and has a compiler. `build/debian-other` uses a different release and has no
- * compiler. Both come from the underlying system's apt repositories. Must run as the root user.
+ * compiler. `build/debian-workloads` has the programs of `tools/lab/workloads.ts`.
+ * All come from the underlying system's apt repositories. Must run as the root user.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { extname } from 'node:path';
-import { projectDirectory, readOutput, log } from '../build/process.mjs';
+import { projectDirectory, readOutput, run, log } from '../build/process.mjs';
 
 const basePackages = ['openssh-server', 'iproute2', 'uidmap'];
 // systemd-tmpfiles is included because it cleans /tmp on most systems.
@@ -17,6 +26,11 @@ const buildPackages = ['gcc', 'libc6-dev', 'make', 'systemd-standalone-tmpfiles'
 const developerTools = 'ed g++ git python3-venv rsync sqlite3 unzip vim-tiny xz-utils zip'.split(
   ' ',
 );
+// What the workloads of `tools/lab/workloads.ts` need, and the tools that dsh is compared with.
+const workloadPackages = [
+  ...'autoconf cargo g++ gcc git libc6-dev make python3-pandas python3-pytest'.split(' '),
+  ...'distcc rsync sshfs'.split(' '),
+];
 
 /** Suffix of the file that records which packages a root filesystem was created with. */
 const PACKAGE_LIST_SUFFIX = '.packages';
@@ -28,6 +42,28 @@ export async function ensureDebianRoots() {
     ensureDebianRoot('debian-other', [...basePackages, 'apparmor'], { isOtherRelease: true }),
   ]);
   return results.every(Boolean);
+}
+
+/**
+ * Creates `build/debian-workloads` if needed, and resolves to whether it exists. Its directory
+ * `/srv/node-project` is `tools/lab/node-project`, with the npm packages installed.
+ */
+export async function ensureWorkloadRoot() {
+  if (!(await ensureDebianRoot('debian-workloads', [...basePackages, ...workloadPackages])))
+    return false;
+  const source = `${projectDirectory}/tools/lab/node-project`;
+  const target = `${projectDirectory}/build/debian-workloads/srv/node-project`;
+  const isCurrent = run([
+    'cmp',
+    '-s',
+    `${source}/package-lock.json`,
+    `${target}/package-lock.json`,
+  ]);
+  // npm writes this file when an installation is complete.
+  if (isCurrent && existsSync(`${target}/node_modules/.package-lock.json`)) return true;
+  cpSync(source, target, { recursive: true });
+  const options = ['--ignore-scripts', '--no-audit', '--no-fund', '--loglevel=error'];
+  return run(['npm', 'ci', `--prefix=${target}`, ...options]);
 }
 
 /**

@@ -7,7 +7,7 @@
 import { mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { listMissingPackages, testPackages } from './debian-packages.mjs';
-import { ensureDebianRoots } from './debian-root.mjs';
+import { ensureDebianRoots, ensureWorkloadRoot } from './debian-root.mjs';
 import { ensureDebianSources } from './debian-sources.mjs';
 import { readOutput, run, log } from '../build/process.mjs';
 
@@ -27,7 +27,8 @@ async function provisionTests() {
   // skipped.
   const packages = install(testPackages).filter(isInstallable);
   const sources = ensureDebianSources().map((name) => `the source of ${name}`);
-  return [...packages, ...sources, ...((await ensureDebianRoots()) ? [] : ['a minimal Debian'])];
+  const roots = await Promise.all([ensureDebianRoots(), ensureWorkloadRoot()]);
+  return [...packages, ...sources, ...(roots.every(Boolean) ? [] : ['a minimal Debian'])];
 }
 
 /**

@@ -3,7 +3,7 @@
  * source tree. On the command line, this benchmark is called `apart`, as in "hosts that are far
  * apart".
  */
-import { delayConnections } from '../bench-lab.ts';
+import type { NetnsLab } from '../../lab/netns.ts';
 import { DSH_MAKE, timeBuilds, variantsOf } from '../build-comparison.ts';
 import type { Statistic } from '../statistics.ts';
 import {
@@ -31,7 +31,8 @@ export async function benchKernelLatency(context: BenchContext): Promise<readonl
     return seconds[name]!;
   };
   const undelayed = await timeKernelBuild('source tree unshared');
-  await delayConnections(context, lab, DELAY_MS);
+  // A lab with CPU quotas always has namespaces.
+  await (lab as NetnsLab).host('h1').setLink({ rttMs: 2 * DELAY_MS });
   const delayed = await timeKernelBuild(`source tree unshared, ${DELAY_MS} ms latency each way`);
   return [
     makeRow(
