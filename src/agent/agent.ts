@@ -103,7 +103,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
     onConnection(socket) {
       const client = serveClient(socket, services, () => {
         clients.delete(client);
-        lastUsedMs = performance.now();
+        if (client.hasCommand()) lastUsedMs = performance.now();
         if (!isListening) finishStoppingIfNoClients();
       });
       clients.add(client);

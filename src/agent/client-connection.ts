@@ -16,6 +16,8 @@ import { type JobRequest, parseRequest } from './request.ts';
 export interface Client {
   /** Reports the command's outcome to the client and disconnects. Called when the agent stops. */
   stop(): void;
+  /** Returns false if the client has sent no command. dshctl's queries must not keep the agent alive. */
+  hasCommand(): boolean;
 }
 
 /** The job number in a client's frames. Each client runs exactly one command. */
@@ -68,10 +70,6 @@ export function serveClient(socket: Socket, services: Services, onDisconnect: ()
     link.end();
   }
 
-  function rejectRequest(message: string): void {
-    reply({ type: 'failed', reason: 'bad-request', message });
-  }
-
   function onFrame(job: number, frame: Frame): void {
     waker?.onFrameFromClient(frame);
     if (phase === 'hello') onHello(frame);
@@ -84,9 +82,8 @@ export function serveClient(socket: Socket, services: Services, onDisconnect: ()
   }
 
   function onHello(frame: Frame): void {
-    if (frame.type !== 'hello' || frame.version !== PROTOCOL_VERSION) {
-      return rejectRequest(`expected HELLO of protocol ${PROTOCOL_VERSION}`);
-    }
+    if (frame.type !== 'hello' || frame.version !== PROTOCOL_VERSION)
+      return reply(toRejection(`expected HELLO of protocol ${PROTOCOL_VERSION}`));
     phase = 'request';
     // If no request follows in this event loop iteration, the client is waiting for the agent's
     // HELLO.
@@ -94,8 +91,12 @@ export function serveClient(socket: Socket, services: Services, onDisconnect: ()
   }
 
   function onRequest(job: number, frame: Frame): void {
+    if (frame.type === 'list-warm') {
+      for (const node of services.warmNodes.list()) reply({ type: 'warm', node });
+      return close();
+    }
     const request = readRequest(job, frame);
-    if (!request.ok) return rejectRequest(request.reason);
+    if (!request.ok) return reply(toRejection(request.reason));
     clearTimeout(timer);
     // Delay HELLO until the first reply, so that the client wakes up only once. If that reply is
     // slow, the timer sends HELLO by itself to show that the agent is alive.
@@ -114,6 +115,7 @@ export function serveClient(socket: Socket, services: Services, onDisconnect: ()
   }
 
   return {
+    hasCommand: () => command !== undefined,
     stop() {
       // If the client has not received HELLO, its command has not run. Just disconnect, and the
       // client retries with the next agent.
@@ -123,6 +125,10 @@ export function serveClient(socket: Socket, services: Services, onDisconnect: ()
       socket.destroySoon();
     },
   };
+}
+
+function toRejection(message: string): Frame {
+  return { type: 'failed', reason: 'bad-request', message };
 }
 
 function readRequest(job: number, frame: Frame): Result<JobRequest> {

@@ -113,6 +113,7 @@ export async function runOnNode(
   const { request } = invocation;
   const target = {
     destination: placement.destination,
+    rttMs: placement.rttMs,
     remoteShell: placement.isLocal ? localShell : request.remoteShell,
     environment: {
       ...(placement.isLocal && { DSH_EXEC: getInstalledDshexec() }),

@@ -3,7 +3,13 @@ import { type Gpu, shareableBytes } from '../core/gpus.ts';
 import { describeForeignJobs } from '../core/load/foreign-jobs.ts';
 import { type Color, formatTable, type TextColumn } from '../core/text/text-table.ts';
 import type { NodeStatus } from '../core/wire/control.ts';
-import { formatCount, formatCpus, formatDuration, formatSize } from '../core/text/quantity.ts';
+import {
+  formatCount,
+  formatCpus,
+  formatDuration,
+  formatRtt,
+  formatSize,
+} from '../core/text/quantity.ts';
 import { compareNames, loadPerCpu } from './node-order.ts';
 import type { Screen } from './screen.ts';
 
@@ -102,11 +108,18 @@ const metricColumns: readonly TextColumn<NodeStatus>[] = [
 
 const trailingColumns: readonly TextColumn<NodeStatus>[] = [
   metricColumn('age', ({ ageSeconds }) => formatDuration(ageSeconds * 1000), 6),
+  metricColumn('rtt', ({ rttMs }) => (rttMs === undefined ? '-' : formatRtt(rttMs)), 5),
+  {
+    title: 'warm',
+    isNumber: false,
+    dropPriority: 5,
+    text: ({ isWarm }) => (isWarm === undefined ? '-' : isWarm ? 'yes' : 'no'),
+  },
   metricColumn('cost', ({ cost }) => cost?.toFixed(2) ?? '-', 8),
   {
     title: 'via',
     isNumber: false,
-    dropPriority: 5,
+    dropPriority: 7,
     text: ({ route = 'none' }) => (route === 'none' ? '-' : route),
   },
   { title: 'version', isNumber: false, dropPriority: 9, text: ({ version }) => version ?? '-' },

@@ -5,6 +5,7 @@ import { compareBy, type SortField } from './node-order.ts';
 import { formatForeignJobs, formatGpus, formatNodes, summarizeNodes } from './node-table.ts';
 import { printJson, printLines } from './output.ts';
 import { detectScreen } from './screen.ts';
+import { queryWarmNodes } from './warm-nodes.ts';
 
 interface StatusOptions {
   readonly sort: SortField;
@@ -14,7 +15,8 @@ interface StatusOptions {
 
 /** Prints the nodes as a table, as ssh destinations or as JSON. */
 export async function status({ sort, names, json }: StatusOptions): Promise<void> {
-  const nodes = (await withDaemon((daemon) => daemon.nodes())).toSorted(compareBy(sort));
+  const warmNodes = await queryWarmNodes();
+  const nodes = (await withDaemon((daemon) => daemon.nodes(warmNodes))).toSorted(compareBy(sort));
   if (json) printJson({ nodes });
   else printLines(names ? listActiveDestinations(nodes) : formatStatus(nodes));
 }

@@ -21,6 +21,8 @@ export const HOME_STATE_DIRECTORY = '.local/state/dsh';
 export const privatePaths = {
   /** A single-user cluster's secret key, socket and programs. */
   temporary: () => `/tmp/dsh-${uid}`,
+  /** The agent's socket, if XDG_RUNTIME_DIR is private. Otherwise it is in `temporary`. */
+  runtime: () => `${env['XDG_RUNTIME_DIR']}/dsh`,
   /** Detached jobs and the cache of file contents. */
   persistent: () => `/var/tmp/dsh-${uid}`,
   /** The spool directory, where the Slurm-compatible commands keep their jobs. */

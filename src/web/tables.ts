@@ -1,6 +1,6 @@
 /** The node, GPU and job tables. */
 import type { Gpu } from '../core/gpus.ts';
-import { formatDuration } from '../core/text/quantity.ts';
+import { formatDuration, formatRtt } from '../core/text/quantity.ts';
 import { h, section, setAttribute } from './dom.ts';
 import { formatBytes, formatCpus, formatLoad, formatPercent } from './format.ts';
 import { compareNames, type JobRow, type NodeRow } from './model.ts';
@@ -34,6 +34,11 @@ const nodeColumns: readonly Column<NodeRow>[] = [
   metricColumn('free', ({ freeBytes }) => freeBytes, formatBytes),
   metricColumn('memory', ({ totalBytes }) => totalBytes, formatBytes),
   metricColumn('jobs', ({ jobs }) => jobs, String),
+  metricColumn(
+    'RTT',
+    ({ rttMs }) => rttMs ?? Infinity,
+    (rttMs) => (Number.isFinite(rttMs) ? formatRtt(rttMs) : '–'),
+  ),
   metricColumn(
     'cost',
     ({ cost }) => cost ?? Infinity,

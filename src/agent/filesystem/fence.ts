@@ -61,7 +61,7 @@ interface Fencer {
 
 /** Creates the fencer of a command that the file server knows. */
 export function createFencer(
-  server: { send(command: string): Promise<string> },
+  server: { send(command: string): Promise<string>; getRttMs(): number },
   commandId: number,
   hasBackgroundProcesses: () => boolean,
 ): Fencer {
@@ -73,7 +73,7 @@ export function createFencer(
       if (!hasBackgroundProcesses()) return;
       // The node responds to this command at once, and the response follows those writes.
       const drained = server.send('check-unused').then(() => server.send(`drain ${commandId}`));
-      const timeout = sleep(DRAIN_TIMEOUT_MS, undefined, { ref: false });
+      const timeout = sleep(DRAIN_TIMEOUT_MS + server.getRttMs(), undefined, { ref: false });
       await Promise.race([drained.catch(() => {}), timeout]);
     },
     send: () =>

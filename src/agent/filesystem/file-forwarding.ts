@@ -66,6 +66,8 @@ interface SessionOptions extends ForwardingOptions {
  * at once.
  */
 const RETRY_AFTER_MS = 60_000;
+/** More than a mount takes. */
+const MOUNT_ROUND_TRIPS = 40;
 
 /**
  * Creates the manager, which starts sessions on demand.
@@ -209,7 +211,7 @@ async function joinSession(
 }
 
 /** One file server, and the mount namespace that it serves on a remote node. */
-interface Session {
+interface Session extends Pick<Channel, 'getRttMs'> {
   /** The ID of the remote process that holds the mount namespace. */
   readonly namespacePid: number;
   /** The commands and background processes that use the mount namespace. */
@@ -241,7 +243,10 @@ async function startSession(
   const program = findNativeProgram('dsh-files');
   const groups = new Set([process.getgid!(), ...process.getgroups!()]);
   const streamArgv = channel.getStreamArgv(`--files ${process.getuid!()} ${[...groups].join(',')}`);
-  const server = await startFileServer([program, 'serve', options.home, ...streamArgv], timeoutMs);
+  const server = await startFileServer(
+    [program, 'serve', options.home, ...streamArgv],
+    timeoutMs + MOUNT_ROUND_TRIPS * Math.floor(channel.getRttMs()),
+  );
   const stopped = new AbortController();
   // Each running command adds a listener.
   setMaxListeners(0, stopped.signal);
@@ -273,6 +278,7 @@ async function startSession(
     // A failure means that the session has stopped, which the command's other steps report.
     applyRules: createSessionRules((command) => void server.send(command).catch(() => {})),
     send: server.send,
+    getRttMs: channel.getRttMs,
     stopSignal: stopped.signal,
     listeners: server.listeners,
     nextCommandId: () => (lastCommandId += 1),

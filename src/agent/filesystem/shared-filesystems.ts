@@ -104,7 +104,7 @@ export function createSharingDetector(
       const result = compareMounts(channel, parseMountTable(localMountinfo), lastGeneration, {
         sentinels,
         withDeviceLock,
-        timeoutMs,
+        timeoutMs: timeoutMs + SHARING_ROUND_TRIPS * channel.getRttMs(),
         onSharedAfterTimeout: invalidate,
       });
       cache.set(channel, { localMountinfo, result });
@@ -124,6 +124,8 @@ interface ComparisonContext {
 
 /** A filesystem that is unresponsive on either node counts as not shared until it responds. */
 const SHARING_TIMEOUT_MS = 1000;
+/** The most queries that the check of one filesystem sends in sequence. */
+const SHARING_ROUND_TRIPS = 4;
 
 async function compareMounts(
   channel: Channel,

@@ -46,6 +46,8 @@ export interface RunnerPlacement extends ChosenNode {
   readonly kind: 'runner';
   /** The node's name or address, as the remote shell expects it. */
   readonly destination: string;
+  /** The round-trip time to a remote node, as the daemon has measured it. */
+  readonly rttMs?: number | undefined;
   readonly nice?: number | undefined;
   readonly gpus?: readonly GrantedGpu[] | undefined;
   /**
@@ -145,7 +147,7 @@ export function createPlacer(environment: NodeJS.ProcessEnv, warmNodes: WarmNode
       if (!response.link) return placeWithoutDaemon(request, response.reason);
       const { link, reply } = response;
       if (reply.op === 'refused') return { kind: 'refused', reason: reply.reason };
-      const { job, node, destination, gpus, isLocal, nice, lock } = reply;
+      const { job, node, destination, gpus, isLocal, rttMs, nice, lock } = reply;
       const details = { node, ...allocation, ...(lock && { lockId: lock.id }), label };
       const chosen = {
         node,
@@ -154,7 +156,7 @@ export function createPlacer(environment: NodeJS.ProcessEnv, warmNodes: WarmNode
         explanation: request.verbosity < 2 ? [] : await requestExplanation(link, job),
       };
       if (isLocal && !gpus) return { kind: 'client', ...chosen };
-      return { kind: 'runner', destination, gpus, nice, isLocal, ...chosen };
+      return { kind: 'runner', destination, rttMs, gpus, nice, isLocal, ...chosen };
     },
     async listNodes(request, excluded = []) {
       const response = await getDaemonConnection(request).request(async (link) => {

@@ -19,6 +19,8 @@ export interface Channel extends Connection, Pick<Transport, 'getStreamArgv' | '
   readonly closed: Promise<string>;
   /** Returns true as soon as the channel begins to close. */
   isClosed(): boolean;
+  /** Returns the round-trip time to the node as of the latest command, or 0 if it is unknown. */
+  getRttMs(): number;
   jobCount(): number;
   /**
    * Starts a job by sending its encoded command in a START frame. Returns undefined, having sent
@@ -49,10 +51,15 @@ export interface RemoteJob {
   abandon(): Promise<string | undefined>;
 }
 
+/** More than a login takes, even through a jump host. */
+const LOGIN_ROUND_TRIPS = 30;
+
 /** Opens a channel. Rejects with the reason why the node is unreachable. */
 export async function openChannel(target: SshTarget, context: TransportContext): Promise<Channel> {
-  const { timeoutMs } = context;
-  const { channel, version } = createChannel(await startTransport(target, context));
+  const timeoutMs = context.timeoutMs + LOGIN_ROUND_TRIPS * Math.floor(target.rttMs ?? 0);
+  const { channel, version } = createChannel(
+    await startTransport(target, { ...context, timeoutMs }),
+  );
   const timer = setTimeout(
     channel.close,
     timeoutMs,
@@ -75,6 +82,7 @@ function createChannel(transport: Transport): { channel: Channel; version: Promi
   /** The jobs by their number on this channel. Number 0 marks frames about the channel itself. */
   const jobs = new Map<number, ActiveJob>();
   let lastJobNumber = 0;
+  let rttMs = 0;
   let isClosed = false;
   let onHello: (version: number) => void;
   const version = new Promise<number>((resolve) => {
@@ -110,7 +118,11 @@ function createChannel(transport: Transport): { channel: Channel; version: Promi
     isClosed: () => isClosed,
     closed,
     getStreamArgv: transport.getStreamArgv,
-    updateTarget: transport.updateTarget,
+    updateTarget(target) {
+      rttMs = target.rttMs ?? 0;
+      transport.updateTarget(target);
+    },
+    getRttMs: () => rttMs,
     jobCount: () => jobs.size,
     start(command, leaseMs, handlers) {
       if (isClosed) return undefined;

@@ -8,6 +8,8 @@ import { remoteArgv } from '../../system/remote-shell.ts';
 export interface SshTarget {
   /** The node's name or address, as the remote shell expects it. */
   readonly destination: string;
+  /** The round-trip time to the node, if it is known. It extends timeouts. */
+  readonly rttMs?: number | undefined;
   /** The remote shell program and its options. Empty means ssh. */
   readonly remoteShell: readonly string[];
   /**

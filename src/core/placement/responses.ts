@@ -3,6 +3,7 @@
  * list, and refusals.
  */
 import type { Context, DaemonState } from '../daemon-state.ts';
+import { estimateRttMs } from '../gossip/round-trips.ts';
 import { registerJob } from '../jobs/job-registry.ts';
 import { assignLockId, grantLock } from '../jobs/reservations.ts';
 import { describeForeignJobs, listForeignJobs } from '../load/foreign-jobs.ts';
@@ -41,11 +42,13 @@ export function recordPlacement(
   const { lockId } = allocation;
   state.jobs.set(job, { client, node, ...allocation, queuedMs, isStarted: false });
   registerJob(state.registry, { job, node: name, cpus: constraints.cpus, placedMs }, label);
+  const isLocal = nodeIndex === state.selfIndex;
   return {
     job,
     node: name,
     destination,
-    isLocal: nodeIndex === state.selfIndex,
+    isLocal,
+    ...(!isLocal && { rttMs: estimateRttMs(state.roundTrips, node, placedMs) }),
     ...(nice !== undefined && { nice }),
     ...(lockId !== undefined && { lock: grantLock(state, nodeIndex, lockId) }),
   };

@@ -7,6 +7,7 @@
  * was placed elsewhere first.
  */
 import type { Context } from '../daemon-state.ts';
+import { linkDelayMs } from '../gossip/round-trips.ts';
 import { cancelReservation, reserve, toAllocation } from '../load/reservation-table.ts';
 import { localReport } from '../load/local-load.ts';
 import type { PendingRequest } from './resource-request.ts';
@@ -15,7 +16,8 @@ import { closeSharedGpus, tryFit, getFreeResources, subtractRequest } from './fr
 
 /**
  * How long a dispatcher has to accept or decline an offer. That takes under 1 ms on a LAN, but a
- * busy dispatcher may need longer.
+ * busy dispatcher may need longer. A distant one gets the delay of its link twice in addition: for
+ * the round trip, and for collecting other offers (`offers.ts`).
  */
 const OFFER_TIMEOUT_MS = 1000;
 /**
@@ -84,7 +86,8 @@ export function makeOffers({ state, nowMs }: Context): readonly Offer[] {
       };
       // Without a reservation, the same offer would be repeated endlessly.
       if (!reserve(reservations, reservation, nowMs)) continue;
-      newOffers.push({ dispatcher, job, gpus, untilMs: nowMs + OFFER_TIMEOUT_MS });
+      const delayMs = linkDelayMs(state.roundTrips, dispatcher, nowMs);
+      newOffers.push({ dispatcher, job, gpus, untilMs: nowMs + OFFER_TIMEOUT_MS + 2 * delayMs });
     }
     if (gpus || hasClaim) subtractRequest(free, resources, gpus);
     if (!gpus && resources.gpus > 0 && nowMs - sinceMs > STARVATION_MS)

@@ -5,6 +5,7 @@
  */
 import type { Context, DaemonState } from '../daemon-state.ts';
 import type { GrantedGpu } from '../gpus.ts';
+import { linkDelayMs } from '../gossip/round-trips.ts';
 import { sendPacket } from '../gossip/send.ts';
 import { requestReservation } from '../jobs/reservations.ts';
 import { cancelReservation } from '../load/reservation-table.ts';
@@ -12,19 +13,23 @@ import { removeOffer } from './node-queue.ts';
 import { gpuShareCost, listNodeGpus } from './free-resources.ts';
 import type { PendingJob } from './queue-state.ts';
 
-/** How long to collect competing offers. Nodes on a LAN respond within this time of each other. */
+/**
+ * How long to collect competing offers. Nodes on a LAN respond within this time of each other. Distant
+ * nodes do not, so the delay of the offering node's link is added.
+ */
 const OFFER_WINDOW_MS = 2;
 
 /** Records a node's offer for a pending job, and schedules the choice among its offers. */
 export function addOffer(
+  { state, nowMs }: Context,
   pending: PendingJob,
   node: number,
   gpus: readonly GrantedGpu[],
-  nowMs: number,
 ): void {
   pending.offers.set(node, gpus);
+  const delayMs = node === state.cluster.self.id ? 0 : linkDelayMs(state.roundTrips, node, nowMs);
   // All CPUs are equivalent, so there is no better offer to wait for.
-  const chooseAtMs = gpus.length === 0 ? nowMs : nowMs + OFFER_WINDOW_MS;
+  const chooseAtMs = gpus.length === 0 ? nowMs : nowMs + OFFER_WINDOW_MS + delayMs;
   pending.chooseAtMs = Math.min(pending.chooseAtMs, chooseAtMs);
 }
 

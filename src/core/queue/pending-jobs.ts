@@ -142,10 +142,10 @@ export function receiveOffer(
   job: number,
   gpus: readonly GrantedGpu[],
 ): void {
-  const { state, nowMs } = context;
+  const { state } = context;
   const { id: node } = state.roster.nodes[nodeIndex]!;
   const pending = state.pendingJobs.get(job);
-  if (pending) addOffer(pending, node, gpus, nowMs);
+  if (pending) addOffer(context, pending, node, gpus);
   else if (state.jobs.get(job)?.node !== node) declineOffer(context, node, job);
   chooseOffers(context);
   // Resend the pending requests to the node, so that the node knows which job is next.

@@ -79,6 +79,8 @@ const replySchema = v.variant('op', [
     destination,
     /** True if the chosen node is the daemon's own. */
     isLocal: v.boolean(),
+    /** The round-trip time to a remote node. */
+    rttMs: v.exactOptional(nonNegative),
     /** The node's `nice=` attribute in the cluster file. */
     nice: v.exactOptional(unsigned),
     /** The only GPUs that the job may use. */

@@ -57,6 +57,8 @@ const layouts: { readonly [T in FrameType]: { readonly [field: string]: FieldKin
   accepted: { node: 'text' },
   background: {},
   continued: {},
+  'list-warm': {},
+  warm: { node: 'text' },
   'input-offset': { method: 1, offset: 8 },
   connection: { isConnected: 1 },
 };

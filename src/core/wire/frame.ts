@@ -89,7 +89,7 @@ export type Stream = 0 | 1 | 2 | 3;
 export type Frame =
   | { readonly type: 'hello'; readonly version: number; readonly capabilities: number }
   | { readonly type: 'request' | 'start' | 'changed' | 'modes'; readonly fields: Uint8Array }
-  | { readonly type: 'placed' | 'run-local' | 'accepted'; readonly node: string }
+  | { readonly type: 'placed' | 'run-local' | 'accepted' | 'warm'; readonly node: string }
   | { readonly type: 'lock'; readonly lock: string }
   | { readonly type: 'lock-result'; readonly isAcquired: number }
   | { readonly type: 'started'; readonly pid: number }
@@ -107,6 +107,7 @@ export type Frame =
   | { readonly type: 'error'; readonly message: string }
   | { readonly type: 'abandon' | 'ping' | 'pong' | 'keys' | 'background' | 'continued' }
   | { readonly type: 'timed-out' }
+  | { readonly type: 'list-warm' }
   | { readonly type: 'exit-pending'; readonly final: FinalFrame }
   | { readonly type: 'heartbeat'; readonly leaseMs: number }
   | { readonly type: 'clock'; readonly timeMs: number }
@@ -203,6 +204,9 @@ export const frameTypes: { readonly [T in FrameType]: number } = {
   fragment: 39,
   /** The command runs again after STOPPED. */
   continued: 40,
+  /** From dshctl, in place of REQUEST. The agent sends WARM for each warm node, and then closes. */
+  'list-warm': 44,
+  warm: 45,
 };
 
 /** Returns the time between SIGTERM and SIGKILL for a command whose lease has expired. */

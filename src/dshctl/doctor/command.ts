@@ -1,13 +1,16 @@
 /** Implements `dshctl doctor`, which finds problems in the cluster and suggests fixes. */
 import { explainUnknownNode } from '../../core/cluster/cluster.ts';
+import type { NodeStatus } from '../../core/wire/control.ts';
 import { connectDaemon } from '../../system/control-client.ts';
 import { exitError, exitStatuses } from '../exit-status.ts';
 import { resolveRemoteShell, type ShellOptions } from '../remote-shell.ts';
 import type { Host } from '../remote-command.ts';
 import { print, printJson } from '../output.ts';
 import { findLocalName, listMembers, readIfExists, readClusterFiles } from '../up/cluster-files.ts';
+import { queryWarmNodes } from '../warm-nodes.ts';
 import { checks } from './checks.ts';
 import { formatFindings, diagnose } from './diagnose.ts';
+import { formatLinks, listLinks } from './links.ts';
 
 interface DoctorOptions extends ShellOptions {
   readonly directory?: string;
@@ -20,11 +23,15 @@ interface DoctorOptions extends ShellOptions {
  */
 export async function doctor(nodes: readonly string[], options: DoctorOptions): Promise<number> {
   const shell = resolveRemoteShell(options);
-  const hosts = await findHosts(nodes);
+  const firstStatuses = await queryDaemonNodes();
+  const hosts = findHosts(nodes, firstStatuses);
   const findings = await diagnose(hosts, shell, options.directory);
   const names = hosts.map(({ name }) => name);
-  if (options.json) printJson({ nodes: names, checks: Object.keys(checks), findings });
-  else print(formatFindings(findings, hosts.length));
+  // Ask the daemon again, because `diagnose` may have opened tunnels.
+  const statuses = (firstStatuses && (await queryDaemonNodes(await queryWarmNodes()))) ?? [];
+  const links = listLinks(statuses.filter(({ name }) => names.includes(name)));
+  if (options.json) printJson({ nodes: names, links, checks: Object.keys(checks), findings });
+  else print(formatLinks(links) + formatFindings(findings, hosts.length));
   return findings.length === 0 ? exitStatuses.success : exitStatuses.failure;
 }
 
@@ -33,10 +40,14 @@ export async function doctor(nodes: readonly string[], options: DoctorOptions): 
  *
  * @throws A usage error if a name is unknown.
  */
-async function findHosts(names: readonly string[]): Promise<readonly Host[]> {
+function findHosts(
+  names: readonly string[],
+  statuses: readonly NodeStatus[] | undefined,
+): readonly Host[] {
   const clusterFileText = readClusterFiles().cluster || readIfExists('/etc/dsh/cluster');
   const all =
-    (await queryDaemonHosts()) ?? listMembers([], findLocalName(clusterFileText), clusterFileText);
+    statuses?.map(({ name, destination, self }) => ({ name, destination, isLocal: self })) ??
+    listMembers([], findLocalName(clusterFileText), clusterFileText);
   const known = all.map(({ name }) => name);
   const unknownName = names.find((name) => !known.includes(name));
   if (unknownName !== undefined) {
@@ -51,13 +62,13 @@ async function findHosts(names: readonly string[]): Promise<readonly Host[]> {
  * Returns the daemon's node list, or undefined on failure. The `daemon` check reports the failure
  * later.
  */
-async function queryDaemonHosts(): Promise<readonly Host[] | undefined> {
+async function queryDaemonNodes(
+  warmNodes?: readonly string[],
+): Promise<readonly NodeStatus[] | undefined> {
   const daemon = await connectDaemon();
   try {
-    const nodes = await daemon?.nodes();
-    return nodes
-      ?.map(({ name, destination, self }) => ({ name, destination, isLocal: self }))
-      .toSorted((a, b) => (a.name < b.name ? -1 : 1));
+    const nodes = await daemon?.nodes(warmNodes);
+    return nodes?.toSorted((a, b) => (a.name < b.name ? -1 : 1));
   } catch {
     return undefined;
   } finally {

@@ -4,6 +4,7 @@
 import { readUser } from '../../system/user.ts';
 import { exitStatuses, exitError } from '../exit-status.ts';
 import { withDaemon } from '../daemon-client.ts';
+import { queryWarmNodes } from '../warm-nodes.ts';
 import { openFullScreenTerminal } from './terminal.ts';
 import type { SortField } from '../node-order.ts';
 import { detectScreen } from '../screen.ts';
@@ -83,9 +84,10 @@ async function runEventLoop(initial: TopState, intervalMs: number): Promise<void
 
 /** Queries the daemon, and returns a function that applies the result, or the error, to a state. */
 async function pollDaemon(): Promise<(state: TopState) => TopState> {
+  const warmNodes = await queryWarmNodes();
   try {
     return await withDaemon(async (daemon) => {
-      const [nodes, jobs] = await Promise.all([daemon.nodes(), daemon.jobs()]);
+      const [nodes, jobs] = await Promise.all([daemon.nodes(warmNodes), daemon.jobs()]);
       return (state) => applyPollResult(state, nodes, jobs);
     });
   } catch (error) {

@@ -157,9 +157,12 @@ function jobKey({ job }: Job): string {
   return `job ${job}`;
 }
 
-function fingerprintNode({ state, load, cpus, jobs, freeBytes, totalBytes, gpus }: Node): string {
+function fingerprintNode(node: Node): string {
+  const { state, load, cpus, jobs, freeBytes, totalBytes, rttMs = 0, gpus } = node;
   const freeMiB = Math.round(freeBytes / 2 ** 20);
-  const metrics = [state, load.toFixed(2), cpus, jobs, freeMiB, totalBytes].join(' ');
+  const metrics = [state, load.toFixed(2), cpus, jobs, freeMiB, totalBytes, Math.round(rttMs)].join(
+    ' ',
+  );
   return gpus === undefined ? metrics : metrics + JSON.stringify(gpus);
 }
 

@@ -94,7 +94,7 @@ describe('dsh over ssh', { tags: ['openssh-server', 'openssh-client'] }, () => {
     );
     expect(explanation.stderr).toMatch(/nodes usable, .*; skipped: 1 excluded by -x .* \(h1\)$/m);
     expect(explanation.stderr).toMatch(
-      /^dsh: node +cost +load +cpus +free +load source +cost terms +note$/m,
+      /^dsh: node +cost +load +cpus +free +rtt +warm +load source +cost terms +note$/m,
     );
     for (const host of ['h2', 'h3']) {
       expect(explanation.stderr).toMatch(

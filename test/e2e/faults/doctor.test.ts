@@ -28,7 +28,9 @@ describe('dshctl doctor', { tags: ['root', 'openssh-server', 'gcc'] }, () => {
   test('reports no problems in a healthy cluster and leaves no files behind', async () => {
     expect(await fixture.runDoctor()).toMatchObject({
       status: 0,
-      stdout: expect.stringMatching(/^3 nodes, \d+ checks: no problems\n$/),
+      stdout: expect.stringMatching(
+        /^round-trip time .* warm\n3 nodes, \d+ checks: no problems\n$/,
+      ),
       stderr: '',
     });
     expect(readdirSync(`${directory}/shared`)).toEqual([]);
