@@ -1,10 +1,16 @@
 /* Computes when leases expire. */
 #include "lease.h"
 
+#include <stdio.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <unistd.h>
+
 #include "clock.h"
+#include "descriptors.h"
 #include "frame.h"
 
-enum { GRACE_MS_MIN = 1000, GRACE_MS_MAX = 30000, LEASE_PER_GRACE = 8 };
+enum { GRACE_MS_MIN = 1000, GRACE_MS_MAX = 30000, LEASE_PER_GRACE = 8, IDLE_SLOT_COUNT = 4 };
 
 void record_heartbeat(struct heartbeats *heartbeats)
 {
@@ -25,4 +31,18 @@ int lease_grace_ms(uint64_t lease_ms)
 	return grace_ms < GRACE_MS_MIN   ? GRACE_MS_MIN
 	       : grace_ms > GRACE_MS_MAX ? GRACE_MS_MAX
 	                                 : (int)grace_ms;
+}
+
+/* A slot is the name of an abstract socket, which needs no directory and disappears with its process. */
+int claim_idle_slot(void)
+{
+	int slot = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	for (int i = 0; i < IDLE_SLOT_COUNT; i += 1) {
+		struct sockaddr_un address = {.sun_family = AF_UNIX};
+		snprintf(address.sun_path + 1, sizeof address.sun_path - 1, "dsh-idle/%u/%d", getuid(), i);
+		if (bind(slot, (struct sockaddr *)&address, sizeof address) == 0)
+			return slot;
+	}
+	close_descriptor(&slot);
+	return -1;
 }

@@ -21,5 +21,11 @@ void record_heartbeat(struct heartbeats *heartbeats);
 int64_t lease_deadline_ms(const struct heartbeats *heartbeats, uint64_t lease_ms);
 /* Returns the time between SIGTERM and SIGKILL for a command whose lease has expired. */
 int lease_grace_ms(uint64_t lease_ms);
+/*
+ * Claims one of the few slots for a user's idle runners that have lost their agents. Without this limit, callers
+ * that never return, such as CI containers, would each leave a runner for hours. Returns a descriptor that holds
+ * the slot, or -1 if none is free.
+ */
+int claim_idle_slot(void);
 
 #endif

@@ -10,6 +10,7 @@
 #include "bytes.h"
 #include "clock.h"
 #include "command.h"
+#include "descriptors.h"
 #include "diagnostic.h"
 #include "directory-check.h"
 #include "priority.h"
@@ -18,7 +19,7 @@
 #include "link.h"
 #include "memory.h"
 
-enum { LEASE_CHECK_MS = 500 };
+enum { LEASE_CHECK_MS = 500, IDLE_LEASE_CHECK_MS = 30 * 1000 };
 
 struct runner {
 	struct link link;
@@ -31,6 +32,9 @@ struct runner {
 	struct heartbeats heartbeats;
 	/* How long the runner waits for the agent once it has no jobs, or 0 for no limit. */
 	uint64_t lease_ms;
+	/* By how much that lease may still be extended, and the slot that an extension holds, or -1. */
+	uint64_t idle_lease_ms;
+	int idle_slot;
 	struct mount_tracker mount_tracker;
 	struct supervisor_pool pool;
 };
@@ -78,6 +82,7 @@ static void on_start(struct runner *runner, const struct frame *frame)
 	}
 	if (command.min_nice < 0)
 		command.min_nice = command.is_directory_check ? 0 : default_min_nice();
+	runner->idle_lease_ms = 0;
 	if (runner->lease_ms < command.lease_ms)
 		runner->lease_ms = command.lease_ms;
 	/* An outage has delayed this frame, and the agent may already have run the command elsewhere. */
@@ -114,6 +119,8 @@ static bool on_frame(struct runner *runner, const struct frame *frame)
 	case FRAME_HEARTBEAT:
 		record_heartbeat(&runner->heartbeats);
 		runner->lease_ms = read_u64(frame->payload);
+		runner->idle_lease_ms = read_u64(frame->payload + 8);
+		close_descriptor(&runner->idle_slot);
 		link_send(&runner->link, 0, FRAME_HEARTBEAT, frame->payload, frame->length);
 		return true;
 	case FRAME_START:
@@ -179,6 +186,15 @@ static int64_t next_expiry_ms(const struct runner *runner)
 	return earliest_ms;
 }
 
+static bool extend_idle_lease(struct runner *runner)
+{
+	if (runner->idle_lease_ms == 0 || (runner->idle_slot = claim_idle_slot()) < 0)
+		return false;
+	runner->lease_ms += runner->idle_lease_ms;
+	runner->idle_lease_ms = 0;
+	return true;
+}
+
 /* Terminates the jobs whose leases have expired. Returns false if the runner's own lease has. */
 static bool enforce_leases(struct runner *runner)
 {
@@ -188,7 +204,17 @@ static bool enforce_leases(struct runner *runner)
 	for (size_t i = 0; i < runner->job_count; i += 1)
 		if (lease_deadline_ms(&runner->heartbeats, runner->jobs[i]->lease_ms) <= time_ms)
 			job_expire(runner->jobs[i], &runner->link);
-	return runner->job_count > 0;
+	return runner->job_count > 0 || extend_idle_lease(runner);
+}
+
+/* The timeout of poll(2) does not advance during a suspend, so the leases are checked at intervals. */
+static int lease_check_ms(const struct runner *runner)
+{
+	int64_t expiry_ms = next_expiry_ms(runner);
+	if (expiry_ms == NEVER)
+		return -1;
+	bool is_idle = runner->job_count == 0 && expiry_ms - boot_time_ms() > IDLE_LEASE_CHECK_MS;
+	return is_idle ? IDLE_LEASE_CHECK_MS : LEASE_CHECK_MS;
 }
 
 /* Waits for events. Returns the watch list index of the link's input, or -1. */
@@ -198,8 +224,7 @@ static int wait_for_events(struct runner *runner)
 	struct link *link = &runner->link;
 	list->count = 0;
 	list->has_immediate_work = false;
-	/* The timeout of poll(2) does not advance during a suspend, so check the leases at intervals. */
-	list->wait_ms = next_expiry_ms(runner) == NEVER ? -1 : LEASE_CHECK_MS;
+	list->wait_ms = lease_check_ms(runner);
 	/*
 	 * The link's output is always at index 0, even with nothing to write, so that poll(2) reports when the
 	 * agent closes it.
@@ -247,7 +272,8 @@ static void free_runner(struct runner *runner)
 bool serve_agent(int input, int output)
 {
 	struct runner runner = {.link = {.input = input, .output = output},
-	                        .heartbeats = {boot_time_ms(), boot_time_ms()}};
+	                        .heartbeats = {boot_time_ms(), boot_time_ms()},
+	                        .idle_slot = -1};
 	enum link_state state;
 	mount_tracker_open(&runner.mount_tracker);
 	send_hello(&runner.link);

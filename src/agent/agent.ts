@@ -21,7 +21,8 @@ import { withoutRequestVariables } from './request.ts';
 import { createSharingDetector } from './filesystem/shared-filesystems.ts';
 import { createFileForwarding } from './filesystem/file-forwarding.ts';
 import { createTransportRecords } from './transport/orphans.ts';
-import { listenAt } from './transport/listener.ts';
+import { listenAt, POLL_INTERVAL_MS } from './transport/listener.ts';
+import { createLifetime, LONG_IDLE_MS } from './lifetime.ts';
 
 interface AgentOptions {
   readonly socketPath: string;
@@ -49,12 +50,10 @@ export interface Agent {
 }
 
 const CONNECT_TIMEOUT_MS = 15_000;
-const IDLE_TIMEOUT_SECONDS = 600;
-/** The idle timeout of an agent that has no open channel. */
-const IDLE_TIMEOUT_WITHOUT_CHANNELS_SECONDS = 5;
+const LONG_IDLE_POLL_INTERVAL_MS = 60_000;
 
 /**
- * Runs an agent until it has been idle for DSH_AGENT_IDLE seconds or receives a terminating signal.
+ * Runs an agent until it has been idle for too long (`lifetime.ts`) or receives a terminating signal.
  */
 export async function runAgent(options: AgentOptions): Promise<void> {
   const agent = await startAgent(options);
@@ -74,11 +73,12 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   const environment = { ...options.environment };
   const transportRecords = createTransportRecords(socketPath, connectTimeoutMs);
   const warmNodes = createWarmNodes();
+  const lifetime = createLifetime(environment['DSH_AGENT_IDLE']);
   const services: Services = {
     transportRecords,
     placer: createPlacer(withoutRequestVariables(environment), warmNodes),
     buildThrottle: createBuildThrottle(),
-    channels: createChannelPool(connectTimeoutMs, transportRecords),
+    channels: createChannelPool(connectTimeoutMs, lifetime.idleTimeoutMs, transportRecords),
     sharingDetector: createSharingDetector(
       createSentinelFiles(socketPath),
       createDeviceMutex(),
@@ -108,20 +108,15 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
       });
       clients.add(client);
     },
-    isIdle() {
-      if (channels.isInUse()) lastUsedMs = performance.now();
-      // Without a channel there is no ssh connection worth keeping open, so exit soon. This matters
-      // in a sandbox with a private /tmp, where every command starts a new agent.
-      const defaultSeconds =
-        channels.counts().channels > 0
-          ? IDLE_TIMEOUT_SECONDS
-          : IDLE_TIMEOUT_WITHOUT_CHANNELS_SECONDS;
-      const configuredSeconds = Number(environment['DSH_AGENT_IDLE'] || defaultSeconds);
+    onPoll() {
+      if (clients.size > 0 || channels.isInUse()) lastUsedMs = performance.now();
       const idleMs = performance.now() - lastUsedMs;
-      return (
-        clients.size === 0 &&
-        idleMs >= (configuredSeconds >= 0 ? configuredSeconds : defaultSeconds) * 1000
-      );
+      const isUnused = clients.size === 0;
+      if (isUnused && lifetime.isOver(idleMs, channels.counts().channels > 0)) return undefined;
+      if (idleMs < LONG_IDLE_MS) return POLL_INTERVAL_MS;
+      // This also stops the maintenance of tunnels, which could log in.
+      placer.close();
+      return LONG_IDLE_POLL_INTERVAL_MS;
     },
     onClose() {
       isListening = false;

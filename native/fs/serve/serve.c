@@ -30,6 +30,8 @@ enum {
 	 */
 	EVENT_BATCH_MS = 2,
 	PERIODIC_WORK_MS = 1000,
+	/* While no process uses the mount, the only work is to leave watches to other servers. */
+	IDLE_PERIODIC_WORK_MS = 15 * 1000,
 };
 
 /* The state of the event loop. */
@@ -130,7 +132,8 @@ static bool poll_once(struct session *session)
 		[MOUNT_TABLE] = {.fd = session->mountinfo, .events = POLLPRI},
 		[WAKEUP] = {.fd = server->wakeup, .events = POLLIN},
 	};
-	int wait_ms = min_timeout_ms(ms_until(session->next_periodic_work_ms),
+	int idle_delay_ms = server->policy.is_suspended ? IDLE_PERIODIC_WORK_MS - PERIODIC_WORK_MS : 0;
+	int wait_ms = min_timeout_ms(ms_until(session->next_periodic_work_ms + idle_delay_ms),
 	                             ms_until(session->barrier_deadline_ms));
 	if (poll(watched, COUNT, min_timeout_ms(wait_ms, batch_ms == 0 ? -1 : batch_ms)) < 0)
 		return errno == EINTR;

@@ -83,6 +83,7 @@ export interface Placer {
   listNodes(request: JobRequest, excluded?: readonly string[]): Promise<readonly NodeLoad[]>;
   /** Returns the local node's name in the cluster, or the hostname if no daemon is running. */
   getLocalNodeName(request: JobRequest): Promise<string>;
+  /** Closes the connections to daemons. A later request opens a new one. */
   close(): void;
 }
 
@@ -174,6 +175,7 @@ export function createPlacer(environment: NodeJS.ProcessEnv, warmNodes: WarmNode
     },
     close() {
       for (const daemon of daemonConnections.values()) daemon.close();
+      daemonConnections.clear();
     },
   };
 }

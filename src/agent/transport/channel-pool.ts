@@ -42,8 +42,13 @@ const PROBE_TIMEOUT_MS = 3000;
  * Creates an empty channel pool.
  *
  * @param timeoutMs The longest time for a login.
+ * @param idleLeaseMs How long an outage an idle channel survives.
  */
-export function createChannelPool(timeoutMs: number, records: TransportRecords): ChannelPool {
+export function createChannelPool(
+  timeoutMs: number,
+  idleLeaseMs: number,
+  records: TransportRecords,
+): ChannelPool {
   // Holds promises, so that concurrent jobs for one node share a connection attempt.
   const channelAttempts = new Map<string, Promise<Channel>>();
   const openChannels = new Set<Channel>();
@@ -56,7 +61,11 @@ export function createChannelPool(timeoutMs: number, records: TransportRecords):
   }
 
   function startAttempt(key: string, target: SshTarget): Promise<Channel> {
-    const attempt = openChannel(target, { timeoutMs, shutdown: shutdown.signal, records });
+    const attempt = openChannel(
+      target,
+      { timeoutMs, shutdown: shutdown.signal, records },
+      idleLeaseMs,
+    );
     channelAttempts.set(key, attempt);
     const whenClosed = attempt.then(async (channel) => {
       openChannels.add(channel);
@@ -78,8 +87,10 @@ export function createChannelPool(timeoutMs: number, records: TransportRecords):
         const attempt = channelAttempts.get(key) ?? startAttempt(key, target);
         const channel = await attempt;
         channel.updateTarget(target);
-        const isPatient = isOnlyChoice && channel.hasLeases();
-        if (await channel.isResponsive(isPatient ? timeoutMs : PROBE_TIMEOUT_MS)) return channel;
+        const isResponsive = channel.hasLeases()
+          ? channel.isResponsive(isOnlyChoice ? timeoutMs : PROBE_TIMEOUT_MS)
+          : channel.wake(PROBE_TIMEOUT_MS);
+        if (await isResponsive) return channel;
         if (channel.hasLeases() && !channel.isClosed())
           throw new Error('the connection is lost; dsh is trying to reconnect');
         channel.close('the existing connection did not respond');

@@ -13,7 +13,7 @@ import type { LeaseHolder } from './leases.ts';
 import type { SshTarget } from './ssh.ts';
 import { startTransport, type Transport, type TransportContext } from './transport.ts';
 
-/** A channel to the runner on one node. It stays open through outages while it has leases. */
+/** A channel to the runner on one node. It stays open through outages until its leases expire. */
 export interface Channel extends Connection, Pick<Transport, 'getStreamArgv' | 'updateTarget'> {
   /** Resolves with a one-line reason when the channel has closed. */
   readonly closed: Promise<string>;
@@ -55,10 +55,15 @@ export interface RemoteJob {
 const LOGIN_ROUND_TRIPS = 30;
 
 /** Opens a channel. Rejects with the reason why the node is unreachable. */
-export async function openChannel(target: SshTarget, context: TransportContext): Promise<Channel> {
+export async function openChannel(
+  target: SshTarget,
+  context: TransportContext,
+  idleLeaseMs: number,
+): Promise<Channel> {
   const timeoutMs = context.timeoutMs + LOGIN_ROUND_TRIPS * Math.floor(target.rttMs ?? 0);
   const { channel, version } = createChannel(
     await startTransport(target, { ...context, timeoutMs }),
+    idleLeaseMs,
   );
   const timer = setTimeout(
     channel.close,
@@ -78,7 +83,10 @@ export async function openChannel(target: SshTarget, context: TransportContext):
 }
 
 /** Wraps a transport in a channel. `version` resolves when the runner's HELLO arrives. */
-function createChannel(transport: Transport): { channel: Channel; version: Promise<number> } {
+function createChannel(
+  transport: Transport,
+  idleLeaseMs: number,
+): { channel: Channel; version: Promise<number> } {
   /** The jobs by their number on this channel. Number 0 marks frames about the channel itself. */
   const jobs = new Map<number, ActiveJob>();
   let lastJobNumber = 0;
@@ -106,7 +114,7 @@ function createChannel(transport: Transport): { channel: Channel; version: Promi
     onClose: (reason) => close(reason.startsWith('protocol error') ? reason : undefined),
   });
   link.send(0, { type: 'hello', version: PROTOCOL_VERSION, capabilities: 0 });
-  const connection = monitorConnection(transport, (frame) => link.send(0, frame));
+  const connection = monitorConnection(transport, (frame) => link.send(0, frame), idleLeaseMs);
   const closed = transport.exited.then((reason) => {
     isClosed = true;
     connection.close(reason);
@@ -115,6 +123,7 @@ function createChannel(transport: Transport): { channel: Channel; version: Promi
   const channel: Channel = {
     ...connection,
     isResponsive: async (timeoutMs) => !isClosed && connection.isResponsive(timeoutMs),
+    wake: async (timeoutMs) => !isClosed && connection.wake(timeoutMs),
     isClosed: () => isClosed,
     closed,
     getStreamArgv: transport.getStreamArgv,

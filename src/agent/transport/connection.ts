@@ -1,10 +1,11 @@
 /**
  * Keeps a transport connected for as long as any lease on it lasts: detects outages, reconnects,
- * informs the leases' holders, and expires their leases.
+ * informs the leases' holders, and expires their leases. `dormancy.ts` covers the time without leases.
  */
 import type { Frame } from '../../core/wire/frame.ts';
+import { createDormancy, DORMANT_LEASE_MS } from './dormancy.ts';
 import { createHeartbeatMonitor } from './heartbeat.ts';
-import { createLeases, type LeaseHolder, SHORT_LEASE_MS } from './leases.ts';
+import { createLeases, type LeaseHolder, type Leases } from './leases.ts';
 import type { Reconnector } from './login-set.ts';
 import type { Transport } from './transport.ts';
 
@@ -14,6 +15,13 @@ export interface Connection {
   isConnected(): boolean;
   /** Returns true if the runner has sent a frame recently, or responds in time. */
   isResponsive(timeoutMs: number): Promise<boolean>;
+  /**
+   * Prepares a connection without leases for a command, and logs in again if necessary. Resolves
+   * with false if the runner is gone, or does not respond in time although the node does.
+   *
+   * @throws The reason why the login has failed. A later call may still succeed.
+   */
+  wake(timeoutMs: number): Promise<boolean>;
   /** Returns true if the runner responds in time from now on. */
   probe(timeoutMs: number): Promise<boolean>;
   /** Keeps the channel open through outages up to this long. Returns a function that ends that. */
@@ -36,16 +44,19 @@ const OUTAGE_SILENCE_MS = 4000;
  * Starts monitoring a transport.
  *
  * @param send Sends a frame about the channel itself to the runner.
+ * @param idleLeaseMs How long an outage the transport survives without any other lease.
  */
 export function monitorConnection(
   transport: Omit<Reconnector, 'updateTarget'> & Pick<Transport, 'stop'>,
   send: (frame: Frame) => void,
+  idleLeaseMs: number,
 ): Connection & ConnectionControl {
   const leases = createLeases();
   const hasLeases = (): boolean => leases.getHolders().length > 0;
   let isConnected = true;
   /** The latest reason why a login has ended during this outage. */
   let lastError = '';
+  let isClosed = false;
 
   function setConnected(value: boolean): void {
     if (isConnected === value) return;
@@ -55,15 +66,18 @@ export function monitorConnection(
   }
 
   const heartbeat = createHeartbeatMonitor({
-    sendHeartbeat: () => send({ type: 'heartbeat', leaseMs: leases.getChannelLeaseMs() }),
+    sendHeartbeat: () => send(createHeartbeat(leases, idleLeaseMs)),
     onInterval(silenceMs) {
       if (silenceMs >= OUTAGE_SILENCE_MS) setConnected(false);
+      if (!hasLeases()) return dormancy.onIdleInterval();
       if (isConnected) return;
       leases.expire(silenceMs, lastError);
-      if (hasLeases() || silenceMs < SHORT_LEASE_MS) transport.reconnect();
+      if (hasLeases()) transport.reconnect();
       else transport.stop('the connection was lost');
     },
   });
+  const dormancy = createDormancy(transport, heartbeat, idleLeaseMs);
+  const isFresh = (): boolean => isConnected && transport.hasLogin() && heartbeat.hasRecentFrame();
 
   function probe(timeoutMs: number): Promise<boolean> {
     send({ type: 'ping' });
@@ -76,15 +90,16 @@ export function monitorConnection(
       for (const holder of leases.getHolders())
         holder.onProblem?.(`cannot log in again: ${reason}`);
     lastError = reason;
-    transport.reconnect();
+    if (hasLeases()) transport.reconnect();
   });
 
   return {
     isConnected: () => isConnected,
-    isResponsive: async (timeoutMs) =>
-      (isConnected && transport.hasLogin() && heartbeat.hasRecentFrame()) || probe(timeoutMs),
+    isResponsive: async (timeoutMs) => isFresh() || probe(timeoutMs),
+    wake: async (timeoutMs) => isFresh() || ((await dormancy.wake(timeoutMs)) && !isClosed),
     probe,
     acquireLease(leaseMs, holder) {
+      dormancy.recordUse();
       if (!isConnected) holder.onConnectionChange?.(false);
       return leases.acquire(leaseMs, holder);
     },
@@ -97,8 +112,15 @@ export function monitorConnection(
       setConnected(true);
     },
     close(reason) {
+      isClosed = true;
       heartbeat.stop();
       leases.close(reason, heartbeat.getElapsedMs());
     },
   };
+}
+
+function createHeartbeat(leases: Leases, idleLeaseMs: number): Frame {
+  return leases.getHolders().length > 0
+    ? { type: 'heartbeat', leaseMs: leases.getChannelLeaseMs(), idleLeaseMs: 0 }
+    : { type: 'heartbeat', leaseMs: DORMANT_LEASE_MS, idleLeaseMs };
 }

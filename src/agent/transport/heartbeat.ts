@@ -17,6 +17,13 @@ export interface HeartbeatMonitor {
   getElapsedMs(): number;
   /** Resolves with whether another frame arrives in time. */
   waitForFrame(timeoutMs: number): Promise<boolean>;
+  /** Changes to one heartbeat per DORMANT_HEARTBEAT_MS, which is too rare to maintain a command's lease. */
+  slowDown(): void;
+  /**
+   * Returns to the normal rate, and resolves once the runner would accept a command with a short lease.
+   * The result of an earlier call then never resolves.
+   */
+  renew(): Promise<void>;
   /** Stops monitoring, because the channel has closed. */
   stop(): void;
 }
@@ -27,6 +34,8 @@ interface HeartbeatHandlers {
   onInterval(silenceMs: number): void;
 }
 
+/** Frequent enough to keep the connection in the tables of routers and firewalls. */
+export const DORMANT_HEARTBEAT_MS = 60_000;
 const RECENT_MS = 2 * HEARTBEAT_MS;
 /**
  * A heartbeat renews the lease only as of the previous echo (`frame.ts`), which may itself predate
@@ -40,36 +49,43 @@ export function createHeartbeatMonitor(handlers: HeartbeatHandlers): HeartbeatMo
   let silentIntervals = 0;
   // Only the wall clock advances while the computer is suspended.
   let lastFrameMs = Date.now();
-  let isEchoPending = false;
-  let catchUpCount = 0;
   let isStopped = false;
+  let isDormant = false;
+  const exchange = createExchange(handlers.sendHeartbeat);
+  let timer = setInterval(onInterval, HEARTBEAT_MS);
+  exchange.beat();
 
-  function sendHeartbeat(): void {
-    isEchoPending = true;
-    handlers.sendHeartbeat();
-  }
-
-  const timer = setInterval(() => {
-    if (isEchoPending) catchUpCount = CATCH_UP_COUNT;
-    else sendHeartbeat();
+  function onInterval(): void {
+    exchange.beat();
     silentIntervals += 1;
     handlers.onInterval((silentIntervals - 1) * HEARTBEAT_MS);
-  }, HEARTBEAT_MS);
-  sendHeartbeat();
+  }
+
+  function setDormant(value: boolean): void {
+    if (isDormant === value || isStopped) return;
+    isDormant = value;
+    clearInterval(timer);
+    timer = setInterval(onInterval, isDormant ? DORMANT_HEARTBEAT_MS : HEARTBEAT_MS);
+  }
 
   return {
     recordFrame(isHeartbeat) {
       silentIntervals = 0;
-      if (Date.now() - lastFrameMs >= RECENT_MS) catchUpCount = CATCH_UP_COUNT;
+      if (!isDormant && Date.now() - lastFrameMs >= RECENT_MS) exchange.catchUp();
       lastFrameMs = Date.now();
       for (const resolve of waiters) resolve(true);
-      if (!isHeartbeat) return;
-      isEchoPending = false;
-      if (catchUpCount === 0) return;
-      catchUpCount -= 1;
-      sendHeartbeat();
+      if (isHeartbeat) exchange.recordEcho();
     },
-    hasRecentFrame: () => !isStopped && Math.abs(Date.now() - lastFrameMs) < RECENT_MS,
+    hasRecentFrame: () =>
+      !isStopped &&
+      !isDormant &&
+      !exchange.isRenewing() &&
+      Math.abs(Date.now() - lastFrameMs) < RECENT_MS,
+    slowDown: () => setDormant(true),
+    renew() {
+      setDormant(false);
+      return exchange.renew();
+    },
     getElapsedMs: () => Date.now() - lastFrameMs,
     waitForFrame(timeoutMs) {
       if (isStopped) return Promise.resolve(false);
@@ -88,6 +104,44 @@ export function createHeartbeatMonitor(handlers: HeartbeatHandlers): HeartbeatMo
       isStopped = true;
       clearInterval(timer);
       for (const resolve of waiters) resolve(false);
+      exchange.cancelRenewal();
     },
+  };
+}
+
+/** Alternates heartbeats with their echoes, so that at most one is on its way. */
+function createExchange(sendHeartbeat: () => void) {
+  let isEchoPending = false;
+  let catchUpCount = 0;
+  /** The number of echoes that `renew` still waits for. */
+  let missingEchoCount = 0;
+  let onRenewed: (() => void) | undefined;
+  const catchUp = (): void => void (catchUpCount = CATCH_UP_COUNT);
+
+  function beat(): void {
+    if (isEchoPending) return catchUp();
+    isEchoPending = true;
+    sendHeartbeat();
+  }
+
+  return {
+    beat,
+    catchUp,
+    recordEcho(): void {
+      isEchoPending = false;
+      if (catchUpCount > 0) beat();
+      catchUpCount = Math.max(catchUpCount - 1, 0);
+      missingEchoCount = Math.max(missingEchoCount - 1, 0);
+      if (missingEchoCount === 0) onRenewed?.();
+    },
+    renew(): Promise<void> {
+      // The runner may have sent a pending echo long ago, so only the next one counts.
+      missingEchoCount = isEchoPending ? 2 : 1;
+      catchUp();
+      beat();
+      return new Promise((resolve) => void (onRenewed = resolve));
+    },
+    isRenewing: () => missingEchoCount > 0,
+    cancelRenewal: () => onRenewed?.(),
   };
 }

@@ -11,8 +11,8 @@ import { getLeaseGraceMs, LEASE_SLACK_MS } from '../../core/wire/frame.ts';
 /** The default lease of a command. It outlasts a night with the laptop closed. */
 export const DEFAULT_LEASE_MS = 24 * 3_600_000;
 /**
- * The lease of work that is cheaper to repeat than to wait for: recipe commands, the preparation of
- * a command, and an idle channel.
+ * The lease of work that is cheaper to repeat than to wait for: recipe commands, and the preparation
+ * of a command.
  */
 export const SHORT_LEASE_MS = 15_000;
 

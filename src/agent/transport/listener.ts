@@ -21,13 +21,14 @@ interface Listener {
 
 interface ListenerHandlers {
   onConnection(socket: Socket): void;
-  /** Returns whether the listener is no longer needed and should close. */
-  isIdle(): boolean;
+  /** Returns the time until the next call, or undefined if the listener should close. */
+  onPoll(): number | undefined;
   /** Called once, when clients can no longer connect. */
   onClose(): void;
 }
 
-const POLL_INTERVAL_MS = 3000;
+/** The time until the first call of `onPoll`. */
+export const POLL_INTERVAL_MS = 3000;
 
 /**
  * Listens on a Unix socket at `path`, replacing any existing socket. The listener
@@ -47,14 +48,18 @@ export async function listenAt(path: string, handlers: ListenerHandlers): Promis
   renameIntoPlace(path, temporaryPath);
 
   let isClosing = false;
-  const timer = setInterval(() => {
-    if (readSocketIdentity(path) !== identity || handlers.isIdle()) close();
-  }, POLL_INTERVAL_MS);
+  let timer = setTimeout(poll, POLL_INTERVAL_MS);
+
+  function poll(): void {
+    const delayMs = readSocketIdentity(path) === identity ? handlers.onPoll() : undefined;
+    if (delayMs === undefined) close();
+    else timer = setTimeout(poll, delayMs);
+  }
 
   function close(): void {
     if (isClosing) return;
     isClosing = true;
-    clearInterval(timer);
+    clearTimeout(timer);
     if (readSocketIdentity(path) === identity) unlinkSync(path);
     // Clients that connected before the path was removed or replaced are in the accept queue, and
     // closing now would reject them. One event loop iteration accepts the whole queue.

@@ -12,6 +12,8 @@ export interface Reconnector {
   onLoginExit(listener: (exit: LoginExit) => void): void;
   /** Logs in again if that is due. Call it regularly during an outage. Keeps the current ssh. */
   reconnect(): void;
+  /** Logs in again at once, for a new command. Resolves with the failure, if there is one. */
+  resume(): Promise<LoginExit | undefined>;
   /** Records that the outage is over, so that the next one starts without backoff. */
   resetBackoff(): void;
   /** Makes later logins use this target's credentials, since those of an earlier caller may be gone. */
@@ -21,7 +23,7 @@ export interface Reconnector {
 /** The logins of one transport. */
 export interface LoginSet extends Reconnector {
   /** Starts a login. Resolves with undefined once it carries the transport, or with its failure. */
-  logIn(action: LoginAction): Promise<LoginExit | undefined>;
+  logIn(action: LoginAction, mayPrompt?: boolean): Promise<LoginExit | undefined>;
   /**
    * Ends all logins. Resolves with whether the remote end is known to be gone.
    *
@@ -49,8 +51,10 @@ export function createLoginSet(id: string, firstTarget: SshTarget, timeoutMs: nu
   let isClosed = false;
   let isRemoteEndGone = false;
 
-  async function logIn(action: LoginAction): Promise<LoginExit | undefined> {
-    const login = await startLogin(target, action, id, timeoutMs).catch((error: Error) => error);
+  async function logIn(action: LoginAction, mayPrompt = false): Promise<LoginExit | undefined> {
+    const login = await startLogin(target, action, id, timeoutMs, mayPrompt).catch(
+      (error: Error) => error,
+    );
     if (login instanceof Error) return { kind: 'failed', reason: login.message };
     running.add(login);
     void login.exited.then((exit) => {
@@ -82,6 +86,7 @@ export function createLoginSet(id: string, firstTarget: SshTarget, timeoutMs: nu
         schedule.recordResult(failure?.kind ?? 'responded', performance.now()),
       );
     },
+    resume: () => logIn('resume', true),
     resetBackoff() {
       rejectionCount = 0;
       schedule.reset();

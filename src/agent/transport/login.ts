@@ -48,6 +48,7 @@ const endedSlurmJobPattern = /^srun: .*(?:expired|invalid job|already complet)/i
  * Logs in to the target, for the transport `id`. A failure shows in the result's promises.
  *
  * @param timeoutMs How long the remote end may take to respond.
+ * @param mayPrompt Whether ssh may ask the user. Nobody expects that in the middle of a command.
  * @throws If the target is invalid, or no process can be started.
  */
 export async function startLogin(
@@ -55,15 +56,14 @@ export async function startLogin(
   action: LoginAction,
   id: string,
   timeoutMs: number,
+  mayPrompt = false,
 ): Promise<Login> {
   const argv = sshArgv(target, `transport ${action} ${id}`, exitWithoutDshexec(id));
   // ssh gets a socket to the local end, which copies the output up to the preamble to `stdout`.
   const wrapper = action === 'stop' ? [] : [findNativeProgram('dsh-transport'), 'login', id];
-  // Nobody expects a prompt in the middle of a command, even if the first login may show one.
-  const environment =
-    action === 'start'
-      ? target.environment
-      : { ...target.environment, SSH_ASKPASS_REQUIRE: 'never' };
+  const environment = mayPrompt
+    ? target.environment
+    : { ...target.environment, SSH_ASKPASS_REQUIRE: 'never' };
   const child = await spawnWithPipes([...wrapper, ...argv] as typeof argv, environment);
   const getLastErrorLine = trackLastLine(child.stderr);
   const timer = setTimeout(

@@ -78,8 +78,10 @@ export function createTransportRecords(socketPath: string, timeoutMs: number): T
     add(id, { destination, remoteShell, environment: { DSH_EXEC = '' } }) {
       const record = { socketPath, destination, remoteShell, environment: { DSH_EXEC } };
       const creation = createRecord(id, record).catch(() => undefined);
-      return (isRemoteEndGone) =>
+      return (isRemoteEndGone) => {
+        if (!isRemoteEndGone) lastScanMs = -Infinity;
         void creation.then((close) => close?.(isRemoteEndGone)).catch(() => {});
+      };
     },
     stopOrphans(getEnvironment) {
       if (performance.now() - lastScanMs < SCAN_INTERVAL_MS) return;

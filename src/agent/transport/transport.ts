@@ -60,7 +60,7 @@ export async function startTransport(
   });
   shutdown.addEventListener('abort', onShutdown);
   if (shutdown.aborted) onShutdown();
-  const failure = await logins.logIn('start');
+  const failure = await logins.logIn('start', true);
   if (failure) {
     stop(explainFirstFailure(failure.reason));
     throw new Error(await exited);

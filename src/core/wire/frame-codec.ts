@@ -51,7 +51,7 @@ const layouts: { readonly [T in FrameType]: { readonly [field: string]: FieldKin
   changed: { fields: 'bytes' },
   keys: {},
   clock: { timeMs: 8 },
-  heartbeat: { leaseMs: 8 },
+  heartbeat: { leaseMs: 8, idleLeaseMs: 8 },
   modes: { fields: 'bytes' },
   usage: { cpuMs: 4 },
   accepted: { node: 'text' },
@@ -236,7 +236,7 @@ function isValid(frame: Frame): boolean {
   if (frame.type === 'data' || frame.type === 'fragment')
     return frame.bytes.byteLength <= DATA_BYTES_MAX;
   if (frame.type === 'modes') return frame.fields.byteLength === MODES_BYTES;
-  if (frame.type === 'heartbeat') return Number.isSafeInteger(frame.leaseMs);
+  if (frame.type === 'heartbeat') return Number.isSafeInteger(frame.leaseMs + frame.idleLeaseMs);
   if (frame.type === 'clock') return Number.isSafeInteger(frame.timeMs);
   if (frame.type === 'failed') return frame.reason !== undefined;
   return frame.type !== 'exit-pending' || typeof frame.final === 'object';

@@ -32,6 +32,8 @@
  * A heartbeat therefore proves that the agent has received the previous echo, and the runner counts
  * all leases from the time at which it sent that echo. So no delay in the network can make a lease
  * last longer on the runner than on the agent, which counts from the last frame that it received.
+ * When the channel's own lease expires, the runner waits `idleLeaseMs` longer, unless too many of
+ * the user's runners already do (`native/runner/lease.h`).
  *
  * If a channel closes or a lease expires after START, the outcome is unknown and the client gets
  * LOST, unless the command is rerun on another node (`src/agent/retry.ts`). After a rerun, the
@@ -109,7 +111,7 @@ export type Frame =
   | { readonly type: 'timed-out' }
   | { readonly type: 'list-warm' }
   | { readonly type: 'exit-pending'; readonly final: FinalFrame }
-  | { readonly type: 'heartbeat'; readonly leaseMs: number }
+  | { readonly type: 'heartbeat'; readonly leaseMs: number; readonly idleLeaseMs: number }
   | { readonly type: 'clock'; readonly timeMs: number }
   | { readonly type: 'input-offset'; readonly method: number; readonly offset: number }
   | { readonly type: 'connection'; readonly isConnected: 0 | 1 }

@@ -54,7 +54,7 @@ test.concurrent('neither a START nor a heartbeat that an outage has delayed star
 }) => {
   const runner = await startRunner(nativeRunner);
   const file = join(directory, 'started');
-  const heartbeat = { type: 'heartbeat', leaseMs: HOUR_MS } as const;
+  const heartbeat = { type: 'heartbeat', leaseMs: HOUR_MS, idleLeaseMs: 0 } as const;
   const touch = () =>
     runner.start({ arguments: toBytes('touch', file) }, { leaseMs: 2000 }).finalFrame();
   runner.channel.send(heartbeat);
@@ -66,4 +66,27 @@ test.concurrent('neither a START nor a heartbeat that an outage has delayed star
   runner.channel.send(heartbeat);
   expect(await touch()).toEqual({ type: 'exited', status: 0 });
   runner.link.end();
+});
+
+test.concurrent('only a few idle runners wait for agents that have vanished', async ({
+  expect,
+}) => {
+  const runners = await Promise.all(Array.from({ length: 5 }, () => startRunner(nativeRunner)));
+  for (const { channel } of runners)
+    channel.send({ type: 'heartbeat', leaseMs: 1, idleLeaseMs: HOUR_MS });
+  await Promise.race(runners.map(({ exited }) => exited));
+  const outcomes = runners.map((runner) =>
+    Promise.race([
+      runner.exited.then(() => 'gone'),
+      runner
+        .start({ arguments: toBytes('sleep', '1') })
+        .finalFrame()
+        .then(
+          ({ type }) => type,
+          () => 'gone',
+        ),
+    ]),
+  );
+  expect(new Set(await Promise.all(outcomes))).toEqual(new Set(['gone', 'exited']));
+  for (const { link } of runners) link.end();
 });

@@ -81,7 +81,7 @@ test('an unresponsive idle channel is replaced before a command is sent', async 
   vi.setSystemTime(Date.now() + 60_000);
   const second = await runOnce();
   expect(second).not.toBe(first);
-  expect(readCalls()).toHaveLength(2);
+  expect(readCalls(), 'start, resume and start').toHaveLength(3);
 });
 
 test('a new remote shell gets the environment of the caller', async () => {

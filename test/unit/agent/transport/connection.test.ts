@@ -6,25 +6,29 @@ import type { LoginExit } from '../../../../src/agent/transport/login.ts';
 import { type Frame, getLeaseGraceMs, LEASE_SLACK_MS } from '../../../../src/core/wire/frame.ts';
 
 const HOUR_MS = 3_600_000;
+const IDLE_LEASE_MS = 10 * HOUR_MS;
 let sent: Frame[];
 let events: string[];
 let hasLogin: boolean;
 let exitLogin: (exit: LoginExit) => void;
 let connection: ReturnType<typeof monitorConnection>;
 const reconnect = vi.fn<() => void>();
+const resume = vi.fn<() => Promise<LoginExit | undefined>>();
 
 beforeEach(() => {
   vi.useFakeTimers();
   reconnect.mockClear();
+  resume.mockReset();
   [sent, events, hasLogin] = [[], [], true];
   const transport = {
     onLoginExit: (listener: typeof exitLogin) => void (exitLogin = listener),
     hasLogin: () => hasLogin,
     reconnect,
+    resume,
     resetBackoff() {},
     stop: () => void events.push('stop'),
   };
-  connection = monitorConnection(transport, (frame) => sent.push(frame));
+  connection = monitorConnection(transport, (frame) => sent.push(frame), IDLE_LEASE_MS);
 });
 afterEach(() => void vi.useRealTimers());
 
@@ -36,7 +40,7 @@ function acquire(leaseMs: number): () => void {
   });
 }
 
-const echo = (): void => connection.recordFrame({ type: 'heartbeat', leaseMs: 0 });
+const echo = (): void => connection.recordFrame({ type: 'heartbeat', leaseMs: 0, idleLeaseMs: 0 });
 
 test('a heartbeat waits for the previous echo, and carries the longest lease', () => {
   const release = acquire(HOUR_MS);
@@ -45,9 +49,8 @@ test('a heartbeat waits for the previous echo, and carries the longest lease', (
   release();
   echo();
   vi.advanceTimersByTime(10_000);
-  expect(sent).toEqual(
-    [SHORT_LEASE_MS, HOUR_MS, SHORT_LEASE_MS].map((leaseMs) => ({ type: 'heartbeat', leaseMs })),
-  );
+  const idle = { idleLeaseMs: IDLE_LEASE_MS };
+  expect(sent).toMatchObject([idle, { leaseMs: HOUR_MS, idleLeaseMs: 0 }, idle]);
 });
 
 test('an outage is reported once, and so is its end', () => {
@@ -96,9 +99,62 @@ test('the time for which the agent was suspended expires nothing, but calls for 
   expect({ isResponsive: await isResponsive, events }).toEqual({ isResponsive: true, events: [] });
 });
 
-test('a channel without leases is closed after a short outage', () => {
-  vi.advanceTimersByTime(SHORT_LEASE_MS + 1000);
+test('a channel is closed when its last lease expires', () => {
+  acquire(SHORT_LEASE_MS);
+  vi.advanceTimersByTime(SHORT_LEASE_MS + 6000);
+  expect(events).toEqual(['disconnected', 'the lease of 15s has expired', 'stop']);
+});
+
+test('an idle channel sends one heartbeat a minute', () => {
+  let echoCount = 0;
+  for (let second = 0; second < 3600; second += 1) {
+    for (; echoCount < sent.length; echoCount += 1) echo();
+    vi.advanceTimersByTime(1000);
+  }
+  expect(sent.length).toBeLessThan(100);
+  expect(sent.length).toBeGreaterThan(60);
+});
+
+test('an idle channel waits out its lease without logging in', () => {
+  hasLogin = false;
+  exitLogin({ kind: 'failed', reason: 'Connection reset by peer' });
+  vi.advanceTimersByTime(IDLE_LEASE_MS);
+  expect(events).toEqual([]);
+  vi.advanceTimersByTime(60_000);
   expect(events).toEqual(['stop']);
+  expect([reconnect.mock.calls, resume.mock.calls]).toEqual([[], []]);
+});
+
+test('a wakeup ends only after a heartbeat has confirmed a new echo', async () => {
+  // The echo of the first heartbeat has been on its way for an hour.
+  vi.advanceTimersByTime(HOUR_MS);
+  const onAwake = vi.fn<(isAwake: boolean) => void>();
+  for (let i = 0; i < 2; i += 1) void connection.wake(3000).then(onAwake);
+  echo();
+  await vi.advanceTimersByTimeAsync(100);
+  expect(onAwake).not.toHaveBeenCalled();
+  echo();
+  await vi.advanceTimersByTimeAsync(100);
+  expect(onAwake.mock.calls).toEqual([[true], [true]]);
+  expect(sent).toHaveLength(3);
+  expect(resume).not.toHaveBeenCalled();
+});
+
+test('commands share one login for a silent channel, which outlasts a failure', async () => {
+  vi.advanceTimersByTime(HOUR_MS);
+  resume.mockResolvedValue({ kind: 'rejected', reason: 'Permission denied' });
+  const results = Promise.allSettled([connection.wake(3000), connection.wake(3000)]);
+  await vi.advanceTimersByTimeAsync(3100);
+  const failure = { reason: new Error('Permission denied') };
+  expect(await results).toMatchObject([failure, failure]);
+  expect(resume).toHaveBeenCalledOnce();
+  expect(events).toEqual([]);
+});
+
+test('a channel is not woken after a sleep that was longer than its lease', async () => {
+  vi.setSystemTime(Date.now() + IDLE_LEASE_MS + 1);
+  expect(await connection.wake(3000)).toBe(false);
+  expect(resume).not.toHaveBeenCalled();
 });
 
 test('a runner that is gone after a long suspend is explained by the lease', () => {

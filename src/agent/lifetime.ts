@@ -1,0 +1,93 @@
+/**
+ * Decides how long an idle agent keeps running. Its connections and mounts make the next command
+ * fast, so it stays for a working day, unless there is unlikely to be a next command for it.
+ */
+import { execFile } from 'node:child_process';
+import { readFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+
+/** The idle policy of one agent. */
+export interface Lifetime {
+  /** How long an idle agent stays at most, if it has an open channel. */
+  readonly idleTimeoutMs: number;
+  /** Returns true if the agent should exit. Call it regularly. */
+  isOver(idleMs: number, hasChannels: boolean): boolean;
+}
+
+/** After this idle time, and again at this interval, the agent checks whether it is obsolete. */
+export const LONG_IDLE_MS = 600_000;
+const IDLE_TIMEOUT_MS = 10 * 3_600_000;
+/**
+ * Without a channel there is nothing worth keeping. This matters in a sandbox with a private /tmp,
+ * where every command starts a new agent.
+ */
+const IDLE_TIMEOUT_WITHOUT_CHANNELS_MS = 5000;
+/** Keeps the timeout within the range of a lease. */
+const IDLE_TIMEOUT_MS_MAX = 365 * 86_400_000;
+const LOGINCTL_TIMEOUT_MS = 10_000;
+
+/**
+ * Creates the policy.
+ *
+ * @param configuredSeconds The value of DSH_AGENT_IDLE, which overrides all other rules.
+ * @param isObsolete Resolves with whether future commands are unlikely to want this agent.
+ */
+export function createLifetime(
+  configuredSeconds: string | undefined,
+  isObsolete = createObsolescenceCheck(),
+): Lifetime {
+  const configuredMs = Math.ceil(Number(configuredSeconds || NaN) * 1000);
+  if (configuredMs >= 0) {
+    const idleTimeoutMs = Math.min(configuredMs, IDLE_TIMEOUT_MS_MAX);
+    return { idleTimeoutMs, isOver: (idleMs) => idleMs >= idleTimeoutMs };
+  }
+  let checkCount = 0;
+  let wasObsolete = false;
+  return {
+    idleTimeoutMs: IDLE_TIMEOUT_MS,
+    isOver(idleMs, hasChannels) {
+      const dueCount = Math.floor(idleMs / LONG_IDLE_MS);
+      if (dueCount > checkCount) void isObsolete().then((result) => (wasObsolete = result));
+      checkCount = dueCount;
+      wasObsolete &&= dueCount > 0;
+      return (
+        wasObsolete || idleMs >= (hasChannels ? IDLE_TIMEOUT_MS : IDLE_TIMEOUT_WITHOUT_CHANNELS_MS)
+      );
+    },
+  };
+}
+
+/**
+ * Returns a function that tests whether dsh has been upgraded or removed since this call, the agent
+ * runs in a sandbox, or the user has logged out. That function never rejects.
+ *
+ * @param script The agent's program, dist/agent.cjs in its installation.
+ */
+export function createObsolescenceCheck(script = process.argv[1] ?? ''): () => Promise<boolean> {
+  // PREFIX/lib/dsh is a symbolic link to the current version (packaging/install).
+  const directory = dirname(script).replace(/\/dsh-[0-9a-f]{12}\/dist$/, '/dsh/dist');
+  const readDigest = (): Promise<string> => readOrEmpty(join(directory, 'digest'));
+  const firstDigest = readDigest();
+  return async () =>
+    (await firstDigest) !== (await readDigest()) || (await isSandboxed()) || hasLoggedOut();
+}
+
+/** Each sandbox, and each remote command that runs dsh, has an agent that would outlive it. */
+async function isSandboxed(): Promise<boolean> {
+  const initMounts = await readOrEmpty('/proc/1/mountinfo');
+  return initMounts !== '' && initMounts !== (await readOrEmpty('/proc/self/mountinfo'));
+}
+
+/** systemd-logind reports these two states for a user who has processes but no open session. */
+function hasLoggedOut(): Promise<boolean> {
+  const args = ['show-user', '--property=State', String(process.getuid!())];
+  return new Promise<boolean>((resolve) => {
+    execFile('loginctl', args, { timeout: LOGINCTL_TIMEOUT_MS }, (_error, output) =>
+      resolve(/^State=(?:closing|lingering)$/m.test(output)),
+    );
+  }).catch(() => false);
+}
+
+function readOrEmpty(path: string): Promise<string> {
+  return readFile(path, 'utf8').catch(() => '');
+}

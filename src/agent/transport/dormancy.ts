@@ -1,0 +1,93 @@
+/**
+ * Manages a connection that has no leases. It soon becomes _dormant_: it sends few heartbeats, and
+ * never logs in. By the next command, its ssh may have exited, or may wait on a TCP connection that
+ * a sleep or a change of network has silently broken.
+ */
+import { DORMANT_HEARTBEAT_MS, type HeartbeatMonitor } from './heartbeat.ts';
+import { SHORT_LEASE_MS } from './leases.ts';
+import type { Reconnector } from './login-set.ts';
+import type { Transport } from './transport.ts';
+
+/** The idle state of one connection. */
+export interface Dormancy {
+  /** Call it in each heartbeat interval without leases. Stops the transport if the idle lease has expired. */
+  onIdleInterval(): void;
+  /** Records that a command uses the connection. */
+  recordUse(): void;
+  /** See `Connection.wake`. Concurrent calls share one login. */
+  wake(timeoutMs: number): Promise<boolean>;
+}
+
+/** The lease that outlasts the pauses between dormant heartbeats. The idle lease extends it. */
+export const DORMANT_LEASE_MS = 3 * DORMANT_HEARTBEAT_MS;
+const DORMANT_AFTER_INTERVALS = 30;
+/** How long the old ssh may be silent before a new login competes with it. */
+const LOGIN_DELAY_MS = 1000;
+
+/**
+ * Creates the state of a connection that has just been used.
+ *
+ * @param idleLeaseMs How long an outage the transport survives.
+ */
+export function createDormancy(
+  transport: Pick<Transport, 'hasLogin' | 'resume' | 'stop'>,
+  heartbeat: HeartbeatMonitor,
+  idleLeaseMs: number,
+): Dormancy {
+  let idleIntervals = 0;
+  let waking: Promise<boolean> | undefined;
+  const isExpired = (): boolean => heartbeat.getElapsedMs() > Math.max(idleLeaseMs, SHORT_LEASE_MS);
+  return {
+    onIdleInterval() {
+      if (waking) return;
+      idleIntervals += 1;
+      if (isExpired()) transport.stop('the connection was lost');
+      else if (idleIntervals >= DORMANT_AFTER_INTERVALS) heartbeat.slowDown();
+    },
+    recordUse() {
+      if (idleIntervals >= DORMANT_AFTER_INTERVALS) void heartbeat.renew();
+      idleIntervals = 0;
+    },
+    async wake(timeoutMs) {
+      if (isExpired()) return false;
+      idleIntervals = 0;
+      waking ??= awaitResponse(transport, heartbeat.renew(), timeoutMs).finally(
+        () => (waking = undefined),
+      );
+      return waking;
+    },
+  };
+}
+
+/**
+ * Waits for `response`, and logs in at most once to get it. Resolves with false if the remote end
+ * is gone, or if the response does not follow the login in time.
+ *
+ * @param timeoutMs How long each ssh has to deliver the response.
+ * @throws The reason why the login has failed, unless the old ssh has responded.
+ */
+async function awaitResponse(
+  transport: Pick<Reconnector, 'hasLogin' | 'resume'>,
+  response: Promise<void>,
+  timeoutMs: number,
+): Promise<boolean> {
+  const oldDeadlineMs = performance.now() + timeoutMs;
+  if (transport.hasLogin() && (await resolvesWithin(response, LOGIN_DELAY_MS))) return true;
+  const failure = await Promise.race([response, transport.resume()]);
+  if (!failure) return resolvesWithin(response, timeoutMs);
+  if (failure.kind === 'gone') return false;
+  if (transport.hasLogin() && (await resolvesWithin(response, oldDeadlineMs - performance.now())))
+    return true;
+  throw new Error(failure.reason);
+}
+
+function resolvesWithin(promise: Promise<void>, timeoutMs: number): Promise<boolean> {
+  return new Promise((resolve) => {
+    // If the agent itself was delayed, a frame may be waiting, so poll for input once more.
+    const timer = setTimeout(() => setImmediate(resolve, false), Math.max(timeoutMs, 0));
+    void promise.then(() => {
+      clearTimeout(timer);
+      resolve(true);
+    });
+  });
+}

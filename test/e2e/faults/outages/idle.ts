@@ -1,0 +1,45 @@
+/** Checks that the mounts of an idle agent survive outages, without logins until the next command. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { expect, test } from 'vitest';
+import type { OutageLab } from '../../../fixtures/outage-lab.ts';
+
+/** Defines the tests. */
+export default function defineTests(lab: OutageLab): void {
+  /** Prints a file and identifies the mount. A stale heartbeat would exceed the short lease. */
+  const command = `dsh --lease 5 -H h2 sh -c 'cat file; readlink /proc/self/ns/mnt; pgrep -o dsh-files'`;
+
+  async function warmUp(): Promise<string> {
+    return (await lab.check(`echo old >file; ${command}`)).replace('old', 'new');
+  }
+
+  test('the next command resumes an idle mount, and sees what has changed', async () => {
+    const expected = await warmUp();
+    await lab.refuseLogins('h2');
+    const before = lab.countLogins('h2');
+    lab.killSsh('h1');
+    expect(await lab.run(`echo new >file; ${command}`)).toMatchObject({
+      status: 125,
+      stderr: expect.stringContaining('Permission denied'),
+    });
+    await lab.allowLogins('h2');
+    expect(await lab.check(`wait_for ${command}`)).toBe(expected);
+    expect(lab.countLogins('h2').accepted).toBe(before.accepted + 1);
+    await lab.stopAgent();
+    await lab.waitUntilClean('h2');
+  });
+
+  test('an idle mount survives a sleep and a new address', { tags: ['full-suite'] }, async () => {
+    const expected = await warmUp();
+    const { accepted } = lab.countLogins('h2');
+    // The connection becomes dormant after 30 s, and has missed a heartbeat after 90 s.
+    await sleep(35_000);
+    await lab.host('h1').cut();
+    await sleep(60_000);
+    await lab.suspend('h1');
+    await lab.host('h1').setAddress('10.77.0.99');
+    await sleep(20_000);
+    await lab.wake('h1');
+    expect(lab.countLogins('h2').accepted).toBe(accepted);
+    expect(await lab.check(`echo new >file; wait_for ${command}`)).toBe(expected);
+  });
+}
