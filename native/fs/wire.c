@@ -31,6 +31,11 @@ struct fuse_open_out make_open_response(uint64_t request_id, uint32_t flags)
 	                              .open_flags = FOPEN_KEEP_CACHE | (is_read_only ? FOPEN_NOFLUSH : 0)};
 }
 
+size_t get_listed_entry_size(const struct listed_entry *entry)
+{
+	return FUSE_DIRENT_ALIGN(sizeof *entry + entry->name_length + entry->target_length + 2);
+}
+
 bool is_query(uint32_t opcode)
 {
 	switch (opcode) {
@@ -40,6 +45,7 @@ bool is_query(uint32_t opcode)
 	case FUSE_READ:
 	case FUSE_READDIR:
 	case FUSE_READDIRPLUS:
+	case OPCODE_LIST:
 	case FUSE_LSEEK:
 	case FUSE_STATFS:
 	case FUSE_GETXATTR:

@@ -89,11 +89,8 @@ enum message_type {
 	 * matches the hash that came with the request. The body is the same, minus the content.
 	 */
 	MESSAGE_NOT_MODIFIED,
-	/*
-	 * The nodeid of a directory, and the name that the remote node has just removed from it. The remote
-	 * kernel may look that name up next.
-	 */
-	MESSAGE_REMOVED,
+	/* struct changed_name, followed by the name. It is sent only for a directory whose listing the node holds. */
+	MESSAGE_NAME_CHANGED,
 	/*
 	 * Readahead of a file that has already been looked up: struct pushed_content, followed by the whole
 	 * content.
@@ -133,6 +130,12 @@ enum message_type {
 	MESSAGE_FRAGMENT,
 	/* The 64-bit number of a filesystem that has not responded for a while. It is repeated every second. */
 	MESSAGE_FILESYSTEM_BLOCKED,
+	/* struct listing_header, followed by a sequence of struct listed_entry: a directory, or a part of it. */
+	MESSAGE_LISTING = 40,
+	/* The nodeid of a directory whose new names will no longer be reported. The node must drop its listing. */
+	MESSAGE_LISTING_REVOKED,
+	/* The nodeid of a listed file or directory that the file server has freed. */
+	MESSAGE_FORGOTTEN,
 };
 
 /* The header of a message. `length` is the size of the body in bytes, without padding. */
@@ -199,6 +202,48 @@ struct pushed_attributes {
 	uint64_t request_count;
 	/* `attr_valid` is 0 if no inotify watch covers the file. */
 	struct fuse_attr_out attributes;
+};
+
+/* The body of OPCODE_LIST. */
+struct list_in {
+	/* The file server ignores the request if the directory has more names, or more than LISTING_NAMES_MAX. */
+	uint32_t names_max;
+	uint32_t padding;
+};
+
+/* The start of MESSAGE_LISTING. */
+struct listing_header {
+	uint64_t directory;
+	/* A mask of `enum listing_flag`. */
+	uint32_t flags;
+	uint32_t padding;
+};
+
+/* The position of a part in its listing, and whether the listing is for the system mounts. */
+enum listing_flag { LISTING_FIRST = 1 << 0, LISTING_LAST = 1 << 1, LISTING_SYSTEM = 1 << 2 };
+
+/* An entry of MESSAGE_LISTING. get_listed_entry_size returns the distance to the next. */
+struct listed_entry {
+	/* The response to a LOOKUP of the name, which counts as one. Its nodeid is 0 if the node has to ask. */
+	struct fuse_entry_out lookup;
+	/* As in struct fuse_dirent. Entries are ordered by cookie, but READDIR omits those with the cookie 0. */
+	uint64_t inode_number;
+	uint64_t cookie;
+	uint32_t type;
+	uint16_t name_length;
+	uint16_t target_length;
+	/* The name and a symlink's target, each followed by a null byte. */
+	char text[];
+};
+
+/* What has happened to a name. The removal or replacement of a name by a local process is an invalidation. */
+enum name_change { NAME_CREATED_LOCALLY, NAME_CREATED_REMOTELY, NAME_REMOVED_REMOTELY };
+
+/* The start of MESSAGE_NAME_CHANGED. */
+struct changed_name {
+	uint64_t directory;
+	/* An `enum name_change`. */
+	uint64_t change;
 };
 
 /* The body of MESSAGE_READDIR_END: a directory's nodeid and the offset of its end. */
@@ -272,6 +317,8 @@ enum {
 	MESSAGE_BYTES_LIMIT = DATA_BYTES_MAX + DATA_BYTES_MAX / 7 + 8192,
 	/* Files up to this size are prefetched. */
 	PREFETCH_BYTES_MAX = 256 * 1024,
+	/* Larger directories are never listed. */
+	LISTING_NAMES_MAX = 65536,
 	/* A cache timeout that never expires in practice. The file server invalidates entries explicitly. */
 	FOREVER_SECONDS = 1000000000,
 };
@@ -287,6 +334,9 @@ enum {
 
 /* Headers before Linux 6.1 lack this opcode. */
 enum { OPCODE_TMPFILE = 51 };
+
+/* dsh's own request for a directory's MESSAGE_LISTING, with a struct list_in. It gets no response. */
+enum { OPCODE_LIST = 62 };
 
 /*
  * The bits of a nodeid from this position up identify the local filesystem that contains the inode. The
@@ -324,6 +374,9 @@ enum { OPCODE_TMPFILE = 51 };
  * the request that opened the file.
  */
 struct fuse_open_out make_open_response(uint64_t request_id, uint32_t flags);
+
+/* Returns the size of an entry with its text and padding. */
+size_t get_listed_entry_size(const struct listed_entry *entry);
 
 /* Returns true for the opcodes that only read data or metadata. */
 bool is_query(uint32_t opcode);

@@ -173,6 +173,8 @@ bool try_staging_request(struct remote_fs *fs, const struct connection *connecti
  */
 bool defer_until_mounted(struct remote_fs *fs, const struct connection *connection, uint64_t directory,
                          const struct lookup_response *response);
+/* Returns true if a lookup has found the root directory of a mount. */
+bool is_mount_point(const struct fuse_entry_out *entry);
 /* Removes the attributes of mount points from a READDIRPLUS listing, so that the kernel looks them up. */
 void omit_mount_points(uint8_t *listing, size_t length);
 
@@ -194,6 +196,15 @@ const char *format_anchor_name(uint64_t id, char name[ANCHOR_NAME_BYTES]);
 
 /* foreign-inodes.c */
 
+/* A FUSE notification that invalidates a dentry. */
+struct dentry_invalidation {
+	struct fuse_out_header header;
+	struct fuse_notify_inval_entry_out body;
+	char name[NAME_MAX + 1];
+};
+
+/* Returns the notification for a name in a directory. */
+struct dentry_invalidation make_dentry_invalidation(uint64_t directory, const char *name);
 /* Adapts the body of a successful response about a foreign inode. */
 void adapt_foreign_response(const struct connection *connection, const struct fuse_in_header *request,
                             uint8_t *body, size_t length);

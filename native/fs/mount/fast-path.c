@@ -148,21 +148,6 @@ static bool try_cached_read(struct remote_fs *fs, const struct fuse_in_header *h
 	return true;
 }
 
-/*
- * Responds "no such file" to a LOOKUP of the name that was removed most recently. Returns false for any other
- * name.
- */
-static bool try_cached_lookup(struct remote_fs *fs, const struct fuse_in_header *header)
-{
-	static const struct fuse_entry_out negative_entry = {.entry_valid = FOREVER_SECONDS};
-	const struct prefetch_cache *prefetched = &fs->prefetched;
-	bool is_removed = header->nodeid == prefetched->removed_name_directory && !is_system_mount(header) &&
-	                  strcmp((const char *)(header + 1), prefetched->removed_name) == 0;
-	if (is_removed)
-		kernel_respond(fs, header, 0, &negative_entry, sizeof negative_entry);
-	return is_removed;
-}
-
 void record_readdir_end(struct remote_fs *fs, const struct readdir_end *end, size_t length)
 {
 	if (length == sizeof *end && end->request == fs->readdir_end.request)
@@ -231,7 +216,7 @@ static bool is_intercepted_call(const struct fuse_in_header *header)
 	       in->cmd == SYNC_IOCTL;
 }
 
-bool try_fast_path(struct remote_fs *fs, const struct fuse_in_header *header)
+bool try_fast_path(struct remote_fs *fs, struct fuse_in_header *header)
 {
 	if (is_system_mount(header) && try_system_mount_request(fs, header))
 		return true;
@@ -244,12 +229,12 @@ bool try_fast_path(struct remote_fs *fs, const struct fuse_in_header *header)
 	case FUSE_GETATTR:
 		return try_cached_getattr(fs, header);
 	case FUSE_LOOKUP:
-		return try_cached_lookup(fs, header);
+	case FUSE_READLINK:
+		return try_directory_cache(fs, header);
 	case FUSE_READ:
 		return try_cached_read(fs, header);
-	case FUSE_READDIR:
 	case FUSE_READDIRPLUS:
-		return try_readdir_end(fs, header);
+		return try_directory_cache(fs, header) || try_readdir_end(fs, header);
 	case FUSE_OPENDIR:
 		respond_to_opendir(fs, header);
 		return true;

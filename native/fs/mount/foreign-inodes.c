@@ -95,17 +95,20 @@ static void invalidate_inode(struct notifier *notifier, uint64_t nodeid)
 	notifier_add(notifier, NOTIFICATION_FOR_KERNEL, &message, sizeof message);
 }
 
-static void invalidate_dentry(struct notifier *notifier, uint64_t directory, const char *name)
+struct dentry_invalidation make_dentry_invalidation(uint64_t directory, const char *name)
 {
-	struct {
-		struct fuse_out_header header;
-		struct fuse_notify_inval_entry_out body;
-		char name[NAME_MAX + 1];
-	} message = {.header.error = FUSE_NOTIFY_INVAL_ENTRY, .body.parent = directory};
+	struct dentry_invalidation message = {.header.error = FUSE_NOTIFY_INVAL_ENTRY,
+	                                      .body.parent = directory};
 	message.body.namelen = (uint32_t)strnlen(name, NAME_MAX);
 	memcpy(message.name, name, message.body.namelen);
 	message.header.len =
 		(uint32_t)(sizeof message.header + sizeof message.body) + message.body.namelen + 1;
+	return message;
+}
+
+static void invalidate_dentry(struct notifier *notifier, uint64_t directory, const char *name)
+{
+	struct dentry_invalidation message = make_dentry_invalidation(directory, name);
 	notifier_add(notifier, NOTIFICATION_FOR_KERNEL, &message, message.header.len);
 	invalidate_inode(notifier, directory);
 }

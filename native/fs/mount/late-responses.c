@@ -1,14 +1,24 @@
 /* Sends the requests that the kernel would have sent, had it received the response to an abandoned request. */
 #include "mount.h"
 
+void send_one_way_request(struct remote_fs *fs, const struct fuse_in_header *header, const void *body)
+{
+	fs->request_count += 1;
+	wire_send(&fs->wire, MESSAGE_REQUEST, header, sizeof *header, body, header->len - sizeof *header);
+}
+
 /* No response follows, so the ID does not matter, as long as it is no handle's. */
 static void send_request(struct remote_fs *fs, uint32_t opcode, uint64_t nodeid, const void *body,
                          size_t length)
 {
 	struct fuse_in_header header = {
 		.len = (uint32_t)(sizeof header + length), .opcode = opcode, .nodeid = nodeid};
-	fs->request_count += 1;
-	wire_send(&fs->wire, MESSAGE_REQUEST, &header, sizeof header, body, length);
+	send_one_way_request(fs, &header, body);
+}
+
+void send_forget(struct remote_fs *fs, uint64_t nodeid)
+{
+	send_request(fs, FUSE_FORGET, nodeid, &(struct fuse_forget_in){1}, sizeof(struct fuse_forget_in));
 }
 
 /* A lock that has been granted already ends when the process closes the file, as usual. */
@@ -24,8 +34,7 @@ static void forget_entry(struct remote_fs *fs, const struct fuse_entry_out *entr
 	if (entry->nodeid == 0)
 		return;
 	prefetch_invalidate(&fs->prefetched, entry->nodeid);
-	send_request(fs, FUSE_FORGET, entry->nodeid, &(struct fuse_forget_in){1},
-	             sizeof(struct fuse_forget_in));
+	send_forget(fs, entry->nodeid);
 }
 
 static void forget_listing(struct remote_fs *fs, const uint8_t *listing, size_t length)

@@ -15,13 +15,14 @@
 
 static void on_invalidate(struct remote_fs *fs, const struct fuse_out_header *header, size_t length)
 {
-	bool is_inode_invalidation = header->error == FUSE_NOTIFY_INVAL_INODE;
-	if (is_inode_invalidation)
-		prefetch_invalidate(&fs->prefetched,
-		                    ((const struct fuse_notify_inval_inode_out *)(header + 1))->ino);
-	else
-		prefetch_drop_negative_entry(
-			&fs->prefetched, ((const struct fuse_notify_inval_entry_out *)(header + 1))->parent);
+	/* Both kinds of invalidation start with a nodeid. */
+	const struct fuse_notify_inval_entry_out *body = (const void *)(header + 1);
+	if (header->error == FUSE_NOTIFY_INVAL_INODE) {
+		prefetch_invalidate(&fs->prefetched, body->parent);
+		invalidate_listed_inode(fs, body->parent);
+	} else {
+		change_name(fs, body->parent, (const char *)(body + 1), NAME_CREATED_LOCALLY);
+	}
 	kernel_invalidate(fs, header, length);
 }
 
@@ -49,6 +50,11 @@ static void on_content(struct remote_fs *fs, const struct pushed_content *pushed
 		cache_pushed_content(fs, pushed, content, length);
 }
 
+static bool is_control_command(const uint32_t *id, size_t length, const char *text)
+{
+	return length == sizeof *id + strlen(text) + 1 && memcmp(id + 1, text, strlen(text) + 1) == 0;
+}
+
 /*
  * Handles a control command (see MESSAGE_CONTROL). Most commands wait in the queues of the notifier threads,
  * behind earlier invalidations. The exception is `unused`, which checks whether the mount namespace is still in
@@ -56,14 +62,34 @@ static void on_content(struct remote_fs *fs, const struct pushed_content *pushed
  */
 static void on_control(struct remote_fs *fs, const uint32_t *id, size_t length)
 {
-	static const char unused_command[] = "unused";
-	if (length != sizeof *id + sizeof unused_command ||
-	    memcmp(id + 1, unused_command, sizeof unused_command) != 0) {
+	if (is_control_command(id, length, "prune"))
+		release_all_entries(fs);
+	if (!is_control_command(id, length, "unused")) {
 		barrier_add(fs, MESSAGE_CONTROL, id, length);
 		return;
 	}
 	struct control_result result = {*id, is_namespace_in_use(fs) ? EBUSY : 0};
 	wire_send(&fs->wire, MESSAGE_CONTROL_RESULT, &result, sizeof result, NULL, 0);
+}
+
+static bool on_name_changed(struct remote_fs *fs, const struct changed_name *message, size_t length)
+{
+	if (length <= sizeof *message || message->change > NAME_REMOVED_REMOTELY)
+		return false;
+	change_name(fs, message->directory, (const char *)(message + 1), (enum name_change)message->change);
+	return true;
+}
+
+static void on_replaced(struct remote_fs *fs, uint64_t nodeid)
+{
+	map_put(&fs->replaced, nodeid, fs);
+	release_entries(fs, nodeid, ENTRY_STALE);
+}
+
+static void on_forgotten(struct remote_fs *fs, uint64_t nodeid)
+{
+	drop_listing(fs, nodeid);
+	forget_cached_inode(fs, nodeid, false);
 }
 
 static void on_hints(struct remote_fs *fs, const struct inode_hints *message)
@@ -98,7 +124,7 @@ static bool on_message(void *receiver, const struct message *message, const void
 		return true;
 	case MESSAGE_REPLACED:
 		if (message->length == sizeof(uint64_t))
-			map_put(&fs->replaced, *(const uint64_t *)body, fs);
+			on_replaced(fs, *(const uint64_t *)body);
 		return true;
 	case MESSAGE_ATTRIBUTES:
 		if (message->length == sizeof(struct pushed_attributes))
@@ -111,8 +137,17 @@ static bool on_message(void *receiver, const struct message *message, const void
 	case MESSAGE_READDIR_END:
 		record_readdir_end(fs, body, message->length);
 		return true;
-	case MESSAGE_REMOVED:
-		prefetch_put_negative_entry(&fs->prefetched, body, message->length);
+	case MESSAGE_LISTING:
+		return add_listing(fs, body, message->length);
+	case MESSAGE_NAME_CHANGED:
+		return on_name_changed(fs, body, message->length);
+	case MESSAGE_LISTING_REVOKED:
+		if (message->length == sizeof(uint64_t))
+			drop_listing(fs, *(const uint64_t *)body);
+		return true;
+	case MESSAGE_FORGOTTEN:
+		if (message->length == sizeof(uint64_t))
+			on_forgotten(fs, *(const uint64_t *)body);
 		return true;
 	case MESSAGE_UNMOUNTED:
 		if (message->length == sizeof(uint64_t))

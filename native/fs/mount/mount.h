@@ -14,6 +14,7 @@
 #include <sys/types.h>
 
 #include "connections.h"
+#include "directory-cache.h"
 #include "map.h"
 #include "disk-cache.h"
 #include "pending-requests.h"
@@ -26,12 +27,6 @@ struct prefetch_cache {
 	struct map contents;
 	struct map attributes;
 	size_t content_bytes;
-	/*
-	 * The only cached negative entry, that is, a name that is known not to exist. These fields hold the
-	 * nodeid of its directory and the name, which is the most recently removed one (MESSAGE_REMOVED).
-	 */
-	uint64_t removed_name_directory;
-	char removed_name[NAME_MAX + 1];
 };
 
 /* A file handle that is open for writing, or that has been used for locking. */
@@ -142,6 +137,7 @@ struct remote_fs {
 	 */
 	struct map replaced;
 	struct prefetch_cache prefetched;
+	struct directory_cache directories;
 	/*
 	 * The readdir offset at which the most recently read directory ends. Its `directory` field is 0 until
 	 * the file server has reported that offset.
@@ -168,6 +164,8 @@ int run_mount(struct caller_ids caller);
 
 /* Reads and handles a batch of requests from one connection. Returns false if the filesystem was unmounted. */
 bool handle_kernel_requests(struct remote_fs *fs, struct connection *connection);
+/* Drops what the node has cached about an inode that a mount's kernel or the file server has forgotten. */
+void forget_cached_inode(struct remote_fs *fs, uint64_t nodeid, bool is_system_mount);
 /* Updates the caches for a deferred request that is about to be sent, as `on_commit` in struct fair_queue. */
 void commit_deferred_request(void *fs, struct deferred_message *message);
 /*
@@ -203,6 +201,8 @@ bool kernel_receive(struct remote_fs *fs, struct connection *connection, void *b
 void kernel_send(struct remote_fs *fs, const void *bytes, size_t length);
 /* Queues the body of MESSAGE_INVALIDATE for each connection that may have cached the inode. */
 void kernel_invalidate(const struct remote_fs *fs, const struct fuse_out_header *notification, size_t length);
+/* Like kernel_invalidate, for a name in a directory. */
+void kernel_invalidate_dentry(const struct remote_fs *fs, uint64_t directory, const char *name);
 /* Responds to `request`. `error` is a positive errno value, or 0. */
 void kernel_respond(struct remote_fs *fs, const struct fuse_in_header *request, int error, const void *body,
                     size_t length);
@@ -215,7 +215,7 @@ bool is_system_mount(const struct fuse_in_header *header);
 /* fast-path.c */
 
 /* Completes a request without a round trip if possible. Returns false if it must go to the file server. */
-bool try_fast_path(struct remote_fs *fs, const struct fuse_in_header *header);
+bool try_fast_path(struct remote_fs *fs, struct fuse_in_header *header);
 /* Returns true if the file server has given the inode this hint. */
 bool has_hint(const struct remote_fs *fs, uint64_t nodeid, enum inode_hint hint);
 /* Records a MESSAGE_READDIR_END, so that the kernel's final READDIR needs no round trip. */
@@ -364,13 +364,6 @@ void prefetch_put_attributes(struct prefetch_cache *prefetched, const struct pus
  */
 void prefetch_apply_write(struct prefetch_cache *prefetched, uint64_t nodeid, const struct fuse_write_in *in,
                           bool was_empty);
-/* Caches the body of MESSAGE_REMOVED as a negative entry, replacing the previous one. */
-void prefetch_put_negative_entry(struct prefetch_cache *prefetched, const void *removed, size_t length);
-/*
- * Drops the negative entry if it is in `directory`, because the name may exist again. A `directory` of 0
- * matches any directory.
- */
-void prefetch_drop_negative_entry(struct prefetch_cache *prefetched, uint64_t directory);
 /* Drops a file's content and attributes, because the file has changed or the kernel has evicted its inode. */
 void prefetch_invalidate(struct prefetch_cache *prefetched, uint64_t nodeid);
 

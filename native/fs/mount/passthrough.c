@@ -19,6 +19,7 @@ static uint64_t *last_write_slot(struct remote_fs *fs, uint64_t nodeid)
 
 void cache_pushed_attributes(struct remote_fs *fs, const struct pushed_attributes *pushed)
 {
+	update_listed_attributes(fs, pushed);
 	if (pushed->request_count >= *last_write_slot(fs, pushed->nodeid))
 		prefetch_put_attributes(&fs->prefetched, pushed);
 }
@@ -30,7 +31,7 @@ void cache_pushed_content(struct remote_fs *fs, const struct pushed_content *pus
 		prefetch_put_content(&fs->prefetched, pushed->nodeid, content, length);
 }
 
-static void forget_inode(struct remote_fs *fs, uint64_t nodeid, bool is_system_mount)
+void forget_cached_inode(struct remote_fs *fs, uint64_t nodeid, bool is_system_mount)
 {
 	if (!is_system_mount) {
 		map_put(&fs->locked, nodeid, NULL);
@@ -46,10 +47,10 @@ static void handle_forget(struct remote_fs *fs, const struct fuse_in_header *hea
 	const struct fuse_batch_forget_in *in = (const void *)(header + 1);
 	const struct fuse_forget_one *each = (const void *)(in + 1);
 	if (header->opcode == FUSE_FORGET)
-		forget_inode(fs, header->nodeid, is_system_mount(header));
+		forget_cached_inode(fs, header->nodeid, is_system_mount(header));
 	else
 		for (uint32_t i = 0; i < in->count; i += 1)
-			forget_inode(fs, each[i].nodeid, is_system_mount(header));
+			forget_cached_inode(fs, each[i].nodeid, is_system_mount(header));
 }
 
 /* Returns the handle that a request uses, or NULL. */
@@ -77,9 +78,7 @@ static void prepare_open(struct remote_fs *fs, const struct fuse_in_header *head
 	/* struct fuse_create_in starts with the flags too. */
 	const struct fuse_open_in *in = (const void *)(header + 1);
 	bool is_new_file = header->opcode != FUSE_OPEN;
-	if (is_new_file) {
-		prefetch_drop_negative_entry(&fs->prefetched, header->nodeid);
-	} else if (in->flags & O_TRUNC) {
+	if (!is_new_file && in->flags & O_TRUNC) {
 		*last_write_slot(fs, header->nodeid) = fs->request_count;
 		prefetch_invalidate(&fs->prefetched, header->nodeid);
 	}
@@ -146,16 +145,6 @@ static void prepare_to_forward(struct remote_fs *fs, struct fuse_in_header *head
 			handles_remove(&fs->handles, handle);
 		kernel_respond(fs, header, 0, "", 0);
 		break;
-	case FUSE_MKNOD:
-	case FUSE_MKDIR:
-	case FUSE_SYMLINK:
-	case FUSE_LINK:
-		prefetch_drop_negative_entry(&fs->prefetched, header->nodeid);
-		break;
-	case FUSE_RENAME:
-	case FUSE_RENAME2:
-		prefetch_drop_negative_entry(&fs->prefetched, 0);
-		break;
 	case FUSE_SETATTR:
 	case FUSE_FALLOCATE:
 		prefetch_invalidate(&fs->prefetched, header->nodeid);
@@ -212,6 +201,9 @@ bool handle_kernel_requests(struct remote_fs *fs, struct connection *connection)
 		if (!kernel_receive(fs, connection, bytes, sizeof bytes))
 			return errno == EAGAIN || errno == EINTR || errno == ENOENT;
 		struct fuse_in_header *header = (void *)bytes;
+		/* The kernel has the inode already, and its attributes may be newer than those of a listing. */
+		if (!is_query(header->opcode))
+			release_entries(fs, header->nodeid, ENTRY_PRESENT);
 		if (!try_fast_path(fs, header))
 			forward_request(fs, header);
 	}

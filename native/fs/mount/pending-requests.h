@@ -60,6 +60,10 @@ void record_blocked_filesystem(struct remote_fs *fs, uint64_t filesystem);
 
 /* late-responses.c */
 
+/* Sends a request that the kernel has not made, and that gets no response. */
+void send_one_way_request(struct remote_fs *fs, const struct fuse_in_header *header, const void *body);
+/* Returns one count of an inode's `nlookup` that the kernel has never received. */
+void send_forget(struct remote_fs *fs, uint64_t nodeid);
 /* Makes the file server give up an abandoned request if that waits for a lock. */
 void cancel_lock_request(struct remote_fs *fs, const struct fuse_in_header *request);
 /* Releases the lookup counts and the handle that the successful response to an abandoned request has created. */

@@ -184,21 +184,6 @@ void prefetch_apply_write(struct prefetch_cache *prefetched, uint64_t nodeid, co
 		copy->attr.size = end;
 }
 
-void prefetch_put_negative_entry(struct prefetch_cache *prefetched, const void *removed, size_t length)
-{
-	size_t nodeid_length = sizeof prefetched->removed_name_directory;
-	if (length <= nodeid_length || length - nodeid_length > sizeof prefetched->removed_name)
-		return;
-	memcpy(&prefetched->removed_name_directory, removed, nodeid_length);
-	memcpy(prefetched->removed_name, (const uint8_t *)removed + nodeid_length, length - nodeid_length);
-}
-
-void prefetch_drop_negative_entry(struct prefetch_cache *prefetched, uint64_t directory)
-{
-	if (directory == 0 || directory == prefetched->removed_name_directory)
-		prefetched->removed_name_directory = 0;
-}
-
 void prefetch_invalidate(struct prefetch_cache *prefetched, uint64_t nodeid)
 {
 	drop_attributes(prefetched, nodeid);

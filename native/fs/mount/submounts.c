@@ -63,7 +63,7 @@ bool try_staging_request(struct remote_fs *fs, const struct connection *connecti
 	return true;
 }
 
-static bool is_mount_point(const struct fuse_entry_out *entry)
+bool is_mount_point(const struct fuse_entry_out *entry)
 {
 	return entry->nodeid != 0 && S_ISDIR(entry->attr.mode) && entry->attr.rdev == MOUNT_ROOT_RDEV;
 }

@@ -3,8 +3,10 @@
  * accessible after a rename or an unlink. When descriptors run short, those of the least recently used inodes
  * are closed. Such an inode is reopened by name on demand (open-inode.c).
  */
+#include <fcntl.h>
 #include <limits.h>
 #include <sys/resource.h>
+#include <unistd.h>
 
 #include "clock.h"
 #include "handles.h"
@@ -18,6 +20,8 @@ enum { DESCRIPTORS_RESERVED = 24 };
  * This many of the most recently used inodes are never closed, because one request may use all of them at once.
  */
 enum { PINNED_INODES = 4 };
+/* The listings of the usual system directories need several thousand. */
+enum { EXPECTED_DESCRIPTORS = 16384 };
 
 int raise_descriptor_limit(void)
 {
@@ -25,6 +29,8 @@ int raise_descriptor_limit(void)
 	getrlimit(RLIMIT_NOFILE, &files);
 	files.rlim_cur = files.rlim_max;
 	setrlimit(RLIMIT_NOFILE, &files);
+	/* Once there are threads, each doubling of the descriptor table waits for an RCU grace period. */
+	close(fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, EXPECTED_DESCRIPTORS - 1));
 	return files.rlim_max < INT_MAX ? (int)files.rlim_max : INT_MAX;
 }
 
@@ -34,6 +40,12 @@ static bool is_over_budget(const struct filesystem *fs)
 	size_t limit = (size_t)fs->server->descriptors_max;
 	/* An eighth is held back, because a blocked worker cannot shrink to its share when that gets smaller. */
 	return used * fs->server->worker_count + DESCRIPTORS_RESERVED + limit / 8 > limit;
+}
+
+bool has_spare_descriptors(const struct filesystem *fs)
+{
+	return 2 * (fs->inodes.descriptor_count * fs->server->worker_count + DESCRIPTORS_RESERVED) <
+	       (size_t)fs->server->descriptors_max;
 }
 
 static void evict(struct filesystem *fs, struct inode *inode)

@@ -105,6 +105,7 @@ int do_make_entry(struct filesystem *fs, struct request *request)
 		chown_to_creator(fs, request, request->inode->descriptor, name);
 	struct fuse_entry_out *out = init_response(request, sizeof *out);
 	error = lookup_entry(fs, request->inode, name, out);
+	report_name_change(fs, request->inode, name, NAME_CREATED_REMOTELY);
 	struct inode *created = error == 0 ? inode_find(&fs->inodes, out->nodeid) : NULL;
 	if (created != NULL) {
 		/*
@@ -119,6 +120,9 @@ int do_make_entry(struct filesystem *fs, struct request *request)
 		}
 		record_remote_change(fs, created);
 		refresh_and_push_attributes(fs, request->inode);
+		/* The lookups that precede the creation of files in a new directory then cost nothing. */
+		if (request->header->opcode == FUSE_MKDIR && request->inode->is_in_directory_cache)
+			send_listing(fs, created, LISTING_NAMES_MAX);
 	}
 	return error;
 }
@@ -178,15 +182,7 @@ int do_remove(struct filesystem *fs, struct request *request)
 		return errno;
 	unlink_dentry(fs, request->command, directory, name);
 	refresh_and_push_attributes(fs, directory);
-	/*
-	 * Cache a negative dentry, because compilers remove a file before recreating it. If a local process
-	 * creates the name, the directory's inotify watch reports that.
-	 */
-	if (directory->watch >= 0) {
-		dentry_set(&fs->inodes, directory, name, NULL);
-		send_message(fs->server, MESSAGE_REMOVED, &directory->nodeid, sizeof directory->nodeid, name,
-		             strlen(name) + 1);
-	}
+	report_name_change(fs, directory, name, NAME_REMOVED_REMOTELY);
 	return 0;
 }
 
@@ -278,6 +274,10 @@ int do_rename(struct filesystem *fs, struct request *request)
 		if (inode != NULL)
 			reconcile_remote_change(fs, inode, 0);
 	}
+	/* The source remains if both names are links to one file. */
+	bool has_source = is_exchange || inode == destination_inode || inode == NULL;
+	report_name_change(fs, from, name, has_source ? NAME_CREATED_REMOTELY : NAME_REMOVED_REMOTELY);
+	report_name_change(fs, to, new_name, NAME_CREATED_REMOTELY);
 	refresh_and_push_attributes(fs, from);
 	refresh_and_push_attributes(fs, to);
 	return 0;

@@ -18,6 +18,14 @@ const char *snapshot_name(const struct snapshot *snapshot, const struct snapshot
 	return (const char *)buffer_front(&snapshot->names) + entry->name_offset;
 }
 
+bool snapshot_contains(const struct snapshot *snapshot, const char *name)
+{
+	for (size_t i = 0; i < snapshot->count; i += 1)
+		if (strcmp(snapshot_name(snapshot, &snapshot->entries[i]), name) == 0)
+			return true;
+	return false;
+}
+
 void snapshot_add(struct snapshot *snapshot, const struct dirent *found)
 {
 	/* Double the capacity when the count is 0, 1, 3, 7 and so on. */

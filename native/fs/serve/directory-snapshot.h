@@ -10,6 +10,7 @@
 #define DSH_DIRECTORY_SNAPSHOT_H
 
 #include <dirent.h>
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -41,6 +42,8 @@ void snapshot_add(struct snapshot *snapshot, const struct dirent *found);
 void snapshot_replace(struct snapshot *current, struct snapshot *fresh);
 /* Returns the index of the first entry after `cookie`, or `count` if there is none. Cookie 0 precedes all entries. */
 size_t snapshot_seek(const struct snapshot *snapshot, uint64_t cookie);
+/* Returns true if the snapshot has an entry with this name. */
+bool snapshot_contains(const struct snapshot *snapshot, const char *name);
 /* Returns an entry's name, which the snapshot owns. */
 const char *snapshot_name(const struct snapshot *snapshot, const struct snapshot_entry *entry);
 /* Frees the snapshot's memory and leaves it empty. */

@@ -52,6 +52,7 @@ static const struct operation {
 	[FUSE_IOCTL] = {do_ioctl, sizeof(struct fuse_ioctl_in)},
 	[FUSE_RELEASEDIR] = {do_releasedir, sizeof(struct fuse_release_in)},
 	[FUSE_RELEASE] = {do_release, sizeof(struct fuse_release_in)},
+	[OPCODE_LIST] = {do_list, sizeof(struct list_in)},
 	[OPCODE_TMPFILE] = {do_tmpfile, sizeof(struct fuse_create_in)},
 };
 
@@ -133,7 +134,10 @@ void dispatch_request(struct filesystem *fs, struct task *task)
 		report_refusal(fs, task->command);
 	if (error == SUSPENDED)
 		return;
-	if (error != NO_RESPONSE)
+	/* The kernel may now repeat its lookup, so the node must first learn of the local process's new name. */
+	if (error == EEXIST || error == ESTALE)
+		handle_local_changes(fs);
+	if (error != NO_RESPONSE && header->opcode != OPCODE_LIST)
 		send_response(fs->server, header, error, request.out, request.out_length);
 	if (header->opcode == FUSE_READ && (error == 0 || error == NO_RESPONSE))
 		push_readahead(fs, &request, error == NO_RESPONSE);

@@ -106,6 +106,7 @@ int do_create(struct filesystem *fs, struct request *request)
 	chown_to_creator(fs, request, descriptor, "");
 	struct create_response *out = init_response(request, sizeof *out);
 	error = lookup_entry(fs, directory, name, &out->entry);
+	report_name_change(fs, directory, name, NAME_CREATED_REMOTELY);
 	struct inode *inode = inode_find(&fs->inodes, out->entry.nodeid);
 	if (error != 0 || !is_descriptor_of(inode, descriptor)) {
 		if (inode != NULL)

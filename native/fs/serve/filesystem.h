@@ -11,6 +11,7 @@
 #include "inode-table.h"
 #include "server.h"
 
+struct command;
 struct task;
 
 /* Runs a task in the worker of `fs`, and then frees the task or passes it on. */
@@ -278,11 +279,33 @@ void limit_dentries(struct filesystem *fs);
  * requests to evict. Lookups of new names must then fail.
  */
 bool can_add_dentry(const struct filesystem *fs);
+/* Returns true if `count` more dentries would not cause an eviction. */
+bool has_room_for_dentries(const struct filesystem *fs, size_t count);
 
 /* Sets the inode's mask of `enum inode_hint`, and tells the remote node if it has changed. */
 void set_inode_hints(struct filesystem *fs, struct inode *inode, uint32_t hints);
 /* Handles FORGET: subtracts `nlookup` from the lookup count, and frees the inode when the count reaches 0. */
 void forget_inode(struct filesystem *fs, struct inode *inode, uint64_t nlookup);
+
+/* listings.c */
+
+/*
+ * Sends a directory's listing for the mount of the current request. Returns false if the directory has more than
+ * `names_max` names, cannot be read, or cannot be watched.
+ */
+bool send_listing(struct filesystem *fs, struct inode *directory, size_t names_max);
+/* Returns true if the node holds the directory's listing for the mount of the current request. */
+bool is_listed(const struct filesystem *fs, const struct inode *directory);
+/* Updates the node's listing of a directory, if it has one. After a remote change, update the dentry first. */
+void report_name_change(struct filesystem *fs, struct inode *directory, const char *name,
+                        enum name_change change);
+/* Makes the node drop its listing of a directory, if it has one, because changes to it may go unnoticed. */
+void revoke_listing(struct filesystem *fs, struct inode *directory);
+
+/* prefetch.c */
+
+/* Tells the agent that a command has needed an open directory's listing or an open file's content. */
+void report_use(const struct command *command, const struct inode *inode);
 
 /* remote-changes.c */
 
@@ -319,6 +342,8 @@ void drop_stale_dentry(struct filesystem *fs, struct dentry *entry);
  * changes cannot be detected, in which case the remote kernel must not cache the inode or its entries.
  */
 bool watch_inode(struct filesystem *fs, struct inode *inode);
+/* Watches an open file that has only been listed, without reporting opens until watch_inode is called. */
+void watch_passively(struct filesystem *fs, struct inode *inode);
 /* Watches an open file if it needs its own watch, and has none for lack of budget (watch-budget.c). */
 void restore_watch(struct filesystem *fs, struct inode *inode);
 /* Removes the inode's watch, if it has one. */
@@ -414,6 +439,8 @@ dev_t device_of(const struct statx *status);
  * Closes the descriptors of the least recently used inodes, until enough descriptors are free for a request.
  */
 void evict_descriptors(struct filesystem *fs);
+/* Returns true if less than half of the worker's descriptors are in use. */
+bool has_spare_descriptors(const struct filesystem *fs);
 /* Returns true if the inode's descriptor is closed while no command runs, so that its filesystem can be unmounted. */
 bool is_released_when_idle(const struct filesystem *fs, const struct inode *inode);
 /* Makes all workers evict descriptors, because a new worker has reduced their share of the limit. */

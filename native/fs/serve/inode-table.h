@@ -32,6 +32,8 @@ struct dentry {
 	/* The list of the directory's children. `pprev` points to the pointer that links to this dentry. */
 	struct dentry *next;
 	struct dentry **pprev;
+	/* True if the remote node has created the name, and so knows about it (listings.c). */
+	bool is_created_remotely;
 	char name[];
 };
 
@@ -68,6 +70,8 @@ struct inode {
 	struct inode_identity identity;
 	/* The inotify(7) watch descriptor, or -1. */
 	int watch;
+	/* True if the watch exists only because the file has been listed. It then does not report opens. */
+	bool is_watch_passive;
 	/* True if the remote kernel may have cached content, because it has read the file. */
 	bool is_read;
 	/* True if another process may have the file open for writing (other-writers.c). */
@@ -114,6 +118,11 @@ struct inode {
 	uint64_t readahead_next;
 	/* For a directory, its entries as they were last read. */
 	struct snapshot listing;
+	/* The mounts for which the node holds the directory's listing, and how many changes it survives (listings.c). */
+	enum { LISTED_FOR_MAIN_MOUNT = 1, LISTED_FOR_SYSTEM_MOUNT = 2 } listed_views;
+	uint32_t listing_changes_left;
+	/* True if the node's directory cache may refer to the inode, and so needs MESSAGE_FORGOTTEN. */
+	bool is_in_directory_cache;
 };
 
 /* A list of inodes, ordered by last use. */

@@ -122,6 +122,7 @@ static void revalidate_all(struct filesystem *fs)
 	for (struct inode *inode; (inode = map_next(&fs->inodes.by_nodeid, &cursor)) != NULL;) {
 		if (inode->watch < 0)
 			continue;
+		revoke_listing(fs, inode);
 		/* The event of an open may have been lost too. The next READ tests for a writer. */
 		inode->may_have_writer |= can_detect_writers(fs, inode);
 		bool was_open = inode->descriptor >= 0;
@@ -136,8 +137,11 @@ static void revalidate_all(struct filesystem *fs)
 	}
 }
 
-/* Returns the cached dentry at which the walk along `path` from `inode` ends, or NULL if it is not cached. */
-static struct dentry *walk_dentries(struct filesystem *fs, const struct inode *inode, const char *path)
+/*
+ * Returns the cached dentry at which the walk along `path` from `inode` ends, or NULL if it is not cached. A name
+ * without a dentry is reported as new, because it may be a synthetic mount point that a listing lacks.
+ */
+static struct dentry *walk_dentries(struct filesystem *fs, struct inode *inode, const char *path)
 {
 	char name[NAME_MAX + 1];
 	struct dentry *entry = NULL;
@@ -146,6 +150,8 @@ static struct dentry *walk_dentries(struct filesystem *fs, const struct inode *i
 		snprintf(name, sizeof name, "%.*s", (int)length, path + 1);
 		path += 1 + length;
 		entry = dentry_find(&fs->inodes, inode, name);
+		if (entry == NULL)
+			report_name_change(fs, inode, name, NAME_CREATED_LOCALLY);
 		inode = entry == NULL ? NULL : entry->inode;
 	}
 	/* The rest of the path is another worker's concern. */
@@ -154,8 +160,7 @@ static struct dentry *walk_dentries(struct filesystem *fs, const struct inode *i
 
 static void handle_path_event(struct filesystem *fs, const struct inotify_event *event)
 {
-	const struct inode *root =
-		inode_find(&fs->inodes, fs->number << FILESYSTEM_SHIFT | (uint64_t)event->wd);
+	struct inode *root = inode_find(&fs->inodes, fs->number << FILESYSTEM_SHIFT | (uint64_t)event->wd);
 	struct dentry *entry = walk_dentries(fs, root, event->name);
 	if (entry == NULL)
 		return;
@@ -166,6 +171,24 @@ static void handle_path_event(struct filesystem *fs, const struct inotify_event 
 	else if (open_inode(fs, directory) == 0)
 		revalidate_dentry(fs, directory, entry->name, 0);
 	close_unless_was_open(fs, directory, was_open);
+}
+
+/* Handles an event about a name in a watched directory. */
+static void handle_name_event(struct filesystem *fs, struct inode *directory,
+                              const struct inotify_event *event)
+{
+	const struct dentry *entry = dentry_find(&fs->inodes, directory, event->name);
+	bool is_new = (event->mask & (IN_CREATE | IN_MOVED_TO)) != 0;
+	/* A dentry does not prove that the listing has the name, because a lookup can precede the event. */
+	if (is_new && (entry == NULL || !entry->is_created_remotely))
+		report_name_change(fs, directory, event->name, NAME_CREATED_LOCALLY);
+	/* Most events concern files that the remote node has not cached, such as another compiler's output. */
+	if (!is_new && entry == NULL)
+		return;
+	if (open_inode(fs, directory) == 0)
+		revalidate_dentry(fs, directory, event->name, event->mask);
+	else
+		revoke_listing(fs, directory);
 }
 
 static void handle_event(struct filesystem *fs, const struct inotify_event *event)
@@ -196,11 +219,8 @@ static void handle_event(struct filesystem *fs, const struct inotify_event *even
 		return;
 	}
 	bool was_open = inode->descriptor >= 0;
-	/* Most events concern files that the remote node has not cached, such as another compiler's output. */
-	bool may_affect_dentry = event->len > 0 && (event->mask & (IN_CREATE | IN_MOVED_TO) ||
-	                                            dentry_find(table, inode, event->name) != NULL);
-	if (may_affect_dentry && open_inode(fs, inode) == 0)
-		revalidate_dentry(fs, inode, event->name, event->mask);
+	if (event->len > 0)
+		handle_name_event(fs, inode, event);
 	/* Directories change often, so skip a directory whose attributes have already been invalidated. */
 	bool may_have_new_status =
 		event->len == 0 || event->mask & (IN_CREATE | IN_DELETE | IN_MOVED_FROM | IN_MOVED_TO);
@@ -268,11 +288,9 @@ static bool is_on_watched_filesystem(const struct inode *inode)
 	       (one->stx_mnt_id != 0 && one->stx_mnt_id == other->stx_mnt_id);
 }
 
-bool watch_inode(struct filesystem *fs, struct inode *inode)
+static bool add_inode_watch(struct filesystem *fs, struct inode *inode, bool reports_opens)
 {
 	char link[64];
-	if (inode->watch >= 0)
-		return true;
 	/* inotify does not report changes that other hosts make on a network filesystem. */
 	proc_fd_path(inode, link);
 	if (inode->is_autofs || (!is_on_watched_filesystem(inode) && mount_kind_of_path(link) != MOUNT_LOCAL))
@@ -280,7 +298,7 @@ bool watch_inode(struct filesystem *fs, struct inode *inode)
 	bool is_directory = S_ISDIR(inode->cached_attributes.stx_mode);
 	if (!reserve_watch(fs->server, is_directory))
 		return false;
-	inode->may_have_writer = can_detect_writers(fs, inode);
+	inode->may_have_writer = reports_opens;
 	inode->watch = add_watch(fs, link, inode->may_have_writer);
 	if (inode->watch < 0) {
 		release_watch(fs->server, is_directory);
@@ -291,6 +309,25 @@ bool watch_inode(struct filesystem *fs, struct inode *inode)
 	if (!is_directory && fs->file_watch_count++ == 0)
 		fs->oldest_file_watch = inode->watch;
 	return true;
+}
+
+bool watch_inode(struct filesystem *fs, struct inode *inode)
+{
+	char link[64];
+	if (inode->watch < 0)
+		return add_inode_watch(fs, inode, can_detect_writers(fs, inode));
+	if (inode->is_watch_passive) {
+		add_watch(fs, proc_fd_path(inode, link), true);
+		inode->may_have_writer = true;
+		inode->is_watch_passive = false;
+	}
+	return true;
+}
+
+void watch_passively(struct filesystem *fs, struct inode *inode)
+{
+	if (inode->watch < 0)
+		inode->is_watch_passive = add_inode_watch(fs, inode, false);
 }
 
 void restore_watch(struct filesystem *fs, struct inode *inode)
@@ -305,8 +342,9 @@ void unwatch_inode(struct filesystem *fs, struct inode *inode)
 		return;
 	map_put(&fs->inodes.by_watch, (uint64_t)inode->watch, NULL);
 	remove_watch(fs, inode->watch);
+	revoke_listing(fs, inode);
 	map_put(&fs->suspects, inode->nodeid, NULL);
-	inode->may_have_writer = false;
+	inode->may_have_writer = inode->is_watch_passive = false;
 	inode->watch = -1;
 	bool is_directory = S_ISDIR(inode->cached_attributes.stx_mode);
 	release_watch(fs->server, is_directory);

@@ -122,6 +122,23 @@ struct mount_point *find_mount_point(const struct filesystem *fs, const struct i
 	return NULL;
 }
 
+bool is_watched_mount_point(const struct filesystem *fs, const struct inode *directory, const char *name)
+{
+	const struct mount_point *mount_point = find_mount_point(fs, directory, name, false);
+	return mount_point != NULL && mount_point->is_watched;
+}
+
+const char *next_mount_point_name(const struct server *server, const char *path,
+                                  const struct mount_point **cursor)
+{
+	while ((*cursor = *cursor == NULL ? server->mount_points : (*cursor)->next) != NULL) {
+		const char *rest = path_below((*cursor)->path, path);
+		if (rest != NULL && rest + 1 == last_component((*cursor)->path))
+			return rest + 1;
+	}
+	return NULL;
+}
+
 void lookup_mount_point(struct filesystem *fs, struct mount_point *mount_point, struct fuse_entry_out *out)
 {
 	struct inode *inode = inode_find(&fs->inodes, mount_point->nodeid);

@@ -81,6 +81,21 @@ void wake_main_thread(const struct server *server)
 	eventfd_write(server->wakeup, 1);
 }
 
+static void mask_control_characters(char *text)
+{
+	for (; *text != '\0'; text += 1)
+		if (iscntrl((unsigned char)*text))
+			*text = '?';
+}
+
+void queue_agent_event(const char *kind, uint32_t command, const char *text)
+{
+	char masked[PATH_MAX];
+	snprintf(masked, sizeof masked, "%s", text);
+	mask_control_characters(masked);
+	printf("0 %s %u %s\n", kind, command, masked);
+}
+
 void send_to_agent(uint32_t id, const char *format, ...)
 {
 	char text[2 * PATH_MAX];
@@ -88,9 +103,7 @@ void send_to_agent(uint32_t id, const char *format, ...)
 	va_start(arguments, format);
 	vsnprintf(text, sizeof text, format, arguments);
 	va_end(arguments);
-	for (char *at = text; *at != '\0'; at += 1)
-		if (iscntrl((unsigned char)*at))
-			*at = '?';
+	mask_control_characters(text);
 	printf("%u %s\n", id, text);
 	if (id == 0)
 		fflush(stdout);

@@ -77,8 +77,8 @@ void push_readahead(struct filesystem *fs, const struct request *request, bool i
 		 * watch, because the watch shows that the file has already been read, and one that is being written.
 		 */
 		if (next == NULL || !S_ISREG(next->cached_attributes.stx_mode) ||
-		    next->cached_attributes.stx_size == 0 || next->hints & HINT_PRIVATE || next->watch >= 0 ||
-		    next->handles != NULL)
+		    next->cached_attributes.stx_size == 0 || next->hints & HINT_PRIVATE ||
+		    (next->watch >= 0 && !next->is_watch_passive) || next->handles != NULL)
 			continue;
 		if (pushed_count == directory->readahead_window ||
 		    next->cached_attributes.stx_size > bytes_left ||

@@ -10,11 +10,7 @@
 
 #include "request.h"
 
-/*
- * Refreshes the snapshot. Returns 0 or an errno value. After an error the old snapshot remains, so that a
- * partial listing is never mistaken for the whole directory.
- */
-static int refresh_snapshot(struct filesystem *fs, struct inode *directory)
+int refresh_snapshot(struct filesystem *fs, struct inode *directory, size_t names_max)
 {
 	struct snapshot fresh = {0};
 	watch_inode(fs, directory);
@@ -25,9 +21,9 @@ static int refresh_snapshot(struct filesystem *fs, struct inode *directory)
 	if (stream == NULL)
 		return errno;
 	const struct dirent *found;
-	for (errno = 0; (found = readdir(stream)) != NULL; errno = 0)
+	for (errno = 0; fresh.count <= names_max && (found = readdir(stream)) != NULL; errno = 0)
 		snapshot_add(&fresh, found);
-	int error = errno;
+	int error = fresh.count > names_max ? EFBIG : errno;
 	closedir(stream);
 	if (error == 0)
 		snapshot_replace(&directory->listing, &fresh);
@@ -84,7 +80,7 @@ int do_readdir(struct filesystem *fs, struct request *request)
 	/* The kernel caches the listing too. */
 	directory->is_cached_remotely = true;
 	if (error == 0 && (in->offset == 0 || listing->count == 0))
-		error = refresh_snapshot(fs, directory);
+		error = refresh_snapshot(fs, directory, SIZE_MAX);
 	if (error != 0)
 		return error;
 	bool has_attributes = request->header->opcode == FUSE_READDIRPLUS;

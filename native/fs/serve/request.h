@@ -45,6 +45,8 @@ request_handler do_lookup;
 request_handler do_readlink, do_make_entry, do_remove, do_rename;
 /* Handles READDIR and READDIRPLUS (readdir.c). */
 request_handler do_readdir;
+/* Handles OPCODE_LIST (listings.c). */
+request_handler do_list;
 /* Handle GETATTR, SETATTR and STATFS (attributes.c). */
 request_handler do_getattr, do_setattr, do_statfs;
 /* Handle GETXATTR, LISTXATTR, and SETXATTR and REMOVEXATTR (xattrs.c). */
@@ -119,8 +121,21 @@ int lookup_entry(struct filesystem *fs, struct inode *directory, const char *nam
 /* Records a READ of a file that was not prefetched, which enables prefetching in its directory. */
 void record_read(struct inode *inode);
 
+/* readdir.c */
+
+/*
+ * Reads an open directory into its snapshot. Returns 0, EFBIG if it has more than `names_max` names, or another errno
+ * value. After an error the old snapshot remains, so that a partial listing is never mistaken for the whole directory.
+ */
+int refresh_snapshot(struct filesystem *fs, struct inode *directory, size_t names_max);
+
 /* mount-points.c */
 
+/* Returns true if a lookup of the name would count as the use of a watched mount point. */
+bool is_watched_mount_point(const struct filesystem *fs, const struct inode *directory, const char *name);
+/* Returns the name of the next synthetic mount point in the directory at `path`, or NULL. `*cursor` starts as NULL. */
+const char *next_mount_point_name(const struct server *server, const char *path,
+                                  const struct mount_point **cursor);
 /*
  * Returns the synthetic mount point for `name` in `directory`, or NULL. `has_real_directory` says that the
  * local node has a directory of that name. The result is then NULL if the name is only an ancestor of a mount

@@ -144,6 +144,9 @@ void wake_main_thread(const struct server *server);
  */
 __attribute__((format(printf, 2, 3))) void send_to_agent(uint32_t id, const char *format, ...);
 
+/* Like send_to_agent with the ID 0, for an event that can wait until the next response is flushed. */
+void queue_agent_event(const char *kind, uint32_t command, const char *text);
+
 /* route.c */
 
 /* Passes a MESSAGE_REQUEST to the worker that owns its inode. Returns false on a protocol violation. */
@@ -234,6 +237,8 @@ void init_watches(struct server *server);
 void balance_watches(struct server *server);
 /* Counts one more watch. Returns false if there is no room for it now. */
 bool reserve_watch(struct server *server, bool is_directory);
+/* Returns true if less than half of the watches are in use, so that files may be watched before they are needed. */
+bool has_spare_watches(struct server *server);
 /* Undoes a successful reserve_watch. */
 void release_watch(struct server *server, bool is_directory);
 

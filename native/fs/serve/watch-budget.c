@@ -183,6 +183,14 @@ bool reserve_watch(struct server *server, bool is_directory)
 	return is_granted;
 }
 
+bool has_spare_watches(struct server *server)
+{
+	pthread_mutex_lock(&server->lock);
+	bool has_spare = server->watches.budget.count < server->watches.budget.limit / 2;
+	pthread_mutex_unlock(&server->lock);
+	return has_spare;
+}
+
 void release_watch(struct server *server, bool is_directory)
 {
 	pthread_mutex_lock(&server->lock);

@@ -100,8 +100,6 @@ test('readahead and prefetched attributes avoid round trips', async () => {
   expect(String((await kernels.findFile(kernel, '42'))?.content)).toBe('text 42');
   await kernels.writeFile(kernel, 'new', 'text');
   expect(await countRequests(() => kernels.statFile(kernel, 'new'))).toBe(0);
-  await kernels.removeFile(kernel, 'new');
-  expect(await countRequests(() => kernels.findFile(kernel, 'new'))).toBe(0);
 });
 
 test('SEEK_DATA skips the hole in a sparse file', async () => {

@@ -1,0 +1,231 @@
+/*
+ * Sends whole directories to the remote node, which then resolves their names itself (mount/directory-cache.h),
+ * and keeps those listings current.
+ *
+ * A listed entry is an ordinary lookup whose response the node holds back, so the usual invalidations cover it. The
+ * only new duty is to report each name that appears, because the node takes an unlisted name to be absent.
+ */
+#include <dirent.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "memory.h"
+#include "request.h"
+
+enum {
+	/* A listing is sent in parts of about this size. */
+	PART_BYTES = 256 * 1024,
+	/* How many names of subdirectories may accompany a requested listing. */
+	SUBTREE_NAMES_MAX = 512,
+	/* Most of what lies below the first two levels, such as /usr/share, is never used. */
+	SUBTREE_DEPTH_MIN = 3,
+	/* A listing is revoked once it has had this many changes more than it has names. */
+	EXTRA_CHANGES_MAX = 1024,
+};
+
+/* A listing that is being sent. */
+struct listing_writer {
+	struct filesystem *fs;
+	struct inode *directory;
+	struct listing_header header;
+	struct buffer entries;
+};
+
+static uint8_t current_view(const struct filesystem *fs)
+{
+	return fs->is_system_mount ? LISTED_FOR_SYSTEM_MOUNT : LISTED_FOR_MAIN_MOUNT;
+}
+
+bool is_listed(const struct filesystem *fs, const struct inode *directory)
+{
+	return (directory->listed_views & current_view(fs)) != 0;
+}
+
+static size_t count_path_components(const struct inode *inode)
+{
+	char path[PATH_MAX];
+	size_t count = 0;
+	inode_path(inode, path);
+	for (const char *at = path; *at != '\0'; at += 1)
+		count += *at == '/';
+	return count;
+}
+
+/* Sends small subdirectories, breadth first, because a program that enters a directory tends to descend. */
+static void send_subtree(struct filesystem *fs, const struct command *command, struct inode *root)
+{
+	struct inode *queue[SUBTREE_NAMES_MAX + 1] = {root};
+	size_t queued_count = 1, names_left = SUBTREE_NAMES_MAX;
+	for (size_t i = 0; i < queued_count; i += 1) {
+		const struct snapshot *names = &queue[i]->listing;
+		for (size_t j = 0; j < names->count && names_left > 0; j += 1) {
+			const struct dentry *entry =
+				dentry_find(&fs->inodes, queue[i], snapshot_name(names, &names->entries[j]));
+			struct inode *child = entry == NULL ? NULL : entry->inode;
+			if (child == NULL || !S_ISDIR(child->cached_attributes.stx_mode) ||
+			    is_listed(fs, child))
+				continue;
+			if (!send_listing(fs, child, names_left)) {
+				/* Finding that a directory is too large has a cost too. */
+				names_left /= 2;
+				continue;
+			}
+			report_use(command, child);
+			names_left -= child->listing.count > 0 ? child->listing.count : 1;
+			queue[queued_count++] = child;
+		}
+	}
+}
+
+int do_list(struct filesystem *fs, struct request *request)
+{
+	const struct list_in *in = request->in;
+	struct inode *directory = request->inode;
+	bool is_new = !is_listed(fs, directory);
+	directory->is_in_directory_cache = true;
+	if (!send_listing(fs, directory, in->names_max) || !is_new)
+		return NO_RESPONSE;
+	report_use(request->command, directory);
+	if (count_path_components(directory) >= SUBTREE_DEPTH_MIN)
+		send_subtree(fs, request->command, directory);
+	return NO_RESPONSE;
+}
+
+static void send_part(struct listing_writer *writer, uint32_t flags)
+{
+	writer->header.flags |= flags;
+	send_message(writer->fs->server, MESSAGE_LISTING, &writer->header, sizeof writer->header,
+	             buffer_front(&writer->entries), buffer_length(&writer->entries));
+	writer->header.flags &= ~(uint32_t)LISTING_FIRST;
+	buffer_free(&writer->entries);
+}
+
+/*
+ * Looks a name up that no process has asked for. Such a lookup must not use up the watches and descriptors that
+ * requested files need. Leaves `out` zeroed if the node has to ask, and returns the inode, if there is one.
+ */
+static struct inode *lookup_ahead(struct filesystem *fs, struct inode *directory, const char *name,
+                                  uint32_t type, struct fuse_entry_out *out)
+{
+	bool has_watches = has_spare_watches(fs->server);
+	if ((type != DT_REG && !has_watches) || is_watched_mount_point(fs, directory, name) ||
+	    open_inode(fs, directory) != 0 || lookup_entry(fs, directory, name, out) != 0)
+		*out = (struct fuse_entry_out){0};
+	struct inode *inode = inode_find(&fs->inodes, out->nodeid);
+	if (inode == NULL)
+		return NULL;
+	inode->is_in_directory_cache = true;
+	/* The directory's watch would miss a new hard link elsewhere, and the changes made through it. */
+	if (has_watches && inode->descriptor >= 0 && can_detect_writers(fs, inode))
+		watch_passively(fs, inode);
+	/* Writes that the node has acknowledged may still be on their way. */
+	if (inode->handles != NULL)
+		out->attr_valid = 0;
+	return inode;
+}
+
+static void write_entry(struct listing_writer *writer, const char *name, const struct snapshot_entry *found)
+{
+	char target[PATH_MAX];
+	struct filesystem *fs = writer->fs;
+	struct listed_entry entry = {.inode_number = found->inode_number,
+	                             .cookie = found->cookie,
+	                             .type = found->type,
+	                             .name_length = (uint16_t)strlen(name)};
+	bool is_dot = strcmp(name, ".") == 0 || strcmp(name, "..") == 0;
+	struct inode *inode =
+		is_dot ? NULL : lookup_ahead(fs, writer->directory, name, found->type, &entry.lookup);
+	if (inode != NULL && S_ISLNK(inode->cached_attributes.stx_mode)) {
+		ssize_t length = readlinkat(inode->descriptor, "", target, sizeof target);
+		entry.target_length = length > 0 ? (uint16_t)length : 0;
+	}
+	if (inode != NULL && inode->nlookup == 1 && inode->dentries != NULL && !has_spare_descriptors(fs))
+		inode_close_descriptor(&fs->inodes, &inode->descriptor);
+	size_t size = get_listed_entry_size(&entry);
+	struct listed_entry *written = memset(buffer_reserve(&writer->entries, size), 0, size);
+	*written = entry;
+	memcpy(written->text, name, entry.name_length);
+	memcpy(written->text + entry.name_length + 1, target, entry.target_length);
+	buffer_commit(&writer->entries, size);
+	if (buffer_length(&writer->entries) >= PART_BYTES)
+		send_part(writer, 0);
+}
+
+/* Adds the synthetic mount points that the local directory lacks. They can be looked up, but are not read. */
+static void write_mount_points(struct listing_writer *writer)
+{
+	char path[PATH_MAX];
+	const struct mount_point *cursor = NULL;
+	if (open_inode(writer->fs, writer->directory) != 0 || !inode_path(writer->directory, path))
+		return;
+	for (const char *name; (name = next_mount_point_name(writer->fs->server, path, &cursor)) != NULL;)
+		if (!snapshot_contains(&writer->directory->listing, name))
+			write_entry(writer, name, &(struct snapshot_entry){0});
+}
+
+static bool read_directory(struct filesystem *fs, struct inode *directory, size_t names_max)
+{
+	struct statx status;
+	if (!S_ISDIR(directory->cached_attributes.stx_mode) || directory->mount_point != NULL ||
+	    enter_directory(fs, directory) != 0 || !watch_inode(fs, directory) ||
+	    check_directory_access(fs, directory, S_IROTH) != 0 ||
+	    check_directory_access(fs, directory, S_IXOTH) != 0)
+		return false;
+	/* Without search permission, a missing name gives EACCES, not ENOENT. */
+	if (stat_file(directory->descriptor, ".", &status) != 0 ||
+	    refresh_snapshot(fs, directory, names_max) != 0 ||
+	    !has_room_for_dentries(fs, directory->listing.count))
+		return false;
+	invalidate_if_changed(fs, directory, &status);
+	directory->is_cached_remotely = true;
+	return true;
+}
+
+bool send_listing(struct filesystem *fs, struct inode *directory, size_t names_max)
+{
+	if (!read_directory(fs, directory, names_max < LISTING_NAMES_MAX ? names_max : LISTING_NAMES_MAX))
+		return false;
+	const struct snapshot *names = &directory->listing;
+	struct listing_writer writer = {
+		fs,
+		directory,
+		{directory->nodeid, LISTING_FIRST | (fs->is_system_mount ? LISTING_SYSTEM : 0), 0},
+		{0}};
+	for (size_t i = 0; i < names->count; i += 1)
+		write_entry(&writer, snapshot_name(names, &names->entries[i]), &names->entries[i]);
+	write_mount_points(&writer);
+	send_part(&writer, LISTING_LAST);
+	directory->is_in_directory_cache = true;
+	directory->listed_views |= current_view(fs);
+	directory->listing_changes_left = (uint32_t)names->count + EXTRA_CHANGES_MAX;
+	/* After reading a directory, the kernel requests its atime. */
+	push_attributes(fs, directory);
+	return true;
+}
+
+void report_name_change(struct filesystem *fs, struct inode *directory, const char *name,
+                        enum name_change change)
+{
+	struct dentry *entry = dentry_find(&fs->inodes, directory, name);
+	if (entry != NULL && change == NAME_CREATED_REMOTELY)
+		entry->is_created_remotely = true;
+	if (directory->listed_views == 0)
+		return;
+	struct changed_name message = {directory->nodeid, change};
+	send_message(fs->server, MESSAGE_NAME_CHANGED, &message, sizeof message, name, strlen(name) + 1);
+	fs->server->invalidation_count += change == NAME_CREATED_LOCALLY;
+	/* This bounds the node's memory, and the messages that a busy directory causes while nobody uses it. */
+	if (--directory->listing_changes_left == 0)
+		revoke_listing(fs, directory);
+}
+
+void revoke_listing(struct filesystem *fs, struct inode *directory)
+{
+	if (directory->listed_views == 0)
+		return;
+	directory->listed_views = 0;
+	send_message(fs->server, MESSAGE_LISTING_REVOKED, &directory->nodeid, sizeof directory->nodeid, NULL,
+	             0);
+	fs->server->invalidation_count += 1;
+}
