@@ -134,8 +134,10 @@ enum message_type {
 	MESSAGE_LISTING = 40,
 	/* The nodeid of a directory whose new names will no longer be reported. The node must drop its listing. */
 	MESSAGE_LISTING_REVOKED,
-	/* The nodeid of a listed file or directory that the file server has freed. */
+	/* The nodeid of a listed or delegated inode that the file server has freed. */
 	MESSAGE_FORGOTTEN,
+	/* struct delegated_file. Nothing else can reach the file, so the node may keep its changes to itself. */
+	MESSAGE_DELEGATED = 55,
 };
 
 /* The header of a message. `length` is the size of the body in bytes, without padding. */
@@ -244,6 +246,15 @@ struct changed_name {
 	uint64_t directory;
 	/* An `enum name_change`. */
 	uint64_t change;
+};
+
+/* The body of MESSAGE_DELEGATED. */
+struct delegated_file {
+	struct pushed_attributes pushed;
+	/* The command that has the file open. */
+	uint32_t command;
+	/* 1 if linkat(2) may give the file a name, otherwise 0. */
+	uint32_t is_linkable;
 };
 
 /* The body of MESSAGE_READDIR_END: a directory's nodeid and the offset of its end. */

@@ -209,7 +209,7 @@ static bool try_system_mount_request(struct remote_fs *fs, const struct fuse_in_
 	}
 }
 
-static bool is_intercepted_call(const struct fuse_in_header *header)
+bool is_intercepted_call(const struct fuse_in_header *header)
 {
 	const struct fuse_ioctl_in *in = (const void *)(header + 1);
 	return (in->cmd == DIRECTORY_FLOCK_IOCTL && in->flags & FUSE_IOCTL_DIR) || in->cmd == SYNCFS_IOCTL ||
@@ -232,7 +232,7 @@ bool try_fast_path(struct remote_fs *fs, struct fuse_in_header *header)
 	case FUSE_READLINK:
 		return try_directory_cache(fs, header);
 	case FUSE_READ:
-		return try_cached_read(fs, header);
+		return try_read_written_file(fs, header) || try_cached_read(fs, header);
 	case FUSE_READDIRPLUS:
 		return try_directory_cache(fs, header) || try_readdir_end(fs, header);
 	case FUSE_OPENDIR:

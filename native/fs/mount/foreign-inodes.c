@@ -163,6 +163,8 @@ bool defer_until_invalidated(const struct remote_fs *fs, const struct fuse_in_he
 	if (opcode == FUSE_RENAME || opcode == FUSE_RENAME2)
 		invalidate_dentry(notifier, ((const struct fuse_rename_in *)(request + 1))->newdir,
 		                  name + strlen(name) + 1);
+	if (opcode == FUSE_LINK)
+		invalidate_inode(notifier, ((const struct fuse_link_in *)(request + 1))->oldnodeid);
 	notifier_add(notifier, NOTIFICATION_RESPONSE, response, response->len);
 	return true;
 }

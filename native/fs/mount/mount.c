@@ -19,6 +19,7 @@ static void on_invalidate(struct remote_fs *fs, const struct fuse_out_header *he
 	const struct fuse_notify_inval_entry_out *body = (const void *)(header + 1);
 	if (header->error == FUSE_NOTIFY_INVAL_INODE) {
 		prefetch_invalidate(&fs->prefetched, body->parent);
+		drop_written_file(&fs->written, body->parent);
 		invalidate_listed_inode(fs, body->parent);
 	} else {
 		change_name(fs, body->parent, (const char *)(body + 1), NAME_CREATED_LOCALLY);
@@ -89,6 +90,7 @@ static void on_replaced(struct remote_fs *fs, uint64_t nodeid)
 static void on_forgotten(struct remote_fs *fs, uint64_t nodeid)
 {
 	drop_listing(fs, nodeid);
+	end_delegation(fs, nodeid);
 	forget_cached_inode(fs, nodeid, false);
 }
 
@@ -102,6 +104,9 @@ static bool on_message(void *receiver, const struct message *message, const void
 	struct remote_fs *fs = receiver;
 	switch (message->type) {
 	case MESSAGE_RESPONSE:
+		if (try_upload_response(fs, body, message->length))
+			return true;
+		written_files_record_response(fs, body, message->length);
 		handles_record_response(&fs->handles, body, message->length);
 		disk_cache_record_response(&fs->disk_cache, body, message->length);
 		kernel_send(fs, body, message->length);
@@ -169,6 +174,10 @@ static bool on_message(void *receiver, const struct message *message, const void
 		if (message->length == sizeof(struct inode_hints))
 			on_hints(fs, body);
 		return true;
+	case MESSAGE_DELEGATED:
+		if (message->length == sizeof(struct delegated_file))
+			accept_delegation(fs, body);
+		return true;
 	case MESSAGE_PROGRAM_CHANGED:
 		stop_changed_program(fs, body, message->length);
 		return true;
@@ -225,6 +234,7 @@ int run_mount(struct caller_ids caller)
 	fs.dev = open("/dev", O_PATH | O_DIRECTORY | O_CLOEXEC);
 	disk_cache_open(&fs.disk_cache, &fs.hints);
 	copy_store_open(&fs.twins.store, fs.disk_cache.directory);
+	copy_store_open(&fs.written.store, fs.disk_cache.directory);
 	if (namespace_create(&fs, caller) < 0)
 		return 1;
 	struct hello hello = {FILES_VERSION, (uint32_t)getpid(), fs.mapped_id_count};

@@ -20,6 +20,7 @@
 #include "pending-requests.h"
 #include "sparse-copy.h"
 #include "wire.h"
+#include "written-files.h"
 
 /* The in-memory cache of content and attributes that arrived before any process requested them. */
 struct prefetch_cache {
@@ -130,6 +131,7 @@ struct remote_fs {
 	struct handles handles;
 	struct pending_requests pending;
 	struct twins twins;
+	struct written_files written;
 	/*
 	 * The files that may have been replaced by another file at the same path, while the kernel still caches
 	 * the old dentry. The key is the nodeid. The value is the PID of the last process whose open failed
@@ -166,6 +168,12 @@ int run_mount(struct caller_ids caller);
 bool handle_kernel_requests(struct remote_fs *fs, struct connection *connection);
 /* Drops what the node has cached about an inode that a mount's kernel or the file server has forgotten. */
 void forget_cached_inode(struct remote_fs *fs, uint64_t nodeid, bool is_system_mount);
+/* Completes, holds back or forwards one request from the kernel. */
+void handle_request(struct remote_fs *fs, struct fuse_in_header *header);
+/* Returns the handle that a request uses, or NULL. */
+struct handle *find_request_handle(const struct remote_fs *fs, const struct fuse_in_header *header);
+/* Sends a request that the kernel does not wait for, or defers it. `command` becomes its `pid`. */
+void send_own_request(struct remote_fs *fs, struct fuse_in_header *header, uint32_t command);
 /* Updates the caches for a deferred request that is about to be sent, as `on_commit` in struct fair_queue. */
 void commit_deferred_request(void *fs, struct deferred_message *message);
 /*
@@ -218,6 +226,8 @@ bool is_system_mount(const struct fuse_in_header *header);
 bool try_fast_path(struct remote_fs *fs, struct fuse_in_header *header);
 /* Returns true if the file server has given the inode this hint. */
 bool has_hint(const struct remote_fs *fs, uint64_t nodeid, enum inode_hint hint);
+/* Returns true if an IOCTL stands for an intercepted system call. */
+bool is_intercepted_call(const struct fuse_in_header *header);
 /* Records a MESSAGE_READDIR_END, so that the kernel's final READDIR needs no round trip. */
 void record_readdir_end(struct remote_fs *fs, const struct readdir_end *end, size_t length);
 
@@ -359,8 +369,8 @@ const void *prefetch_find(const struct prefetch_cache *prefetched, uint64_t node
 /* Replaces a file's cached attributes, and drops its cached content if the size differs. */
 void prefetch_put_attributes(struct prefetch_cache *prefetched, const struct pushed_attributes *pushed);
 /*
- * Updates the cache after a process on this node has written to a file. The content of a small file that
- * started out empty is retained, because programs soon read it back. If the handle created or truncated the file (`was_empty`), the cached size is updated. Otherwise the cached attributes are dropped.
+ * Drops a file's content after a process on this node has written to it. If the handle created or truncated the
+ * file (`was_empty`), the cached size is updated. Otherwise the cached attributes are dropped too.
  */
 void prefetch_apply_write(struct prefetch_cache *prefetched, uint64_t nodeid, const struct fuse_write_in *in,
                           bool was_empty);

@@ -20,8 +20,10 @@ static uint64_t *last_write_slot(struct remote_fs *fs, uint64_t nodeid)
 void cache_pushed_attributes(struct remote_fs *fs, const struct pushed_attributes *pushed)
 {
 	update_listed_attributes(fs, pushed);
-	if (pushed->request_count >= *last_write_slot(fs, pushed->nodeid))
-		prefetch_put_attributes(&fs->prefetched, pushed);
+	if (pushed->request_count < *last_write_slot(fs, pushed->nodeid))
+		return;
+	prefetch_put_attributes(&fs->prefetched, pushed);
+	written_files_record_attributes(fs, pushed);
 }
 
 void cache_pushed_content(struct remote_fs *fs, const struct pushed_content *pushed, const void *content,
@@ -37,6 +39,7 @@ void forget_cached_inode(struct remote_fs *fs, uint64_t nodeid, bool is_system_m
 		map_put(&fs->locked, nodeid, NULL);
 		map_put(&fs->replaced, nodeid, NULL);
 		twins_forget(&fs->twins, nodeid);
+		drop_written_file(&fs->written, nodeid);
 	}
 	prefetch_invalidate(&fs->prefetched, nodeid);
 	path_table_remove(&fs->disk_cache.paths, nodeid);
@@ -53,8 +56,7 @@ static void handle_forget(struct remote_fs *fs, const struct fuse_in_header *hea
 			forget_cached_inode(fs, each[i].nodeid, is_system_mount(header));
 }
 
-/* Returns the handle that a request uses, or NULL. */
-static struct handle *find_request_handle(const struct remote_fs *fs, const struct fuse_in_header *header)
+struct handle *find_request_handle(const struct remote_fs *fs, const struct fuse_in_header *header)
 {
 	switch (header->opcode) {
 	case FUSE_WRITE:
@@ -91,8 +93,12 @@ static void prepare_open(struct remote_fs *fs, const struct fuse_in_header *head
 
 static void prepare_lock(struct remote_fs *fs, const struct fuse_in_header *header, struct handle *handle)
 {
+	const struct fuse_lk_in *in = (const void *)(header + 1);
 	if (handle == NULL)
-		handle = handles_add(fs, ((const struct fuse_lk_in *)(header + 1))->fh, header);
+		handle = handles_add(fs, in->fh, header);
+	/* A flock(2) lock ends with the RELEASE, not with a FLUSH. */
+	if (in->lk_flags & FUSE_LK_FLOCK)
+		return;
 	handle->needs_flush = true;
 	if (handle->pending_opcode == FUSE_FLUSH)
 		handles_await_response(&fs->handles, handle, NULL);
@@ -168,7 +174,13 @@ static void commit_request(struct remote_fs *fs, struct fuse_in_header *header, 
 {
 	fs->request_count += 1;
 	header->pid = command;
+	if (is_upload_request(header->unique)) {
+		*last_write_slot(fs, header->nodeid) = fs->request_count;
+		prefetch_invalidate(&fs->prefetched, header->nodeid);
+		return;
+	}
 	prepare_to_forward(fs, header, find_request_handle(fs, header));
+	written_files_record_request(fs, header);
 }
 
 void commit_deferred_request(void *fs, struct deferred_message *message)
@@ -190,6 +202,20 @@ static void forward_request(struct remote_fs *fs, struct fuse_in_header *header)
 	wire_send(&fs->wire, MESSAGE_REQUEST, header, header->len, hash, hash_length);
 }
 
+void send_own_request(struct remote_fs *fs, struct fuse_in_header *header, uint32_t command)
+{
+	if (try_defer_request(fs, header, command, NULL, 0))
+		return;
+	commit_request(fs, header, command);
+	wire_send(&fs->wire, MESSAGE_REQUEST, header, header->len, NULL, 0);
+}
+
+void handle_request(struct remote_fs *fs, struct fuse_in_header *header)
+{
+	if (!try_delegated_request(fs, header) && !try_fast_path(fs, header))
+		forward_request(fs, header);
+}
+
 bool handle_kernel_requests(struct remote_fs *fs, struct connection *connection)
 {
 	_Alignas(uint64_t) static uint8_t bytes[MESSAGE_BYTES_LIMIT];
@@ -204,8 +230,7 @@ bool handle_kernel_requests(struct remote_fs *fs, struct connection *connection)
 		/* The kernel has the inode already, and its attributes may be newer than those of a listing. */
 		if (!is_query(header->opcode))
 			release_entries(fs, header->nodeid, ENTRY_PRESENT);
-		if (!try_fast_path(fs, header))
-			forward_request(fs, header);
+		handle_request(fs, header);
 	}
 	return true;
 }

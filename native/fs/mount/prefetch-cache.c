@@ -1,7 +1,4 @@
-/*
- * The in-memory prefetch cache: content and attributes that arrived before the kernel requested them, and small
- * files that processes on this node have written.
- */
+/* The in-memory prefetch cache: content and attributes that arrived before the kernel requested them. */
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -12,8 +9,6 @@
 enum {
 	/* Bounds memory use, because a command may stat many files without opening them. */
 	CONTENT_BYTES_MAX = 16 * 1024 * 1024,
-	/* The size limit for caching a file that was written on this node. */
-	WRITTEN_BYTES_MAX = 64 * 1024,
 };
 
 /*
@@ -127,49 +122,10 @@ void prefetch_put_attributes(struct prefetch_cache *prefetched, const struct pus
 	map_put(&prefetched->attributes, pushed->nodeid, copy);
 }
 
-/* Returns an allocation size with spare capacity, because programs write a file in pieces. */
-static size_t allocation_size(size_t size)
-{
-	size_t capacity = 4096;
-	while (capacity < size)
-		capacity *= 2;
-	return sizeof(struct content) + capacity;
-}
-
-/*
- * Caches written data if the file started out empty, because the file's whole content is then known, and
- * programs soon read it back.
- */
-static void cache_written_data(struct prefetch_cache *prefetched, uint64_t nodeid,
-                               const struct fuse_write_in *in)
-{
-	struct content *content = map_get(&prefetched->contents, nodeid);
-	const struct fuse_attr_out *attributes = map_get(&prefetched->attributes, nodeid);
-	uint64_t end = in->offset + in->size;
-	bool is_first_write = content == NULL && attributes != NULL && attributes->attr.size == 0;
-	if (!is_first_write && content == NULL)
-		return;
-	if (end > WRITTEN_BYTES_MAX || (!is_first_write && content->header.error != 0)) {
-		drop_content(prefetched, nodeid);
-		return;
-	}
-	if (is_first_write || allocation_size(end) > content->header.len) {
-		struct content *larger = allocate(1, allocation_size(end));
-		if (!is_first_write)
-			memcpy(larger, content, content->header.len);
-		larger->header.len = (uint32_t)allocation_size(end);
-		add_content(prefetched, nodeid, larger);
-		content = larger;
-	}
-	memcpy(content->bytes + in->offset, in + 1, in->size);
-	if (end > content->out.size)
-		content->out.size = (uint32_t)end;
-}
-
 void prefetch_apply_write(struct prefetch_cache *prefetched, uint64_t nodeid, const struct fuse_write_in *in,
                           bool was_empty)
 {
-	cache_written_data(prefetched, nodeid, in);
+	drop_content(prefetched, nodeid);
 	struct fuse_attr_out *copy = map_get(&prefetched->attributes, nodeid);
 	uint64_t end = in->offset + in->size;
 	if (copy == NULL)

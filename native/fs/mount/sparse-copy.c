@@ -9,7 +9,7 @@
 
 #include "memory.h"
 
-enum { CHUNK_BYTES = 32 * 1024, MEMORY_BUDGET_BYTES = 32 * 1024 * 1024 };
+enum { CHUNK_BYTES = 32 * 1024, CAPACITY_BYTES_MIN = 4096, MEMORY_BUDGET_BYTES = 32 * 1024 * 1024 };
 
 struct chunk {
 	/* The offset in the copied file. */
@@ -17,6 +17,8 @@ struct chunk {
 	uint64_t generation;
 	/* The content, or NULL if it is in the spill file at `spill_offset`. */
 	uint8_t *bytes;
+	/* The size of `bytes`. The rest of the chunk is zeros, so that a small file takes little memory. */
+	size_t capacity;
 	uint64_t spill_offset;
 	struct chunk *next_free;
 };
@@ -50,7 +52,11 @@ static bool read_chunk(const struct copy_store *store, const struct chunk *chunk
 	if (chunk != NULL && chunk->bytes == NULL)
 		return pread(store->spill_file, bytes, length, (off_t)(chunk->spill_offset + at)) ==
 		       (ssize_t)length;
-	memcpy(bytes, chunk == NULL ? zeros : chunk->bytes + at, length);
+	size_t stored = chunk == NULL || at >= chunk->capacity ? 0 : chunk->capacity - at;
+	stored = stored < length ? stored : length;
+	if (stored > 0)
+		memcpy(bytes, chunk->bytes + at, stored);
+	memset(bytes + stored, 0, length - stored);
 	return true;
 }
 
@@ -60,6 +66,8 @@ static bool write_chunk(const struct copy_store *store, struct chunk *chunk, siz
 	if (chunk->bytes == NULL)
 		return pwrite(store->spill_file, bytes, length, (off_t)(chunk->spill_offset + at)) ==
 		       (ssize_t)length;
+	if (at + length > chunk->capacity)
+		return false;
 	memcpy(chunk->bytes + at, bytes, length);
 	return true;
 }
@@ -68,7 +76,7 @@ static bool write_chunk(const struct copy_store *store, struct chunk *chunk, siz
 static void free_chunk(struct copy_store *store, struct chunk *chunk)
 {
 	if (chunk->bytes != NULL) {
-		store->memory_bytes -= CHUNK_BYTES;
+		store->memory_bytes -= chunk->capacity;
 		free(chunk->bytes);
 		free(chunk);
 		return;
@@ -105,17 +113,22 @@ static struct chunk *spill(struct copy_store *store, const uint8_t *content)
 	return NULL;
 }
 
-/* Returns a new chunk that holds `content`. As a last resort, it exceeds the memory budget. */
-static struct chunk *create_chunk(struct copy_store *store, struct sparse_copy *copy, const uint8_t *content)
+/*
+ * Returns a new chunk that holds `content`, which is all zeros after `length` bytes. As a last resort, it exceeds the
+ * memory budget.
+ */
+static struct chunk *create_chunk(struct copy_store *store, struct sparse_copy *copy, const uint8_t *content,
+                                  size_t length)
 {
-	bool is_over_budget = store->memory_bytes >= MEMORY_BUDGET_BYTES;
+	bool is_over_budget = is_store_over_budget(store);
 	struct chunk *chunk = is_over_budget ? spill(store, content) : NULL;
 	if (chunk != NULL)
 		return chunk;
 	chunk = allocate(1, sizeof *chunk);
-	chunk->bytes = memcpy(reallocate(NULL, CHUNK_BYTES, 1), content, CHUNK_BYTES);
-	store->memory_bytes += CHUNK_BYTES;
-	copy->excess_bytes += is_over_budget ? CHUNK_BYTES : 0;
+	chunk->capacity = length <= CAPACITY_BYTES_MIN ? CAPACITY_BYTES_MIN : CHUNK_BYTES;
+	chunk->bytes = memcpy(reallocate(NULL, chunk->capacity, 1), content, chunk->capacity);
+	store->memory_bytes += chunk->capacity;
+	copy->excess_bytes += is_over_budget ? chunk->capacity : 0;
 	return chunk;
 }
 
@@ -126,15 +139,17 @@ static void write_within_chunk(struct copy_store *store, struct sparse_copy *cop
 	struct chunk *chunk = find_chunk(copy, offset);
 	if (chunk == NULL && memcmp(bytes, zeros, length) == 0)
 		return;
-	/* Overwriting can fail too, on a full copy-on-write filesystem. The chunk then moves. */
+	/* Overwriting can fail too, beyond the capacity or on a full copy-on-write filesystem. The chunk then moves. */
 	if (chunk == NULL || !write_chunk(store, chunk, at, bytes, length)) {
 		uint8_t content[CHUNK_BYTES];
-		if (!read_chunk(store, chunk, 0, content, CHUNK_BYTES))
-			copy->is_damaged = true;
-		memcpy(content + at, bytes, length);
+		size_t used = chunk == NULL ? at + length : CHUNK_BYTES;
+		if (length < CHUNK_BYTES) {
+			copy->is_damaged |= !read_chunk(store, chunk, 0, content, CHUNK_BYTES);
+			memcpy(content + at, bytes, length);
+		}
 		if (chunk != NULL)
 			free_chunk(store, chunk);
-		chunk = create_chunk(store, copy, content);
+		chunk = create_chunk(store, copy, length < CHUNK_BYTES ? content : bytes, used);
 		chunk->offset = offset - at;
 		map_put(&copy->chunks, offset / CHUNK_BYTES, chunk);
 	}
@@ -211,4 +226,41 @@ void copy_drop_older(struct copy_store *store, struct sparse_copy *copy, uint64_
 		free(copy->chunks.slots);
 		copy->chunks = (struct map){0};
 	}
+}
+
+uint64_t copy_find_data(const struct sparse_copy *copy, uint64_t offset)
+{
+	/* As in copy_zero, a long hole costs no more than visiting each chunk. */
+	for (size_t i = 0; i <= copy->chunks.count;
+	     i += 1, offset += length_within_chunk(offset, CHUNK_BYTES))
+		if (find_chunk(copy, offset) != NULL)
+			return offset;
+	uint64_t found = UINT64_MAX;
+	size_t cursor = 0;
+	for (const struct chunk *each; (each = map_next(&copy->chunks, &cursor)) != NULL;)
+		if (each->offset >= offset && each->offset < found)
+			found = each->offset;
+	return found;
+}
+
+uint64_t copy_find_hole(const struct sparse_copy *copy, uint64_t offset, uint64_t end)
+{
+	while (offset < end && find_chunk(copy, offset) != NULL)
+		offset += length_within_chunk(offset, end - offset);
+	return offset;
+}
+
+uint64_t count_copy_bytes(const struct sparse_copy *copy)
+{
+	return (uint64_t)copy->chunks.count * CHUNK_BYTES;
+}
+
+bool is_store_over_budget(const struct copy_store *store)
+{
+	return store->memory_bytes >= MEMORY_BUDGET_BYTES;
+}
+
+bool is_store_full(const struct copy_store *store)
+{
+	return store->memory_bytes >= MEMORY_BUDGET_BYTES + CHUNK_BYTES;
 }

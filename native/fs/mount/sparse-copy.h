@@ -1,7 +1,7 @@
 /*
- * Sparse copies of file content, which hold the twins (twins.c). A copy reads as zeros wherever nothing has
- * been stored. The copies share a store, which keeps them in memory up to a budget, and in an unlinked file on
- * the node's disk beyond that.
+ * Sparse copies of file content, which hold twins (twins.c) and written files (written-files.h). A copy reads as
+ * zeros wherever nothing has been stored. Copies share a store, which keeps them in memory up to a budget, and in
+ * an unlinked file on the node's disk beyond that.
  */
 #ifndef DSH_SPARSE_COPY_H
 #define DSH_SPARSE_COPY_H
@@ -12,7 +12,7 @@
 
 #include "map.h"
 
-/* The storage of all copies. */
+/* The storage of a set of copies. */
 struct copy_store {
 	/* The unlinked file, or -1 if there is none, and the size to which it may grow. */
 	int spill_file;
@@ -48,5 +48,15 @@ bool copy_read(const struct copy_store *store, const struct sparse_copy *copy, u
 void copy_zero(struct copy_store *store, struct sparse_copy *copy, uint64_t start, uint64_t end);
 /* Drops the chunks that were last stored to before `generation`. UINT64_MAX frees the whole copy. */
 void copy_drop_older(struct copy_store *store, struct sparse_copy *copy, uint64_t generation);
+/* Returns the first offset from `offset` on at which the copy stores anything, or UINT64_MAX. */
+uint64_t copy_find_data(const struct sparse_copy *copy, uint64_t offset);
+/* Returns the first offset from `offset` on at which the copy stores nothing, but at most `end`. */
+uint64_t copy_find_hole(const struct sparse_copy *copy, uint64_t offset, uint64_t end);
+/* Returns the size of the copy without its holes. */
+uint64_t count_copy_bytes(const struct sparse_copy *copy);
+/* Returns true if further content would go to the disk. */
+bool is_store_over_budget(const struct copy_store *store);
+/* Returns true if the store has exceeded its memory budget because the disk had no room. */
+bool is_store_full(const struct copy_store *store);
 
 #endif

@@ -124,6 +124,8 @@ int do_setattr(struct filesystem *fs, struct request *request)
 	struct statx status;
 	if (in->valid & time_flags && stat_file(inode->descriptor, "", &status) == 0)
 		inode->cached_attributes.stx_mtime = status.stx_mtime;
+	if (!(in->valid & FATTR_SIZE))
+		adopt_metadata_change(fs, inode);
 	error = respond_with_attributes(fs, request);
 	record_remote_change(fs, inode);
 	push_attributes(fs, inode);

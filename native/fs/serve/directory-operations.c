@@ -42,8 +42,11 @@ static int make_link(struct filesystem *fs, const struct request *request, const
 		                : ENOENT;
 	if (errno != 0)
 		return -1;
-	return BLOCKING_CALL(fs, linkat(AT_FDCWD, proc_fd_path(inode, fd_path), request->inode->descriptor,
-	                                name, AT_SYMLINK_FOLLOW));
+	if (BLOCKING_CALL(fs, linkat(AT_FDCWD, proc_fd_path(inode, fd_path), request->inode->descriptor, name,
+	                             AT_SYMLINK_FOLLOW)) < 0)
+		return -1;
+	adopt_metadata_change(fs, inode);
+	return 0;
 }
 
 /* Performs MKNOD, MKDIR, SYMLINK or LINK. Returns 0, or -1 with errno set. */
@@ -117,6 +120,8 @@ int do_make_entry(struct filesystem *fs, struct request *request)
 		if (request->header->opcode != FUSE_LINK) {
 			created->is_created_remotely = true;
 			start_copy(request, created, COPY_CREATED);
+		} else {
+			push_attributes(fs, created);
 		}
 		record_remote_change(fs, created);
 		refresh_and_push_attributes(fs, request->inode);
@@ -165,6 +170,7 @@ static void unlink_dentry(struct filesystem *fs, const struct command *command, 
 			record_truncation(fs->server, command, inode, 0);
 	}
 	reconcile_remote_change(fs, inode, 1);
+	delegate_if_unshared(fs, inode);
 }
 
 int do_remove(struct filesystem *fs, struct request *request)

@@ -323,6 +323,11 @@ void refresh_after_write(struct filesystem *fs, struct inode *inode);
  * status differs, invalidates the inode. Finally, pushes the new attributes.
  */
 void reconcile_remote_change(struct filesystem *fs, struct inode *inode, uint32_t removed_links);
+/*
+ * Accepts the status of a file whose mode, owner, times or link count the remote node has just changed, so that the
+ * node keeps the content. It does nothing if the content may have changed too.
+ */
+void adopt_metadata_change(struct filesystem *fs, struct inode *inode);
 
 /* local-changes.c */
 

@@ -97,6 +97,9 @@ struct inode {
 	uint64_t open_epoch;
 	/* True if the remote node created the file. */
 	bool is_created_remotely;
+	/* True once the file has been delegated, and the monotonic time of its CREATE, or 0 (delegation.c). */
+	bool is_delegated;
+	int64_t created_ms;
 	/* The tags of the rules that make the file readable (struct access in export-policy.h). */
 	uint64_t grant_tags;
 	/*

@@ -61,3 +61,18 @@ void reconcile_remote_change(struct filesystem *fs, struct inode *inode, uint32_
 	invalidate_if_changed(fs, inode, &status);
 	push_attributes(fs, inode);
 }
+
+void adopt_metadata_change(struct filesystem *fs, struct inode *inode)
+{
+	struct statx status, *cached = &inode->cached_attributes;
+	/* The response does not reach the second inode that the kernel has on a system mount. */
+	if (!S_ISREG(cached->stx_mode) || inode->is_on_system_mount || inode->descriptor < 0 ||
+	    stat_file(inode->descriptor, "", &status) != 0 || status.stx_size != cached->stx_size ||
+	    !is_same_time(&status.stx_mtime, &cached->stx_mtime))
+		return;
+	bool has_new_mode = status.stx_mode != cached->stx_mode;
+	inode->was_program = may_be_program(inode);
+	*cached = status;
+	if (has_new_mode)
+		update_access_hints(fs, inode);
+}

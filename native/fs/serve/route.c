@@ -106,6 +106,8 @@ static void run_prefetch_hit(struct filesystem *fs, struct task *task)
 		fs->needs_release = true;
 		if (open_inode(fs, inode) == 0)
 			record_program_use(fs, inode);
+		if (may_be_delegated_elsewhere(inode))
+			retain_read_access(fs, inode);
 	}
 	free_task(fs->server, task);
 }

@@ -1,0 +1,174 @@
+/** Tests the files of which the node keeps a copy: those that it has written, and unnamed ones. */
+import { expect, test } from 'vitest';
+import type { Scenario, ScenarioLab } from '../../../fixtures/scenario-lab.ts';
+
+/** Defines the tests. */
+export default function testWrittenFiles(lab: ScenarioLab): void {
+  lab.compare([...readingBack, ...unnamedFiles, ...sharedFiles]);
+  lab.compare(failures, { hasFaults: true });
+
+  test('unnamed files outgrow a node without disk space', async () => {
+    const cache = '/var/tmp/dsh-$(id -u anna)/files';
+    await lab.runThroughDsh('$on true');
+    await lab.runAsRoot(
+      'h2',
+      `mount -t tmpfs -o size=64k,mode=700,uid=$(id -u anna) none ${cache}`,
+    );
+    try {
+      const script = `mount_tmpfs small 8M; mkdir -m 700 run; export DSH_AGENT=$PWD/run/agent DSH_AGENT_IDLE=2
+        ${python(outgrowNode)}`;
+      expect(await lab.runThroughDsh(script)).toBe('True True\nNo space left on device True\n');
+    } finally {
+      await lab.runAsRoot('h2', `umount -l ${cache}`);
+    }
+  });
+}
+
+/** Returns a script that runs Python code. `traffic()` counts the bytes that the node has exchanged. */
+function python(code: string, suffix = ''): string {
+  return `$on python3 -IS - <<'END' ${suffix}
+import fcntl, mmap, os, random, time
+def traffic():
+    fields = next(line for line in open('/proc/net/dev') if 'eth0' in line).split()
+    return int(fields[1]) + int(fields[9])
+def wait_for(path):
+    while not os.path.exists(path): time.sleep(0.02)
+def touch(path): os.close(os.open(path, os.O_CREAT))
+def create(path): return os.open(path, os.O_CREAT | os.O_RDWR, 0o600)
+def unnamed(directory='.', flags=0): return os.open(directory, os.O_TMPFILE | os.O_RDWR | flags, 0o600)
+def unlinked(path='tmp'):
+    f = create(path); os.write(f, b'start'); os.unlink(path); return f
+def link(f, path): os.link(f'/proc/self/fd/{f}', path, src_dir_fd=f)
+def drop_pages(f): os.posix_fadvise(f, 0, 0, os.POSIX_FADV_DONTNEED)
+${code}
+END`;
+}
+
+const outgrowNode = `data = random.randbytes(1 << 20)
+def is_intact(f, count):
+    drop_pages(f); return all(os.pread(f, 1 << 20, 3 * i << 20) == data for i in range(count))
+f = unlinked()
+for i in range(45): os.pwrite(f, data, 3 * i << 20)
+print(is_intact(f, 45), os.fstat(f).st_size == 133 << 20); os.close(f)
+f = unlinked('small/tmp')
+try:
+    for i in range(45): os.pwrite(f, data, 3 * i << 20)
+except OSError as error: print(error.strerror, is_intact(f, i))`;
+
+const readingBack: readonly Scenario[] = [
+  {
+    title: 'a file is read back without traffic, also after chmod, link and rename',
+    script: `${python(`f = os.open('a', os.O_CREAT | os.O_RDWR, 0o644); model = bytearray(40 << 20)
+os.ftruncate(f, len(model))
+for offset in random.sample(range(0, len(model), 30_000), 1300):
+    model[offset:offset + 3000] = piece = random.randbytes(3000); os.pwrite(f, piece, offset)
+os.close(f); os.chmod('a', 0o755); os.utime('a', (1, 1)); os.link('a', 'b'); os.rename('b', 'c')
+f = os.open('c', os.O_RDONLY); drop_pages(f); start = traffic()
+print(os.read(f, 50 << 20) == model, traffic() - start < 20_000, os.fstat(f).st_nlink)`)}
+      $on cksum c | cmp - <(cksum c)`,
+    expected: 'True True 2\n',
+  },
+  {
+    title: 'a local change replaces what the node has written, even with the same size and time',
+    script: `$on sh -c 'echo remote >f; touch -r f time'; echo change 1<>f; touch -r time f; $on cat f
+      $on sh -c 'echo remote >f; chmod 755 f'; echo local >>f; $on sh -c 'echo again >>f; cat f'`,
+    expected: 'change\nremote\nlocal\nagain\n',
+  },
+  {
+    title: 'the part of a write that did not fit is not read back',
+    script: `mount_tmpfs small 64k
+      ${python(`f = create('small/f'); os.ftruncate(f, 100_000); count = os.write(f, b'x' * 100_000)
+drop_pages(f); print(count, os.pread(f, 100_000, 0).count(b'x'))`)}`,
+    expected: '65536 65536\n',
+  },
+];
+
+const unnamedFiles: readonly Scenario[] = [
+  {
+    title: 'using an unnamed file causes no traffic',
+    script: python(`data = random.randbytes(50_000)
+for f in (unnamed(), unnamed(flags=os.O_EXCL), unlinked()):
+    before = os.fstat(f); start = traffic()
+    for _ in range(100):
+        os.ftruncate(f, 0); os.pwrite(f, data, 1 << 20); os.posix_fallocate(f, 0, 2 << 20)
+        with mmap.mmap(f, 0) as mapping: mapping[5:9] = b'four'
+        os.close(os.dup(f)); drop_pages(f)
+        with open(f'/proc/self/fd/{f}', 'rb') as reopened: content = reopened.read()
+        hole = os.lseek(f, 0, os.SEEK_HOLE); after = os.fstat(f)
+    print(traffic() - start < 20_000, content.strip(bytes(1)) == b'four' + bytes((1 << 20) - 9) + data.rstrip(bytes(1)),
+          hole < 1 << 20, after.st_size, after.st_nlink, 0 < after.st_mtime - before.st_mtime < 100)`),
+    expected: 'True True True 2097152 0 True\n'.repeat(3),
+  },
+  {
+    title: 'linkat publishes a large sparse file',
+    script: python(
+      `f = unnamed(); data = random.randbytes(11 << 20); open('data', 'wb').write(data)
+os.pwrite(f, data, 1 << 30); os.ftruncate(f, 2 << 30); link(f, 'named'); os.pwrite(f, b'end', 2 << 30)`,
+      `; stat -c %s named; tail -c 3 named; cmp -i 1G:0 -n 11M named data; echo $(($(du -m named | cut -f 1) < 20))`,
+    ),
+    expected: '2147483651\nend1\n',
+  },
+  {
+    title: 'an unnamed file keeps its content through locks, fchmod and reopening',
+    script: python(`f = unlinked(); os.write(f, b' one'); fcntl.flock(f, fcntl.LOCK_EX)
+g = os.open(f'/proc/self/fd/{f}', os.O_RDWR | os.O_APPEND); os.write(g, b' two')
+try: fcntl.flock(g, fcntl.LOCK_EX | fcntl.LOCK_NB)
+except BlockingIOError: os.close(f); fcntl.flock(g, fcntl.LOCK_EX)
+drop_pages(g); print(os.pread(g, 99, 0))
+os.write(os.open(f'/proc/self/fd/{g}', os.O_WRONLY | os.O_TRUNC), b'three'); os.fchmod(g, 0o400)
+drop_pages(g); print(os.pread(g, 99, 0), oct(os.fstat(g).st_mode))`),
+    expected: "b'start one two'\nb'three' 0o100400\n",
+  },
+  {
+    title: 'a daemon inherits an unnamed file, and names it after its command has exited',
+    script: `${python(
+      `f = unnamed(); os.write(f, b'command ')
+if os.fork() == 0:
+    os.setsid(); os.closerange(0, 3); wait_for('down'); os.write(f, b'daemon\\n'); link(f, 'named')
+else: time.sleep(0.2)`,
+    )}
+      touch down; wait_for test -e named; cat named`,
+    expected: 'command daemon\n',
+  },
+];
+
+/** The command removes a file that a reader has open, and writes to it. */
+const sharedFiles: readonly Scenario[] = [
+  ['a local process', ''],
+  ['a command in another mount', '${on:+$on --allow $PWD/other}'],
+].map(([reader, prefix]) => ({
+  title: `${reader} still sees a file that has lost its name`,
+  script: `touch other
+    ${prefix} bash -c 'touch ready; until [ -e tmp ]; do sleep 0.02; done; exec <tmp; touch opened
+      until [ -e written ]; do sleep 0.02; done; cat' &
+    wait_for test -e ready
+    ${python(`f = create('tmp'); wait_for('opened'); os.unlink('tmp'); os.write(f, b'data'); touch('written')`)}
+    wait`,
+  expected: 'data',
+}));
+
+const failures: readonly Scenario[] = [
+  ...[
+    ['linkat', "link(f, 'new')"],
+    ['fsync', 'os.fsync(f)'],
+    ['removing the old version', "os.unlink('state')"],
+    ['truncating the old version', "open('state', 'w')"],
+    ['overwriting the old version', "os.write(os.open('state', os.O_WRONLY), b'new')"],
+  ].map(([title, call]) => ({
+    title: `if an unnamed file cannot be stored, ${title} fails`,
+    script: `mount_tmpfs disk 1G; cd disk; echo precious >state
+      ${python(`f = unnamed()
+try: os.write(f, b'<EDQUOT>'); ${call}
+except OSError as error: print(error.strerror)`)}
+      echo $?; ls; cat state`,
+    expected: 'Disk quota exceeded\n0\nstate\nprecious\n',
+  })),
+  {
+    title: 'a write that has failed is not read back',
+    script: `mount_tmpfs disk 1G
+      ${python(`f = create('disk/f'); os.write(f, b'good')
+try: os.write(f, b'<EIO>'); os.fsync(f)
+except OSError: print(open('disk/f').read())`)}`,
+    expected: 'good\n',
+  },
+];
