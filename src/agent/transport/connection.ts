@@ -70,7 +70,7 @@ export function monitorConnection(
     onInterval(silenceMs) {
       if (silenceMs >= OUTAGE_SILENCE_MS) setConnected(false);
       if (!hasLeases()) return dormancy.onIdleInterval();
-      if (isConnected) return;
+      if (isConnected) return transport.reviewCompression();
       leases.expire(silenceMs, lastError);
       if (hasLeases()) transport.reconnect();
       else transport.stop('the connection was lost');

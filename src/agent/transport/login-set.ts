@@ -1,5 +1,6 @@
 /** Manages the logins of one transport: the one that carries it, and those that are trying to. */
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { CompressionPolicy } from './compression.ts';
 import { type Login, type LoginAction, type LoginExit, startLogin } from './login.ts';
 import { createReconnectSchedule } from './reconnect-schedule.ts';
 import type { SshTarget } from './ssh.ts';
@@ -14,6 +15,8 @@ export interface Reconnector {
   reconnect(): void;
   /** Logs in again at once, for a new command. Resolves with the failure, if there is one. */
   resume(): Promise<LoginExit | undefined>;
+  /** Replaces an ssh whose compression limits a fast link. Call it regularly while commands run. */
+  reviewCompression(): void;
   /** Records that the outage is over, so that the next one starts without backoff. */
   resetBackoff(): void;
   /** Makes later logins use this target's credentials, since those of an earlier caller may be gone. */
@@ -41,7 +44,12 @@ const CREDENTIAL_VARIABLES = ['SSH_AUTH_SOCK', 'KRB5CCNAME'];
  *
  * @param timeoutMs How long each login may take.
  */
-export function createLoginSet(id: string, firstTarget: SshTarget, timeoutMs: number): LoginSet {
+export function createLoginSet(
+  id: string,
+  firstTarget: SshTarget,
+  timeoutMs: number,
+  compression: CompressionPolicy,
+): LoginSet {
   const schedule = createReconnectSchedule();
   const running = new Set<Login>();
   let target = firstTarget;
@@ -52,9 +60,9 @@ export function createLoginSet(id: string, firstTarget: SshTarget, timeoutMs: nu
   let isRemoteEndGone = false;
 
   async function logIn(action: LoginAction, mayPrompt = false): Promise<LoginExit | undefined> {
-    const login = await startLogin(target, action, id, timeoutMs, mayPrompt).catch(
-      (error: Error) => error,
-    );
+    const configured = await compression.apply(target);
+    const starting = startLogin(configured, action, id, timeoutMs, mayPrompt);
+    const login = await starting.catch((error: Error) => error);
     if (login instanceof Error) return { kind: 'failed', reason: login.message };
     running.add(login);
     void login.exited.then((exit) => {
@@ -87,15 +95,15 @@ export function createLoginSet(id: string, firstTarget: SshTarget, timeoutMs: nu
       );
     },
     resume: () => logIn('resume', true),
+    reviewCompression() {
+      if (current && compression.detectFastLink(current.pid)) void logIn('resume');
+    },
     resetBackoff() {
       rejectionCount = 0;
       schedule.reset();
     },
     updateTarget(latest) {
-      if (
-        CREDENTIAL_VARIABLES.some((name) => latest.environment[name] !== target.environment[name])
-      )
-        schedule.reset();
+      if (haveDifferentCredentials(latest, target)) schedule.reset();
       target = latest;
     },
     async close(shouldStopRemoteEnd) {
@@ -108,4 +116,8 @@ export function createLoginSet(id: string, firstTarget: SshTarget, timeoutMs: nu
       return isRemoteEndGone;
     },
   };
+}
+
+function haveDifferentCredentials(one: SshTarget, other: SshTarget): boolean {
+  return CREDENTIAL_VARIABLES.some((name) => one.environment[name] !== other.environment[name]);
 }

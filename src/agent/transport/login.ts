@@ -13,6 +13,7 @@ import {
 
 /** A running ssh, or other remote shell. */
 export interface Login {
+  readonly pid: number;
   /** Resolves with true once the remote end has responded, or with false if ssh exits first. */
   readonly responded: Promise<boolean>;
   /** Resolves when ssh has exited. */
@@ -99,7 +100,7 @@ export async function startLogin(
       }
     });
   });
-  return { responded, exited, kill };
+  return { pid: child.pid!, responded, exited, kill };
 }
 
 /**

@@ -6,6 +6,7 @@ import { once } from 'node:events';
 import type { Duplex } from 'node:stream';
 import { findNativeProgram } from '../../system/native-programs.ts';
 import { randomName } from '../filesystem/sentinel-files.ts';
+import { createCompressionPolicy } from './compression.ts';
 import { createLoginSet, type Reconnector } from './login-set.ts';
 import type { TransportRecords } from './orphans.ts';
 import { type SshTarget, spawnWithPipes, trackLastLine, waitForExit } from './ssh.ts';
@@ -42,7 +43,7 @@ export async function startTransport(
 ): Promise<Transport> {
   const id = randomName(16);
   const localEnd = await startLocalEnd(id);
-  const logins = createLoginSet(id, target, timeoutMs);
+  const logins = createLoginSet(id, target, timeoutMs, createCompressionPolicy(localEnd.pid));
   let stopReason: string | undefined;
   let closeRecord: ((isRemoteEndGone: boolean) => void) | undefined;
 
@@ -88,6 +89,7 @@ function explainFirstFailure(reason: string): string {
 }
 
 interface LocalEnd {
+  readonly pid: number;
   readonly socket: Duplex;
   /** `isClean` means that the remote end has been told, or has ended the transport itself. */
   readonly exited: Promise<{ readonly reason: string; readonly isClean: boolean }>;
@@ -106,5 +108,5 @@ async function startLocalEnd(id: string): Promise<LocalEnd> {
   socket.on('error', () => {});
   const exit = await Promise.race([once(child.stdout, 'data').then(() => undefined), exited]);
   if (exit) throw new Error(exit.reason);
-  return { socket, exited, stop: () => socket.destroy() };
+  return { pid: child.pid!, socket, exited, stop: () => socket.destroy() };
 }

@@ -1,5 +1,6 @@
-/** Checks that a command whose streams saturate a slow link does not starve the others. */
+/** Checks that a command whose streams saturate a slow link does not starve the others, and that ssh compresses there. */
 import { expect, test } from 'vitest';
+import type { NodeStatus } from '../../../../src/core/wire/control.ts';
 import type { OutageLab } from '../../../fixtures/outage-lab.ts';
 
 /** Defines the tests. */
@@ -15,4 +16,18 @@ export default function defineTests(lab: OutageLab): void {
     await lab.check(`dsh -H h2 sh -c 'cat input >output'`, { timeoutMs: 60_000 });
     expect(lab.readFile('output')).toBe('content\n');
   });
+
+  test('files cross a slow link compressed, from the first login on', async () => {
+    await lab.host('h1').setLink('wifi');
+    await expect.poll(readRttMs, { timeout: 60_000, interval: 500 }).toBeGreaterThan(4);
+    const before = lab.host('h2').countLinkBytes().down;
+    await lab.check(`yes $(seq 1000) | cat -n | head -c 5M >text
+      test "$(dsh -H h2 cksum text)" = "$(cksum text)"`);
+    expect(lab.host('h2').countLinkBytes().down - before).toBeLessThan(2e6);
+  });
+
+  async function readRttMs(): Promise<number | undefined> {
+    const { nodes }: { nodes: NodeStatus[] } = JSON.parse(await lab.check('dshctl status --json'));
+    return nodes.find(({ name }) => name === 'h2')?.rttMs;
+  }
 }

@@ -26,6 +26,7 @@ beforeEach(() => {
     reconnect,
     resume,
     resetBackoff() {},
+    reviewCompression() {},
     stop: () => void events.push('stop'),
   };
   connection = monitorConnection(transport, (frame) => sent.push(frame), IDLE_LEASE_MS);
