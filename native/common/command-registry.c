@@ -6,6 +6,9 @@
 
 #include "descriptors.h"
 
+/* The start of the lock for sync points, which lies between the commands' bytes and the supervisors' entries. */
+static const off_t sync_points_start = (off_t)1 << 31;
+
 /* The descriptor through which this process holds its lock, and the lock's length. */
 static int own_entry = -1;
 static uint32_t own_value;
@@ -57,4 +60,16 @@ enum changes_in_flight get_changes_in_flight(void)
 	if (own_entry < 0 || fcntl(own_entry, F_GETLK, &byte) < 0 || byte.l_type == F_UNLCK)
 		return CHANGES_NONE;
 	return byte.l_type == F_WRLCK ? CHANGES_IN_FLIGHT : CHANGES_BLOCKED;
+}
+
+void publish_sync_point(int registry, uint32_t sync_point)
+{
+	struct flock range = {.l_type = F_WRLCK, .l_start = sync_points_start, .l_len = sync_point + 1};
+	fcntl(registry, F_SETLK, &range);
+}
+
+bool is_sync_point_reached(uint32_t sync_point)
+{
+	struct flock byte = {.l_type = F_WRLCK, .l_start = sync_points_start + sync_point, .l_len = 1};
+	return fcntl(own_entry, F_GETLK, &byte) == 0 && byte.l_type != F_UNLCK;
 }

@@ -7,6 +7,7 @@
  * supervisor exits, so a reused PID is never mistaken for it.
  *
  * In the other direction, `dsh-files mount` locks the byte at a command's ID to hold back the report of its exit.
+ * It also publishes the latest sync point (fs/serve/control.c) as the length of a lock.
  */
 #ifndef DSH_COMMAND_REGISTRY_H
 #define DSH_COMMAND_REGISTRY_H
@@ -47,5 +48,9 @@ uint32_t find_registered_command(int registry, pid_t pid);
 void set_changes_in_flight(int registry, uint32_t id, enum changes_in_flight state);
 /* Returns that state for the command of this process. */
 enum changes_in_flight get_changes_in_flight(void);
+/* Publishes that the kernel has processed the invalidations before a sync point. Only `dsh-files mount` calls this. */
+void publish_sync_point(int registry, uint32_t sync_point);
+/* Returns true if this or a later sync point has been published. The process must have registered a command. */
+bool is_sync_point_reached(uint32_t sync_point);
 
 #endif

@@ -132,6 +132,7 @@ enum command_tag {
 	TAG_COMMAND_ID = 33,
 	TAG_LEASE_MS = 34,
 	TAG_RESOURCE_LOCK = 35,
+	TAG_SYNC_POINT = 36,
 	TAG_COUNT,
 };
 

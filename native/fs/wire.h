@@ -376,6 +376,8 @@ enum { OPCODE_LIST = 62 };
 
 /* The ID of a MESSAGE_CONTROL whose result is ignored. */
 #define CONTROL_ID_IGNORED UINT32_MAX
+/* Marks the ID of an empty MESSAGE_CONTROL as a sync point, which the node publishes (command-registry.h). */
+#define CONTROL_SYNC_POINT_BIT (UINT32_C(1) << 31)
 
 /* Set in the ID of each request from a read-only mount of system directories, such as /usr (mount/connections.h). */
 #define SYSTEM_MOUNT_BIT (UINT64_C(1) << 62)

@@ -209,6 +209,7 @@ static void read_numbers(struct command *command, const struct field last_fields
 	command->memory_limit = number_or_default(&last_fields[TAG_MEMORY_LIMIT], 0);
 	command->namespace_pid = number_or_default(&last_fields[TAG_NAMESPACE_PID], 0);
 	command->id = (uint32_t)number_or_default(&last_fields[TAG_COMMAND_ID], 0);
+	command->sync_point = (uint32_t)number_or_default(&last_fields[TAG_SYNC_POINT], 0);
 	command->is_directory_check = number_or_default(&last_fields[TAG_DIRECTORY_CHECK], 0) == 1;
 }
 

@@ -29,6 +29,7 @@
 #include <sys/ioctl.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "clock.h"
@@ -43,6 +44,8 @@
 
 /* How often to retry a delayed exit message. */
 enum { EXIT_RETRY_MS = 50 };
+/* The pause between two checks of a sync point doubles within these bounds. */
+enum { SYNC_PAUSE_US_MIN = 50, SYNC_PAUSE_US_MAX = 20 * 1000 };
 
 /* Indexes into the poll(2) array. */
 enum { EXEC_PIPE, SUPERVISOR_SOCKET, SIGNALS, COHERENCE, WATCHED_COUNT };
@@ -231,12 +234,34 @@ static bool should_run_coherence_barrier(const struct command *command)
 	return mount != MOUNT_FORWARDED && (command->needs_barrier || mount != MOUNT_LOCAL);
 }
 
+/*
+ * Waits until the command would see all local changes that preceded it. The invalidations were sent before START,
+ * so they have usually been processed. Returns false and sets `failure` if the remote filesystem is gone.
+ */
+static bool wait_for_sync_point(const struct supervisor *self, struct failure *failure)
+{
+	const struct command *command = self->command;
+	for (long pause_us = SYNC_PAUSE_US_MIN;
+	     command->sync_point != 0 && !is_sync_point_reached(command->sync_point);
+	     pause_us *= pause_us < SYNC_PAUSE_US_MAX ? 2 : 1) {
+		nanosleep(&(struct timespec){.tv_nsec = pause_us * 1000}, NULL);
+		if (!may_start_command(self->supervisor_socket))
+			_exit(0);
+		if (!is_remote_filesystem_alive(command)) {
+			failure_set(failure, FAILURE_NO_DIRECTORY, "the remote filesystem has stopped");
+			return false;
+		}
+	}
+	return true;
+}
+
 /* Runs one command. Returns only if the supervisor can be reused. */
 static void run_command(struct supervisor *self, struct endpoints *ends)
 {
 	const struct command *command = self->command;
 	struct failure failure;
 	if (!acquire_locks(command, &failure) || !join_namespace(command, &failure) ||
+	    !wait_for_sync_point(self, &failure) ||
 	    (should_run_coherence_barrier(command) && !wait_for_coherence(self, &failure))) {
 		report_failure(self, &failure);
 		_exit(0);

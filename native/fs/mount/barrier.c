@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "command-registry.h"
 #include "memory.h"
 #include "mount.h"
 
@@ -36,6 +37,8 @@ static void release_if_reached(struct remote_fs *fs, struct barrier *barrier)
 	} else {
 		/* The empty command must not wait for a mount, which may hang on an unresponsive filesystem. */
 		memcpy(&result.id, barrier->body, sizeof result.id);
+		if (result.id & CONTROL_SYNC_POINT_BIT)
+			publish_sync_point(fs->command_registry, result.id & ~CONTROL_SYNC_POINT_BIT);
 		wire_send(&fs->wire, MESSAGE_CONTROL_RESULT, &result, sizeof result, NULL, 0);
 	}
 	free(barrier);

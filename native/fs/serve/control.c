@@ -26,6 +26,8 @@
  *   ID end COMMAND            report what the command has lost, once its files are closed
  *   ID end COMMAND now        the same, without waiting for files that background processes may keep open
  *   ID sync                   respond once the remote kernel has processed all invalidations so far
+ *   ID sync-point             the same, but respond without a round trip. A nonempty response is a number that a
+ *                             command must wait for on the node (command-registry.h)
  *   ID release                close descriptors, so that filesystems can be unmounted. Sent when no command runs
  *   ID release all            the same if no process is left either. Refuse requests until the next `begin`
  *
@@ -85,6 +87,7 @@ struct barrier {
 		/* Waits until the fence of `command` is complete. */
 		BARRIER_FENCE,
 	} kind;
+	bool is_sync_point;
 	uint64_t event_count;
 	uint64_t writer_check;
 	struct command *command;
@@ -187,6 +190,8 @@ static void on_control_command(struct control *control, char *line)
 		*arguments++ = '\0';
 	if (strcmp(name, "sync") == 0) {
 		add_barrier(control, id, BARRIER_CHANGES, "");
+	} else if (strcmp(name, "sync-point") == 0) {
+		add_barrier(control, id, BARRIER_CHANGES, "")->is_sync_point = true;
 	} else if (strcmp(name, "begin") == 0) {
 		server->policy.is_suspended = false;
 		uint32_t command = (uint32_t)strtoul(arguments, &arguments, 10);
@@ -271,8 +276,11 @@ static void complete_barrier(struct control *control, const struct barrier *barr
 		send_to_agent(barrier->id, "%s", "");
 		return;
 	}
-	control->pending_sync = (struct sync_point){barrier->id, invalidation_count};
-	send_control(server, barrier->id, barrier->text);
+	uint32_t id = barrier->id | (barrier->is_sync_point ? CONTROL_SYNC_POINT_BIT : 0);
+	control->pending_sync = (struct sync_point){id, invalidation_count};
+	send_control(server, id, barrier->text);
+	if (barrier->is_sync_point)
+		send_to_agent(barrier->id, "%u", barrier->id);
 }
 
 /* Sends the buffered responses if they are due. Returns when to call again, or NEVER. */
@@ -316,13 +324,15 @@ bool on_control_result(struct control *control, const struct control_result *res
 	const char *text = result->error == 0 ? "" : strerror((int)result->error);
 	if (result->id == CONTROL_ID_IGNORED)
 		return true;
+	if (result->id == control->pending_sync.id)
+		control->acknowledged_invalidation_count = control->pending_sync.invalidation_count;
+	if (result->id & CONTROL_SYNC_POINT_BIT)
+		return true;
 	if (result->id != 0)
 		send_to_agent(result->id, "%s", text);
 	else if (result->error == 0)
 		send_to_agent(0, "%u", control->remote_pid);
 	else
 		print_diagnostic("cannot mount the remote filesystem: %s", text);
-	if (result->id == control->pending_sync.id)
-		control->acknowledged_invalidation_count = control->pending_sync.invalidation_count;
 	return result->id != 0 || result->error == 0;
 }

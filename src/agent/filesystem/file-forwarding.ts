@@ -145,6 +145,7 @@ async function joinSession(
   const commandId = session.nextCommandId();
   const withdrawRules = session.applyRules(rules);
   let needsExport = false;
+  let syncPoint: string;
   const namespaceUser = session.users.add(() => {
     withdrawRules();
     // Ignore a failure: the session may have stopped, which also revokes the export.
@@ -178,9 +179,9 @@ async function joinSession(
     const plan = await session.applyMountPlan(sharing);
     needsExport = !isWithin(directory, home) && getMountSource(plan, directory) === 'caller';
     // The command must see all local changes that were made before it was invoked.
-    await Promise.all([
+    [, syncPoint] = await Promise.all([
       needsExport && runControlCommand(`export ${directory}`),
-      runControlCommand('sync'),
+      session.send('sync-point'),
     ]);
   } catch (error) {
     end().catch(() => {});
@@ -190,6 +191,7 @@ async function joinSession(
     launchParameters: {
       namespacePid: session.namespacePid,
       commandId,
+      syncPoint: Number(syncPoint) || undefined,
       mountGeneration: sharing.mountGeneration,
     },
     hasLocalTimestamps: !isShared(sharing, directory),

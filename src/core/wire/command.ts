@@ -98,6 +98,8 @@ export const commandTags = {
   leaseMs: 34,
   /** The resource lock to acquire (see `formatResourceLock`). */
   resourceLock: 35,
+  /** With file forwarding, the sync point that the node must reach first (`launch-parameters.ts`). */
+  syncPoint: 36,
 } as const;
 
 /** One bit for each of the file descriptors 0, 1 and 2. */

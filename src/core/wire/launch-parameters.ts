@@ -19,6 +19,11 @@ export interface LaunchParameters {
   readonly namespacePid?: number;
   /** With file forwarding, the nonzero ID under which the file server knows the command. */
   readonly commandId?: number;
+  /**
+   * With file forwarding, a position in the file server's stream, after the invalidations that the
+   * command depends on. The command waits on the node until the kernel has processed those.
+   */
+  readonly syncPoint?: number | undefined;
   /** How long the command may run without a heartbeat from the agent. If absent, forever. */
   readonly leaseMs?: number;
   /** The GPU locks to acquire, as `formatGpuLock` returns them. */
@@ -56,6 +61,7 @@ export function appendLaunchParameters(
     [commandTags.mountGeneration, parameters.mountGeneration],
     [commandTags.namespacePid, parameters.namespacePid],
     [commandTags.commandId, parameters.commandId],
+    [commandTags.syncPoint, parameters.syncPoint],
     [commandTags.leaseMs, parameters.leaseMs],
     ...gpus.map((lock) => [commandTags.gpu, lock] as const),
     ...environmentOverrides.map((variable) => [commandTags.environmentOverride, variable] as const),
