@@ -52,6 +52,10 @@ void barrier_add(struct remote_fs *fs, enum message_type type, const void *body,
 	barrier->type = type;
 	barrier->length = length;
 	memcpy(barrier->body, body, length);
+	/* Later invalidations on other connections can overtake the response. */
+	const struct fuse_out_header *response = body;
+	if (type != MESSAGE_CONTROL && length >= sizeof *response && length == response->len)
+		recent_record_response(&fs->recent, response, response + 1);
 	for (size_t i = 0; i < fs->connections.count; i += 1) {
 		wait_for_notifier(barrier, &fs->connections.all[i]->content_notifier);
 		if (type != MESSAGE_ORDERED_RESPONSE)

@@ -81,7 +81,8 @@ static int open_candidate(const struct disk_cache *cache, const char *path)
 {
 	char name[CACHE_FILE_NAME_BYTES];
 	struct stat status;
-	int file = openat(cache->directory, cache_file_name(path, name), O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+	int file = openat(cache->directory, cache_file_name(path, name),
+	                  O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
 	if (file < 0)
 		return open_node_file(cache, path);
 	/* Refresh the last-use time, because the least recently used files are evicted first. */
@@ -170,7 +171,7 @@ static void write_cache_file(struct disk_cache *cache, const char *path, const s
 	char name[CACHE_FILE_NAME_BYTES];
 	if (length == 0 || !disk_cache_reserve(cache, length))
 		return;
-	int flags = O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC;
+	int flags = O_WRONLY | O_CREAT | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC;
 	int file = openat(cache->directory, cache_file_name(path, name), flags, 0600);
 	if (file < 0)
 		return;

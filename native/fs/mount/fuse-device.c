@@ -48,6 +48,7 @@ bool kernel_receive(struct remote_fs *fs, struct connection *connection, void *b
 	if (request->opcode == FUSE_INTERRUPT)
 		((struct fuse_interrupt_in *)(request + 1))->unique |= connection->request_bits;
 	inspect_request(connection, request);
+	recent_record_request(&fs->recent, request);
 	/* The kernel caches no pages of a foreign inode. */
 	if (connection->system_bit == 0 && !is_foreign(connection, request))
 		twins_record_request(fs, request);
@@ -89,6 +90,7 @@ static void route_response(struct remote_fs *fs, const struct fuse_out_header *h
 	struct connection *connection = find_request_connection(fs, header->unique);
 	if (connection == NULL)
 		return;
+	recent_record_response(&fs->recent, header, body);
 	struct create_response changed;
 	body = twins_record_response(fs, header, body, &changed);
 	struct fuse_in_header *request = map_get(&connection->inspected_requests, header->unique);
@@ -141,6 +143,8 @@ void kernel_invalidate(const struct remote_fs *fs, const struct fuse_out_header 
 			notifier_add(is_content ? &each->content_notifier : &each->dentry_notifier,
 			             NOTIFICATION_FOR_KERNEL, notification, length);
 	}
+	if (is_content)
+		repeat_overtaking_invalidation(fs, notification, length);
 }
 
 void kernel_invalidate_dentry(const struct remote_fs *fs, uint64_t directory, const char *name)

@@ -18,6 +18,7 @@
 #include "map.h"
 #include "disk-cache.h"
 #include "pending-requests.h"
+#include "recent-responses.h"
 #include "sparse-copy.h"
 #include "wire.h"
 #include "written-files.h"
@@ -130,6 +131,7 @@ struct remote_fs {
 	struct map hints;
 	struct handles handles;
 	struct pending_requests pending;
+	struct recent_responses recent;
 	struct twins twins;
 	struct written_files written;
 	/*
