@@ -11,7 +11,7 @@ import {
   listMissingPackages,
   nfsPackages,
 } from '../provision/debian-packages.mjs';
-import { ensureDebianRoots } from '../provision/debian-root.mjs';
+import { ensureDebianRoots, ensureWorkloadRoot } from '../provision/debian-root.mjs';
 import { ensureDebianSources } from '../provision/debian-sources.mjs';
 import { exitWithError, log } from '../build/process.mjs';
 
@@ -42,6 +42,7 @@ const packagesByBenchmark = {
   same: ['build-essential', 'debhelper', 'cmake', 'bison', 'help2man', 'texinfo'].map((name) => ({
     name,
   })),
+  links: [sourceUnpacker, rootBuilder],
   nfs: nfsPackages,
   outages: [{ name: 'nftables', program: 'nft' }, rootBuilder],
   // Compares the CPU usage of dsh with that of distcc.
@@ -55,6 +56,7 @@ const packagesByBenchmark = {
  */
 const sourcesByBenchmark = {
   build: ['lua5.4'],
+  links: ['lua5.4'],
   same: ['lua5.4', 'zlib', 'bash', 'hello', 'cjson', 'tree'],
 };
 
@@ -71,6 +73,7 @@ await runTool('bench');
  *
  *   - `root`, if the current user is not the superuser
  *   - `debian-root`, if the minimal Debian root filesystems for lab hosts cannot be created
+ *   - `workload-root`, if the root filesystem for the links benchmark cannot be created
  *   - the name of a Debian package that is not installed
  *   - `source:NAME`, for a Debian source package that cannot be downloaded
  *
@@ -94,6 +97,7 @@ async function listMissingRequirements(args) {
   return [
     ...missingPrivileges,
     ...missingFilesystems,
+    ...(!isSelected('links') || (await ensureWorkloadRoot()) ? [] : ['workload-root']),
     ...missingPackages,
     ...missingSources.map((name) => `source:${name}`),
   ];

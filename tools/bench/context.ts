@@ -15,6 +15,12 @@ export interface BenchOptions {
   readonly only?: string | undefined;
   /** In the build benchmarks, the only value of `-j` to use. */
   readonly jobs?: number | undefined;
+  /** In the links benchmark, the only link profiles to measure. */
+  readonly links?: readonly string[] | undefined;
+  /** In the links benchmark, the only workloads to measure. */
+  readonly workloads?: readonly string[] | undefined;
+  /** In the links benchmark, when to give up on a run that only serves for comparison. */
+  readonly limitSeconds?: number | undefined;
   /** Another built checkout, to install on hosts with separate root filesystems. */
   readonly checkout?: string | undefined;
 }

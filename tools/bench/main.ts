@@ -4,12 +4,15 @@
  */
 import { writeFileSync } from 'node:fs';
 import { cpus, release, totalmem } from 'node:os';
-import { Argument } from '@commander-js/extra-typings';
+import { Argument, Option } from '@commander-js/extra-typings';
 import prettyBytes from 'pretty-bytes';
 import { cleanUpOnSignal } from '../lab/signal-cleanup.ts';
 import { createProgram, formatExamples } from '../../src/cli/program.ts';
 import { integer } from '../../src/cli/option-values.ts';
 import { benchKernelLatency } from './benchmarks/kernel-latency.ts';
+import { benchLinks } from './benchmarks/links.ts';
+import { LINKS, WORKLOADS } from './links/results.ts';
+import { formatLinkResults } from './links/tables.ts';
 import { benchLuaBuild } from './benchmarks/lua-build.ts';
 import { benchCpuOverhead } from './benchmarks/cpu-overhead.ts';
 import { benchDaemon } from './benchmarks/daemon.ts';
@@ -38,6 +41,7 @@ const benchmarks: Readonly<
   // Checks that dsh-make produces the same files as make.
   same: benchIdenticalBuilds,
   files: benchFiles,
+  links: benchLinks,
   stream: benchStream,
   daemon: benchDaemon,
   nfs: benchNfs,
@@ -54,7 +58,10 @@ const program = createProgram('bench')
   .option('--json <file>', 'also write the results to this file')
   .option('--quick', 'only check that the benchmarks work; the results are meaningless')
   .option('--only <name>', 'in kernel, build and outages, measure only this tool or part')
-  .option('--checkout <directory>', 'in the outages benchmark, measure this built checkout')
+  .option('--checkout <directory>', 'in outages and links, measure this built checkout')
+  .addOption(new Option('--link <name...>', 'in links, use only these links').choices(LINKS))
+  .addOption(new Option('--workload <name...>', 'in links, run only these').choices(WORKLOADS))
+  .option('--limit <seconds>', 'in links, stop slow runs after this time', integer(1, 300))
   .option(
     '--jobs <n>',
     'in the kernel and build benchmarks, pass this -j to make',
@@ -67,9 +74,10 @@ const program = createProgram('bench')
       ['Measure one tool in one build', 'npm run bench -- build --only dsh-make --jobs 10'],
     ),
   )
-  .action((names, { json, quick = false, only, jobs, checkout }) => {
+  .action((names, { json, quick = false, only, jobs, checkout, link, workload, limit }) => {
     const selected = names.includes('all') ? Object.keys(benchmarks) : names;
-    return runBenchmarks(selected, { isQuick: quick, only, jobs, checkout }, json);
+    const linkOptions = { links: link, workloads: workload, limitSeconds: limit };
+    return runBenchmarks(selected, { isQuick: quick, only, jobs, checkout, ...linkOptions }, json);
   });
 
 program
@@ -92,7 +100,8 @@ async function runBenchmarks(
       process.exitCode = 1;
       return [];
     });
-    if (results.length > 0) process.stdout.write(`${formatTable(results)}\n`);
+    const format = name === 'links' ? formatLinkResults : formatTable;
+    if (results.length > 0) process.stdout.write(`${format(results)}\n`);
     const runDescription = describeRun([name, ...flags]);
     rows.push(...results.map((row) => ({ ...row, run: runDescription })));
     // Write after each benchmark, so that a failure does not lose hours of results.

@@ -6,16 +6,21 @@
  *     <!-- end of results -->
  *
  * The table between the markers is replaced. If no FILE has results for a benchmark, its
- * table stays as it is.
+ * table stays as it is. Results of `links` also become a chart, which the guide to slow links shows
+ * between the same markers.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { projectDirectory } from '../lab/project-paths.ts';
+import { drawLinkChart } from './links/chart.ts';
+import { formatLinkReport } from './links/tables.ts';
 import type { Statistic } from './statistics.ts';
 import type { RecordedRow } from './result-row.ts';
 
 const MARKED_TABLE = /(<!-- results: (\w+) -->\n)[\s\S]*?(<!-- end of results -->)/g;
+const CHART_FILE = 'links.svg';
+const CHART_DESCRIPTION = 'The times of everyday commands on three links, with and without dsh';
 
 /**
  * Rewrites the tables from result files.
@@ -34,11 +39,20 @@ export async function writeReport(files: readonly string[]): Promise<void> {
   if (unmarked.size > 0) {
     throw new Error(`docs/benchmarks.md has no markers for ${[...unmarked].join(', ')}`);
   }
+  const linkRows = rows.filter(({ bench }) => bench === 'links');
+  if (linkRows.length > 0) writeLinkChart(linkRows);
   const filled = fillTables(text, rows);
   if (filled === text) return;
   writeFileSync(path, filled);
   // Align the table columns, so that the document passes the format check.
   await execa({ cwd: projectDirectory, preferLocal: true })`biome format --write ${path}`;
+}
+
+function writeLinkChart(rows: readonly RecordedRow[]): void {
+  writeFileSync(join(projectDirectory, 'docs', CHART_FILE), drawLinkChart(rows));
+  const guide = join(projectDirectory, 'docs/guide/slow-links.md');
+  const image = `\n![${CHART_DESCRIPTION}](../${CHART_FILE})\n\n`;
+  writeFileSync(guide, readFileSync(guide, 'utf8').replace(MARKED_TABLE, `$1${image}$3`));
 }
 
 /**
@@ -61,20 +75,22 @@ function fillTables(text: string, rows: readonly RecordedRow[]): string {
   return text.replace(MARKED_TABLE, (block, head: string, bench: string, tail: string) => {
     const benchRows = rows.filter((row) => row.bench === bench);
     if (benchRows.length === 0) return block;
-    return `${head}${formatResultsTable(benchRows)}${tail}`;
+    const results =
+      bench === 'links'
+        ? `![${CHART_DESCRIPTION}](${CHART_FILE})\n\n${formatLinkReport(benchRows)}`
+        : formatResultsTable(benchRows);
+    const runDescriptions = new Set(benchRows.map(({ run }) => `\`${run}\``));
+    return `${head}\n${results}\n\n${[...runDescriptions].join('\n')}\n\n${tail}`;
   });
 }
 
 function formatResultsTable(benchRows: readonly RecordedRow[]): string {
-  const runDescriptions = [...new Set(benchRows.map((row) => row.run))];
   const lines = [
     '| Measurement | Result | Samples |',
     '| --- | --- | --- |',
     ...benchRows.flatMap(formatRow).map((cells) => `| ${cells.join(' | ')} |`),
-    '',
-    ...runDescriptions.map((each) => `\`${each}\``),
   ];
-  return `\n${lines.join('\n')}\n\n`;
+  return lines.join('\n');
 }
 
 /**

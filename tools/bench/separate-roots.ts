@@ -8,7 +8,7 @@ import type { Lab } from '../lab/cluster.ts';
 import { runCommand } from '../lab/run-command.ts';
 import { LAB_VARIABLE } from '../lab/configuration.ts';
 import { destroyLab } from '../lab/teardown.ts';
-import { type NetnsLab, startNetnsLab } from '../lab/netns.ts';
+import { type NetnsLab, type NetnsOptions, startNetnsLab } from '../lab/netns.ts';
 import { projectDirectory } from '../lab/project-paths.ts';
 import { runOn } from './bench-lab.ts';
 import type { BenchContext } from './context.ts';
@@ -23,7 +23,7 @@ const SOURCE_DIRECTORY_ON_H1 = '/root/source';
  */
 export async function startLabWithSeparateRoots(
   context: BenchContext,
-  options: { readonly hosts: number; readonly quotaPercent?: number },
+  options: { readonly hosts: number } & Pick<NetnsOptions, 'quotaPercent' | 'rootfs'>,
 ): Promise<NetnsLab> {
   const directory = `${context.directory}/separate`;
   context.defer(() => destroyLab(directory));
@@ -39,6 +39,9 @@ export async function startLabWithSeparateRoots(
       sshdOptions: [`SetEnv ${LAB_VARIABLE}=${directory}`],
     }),
   );
+  // Most distributions default to CUBIC, which fills a deep queue. BBR would flatter dsh.
+  const useCubic = 'ip route replace 10.77.0.0/24 dev eth0 congctl cubic'.split(' ');
+  for (const { name } of lab.hosts) await runOn(lab, name, useCubic);
   await installCluster(lab, context.checkout ?? projectDirectory);
   return lab;
 }

@@ -9,8 +9,8 @@ import { runOn } from './bench-lab.ts';
 /** The user's view of the lab. Relative paths start in the working directory on h1. */
 export interface UserSession {
   readonly lab: NetnsLab;
-  /** Runs a bash script on h1. */
-  run(script: string): Promise<CommandResult>;
+  /** Runs a bash script, by default on h1. */
+  run(script: string, host?: string): Promise<CommandResult>;
   /** Reads a file from outside the lab. A missing file is empty. */
   readFile(path: string, host?: string): string;
   /** Waits until a file is not empty, and returns its content. */
@@ -36,8 +36,8 @@ export async function startUserSession(lab: NetnsLab): Promise<UserSession> {
 
   const session: UserSession = {
     lab,
-    run: (script) =>
-      lab.runFrom('h1', [...asUser, 'bash', '-c', script], {
+    run: (script, host = 'h1') =>
+      lab.runFrom(host, [...asUser, 'bash', '-c', script], {
         directory: WORKING_DIRECTORY,
         environment: { HOME: `/home/${USER}` },
         timeoutMs: 3 * TIMEOUT_MS,

@@ -63,6 +63,7 @@ export const workloads = {
     setup: `${makeTree}; make_tree . 250; find . -type f -exec touch -d '1 hour ago' {} +
       git init -q; git add .; git -c user.name=a -c user.email=a@example.org commit -qm a
       git gc -q; touch untracked`,
+    reset: 'git update-index -q --refresh',
     command: 'git status --short',
     check: '[ "$(cat)" = "?? untracked" ]',
   },

@@ -45,14 +45,16 @@ export async function ensureDebianRoots() {
 }
 
 /**
- * Creates `build/debian-workloads` if needed, and resolves to whether it exists. Its directory
- * `/srv/node-project` is `tools/lab/node-project`, with the npm packages installed.
+ * Creates `build/debian-workloads` if needed, and resolves to whether it exists. It has this
+ * Node.js, and `/srv/node-project` is `tools/lab/node-project` with the npm packages installed.
  */
 export async function ensureWorkloadRoot() {
   if (!(await ensureDebianRoot('debian-workloads', [...basePackages, ...workloadPackages])))
     return false;
+  const rootfs = `${projectDirectory}/build/debian-workloads`;
+  if (!existsSync(`${rootfs}/usr/bin/node`)) cpSync(process.execPath, `${rootfs}/usr/bin/node`);
   const source = `${projectDirectory}/tools/lab/node-project`;
-  const target = `${projectDirectory}/build/debian-workloads/srv/node-project`;
+  const target = `${rootfs}/srv/node-project`;
   const isCurrent = run([
     'cmp',
     '-s',

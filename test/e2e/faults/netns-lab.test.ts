@@ -12,6 +12,7 @@ import { LAB_VARIABLE } from '../../../tools/lab/configuration.ts';
 import { parseNodeNames } from '../../../tools/lab/dshd.ts';
 import { destroyLab } from '../../../tools/lab/teardown.ts';
 import { type NetnsLab, type NetnsOptions, startNetnsLab } from '../../../tools/lab/netns.ts';
+import { ports } from '../../../tools/lab/network.ts';
 import { findByEnvironment, listProcesses, namespaceOf } from '../../../tools/lab/process-table.ts';
 import { projectDirectory } from '../../../tools/lab/project-paths.ts';
 import { readLabState } from '../../../tools/lab/state-file.ts';
@@ -117,6 +118,35 @@ describe('a netns lab', { tags: requirements }, () => {
     process.kill(loop!.pid, 'SIGKILL');
     await waitUntil('the busy process to exit', () => busy.signalCode === 'SIGKILL');
     expect(lab.host('h2').processes()).toEqual([]);
+  });
+
+  test('delays and limits a link, until its profile is none', {
+    tags: ['tap-devices'],
+  }, async () => {
+    const lab = await start({ hosts: 2, daemons: false });
+    const [h1, h2] = [lab.host('h1'), lab.host('h2')];
+    // A busy system can only make these times longer, so the test asserts lower bounds.
+    const timeMs = async (script: string): Promise<number> => {
+      const startMs = performance.now();
+      expect(await lab.runFrom('h1', ['bash', '-c', script])).toMatchObject({ status: 0 });
+      return performance.now() - startMs;
+    };
+    const connect = `: <>/dev/tcp/h2/${ports.ssh}`;
+    await h1.setLink({ rttMs: 500 });
+    expect(await timeMs(connect)).toBeGreaterThan(500);
+
+    await h1.setLink({ rttMs: 1, upMegabitsPerSecond: 8 });
+    const before = h2.countLinkBytes();
+    const upload = `head -c 2100000 /dev/zero | ${lab.remoteShell} h2 wc -c`;
+    expect(await timeMs(upload)).toBeGreaterThan(2000);
+    expect(h2.countLinkBytes().down - before.down).toBeGreaterThan(2_100_000);
+
+    // The connection would time out if this delay remained.
+    await h1.setLink({ rttMs: 600_000 });
+    await h1.setLink('none');
+    await timeMs(connect);
+    await lab.close();
+    expect(tracesOf(lab.directory)).toEqual([]);
   });
 
   test('enforces the CPU quota of a host', async () => {

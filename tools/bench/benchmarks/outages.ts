@@ -1,7 +1,6 @@
 /** The `outages` benchmark: how fast dsh responds after a cut, during one, and on a full link. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { waitUntil } from '../../lab/wait.ts';
-import { runOn } from '../bench-lab.ts';
 import type { BenchContext } from '../context.ts';
 import { makeRow, type ResultRow } from '../result-row.ts';
 import { startLabWithSeparateRoots } from '../separate-roots.ts';
@@ -27,9 +26,6 @@ type Transfer = keyof typeof transfers;
 export async function benchOutages(context: BenchContext): Promise<readonly ResultRow[]> {
   if (!context.hasRequirements('outages', ['root', 'debian-root', 'nftables'])) return [];
   const lab = await startLabWithSeparateRoots(context, { hosts: 1 + NODES.length });
-  // Most distributions default to CUBIC, which fills a deep queue. BBR would flatter dsh.
-  const useCubic = 'ip route replace 10.77.0.0/24 dev eth0 congctl cubic'.split(' ');
-  for (const { name } of lab.hosts) await runOn(lab, name, useCubic);
   const session = await startUserSession(lab);
   const rounds = context.fullOrQuick(5, 1);
   const names = Object.keys(transfers) as Transfer[];
@@ -178,8 +174,7 @@ async function saturateLink(session: UserSession, transfer: Transfer): Promise<W
   return command;
 }
 
-function countLinkBytes(session: UserSession): number {
-  const read = (name: string): string =>
-    session.readFile(`/sys/class/net/eth0/statistics/${name}`, 'h2');
-  return Number(read('rx_bytes')) + Number(read('tx_bytes'));
+function countLinkBytes({ lab }: UserSession): number {
+  const { up, down } = lab.host('h2').countLinkBytes();
+  return up + down;
 }

@@ -1,0 +1,132 @@
+/**
+ * Bounds the round trips and the bytes that everyday commands need. On a slow link, these decide a
+ * command's time, and unlike that time they hardly depend on the load of this system.
+ */
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { createContext } from '../../../tools/bench/context.ts';
+import { startWorkloadLab, type WorkloadLab } from '../../../tools/bench/workload-lab.ts';
+import type { LinkName } from '../../../tools/lab/link.ts';
+import {
+  countRoundTrips,
+  type FileRequest,
+  installRequestTap,
+  recordRequests,
+  summarizeRequests,
+} from '../../../tools/lab/round-trips.ts';
+import { type WorkloadName, workloads } from '../../../tools/lab/workloads.ts';
+
+const tags = ['namespaces', 'iproute2', 'openssh-server', 'fuse', 'tap-devices', 'workload-root'];
+const MEGABYTE = 1_000_000;
+
+/** dsh does not trust a timestamp that is too recent to reveal a change. */
+const ageFiles = 'sleep 3';
+
+let lab: WorkloadLab;
+
+describe('on hosts that share nothing', { tags }, () => {
+  let close: () => Promise<void>;
+
+  beforeAll(async () => {
+    const context = createContext({ isQuick: false }, []);
+    close = context.close;
+    lab = await startWorkloadLab({ ...context, log: () => {} }, { hosts: 2 });
+    await installRequestTap(lab.lab.host('h2'));
+    for (const name of new Set(bounds.map(([workload]) => workload))) {
+      await lab.add(name, workloads[name]);
+    }
+    // This writes Python's bytecode.
+    await lab.time('pytest', workloads.pytest.command);
+    await lab.run(`mkdir checkout; head -c 8M /dev/urandom >checkout/large
+      head -c 4M /dev/urandom | split -b 20K - checkout/small-; ${ageFiles}`);
+  });
+  afterAll(() => close());
+
+  const bounds: readonly [WorkloadName, keyof typeof preparations, number][] = [
+    ['true', 'the first time', 20],
+    ['true', 'after the agent restarts', 20],
+    ['gcc', 'the first time', 120],
+    ['gcc', 'after the agent restarts', 40],
+    ['git', 'after the agent restarts', 120],
+    ['pandas', 'after the agent restarts', 120],
+    ['eslint', 'after the agent restarts', 120],
+    ['tsc', 'after the agent restarts', 120],
+    ['pytest', 'when repeated', 120],
+    ['cargo', 'when repeated', 150],
+    ['tar', 'when repeated', 1900],
+    ['read', 'after the agent restarts', 30],
+  ];
+
+  test.for(bounds)('%s, %s, takes at most %i round trips', async ([name, state, bound]) => {
+    await preparations[state](name);
+    const requests = await record(name, 'wifi');
+    expect(countRoundTrips(requests), summarizeRequests(requests)).toBeLessThanOrEqual(bound);
+  });
+
+  test('the counter sees each of a series of dependent requests, on any link', async () => {
+    const script = 'for (let i = 0; i < 50; i++) fs.chmodSync("a.c", 0o600 + i)';
+    const run = () => lab.run(`cd gcc; dsh -H h2 node -e '${script}'`);
+    await lab.lab.host('h1').setLink('none');
+    await run();
+    for (const link of ['none', 'wifi'] as const) {
+      await lab.lab.host('h1').setLink(link);
+      const requests = await recordRequests(lab.lab.host('h2'), run);
+      const changes = requests.filter(({ operation }) => operation === 'SETATTR');
+      expect(new Set(changes.map(({ roundTrip }) => roundTrip)).size, link).toBe(50);
+    }
+  });
+
+  describe('content that the node has seen is not sent again', () => {
+    beforeAll(async () => {
+      await lab.lab.host('h1').setLink('none');
+      await lab.clearCaches();
+      expect(await countBytesToRead('checkout/*')).toBeGreaterThan(12 * MEGABYTE);
+    });
+
+    test('as a copy', async () => {
+      await lab.run('cp checkout/large copy');
+      expect(await countBytesToRead('copy')).toBeLessThan(MEGABYTE / 2);
+    });
+
+    test('as a second checkout', async () => {
+      await lab.run('cp -R checkout second');
+      await lab.stopAgent();
+      expect(await countBytesToRead('second/*')).toBeLessThan(MEGABYTE);
+    });
+
+    test('as a file that the node has written', async () => {
+      await lab.run('dsh -H h2 sh -c "head -c 8M /dev/urandom >written"');
+      await lab.stopAgent();
+      expect(await countBytesToRead('written')).toBeLessThan(MEGABYTE);
+    });
+  });
+});
+
+/** What happens before the run that counts. Each test starts from empty caches. */
+const preparations = {
+  'the first time': () => lab.clearCaches(),
+  async 'when repeated'(name: WorkloadName) {
+    await lab.clearCaches();
+    await record(name, 'none');
+  },
+  async 'after the agent restarts'(name: WorkloadName) {
+    await lab.clearCaches();
+    await record(name, 'none');
+    await lab.stopAgent();
+  },
+};
+
+/** Runs a workload on h2, checks its result, and returns the node's requests. */
+async function record(name: WorkloadName, link: LinkName): Promise<FileRequest[]> {
+  await lab.lab.host('h1').setLink(link);
+  return recordRequests(lab.lab.host('h2'), async () => {
+    expect(await lab.time(name, `dsh -H h2 ${workloads[name].command}`)).toBeDefined();
+  });
+}
+
+/** Reads files on h2, checks their content, and returns how many bytes h2 has received. */
+async function countBytesToRead(files: string): Promise<number> {
+  const node = lab.lab.host('h2');
+  const before = node.countLinkBytes().down;
+  expect(await lab.run(`dsh -H h2 cksum ${files}`)).toBe(await lab.run(`cksum ${files}`));
+  return node.countLinkBytes().down - before;
+}

@@ -1,0 +1,90 @@
+/** The scenarios of the `links` benchmark in which several commands run at once. */
+import { type Workload, workloads } from '../../lab/workloads.ts';
+import { waitUntil } from '../../lab/wait.ts';
+import { runOn } from '../bench-lab.ts';
+import { unpackLua } from '../source-tree.ts';
+import type { WorkloadLab } from '../workload-lab.ts';
+import type { Recorder } from './recorder.ts';
+import type { Cell } from './results.ts';
+
+const MAKE = 'make -s -j2 linux';
+const DSH_MAKE = 'dsh-make -s -j10 linux';
+const DISTCC = `DISTCC_FALLBACK=0 DISTCC_HOSTS='localhost/1 h2/3,lzo h3/3,lzo' \
+  make -s -j7 linux CC='distcc gcc -std=gnu99'`;
+
+/** Adds the workload `lua`. */
+export async function addLua(lab: WorkloadLab): Promise<void> {
+  const { directory } = await unpackLua(`${lab.lab.directory}/lua`);
+  const lua: Workload = {
+    setup: `cp -R ${directory}/. .`,
+    reset: 'make -s clean',
+    command: MAKE,
+    check: `[ "$(./lua -e 'print(6 * 7)')" = 42 ] && ./luac -v`,
+  };
+  await lab.add('lua', lua);
+}
+
+/** Starts distccd on h2 and h3. */
+export async function startDistcc({ lab }: WorkloadLab): Promise<void> {
+  const options = '--daemon --allow 10.77.0.0/24 --enable-tcp-insecure --jobs 3 --nice 0';
+  for (const node of ['h2', 'h3']) {
+    await runOn(lab, node, ['sh', '-c', `distccd ${options} >/dev/null 2>&1`]);
+  }
+}
+
+/** The scenario `lua`: builds Lua on three hosts. */
+export async function measureLua(
+  lab: WorkloadLab,
+  recorder: Recorder,
+  link: Cell['link'],
+): Promise<void> {
+  const build = (method: Cell['method'], script: string): Promise<void> =>
+    recorder.once({ link, workload: 'lua', method }, () => lab.time('lua', script));
+  await build('local', MAKE);
+  await lab.clearCaches();
+  await build('cold', DSH_MAKE);
+  await build('warm', DSH_MAKE);
+  await build('distcc', DISTCC);
+}
+
+/** The scenario `cluster`: builds Lua on one host, and then on all of them. */
+export async function measureCluster(lab: WorkloadLab, recorder: Recorder): Promise<void> {
+  const cell = { link: 'wifi', workload: 'cluster' } as const;
+  await recorder.once({ ...cell, method: 'local' }, () => lab.time('lua', MAKE));
+  await recorder.once({ ...cell, method: 'warm' }, async () => {
+    const nodes = lab.lab.hosts.slice(1).map(({ name }) => name);
+    await Promise.all(
+      nodes.map((node) => lab.run(`dsh -H ${node} gcc -c lua/lzio.c -o ${node}.o`)),
+    );
+    await lab.time('lua', DSH_MAKE);
+    return lab.time('lua', DSH_MAKE);
+  });
+}
+
+/** The scenario `beside`: compiles on a node for as long as another command writes 150 MB there. */
+export async function measureBeside(
+  lab: WorkloadLab,
+  recorder: Recorder,
+  link: Cell['link'],
+): Promise<void> {
+  const cell = { link, workload: 'beside' } as const;
+  const compile = (prefix: string) => lab.time('beside', `${prefix} ${workloads.gcc.command}`);
+  await recorder.median({ ...cell, method: 'local' }, () => compile(''));
+  await compile('dsh -H h2');
+
+  let isWriting = true;
+  const writing = lab
+    .run(`dsh -H h2 dd if=/dev/urandom of=big bs=1M count=150 status=none
+      [ $(stat -c %s big) = $((150 << 20)) ]; rm big`)
+    .finally(() => (isWriting = false));
+  const compiling = async (): Promise<void> => {
+    const hasData = async () => (await lab.run('find . -maxdepth 1 -name big -size +1M')) !== '';
+    await waitUntil('the write to start', hasData);
+    await recorder.slowest(
+      { ...cell, method: 'warm' },
+      () => compile('dsh -H h2'),
+      () => !isWriting,
+    );
+  };
+  await Promise.all([writing, compiling()]);
+}

@@ -1,0 +1,43 @@
+/** The results of the `links` benchmark: one cell for each link, workload and way to run it. */
+import { workloads } from '../../lab/workloads.ts';
+import type { ResultRow } from '../result-row.ts';
+
+/** The link profiles, from the best to the worst in every respect. */
+export const LINKS = ['lan', 'wifi', 'vpn'] as const;
+
+/** The standard workloads, followed by the three scenarios in `builds.ts`. */
+export const WORKLOADS = [...Object.keys(workloads), 'lua', 'beside', 'cluster'];
+
+/**
+ * A way to run a workload. `cold` and `warm` use `dsh -H`, or `dsh-make` for a build. `auto` is dsh
+ * without `-H`.
+ */
+export type Method = 'local' | 'auto' | 'cold' | 'warm' | 'rsync' | 'sshfs' | 'distcc';
+
+/** What was measured. */
+export interface Cell {
+  readonly link: (typeof LINKS)[number];
+  readonly workload: string;
+  readonly method: Method;
+}
+
+/** A cell's time in seconds. After a `timeout`, that is the limit; after a `failure`, 0. */
+export interface CellRow extends ResultRow, Cell {
+  readonly outcome: 'success' | 'timeout' | 'failure';
+}
+
+/** Returns a cell's result. If there are several, the last one counts, so runs can be merged. */
+export function findCell(rows: readonly ResultRow[], cell: Cell): CellRow | undefined {
+  return (rows as readonly CellRow[]).findLast(
+    ({ link, workload, method }) =>
+      link === cell.link && workload === cell.workload && method === cell.method,
+  );
+}
+
+/** Formats a result in seconds, without the unit. A missing result is empty. */
+export function formatCell(row: CellRow | undefined): string {
+  if (row === undefined) return '';
+  if (row.outcome === 'failure') return 'failed';
+  if (row.outcome === 'timeout') return `>${row.value}`;
+  return row.value.toFixed(row.value < 0.1 ? 3 : row.value < 10 ? 2 : 1);
+}

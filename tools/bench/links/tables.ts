@@ -1,0 +1,120 @@
+/** Formats the results of the `links` benchmark as tables, and judges them against dsh's goals. */
+import { workloads } from '../../lab/workloads.ts';
+import { alignColumns } from '../../sim/report.ts';
+import type { ResultRow } from '../result-row.ts';
+import { type Cell, findCell, formatCell, LINKS, type Method } from './results.ts';
+
+/** A header row, followed by the other rows. */
+type Table = readonly (readonly string[])[];
+
+/** A bound on the time of one method, in terms of the workload's local time. */
+interface Goal {
+  readonly title: string;
+  readonly workloads: readonly string[];
+  readonly method: Method;
+  getBoundSeconds(localSeconds: number): number;
+}
+
+const goals: readonly Goal[] = [
+  {
+    title: 'dsh from the second run on: at most 1.2 x local + 0.1 s',
+    workloads: Object.keys(workloads),
+    method: 'auto',
+    getBoundSeconds: (local) => 1.2 * local + 0.1,
+  },
+  {
+    title: 'cold dsh-make: no slower than make',
+    workloads: ['lua'],
+    method: 'cold',
+    getBoundSeconds: (local) => local,
+  },
+  {
+    title: 'warm gcc beside a 150 MB write: under 2 s',
+    workloads: ['beside'],
+    method: 'warm',
+    getBoundSeconds: () => 2,
+  },
+  {
+    title: 'warm dsh-make on five hosts: at least 3 x as fast as one',
+    workloads: ['cluster'],
+    method: 'warm',
+    getBoundSeconds: (local) => local / 3,
+  },
+];
+
+const commandColumns = {
+  local: 'local',
+  auto: 'dsh',
+  warm: 'dsh -H, warm',
+  cold: 'dsh -H, cold',
+  rsync: 'rsync',
+  sshfs: 'sshfs',
+};
+const buildColumns = {
+  local: 'make',
+  warm: 'dsh-make, warm',
+  cold: 'dsh-make, cold',
+  distcc: 'distcc',
+};
+
+/** Formats the tables for a terminal. */
+export function formatLinkResults(rows: readonly ResultRow[]): string {
+  return makeTables(rows).map(alignColumns).join('\n');
+}
+
+/** Formats the tables as Markdown. */
+export function formatLinkReport(rows: readonly ResultRow[]): string {
+  const formatTable = ([header = [], ...body]: Table): string =>
+    [header, header.map(() => '---'), ...body].map((row) => `| ${row.join(' | ')} |`).join('\n');
+  return makeTables(rows).map(formatTable).join('\n\n');
+}
+
+function makeTables(rows: readonly ResultRow[]): Table[] {
+  const makeLine = (label: string, cell: Omit<Cell, 'method'>, columns: object): string[] => [
+    label,
+    ...Object.keys(columns).map((method) =>
+      formatCell(findCell(rows, { ...cell, method: method as Method })),
+    ),
+  ];
+  const tables = [
+    [
+      ['Goal', 'Link', 'Result'],
+      ...goals
+        .flatMap((goal) => LINKS.map((link) => [goal.title, link, judge(rows, goal, link)]))
+        .filter((line) => line[2]),
+    ],
+    ...LINKS.map((link) => [
+      [`Seconds on ${link}`, ...Object.values(commandColumns)],
+      ...Object.keys(workloads).map((workload) =>
+        makeLine(workload, { link, workload }, commandColumns),
+      ),
+    ]),
+    [
+      ['Seconds for Lua', ...Object.values(buildColumns)],
+      ...LINKS.map((link) => makeLine(link, { link, workload: 'lua' }, buildColumns)),
+      makeLine('wifi, five hosts', { link: 'wifi', workload: 'cluster' }, buildColumns),
+    ],
+  ];
+  return tables
+    .map((table) => table.filter((line) => line.slice(1).some(Boolean)))
+    .filter((table) => table.length > 1);
+}
+
+/** Returns whether the measured workloads meet a goal, or nothing if there are none. */
+function judge(rows: readonly ResultRow[], goal: Goal, link: Cell['link']): string {
+  const verdicts = goal.workloads.flatMap((workload) => {
+    const row = findCell(rows, { link, workload, method: goal.method });
+    const local = findCell(rows, { link, workload, method: 'local' });
+    if (row === undefined || local === undefined) return [];
+    const isMet =
+      [row, local].every(({ outcome }) => outcome === 'success') &&
+      row.value <= goal.getBoundSeconds(local.value);
+    const times = `${formatCell(row)} s, locally ${formatCell(local)} s`;
+    return [{ isMet, text: goal.workloads.length > 1 ? `${workload} (${times})` : times }];
+  });
+  if (verdicts.length === 0) return '';
+  const missed = verdicts.filter(({ isMet }) => !isMet).map(({ text }) => text);
+  if (missed.length > 0) return `missed: ${missed.join(', ')}`;
+  if (goal.workloads.length === 1) return `met: ${verdicts[0]!.text}`;
+  return `met by ${verdicts.length} of ${goal.workloads.length} workloads`;
+}
