@@ -1,4 +1,4 @@
-/* A collision-resistant content hash, used to validate a remote node's disk cache. */
+/* A collision-resistant content hash, which identifies the blocks in a remote node's disk cache. */
 #ifndef DSH_HASH_H
 #define DSH_HASH_H
 

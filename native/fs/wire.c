@@ -43,6 +43,7 @@ bool is_query(uint32_t opcode)
 	case FUSE_GETATTR:
 	case FUSE_READLINK:
 	case FUSE_READ:
+	case OPCODE_FETCH:
 	case FUSE_READDIR:
 	case FUSE_READDIRPLUS:
 	case OPCODE_LIST:

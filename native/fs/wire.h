@@ -13,8 +13,8 @@
  *
  * - The remote node defers a WRITE before it acknowledges or counts it, so nothing depends on its place in the
  *   order yet. mount/deferred-requests.c lists the requests that must follow it all the same.
- * - The file server defers the response to a READ, and MESSAGE_CONTENT. It sends them before it reports any change
- *   to their file, so the content is as valid on arrival as if it had been read later.
+ * - The file server defers the response to a READ, and MESSAGE_BLOCK. It sends or discards them before it reports
+ *   any change to their file, so the content is as valid on arrival as if it had been read later.
  */
 #ifndef DSH_WIRE_H
 #define DSH_WIRE_H
@@ -25,6 +25,7 @@
 #include <stdint.h>
 #include <sys/ioctl.h>
 
+#include "blocks.h"
 #include "buffer.h"
 #include "fair-queue.h"
 #include "quantum.h"
@@ -34,9 +35,8 @@ enum message_type {
 	/* The remote node's first message: struct hello. */
 	MESSAGE_HELLO = 1,
 	/*
-	 * A FUSE request from the remote kernel, optionally followed by the hash of the remote node's cached
-	 * copy of the content. The header's `pid` is replaced by the ID of the command that made the request, or 0
-	 * if there is none, and may have DAEMON_BIT.
+	 * A FUSE request from the remote kernel, or an OPCODE_FETCH. The header's `pid` is replaced by the ID of the
+	 * command that made the request, or 0 if there is none, and may have DAEMON_BIT.
 	 *
 	 * RELEASE gets no response, and neither does a WRITE with WRITE_BEHIND_FLAG. A
 	 * write-back from the page cache also says which bytes have changed (block-diff.h).
@@ -67,13 +67,8 @@ enum message_type {
 	 * earlier invalidations of file content.
 	 */
 	MESSAGE_ORDERED_RESPONSE = 8,
-	/*
-	 * A FUSE_NOTIFY_STORE with the whole content of a file that no remote process has opened yet. It
-	 * carries the request ID of the LOOKUP whose response follows.
-	 */
-	MESSAGE_PREFETCHED,
-	/* The nodeid of a prefetched file that a remote process has now opened, or of a program or library that it runs. */
-	MESSAGE_PREFETCH_OPENED,
+	/* struct opened_file. A remote process has read a file that was pushed, or runs a program or library. */
+	MESSAGE_PREFETCH_OPENED = 10,
 	/*
 	 * The nodeid of a file that has been removed or replaced. The remote kernel may have cached names for
 	 * the file, but none of them refers to the file any more.
@@ -84,28 +79,13 @@ enum message_type {
 	 * next.
 	 */
 	MESSAGE_ATTRIBUTES,
-	/*
-	 * Replaces the MESSAGE_RESPONSE to a READ, or the MESSAGE_PREFETCHED for a LOOKUP, if the content
-	 * matches the hash that came with the request. The body is the same, minus the content.
-	 */
-	MESSAGE_NOT_MODIFIED,
 	/* struct changed_name, followed by the name. It is sent only for a directory whose listing the node holds. */
-	MESSAGE_NAME_CHANGED,
-	/*
-	 * Readahead of a file that has already been looked up: struct pushed_content, followed by the whole
-	 * content.
-	 */
-	MESSAGE_CONTENT,
-	/*
-	 * Like MESSAGE_CONTENT, but with the hash instead of the content, which is probably in the node's disk
-	 * cache.
-	 */
-	MESSAGE_CONTENT_HASH,
+	MESSAGE_NAME_CHANGED = 14,
 	/*
 	 * struct readdir_end. The next response reaches the end of a directory. The kernel will send one more
 	 * READDIR, which the remote node can then complete without a round trip.
 	 */
-	MESSAGE_READDIR_END,
+	MESSAGE_READDIR_END = 17,
 	/* The 64-bit number of a filesystem that is no longer mounted. No later lookup will lead into it. */
 	MESSAGE_UNMOUNTED,
 	/* struct write_credit. It is sent before the response to the request that has changed it. */
@@ -136,6 +116,10 @@ enum message_type {
 	MESSAGE_LISTING_REVOKED,
 	/* The nodeid of a listed or delegated inode that the file server has freed. */
 	MESSAGE_FORGOTTEN,
+	/* struct file_blocks, followed by the hashes of consecutive blocks, and the file's path (blocks.h). */
+	MESSAGE_HASHES = 45,
+	/* struct file_blocks, followed by the content of a block whose hash has been sent. */
+	MESSAGE_BLOCK = 46,
 	/* struct delegated_file. Nothing else can reach the file, so the node may keep its changes to itself. */
 	MESSAGE_DELEGATED = 55,
 };
@@ -265,11 +249,11 @@ struct readdir_end {
 	uint64_t request;
 };
 
-/* The start of MESSAGE_CONTENT and MESSAGE_CONTENT_HASH. */
-struct pushed_content {
+/* The body of MESSAGE_PREFETCH_OPENED. */
+struct opened_file {
 	uint64_t nodeid;
-	/* As in struct pushed_attributes. */
-	uint64_t request_count;
+	/* The ID of the process's command, or 0. */
+	uint64_t command;
 };
 
 /* The body of MESSAGE_WRITE_CREDIT. */
@@ -326,8 +310,6 @@ enum {
 	DATA_BYTES_MAX = 1024 * 1024,
 	/* The largest message body: the data of a READ or WRITE, plus its headers and diffs (block-diff.h). */
 	MESSAGE_BYTES_LIMIT = DATA_BYTES_MAX + DATA_BYTES_MAX / 7 + 8192,
-	/* Files up to this size are prefetched. */
-	PREFETCH_BYTES_MAX = 256 * 1024,
 	/* Larger directories are never listed. */
 	LISTING_NAMES_MAX = 65536,
 	/* A cache timeout that never expires in practice. The file server invalidates entries explicitly. */

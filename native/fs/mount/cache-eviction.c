@@ -30,7 +30,7 @@ enum { UNUSED_SECONDS_MAX = 30 * 24 * 3600 };
 struct cache_file {
 	time_t last_used;
 	int64_t bytes;
-	char name[40];
+	char name[CACHE_NAME_LENGTH + 1];
 };
 
 static int64_t smaller(int64_t one, int64_t other)
@@ -74,7 +74,9 @@ static struct cache_file *list_cache_files(int directory, size_t *count, int64_t
 		if ((*count & (*count + 1)) == 0)
 			entries = reallocate(entries, 2 * *count + 2, sizeof *entries);
 		struct cache_file *entry = &entries[(*count)++];
-		*entry = (struct cache_file){status.st_mtime, status.st_blocks * 512, ""};
+		/* Earlier versions used shorter names. Their files count as expired. */
+		time_t last_used = strlen(each->d_name) == CACHE_NAME_LENGTH ? status.st_mtime : 0;
+		*entry = (struct cache_file){last_used, status.st_blocks * 512, ""};
 		strcpy(entry->name, each->d_name);
 		*used_bytes += entry->bytes;
 	}
@@ -127,9 +129,15 @@ void disk_cache_init_budget(struct disk_cache *cache)
 bool disk_cache_reserve(struct disk_cache *cache, size_t length)
 {
 	pthread_t thread;
-	bool has_budget = (cache->budget_bytes -= charge_for(cache, (int64_t)length)) > 0;
-	if (cache->budget_bytes < cache->budget_low_bytes && !atomic_exchange(&cache->is_evicting, true) &&
-	    pthread_create(&thread, NULL, evict_files, cache) == 0)
+	int64_t charge = charge_for(cache, (int64_t)length);
+	while (cache->budget_bytes <= charge && cache->is_evicting)
+		nanosleep(&(struct timespec){.tv_nsec = 1000 * 1000}, NULL);
+	bool has_budget = (cache->budget_bytes -= charge) > 0;
+	if (cache->budget_bytes >= cache->budget_low_bytes || atomic_exchange(&cache->is_evicting, true))
+		return has_budget;
+	if (pthread_create(&thread, NULL, evict_files, cache) == 0)
 		pthread_detach(thread);
+	else
+		evict_files(cache);
 	return has_budget;
 }

@@ -56,6 +56,8 @@ struct notification {
 		NOTIFICATION_PROGRAM_SEARCH,
 		/* A struct submount to stage next to its mount point. */
 		NOTIFICATION_SUBMOUNT_IN_PLACE,
+		/* A block to write to the disk cache (disk-cache.c). */
+		NOTIFICATION_BLOCK,
 	} kind;
 	/* The result of a NOTIFICATION_CONTROL. */
 	struct control_result result;
@@ -230,6 +232,9 @@ bool notifier_is_idle(struct notifier *notifier);
 bool notifier_wait_until_idle(struct notifier *notifier, int timeout_ms);
 /* Appends a copy of `bytes` to the notifier's queue. */
 void notifier_add(struct notifier *notifier, enum notification_kind kind, const void *bytes, size_t length);
+/* Like notifier_add, for an item that consists of two parts. */
+void notifier_add_parts(struct notifier *notifier, enum notification_kind kind, const void *header,
+                        size_t header_length, const void *rest, size_t rest_length);
 /* Completes the item that a notifier has passed to the main thread. Call it when the pipe is readable. */
 void complete_notifier_item(struct remote_fs *fs);
 

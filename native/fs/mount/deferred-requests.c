@@ -59,8 +59,7 @@ static bool must_precede(const struct deferred_message *earlier, const void *con
 	        holds_back_changes(get_header(earlier)) && !is_query(header->opcode));
 }
 
-bool try_defer_request(struct remote_fs *fs, const struct fuse_in_header *header, uint32_t command,
-                       const uint8_t *hash, size_t hash_length)
+bool try_defer_request(struct remote_fs *fs, const struct fuse_in_header *header, uint32_t command)
 {
 	struct flow *flow =
 		find_flow_to_follow(&fs->wire, must_precede, &(struct new_request){header, command});
@@ -69,7 +68,7 @@ bool try_defer_request(struct remote_fs *fs, const struct fuse_in_header *header
 	if (flow != NULL)
 		defer_message(&fs->wire, flow,
 		              (struct message_label){MESSAGE_REQUEST, command, header->nodeid}, header,
-		              header->len, hash, hash_length);
+		              header->len, "", 0);
 	return flow != NULL;
 }
 

@@ -91,19 +91,11 @@ static void set_state(struct remote_fs *fs, uint64_t system_bit, struct cached_e
 	entry->state = state;
 }
 
-static void record_path(struct remote_fs *fs, const struct listing *listing,
-                        const struct listed_entry *listed)
-{
-	path_table_add(&fs->disk_cache.paths, listed->lookup.nodeid, listing->directory, listed->text,
-	               listed->name_length);
-}
-
 struct fuse_entry_out take_entry(struct remote_fs *fs, const struct listing *listing,
                                  struct cached_entry *entry)
 {
 	map_put(&fs->directories.ready_entries, entry->listed->lookup.nodeid | listing->system_bit, NULL);
 	entry->state = ENTRY_PRESENT;
-	record_path(fs, listing, entry->listed);
 	return entry->listed->lookup;
 }
 
@@ -146,7 +138,6 @@ static void hold_response(struct remote_fs *fs, const struct listing *listing, s
 		set_state(fs, listing->system_bit, other, ENTRY_PRESENT);
 	entry->state = ENTRY_READY;
 	map_put(&cache->ready_entries, nodeid | listing->system_bit, entry);
-	record_path(fs, listing, listed);
 	if (listed->target_length > 0 && map_get(&cache->link_targets, nodeid) == NULL)
 		map_put(&cache->link_targets, nodeid, copy_string(listed->text + listed->name_length + 1));
 	/* The file server would not report a change to what it has declared uncacheable. */

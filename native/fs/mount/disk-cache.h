@@ -1,12 +1,9 @@
 /*
- * The disk cache: the remote node's persistent cache of file content, which avoids transferring data that the
- * node already has.
+ * The disk cache: the remote node's persistent, content-addressed store of blocks (blocks.h). Each block is a file
+ * that is named after its hash. The node's own file at the forwarded file's path is a second source.
  *
- * For each read, the node picks a "candidate": content that may match the forwarded file. The candidate is what
- * the node cached for that path, possibly days ago, or else the node's own file at the same path. The node
- * sends the candidate's hash with the request. As with an HTTP conditional request, the file server sends the
- * content only if the real file has a different hash. A stale, corrupt or forged candidate therefore costs time
- * but never changes what commands see.
+ * Every block is checked against the file server's hash when it is loaded. A stale, corrupt or forged one therefore
+ * costs time, but never changes what commands see.
  */
 #ifndef DSH_DISK_CACHE_H
 #define DSH_DISK_CACHE_H
@@ -16,10 +13,11 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "hash.h"
-#include "map.h"
-#include "path-table.h"
-#include "wire.h"
+#include "blocks.h"
+#include "connections.h"
+
+/* The length of a cache file's name, which is a hash in hexadecimal. */
+enum { CACHE_NAME_LENGTH = 2 * HASH_BYTES };
 
 /* The state of the disk cache. */
 struct disk_cache {
@@ -34,53 +32,40 @@ struct disk_cache {
 	/* The least that a file or a write counts against the budget. */
 	_Atomic int64_t charge_min_bytes;
 	atomic_bool is_evicting;
-	/* Each inode's mask of `enum inode_hint`. Files with HINT_PRIVATE are not cached. */
-	const struct map *hints;
-	/* The path table, keyed by nodeid. */
-	struct map paths;
-	/* Requests whose responses have not arrived, keyed by request ID. */
-	struct map pending_requests;
-	/* The buffer that disk_cache_rebuild_response or disk_cache_find returned most recently. */
-	void *last_result;
+	/* The thread that writes blocks. It starts with the first one. */
+	struct notifier writer;
+	enum { WRITER_NOT_STARTED, WRITER_RUNNING, WRITER_FAILED } writer_state;
+	/* The size of the blocks in its queue. */
+	atomic_size_t queued_bytes;
 };
 
 /* Opens the cache. Call it before the mount namespace hides the node's own files. */
-void disk_cache_open(struct disk_cache *cache, const struct map *hints);
+void disk_cache_open(struct disk_cache *cache, struct remote_fs *fs);
+/* Reads the block with this hash and length into `bytes`. Returns false if the cache has no intact copy. */
+bool disk_cache_load(const struct disk_cache *cache, const uint8_t hash[HASH_BYTES], void *bytes,
+                     size_t length);
+/* Like disk_cache_load, but reads at `offset` in the node's own file at `path`. */
+bool load_from_node_file(const struct disk_cache *cache, const char *path, uint64_t offset,
+                         const uint8_t hash[HASH_BYTES], void *bytes, size_t length);
 /*
- * Registers a request that is about to be forwarded, and hashes its candidate into `hash`. Returns the number
- * of bytes to append to the request: HASH_BYTES, or 0 if there is no candidate.
+ * Queues a copy of a block for writing, or drops it if the disk cannot keep up. `hash` is NULL if it is unknown. The
+ * block must not belong to a file with HINT_PRIVATE.
  */
-size_t disk_cache_begin_request(struct disk_cache *cache, const struct fuse_in_header *header,
-                                uint8_t hash[HASH_BYTES]);
-/*
- * Caches the file content that a response or a MESSAGE_PREFETCHED carries. If the response is to a LOOKUP or
- * READDIRPLUS, adds its file names to the path table instead.
- */
-void disk_cache_record_response(struct disk_cache *cache, const struct fuse_out_header *response,
-                                size_t length);
-/*
- * Rebuilds the full response from a MESSAGE_NOT_MODIFIED. `header` is the body of that message, which holds
- * only the FUSE headers. Returns those headers followed by the request's candidate, and updates `*length`. The
- * result is valid until the next call of this function or disk_cache_find. Returns NULL if the request had no
- * candidate.
- */
-const void *disk_cache_rebuild_response(struct disk_cache *cache, const void *header, size_t *length);
-/* Caches the whole content of a small file that arrived by readahead. */
-void disk_cache_put(struct disk_cache *cache, uint64_t nodeid, const void *content, size_t length);
-/*
- * Returns a file's candidate if it matches `hash`, and sets `*length`; otherwise returns NULL. The result is
- * valid until the next call of this function or disk_cache_rebuild_response.
- */
-const void *disk_cache_find(struct disk_cache *cache, uint64_t nodeid, const uint8_t hash[HASH_BYTES],
-                            size_t *length);
+void disk_cache_store(struct disk_cache *cache, const void *bytes, size_t length, const uint8_t *hash);
+/* Writes a block that disk_cache_store has queued. Runs in the writer thread. */
+void disk_cache_write(struct disk_cache *cache, uint8_t *item, size_t item_length);
+/* Removes the block with this hash, if the cache has it. */
+void disk_cache_remove(const struct disk_cache *cache, const uint8_t hash[HASH_BYTES]);
+/* Waits briefly for the queued blocks to be written. */
+void disk_cache_flush(struct disk_cache *cache);
 
 /* cache-eviction.c */
 
 /* Sets the initial write budget from the free disk space. */
 void disk_cache_init_budget(struct disk_cache *cache);
 /*
- * Deducts `length` bytes from the write budget, and starts a background eviction pass if the budget is low.
- * Returns false if the bytes must not be written.
+ * Deducts `length` bytes from the write budget, and starts a background eviction pass if the budget is low. Waits
+ * for that pass if the budget is used up. Returns false if the bytes must not be written.
  */
 bool disk_cache_reserve(struct disk_cache *cache, size_t length);
 

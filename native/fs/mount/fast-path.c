@@ -68,6 +68,12 @@ bool has_hint(const struct remote_fs *fs, uint64_t nodeid, enum inode_hint hint)
 	return ((uintptr_t)map_get(&fs->hints, nodeid) & hint) != 0;
 }
 
+void report_open(struct remote_fs *fs, uint64_t nodeid, uint32_t command)
+{
+	struct opened_file opened = {nodeid, command & ~DAEMON_BIT};
+	wire_send(&fs->wire, MESSAGE_PREFETCH_OPENED, &opened, sizeof opened, NULL, 0);
+}
+
 /* Responds to an OPEN for reading. Returns false if the file server must open the file. */
 static bool try_open(struct remote_fs *fs, const struct fuse_in_header *header)
 {
@@ -86,14 +92,8 @@ static bool try_open(struct remote_fs *fs, const struct fuse_in_header *header)
 	const struct fuse_open_in *in = (const void *)(header + 1);
 	if (in->flags & O_TRUNC)
 		return false;
-	/* The kernel is about to drop the pages of a file that gets a twin. READ finds the content later. */
-	bool needs_twin = (in->flags & O_ACCMODE) == O_RDWR || has_twin(&fs->twins, header->nodeid);
-	bool is_stored =
-		!needs_twin && prefetch_store_in_kernel(&fs->prefetched, header->nodeid,
-	                                                find_request_connection(fs, header->unique)->device);
-	if (is_stored || in->flags & EXECUTE_FLAG || has_hint(fs, header->nodeid, HINT_REPORT_OPEN))
-		wire_send(&fs->wire, MESSAGE_PREFETCH_OPENED, &header->nodeid, sizeof header->nodeid, NULL,
-		          0);
+	if (in->flags & EXECUTE_FLAG || has_hint(fs, header->nodeid, HINT_REPORT_OPEN))
+		report_open(fs, header->nodeid, find_origin(fs, (pid_t)header->pid).command);
 	/* During a long outage an open eventually waits, or a process could fill the send queue with those reports. */
 	if ((in->flags & O_ACCMODE) != O_RDONLY || wire_is_congested(&fs->wire) ||
 	    has_hint(fs, header->nodeid, HINT_FORWARD_OPEN | HINT_PROTECTED))
@@ -127,24 +127,6 @@ static bool try_cached_getattr(struct remote_fs *fs, const struct fuse_in_header
 	if (is_system_mount(header) || cached == NULL || (cached->attr_valid == 0 && !is_size_query))
 		return false;
 	kernel_respond(fs, header, 0, cached, sizeof *cached);
-	return true;
-}
-
-/*
- * Responds to READ from the prefetch cache. Returns false on a miss. On the `caller` mount, the preceding OPEN
- * has already moved prefetched content to the page cache, but the `system` mount receives no OPEN.
- */
-static bool try_cached_read(struct remote_fs *fs, const struct fuse_in_header *header)
-{
-	const struct fuse_read_in *in = (const void *)(header + 1);
-	size_t length;
-	const void *content = prefetch_find(&fs->prefetched, header->nodeid, in, &length);
-	if (content == NULL || has_deferred_access(fs, header->nodeid))
-		return false;
-	kernel_respond(fs, header, 0, content, length);
-	if (is_system_mount(header) && in->offset == 0)
-		wire_send(&fs->wire, MESSAGE_PREFETCH_OPENED, &header->nodeid, sizeof header->nodeid, NULL,
-		          0);
 	return true;
 }
 
@@ -232,7 +214,7 @@ bool try_fast_path(struct remote_fs *fs, struct fuse_in_header *header)
 	case FUSE_READLINK:
 		return try_directory_cache(fs, header);
 	case FUSE_READ:
-		return try_read_written_file(fs, header) || try_cached_read(fs, header);
+		return try_read_written_file(fs, header);
 	case FUSE_READDIRPLUS:
 		return try_directory_cache(fs, header) || try_readdir_end(fs, header);
 	case FUSE_OPENDIR:

@@ -22,7 +22,7 @@ static bool is_foreign(const struct connection *connection, const struct fuse_in
 	       request->nodeid >> FILESYSTEM_SHIFT != connection->filesystem;
 }
 
-/* Keeps a copy of a request if its response may reveal a mount point or concern a foreign inode. */
+/* Keeps a copy of a request if its response may reveal a directory or concern a foreign inode. */
 static void inspect_request(struct connection *connection, const struct fuse_in_header *request)
 {
 	bool is_rename = request->opcode == FUSE_RENAME || request->opcode == FUSE_RENAME2;
@@ -30,7 +30,8 @@ static void inspect_request(struct connection *connection, const struct fuse_in_
 		connection->last_rename_ms = now_ms();
 	if (is_foreign(connection, request))
 		connection->has_foreign_inodes = true;
-	else if (request->opcode != FUSE_LOOKUP && request->opcode != FUSE_READDIRPLUS)
+	else if (request->opcode != FUSE_LOOKUP && request->opcode != FUSE_READDIRPLUS &&
+	         request->opcode != FUSE_MKDIR)
 		return;
 	size_t length = request->len < INSPECTED_BYTES_MAX ? request->len : INSPECTED_BYTES_MAX;
 	map_put(&connection->inspected_requests, request->unique,
@@ -71,6 +72,7 @@ static bool adapt_response(struct remote_fs *fs, const struct connection *connec
 {
 	uint8_t *body = (uint8_t *)(response + 1);
 	size_t length = response->len - sizeof *response;
+	path_table_record(&fs->paths, request, body, length);
 	if (is_foreign(connection, request)) {
 		adapt_foreign_response(connection, request, body, length);
 		return defer_until_invalidated(fs, request, response);

@@ -20,35 +20,12 @@ static void on_invalidate(struct remote_fs *fs, const struct fuse_out_header *he
 	if (header->error == FUSE_NOTIFY_INVAL_INODE) {
 		prefetch_invalidate(&fs->prefetched, body->parent);
 		drop_written_file(&fs->written, body->parent);
+		drop_manifest(&fs->manifests, body->parent);
 		invalidate_listed_inode(fs, body->parent);
 	} else {
 		change_name(fs, body->parent, (const char *)(body + 1), NAME_CREATED_LOCALLY);
 	}
 	kernel_invalidate(fs, header, length);
-}
-
-static void on_not_modified(struct remote_fs *fs, const struct fuse_out_header *header, size_t length)
-{
-	const void *full_response = disk_cache_rebuild_response(&fs->disk_cache, header, &length);
-	if (full_response != NULL && header->error == FUSE_NOTIFY_STORE)
-		prefetch_put_notification(&fs->prefetched, full_response, length);
-	else if (full_response != NULL)
-		kernel_send(fs, full_response, length);
-}
-
-static void on_content(struct remote_fs *fs, const struct pushed_content *pushed, size_t length, bool is_hash)
-{
-	const void *content = pushed + 1;
-	if (length < sizeof *pushed + (is_hash ? HASH_BYTES : 0))
-		return;
-	length -= sizeof *pushed;
-	if (is_hash)
-		content = disk_cache_find(&fs->disk_cache, pushed->nodeid, content, &length);
-	else
-		disk_cache_put(&fs->disk_cache, pushed->nodeid, content, length);
-	/* On a cache miss, the kernel requests the content when it needs it. */
-	if (content != NULL)
-		cache_pushed_content(fs, pushed, content, length);
 }
 
 static bool is_control_command(const uint32_t *id, size_t length, const char *text)
@@ -104,28 +81,20 @@ static bool on_message(void *receiver, const struct message *message, const void
 	struct remote_fs *fs = receiver;
 	switch (message->type) {
 	case MESSAGE_RESPONSE:
-		if (try_upload_response(fs, body, message->length))
+		if (try_finish_fetch(fs, body, message->length) ||
+		    try_upload_response(fs, body, message->length))
 			return true;
 		written_files_record_response(fs, body, message->length);
 		handles_record_response(&fs->handles, body, message->length);
-		disk_cache_record_response(&fs->disk_cache, body, message->length);
 		kernel_send(fs, body, message->length);
 		return true;
 	case MESSAGE_ORDERED_RESPONSE:
 	case MESSAGE_LOCK_RESPONSE:
 		handles_record_response(&fs->handles, body, message->length);
-		disk_cache_record_response(&fs->disk_cache, body, message->length);
 		barrier_add(fs, message->type, body, message->length);
 		return true;
 	case MESSAGE_INVALIDATE:
 		on_invalidate(fs, body, message->length);
-		return true;
-	case MESSAGE_NOT_MODIFIED:
-		on_not_modified(fs, body, message->length);
-		return true;
-	case MESSAGE_PREFETCHED:
-		disk_cache_record_response(&fs->disk_cache, body, message->length);
-		prefetch_put_notification(&fs->prefetched, body, message->length);
 		return true;
 	case MESSAGE_REPLACED:
 		if (message->length == sizeof(uint64_t))
@@ -135,10 +104,9 @@ static bool on_message(void *receiver, const struct message *message, const void
 		if (message->length == sizeof(struct pushed_attributes))
 			cache_pushed_attributes(fs, body);
 		return true;
-	case MESSAGE_CONTENT:
-	case MESSAGE_CONTENT_HASH:
-		on_content(fs, body, message->length, message->type == MESSAGE_CONTENT_HASH);
-		return true;
+	case MESSAGE_HASHES:
+	case MESSAGE_BLOCK:
+		return receive_blocks(fs, message, body);
 	case MESSAGE_READDIR_END:
 		record_readdir_end(fs, body, message->length);
 		return true;
@@ -232,7 +200,7 @@ int run_mount(struct caller_ids caller)
 	setrlimit(RLIMIT_CORE, &(struct rlimit){0});
 	fs.proc = open("/proc", O_PATH | O_DIRECTORY | O_CLOEXEC);
 	fs.dev = open("/dev", O_PATH | O_DIRECTORY | O_CLOEXEC);
-	disk_cache_open(&fs.disk_cache, &fs.hints);
+	disk_cache_open(&fs.disk_cache, &fs);
 	copy_store_open(&fs.twins.store, fs.disk_cache.directory);
 	copy_store_open(&fs.written.store, fs.disk_cache.directory);
 	if (namespace_create(&fs, caller) < 0)
@@ -249,6 +217,7 @@ int run_mount(struct caller_ids caller)
 	notifier_add(&fs.controller, NOTIFICATION_CONTROL, &(uint32_t){0}, sizeof(uint32_t));
 	while (poll_once(&fs))
 		continue;
+	disk_cache_flush(&fs.disk_cache);
 	/*
 	 * Exit without joining the notifier threads, which may be blocked. Exiting unblocks them, and also
 	 * every process that is waiting for a forwarded file (watchdog.c).

@@ -17,18 +17,18 @@
 #include "directory-cache.h"
 #include "map.h"
 #include "disk-cache.h"
+#include "manifests.h"
+#include "path-table.h"
 #include "pending-requests.h"
 #include "recent-responses.h"
 #include "sparse-copy.h"
 #include "wire.h"
 #include "written-files.h"
 
-/* The in-memory cache of content and attributes that arrived before any process requested them. */
+/* The in-memory cache of attributes that arrived before any process requested them. */
 struct prefetch_cache {
-	/* Both maps are keyed by nodeid. */
-	struct map contents;
+	/* Keyed by nodeid. */
 	struct map attributes;
-	size_t content_bytes;
 };
 
 /* A file handle that is open for writing, or that has been used for locking. */
@@ -154,6 +154,9 @@ struct remote_fs {
 	uint64_t request_count;
 	uint64_t last_writes[1024];
 	struct disk_cache disk_cache;
+	struct manifests manifests;
+	/* The path table, keyed by nodeid. */
+	struct map paths;
 };
 
 /* mount.c */
@@ -174,8 +177,8 @@ void forget_cached_inode(struct remote_fs *fs, uint64_t nodeid, bool is_system_m
 void handle_request(struct remote_fs *fs, struct fuse_in_header *header);
 /* Returns the handle that a request uses, or NULL. */
 struct handle *find_request_handle(const struct remote_fs *fs, const struct fuse_in_header *header);
-/* Sends a request that the kernel does not wait for, or defers it. `command` becomes its `pid`. */
-void send_own_request(struct remote_fs *fs, struct fuse_in_header *header, uint32_t command);
+/* Sends a request, or defers it behind those that it must follow. `command` becomes its `pid`. */
+void send_or_defer_request(struct remote_fs *fs, struct fuse_in_header *header, uint32_t command);
 /* Updates the caches for a deferred request that is about to be sent, as `on_commit` in struct fair_queue. */
 void commit_deferred_request(void *fs, struct deferred_message *message);
 /*
@@ -183,15 +186,13 @@ void commit_deferred_request(void *fs, struct deferred_message *message);
  * node has written to the file since the file server read them.
  */
 void cache_pushed_attributes(struct remote_fs *fs, const struct pushed_attributes *pushed);
-/* Caches pushed content of `length` bytes, under the same condition as cache_pushed_attributes. */
-void cache_pushed_content(struct remote_fs *fs, const struct pushed_content *pushed, const void *content,
-                          size_t length);
+/* Returns true if this node may have changed the file after the file server had received `request_count` requests. */
+bool has_changed_since(struct remote_fs *fs, uint64_t nodeid, uint64_t request_count);
 
 /* deferred-requests.c */
 
-/* Defers a command's request, followed by `hash`, if it must wait. Returns false if it can be forwarded now. */
-bool try_defer_request(struct remote_fs *fs, const struct fuse_in_header *header, uint32_t command,
-                       const uint8_t *hash, size_t hash_length);
+/* Defers a command's request if it must wait. Returns false if it can be forwarded now. */
+bool try_defer_request(struct remote_fs *fs, const struct fuse_in_header *header, uint32_t command);
 /* Returns true if a READ or WRITE of the file is deferred. */
 bool has_deferred_access(const struct remote_fs *fs, uint64_t nodeid);
 /*
@@ -230,6 +231,8 @@ bool try_fast_path(struct remote_fs *fs, struct fuse_in_header *header);
 bool has_hint(const struct remote_fs *fs, uint64_t nodeid, enum inode_hint hint);
 /* Returns true if an IOCTL stands for an intercepted system call. */
 bool is_intercepted_call(const struct fuse_in_header *header);
+/* Sends MESSAGE_PREFETCH_OPENED. */
+void report_open(struct remote_fs *fs, uint64_t nodeid, uint32_t command);
 /* Records a MESSAGE_READDIR_END, so that the kernel's final READDIR needs no round trip. */
 void record_readdir_end(struct remote_fs *fs, const struct readdir_end *end, size_t length);
 
@@ -352,31 +355,15 @@ bool is_namespace_in_use(const struct remote_fs *fs);
 
 /* prefetch-cache.c */
 
-/* Caches a copy of a FUSE_NOTIFY_STORE that holds a whole file, until a process opens the file. */
-void prefetch_put_notification(struct prefetch_cache *prefetched, const void *notification, size_t length);
-/*
- * Moves a file's prefetched content into the kernel's page cache. Call it when a process opens the file.
- * Returns false if there is no such content.
- */
-bool prefetch_store_in_kernel(struct prefetch_cache *prefetched, uint64_t nodeid, int device);
-/*
- * Caches a copy of the content of a file that may already be open. Such content is used only to respond to READ
- * requests, and is never stored in the page cache.
- */
-void prefetch_put_content(struct prefetch_cache *prefetched, uint64_t nodeid, const void *bytes,
-                          size_t length);
-/* Returns the cached bytes that a READ requests and sets `*length`, or returns NULL on a miss. */
-const void *prefetch_find(const struct prefetch_cache *prefetched, uint64_t nodeid,
-                          const struct fuse_read_in *request, size_t *length);
-/* Replaces a file's cached attributes, and drops its cached content if the size differs. */
+/* Replaces a file's cached attributes. */
 void prefetch_put_attributes(struct prefetch_cache *prefetched, const struct pushed_attributes *pushed);
 /*
- * Drops a file's content after a process on this node has written to it. If the handle created or truncated the
- * file (`was_empty`), the cached size is updated. Otherwise the cached attributes are dropped too.
+ * Records a write by a process on this node. If the handle created or truncated the file (`was_empty`), the cached
+ * size is updated. Otherwise the cached attributes are dropped.
  */
 void prefetch_apply_write(struct prefetch_cache *prefetched, uint64_t nodeid, const struct fuse_write_in *in,
                           bool was_empty);
-/* Drops a file's content and attributes, because the file has changed or the kernel has evicted its inode. */
+/* Drops a file's attributes, because the file has changed or the kernel has evicted its inode. */
 void prefetch_invalidate(struct prefetch_cache *prefetched, uint64_t nodeid);
 
 /* user-namespace.c */

@@ -1,6 +1,6 @@
 /*
  * Implements the notifier threads. Each works through its queue in order: it writes invalidations to the kernel,
- * runs control commands (MESSAGE_CONTROL) or attaches mounts.
+ * runs control commands (MESSAGE_CONTROL), attaches mounts or writes to the disk cache.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -27,10 +27,17 @@ static struct notification *dequeue(struct notifier *notifier)
 
 void notifier_add(struct notifier *notifier, enum notification_kind kind, const void *bytes, size_t length)
 {
-	struct notification *added = allocate(1, sizeof *added + length + 1);
-	added->kind = kind;
-	added->length = length;
-	memcpy(added->bytes, bytes, length);
+	notifier_add_parts(notifier, kind, bytes, length, "", 0);
+}
+
+void notifier_add_parts(struct notifier *notifier, enum notification_kind kind, const void *header,
+                        size_t header_length, const void *rest, size_t rest_length)
+{
+	struct notification *added = reallocate(NULL, 1, sizeof *added + header_length + rest_length + 1);
+	*added = (struct notification){.kind = kind, .length = header_length + rest_length};
+	memcpy(added->bytes, header, header_length);
+	memcpy(added->bytes + header_length, rest, rest_length);
+	added->bytes[added->length] = '\0';
 	pthread_mutex_lock(&notifier->lock);
 	*notifier->last = added;
 	notifier->last = &added->next;
@@ -95,6 +102,10 @@ static void process_notification(struct notifier *notifier, struct notification 
 		if (write(notifier->descriptor, notification->bytes, notification->length) < 0) {
 			/* The kernel has already evicted the inode. */
 		}
+		return;
+	}
+	if (notification->kind == NOTIFICATION_BLOCK) {
+		disk_cache_write(&notifier->fs->disk_cache, notification->bytes, notification->length);
 		return;
 	}
 	if (notification->kind == NOTIFICATION_SUBMOUNT_IN_PLACE) {

@@ -17,20 +17,18 @@ static uint64_t *last_write_slot(struct remote_fs *fs, uint64_t nodeid)
 	return &fs->last_writes[nodeid % (sizeof fs->last_writes / sizeof fs->last_writes[0])];
 }
 
+bool has_changed_since(struct remote_fs *fs, uint64_t nodeid, uint64_t request_count)
+{
+	return request_count < *last_write_slot(fs, nodeid);
+}
+
 void cache_pushed_attributes(struct remote_fs *fs, const struct pushed_attributes *pushed)
 {
 	update_listed_attributes(fs, pushed);
-	if (pushed->request_count < *last_write_slot(fs, pushed->nodeid))
+	if (has_changed_since(fs, pushed->nodeid, pushed->request_count))
 		return;
 	prefetch_put_attributes(&fs->prefetched, pushed);
 	written_files_record_attributes(fs, pushed);
-}
-
-void cache_pushed_content(struct remote_fs *fs, const struct pushed_content *pushed, const void *content,
-                          size_t length)
-{
-	if (pushed->request_count >= *last_write_slot(fs, pushed->nodeid))
-		prefetch_put_content(&fs->prefetched, pushed->nodeid, content, length);
 }
 
 void forget_cached_inode(struct remote_fs *fs, uint64_t nodeid, bool is_system_mount)
@@ -42,7 +40,8 @@ void forget_cached_inode(struct remote_fs *fs, uint64_t nodeid, bool is_system_m
 		drop_written_file(&fs->written, nodeid);
 	}
 	prefetch_invalidate(&fs->prefetched, nodeid);
-	path_table_remove(&fs->disk_cache.paths, nodeid);
+	forget_manifest(&fs->manifests, nodeid);
+	path_table_remove(&fs->paths, nodeid);
 }
 
 static void handle_forget(struct remote_fs *fs, const struct fuse_in_header *header)
@@ -80,10 +79,8 @@ static void prepare_open(struct remote_fs *fs, const struct fuse_in_header *head
 	/* struct fuse_create_in starts with the flags too. */
 	const struct fuse_open_in *in = (const void *)(header + 1);
 	bool is_new_file = header->opcode != FUSE_OPEN;
-	if (!is_new_file && in->flags & O_TRUNC) {
-		*last_write_slot(fs, header->nodeid) = fs->request_count;
+	if (!is_new_file && in->flags & O_TRUNC)
 		prefetch_invalidate(&fs->prefetched, header->nodeid);
-	}
 	if (!is_new_file && (in->flags & O_ACCMODE) == O_RDONLY)
 		return;
 	struct handle *handle = handles_add(fs, header->unique, header);
@@ -128,7 +125,6 @@ static void prepare_to_forward(struct remote_fs *fs, struct fuse_in_header *head
 		prepare_open(fs, header);
 		break;
 	case FUSE_WRITE:
-		*last_write_slot(fs, header->nodeid) = fs->request_count;
 		if (handle != NULL)
 			prepare_write(fs, header, handle);
 		break;
@@ -174,6 +170,10 @@ static void commit_request(struct remote_fs *fs, struct fuse_in_header *header, 
 {
 	fs->request_count += 1;
 	header->pid = command;
+	if (changes_content(header)) {
+		*last_write_slot(fs, header->nodeid) = fs->request_count;
+		drop_changed_blocks(&fs->manifests, header);
+	}
 	if (is_upload_request(header->unique)) {
 		*last_write_slot(fs, header->nodeid) = fs->request_count;
 		prefetch_invalidate(&fs->prefetched, header->nodeid);
@@ -188,26 +188,22 @@ void commit_deferred_request(void *fs, struct deferred_message *message)
 	commit_request(fs, (void *)message->body, message->label.command);
 }
 
-static void forward_request(struct remote_fs *fs, struct fuse_in_header *header)
+void send_or_defer_request(struct remote_fs *fs, struct fuse_in_header *header, uint32_t command)
 {
-	uint8_t hash[HASH_BYTES];
-	struct origin origin = find_request_origin(fs, header, find_request_handle(fs, header));
-	if (!add_pending_request(fs, header, origin))
-		return;
-	size_t hash_length = disk_cache_begin_request(&fs->disk_cache, header, hash);
-	uint32_t command = origin.command | (origin.is_daemon ? DAEMON_BIT : 0);
-	if (try_defer_request(fs, header, command, hash, hash_length))
-		return;
-	commit_request(fs, header, command);
-	wire_send(&fs->wire, MESSAGE_REQUEST, header, header->len, hash, hash_length);
-}
-
-void send_own_request(struct remote_fs *fs, struct fuse_in_header *header, uint32_t command)
-{
-	if (try_defer_request(fs, header, command, NULL, 0))
+	if (try_defer_request(fs, header, command))
 		return;
 	commit_request(fs, header, command);
 	wire_send(&fs->wire, MESSAGE_REQUEST, header, header->len, NULL, 0);
+}
+
+static void forward_request(struct remote_fs *fs, struct fuse_in_header *header)
+{
+	struct origin origin = find_request_origin(fs, header, find_request_handle(fs, header));
+	if (!add_pending_request(fs, header, origin))
+		return;
+	uint32_t command = origin.command | (origin.is_daemon ? DAEMON_BIT : 0);
+	if (!try_block_read(fs, header, command))
+		send_or_defer_request(fs, header, command);
 }
 
 void handle_request(struct remote_fs *fs, struct fuse_in_header *header)

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "memory.h"
 #include "wire.h"
@@ -28,30 +29,39 @@ bool path_table_resolve(const struct map *paths, uint64_t nodeid, const char *na
 	return true;
 }
 
-void path_table_add(struct map *paths, uint64_t nodeid, uint64_t directory, const char *name, size_t length)
+static void add_entry(struct map *paths, const struct fuse_entry_out *found, uint64_t directory,
+                      const char *name, size_t length)
 {
-	struct path_entry *entry = map_get(paths, nodeid);
-	/* Skip negative entries, and names that are already recorded. */
-	if (nodeid == 0 || (entry != NULL && entry->directory == directory &&
-	                    strncmp(entry->name, name, length) == 0 && entry->name[length] == '\0'))
+	if (found->nodeid == 0 || !S_ISDIR(found->attr.mode))
 		return;
+	struct path_entry *entry = map_get(paths, found->nodeid);
 	free(entry);
 	entry = allocate(1, sizeof *entry + length + 1);
 	entry->directory = directory;
 	memcpy(entry->name, name, length);
-	map_put(paths, nodeid, entry);
+	map_put(paths, found->nodeid, entry);
 }
 
-void path_table_add_listing(struct map *paths, uint64_t directory, const uint8_t *listing, size_t length)
+static void add_listing(struct map *paths, uint64_t directory, const uint8_t *listing, size_t length)
 {
 	const struct fuse_direntplus *each;
 	for (size_t at = 0; at + sizeof *each <= length; at += FUSE_DIRENTPLUS_SIZE(each)) {
 		each = (const void *)(listing + at);
 		if (FUSE_DIRENTPLUS_SIZE(each) > length - at)
 			return;
-		path_table_add(paths, each->entry_out.nodeid, directory, each->dirent.name,
-		               each->dirent.namelen);
+		add_entry(paths, &each->entry_out, directory, each->dirent.name, each->dirent.namelen);
 	}
+}
+
+void path_table_record(struct map *paths, const struct fuse_in_header *request, const void *body,
+                       size_t length)
+{
+	bool is_mkdir = request->opcode == FUSE_MKDIR;
+	const char *name = (const char *)(request + 1) + (is_mkdir ? sizeof(struct fuse_mkdir_in) : 0);
+	if (request->opcode == FUSE_READDIRPLUS)
+		add_listing(paths, request->nodeid, body, length);
+	else if ((is_mkdir || request->opcode == FUSE_LOOKUP) && length >= sizeof(struct fuse_entry_out))
+		add_entry(paths, body, request->nodeid, name, strlen(name));
 }
 
 void path_table_remove(struct map *paths, uint64_t nodeid)

@@ -1,6 +1,6 @@
 /*
- * The path table: maps nodeids to paths, which are the keys of the disk cache. It learns only from lookups and
- * directory listings, so a file that was created or renamed on this node has no path, or a stale one.
+ * The path table: maps the nodeids of directories to paths, for mounting below them (submounts.c). It learns from the
+ * responses that reveal a directory, so one that was renamed on this node has a stale path.
  */
 #ifndef DSH_PATH_TABLE_H
 #define DSH_PATH_TABLE_H
@@ -13,14 +13,9 @@
 
 #include "map.h"
 
-/* A file's name and the nodeid of its parent directory. */
+/* A directory's name and the nodeid of its parent directory. */
 struct path_entry {
 	uint64_t directory;
-	/*
-	 * For a directory: true once one of its files has been read, which suggests that others will be read
-	 * too.
-	 */
-	bool has_read_file;
 	char name[];
 };
 
@@ -29,10 +24,9 @@ struct path_entry {
  * a component is unknown or the path is too long.
  */
 bool path_table_resolve(const struct map *paths, uint64_t nodeid, const char *name, char path[PATH_MAX]);
-/* Records that `nodeid` is called `name` in `directory`. `length` is the length of the name in bytes. */
-void path_table_add(struct map *paths, uint64_t nodeid, uint64_t directory, const char *name, size_t length);
-/* Records all entries of a response to FUSE_READDIRPLUS. */
-void path_table_add_listing(struct map *paths, uint64_t directory, const uint8_t *listing, size_t length);
+/* Records the directories in a successful response, if it is to a LOOKUP, MKDIR or READDIRPLUS. */
+void path_table_record(struct map *paths, const struct fuse_in_header *request, const void *body,
+                       size_t length);
 /* Removes the entry for `nodeid`, if any. */
 void path_table_remove(struct map *paths, uint64_t nodeid);
 

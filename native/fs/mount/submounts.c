@@ -76,7 +76,7 @@ static uint64_t find_anchor(const struct remote_fs *fs, const struct connection 
 	for (int depth = 0; depth < PATH_MAX / 2; depth += 1) {
 		if (has_anchor(directory | connection->system_bit))
 			return directory | connection->system_bit;
-		const struct path_entry *entry = map_get(&fs->disk_cache.paths, directory);
+		const struct path_entry *entry = map_get(&fs->paths, directory);
 		if (entry == NULL)
 			break;
 		directory = entry->directory;
@@ -89,8 +89,7 @@ static void find_sibling_path(const struct remote_fs *fs, uint64_t directory, st
 {
 	char name[ANCHOR_NAME_BYTES], path[PATH_MAX];
 	if ((submount->root & SYSTEM_MOUNT_BIT) != 0 ||
-	    !path_table_resolve(&fs->disk_cache.paths, directory, format_anchor_name(submount->root, name),
-	                        path) ||
+	    !path_table_resolve(&fs->paths, directory, format_anchor_name(submount->root, name), path) ||
 	    snprintf(submount->sibling_path, PATH_MAX, "caller%s", path) >= PATH_MAX)
 		submount->sibling_path[0] = '\0';
 }

@@ -39,7 +39,7 @@ static uint64_t send_request(struct remote_fs *fs, const struct written_file *fi
 	header->len = (uint32_t)(sizeof *header + length);
 	header->unique = UPLOAD_REQUEST_BIT | ++fs->written.upload_request_count;
 	header->nodeid = file->nodeid;
-	send_own_request(fs, header, file->delegation->upload.command);
+	send_or_defer_request(fs, header, file->delegation->upload.command);
 	return header->unique;
 }
 

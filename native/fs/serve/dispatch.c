@@ -53,6 +53,7 @@ static const struct operation {
 	[FUSE_RELEASEDIR] = {do_releasedir, sizeof(struct fuse_release_in)},
 	[FUSE_RELEASE] = {do_release, sizeof(struct fuse_release_in)},
 	[OPCODE_LIST] = {do_list, sizeof(struct list_in)},
+	[OPCODE_FETCH] = {do_fetch, sizeof(struct fetch_in)},
 	[OPCODE_TMPFILE] = {do_tmpfile, sizeof(struct fuse_create_in)},
 };
 
@@ -125,7 +126,6 @@ void dispatch_request(struct filesystem *fs, struct task *task)
 		.header = header,
 		.in = header + 1,
 		.inode = get_inode(fs, header->nodeid),
-		.cached_hash = header->len < task->length ? task->bytes + header->len : NULL,
 		.out = fs->response,
 	};
 	fs->refusal.action = NULL;
@@ -139,7 +139,5 @@ void dispatch_request(struct filesystem *fs, struct task *task)
 		handle_local_changes(fs);
 	if (error != NO_RESPONSE && header->opcode != OPCODE_LIST)
 		send_response(fs->server, header, error, request.out, request.out_length);
-	if (header->opcode == FUSE_READ && (error == 0 || error == NO_RESPONSE))
-		push_readahead(fs, &request, error == NO_RESPONSE);
 	finish_request(fs->server, task);
 }

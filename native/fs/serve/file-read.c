@@ -1,4 +1,4 @@
-/* Handles READ and LSEEK. */
+/* Handles READ and LSEEK, and prepares a file for having its content cached on the remote node. */
 #include <errno.h>
 #include <fcntl.h>
 #include <unistd.h>
@@ -20,49 +20,88 @@ int do_read(struct filesystem *fs, struct request *request)
 	const struct fuse_read_in *in = request->in;
 	if (in->size > DATA_BYTES_MAX)
 		return EINVAL;
-	errno = find_lost_write(fs->server, request->command, request->inode);
-	int descriptor = errno != 0 ? -1 : open_for_reading(fs, request->inode, in->fh);
-	int error = descriptor < 0 ? errno : 0;
+	int descriptor = begin_read(fs, request, in->fh);
+	if (descriptor < 0)
+		return errno;
+	ssize_t length = read_fully(descriptor, request->out, in->size, in->offset);
+	int error = length < 0 ? errno : 0;
+	request->out_length = length < 0 ? 0 : (size_t)length;
+	push_attributes_after_read(fs, request->inode, descriptor);
+	close(descriptor);
+	return error;
+}
+
+/* The status is read before the content, so that it differs after any change that the content misses. */
+static void record_status_before_read(struct filesystem *fs, struct inode *inode, int descriptor)
+{
+	struct statx status;
+	if (stat_file(descriptor, "", &status) == 0)
+		invalidate_if_changed(fs, inode, &status);
+	inode->is_on_system_mount |= fs->is_system_mount;
+	record_cached_content(inode);
+}
+
+int begin_read(struct filesystem *fs, const struct request *request, uint64_t handle_id)
+{
+	struct inode *inode = request->inode;
+	errno = find_lost_write(fs->server, request->command, inode);
+	int descriptor = errno != 0 ? -1 : open_for_reading(fs, inode, handle_id);
 	/* The file was replaced while its descriptor was closed. */
-	if (error == ESTALE)
-		report_program_change(fs, request->inode);
-	if (error != 0)
-		return error;
+	if (descriptor < 0 && errno == ESTALE) {
+		report_program_change(fs, inode);
+		errno = ESTALE;
+	}
+	if (descriptor < 0)
+		return -1;
 	/*
 	 * Put an inotify watch on the file itself. The file may have a hard link in an unwatched directory, and
 	 * a write through that link would go unnoticed. Without a watch, the kernel must stop trusting the cached
 	 * attributes, so that it revalidates the file on each open.
 	 */
-	if (!watch_inode(fs, request->inode) &&
-	    is_change_detectable(request->inode, &request->inode->cached_attributes))
-		invalidate_inode(fs, request->inode);
-	record_read(request->inode);
-	record_program_use(fs, request->inode);
-	while (request->out_length < in->size) {
-		size_t length = request->out_length;
-		ssize_t count = pread(descriptor, (uint8_t *)request->out + length, in->size - length,
-		                      (off_t)(in->offset + length));
-		if (count < 0)
-			error = errno;
-		if (count <= 0)
-			break;
-		request->out_length += (size_t)count;
+	if (!watch_inode(fs, inode) && is_change_detectable(inode, &inode->cached_attributes))
+		invalidate_inode(fs, inode);
+	record_status_before_read(fs, inode, descriptor);
+	record_read(fs, inode, request->header->pid & ~DAEMON_BIT);
+	return descriptor;
+}
+
+int begin_speculative_read(struct filesystem *fs, struct inode *inode)
+{
+	if (!S_ISREG(inode->cached_attributes.stx_mode) || inode->handles != NULL ||
+	    open_inode(fs, inode) != 0 || !may_prefetch(fs, inode) || !watch_inode(fs, inode)) {
+		errno = ECANCELED;
+		return -1;
 	}
-	/* The read has updated the atime, so the kernel will request the attributes. */
+	int descriptor = open_file(fs, inode, O_RDONLY);
+	if (descriptor >= 0)
+		record_status_before_read(fs, inode, descriptor);
+	return descriptor;
+}
+
+void record_read(struct filesystem *fs, struct inode *inode, uint32_t command)
+{
+	(void)command;
+	inode->is_read = true;
+	record_program_use(fs, inode);
+}
+
+ssize_t read_fully(int descriptor, void *bytes, size_t length, uint64_t offset)
+{
+	size_t total = 0;
+	ssize_t count = 0;
+	while (total < length && (count = pread(descriptor, (uint8_t *)bytes + total, length - total,
+	                                        (off_t)(offset + total))) > 0)
+		total += (size_t)count;
+	return count < 0 ? -1 : (ssize_t)total;
+}
+
+void push_attributes_after_read(struct filesystem *fs, struct inode *inode, int descriptor)
+{
 	struct statx status;
-	if (stat_file(descriptor, "", &status) == 0) {
-		record_sent_attributes(fs, request->inode, &status);
-		push_attributes(fs, request->inode);
-	}
-	close(descriptor);
-	if (error != 0 || !matches_cached_hash(request, request->out, request->out_length))
-		return error;
-	struct fuse_out_header header = {
-		.len = (uint32_t)(sizeof header + request->out_length),
-		.unique = request->header->unique,
-	};
-	send_message(fs->server, MESSAGE_NOT_MODIFIED, &header, sizeof header, NULL, 0);
-	return NO_RESPONSE;
+	if (fs->is_system_mount || stat_file(descriptor, "", &status) != 0)
+		return;
+	inode->cached_attributes.stx_atime = status.stx_atime;
+	push_attributes(fs, inode);
 }
 
 /*

@@ -270,6 +270,8 @@ void report_replaced(struct filesystem *fs, const struct inode *inode);
 void invalidate_if_changed(struct filesystem *fs, struct inode *inode, const struct statx *current);
 /* Records the status that a response is about to send to the kernel, invalidating stale content first. */
 void record_sent_attributes(struct filesystem *fs, struct inode *inode, const struct statx *status);
+/* Records that the node is about to get content, or has written some, while the file has its cached status. */
+void record_cached_content(struct inode *inode);
 /* Makes the remote kernel evict its unused dentries, and send FORGET for their inodes. */
 void prune_remote_dentries(struct server *server);
 /* Makes the remote kernel evict its unused dentries if it has cached too many. */
@@ -450,11 +452,6 @@ bool has_spare_descriptors(const struct filesystem *fs);
 bool is_released_when_idle(const struct filesystem *fs, const struct inode *inode);
 /* Makes all workers evict descriptors, because a new worker has reduced their share of the limit. */
 void shrink_descriptor_caches(struct server *server);
-
-/* lookup.c */
-
-/* Records that a remote process has opened a prefetched file, which permits one more prefetch in its directory. */
-void record_prefetch_hit(struct inode *inode);
 
 /* locks.c */
 

@@ -50,10 +50,6 @@ struct inode *inode_add(struct inode_table *table, uint64_t nodeid, const struct
 		.nodeid = nodeid != 0 ? nodeid : ++table->last_nodeid,
 		.descriptor = -1,
 		.watch = -1,
-		/*
-		 * Disable prefetching until a file in the directory has been read (record_read in lookup.c).
-		 */
-		.unopened_prefetch_count = UINT_MAX,
 	};
 	map_put(&table->by_nodeid, inode->nodeid, inode);
 	inode_rehash(table, inode, status);

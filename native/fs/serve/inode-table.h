@@ -74,6 +74,8 @@ struct inode {
 	bool is_watch_passive;
 	/* True if the remote kernel may have cached content, because it has read the file. */
 	bool is_read;
+	/* True if the node has content from a time when a further change could have left the status as it was. */
+	bool is_racy;
 	/* True if another process may have the file open for writing (other-writers.c). */
 	bool may_have_writer;
 	/* How often the file has been reopened to find that out. */
@@ -91,6 +93,8 @@ struct inode {
 	 * the inotify queue (`epoch` in struct filesystem).
 	 */
 	uint64_t remote_change_epoch;
+	/* The epoch in which it last did more than rename, link or close the file, or set its attributes. */
+	uint64_t write_epoch;
 	/* The epoch in which the file server last closed the file after writing. */
 	uint64_t close_epoch;
 	/* The epoch in which the file server last opened the file. */
@@ -111,8 +115,6 @@ struct inode {
 	const struct mount *mount;
 	/* True for an automounter's directory, in which a lookup may wait for a mount. */
 	bool is_autofs;
-	/* For a directory, the number of files that were prefetched but not yet opened (lookup.c). */
-	unsigned unopened_prefetch_count;
 	/*
 	 * For a directory, the readahead state (readahead.c): how many files to send ahead of a read, and the
 	 * nodeid of the next file that has not been sent.

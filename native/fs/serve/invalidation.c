@@ -5,6 +5,7 @@
 #include <limits.h>
 #include <string.h>
 
+#include "clock.h"
 #include "filesystem.h"
 
 enum {
@@ -15,6 +16,8 @@ enum {
 	 * memory.
 	 */
 	DENTRIES_HARD_LIMIT = 4 * DENTRIES_SOFT_LIMIT,
+	/* Covers the coarsest timestamps, of two seconds, and some skew of an NFS server's clock. */
+	RACY_SECONDS = 3,
 };
 
 static void send_invalidation(struct filesystem *fs, int notify_code, const void *body, size_t length,
@@ -50,7 +53,7 @@ void invalidate_inode(struct filesystem *fs, struct inode *inode)
 	 */
 	if (!inode->is_cached_remotely)
 		return;
-	inode->is_cached_remotely = inode->is_change_reported = false;
+	inode->is_cached_remotely = inode->is_change_reported = inode->is_racy = false;
 	expire_permissions(fs, inode);
 	expedite_content(fs->server, inode->nodeid);
 	/* A length of 0 invalidates the whole file. */
@@ -110,8 +113,22 @@ void record_sent_attributes(struct filesystem *fs, struct inode *inode, const st
 		inode->cached_attributes = *status;
 	else
 		invalidate_if_changed(fs, inode, status);
+	/* A writer's requests for the size would each cost it its cached pages. */
+	if (inode->is_racy && inode->handles == NULL)
+		invalidate_inode(fs, inode);
 	inode->is_cached_remotely = true;
 	inode->is_on_system_mount |= fs->is_system_mount;
+}
+
+/*
+ * Without a watch, only a new status reveals a change, and a change within one tick of the filesystem's clock
+ * leaves none. So content that is younger than that is "racy", as git calls it, and the next revalidation drops it.
+ */
+void record_cached_content(struct inode *inode)
+{
+	inode->is_cached_remotely = true;
+	inode->is_racy |= inode->watch < 0 &&
+	                  inode->cached_attributes.stx_ctime.tv_sec >= wall_clock_ms() / 1000 - RACY_SECONDS;
 }
 
 /*

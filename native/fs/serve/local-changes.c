@@ -20,18 +20,22 @@
  * Invalidates an inode after the inotify event `mask`, unless the remote node caused the event itself:
  *
  *   - If the remote node changed the file in this epoch, it may have caused the event. The inode is then
- *     invalidated only if its status differs from the cached status.
+ *     invalidated only if its status differs from the cached status, or if the event shows a write and the node
+ *     has made none.
  *   - If the remote node did not change the file, a local process did. The inode is invalidated even if its
  *     timestamps are the same, because before Linux 6.13, timestamps have only millisecond resolution.
  *   - A close by a local process always invalidates the inode, because the cached status may already include
- *     that process's changes.
+ *     that process's changes. If another process has opened the file, any close may be that process's.
  */
 static void invalidate_after_event(struct filesystem *fs, struct inode *inode, const struct statx *current,
                                    uint32_t mask)
 {
-	bool is_closed_by_other = (mask & IN_CLOSE_WRITE) != 0 && inode->close_epoch != fs->epoch;
+	bool is_closed_by_other =
+		mask & IN_CLOSE_WRITE && (inode->close_epoch != fs->epoch || inode->may_have_writer);
 	if (inode->remote_change_epoch == fs->epoch && !is_closed_by_other) {
 		invalidate_if_changed(fs, inode, current);
+		if (mask & IN_MODIFY && inode->write_epoch != fs->epoch)
+			invalidate_inode(fs, inode);
 		return;
 	}
 	report_if_overwritten(fs, inode, current, mask);

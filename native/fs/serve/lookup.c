@@ -1,24 +1,10 @@
-/*
- * Handles LOOKUP. Each lookup resolves one name in a directory that the kernel already knows, never a path.
- *
- * A program that reads one file in a directory usually reads others, as compilers do with headers. So the
- * content of a small file is prefetched along with the response to its lookup.
- */
+/* Handles LOOKUP. Each lookup resolves one name in a directory that the kernel already knows, never a path. */
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "request.h"
-
-/*
- * The limit on a directory's prefetched but unopened files. Prefetching stops at this limit, because the
- * program may only be calling stat(2) on the files, without reading them.
- */
-enum { UNOPENED_PREFETCHES_MAX = 8 };
-
-/* Nothing may overtake prefetched content, so on a slow link a file of more quanta is left to READ requests. */
-enum { PREFETCH_QUANTA_MAX = 8 };
 
 /*
  * Points a dentry at `inode`. If the dentry pointed to another inode, also sends an invalidation. The response
@@ -116,52 +102,6 @@ int lookup_entry(struct filesystem *fs, struct inode *directory, const char *nam
 	return 0;
 }
 
-void record_read(struct inode *inode)
-{
-	inode->is_cached_remotely = inode->is_read = true;
-	if (inode->dentries != NULL)
-		inode->dentries->directory->unopened_prefetch_count = 0;
-}
-
-void record_prefetch_hit(struct inode *inode)
-{
-	if (inode->dentries != NULL && inode->dentries->directory->unopened_prefetch_count > 0)
-		inode->dentries->directory->unopened_prefetch_count -= 1;
-}
-
-static void prefetch(struct filesystem *fs, const struct request *request, struct inode *inode)
-{
-	uint8_t bytes[PREFETCH_BYTES_MAX + 1];
-	struct inode *directory = request->inode;
-	uint64_t size = inode->cached_attributes.stx_size;
-	/* Prefetch only on the first lookup. After that, a remote command may have modified the file. */
-	if (!S_ISREG(inode->cached_attributes.stx_mode) || inode->nlookup != 1 || size == 0 ||
-	    size > PREFETCH_BYTES_MAX || directory->unopened_prefetch_count >= UNOPENED_PREFETCHES_MAX ||
-	    inode->descriptor < 0 || (inode->hints & HINT_PRIVATE) != 0 || !watch_inode(fs, inode))
-		return;
-	/* The lookup has just evaluated the export policy, which marks every protected file as private. */
-	int descriptor = open_file(fs, inode, O_RDONLY);
-	ssize_t length = descriptor < 0 ? -1 : pread(descriptor, bytes, sizeof bytes, 0);
-	if (descriptor >= 0)
-		close(descriptor);
-	if (length < 0 || (uint64_t)length != size)
-		return;
-	bool is_cache_hit = matches_cached_hash(request, bytes, size);
-	if (!is_cache_hit && size > PREFETCH_QUANTA_MAX * get_quantum_bytes(fs->server))
-		return;
-	struct {
-		struct fuse_out_header header;
-		struct fuse_notify_store_out store;
-	} notification = {
-		.header = {(uint32_t)(sizeof notification + size), FUSE_NOTIFY_STORE,
-	                   request->header->unique},
-		.store = {.nodeid = inode->nodeid, .size = (uint32_t)size},
-	};
-	directory->unopened_prefetch_count += 1;
-	send_message(fs->server, is_cache_hit ? MESSAGE_NOT_MODIFIED : MESSAGE_PREFETCHED, &notification,
-	             sizeof notification, bytes, is_cache_hit ? 0 : size);
-}
-
 static int trigger_automount(int directory, const char *name)
 {
 	struct statx status;
@@ -191,10 +131,5 @@ int do_lookup(struct filesystem *fs, struct request *request)
 	if (error != 0)
 		return error;
 	struct fuse_entry_out *out = init_response(request, sizeof *out);
-	error = lookup_entry(fs, request->inode, name, out);
-	struct inode *inode = error == 0 ? inode_find(&fs->inodes, out->nodeid) : NULL;
-	/* The content must arrive before the response that makes the file visible. */
-	if (inode != NULL)
-		prefetch(fs, request, inode);
-	return error;
+	return lookup_entry(fs, request->inode, name, out);
 }

@@ -20,6 +20,11 @@ static bool concerns_file(const struct deferred_message *message, const void *no
 	return message->label.nodeid == *(const uint64_t *)nodeid;
 }
 
+static bool is_block_of_file(const struct deferred_message *message, const void *nodeid)
+{
+	return message->label.type == MESSAGE_BLOCK && concerns_file(message, nodeid);
+}
+
 void send_content(struct server *server, struct message_label label, const void *header, size_t header_length,
                   const void *content, size_t length)
 {
@@ -36,18 +41,14 @@ void send_content(struct server *server, struct message_label label, const void 
 void expedite_content(struct server *server, uint64_t nodeid)
 {
 	pthread_mutex_lock(&server->lock);
+	/* The node would discard the blocks anyway, and there may be many. */
+	for (struct deferred_message *block;
+	     (block = find_deferred_message(&server->wire, is_block_of_file, &nodeid)) != NULL;)
+		cancel_deferred_message(&server->wire, block);
 	struct flow *flow = find_flow_to_follow(&server->wire, concerns_file, &nodeid);
 	if (flow != NULL)
 		expedite_flow(&server->wire, flow);
 	pthread_mutex_unlock(&server->lock);
-}
-
-size_t get_quantum_bytes(struct server *server)
-{
-	pthread_mutex_lock(&server->lock);
-	size_t bytes = quantum_update(&server->wire.quantum, server->wire.output);
-	pthread_mutex_unlock(&server->lock);
-	return bytes;
 }
 
 bool flush_messages(struct server *server)

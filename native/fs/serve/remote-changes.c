@@ -34,10 +34,13 @@ void refresh_after_write(struct filesystem *fs, struct inode *inode)
 	struct statx status;
 	record_remote_change(fs, inode);
 	inode->is_hashed = false;
+	inode->write_epoch = fs->epoch;
 	if (inode->descriptor < 0 || stat_file(inode->descriptor, "", &status) != 0)
 		return;
 	retain_permissions(inode, &status);
 	inode->cached_attributes = status;
+	if (S_ISREG(status.stx_mode))
+		record_cached_content(inode);
 }
 
 void refresh_and_push_attributes(struct filesystem *fs, struct inode *inode)

@@ -5,8 +5,6 @@
 #include <limits.h>
 #include <string.h>
 
-#include "hash.h"
-
 static enum message_type response_type(uint32_t opcode)
 {
 	switch (opcode) {
@@ -50,15 +48,6 @@ void send_response(struct server *server, const struct fuse_in_header *header, i
 		             &out, sizeof out, body, length);
 	else
 		send_message(server, response_type(opcode), &out, sizeof out, body, out.len - sizeof out);
-}
-
-bool matches_cached_hash(const struct request *request, const void *content, size_t length)
-{
-	uint8_t hash[HASH_BYTES];
-	if (request->cached_hash == NULL)
-		return false;
-	hash_bytes(content, length, hash);
-	return memcmp(hash, request->cached_hash, sizeof hash) == 0;
 }
 
 void *init_response(struct request *request, size_t length)

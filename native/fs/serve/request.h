@@ -19,8 +19,6 @@ struct request {
 	 */
 	const uint8_t *payload;
 	size_t payload_length;
-	/* The hash of the remote node's cached copy of the requested content (mount/disk-cache.h), or NULL. */
-	const uint8_t *cached_hash;
 	/* The inode that the request addresses. For RELEASE, it may be NULL. */
 	struct inode *inode;
 	/* The body of the response, with a capacity of DATA_BYTES_MAX. */
@@ -32,7 +30,7 @@ struct request {
 enum {
 	/* The request takes no response, or the response is sent separately. */
 	NO_RESPONSE = -1,
-	/* The request will run again (offload_call). */
+	/* The request will run again (offload_call, do_fetch). */
 	SUSPENDED = -2,
 };
 
@@ -53,6 +51,8 @@ request_handler do_getattr, do_setattr, do_statfs;
 request_handler do_getxattr, do_listxattr, do_change_xattr;
 /* Handle READ and LSEEK (file-read.c). */
 request_handler do_read, do_lseek;
+/* Handles OPCODE_FETCH (file-blocks.c). */
+request_handler do_fetch;
 /* Handle OPEN, CREATE, TMPFILE and RELEASE (file-open.c). */
 request_handler do_open, do_create, do_tmpfile, do_release;
 /* Handle WRITE, FLUSH and FALLOCATE (file-write.c). */
@@ -99,11 +99,6 @@ int offload_call(struct filesystem *fs, struct request *request, offload_functio
 /* Queues the response to a request. `error` is a positive errno value, or 0; an error response has no body. */
 void send_response(struct server *server, const struct fuse_in_header *header, int error, const void *body,
                    size_t length);
-/*
- * Returns true if the content matches the hash that came with the request. The remote node learns the result,
- * and could use it to confirm a guess about the content. So check read permission before calling this function.
- */
-bool matches_cached_hash(const struct request *request, const void *content, size_t length);
 /* Sets the length of the response body, and returns the zeroed buffer for it. */
 void *init_response(struct request *request, size_t length);
 /*
@@ -118,8 +113,6 @@ int read_and_check_name(struct filesystem *fs, struct request *request, struct i
 /* Resolves a name, fills in `out` and increments the inode's lookup count. Returns 0 or an errno value. */
 int lookup_entry(struct filesystem *fs, struct inode *directory, const char *name,
                  struct fuse_entry_out *out);
-/* Records a READ of a file that was not prefetched, which enables prefetching in its directory. */
-void record_read(struct inode *inode);
 
 /* readdir.c */
 
@@ -148,13 +141,39 @@ void lookup_mount_point(struct filesystem *fs, struct mount_point *mount_point, 
 /* Handles any request that addresses a synthetic mount point. */
 request_handler handle_mount_point_request;
 
-/* readahead.c */
+/* file-read.c */
 
 /*
- * Sends the remote node the files that follow the file just read, in listing order. If `is_cache_hit` is true,
- * the file just read was in the remote node's disk cache, so only the hashes of the next files are sent.
+ * Opens the request's file in order to send its content or hashes, and makes sure that the node will learn of later
+ * changes. `handle_id` may be 0. Returns a descriptor that must be closed after use, or -1 with errno set.
  */
-void push_readahead(struct filesystem *fs, const struct request *request, bool is_cache_hit);
+int begin_read(struct filesystem *fs, const struct request *request, uint64_t handle_id);
+/* Like begin_read, for a file that no process has asked for. It fails if the file is private or has no watch. */
+int begin_speculative_read(struct filesystem *fs, struct inode *inode);
+/* Records that a process of the command with this ID, which may be 0, reads or runs the file. */
+void record_read(struct filesystem *fs, struct inode *inode, uint32_t command);
+/* Like pread(2), but returns less than `length` only at the end of the file. */
+ssize_t read_fully(int descriptor, void *bytes, size_t length, uint64_t offset);
+/* Pushes the file's attributes, which the kernel requests after a read in order to get the new atime. */
+void push_attributes_after_read(struct filesystem *fs, struct inode *inode, int descriptor);
+
+/* file-blocks.c */
+
+/*
+ * Pushes the hashes of a file of at most DATA_BYTES_MAX, and optionally its content. Overwrites the response buffer.
+ * Returns false if nothing was sent.
+ */
+bool push_small_file(struct filesystem *fs, struct inode *inode, uint32_t command, bool has_content);
+/*
+ * Queues a task that pushes a file's hashes, upon which the node fetches what it lacks of a small file. The file is
+ * expected to be read through the kind of mount that `is_system_mount` names.
+ */
+void push_file(struct filesystem *fs, const struct inode *inode, uint32_t command);
+
+/* readahead.c */
+
+/* Pushes the files that follow `inode` in listing order: their hashes, and optionally their content. */
+void push_readahead(struct filesystem *fs, const struct inode *inode, uint32_t command, bool has_content);
 
 /* remote-changes.c */
 

@@ -2,7 +2,6 @@
 #include <errno.h>
 #include <string.h>
 
-#include "hash.h"
 #include "request.h"
 
 struct filesystem *find_filesystem(struct server *server, uint64_t number)
@@ -81,8 +80,7 @@ static bool route_one_way_request(struct server *server, const struct fuse_in_he
 bool route_request(struct server *server, const uint8_t *bytes, size_t length)
 {
 	const struct fuse_in_header *header = (const void *)bytes;
-	if (length < sizeof *header || header->len < sizeof *header ||
-	    (header->len != length && (size_t)header->len + HASH_BYTES != length))
+	if (length < sizeof *header || header->len != length)
 		return false;
 	server->request_count += 1;
 	if (route_one_way_request(server, header))
@@ -99,22 +97,24 @@ bool route_request(struct server *server, const uint8_t *bytes, size_t length)
 
 static void run_prefetch_hit(struct filesystem *fs, struct task *task)
 {
-	struct inode *inode = inode_find(&fs->inodes, *(const uint64_t *)(const void *)task->bytes);
-	if (inode != NULL) {
-		record_prefetch_hit(inode);
-		/* With a descriptor, a running program keeps its content when its file is replaced. */
-		fs->needs_release = true;
-		if (open_inode(fs, inode) == 0)
-			record_program_use(fs, inode);
-		if (may_be_delegated_elsewhere(inode))
-			retain_read_access(fs, inode);
-	}
+	const struct opened_file *opened = (const void *)task->bytes;
+	struct inode *inode = inode_find(&fs->inodes, opened->nodeid);
+	/* With a descriptor, a running program keeps its content when its file is replaced. */
+	fs->needs_release = true;
+	bool is_open = inode != NULL && open_inode(fs, inode) == 0;
+	/* Without a watch, the node either has no content and is about to ask for it, or has asked already. */
+	if (is_open && inode->watch >= 0)
+		record_read(fs, inode, (uint32_t)opened->command);
+	else if (is_open)
+		record_program_use(fs, inode);
+	if (is_open && may_be_delegated_elsewhere(inode))
+		retain_read_access(fs, inode);
 	free_task(fs->server, task);
 }
 
-void route_prefetch_hit(struct server *server, uint64_t nodeid)
+void route_prefetch_hit(struct server *server, const struct opened_file *opened)
 {
-	struct filesystem *fs = find_filesystem(server, nodeid >> FILESYSTEM_SHIFT);
+	struct filesystem *fs = find_filesystem(server, opened->nodeid >> FILESYSTEM_SHIFT);
 	if (fs != NULL)
-		post_task(fs, create_task(server, run_prefetch_hit, &nodeid, sizeof nodeid));
+		post_task(fs, create_task(server, run_prefetch_hit, opened, sizeof *opened));
 }

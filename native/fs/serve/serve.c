@@ -69,9 +69,9 @@ static bool on_message(void *receiver, const struct message *message, const void
 	case MESSAGE_REQUEST:
 		return session->has_hello && route_request(&session->server, body, message->length);
 	case MESSAGE_PREFETCH_OPENED:
-		if (message->length != sizeof(uint64_t))
+		if (message->length != sizeof(struct opened_file))
 			return false;
-		route_prefetch_hit(&session->server, *(const uint64_t *)body);
+		route_prefetch_hit(&session->server, body);
 		return true;
 	case MESSAGE_PROGRAM_KILLED:
 		return on_program_killed(&session->server, body, message->length);

@@ -127,8 +127,6 @@ void send_content(struct server *server, struct message_label label, const void 
                   const void *content, size_t length);
 /* Keeps later messages from overtaking a file's content. Call it before reporting any change to the file. */
 void expedite_content(struct server *server, uint64_t nodeid);
-/* Returns the connection's quantum (quantum.h). */
-size_t get_quantum_bytes(struct server *server);
 /* Writes queued messages without blocking. For the main thread. Returns false if the node has disconnected. */
 bool flush_messages(struct server *server);
 /*
@@ -152,7 +150,7 @@ void queue_agent_event(const char *kind, uint32_t command, const char *text);
 /* Passes a MESSAGE_REQUEST to the worker that owns its inode. Returns false on a protocol violation. */
 bool route_request(struct server *server, const uint8_t *bytes, size_t length);
 /* Passes a MESSAGE_PREFETCH_OPENED to the worker that owns the inode. */
-void route_prefetch_hit(struct server *server, uint64_t nodeid);
+void route_prefetch_hit(struct server *server, const struct opened_file *opened);
 
 /* stand-in.c */
 

@@ -4,7 +4,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "hash.h"
 #include "harness.h"
 
 /* The bits of a step's `flags`, which vary a request. */
@@ -13,8 +12,8 @@ enum step_flag {
 	FROM_UNKNOWN_COMMAND = 2,
 	/* The request comes from the read-only mount if both bits are set. */
 	FROM_SYSTEM_MOUNT = 4 | 8,
-	/* The hash of cached content follows. */
-	WITH_HASH = 16,
+	/* A READ becomes an OPCODE_FETCH. */
+	AS_FETCH = 16,
 	/* The body is cut short if all bits are set. */
 	TRUNCATED = 32 | 64 | 128,
 };
@@ -39,13 +38,13 @@ static void apply_patches(const struct step *step, uint32_t *words, size_t count
 
 static void send_fuse_request(struct session *session, const struct step *step, uint32_t opcode)
 {
-	static const char cached[] = "a file";
 	union {
 		struct request_buffer buffer;
 		uint32_t words[sizeof(struct request_buffer) / sizeof(uint32_t)];
 	} request;
 	struct fuse_in_header *header = &request.buffer.header;
-	build_request(session, step, opcode, &request.buffer);
+	build_request(session, step, opcode == FUSE_READ && step->flags & AS_FETCH ? OPCODE_FETCH : opcode,
+	              &request.buffer);
 	header->pid = step->flags & FROM_OTHER_COMMAND ? 2 : step->flags & FROM_UNKNOWN_COMMAND ? 0 : 1;
 	if (step->flags & FROM_OTHER_COMMAND && step->flags & FROM_UNKNOWN_COMMAND)
 		header->pid |= DAEMON_BIT;
@@ -55,10 +54,6 @@ static void send_fuse_request(struct session *session, const struct step *step, 
 		header->len -= step->variant % (header->len - (uint32_t)sizeof *header + 1);
 	size_t length = header->len;
 	apply_patches(step, request.words, (length + 3) / sizeof(uint32_t));
-	if (step->flags & WITH_HASH) {
-		hash_bytes(cached, sizeof cached - 1, (uint8_t *)&request + length);
-		length += HASH_BYTES;
-	}
 	send_request(session, header, length);
 }
 
@@ -124,7 +119,7 @@ static void change_locally(struct session *session, const struct step *step)
 /* Sends a message of any type. If its length field is wrong, nothing after it can be parsed as intended. */
 static void send_any_message(struct session *session, const struct step *step)
 {
-	uint32_t length = step->variant % 2 ? 8 : step->variant % 32;
+	uint32_t length = step->variant % 2 ? sizeof(struct opened_file) : step->variant % 32;
 	uint64_t nodeid = session->nodeids[step->nodes[0] % RECENT_COUNT];
 	uint32_t type = step->names[0] % 2 ? MESSAGE_PREFETCH_OPENED : step->names[1] % 32;
 	uint32_t words[10] = {length, type, (uint32_t)nodeid, (uint32_t)(nodeid >> 32)};

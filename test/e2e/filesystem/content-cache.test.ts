@@ -47,10 +47,11 @@ describe('the content cache', { tags: forwardingTags }, () => {
   });
 
   test('detects corrupted or forged entries and fetches them again', async () => {
-    await runRemotely(
-      `for f in /var/tmp/dsh-0/files/*; do echo forged | dd of=$f conv=notrunc status=none; done`,
-    );
-    expect(await measureTransfer(readAll)).toBeLessThan(3 * MB);
+    await runRemotely(`cd /var/tmp/dsh-0/files
+      for f in 0*; do echo forged | dd of=$f conv=notrunc status=none; done
+      for f in 1*; do rm $f; mkfifo $f; done`);
+    expect(await measureTransfer(readAll)).toBeLessThan(6 * MB);
+    expect(await measureTransfer(readAll)).toBeLessThan(0.01 * 21 * MB);
   });
 
   test('reuses identical files that the node already has, such as the compiler', async () => {

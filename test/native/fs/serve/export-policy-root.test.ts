@@ -18,13 +18,13 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import {
   type MaliciousNode,
-  hashFile,
   encodeReadRequest,
   ROOT_NODE_ID,
   startMaliciousNode,
 } from '../../../fixtures/malicious-node.ts';
 import {
   encodeStruct,
+  encodeFetch,
   encodeNames,
   encodeOpenRequest,
   opcodes,
@@ -117,9 +117,7 @@ test(
 
       const shadow = await attacker.lookUp(top, 'shadow');
       expect(await attacker.errnoOf(opcodes.read, shadow, encodeReadRequest())).toBe(EACCES);
-      // The response must not reveal whether the hash matches, either.
-      const guessed = [encodeReadRequest(), undefined, hashFile(join(system, 'shadow'))] as const;
-      expect((await attacker.node.request(opcodes.read, shadow, ...guessed)).error).toBe(EACCES);
+      expect(await attacker.errnoOf(opcodes.fetch, shadow, encodeFetch())).toBe(EACCES);
       const directory = await attacker.lookUp(top, 'private');
       expect(await attacker.errnoOf(opcodes.lookup, directory, encodeNames('key'))).toBe(EACCES);
       expect(await attacker.errnoOf(opcodes.readdir, directory, encodeReadRequest(4096))).toBe(

@@ -17,7 +17,6 @@ import * as fc from 'fast-check';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import {
   type MaliciousNode,
-  hashFile,
   encodeReadRequest,
   ROOT_NODE_ID,
   startMaliciousNode,
@@ -69,17 +68,6 @@ test('limits extended attributes to user.* and ACLs, and to what the policy allo
   for (const name of ['user.a', 'system.posix_acl_access']) {
     expect(await set(config, name), name).toBe(EACCES);
   }
-});
-
-test('omits content that matches the hash in the request', async () => {
-  const path = join(attacker.home, 'work/file');
-  const file = await attacker.lookUpPath(path);
-  const read = async (hash: Buffer): Promise<string> =>
-    String(
-      (await attacker.node.request(opcodes.read, file, encodeReadRequest(), undefined, hash)).body,
-    );
-  expect(await read(hashFile(path))).toBe('');
-  expect(await read(Buffer.alloc(32))).toBe('content');
 });
 
 test('resolves one name per lookup, and never follows symlinks', async () => {

@@ -15,6 +15,7 @@ import { constants } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import {
+  encodeFetch,
   encodeNames,
   encodeOpenRequest,
   encodeStruct,
@@ -24,7 +25,6 @@ import {
 } from '../../../fixtures/fuse-protocol.ts';
 import {
   encodeReadRequest,
-  hashFile,
   type MaliciousNode,
   startMaliciousNode,
 } from '../../../fixtures/malicious-node.ts';
@@ -43,8 +43,7 @@ beforeEach(async () => {
   pushed = '';
   attacker = await startMaliciousNode(program, parent, {
     onNotification(code, body) {
-      if (code === notificationCodes.store || code === notificationCodes.prefetchedContent)
-        pushed += String(body);
+      if (code === notificationCodes.block) pushed += String(body);
     },
   });
 });
@@ -115,9 +114,9 @@ test('lists protected files, but reveals neither their content nor their hash', 
       encodeReadRequest(8192),
     );
     expect(parseReaddirplus(listing.body).map(([each]) => each)).toContain(basename(name));
-    const guess = [encodeReadRequest(), undefined, hashFile(at(name))] as const;
     const errors = [
-      (await attacker.node.request(opcodes.read, await find(name), ...guess)).error,
+      await read(name),
+      await attacker.errnoOf(opcodes.fetch, await find(name), encodeFetch()),
       await open(name, 0),
       await open(name, 1),
       await chmod(name, 0o666),
@@ -265,8 +264,9 @@ test('never prefetches an owner-only file', async () => {
   await read('work/file');
   for (let i = 0; i < 4; i += 1) await find(`work/${i}`);
   await attacker.node.request(opcodes.readdirplus, await find('work'), encodeReadRequest(8192));
-  for (let i = 0; i < 20; i += 2) await read(`work/${i}`);
-  expect(pushed).toContain('public');
+  for (let i = 0; i < 20; i += 2)
+    await attacker.errnoOf(opcodes.fetch, await find(`work/${i}`), encodeFetch());
+  expect(pushed.match(/public/g)!.length).toBeGreaterThan(10);
   expect(pushed).not.toContain('secret');
 });
 

@@ -1,0 +1,168 @@
+/*
+ * Decides which hashes and blocks to request. Asking for the hashes first costs a round trip if the node then lacks
+ * the blocks, and asking for both costs the transfer if it has them. So the latest outcome decides.
+ */
+#include "memory.h"
+#include "mount.h"
+
+enum {
+	/* The hashes that a READ asks for. They cover most libraries, and take the file server 2 ms. */
+	WINDOW_BLOCKS = 16,
+	/* A file up to this size is hashed entirely if it is read out of order, as a program is. */
+	WHOLE_FILE_BLOCKS_MAX = 512,
+	/* Without any outcome to go by, the content of a file up to this size is requested with its hashes. */
+	GUESSED_BYTES_MAX = 2 * BLOCK_BYTES,
+	/* The missing blocks of a pushed file up to this size are requested at once. */
+	PUSHED_BLOCKS_MAX = 8,
+	/* How far ahead of a sequential reader to request: a multiple of what it has read, up to a limit. */
+	HASHES_AHEAD_FACTOR = 8,
+	HASHES_AHEAD_MAX = 768,
+	/* The limit is twice what a link of 1 Gbit/s carries in 30 ms. */
+	CONTENT_AHEAD_FACTOR = 2,
+	CONTENT_AHEAD_MAX = 64,
+};
+
+static uint64_t smaller(uint64_t one, uint64_t other)
+{
+	return one < other ? one : other;
+}
+
+static uint64_t larger(uint64_t one, uint64_t other)
+{
+	return one > other ? one : other;
+}
+
+/* Each command starts without an outcome, because on a warm mount it reads only what is new or has changed. */
+enum outcome *find_outcome(struct manifests *manifests, struct reader reader)
+{
+	const size_t count = sizeof manifests->command_outcomes / sizeof manifests->command_outcomes[0];
+	struct command_outcome *latest = &manifests->command_outcomes[reader.command % count];
+	if (reader.system_bit != 0)
+		return &manifests->system_outcome;
+	if (latest->command != reader.command)
+		*latest = (struct command_outcome){reader.command, OUTCOME_NONE};
+	return &latest->outcome;
+}
+
+bool is_being_fetched(const struct manifest *manifest, uint64_t index)
+{
+	bool is_hashed = find_block(manifest, index) != NULL;
+	for (const struct fetch *each = manifest->fetches; each != NULL; each = each->next) {
+		const struct fetch_in *in = &each->in;
+		uint32_t content_count = manifest->file_bytes <= in->file_bytes_max ? in->content_count : 0;
+		if (index - in->first_block < (is_hashed ? content_count : in->hash_count))
+			return true;
+	}
+	return false;
+}
+
+static void start_fetch(struct remote_fs *fs, struct manifest *manifest, struct reader reader,
+                        struct fetch_in in)
+{
+	struct fetch *fetch = allocate(1, sizeof *fetch);
+	uint64_t id = FETCH_REQUEST_BIT | reader.system_bit | ++fs->manifests.fetch_count;
+	*fetch = (struct fetch){manifest->fetches, id, in};
+	manifest->fetches = fetch;
+	map_put(&fs->manifests.by_fetch, id, manifest);
+	struct fuse_in_header header = {.len = sizeof header + sizeof in,
+	                                .opcode = OPCODE_FETCH,
+	                                .unique = id,
+	                                .nodeid = manifest->nodeid,
+	                                .pid = reader.command};
+	fs->request_count += 1;
+	wire_send(&fs->wire, MESSAGE_REQUEST, &header, sizeof header, &in, sizeof in);
+}
+
+static void fetch_hashes(struct remote_fs *fs, struct manifest *manifest, struct reader reader,
+                         uint64_t first, uint64_t end)
+{
+	while (first < end && (find_block(manifest, first) != NULL || is_being_fetched(manifest, first)))
+		first += 1;
+	if (first < end)
+		start_fetch(fs, manifest, reader,
+		            (struct fetch_in){first, (uint32_t)(end - first), 0, 0, FETCH_AHEAD});
+}
+
+/* Requests the blocks that the node lacks, from `first` up to `end` or an unknown hash. Returns where it stopped. */
+static uint64_t fetch_content(struct remote_fs *fs, struct manifest *manifest, struct reader reader,
+                              uint64_t first, uint64_t end, uint64_t flags)
+{
+	for (uint64_t index = first;; index += 1) {
+		struct block *block = index < end ? find_block(manifest, index) : NULL;
+		if (block != NULL && !is_being_fetched(manifest, index) && !load_block(fs, manifest, block))
+			continue;
+		if (first < index)
+			start_fetch(
+				fs, manifest, reader,
+				(struct fetch_in){first, 0, (uint32_t)(index - first), UINT64_MAX, flags});
+		if (block == NULL)
+			return index;
+		first = index + 1;
+	}
+}
+
+/* Returns the size up to which the file's content is requested with its hashes. */
+static uint64_t guess_file_bytes_max(struct remote_fs *fs, const struct manifest *manifest,
+                                     struct reader reader)
+{
+	enum outcome outcome =
+		manifest->outcome != OUTCOME_NONE ? manifest->outcome : *find_outcome(&fs->manifests, reader);
+	/* Most nodes have the same system software. */
+	if (outcome == OUTCOME_NONE && reader.system_bit == 0)
+		return GUESSED_BYTES_MAX;
+	return outcome == OUTCOME_MISS ? UINT64_MAX : 0;
+}
+
+void fetch_on_demand(struct remote_fs *fs, struct manifest *manifest, struct reader reader, uint64_t first,
+                     uint64_t end)
+{
+	if (find_block(manifest, first) != NULL) {
+		fetch_content(fs, manifest, reader, first, end, 0);
+		return;
+	}
+	uint64_t file_bytes_max = guess_file_bytes_max(fs, manifest, reader);
+	uint64_t block_count = count_file_blocks(manifest->file_bytes);
+	bool is_first_fetch = manifest->blocks == NULL, expects_hits = file_bytes_max != UINT64_MAX;
+	bool is_whole = !is_first_fetch && expects_hits && block_count <= WHOLE_FILE_BLOCKS_MAX;
+	uint64_t hashed_end = is_whole                         ? block_count
+	                      : is_first_fetch || expects_hits ? first + WINDOW_BLOCKS
+	                                                       : end;
+	/* A file that is small enough for a guess is requested entirely. */
+	if (is_first_fetch && file_bytes_max == GUESSED_BYTES_MAX)
+		end = larger(end, GUESSED_BYTES_MAX / BLOCK_BYTES);
+	start_fetch(fs, manifest, reader,
+	            (struct fetch_in){first, (uint32_t)(hashed_end - first), (uint32_t)(end - first),
+	                              file_bytes_max, 0});
+	if (is_whole)
+		fetch_hashes(fs, manifest, reader, 0, first);
+}
+
+void fetch_ahead(struct remote_fs *fs, struct manifest *manifest, struct reader reader)
+{
+	struct access_pattern *pattern = &manifest->pattern;
+	if (manifest->blocks == NULL || manifest->bypass_count > 0 || pattern->run_bytes < BLOCK_BYTES)
+		return;
+	uint64_t position = pattern->next_offset / BLOCK_BYTES,
+		 count = count_file_blocks(manifest->file_bytes);
+	uint64_t ahead = smaller(HASHES_AHEAD_FACTOR * pattern->run_bytes / BLOCK_BYTES, HASHES_AHEAD_MAX);
+	/* The windows are refilled in batches, so that there are few requests. */
+	pattern->hashed_end = larger(pattern->hashed_end, position);
+	while (pattern->hashed_end < position + ahead / 3 &&
+	       find_block(manifest, pattern->hashed_end) != NULL)
+		pattern->hashed_end += 1;
+	if (pattern->hashed_end < smaller(position + ahead / 3, count)) {
+		fetch_hashes(fs, manifest, reader, pattern->hashed_end, smaller(position + ahead, count));
+		pattern->hashed_end = position + ahead;
+	}
+	ahead = smaller(CONTENT_AHEAD_FACTOR * pattern->run_bytes / BLOCK_BYTES, CONTENT_AHEAD_MAX);
+	if (pattern->streamed_end <= position + ahead - ahead / 4)
+		pattern->streamed_end =
+			fetch_content(fs, manifest, reader, larger(pattern->streamed_end, position),
+		                      position + ahead, FETCH_AHEAD);
+}
+
+void fetch_pushed_file(struct remote_fs *fs, struct manifest *manifest, struct reader reader)
+{
+	if (count_file_blocks(manifest->file_bytes) <= PUSHED_BLOCKS_MAX && manifest->is_unreported)
+		fetch_content(fs, manifest, reader, 0, PUSHED_BLOCKS_MAX, FETCH_AHEAD | FETCH_SPECULATIVE);
+}

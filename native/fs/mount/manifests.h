@@ -1,0 +1,169 @@
+/*
+ * Reads files by block (blocks.h). A file's "manifest" lists the hashes of its blocks, as far as the file server has
+ * sent them. It is valid for as long as the kernel's cached pages are: until an invalidation, or a change on this node.
+ *
+ * A "fetch" is an OPCODE_FETCH in flight. The kernel's READ waits while a fetch may bring what it needs. Whenever that
+ * does not work out, the READ is forwarded as it is, so it is also the READ that reports errors.
+ */
+#ifndef DSH_MANIFESTS_H
+#define DSH_MANIFESTS_H
+
+#include <stdbool.h>
+
+#include "blocks.h"
+#include "map.h"
+#include "wire.h"
+
+struct remote_fs;
+
+/* How many READs are forwarded as they are after a fetch has failed, or the file has changed during one. */
+enum { BYPASS_COUNT = 16 };
+
+/* A block's content in memory. */
+struct block_buffer {
+	/* The neighbors in the list of all buffers. */
+	struct block_buffer *older;
+	struct block_buffer *newer;
+	struct block *block;
+	size_t length;
+	/* How much the kernel has read. Once it has the whole block, the buffer is freed. */
+	size_t served_bytes;
+	uint8_t bytes[];
+};
+
+/* An entry of a manifest. */
+struct block {
+	uint64_t index;
+	/* BLOCK_MISSING means that the node has looked for the hash in vain. */
+	enum { BLOCK_UNKNOWN, BLOCK_HASHED, BLOCK_MISSING } state;
+	uint8_t hash[HASH_BYTES];
+	struct block_buffer *buffer;
+};
+
+/* Whether the node had the block that it looked for last. It predicts the same for the next one. */
+enum outcome { OUTCOME_NONE, OUTCOME_HIT, OUTCOME_MISS };
+
+/* An OPCODE_FETCH in flight. */
+struct fetch {
+	struct fetch *next;
+	uint64_t id;
+	struct fetch_in in;
+};
+
+/* A READ from the kernel that is waiting for a fetch. */
+struct waiting_read {
+	struct waiting_read *next;
+	/* As in MESSAGE_REQUEST. */
+	uint32_t command;
+	/* How many fetches the READ has started. */
+	unsigned fetch_count;
+	struct fuse_in_header header;
+	struct fuse_read_in in;
+};
+
+/* How a file has been read since its content last changed. */
+struct access_pattern {
+	/* The end of the latest READ, and the length of the sequential run that ends there. */
+	uint64_t next_offset;
+	uint64_t run_bytes;
+	/* The blocks up to which hashes and content have been requested ahead of that run. */
+	uint64_t hashed_end;
+	uint64_t streamed_end;
+	/* The number of small READs that have been forwarded as they are. */
+	uint64_t scattered_count;
+};
+
+/* A file's manifest, and the state of its reads. */
+struct manifest {
+	uint64_t nodeid;
+	/*
+	 * The entries, or NULL while nothing is known about the content. A block's place is its index modulo
+	 * `capacity`, so that a huge file takes no more memory than a large one.
+	 */
+	struct block *blocks;
+	size_t capacity;
+	uint64_t file_bytes;
+	/* The file's path on the local node, or NULL. */
+	char *path;
+	/* True if the file server has pushed the file, and does not know of any reader. */
+	bool is_unreported;
+	enum outcome outcome;
+	struct access_pattern pattern;
+	/* What remains of BYPASS_COUNT. */
+	unsigned bypass_count;
+	struct fetch *fetches;
+	struct waiting_read *waiting_reads;
+	/* True if the manifest is to be freed after its last fetch. */
+	bool is_forgotten;
+};
+
+/* All manifests. */
+struct manifests {
+	struct map by_nodeid;
+	/* The manifest for the ID of each fetch, and the number of fetches so far. */
+	struct map by_fetch;
+	uint64_t fetch_count;
+	struct block_buffer *oldest_buffer;
+	struct block_buffer *newest_buffer;
+	size_t buffer_bytes;
+	/* The latest outcome on the system mounts, and on the others for each recent command. */
+	enum outcome system_outcome;
+	struct command_outcome {
+		uint32_t command;
+		enum outcome outcome;
+	} command_outcomes[64];
+};
+
+/* manifests.c */
+
+/* Returns a file's manifest, which is created if necessary. */
+struct manifest *get_manifest(struct manifests *manifests, uint64_t nodeid);
+/* Records the hashes of a MESSAGE_HASHES, and its path. */
+void add_hashes(struct remote_fs *fs, struct manifest *manifest, const struct file_blocks *message);
+/* Keeps the content of a MESSAGE_BLOCK in memory, and stores it in the disk cache. */
+void add_block(struct remote_fs *fs, struct manifest *manifest, const struct file_blocks *message);
+/* Returns the entry for a block, or NULL if its hash is unknown. */
+struct block *find_block(const struct manifest *manifest, uint64_t index);
+/* Brings a block into memory, if the node has it. This may free any other buffer. Returns false on a miss. */
+bool load_block(struct remote_fs *fs, struct manifest *manifest, struct block *block);
+/* Records that the kernel has read `length` bytes of a block. */
+void record_served_bytes(struct manifests *manifests, struct block *block, size_t length);
+/* Discards what is known about a file's content, because it has changed. */
+void drop_manifest(struct manifests *manifests, uint64_t nodeid);
+/* Discards what a request that changes content makes obsolete. */
+void drop_changed_blocks(struct manifests *manifests, const struct fuse_in_header *request);
+/* Frees a file's manifest, because the kernel has evicted its inode. */
+void forget_manifest(struct manifests *manifests, uint64_t nodeid);
+
+/* block-reads.c */
+
+/* Takes over a pending READ from `command`, and responds to it now or later. Returns false if it must be forwarded. */
+bool try_block_read(struct remote_fs *fs, const struct fuse_in_header *header, uint32_t command);
+/* Handles MESSAGE_HASHES or MESSAGE_BLOCK. Returns false if it is malformed. */
+bool receive_blocks(struct remote_fs *fs, const struct message *message, const struct file_blocks *body);
+/* Handles the response to a fetch. Returns false for any other response. */
+bool try_finish_fetch(struct remote_fs *fs, const struct fuse_out_header *response, size_t length);
+
+/* block-fetches.c */
+
+/* On whose behalf a fetch is made. */
+struct reader {
+	/* As in MESSAGE_REQUEST. */
+	uint32_t command;
+	/* SYSTEM_MOUNT_BIT or 0. */
+	uint64_t system_bit;
+};
+
+/* Returns where the latest outcome of the reader's files is kept. */
+enum outcome *find_outcome(struct manifests *manifests, struct reader reader);
+/* Returns true if a fetch asks for the block's content, or for its hash if that is unknown. */
+bool is_being_fetched(const struct manifest *manifest, uint64_t index);
+/* Starts a fetch for a READ that needs the blocks from `first` up to `end`, and lacks the first. */
+void fetch_on_demand(struct remote_fs *fs, struct manifest *manifest, struct reader reader, uint64_t first,
+                     uint64_t end);
+/* Requests the hashes and the missing blocks that are ahead of a sequential reader. */
+void fetch_ahead(struct remote_fs *fs, struct manifest *manifest, struct reader reader);
+/* Requests the missing blocks of a file that the file server has pushed, if it is small. */
+void fetch_pushed_file(struct remote_fs *fs, struct manifest *manifest, struct reader reader);
+
+#endif
