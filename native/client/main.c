@@ -9,6 +9,8 @@
 #include "descriptors.h"
 #include "detach/detach.h"
 #include "diagnostic.h"
+#include "history/command-history.h"
+#include "history/direct-placement.h"
 #include "host-variables.h"
 #include "installation.h"
 #include "local/run-local.h"
@@ -42,15 +44,31 @@ static enum relay_result handle_missing_agent(const struct options *options, str
 	return fall_back_to_local(options, outcome);
 }
 
+/* Tries to get a local CPU from dshd, because no agent is running. */
+static bool place_without_agent(struct relay *relay, const struct request *request)
+{
+	relay->link.input = place_directly(request->options, request->history, &relay->direct_job);
+	relay->is_placed_locally = relay->link.input >= 0;
+	return relay->is_placed_locally;
+}
+
 /* Submits the command to the agent. Returns when the command has finished or must run locally. */
 static enum relay_result run_via_agent(struct relay *relay, const struct request *request,
                                        struct outcome *outcome)
 {
 	static struct agent_connector connector;
 	bool has_socket_path = agent_connector_init(&connector, outcome);
+	/* Without an agent, only a client that supervises the command can notice that it has become long. */
+	connector.is_start_deferred =
+		may_place_directly(request->options, request->history) && is_in_callers_group();
 	enum relay_result result = RELAY_NO_HELLO;
 	while (result == RELAY_NO_HELLO) {
 		int socket = has_socket_path ? agent_connect(&connector, outcome) : -1;
+		if (socket == AGENT_NOT_STARTED) {
+			connector.is_start_deferred = false;
+			result = place_without_agent(relay, request) ? RELAY_RUN_LOCAL : RELAY_NO_HELLO;
+			continue;
+		}
 		relay->link = (struct link){.input = socket, .output = socket};
 		relay->connector = &connector;
 		if (socket < 0) {
@@ -67,7 +85,8 @@ static enum relay_result run_via_agent(struct relay *relay, const struct request
 	return result;
 }
 
-static void run(const struct options *options, const char *job_id, struct outcome *outcome)
+static void run(const struct options *options, const char *job_id, struct history *history,
+                struct outcome *outcome)
 {
 	static struct request request;
 	static struct relay relay;
@@ -81,8 +100,11 @@ static void run(const struct options *options, const char *job_id, struct outcom
 		return;
 	}
 	terminal_init(&terminal, &stdio, options->terminal);
+	if (!options->is_recipe)
+		find_command_history(history, options);
 	request = (struct request){
 		.options = options,
+		.history = history,
 		.job_id = job_id,
 		.stdio = &stdio,
 		.terminal = &terminal,
@@ -118,9 +140,11 @@ static void run(const struct options *options, const char *job_id, struct outcom
 int main(int argc, char *argv[])
 {
 	static struct outcome foreground_outcome;
+	static struct history history;
 	struct outcome *outcome = &foreground_outcome;
-	const struct options *options =
-		is_recipe_shell(argv[0]) ? prepare_or_exec_recipe(argc, argv) : read_options(argc, argv);
+	const struct options *options = is_recipe_shell(argv[0])
+	                                        ? prepare_or_exec_recipe(argc, argv, &history)
+	                                        : read_options(argc, argv);
 	if (options->detach_node != NULL)
 		options = build_remote_detach_options(options, argv);
 	/*
@@ -129,12 +153,13 @@ int main(int argc, char *argv[])
 	 */
 	lock_installation();
 	const char *job_id = options->is_detached ? detach(options, argv, &outcome) : NULL;
-	run(options, job_id, outcome);
+	run(options, job_id, &history, outcome);
 	/* If the connection was lost, a detached job may have run, so it must not be reported as rejected. */
 	if (outcome->kind == OUTCOME_LOST)
 		detach_notify_accepted((const uint8_t *)host_name(), strlen(host_name()));
 	if (options->is_recipe)
-		finish_recipe(outcome);
+		finish_recipe(&history, outcome);
+	record_run(&history, outcome);
 	add_not_found_hint(options->command, outcome);
 	outcome_exit(outcome);
 }

@@ -26,6 +26,12 @@ struct outcome {
 	int value;
 	/* The CPU time that the command used. */
 	uint32_t cpu_ms;
+	/* Which of the next four figures are known. src/core/wire/history-entry.ts describes them. */
+	enum { MEASURED_NOWHERE, MEASURED_LOCALLY, MEASURED_REMOTELY } measurement;
+	uint32_t run_ms;
+	uint32_t system_ms;
+	uint32_t first_trips;
+	uint32_t repeat_trips;
 	/* True if processes that a local command started are still running. */
 	bool has_background_processes;
 	/* The error message, for OUTCOME_NOT_STARTED and OUTCOME_LOST only. */

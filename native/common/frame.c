@@ -54,6 +54,8 @@ static const struct payload_rule rules[] = {
 	[FRAME_LOCK] = {"lock", 0, MESSAGE_BYTES_MAX, false},
 	[FRAME_LOCK_RESULT] = {"lock-result", 1, 1, false},
 	[FRAME_CONTINUED] = {"continued", 0, 0, false},
+	[FRAME_FILE_WAIT] = {"file-wait", 12, 12, false},
+	[FRAME_MEASUREMENT] = {"measurement", 12, 12, false},
 	[FRAME_FRAGMENT] = {"fragment", 1, 1 + DATA_BYTES_MAX, true},
 };
 

@@ -82,6 +82,8 @@ enum frame_type {
 	FRAME_LOCK_RESULT = 38,
 	FRAME_FRAGMENT = 39,
 	FRAME_CONTINUED = 40,
+	FRAME_FILE_WAIT = 46,
+	FRAME_MEASUREMENT = 47,
 };
 
 /* How a command got the regular file on the caller's stdin (runner/input-file.h): INPUT_OFFSET's first byte. */

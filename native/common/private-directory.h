@@ -17,7 +17,7 @@ enum private_directory_kind {
 	 * programs.
 	 */
 	PRIVATE_TEMPORARY,
-	/* /var/tmp/dsh-UID: detached jobs, and the cache of file contents. */
+	/* /var/tmp/dsh-UID: detached jobs, the runtime history, and the cache of file contents. */
 	PRIVATE_PERSISTENT,
 	/*
 	 * The directory of the agent's socket: $XDG_RUNTIME_DIR/dsh if only this user can access

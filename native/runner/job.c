@@ -161,11 +161,22 @@ static void on_supervisor_lost(struct job *job, struct link *link)
 	set_outcome(job, FRAME_LOST, 0, link);
 }
 
+static void send_usage(const struct job *job, const struct supervisor_message *message, struct link *link)
+{
+	uint8_t usage[4], wait[12];
+	write_u32(usage, message->cpu_ms);
+	link_send(link, job->number, FRAME_USAGE, usage, sizeof usage);
+	write_u32(wait, message->file_wait.wait_ms);
+	write_u32(wait + 4, message->file_wait.request_count);
+	write_u32(wait + 8, message->file_wait.change_count);
+	if (message->file_wait.request_count > 0)
+		link_send(link, job->number, FRAME_FILE_WAIT, wait, sizeof wait);
+}
+
 static void on_supervisor_message(struct job *job, const struct supervisor_message *message,
                                   struct link *link)
 {
 	int value = message->value;
-	uint8_t usage[4];
 	if (message->type != MESSAGE_STARTED)
 		send_started_frame(job, link);
 	switch (message->type) {
@@ -186,8 +197,7 @@ static void on_supervisor_message(struct job *job, const struct supervisor_messa
 		break;
 	case MESSAGE_EXITED:
 		job->has_reusable_supervisor = message->is_reusable;
-		write_u32(usage, message->cpu_ms);
-		link_send(link, job->number, FRAME_USAGE, usage, sizeof usage);
+		send_usage(job, message, link);
 		if (WIFSIGNALED(value))
 			set_outcome(job, FRAME_SIGNALED, WTERMSIG(value), link);
 		else

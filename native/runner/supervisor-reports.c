@@ -27,6 +27,7 @@ static void send_message(const struct supervisor *self, enum supervisor_message_
 		.type = type,
 		.value = value,
 		.cpu_ms = self->cpu_ms,
+		.file_wait = type == MESSAGE_EXITED ? get_file_wait() : (struct file_wait){0},
 		.is_reusable = self->is_reusable,
 		.text_length = (uint32_t)length,
 	};

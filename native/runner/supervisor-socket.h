@@ -12,6 +12,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "command-registry.h"
 #include "frame.h"
 
 /* The largest START payload that can be sent to an idle supervisor. */
@@ -29,7 +30,7 @@ enum supervisor_message_type {
 	MESSAGE_CONTINUED,
 	/*
 	 * The command has exited, on its own or after MESSAGE_TERMINATE. `value` is its wait(2) status, and
-	 * `cpu_ms` is set.
+	 * `cpu_ms` and `file_wait` are set.
 	 */
 	MESSAGE_EXITED,
 	/* The command has reached its time limit, and all of its processes have exited. */
@@ -77,6 +78,7 @@ struct supervisor_message {
 	int32_t target;
 	/* The CPU time of the command and of the children that it has waited for. */
 	uint32_t cpu_ms;
+	struct file_wait file_wait;
 	/*
 	 * With MESSAGE_EXITED: the command has left no process or state behind, so the supervisor can run
 	 * another command.

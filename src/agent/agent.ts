@@ -7,8 +7,10 @@
  */
 import { createChannelPool } from './transport/channel-pool.ts';
 import { type Client, serveClient } from './client-connection.ts';
+import { startCommand } from './command.ts';
 import type { Services } from './command-state.ts';
 import { createBuildThrottle } from './recipes/build-throttle.ts';
+import { createWarmUps } from './recipes/warm-up.ts';
 import {
   createSentinelFiles,
   createDeviceMutex,
@@ -67,31 +69,14 @@ export async function runAgent(options: AgentOptions): Promise<void> {
  * @throws A one-line error if the socket cannot be created.
  */
 export async function startAgent(options: AgentOptions): Promise<Agent> {
-  const { socketPath, connectTimeoutMs = CONNECT_TIMEOUT_MS } = options;
+  const { socketPath } = options;
   // Copy into a plain object, because each access to process.env calls getenv(3), and starting a
   // command takes many accesses.
   const environment = { ...options.environment };
-  const transportRecords = createTransportRecords(socketPath, connectTimeoutMs);
-  const warmNodes = createWarmNodes();
   const lifetime = createLifetime(environment['DSH_AGENT_IDLE']);
-  const services: Services = {
-    transportRecords,
-    placer: createPlacer(withoutRequestVariables(environment), warmNodes),
-    buildThrottle: createBuildThrottle(),
-    channels: createChannelPool(connectTimeoutMs, lifetime.idleTimeoutMs, transportRecords),
-    sharingDetector: createSharingDetector(
-      createSentinelFiles(socketPath),
-      createDeviceMutex(),
-      options.sharingTimeoutMs,
-    ),
-    forwarding: createFileForwarding(connectTimeoutMs),
-    unusableNodes: createUnusableNodes(),
-    warmNodes,
-    isFirstTime: createFirstTimeCheck(),
-    environment: withoutRequestVariables(environment),
-  };
-  const { placer, channels } = services;
   const clients = new Set<Client>();
+  const services = createServices({ ...options, environment }, lifetime.idleTimeoutMs, clients);
+  const { placer, channels } = services;
   let lastUsedMs = performance.now();
   let isListening = true;
   let resolveStopped: () => void;
@@ -145,6 +130,37 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
     },
     stopped,
   };
+}
+
+function createServices(
+  options: AgentOptions,
+  idleTimeoutMs: number,
+  clients: ReadonlySet<Client>,
+): Services {
+  const { socketPath, environment, connectTimeoutMs = CONNECT_TIMEOUT_MS } = options;
+  const transportRecords = createTransportRecords(socketPath, connectTimeoutMs);
+  const warmNodes = createWarmNodes();
+  const services: Services = {
+    transportRecords,
+    placer: createPlacer(withoutRequestVariables(environment), warmNodes),
+    buildThrottle: createBuildThrottle(),
+    channels: createChannelPool(connectTimeoutMs, idleTimeoutMs, transportRecords),
+    sharingDetector: createSharingDetector(
+      createSentinelFiles(socketPath),
+      createDeviceMutex(),
+      options.sharingTimeoutMs,
+    ),
+    forwarding: createFileForwarding(connectTimeoutMs),
+    unusableNodes: createUnusableNodes(),
+    warmNodes,
+    warmUps: createWarmUps(warmNodes, (request, onFrame) =>
+      startCommand(request, onFrame, services),
+    ),
+    countClients: () => clients.size,
+    isFirstTime: createFirstTimeCheck(),
+    environment: withoutRequestVariables(environment),
+  };
+  return services;
 }
 
 const SEEN_KEYS_MAX = 1000;

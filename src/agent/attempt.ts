@@ -46,6 +46,7 @@ async function runInClient(
       return { kind: 'rejected', reason: 'other jobs hold the requested CPUs or memory' };
   }
   reservation.reportStarted();
+  invocation.history?.startLocalRun();
   invocation.sendAccepted?.();
   invocation.reply({ type: 'run-local', node });
   return { kind: 'finished' };
@@ -76,7 +77,8 @@ async function handleLostAttempt(
     invocation.failure = { type: 'lost', pid: relay.pid, message: `${summary}${suffix}` };
   };
   fail(describeFence(lost.fence));
-  if (lostNodes.length === request.retries || invocation.isAbandoned) return false;
+  if (lostNodes.length === request.retries || invocation.isAbandoned || request.isWarmUp)
+    return false;
   const obstacle = await prepareRetry(invocation, lost);
   if (obstacle !== undefined) {
     fail(`; it was not rerun because ${obstacle}${describeFence(lost.fence)}`);
@@ -84,7 +86,7 @@ async function handleLostAttempt(
   }
   lostNodes.push(node);
   notify(invocation, `${cause}; retrying the command`);
-  await invocation.slot?.requeue(() => listBuildNodes(request, invocation.services, lostNodes));
+  await invocation.slot?.requeue(() => listBuildNodes(invocation, lostNodes));
   return true;
 }
 

@@ -1,10 +1,12 @@
 /** The state that a command keeps across all attempts to run it. */
 import type { FinalFrame, Frame } from '../core/wire/frame.ts';
+import { createCommandHistory } from './placement/command-history.ts';
 import type { Reservation } from './placement/daemon-connection.ts';
 import type { Placer } from './placement/request-node.ts';
 import type { BuildThrottle, NodeLoad, RecipeSlot } from './recipes/build-throttle.ts';
 import { isOutputCaptured } from './recipes/local-processes.ts';
 import { createRecipeOutput } from './recipes/recipe-output.ts';
+import type { WarmUps } from './recipes/warm-up.ts';
 import { createRelay } from './relay.ts';
 import { createReplayBuffer } from './replay-buffer.ts';
 import type { JobRequest } from './request.ts';
@@ -17,6 +19,9 @@ export interface Services extends NodeServices {
   readonly placer: Placer;
   readonly transportRecords: TransportRecords;
   readonly buildThrottle: BuildThrottle;
+  readonly warmUps: WarmUps;
+  /** Returns the number of connected clients. */
+  countClients(): number;
   /** Returns true the first time it sees a key. Used to suppress repeated notices. */
   isFirstTime(key: string): boolean;
 }
@@ -57,10 +62,13 @@ export function createCommandState(
   const reply = output?.send ?? sendToClient;
   const replay = createReplayBuffer(output !== undefined);
   const relay = createRelay(reply, replay);
+  const history = createCommandHistory(request, services.warmNodes);
   const invocation: CommandState = {
-    slot: request.isRecipe
-      ? services.buildThrottle.acquire(() => listBuildNodes(request, services, []))
-      : undefined,
+    slot:
+      request.isRecipe && !request.isWarmUp
+        ? services.buildThrottle.acquire(() => listBuildNodes({ request, history, services }, []))
+        : undefined,
+    history,
     output,
     replay,
     request,
@@ -84,14 +92,11 @@ export function createCommandState(
 
 /** Returns the nodes whose CPUs count for the build throttle. */
 export function listBuildNodes(
-  request: JobRequest,
-  { placer, unusableNodes }: Services,
+  { request, history, services }: Pick<CommandState, 'request' | 'history' | 'services'>,
   lostNodes: readonly string[],
 ): Promise<readonly NodeLoad[]> {
-  return placer.listNodes(request, [
-    ...(unusableNodes.getNodesToSkip(request)?.nodes ?? []),
-    ...lostNodes,
-  ]);
+  const unusable = services.unusableNodes.getNodesToSkip(request)?.nodes ?? [];
+  return services.placer.listNodes(request, [...unusable, ...lostNodes], history?.getProfile());
 }
 
 /** Shows a notice to the command's user. */

@@ -50,7 +50,7 @@ export function startCommand(
   services: Services,
 ): Command {
   const invocation = createCommandState(request, sendToClient, services);
-  const { output, relay, reply } = invocation;
+  const { output, relay, reply, history } = invocation;
 
   /**
    * Terminates the command, and releases its slot and reservation. Returns whether the command was
@@ -59,6 +59,7 @@ export function startCommand(
   function abandon(): boolean {
     if (!invocation.isAbandoned) invocation.slot?.release();
     invocation.isAbandoned = true;
+    history?.finishLocalRun(false);
     const wasRunning = relay.abandon();
     // For a command that the client runs itself, a disconnect is a normal exit, so it is not
     // recorded as canceled.
@@ -73,7 +74,10 @@ export function startCommand(
   });
   return {
     abandon,
-    onLocalExit: (frame) => invocation.reservation?.release(formatOutcome(frame)),
+    onLocalExit(frame) {
+      history?.finishLocalRun(true);
+      invocation.reservation?.release(formatOutcome(frame));
+    },
     stop(message) {
       const isLost = abandon() || invocation.failure?.type === 'lost';
       if (isLost) reply(createLostFrame(relay.pid, `${invocation.node}: ${message}`));
@@ -82,6 +86,7 @@ export function startCommand(
     onFrame(frame) {
       if (frame.type === 'lock-result') return invocation.onLockResult?.(frame.isAcquired === 1);
       output?.onClientFrame(frame);
+      history?.observe(frame);
       if (
         invocation.isBetweenAttempts &&
         frame.type === 'signal' &&
@@ -101,7 +106,7 @@ export function startCommand(
 }
 
 async function placeAndRun(invocation: CommandState): Promise<void> {
-  const { request, services } = invocation;
+  const { request, services, history } = invocation;
   const { placer, unusableNodes } = services;
   // An orphan may hold the very resources that this command is about to wait for.
   services.transportRecords.stopOrphans(() => ({
@@ -134,6 +139,7 @@ async function placeAndRun(invocation: CommandState): Promise<void> {
       excludedNodes,
       isLocalOnly,
       pendingNotifier,
+      history?.getProfile(),
     );
     if (placement.kind === 'refused') {
       if (skippedUnusableNodes.length === 0) return failOrRunLocally(invocation, placement.reason);
@@ -146,6 +152,8 @@ async function placeAndRun(invocation: CommandState): Promise<void> {
     invocation.reservation = reservation;
     if (invocation.isAbandoned) return reservation.release();
     pendingNotifier?.onPlaced(placement);
+    if (history && placement.nodesToWarm)
+      services.warmUps.start(placement.nodesToWarm, { request, history }, services.countClients());
     for (const line of placement.explanation ?? []) notify(invocation, line);
     if (excludedNodes.has(node)) {
       // Give up, because the daemon would keep choosing this node.

@@ -16,6 +16,8 @@ export interface JobRequest extends Omit<Request, 'remoteShell' | 'remoteShellEn
    * @see `put_remote_shell_environment` in native/client/request/request.c
    */
   readonly environment: NodeJS.ProcessEnv;
+  /** The agent itself has made this request (`recipes/warm-up.ts`). */
+  readonly isWarmUp?: true;
 }
 
 /**

@@ -12,6 +12,7 @@ import type { ChannelPool } from './transport/channel-pool.ts';
 import { DEFAULT_LEASE_MS, SHORT_LEASE_MS } from './transport/leases.ts';
 import { checkClockSkew } from './filesystem/clock-skew.ts';
 import { createOutageReporter } from './outage-reporter.ts';
+import type { CommandHistory } from './placement/command-history.ts';
 import { formatOutcome } from './placement/daemon-connection.ts';
 import type { RunnerPlacement } from './placement/request-node.ts';
 import type { UnusableNodes } from './placement/unusable-nodes.ts';
@@ -38,6 +39,7 @@ export interface Invocation {
   readonly request: JobRequest;
   readonly relay: Relay;
   readonly replay: ReplayBuffer;
+  readonly history: CommandHistory | undefined;
   /** Sends a frame to the client. */
   reply(frame: Frame): void;
   /**
@@ -189,6 +191,7 @@ async function relayCommand(
 ): Promise<AttemptResult> {
   const { node, reservation } = placement;
   const { request, relay } = invocation;
+  const history = placement.isLocal ? undefined : invocation.history;
   if (invocation.node !== node) {
     invocation.node = node;
     invocation.reply({ type: 'placed', node });
@@ -202,13 +205,17 @@ async function relayCommand(
   const closeFiles = watchFiles(files, invocation);
 
   function reportOutcome(frame: FinalFrame): void {
+    const measurement = frame.type === 'exited' && frame.status === 0 && history?.finishRemoteRun();
+    if (measurement) invocation.reply(measurement);
     const hasReason = frame.type === 'failed';
     invocation.reply(hasReason ? { ...frame, message: `${node}: ${frame.message}` } : frame);
     reservation.release(formatOutcome(frame));
   }
 
+  history?.startRemoteRun(node, placement.rttMs ?? 0);
   const result = await relay.run(createAttempt(request, placement, channel, files), {
     ...createOutageReporter(invocation, placement),
+    observe: (frame) => history?.observe(frame),
     onStarted(pid) {
       invocation.sendAccepted?.();
       reservation.reportStarted(pid);

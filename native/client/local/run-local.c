@@ -13,6 +13,7 @@
 
 #include "clock.h"
 #include "descendants.h"
+#include "history/direct-placement.h"
 #include "installation.h"
 #include "options/hints.h"
 #include "program.h"
@@ -85,7 +86,7 @@ struct process_tree {
 	sigset_t signals;
 	bool has_exited;
 	int status;
-	uint32_t cpu_ms;
+	struct rusage usage;
 };
 
 /*
@@ -138,7 +139,7 @@ static bool wait_for_exit(struct process_tree *tree, bool waits_for_all, uint64_
 			if (exited == tree->command_pid) {
 				tree->has_exited = true;
 				tree->status = status;
-				tree->cpu_ms = cpu_ms(&usage);
+				tree->usage = usage;
 			}
 		if (waits_for_all ? signal_tree(tree, 0) == 0 : tree->has_exited)
 			return true;
@@ -165,11 +166,7 @@ static void terminate_tree(struct process_tree *tree)
 	}
 }
 
-/*
- * Returns whether dsh shares the caller's process group. It does under xargs, make and scripts, whereas an
- * interactive shell creates a process group for each command line.
- */
-static bool is_in_callers_group(void)
+bool is_in_callers_group(void)
 {
 	return getpgid(getppid()) == getpgrp() && getpgrp() != getpid();
 }
@@ -219,7 +216,7 @@ static bool spawn_command(struct process_tree *tree, const struct relay *relay, 
 		setsid();
 	/*
 	 * Close inherited descriptors, so that a pipe's other end notices when the command closes its copy. The
-	 * recipe shell closes nothing, because it still has the table of recipe costs open.
+	 * recipe shell saves that time, because make waits for its exit anyway.
 	 */
 	for (int descriptor = 0; !relay->options->is_recipe && descriptor < AGENT_SOCKET_DESCRIPTOR_MIN;
 	     descriptor += 1)
@@ -235,10 +232,12 @@ static void run_supervised(const struct relay *relay, struct outcome *outcome)
 {
 	struct process_tree tree = {0};
 	uint64_t timeout_ms = relay->options->timeout_ms;
+	int64_t start_ms = now_ms();
 	if (!spawn_command(&tree, relay, outcome))
 		return;
 	if (wait_for_exit(&tree, false, timeout_ms > 0 ? timeout_ms : TIMEOUT_MS_MAX)) {
-		outcome->cpu_ms = tree.cpu_ms;
+		outcome->cpu_ms = cpu_ms(&tree.usage);
+		outcome->system_ms = cpu_ms(&(struct rusage){.ru_stime = tree.usage.ru_stime});
 		outcome->has_background_processes = waitpid(-1, NULL, WNOHANG) == 0;
 		bool is_signaled = WIFSIGNALED(tree.status);
 		outcome->kind = is_signaled ? OUTCOME_SIGNALED : OUTCOME_EXITED;
@@ -247,6 +246,9 @@ static void run_supervised(const struct relay *relay, struct outcome *outcome)
 		outcome->kind = OUTCOME_TIMED_OUT;
 		terminate_tree(&tree);
 	}
+	int64_t run_ms = now_ms() - start_ms;
+	outcome->run_ms = run_ms < UINT32_MAX ? (uint32_t)run_ms : UINT32_MAX;
+	outcome->measurement = MEASURED_LOCALLY;
 }
 
 /*
@@ -286,7 +288,9 @@ void run_local(struct relay *relay, struct outcome *outcome)
 		run_supervised(relay, outcome);
 		/* The daemon checks the lock as soon as it hears of the exit. */
 		release_resource_lock();
-		if (relay->is_placed_locally)
+		if (relay->direct_job != 0)
+			finish_direct_job(relay->link.input, relay->direct_job, outcome);
+		else if (relay->is_placed_locally)
 			send_outcome(&relay->link, outcome);
 		return;
 	}

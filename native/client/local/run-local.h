@@ -11,5 +11,10 @@
  * the function returns, it has set `outcome`.
  */
 void run_local(struct relay *relay, struct outcome *outcome);
+/*
+ * Returns whether dsh shares the caller's process group. It does under xargs, make and scripts, whereas an
+ * interactive shell creates a process group for each command line.
+ */
+bool is_in_callers_group(void);
 
 #endif

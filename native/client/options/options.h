@@ -64,6 +64,10 @@ struct options {
 	bool is_recipe;
 	/* True if the recipe command runs locally so that its cost can be measured. */
 	bool should_measure_locally;
+	/* True if a compiler shim has started dsh. */
+	bool is_compiler_shim;
+	/* False if placement must ignore the runtime history (DSH_NO_HISTORY). */
+	bool uses_history;
 	/* The value of --cpus or --load. */
 	uint64_t cpus;
 	/* True if the CPUs stay reserved until the command exits (--cpus rather than --load). */

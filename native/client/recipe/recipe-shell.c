@@ -1,6 +1,6 @@
 /*
  * Decides how to run a recipe command, based on the cost (CPU time) of earlier commands with the same signature
- * (see recipe-signature.h). A short command runs locally, and a long one is submitted to the agent. A command
+ * (see history/signature.h). A short command runs locally, and a long one is submitted to the agent. A command
  * of unknown cost runs locally while its cost is measured.
  */
 #include "recipe-shell.h"
@@ -13,12 +13,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "agent/agent-socket.h"
 #include "diagnostic.h"
+#include "history/command-history.h"
+#include "history/signature.h"
 #include "memory.h"
 #include "program.h"
 #include "recipe-costs.h"
-#include "recipe-signature.h"
 #include "signals.h"
 #include "simple-command.h"
 
@@ -29,7 +29,6 @@
 static const char measured_recipe_variable[] = "DSH_MEASURED_RECIPE";
 
 static char default_shell[] = "/bin/sh";
-static struct recipe_cost_entry cost_entry = {.file = -1};
 
 bool is_recipe_shell(const char *program)
 {
@@ -84,31 +83,18 @@ static bool is_default_shell(int argc, char *argv[])
 }
 
 /*
- * Opens the table of recipe costs, and points `cost_entry` to the entry for `signature`. The table's path is
- * that of the agent's socket plus `.lines`.
- */
-static bool open_cost_entry(uint64_t signature)
-{
-	struct outcome ignored;
-	char socket_path[SOCKET_PATH_BYTES], path[SOCKET_PATH_BYTES + 8];
-	if (!find_agent_socket(socket_path, &ignored))
-		return false;
-	snprintf(path, sizeof path, "%s.lines", socket_path);
-	cost_entry = recipe_cost_entry_open(path, signature);
-	return cost_entry.file >= 0;
-}
-
-/*
  * If this recipe command runs inside another one that is being measured, the outer command must have started a
  * recursive make. Pins the outer command to the local node, because a remote make could not share the job
  * limit of `make -j`.
  */
 static void pin_enclosing_recipe(void)
 {
+	struct history history;
 	const char *outer = getenv(measured_recipe_variable);
 	if (outer == NULL)
 		return;
-	recipe_cost_pin_local(&(struct recipe_cost_entry){cost_entry.file, strtoull(outer, NULL, 16)});
+	if (history_open(&history, strtoull(outer, NULL, 16), true))
+		recipe_cost_pin_local(&history);
 	unsetenv(measured_recipe_variable);
 }
 
@@ -158,39 +144,39 @@ static struct options *build_recipe_options(char *argv[])
 	return &options;
 }
 
-const struct options *prepare_or_exec_recipe(int argc, char *argv[])
+const struct options *prepare_or_exec_recipe(int argc, char *argv[], struct history *history)
 {
 	argv = resolve_real_shell(&argc, argv);
 	const char *command = find_recipe_command(argc, argv);
-	if (command == NULL || !open_cost_entry(recipe_signature(command)))
+	if (command == NULL)
 		exec_or_exit(argv);
 	pin_enclosing_recipe();
+	uint64_t signature = recipe_signature(command);
+	if (!history_open(history, signature, true))
+		exec_or_exit(argv);
 	char **direct_argv = is_default_shell(argc, argv) ? split_simple_command(command) : NULL;
 	argv = direct_argv != NULL ? direct_argv : argv;
-	enum recipe_cost cost = recipe_mentions_make(command) ? COST_SHORT : recipe_cost(&cost_entry);
+	enum recipe_cost cost = recipe_mentions_make(command) ? COST_SHORT : recipe_cost(history);
 	if (cost == COST_SHORT || (cost == COST_LONG && has_unread_stdin()))
 		exec_or_exit(argv);
 	struct options *options = build_recipe_options(argv);
 	if (cost == COST_UNKNOWN) {
-		char signature[2 * sizeof cost_entry.signature + 1];
-		snprintf(signature, sizeof signature, "%" PRIx64, cost_entry.signature);
-		setenv(measured_recipe_variable, signature, true);
-		recipe_cost_start_measurement(&cost_entry);
+		char text[2 * sizeof signature + 1];
+		snprintf(text, sizeof text, "%" PRIx64, signature);
+		setenv(measured_recipe_variable, text, true);
+		recipe_cost_start_measurement(history);
 		options->should_measure_locally = true;
 	}
 	return options;
 }
 
-_Noreturn void finish_recipe(const struct outcome *outcome)
+_Noreturn void finish_recipe(struct history *history, const struct outcome *outcome)
 {
 	/* On a remote node, the background processes would be killed when the recipe command exits. */
 	if (outcome->has_background_processes)
-		recipe_cost_pin_local(&cost_entry);
-	/* A failed command may have exited early, so its cost is not representative. */
-	else if (outcome->kind == OUTCOME_EXITED && outcome->value == 0)
-		recipe_cost_record(&cost_entry, outcome->cpu_ms);
+		recipe_cost_pin_local(history);
 	else
-		recipe_cost_cancel_measurement(&cost_entry);
+		record_run(history, outcome);
 	if (outcome->kind != OUTCOME_LOST)
 		outcome_exit(outcome);
 	/*

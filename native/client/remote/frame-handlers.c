@@ -38,7 +38,7 @@ static void copy_message(struct outcome *outcome, const uint8_t *text, size_t le
 }
 
 /*
- * Stores an exit status, a failure or CPU usage in `outcome`. Returns true if the frame is the job's final
+ * Stores an exit status, a failure or a measurement in `outcome`. Returns true if the frame is the job's final
  * frame, the one that reports how the command finished.
  */
 static bool decode_outcome(const struct frame *frame, struct outcome *outcome)
@@ -66,6 +66,12 @@ static bool decode_outcome(const struct frame *frame, struct outcome *outcome)
 		return true;
 	case FRAME_USAGE:
 		outcome->cpu_ms = read_u32(frame->payload);
+		return false;
+	case FRAME_MEASUREMENT:
+		outcome->measurement = MEASURED_REMOTELY;
+		outcome->run_ms = read_u32(frame->payload);
+		outcome->first_trips = read_u32(frame->payload + 4);
+		outcome->repeat_trips = read_u32(frame->payload + 8);
 		return false;
 	default:
 		return false;

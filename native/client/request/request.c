@@ -50,6 +50,10 @@ enum {
 	TAG_ALLOWED_PATH = 66,
 	TAG_REQUESTED_LEASE_MS = 67,
 	TAG_CLIENT_PID_NAMESPACE = 69,
+	TAG_HISTORY_ENTRY = 74,
+	TAG_HISTORY_PATH = 75,
+	TAG_HISTORY_OFFSET = 76,
+	TAG_IS_BUILD = 77,
 };
 
 static void put_terminal(struct buffer *buffer, const struct terminal *terminal)
@@ -196,6 +200,14 @@ static void put_client_pid(struct buffer *buffer)
 		put_number(buffer, TAG_CLIENT_PID_NAMESPACE, namespace.st_ino);
 }
 
+static void put_history(struct buffer *buffer, const struct history *history)
+{
+	put_bytes(buffer, TAG_HISTORY_ENTRY, &history->entry, sizeof history->entry);
+	put_text(buffer, TAG_HISTORY_PATH, history->path);
+	put_number(buffer, TAG_HISTORY_OFFSET, (uint64_t)history->offset);
+	put_nonzero_number(buffer, TAG_IS_BUILD, history->is_build);
+}
+
 static void put_request(struct request *request, const char *directory)
 {
 	const struct options *options = request->options;
@@ -235,6 +247,8 @@ static void put_request(struct request *request, const char *directory)
 	/* The agent must not retry a detached job, because the job's supervisor does that. */
 	put_nonzero_number(buffer, TAG_RETRIES, options->is_detached ? 0 : options->retries);
 	put_nonzero_number(buffer, TAG_REQUESTED_LEASE_MS, options->lease_ms);
+	if (options->uses_history && request->history->path[0] != '\0')
+		put_history(buffer, request->history);
 	put_client_pid(buffer);
 	put_remote_shell_environment(buffer);
 }

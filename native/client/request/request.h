@@ -9,6 +9,7 @@
 #include <stdbool.h>
 
 #include "buffer.h"
+#include "history/history-table.h"
 #include "mount-kind.h"
 #include "options/options.h"
 #include "outcome.h"
@@ -19,6 +20,7 @@
 /* The inputs and results of build_request. */
 struct request {
 	const struct options *options;
+	const struct history *history;
 	/* The job ID of a detached job, or NULL if the job is not detached. */
 	const char *job_id;
 	const struct stdio_setup *stdio;

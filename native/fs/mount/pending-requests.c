@@ -60,6 +60,7 @@ bool add_pending_request(struct remote_fs *fs, const struct fuse_in_header *head
 	if (pending->by_id.count == 0 || request->check_ms < pending->check_ms)
 		pending->check_ms = request->check_ms;
 	map_put(&pending->by_id, header->unique, request);
+	begin_file_wait(fs, request);
 	return true;
 }
 
@@ -104,6 +105,7 @@ bool finish_pending_request(struct remote_fs *fs, const struct fuse_out_header *
 	}
 	bool is_waiting = request->state == REQUEST_WAITING;
 	map_put(&fs->pending.by_id, response->unique, NULL);
+	end_file_wait(fs, request);
 	if (!is_waiting) {
 		count_abandoned(fs, request->origin.command, -1);
 		publish_changes_in_flight(fs, request->origin.command);

@@ -13,6 +13,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+#include "command-registry.h"
 #include "map.h"
 
 struct remote_fs;
@@ -38,6 +39,14 @@ struct pending_request {
 	uint8_t body[];
 };
 
+/* Adds up the time for which a command has pending requests. */
+struct wait_timer {
+	struct file_wait total;
+	uint32_t pending_count;
+	/* While requests are pending, the time up to which `total` is complete. */
+	int64_t since_ms;
+};
+
 /* All pending requests. */
 struct pending_requests {
 	struct map by_id;
@@ -45,6 +54,7 @@ struct pending_requests {
 	struct map abandoned_counts;
 	/* No request has an earlier `check_ms`. */
 	int64_t check_ms;
+	struct wait_timer timers[FILE_WAIT_SLOT_COUNT];
 };
 
 /* pending-requests.c */
@@ -57,6 +67,13 @@ bool finish_pending_request(struct remote_fs *fs, const struct fuse_out_header *
 int abandon_due_requests(struct remote_fs *fs);
 /* Handles MESSAGE_FILESYSTEM_BLOCKED. */
 void record_blocked_filesystem(struct remote_fs *fs, uint64_t filesystem);
+
+/* file-waits.c */
+
+/* Starts counting a request toward its command's waiting time. */
+void begin_file_wait(struct remote_fs *fs, const struct pending_request *request);
+/* Stops counting the request, and publishes the total. Call it before the kernel gets the response. */
+void end_file_wait(struct remote_fs *fs, const struct pending_request *request);
 
 /* late-responses.c */
 

@@ -7,10 +7,13 @@ import { DEFAULT_POOL } from '../../core/cluster/cluster.ts';
 import type { GrantedGpu } from '../../core/gpus.ts';
 import { toAllocation } from '../../core/load/reservation-table.ts';
 import { formatResourceLock, needsLock } from '../../core/load/resource-locks.ts';
+import { needsWarmUp } from '../../core/placement/short-commands.ts';
+import type { CommandProfile } from '../../core/wire/command-profile.ts';
 import { LABEL_COMMAND_MAX } from '../../core/wire/constraints.ts';
+import type { NodeStatus } from '../../core/wire/control.ts';
 import type { JobLabel } from '../../core/wire/control-request.ts';
 import { peekArguments } from '../../core/wire/command.ts';
-import type { DaemonLink } from '../../system/control-client.ts';
+import type { DaemonLink, PlaceReply } from '../../system/control-client.ts';
 import { readUser } from '../../system/user.ts';
 import {
   createDaemonConnection,
@@ -35,10 +38,12 @@ export interface ChosenNode {
   readonly reservation: Reservation;
   /** The resource lock that the command must hold, as `formatResourceLock` returns it. */
   readonly resourceLock?: string | undefined;
-  /** The lines that `dsh -vv` prints to explain why this node was chosen. */
+  /** The lines that `dsh -v` or `-vv` prints to explain why this node was chosen. */
   readonly explanation?: readonly string[];
   /** A notice to show once per terminal session. */
   readonly notice?: string;
+  /** The distant nodes that the command's build could use after a warm-up. */
+  readonly nodesToWarm?: readonly string[] | undefined;
 }
 
 /** A placement in which a runner starts the command. */
@@ -78,9 +83,14 @@ export interface Placer {
     excluded: ReadonlySet<string>,
     isLocalOnly: boolean,
     pendingNotifier: PendingNotifier | undefined,
+    profile?: CommandProfile,
   ): Promise<Placement>;
-  /** Returns the local node and the remote nodes that accept commands. */
-  listNodes(request: JobRequest, excluded?: readonly string[]): Promise<readonly NodeLoad[]>;
+  /** Returns the local node and the remote nodes that accept commands with this profile. */
+  listNodes(
+    request: JobRequest,
+    excluded?: readonly string[],
+    profile?: CommandProfile,
+  ): Promise<readonly NodeLoad[]>;
   /** Returns the local node's name in the cluster, or the hostname if no daemon is running. */
   getLocalNodeName(request: JobRequest): Promise<string>;
   /** Closes the connections to daemons. A later request opens a new one. */
@@ -121,7 +131,7 @@ export function createPlacer(environment: NodeJS.ProcessEnv, warmNodes: WarmNode
   }
 
   return {
-    async requestNode(request, excluded, isLocalOnly, pendingNotifier) {
+    async requestNode(request, excluded, isLocalOnly, pendingNotifier, profile) {
       const allocation = toAllocation(request);
       const daemon = getDaemonConnection(request);
       const label = createLabel(request);
@@ -130,7 +140,7 @@ export function createPlacer(environment: NodeJS.ProcessEnv, warmNodes: WarmNode
         const localNode = isLocalOnly && request.only.length === 0 ? (await link.about()).node : '';
         const only = localNode === '' || excluded.has(localNode) ? request.only : [localNode];
         const constraints = { only, exclude: [...excluded], ...allocation };
-        const context = { label, warmNodes: warmNodes.list() };
+        const context = { label, warmNodes: warmNodes.list(), profile };
         if (!pendingNotifier) return link.place(constraints, context);
         const wait = { ...request.wait!, waitedMs: pendingNotifier.waitedMs() };
         return link.place({ ...constraints, wait }, context, ({ job, reason }) =>
@@ -154,20 +164,19 @@ export function createPlacer(environment: NodeJS.ProcessEnv, warmNodes: WarmNode
         node,
         reservation: daemon.trackReservation(link, job, details),
         resourceLock: lock && formatResourceLock(lock, request),
-        explanation: request.verbosity < 2 ? [] : await requestExplanation(link, job),
+        explanation: request.verbosity === 0 ? [] : await explain(request, link, reply),
+        nodesToWarm: reply.nodesToWarm,
       };
       if (isLocal && !gpus) return { kind: 'client', ...chosen };
       return { kind: 'runner', destination, rttMs, gpus, nice, isLocal, ...chosen };
     },
-    async listNodes(request, excluded = []) {
+    async listNodes(request, excluded = [], profile) {
       const response = await getDaemonConnection(request).request(async (link) => {
         await ensureTunnels(link, request);
         return link.nodes(warmNodes.list());
       });
       if (!response.link) return [{ cpus: availableParallelism(), load: loadavg()[0]! }];
-      return response.reply.filter(
-        ({ name, state, self }) => self || (state === 'ok' && !excluded.includes(name)),
-      );
+      return selectBuildNodes(response.reply, excluded, profile);
     },
     async getLocalNodeName(request) {
       const response = await getDaemonConnection(request).request((link) => link.about());
@@ -216,8 +225,32 @@ function placeWithoutDaemon(request: JobRequest, reason: string): Placement {
   return { kind: 'client', node: hostname(), reservation: noReservation, resourceLock, notice };
 }
 
-/** Returns the explanation for `-vv`. If the daemon has none, the command runs without it. */
-async function requestExplanation(link: DaemonLink, job: number): Promise<readonly string[]> {
+function selectBuildNodes(
+  nodes: readonly NodeStatus[],
+  excluded: readonly string[],
+  profile: CommandProfile | undefined,
+): NodeStatus[] {
+  // If the local node is draining, commands go to cold nodes too.
+  const skipsColdNodes = profile && nodes.some(({ self, state }) => self && state === 'ok');
+  return nodes.filter(
+    ({ name, state, self, rttMs = 0 }) =>
+      self ||
+      (state === 'ok' &&
+        !excluded.includes(name) &&
+        !(skipsColdNodes && needsWarmUp({ name, rttMs }, profile))),
+  );
+}
+
+/**
+ * Returns the explanation for `-vv`. If the daemon has none, the command runs without it. `-v` only
+ * says why the runtime history has kept a command on the local node.
+ */
+async function explain(
+  { verbosity }: JobRequest,
+  link: DaemonLink,
+  { job, isLocal, localReason }: Extract<PlaceReply, { op: 'placed' }>,
+): Promise<readonly string[]> {
+  if (verbosity < 2) return isLocal && localReason ? [`${localReason}; running locally`] : [];
   const reply = await link.explain(job).catch(() => undefined);
   if (reply?.op !== 'explained') return [];
   // Import the table library lazily, because only `dsh -vv` needs it and it would slow down the

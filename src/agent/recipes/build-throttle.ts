@@ -49,14 +49,15 @@ const RECOUNT_INTERVAL_MS = 30_000;
 
 /** Creates a throttle. It has one slot until it has counted the cluster's CPUs. */
 export function createBuildThrottle(): BuildThrottle {
-  const queue = new Set<() => void>();
+  /** The function that grants each waiting request, and the nodes that it can use. */
+  const queue = new Map<() => void, ListNodes>();
   let runningCount = 0;
   let slotCount = 1;
   let lastCountedAtMs = -Infinity;
   let isPolling = false;
 
   function admit(limit: number): void {
-    for (const grant of queue) {
+    for (const grant of queue.keys()) {
       if (runningCount >= limit) return;
       queue.delete(grant);
       runningCount += 1;
@@ -69,7 +70,8 @@ export function createBuildThrottle(): BuildThrottle {
     // The first pass does not admit extra commands for idle CPUs, because the loads do not yet
     // include the commands that have just started.
     for (let isFirst = true; isFirst || queue.size > 0; isFirst = false) {
-      const nodes = await listNodes();
+      const [listNextNodes = listNodes] = queue.values();
+      const nodes = await listNextNodes();
       lastCountedAtMs = performance.now();
       slotCount = Math.max(1, countSlots(nodes));
       admit(isFirst ? slotCount : Math.max(slotCount, runningCount + countIdleCpus(nodes)));
@@ -79,7 +81,7 @@ export function createBuildThrottle(): BuildThrottle {
   }
 
   function enqueue(grant: () => void, listNodes: ListNodes): void {
-    queue.add(grant);
+    queue.set(grant, listNodes);
     admit(slotCount);
     const needsPoll = queue.size > 0 || performance.now() - lastCountedAtMs > RECOUNT_INTERVAL_MS;
     if (needsPoll && !isPolling) void poll(listNodes);

@@ -2,7 +2,8 @@
  * Chooses the node for a job. This process is called a _selection_:
  *
  * 1. The daemon estimates each node's load from its last report, plus the jobs sent to it since.
- * 2. The policy gives each node a cost (`cost.ts`). The lowest cost wins.
+ * 2. The policy gives each node a cost (`cost.ts`). The lowest cost wins. The runtime history may
+ *    rule out nodes on which the command would be slower than locally (`short-commands.ts`).
  * 3. Stale reports mislead, so the daemon draws a shortlist of up to six nodes (`candidates.ts`),
  *    and adds the local node to it.
  * 4. It sends a reservation to the cheapest node, whose reply contains its current load. If that
@@ -50,6 +51,7 @@ import {
   evaluateNode,
 } from './evaluate.ts';
 import type { NodeSelection, PlacementRequest } from './placement-state.ts';
+import { applyHistory, hasFreeLocalCpu, type HistoryVerdict } from './short-commands.ts';
 
 /**
  * Starts choosing a node for a job. The client gets its response either immediately, or once the
@@ -57,7 +59,7 @@ import type { NodeSelection, PlacementRequest } from './placement-state.ts';
  */
 export function beginSelection(context: Context, request: PlacementRequest): void {
   const { state, nowMs, random } = context;
-  const evaluations = evaluateNodes(createEvaluationContext(state, request, nowMs), random);
+  const { evaluations, ...advice } = evaluateWithHistory(context, request);
   const candidates = selectCandidates(evaluations);
   // The local node's metrics are always fresh, so it is always on the shortlist.
   const self = candidates.find(({ node }) => node.self);
@@ -66,6 +68,13 @@ export function beginSelection(context: Context, request: PlacementRequest): voi
   const isFree = cheapest !== undefined && hasFreeCpu(cheapest, request.constraints);
   if (request.constraints.wait && !isFree) {
     state.requestsToEnqueue.push(request);
+    return;
+  }
+  if (
+    request.profile?.mustBeLocal &&
+    !(cheapest?.node.self && hasFreeLocalCpu(cheapest.node, request.constraints))
+  ) {
+    refuse(context, request, 'the command needs an agent');
     return;
   }
   if (!cheapest) {
@@ -87,8 +96,9 @@ export function beginSelection(context: Context, request: PlacementRequest): voi
     deadlineMs: nowMs + HEDGE_DELAY_MS + getDelayMs(context, cheapest.nodeIndex),
     reservation: undefined,
     hasMoved: false,
+    advice,
   };
-  if (candidates.length === 1 || (cheapest === self && isFree)) {
+  if (candidates.length === 1 || (cheapest === self && isFree) || request.profile?.mustBeLocal) {
     reserveOn(context, selection, cheapest.nodeIndex);
     completeSelection(context, selection);
     return;
@@ -99,6 +109,18 @@ export function beginSelection(context: Context, request: PlacementRequest): voi
     selection.reason = 'it had just reported a free CPU, so dshd did not wait for its reply';
     completeSelection(context, selection);
   } else if (!isFree || others.length === 0) probeOthers(context, selection);
+}
+
+function evaluateWithHistory(
+  { state, nowMs, random }: Context,
+  request: PlacementRequest,
+): HistoryVerdict {
+  const { profile, constraints: resources } = request;
+  const evaluationContext = createEvaluationContext(state, request, nowMs);
+  const evaluations = evaluateNodes(evaluationContext, random);
+  if (!profile || resources.only.length > 0 || resources.wait) return { evaluations };
+  const self = evaluateNode(evaluationContext, state.selfIndex);
+  return applyHistory(evaluations, self, { profile, resources, policy: state.policy });
 }
 
 /**
@@ -288,7 +310,7 @@ function releaseReservation(context: Context, { reservation, nonce }: NodeSelect
 
 function completeSelection(context: Context, selection: NodeSelection): void {
   const { state, effects } = context;
-  const { request, nonce, reservation } = selection;
+  const { request, nonce, reservation, advice } = selection;
   const { client, id } = request;
   state.selections.delete(nonce);
   if (!state.clients.has(client)) {
@@ -299,7 +321,7 @@ function completeSelection(context: Context, selection: NodeSelection): void {
   state.counters.placements += 1;
   recordDecision(context, selection);
   const placement = recordPlacement(context, request, reservation!.nodeIndex, reservation!.job);
-  effects.push({ type: 'reply', client, reply: { op: 'placed', id, ...placement } });
+  effects.push({ type: 'reply', client, reply: { op: 'placed', id, ...placement, ...advice } });
 }
 
 function evaluationContextFor(

@@ -3,7 +3,9 @@
  * evaluations.
  */
 import type { DecisionReport } from '../wire/control-report.ts';
+import type { CommandProfile } from '../wire/command-profile.ts';
 import type { JobConstraints } from '../wire/constraints.ts';
+import type { Placement } from '../wire/control.ts';
 import type { JobLabel } from '../wire/control-request.ts';
 import type { Candidate, JobResources } from './cost.ts';
 
@@ -21,6 +23,7 @@ export interface PlacementRequest extends EvaluationRequest {
   /** The ID of the request, which the response repeats. */
   readonly id: number;
   readonly label?: JobLabel | undefined;
+  readonly profile?: CommandProfile | undefined;
 }
 
 /**
@@ -59,6 +62,8 @@ export interface NodeSelection {
   hasMoved: boolean;
   /** Why the node was chosen, if the replies do not show that. */
   reason?: string;
+  /** What the runtime history adds to the response. */
+  readonly advice: Pick<Placement, 'localReason' | 'nodesToWarm'>;
 }
 
 /**
@@ -114,6 +119,9 @@ export const exclusionNotes = {
   'not-named': 'not selected by -H',
   'too-little-memory': 'too little free memory for --mem',
   policy: 'rejected by the policy',
+  slower: 'slower than the local node for this command',
+  'too-distant': 'too distant for so short a command',
+  cold: 'distant and not warm yet',
 };
 
 /** The user-visible text of each last-resort reason. */

@@ -5,6 +5,7 @@
 import * as v from 'valibot';
 import { type Infer, parseJson, unsigned, validate } from '../schema.ts';
 import { cleanText } from '../text/clean-text.ts';
+import { commandProfileSchema } from './command-profile.ts';
 import {
   cpusSchema,
   LABEL_COMMAND_MAX,
@@ -92,6 +93,7 @@ const requestSchema = v.variant('op', [
     constraints: v.pipe(constraintsSchema, v.transform(dropInapplicableFractionalFlag)),
     label,
     warmNodes,
+    profile: ignoreIfInvalid(commandProfileSchema),
   }),
   /** `outcome` is as in `JobReport`. `pid` is present if the client sent no `started` request. */
   v.object({

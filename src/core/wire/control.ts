@@ -87,6 +87,10 @@ const replySchema = v.variant('op', [
     gpus: v.exactOptional(v.array(grantedGpuSchema)),
     /** Present if the job must take a resource lock. */
     lock: v.exactOptional(lockGrantSchema),
+    /** If the runtime history has ruled out remote nodes, the reason for the best of them. */
+    localReason: v.exactOptional(v.string()),
+    /** The best of the nodes that a build could use if the client warmed them up. */
+    nodesToWarm: v.exactOptional(v.array(v.string())),
   }),
   /**
    * The job is pending, and `placed` or `refused` will follow with the same `id`. The daemon

@@ -54,6 +54,8 @@ const layouts: { readonly [T in FrameType]: { readonly [field: string]: FieldKin
   heartbeat: { leaseMs: 8, idleLeaseMs: 8 },
   modes: { fields: 'bytes' },
   usage: { cpuMs: 4 },
+  'file-wait': { waitMs: 4, requestCount: 4, changeCount: 4 },
+  measurement: { runMs: 4, firstTrips: 4, repeatTrips: 4 },
   accepted: { node: 'text' },
   background: {},
   continued: {},

@@ -58,6 +58,7 @@
  * that newer peers may send them. A malformed frame of a known type closes the connection.
  */
 import type { FailureReason } from '../outcome.ts';
+import type { FileWait, Measurement } from './history-entry.ts';
 
 /**
  * The protocol version that HELLO carries. Both sides must have the same version. The version is
@@ -115,7 +116,9 @@ export type Frame =
   | { readonly type: 'clock'; readonly timeMs: number }
   | { readonly type: 'input-offset'; readonly method: number; readonly offset: number }
   | { readonly type: 'connection'; readonly isConnected: 0 | 1 }
-  | { readonly type: 'usage'; readonly cpuMs: number };
+  | { readonly type: 'usage'; readonly cpuMs: number }
+  | ({ readonly type: 'file-wait' } & FileWait)
+  | ({ readonly type: 'measurement' } & Measurement);
 
 /** A frame that reports a command's outcome. No other frame of that command follows it. */
 export type FinalFrame = Extract<Frame, { readonly type: (typeof finalTypes)[number] }>;
@@ -209,6 +212,10 @@ export const frameTypes: { readonly [T in FrameType]: number } = {
   /** From dshctl, in place of REQUEST. The agent sends WARM for each warm node, and then closes. */
   'list-warm': 44,
   warm: 45,
+  /** To the agent, before the final frame: how long the command waited for the file server. */
+  'file-wait': 46,
+  /** From the agent to the client, before the final frame: what to store in the runtime history. */
+  measurement: 47,
 };
 
 /** Returns the time between SIGTERM and SIGKILL for a command whose lease has expired. */

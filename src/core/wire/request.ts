@@ -6,6 +6,7 @@
 import type { Result } from '../result.ts';
 import type { QueueOptions } from './constraints.ts';
 import { readFields } from './field-list.ts';
+import { HISTORY_ENTRY_BYTES } from './history-entry.ts';
 
 /**
  * The tags of REQUEST. A field that has no comment here is described in `Request`. Append new tags
@@ -61,6 +62,10 @@ export const requestTags = {
   allowedPath: 66,
   leaseMs: 67,
   clientPidNamespace: 69,
+  historyEntry: 74,
+  historyPath: 75,
+  historyOffset: 76,
+  isBuild: 77,
 } as const;
 
 /** A client's request to run a command. */
@@ -132,6 +137,18 @@ export interface Request {
   readonly stdinCopy?: Uint8Array;
   /** Stdin is a regular file that only its owner may read. */
   readonly isStdinOwnerOnly?: true;
+  /** Absent if placement must ignore the runtime history. */
+  readonly history?: HistorySlot;
+}
+
+/** A command's place in the runtime history. */
+export interface HistorySlot {
+  /** See `history-entry.ts`. */
+  readonly entry: Uint8Array;
+  readonly path: string;
+  readonly offset: number;
+  /** The command comes from `dsh-make` or a compiler shim, and shares its entry with similar ones. */
+  readonly isBuild: boolean;
 }
 
 /**
@@ -157,6 +174,13 @@ export function decodeRequest(bytes: Uint8Array): Result<Request> {
     gpuMemoryBytes,
     ...(gpus === 0 && gpuMemoryBytes > 0 && { gpus: 1, isFractional: true as const }),
     ...(limitMs > 0 && { limitMs }),
+  };
+  const [entry] = all(requestTags.historyEntry);
+  const history = entry?.length === HISTORY_ENTRY_BYTES && {
+    entry,
+    path: texts(requestTags.historyPath)[0] ?? '',
+    offset: number(requestTags.historyOffset) ?? 0,
+    isBuild: number(requestTags.isBuild) === 1,
   };
   return {
     ok: true,
@@ -186,6 +210,7 @@ export function decodeRequest(bytes: Uint8Array): Result<Request> {
       allowsLocalFallback: number(requestTags.allowsLocalFallback) === 1,
       isUnderMake: number(requestTags.isUnderMake) === 1,
       ...(number(requestTags.hasDedicatedCpus) === 1 && { hasDedicatedCpus: true }),
+      ...(history && { history }),
       ...(stdinPath && { stdinPath }),
       ...(stdinCopy && { stdinCopy }),
       ...(number(requestTags.isStdinOwnerOnly) === 1 && { isStdinOwnerOnly: true }),

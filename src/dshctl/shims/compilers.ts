@@ -2,16 +2,11 @@
  * Implements `dshctl shims compilers`, which creates shims that distribute a build's compiler calls
  * without any change to the build files.
  */
+import { compilerNamePattern } from '../../core/text/compiler-command.ts';
 import { printLines, printDiagnostic } from '../output.ts';
 import { findManifest } from './manifest.ts';
 import { formatPathHint, listPrograms } from './search-path.ts';
 import { installShims, listCommands, resolveShimLocation, stablePath } from './shim-set.ts';
-
-/**
- * Matches the compiler names that distcc also wraps, with an optional version (gcc-12) or target
- * (x86_64-linux-gnu-gcc).
- */
-const compilerNamePattern = /^(cc|c\+\+|c89|c99|((.+-)?(gcc|g\+\+)|clang(\+\+)?)(-\d.*)?)$/;
 
 /**
  * Creates shims for the named programs, or for all compilers in PATH. Shims that are already in the

@@ -16,7 +16,7 @@ printf '%%.o: ; @sh job $@\n' >Makefile
 echo 'i=0; while [ $i -lt 100000 ]; do i=$((i+1)); done' >warm
 echo h2 >doomed
 # Forget the costs of earlier tests' commands.
-rm -f /tmp/dsh-$UID/*.lines
+rm -f /var/tmp/dsh-$UID/history
 dsh-make warm.o`;
 
 /** Defines the tests. */
@@ -46,7 +46,7 @@ export default function defineTests(lab: OutageLab): void {
 program: $(patsubst %.c,obj/%.o,$(wildcard *.c)) ; @cc -o $@ $^
 obj/%.o: %.c ; @echo CC $@; mkdir -p obj; cc -O2 -MD -c -o $@ $<; [ $$(hostname) != h2 ] || { : >$@.hung; sleep 600; }
 END
-      rm -f /tmp/dsh-$UID/*.lines; dsh-make obj/1.o; make; md5sum program obj/* >sums; rm -r program obj`);
+      rm -f /var/tmp/dsh-$UID/history; dsh-make obj/1.o; make; md5sum program obj/* >sums; rm -r program obj`);
     await lab.drain('h1', 'h3');
     const build = lab.run(make);
     await Promise.race([build, lab.check('wait_for compgen -G "obj/*.hung"')]);

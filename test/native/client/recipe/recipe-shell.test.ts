@@ -17,7 +17,7 @@ beforeEach(async () => {
 });
 afterEach(async () => {
   await agent.close();
-  rmSync(`${dsh.agentPath}.lines`, { force: true });
+  rmSync(`${dsh.agentPath}.history`, { force: true });
 });
 
 function run(command: string, environment: NodeJS.ProcessEnv = {}): Promise<ClientResult> {

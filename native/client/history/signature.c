@@ -1,12 +1,11 @@
-/*
- * Computes a recipe command's signature: splits the command into words and hashes the parts that similar
- * commands share.
- */
-#include "recipe-signature.h"
+/* Hashes commands. For a signature, splits the command into words and hashes the parts that similar commands share. */
+#include "signature.h"
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <string.h>
+
+#include "buffer.h"
 
 enum {
 	/* How much of a short option is hashed: `-D` of -DNAME, `-W` of -Wall. */
@@ -77,6 +76,28 @@ uint64_t recipe_signature(const char *command)
 		command += 1;
 	}
 	return signature;
+}
+
+uint64_t compiler_signature(char *const argv[])
+{
+	struct buffer command = {0};
+	for (; *argv != NULL; argv += 1) {
+		buffer_append(&command, *argv, strlen(*argv));
+		buffer_append(&command, argv[1] != NULL ? " " : "", 1);
+	}
+	uint64_t signature = recipe_signature((const char *)buffer_front(&command));
+	buffer_free(&command);
+	return ~signature;
+}
+
+uint64_t hash_command(char *const argv[], const char *directory)
+{
+	uint64_t value = hash(directory, strlen(directory));
+	for (; *argv != NULL; argv += 1) {
+		uint64_t pair[] = {value, hash(*argv, strlen(*argv))};
+		value = hash((const char *)pair, sizeof pair);
+	}
+	return value;
 }
 
 bool recipe_mentions_make(const char *command)

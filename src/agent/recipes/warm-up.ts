@@ -1,0 +1,128 @@
+/**
+ * Warms distant nodes up in the background, while a build's commands run locally. A warm-up is an
+ * ordinary command without a client. It compiles one of the build's source files to /dev/null, so
+ * the node fetches the compiler and the common headers. If there is no such file, it only starts a
+ * shell. It never runs the build's own command, which could have any effect.
+ */
+import { open, realpath } from 'node:fs/promises';
+import { basename, resolve } from 'node:path';
+import { compilerNamePattern } from '../../core/text/compiler-command.ts';
+import { commandDefaults, decodeCommand, encodeCommand } from '../../core/wire/command.ts';
+import { type Frame, isFinalFrame } from '../../core/wire/frame.ts';
+import type { CommandHistory } from '../placement/command-history.ts';
+import type { WarmNodes } from '../placement/warm-nodes.ts';
+import type { JobRequest } from '../request.ts';
+
+/** The agent's warm-ups. */
+export interface WarmUps {
+  /**
+   * Starts warming up some of the nodes for commands like this one.
+   *
+   * @param demand How many nodes the builds could keep busy.
+   */
+  start(nodes: readonly string[], build: BuildCommand, demand: number): void;
+}
+
+interface BuildCommand {
+  readonly request: JobRequest;
+  readonly history: CommandHistory;
+}
+
+/** Starts a command, and passes the frames that a client would get to `onFrame`. */
+type StartCommand = (request: JobRequest, onFrame: (frame: Frame) => void) => void;
+
+const TIMEOUT_MS = 120_000;
+/** Warm-ups share the local node's link, so more of them would only delay the first. */
+const CONCURRENT_MAX = 8;
+/** After a warm-up that could not start, the node is left alone for this long. */
+const RETRY_AFTER_MS = 10_000;
+/** The variables that make a compiler write files or run other programs. */
+const unsafeVariablePattern = /^(?:DEPENDENCIES_OUTPUT|SUNPRO_DEPENDENCIES|CCC?_\w+|LD_PRELOAD)=/;
+
+/** Creates the manager. */
+export function createWarmUps(warmNodes: WarmNodes, startCommand: StartCommand): WarmUps {
+  const running = new Set<string>();
+  const failed = new Set<string>();
+
+  async function warmUp(node: string, { request, history }: BuildCommand): Promise<void> {
+    running.add(node);
+    const warmUpRequest = await createRequest(node, request, history.dryCompilation);
+    const outcome = await new Promise<Frame>((onOutcome) =>
+      startCommand(warmUpRequest, (frame) => isFinalFrame(frame) && onOutcome(frame)),
+    );
+    running.delete(node);
+    // Even a compilation that has failed has fetched the compiler.
+    const hasRun = outcome.type !== 'lost' && warmNodes.list().includes(node);
+    if (hasRun && history.cacheKey !== undefined) warmNodes.recordCached(node, history.cacheKey);
+    if (hasRun) return;
+    failed.add(node);
+    setTimeout(() => failed.delete(node), RETRY_AFTER_MS).unref();
+  }
+
+  return {
+    start(nodes, build, demand) {
+      const neededCount = demand - warmNodes.list(build.history.cacheKey).length;
+      for (const node of nodes) {
+        if (running.size >= Math.min(neededCount, CONCURRENT_MAX)) return;
+        if (!running.has(node) && !failed.has(node)) warmUp(node, build).catch(() => {});
+      }
+    },
+  };
+}
+
+async function createRequest(
+  node: string,
+  request: JobRequest,
+  dryCompilation: readonly string[] | undefined,
+): Promise<JobRequest> {
+  const decoded = decodeCommand(request.command);
+  if (!decoded.ok) throw new Error(decoded.reason);
+  const { environment, directory, umask, nice, limits } = decoded.value;
+  const canCompile = dryCompilation && (await isRealCompiler(dryCompilation[0]!, request));
+  const command = encodeCommand({
+    ...commandDefaults,
+    arguments: (canCompile ? dryCompilation : ['/bin/sh', '-c', ':']).map((a) => Buffer.from(a)),
+    environment: environment.filter(
+      (each) => !unsafeVariablePattern.test(Buffer.from(each).toString()),
+    ),
+    directory,
+    umask,
+    nice,
+    limits,
+    devNull: 0b111,
+    timeoutMs: TIMEOUT_MS,
+  });
+  const { history: _history, stdinPath: _path, stdinCopy: _copy, ...rest } = request;
+  // With the other settings of the build's command, the warm-up gets the same mount namespace.
+  return {
+    ...rest,
+    command,
+    only: [node],
+    clientPid: 0,
+    // Notices are shown once per session, and must not be wasted on a command that nobody sees.
+    session: 0,
+    verbosity: 0,
+    allowsLocalFallback: false,
+    isWarmUp: true,
+  };
+}
+
+/** Returns false for a wrapper, such as a script or ccache, which might have side effects. */
+async function isRealCompiler(program: string, request: JobRequest): Promise<boolean> {
+  const directories = program.includes('/') ? [''] : (request.environment['PATH'] ?? '').split(':');
+  for (const directory of directories) {
+    const path = await realpath(resolve(request.directory, directory, program)).catch(() => '');
+    if (path !== '') return compilerNamePattern.test(basename(path)) && isExecutableBinary(path);
+  }
+  return false;
+}
+
+async function isExecutableBinary(path: string): Promise<boolean> {
+  try {
+    const file = await open(path);
+    const { buffer } = await file.read(Buffer.alloc(4), 0, 4, 0).finally(() => file.close());
+    return buffer.toString('latin1') === '\x7fELF';
+  } catch {
+    return false;
+  }
+}

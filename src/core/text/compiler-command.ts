@@ -1,0 +1,36 @@
+/** Recognizes C and C++ compilers, and derives a harmless compilation from a build command. */
+
+/**
+ * Matches the compiler names that distcc also wraps, with an optional version (gcc-12) or target
+ * (x86_64-linux-gnu-gcc).
+ */
+export const compilerNamePattern = /^(cc|c\+\+|c89|c99|((.+-)?(gcc|g\+\+)|clang(\+\+)?)(-\d.*)?)$/;
+
+const sourcePattern = /^[\w./][\w./+-]*\.(?:c|cc|cpp|cxx|C)$/;
+/** The options that select headers or code, and that neither write a file nor run a program. */
+const harmlessOptionPattern =
+  /^-(?:[DIU][\w./+=-]+|O\w*|g|std=[\w+]+|m(?:32|64|arch=[\w.+-]+)|nostdinc|pthread)$/;
+const optionWithPathPattern = /^-(?:I|isystem|iquote|idirafter|include)$/;
+const plainPathPattern = /^[\w./][\w./+-]*$/;
+
+/**
+ * Finds a compiler call in a command, and returns the arguments of one that reads about the same
+ * files but writes none. Returns undefined if the command compiles no source file.
+ *
+ * @param argv The command itself, or a shell with the command as its last argument.
+ */
+export function deriveDryCompilation(argv: readonly string[]): string[] | undefined {
+  const words = argv.flatMap((argument) => argument.split(/[\s;&|()]+/));
+  const start = words.findIndex((word) =>
+    compilerNamePattern.test(word.slice(word.lastIndexOf('/') + 1)),
+  );
+  const rest = words.slice(start + 1);
+  const source = rest.find((word) => sourcePattern.test(word));
+  if (start < 0 || source === undefined) return undefined;
+  const options = rest.flatMap((word, index) => {
+    const next = rest[index + 1] ?? '';
+    if (optionWithPathPattern.test(word)) return plainPathPattern.test(next) ? [word, next] : [];
+    return harmlessOptionPattern.test(word) ? [word] : [];
+  });
+  return [words[start]!, ...options, '-pipe', '-c', source, '-o', '/dev/null'];
+}

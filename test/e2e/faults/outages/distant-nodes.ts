@@ -1,0 +1,49 @@
+/** Checks where short commands and builds run when the other nodes are distant. */
+import { afterEach, beforeEach, expect, test } from 'vitest';
+import type { OutageLab } from '../../../fixtures/outage-lab.ts';
+
+/** Defines the tests. */
+export default function defineTests(lab: OutageLab): void {
+  const tags = ['tap-devices', 'make', 'gcc', 'libc6-dev'];
+
+  beforeEach(async () => {
+    await lab.host('h1').setLink('wifi');
+    const listRtts = async () => {
+      const status = await lab.check('dshctl status --json');
+      const { nodes } = JSON.parse(status) as { nodes: { rttMs: number }[] };
+      return nodes.filter(({ rttMs }) => rttMs >= 5);
+    };
+    await expect.poll(listRtts, { timeout: 60_000, interval: 500 }).toHaveLength(2);
+  });
+  afterEach(() => lab.host('h1').setLink('none'));
+
+  test('a command that has waited for files stays local, and a build warms nodes up first', {
+    tags,
+  }, async () => {
+    // The slow run leaves h2 warm, so only the measured waiting speaks against it.
+    const unpack = 'sh -c "mkdir -p d; cd d; seq 100 | xargs touch; sleep 1.5"';
+    await lab.check(`dsh -H h2 ${unpack}`);
+    const explain = async () => (await lab.run(`dsh -vv -x h3 ${unpack}`)).stderr;
+    await expect
+      .poll(explain, { timeout: 60_000 })
+      .toMatch(/placed on h1: .* locally, but .* on h2/);
+
+    // No node has the compiler, and h3 is cold too. The recipes start together, and those that get
+    // a local slot keep it until one has run elsewhere.
+    await lab.check(String.raw`rm -f /var/tmp/dsh-$UID/history
+      for i in $(seq 0 12); do seq 200 | sed "s/.*/int f&(int x) { return x * &; }/" >$i.c; done
+      cat >Makefile <<'END'
+all: $(patsubst %,%.o,$(shell seq 12))
+%.o: %.c ; @echo $@ $$(hostname) >>log; gcc -O2 -MD -c $<; until [ $@ = 0.o ] || grep -qv h1 log; do sleep .2; done
+END
+      dsh-make 0.o; dsh-make -j12`);
+    const log = lab.readFile('log')!.trim().split('\n');
+    expect(new Set(log.map((line) => line.split(' ')[0])).size).toBe(13);
+    expect(log).toHaveLength(13);
+    expect(log[1]).toMatch(/ h1$/);
+    expect(await lab.check('dshctl jobs --finished -n 100 --json')).toMatch(
+      /gcc -O2 -pipe -c \d+\.c -o \/dev\/null/,
+    );
+    expect(await lab.check('ls *.d | wc -l')).toBe('13');
+  });
+}
