@@ -17,6 +17,8 @@ export interface NetworkConditions {
   /** The minimum delay. An exponentially distributed delay with the mean `jitterMs` is added. */
   delayMs: number;
   jitterMs: number;
+  /** By node index: the round-trip time that the node's own link, such as a VPN, adds. */
+  linkRttsMs: readonly number[];
 }
 
 /** An idle switched network, with a round-trip time of about 0.25 ms. */
@@ -27,6 +29,7 @@ export const idleNetwork: NetworkConditions = {
   reorderDelayMs: 100,
   delayMs: 0.1,
   jitterMs: 0.03,
+  linkRttsMs: [],
 };
 
 /** A packet in flight. `from` and `to` are node indexes. */
@@ -70,8 +73,9 @@ export function createNetwork(
       counts.packets += 1;
       counts.bytes += bytes.byteLength;
       if (network.onSend?.(datagram) === true || isLost(from, to)) return;
-      network.inject(datagram, drawDelayMs());
-      if (drawBoolean(network.conditions.duplication)) network.inject(datagram, drawDelayMs());
+      network.inject(datagram, drawDelayMs(datagram));
+      if (drawBoolean(network.conditions.duplication))
+        network.inject(datagram, drawDelayMs(datagram));
     },
     inject(datagram, delayMs) {
       counts.longestDelayMs = Math.max(counts.longestDelayMs, delayMs);
@@ -88,10 +92,11 @@ export function createNetwork(
     );
   }
 
-  function drawDelayMs(): number {
-    const { delayMs, jitterMs, reordering, reorderDelayMs } = network.conditions;
+  function drawDelayMs({ from, to }: Datagram): number {
+    const { delayMs, jitterMs, reordering, reorderDelayMs, linkRttsMs } = network.conditions;
     const extraDelayMs = drawBoolean(reordering) ? exponential(random, reorderDelayMs) : 0;
-    return delayMs + exponential(random, jitterMs) + extraDelayMs;
+    const linkDelayMs = ((linkRttsMs[from] ?? 0) + (linkRttsMs[to] ?? 0)) / 2;
+    return delayMs + linkDelayMs + exponential(random, jitterMs) + extraDelayMs;
   }
 
   function drawBoolean(probability: number): boolean {

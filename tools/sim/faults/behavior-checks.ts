@@ -2,6 +2,8 @@
  * Checks invariants I5 to I10, which concern how daemons handle packets and requests. `suite.ts`
  * lists all invariants, and `CheckHooks` in `scenario.ts` says when each callback runs.
  */
+import type { DaemonState } from '../../../src/core/daemon-state.ts';
+import { linkDelayMs } from '../../../src/core/gossip/round-trips.ts';
 import { packetOffsets, packetTypes } from '../../../src/core/wire/packet.ts';
 import { AGENT_CLIENT_ID } from '../daemon.ts';
 import type { Check } from './scenario.ts';
@@ -54,6 +56,8 @@ function serialize(value: unknown): string {
 const REPORT_USABLE_MS = 4500;
 /** Extra time for the case that a node responded to a probe just before it died. */
 const PROBE_ALLOWANCE_MS = 100;
+/** The same with three waits for the slowest link of the `distance` fault. */
+const DISTANT_PROBE_ALLOWANCE_MS = PROBE_ALLOWANCE_MS + 3 * 1.5 * 450;
 /** The longest time for which the `stall` fault freezes a daemon. */
 const STALL_MS_MAX = 2000;
 
@@ -64,6 +68,9 @@ const STALL_MS_MAX = 2000;
 export const checkDeadNodes: Check = ({ world, scenario, reportViolation }) => {
   const deadSinceMs = world.nodes.map((): number | undefined => undefined);
   const stallAllowanceMs = scenario.faultClasses.includes('stall') ? STALL_MS_MAX : 0;
+  const probeAllowanceMs = scenario.faultClasses.includes('distance')
+    ? DISTANT_PROBE_ALLOWANCE_MS
+    : PROBE_ALLOWANCE_MS;
   return {
     onStep({ node: dispatcher, state }, event, effects) {
       recordDeaths();
@@ -84,7 +91,7 @@ export const checkDeadNodes: Check = ({ world, scenario, reportViolation }) => {
           REPORT_USABLE_MS * timeoutFactor +
           world.network.counts.longestDelayMs +
           stallAllowanceMs +
-          PROBE_ALLOWANCE_MS;
+          probeAllowanceMs;
         if (deadMs <= limitMs) continue;
         reportViolation(
           'I6',
@@ -192,18 +199,23 @@ interface GossipSendHistory {
  * to 1 ms late.
  */
 const PLACEMENT_MS_MAX = 4 * 101 + 6;
+/** Each attempt may also wait three times for the slowest link: to reserve, to probe, and to move. */
+const LINK_DELAYS_MAX = 2 * 3;
 
 /**
  * Checks I8: a running daemon responds to every placement request in time, and chooses a node if
  * one is eligible.
  */
 export const checkResponses: Check = ({ world, cpuWorkload, reportViolation }) => {
+  /** The longest link delay that each daemon has allowed for in a placement so far. */
+  const delaysMs = new WeakMap<DaemonState, number>();
   cpuWorkload.onResponse = ({ submittingNode, atMs }, reply) => {
     // The daemon died. The real client would retry or run the command locally.
     if (!reply) return;
     const nowMs = world.clock.nowMs();
     const stalledMs = Math.max(0, submittingNode.daemon.stalledUntilMs() - atMs);
-    if (nowMs - atMs > PLACEMENT_MS_MAX + stalledMs) {
+    const delayMs = delaysMs.get(submittingNode.daemon.state()!) ?? 0;
+    if (nowMs - atMs > PLACEMENT_MS_MAX + LINK_DELAYS_MAX * delayMs + stalledMs) {
       reportViolation(
         'I8',
         `${submittingNode.node.name} took ${Math.round(nowMs - atMs)} ms to respond`,
@@ -214,6 +226,14 @@ export const checkResponses: Check = ({ world, cpuWorkload, reportViolation }) =
       reportViolation('I8', `${submittingNode.node.name} had no node for a job`);
   };
   return {
+    onStep(daemon, _event, _effects, localMs) {
+      const state = daemon.state();
+      if (!state || state.selections.size === 0) return;
+      const current = world.nodes.map(({ node }) =>
+        linkDelayMs(state.roundTrips, node.id, localMs),
+      );
+      delaysMs.set(state, Math.max(delaysMs.get(state) ?? 0, ...current));
+    },
     onSettled() {
       for (const { submittingNode, daemonState } of cpuWorkload.outstanding) {
         if (submittingNode.daemon.state() !== daemonState) continue;

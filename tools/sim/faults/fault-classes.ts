@@ -122,6 +122,15 @@ export const faultClasses: readonly FaultClass[] = [
     description: 'old packets are replayed, either intact, truncated or corrupted',
     schedule: (trial, random) => replayPackets(trial, random),
   },
+  {
+    name: 'distance',
+    description: 'nodes move between links with round-trip times of up to 450 ms',
+    schedule: (trial, random) =>
+      repeatUntilHeal(trial, random, 10_000, () => {
+        const { network, nodes } = trial.world;
+        network.conditions.linkRttsMs = nodes.map(() => pick(random, [0, 0, 0, 5, 30, 120, 225]));
+      }),
+  },
 ];
 
 /** The names of all fault classes. */

@@ -117,7 +117,7 @@ export function runTrial({ seed, nodes, without = [], core }: TrialOptions): Tri
 function heal({ network, nodes, ...world }: World): void {
   network.restoreAll();
   network.onSend = undefined;
-  Object.assign(network.conditions, { loss: 0, duplication: 0, reordering: 0 });
+  Object.assign(network.conditions, { loss: 0, duplication: 0, reordering: 0, linkRttsMs: [] });
   for (const { index, daemon, downSinceMs } of nodes) {
     if (downSinceMs !== undefined) world.boot(index);
     else if (!daemon.state()) daemon.start();

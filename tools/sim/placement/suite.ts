@@ -126,6 +126,17 @@ const criteria: readonly Criterion[] = [
     ],
   },
   {
+    title: 'G8 mean slowdown relative to a run on a fast network',
+    unit: 'x',
+    getValue: (run) => run.meanSlowdown,
+    baseline: () => ['short-jobs', dshStrategy.name],
+    goals: [
+      ['distant-submitter', ['<=', 1.05]],
+      ['distant-nodes', ['<=', 1.05]],
+      ['one-distant-node', ['<=', 1.05]],
+    ],
+  },
+  {
     title: 'G9 connections to a node dead for over 4.5 s',
     unit: 'attempts',
     getValue: (run) => run.attemptsOnDeadNodes,
@@ -137,7 +148,12 @@ const criteria: readonly Criterion[] = [
     title: 'G10 placement latency p50',
     unit: 'ms',
     getValue: (run) => run.latencyP50Ms,
-    goals: [['short-jobs', ['<=', 1]]],
+    goals: [
+      ['short-jobs', ['<=', 1]],
+      ['one-distant-node', ['<=', 1]],
+      // At most one round trip.
+      ['distant-submitter', ['<=', 31]],
+    ],
   },
   {
     title: 'G10 placement latency p99',

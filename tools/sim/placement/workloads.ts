@@ -222,7 +222,7 @@ function mixedJobsWorkload(): Workload {
   };
 }
 
-/** Returns variants of `base` that each add one kind of fault. */
+/** Returns variants of `base` that each add one kind of fault, or slow links. */
 function faultWorkloads(base: Workload): Workload[] {
   const variant = (name: string, description: string, overrides: Partial<Workload>): Workload => ({
     ...base,
@@ -241,6 +241,16 @@ function faultWorkloads(base: Workload): Workload[] {
     }),
     variant('network-partitions', 'network partitioned for 5 s in every 20 s', {
       scheduleDisturbances: partitionNetwork,
+    }),
+    variant('distant-submitter', 'all submitted from one node over a 30 ms link', {
+      network: { linkRttsMs: [30] },
+      arrivals: (random) => base.arrivals(random).map((each) => ({ ...each, submittingNode: 0 })),
+    }),
+    variant('distant-nodes', '30 ms between any two nodes', {
+      network: { linkRttsMs: base.nodes.map(() => 15) },
+    }),
+    variant('one-distant-node', 'one node behind a 450 ms link', {
+      network: { linkRttsMs: [450] },
     }),
   ];
 }
