@@ -94,7 +94,8 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
       clients.add(client);
     },
     onPoll() {
-      if (clients.size > 0 || channels.isInUse()) lastUsedMs = performance.now();
+      if ([...clients].some((client) => client.hasCommand()) || channels.isInUse())
+        lastUsedMs = performance.now();
       const idleMs = performance.now() - lastUsedMs;
       const isUnused = clients.size === 0;
       if (isUnused && lifetime.isOver(idleMs, channels.counts().channels > 0)) return undefined;

@@ -25,7 +25,7 @@ import {
   toAllocation,
 } from '../load/reservation-table.ts';
 import { advanceSequence, localReport } from '../load/local-load.ts';
-import { recordTimestamps } from './round-trips.ts';
+import { recordTimestamps, takeVerificationProbe } from './round-trips.ts';
 import { sendPacket } from './send.ts';
 import { dropNode, mergeReport } from './table.ts';
 import type { Packet, RefusalKind, ReserveBody } from '../wire/packet.ts';
@@ -114,7 +114,12 @@ function receiveIfNew(
       ? acceptStateCounter(state.replayState, nodeIndex, counter)
       : acceptNonStateCounter(state.replayState, nodeIndex, counter);
   if (replayRefusal) return replayRefusal;
-  recordTimestamps(state.roundTrips, packet.sender, packet, context.nowMs);
+  const { sender } = packet;
+  recordTimestamps(state.roundTrips, sender, packet, context.nowMs);
+  // One probe at a time, because the packets of a burst would wait for each other.
+  const isProbeDue = body.type === 'state' || body.type === 'reply';
+  if (isProbeDue && takeVerificationProbe(state.roundTrips, sender, context.nowMs))
+    sendPacket(context, sender, { type: 'probe', nonce: 0 });
   handlePacket(context, nodeIndex, packet);
   return undefined;
 }
@@ -151,6 +156,7 @@ function handlePacket(context: Context, nodeIndex: number, { sender, body }: Pac
       mergeReport(state.table, nodeIndex, encodeLoadReport(body.report), 0, nowMs);
       state.unresponsive.delete(nodeIndex);
       if (body.nonce === 0) return;
+      state.roundTrips.peers.get(sender)!.repliedMs = nowMs;
       receiveReply(context, nodeIndex, body.nonce);
       return;
     case 'started':
@@ -211,7 +217,7 @@ function receiveReserve(context: Context, dispatcher: number, body: ReserveBody)
 
 /** Replies to a PROBE or a RESERVE with a fresh load report. */
 function sendReply(context: Context, to: number, nonce: number): void {
-  context.state.lastRequestMs = context.nowMs;
+  if (nonce !== 0) context.state.lastRequestMs = context.nowMs;
   advanceSequence(context);
   const report = localReport(context.state, context.nowMs);
   sendPacket(context, to, { type: 'reply', nonce, report });

@@ -6,7 +6,8 @@
  * Neither clock needs to be set correctly.
  *
  * A sample includes the time that both daemons waited for a CPU, which only ever adds to it. So
- * the estimate is the minimum of the recent samples.
+ * the estimate is the minimum of the recent samples. On a busy host, even that can look like a slow
+ * link, so a daemon verifies each rise with a few probes.
  *
  * @see RFC 9616, in which the Babel routing protocol measures RTTs in the same way.
  */
@@ -25,6 +26,12 @@ interface Peer extends WindowedMinimum {
   /** The timestamp of the peer's last packet. */
   timestamp: number;
   receivedMs: number;
+  /** When the peer last replied during a placement. */
+  repliedMs: number;
+  /** The estimate that the last probes have verified. */
+  verifiedMs: number;
+  /** How many probes the current verification may still send. */
+  probesLeft: number;
 }
 
 /** The lowest samples of the current and the previous period, or Infinity if there were none. */
@@ -35,13 +42,17 @@ interface WindowedMinimum {
 }
 
 /** A link with at most this RTT is _fast_. Smaller differences are noise, and placement ignores them. */
-export const FAST_RTT_MS = 2;
+export const FAST_RTT_MS = 3;
 /** Longer samples come from a stalled or restarted daemon. */
-export const RTT_MS_MAX = 2000;
+const RTT_MS_MAX = 2000;
 /** A sample counts for one or two periods, so the estimate follows a slower link within 12 s. */
 const PERIOD_MS = 4 * TICK_MS;
 /** An older timestamp is not echoed, because the two clocks may have drifted apart since. */
 const ECHO_AGE_MS_MAX = 3 * TICK_MS;
+
+/** The estimate is verified when it rises by this factor. Probing stops once the link proves fast. */
+const VERIFIED_RISE = 1.5;
+const VERIFICATION_PROBES = 16;
 
 /** Returns the state of a daemon that has measured nothing yet. */
 export function createRoundTrips(): RoundTrips {
@@ -85,7 +96,7 @@ export function recordTimestamps(
   { timestamp, echo }: PacketTimestamps,
   nowMs: number,
 ): void {
-  const peer = peers.get(node) ?? { ...createWindowedMinimum(), timestamp, receivedMs: nowMs };
+  const peer = peers.get(node) ?? createPeer();
   peers.set(node, peer);
   peer.timestamp = timestamp;
   peer.receivedMs = nowMs;
@@ -96,11 +107,43 @@ export function recordTimestamps(
   addSample(nearest, Math.max(0, sampleMs), nowMs);
 }
 
+/**
+ * Advances the verification of a peer's estimate, and returns whether to send it a probe now. Call
+ * this for each STATE and REPLY, after `recordTimestamps`.
+ */
+export function takeVerificationProbe({ peers }: RoundTrips, node: number, nowMs: number): boolean {
+  const peer = peers.get(node)!;
+  const rttMs = readMinimum(peer, nowMs) ?? 0;
+  if (rttMs <= FAST_RTT_MS) {
+    peer.verifiedMs = peer.probesLeft = 0;
+    return false;
+  }
+  if (rttMs > VERIFIED_RISE * peer.verifiedMs) peer.probesLeft ||= VERIFICATION_PROBES;
+  if (peer.probesLeft === 0) {
+    peer.verifiedMs = Math.min(peer.verifiedMs, rttMs);
+    return false;
+  }
+  peer.probesLeft -= 1;
+  peer.verifiedMs = rttMs;
+  return true;
+}
+
 /** Forgets the peers whose samples have all expired. Call this on every tick. */
 export function expireRoundTrips({ peers }: RoundTrips, nowMs: number): void {
   for (const [node, { receivedMs }] of peers) {
     if (nowMs - receivedMs > 2 * PERIOD_MS) peers.delete(node);
   }
+}
+
+function createPeer(): Peer {
+  return {
+    ...createWindowedMinimum(),
+    timestamp: 0,
+    receivedMs: 0,
+    repliedMs: -Infinity,
+    verifiedMs: 0,
+    probesLeft: 0,
+  };
 }
 
 function createWindowedMinimum(): WindowedMinimum {

@@ -105,8 +105,8 @@ export function beginSelection(context: Context, request: PlacementRequest): voi
   }
   state.selections.set(selection.nonce, selection);
   if (cheapest !== self) reserveOn(context, selection, cheapest.nodeIndex);
-  if (isFree && !request.constraints.wait && canSkipReply(context, cheapest.nodeIndex)) {
-    selection.reason = 'it had just reported a free CPU, so dshd did not wait for its reply';
+  if (canSkipReply(context, request.constraints, cheapest)) {
+    selection.reason = 'it had just reported free CPUs, so dshd did not wait for its reply';
     completeSelection(context, selection);
   } else if (!isFree || others.length === 0) probeOthers(context, selection);
 }
@@ -269,7 +269,8 @@ function decide(context: Context, selection: NodeSelection): void {
   }
   releaseReservation(context, selection);
   reserveOn(context, selection, nodeIndex);
-  if (nodeIndex === state.selfIndex || selection.hasMoved || canSkipReply(context, nodeIndex)) {
+  const isFinal = selection.hasMoved || canSkipReply(context, selection.request.constraints, best!);
+  if (nodeIndex === state.selfIndex || isFinal) {
     completeSelection(context, selection);
     return;
   }

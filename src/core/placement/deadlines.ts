@@ -3,10 +3,10 @@
  * a fast link, and each node gets the delay of its own link in addition.
  */
 import type { Context } from '../daemon-state.ts';
-import { estimateRttMs, linkDelayMs } from '../gossip/round-trips.ts';
-import { selectCandidates } from './candidates.ts';
+import { linkDelayMs } from '../gossip/round-trips.ts';
+import type { JobConstraints } from '../wire/constraints.ts';
 import { createEvaluationContext, evaluateNode } from './evaluate.ts';
-import type { NodeSelection } from './placement-state.ts';
+import type { Evaluation, NodeSelection } from './placement-state.ts';
 
 /**
  * The daemon first contacts only the cheapest node on the shortlist. That node has this long to
@@ -43,7 +43,7 @@ export function listAwaited(context: Context, selection: NodeSelection): number[
   const { state, nowMs } = context;
   const evaluationContext = createEvaluationContext(state, request, nowMs, reservation?.nodeIndex);
   const replied = [...latenciesMs.keys()].map((each) => evaluateNode(evaluationContext, each));
-  const preferred = selectCandidates(replied).filter(({ lastResort }) => lastResort === undefined);
+  const preferred = replied.filter(({ lastResort }) => lastResort === undefined);
   const bestCost = Math.min(...preferred.map(({ cost }) => cost));
   return [...outstanding].filter(
     (nodeIndex) =>
@@ -70,13 +70,19 @@ export function getDelayMs({ state, nowMs }: Context, nodeIndex: number): number
 }
 
 /**
- * Returns whether a node may be chosen without its reply to the reservation. That is so if the user
- * would notice the round trip, and the node sent a packet a moment ago: a reply would show little
- * more about its load, or about whether it is alive.
+ * Returns whether a node may be chosen without its reply to the reservation, to save a round trip
+ * that the user would notice. The reply would show that the node is alive, so it must have replied to
+ * another placement a moment ago. The reply would also show whether another dispatcher was faster, so the node
+ * must have a CPU to spare for that one.
  */
-export function canSkipReply({ state, nowMs }: Context, nodeIndex: number): boolean {
-  const { id } = state.roster.nodes[nodeIndex]!;
-  const rttMs = estimateRttMs(state.roundTrips, id, nowMs);
-  const silenceMs = nowMs - (state.roundTrips.peers.get(id)?.receivedMs ?? -Infinity);
-  return rttMs >= PROBE_TIMEOUT_MS && silenceMs <= EXTENDED_TIMEOUT_MS;
+export function canSkipReply(
+  { state, nowMs }: Context,
+  { cpus, wait }: JobConstraints,
+  { nodeIndex, node, lastResort }: Evaluation,
+): boolean {
+  if (node.rttMs < PROBE_TIMEOUT_MS || wait || lastResort !== undefined) return false;
+  const peer = state.roundTrips.peers.get(state.roster.nodes[nodeIndex]!.id);
+  // After a reply, the shortest command takes one more round trip.
+  const isAlive = peer !== undefined && nowMs - peer.repliedMs <= node.rttMs + EXTENDED_TIMEOUT_MS;
+  return isAlive && node.load + cpus + 1 <= node.cpus;
 }

@@ -17,7 +17,8 @@
  *
  *     STATE    live jobs 2, hash 2, version 3, then load reports: the sender's own and
  *              up to 64 relayed ones
- *     PROBE    nonce 4; requests the receiver's current load report
+ *     PROBE    nonce 4; requests the receiver's current load report. With nonce 0, it is not part of
+ *              a placement, and only measures the round-trip time
  *     REPLY    nonce 4, one load report; the response to PROBE and RESERVE
  *     RESERVE  nonce 4, job 4, CPUs 2 (in eighths), memory 2, lock ID 4 (0: none), flags 1 (1: the
  *              CPUs are dedicated, 2: the job has started); sent every tick if the job has a lock

@@ -2,6 +2,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { nodeId } from '../../../../src/core/cluster/cluster.ts';
+import { isInUse } from '../../../../src/core/daemon-state.ts';
 import {
   createRoundTrips,
   createTimestamps,
@@ -10,6 +11,7 @@ import {
   recordTimestamps,
 } from '../../../../src/core/gossip/round-trips.ts';
 import { TICK_MS } from '../../../../src/core/gossip/table.ts';
+import { packetOffsets, packetTypes } from '../../../../src/core/wire/packet.ts';
 import { createVirtualCluster, type VirtualCluster } from '../../../fixtures/virtual-cluster.ts';
 
 const nodes = [{ name: 'h1' }, { name: 'h2' }, { name: 'h3' }];
@@ -35,6 +37,38 @@ describe('an idle daemon', () => {
     cluster.linkRttsMs.set('h1', 0);
     cluster.run(2.2 * TICK_MS);
     expect(readRttMs(cluster, 'h2')).toBe(0);
+  });
+
+  it('verifies a rise with a few probes, and then sends only its gossip again', () => {
+    const cluster = createVirtualCluster({ nodes });
+    let probeCount = 0;
+    cluster.shouldDrop = (from, _to, bytes) => {
+      if (from === 'h1' && bytes[packetOffsets.type] === packetTypes.probe) probeCount += 1;
+      return false;
+    };
+    cluster.run(30_000);
+    expect(probeCount).toBe(0);
+    cluster.linkRttsMs.set('h2', 30);
+    cluster.run(30_000);
+    expect(probeCount).toBeGreaterThan(0);
+    probeCount = 0;
+    cluster.run(60_000);
+    expect(probeCount).toBe(0);
+    expect(isInUse(cluster.states.get('h2')!, 0)).toBe(false);
+  });
+
+  it('does not mistake a host that delays all its gossip for a distant one', () => {
+    const cluster = createVirtualCluster({ nodes });
+    cluster.shouldDrop = (_from, to, bytes) => {
+      if (bytes[packetOffsets.type] === packetTypes.state) cluster.stall(to, 7);
+      return false;
+    };
+    let slowCount = 0;
+    for (let count = 0; count < 600; count += 1) {
+      cluster.run(100);
+      if (readRttMs(cluster, 'h2') > 0) slowCount += 1;
+    }
+    expect(slowCount).toBeLessThan(3);
   });
 
   it('does not mistake a stall or a restart for distance', () => {

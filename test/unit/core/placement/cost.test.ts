@@ -28,7 +28,7 @@ it.each([
   ['fresh', 'load'],
   ['loadavg', 'loadavg'],
 ] as const)('%s depends only on load and memory for a warm node on a fast link', (name, load) => {
-  const property = fc.property(candidate, between(0, 2), (any, rttMs) => {
+  const property = fc.property(candidate, between(0, 3), (any, rttMs) => {
     const node = { ...any, rttMs, isWarm: true };
     const loadCost = (node.loadWeight * (node[load] + 1)) / (node.cpus * node.speed);
     const usedFraction = 1 - node.freeBytes / node.totalBytes;
@@ -39,7 +39,7 @@ it.each([
 });
 
 it('prefers the warmer or nearer of two equally loaded nodes', () => {
-  const property = fc.property(candidate, between(2, 250), (node, rttMs) => {
+  const property = fc.property(candidate, between(3, 250), (node, rttMs) => {
     expect(cost({ ...node, isWarm: true })).toBeLessThan(cost({ ...node, isWarm: false }));
     expect(cost({ ...node, rttMs })).toBeLessThan(cost({ ...node, rttMs: 2 * rttMs }));
   });

@@ -19,11 +19,7 @@ function createCluster(loads: ByNode, linkRttsMs: ByNode = {}, seed = 1): Virtua
   const nodes = Object.keys(loads).map((name) => ({ name }));
   const cluster = createVirtualCluster({ nodes, linkRttsMs, seed });
   for (const [name, runnable] of Object.entries(loads)) setLoad(cluster, name, runnable);
-  cluster.run(5000);
-  // Start in a silence, so that no node counts as having just reported.
-  const { peers } = cluster.states.get('h1')!.roundTrips;
-  while ([...peers.values()].some(({ receivedMs }) => cluster.nowMs() - receivedMs <= 100))
-    cluster.run(1);
+  cluster.run(10_000);
   return cluster;
 }
 
@@ -72,12 +68,16 @@ describe.each([30, 120, 450])('a caller behind a link of %i ms', (rttMs) => {
     expect(countMissedProbes(cluster)).toBe(0);
   });
 
-  it('finds the least loaded of several busy nodes in one round trip', () => {
+  it('finds the least loaded of several busy nodes, and confirms it in a second round trip', () => {
     const cluster = createCluster({ h1: 9, h2: 6, h3: 7 }, link);
     // The last reports say otherwise.
     setLoad(cluster, 'h2', 8);
     const { node, elapsedMs } = place(cluster);
-    expect([node, elapsedMs, countMissedProbes(cluster)]).toEqual(['h3', rttMs, 0]);
+    expect([node, elapsedMs, countMissedProbes(cluster)]).toEqual([
+      'h3',
+      expect.closeTo(2 * rttMs, -1),
+      0,
+    ]);
     cluster.run(rttMs);
     const counts = ['h2', 'h3'].map((name) =>
       countLiveJobs(cluster.states.get(name)!.reservations),
@@ -102,18 +102,18 @@ describe.each([30, 120, 450])('a caller behind a link of %i ms', (rttMs) => {
     expect(place(cluster, { only: ['h2'], warmNodes: [] })).toEqual({ node: 'h2', elapsedMs: 0 });
   });
 
-  it('skips the round trip to a node that has just replied, but only until that node is full', () => {
-    const cluster = createCluster({ h1: 3, h2: 0 }, link);
+  it('skips the round trip to a node that has just replied, unless the job takes its last CPU', () => {
+    const cluster = createCluster({ h1: 4, h2: 0 }, link);
     const results = Array.from({ length: 4 }, () => place(cluster));
-    expect(results.map(({ node }) => node)).toEqual(['h2', 'h2', 'h2', 'h1']);
-    expect(results.map(({ elapsedMs }) => elapsedMs)).toEqual([rttMs, 0, 0, 0]);
+    expect(results.map(({ node }) => node)).toEqual(['h2', 'h2', 'h2', 'h2']);
+    expect(results.map(({ elapsedMs }) => elapsedMs)).toEqual([rttMs, 0, 0, rttMs]);
   });
 
   it('notices that a node has died since its last reply', () => {
     const cluster = createCluster({ h1: 3, h2: 0 }, link);
     expect(place(cluster).node).toBe('h2');
     cluster.kill('h2');
-    cluster.run(rttMs / 2 + 101);
+    cluster.run(rttMs + 101);
     expect(place(cluster).node).toBe('h1');
   });
 });
@@ -138,7 +138,6 @@ describe('one node behind a link of 450 ms', () => {
   it('delays only one placement if it has died', () => {
     const cluster = createCluster({ h1: 3, h2: 1, h3: 1, h4: 0 }, link);
     cluster.kill('h4');
-    cluster.run(400);
     expect(place(cluster).node).not.toBe('h4');
     expect(place(cluster).elapsedMs).toBe(0);
   });
