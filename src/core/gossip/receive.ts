@@ -116,9 +116,7 @@ function receiveIfNew(
   if (replayRefusal) return replayRefusal;
   const { sender } = packet;
   recordTimestamps(state.roundTrips, sender, packet, context.nowMs);
-  // One probe at a time, because the packets of a burst would wait for each other.
-  const isProbeDue = body.type === 'state' || body.type === 'reply';
-  if (isProbeDue && takeVerificationProbe(state.roundTrips, sender, context.nowMs))
+  if (takeVerificationProbe(state.roundTrips, packet, context.nowMs))
     sendPacket(context, sender, { type: 'probe', nonce: 0 });
   handlePacket(context, nodeIndex, packet);
   return undefined;

@@ -11,7 +11,7 @@
  *
  * @see RFC 9616, in which the Babel routing protocol measures RTTs in the same way.
  */
-import type { PacketTimestamps } from '../wire/packet.ts';
+import type { Packet, PacketTimestamps } from '../wire/packet.ts';
 import { TICK_MS } from './table.ts';
 
 /** What a daemon knows about the delay to its peers. */
@@ -108,16 +108,22 @@ export function recordTimestamps(
 }
 
 /**
- * Advances the verification of a peer's estimate, and returns whether to send it a probe now. Call
- * this for each STATE and REPLY, after `recordTimestamps`.
+ * Advances the verification of the estimate for a packet's sender, and returns whether to send it a
+ * probe now. Call this after `recordTimestamps`.
  */
-export function takeVerificationProbe({ peers }: RoundTrips, node: number, nowMs: number): boolean {
-  const peer = peers.get(node)!;
+export function takeVerificationProbe(
+  { peers }: RoundTrips,
+  { sender, body }: Packet,
+  nowMs: number,
+): boolean {
+  const peer = peers.get(sender)!;
   const rttMs = readMinimum(peer, nowMs) ?? 0;
   if (rttMs <= FAST_RTT_MS) {
     peer.verifiedMs = peer.probesLeft = 0;
     return false;
   }
+  // If two daemons answered each other's probes with probes, the packets would queue up.
+  if (body.type === 'probe' && peer.probesLeft > 0) return false;
   if (rttMs > VERIFIED_RISE * peer.verifiedMs) peer.probesLeft ||= VERIFICATION_PROBES;
   if (peer.probesLeft === 0) {
     peer.verifiedMs = Math.min(peer.verifiedMs, rttMs);

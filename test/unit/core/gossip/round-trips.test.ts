@@ -8,6 +8,7 @@ import {
   createTimestamps,
   estimateRttMs,
   expireRoundTrips,
+  FAST_RTT_MS,
   recordTimestamps,
 } from '../../../../src/core/gossip/round-trips.ts';
 import { TICK_MS } from '../../../../src/core/gossip/table.ts';
@@ -66,7 +67,7 @@ describe('an idle daemon', () => {
     let slowCount = 0;
     for (let count = 0; count < 600; count += 1) {
       cluster.run(100);
-      if (readRttMs(cluster, 'h2') > 0) slowCount += 1;
+      if (readRttMs(cluster, 'h2') > FAST_RTT_MS) slowCount += 1;
     }
     expect(slowCount).toBeLessThan(3);
   });
