@@ -310,6 +310,8 @@ enum {
 	DATA_BYTES_MAX = 1024 * 1024,
 	/* The largest message body: the data of a READ or WRITE, plus its headers and diffs (block-diff.h). */
 	MESSAGE_BYTES_LIMIT = DATA_BYTES_MAX + DATA_BYTES_MAX / 7 + 8192,
+	/* A larger directory is listed only if it is read or often searched. */
+	SMALL_LISTING_NAMES_MAX = 4096,
 	/* Larger directories are never listed. */
 	LISTING_NAMES_MAX = 65536,
 	/* A cache timeout that never expires in practice. The file server invalidates entries explicitly. */

@@ -6,9 +6,7 @@
 #include "mount.h"
 
 enum {
-	/* A single lookup does not justify listing a larger directory. */
-	FIRST_LOOKUP_NAMES_MAX = 4096,
-	/* Such a directory is requested again after this many lookups, and whenever their number has doubled. */
+	/* A large directory is requested again after this many lookups, and whenever their number has doubled. */
 	LARGE_DIRECTORY_MISSES = 64,
 	/* A listing is renewed once this many stale entries have been looked up, plus one for every 16 names. */
 	STALE_MISSES_MIN = 4,
@@ -42,7 +40,7 @@ static void record_miss(struct remote_fs *fs, const struct fuse_in_header *reque
 	unsigned count = ++listing->miss_count;
 	bool is_power_of_two = (count & (count - 1)) == 0;
 	if (!listing->is_complete && count == 1)
-		request_listing(fs, request, FIRST_LOOKUP_NAMES_MAX);
+		request_listing(fs, request, SMALL_LISTING_NAMES_MAX);
 	else if (listing->is_complete ? count == STALE_MISSES_MIN + listing->ordered_count / 16
 	                              : count >= LARGE_DIRECTORY_MISSES && is_power_of_two)
 		request_listing(fs, request, LISTING_NAMES_MAX);

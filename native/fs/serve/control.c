@@ -28,6 +28,8 @@
  *   ID sync                   respond once the remote kernel has processed all invalidations so far
  *   ID sync-point             the same, but respond without a round trip. A nonempty response is a number that a
  *                             command must wait for on the node (command-registry.h)
+ *   0 prefetch SOURCE PATH    send the node what it needs to open PATH on the `caller` or `system` mount (prefetch.c).
+ *                             This command gets no response
  *   ID release                close descriptors, so that filesystems can be unmounted. Sent when no command runs
  *   ID release all            the same if no process is left either. Refuse requests until the next `begin`
  *
@@ -38,6 +40,7 @@
  *   0 notice COMMAND TEXT     show TEXT to the command's user
  *   0 failure COMMAND TEXT    the same, and the command must not appear to have succeeded
  *   0 open-file COMMAND PATH  the command had PATH open for writing when it was fenced, or when this process exited
+ *   0 used COMMAND PATH       the command has needed this file, or this directory if PATH ends with a slash
  *   0 created COMMAND TYPE DEVICE INODE SIZE CTIME_NS HEX_PATH
  *                             an entry of a journal; TYPE is `d` for a directory, `r` for a renamed one, or `f`
  *   0 journal COMMAND TEXT    the end of a journal; TEXT is empty, or says why no rollback is possible
@@ -218,6 +221,8 @@ static void on_control_command(struct control *control, char *line)
 		              change_rule_by_name(server, arguments, name[0] == 'a') ? "" : "unknown rule");
 	} else if (strcmp(name, "mount") == 0) {
 		mount_on_node(control, id, arguments);
+	} else if (strcmp(name, "prefetch") == 0 && strchr(arguments, '/') != NULL) {
+		queue_prefetch(server, strchr(arguments, '/'), strncmp(arguments, "system ", 7) == 0);
 	} else if (strcmp(name, "watch-mounts") == 0) {
 		server->is_watching_mounts = true;
 		send_to_agent(id, "%s", "");

@@ -80,8 +80,8 @@ int begin_speculative_read(struct filesystem *fs, struct inode *inode)
 
 void record_read(struct filesystem *fs, struct inode *inode, uint32_t command)
 {
-	(void)command;
 	inode->is_read = true;
+	report_use(fs, inode, command);
 	record_program_use(fs, inode);
 }
 

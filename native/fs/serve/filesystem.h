@@ -11,7 +11,6 @@
 #include "inode-table.h"
 #include "server.h"
 
-struct command;
 struct task;
 
 /* Runs a task in the worker of `fs`, and then frees the task or passes it on. */
@@ -47,6 +46,9 @@ struct mailbox {
 	uint64_t first_queued_event;
 	/* True if `events` was full, and events were lost. */
 	bool has_dropped_events;
+	/* The paths to prefetch, and whether a task is working through them (prefetch.c). */
+	struct buffer prefetch_queue;
+	bool is_prefetching;
 	/* The number of the filesystem's inotify watches. */
 	size_t watch_count;
 	/* Whether the worker thread exists. It starts on demand, and exits when it has been idle for a while. */
@@ -146,6 +148,8 @@ struct filesystem {
 	int oldest_file_watch;
 	/* The number of dentries that triggers the next eviction. */
 	size_t dentry_threshold;
+	/* The total size of the files that have been prefetched since `prefetch_queue` was last empty. */
+	uint64_t prefetched_bytes;
 	/* The number of system calls that run in threads of their own (offload.c). */
 	unsigned offload_count;
 };
@@ -306,8 +310,8 @@ void revoke_listing(struct filesystem *fs, struct inode *directory);
 
 /* prefetch.c */
 
-/* Tells the agent that a command has needed an open directory's listing or an open file's content. */
-void report_use(const struct command *command, const struct inode *inode);
+/* Tells the agent that a command has needed an open directory's listing or an open file's content, once. */
+void report_use(struct filesystem *fs, struct inode *inode, uint32_t command);
 
 /* remote-changes.c */
 

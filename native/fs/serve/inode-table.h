@@ -99,6 +99,9 @@ struct inode {
 	uint64_t close_epoch;
 	/* The epoch in which the file server last opened the file. */
 	uint64_t open_epoch;
+	/* True once the file has been prefetched, and once its use has been reported to the agent (prefetch.c). */
+	bool is_prefetched;
+	bool is_use_reported;
 	/* True if the remote node created the file. */
 	bool is_created_remotely;
 	/* True once the file has been delegated, and the monotonic time of its CREATE, or 0 (delegation.c). */

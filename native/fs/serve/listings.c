@@ -53,7 +53,7 @@ static size_t count_path_components(const struct inode *inode)
 }
 
 /* Sends small subdirectories, breadth first, because a program that enters a directory tends to descend. */
-static void send_subtree(struct filesystem *fs, const struct command *command, struct inode *root)
+static void send_subtree(struct filesystem *fs, uint32_t command, struct inode *root)
 {
 	struct inode *queue[SUBTREE_NAMES_MAX + 1] = {root};
 	size_t queued_count = 1, names_left = SUBTREE_NAMES_MAX;
@@ -71,7 +71,7 @@ static void send_subtree(struct filesystem *fs, const struct command *command, s
 				names_left /= 2;
 				continue;
 			}
-			report_use(command, child);
+			report_use(fs, child, command);
 			names_left -= child->listing.count > 0 ? child->listing.count : 1;
 			queue[queued_count++] = child;
 		}
@@ -86,9 +86,9 @@ int do_list(struct filesystem *fs, struct request *request)
 	directory->is_in_directory_cache = true;
 	if (!send_listing(fs, directory, in->names_max) || !is_new)
 		return NO_RESPONSE;
-	report_use(request->command, directory);
+	report_use(fs, directory, request->command->id);
 	if (count_path_components(directory) >= SUBTREE_DEPTH_MIN)
-		send_subtree(fs, request->command, directory);
+		send_subtree(fs, request->command->id, directory);
 	return NO_RESPONSE;
 }
 

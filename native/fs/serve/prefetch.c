@@ -1,10 +1,127 @@
-/* Reports which files a command needs. */
-#include "commands.h"
-#include "filesystem.h"
+/*
+ * Prefetches what a command is expected to need, and reports what it has needed, from which the agent predicts its
+ * next run (src/agent/filesystem/prefetch-profiles.ts). The node gets only what it could have requested: the
+ * listings of a path's directories, and the hashes of a file.
+ */
+#include <stdio.h>
+#include <string.h>
 
-void report_use(const struct command *command, const struct inode *inode)
-{
+#include "request.h"
+
+enum {
+	/* The worker serves requests between slices of this many paths. */
+	SLICE_PATHS = 64,
+	/* Hashing reads the local disk, so a prediction that is wrong must not cost more than this. */
+	BUDGET_BYTES = 512 * 1024 * 1024,
+};
+
+/* An item in a filesystem's `prefetch_queue`. Only the used part of `path` is stored. */
+struct prefetch_item {
+	/* The nodeid of the mount below which `path` is resolved. */
+	uint64_t root;
+	uint32_t size;
+	bool is_system_mount;
+	/* Starts with a slash. */
 	char path[PATH_MAX];
-	if (command->is_running && !inode->is_created_remotely && inode_path(inode, path))
-		queue_agent_event("used", command->id, path);
+};
+
+static task_function run_slice;
+
+static void enqueue(struct filesystem *fs, uint64_t root, const char *path, bool is_system_mount)
+{
+	struct prefetch_item item = {.root = root, .is_system_mount = is_system_mount};
+	snprintf(item.path, sizeof item.path, "%s", path);
+	item.size = (uint32_t)(offsetof(struct prefetch_item, path) + strlen(item.path) + 1);
+	pthread_mutex_lock(&fs->server->lock);
+	bool was_idle = !fs->mailbox.is_prefetching;
+	fs->mailbox.is_prefetching = true;
+	buffer_append(&fs->mailbox.prefetch_queue, &item, item.size);
+	pthread_mutex_unlock(&fs->server->lock);
+	if (was_idle)
+		post_task(fs, create_task(fs->server, run_slice, "", 0));
+}
+
+void queue_prefetch(struct server *server, const char *path, bool is_system_mount)
+{
+	enqueue(find_filesystem(server, 0), ROOT_NODEID, path, is_system_mount);
+}
+
+static bool dequeue(struct filesystem *fs, struct prefetch_item *item)
+{
+	struct buffer *queue = &fs->mailbox.prefetch_queue;
+	pthread_mutex_lock(&fs->server->lock);
+	bool has_item = fs->mailbox.is_prefetching = buffer_length(queue) > 0;
+	if (has_item) {
+		memcpy(item, buffer_front(queue), offsetof(struct prefetch_item, path));
+		memcpy(item, buffer_front(queue), item->size);
+		buffer_consume(queue, item->size);
+	}
+	pthread_mutex_unlock(&fs->server->lock);
+	return has_item;
+}
+
+static void prefetch_file(struct filesystem *fs, struct inode *inode)
+{
+	uint64_t size = inode->cached_attributes.stx_size;
+	if (inode->is_read || inode->is_prefetched || size > BUDGET_BYTES - fs->prefetched_bytes)
+		return;
+	inode->is_prefetched = true;
+	fs->prefetched_bytes += size;
+	push_file(fs, inode, 0);
+}
+
+/* Walks along a path, and lists each directory on the way. The worker of a mounted filesystem walks the rest. */
+static void prefetch_path(struct filesystem *fs, const struct prefetch_item *item)
+{
+	char name[NAME_MAX + 1];
+	const char *rest = item->path;
+	struct inode *inode = get_inode(fs, item->root);
+	while (inode != NULL && S_ISDIR(inode->cached_attributes.stx_mode)) {
+		/* Commands reach even the system directories through the main mount's `/`. */
+		fs->is_system_mount = item->is_system_mount && inode->nodeid != ROOT_NODEID;
+		if (!is_listed(fs, inode) && !send_listing(fs, inode, SMALL_LISTING_NAMES_MAX) &&
+		    inode->children == NULL)
+			return;
+		size_t length = *rest == '/' ? strcspn(rest + 1, "/") : 0;
+		snprintf(name, sizeof name, "%.*s", (int)length, length == 0 ? "" : rest + 1);
+		const struct dentry *entry = dentry_find(&fs->inodes, inode, name);
+		if (entry == NULL)
+			return;
+		rest += 1 + length;
+		if (entry->mount != NULL && !entry->mount->is_automount && *rest == '/')
+			enqueue(entry->mount->fs, entry->mount->nodeid, rest, item->is_system_mount);
+		inode = entry->inode;
+	}
+	if (inode != NULL && *rest == '\0')
+		prefetch_file(fs, inode);
+}
+
+static void run_slice(struct filesystem *fs, struct task *task)
+{
+	struct prefetch_item item;
+	fs->needs_release = true;
+	handle_local_changes(fs);
+	for (int count = 0; count < SLICE_PATHS; count += 1) {
+		if (!dequeue(fs, &item)) {
+			fs->prefetched_bytes = 0;
+			free_task(fs->server, task);
+			return;
+		}
+		if (!fs->server->policy.is_suspended)
+			prefetch_path(fs, &item);
+	}
+	post_task(fs, create_task(fs->server, run_slice, "", 0));
+	free_task(fs->server, task);
+}
+
+void report_use(struct filesystem *fs, struct inode *inode, uint32_t command)
+{
+	char path[PATH_MAX + 1];
+	if (inode->is_use_reported || command == 0 || inode->is_created_remotely || open_inode(fs, inode) != 0 ||
+	    !inode_path(inode, path))
+		return;
+	inode->is_use_reported = true;
+	if (S_ISDIR(inode->cached_attributes.stx_mode) && inode->nodeid != ROOT_NODEID)
+		strcat(path, "/");
+	queue_agent_event("used", command, path);
 }

@@ -152,6 +152,11 @@ bool route_request(struct server *server, const uint8_t *bytes, size_t length);
 /* Passes a MESSAGE_PREFETCH_OPENED to the worker that owns the inode. */
 void route_prefetch_hit(struct server *server, const struct opened_file *opened);
 
+/* prefetch.c */
+
+/* Sends the node the listings along an absolute path, and the hashes of the file at its end, in the background. */
+void queue_prefetch(struct server *server, const char *path, bool is_system_mount);
+
 /* stand-in.c */
 
 /* Starts a stand-in for each blocked worker that has local changes. Returns when to call again, or NEVER. */

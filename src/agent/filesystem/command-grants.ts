@@ -12,6 +12,8 @@ import { relocations, type Rule, toRules } from './export-rules.ts';
 export interface CommandContext {
   /** The working directory, with symbolic links resolved. */
   readonly directory: string;
+  /** The program and its arguments. */
+  readonly argv: readonly Uint8Array[];
   /** The environment variables that name trees or protected files. */
   readonly variables: Readonly<Record<string, string>>;
   /** The directory of the command's program, if the command names it by a path. */
@@ -35,11 +37,11 @@ export function readCommandContext(command: Uint8Array, directory: string): Comm
     if (treeVariable.test(name) || otherVariable.test(name) || Object.hasOwn(relocations, name))
       variables[name] = entry.slice(name.length + 1);
   }
-  const words = all(commandTags.argument)
-    .slice(0, 4)
-    .map((each) => Buffer.from(each).toString());
+  const argv = all(commandTags.argument);
+  const words = argv.slice(0, 4).map((each) => Buffer.from(each).toString());
   return {
     directory,
+    argv,
     variables,
     programDirectory: words[0]?.includes('/') ? dirname(resolve(directory, words[0])) : undefined,
     isJupyter: words.some((each) => each.includes('jupyter')),

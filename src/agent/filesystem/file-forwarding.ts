@@ -29,6 +29,12 @@ import {
   type MountPlan,
   type MountOptions,
 } from './mount-plan.ts';
+import {
+  createPrefetcher,
+  createPrefetchProfiles,
+  type Prefetcher,
+  type PrefetchProfile,
+} from './prefetch-profiles.ts';
 import { createNamespaceUsers, type NamespaceUsers } from './namespace-users.ts';
 
 /** The agent's file forwarding sessions on all nodes. A session ends with its channel. */
@@ -77,6 +83,7 @@ const MOUNT_ROUND_TRIPS = 40;
 export function createFileForwarding(timeoutMs: number): FileForwarding {
   const sessionsByChannel = new Map<Channel, Map<string, Promise<Session>>>();
   let findRules: RuleFinder | undefined;
+  const findProfile = createPrefetchProfiles();
 
   function getSessions(channel: Channel): Map<string, Promise<Session>> {
     const existing = sessionsByChannel.get(channel);
@@ -121,11 +128,12 @@ export function createFileForwarding(timeoutMs: number): FileForwarding {
       findRules ??= createRuleFinder(options.home);
       const watchesMounts =
         options.hasJournal && listUnobservedDirectories(sharing, options).length > 0;
+      const profile = findProfile(options.context);
       const [session, rules] = await Promise.all([
         getOrStartSession({ ...options, watchesMounts }, channel),
         findRules(options.context, options.allowedPaths, sharing),
       ]);
-      return joinSession(session, sharing, options, rules);
+      return joinSession(session, sharing, options, { rules, profile });
     },
   };
 }
@@ -138,7 +146,7 @@ async function joinSession(
   session: Session,
   sharing: FilesystemSharing,
   options: ForwardingOptions,
-  rules: CommandRules,
+  { rules, profile }: { rules: CommandRules; profile: PrefetchProfile },
 ): Promise<CommandFiles> {
   const { listeners, runControlCommand } = session;
   const { directory, home } = options;
@@ -153,11 +161,7 @@ async function joinSession(
   });
   let hasBackgroundProcesses = false;
   let ending: Promise<void> | undefined;
-  let onEvent: ((event: FileEvent) => void) | undefined;
-  const fenceEvents: FileEvent[] = [];
-  listeners.set(commandId, (event) =>
-    isFenceEvent(event) ? fenceEvents.push(event) : onEvent?.(event),
-  );
+  const events = collectEvents(session, commandId);
   const fencer = createFencer(session, commandId, () => hasBackgroundProcesses);
 
   function end(): Promise<void> {
@@ -166,7 +170,7 @@ async function joinSession(
       runControlCommand(`end ${commandId}${hasBackgroundProcesses ? ' now' : ''}`),
       namespaceUser.release(),
     ])
-      .then(() => {})
+      .then(() => profile.record(events.usedPaths, options.context.argv))
       .finally(() => listeners.delete(commandId));
     return ending;
   }
@@ -176,6 +180,7 @@ async function joinSession(
     runControlCommand(
       `begin ${commandId} ${options.clientPid}${options.hasJournal ? ' journal' : ''}`,
     ).catch(() => {});
+    session.prefetch(profile, sharing, options);
     const plan = await session.applyMountPlan(sharing);
     needsExport = !isWithin(directory, home) && getMountSource(plan, directory) === 'caller';
     // The command must see all local changes that were made before it was invoked.
@@ -197,9 +202,9 @@ async function joinSession(
     hasLocalTimestamps: !isShared(sharing, directory),
     stopSignal: session.stopSignal,
     flushInvalidations: () => runControlCommand('sync'),
-    subscribe: (listener) => void (onEvent = listener),
+    subscribe: (listener) => void (events.onOther = listener),
     fence: (timeoutMs) =>
-      fencer.drain().then(() => awaitFence(fencer.send(), fenceEvents, timeoutMs)),
+      fencer.drain().then(() => awaitFence(fencer.send(), events.ofFence, timeoutMs)),
     retain() {
       hasBackgroundProcesses = true;
       return namespaceUser.retain();
@@ -210,6 +215,23 @@ async function joinSession(
     },
     close: end,
   };
+}
+
+/** A command's events, sorted by who needs them. */
+interface CommandEvents {
+  readonly usedPaths: string[];
+  readonly ofFence: FileEvent[];
+  onOther?: (event: FileEvent) => void;
+}
+
+function collectEvents({ listeners }: Session, commandId: number): CommandEvents {
+  const events: CommandEvents = { usedPaths: [], ofFence: [] };
+  listeners.set(commandId, (event) => {
+    if (event.kind === 'used') events.usedPaths.push(event.message);
+    else if (isFenceEvent(event)) events.ofFence.push(event);
+    else events.onOther?.(event);
+  });
+  return events;
 }
 
 /** One file server, and the mount namespace that it serves on a remote node. */
@@ -235,6 +257,7 @@ interface Session extends Pick<Channel, 'getRttMs'> {
    * and the rest is forwarded.
    */
   applyMountPlan(sharing: FilesystemSharing): Promise<MountPlan>;
+  readonly prefetch: Prefetcher;
 }
 
 async function startSession(
@@ -285,6 +308,7 @@ async function startSession(
     listeners: server.listeners,
     nextCommandId: () => (lastCommandId += 1),
     runControlCommand,
+    prefetch: createPrefetcher(server.post),
     async applyMountPlan(sharing) {
       if (applied?.sharing !== sharing) {
         const plan = planMounts(sharing, options);

@@ -13,10 +13,10 @@ export interface FileEvent {
   /**
    * A `failure` means that the command must not appear to have succeeded. An `open-file` is one that
    * the command had open for writing when it was lost or killed. `created` and `journal` make up
-   * its journal (`journal.ts`).
+   * its journal (`journal.ts`). `used` names a path for its prefetch profile.
    */
-  readonly kind: 'notice' | 'failure' | 'open-file' | 'created' | 'journal';
-  /** One line for the user, the path of the open file, or a line of the journal. */
+  readonly kind: 'notice' | 'failure' | 'open-file' | 'created' | 'journal' | 'used';
+  /** One line for the user, the path of a file, or a line of the journal. */
   readonly message: string;
 }
 
@@ -31,6 +31,8 @@ interface FileServer {
    * Rejects if the file server has exited.
    */
   send(command: string): Promise<string>;
+  /** Sends control commands that get no response. */
+  post(commands: readonly string[]): void;
   /** The functions that receive the events of each running command, by command ID. */
   readonly listeners: Map<number, (event: FileEvent) => void>;
   stop(): void;
@@ -83,6 +85,7 @@ export async function startFileServer(
       child.stdin.write(`${lastCommandId} ${command}\n`);
       return pending.add(lastCommandId);
     },
+    post: (commands) => void child.stdin.write(commands.map((each) => `0 ${each}\n`).join('')),
     listeners,
     stop: () => void child.stdin.destroy(),
     exited,

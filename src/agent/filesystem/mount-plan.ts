@@ -109,6 +109,20 @@ export function isCallerPath(
   );
 }
 
+/** Returns the mount through which a command reaches a forwarded path, or undefined for any other path. */
+export function findForwardedMount(
+  plan: MountPlan,
+  options: MountOptions,
+  path: string,
+): 'caller' | 'system' | undefined {
+  if (isNodeLocalPath(path) || getMountSource(plan, path) !== 'caller') return undefined;
+  const isWritable = [options.directory, options.home].some(
+    (each) => each !== '/' && isWithin(path, each),
+  );
+  if (isWritable || !systemPathPattern.test(path)) return 'caller';
+  return options.usesNodeSystem ? undefined : 'system';
+}
+
 /** Matches the paths in the directories of `native/fs/system-directories.h`. */
 const systemPathPattern =
   /^\/(?:bin|boot|etc|gnu|lib|lib32|lib64|libx32|nix|opt|sbin|snap|usr|var(?!\/tmp\/))\//;

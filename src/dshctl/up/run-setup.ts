@@ -89,7 +89,7 @@ const CHECK_STOPPED_SCRIPT = [
 /** What remains of each request after a reboot, which spares the persistent directory. */
 const fallbackScripts = {
   inspect: 'find_private_directory persistent && ls "$private/transports"',
-  stop: 'find_private_directory persistent && rm -rf "$private/files" "$private/history" "$private/transports" && rmdir "$private"',
+  stop: 'find_private_directory persistent && rm -rf "$private/files" "$private/history" "$private/profiles" "$private/transports" && rmdir "$private"',
 };
 
 /** Returns the source text of the setup program, preceded by the request that it must handle. */

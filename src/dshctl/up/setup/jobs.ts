@@ -21,11 +21,11 @@ export function listTransports(): readonly string[] {
   return directory === undefined ? [] : listNames(`${directory}/transports`);
 }
 
-/** Removes the file cache, the runtime history and the records of transports, but not the job logs. */
+/** Removes everything in the persistent directory except the job logs. */
 export function removePersistentFiles(): void {
   const directory = findPersistentDirectory();
   if (directory === undefined) return;
-  for (const name of ['files', 'history', 'transports'])
+  for (const name of ['files', 'history', 'profiles', 'transports'])
     rmSync(`${directory}/${name}`, { recursive: true, force: true });
   if (readdirSync(directory).length === 0) rmdirSync(directory);
 }

@@ -19,6 +19,7 @@ beforeEach(() => {
   const mountState = {};
   const defaults = {
     variables: {},
+    argv: [],
     programDirectory: '',
     isJupyter: false,
     hasPrivateUmask: false,

@@ -1,0 +1,70 @@
+/**
+ * Tests that a node which holds a directory's listing still sees every change. Each script first
+ * looks up one name, which fetches the listing, and then changes names that the node has never used.
+ */
+import { describe } from 'vitest';
+import type { Scenario, ScenarioLab } from '../../../fixtures/scenario-lab.ts';
+
+/** Defines the tests. */
+export default function testDirectoryCache(lab: ScenarioLab): void {
+  lab.compare(scenarios);
+  describe('in a system directory', () => {
+    lab.compare([localChanges], { parent: '/opt' });
+  });
+}
+
+const localChanges: Scenario = {
+  title: 'local changes to listed names are visible, whether or not they were looked up',
+  script: `q=$PWD; cd; echo 1 | tee $q/grown $q/removed $q/moved >$q/replaced; ln -s a $q/link
+    $on test -e $q/missed
+    (cd $q; echo 2 >>grown; rm removed; touch missed new; mv moved replaced; ln -sfn b link)
+    $on sh -c "stat -c %s $q/grown $q/missed $q/new; readlink $q/link
+      test -e $q/removed || test -e $q/moved || ls $q"`,
+  expected: '4\n0\n0\nb\ngrown\nlink\nmissed\nnew\nreplaced\n',
+};
+
+const scenarios: readonly Scenario[] = [
+  localChanges,
+  {
+    title: 'a change through a hard link in an unused directory is visible',
+    script: `elsewhere=$(mktemp -d ~/XXXXXX); echo 1 >f; $on test -e missed
+      ln f $elsewhere/g; echo 2 >>$elsewhere/g; $on stat -c '%s %h' f`,
+    expected: '4 2\n',
+  },
+  {
+    title: 'a missing name appears after so many changes that the listing is revoked',
+    script: `$on test -e missed; touch $(seq 1500); touch missed; $on sh -c 'ls missed 1500; ls | wc -l'`,
+    expected: '1500\nmissed\n1501\n',
+  },
+  {
+    title: 'a listed subdirectory can be renamed and changed before its first use',
+    script: `mkdir -p a/b/c; echo 1 >a/b/c/f; $on test -e a/missed
+      mv a z; rm z/b/c/f; echo 2 >z/b/c/g; $on sh -c 'test -e z/b/c/f || cat z/b/c/g'`,
+    expected: '2\n',
+  },
+  {
+    title: 'the names that a command creates, renames and removes agree with its listing',
+    script: `touch old; $on sh -c 'test -e new; mkdir d; mv old d/new; ln d/new new; mv new d/new 2>&-
+      rm d/new; ls . d; test -e old || test -e d/new || echo gone'`,
+    expected: '.:\nd\nnew\n\nd:\ngone\n',
+  },
+  {
+    title: 'a missing name gives the same error as locally',
+    script: `mkdir closed; chmod 444 closed; $on sh -c 'ls closed; test -e missed'
+      for name in closed/missed $(printf %0256d 0); do $on stat $name 2>&1 | sed 's/.*: //'; done`,
+    expected: 'Permission denied\nFile name too long\n',
+  },
+  {
+    title: 'a directory that is too large for its first lookup is still searched correctly',
+    script: `touch $(seq 5000); $on sh -c 'for i in $(seq 4901 5100); do test -e $i && echo; done | wc -l'
+      touch 5100; rm 1; $on sh -c 'test -e 1 || ls 5100'`,
+    expected: '100\n5100\n',
+  },
+  {
+    title: 'a local process and a remote one can race to create the same files',
+    script: `fill='until [ -e go ]; do :; done; for i in $(seq 300); do echo >>$i || exit; done'
+      $on sh -c "touch ready; $fill" & wait_for test -e ready; touch go; sh -c "$fill"; wait $!
+      cat [0-9]* | wc -l`,
+    expected: '600\n',
+  },
+];
