@@ -86,7 +86,9 @@ static void set_state(struct remote_fs *fs, uint64_t system_bit, struct cached_e
 {
 	if (entry->state == ENTRY_READY) {
 		map_put(&fs->directories.ready_entries, entry->listed->lookup.nodeid | system_bit, NULL);
-		send_forget(fs, entry->listed->lookup.nodeid);
+		/* The root of a mount has no lookup count. */
+		if (!is_mount_point(&entry->listed->lookup))
+			send_forget(fs, entry->listed->lookup.nodeid);
 	}
 	entry->state = state;
 }
