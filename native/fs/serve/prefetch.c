@@ -117,8 +117,8 @@ static void run_slice(struct filesystem *fs, struct task *task)
 void report_use(struct filesystem *fs, struct inode *inode, uint32_t command)
 {
 	char path[PATH_MAX + 1];
-	if (inode->is_use_reported || command == 0 || inode->is_created_remotely || open_inode(fs, inode) != 0 ||
-	    !inode_path(inode, path))
+	if (inode->is_use_reported || command == 0 || inode->is_created_remotely ||
+	    open_inode(fs, inode) != 0 || !inode_path(inode, path))
 		return;
 	inode->is_use_reported = true;
 	if (S_ISDIR(inode->cached_attributes.stx_mode) && inode->nodeid != ROOT_NODEID)
