@@ -6,7 +6,7 @@ import type { OutageLab } from '../../../fixtures/outage-lab.ts';
 /** Defines the tests. */
 export default function defineTests(lab: OutageLab): void {
   /** The node's kernel can run this command entirely from its caches. */
-  const command = 'dsh -H h2 /usr/bin/stat -c %s file </dev/null';
+  const command = 'LC_ALL=C dsh -H h2 /usr/bin/stat -c %s file </dev/null';
   const findProcesses = (pattern: RegExp) =>
     lab.listProcesses('h2').filter(({ commandLine }) => pattern.test(commandLine));
   const signalMount = (signal: NodeJS.Signals): void =>
@@ -20,7 +20,7 @@ export default function defineTests(lab: OutageLab): void {
     signalMount('SIGSTOP');
     const result = lab.run(`echo newer >file; ${command}`);
     await lab.check('wait_for grep -q newer file');
-    expect(await lab.run(`timeout 2 ${command}`)).toMatchObject({ status: 124, stdout: '' });
+    expect(await lab.run(`timeout 2 env ${command}`)).toMatchObject({ status: 124, stdout: '' });
     signalMount(signal);
     expect(await result).toMatchObject(expected);
   });
