@@ -1,11 +1,11 @@
 /**
  * Decides whether a transport's ssh compresses. That pays up to about 100 Mbit/s, and limits the
- * rate beyond. A link's rate is unknown at first, so ssh compresses on any link with a high
- * round-trip time, until that link has proved to be fast.
+ * rate beyond, or sooner on a busy CPU. A link's rate is unknown at first, so ssh compresses on any
+ * link with a high round-trip time. It stops if the link proves to be fast, and pauses during bulk
+ * transfers that it cannot shrink.
  */
 import { execFile } from 'node:child_process';
 import { basename, resolve } from 'node:path';
-import { FAST_RTT_MS } from '../../core/gossip/round-trips.ts';
 import { readText } from '../../system/read-files.ts';
 import { readUser } from '../../system/user.ts';
 import type { SshTarget } from './ssh.ts';
@@ -15,45 +15,56 @@ export interface CompressionPolicy {
   /** Resolves with the target for the next login: `target` itself, or a copy that compresses. */
   apply(target: SshTarget): Promise<SshTarget>;
   /**
-   * Measures the traffic of a compressing ssh since the previous call. Returns true once, if the
-   * link is fast. Later logins then do not compress.
+   * Measures the traffic since the previous call. Returns true if a new login should replace this
+   * ssh, to turn compression on or off.
    */
-  detectFastLink(sshPid: number): boolean;
+  review(sshPid: number): boolean;
 }
 
-/** More than a link of 100 Mbit/s carries, and less than zlib manages on one core. */
+/** Totals of both directions. */
+interface Traffic {
+  readonly sshPid: number;
+  readonly timeMs: number;
+  readonly payloadBytes: number;
+  readonly wireBytes: number;
+}
+
+/** Between a loaded LAN and Wi-Fi. */
+const SLOW_RTT_MS = 3;
+/** More than a link of 100 Mbit/s carries. */
 const FAST_BYTES_PER_MS = 16_000;
+/** zlib keeps up with lower rates even on a fraction of a CPU. */
+const BULK_BYTES_PER_MS = 3500;
+const USEFUL_RATIO_MIN = 1.3;
+const PAUSE_MS = 60_000;
 const CONFIG_TIMEOUT_MS = 2000;
 
 /** Creates the policy for the transport whose local end is `localEndPid`. */
 export function createCompressionPolicy(localEndPid: number): CompressionPolicy {
   let isAllowed: Promise<boolean> | undefined;
-  let isCompressing = false;
-  let isLinkFast = false;
-  let previous: { sshPid: number; bytes: number; timeMs: number } | undefined;
+  let state: 'off' | 'on' | 'paused' = 'off';
+  let pauseEndMs = 0;
+  let previous: Traffic | undefined;
+  const isPauseDue = (): boolean => performance.now() < pauseEndMs;
   return {
     async apply(target) {
       const [program = 'ssh', ...options] = target.remoteShell;
       const isSsh = basename(program) === 'ssh' && !target.destination.startsWith('slurm:');
-      isCompressing =
+      const isSuitable =
         isSsh &&
-        !isLinkFast &&
-        (target.rttMs ?? 0) > FAST_RTT_MS &&
+        (target.rttMs ?? 0) > SLOW_RTT_MS &&
         (await (isAllowed ??= allowsCompression(program, options, target).catch(() => false)));
-      return isCompressing
-        ? { ...target, remoteShell: [program, ...options, '-oCompression=yes'] }
-        : target;
+      state = !isSuitable ? 'off' : isPauseDue() ? 'paused' : 'on';
+      if (state !== 'on') return target;
+      return { ...target, remoteShell: [program, ...options, '-oCompression=yes'] };
     },
-    detectFastLink(sshPid) {
-      if (!isCompressing || isLinkFast) return false;
-      // ssh reads or writes each byte once on either side, and the local end does both on one side.
-      const bytes = countIoBytes(sshPid) - countIoBytes(localEndPid) / 2;
-      const timeMs = performance.now();
-      isLinkFast =
-        previous?.sshPid === sshPid &&
-        bytes - previous.bytes > FAST_BYTES_PER_MS * (timeMs - previous.timeMs);
-      previous = { sshPid, bytes, timeMs };
-      return isLinkFast;
+    review(sshPid) {
+      if (state === 'off') return false;
+      const traffic = readTraffic(sshPid, localEndPid);
+      if (previous?.sshPid === sshPid)
+        pauseEndMs = Math.max(pauseEndMs, choosePauseEndMs(previous, traffic));
+      previous = traffic;
+      return isPauseDue() !== (state === 'paused');
     },
   };
 }
@@ -85,6 +96,21 @@ function listConfigFiles(options: readonly string[]): readonly string[] {
   const index = options.findLastIndex((option) => option.startsWith('-F'));
   if (index < 0) return [`${readUser().home}/.ssh/config`, '/etc/ssh/ssh_config'];
   return [resolve(options[index]!.slice(2) || (options[index + 1] ?? ''))];
+}
+
+/** Each of the two processes reads or writes every byte twice, and only ssh's outer side is compressed. */
+function readTraffic(sshPid: number, localEndPid: number): Traffic {
+  const payloadBytes = countIoBytes(localEndPid) / 2;
+  const wireBytes = countIoBytes(sshPid) - payloadBytes;
+  return { sshPid, timeMs: performance.now(), payloadBytes, wireBytes };
+}
+
+function choosePauseEndMs(before: Traffic, after: Traffic): number {
+  const wireBytes = after.wireBytes - before.wireBytes;
+  const wireBytesPerMs = wireBytes / (after.timeMs - before.timeMs);
+  if (wireBytesPerMs > FAST_BYTES_PER_MS) return Infinity;
+  const isIncompressible = after.payloadBytes - before.payloadBytes < USEFUL_RATIO_MIN * wireBytes;
+  return isIncompressible && wireBytesPerMs > BULK_BYTES_PER_MS ? after.timeMs + PAUSE_MS : 0;
 }
 
 /** Returns how many bytes a process has read and written, or NaN if that is unknown. */

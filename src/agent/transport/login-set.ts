@@ -15,7 +15,7 @@ export interface Reconnector {
   reconnect(): void;
   /** Logs in again at once, for a new command. Resolves with the failure, if there is one. */
   resume(): Promise<LoginExit | undefined>;
-  /** Replaces an ssh whose compression limits a fast link. Call it regularly while commands run. */
+  /** Replaces ssh if its compression no longer suits the traffic. Call it regularly while commands run. */
   reviewCompression(): void;
   /** Records that the outage is over, so that the next one starts without backoff. */
   resetBackoff(): void;
@@ -96,7 +96,7 @@ export function createLoginSet(
     },
     resume: () => logIn('resume', true),
     reviewCompression() {
-      if (current && compression.detectFastLink(current.pid)) void logIn('resume');
+      if (current && compression.review(current.pid)) void logIn('resume');
     },
     resetBackoff() {
       rejectionCount = 0;

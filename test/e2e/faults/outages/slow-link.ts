@@ -18,13 +18,28 @@ export default function defineTests(lab: OutageLab): void {
   });
 
   test('files cross a slow link compressed, from the first login on', async () => {
-    await lab.host('h1').setLink('wifi');
-    await expect.poll(readRttMs, { timeout: 60_000, interval: 500 }).toBeGreaterThan(4);
+    await slowDownLink();
     const before = lab.host('h2').countLinkBytes().down;
     await lab.check(`yes $(seq 1000) | cat -n | head -c 5M >text
       test "$(dsh -H h2 cksum text)" = "$(cksum text)"`);
     expect(lab.host('h2').countLinkBytes().down - before).toBeLessThan(2e6);
   });
+
+  test('a bulk transfer of random data continues without compression', {
+    tags: ['full-suite'],
+  }, async () => {
+    await slowDownLink();
+    const result = lab.check(`dsh -H h2 sh -c 'head -c 100M /dev/urandom | tee data | cksum'`);
+    const listLogins = (): string[] =>
+      lab.listLeftovers('h1').filter((commandLine) => commandLine.startsWith('ssh '));
+    expect(await result).toBe(await lab.check('cksum <data'));
+    expect(listLogins()).toEqual([expect.stringMatching(/^(?!.*Compression).*transport resume/s)]);
+  });
+
+  async function slowDownLink(): Promise<void> {
+    await lab.host('h1').setLink('wifi');
+    await expect.poll(readRttMs, { timeout: 60_000, interval: 500 }).toBeGreaterThan(4);
+  }
 
   async function readRttMs(): Promise<number | undefined> {
     const { nodes }: { nodes: NodeStatus[] } = JSON.parse(await lab.check('dshctl status --json'));

@@ -5,6 +5,13 @@ import { createCompressionPolicy } from '../../../../src/agent/transport/compres
 import type { SshTarget } from '../../../../src/agent/transport/ssh.ts';
 import { createTemporaryDirectory } from '../../../fixtures/temporary-directory.ts';
 
+const [LOCAL_END_PID, SSH_PID] = [0, 1];
+const ioMegabytes = vi.hoisted(() => [0, 0]);
+vi.mock(import('../../../../src/system/read-files.ts'), () => ({
+  readText: (path: string) =>
+    `rchar: ${ioMegabytes[Number(path.split('/')[2])]! * 1e6}\nwchar: 0\n`,
+}));
+
 const directory = createTemporaryDirectory();
 afterEach(() => void vi.useRealTimers());
 
@@ -22,22 +29,39 @@ describe('compression', { tags: ['openssh-client'] }, () => {
     ['is off if an option says so', {}, ['-o', 'Compression=no'], false],
     ['is off for another remote shell', { remoteShell: ['rsh'] }, [], false],
   ])('%s', async ([, overrides, options, isExpected]) => {
-    const target = await createCompressionPolicy(1).apply(createTarget(overrides, ...options));
+    const target = await createCompressionPolicy(LOCAL_END_PID).apply(
+      createTarget(overrides, ...options),
+    );
     expect(target.remoteShell.includes('-oCompression=yes')).toBe(isExpected);
   });
 
-  test('ends when the link has carried more than 100 Mbit/s', async () => {
-    // This process plays both parts, so half of what it writes counts as traffic on the link.
-    const policy = createCompressionPolicy(process.pid);
-    const target = createTarget({});
-    await policy.apply(target);
+  /** Returns a function that simulates traffic, and tells whether ssh then compresses. */
+  async function startTraffic() {
+    const policy = createCompressionPolicy(LOCAL_END_PID);
+    let target = await policy.apply(createTarget({}));
     vi.useFakeTimers();
-    const results = [0, 12, 20, 20].map((megabytes) => {
-      writeFileSync('/dev/null', Buffer.alloc(2 * megabytes * 1e6));
-      vi.advanceTimersByTime(1000);
-      return policy.detectFastLink(process.pid);
-    });
-    expect(results).toEqual([false, false, true, false]);
-    expect(await policy.apply(target)).toBe(target);
+    policy.review(SSH_PID);
+    return async (seconds: number, payloadMegabytes: number, wireMegabytes: number) => {
+      ioMegabytes[LOCAL_END_PID]! += 2 * payloadMegabytes;
+      ioMegabytes[SSH_PID]! += payloadMegabytes + wireMegabytes;
+      vi.advanceTimersByTime(seconds * 1000);
+      if (policy.review(SSH_PID)) target = await policy.apply(createTarget({}));
+      return target.remoteShell.includes('-oCompression=yes');
+    };
+  }
+
+  test('pauses during a bulk transfer that it cannot shrink', async () => {
+    const transfer = await startTraffic();
+    expect(await transfer(1, 2, 2), 'a slow link').toBe(true);
+    expect(await transfer(1, 40, 12), 'text').toBe(true);
+    expect(await transfer(1, 6, 6)).toBe(false);
+    expect(await transfer(100, 1200, 1200)).toBe(false);
+    expect(await transfer(100, 0, 0)).toBe(true);
+  });
+
+  test('ends when the link has carried more than 100 Mbit/s', async () => {
+    const transfer = await startTraffic();
+    expect(await transfer(1, 40, 20)).toBe(false);
+    expect(await transfer(1000, 0, 0)).toBe(false);
   });
 });
