@@ -48,8 +48,8 @@ struct fetch_in {
 enum blocks_flag {
 	/* The node has not asked for the file, and must send MESSAGE_PREFETCH_OPENED when a process reads it. */
 	BLOCKS_PUSHED = 1 << 0,
-	/* The content follows, so the node need not ask for it. */
-	BLOCKS_WITH_CONTENT = 1 << 1,
+	/* The file is likely to be read, so the node should ask for what it lacks of it now. */
+	BLOCKS_LIKELY = 1 << 1,
 	/* The file is expected to be read through a system mount (SYSTEM_MOUNT_BIT). */
 	BLOCKS_ON_SYSTEM_MOUNT = 1 << 2,
 };

@@ -56,8 +56,7 @@ static bool is_response(struct message header, const uint8_t *body)
 {
 	struct fuse_out_header response;
 	memcpy(&response, body, sizeof response);
-	return header.length >= sizeof response && response.error <= 0 &&
-	       (response.len == header.length || header.type == MESSAGE_NOT_MODIFIED);
+	return header.length >= sizeof response && response.error <= 0 && response.len == header.length;
 }
 
 static void log_message(const struct stream *stream)

@@ -8,8 +8,6 @@
 enum {
 	/* The hashes that a READ asks for. They cover most libraries, and take the file server 2 ms. */
 	WINDOW_BLOCKS = 16,
-	/* A file up to this size is hashed entirely if it is read out of order, as a program is. */
-	WHOLE_FILE_BLOCKS_MAX = 512,
 	/* Without any outcome to go by, the content of a file up to this size is requested with its hashes. */
 	GUESSED_BYTES_MAX = 2 * BLOCK_BYTES,
 	/* The missing blocks of a pushed file up to this size are requested at once. */
@@ -20,6 +18,7 @@ enum {
 	/* The limit is twice what a link of 1 Gbit/s carries in 30 ms. */
 	CONTENT_AHEAD_FACTOR = 2,
 	CONTENT_AHEAD_MAX = 64,
+	CONTENT_AHEAD_REDUCED = 8,
 };
 
 static uint64_t smaller(uint64_t one, uint64_t other)
@@ -73,14 +72,23 @@ static void start_fetch(struct remote_fs *fs, struct manifest *manifest, struct 
 	wire_send(&fs->wire, MESSAGE_REQUEST, &header, sizeof header, &in, sizeof in);
 }
 
+static bool is_unrequested(const struct manifest *manifest, uint64_t index)
+{
+	return find_block(manifest, index) == NULL && !is_being_fetched(manifest, index);
+}
+
+/* Requests the hashes that are still unknown, from `first` up to `end`. */
 static void fetch_hashes(struct remote_fs *fs, struct manifest *manifest, struct reader reader,
                          uint64_t first, uint64_t end)
 {
-	while (first < end && (find_block(manifest, first) != NULL || is_being_fetched(manifest, first)))
-		first += 1;
-	if (first < end)
-		start_fetch(fs, manifest, reader,
-		            (struct fetch_in){first, (uint32_t)(end - first), 0, 0, FETCH_AHEAD});
+	for (uint64_t index = first; index <= end; index += 1) {
+		if (index < end && is_unrequested(manifest, index))
+			continue;
+		if (first < index)
+			start_fetch(fs, manifest, reader,
+			            (struct fetch_in){first, (uint32_t)(index - first), 0, 0, FETCH_AHEAD});
+		first = index + 1;
+	}
 }
 
 /* Requests the blocks that the node lacks, from `first` up to `end` or an unknown hash. Returns where it stopped. */
@@ -113,28 +121,40 @@ static uint64_t guess_file_bytes_max(struct remote_fs *fs, const struct manifest
 	return outcome == OUTCOME_MISS ? UINT64_MAX : 0;
 }
 
-void fetch_on_demand(struct remote_fs *fs, struct manifest *manifest, struct reader reader, uint64_t first,
-                     uint64_t end)
+/* Requests unknown hashes, and the content up to `end` too if the node probably lacks it. */
+static void fetch_window(struct remote_fs *fs, struct manifest *manifest, struct reader reader,
+                         uint64_t first, uint64_t end)
 {
-	if (find_block(manifest, first) != NULL) {
-		fetch_content(fs, manifest, reader, first, end, 0);
-		return;
-	}
 	uint64_t file_bytes_max = guess_file_bytes_max(fs, manifest, reader);
 	uint64_t block_count = count_file_blocks(manifest->file_bytes);
-	bool is_first_fetch = manifest->blocks == NULL, expects_hits = file_bytes_max != UINT64_MAX;
-	bool is_whole = !is_first_fetch && expects_hits && block_count <= WHOLE_FILE_BLOCKS_MAX;
-	uint64_t hashed_end = is_whole                         ? block_count
-	                      : is_first_fetch || expects_hits ? first + WINDOW_BLOCKS
-	                                                       : end;
+	bool is_first = manifest->blocks == NULL, expects_hits = file_bytes_max != UINT64_MAX;
+	bool is_whole = !is_first && expects_hits &&
+	                block_count <= smaller(++manifest->pattern.window_count * WHOLE_FILE_BLOCKS,
+	                                       FETCH_BLOCKS_MAX);
+	uint64_t limit = is_whole ? block_count : first + (is_first || expects_hits ? WINDOW_BLOCKS : 0);
+	uint64_t hashed_end = end;
+	while (hashed_end < limit && is_unrequested(manifest, hashed_end))
+		hashed_end += 1;
 	/* A file that is small enough for a guess is requested entirely. */
-	if (is_first_fetch && file_bytes_max == GUESSED_BYTES_MAX)
+	if (is_first && file_bytes_max == GUESSED_BYTES_MAX)
 		end = larger(end, GUESSED_BYTES_MAX / BLOCK_BYTES);
 	start_fetch(fs, manifest, reader,
 	            (struct fetch_in){first, (uint32_t)(hashed_end - first), (uint32_t)(end - first),
 	                              file_bytes_max, 0});
 	if (is_whole)
-		fetch_hashes(fs, manifest, reader, 0, first);
+		fetch_hashes(fs, manifest, reader, 0, block_count);
+}
+
+void fetch_on_demand(struct remote_fs *fs, struct manifest *manifest, struct reader reader, uint64_t first,
+                     uint64_t end)
+{
+	struct access_pattern *pattern = &manifest->pattern;
+	pattern->has_lost_block |=
+		pattern->run_bytes > CONTENT_AHEAD_REDUCED * BLOCK_BYTES && first < pattern->streamed_end;
+	if (find_block(manifest, first) == NULL)
+		fetch_window(fs, manifest, reader, first, end);
+	else
+		fetch_content(fs, manifest, reader, first, end, 0);
 }
 
 void fetch_ahead(struct remote_fs *fs, struct manifest *manifest, struct reader reader)
@@ -142,19 +162,17 @@ void fetch_ahead(struct remote_fs *fs, struct manifest *manifest, struct reader 
 	struct access_pattern *pattern = &manifest->pattern;
 	if (manifest->blocks == NULL || manifest->bypass_count > 0 || pattern->run_bytes < BLOCK_BYTES)
 		return;
-	uint64_t position = pattern->next_offset / BLOCK_BYTES,
-		 count = count_file_blocks(manifest->file_bytes);
+	uint64_t position = count_file_blocks(pattern->next_offset);
 	uint64_t ahead = smaller(HASHES_AHEAD_FACTOR * pattern->run_bytes / BLOCK_BYTES, HASHES_AHEAD_MAX);
 	/* The windows are refilled in batches, so that there are few requests. */
 	pattern->hashed_end = larger(pattern->hashed_end, position);
-	while (pattern->hashed_end < position + ahead / 3 &&
-	       find_block(manifest, pattern->hashed_end) != NULL)
+	while (pattern->hashed_end < position + ahead / 3 && !is_unrequested(manifest, pattern->hashed_end))
 		pattern->hashed_end += 1;
-	if (pattern->hashed_end < smaller(position + ahead / 3, count)) {
-		fetch_hashes(fs, manifest, reader, pattern->hashed_end, smaller(position + ahead, count));
-		pattern->hashed_end = position + ahead;
-	}
-	ahead = smaller(CONTENT_AHEAD_FACTOR * pattern->run_bytes / BLOCK_BYTES, CONTENT_AHEAD_MAX);
+	if (pattern->hashed_end < position + ahead / 3)
+		fetch_hashes(fs, manifest, reader, pattern->hashed_end,
+		             smaller(position + ahead, count_file_blocks(manifest->file_bytes)));
+	ahead = smaller(CONTENT_AHEAD_FACTOR * pattern->run_bytes / BLOCK_BYTES,
+	                pattern->has_lost_block ? CONTENT_AHEAD_REDUCED : CONTENT_AHEAD_MAX);
 	if (pattern->streamed_end <= position + ahead - ahead / 4)
 		pattern->streamed_end =
 			fetch_content(fs, manifest, reader, larger(pattern->streamed_end, position),

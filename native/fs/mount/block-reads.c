@@ -70,7 +70,11 @@ static bool is_worth_fetching(const struct remote_fs *fs, struct manifest *manif
 {
 	uint64_t block_count =
 		manifest->blocks == NULL ? ASSUMED_BLOCK_COUNT : count_file_blocks(manifest->file_bytes);
-	return in->size >= LARGE_READ_BYTES || (in->offset == 0 && !has_twin(&fs->twins, manifest->nodeid)) ||
+	if (in->size >= LARGE_READ_BYTES || manifest->pattern.run_bytes >= SEQUENCE_SLACK_BYTES)
+		return true;
+	/* If the node has the blocks, only their hashes travel. A file with a twin is likely to change, though. */
+	bool is_cheap = manifest->outcome == OUTCOME_HIT && block_count <= WHOLE_FILE_BLOCKS;
+	return ((in->offset == 0 || is_cheap) && !has_twin(&fs->twins, manifest->nodeid)) ||
 	       ++manifest->pattern.scattered_count >= block_count;
 }
 
@@ -106,7 +110,7 @@ static void record_access(struct access_pattern *pattern, const struct fuse_read
 {
 	if (in->offset > pattern->next_offset + SEQUENCE_SLACK_BYTES ||
 	    in->offset + SEQUENCE_SLACK_BYTES < pattern->next_offset)
-		*pattern = (struct access_pattern){.scattered_count = pattern->scattered_count};
+		pattern->run_bytes = pattern->hashed_end = pattern->streamed_end = 0;
 	else if (in->offset + in->size > pattern->next_offset)
 		pattern->run_bytes += in->size;
 	pattern->next_offset = in->offset + in->size;
@@ -164,11 +168,9 @@ bool receive_blocks(struct remote_fs *fs, const struct message *message, const s
 		add_block(fs, manifest, body);
 	else
 		add_hashes(fs, manifest, body);
-	if (body->flags & BLOCKS_PUSHED && !(body->flags & BLOCKS_WITH_CONTENT))
-		fetch_pushed_file(fs, manifest,
-		                  (struct reader){body->command, body->flags & BLOCKS_ON_SYSTEM_MOUNT
-		                                                         ? SYSTEM_MOUNT_BIT
-		                                                         : 0});
+	uint64_t system_bit = body->flags & BLOCKS_ON_SYSTEM_MOUNT ? SYSTEM_MOUNT_BIT : 0;
+	if (body->flags & BLOCKS_LIKELY)
+		fetch_pushed_file(fs, manifest, (struct reader){body->command, system_bit});
 	retry_waiting_reads(fs, manifest);
 	return true;
 }

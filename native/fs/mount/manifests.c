@@ -1,12 +1,18 @@
 /* Keeps the manifests current, and holds in memory the blocks that the kernel is about to read. */
 #include <fcntl.h>
+#include <malloc.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "clock.h"
 #include "memory.h"
 #include "mount.h"
 
-enum { BUFFER_BYTES_MAX = 48 * 1024 * 1024 };
+enum {
+	BUFFER_BYTES_MAX = 48 * 1024 * 1024,
+	/* A mount lasts for hours, and the blocks of a program are rarely read entirely. */
+	BUFFER_IDLE_MS = 60 * 1000,
+};
 
 struct manifest *get_manifest(struct manifests *manifests, uint64_t nodeid)
 {
@@ -41,6 +47,7 @@ static uint8_t *add_buffer(struct manifests *manifests, struct block *block, siz
 	*(buffer->older == NULL ? &manifests->oldest_buffer : &buffer->older->newer) = buffer;
 	manifests->newest_buffer = buffer;
 	manifests->buffer_bytes += sizeof *buffer + length;
+	manifests->buffer_expiry_ms = now_ms() + BUFFER_IDLE_MS;
 	return buffer->bytes;
 }
 
@@ -119,6 +126,19 @@ void record_served_bytes(struct manifests *manifests, struct block *block, size_
 {
 	if (block->buffer != NULL && (block->buffer->served_bytes += length) >= block->buffer->length)
 		free_buffer(manifests, block);
+}
+
+int expire_buffers(struct manifests *manifests)
+{
+	int timeout_ms = manifests->oldest_buffer == NULL ? -1 : ms_until(manifests->buffer_expiry_ms);
+	if (timeout_ms != 0)
+		return timeout_ms;
+	while (manifests->oldest_buffer != NULL)
+		free_buffer(manifests, manifests->oldest_buffer->block);
+#ifdef __GLIBC__
+	malloc_trim(0);
+#endif
+	return -1;
 }
 
 static void record_change(struct manifest *manifest)

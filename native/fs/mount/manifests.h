@@ -16,8 +16,12 @@
 
 struct remote_fs;
 
-/* How many READs are forwarded as they are after a fetch has failed, or the file has changed during one. */
-enum { BYPASS_COUNT = 16 };
+enum {
+	/* How many READs are forwarded as they are after a fetch has failed, or the file has changed during one. */
+	BYPASS_COUNT = 16,
+	/* A file that is read out of order, as a program is, is hashed entirely after one fetch per this many blocks. */
+	WHOLE_FILE_BLOCKS = 512,
+};
 
 /* A block's content in memory. */
 struct block_buffer {
@@ -71,6 +75,10 @@ struct access_pattern {
 	uint64_t streamed_end;
 	/* The number of small READs that have been forwarded as they are. */
 	uint64_t scattered_count;
+	/* The number of fetches of hashes that READs have waited for. */
+	uint64_t window_count;
+	/* True if a block was gone before the reader reached it, because too many files are being streamed. */
+	bool has_lost_block;
 };
 
 /* A file's manifest, and the state of its reads. */
@@ -106,6 +114,8 @@ struct manifests {
 	struct block_buffer *oldest_buffer;
 	struct block_buffer *newest_buffer;
 	size_t buffer_bytes;
+	/* The time at which all buffers are freed, unless another one is added. */
+	int64_t buffer_expiry_ms;
 	/* The latest outcome on the system mounts, and on the others for each recent command. */
 	enum outcome system_outcome;
 	struct command_outcome {
@@ -128,6 +138,8 @@ struct block *find_block(const struct manifest *manifest, uint64_t index);
 bool load_block(struct remote_fs *fs, struct manifest *manifest, struct block *block);
 /* Records that the kernel has read `length` bytes of a block. */
 void record_served_bytes(struct manifests *manifests, struct block *block, size_t length);
+/* Frees the buffers if none has been added for a while. Returns the poll(2) timeout until the next call. */
+int expire_buffers(struct manifests *manifests);
 /* Discards what is known about a file's content, because it has changed. */
 void drop_manifest(struct manifests *manifests, uint64_t nodeid);
 /* Discards what a request that changes content makes obsolete. */

@@ -161,7 +161,7 @@ static bool poll_once(struct remote_fs *fs)
 {
 	enum { FROM_SERVER, TO_SERVER, NOTIFIERS, BROKER, FIRST_CONNECTION };
 	struct wire *wire = &fs->wire;
-	int wait_ms = abandon_due_requests(fs);
+	int wait_ms = min_timeout_ms(abandon_due_requests(fs), expire_buffers(&fs->manifests));
 	struct pollfd watched[FIRST_CONNECTION + CONNECTIONS_MAX] = {
 		[FROM_SERVER] = {.fd = wire->input, .events = POLLIN},
 		[TO_SERVER] = {.fd = buffer_length(&wire->queued) > 0 ? wire->output : -1, .events = POLLOUT},

@@ -50,8 +50,7 @@ static int send_blocks(struct filesystem *fs, struct inode *inode, int descripto
 	blocks.request_count = fs->request_count;
 	blocks.file_bytes = inode->cached_attributes.stx_size;
 	blocks.first_block = in->first_block;
-	blocks.flags |= (in->content_count > 0 ? BLOCKS_WITH_CONTENT : 0) |
-	                (fs->is_system_mount ? BLOCKS_ON_SYSTEM_MOUNT : 0);
+	blocks.flags |= fs->is_system_mount ? BLOCKS_ON_SYSTEM_MOUNT : 0;
 	uint32_t count = limit_count(in->hash_count > in->content_count ? in->hash_count : in->content_count,
 	                             TURN_BLOCKS);
 	size_t length = count == 0 ? 0
@@ -96,6 +95,14 @@ static bool is_push(const struct fuse_in_header *header)
 	return (header->unique & ~SYSTEM_MOUNT_BIT) == FETCH_REQUEST_BIT;
 }
 
+/* The response follows the content in its flow, but a change to the file need not wait for it. */
+static void respond_after_blocks(struct filesystem *fs, const struct fuse_in_header *header,
+                                 const struct fetch_in *in)
+{
+	struct fuse_out_header out = {sizeof out, 0, header->unique};
+	send_content(fs->server, make_label(MESSAGE_RESPONSE, header->pid, 0, in), &out, sizeof out, "", 0);
+}
+
 int do_fetch(struct filesystem *fs, struct request *request)
 {
 	const struct fuse_in_header *header = request->header;
@@ -111,31 +118,30 @@ int do_fetch(struct filesystem *fs, struct request *request)
 	/* The next files go first, or the reader would ask for them while they are on their way. */
 	if (in->first_block == 0 && in->hash_count > 0 && in->flags == 0)
 		push_readahead(fs, inode, header->pid, in->content_count > 0);
-	int error = send_blocks(
-		fs, inode, descriptor, in,
-		(struct file_blocks){.command = header->pid, .flags = is_push(header) ? BLOCKS_PUSHED : 0});
+	struct file_blocks blocks = {.command = header->pid,
+	                             .flags = is_push(header) ? BLOCKS_PUSHED | BLOCKS_LIKELY : 0};
+	int error = send_blocks(fs, inode, descriptor, in, blocks);
 	close(descriptor);
 	if (error == 0 && advance(in)) {
 		post_task(fs, request->task);
 		return SUSPENDED;
 	}
-	struct fuse_out_header out = {sizeof out, -error, header->unique};
-	/* The response must follow the content, but has none that a change to the file would have to wait for. */
 	if (error == 0 && !is_push(header))
-		send_content(fs->server, make_label(MESSAGE_RESPONSE, header->pid, 0, in), &out, sizeof out,
-		             "", 0);
+		respond_after_blocks(fs, header, in);
 	return error == 0 || is_push(header) ? NO_RESPONSE : error;
 }
 
-bool push_small_file(struct filesystem *fs, struct inode *inode, uint32_t command, bool has_content)
+bool push_small_file(struct filesystem *fs, struct inode *inode, uint32_t command, enum push_kind kind)
 {
 	int descriptor = begin_speculative_read(fs, inode);
 	if (descriptor < 0)
 		return false;
-	struct fetch_in in = {0, TURN_BLOCKS, TURN_BLOCKS, has_content ? DATA_BYTES_MAX : 0, 0};
+	struct fetch_in in = {0, TURN_BLOCKS, TURN_BLOCKS, kind == PUSH_CONTENT ? DATA_BYTES_MAX : 0, 0};
 	limit_to_file(&in, inode->cached_attributes.stx_size);
-	int error = send_blocks(fs, inode, descriptor, &in,
-	                        (struct file_blocks){.command = command, .flags = BLOCKS_PUSHED});
+	struct file_blocks blocks = {.command = command,
+	                             .flags = BLOCKS_PUSHED |
+	                                      (kind == PUSH_LIKELY_HASHES ? BLOCKS_LIKELY : 0)};
+	int error = send_blocks(fs, inode, descriptor, &in, blocks);
 	close(descriptor);
 	return error == 0;
 }

@@ -124,6 +124,8 @@ struct inode {
 	 */
 	unsigned readahead_window;
 	uint64_t readahead_next;
+	/* The number of the directory's files that the node has asked for out of order, expecting to have them. */
+	unsigned scattered_hit_count;
 	/* For a directory, its entries as they were last read. */
 	struct snapshot listing;
 	/* The mounts for which the node holds the directory's listing, and how many changes it survives (listings.c). */

@@ -1,7 +1,10 @@
 /*
  * Readahead across files. Programs such as grep, tar and cp read a directory's files in listing order. So when
- * the node first asks for a file, the file server pushes the next files, that is, sends them unrequested. The "window" is
- * the number of files to push. It starts small and grows while access stays sequential.
+ * the node first asks for a file, the file server pushes the next files, that is, sends them unrequested. The
+ * "window" is the number of files to push. It starts small and grows while access stays sequential.
+ *
+ * Compilers, git and shell patterns go through a directory in another order. Content would then often be wasted,
+ * but hashes are small. So if the node expects to have the content, it gets the hashes of a file's neighbors.
  */
 #include "request.h"
 
@@ -10,6 +13,12 @@ enum {
 	/* The byte budget per file in the window. One file may use more than its share. */
 	BYTES_PER_FILE = 16 * 1024,
 	WINDOW_BYTES_MAX = 512 * 1024,
+	/* Neighbors are pushed from this many files on that were read out of order. */
+	SCATTERED_HITS_MIN = 3,
+	/* The limits on how many neighbors are pushed at once, their size, and the dentries to search for them. */
+	NEIGHBORS_MAX = 64,
+	NEIGHBOR_BYTES_MAX = 64 * 1024,
+	NEIGHBOR_DISTANCE_MAX = 1024,
 };
 
 /*
@@ -22,35 +31,64 @@ static struct dentry *next_listed(const struct dentry *entry)
 	return entry->pprev == first ? NULL : (void *)((char *)entry->pprev - offsetof(struct dentry, next));
 }
 
-void push_readahead(struct filesystem *fs, const struct inode *inode, uint32_t command, bool has_content)
+/* A file that has been read or pushed has its own watch. One with handles is being written. */
+static bool is_worth_pushing(const struct inode *inode)
 {
-	if (inode->dentries == NULL)
-		return;
-	struct inode *directory = inode->dentries->directory;
-	unsigned window = directory->readahead_next == inode->nodeid ? 4 * directory->readahead_window : 1;
-	directory->readahead_window = window < WINDOW_FILES_MAX ? window : WINDOW_FILES_MAX;
-	directory->readahead_next = 0;
+	return inode != NULL && S_ISREG(inode->cached_attributes.stx_mode) &&
+	       inode->cached_attributes.stx_size > 0 && !(inode->hints & HINT_PRIVATE) &&
+	       (inode->watch < 0 || inode->is_watch_passive) && inode->handles == NULL;
+}
+
+static void push_window(struct filesystem *fs, const struct dentry *entry, uint32_t command,
+                        enum push_kind kind)
+{
+	struct inode *directory = entry->directory;
 	uint64_t bytes_left = (uint64_t)directory->readahead_window * BYTES_PER_FILE;
 	if (bytes_left > WINDOW_BYTES_MAX)
 		bytes_left = WINDOW_BYTES_MAX;
-	unsigned pushed_count = 0;
-	for (struct dentry *entry = inode->dentries; (entry = next_listed(entry)) != NULL;) {
+	for (unsigned pushed_count = 0; (entry = next_listed(entry)) != NULL;) {
 		struct inode *next = entry->inode;
-		/*
-		 * Skip everything except nonempty regular files that are not private. Also skip a file that has its own inotify
-		 * watch, because the watch shows that the file has already been read, and one that is being written.
-		 */
-		if (next == NULL || !S_ISREG(next->cached_attributes.stx_mode) ||
-		    next->cached_attributes.stx_size == 0 || next->hints & HINT_PRIVATE ||
-		    (next->watch >= 0 && !next->is_watch_passive) || next->handles != NULL)
+		if (!is_worth_pushing(next))
 			continue;
-		if (pushed_count == directory->readahead_window ||
-		    next->cached_attributes.stx_size > bytes_left ||
-		    !push_small_file(fs, next, command, has_content)) {
+		uint64_t size = next->cached_attributes.stx_size;
+		if (pushed_count == directory->readahead_window || size > bytes_left ||
+		    !push_small_file(fs, next, command, kind)) {
 			directory->readahead_next = next->nodeid;
 			return;
 		}
-		bytes_left -= next->cached_attributes.stx_size;
+		bytes_left -= size;
 		pushed_count += 1;
 	}
+}
+
+static void push_neighbors(struct filesystem *fs, const struct dentry *entry, uint32_t command)
+{
+	const struct dentry *sides[] = {entry, entry};
+	for (unsigned i = 0, pushed_count = 0; i < 2 * NEIGHBOR_DISTANCE_MAX && pushed_count < NEIGHBORS_MAX;
+	     i += 1) {
+		const struct dentry **side = &sides[i % 2];
+		if (*side != NULL)
+			*side = i % 2 == 0 ? next_listed(*side) : (*side)->next;
+		struct inode *inode = *side == NULL ? NULL : (*side)->inode;
+		if (!is_worth_pushing(inode) || inode->cached_attributes.stx_size > NEIGHBOR_BYTES_MAX)
+			continue;
+		push_small_file(fs, inode, command, PUSH_HASHES);
+		pushed_count += 1;
+	}
+}
+
+void push_readahead(struct filesystem *fs, const struct inode *inode, uint32_t command, bool has_content)
+{
+	/* Only a file with a watch is pushed. */
+	if (inode->dentries == NULL || inode->watch < 0)
+		return;
+	struct inode *directory = inode->dentries->directory;
+	bool is_sequential = directory->readahead_next == inode->nodeid;
+	unsigned window = is_sequential ? 4 * directory->readahead_window : 1;
+	directory->readahead_window = window < WINDOW_FILES_MAX ? window : WINDOW_FILES_MAX;
+	directory->readahead_next = 0;
+	if (!is_sequential && !has_content && ++directory->scattered_hit_count >= SCATTERED_HITS_MIN)
+		push_neighbors(fs, inode->dentries, command);
+	else
+		push_window(fs, inode->dentries, command, has_content ? PUSH_CONTENT : PUSH_LIKELY_HASHES);
 }

@@ -159,11 +159,10 @@ void push_attributes_after_read(struct filesystem *fs, struct inode *inode, int 
 
 /* file-blocks.c */
 
-/*
- * Pushes the hashes of a file of at most DATA_BYTES_MAX, and optionally its content. Overwrites the response buffer.
- * Returns false if nothing was sent.
- */
-bool push_small_file(struct filesystem *fs, struct inode *inode, uint32_t command, bool has_content);
+/* What is pushed of a file: its hashes, with or without BLOCKS_LIKELY, or also its content. */
+enum push_kind { PUSH_HASHES, PUSH_LIKELY_HASHES, PUSH_CONTENT };
+/* Pushes a file of at most DATA_BYTES_MAX. Overwrites the response buffer. Returns false if nothing was sent. */
+bool push_small_file(struct filesystem *fs, struct inode *inode, uint32_t command, enum push_kind kind);
 /*
  * Queues a task that pushes a file's hashes, upon which the node fetches what it lacks of a small file. The file is
  * expected to be read through the kind of mount that `is_system_mount` names.
@@ -172,7 +171,7 @@ void push_file(struct filesystem *fs, const struct inode *inode, uint32_t comman
 
 /* readahead.c */
 
-/* Pushes the files that follow `inode` in listing order: their hashes, and optionally their content. */
+/* Pushes the files that may be read after `inode`. `has_content` says that the node has asked for its content too. */
 void push_readahead(struct filesystem *fs, const struct inode *inode, uint32_t command, bool has_content);
 
 /* remote-changes.c */
