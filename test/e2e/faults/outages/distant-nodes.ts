@@ -46,4 +46,13 @@ END
     );
     expect(await lab.check('ls *.d | wc -l')).toBe('13');
   });
+
+  test('dshctl and -vv show the round-trip time, and which nodes are warm', { tags }, async () => {
+    const explanation = await lab.run('dsh -H h2 true; dsh -vv -H h2 true');
+    expect(explanation.stderr).toMatch(/^dsh: h2 .* [\d.]+ms +yes .* link \d/m);
+    expect(await lab.check('dshctl status')).toMatch(/^h2 .* [\d.]+ms +yes /m);
+    // Another agent would start cold, and dshctl must not start one.
+    const status = await lab.check('DSH_AGENT=$PWD/agent dshctl status; ! test -e agent');
+    expect(status).toMatch(/^h2 .* [\d.]+ms +no /m);
+  });
 }
