@@ -65,8 +65,7 @@ export async function startWorkloadLab(
     stopAgent: () => stopAgent(lab),
     async clearCaches() {
       await stopAgent(lab);
-      const script = 'rm -rf /var/tmp/dsh-$UID/* ~/.cache/dsh ~/.local/state/dsh';
-      for (const { name } of lab.hosts) await run(session, script, name);
+      for (const { name } of lab.hosts) await run(session, 'rm -rf /var/tmp/dsh-$UID/*', name);
     },
   };
 }

@@ -22,13 +22,13 @@ export interface FileRequest {
   readonly error: number;
 }
 
-/** The names of opcodes, from <linux/fuse.h>. */
+/** The names of opcodes, from <linux/fuse.h> and `native/fs`. */
 const operations: Readonly<Record<number, string>> = Object.fromEntries(
   `1 LOOKUP, 3 GETATTR, 4 SETATTR, 5 READLINK, 6 SYMLINK, 8 MKNOD, 9 MKDIR, 10 UNLINK, 11 RMDIR,
   12 RENAME, 13 LINK, 14 OPEN, 15 READ, 16 WRITE, 17 STATFS, 20 FSYNC, 21 SETXATTR, 22 GETXATTR,
   23 LISTXATTR, 24 REMOVEXATTR, 25 FLUSH, 28 READDIR, 30 FSYNCDIR, 31 GETLK, 32 SETLK, 33 SETLKW,
   35 CREATE, 39 IOCTL, 43 FALLOCATE, 44 READDIRPLUS, 45 RENAME2, 46 LSEEK, 47 COPY_FILE_RANGE,
-  51 TMPFILE, 52 STATX`
+  51 TMPFILE, 52 STATX, 60 FETCH`
     .split(/,\s+/)
     .map((pair) => pair.split(' ')),
 );
