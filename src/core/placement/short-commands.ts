@@ -27,7 +27,7 @@ export interface ProfiledJob {
 const DISTANT_RTT_MS = 4;
 /** A command that takes longer goes where the user has asked for, whatever the overhead. */
 const SHORT_MS_MAX = 60_000;
-/** A build command is worth sending to a distant node if its CPU time is this many round trips. */
+/** A build command is worth sending to a distant node if it would take this many round trips locally. */
 const BUILD_ROUND_TRIPS_MIN = 5;
 /** Recent work lingers in the load, so a CPU counts as free until it is this busy. */
 const FREE_CPU_LOAD_MAX = 0.75;
@@ -82,8 +82,10 @@ function findExclusion(self: Candidate, node: Candidate, job: ProfiledJob): Excl
   const { profile, resources } = job;
   const { isBuild, pastRuns } = profile;
   // The rules for builds hold even if the local node is busy.
-  const cpuMsMin = isBuild && node.rttMs >= DISTANT_RTT_MS ? BUILD_ROUND_TRIPS_MIN * node.rttMs : 0;
-  if (pastRuns && pastRuns.cpuMs < cpuMsMin) return 'too-distant';
+  const buildMsMin =
+    isBuild && node.rttMs >= DISTANT_RTT_MS ? BUILD_ROUND_TRIPS_MIN * node.rttMs : 0;
+  const slowdown = Math.max(1, (self.load + 1) / self.cpus);
+  if (pastRuns && pastRuns.cpuMs * slowdown < buildMsMin) return 'too-distant';
   if (needsWarmUp(node, profile)) return 'cold';
   if (!pastRuns || !hasFreeLocalCpu(self, resources)) return undefined;
   const localMs = estimateRunMs(self, pastRuns);

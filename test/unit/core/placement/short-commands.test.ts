@@ -179,4 +179,9 @@ describe('a build on a busy local node', () => {
       judge({ ...build, pastRuns: compile(50), remote: { rttMs } });
     expect([LAN, WIFI, VPN].map(judgeLink)).toEqual(['usable', 'usable', 'too-distant']);
   });
+
+  test('does not pile short commands onto an overloaded local node', () => {
+    const situation = { ...build, pastRuns: compile(50), remote: { rttMs: VPN } };
+    expect(judge({ ...situation, local: { load: 16 } })).toBe('usable');
+  });
 });
