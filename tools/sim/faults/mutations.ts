@@ -211,8 +211,8 @@ export const mutations: readonly Mutation[] = [
       },
       {
         file: 'placement/choose-node.ts',
-        find: 'if (candidates.length === 1 || (cheapest === self && isFree)) {',
-        replace: 'if (candidates.length > 0) {',
+        find: 'if (candidates.length === 1 || (cheapest === self && isFree) ||',
+        replace: 'if (candidates.length > 0 ||',
       },
     ],
   },
