@@ -134,6 +134,9 @@ static bool append_file_request(struct request_buffer *request, const struct ste
 	case FUSE_READDIRPLUS:
 		APPEND(request, fuse_read_in, .fh = fh, .offset = offset, .size = size < 64 ? size : 4096);
 		return true;
+	case OPCODE_LIST:
+		APPEND(request, list_in, .names_max = size);
+		return true;
 	case OPCODE_FETCH:
 		APPEND(request, fetch_in, .first_block = offset / BLOCK_BYTES, .hash_count = size % 32,
 		       .content_count = size / 32, .file_bytes_max = owner << 20,

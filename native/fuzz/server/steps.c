@@ -43,8 +43,9 @@ static void send_fuse_request(struct session *session, const struct step *step, 
 		uint32_t words[sizeof(struct request_buffer) / sizeof(uint32_t)];
 	} request;
 	struct fuse_in_header *header = &request.buffer.header;
-	build_request(session, step, opcode == FUSE_READ && step->flags & AS_FETCH ? OPCODE_FETCH : opcode,
-	              &request.buffer);
+	if (step->flags & AS_FETCH && (opcode == FUSE_READ || opcode == FUSE_READDIRPLUS))
+		opcode = opcode == FUSE_READ ? OPCODE_FETCH : OPCODE_LIST;
+	build_request(session, step, opcode, &request.buffer);
 	header->pid = step->flags & FROM_OTHER_COMMAND ? 2 : step->flags & FROM_UNKNOWN_COMMAND ? 0 : 1;
 	if (step->flags & FROM_OTHER_COMMAND && step->flags & FROM_UNKNOWN_COMMAND)
 		header->pid |= DAEMON_BIT;

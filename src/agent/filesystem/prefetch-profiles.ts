@@ -43,22 +43,28 @@ const PROFILES_MAX = 256;
 const FILE_AGE_MAX = 3;
 const WRITE_TIMEOUT_MS = 500;
 
-/** Returns a function that finds a command's profile. It returns the same object for the same profile. */
-export function createPrefetchProfiles(): (context: CommandContext) => PrefetchProfile {
+/**
+ * Returns a function that finds a command's profile. It returns the same object for the same profile.
+ *
+ * @param parent The private directory below which profiles are stored.
+ */
+export function createPrefetchProfiles(
+  parent = privatePaths.persistent(),
+): (context: CommandContext) => PrefetchProfile {
   const profiles = new Map<string, PrefetchProfile>();
   return (context) => {
     const program = Buffer.from(context.argv[0] ?? []).toString();
     const key = `${program}\0${context.directory}`;
-    const profile = profiles.get(key) ?? createProfile(key, program, context);
+    const profile = profiles.get(key) ?? createProfile(parent, program, context);
     profiles.set(key, profile);
     if (profiles.size > PROFILES_MAX) profiles.delete(profiles.keys().next().value!);
     return profile;
   };
 }
 
-function createProfile(key: string, program: string, context: CommandContext): PrefetchProfile {
-  const name = createHash('sha256').update(key).digest('hex').slice(0, 32);
-  const loaded = readProfile(name).catch((): PathAges => new Map());
+function createProfile(parent: string, program: string, context: CommandContext): PrefetchProfile {
+  const name = createHash('sha256').update(`${program}\0${context.directory}`).digest('hex');
+  const loaded = readProfile(parent, name).catch((): PathAges => new Map());
   let written = Promise.resolve();
   return {
     listPaths: async () => [...listStartupPaths(program, context), ...(await loaded).keys()],
@@ -74,7 +80,7 @@ function createProfile(key: string, program: string, context: CommandContext): P
       const paths = usedPaths.filter((path) => !named.has(path));
       if (paths.length === 0) return;
       written = Promise.all([loaded, written])
-        .then(([ages]) => writeProfile(name, addPaths(ages, paths)))
+        .then(([ages]) => writeProfile(parent, name, addPaths(ages, paths)))
         .catch(() => {});
       await Promise.race([written, delay(WRITE_TIMEOUT_MS, undefined, { ref: false })]);
     },
@@ -87,9 +93,9 @@ function listStartupPaths(program: string, { directory, variables }: CommandCont
   return [`${directory}/`, ...searched.map((each) => resolve(directory, each, program))];
 }
 
-async function readProfile(name: string): Promise<PathAges> {
-  const parent = verifyPrivateDirectory(privatePaths.persistent());
-  const text = parent === undefined ? '' : await readFile(`${parent}/profiles/${name}`, 'utf8');
+async function readProfile(parent: string, name: string): Promise<PathAges> {
+  if (verifyPrivateDirectory(parent) === undefined) return new Map();
+  const text = await readFile(`${parent}/profiles/${name}`, 'utf8');
   const entries = [...text.matchAll(/^(\d) (\/.*)$/gm)].map(
     ([, age, path]) => [path!, path!.endsWith('/') ? 0 : Number(age) + 1] as const,
   );
@@ -103,8 +109,8 @@ function addPaths(ages: PathAges, paths: readonly string[]): PathAges {
   return ages;
 }
 
-async function writeProfile(name: string, ages: PathAges): Promise<void> {
-  const directory = `${verifyPrivateDirectory(privatePaths.persistent(), { create: true })}/profiles`;
+async function writeProfile(parent: string, name: string, ages: PathAges): Promise<void> {
+  const directory = `${verifyPrivateDirectory(parent, { create: true })}/profiles`;
   await mkdir(directory, { recursive: true });
   const temporary = `${directory}/${name}.${process.pid}`;
   try {

@@ -27,6 +27,7 @@ import {
   encodeFetch,
   encodeNames,
   encodeOpenRequest,
+  notificationCodes,
   opcodes,
   parseReaddirplus,
 } from '../../../fixtures/fuse-protocol.ts';
@@ -47,9 +48,16 @@ const program = join(tempDirectory, 'dsh-files');
 copyFileSync(buildNativeProgram('dsh-files'), program);
 const asRoot = { tags: ['root', 'privileged-namespaces'] };
 let attacker: MaliciousNode;
+let listings: string;
 
 beforeEach(async () => {
-  attacker = await startMaliciousNode(program, tempDirectory, { launcher: serverWrapper });
+  listings = '';
+  attacker = await startMaliciousNode(program, tempDirectory, {
+    launcher: serverWrapper,
+    onNotification(code, body) {
+      if (code === notificationCodes.listing) listings += String(body);
+    },
+  });
 });
 afterEach(async () => {
   attacker.node.close();
@@ -65,6 +73,20 @@ test("protects another user's secrets when root works in that user's home", asRo
   const create = Buffer.concat([Buffer.alloc(16), encodeNames('.bashrc')]);
   const home = await attacker.lookUpPath('/home/ann');
   expect(await attacker.errnoOf(opcodes.create, home, create)).toBe(EACCES);
+});
+
+test('lists subdirectories ahead, except those that the policy hides', asRoot, async () => {
+  for (const [name, mode] of Object.entries({ open: 0o755, closed: 0o700 })) {
+    mkdirSync(`${tempDirectory}/opt/a/b/${name}`, { recursive: true });
+    chmodSync(`${tempDirectory}/opt/a/b/${name}`, mode);
+    writeFileSync(`${tempDirectory}/opt/a/b/${name}/in-${name}`, '');
+  }
+  const top = await attacker.lookUpPath('/opt/a/b');
+  attacker.node.post(opcodes.list, top, encodeStruct(1000, 0));
+  attacker.node.post(opcodes.list, await attacker.lookUp(top, 'closed'), encodeStruct(1000, 0));
+  await attacker.lookUp(top, 'open');
+  expect(listings).toContain('in-open');
+  expect(listings).not.toContain('in-closed');
 });
 
 test('does not export a procfs that is mounted inside a chroot', asRoot, async () => {
