@@ -146,6 +146,9 @@ struct filesystem {
 	/* The number of watches on anything but directories, and a watch descriptor that is not above theirs. */
 	size_t file_watch_count;
 	int oldest_file_watch;
+	/* The window with which a command last read a directory to its end, or 0 after other access (readahead.c). */
+	unsigned readahead_window;
+	uint32_t readahead_command;
 	/* The number of dentries that triggers the next eviction. */
 	size_t dentry_threshold;
 	/* The total size of the files that have been prefetched since `prefetch_queue` was last empty. */

@@ -53,7 +53,8 @@ void invalidate_inode(struct filesystem *fs, struct inode *inode)
 	 */
 	if (!inode->is_cached_remotely)
 		return;
-	inode->is_cached_remotely = inode->is_change_reported = inode->is_racy = false;
+	inode->is_cached_remotely = inode->is_change_reported = false;
+	inode->has_cached_content = inode->is_racy = false;
 	expire_permissions(fs, inode);
 	expedite_content(fs->server, inode->nodeid);
 	/* A length of 0 invalidates the whole file. */
@@ -126,7 +127,7 @@ void record_sent_attributes(struct filesystem *fs, struct inode *inode, const st
  */
 void record_cached_content(struct inode *inode)
 {
-	inode->is_cached_remotely = true;
+	inode->is_cached_remotely = inode->has_cached_content = true;
 	inode->is_racy |= inode->watch < 0 &&
 	                  inode->cached_attributes.stx_ctime.tv_sec >= wall_clock_ms() / 1000 - RACY_SECONDS;
 }

@@ -1,7 +1,8 @@
 /*
  * Readahead across files. Programs such as grep, tar and cp read a directory's files in listing order. So when
  * the node first asks for a file, the file server pushes the next files, that is, sends them unrequested. The
- * "window" is the number of files to push. It starts small and grows while access stays sequential.
+ * "window" is the number of files to push. It starts small and grows while access stays sequential, also
+ * from one directory to the next.
  *
  * Compilers, git and shell patterns go through a directory in another order. Content would then often be wasted,
  * but hashes are small. So if the node expects to have the content, it gets the hashes of a file's neighbors.
@@ -31,12 +32,20 @@ static struct dentry *next_listed(const struct dentry *entry)
 	return entry->pprev == first ? NULL : (void *)((char *)entry->pprev - offsetof(struct dentry, next));
 }
 
-/* A file that has been read or pushed has its own watch. One with handles is being written. */
 static bool is_worth_pushing(const struct inode *inode)
 {
 	return inode != NULL && S_ISREG(inode->cached_attributes.stx_mode) &&
 	       inode->cached_attributes.stx_size > 0 && !(inode->hints & HINT_PRIVATE) &&
-	       (inode->watch < 0 || inode->is_watch_passive) && inode->handles == NULL;
+	       !inode->has_cached_content && inode->handles == NULL;
+}
+
+/* Returns true if no unread file comes shortly before this one in listing order. */
+static bool is_first_unread(const struct dentry *entry)
+{
+	for (unsigned i = 0; i < NEIGHBOR_DISTANCE_MAX && (entry = entry->next) != NULL; i += 1)
+		if (is_worth_pushing(entry->inode))
+			return false;
+	return true;
 }
 
 static void push_window(struct filesystem *fs, const struct dentry *entry, uint32_t command,
@@ -59,6 +68,8 @@ static void push_window(struct filesystem *fs, const struct dentry *entry, uint3
 		bytes_left -= size;
 		pushed_count += 1;
 	}
+	fs->readahead_window = directory->readahead_window > 1 ? directory->readahead_window : 0;
+	fs->readahead_command = command;
 }
 
 static void push_neighbors(struct filesystem *fs, const struct dentry *entry, uint32_t command)
@@ -83,8 +94,13 @@ void push_readahead(struct filesystem *fs, const struct inode *inode, uint32_t c
 	if (inode->dentries == NULL || inode->watch < 0)
 		return;
 	struct inode *directory = inode->dentries->directory;
-	bool is_sequential = directory->readahead_next == inode->nodeid;
-	unsigned window = is_sequential ? 4 * directory->readahead_window : 1;
+	unsigned window = directory->readahead_next == inode->nodeid ? 4 * directory->readahead_window : 1;
+	if (window == 1 && fs->readahead_window > 0 && fs->readahead_command == command &&
+	    is_first_unread(inode->dentries))
+		window = fs->readahead_window;
+	bool is_sequential = window > 1;
+	if (!is_sequential)
+		fs->readahead_window = 0;
 	directory->readahead_window = window < WINDOW_FILES_MAX ? window : WINDOW_FILES_MAX;
 	directory->readahead_next = 0;
 	if (!is_sequential && !has_content && ++directory->scattered_hit_count >= SCATTERED_HITS_MIN)

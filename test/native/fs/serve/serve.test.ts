@@ -80,16 +80,16 @@ test('handles many concurrent fsync requests', async () => {
   expect(new Set(responses.map(({ error }) => error))).toEqual(new Set([0]));
 });
 
+async function countRequests(work: () => Promise<unknown>): Promise<number> {
+  const postNoOp = (): bigint => kernel.node.post(opcodes.forget, 0n, encodeStruct(0n));
+  const before = postNoOp();
+  await work();
+  return Number(postNoOp() - before) - 1;
+}
+
 test('readahead and prefetched attributes avoid round trips', async () => {
   await start('exec');
   for (let i = 0; i < 100; i += 1) fs.writeFileSync(join(home, `${i}`), `text ${i}`);
-  const { node } = kernel;
-  const countRequests = async (work: () => Promise<unknown>): Promise<number> => {
-    const postNoOp = (): bigint => node.post(opcodes.forget, 0n, encodeStruct(0n));
-    const before = postNoOp();
-    await work();
-    return Number(postNoOp() - before) - 1;
-  };
   await kernels.listDirectory(kernel, '');
   const listed = kernel.home.listing!.filter((name) => !name.startsWith('.'));
   const reads = await countRequests(async () => {
@@ -100,6 +100,26 @@ test('readahead and prefetched attributes avoid round trips', async () => {
   expect(String((await kernels.findFile(kernel, '42'))?.content)).toBe('text 42');
   await kernels.writeFile(kernel, 'new', 'text');
   expect(await countRequests(() => kernels.statFile(kernel, 'new'))).toBe(0);
+});
+
+test('readahead continues in the next directory, and covers files with several links', async () => {
+  await start('exec');
+  for (const directory of ['first', 'second']) {
+    fs.mkdirSync(join(home, directory));
+    for (let i = 0; i < 12; i += 1) {
+      fs.writeFileSync(join(home, directory, `${i}`), 'text');
+      fs.linkSync(join(home, directory, `${i}`), join(home, `${directory}-${i}`));
+    }
+  }
+  const readDirectory = async (directory: string): Promise<number> => {
+    await kernels.listDirectory(kernel, directory);
+    const { listing } = (await kernels.findFile(kernel, directory))!;
+    return countRequests(async () => {
+      for (const name of listing!.filter((each) => !each.startsWith('.')))
+        await kernels.readFile(kernel, `${directory}/${name}`);
+    });
+  };
+  expect([await readDirectory('first'), await readDirectory('second')]).toEqual([3, 1]);
 });
 
 test('SEEK_DATA skips the hole in a sparse file', async () => {
