@@ -36,7 +36,8 @@ void accept_delegation(struct remote_fs *fs, const struct delegated_file *messag
 	struct written_file *file = map_get(&fs->written.by_nodeid, pushed->nodeid);
 	/* Another thread may be changing the file. */
 	if (file == NULL || file->delegation != NULL || file->size != attributes->size ||
-	    file->last_change_count > pushed->request_count || has_deferred_access(fs, file->nodeid))
+	    has_changed_since(fs, file->nodeid, pushed->request_count) ||
+	    has_deferred_access(fs, file->nodeid))
 		return;
 	move_to_list(file, NULL);
 	file->delegation = allocate(1, sizeof *file->delegation);
@@ -147,6 +148,10 @@ static bool try_file_request(struct remote_fs *fs, struct written_file *file,
 		if (map_get(&fs->locked, file->nodeid) != NULL)
 			return false;
 		kernel_respond(fs, header, 0, "", 0);
+		return true;
+	case FUSE_SETXATTR:
+		/* An ACL changes the mode. */
+		wait_for_upload(fs, file, header);
 		return true;
 	case FUSE_OPEN:
 		/* The truncation is applied with its response, and so must not fall within an upload. */

@@ -162,6 +162,7 @@ static bool poll_once(struct remote_fs *fs)
 	enum { FROM_SERVER, TO_SERVER, NOTIFIERS, BROKER, FIRST_CONNECTION };
 	struct wire *wire = &fs->wire;
 	int wait_ms = min_timeout_ms(abandon_due_requests(fs), expire_buffers(&fs->manifests));
+	wait_ms = min_timeout_ms(wait_ms, save_written_files(fs));
 	struct pollfd watched[FIRST_CONNECTION + CONNECTIONS_MAX] = {
 		[FROM_SERVER] = {.fd = wire->input, .events = POLLIN},
 		[TO_SERVER] = {.fd = buffer_length(&wire->queued) > 0 ? wire->output : -1, .events = POLLOUT},
@@ -217,6 +218,7 @@ int run_mount(struct caller_ids caller)
 	notifier_add(&fs.controller, NOTIFICATION_CONTROL, &(uint32_t){0}, sizeof(uint32_t));
 	while (poll_once(&fs))
 		continue;
+	save_before_exit(&fs);
 	disk_cache_flush(&fs.disk_cache);
 	/*
 	 * Exit without joining the notifier threads, which may be blocked. Exiting unblocks them, and also

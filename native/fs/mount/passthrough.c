@@ -175,7 +175,6 @@ static void commit_request(struct remote_fs *fs, struct fuse_in_header *header, 
 		drop_changed_blocks(&fs->manifests, header);
 	}
 	if (is_upload_request(header->unique)) {
-		*last_write_slot(fs, header->nodeid) = fs->request_count;
 		prefetch_invalidate(&fs->prefetched, header->nodeid);
 		return;
 	}

@@ -126,7 +126,7 @@ static bool is_awaited(const struct remote_fs *fs, const struct upload *upload)
 {
 	for (struct waiting_request *each = upload->waiting; each != NULL; each = each->next) {
 		const struct pending_request *request = map_get(&fs->pending.by_id, get_header(each)->unique);
-		if (request->state == REQUEST_WAITING)
+		if (request->state == REQUEST_WAITING || is_made_by_kernel(&request->header))
 			return true;
 	}
 	return false;
@@ -178,10 +178,10 @@ void resume_requests(struct remote_fs *fs, struct waiting_request *waiting, int 
 	for (struct waiting_request *next; waiting != NULL; waiting = next) {
 		struct fuse_in_header *header = get_header(waiting);
 		struct fuse_out_header failure = {sizeof failure, -EIO, header->unique};
-		/* The request starts afresh, unless it has been abandoned. */
+		/* The request starts afresh, unless it has been abandoned. Other processes may need a write-back. */
 		if (error != 0)
 			kernel_respond(fs, header, error, "", 0);
-		else if (finish_pending_request(fs, &failure, ""))
+		else if (finish_pending_request(fs, &failure, "") || is_made_by_kernel(header))
 			handle_request(fs, header);
 		next = waiting->next;
 		free(waiting);

@@ -7,13 +7,14 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 
+#include "clock.h"
 #include "memory.h"
 #include "mount.h"
 
 enum {
 	/*
 	 * On a fast link, copying slows a large sequential write down noticeably, and saves little. So such a file
-	 * loses its copy at this size, if the quantum shows a link of about 100 MB/s or more.
+	 * loses its copy at this size, if the quantum shows a link of about 40 MB/s or more.
 	 */
 	STREAM_BYTES_MAX = 64 * 1024 * 1024,
 	FAST_QUANTUM_BYTES = 1024 * 1024,
@@ -52,12 +53,14 @@ void written_files_record_attributes(struct remote_fs *fs, const struct pushed_a
 	struct written_file *file = map_get(&fs->written.by_nodeid, pushed->nodeid);
 	if (file != NULL && (!is_watched || (file->size != attributes->size && !is_changing(fs, file))))
 		drop_written_file(&fs->written, pushed->nodeid);
-	if (!is_watched || !S_ISREG(attributes->mode) || attributes->size > 0 ||
-	    map_get(&fs->written.by_nodeid, pushed->nodeid) != NULL)
-		return;
-	file = allocate(1, sizeof *file);
-	file->nodeid = pushed->nodeid;
-	map_put(&fs->written.by_nodeid, file->nodeid, file);
+	file = map_get(&fs->written.by_nodeid, pushed->nodeid);
+	if (file == NULL && is_watched && S_ISREG(attributes->mode) && attributes->size == 0) {
+		file = allocate(1, sizeof *file);
+		file->nodeid = pushed->nodeid;
+		map_put(&fs->written.by_nodeid, file->nodeid, file);
+	}
+	if (file != NULL)
+		file->has_name = attributes->nlink > 0;
 }
 
 void move_to_list(struct written_file *file, struct file_list *list)
@@ -95,12 +98,14 @@ void written_files_record_request(struct remote_fs *fs, const struct fuse_in_hea
 {
 	struct written_files *files = &fs->written;
 	struct written_file *file = map_get(&files->by_nodeid, header->nodeid);
-	if (file != NULL && header->opcode == FUSE_RELEASE && file->list == NULL && file->delegation == NULL)
+	if (file != NULL && header->opcode == FUSE_RELEASE && file->list == NULL &&
+	    file->delegation == NULL && file->size > 0) {
+		file->closed_ms = now_ms();
 		move_to_list(file, &files->closed);
+	}
 	if (file == NULL || !changes_content(header))
 		return;
 	file->last_change = header->unique;
-	file->last_change_count = fs->request_count;
 	if (header->opcode != FUSE_WRITE)
 		return;
 	apply_change(files, file, header);
@@ -138,9 +143,11 @@ static void apply_write(struct written_files *files, struct written_file *file,
 		end = file->size;
 	if (end <= start)
 		return;
-	while (files->closed.first != NULL && is_store_over_budget(&files->store))
-		drop_written_file(files, files->closed.first->nodeid);
+	while (files->saved.first != NULL && is_store_over_budget(&files->store))
+		drop_written_file(files, files->saved.first->nodeid);
 	copy_write(&files->store, &file->content, start, (const uint8_t *)(in + 1), end - start);
+	while (files->closed.first != NULL && is_store_full(&files->store))
+		drop_written_file(files, files->closed.first->nodeid);
 	file->has_random_writes |= start != file->size;
 	if (end > file->size)
 		file->size = end;
@@ -162,6 +169,9 @@ void apply_change(struct written_files *files, struct written_file *file, const 
 	move_to_list(file, NULL);
 	if (file->delegation != NULL)
 		touch_delegated_file(file->delegation);
+	/* Only after an append are the earlier blocks sure to be the same. */
+	if (header->opcode != FUSE_WRITE || ((const struct fuse_write_in *)in)->offset < file->saved_bytes)
+		file->saved_bytes = 0;
 	if (header->opcode == FUSE_WRITE) {
 		apply_write(files, file, in);
 	} else if (header->opcode == FUSE_FALLOCATE) {

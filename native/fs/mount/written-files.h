@@ -54,11 +54,16 @@ struct written_file {
 	uint64_t nodeid;
 	struct sparse_copy content;
 	uint64_t size;
-	/* The ID of the latest forwarded request that changes the content, and the `request_count` that it got. */
+	/* The ID of the latest forwarded request that changes the content. */
 	uint64_t last_change;
-	uint64_t last_change_count;
 	/* True if any write was not at the end of the file. */
 	bool has_random_writes;
+	/* False if the latest attributes have shown no link. */
+	bool has_name;
+	/* The content before this offset is in the disk cache. */
+	uint64_t saved_bytes;
+	/* The monotonic time at which the file has entered the `closed` list. */
+	int64_t closed_ms;
 	/* NULL unless the file is delegated. */
 	struct delegation *delegation;
 	/* The list that contains the file, or NULL while the file is being written, and its neighbors there. */
@@ -72,8 +77,9 @@ struct written_files {
 	struct map by_nodeid;
 	/* The delegated files that linkat(2) may yet give a name, keyed by nodeid. */
 	struct map linkable;
-	/* The files that have been closed since their last change. */
+	/* The files that have been closed since their last change, before and after their turn for the disk cache. */
 	struct file_list closed;
+	struct file_list saved;
 	/* The nodeid for each request of an upload that awaits a response, in place of a pointer. */
 	struct map upload_requests;
 	uint64_t upload_request_count;
@@ -100,6 +106,13 @@ void apply_change(struct written_files *files, struct written_file *file,
                   const struct fuse_in_header *header);
 /* Drops a file's copy, unless the file is delegated. */
 void drop_written_file(struct written_files *files, uint64_t nodeid);
+
+/* written-blocks.c */
+
+/* Passes some blocks of closed files to the disk cache. Returns the poll(2) timeout until the next call. */
+int save_written_files(struct remote_fs *fs);
+/* Passes the remaining blocks at once, up to a limit. */
+void save_before_exit(struct remote_fs *fs);
 
 /* delegated-files.c */
 

@@ -7,6 +7,19 @@ export default function testWrittenFiles(lab: ScenarioLab): void {
   lab.compare([...readingBack, ...unnamedFiles, ...sharedFiles]);
   lab.compare(failures, { hasFaults: true });
 
+  test('a written file enters the disk cache, unless it is private or has no name', async () => {
+    await lab.runThroughDsh(
+      python(`def fill(f, word): os.write(f, word + b'-written\\n'); return f
+os.close(fill(create('private'), b'private'))
+f = fill(unnamed(), b'unnamed'); os.fchmod(f, 0o644); reader = open(f'/proc/self/fd/{f}'); os.close(f)
+os.close(fill(os.open('public', os.O_CREAT | os.O_WRONLY, 0o644), b'public')); time.sleep(1)`),
+    );
+    const search = "grep -rahx '[a-z]*-written' /var/tmp/dsh-$(id -u anna)/files || true";
+    await expect
+      .poll(() => lab.runAsRoot('h2', search), { timeout: 60_000 })
+      .toBe('public-written');
+  });
+
   test('unnamed files outgrow a node without disk space', async () => {
     const cache = '/var/tmp/dsh-$(id -u anna)/files';
     await lab.runThroughDsh('$on true');
