@@ -8,11 +8,7 @@
 
 #include "mount.h"
 
-/*
- * Returns the file's entry in `last_writes`. A hash collision is harmless: the file merely appears to have been
- * written, which causes a cache miss.
- */
-static uint64_t *last_write_slot(struct remote_fs *fs, uint64_t nodeid)
+uint64_t *last_write_slot(struct remote_fs *fs, uint64_t nodeid)
 {
 	return &fs->last_writes[nodeid % (sizeof fs->last_writes / sizeof fs->last_writes[0])];
 }
@@ -38,6 +34,7 @@ void forget_cached_inode(struct remote_fs *fs, uint64_t nodeid, bool is_system_m
 		map_put(&fs->replaced, nodeid, NULL);
 		twins_forget(&fs->twins, nodeid);
 		drop_written_file(&fs->written, nodeid);
+		drop_own_directory(&fs->early, nodeid);
 	}
 	prefetch_invalidate(&fs->prefetched, nodeid);
 	forget_manifest(&fs->manifests, nodeid);
@@ -74,7 +71,7 @@ struct handle *find_request_handle(const struct remote_fs *fs, const struct fuse
 	}
 }
 
-static void prepare_open(struct remote_fs *fs, const struct fuse_in_header *header)
+static void prepare_open(struct remote_fs *fs, struct fuse_in_header *header)
 {
 	/* struct fuse_create_in starts with the flags too. */
 	const struct fuse_open_in *in = (const void *)(header + 1);
@@ -85,7 +82,18 @@ static void prepare_open(struct remote_fs *fs, const struct fuse_in_header *head
 		return;
 	struct handle *handle = handles_add(fs, header->unique, header);
 	handle->was_empty = is_new_file || in->flags & O_TRUNC;
-	handles_await_response(&fs->handles, handle, header);
+	if (header->opcode != FUSE_CREATE || !try_early_create(fs, header))
+		handles_await_response(&fs->handles, handle, header);
+}
+
+static void prepare_attribute_change(struct remote_fs *fs, struct fuse_in_header *header)
+{
+	check_own_directory(&fs->early, header);
+	if (header->opcode == FUSE_SETATTR && try_early_setattr(fs, header))
+		return;
+	if (header->opcode == FUSE_SETATTR)
+		prefetch_invalidate(&fs->prefetched, header->nodeid);
+	confirm_with_response(fs, header);
 }
 
 static void prepare_lock(struct remote_fs *fs, const struct fuse_in_header *header, struct handle *handle)
@@ -147,7 +155,13 @@ static void prepare_to_forward(struct remote_fs *fs, struct fuse_in_header *head
 			handles_remove(&fs->handles, handle);
 		kernel_respond(fs, header, 0, "", 0);
 		break;
+	case FUSE_GETATTR:
+		confirm_with_response(fs, header);
+		break;
 	case FUSE_SETATTR:
+	case FUSE_SETXATTR:
+		prepare_attribute_change(fs, header);
+		break;
 	case FUSE_FALLOCATE:
 		prefetch_invalidate(&fs->prefetched, header->nodeid);
 		break;
@@ -225,7 +239,8 @@ bool handle_kernel_requests(struct remote_fs *fs, struct connection *connection)
 		/* The kernel has the inode already, and its attributes may be newer than those of a listing. */
 		if (!is_query(header->opcode))
 			release_entries(fs, header->nodeid, ENTRY_PRESENT);
-		handle_request(fs, header);
+		if (!try_finish_early_open(fs, header))
+			handle_request(fs, header);
 	}
 	return true;
 }

@@ -29,15 +29,33 @@ static bool is_writing_elsewhere(const struct handles *handles, const struct han
 	return false;
 }
 
-static bool may_write_behind(const struct handles *handles, const struct handle *handle,
-                             const struct fuse_write_in *in)
+static bool has_credit(const struct handles *handles, const struct handle *handle, size_t size)
 {
 	uintptr_t window = (uintptr_t)map_get(&handles->write_credits, handle->filesystem);
 	if (handles->unconfirmed_bytes > UNCONFIRMED_BYTES_MAX && window > SMALL_WINDOW_BYTES)
 		window = SMALL_WINDOW_BYTES;
+	return !handle->has_failed && handle->unconfirmed_bytes + size <= window;
+}
+
+bool may_change_behind(const struct handles *handles, const struct handle *handle)
+{
+	return has_credit(handles, handle, WRITE_OVERHEAD_BYTES) && !is_writing_elsewhere(handles, handle);
+}
+
+void count_unconfirmed(struct handles *handles, struct handle *handle, size_t size)
+{
+	/* The response to an earlier request cannot confirm this one. */
+	handles_await_response(handles, handle, NULL);
+	handle->needs_flush = true;
+	handle->unconfirmed_bytes += size + WRITE_OVERHEAD_BYTES;
+	handles->unconfirmed_bytes += size + WRITE_OVERHEAD_BYTES;
+}
+
+static bool may_write_behind(const struct handles *handles, const struct handle *handle,
+                             const struct fuse_write_in *in)
+{
 	/* A write-back from the page cache is asynchronous already. */
-	if (in->write_flags & FUSE_WRITE_CACHE || handle->has_failed ||
-	    handle->unconfirmed_bytes + in->size > window)
+	if (in->write_flags & FUSE_WRITE_CACHE || !has_credit(handles, handle, in->size))
 		return false;
 	/*
 	 * Existing data must not be overwritten before the command's earlier writes, such as a backup, have
@@ -58,10 +76,7 @@ void prepare_write(struct remote_fs *fs, struct fuse_in_header *header, struct h
 		                       in->write_flags & FUSE_WRITE_CACHE ? NULL : header);
 		return;
 	}
-	/* The response to an earlier request cannot confirm this write. */
-	handles_await_response(&fs->handles, handle, NULL);
-	handle->unconfirmed_bytes += in->size + WRITE_OVERHEAD_BYTES;
-	fs->handles.unconfirmed_bytes += in->size + WRITE_OVERHEAD_BYTES;
+	count_unconfirmed(&fs->handles, handle, in->size);
 	prefetch_apply_write(&fs->prefetched, header->nodeid, in, handle->was_empty);
 	in->write_flags |= WRITE_BEHIND_FLAG;
 	kernel_respond(fs, header, 0, &(struct fuse_write_out){.size = in->size},

@@ -120,6 +120,11 @@ int do_setattr(struct filesystem *fs, struct request *request)
 	/* The kernel applies a truncation to its own cache, and SQLite truncates after each checkpoint. */
 	if (in->valid & FATTR_SIZE && !inode->is_on_system_mount)
 		refresh_after_write(fs, inode);
+	/* An invalidation would make the node's next change wait, and drop the pages of a file that only it has written. */
+	if (is_acknowledged(request->header) && inode->is_created_remotely) {
+		refresh_after_write(fs, inode);
+		update_access_hints(fs, inode);
+	}
 	/* A new mtime alone must not count as new content (program-changes.c). */
 	struct statx status;
 	if (in->valid & time_flags && stat_file(inode->descriptor, "", &status) == 0)

@@ -124,6 +124,10 @@ int do_make_entry(struct filesystem *fs, struct request *request)
 			push_attributes(fs, created);
 		}
 		record_remote_change(fs, created);
+		/* The next create may not wait, and so cannot fetch the credit itself. */
+		update_write_credit(fs, created->descriptor);
+		if (request->header->opcode == FUSE_MKDIR)
+			offer_early_creates(fs, request, created);
 		refresh_and_push_attributes(fs, request->inode);
 		/* The lookups that precede the creation of files in a new directory then cost nothing. */
 		if (request->header->opcode == FUSE_MKDIR && request->inode->is_in_directory_cache)

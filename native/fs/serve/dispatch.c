@@ -104,6 +104,9 @@ static int run_handler(struct filesystem *fs, struct request *request)
 	request->payload_length = length - operation.fixed_length;
 	if (fs->server->policy.is_suspended && !is_always_served(fs, request))
 		return EACCES;
+	int error = check_failed_creates(request);
+	if (error != 0)
+		return error;
 	return request->inode != NULL && request->inode->mount_point != NULL
 	               ? handle_mount_point_request(fs, request)
 	               : run_unless_fenced(fs, request, operation.handle);
@@ -137,7 +140,9 @@ void dispatch_request(struct filesystem *fs, struct task *task)
 	/* The kernel may now repeat its lookup, so the node must first learn of the local process's new name. */
 	if (error == EEXIST || error == ESTALE)
 		handle_local_changes(fs);
-	if (error != NO_RESPONSE && header->opcode != OPCODE_LIST)
+	if (is_acknowledged(header))
+		finish_acknowledged_request(fs, &request, error);
+	else if (error != NO_RESPONSE && header->opcode != OPCODE_LIST)
 		send_response(fs->server, header, error, request.out, request.out_length);
 	finish_request(fs->server, task);
 }

@@ -108,7 +108,7 @@ void record_failed_write(struct filesystem *fs, struct handle *handle, struct by
 	make_error_stick(fs, handle, error);
 	if (!is_reported) {
 		fs->last_write_error_ms = now_ms();
-		update_write_credit(fs, handle);
+		update_write_credit(fs, handle->descriptor);
 	}
 	if (!inode_path(inode, path))
 		strcpy(path, "a temporary file");
@@ -228,6 +228,9 @@ int check_destruction(struct server *server, const struct command *command, cons
 {
 	if (command->lost_write_count == 0 || !command->is_running)
 		return 0;
+	/* Even an empty file may be the lock that another process holds under that name. */
+	if (command->create_error != 0 && (inode == NULL || !S_ISDIR(inode->cached_attributes.stx_mode)))
+		return command->create_error;
 	if (inode != NULL &&
 	    (S_ISDIR(inode->cached_attributes.stx_mode) || inode->cached_attributes.stx_size == 0))
 		return 0;

@@ -82,7 +82,7 @@ int do_write(struct filesystem *fs, struct request *request)
 		return NO_RESPONSE;
 	if (is_awaited) {
 		report_to_program(fs->server, handle->command, handle->inode, handle);
-		update_write_credit(fs, handle);
+		update_write_credit(fs, handle->descriptor);
 	}
 	push_attributes(fs, handle->inode);
 	struct fuse_write_out *out = init_response(request, sizeof *out);
@@ -123,6 +123,6 @@ int do_fallocate(struct filesystem *fs, struct request *request)
 	    BLOCKING_CALL(fs, fallocate(descriptor, (int)in->mode, (off_t)in->offset, (off_t)in->length)) < 0)
 		error = errno;
 	refresh_and_push_attributes(fs, handle->inode);
-	update_write_credit(fs, handle);
+	update_write_credit(fs, handle->descriptor);
 	return error;
 }

@@ -59,7 +59,7 @@ int do_fsync(struct filesystem *fs, struct request *request)
 	if (error != 0)
 		return error;
 	if (handle != NULL)
-		update_write_credit(fs, handle);
+		update_write_credit(fs, handle->descriptor);
 	int descriptor = open_for_sync(fs, inode, handle);
 	return descriptor < 0 ? errno : offload_call(fs, request, call_fsync, descriptor, NULL);
 }

@@ -15,6 +15,8 @@ enum {
 	CREDIT_BYTES_MAX = 8 * 1024 * 1024,
 	/* Below this, the disk counts as full. */
 	CREDIT_BYTES_MIN = 256 * 1024,
+	/* With fewer free inodes, an early create could fail. */
+	FREE_INODES_MIN = 64,
 	/* One handle gets this fraction of the free space, because others may be writing too. */
 	CREDIT_DIVISOR = 16,
 	/* After a failure that the free space did not predict, such as EDQUOT, writes wait for this long. */
@@ -33,7 +35,7 @@ struct handle *add_handle(struct filesystem *fs, uint64_t id, struct inode *inod
 	command->reference_count += 1;
 	command->handle_count += 1;
 	map_put(&fs->handles, id, handle);
-	update_write_credit(fs, handle);
+	update_write_credit(fs, handle->descriptor);
 	return handle;
 }
 
@@ -60,7 +62,7 @@ void flush_handle(struct filesystem *fs, struct handle *handle)
 	int duplicate = fcntl(handle->descriptor, F_DUPFD_CLOEXEC, 0);
 	if (duplicate < 0 || close(duplicate) < 0)
 		record_failed_write(fs, handle, WHOLE_FILE, errno, false);
-	update_write_credit(fs, handle);
+	update_write_credit(fs, handle->descriptor);
 }
 
 void close_handle_descriptor(struct filesystem *fs, struct handle *handle)
@@ -99,16 +101,18 @@ void remove_handle(struct filesystem *fs, struct handle *handle)
 	free(handle);
 }
 
-static uint64_t compute_write_credit(const struct filesystem *fs, const struct handle *handle)
+static uint64_t compute_write_credit(const struct filesystem *fs, int descriptor)
 {
 	struct statfs space;
 	if (fs->last_write_error_ms != 0 && now_ms() < fs->last_write_error_ms + CREDIT_SUSPENSION_MS)
 		return 0;
-	if (handle->descriptor < 0)
+	if (descriptor < 0)
 		return fs->write_credit_bytes;
 	/* Filesystems without a fixed size report 0 blocks. */
-	if (fstatfs(handle->descriptor, &space) < 0 || space.f_blocks == 0)
+	if (fstatfs(descriptor, &space) < 0 || space.f_blocks == 0)
 		return CREDIT_BYTES_MAX;
+	if (space.f_files > 0 && space.f_ffree < FREE_INODES_MIN)
+		return 0;
 	uint64_t share = (uint64_t)space.f_bavail * (uint64_t)space.f_frsize / CREDIT_DIVISOR;
 	/* Rounding to a power of two makes changes rare. */
 	uint64_t credit = CREDIT_BYTES_MAX;
@@ -117,9 +121,9 @@ static uint64_t compute_write_credit(const struct filesystem *fs, const struct h
 	return credit < CREDIT_BYTES_MIN ? 0 : credit;
 }
 
-void update_write_credit(struct filesystem *fs, const struct handle *handle)
+void update_write_credit(struct filesystem *fs, int descriptor)
 {
-	struct write_credit credit = {fs->number, compute_write_credit(fs, handle)};
+	struct write_credit credit = {fs->number, compute_write_credit(fs, descriptor)};
 	if (credit.bytes != fs->write_credit_bytes)
 		send_message(fs->server, MESSAGE_WRITE_CREDIT, &credit, sizeof credit, NULL, 0);
 	fs->write_credit_bytes = credit.bytes;

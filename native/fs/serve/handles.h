@@ -45,8 +45,8 @@ void close_handle_descriptor(struct filesystem *fs, struct handle *handle);
 void report_open_file(struct filesystem *fs, const struct handle *handle);
 /* Closes and frees a handle. */
 void remove_handle(struct filesystem *fs, struct handle *handle);
-/* Tells the remote node how much it may write to the handle's filesystem without waiting, if that has changed. */
-void update_write_credit(struct filesystem *fs, const struct handle *handle);
+/* Tells the remote node how much it may write without waiting, if that has changed. `descriptor` is a file's, or -1. */
+void update_write_credit(struct filesystem *fs, int descriptor);
 
 /* delegation.c */
 

@@ -6,17 +6,17 @@
 #include "memory.h"
 #include "request.h"
 
-static bool is_write_with_flag(const struct fuse_in_header *header, uint32_t flag)
+static bool is_write_back(const struct fuse_in_header *header)
 {
 	const struct fuse_write_in *in = (const void *)(header + 1);
 	return header->opcode == FUSE_WRITE && header->len >= sizeof *header + sizeof *in &&
-	       in->write_flags & flag;
+	       in->write_flags & FUSE_WRITE_CACHE;
 }
 
 static bool must_follow_writes(const struct fuse_in_header *header)
 {
 	/* An acknowledged write must not be overtaken by a later read of its own file. */
-	return !is_query(header->opcode) && !is_write_with_flag(header, WRITE_BEHIND_FLAG | FUSE_WRITE_CACHE);
+	return !is_query(header->opcode) && !is_acknowledged(header) && !is_write_back(header);
 }
 
 static struct pending_writes *get_pending_writes(struct command *command, struct filesystem *fs)
@@ -67,7 +67,7 @@ void post_request(struct filesystem *fs, struct task *task)
 		earlier = earlier->next;
 	if (earlier != NULL) {
 		queue_behind(task, earlier);
-	} else if (is_write_with_flag(header, WRITE_BEHIND_FLAG)) {
+	} else if (is_acknowledged(header)) {
 		task->counted_in = get_pending_writes(command, fs);
 		task->counted_in->count += 1;
 	}
