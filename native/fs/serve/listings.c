@@ -108,17 +108,14 @@ static void send_part(struct listing_writer *writer, uint32_t flags)
 static struct inode *lookup_ahead(struct filesystem *fs, struct inode *directory, const char *name,
                                   uint32_t type, struct fuse_entry_out *out)
 {
-	bool has_watches = has_spare_watches(fs->server);
-	if ((type != DT_REG && !has_watches) || is_watched_mount_point(fs, directory, name) ||
-	    open_inode(fs, directory) != 0 || lookup_entry(fs, directory, name, out) != 0)
+	if ((type != DT_REG && !has_spare_watches(fs->server)) ||
+	    is_watched_mount_point(fs, directory, name) || open_inode(fs, directory) != 0 ||
+	    lookup_entry(fs, directory, name, out) != 0)
 		*out = (struct fuse_entry_out){0};
 	struct inode *inode = inode_find(&fs->inodes, out->nodeid);
 	if (inode == NULL)
 		return NULL;
 	inode->is_in_directory_cache = true;
-	/* The directory's watch would miss a new hard link elsewhere, and the changes made through it. */
-	if (has_watches && inode->descriptor >= 0 && can_detect_writers(fs, inode))
-		watch_passively(fs, inode);
 	/* Writes that the node has acknowledged may still be on their way. */
 	if (inode->handles != NULL)
 		out->attr_valid = 0;

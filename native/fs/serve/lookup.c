@@ -90,6 +90,10 @@ int lookup_entry(struct filesystem *fs, struct inode *directory, const char *nam
 		/* Read the status again, because the file may have changed before the watch was added. */
 		is_watched =
 			is_open && watch_inode(fs, inode) && stat_file(inode->descriptor, "", &status) == 0;
+	/* The directory's watch would miss a new hard link elsewhere, and the changes made through it. */
+	if (is_watched && is_open && inode->watch < 0 && can_detect_writers(fs, inode) &&
+	    has_spare_watches(fs->server))
+		watch_passively(fs, inode);
 	uint64_t cache_seconds = is_watched ? FOREVER_SECONDS : 0;
 	*out = (struct fuse_entry_out){
 		.nodeid = inode->nodeid,

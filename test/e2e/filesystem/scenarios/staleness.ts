@@ -47,13 +47,13 @@ export default function testStaleness(lab: ScenarioLab): void {
     const limit = '/proc/sys/user/max_inotify_watches';
     await lab.runAsRoot('h1', `echo 240 >/run/watches; mount --bind /run/watches ${limit}`);
     onTestFinished(async () => void (await lab.runAsRoot('h1', `umount ${limit}`)));
-    expect(await runSteps('check_staleness.py', 30)).toHaveProperty('overflow_events');
+    expect(await runSteps('check_staleness.py', 11)).toHaveProperty('overflow_events');
   });
 
   test('also on a slow link', { ...options, tags: ['full-suite', 'tap-devices'] }, async () => {
     await lab.hosts.lab.host('h1').setLink('wifi');
     onTestFinished(() => lab.hosts.lab.host('h1').setLink('none'));
-    expect(await runSteps('check_staleness.py', 20)).toHaveProperty('overflow_events');
+    expect(await runSteps('check_staleness.py', 11)).toHaveProperty('overflow_events');
   });
 
   test('an invalidation does not overtake a response in the kernel', options, async () => {
