@@ -107,19 +107,19 @@ const metricColumns: readonly TextColumn<NodeStatus>[] = [
 ];
 
 const trailingColumns: readonly TextColumn<NodeStatus>[] = [
-  metricColumn('age', ({ ageSeconds }) => formatDuration(ageSeconds * 1000), 6),
-  metricColumn('rtt', ({ rttMs }) => (rttMs === undefined ? '-' : formatRtt(rttMs)), 5),
+  metricColumn('age', ({ ageSeconds }) => formatDuration(ageSeconds * 1000), 7),
+  metricColumn('rtt', ({ rttMs }) => (rttMs === undefined ? '-' : formatRtt(rttMs)), 6),
   {
     title: 'warm',
     isNumber: false,
-    dropPriority: 5,
+    dropPriority: 6,
     text: ({ isWarm }) => (isWarm === undefined ? '-' : isWarm ? 'yes' : 'no'),
   },
   metricColumn('cost', ({ cost }) => cost?.toFixed(2) ?? '-', 8),
   {
     title: 'via',
     isNumber: false,
-    dropPriority: 7,
+    dropPriority: 5,
     text: ({ route = 'none' }) => (route === 'none' ? '-' : route),
   },
   { title: 'version', isNumber: false, dropPriority: 9, text: ({ version }) => version ?? '-' },

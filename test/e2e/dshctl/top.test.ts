@@ -68,7 +68,7 @@ describe('dshctl top', { tags: ['tmux'] }, () => {
     await screen.enter('dshctl top');
     await screen.waitFor(/4 of 4 nodes usable/);
     await screen.resize(200, 60);
-    await screen.waitFor(/^ +node +load +state +load +cpus +free +jobs +history +age +cost/m);
+    await screen.waitFor(/^ +node +load +state +load +cpus +free +jobs +history +age +rtt +warm/m);
     // With the load bars, the table needs at least 49 columns.
     await screen.resize(44, 12);
     await screen.waitFor(/^ +node +state +load +free +jobs +note$/m);
