@@ -147,6 +147,13 @@ static struct fuse_attr make_provisional_attributes(struct remote_fs *fs, const 
 	};
 }
 
+/* If a process is killed during an outage, its file is closed before the file server's hint can arrive. */
+static void anticipate_private_hint(struct remote_fs *fs, uint64_t nodeid, uint32_t mode)
+{
+	if ((mode & (S_IRGRP | S_IROTH)) == 0)
+		map_put(&fs->hints, nodeid, (void *)((uintptr_t)map_get(&fs->hints, nodeid) | HINT_PRIVATE));
+}
+
 /* Updates the caches as the file server's messages would have. */
 static void cache_new_file(struct remote_fs *fs, const struct fuse_in_header *header,
                            const struct fuse_entry_out *entry)
@@ -154,6 +161,7 @@ static void cache_new_file(struct remote_fs *fs, const struct fuse_in_header *he
 	struct pushed_attributes pushed = {
 		entry->nodeid, fs->request_count, {.attr_valid = FOREVER_SECONDS, .attr = entry->attr}};
 	cache_pushed_attributes(fs, &pushed);
+	anticipate_private_hint(fs, entry->nodeid, entry->attr.mode);
 	/* Attributes that have expired serve only the kernel's size queries. */
 	((struct fuse_attr_out *)map_get(&fs->prefetched.attributes, entry->nodeid))->attr_valid = 0;
 	/* The directory's new times are unknown, also to any attributes that are on their way. */
@@ -223,6 +231,7 @@ bool try_early_setattr(struct remote_fs *fs, struct fuse_in_header *header)
 	cached->attr.mode = in->valid & FATTR_MODE ? S_IFREG | (in->mode & 07777) : cached->attr.mode;
 	cached->attr.uid = in->valid & FATTR_UID ? in->uid : cached->attr.uid;
 	cached->attr.gid = in->valid & FATTR_GID ? in->gid : cached->attr.gid;
+	anticipate_private_hint(fs, header->nodeid, cached->attr.mode);
 	*last_write_slot(fs, header->nodeid) = fs->request_count;
 	count_unconfirmed(&fs->handles, handle, header->len);
 	in->valid |= ACKNOWLEDGED_FLAG;

@@ -83,6 +83,16 @@ for s in map(os.stat, ['d/1', 'd/2', 'd/3', 'd/4', 'd']):
     expected: 'No space left on device\n0\ntext\n',
   },
   {
+    title: "root's tar restores different owners, modes and times",
+    tags: ['full-suite'],
+    user: 'root',
+    script: `mkdir d out; for i in $(seq 10 40); do
+        seq $i >d/$i; chown $((i / 8)):$((i / 5)) d/$i; chmod 6$((i % 8))0 d/$i; touch -d @$i d/$i
+      done
+      tar cf d.tar d; $on tar xf d.tar -C out; tar df d.tar -C out && echo same`,
+    expected: 'same\n',
+  },
+  {
     title: 'a default ACL applies to new files',
     tags: ['full-suite'],
     script: `$on python3 -IS - <<'END'
