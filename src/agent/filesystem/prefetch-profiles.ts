@@ -10,6 +10,7 @@ import { mkdir, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/p
 import { resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { privatePaths, verifyPrivateDirectory } from '../../system/private-directory.ts';
+import { readText } from '../../system/read-files.ts';
 import type { CommandContext } from './command-grants.ts';
 import { findForwardedMount, type MountOptions, planMounts } from './mount-plan.ts';
 import type { FilesystemSharing } from './shared-filesystems.ts';
@@ -87,10 +88,22 @@ function createProfile(parent: string, program: string, context: CommandContext)
   };
 }
 
-/** Returns what even a first run needs: its working directory, and the search for its program. */
+/** Returns what even a first run needs: its working directory, the search for its program, and libc. */
 function listStartupPaths(program: string, { directory, variables }: CommandContext): string[] {
   const searched = program.includes('/') ? ['.'] : (variables['PATH']?.split(':') ?? []);
-  return [`${directory}/`, ...searched.map((each) => resolve(directory, each, program))];
+  return [
+    `${directory}/`,
+    ...searched.map((each) => resolve(directory, each, program)),
+    ...(loaderPaths ??= listLoaderPaths()),
+  ];
+}
+
+let loaderPaths: readonly string[] | undefined;
+
+/** Nearly every program uses the same dynamic loader and C library as this process. */
+function listLoaderPaths(): string[] {
+  const mapped = readText('/proc/self/maps')?.match(/\/\S*\/(?:ld-|libc[.-])[^\s/]*$/gm) ?? [];
+  return ['/usr/lib64/', '/etc/ld.so.cache', ...new Set(mapped)];
 }
 
 async function readProfile(parent: string, name: string): Promise<PathAges> {
