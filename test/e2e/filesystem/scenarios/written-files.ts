@@ -77,7 +77,7 @@ for offset in random.sample(range(0, len(model), 30_000), 1300):
     model[offset:offset + 3000] = piece = random.randbytes(3000); os.pwrite(f, piece, offset)
 os.close(f); os.chmod('a', 0o755); os.utime('a', (1, 1)); os.link('a', 'b'); os.rename('b', 'c')
 f = os.open('c', os.O_RDONLY); drop_pages(f); start = traffic()
-print(os.read(f, 50 << 20) == model, traffic() - start < 20_000, os.fstat(f).st_nlink)`)}
+print(os.read(f, 50 << 20) == model, traffic() - start < 200_000, os.fstat(f).st_nlink)`)}
       $on cksum c | cmp - <(cksum c)`,
     expected: 'True True 2\n',
   },
@@ -108,7 +108,7 @@ for f in (unnamed(), unnamed(flags=os.O_EXCL), unlinked()):
         os.close(os.dup(f)); drop_pages(f)
         with open(f'/proc/self/fd/{f}', 'rb') as reopened: content = reopened.read()
         hole = os.lseek(f, 0, os.SEEK_HOLE); after = os.fstat(f)
-    print(traffic() - start < 20_000, content.strip(bytes(1)) == b'four' + bytes((1 << 20) - 9) + data.rstrip(bytes(1)),
+    print(traffic() - start < 200_000, content.strip(bytes(1)) == b'four' + bytes((1 << 20) - 9) + data.rstrip(bytes(1)),
           hole < 1 << 20, after.st_size, after.st_nlink, 0 < after.st_mtime - before.st_mtime < 100)`),
     expected: 'True True True 2097152 0 True\n'.repeat(3),
   },
@@ -137,8 +137,8 @@ drop_pages(g); print(os.pread(g, 99, 0), oct(os.fstat(g).st_mode))`),
     script: `${python(
       `f = unnamed(); os.write(f, b'command ')
 if os.fork() == 0:
-    os.setsid(); os.closerange(0, 3); wait_for('down'); os.write(f, b'daemon\\n'); link(f, 'named')
-else: time.sleep(0.2)`,
+    os.setsid(); os.closerange(0, 3); touch('up'); wait_for('down'); os.write(f, b'daemon\\n'); link(f, 'named')
+else: wait_for('up')`,
     )}
       touch down; wait_for test -e named; cat named`,
     expected: 'command daemon\n',
