@@ -20,6 +20,9 @@
 /* Every filesystem with unnamed files allows this size. Only the file server knows the real limit. */
 #define SIZE_BYTES_MAX (UINT64_C(16) << 30)
 
+/* linkat(2) and unlink(2) lock their directory while they wait for an upload, so that upload must be short. */
+enum { LINKABLE_BYTES_MAX = 4 * 1024 * 1024 };
+
 enum { NS_PER_SECOND = 1000 * 1000 * 1000, PAGE_BYTES = 4096, SECTOR_BYTES = 512 };
 
 static int64_t now_ns(void)
@@ -60,8 +63,15 @@ void touch_delegated_file(struct delegation *delegation)
 	delegation->is_dirty = true;
 }
 
+static bool has_room(const struct written_files *files, const struct written_file *file)
+{
+	return !is_store_full(&files->store) && (map_get(&files->linkable, file->nodeid) == NULL ||
+	                                         count_copy_bytes(&file->content) < LINKABLE_BYTES_MAX);
+}
+
 /* Returns true if the node can apply a WRITE, SETATTR or FALLOCATE to the copy. */
-static bool can_apply(const struct remote_fs *fs, const struct fuse_in_header *header)
+static bool can_apply(const struct remote_fs *fs, const struct written_file *file,
+                      const struct fuse_in_header *header)
 {
 	const uint32_t truncation_flags =
 		FATTR_SIZE | FATTR_FH | FATTR_LOCKOWNER | FATTR_KILL_SUIDGID | FATTR_MTIME_NOW;
@@ -69,7 +79,7 @@ static bool can_apply(const struct remote_fs *fs, const struct fuse_in_header *h
 	const struct fuse_setattr_in *set = (const void *)(header + 1);
 	const struct fuse_fallocate_in *range = (const void *)(header + 1);
 	if (header->opcode == FUSE_WRITE)
-		return written->offset < SIZE_BYTES_MAX && !is_store_full(&fs->written.store);
+		return written->offset < SIZE_BYTES_MAX && has_room(&fs->written, file);
 	if (header->opcode == FUSE_SETATTR)
 		return set->valid & FATTR_SIZE && set->size < SIZE_BYTES_MAX &&
 		       (set->valid &
@@ -95,7 +105,7 @@ static void respond_with_attributes(struct remote_fs *fs, const struct written_f
 static void change_file(struct remote_fs *fs, struct written_file *file, const struct fuse_in_header *header)
 {
 	const struct fuse_write_in *in = (const void *)(header + 1);
-	if (file->delegation->upload.waiting != NULL || !can_apply(fs, header)) {
+	if (file->delegation->upload.waiting != NULL || !can_apply(fs, file, header)) {
 		wait_for_upload(fs, file, header);
 		return;
 	}

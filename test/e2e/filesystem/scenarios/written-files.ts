@@ -113,13 +113,14 @@ for f in (unnamed(), unnamed(flags=os.O_EXCL), unlinked()):
     expected: 'True True True 2097152 0 True\n'.repeat(3),
   },
   {
-    title: 'linkat publishes a large sparse file',
+    title: 'linkat publishes a large sparse file, most of which has been sent before',
     script: python(
       `f = unnamed(); data = random.randbytes(11 << 20); open('data', 'wb').write(data)
-os.pwrite(f, data, 1 << 30); os.ftruncate(f, 2 << 30); link(f, 'named'); os.pwrite(f, b'end', 2 << 30)`,
+os.ftruncate(f, 2 << 30); os.pwrite(f, data, 1 << 30); start = traffic(); link(f, 'named')
+print(traffic() - start < 10 << 20); os.pwrite(f, b'end', 2 << 30)`,
       `; stat -c %s named; tail -c 3 named; cmp -i 1G:0 -n 11M named data; echo $(($(du -m named | cut -f 1) < 20))`,
     ),
-    expected: '2147483651\nend1\n',
+    expected: 'True\n2147483651\nend1\n',
   },
   {
     title: 'an unnamed file keeps its content through locks, fchmod and reopening',
