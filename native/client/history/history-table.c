@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "options/option-values.h"
@@ -66,8 +67,12 @@ static bool open_persistent_table(struct history *history)
 static bool open_table_beside_socket(struct history *history)
 {
 	struct outcome ignored;
+	struct stat status;
 	char socket_path[SOCKET_PATH_BYTES];
 	if (!find_agent_socket(socket_path, &ignored))
+		return false;
+	/* Leave nothing behind if DSH_AGENT names some other file by mistake. */
+	if (!history->is_build && lstat(socket_path, &status) == 0 && !S_ISSOCK(status.st_mode))
 		return false;
 	snprintf(history->path, sizeof history->path, "%s.history", socket_path);
 	return read_entry(history);

@@ -55,4 +55,13 @@ END
     const status = await lab.check('DSH_AGENT=$PWD/agent dshctl status; ! test -e agent');
     expect(status).toMatch(/^h2 .* [\d.]+ms +no /m);
   });
+
+  test('a compiler shim runs locally while a node warms up', { tags }, async () => {
+    await lab.check(`rm -f /var/tmp/dsh-$UID/history; echo 'int x;' >shim.c
+      dshctl shims compilers --dir $PWD/shims gcc; PATH=$PWD/shims:$PATH gcc -c shim.c
+      dshctl shims remove compilers --dir $PWD/shims`);
+    const listJobs = () => lab.check('dshctl jobs --finished -n 2');
+    await expect.poll(listJobs, { timeout: 60_000 }).toMatch(/ h[23] .* gcc -pipe -c shim\.c/);
+    expect(await listJobs()).toMatch(/ h1 .* gcc -c shim\.c/);
+  });
 }
