@@ -31,6 +31,12 @@ const SHORT_MS_MAX = 60_000;
 const BUILD_ROUND_TRIPS_MIN = 5;
 /** Recent work lingers in the load, so a CPU counts as free until it is this busy. */
 const FREE_CPU_LOAD_MAX = 0.75;
+/**
+ * Rather than lose this much time, a command shares a local CPU, unless that is heavily loaded. The
+ * load may just be left over from serving the files of the command's previous run.
+ */
+const SEVERE_LOSS_MS = 5000;
+const SHARED_CPU_SLOWDOWN_MAX = 2.5;
 const NODES_TO_WARM_MAX = 8;
 
 /**
@@ -87,10 +93,13 @@ function findExclusion(self: Candidate, node: Candidate, job: ProfiledJob): Excl
   const slowdown = Math.max(1, (self.load + 1) / self.cpus);
   if (pastRuns && pastRuns.cpuMs * slowdown < buildMsMin) return 'too-distant';
   if (needsWarmUp(node, profile)) return 'cold';
-  if (!pastRuns || !hasFreeLocalCpu(self, resources)) return undefined;
+  if (!pastRuns) return undefined;
   const localMs = estimateRunMs(self, pastRuns);
-  const lossMs = estimateRemoteMs(self, node, profile) - localMs;
-  return localMs <= SHORT_MS_MAX && lossMs > toleratedLossMs(localMs, node) ? 'slower' : undefined;
+  const remoteMs = estimateRemoteMs(self, node, profile);
+  const isSlower = hasFreeLocalCpu(self, resources)
+    ? remoteMs - localMs > toleratedLossMs(localMs, node)
+    : slowdown < SHARED_CPU_SLOWDOWN_MAX && remoteMs - localMs * slowdown > SEVERE_LOSS_MS;
+  return isSlower && localMs <= SHORT_MS_MAX ? 'slower' : undefined;
 }
 
 /** A parallel command takes longer than it did if it gets fewer CPUs. */

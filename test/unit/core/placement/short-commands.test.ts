@@ -143,7 +143,7 @@ describe('the history rules out no node', () => {
 
   test.for<[string, Situation]>([
     ['without a history', { isBuild: false, pastRuns: undefined }],
-    ['if the local node is busy', { isBuild: false, local: { load: 4 } }],
+    ['if the local node is busy', { isBuild: false, local: { load: 9 } }],
     ['if the local node is excluded', { localState: { cost: Infinity } }],
     ['if the local node is draining', { localState: { lastResort: 'draining' } }],
     ['if the cluster file prefers the other node', { local: { loadWeight: 2 } }],
@@ -156,6 +156,12 @@ describe('the history rules out no node', () => {
 test('a single CPU is free despite some background load, but not with a busy process', () => {
   const judgeLoad = (load: number) => judge({ pastRuns: tar, local: { cpus: 1, load } });
   expect([0.3, 1].map(judgeLoad)).toEqual(['slower', 'usable']);
+});
+
+test('a command shares a CPU rather than wait a minute for its files', () => {
+  const situation = { local: { cpus: 1, load: 1 }, remote: { rttMs: VPN, isWarm: false } };
+  expect(judge({ ...situation, pastRuns: tar })).toBe('slower');
+  expect(judge({ ...situation, pastRuns: hostname })).toBe('usable');
 });
 
 describe('a build on a busy local node', () => {
