@@ -68,7 +68,8 @@ int begin_read(struct filesystem *fs, const struct request *request, uint64_t ha
 int begin_speculative_read(struct filesystem *fs, struct inode *inode)
 {
 	if (!S_ISREG(inode->cached_attributes.stx_mode) || inode->handles != NULL ||
-	    open_inode(fs, inode) != 0 || !may_prefetch(fs, inode) || !watch_inode(fs, inode)) {
+	    find_failed_write(fs->server, inode) != 0 || open_inode(fs, inode) != 0 ||
+	    !may_prefetch(fs, inode) || !watch_inode(fs, inode)) {
 		errno = ECANCELED;
 		return -1;
 	}

@@ -160,7 +160,10 @@ request_handler handle_mount_point_request;
  * changes. `handle_id` may be 0. Returns a descriptor that must be closed after use, or -1 with errno set.
  */
 int begin_read(struct filesystem *fs, const struct request *request, uint64_t handle_id);
-/* Like begin_read, for a file that no process has asked for. It fails if the file is private or has no watch. */
+/*
+ * Like begin_read, for a file that no process has asked for. It fails for a file that is private, is being written,
+ * has a failed write or gets no watch.
+ */
 int begin_speculative_read(struct filesystem *fs, struct inode *inode);
 /* Records that a process of the command with this ID, which may be 0, reads or runs the file. */
 void record_read(struct filesystem *fs, struct inode *inode, uint32_t command);

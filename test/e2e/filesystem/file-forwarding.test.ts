@@ -167,7 +167,7 @@ print(now.st_mtime_ns==os.stat("s").st_mtime_ns, now.st_size); subprocess.run(["
         '444\n',
       ],
       [
-        // The content of these files is prefetched with the lookup response.
+        // The content of these files is pushed before they are read.
         'stat files long before they read them',
         `mkdir d2; for i in a b c e f; do echo old >d2/$i; done
          (until [ -e statted ]; do sleep .01; done; echo new >d2/b; echo newer >d2/c; touch changed) &
