@@ -29,29 +29,36 @@ describe('the content cache', { tags: forwardingTags }, () => {
   const restartAgent = `kill $(pgrep -f agent.cj[s]); while pgrep -f 'dsh-files serv[e]' >/dev/null; do :; done`;
   const readAll = `${restartAgent}; dsh -H h2 sh -c 'cat large small/* | cksum' >remote-sum; cat large small/* | cksum | cmp - remote-sum`;
 
+  /** What a new mount costs without any file of the test, mostly for listing system directories. */
+  let mountBytes: number;
+  const measureContent = async (line: string): Promise<number> =>
+    (await measureTransfer(line)) - mountBytes;
+
   beforeAll(async () => {
     await runRemotely('mount -t tmpfs -o size=1G none /var/tmp');
-    await read(`dsh -H h2 true; mkdir small; head -c ${20 * MB} /dev/urandom >large
+    await read('dsh -H h2 true');
+    mountBytes = await measureTransfer(`${restartAgent}; dsh -H h2 sh -c 'cat /dev/null | cksum'`);
+    await read(`mkdir small; head -c ${20 * MB} /dev/urandom >large
       head -c ${MB} /dev/urandom | split -b 20000 - small/`);
     expect(await measureTransfer(readAll)).toBeGreaterThan(21 * MB);
   });
 
   test('avoids a second transfer after the agent restarts', async () => {
-    expect(await measureTransfer(readAll)).toBeLessThan(0.01 * 21 * MB);
+    expect(await measureContent(readAll)).toBeLessThan(0.01 * 21 * MB);
   });
 
   test('transfers only the changed blocks', async () => {
     const change = `echo new | dd of=large bs=${MB} seek=7 conv=notrunc status=none; echo new >>small/aa`;
-    expect(await measureTransfer(`${change}; ${readAll}`)).toBeLessThan(0.5 * MB);
-    expect(await measureTransfer(readAll)).toBeLessThan(0.01 * 21 * MB);
+    expect(await measureContent(`${change}; ${readAll}`)).toBeLessThan(0.5 * MB);
+    expect(await measureContent(readAll)).toBeLessThan(0.01 * 21 * MB);
   });
 
   test('detects corrupted or forged entries and fetches them again', async () => {
     await runRemotely(`cd /var/tmp/dsh-0/files
       for f in 0*; do echo forged | dd of=$f conv=notrunc status=none; done
       for f in 1*; do rm $f; mkfifo $f; done`);
-    expect(await measureTransfer(readAll)).toBeLessThan(6 * MB);
-    expect(await measureTransfer(readAll)).toBeLessThan(0.01 * 21 * MB);
+    expect(await measureContent(readAll)).toBeLessThan(6 * MB);
+    expect(await measureContent(readAll)).toBeLessThan(0.01 * 21 * MB);
   });
 
   test('reuses identical files that the node already has, such as the compiler', async () => {
