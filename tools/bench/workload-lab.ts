@@ -45,6 +45,7 @@ export interface WorkloadLab {
 /** Where `time` keeps the script's output. A command's stdout is not a forwarded file. */
 const OUTPUT_FILE = '/dev/shm/output';
 const TIMEOUT_STATUS = 124;
+const UNMOUNT_MS = 10_000;
 
 /** Starts the lab, which is destroyed when the context closes. */
 export async function startWorkloadLab(
@@ -62,9 +63,9 @@ export async function startWorkloadLab(
       await run(session, `mkdir ${name}; cd ${name}\n${workload.setup ?? ''}`);
     },
     time: (name, script) => time(session, name, added.get(name)!, script),
-    stopAgent: () => stopAgent(lab),
+    stopAgent: () => stopAgent(context, lab),
     async clearCaches() {
-      await stopAgent(lab);
+      await stopAgent(context, lab);
       for (const { name } of lab.hosts) await run(session, 'rm -rf /var/tmp/dsh-$UID/*', name);
     },
   };
@@ -101,7 +102,7 @@ async function time(
   return end! - start!;
 }
 
-async function stopAgent(lab: NetnsLab): Promise<void> {
+async function stopAgent(context: BenchContext, lab: NetnsLab): Promise<void> {
   const find = (host: string, pattern: RegExp): ProcessIdentity[] =>
     lab
       .host(host)
@@ -111,7 +112,10 @@ async function stopAgent(lab: NetnsLab): Promise<void> {
   const processes = descendantsOf(listProcesses(), agents);
   for (const agent of agents) signalProcess(agent, 'SIGTERM');
   await waitUntilExited(processes);
-  await waitUntil('the nodes to unmount', () =>
-    lab.hosts.every(({ name }) => find(name, /dsh-files mount /).length === 0),
-  );
+  const findMounts = () => lab.hosts.flatMap(({ name }) => find(name, /dsh-files mount /));
+  await waitUntil('the nodes to unmount', () => findMounts().length === 0, UNMOUNT_MS).catch(() => {
+    // A node that the agent's last message has not reached would wait for a new login.
+    context.log('killing a mount that has outlived its agent');
+    for (const mount of findMounts()) signalProcess(mount, 'SIGKILL');
+  });
 }

@@ -59,7 +59,8 @@ describe('on hosts that share nothing', { tags }, () => {
   test.for(bounds)('%s, %s, takes at most %i round trips', async ([name, state, bound]) => {
     await preparations[state](name);
     const requests = await record(name, 'wifi');
-    expect(countRoundTrips(requests), summarizeRequests(requests)).toBeLessThanOrEqual(bound);
+    console.log(`${name}, ${state}: ${summarizeRequests(requests)}`);
+    expect(countRoundTrips(requests)).toBeLessThanOrEqual(bound);
   });
 
   test('the counter sees each of a series of dependent requests, on any link', async () => {

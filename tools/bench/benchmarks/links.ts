@@ -18,9 +18,18 @@ const SETTLING_MS = 5000;
 /** Measures the cells that docs/benchmarks.md describes. */
 export async function benchLinks(context: BenchContext): Promise<readonly ResultRow[]> {
   if (!context.hasRequirements('links', ['root', 'workload-root', 'source:lua5.4'])) return [];
+  const recorder = createRecorder(context);
+  await measureAll(context, recorder).catch((error: Error) => {
+    // The cells so far are still worth keeping.
+    context.log(error.message);
+    process.exitCode = 1;
+  });
+  return recorder.rows;
+}
+
+async function measureAll(context: BenchContext, recorder: Recorder): Promise<void> {
   const links = LINKS.filter((link) => context.links?.includes(link) ?? true);
   const names = context.workloads ?? (context.isQuick ? ['gcc'] : WORKLOADS);
-  const recorder = createRecorder(context);
   if (names.some((name) => name !== 'cluster')) {
     const lab = await startWorkloadLab(context, { hosts: 3, quotaPercent: 100 });
     await measureLinks(lab, recorder, links, names);
@@ -32,7 +41,6 @@ export async function benchLinks(context: BenchContext): Promise<readonly Result
     await setLink(lab, 'wifi');
     await measureCluster(lab, recorder);
   }
-  return recorder.rows;
 }
 
 async function measureLinks(
