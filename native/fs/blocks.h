@@ -83,4 +83,7 @@ static inline size_t get_block_length(uint64_t file_bytes, uint64_t index)
 	return index < file_bytes / BLOCK_BYTES ? BLOCK_BYTES : (size_t)(file_bytes % BLOCK_BYTES);
 }
 
+/* The `len` in the invalidation of a file that has probably not changed. To the kernel, it means the whole file. */
+enum { EXPIRY_LENGTH = -1 };
+
 #endif

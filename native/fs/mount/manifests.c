@@ -158,6 +158,14 @@ void drop_manifest(struct manifests *manifests, uint64_t nodeid)
 	manifest->outcome = OUTCOME_MISS;
 }
 
+void invalidate_manifest(struct manifests *manifests, const struct fuse_notify_inval_inode_out *invalidation)
+{
+	struct manifest *manifest = map_get(&manifests->by_nodeid, invalidation->ino);
+	drop_manifest(manifests, invalidation->ino);
+	if (manifest != NULL && invalidation->len == EXPIRY_LENGTH)
+		manifest->outcome = OUTCOME_HIT;
+}
+
 /* A write within the file leaves its other blocks valid, which matters to databases. */
 static void drop_written_blocks(struct manifests *manifests, struct manifest *manifest,
                                 const struct fuse_write_in *in)

@@ -142,6 +142,8 @@ void record_served_bytes(struct manifests *manifests, struct block *block, size_
 int expire_buffers(struct manifests *manifests);
 /* Discards what is known about a file's content, because it has changed. */
 void drop_manifest(struct manifests *manifests, uint64_t nodeid);
+/* Like drop_manifest, for an invalidation, which may only mean that the file server no longer watches the file. */
+void invalidate_manifest(struct manifests *manifests, const struct fuse_notify_inval_inode_out *invalidation);
 /* Discards what a request that changes content makes obsolete. */
 void drop_changed_blocks(struct manifests *manifests, const struct fuse_in_header *request);
 /* Frees a file's manifest, because the kernel has evicted its inode. */

@@ -20,7 +20,7 @@ static void on_invalidate(struct remote_fs *fs, const struct fuse_out_header *he
 	if (header->error == FUSE_NOTIFY_INVAL_INODE) {
 		prefetch_invalidate(&fs->prefetched, body->parent);
 		drop_written_file(&fs->written, body->parent);
-		drop_manifest(&fs->manifests, body->parent);
+		invalidate_manifest(&fs->manifests, (const void *)body);
 		invalidate_listed_inode(fs, body->parent);
 		drop_own_directory(&fs->early, body->parent);
 	} else {

@@ -59,7 +59,7 @@ int begin_read(struct filesystem *fs, const struct request *request, uint64_t ha
 	 * attributes, so that it revalidates the file on each open.
 	 */
 	if (!watch_inode(fs, inode) && is_change_detectable(inode, &inode->cached_attributes))
-		invalidate_inode(fs, inode);
+		expire_inode(fs, inode);
 	record_status_before_read(fs, inode, descriptor);
 	record_read(fs, inode, request->header->pid & ~DAEMON_BIT);
 	return descriptor;

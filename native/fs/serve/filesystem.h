@@ -268,6 +268,8 @@ bool is_same_time(const struct statx_timestamp *one, const struct statx_timestam
 void invalidate_dentry(struct filesystem *fs, const struct inode *directory, const char *name);
 /* Invalidates the remote kernel's attributes and content for an inode, if it has cached any. */
 void invalidate_inode(struct filesystem *fs, struct inode *inode);
+/* Like invalidate_inode, for a file that is not known to have changed. The node then expects to have its content. */
+void expire_inode(struct filesystem *fs, struct inode *inode);
 /*
  * Notifies the remote node that this inode and its descendants have been removed or replaced, although stale
  * dentries may still lead to them.

@@ -45,7 +45,7 @@ void invalidate_dentry(struct filesystem *fs, const struct inode *directory, con
 	send_invalidation(fs, FUSE_NOTIFY_INVAL_ENTRY, &entry, sizeof entry, name);
 }
 
-void invalidate_inode(struct filesystem *fs, struct inode *inode)
+static void send_inode_invalidation(struct filesystem *fs, struct inode *inode, int64_t length)
 {
 	/*
 	 * Skip an inode that has already been invalidated. A second invalidation could arrive right after a
@@ -57,9 +57,19 @@ void invalidate_inode(struct filesystem *fs, struct inode *inode)
 	inode->has_cached_content = inode->is_racy = false;
 	expire_permissions(fs, inode);
 	expedite_content(fs->server, inode->nodeid);
-	/* A length of 0 invalidates the whole file. */
-	struct fuse_notify_inval_inode_out body = {.ino = inode->nodeid};
+	struct fuse_notify_inval_inode_out body = {.ino = inode->nodeid, .len = length};
 	send_invalidation(fs, FUSE_NOTIFY_INVAL_INODE, &body, sizeof body, NULL);
+}
+
+void invalidate_inode(struct filesystem *fs, struct inode *inode)
+{
+	/* A length of 0 invalidates the whole file. */
+	send_inode_invalidation(fs, inode, 0);
+}
+
+void expire_inode(struct filesystem *fs, struct inode *inode)
+{
+	send_inode_invalidation(fs, inode, EXPIRY_LENGTH);
 }
 
 /* The depth is bounded, because a node can nest directories at will, and stale dentries can form a cycle. */
@@ -116,7 +126,7 @@ void record_sent_attributes(struct filesystem *fs, struct inode *inode, const st
 		invalidate_if_changed(fs, inode, status);
 	/* A writer's requests for the size would each cost it its cached pages. */
 	if (inode->is_racy && inode->handles == NULL)
-		invalidate_inode(fs, inode);
+		expire_inode(fs, inode);
 	inode->is_cached_remotely = true;
 	inode->is_on_system_mount |= fs->is_system_mount;
 }

@@ -118,7 +118,7 @@ static bool take_prune_turn(struct watch_budget *budget)
 
 void evict_file_watch(struct filesystem *fs, struct inode *inode)
 {
-	invalidate_inode(fs, inode);
+	expire_inode(fs, inode);
 	unwatch_inode(fs, inode);
 	inode->is_read = false;
 }

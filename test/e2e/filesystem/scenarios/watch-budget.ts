@@ -47,6 +47,14 @@ for i in range(200):
     expect(await run(script)).toBe('1\n');
   });
 
+  test('files that lose their watches are not transferred again', async () => {
+    const script = `mkdir flat; head -c 6M /dev/urandom | split -b 20k - flat/
+      count_sent() { grep eth0 /proc/net/dev | { read -a field; echo \${field[9]}; }; }
+      for round in 1 2; do start=$(count_sent); via a cksum flat/* | cmp - <(cksum flat/*); done
+      echo $(($(count_sent) - start))`;
+    expect(Number(await run(script))).toBeLessThan(1_000_000);
+  });
+
   test('a server without an instance is correct, and takes over from one that crashes', {
     tags: ['full-suite'],
   }, async () => {
