@@ -12,7 +12,7 @@
 
 /* The protocol's version and limits. */
 enum {
-	PROTOCOL_VERSION = 5,
+	PROTOCOL_VERSION = 6,
 	/*
 	 * The job number (see `struct frame`) that a client and the agent use in their frames. It is constant
 	 * because their connection carries only one command.
@@ -82,8 +82,8 @@ enum frame_type {
 	FRAME_LOCK_RESULT = 38,
 	FRAME_FRAGMENT = 39,
 	FRAME_CONTINUED = 40,
-	FRAME_FILE_WAIT = 46,
-	FRAME_MEASUREMENT = 47,
+	FRAME_FILE_WAIT = 43,
+	FRAME_MEASUREMENT = 44,
 };
 
 /* How a command got the regular file on the caller's stdin (runner/input-file.h): INPUT_OFFSET's first byte. */

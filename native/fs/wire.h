@@ -30,7 +30,7 @@
 #include "fair-queue.h"
 #include "quantum.h"
 
-/* The message types. Each comment describes the body. */
+/* The message types. Each comment describes the body. The missing numbers are retired. */
 enum message_type {
 	/* The remote node's first message: struct hello. */
 	MESSAGE_HELLO = 1,
@@ -111,19 +111,19 @@ enum message_type {
 	/* The 64-bit number of a filesystem that has not responded for a while. It is repeated every second. */
 	MESSAGE_FILESYSTEM_BLOCKED,
 	/* struct listing_header, followed by a sequence of struct listed_entry: a directory, or a part of it. */
-	MESSAGE_LISTING = 40,
+	MESSAGE_LISTING,
 	/* The nodeid of a directory whose new names will no longer be reported. The node must drop its listing. */
 	MESSAGE_LISTING_REVOKED,
 	/* The nodeid of a listed or delegated inode that the file server has freed. */
 	MESSAGE_FORGOTTEN,
 	/* struct file_blocks, followed by the hashes of consecutive blocks, and the file's path (blocks.h). */
-	MESSAGE_HASHES = 45,
+	MESSAGE_HASHES,
 	/* struct file_blocks, followed by the content of a block whose hash has been sent. */
-	MESSAGE_BLOCK = 46,
+	MESSAGE_BLOCK,
 	/* struct own_directory. It holds until the node learns of a local change to the directory. */
-	MESSAGE_OWN_DIRECTORY = 50,
+	MESSAGE_OWN_DIRECTORY,
 	/* struct delegated_file. Nothing else can reach the file, so the node may keep its changes to itself. */
-	MESSAGE_DELEGATED = 55,
+	MESSAGE_DELEGATED,
 };
 
 /* The header of a message. `length` is the size of the body in bytes, without padding. */
@@ -324,7 +324,7 @@ struct changed_program {
 
 /* The protocol's version, size limits and timeouts. */
 enum {
-	FILES_VERSION = 6,
+	FILES_VERSION = 7,
 	/* The largest READ or WRITE, which is the kernel's limit. */
 	DATA_BYTES_MAX = 1024 * 1024,
 	/* The largest message body: the data of a READ or WRITE, plus its headers and diffs (block-diff.h). */

@@ -50,10 +50,10 @@ enum {
 	TAG_ALLOWED_PATH = 66,
 	TAG_REQUESTED_LEASE_MS = 67,
 	TAG_CLIENT_PID_NAMESPACE = 69,
-	TAG_HISTORY_ENTRY = 74,
-	TAG_HISTORY_PATH = 75,
-	TAG_HISTORY_OFFSET = 76,
-	TAG_IS_BUILD = 77,
+	TAG_HISTORY_ENTRY = 70,
+	TAG_HISTORY_PATH = 71,
+	TAG_HISTORY_OFFSET = 72,
+	TAG_IS_BUILD = 73,
 };
 
 static void put_terminal(struct buffer *buffer, const struct terminal *terminal)

@@ -65,7 +65,7 @@ import type { FileWait, Measurement } from './history-entry.ts';
  * also part of the name of the agent's socket, so incrementing it keeps new clients from using an
  * agent that was started before an upgrade.
  */
-export const PROTOCOL_VERSION = 5;
+export const PROTOCOL_VERSION = 6;
 /** The size of a frame's length, job and type. */
 export const FRAME_HEADER_BYTES = 9;
 /**
@@ -210,12 +210,12 @@ export const frameTypes: { readonly [T in FrameType]: number } = {
   /** The command runs again after STOPPED. */
   continued: 40,
   /** From dshctl, in place of REQUEST. The agent sends WARM for each warm node, and then closes. */
-  'list-warm': 44,
-  warm: 45,
+  'list-warm': 41,
+  warm: 42,
   /** To the agent, before the final frame: how long the command waited for the file server. */
-  'file-wait': 46,
+  'file-wait': 43,
   /** From the agent to the client, before the final frame: what to store in the runtime history. */
-  measurement: 47,
+  measurement: 44,
 };
 
 /** Returns the time between SIGTERM and SIGKILL for a command whose lease has expired. */

@@ -62,10 +62,10 @@ export const requestTags = {
   allowedPath: 66,
   leaseMs: 67,
   clientPidNamespace: 69,
-  historyEntry: 74,
-  historyPath: 75,
-  historyOffset: 76,
-  isBuild: 77,
+  historyEntry: 70,
+  historyPath: 71,
+  historyOffset: 72,
+  isBuild: 73,
 } as const;
 
 /** A client's request to run a command. */
