@@ -29,7 +29,8 @@ void *map_get(const struct map *map, uint64_t key)
 static void grow(struct map *map)
 {
 	struct map old = *map;
-	map->capacity = old.capacity == 0 ? 1024 : old.capacity * 2;
+	/* Most maps stay small, because each cached directory and each copy of a file has one. */
+	map->capacity = old.capacity == 0 ? 8 : old.capacity * 2;
 	map->slots = allocate(map->capacity, sizeof *map->slots);
 	for (size_t i = 0; i < old.capacity; i += 1)
 		if (old.slots[i].value != NULL)
