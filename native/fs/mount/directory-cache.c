@@ -177,6 +177,9 @@ bool add_listing(struct remote_fs *fs, const struct listing_header *header, size
 	                                      header->flags & LISTING_SYSTEM ? SYSTEM_MOUNT_BIT : 0);
 	if (header->flags & LISTING_FIRST)
 		clear_listing(fs, listing, true);
+	/* The directory may have grown, and a reader that starts in this listing would not reset the known end. */
+	if (fs->readdir_end.directory == header->directory)
+		fs->readdir_end = (struct readdir_end){0};
 	const struct listed_entry *each;
 	for (size_t at = sizeof *header; at < length; at += get_listed_entry_size(each)) {
 		each = (const void *)((const uint8_t *)header + at);
