@@ -64,6 +64,14 @@ void barrier_add(struct remote_fs *fs, enum message_type type, const void *body,
 	release_if_reached(fs, barrier);
 }
 
+bool is_invalidating_content(const struct remote_fs *fs)
+{
+	for (size_t i = 0; i < fs->connections.count; i += 1)
+		if (!notifier_is_idle(&fs->connections.all[i]->content_notifier))
+			return true;
+	return false;
+}
+
 void barrier_reach(struct remote_fs *fs, const void *item)
 {
 	struct barrier *barrier;

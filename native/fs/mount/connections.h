@@ -245,6 +245,8 @@ void complete_notifier_item(struct remote_fs *fs);
  * invalidations that it depends on.
  */
 void barrier_add(struct remote_fs *fs, enum message_type type, const void *body, size_t length);
+/* Returns true if a MESSAGE_ORDERED_RESPONSE would have to wait. */
+bool is_invalidating_content(const struct remote_fs *fs);
 /* Records that a notifier has reached a barrier. `item` is the body of its NOTIFICATION_BARRIER. */
 void barrier_reach(struct remote_fs *fs, const void *item);
 

@@ -32,7 +32,12 @@ static void respond_in_order(struct remote_fs *fs, const struct fuse_in_header *
                              struct fuse_out_header *response, size_t body_length)
 {
 	*response = (struct fuse_out_header){(uint32_t)(sizeof *response + body_length), 0, request->unique};
-	barrier_add(fs, MESSAGE_ORDERED_RESPONSE, response, response->len);
+	/* An invalidation waits for the reads of its file, and so for the end of an outage. The process must stay killable. */
+	if (is_invalidating_content(fs) &&
+	    !add_pending_request(fs, request, find_request_origin(fs, request, NULL)))
+		release_late_response(fs, request, (const uint8_t *)(response + 1), body_length);
+	else
+		barrier_add(fs, MESSAGE_ORDERED_RESPONSE, response, response->len);
 }
 
 static void record_miss(struct remote_fs *fs, const struct fuse_in_header *request, struct listing *listing)

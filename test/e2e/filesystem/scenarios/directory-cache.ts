@@ -2,8 +2,10 @@
  * Tests that a node which holds a directory's listing still sees every change. Each script first
  * looks up one name, which fetches the listing, and then changes names that the node has never used.
  */
-import { describe } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { Scenario, ScenarioLab } from '../../../fixtures/scenario-lab.ts';
+
+const fullSuite = { tags: ['full-suite'] };
 
 /** Defines the tests. */
 export default function testDirectoryCache(lab: ScenarioLab): void {
@@ -11,7 +13,35 @@ export default function testDirectoryCache(lab: ScenarioLab): void {
   describe('in a system directory', () => {
     lab.compare([localChanges], { parent: '/opt' });
   });
+
+  test(
+    'a lookup that waits for an invalidation during an outage can be killed',
+    fullSuite,
+    async () => {
+      const result = lab.runThroughDsh(`shared=${lab.hosts.shared}; ${lookUpBesideReader}`);
+      // Only the node's packets are lost, so the invalidation arrives, and waits for the READ.
+      await lab.runAsRoot(
+        'h2',
+        `cd /dev/shm; poll() { for _ in {1..300}; do "$@" && return; sleep 0.1; done; return 1; }
+      poll test -s searcher -a -s reader; route="blackhole $(getent hosts h1 | cut -d' ' -f1)"
+      echo 0 | tee /proc/sys/net/ipv4/conf/*/rp_filter
+      trap 'ip route del $route; rm -f searcher reader go' EXIT; ip route add $route; touch go
+      poll grep -q '^State:.D' /proc/$(<reader)/status; touch ${lab.hosts.shared}/reading; sleep 2
+      kill -KILL $(<searcher); poll test ! -e /proc/$(<searcher)`,
+      );
+      expect(await result).toMatch(/^137\n/);
+    },
+  );
 }
+
+const lookUpBesideReader = `head -c 30M /dev/zero >big
+  $on bash -c 'test -e 0; echo $$ >/dev/shm/searcher; while ! test -e $((++i)); do read -t 0.05 <> <(:); done' &
+  searcher=$!
+  $on python3 -IS -c "import os, time
+f = os.open('big', 0); os.read(f, 1); open('/dev/shm/reader', 'w').write(str(os.getpid()))
+while not os.path.exists('/dev/shm/go'): time.sleep(0.05)
+os.pread(f, 1, 20 << 20)" &
+  wait_for test -e $shared/reading; touch big; wait $searcher || echo $?; wait`;
 
 const localChanges: Scenario = {
   title: 'local changes to listed names are visible, whether or not they were looked up',
