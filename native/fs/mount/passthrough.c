@@ -21,8 +21,13 @@ bool has_changed_since(struct remote_fs *fs, uint64_t nodeid, uint64_t request_c
 void cache_pushed_attributes(struct remote_fs *fs, const struct pushed_attributes *pushed)
 {
 	update_listed_attributes(fs, pushed);
-	if (has_changed_since(fs, pushed->nodeid, pushed->request_count))
+	if (has_changed_since(fs, pushed->nodeid, pushed->request_count)) {
+		/* The change may have been to another file in the same slot, which has left older attributes valid. */
+		struct fuse_attr_out *older = map_get(&fs->prefetched.attributes, pushed->nodeid);
+		if (older != NULL)
+			older->attr_valid = 0;
 		return;
+	}
 	prefetch_put_attributes(&fs->prefetched, pushed);
 	written_files_record_attributes(fs, pushed);
 }

@@ -37,7 +37,7 @@ static size_t save_next(struct remote_fs *fs)
 {
 	struct written_files *files = &fs->written;
 	struct written_file *file = files->closed.first;
-	bool may_save = file->has_name && !has_hint(fs, file->nodeid, HINT_PRIVATE);
+	bool may_save = file->is_public && !has_hint(fs, file->nodeid, HINT_PRIVATE);
 	size_t length = may_save ? save_block(fs, file) : 0;
 	if (length > 0)
 		return length;

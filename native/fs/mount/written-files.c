@@ -60,7 +60,7 @@ void written_files_record_attributes(struct remote_fs *fs, const struct pushed_a
 		map_put(&fs->written.by_nodeid, file->nodeid, file);
 	}
 	if (file != NULL)
-		file->has_name = attributes->nlink > 0;
+		file->is_public = attributes->nlink > 0 && attributes->mode & (S_IRGRP | S_IROTH);
 }
 
 void move_to_list(struct written_file *file, struct file_list *list)
@@ -113,6 +113,15 @@ void written_files_record_request(struct remote_fs *fs, const struct fuse_in_hea
 		drop_written_file(files, file->nodeid);
 }
 
+/*
+ * Returns true if the copy may already include a change that the file server performs after this one. The kernel
+ * does not lock a file for O_TRUNC, so writes continue meanwhile.
+ */
+static bool is_overtaken(const struct written_file *file, uint64_t id)
+{
+	return file->delegation == NULL && file->last_change != 0 && file->last_change != id;
+}
+
 void written_files_record_response(struct remote_fs *fs, const struct fuse_out_header *response,
                                    size_t length)
 {
@@ -127,6 +136,8 @@ void written_files_record_response(struct remote_fs *fs, const struct fuse_out_h
 	bool is_write = request->header.opcode == FUSE_WRITE;
 	if (response->error != 0 ||
 	    (is_write && (length != sizeof *response + sizeof *out || out->size != in->size)))
+		drop_written_file(&fs->written, file->nodeid);
+	else if (!is_write && is_overtaken(file, response->unique))
 		drop_written_file(&fs->written, file->nodeid);
 	else if (!is_write)
 		apply_change(&fs->written, file, &request->header);

@@ -58,8 +58,8 @@ struct written_file {
 	uint64_t last_change;
 	/* True if any write was not at the end of the file. */
 	bool has_random_writes;
-	/* False if the latest attributes have shown no link. */
-	bool has_name;
+	/* False if the latest attributes have shown no link, or an owner-only mode, which HINT_PRIVATE may lag behind. */
+	bool is_public;
 	/* The content before this offset is in the disk cache. */
 	uint64_t saved_bytes;
 	/* The monotonic time at which the file has entered the `closed` list. */

@@ -1,5 +1,5 @@
 /** Tests the files of which the node keeps a copy: those that it has written, and unnamed ones. */
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import type { Scenario, ScenarioLab } from '../../../fixtures/scenario-lab.ts';
 
 /** Defines the tests. */
@@ -8,6 +8,9 @@ export default function testWrittenFiles(lab: ScenarioLab): void {
   lab.compare(failures, { hasFaults: true });
 
   test('a written file enters the disk cache, unless it is private or has no name', async () => {
+    await lab.runThroughDsh(
+      "echo >f; $on cat f; chmod 600 f; $on sh -c 'echo restricted-written >f; sleep 1'",
+    );
     await lab.runThroughDsh(
       python(`def fill(f, word): os.write(f, word + b'-written\\n'); return f
 os.close(fill(create('private'), b'private'))
@@ -18,6 +21,15 @@ os.close(fill(os.open('public', os.O_CREAT | os.O_WRONLY, 0o644), b'public')); t
     await expect
       .poll(() => lab.runAsRoot('h2', search), { timeout: 60_000 })
       .toBe('public-written');
+  });
+
+  test('concurrent writes leave nothing stale', { tags: ['tap-devices'] }, async () => {
+    await lab.hosts.lab.host('h1').setLink('wifi');
+    onTestFinished(() => lab.hosts.lab.host('h1').setLink('none'));
+    const script = `${python(truncateWhileWriting)}
+      $on cksum log | cmp - <(cksum log); ulimit -n 2048
+      ${python(changeWhileWriting)}`;
+    expect(await lab.runThroughDsh(script)).toBe('0\n');
   });
 
   test('unnamed files outgrow a node without disk space', async () => {
@@ -67,6 +79,24 @@ f = unlinked('small/tmp')
 try:
     for i in range(45): os.pwrite(f, data, 3 * i << 20)
 except OSError as error: print(error.strerror, is_intact(f, i))`;
+
+/** Leaves a file that its writer has extended again after another thread's `O_TRUNC`. */
+const truncateWhileWriting = `import threading
+f = os.open('log', os.O_CREAT | os.O_WRONLY, 0o644)
+thread = threading.Timer(0.05, lambda: os.close(os.open('log', os.O_WRONLY | os.O_TRUNC))); thread.start()
+while thread.is_alive(): os.write(f, b'x'); time.sleep(0.0005)
+os.write(f, b'x')`;
+
+/** Counts a directory's stale link counts, while files in every slot of `last_writes` are being written. */
+const changeWhileWriting = `from concurrent.futures import ThreadPoolExecutor
+for path in ('d', 'even', 'odd'): os.mkdir(path)
+files = [os.open(f"{('even', 'odd')[i % 2]}/{i}", os.O_CREAT | os.O_WRONLY) for i in range(1024)]
+def is_stale(i): os.mkdir(f'd/{i}'); return os.stat('d').st_nlink != i + 3
+with ThreadPoolExecutor(32) as pool:
+    count = pool.submit(lambda: sum(map(is_stale, range(100))))
+    while not count.done():
+        for f in files: os.write(f, b'x')
+    print(count.result()); pool.map(os.close, files)`;
 
 const readingBack: readonly Scenario[] = [
   {
