@@ -27,6 +27,7 @@ function project(
       testTimeout: timeoutMs,
       hookTimeout: timeoutMs,
       // No module has state that could leak between test files, and reloading all modules is slow.
+      // So tests must not use `vi.mock`, which would leak, and miss modules that are already loaded.
       isolate: false,
       setupFiles: 'test/fixtures/seed.ts',
       tags,

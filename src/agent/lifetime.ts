@@ -62,19 +62,25 @@ export function createLifetime(
  * runs in a sandbox, or the user has logged out. That function never rejects.
  *
  * @param script The agent's program, dist/agent.cjs in its installation.
+ * @param initMountsPath The mount table of process 1.
  */
-export function createObsolescenceCheck(script = process.argv[1] ?? ''): () => Promise<boolean> {
+export function createObsolescenceCheck(
+  script = process.argv[1] ?? '',
+  initMountsPath = '/proc/1/mountinfo',
+): () => Promise<boolean> {
   // PREFIX/lib/dsh is a symbolic link to the current version (packaging/install).
   const directory = dirname(script).replace(/\/dsh-[0-9a-f]{12}\/dist$/, '/dsh/dist');
   const readDigest = (): Promise<string> => readOrEmpty(join(directory, 'digest'));
   const firstDigest = readDigest();
   return async () =>
-    (await firstDigest) !== (await readDigest()) || (await isSandboxed()) || hasLoggedOut();
+    (await firstDigest) !== (await readDigest()) ||
+    (await isSandboxed(initMountsPath)) ||
+    hasLoggedOut();
 }
 
 /** Each sandbox, and each remote command that runs dsh, has an agent that would outlive it. */
-async function isSandboxed(): Promise<boolean> {
-  const initMounts = await readOrEmpty('/proc/1/mountinfo');
+async function isSandboxed(initMountsPath: string): Promise<boolean> {
+  const initMounts = await readOrEmpty(initMountsPath);
   return initMounts !== '' && initMounts !== (await readOrEmpty('/proc/self/mountinfo'));
 }
 

@@ -39,8 +39,15 @@ const USEFUL_RATIO_MIN = 1.3;
 const PAUSE_MS = 60_000;
 const CONFIG_TIMEOUT_MS = 2000;
 
-/** Creates the policy for the transport whose local end is `localEndPid`. */
-export function createCompressionPolicy(localEndPid: number): CompressionPolicy {
+/**
+ * Creates the policy for the transport whose local end is `localEndPid`.
+ *
+ * @param countBytes Returns how many bytes a process has read and written.
+ */
+export function createCompressionPolicy(
+  localEndPid: number,
+  countBytes = countIoBytes,
+): CompressionPolicy {
   let isAllowed: Promise<boolean> | undefined;
   let state: 'off' | 'on' | 'paused' = 'off';
   let pauseEndMs = 0;
@@ -60,7 +67,7 @@ export function createCompressionPolicy(localEndPid: number): CompressionPolicy 
     },
     review(sshPid) {
       if (state === 'off') return false;
-      const traffic = readTraffic(sshPid, localEndPid);
+      const traffic = readTraffic(sshPid, localEndPid, countBytes);
       if (previous?.sshPid === sshPid)
         pauseEndMs = Math.max(pauseEndMs, choosePauseEndMs(previous, traffic));
       previous = traffic;
@@ -99,9 +106,13 @@ function listConfigFiles(options: readonly string[]): readonly string[] {
 }
 
 /** Each of the two processes reads or writes every byte twice, and only ssh's outer side is compressed. */
-function readTraffic(sshPid: number, localEndPid: number): Traffic {
-  const payloadBytes = countIoBytes(localEndPid) / 2;
-  const wireBytes = countIoBytes(sshPid) - payloadBytes;
+function readTraffic(
+  sshPid: number,
+  localEndPid: number,
+  countBytes: typeof countIoBytes,
+): Traffic {
+  const payloadBytes = countBytes(localEndPid) / 2;
+  const wireBytes = countBytes(sshPid) - payloadBytes;
   return { sshPid, timeMs: performance.now(), payloadBytes, wireBytes };
 }
 

@@ -5,19 +5,31 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { FAST_RTT_MS } from '../../../src/core/gossip/round-trips.ts';
+import {
+  connectDaemon,
+  type DaemonLink,
+  daemonSocketPaths,
+} from '../../../src/system/control-client.ts';
 import type { Lab } from '../../../tools/lab/cluster.ts';
 import { startLabWithoutSsh } from '../../../tools/lab/loopback.ts';
 import { writeProcfs } from '../../../tools/lab/procfs.ts';
+import { waitUntil } from '../../../tools/lab/wait.ts';
 
+const ATTEMPTS_MAX = 20;
 const directory = mkdtempSync(`${tmpdir()}/dsh-history-`);
 let lab: Lab;
+let daemon: DaemonLink;
 
 beforeAll(async () => {
   writeProcfs(`${directory}/h1`, { cpus: 4, runnable: 2 });
   writeProcfs(`${directory}/h2`, { cpus: 64 });
   lab = await startLabWithoutSsh({ hosts: 2, procfs: (host) => `${directory}/${host}` });
+  const environment = lab.environment('h1');
+  daemon = (await connectDaemon(daemonSocketPaths(environment), environment))!;
 });
 afterAll(async () => {
+  daemon.close();
   await lab.close();
   rmSync(directory, { recursive: true });
 });
@@ -34,8 +46,26 @@ cold() {
 echo 'case $(readlink /proc/$PPID/exe) in */dshexec*) echo h2 ;; *) echo h1 ;; esac
   eval "$THEN"' >where`;
 
-/** Runs a script on h1 with an empty history, and returns the words that it prints. */
+/**
+ * Runs a script on h1 with an empty history, and returns the words that it prints. On a busy host, h2
+ * may reply late or seem distant, and dsh is then right to avoid it. Such a run does not count.
+ */
 async function run(script: string): Promise<string> {
+  for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
+    await waitUntil('the link to be fast', isLinkFast);
+    const { probesMissed } = await daemon.counters();
+    const output = await runOnce(script);
+    if ((await daemon.counters()).probesMissed === probesMissed && (await isLinkFast()))
+      return output;
+  }
+  throw new Error('h2 was late in every run');
+}
+
+async function isLinkFast(): Promise<boolean> {
+  return (await daemon.nodes()).every(({ rttMs = 0 }) => rttMs <= FAST_RTT_MS);
+}
+
+async function runOnce(script: string): Promise<string> {
   const own = mkdtempSync(`${directory}/test-`);
   const environment = { DSH_AGENT: `${own}/agent`, DSH_AGENT_IDLE: '2' };
   const argv = ['bash', '-c', `${functions}\n${script}\nexit 0`];
@@ -71,7 +101,8 @@ test('a burst of short commands spreads', async () => {
   const script = `dsh sh where >/dev/null
     export THEN='echo >>started; until [ $(wc -l <started) = 12 ]; do sleep .1; done'
     seq 12 | cold xargs -P 12 -I{} dsh sh where | sort -u`;
-  expect(await run(script)).toBe('h1 h2');
+  // One reply in time is enough.
+  expect(await runOnce(script)).toBe('h1 h2');
 });
 
 test.for([

@@ -93,7 +93,13 @@ async function build(compiler: string, make = plainMake): Promise<Record<string,
     `CC=${compiler}`,
   ];
   const argv = [...make, ...settings, `${buildDirectory}/dsh`];
-  const options = { directory: `${projectDirectory}/native`, timeoutMs: BUILD_TIMEOUT_MS };
+  // The runtime history could keep a repeated build on the local node.
+  const environment = { DSH_NO_HISTORY: '1' };
+  const options = {
+    directory: `${projectDirectory}/native`,
+    environment,
+    timeoutMs: BUILD_TIMEOUT_MS,
+  };
   expect(await lab.runFrom('h1', argv, options)).toMatchObject({ status: 0 });
   const again = await lab.runFrom('h1', ['make', '-q', ...argv.slice(2)], options);
   expect(again).toMatchObject({ status: 0, stdout: '' });

@@ -62,7 +62,8 @@ export function testBuilds({ lab, read, run }: Hosts): void {
     limits,
     async () => {
       const tree = await prepare();
-      const make = `cd ${tree}; make -j6 ${target} CC="dsh -v ${COMPILER}"`;
+      // The runtime history could keep all builds but the first on the local node.
+      const make = `cd ${tree}; DSH_NO_HISTORY=1 make -j6 ${target} CC="dsh -v ${COMPILER}"`;
       for (let count = 0; count < builds; count += 1) {
         const startMs = performance.now();
         const building = run(make);

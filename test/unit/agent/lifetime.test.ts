@@ -4,21 +4,11 @@ import { afterEach, expect, test, vi } from 'vitest';
 import { createLifetime, createObsolescenceCheck } from '../../../src/agent/lifetime.ts';
 import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
 
-// The tests themselves may run in a sandbox, so they provide the mount table of process 1.
-const init = vi.hoisted(() => ({ mountinfo: '/proc/self/mountinfo' }));
-vi.mock(import('node:fs/promises'), async (importOriginal) => {
-  const original = await importOriginal();
-  const readFile = (path: string): Promise<string> =>
-    original.readFile(path === '/proc/1/mountinfo' ? init.mountinfo : path, 'utf8');
-  return { ...original, readFile: readFile as typeof original.readFile };
-});
-
+/** The tests themselves may run in a sandbox, so they provide the mount table of process 1. */
+const SAME_MOUNTS = '/proc/self/mountinfo';
 const MINUTE_MS = 60_000;
 const directory = createTemporaryDirectory();
-afterEach(() => {
-  vi.unstubAllEnvs();
-  init.mountinfo = '/proc/self/mountinfo';
-});
+afterEach(() => void vi.unstubAllEnvs());
 
 /** Returns the idle minutes after which the agent exits. */
 async function measureLifetime(setting: string | undefined, obsoleteFromMinute = Infinity) {
@@ -50,7 +40,7 @@ test('an agent is obsolete after an upgrade', async () => {
     return path;
   });
   symlinkSync(oldVersion!, `${directory}/dsh`);
-  const isObsolete = createObsolescenceCheck(`${oldVersion}/dist/agent.cjs`);
+  const isObsolete = createObsolescenceCheck(`${oldVersion}/dist/agent.cjs`, SAME_MOUNTS);
   expect(await isObsolete()).toBe(false);
   rmSync(`${directory}/dsh`);
   symlinkSync(newVersion!, `${directory}/dsh`);
@@ -58,11 +48,10 @@ test('an agent is obsolete after an upgrade', async () => {
 });
 
 test('an agent is obsolete after the last logout, and in a sandbox', async () => {
-  const isObsolete = createObsolescenceCheck();
+  const isObsolete = createObsolescenceCheck('', SAME_MOUNTS);
   setLoginState('closing');
   expect(await isObsolete()).toBe(true);
   rmSync(`${directory}/loginctl`);
   expect(await isObsolete()).toBe(false);
-  init.mountinfo = import.meta.filename;
-  expect(await isObsolete()).toBe(true);
+  expect(await createObsolescenceCheck('', import.meta.filename)()).toBe(true);
 });

@@ -1,4 +1,7 @@
-/** Tests that commands share a slow link fairly, and that their files stay exact. */
+/**
+ * Tests that commands share a slow link fairly, and that their files stay exact. The data is
+ * random, because ssh may compress.
+ */
 import { afterEach, expect, test } from 'vitest';
 import type { ScenarioLab } from '../../../fixtures/scenario-lab.ts';
 
@@ -19,7 +22,7 @@ export default function testSlowLinks(lab: ScenarioLab): void {
   }
 
   test.for([
-    ['write', 'dd if=/dev/zero of=output bs=1M'],
+    ['write', 'dd if=/dev/urandom of=output bs=1M'],
     ['read', 'dd if=input of=/dev/null bs=1M'],
   ] as const)('small requests overtake a large %s', async ([, transfer]) => {
     const script = `head -c 50M /dev/urandom >input; cat >probe <<'END'\n${probe}\nEND
@@ -33,7 +36,7 @@ export default function testSlowLinks(lab: ScenarioLab): void {
 
   test('a terminated writer does not wait for its write', async () => {
     const script = `${countBytes}
-      $on sh -c 'touch up; exec dd if=/dev/zero of=output bs=1M' & wait_for test -e up
+      $on sh -c 'touch up; exec dd if=/dev/urandom of=output bs=1M' & wait_for test -e up
       start=$(count_bytes); has_started() { [ $(count_bytes) -gt $((start + 100000)) ]; }
       wait_for has_started; kill $!; wait $!; echo $?; $on stat -c %s output`;
     const output = await runSlowly(script, 'dd --version; stat --version', 300);

@@ -230,7 +230,9 @@ describe('a listener that is not a compatible agent', () => {
       join(directory, `agent-${PROTOCOL_VERSION + 1}.sock`),
       encodeFrame(0, otherHello),
     );
-    const child = dsh.start(['-q', 'echo', 'hello'], { env: { DSH_AGENT: undefined } });
+    // Without DSH_AGENT, the client would use this user's real runtime history.
+    const env = { DSH_AGENT: undefined, DSH_NO_HISTORY: '1' };
+    const child = dsh.start(['-q', 'echo', 'hello'], { env });
     try {
       expect(await waitForExit(child)).toMatchObject({ status: 0, stdout: 'hello\n', stderr: '' });
     } finally {

@@ -6,12 +6,6 @@ import type { SshTarget } from '../../../../src/agent/transport/ssh.ts';
 import { createTemporaryDirectory } from '../../../fixtures/temporary-directory.ts';
 
 const [LOCAL_END_PID, SSH_PID] = [0, 1];
-const ioMegabytes = vi.hoisted(() => [0, 0]);
-vi.mock(import('../../../../src/system/read-files.ts'), () => ({
-  readText: (path: string) =>
-    `rchar: ${ioMegabytes[Number(path.split('/')[2])]! * 1e6}\nwchar: 0\n`,
-}));
-
 const directory = createTemporaryDirectory();
 afterEach(() => void vi.useRealTimers());
 
@@ -37,7 +31,8 @@ describe('compression', { tags: ['openssh-client'] }, () => {
 
   /** Returns a function that simulates traffic, and tells whether ssh then compresses. */
   async function startTraffic() {
-    const policy = createCompressionPolicy(LOCAL_END_PID);
+    const ioMegabytes = [0, 0];
+    const policy = createCompressionPolicy(LOCAL_END_PID, (pid) => ioMegabytes[pid]! * 1e6);
     let target = await policy.apply(createTarget({}));
     vi.useFakeTimers();
     policy.review(SSH_PID);
