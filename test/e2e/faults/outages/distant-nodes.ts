@@ -1,4 +1,5 @@
 /** Checks where short commands and builds run when the other nodes are distant. */
+import { availableParallelism } from 'node:os';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import type { OutageLab } from '../../../fixtures/outage-lab.ts';
 
@@ -29,22 +30,24 @@ export default function defineTests(lab: OutageLab): void {
       .toMatch(/placed on h1: .* locally, but .* on h2/);
 
     // No node has the compiler, and h3 is cold too. The recipes start together, and those that get
-    // a local slot keep it until one has run elsewhere.
+    // a local slot keep it until one has run elsewhere. If they slept meanwhile, the build throttle
+    // would admit all others to the idle local CPUs.
+    const count = availableParallelism() + 10;
     await lab.check(String.raw`rm -f /var/tmp/dsh-$UID/history
-      for i in $(seq 0 12); do seq 200 | sed "s/.*/int f&(int x) { return x * &; }/" >$i.c; done
+      for i in $(seq 0 ${count}); do seq 200 | sed "s/.*/int f&(int x) { return x * &; }/" >$i.c; done
       cat >Makefile <<'END'
-all: $(patsubst %,%.o,$(shell seq 12))
-%.o: %.c ; @echo $@ $$(hostname) >>log; gcc -O2 -MD -c $<; until [ $@ = 0.o ] || grep -qv h1 log; do sleep .2; done
+all: $(patsubst %,%.o,$(shell seq ${count}))
+%.o: %.c ; @echo $@ $$(hostname) >>log; gcc -O2 -MD -c $<; until [ $@ = 0.o ] || grep -qv h1 log; do :; done
 END
-      dsh-make 0.o; dsh-make -j12`);
+      dsh-make 0.o; dsh-make -j${count}`);
     const log = lab.readFile('log')!.trim().split('\n');
-    expect(new Set(log.map((line) => line.split(' ')[0])).size).toBe(13);
-    expect(log).toHaveLength(13);
+    expect(new Set(log.map((line) => line.split(' ')[0])).size).toBe(count + 1);
+    expect(log).toHaveLength(count + 1);
     expect(log[1]).toMatch(/ h1$/);
     expect(await lab.check('dshctl jobs --finished -n 100 --json')).toMatch(
       /gcc -O2 -pipe -c \d+\.c -o \/dev\/null/,
     );
-    expect(await lab.check('ls *.d | wc -l')).toBe('13');
+    expect(await lab.check('ls *.d | wc -l')).toBe(String(count + 1));
   });
 
   test('dshctl and -vv show the round-trip time, and which nodes are warm', { tags }, async () => {

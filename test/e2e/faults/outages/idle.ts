@@ -1,6 +1,7 @@
 /** Checks that the mounts of an idle agent survive outages, without logins until the next command. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
+import { waitUntilExited } from '../../../../tools/lab/process-table.ts';
 import type { OutageLab } from '../../../fixtures/outage-lab.ts';
 
 /** Defines the tests. */
@@ -16,7 +17,12 @@ export default function defineTests(lab: OutageLab): void {
     const expected = await warmUp();
     await lab.refuseLogins('h2');
     const before = lab.countLogins('h2');
+    const logins = lab
+      .listProcesses('h1')
+      .filter(({ commandLine }) => commandLine.startsWith('ssh '));
     lab.killSsh('h1');
+    // Until then, the agent would still send the command over the old connection.
+    await waitUntilExited(logins);
     expect(await lab.run(`echo new >file; ${command}`)).toMatchObject({
       status: 125,
       stderr: expect.stringContaining('Permission denied'),
