@@ -25,40 +25,49 @@ describe('the content cache', { tags: forwardingTags }, () => {
     await read(line);
     return (await readReceivedBytes()) - before;
   }
-  /** Restarts the agent, so that the next command gets a new mount with an empty kernel cache. */
-  const restartAgent = `kill $(pgrep -f agent.cj[s]); while pgrep -f 'dsh-files serv[e]' >/dev/null; do :; done`;
-  const readAll = `${restartAgent}; dsh -H h2 sh -c 'cat large small/* | cksum' >remote-sum; cat large small/* | cksum | cmp - remote-sum`;
-
-  /** What a new mount costs without any file of the test, mostly for listing system directories. */
-  let mountBytes: number;
-  const measureContent = async (line: string): Promise<number> =>
-    (await measureTransfer(line)) - mountBytes;
+  /**
+   * Replaces the mount with a new one, whose kernel cache has none of the test's files. It has listed
+   * the system directories already, because the cost of that varies.
+   */
+  async function remount(): Promise<void> {
+    const waitForExit = "while pgrep -f 'dsh-file[s] ' >/dev/null; do sleep 0.05; done";
+    await read(`kill $(pgrep -f agent.cj[s]); ${waitForExit}`);
+    await runRemotely(waitForExit);
+    // Without env, this would prefetch the files that `measureReading` has read.
+    await read("dsh -H h2 env sh -c 'cat /dev/null | cksum'");
+  }
+  /** Reads the test's files in a new mount, and returns the number of bytes that this takes. */
+  async function measureReading(): Promise<number> {
+    await remount();
+    const sum = 'cat large small/* | cksum';
+    return measureTransfer(`dsh -H h2 sh -c '${sum}' >remote-sum; ${sum} | cmp - remote-sum`);
+  }
 
   beforeAll(async () => {
     await runRemotely('mount -t tmpfs -o size=1G none /var/tmp');
     await read('dsh -H h2 true');
-    mountBytes = await measureTransfer(`${restartAgent}; dsh -H h2 sh -c 'cat /dev/null | cksum'`);
     await read(`mkdir small; head -c ${20 * MB} /dev/urandom >large
       head -c ${MB} /dev/urandom | split -b 20000 - small/`);
-    expect(await measureTransfer(readAll)).toBeGreaterThan(21 * MB);
+    expect(await measureReading()).toBeGreaterThan(21 * MB);
   });
 
   test('avoids a second transfer after the agent restarts', async () => {
-    expect(await measureContent(readAll)).toBeLessThan(0.01 * 21 * MB);
+    expect(await measureReading()).toBeLessThan(0.01 * 21 * MB);
   });
 
   test('transfers only the changed blocks', async () => {
     const change = `echo new | dd of=large bs=${MB} seek=7 conv=notrunc status=none; echo new >>small/aa`;
-    expect(await measureContent(`${change}; ${readAll}`)).toBeLessThan(0.5 * MB);
-    expect(await measureContent(readAll)).toBeLessThan(0.01 * 21 * MB);
+    await read(change);
+    expect(await measureReading()).toBeLessThan(0.5 * MB);
+    expect(await measureReading()).toBeLessThan(0.01 * 21 * MB);
   });
 
   test('detects corrupted or forged entries and fetches them again', async () => {
     await runRemotely(`cd /var/tmp/dsh-0/files
       for f in 0*; do echo forged | dd of=$f conv=notrunc status=none; done
       for f in 1*; do rm $f; mkfifo $f; done`);
-    expect(await measureContent(readAll)).toBeLessThan(6 * MB);
-    expect(await measureContent(readAll)).toBeLessThan(0.01 * 21 * MB);
+    expect(await measureReading()).toBeLessThan(6 * MB);
+    expect(await measureReading()).toBeLessThan(0.01 * 21 * MB);
   });
 
   test('reuses identical files that the node already has, such as the compiler', async () => {
@@ -71,16 +80,17 @@ describe('the content cache', { tags: forwardingTags }, () => {
     const cacheBytes = async (): Promise<number> =>
       1024 * Number.parseInt(await runRemotely('du -sk /var/tmp/dsh-0/files'), 10);
     await runRemotely('umount -l /var/tmp; mount -t tmpfs -o size=100m none /var/tmp');
-    await measureTransfer(readAll);
+    await measureReading();
     expect(await cacheBytes()).toBeGreaterThan(MB);
     expect(await cacheBytes()).toBeLessThan(11 * MB);
     await runRemotely('head -c 100m /dev/zero >/var/tmp/full 2>/dev/null || true');
-    await measureTransfer(readAll);
+    await measureReading();
   });
 
   test('limits its number of files to a tenth of the free inodes', async () => {
     await runRemotely('umount -l /var/tmp; mount -t tmpfs -o size=1G,nr_inodes=400 none /var/tmp');
-    await read(`${restartAgent}; mkdir tiny; seq 500 | split -l 1 - tiny/; dsh -H h2 cat tiny/*`);
+    await remount();
+    await read('mkdir tiny; seq 500 | split -l 1 - tiny/; dsh -H h2 cat tiny/*');
     const fileCount = Number(await runRemotely('ls /var/tmp/dsh-0/files | wc -l'));
     expect(fileCount).toBeGreaterThan(0);
     // Writes continue during an eviction pass, so the limit can be exceeded by one write budget.

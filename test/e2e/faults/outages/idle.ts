@@ -1,6 +1,7 @@
 /** Checks that the mounts of an idle agent survive outages, without logins until the next command. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
+import { HEARTBEAT_MS } from '../../../../src/core/wire/frame.ts';
 import { waitUntilExited } from '../../../../tools/lab/process-table.ts';
 import type { OutageLab } from '../../../fixtures/outage-lab.ts';
 
@@ -10,7 +11,10 @@ export default function defineTests(lab: OutageLab): void {
   const command = `dsh --lease 5 -H h2 sh -c 'cat file; readlink /proc/self/ns/mnt; pgrep -o dsh-files'`;
 
   async function warmUp(): Promise<string> {
-    return (await lab.check(`echo old >file; ${command}`)).replace('old', 'new');
+    const output = await lab.check(`echo old >file; ${command}`);
+    // The node learns from the next heartbeat that the channel is idle.
+    await sleep(2 * HEARTBEAT_MS);
+    return output.replace('old', 'new');
   }
 
   test('the next command resumes an idle mount, and sees what has changed', async () => {
