@@ -82,6 +82,9 @@ static void on_start(struct runner *runner, const struct frame *frame)
 	}
 	if (command.min_nice < 0)
 		command.min_nice = command.is_directory_check ? 0 : default_min_nice();
+	/* The channel is no longer idle, even if an outage delays the heartbeat that says so. */
+	if (runner->idle_lease_ms != 0)
+		runner->lease_ms = SHORT_LEASE_MS;
 	runner->idle_lease_ms = 0;
 	if (runner->lease_ms < command.lease_ms)
 		runner->lease_ms = command.lease_ms;

@@ -90,3 +90,15 @@ test.concurrent('only a few idle runners wait for agents that have vanished', as
   expect(new Set(await Promise.all(outcomes))).toEqual(new Set(['gone', 'exited']));
   for (const { link } of runners) link.end();
 });
+
+test.concurrent('a command ends the long lease of an idle runner', {
+  tags: ['full-suite'],
+}, async ({ expect }) => {
+  const runner = await startRunner(nativeRunner);
+  runner.channel.send({ type: 'heartbeat', leaseMs: HOUR_MS, idleLeaseMs: HOUR_MS });
+  expect(await runner.start({}, { leaseMs: 10_000 }).finalFrame()).toEqual({
+    type: 'exited',
+    status: 0,
+  });
+  await runner.exited;
+});
