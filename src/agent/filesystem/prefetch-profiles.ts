@@ -108,9 +108,13 @@ function listLoaderPaths(): string[] {
 
 async function readProfile(parent: string, name: string): Promise<PathAges> {
   if (verifyPrivateDirectory(parent) === undefined) return new Map();
-  const text = await readFile(`${parent}/profiles/${name}`, 'utf8');
+  const path = `${parent}/profiles/${name}`;
+  // Reading a FIFO or a device might never end, and the agent could then not even exit.
+  const status = await stat(path);
+  if (!status.isFile() || status.size > PATHS_MAX * PATH_BYTES_MAX) return new Map();
+  const text = await readFile(path, 'utf8');
   const entries = [...text.matchAll(/^(\d) (\/.*)$/gm)].map(
-    ([, age, path]) => [path!, path!.endsWith('/') ? 0 : Number(age) + 1] as const,
+    ([, age, used]) => [used!, used!.endsWith('/') ? 0 : Number(age) + 1] as const,
   );
   return new Map(entries.filter(([, age]) => age <= FILE_AGE_MAX).slice(0, PATHS_MAX));
 }

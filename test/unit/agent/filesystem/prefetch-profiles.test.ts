@@ -1,5 +1,6 @@
 /** Tests what a prefetch profile remembers from one agent to the next. */
-import { chmodSync, readdirSync, writeFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { chmodSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { beforeEach, expect, test } from 'vitest';
 import type { CommandContext } from '../../../../src/agent/filesystem/command-grants.ts';
 import {
@@ -61,4 +62,13 @@ test('a corrupt profile or an unusable directory is ignored', async () => {
   await profile.record(['/lib/b'], []);
   await eventually(async () => expect(await profile.listPaths()).toContain('/lib/b'));
   expect(await findProfile('cc').listPaths()).toEqual(['/src/', '/bin/cc']);
+});
+
+test('a FIFO in place of a profile is ignored, and then replaced', async () => {
+  await recordRun('cc', ['/lib/a']);
+  const path = `${parent}/profiles/${readdirSync(`${parent}/profiles`)[0]}`;
+  rmSync(path);
+  execFileSync('mkfifo', [path]);
+  expect(await findProfile('cc').listPaths()).toEqual(['/src/', '/bin/cc']);
+  await recordRun('cc', ['/lib/b']);
 });
