@@ -5,7 +5,7 @@
  * No other TypeScript file spells out these paths. The counterparts are
  * `native/common/private-directory.h` and, for the shell, `src/core/text/private-directory-shell.ts`.
  */
-import { chmodSync, lstatSync, mkdirSync, type Stats } from 'node:fs';
+import { chmodSync, existsSync, lstatSync, mkdirSync, type Stats } from 'node:fs';
 import { homedir, hostname } from 'node:os';
 
 const uid = process.getuid!();
@@ -64,6 +64,14 @@ export function verifyPrivateDirectory(path: string, { create = false } = {}): s
 
 function readStats(path: string): Stats | undefined {
   return lstatSync(path, { throwIfNoEntry: false });
+}
+
+/**
+ * Returns whether this process belongs to a remote command with file forwarding. If so,
+ * `privatePaths.persistent` is the caller's directory, which the export policy protects.
+ */
+export function isInRemoteCommand(): boolean {
+  return existsSync('/.dsh/node');
 }
 
 /** Returns whether `path` is, or is below, any user's `privatePaths.persistent` directory. */

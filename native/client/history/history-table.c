@@ -56,6 +56,9 @@ static bool read_entry(struct history *history)
 static bool open_persistent_table(struct history *history)
 {
 	struct private_directory directory;
+	/* Inside a remote command, the directory is the caller's, and the export policy protects it. */
+	if (access("/.dsh/node", F_OK) == 0)
+		return false;
 	int descriptor = open_private_directory(&directory, PRIVATE_PERSISTENT, NULL, PRIVATE_CREATE);
 	if (descriptor < 0)
 		return false;

@@ -9,7 +9,11 @@ import { createHash } from 'node:crypto';
 import { mkdir, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { privatePaths, verifyPrivateDirectory } from '../../system/private-directory.ts';
+import {
+  isInRemoteCommand,
+  privatePaths,
+  verifyPrivateDirectory,
+} from '../../system/private-directory.ts';
 import { readText } from '../../system/read-files.ts';
 import type { CommandContext } from './command-grants.ts';
 import { findForwardedMount, type MountOptions, planMounts } from './mount-plan.ts';
@@ -50,7 +54,7 @@ const WRITE_TIMEOUT_MS = 500;
  * @param parent The private directory below which profiles are stored.
  */
 export function createPrefetchProfiles(
-  parent = privatePaths.persistent(),
+  parent = isInRemoteCommand() ? privatePaths.temporary() : privatePaths.persistent(),
 ): (context: CommandContext) => PrefetchProfile {
   const profiles = new Map<string, PrefetchProfile>();
   return (context) => {

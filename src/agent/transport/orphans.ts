@@ -9,10 +9,13 @@
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync } from 'node:fs';
 import { type FileHandle, mkdir, open, readdir, rm } from 'node:fs/promises';
 import { findNativeProgram } from '../../system/native-programs.ts';
-import { privatePaths, verifyPrivateDirectory } from '../../system/private-directory.ts';
+import {
+  isInRemoteCommand,
+  privatePaths,
+  verifyPrivateDirectory,
+} from '../../system/private-directory.ts';
 import { startLogin } from './login.ts';
 import type { SshTarget } from './ssh.ts';
 
@@ -46,8 +49,7 @@ const ORPHAN_AGE_MS_MAX = 7 * 86_400_000;
  * @param timeoutMs How long a login may take.
  */
 export function createTransportRecords(socketPath: string, timeoutMs: number): TransportRecords {
-  // Inside a remote command, the directory is the caller's, and the export policy protects it.
-  if (existsSync('/.dsh/node')) return { add: () => () => {}, stopOrphans() {} };
+  if (isInRemoteCommand()) return { add: () => () => {}, stopOrphans() {} };
   let lastScanMs = -Infinity;
 
   async function stopIfOrphaned(

@@ -109,11 +109,12 @@ const scenarios: readonly Scenario[] = [
   },
   {
     // Private keys are not exported, so the nested dsh authenticates through the forwarded
-    // ssh-agent.
+    // ssh-agent. It must not cause notices by using the caller's /var/tmp/dsh-UID.
     title: 'can invoke dsh to run a command on the original node',
     line: `eval $(ssh-agent) >/dev/null; ssh-add -q; ssh-keygen -yf ~/.ssh/id_ed25519 >~/.ssh/id_ed25519.pub
       sed -i '1i ForwardAgent yes' ~/.ssh/config; pkill -u $USER -f agent[.]cjs
-      echo 42 >f; $on dsh -H h1 sh -c 'uname -n; cat f; echo 43 >f'; cat f; ssh-agent -k >/dev/null; pkill -u $USER -f agent[.]cjs`,
+      echo 42 >f; $on dsh -H h1 sh -c 'uname -n; cat f; echo 43 >f' 2>errors; cat f; grep -e /var/tmp errors
+      ssh-agent -k >/dev/null; pkill -u $USER -f agent[.]cjs`,
     expected: 'h1\n42\n43\n',
     onlyAs: 'anna',
   },
