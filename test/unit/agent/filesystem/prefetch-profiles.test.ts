@@ -28,7 +28,10 @@ function findProfile(line: string, directory = '/src'): PrefetchProfile {
     isJupyter: false,
     hasPrivateUmask: false,
   };
-  return createPrefetchProfiles(parent)(context);
+  const profile = createPrefetchProfiles(parent)(context);
+  // Every profile has the dynamic loader's files, whose paths depend on the system.
+  const isOwn = (path: string): boolean => !/\/(?:lib64\/$|ld[.-]|libc[.-])/.test(path);
+  return { ...profile, listPaths: async () => (await profile.listPaths()).filter(isOwn) };
 }
 
 /** Records a run in a new agent, and waits until the next agent would see its last path. */
