@@ -257,6 +257,8 @@ struct buffer take_events(struct filesystem *fs);
 void finish_events(struct filesystem *fs);
 /* Adds an inotify watch for `path`, after reserve_watch. Returns its descriptor, or -1 if no new watch is available. */
 int add_watch(struct filesystem *fs, const char *path, bool reports_opens);
+/* Makes the existing watch for `path` report opens too. */
+void report_opens(struct filesystem *fs, const char *path);
 /* Removes a watch that add_watch has returned, if the kernel has not removed it already. */
 void remove_watch(struct filesystem *fs, int watch);
 

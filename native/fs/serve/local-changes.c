@@ -321,7 +321,7 @@ bool watch_inode(struct filesystem *fs, struct inode *inode)
 	if (inode->watch < 0)
 		return add_inode_watch(fs, inode, can_detect_writers(fs, inode));
 	if (inode->is_watch_passive) {
-		add_watch(fs, proc_fd_path(inode, link), true);
+		report_opens(fs, proc_fd_path(inode, link));
 		inode->may_have_writer = true;
 		inode->is_watch_passive = false;
 	}

@@ -18,12 +18,34 @@ enum {
 	QUEUED_BYTES_MAX = 4 * 1024 * 1024,
 };
 
+/*
+ * Takes the watch away from another path of the same file, if that path has only been listed. Listing a parent
+ * directory must not keep a bind mount of one of its entries from being cached.
+ */
+static bool take_over_watch(struct filesystem *fs, int watch)
+{
+	struct inode *other = map_get(&fs->inodes.by_watch, (uint64_t)watch);
+	if (other == NULL || !other->is_in_directory_cache || other->mount != NULL ||
+	    other->children != NULL || other->listed_views != 0 ||
+	    !(other->is_watch_passive || S_ISDIR(other->cached_attributes.stx_mode)))
+		return false;
+	evict_file_watch(fs, other);
+	return true;
+}
+
+void report_opens(struct filesystem *fs, const char *path)
+{
+	inotify_add_watch(fs->server->watches.inotify, path, WATCH_MASK | IN_OPEN);
+}
+
 int add_watch(struct filesystem *fs, const char *path, bool reports_opens)
 {
 	struct watches *watches = &fs->server->watches;
 	int watch = inotify_add_watch(watches->inotify, path, WATCH_MASK | (reports_opens ? IN_OPEN : 0));
 	if (watch < 0)
 		return -1;
+	if (take_over_watch(fs, watch))
+		return add_watch(fs, path, reports_opens);
 	pthread_mutex_lock(&fs->server->lock);
 	/*
 	 * If a directory is mounted twice, it has two inodes, and inotify returns the same watch descriptor for

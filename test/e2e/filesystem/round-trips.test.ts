@@ -3,6 +3,7 @@
  * command's time, and unlike that time they hardly depend on the load of this system.
  */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { runOn } from '../../../tools/bench/bench-lab.ts';
 import { createContext } from '../../../tools/bench/context.ts';
 import { startWorkloadLab, type WorkloadLab } from '../../../tools/bench/workload-lab.ts';
 import type { LinkName } from '../../../tools/lab/link.ts';
@@ -61,6 +62,17 @@ describe('on hosts that share nothing', { tags }, () => {
     const requests = await record(name, 'wifi');
     console.log(`${name}, ${state}: ${summarizeRequests(requests)}`);
     expect(countRoundTrips(requests)).toBeLessThanOrEqual(bound);
+  });
+
+  test('a bind mount is cached although its source has been listed', async () => {
+    await lab.run('mkdir -p source bound; touch source/file');
+    await runOn(lab.lab, 'h1', ['sh', '-c', 'cd /home/*/work; mount --bind source bound']);
+    const script = 'test -e missing; for i in $(seq 50); do test -e bound/file || exit; done';
+    const run = () => lab.run(`dsh -H h2 sh -c '${script}'`);
+    await lab.stopAgent();
+    await run();
+    expect(countRoundTrips(await recordRequests(lab.lab.host('h2'), run))).toBeLessThan(10);
+    expect(await lab.run('rm source/file; dsh -H h2 ls bound')).toBe('');
   });
 
   test('the counter sees each of a series of dependent requests, on any link', async () => {
