@@ -9,6 +9,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { PACKET_HEADER_BYTES } from '../../../src/core/wire/packet.ts';
 import { runCommand } from '../../../tools/lab/run-command.ts';
 import {
   reserveLoopbackNetwork,
@@ -103,10 +104,14 @@ describe('an invalid packet', () => {
     ['addressed to another node', 'forged', () => peer.seal(probe, { receiver: 'h3' })],
     ['with an unknown key ID', 'unknown-key', () => peer.seal(probe, { keyId: 9 })],
     ['truncated in its header', 'truncated', () => peer.seal(probe).subarray(0, 30)],
-    ['truncated in its body', 'forged', () => peer.seal(probe).subarray(0, 40)],
+    [
+      'truncated in its body',
+      'forged',
+      () => peer.seal(probe).subarray(0, PACKET_HEADER_BYTES + 1),
+    ],
     ['that is too long', 'oversized', () => new Uint8Array(1401).fill(0x64)],
     ['of another protocol', 'foreign', () => new Uint8Array(100)],
-    ['of another protocol version', 'version', () => peer.seal(probe).with(2, 9)],
+    ['of another protocol version', 'version', () => peer.seal(probe).with(2, 99)],
     ['from an earlier epoch', 'stale-epoch', () => peer.seal(probe, { epoch: Date.now() - hour })],
     ['from a future epoch', 'unproven-epoch', () => peer.seal(probe, { epoch: Date.now() + hour })],
     ['that is authentic but has the wrong source address', 'wrong-source', () => peer.seal(probe)],
