@@ -61,7 +61,7 @@ export function createDormancy(
 
 /**
  * Waits for `response`, and logs in at most once to get it. Resolves with false if the remote end
- * is gone, or if the response does not follow the login in time.
+ * is gone or may hang, or if the response does not follow the login in time.
  *
  * @param timeoutMs How long each ssh has to deliver the response.
  * @throws The reason why the login has failed, unless the old ssh has responded.
@@ -75,7 +75,7 @@ async function awaitResponse(
   if (transport.hasLogin() && (await resolvesWithin(response, LOGIN_DELAY_MS))) return true;
   const failure = await Promise.race([response, transport.resume()]);
   if (!failure) return resolvesWithin(response, timeoutMs);
-  if (failure.kind === 'gone') return false;
+  if (failure.kind === 'gone' || failure.hasTimedOut) return false;
   if (transport.hasLogin() && (await resolvesWithin(response, oldDeadlineMs - performance.now())))
     return true;
   throw new Error(failure.reason);

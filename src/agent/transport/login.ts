@@ -32,6 +32,8 @@ export interface LoginExit {
   readonly kind: 'gone' | 'rejected' | 'failed';
   /** One line. */
   readonly reason: string;
+  /** Whether nothing has responded, which may mean that only the remote end hangs. */
+  readonly hasTimedOut?: boolean;
 }
 
 /** What a login does with the remote end (`native/transport/main.c`). */
@@ -67,10 +69,11 @@ export async function startLogin(
     : { ...target.environment, SSH_ASKPASS_REQUIRE: 'never' };
   const child = await spawnWithPipes([...wrapper, ...argv] as typeof argv, environment);
   const getLastErrorLine = trackLastLine(child.stderr);
-  const timer = setTimeout(
-    () => kill(`no response within ${formatDuration(timeoutMs)}`),
-    timeoutMs,
-  );
+  const timer = setTimeout(() => {
+    hasTimedOut = true;
+    kill(`no response within ${formatDuration(timeoutMs)}`);
+  }, timeoutMs);
+  let hasTimedOut = false;
   let killReason: string | undefined;
   let noise = Buffer.alloc(0);
 
@@ -84,7 +87,7 @@ export async function startLogin(
     const output = getLastErrorLine().replace(/^dsh-transport: /, '') || lastLineOf(noise);
     const kind = classifyExit(child.exitCode, output);
     if (killReason === undefined) return { kind, reason: output || `${argv[0]} ${description}` };
-    return { kind, reason: output ? `${killReason} (${output})` : killReason };
+    return { kind, reason: output ? `${killReason} (${output})` : killReason, hasTimedOut };
   });
   const responded = new Promise<boolean>((resolve) => {
     void exited.then(() => resolve(false));

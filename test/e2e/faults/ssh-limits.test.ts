@@ -18,6 +18,7 @@ import {
 } from '../../../tools/lab/process-table.ts';
 import { waitUntil } from '../../../tools/lab/wait.ts';
 import { exitStatuses } from '../../../src/core/outcome.ts';
+import { HEARTBEAT_MS } from '../../../src/core/wire/frame.ts';
 import { type Invocation, startDsh, findComponent, type Component } from './fixtures/two-hosts.ts';
 
 /** The defaults in sshd_config(5) of OpenSSH 9.2. */
@@ -122,8 +123,9 @@ describe('under the default limits of sshd', {
 
     test('the next command gets a new connection if the channel was idle', async () => {
       await lab.runFrom('h1', ['dsh', '-H', 'h2', 'true']);
-      const lastSeenMs = performance.now();
       hang();
+      // A last echo may still be on its way.
+      const lastSeenMs = performance.now() + HEARTBEAT_MS;
       await waitUntil(
         'the channel to require a ping',
         () => performance.now() - lastSeenMs > PING_AFTER_SILENCE_MS,

@@ -152,6 +152,14 @@ test('commands share one login for a silent channel, which outlasts a failure', 
   expect(events).toEqual([]);
 });
 
+test('an idle channel is given up if its remote end does not respond to a new login', async () => {
+  vi.advanceTimersByTime(HOUR_MS);
+  resume.mockResolvedValue({ kind: 'failed', reason: 'no response', hasTimedOut: true });
+  const isAwake = connection.wake(3000);
+  await vi.advanceTimersByTimeAsync(3100);
+  expect(await isAwake).toBe(false);
+});
+
 test('a channel is not woken after a sleep that was longer than its lease', async () => {
   vi.setSystemTime(Date.now() + IDLE_LEASE_MS + 1);
   expect(await connection.wake(3000)).toBe(false);
