@@ -67,7 +67,7 @@ line' '*' 'é'`;
   });
 
   test('chooses a node with the custom ranking example from the documentation', async () => {
-    const [, block] = readDocSection(
+    const [, , block] = readDocSection(
       'docs/guide/integrations.md',
       'Custom placement policies',
     ).blocks;

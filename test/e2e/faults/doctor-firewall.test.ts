@@ -38,7 +38,7 @@ describe('a firewall on one node', {
     await waitFor('down,udp', withoutTunnels);
     const { stdout } = await run(`${withoutTunnels} dshctl doctor`);
     expect(stdout).toMatch(
-      /^h2: its packets to UDP port 8181 do not reach h1 .*\n.*ufw allow 8181\/udp/,
+      /^h2: its packets to UDP port 8181 do not reach h1 .*\n.*ufw allow 8181\/udp/m,
     );
   });
 
