@@ -240,7 +240,7 @@ void init_watches(struct server *server);
 void balance_watches(struct server *server);
 /* Counts one more watch. Returns false if there is no room for it now. */
 bool reserve_watch(struct server *server, bool is_directory);
-/* Returns true if less than half of the watches are in use, so that files may be watched before they are needed. */
+/* Returns true if at least half of the watches are free, and plenty, so that files may be watched before they are needed. */
 bool has_spare_watches(struct server *server);
 /* Undoes a successful reserve_watch. */
 void release_watch(struct server *server, bool is_directory);

@@ -19,6 +19,8 @@
 enum {
 	/* A claim exceeds the watches in use by a quarter plus this many, so that it rarely needs to change. */
 	SPARE_WATCHES = 32,
+	/* Watching ahead leaves at least this many, or it would cause the prunes that undo it, again and again. */
+	DEMAND_WATCHES_MIN = 1024,
 	/* The pause between two prunes doubles while they do not help, because each one empties the node's cache. */
 	PRUNE_PAUSE_MS_MIN = 1000,
 	PRUNE_PAUSE_MS_MAX = 32 * 1000,
@@ -186,7 +188,8 @@ bool reserve_watch(struct server *server, bool is_directory)
 bool has_spare_watches(struct server *server)
 {
 	pthread_mutex_lock(&server->lock);
-	bool has_spare = server->watches.budget.count < server->watches.budget.limit / 2;
+	const struct watch_budget *budget = &server->watches.budget;
+	bool has_spare = budget->count + larger(budget->limit / 2, DEMAND_WATCHES_MIN) < budget->limit;
 	pthread_mutex_unlock(&server->lock);
 	return has_spare;
 }
