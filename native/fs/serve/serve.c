@@ -31,7 +31,7 @@ enum {
 	EVENT_BATCH_MS = 2,
 	PERIODIC_WORK_MS = 1000,
 	/* While no process uses the mount, the only work is to leave watches to other servers. */
-	IDLE_PERIODIC_WORK_MS = 15 * 1000,
+	IDLE_PERIODIC_WORK_MS = 5 * 1000,
 };
 
 /* The state of the event loop. */
@@ -42,6 +42,8 @@ struct session {
 	/* A descriptor for mountinfo, on which poll(2) reports mounts and unmounts. */
 	int mountinfo;
 	int64_t next_periodic_work_ms;
+	/* False while this server is giving up watches. */
+	bool is_balanced;
 	int64_t next_event_batch_ms;
 	int64_t barrier_deadline_ms;
 };
@@ -93,7 +95,7 @@ static void run_periodic_work_if_due(struct session *session)
 {
 	if (now_ms() < session->next_periodic_work_ms)
 		return;
-	balance_watches(&session->server);
+	session->is_balanced = balance_watches(&session->server);
 	retry_worker_starts(&session->server);
 	report_blocked_workers(&session->server);
 	session->next_periodic_work_ms = now_ms() + PERIODIC_WORK_MS;
@@ -132,7 +134,9 @@ static bool poll_once(struct session *session)
 		[MOUNT_TABLE] = {.fd = session->mountinfo, .events = POLLPRI},
 		[WAKEUP] = {.fd = server->wakeup, .events = POLLIN},
 	};
-	int idle_delay_ms = server->policy.is_suspended ? IDLE_PERIODIC_WORK_MS - PERIODIC_WORK_MS : 0;
+	int idle_delay_ms = server->policy.is_suspended && session->is_balanced
+	                            ? IDLE_PERIODIC_WORK_MS - PERIODIC_WORK_MS
+	                            : 0;
 	int wait_ms = min_timeout_ms(ms_until(session->next_periodic_work_ms + idle_delay_ms),
 	                             ms_until(session->barrier_deadline_ms));
 	if (poll(watched, COUNT, min_timeout_ms(wait_ms, batch_ms == 0 ? -1 : batch_ms)) < 0)

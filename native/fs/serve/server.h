@@ -236,8 +236,11 @@ bool on_program_killed(struct server *server, const uint32_t *id, size_t length)
 
 /* Reads the user's inotify limits, and creates the instance if they allow it. */
 void init_watches(struct server *server);
-/* Adapts to the user's other file servers. The main thread calls it periodically. It never waits for a disk. */
-void balance_watches(struct server *server);
+/*
+ * Adapts to the user's other file servers. The main thread calls it periodically. It never waits for a disk. Returns
+ * false if this server still has too many watches.
+ */
+bool balance_watches(struct server *server);
 /* Counts one more watch. Returns false if there is no room for it now. */
 bool reserve_watch(struct server *server, bool is_directory);
 /* Returns true if at least half of the watches are free, and plenty, so that files may be watched before they are needed. */

@@ -150,7 +150,7 @@ static void free_watches(struct server *server, bool should_evict, bool should_p
 		prune_remote_dentries(server);
 }
 
-void balance_watches(struct server *server)
+bool balance_watches(struct server *server)
 {
 	struct watches *watches = &server->watches;
 	struct watch_budget *budget = &watches->budget;
@@ -161,9 +161,11 @@ void balance_watches(struct server *server)
 	if (watches->inotify >= 0)
 		update_claim(budget);
 	bool should_evict = is_nearly_full(budget);
-	bool should_prune = budget->directory_count > directory_limit(budget) && take_prune_turn(budget);
+	bool has_excess_directories = budget->directory_count > directory_limit(budget);
+	bool should_prune = has_excess_directories && take_prune_turn(budget);
 	pthread_mutex_unlock(&server->lock);
 	free_watches(server, should_evict, should_prune);
+	return !should_evict && !has_excess_directories;
 }
 
 bool reserve_watch(struct server *server, bool is_directory)
