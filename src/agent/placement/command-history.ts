@@ -11,6 +11,7 @@ import type { Frame } from '../../core/wire/frame.ts';
 import { decodeHistoryEntry, readCheck, replaceRunMs } from '../../core/wire/history-entry.ts';
 import type { HistorySlot } from '../../core/wire/request.ts';
 import type { JobRequest } from '../request.ts';
+import type { LeftoverLoad } from './leftover-load.ts';
 import type { WarmNodes } from './warm-nodes.ts';
 
 /** Follows one command for its runtime history. */
@@ -43,7 +44,7 @@ const COMPILATION_BYTES_MAX = 16_384;
 /** Returns undefined if the request has no place in the history. */
 export function createCommandHistory(
   request: JobRequest,
-  warmNodes: WarmNodes,
+  { warmNodes, leftoverLoad }: { warmNodes: WarmNodes; leftoverLoad: LeftoverLoad },
 ): CommandHistory | undefined {
   const slot = request.history;
   if (!slot) return undefined;
@@ -60,7 +61,12 @@ export function createCommandHistory(
     cacheKey,
     getProfile: () =>
       request.only.length === 0 && (isBuild || pastRuns)
-        ? { isBuild, pastRuns, cachedNodes: warmNodes.list(cacheKey) }
+        ? {
+            isBuild,
+            pastRuns,
+            cachedNodes: warmNodes.list(cacheKey),
+            leftoverLoad: leftoverLoad.get(),
+          }
         : undefined,
     startRemoteRun(node, rttMs) {
       remoteRun = createRemoteRun(node, rttMs, warmNodes.list(cacheKey).includes(node));
@@ -77,15 +83,18 @@ export function createCommandHistory(
     finishRemoteRun() {
       if (!remoteRun) return undefined;
       if (cacheKey !== undefined) warmNodes.recordCached(remoteRun.node, cacheKey);
+      leftoverLoad.recordRemoteRun(remoteRun.waitMs);
       const elapsedMs = performance.now() - remoteRun.startMs;
       return { type: 'measurement', ...measureRemoteRun({ ...remoteRun, elapsedMs }, entry) };
     },
     startLocalRun: () => void (localStartMs = performance.now()),
     finishLocalRun(hasOutcome) {
-      const runMs = localStartMs === undefined || hasOutcome ? 0 : performance.now() - localStartMs;
+      if (localStartMs === undefined) return;
+      const runMs = performance.now() - localStartMs;
       localStartMs = undefined;
+      leftoverLoad.recordLocalRun(runMs);
       // The history is only a hint, so a failure does not matter.
-      if (entry && runMs > 2 * entry.runMs) writeRunMs(slot, runMs).catch(() => {});
+      if (!hasOutcome && entry && runMs > 2 * entry.runMs) writeRunMs(slot, runMs).catch(() => {});
     },
   };
 }

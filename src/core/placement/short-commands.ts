@@ -31,10 +31,7 @@ const SHORT_MS_MAX = 60_000;
 const BUILD_ROUND_TRIPS_MIN = 5;
 /** Recent work lingers in the load, so a CPU counts as free until it is this busy. */
 const FREE_CPU_LOAD_MAX = 0.75;
-/**
- * Rather than lose this much time, a command shares a local CPU, unless that is heavily loaded. The
- * load may just be left over from serving the files of the command's previous run.
- */
+/** Rather than lose this much time, a command shares a local CPU, unless that is heavily loaded. */
 const SEVERE_LOSS_MS = 5000;
 const SHARED_CPU_SLOWDOWN_MAX = 2.5;
 const NODES_TO_WARM_MAX = 8;
@@ -96,7 +93,9 @@ function findExclusion(self: Candidate, node: Candidate, job: ProfiledJob): Excl
   if (!pastRuns) return undefined;
   const localMs = estimateRunMs(self, pastRuns);
   const remoteMs = estimateRemoteMs(self, node, profile);
-  const isSlower = hasFreeLocalCpu(self, resources)
+  // The load of running jobs is not left over, and a build keeps serving files.
+  const load = Math.max(self.load - (profile.leftoverLoad ?? 0), Math.min(self.load, self.jobs));
+  const isSlower = hasFreeLocalCpu(isBuild ? self : { ...self, load }, resources)
     ? remoteMs - localMs > toleratedLossMs(localMs, node)
     : slowdown < SHARED_CPU_SLOWDOWN_MAX && remoteMs - localMs * slowdown > SEVERE_LOSS_MS;
   return isSlower && localMs <= SHORT_MS_MAX ? 'slower' : undefined;

@@ -1,6 +1,7 @@
 /** Tests where the runtime history lets a command go, from the measurement to the daemon's choice. */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { createLeftoverLoad } from '../../../../src/agent/placement/leftover-load.ts';
 import { builtinPolicies, type Candidate } from '../../../../src/core/placement/cost.ts';
 import type { Evaluation } from '../../../../src/core/placement/placement-state.ts';
 import {
@@ -190,4 +191,17 @@ describe('a build on a busy local node', () => {
     const situation = { ...build, pastRuns: compile(50), remote: { rttMs: VPN } };
     expect(judge({ ...situation, local: { load: 16 } })).toBe('usable');
   });
+});
+
+test('the load that is left over from serving a run does not send the next run away', () => {
+  let nowMs = 0;
+  const serving = createLeftoverLoad(() => nowMs);
+  const judgeAt = (local: Partial<Candidate>): string =>
+    judge({ pastRuns: tar, local: { cpus: 1, ...local }, leftoverLoad: serving.get() });
+  expect(judgeAt({ load: 1 })).toBe('usable');
+  serving.recordRemoteRun(3000);
+  expect(judgeAt({ load: 1 })).toBe('slower');
+  expect(judgeAt({ load: 1, jobs: 1 })).toBe('usable');
+  nowMs += 5000;
+  expect(judgeAt({ load: 1 })).toBe('usable');
 });
