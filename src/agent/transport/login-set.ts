@@ -65,7 +65,7 @@ export function createLoginSet(
     const login = await starting.catch((error: Error) => error);
     if (login instanceof Error) return { kind: 'failed', reason: login.message };
     running.add(login);
-    void login.exited.then((exit) => {
+    void login.exited.then(async (exit) => {
       running.delete(login);
       if (current === login) {
         current = undefined;
@@ -75,6 +75,8 @@ export function createLoginSet(
       isRemoteEndGone ||= exit.kind === 'gone';
       // After the first rejection, the old ssh may still be about to recover.
       const isRejectedAgain = exit.kind === 'rejected' && rejectionCount > 1;
+      // The local end's exit may be reported after that of ssh, which would look like an outage.
+      if (exit.isClean) await sleep(CLOSE_GRACE_MS, undefined, { ref: false });
       if (!isClosed && (!current || isRemoteEndGone || isRejectedAgain)) listener?.(exit);
     });
     if (isClosed && action !== 'stop') login.kill('the transport has ended');

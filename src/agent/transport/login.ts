@@ -34,6 +34,8 @@ export interface LoginExit {
   readonly reason: string;
   /** Whether nothing has responded, which may mean that only the remote end hangs. */
   readonly hasTimedOut?: boolean;
+  /** Whether ssh has exited with status 0, as it does when either end closes the transport. */
+  readonly isClean?: boolean;
 }
 
 /** What a login does with the remote end (`native/transport/main.c`). */
@@ -86,7 +88,9 @@ export async function startLogin(
     clearTimeout(timer);
     const output = getLastErrorLine().replace(/^dsh-transport: /, '') || lastLineOf(noise);
     const kind = classifyExit(child.exitCode, output);
-    if (killReason === undefined) return { kind, reason: output || `${argv[0]} ${description}` };
+    const isClean = child.exitCode === 0;
+    if (killReason === undefined)
+      return { kind, reason: output || `${argv[0]} ${description}`, isClean };
     return { kind, reason: output ? `${killReason} (${output})` : killReason, hasTimedOut };
   });
   const responded = new Promise<boolean>((resolve) => {
