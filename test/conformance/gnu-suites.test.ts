@@ -37,6 +37,8 @@ interface Suite {
    * pattern.
    */
   readonly run: string;
+  /** A shell script that runs first, so that no test has to wait for a cold start. */
+  readonly warmUp?: string;
   readonly exclusions: readonly Exclusion[];
   /** Matches the output line that reports the outcome of a test. */
   readonly result: RegExp;
@@ -57,6 +59,8 @@ echo "%CONFIG_FLAGS = (CC => 'gcc', CPP => 'gcc -E', AR => 'ar', USE_SYSTEM_GLOB
 (cd tests/scripts && ls -d */*) | grep -vxE "$excluded" | xargs -P6 -n8 sh -c '
 cp -r tests part.$$ && cd part.$$ && perl run_make_tests.pl -srcdir .. -make "$0" "$@" >suite-output 2>&1' "$program"
 cat part.*/suite-output`,
+  // A nested dsh starts its own agent, and features/output-sync allows a sub-make only a second.
+  warmUp: `echo 'all: ; $(MAKE) --version' | "$program" -f - >/dev/null`,
   exclusions: [
     {
       names: ['features/jobserver'],
@@ -248,7 +252,7 @@ exec ${nativeProgramDirectory}/dsh -H h2 -- ${tree}/exec-as ${realProgram(suite,
 
 async function runSuite(suite: Suite, tree: string): Promise<readonly string[]> {
   const { PATH } = process.env;
-  const { stdout } = await runCommand(['sh', '-c', suite.run], {
+  const { stdout } = await runCommand(['sh', '-c', `${suite.warmUp ?? ''}\n${suite.run}`], {
     directory: tree,
     timeoutMs: TIMEOUT_MS,
     environment: {
