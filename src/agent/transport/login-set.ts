@@ -76,7 +76,7 @@ export function createLoginSet(
       // After the first rejection, the old ssh may still be about to recover.
       const isRejectedAgain = exit.kind === 'rejected' && rejectionCount > 1;
       // The local end's exit may be reported after that of ssh, which would look like an outage.
-      if (exit.isClean) await sleep(CLOSE_GRACE_MS, undefined, { ref: false });
+      if (exit.isClean) await waitForClose();
       if (!isClosed && (!current || isRemoteEndGone || isRejectedAgain)) listener?.(exit);
     });
     if (isClosed && action !== 'stop') login.kill('the transport has ended');
@@ -110,14 +110,17 @@ export function createLoginSet(
     },
     async close(shouldStopRemoteEnd) {
       isClosed = true;
-      if (current)
-        await Promise.race([current.exited, sleep(CLOSE_GRACE_MS, undefined, { ref: false })]);
+      if (current) await Promise.race([current.exited, waitForClose()]);
       for (const login of running) login.kill('the transport has ended');
       await Promise.all([...running].map((login) => login.exited));
       if (shouldStopRemoteEnd) await logIn('stop');
       return isRemoteEndGone;
     },
   };
+}
+
+function waitForClose(): Promise<void> {
+  return sleep(CLOSE_GRACE_MS, undefined, { ref: false });
 }
 
 function haveDifferentCredentials(one: SshTarget, other: SshTarget): boolean {
