@@ -1,6 +1,7 @@
 /* Interprets and marks a recipe command's entry in the runtime history. */
 #include "recipe-costs.h"
 
+#include <poll.h>
 #include <unistd.h>
 
 #include "clock.h"
@@ -17,6 +18,7 @@ enum {
 	 * signature count as COST_LONG.
 	 */
 	MEASUREMENT_AGE_MS_MAX = 20,
+	MEASUREMENT_POLL_MS = 2,
 	/* The history outlives reboots, and neither a pin nor a killed measurement should last forever. */
 	MARK_AGE_MS_MAX = 24 * 60 * 60 * 1000,
 	/* One in this many short commands is measured again. */
@@ -34,14 +36,25 @@ static enum history_state current_state(const struct history_entry *entry)
 	return is_marked && mark_age_ms(entry) > MARK_AGE_MS_MAX ? HISTORY_EMPTY : entry->state;
 }
 
-enum recipe_cost recipe_cost(const struct history *history)
+/* Without this wait, all the commands that `make -j` starts at once would run locally, past the build throttle. */
+static void await_first_measurement(struct history *history)
+{
+	while (history->entry.state == HISTORY_MEASURING &&
+	       mark_age_ms(&history->entry) < MEASUREMENT_AGE_MS_MAX) {
+		poll(NULL, 0, MEASUREMENT_POLL_MS);
+		history_reload(history);
+	}
+}
+
+enum recipe_cost recipe_cost(struct history *history)
 {
 	const struct history_entry *entry = &history->entry;
+	await_first_measurement(history);
 	switch (current_state(entry)) {
 	case HISTORY_PINNED:
 		return COST_SHORT;
 	case HISTORY_MEASURING:
-		return mark_age_ms(entry) < MEASUREMENT_AGE_MS_MAX ? COST_UNKNOWN : COST_LONG;
+		return COST_LONG;
 	case HISTORY_MEASURED:
 		if (entry->cpu_ms >= LONG_COST_MS_MIN)
 			return COST_LONG;

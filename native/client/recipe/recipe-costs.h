@@ -20,8 +20,8 @@ enum recipe_cost {
 	COST_LONG,
 };
 
-/* Returns the expected cost of a command with this signature. */
-enum recipe_cost recipe_cost(const struct history *history);
+/* Returns the expected cost of a command with this signature. Waits briefly if its first measurement is running. */
+enum recipe_cost recipe_cost(struct history *history);
 /*
  * Records that the first measurement of this signature has started. Does nothing if the signature already has
  * a cost. If the first measurement does not finish soon, other commands with this signature count as
