@@ -156,8 +156,10 @@ function createServices(
     unusableNodes: createUnusableNodes(),
     warmNodes,
     leftoverLoad: createLeftoverLoad(),
-    warmUps: createWarmUps(warmNodes, (request, onFrame) =>
-      startCommand(request, onFrame, services),
+    warmUps: createWarmUps(
+      warmNodes,
+      (request, onFrame) => startCommand(request, onFrame, services),
+      () => services.buildThrottle.recount(),
     ),
     countClients: () => clients.size,
     isFirstTime: createFirstTimeCheck(),

@@ -18,6 +18,8 @@ export interface JobRequest extends Omit<Request, 'remoteShell' | 'remoteShellEn
   readonly environment: NodeJS.ProcessEnv;
   /** The agent itself has made this request (`recipes/warm-up.ts`). */
   readonly isWarmUp?: true;
+  /** The absolute paths of files that the command is expected to read. */
+  readonly likelyPaths?: readonly string[];
 }
 
 /**

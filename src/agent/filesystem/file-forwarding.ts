@@ -55,6 +55,8 @@ export interface ForwardingOptions extends MountOptions {
   /** The paths given with --allow. */
   readonly allowedPaths: readonly string[];
   readonly context: CommandContext;
+  /** The files to add to the command's prefetch profile. */
+  readonly likelyPaths: readonly string[];
   /** The process without which the command must not change files, or 0. */
   readonly clientPid: number;
   /** Whether the file server records what the command changes, for a rollback. */
@@ -132,6 +134,7 @@ export function createFileForwarding(timeoutMs: number): FileForwarding {
       const [session, rules] = await Promise.all([
         getOrStartSession({ ...options, watchesMounts }, channel),
         findRules(options.context, options.allowedPaths, sharing),
+        profile.record(options.likelyPaths, []),
       ]);
       return joinSession(session, sharing, options, { rules, profile });
     },

@@ -78,6 +78,7 @@ export async function prepareFiles(
     ...mountOptions,
     allowedPaths: request.allowedPaths,
     context,
+    likelyPaths: request.likelyPaths ?? [],
     clientPid: getWatchablePid(request),
     hasJournal: isRerunnable && unobservedDirectory === undefined,
   };

@@ -229,16 +229,16 @@ function selectBuildNodes(
   nodes: readonly NodeStatus[],
   excluded: readonly string[],
   profile: CommandProfile | undefined,
-): NodeStatus[] {
+): NodeLoad[] {
   // If the local node is draining, commands go to cold nodes too.
   const skipsColdNodes = profile && nodes.some(({ self, state }) => self && state === 'ok');
-  return nodes.filter(
-    ({ name, state, self, rttMs = 0 }) =>
-      self ||
-      (state === 'ok' &&
-        !excluded.includes(name) &&
-        !(skipsColdNodes && needsWarmUp({ name, rttMs }, profile))),
-  );
+  return nodes
+    .filter(({ name, state, self }) => self || (state === 'ok' && !excluded.includes(name)))
+    .map(({ name, self, cpus, load, rttMs = 0 }) => ({
+      cpus,
+      load,
+      isCold: !self && !!skipsColdNodes && needsWarmUp({ name, rttMs }, profile),
+    }));
 }
 
 /**

@@ -1,7 +1,8 @@
 /**
  * The build throttle for recipe commands, which makes any `make -j` value safe. It admits one
  * command per CPU in the cluster, plus two per node so that no node idles while its next command is
- * in transit. The other commands queue in the agent.
+ * in transit. The other commands queue in the agent. As long as a node is cold, the local node gets
+ * no extra slots, because more local commands would only slow down the warm-ups.
  *
  * While a CPU is idle, the throttle admits commands beyond that limit. The commands that hold the
  * slots may have been stopped by ^Z, or may be waiting for a command that is still queued.
@@ -16,6 +17,8 @@ export interface BuildThrottle {
    *   and must not reject.
    */
   acquire(listNodes: ListNodes): RecipeSlot;
+  /** Counts the slots again at once if commands are queued. Call it when a node has become warm. */
+  recount(): void;
 }
 
 /** A slot that a recipe command has requested, and that may not have been granted yet. */
@@ -35,6 +38,8 @@ export interface RecipeSlot {
 export interface NodeLoad {
   readonly cpus: number;
   readonly load: number;
+  /** Set for a node that gets no commands until it has warmed up. */
+  readonly isCold?: boolean;
 }
 
 type ListNodes = () => Promise<readonly NodeLoad[]>;
@@ -65,16 +70,20 @@ export function createBuildThrottle(): BuildThrottle {
     }
   }
 
+  async function countAndAdmit(listNodes: ListNodes, usesIdleCpus: boolean): Promise<void> {
+    const nodes = await listNodes();
+    lastCountedAtMs = performance.now();
+    slotCount = countSlots(nodes);
+    admit(usesIdleCpus ? Math.max(slotCount, runningCount + countIdleCpus(nodes)) : slotCount);
+  }
+
   async function poll(listNodes: ListNodes): Promise<void> {
     isPolling = true;
     // The first pass does not admit extra commands for idle CPUs, because the loads do not yet
     // include the commands that have just started.
     for (let isFirst = true; isFirst || queue.size > 0; isFirst = false) {
       const [listNextNodes = listNodes] = queue.values();
-      const nodes = await listNextNodes();
-      lastCountedAtMs = performance.now();
-      slotCount = Math.max(1, countSlots(nodes));
-      admit(isFirst ? slotCount : Math.max(slotCount, runningCount + countIdleCpus(nodes)));
+      await countAndAdmit(listNextNodes, !isFirst);
       await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS).unref());
     }
     isPolling = false;
@@ -87,7 +96,13 @@ export function createBuildThrottle(): BuildThrottle {
     if (needsPoll && !isPolling) void poll(listNodes);
   }
 
+  function recount(): void {
+    const [listNodes] = queue.values();
+    if (listNodes) void countAndAdmit(listNodes, false);
+  }
+
   return {
+    recount,
     acquire(listNodes) {
       let onGranted!: () => void;
       let isReleased = false;
@@ -100,7 +115,7 @@ export function createBuildThrottle(): BuildThrottle {
       return {
         granted: waitForSlot(listNodes),
         async requeue(listRemainingNodes) {
-          slotCount = Math.max(1, countSlots(await listRemainingNodes()));
+          slotCount = countSlots(await listRemainingNodes());
           if (isReleased) return;
           runningCount -= 1;
           await waitForSlot(listRemainingNodes);
@@ -116,12 +131,15 @@ export function createBuildThrottle(): BuildThrottle {
 }
 
 function countSlots(nodes: readonly NodeLoad[]): number {
-  return nodes.reduce((sum, { cpus }) => sum + Math.ceil(cpus) + EXTRA_SLOTS_PER_NODE, 0);
+  const usable = nodes.filter(({ isCold }) => !isCold);
+  const count = usable.reduce((sum, { cpus }) => sum + Math.ceil(cpus) + EXTRA_SLOTS_PER_NODE, 0);
+  return Math.max(1, count - (usable.length < nodes.length ? EXTRA_SLOTS_PER_NODE : 0));
 }
 
 function countIdleCpus(nodes: readonly NodeLoad[]): number {
   return nodes.reduce(
-    (sum, { cpus, load }) => sum + Math.max(0, Math.round(Math.ceil(cpus) - load)),
+    (sum, { cpus, load, isCold }) =>
+      sum + (isCold ? 0 : Math.max(0, Math.round(Math.ceil(cpus) - load))),
     0,
   );
 }

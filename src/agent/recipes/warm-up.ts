@@ -1,13 +1,25 @@
 /**
  * Warms distant nodes up in the background, while a build's commands run locally. A warm-up is an
  * ordinary command without a client. It compiles one of the build's source files to /dev/null, so
- * the node fetches the compiler and the common headers. If there is no such file, it only starts a
- * shell. It never runs the build's own command, which could have any effect.
+ * the node fetches the compiler and the common headers. The local preprocessor lists those first, so
+ * that they can be prefetched. If there is no such file, the warm-up only starts a shell. It never
+ * runs the build's own command, which could have any effect.
  */
+import { execFile } from 'node:child_process';
 import { open, realpath } from 'node:fs/promises';
 import { basename, resolve } from 'node:path';
-import { compilerNamePattern } from '../../core/text/compiler-command.ts';
-import { commandDefaults, decodeCommand, encodeCommand } from '../../core/wire/command.ts';
+import { promisify } from 'node:util';
+import {
+  compilerNamePattern,
+  parseDependencies,
+  toDependencyListing,
+} from '../../core/text/compiler-command.ts';
+import {
+  type Command,
+  commandDefaults,
+  decodeCommand,
+  encodeCommand,
+} from '../../core/wire/command.ts';
 import { type Frame, isFinalFrame } from '../../core/wire/frame.ts';
 import type { CommandHistory } from '../placement/command-history.ts';
 import type { WarmNodes } from '../placement/warm-nodes.ts';
@@ -32,6 +44,8 @@ interface BuildCommand {
 type StartCommand = (request: JobRequest, onFrame: (frame: Frame) => void) => void;
 
 const TIMEOUT_MS = 120_000;
+/** The list of headers saves a few dozen round trips, which are not worth a longer wait. */
+const LISTING_TIMEOUT_MS = 2000;
 /** Warm-ups share the local node's link, so more of them would only delay the first. */
 const CONCURRENT_MAX = 8;
 /** After a warm-up that could not start, the node is left alone for this long. */
@@ -39,52 +53,70 @@ const RETRY_AFTER_MS = 10_000;
 /** The variables that make a compiler write files or run other programs. */
 const unsafeVariablePattern = /^(?:DEPENDENCIES_OUTPUT|SUNPRO_DEPENDENCIES|CCC?_\w+|LD_PRELOAD)=/;
 
-/** Creates the manager. */
-export function createWarmUps(warmNodes: WarmNodes, startCommand: StartCommand): WarmUps {
+/**
+ * Creates the manager.
+ *
+ * @param onWarm Called when a node has warmed up.
+ */
+export function createWarmUps(
+  warmNodes: WarmNodes,
+  startCommand: StartCommand,
+  onWarm: () => void,
+): WarmUps {
   const running = new Set<string>();
   const failed = new Set<string>();
 
-  async function warmUp(node: string, { request, history }: BuildCommand): Promise<void> {
+  async function warmUp(
+    node: string,
+    { cacheKey }: CommandHistory,
+    pendingRequest: Promise<JobRequest>,
+  ): Promise<void> {
     running.add(node);
-    const warmUpRequest = await createRequest(node, request, history.dryCompilation);
+    const warmUpRequest = { ...(await pendingRequest), only: [node] };
     const outcome = await new Promise<Frame>((onOutcome) =>
       startCommand(warmUpRequest, (frame) => isFinalFrame(frame) && onOutcome(frame)),
     );
     running.delete(node);
     // Even a compilation that has failed has fetched the compiler.
     const hasRun = outcome.type !== 'lost' && warmNodes.list().includes(node);
-    if (hasRun && history.cacheKey !== undefined) warmNodes.recordCached(node, history.cacheKey);
-    if (hasRun) return;
+    if (hasRun && cacheKey !== undefined) warmNodes.recordCached(node, cacheKey);
+    if (hasRun) return onWarm();
     failed.add(node);
     setTimeout(() => failed.delete(node), RETRY_AFTER_MS).unref();
   }
 
   return {
-    start(nodes, build, demand) {
-      const neededCount = demand - warmNodes.list(build.history.cacheKey).length;
-      for (const node of nodes) {
-        if (running.size >= Math.min(neededCount, CONCURRENT_MAX)) return;
-        if (!running.has(node) && !failed.has(node)) warmUp(node, build).catch(() => {});
-      }
+    start(nodes, { request, history }, demand) {
+      const neededCount = demand - warmNodes.list(history.cacheKey).length;
+      const chosen = nodes
+        .filter((node) => !running.has(node) && !failed.has(node))
+        .slice(0, Math.max(0, Math.min(neededCount, CONCURRENT_MAX) - running.size));
+      if (chosen.length === 0) return;
+      const pendingRequest = createRequest(request, history.dryCompilation);
+      for (const node of chosen) warmUp(node, history, pendingRequest).catch(() => {});
     },
   };
 }
 
 async function createRequest(
-  node: string,
   request: JobRequest,
   dryCompilation: readonly string[] | undefined,
 ): Promise<JobRequest> {
   const decoded = decodeCommand(request.command);
   if (!decoded.ok) throw new Error(decoded.reason);
-  const { environment, directory, umask, nice, limits } = decoded.value;
+  const { directory, umask, nice, limits } = decoded.value;
+  const environment = decoded.value.environment.filter(
+    (each) => !unsafeVariablePattern.test(Buffer.from(each).toString()),
+  );
   const canCompile = dryCompilation && (await isRealCompiler(dryCompilation[0]!, request));
+  // Optimizing would only delay the warm-up. The list of inputs covers the headers that -O selects.
+  const argv = canCompile
+    ? dryCompilation.filter((each) => !each.startsWith('-O'))
+    : ['/bin/sh', '-c', ':'];
   const command = encodeCommand({
     ...commandDefaults,
-    arguments: (canCompile ? dryCompilation : ['/bin/sh', '-c', ':']).map((a) => Buffer.from(a)),
-    environment: environment.filter(
-      (each) => !unsafeVariablePattern.test(Buffer.from(each).toString()),
-    ),
+    arguments: argv.map((argument) => Buffer.from(argument)),
+    environment,
     directory,
     umask,
     nice,
@@ -97,13 +129,13 @@ async function createRequest(
   return {
     ...rest,
     command,
-    only: [node],
     clientPid: 0,
     // Notices are shown once per session, and must not be wasted on a command that nobody sees.
     session: 0,
     verbosity: 0,
     allowsLocalFallback: false,
     isWarmUp: true,
+    likelyPaths: canCompile ? await listInputs(dryCompilation, request.directory, environment) : [],
   };
 }
 
@@ -124,5 +156,27 @@ async function isExecutableBinary(path: string): Promise<boolean> {
     return buffer.toString('latin1') === '\x7fELF';
   } catch {
     return false;
+  }
+}
+
+/** Returns the absolute paths of the files that a compilation reads, or none if that fails. */
+async function listInputs(
+  dryCompilation: readonly string[],
+  cwd: string,
+  environment: Command['environment'],
+): Promise<string[]> {
+  const [program, ...args] = toDependencyListing(dryCompilation);
+  const env = Object.fromEntries(
+    environment.map((each) => Buffer.from(each).toString().split(/=(.*)/s, 2)),
+  );
+  try {
+    const { stdout } = await promisify(execFile)(program!, args, {
+      cwd,
+      env,
+      timeout: LISTING_TIMEOUT_MS,
+    });
+    return parseDependencies(stdout).map((path) => resolve(cwd, path));
+  } catch {
+    return [];
   }
 }

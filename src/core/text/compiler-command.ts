@@ -34,3 +34,14 @@ export function deriveDryCompilation(argv: readonly string[]): string[] | undefi
   });
   return [words[start]!, ...options, '-pipe', '-c', source, '-o', '/dev/null'];
 }
+
+/** Returns the arguments that make a dry compilation print its input files as a make rule. */
+export function toDependencyListing(dryCompilation: readonly string[]): string[] {
+  return [...dryCompilation.slice(0, dryCompilation.lastIndexOf('-o')), '-M'];
+}
+
+/** Returns the prerequisites in a compiler's make rule, except those with escaped characters. */
+export function parseDependencies(rule: string): string[] {
+  const words = rule.slice(rule.indexOf(':') + 1).match(/(?:\\.|\S)+/g) ?? [];
+  return words.filter((word) => !/[\\$]/.test(word));
+}

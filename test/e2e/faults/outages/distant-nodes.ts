@@ -45,7 +45,7 @@ END
     expect(log).toHaveLength(count + 1);
     expect(log[1]).toMatch(/ h1$/);
     expect(await lab.check('dshctl jobs --finished -n 100 --json')).toMatch(
-      /gcc -O2 -pipe -c \d+\.c -o \/dev\/null/,
+      /gcc -pipe -c \d+\.c -o \/dev\/null/,
     );
     expect(await lab.check('ls *.d | wc -l')).toBe(String(count + 1));
   });
@@ -60,11 +60,14 @@ END
   });
 
   test('a compiler shim runs locally while a node warms up', { tags }, async () => {
-    await lab.check(`rm -f /var/tmp/dsh-$UID/history; echo 'int x;' >shim.c
-      dshctl shims compilers --dir $PWD/shims gcc; PATH=$PWD/shims:$PATH gcc -c shim.c
+    await lab.check(String.raw`rm -f /var/tmp/dsh-$UID/history; echo 'int x;' >fast.h
+      printf '#ifdef __OPTIMIZE__\n#include "fast.h"\n#endif\n' >shim.c
+      dshctl shims compilers --dir $PWD/shims gcc; PATH=$PWD/shims:$PATH gcc -O -c shim.c
       dshctl shims remove compilers --dir $PWD/shims`);
     const listJobs = () => lab.check('dshctl jobs --finished -n 2');
     await expect.poll(listJobs, { timeout: 60_000 }).toMatch(/ h[23] .* gcc -pipe -c shim\.c/);
-    expect(await listJobs()).toMatch(/ h1 .* gcc -c shim\.c/);
+    expect(await listJobs()).toMatch(/ h1 .* gcc -O -c shim\.c/);
+    // The warm-up does not optimize, so only the local preprocessor can have found this header.
+    expect(await lab.check('cat /var/tmp/dsh-$UID/profiles/*')).toMatch(/\/fast\.h$/m);
   });
 }

@@ -32,6 +32,22 @@ test('busy nodes get one slot per CPU plus two, and a released slot is granted a
   expect(granted).toHaveLength(10);
 });
 
+test('a cold node leaves the local one a slot per CPU, and counts as soon as it is warm', async () => {
+  const throttle = createBuildThrottle();
+  const remote = { cpus: 4, load: 0, isCold: true };
+  let grantedCount = 0;
+  for (let count = 0; count < 20; count += 1)
+    void throttle
+      .acquire(async () => [{ cpus: 2, load: 2 }, remote])
+      .granted.then(() => (grantedCount += 1));
+  await vi.advanceTimersByTimeAsync(5500);
+  expect(grantedCount).toBe(2);
+  remote.isCold = false;
+  throttle.recount();
+  await vi.advanceTimersByTimeAsync(0);
+  expect(grantedCount).toBe(10);
+});
+
 test('the commands of a lost node wait for the slots of the remaining ones', async () => {
   const nodes = [
     { cpus: 2, load: 9 },

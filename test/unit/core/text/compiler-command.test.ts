@@ -1,6 +1,10 @@
 /** Tests that a warm-up reads a compilation's files, but has none of its effects. */
 import { expect, test } from 'vitest';
-import { deriveDryCompilation } from '../../../../src/core/text/compiler-command.ts';
+import {
+  deriveDryCompilation,
+  parseDependencies,
+  toDependencyListing,
+} from '../../../../src/core/text/compiler-command.ts';
 
 const derive = (command: string) => deriveDryCompilation(['/bin/sh', '-c', command])?.join(' ');
 
@@ -13,4 +17,11 @@ test('keeps only the options that select headers or code', () => {
 
 test.for(['gcc -o program a.o b.o', 'cp a.c b.c', './gcc.sh a.c'])('ignores %s', (command) => {
   expect(derive(command)).toBeUndefined();
+});
+
+test('lists the inputs of a compilation, and skips the names that make would have to unescape', () => {
+  const dryCompilation = deriveDryCompilation(['cc', '-O2', '-c', 'a.c'])!;
+  expect(toDependencyListing(dryCompilation).join(' ')).toBe('cc -O2 -pipe -c a.c -M');
+  const rule = 'a.o: a.c /usr/include/stdio.h \\\n my\\ file.h b$$.h ../c.h\n';
+  expect(parseDependencies(rule)).toEqual(['a.c', '/usr/include/stdio.h', '../c.h']);
 });
