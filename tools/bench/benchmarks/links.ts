@@ -12,8 +12,8 @@ import { type Cell, LINKS, WORKLOADS } from '../links/results.ts';
 import type { ResultRow } from '../result-row.ts';
 import { startWorkloadLab, type WorkloadLab } from '../workload-lab.ts';
 
-/** How long the daemons get to measure a new link. */
-const SETTLING_MS = 5000;
+/** The daemons' estimate of the RTT follows a slower link within 12 s. */
+const SETTLING_MS = 13_000;
 
 /** Measures the cells that docs/benchmarks.md describes. */
 export async function benchLinks(context: BenchContext): Promise<readonly ResultRow[]> {
