@@ -54,7 +54,7 @@ export function createCommandHistory(
   const dryCompilation = isBuild ? findDryCompilation(request) : undefined;
   const cacheKey = isBuild ? dryCompilation?.[0] : `${slot.offset} ${readCheck(slot.entry)}`;
   let remoteRun: ReturnType<typeof createRemoteRun> | undefined;
-  let localStartMs: number | undefined;
+  let localRun: { readonly startMs: number; cpuMs: number } | undefined;
 
   return {
     dryCompilation,
@@ -72,6 +72,7 @@ export function createCommandHistory(
       remoteRun = createRemoteRun(node, rttMs, warmNodes.list(cacheKey).includes(node));
     },
     observe(frame) {
+      if (localRun && frame.type === 'usage') localRun.cpuMs = frame.cpuMs;
       if (!remoteRun) return;
       if (frame.type === 'usage') remoteRun.cpuMs = frame.cpuMs;
       else if (frame.type === 'file-wait') Object.assign(remoteRun, frame);
@@ -87,12 +88,12 @@ export function createCommandHistory(
       const elapsedMs = performance.now() - remoteRun.startMs;
       return { type: 'measurement', ...measureRemoteRun({ ...remoteRun, elapsedMs }, entry) };
     },
-    startLocalRun: () => void (localStartMs = performance.now()),
+    startLocalRun: () => void (localRun = { startMs: performance.now(), cpuMs: entry?.cpuMs ?? 0 }),
     finishLocalRun(hasOutcome) {
-      if (localStartMs === undefined) return;
-      const runMs = performance.now() - localStartMs;
-      localStartMs = undefined;
-      leftoverLoad.recordLocalRun(runMs);
+      if (!localRun) return;
+      const runMs = performance.now() - localRun.startMs;
+      leftoverLoad.recordLocalRun(runMs, localRun.cpuMs);
+      localRun = undefined;
       // The history is only a hint, so a failure does not matter.
       if (!hasOutcome && entry && runMs > 2 * entry.runMs) writeRunMs(slot, runMs).catch(() => {});
     },

@@ -9,7 +9,7 @@ export interface LeftoverLoad {
   /** Records a remote run that has just ended, and that waited `waitMs` for the file server. */
   recordRemoteRun(waitMs: number): void;
   /** Records a local run that has just ended. */
-  recordLocalRun(runMs: number): void;
+  recordLocalRun(runMs: number, cpuMs: number): void;
   /** Returns the leftover load, in runnable processes. */
   get(): number;
 }
@@ -17,7 +17,9 @@ export interface LeftoverLoad {
 /** The file server, the transport and ssh work as a pipeline, so more than one may be runnable. */
 const SERVING_PROCESSES = 1.5;
 /** The daemon forgets one process of a finished job, but not its helper threads. */
-const HELPER_THREADS = 0.75;
+const HELPER_THREADS = 2;
+/** A run that got less of a CPU than this was asleep or had competition, so the load is not its own. */
+const CPU_SHARE_MIN = 0.85;
 
 /** Creates an estimate of 0, which follows the same moving average as the load. */
 export function createLeftoverLoad(nowMs = () => performance.now()): LeftoverLoad {
@@ -31,6 +33,9 @@ export function createLeftoverLoad(nowMs = () => performance.now()): LeftoverLoa
   return {
     get,
     recordRemoteRun: (waitMs) => record(SERVING_PROCESSES, waitMs),
-    recordLocalRun: (runMs) => record(HELPER_THREADS, runMs),
+    recordLocalRun(runMs, cpuMs) {
+      const cpuShare = cpuMs / Math.max(runMs, 1);
+      if (cpuShare >= CPU_SHARE_MIN) record(cpuShare - 1 + HELPER_THREADS, runMs);
+    },
   };
 }

@@ -118,10 +118,11 @@ function estimateRemoteMs(self: Candidate, node: Candidate, profile: CommandProf
 /**
  * Returns how much time a command may lose on a node, since the user did ask for the least loaded
  * one. On a fast link that covers the usual overhead, so that placement stays as it is. On a slow
- * link, a command of under a second goes wherever it finishes sooner.
+ * link, a command of under a second goes wherever it finishes sooner. The actual loss can be up to
+ * twice the estimate, which lacks the cost of the FUSE requests that the node handles itself.
  */
 function toleratedLossMs(localMs: number, { rttMs }: Candidate): number {
-  return rttMs < DISTANT_RTT_MS ? 0.1 * localMs + 100 : 0.1 * Math.max(0, localMs - 1000);
+  return rttMs < DISTANT_RTT_MS ? 0.1 * localMs + 50 : 0.1 * Math.max(0, localMs - 1000);
 }
 
 /**

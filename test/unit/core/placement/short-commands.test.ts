@@ -205,3 +205,13 @@ test('the load that is left over from serving a run does not send the next run a
   nowMs += 5000;
   expect(judgeAt({ load: 1 })).toBe('usable');
 });
+
+test('the threads of a local run count as left over only if the run had a CPU to itself', () => {
+  const judgeAfter = (runMs: number, cpuMs: number, load: number): string => {
+    const leftover = createLeftoverLoad(() => 0);
+    leftover.recordLocalRun(runMs, cpuMs);
+    return judge({ pastRuns: tar, local: { cpus: 1, load }, leftoverLoad: leftover.get() });
+  };
+  expect(judgeAfter(1500, 1500, 1.8)).toBe('slower');
+  expect(judgeAfter(3000, 1500, 1)).toBe('usable');
+});
