@@ -17,7 +17,6 @@ import {
   removeStaleSentinels,
 } from './filesystem/sentinel-files.ts';
 import { createPlacer } from './placement/request-node.ts';
-import { createLeftoverLoad } from './placement/leftover-load.ts';
 import { createUnusableNodes } from './placement/unusable-nodes.ts';
 import { createWarmNodes } from './placement/warm-nodes.ts';
 import { withoutRequestVariables } from './request.ts';
@@ -155,7 +154,6 @@ function createServices(
     forwarding: createFileForwarding(connectTimeoutMs),
     unusableNodes: createUnusableNodes(),
     warmNodes,
-    leftoverLoad: createLeftoverLoad(),
     warmUps: createWarmUps(
       warmNodes,
       (request, onFrame) => startCommand(request, onFrame, services),

@@ -78,7 +78,7 @@ export function serveClient(socket: Socket, services: Services, onDisconnect: ()
       if (frame.type === 'abandon') link.destroy();
       else if (frame.type === 'ping') link.send(job, { type: 'pong' });
       else command?.onFrame(frame);
-    } else command?.onLocalFrame(frame);
+    } else if (isFinalFrame(frame)) command?.onLocalExit(frame);
   }
 
   function onHello(frame: Frame): void {

@@ -1,7 +1,6 @@
 /** The state that a command keeps across all attempts to run it. */
 import type { FinalFrame, Frame } from '../core/wire/frame.ts';
 import { createCommandHistory } from './placement/command-history.ts';
-import type { LeftoverLoad } from './placement/leftover-load.ts';
 import type { Reservation } from './placement/daemon-connection.ts';
 import type { Placer } from './placement/request-node.ts';
 import type { BuildThrottle, NodeLoad, RecipeSlot } from './recipes/build-throttle.ts';
@@ -21,7 +20,6 @@ export interface Services extends NodeServices {
   readonly transportRecords: TransportRecords;
   readonly buildThrottle: BuildThrottle;
   readonly warmUps: WarmUps;
-  readonly leftoverLoad: LeftoverLoad;
   /** Returns the number of connected clients. */
   countClients(): number;
   /** Returns true the first time it sees a key. Used to suppress repeated notices. */
@@ -64,7 +62,7 @@ export function createCommandState(
   const reply = output?.send ?? sendToClient;
   const replay = createReplayBuffer(output !== undefined);
   const relay = createRelay(reply, replay);
-  const history = createCommandHistory(request, services);
+  const history = createCommandHistory(request, services.warmNodes);
   const invocation: CommandState = {
     slot:
       request.isRecipe && !request.isWarmUp

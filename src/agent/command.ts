@@ -8,7 +8,7 @@
  */
 import { hostname } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Frame, isFinalFrame } from '../core/wire/frame.ts';
+import type { FinalFrame, Frame } from '../core/wire/frame.ts';
 import { createLostFrame, runAttempt } from './attempt.ts';
 import { type CommandState, createCommandState, notify, type Services } from './command-state.ts';
 import { isInRunOrDevShm } from './filesystem/shared-filesystems.ts';
@@ -22,8 +22,8 @@ import type { JobRequest } from './request.ts';
 export interface Command {
   /** Handles a frame from the client. */
   onFrame(frame: Frame): void;
-  /** Records the CPU time or the outcome of a command that the client ran itself. */
-  onLocalFrame(frame: Frame): void;
+  /** Records the outcome of a command that the client ran itself. */
+  onLocalExit(frame: FinalFrame): void;
   /** Terminates the command, wherever it runs, because the client has disconnected. */
   abandon(): void;
   /** Reports to the client that the agent is stopping, without waiting for the command. */
@@ -74,8 +74,7 @@ export function startCommand(
   });
   return {
     abandon,
-    onLocalFrame(frame) {
-      if (!isFinalFrame(frame)) return history?.observe(frame);
+    onLocalExit(frame) {
       history?.finishLocalRun(true);
       invocation.reservation?.release(formatOutcome(frame));
     },

@@ -74,7 +74,7 @@ export type DaemonEvent =
   | { readonly type: 'route-opened'; readonly node: number }
   | { readonly type: 'client-opened'; readonly client: number }
   | { readonly type: 'client-closed'; readonly client: number }
-  | { readonly type: 'request'; readonly client: number; readonly request: ControlRequest }
+  | RequestEvent
   | {
       readonly type: 'configured';
       readonly cluster: Cluster;
@@ -82,6 +82,14 @@ export type DaemonEvent =
       /** Default: unchanged. */
       readonly authenticator?: Authenticator;
     };
+
+interface RequestEvent {
+  readonly type: 'request';
+  readonly client: number;
+  readonly request: ControlRequest;
+  /** A fresh count of the local runnable processes. See `needsRunnableCount`. */
+  readonly runnable?: number;
+}
 
 /**
  * Applies one event to `state`, runs any periodic work that is due, and returns the effects (I/O)
@@ -167,7 +175,7 @@ function handleEvent(context: Context, event: DaemonEvent): void {
       closeClient(context, event.client);
       return;
     case 'request':
-      handleRequest(context, event.client, event.request);
+      handleRequest(context, event);
       return;
     case 'configured':
       configure(context, event);
@@ -175,7 +183,7 @@ function handleEvent(context: Context, event: DaemonEvent): void {
   }
 }
 
-function handleRequest(context: Context, client: number, request: ControlRequest): void {
+function handleRequest(context: Context, { client, request, runnable }: RequestEvent): void {
   const { state, nowMs, effects } = context;
   if (request.op === 'place' || request.op === 'best') {
     state.lastRequestMs = nowMs;
@@ -195,7 +203,7 @@ function handleRequest(context: Context, client: number, request: ControlRequest
   switch (request.op) {
     case 'place':
       if (mustQueue(state, request.constraints)) enqueueJob(context, { ...request, client });
-      else beginSelection(context, { ...request, client });
+      else beginSelection(context, { ...request, client, runnable });
       return;
     case 'best':
       respondWithBestNode(context, { ...request, client });

@@ -98,6 +98,7 @@ async function assemble(
       measurement: measurer.sample(),
       perform: (effect) => perform(effect),
       readLocks: createLockReader(options.procfs),
+      countRunnable: measurer.countRunnable,
       routeOf: (node) => network.routeOf(node),
       onIdleEnd: () => sampler.sampleSoon(),
     }),

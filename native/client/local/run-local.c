@@ -1,5 +1,4 @@
 /* Executes a command on the local node, either in place of dsh or as a supervised child. */
-#include "bytes.h"
 #include "run-local.h"
 
 #include <errno.h>
@@ -262,9 +261,6 @@ static void send_outcome(struct link *link, const struct outcome *outcome)
 		[OUTCOME_SIGNALED] = FRAME_SIGNALED,
 		[OUTCOME_NOT_STARTED] = FRAME_FAILED,
 	};
-	uint8_t usage[4];
-	write_u32(usage, outcome->cpu_ms);
-	link_send(link, CLIENT_JOB, FRAME_USAGE, usage, sizeof usage);
 	if (outcome->kind == OUTCOME_TIMED_OUT)
 		link_send(link, CLIENT_JOB, FRAME_TIMED_OUT, NULL, 0);
 	else

@@ -11,7 +11,6 @@ import type { Frame } from '../../core/wire/frame.ts';
 import { decodeHistoryEntry, readCheck, replaceRunMs } from '../../core/wire/history-entry.ts';
 import type { HistorySlot } from '../../core/wire/request.ts';
 import type { JobRequest } from '../request.ts';
-import type { LeftoverLoad } from './leftover-load.ts';
 import type { WarmNodes } from './warm-nodes.ts';
 
 /** Follows one command for its runtime history. */
@@ -44,7 +43,7 @@ const COMPILATION_BYTES_MAX = 16_384;
 /** Returns undefined if the request has no place in the history. */
 export function createCommandHistory(
   request: JobRequest,
-  { warmNodes, leftoverLoad }: { warmNodes: WarmNodes; leftoverLoad: LeftoverLoad },
+  warmNodes: WarmNodes,
 ): CommandHistory | undefined {
   const slot = request.history;
   if (!slot) return undefined;
@@ -54,25 +53,19 @@ export function createCommandHistory(
   const dryCompilation = isBuild ? findDryCompilation(request) : undefined;
   const cacheKey = isBuild ? dryCompilation?.[0] : `${slot.offset} ${readCheck(slot.entry)}`;
   let remoteRun: ReturnType<typeof createRemoteRun> | undefined;
-  let localRun: { readonly startMs: number; cpuMs: number } | undefined;
+  let localStartMs: number | undefined;
 
   return {
     dryCompilation,
     cacheKey,
     getProfile: () =>
       request.only.length === 0 && (isBuild || pastRuns)
-        ? {
-            isBuild,
-            pastRuns,
-            cachedNodes: warmNodes.list(cacheKey),
-            leftoverLoad: leftoverLoad.get(),
-          }
+        ? { isBuild, pastRuns, cachedNodes: warmNodes.list(cacheKey) }
         : undefined,
     startRemoteRun(node, rttMs) {
       remoteRun = createRemoteRun(node, rttMs, warmNodes.list(cacheKey).includes(node));
     },
     observe(frame) {
-      if (localRun && frame.type === 'usage') localRun.cpuMs = frame.cpuMs;
       if (!remoteRun) return;
       if (frame.type === 'usage') remoteRun.cpuMs = frame.cpuMs;
       else if (frame.type === 'file-wait') Object.assign(remoteRun, frame);
@@ -84,18 +77,15 @@ export function createCommandHistory(
     finishRemoteRun() {
       if (!remoteRun) return undefined;
       if (cacheKey !== undefined) warmNodes.recordCached(remoteRun.node, cacheKey);
-      leftoverLoad.recordRemoteRun(remoteRun.waitMs);
       const elapsedMs = performance.now() - remoteRun.startMs;
       return { type: 'measurement', ...measureRemoteRun({ ...remoteRun, elapsedMs }, entry) };
     },
-    startLocalRun: () => void (localRun = { startMs: performance.now(), cpuMs: entry?.cpuMs ?? 0 }),
+    startLocalRun: () => void (localStartMs = performance.now()),
     finishLocalRun(hasOutcome) {
-      if (!localRun) return;
-      const runMs = performance.now() - localRun.startMs;
-      leftoverLoad.recordLocalRun(runMs, localRun.cpuMs);
-      localRun = undefined;
+      const runMs = localStartMs === undefined || hasOutcome ? 0 : performance.now() - localStartMs;
+      localStartMs = undefined;
       // The history is only a hint, so a failure does not matter.
-      if (!hasOutcome && entry && runMs > 2 * entry.runMs) writeRunMs(slot, runMs).catch(() => {});
+      if (entry && runMs > 2 * entry.runMs) writeRunMs(slot, runMs).catch(() => {});
     },
   };
 }

@@ -32,6 +32,7 @@ import { requestReservation } from '../jobs/reservations.ts';
 import { cancelReservation } from '../load/reservation-table.ts';
 import { explainRefusal, recordPlacement, refuse } from './responses.ts';
 import { drawShortlist, findCheapest, evaluateNodes, selectCandidates } from './candidates.ts';
+import { currentLoad, isFreeLocalNode } from './current-load.ts';
 import {
   canSkipReply,
   EXTENDED_TIMEOUT_MS,
@@ -51,7 +52,7 @@ import {
   evaluateNode,
 } from './evaluate.ts';
 import type { NodeSelection, PlacementRequest } from './placement-state.ts';
-import { applyHistory, hasFreeLocalCpu, type HistoryVerdict } from './short-commands.ts';
+import { applyHistory, type HistoryVerdict } from './short-commands.ts';
 
 /**
  * Starts choosing a node for a job. The client gets its response either immediately, or once the
@@ -70,10 +71,7 @@ export function beginSelection(context: Context, request: PlacementRequest): voi
     state.requestsToEnqueue.push(request);
     return;
   }
-  if (
-    request.profile?.mustBeLocal &&
-    !(cheapest?.node.self && hasFreeLocalCpu(cheapest.node, request.constraints))
-  ) {
+  if (request.profile?.mustBeLocal && !isFreeLocalNode(state, cheapest, request)) {
     refuse(context, request, 'the command needs an agent');
     return;
   }
@@ -120,7 +118,8 @@ function evaluateWithHistory(
   const evaluations = evaluateNodes(evaluationContext, random);
   if (!profile || resources.only.length > 0 || resources.wait) return { evaluations };
   const self = evaluateNode(evaluationContext, state.selfIndex);
-  return applyHistory(evaluations, self, { profile, resources, policy: state.policy });
+  const localLoad = currentLoad(state, request.runnable);
+  return applyHistory(evaluations, self, { profile, resources, policy: state.policy, localLoad });
 }
 
 /**

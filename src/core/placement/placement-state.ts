@@ -24,6 +24,8 @@ export interface PlacementRequest extends EvaluationRequest {
   readonly id: number;
   readonly label?: JobLabel | undefined;
   readonly profile?: CommandProfile | undefined;
+  /** The local runnable processes when the request arrived, if they were counted. */
+  readonly runnable?: number | undefined;
 }
 
 /**

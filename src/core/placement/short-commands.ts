@@ -21,6 +21,8 @@ export interface ProfiledJob {
   readonly profile: CommandProfile;
   readonly resources: JobResources;
   readonly policy: Policy;
+  /** The local node's load at this moment (`current-load.ts`). */
+  readonly localLoad: number;
 }
 
 /** A node with at least this RTT is _distant_. On a busy host, even loopback can show 2 or 3 ms. */
@@ -69,7 +71,10 @@ export function applyHistory(
 }
 
 /** Returns whether a short command would get a CPU of its own on the local node. */
-export function hasFreeLocalCpu(self: Candidate, { cpus }: JobResources): boolean {
+export function hasFreeLocalCpu(
+  self: Pick<Candidate, 'cpus' | 'load'>,
+  { cpus }: JobResources,
+): boolean {
   return self.load + cpus < Math.max(self.cpus, cpus) + FREE_CPU_LOAD_MAX;
 }
 
@@ -93,9 +98,7 @@ function findExclusion(self: Candidate, node: Candidate, job: ProfiledJob): Excl
   if (!pastRuns) return undefined;
   const localMs = estimateRunMs(self, pastRuns);
   const remoteMs = estimateRemoteMs(self, node, profile);
-  // The load of running jobs is not left over, and a build keeps serving files.
-  const load = Math.max(self.load - (profile.leftoverLoad ?? 0), Math.min(self.load, self.jobs));
-  const isSlower = hasFreeLocalCpu(isBuild ? self : { ...self, load }, resources)
+  const isSlower = hasFreeLocalCpu({ cpus: self.cpus, load: job.localLoad }, resources)
     ? remoteMs - localMs > toleratedLossMs(localMs, node)
     : slowdown < SHARED_CPU_SLOWDOWN_MAX && remoteMs - localMs * slowdown > SEVERE_LOSS_MS;
   return isSlower && localMs <= SHORT_MS_MAX ? 'slower' : undefined;

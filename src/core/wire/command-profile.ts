@@ -18,8 +18,6 @@ export const commandProfileSchema = v.object({
   ),
   /** The warm nodes that have the command's files, or in a build those of its compiler. */
   cachedNodes: v.pipe(v.array(v.string()), v.maxLength(WARM_NODES_MAX)),
-  /** The part of the local load that is left over from finished commands, in processes. */
-  leftoverLoad: v.optional(v.pipe(v.number(), v.minValue(0))),
   /** The client has no agent, so the request is refused unless the command gets a free local CPU. */
   mustBeLocal: v.optional(v.boolean()),
 });

@@ -173,7 +173,6 @@ export const frameTypes: { readonly [T in FrameType]: number } = {
   clock: 26,
   /** Terminal settings, encoded like `Command.modes`. */
   modes: 27,
-  /** The command's CPU time, before its final frame. The client sends it for a local command. */
   usage: 28,
   /**
    * A detached job was accepted, and is now running or pending. Carries the name of the client's

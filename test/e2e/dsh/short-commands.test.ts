@@ -130,3 +130,13 @@ test('a drained local node gets no short command', async () => {
   const script = `dsh sh where; dshctl drain >/dev/null; cold dsh sh where; dshctl resume >/dev/null`;
   expect(await run(script)).toBe('h2 h2');
 });
+
+// This test comes last, because its load lingers.
+test('a short command leaves a busy node, but not one that was busy a moment ago', async () => {
+  const setRunnable = (count: number): string =>
+    `echo '0 0 0 ${count + 1}/999 1' >new; mv new ${directory}/h1/loadavg`;
+  const script = `dsh sh where; ${setRunnable(60)}
+    until dshctl status --json | grep -Eq '"load": ?[4-6][0-9]'; do sleep .1; done
+    cold dsh sh where; ${setRunnable(2)}; cold dsh sh where; cold dsh -v sh where 2>/dev/null`;
+  expect(await run(script)).toBe('h2 h2 h1 h1');
+});

@@ -1,7 +1,6 @@
 /** Tests where the runtime history lets a command go, from the measurement to the daemon's choice. */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { createLeftoverLoad } from '../../../../src/agent/placement/leftover-load.ts';
 import { builtinPolicies, type Candidate } from '../../../../src/core/placement/cost.ts';
 import type { Evaluation } from '../../../../src/core/placement/placement-state.ts';
 import {
@@ -55,6 +54,7 @@ function judge({ local, remote, localState, cost, ...profile }: Situation): stri
     profile: { isBuild: false, cachedNodes: ['h2'], ...profile },
     resources,
     policy,
+    localLoad: selfNode.load,
   });
   return evaluations[1]!.exclusion ?? 'usable';
 }
@@ -191,27 +191,4 @@ describe('a build on a busy local node', () => {
     const situation = { ...build, pastRuns: compile(50), remote: { rttMs: VPN } };
     expect(judge({ ...situation, local: { load: 16 } })).toBe('usable');
   });
-});
-
-test('the load that is left over from serving a run does not send the next run away', () => {
-  let nowMs = 0;
-  const serving = createLeftoverLoad(() => nowMs);
-  const judgeAt = (local: Partial<Candidate>): string =>
-    judge({ pastRuns: tar, local: { cpus: 1, ...local }, leftoverLoad: serving.get() });
-  expect(judgeAt({ load: 1 })).toBe('usable');
-  serving.recordRemoteRun(3000);
-  expect(judgeAt({ load: 1 })).toBe('slower');
-  expect(judgeAt({ load: 1, jobs: 1 })).toBe('usable');
-  nowMs += 5000;
-  expect(judgeAt({ load: 1 })).toBe('usable');
-});
-
-test('the threads of a local run count as left over only if the run had a CPU to itself', () => {
-  const judgeAfter = (runMs: number, cpuMs: number, load: number): string => {
-    const leftover = createLeftoverLoad(() => 0);
-    leftover.recordLocalRun(runMs, cpuMs);
-    return judge({ pastRuns: tar, local: { cpus: 1, load }, leftoverLoad: leftover.get() });
-  };
-  expect(judgeAfter(1500, 1500, 1.8)).toBe('slower');
-  expect(judgeAfter(3000, 1500, 1)).toBe('usable');
 });
