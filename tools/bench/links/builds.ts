@@ -7,8 +7,6 @@ import type { WorkloadLab } from '../workload-lab.ts';
 import type { Recorder } from './recorder.ts';
 import type { Cell } from './results.ts';
 
-/** Single builds differ by more than the margins of interest. */
-const BUILD_SAMPLES = 3;
 const MAKE = 'make -s -j2 linux';
 const DSH_MAKE = 'dsh-make -s -j20 linux';
 const DISTCC = `DISTCC_FALLBACK=0 DISTCC_HOSTS='localhost/1 h2/3,lzo h3/3,lzo' \
@@ -41,7 +39,7 @@ export async function measureLua(
   link: Cell['link'],
 ): Promise<void> {
   const build = (method: Cell['method'], script: string): Promise<void> =>
-    recorder.medianOf(BUILD_SAMPLES, { link, workload: 'lua', method }, async () => {
+    recorder.fullMedian({ link, workload: 'lua', method }, async () => {
       if (method === 'cold') await lab.clearCaches();
       return lab.time('lua', script);
     });
@@ -54,11 +52,9 @@ export async function measureLua(
 /** The scenario `cluster`: builds Lua on one host, and then on all of them. */
 export async function measureCluster(lab: WorkloadLab, recorder: Recorder): Promise<void> {
   const cell = { link: 'wifi', workload: 'cluster' } as const;
-  await recorder.medianOf(BUILD_SAMPLES, { ...cell, method: 'local' }, () => lab.time('lua', MAKE));
+  await recorder.fullMedian({ ...cell, method: 'local' }, () => lab.time('lua', MAKE));
   await recorder.once({ ...cell, method: 'cold' }, () => lab.time('lua', DSH_MAKE));
-  await recorder.medianOf(BUILD_SAMPLES, { ...cell, method: 'warm' }, () =>
-    lab.time('lua', DSH_MAKE),
-  );
+  await recorder.fullMedian({ ...cell, method: 'warm' }, () => lab.time('lua', DSH_MAKE));
 }
 
 /** The scenario `beside`: compiles on a node for as long as another command writes 150 MB there. */

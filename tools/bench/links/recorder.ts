@@ -16,8 +16,8 @@ export interface Recorder {
   once(cell: Cell, run: Run): Promise<void>;
   /** Records the median, for which short runs are repeated. */
   median(cell: Cell, run: Run): Promise<void>;
-  /** Records the median of `count` runs. */
-  medianOf(count: number, cell: Cell, run: Run): Promise<void>;
+  /** Records the median of three runs, however long they take. */
+  fullMedian(cell: Cell, run: Run): Promise<void>;
   /** Records the slowest of at least two runs. They go on until `isDone` returns true. */
   slowest(cell: Cell, run: Run, isDone?: () => boolean): Promise<void>;
 }
@@ -57,8 +57,8 @@ export function createRecorder(context: BenchContext): Recorder {
     limit: `timeout ${limitSeconds}`,
     once: (cell, run) => record(cell, () => repeat(run, () => true, median)),
     median: (cell, run) => record(cell, () => repeat(run, hasEnough, median)),
-    medianOf: (count, cell, run) =>
-      record(cell, () => repeat(run, ({ length }) => length >= count, median)),
+    fullMedian: (cell, run) =>
+      record(cell, () => repeat(run, ({ length }) => length === SAMPLES_MAX, median)),
     slowest: (cell, run, isDone) =>
       record(cell, () =>
         repeat(
