@@ -38,6 +38,20 @@ void check_own_directory(struct early_creates *early, const struct fuse_in_heade
 		drop_own_directory(early, header->nodeid);
 }
 
+void expire_own_directory(struct remote_fs *fs, const struct pushed_attributes *pushed)
+{
+	struct {
+		struct fuse_out_header header;
+		struct fuse_notify_inval_inode_out body;
+	} message = {
+		{.len = sizeof message, .error = FUSE_NOTIFY_INVAL_INODE},
+		/* With a negative offset, only the attributes are invalidated. */
+		{.ino = pushed->nodeid, .off = -1},
+	};
+	if (map_get(&fs->early.directories, pushed->nodeid) != NULL)
+		kernel_invalidate(fs, &message.header, sizeof message);
+}
+
 static struct creator *get_creator_slot(struct early_creates *early, pid_t thread)
 {
 	return &early->creators[(size_t)thread % (sizeof early->creators / sizeof early->creators[0])];

@@ -52,6 +52,11 @@ void add_own_directory(struct early_creates *early, const struct own_directory *
 void drop_own_directory(struct early_creates *early, uint64_t nodeid);
 /* Drops an own directory if a SETATTR or SETXATTR may change what its new files inherit. */
 void check_own_directory(struct early_creates *early, const struct fuse_in_header *header);
+/*
+ * Makes the kernel reread the attributes of an own directory when new ones are pushed. A listing of its parent may have
+ * restored older ones, because it was still on its way when a create was acknowledged.
+ */
+void expire_own_directory(struct remote_fs *fs, const struct pushed_attributes *pushed);
 /* Inspects each request from the kernel. Returns true if it has responded, as only to the GETATTR of an open. */
 bool try_finish_early_open(struct remote_fs *fs, const struct fuse_in_header *header);
 /* Acknowledges a CREATE that is about to be forwarded, and marks it as such, if it is nearly certain to succeed. */

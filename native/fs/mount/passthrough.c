@@ -21,6 +21,7 @@ bool has_changed_since(struct remote_fs *fs, uint64_t nodeid, uint64_t request_c
 void cache_pushed_attributes(struct remote_fs *fs, const struct pushed_attributes *pushed)
 {
 	update_listed_attributes(fs, pushed);
+	expire_own_directory(fs, pushed);
 	if (has_changed_since(fs, pushed->nodeid, pushed->request_count)) {
 		/* The change may have been to another file in the same slot, which has left older attributes valid. */
 		struct fuse_attr_out *older = map_get(&fs->prefetched.attributes, pushed->nodeid);

@@ -55,6 +55,12 @@ for s in map(os.stat, ['d/1', 'd/2', 'd/3', 'd/4', 'd']):
     expected: 'same\n',
   },
   {
+    title: 'a listing that was on its way leaves no old mtime behind',
+    script: `${race('TRUNC LIST', ':')}
+      [ $($on stat -c %.9Y d) = $(stat -c %.9Y d) ] && echo same`,
+    expected: 'status 0\nsame\n',
+  },
+  {
     title: 'a lock file is not granted twice',
     script: `${race('EXCL LOCK', 'echo local >d/new')}; cat d/new`,
     expected: 'open EEXIST\nstatus 0\nlocal\n',
