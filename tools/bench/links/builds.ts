@@ -4,7 +4,7 @@ import { waitUntil } from '../../lab/wait.ts';
 import { runOn } from '../bench-lab.ts';
 import { unpackLua } from '../source-tree.ts';
 import type { WorkloadLab } from '../workload-lab.ts';
-import type { Recorder } from './recorder.ts';
+import type { Recorder, Run } from './recorder.ts';
 import type { Cell } from './results.ts';
 
 const MAKE = 'make -s -j2 linux';
@@ -38,23 +38,25 @@ export async function measureLua(
   recorder: Recorder,
   link: Cell['link'],
 ): Promise<void> {
-  const build = (method: Cell['method'], script: string): Promise<void> =>
-    recorder.fullMedian({ link, workload: 'lua', method }, async () => {
-      if (method === 'cold') await lab.clearCaches();
-      return lab.time('lua', script);
-    });
-  await build('local', MAKE);
-  await build('cold', DSH_MAKE);
-  await build('warm', DSH_MAKE);
-  await build('distcc', DISTCC);
+  await recorder.interleave(
+    { link, workload: 'lua' },
+    { ...listBuilds(lab), distcc: () => lab.time('lua', DISTCC) },
+  );
 }
 
 /** The scenario `cluster`: builds Lua on one host, and then on all of them. */
 export async function measureCluster(lab: WorkloadLab, recorder: Recorder): Promise<void> {
-  const cell = { link: 'wifi', workload: 'cluster' } as const;
-  await recorder.fullMedian({ ...cell, method: 'local' }, () => lab.time('lua', MAKE));
-  await recorder.once({ ...cell, method: 'cold' }, () => lab.time('lua', DSH_MAKE));
-  await recorder.fullMedian({ ...cell, method: 'warm' }, () => lab.time('lua', DSH_MAKE));
+  await recorder.interleave({ link: 'wifi', workload: 'cluster' }, listBuilds(lab));
+}
+
+/** The cold build comes first, because it warms the nodes up for the next one. */
+function listBuilds(lab: WorkloadLab): Record<'cold' | 'warm' | 'local', Run> {
+  const build = (): ReturnType<Run> => lab.time('lua', DSH_MAKE);
+  return {
+    cold: () => lab.clearCaches().then(build),
+    warm: build,
+    local: () => lab.time('lua', MAKE),
+  };
 }
 
 /** The scenario `beside`: compiles on a node for as long as another command writes 150 MB there. */

@@ -18,6 +18,8 @@ export interface Recorder {
   median(cell: Cell, run: Run): Promise<void>;
   /** Records the median of three runs, however long they take. */
   fullMedian(cell: Cell, run: Run): Promise<void>;
+  /** Records the median of three runs for each method. They take turns, because a host's speed drifts. */
+  interleave(cell: Omit<Cell, 'method'>, runs: Partial<Record<Cell['method'], Run>>): Promise<void>;
   /** Records the slowest of at least two runs. They go on until `isDone` returns true. */
   slowest(cell: Cell, run: Run, isDone?: () => boolean): Promise<void>;
 }
@@ -59,6 +61,10 @@ export function createRecorder(context: BenchContext): Recorder {
     median: (cell, run) => record(cell, () => repeat(run, hasEnough, median)),
     fullMedian: (cell, run) =>
       record(cell, () => repeat(run, ({ length }) => length === SAMPLES_MAX, median)),
+    async interleave(cell, runs) {
+      for (const [method, measure] of await takeTurns(runs))
+        await record({ ...cell, method }, measure);
+    },
     slowest: (cell, run, isDone) =>
       record(cell, () =>
         repeat(
@@ -77,6 +83,32 @@ export function createRecorder(context: BenchContext): Recorder {
 function isHopeless(rows: readonly CellRow[], cell: Cell): boolean {
   const betterLinks = cell.method === 'auto' ? [] : LINKS.slice(0, LINKS.indexOf(cell.link));
   return betterLinks.some((link) => findCell(rows, { ...cell, link })?.outcome === 'timeout');
+}
+
+/** Makes all runs, and returns for each method a function that gives its median or throws its error. */
+async function takeTurns(
+  runs: Partial<Record<Cell['method'], Run>>,
+): Promise<[Cell['method'], () => Promise<Statistic | undefined>][]> {
+  const turns = Object.entries(runs).map(([method, run]) => ({
+    method: method as Cell['method'],
+    run,
+    results: [] as ReturnType<Run>[],
+  }));
+  for (let round = 0; round < SAMPLES_MAX; round += 1) {
+    for (const { run, results } of turns) {
+      results.push(run());
+      await Promise.allSettled(results);
+    }
+  }
+  return turns.map(({ method, results }) => [
+    method,
+    () =>
+      repeat(
+        () => results.shift()!,
+        () => results.length === 0,
+        median,
+      ),
+  ]);
 }
 
 async function repeat(
