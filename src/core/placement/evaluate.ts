@@ -177,8 +177,9 @@ function toCandidate(
   return {
     name,
     tags,
-    load: report.load + extraCpus,
-    loadavg: report.loadavg + extraCpus,
+    // The report may no longer count the job's reservation in full.
+    load: Math.max(0, report.load + extraCpus),
+    loadavg: Math.max(0, report.loadavg + extraCpus),
     cpus: cpus ?? report.cpus,
     speed,
     freeBytes: report.freeBytes - extraBytes,
