@@ -31,6 +31,11 @@ const DISTANT_RTT_MS = 4;
 const SHORT_MS_MAX = 60_000;
 /** A build command is worth sending to a distant node if it would take this many round trips locally. */
 const BUILD_ROUND_TRIPS_MIN = 5;
+/**
+ * Covers the usual overhead on a fast link, so that placement stays as it is there. The actual loss
+ * can be twice the estimate, which lacks the FUSE requests that the node handles itself.
+ */
+const FAST_LINK_LOSS_MS = 50;
 /** Recent work lingers in the load, so a CPU counts as free until it is this busy. */
 const FREE_CPU_LOAD_MAX = 0.75;
 /** Rather than lose this much time, a command shares a local CPU, unless that is heavily loaded. */
@@ -120,12 +125,10 @@ function estimateRemoteMs(self: Candidate, node: Candidate, profile: CommandProf
 
 /**
  * Returns how much time a command may lose on a node, since the user did ask for the least loaded
- * one. On a fast link that covers the usual overhead, so that placement stays as it is. On a slow
- * link, a command of under a second goes wherever it finishes sooner. The actual loss can be up to
- * twice the estimate, which lacks the cost of the FUSE requests that the node handles itself.
+ * one. Its first second earns it nothing, so on a slow link it then goes wherever it finishes sooner.
  */
 function toleratedLossMs(localMs: number, { rttMs }: Candidate): number {
-  return rttMs < DISTANT_RTT_MS ? 0.1 * localMs + 50 : 0.1 * Math.max(0, localMs - 1000);
+  return 0.1 * Math.max(0, localMs - 1000) + (rttMs < DISTANT_RTT_MS ? FAST_LINK_LOSS_MS : 0);
 }
 
 /**
