@@ -40,6 +40,8 @@ const FAST_LINK_LOSS_MS = 50;
 const FREE_CPU_LOAD_MAX = 0.75;
 /** Rather than lose this much time, a command shares a local CPU, unless that is heavily loaded. */
 const SEVERE_LOSS_MS = 5000;
+/** The same for a loss that every run would have, since it buys no connection and fills no cache. */
+const SEVERE_RECURRING_LOSS_MS = 500;
 const SHARED_CPU_SLOWDOWN_MAX = 2.5;
 const NODES_TO_WARM_MAX = 8;
 
@@ -97,16 +99,35 @@ function findExclusion(self: Candidate, node: Candidate, job: ProfiledJob): Excl
   // The rules for builds hold even if the local node is busy.
   const buildMsMin =
     isBuild && node.rttMs >= DISTANT_RTT_MS ? BUILD_ROUND_TRIPS_MIN * node.rttMs : 0;
-  const slowdown = Math.max(1, (self.load + 1) / self.cpus);
-  if (pastRuns && pastRuns.cpuMs * slowdown < buildMsMin) return 'too-distant';
+  if (pastRuns && pastRuns.cpuMs * estimateSlowdown(self) < buildMsMin) return 'too-distant';
   if (needsWarmUp(node, profile)) return 'cold';
   if (!pastRuns) return undefined;
   const localMs = estimateRunMs(self, pastRuns);
-  const remoteMs = estimateRemoteMs(self, node, profile);
-  const isSlower = hasFreeLocalCpu({ cpus: self.cpus, load: job.localLoad }, resources)
-    ? remoteMs - localMs > toleratedLossMs(localMs, node)
-    : slowdown < SHARED_CPU_SLOWDOWN_MAX && remoteMs - localMs * slowdown > SEVERE_LOSS_MS;
+  const current = { ...self, load: job.localLoad };
+  const isSlower = hasFreeLocalCpu(current, resources)
+    ? estimateRemoteMs(self, node, profile) - localMs > toleratedLossMs(localMs, node)
+    : isWorthSharingCpu(current, node, profile);
   return isSlower && localMs <= SHORT_MS_MAX ? 'slower' : undefined;
+}
+
+/** Returns by what factor a node's load would slow one more process down. */
+function estimateSlowdown({ load, cpus }: Candidate): number {
+  return Math.max(1, (load + 1) / cpus);
+}
+
+/**
+ * Returns whether a command would lose far more on `node` than on a busy local CPU. That CPU may be
+ * busy only for a moment, even with dsh's own work for the previous command.
+ */
+function isWorthSharingCpu(self: Candidate, node: Candidate, profile: CommandProfile): boolean {
+  const slowdown = estimateSlowdown(self);
+  if (slowdown >= SHARED_CPU_SLOWDOWN_MAX) return false;
+  const localMs = estimateRunMs(self, profile.pastRuns!) * slowdown;
+  const cached = { ...profile, cachedNodes: [node.name] };
+  return (
+    estimateRemoteMs(self, node, profile) - localMs > SEVERE_LOSS_MS ||
+    estimateRemoteMs(self, { ...node, isWarm: true }, cached) - localMs > SEVERE_RECURRING_LOSS_MS
+  );
 }
 
 /** A parallel command takes longer than it did if it gets fewer CPUs. */

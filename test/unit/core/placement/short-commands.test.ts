@@ -33,13 +33,15 @@ const idle: Candidate = {
 
 interface Situation extends Partial<CommandProfile> {
   readonly local?: Partial<Candidate>;
+  /** The fresh count, if it differs from the moving average. */
+  readonly localLoad?: number;
   readonly remote?: Partial<Candidate>;
   readonly localState?: Partial<Evaluation>;
   readonly cost?: (candidate: Candidate) => number;
 }
 
 /** Returns why the remote node h2 is ruled out, or `usable`. By default, it has the files. */
-function judge({ local, remote, localState, cost, ...profile }: Situation): string {
+function judge({ local, localLoad, remote, localState, cost, ...profile }: Situation): string {
   const policy = cost ? { name: 'custom', cost } : builtinPolicies['fresh']!;
   const evaluate = (node: Candidate, nodeIndex: number): Evaluation => ({
     nodeIndex,
@@ -54,7 +56,7 @@ function judge({ local, remote, localState, cost, ...profile }: Situation): stri
     profile: { isBuild: false, cachedNodes: ['h2'], ...profile },
     resources,
     policy,
-    localLoad: selfNode.load,
+    localLoad: localLoad ?? selfNode.load,
   });
   return evaluations[1]!.exclusion ?? 'usable';
 }
@@ -155,7 +157,8 @@ describe('the history rules out no node', () => {
 });
 
 test('a single CPU is free despite some background load, but not with a busy process', () => {
-  const judgeLoad = (load: number) => judge({ pastRuns: tar, local: { cpus: 1, load } });
+  const judgeLoad = (load: number) =>
+    judge({ ...cold, pastRuns: hostname, local: { cpus: 1, load } });
   expect([0.3, 1].map(judgeLoad)).toEqual(['slower', 'usable']);
 });
 
@@ -163,6 +166,14 @@ test('a command shares a CPU rather than wait a minute for its files', () => {
   const situation = { local: { cpus: 1, load: 1 }, remote: { rttMs: VPN, isWarm: false } };
   expect(judge({ ...situation, pastRuns: tar })).toBe('slower');
   expect(judge({ ...situation, pastRuns: hostname })).toBe('usable');
+});
+
+test.for([LAN, WIFI, VPN])('one passing process does not send tar away at %d ms', (rttMs) => {
+  for (const load of [1, 3]) {
+    const situation = { local: { cpus: 1, load }, localLoad: 1, remote: { rttMs } };
+    expect(judge({ ...situation, pastRuns: tar })).toBe('slower');
+    expect(judge({ ...situation, pastRuns: tsc })).toBe('usable');
+  }
 });
 
 describe('a build on a busy local node', () => {
