@@ -91,7 +91,12 @@ async function runBenchmarks(
   options: BenchOptions,
   jsonFile?: string,
 ): Promise<void> {
-  const flags = options.isQuick ? ['--quick'] : [];
+  const flags = [
+    ...(options.isQuick ? ['--quick'] : []),
+    ...(options.links ? ['--link', ...options.links] : []),
+    ...(options.workloads ? ['--workload', ...options.workloads] : []),
+    ...(options.limitSeconds ? ['--limit', String(options.limitSeconds)] : []),
+  ];
   const rows: RecordedRow[] = [];
   for (const name of names) {
     const results = await runBenchmark(name, options).catch((error: Error) => {

@@ -16,15 +16,13 @@ export interface Recorder {
   once(cell: Cell, run: Run): Promise<void>;
   /** Records the median, for which short runs are repeated. */
   median(cell: Cell, run: Run): Promise<void>;
-  /** Records the median of three runs, however long they take. */
-  fullMedian(cell: Cell, run: Run): Promise<void>;
-  /** Records the median of three runs for each method. They take turns, because a host's speed drifts. */
+  /** Records the median of three runs for each method. They alternate, because a host's speed drifts. */
   interleave(cell: Omit<Cell, 'method'>, runs: Partial<Record<Cell['method'], Run>>): Promise<void>;
-  /** Records the slowest of at least two runs. They go on until `isDone` returns true. */
-  slowest(cell: Cell, run: Run, isDone?: () => boolean): Promise<void>;
+  /** Records the slowest of at least two runs. They continue until `isDone` returns true. */
+  slowest(cell: Cell, run: Run, isDone: () => boolean): Promise<void>;
 }
 
-/** With these values, the whole benchmark takes about 20 minutes. */
+/** With these values, the whole benchmark takes about 40 minutes. */
 const LIMIT_SECONDS = 10;
 const SAMPLES_MAX = 3;
 const REPEAT_UNTIL_SECONDS = 1;
@@ -42,7 +40,7 @@ export function createRecorder(context: BenchContext): Recorder {
       outcome,
     });
     try {
-      const statistic = isHopeless(rows, cell) ? undefined : await measure();
+      const statistic = hasTimedOutBefore(rows, cell) ? undefined : await measure();
       rows.push(
         statistic ? toRow('success', statistic) : toRow('timeout', singleSample(limitSeconds)),
       );
@@ -59,17 +57,15 @@ export function createRecorder(context: BenchContext): Recorder {
     limit: `timeout ${limitSeconds}`,
     once: (cell, run) => record(cell, () => repeat(run, () => true, median)),
     median: (cell, run) => record(cell, () => repeat(run, hasEnough, median)),
-    fullMedian: (cell, run) =>
-      record(cell, () => repeat(run, ({ length }) => length === SAMPLES_MAX, median)),
     async interleave(cell, runs) {
-      for (const [method, measure] of await takeTurns(runs))
+      for (const [method, measure] of await runInterleaved(runs))
         await record({ ...cell, method }, measure);
     },
     slowest: (cell, run, isDone) =>
       record(cell, () =>
         repeat(
           run,
-          (samples) => samples.length >= 2 && (isDone ?? hasEnough)(samples),
+          (samples) => samples.length >= 2 && isDone(),
           (samples) => percentile(samples, 100),
         ),
       ),
@@ -80,13 +76,13 @@ export function createRecorder(context: BenchContext): Recorder {
  * Returns whether a cell has reached the limit on a better link. That says nothing about `auto`,
  * which decides by the link where to run.
  */
-function isHopeless(rows: readonly CellRow[], cell: Cell): boolean {
+function hasTimedOutBefore(rows: readonly CellRow[], cell: Cell): boolean {
   const betterLinks = cell.method === 'auto' ? [] : LINKS.slice(0, LINKS.indexOf(cell.link));
   return betterLinks.some((link) => findCell(rows, { ...cell, link })?.outcome === 'timeout');
 }
 
 /** Makes all runs, and returns for each method a function that gives its median or throws its error. */
-async function takeTurns(
+async function runInterleaved(
   runs: Partial<Record<Cell['method'], Run>>,
 ): Promise<[Cell['method'], () => Promise<Statistic | undefined>][]> {
   const turns = Object.entries(runs).map(([method, run]) => ({

@@ -2,7 +2,7 @@
 import { workloads } from '../../lab/workloads.ts';
 import { alignColumns } from '../../sim/report.ts';
 import type { ResultRow } from '../result-row.ts';
-import { type Cell, findCell, formatCell, LINKS, type Method } from './results.ts';
+import { type Cell, type CellRow, findCell, formatCell, LINKS, type Method } from './results.ts';
 
 /** A header row, followed by the other rows. */
 type Table = readonly (readonly string[])[];
@@ -12,6 +12,8 @@ interface Goal {
   readonly title: string;
   readonly workloads: readonly string[];
   readonly method: Method;
+  /** Compares the slowest runs instead of the medians, so that one bad placement misses the goal. */
+  readonly isForEveryRun?: boolean;
   getBoundSeconds(localSeconds: number): number;
 }
 
@@ -20,6 +22,7 @@ const goals: readonly Goal[] = [
     title: 'dsh from the second run on: at most 1.2 x local + 0.1 s',
     workloads: Object.keys(workloads),
     method: 'auto',
+    isForEveryRun: true,
     getBoundSeconds: (local) => 1.2 * local + 0.1,
   },
   {
@@ -73,7 +76,7 @@ function makeTables(rows: readonly ResultRow[]): Table[] {
   const makeLine = (label: string, cell: Omit<Cell, 'method'>, columns: object): string[] => [
     label,
     ...Object.keys(columns).map((method) =>
-      formatCell(findCell(rows, { ...cell, method: method as Method })),
+      formatWithRange(findCell(rows, { ...cell, method: method as Method })),
     ),
   ];
   const tables = [
@@ -100,11 +103,20 @@ function makeTables(rows: readonly ResultRow[]): Table[] {
     .filter((table) => table.length > 1);
 }
 
+/** With at most three samples, the quartiles are the fastest and the slowest run. */
+function formatWithRange(row: CellRow | undefined): string {
+  if (!row?.spread) return formatCell(row);
+  const range = row.spread.map((value) => formatCell({ ...row, value }));
+  return `${formatCell(row)} (${range.join(' to ')})`;
+}
+
 /** Returns whether the measured workloads meet a goal, or nothing if there are none. */
 function judge(rows: readonly ResultRow[], goal: Goal, link: Cell['link']): string {
   const verdicts = goal.workloads.flatMap((workload) => {
-    const row = findCell(rows, { link, workload, method: goal.method });
-    const local = findCell(rows, { link, workload, method: 'local' });
+    const [row, local] = [goal.method, 'local' as const].map((method) => {
+      const found = findCell(rows, { link, workload, method });
+      return found?.spread && goal.isForEveryRun ? { ...found, value: found.spread[1] } : found;
+    });
     if (row === undefined || local === undefined) return [];
     const isMet =
       [row, local].every(({ outcome }) => outcome === 'success') &&

@@ -19,6 +19,7 @@ function cell(
 test.for<[CellRow, string]>([
   [cell('gcc', 'auto', 12.09), 'met by 1 of 14 workloads'],
   [cell('gcc', 'auto', 12.2), 'missed: gcc (12.2 s, locally 10.0 s)'],
+  [{ ...cell('gcc', 'auto', 10), spread: [9, 13] }, 'missed: gcc (13.0 s, locally 10.0 s)'],
   [cell('gcc', 'auto', 10, 'timeout'), 'missed: gcc (>10 s, locally 10.0 s)'],
   [cell('gcc', 'auto', 0, 'failure'), 'missed: gcc (failed'],
   [cell('lua', 'cold', 10.1), 'missed'],
