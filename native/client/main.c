@@ -128,7 +128,7 @@ static void run(const struct options *options, const char *job_id, struct histor
 	enum relay_result result =
 		options->should_measure_locally ? RELAY_RUN_LOCAL : run_via_agent(&relay, &request, outcome);
 	if (result == RELAY_RUN_LOCAL)
-		run_local(&relay, outcome);
+		run_local(&relay, history, outcome);
 	if (result != RELAY_FINISHED)
 		return;
 	/* Close the agent's socket, so that a descriptor is free for the coherence barrier. */

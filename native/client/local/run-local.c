@@ -14,6 +14,7 @@
 #include "clock.h"
 #include "descendants.h"
 #include "history/direct-placement.h"
+#include "history/run-observer.h"
 #include "installation.h"
 #include "options/hints.h"
 #include "program.h"
@@ -282,7 +283,7 @@ static bool needs_supervision(const struct relay *relay)
 	       (relay->is_placed_locally && is_in_callers_group());
 }
 
-void run_local(struct relay *relay, struct outcome *outcome)
+void run_local(struct relay *relay, struct history *history, struct outcome *outcome)
 {
 	if (needs_supervision(relay)) {
 		run_supervised(relay, outcome);
@@ -294,6 +295,8 @@ void run_local(struct relay *relay, struct outcome *outcome)
 			send_outcome(&relay->link, outcome);
 		return;
 	}
+	if (relay->is_placed_locally)
+		observe_first_run(history);
 	pass_agent_socket_to_command(relay->link.input);
 	pass_resource_lock_to_command();
 	exec_command(relay, outcome);

@@ -2,6 +2,7 @@
 #ifndef DSH_RUN_LOCAL_H
 #define DSH_RUN_LOCAL_H
 
+#include "history/history-table.h"
 #include "outcome.h"
 #include "remote/relay.h"
 
@@ -10,7 +11,7 @@
  * RELAY_RUN_LOCAL. The agent considers the job running for as long as the client's connection stays open. If
  * the function returns, it has set `outcome`.
  */
-void run_local(struct relay *relay, struct outcome *outcome);
+void run_local(struct relay *relay, struct history *history, struct outcome *outcome);
 /*
  * Returns whether dsh shares the caller's process group. It does under xargs, make and scripts, whereas an
  * interactive shell creates a process group for each command line.

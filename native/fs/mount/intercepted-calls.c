@@ -24,18 +24,8 @@
 #include "memory.h"
 #include "mount-kind.h"
 #include "mount.h"
+#include "pidfd.h"
 #include "statx.h"
-
-/* Headers before Linux 5.6 and 6.9 lack these definitions. */
-#ifndef SYS_pidfd_getfd
-#define SYS_pidfd_getfd 438
-#endif
-#ifndef SYS_pidfd_open
-#define SYS_pidfd_open 434
-#endif
-#ifndef PIDFD_THREAD
-#define PIDFD_THREAD O_EXCL
-#endif
 
 /* The pause between attempts doubles up to this limit. */
 enum { RETRY_MS_MAX = 32 };

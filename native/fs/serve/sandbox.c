@@ -23,6 +23,8 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "pidfd.h"
+
 /* These are spelled out because older headers lack them. They are the same on all architectures. */
 enum {
 	/* The first system call of Linux 5.1. */
@@ -94,7 +96,7 @@ static const uint32_t allowed_calls[] = {
 	SYS_gettid, SYS_getuid, SYS_geteuid, SYS_getgid, SYS_getegid, SYS_getgroups, SYS_getrlimit, SYS_uname,
 	SYS_sysinfo,
 	/* Whether a client still exists. */
-	CALL_PIDFD_OPEN, SYS_getsid,
+	SYS_pidfd_open, SYS_getsid,
 #ifdef __x86_64__
 	SYS_open, SYS_stat, SYS_lstat, SYS_access, SYS_readlink, SYS_mkdir, SYS_unlink, SYS_rename, SYS_chmod,
 	SYS_chown, SYS_poll, SYS_pipe, SYS_dup2, SYS_time,

@@ -2,9 +2,6 @@
 #ifndef DSH_SANDBOX_H
 #define DSH_SANDBOX_H
 
-/* The number of pidfd_open(2) on all architectures. Older headers lack it. */
-enum { CALL_PIDFD_OPEN = 434 };
-
 /*
  * Confines this process with Landlock and seccomp, as far as the kernel supports them. Call it after the remote
  * shell has started, which must stay unconfined, and before any thread starts.

@@ -120,6 +120,16 @@ test.for([
   },
 );
 
+test('a command that replaces dsh counts if it succeeds', { tags: ['pidfd-exit'] }, async () => {
+  // As under an interactive shell, each command leads a process group. Its observer has its arguments.
+  const script = `lead() { setsid -w dsh -H h1 sh where $PWD/$1; }
+    THEN='read children </proc/$$/task/$$/children; echo "[$children]"' lead ok
+    THEN=false lead failed; THEN='kill -PIPE $$' lead killed
+    while grep -qs "$PWD/[ofk]" /proc/[0-9]*/cmdline; do sleep .1; done
+    for name in ok failed killed; do cold dsh sh where $PWD/$name; done`;
+  expect(await run(script)).toBe('h1 [] h1 h1 h1 h2 h2');
+});
+
 test('a damaged history or a file size limit does no harm', async () => {
   const script = `head -c 1000 /dev/urandom >$DSH_AGENT.history; dsh sh where
     (ulimit -f 1; dsh -H h1 sh where other; echo $?)`;
