@@ -158,7 +158,7 @@ int main(int argc, char *argv[])
 	if (outcome->kind == OUTCOME_LOST)
 		detach_notify_accepted((const uint8_t *)host_name(), strlen(host_name()));
 	if (options->is_recipe)
-		finish_recipe(&history, outcome);
+		finish_recipe(options, &history, outcome);
 	record_run(&history, outcome);
 	add_not_found_hint(options->command, outcome);
 	outcome_exit(outcome);

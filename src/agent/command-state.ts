@@ -66,7 +66,10 @@ export function createCommandState(
   const invocation: CommandState = {
     slot:
       request.isRecipe && !request.isWarmUp
-        ? services.buildThrottle.acquire(() => listBuildNodes({ request, history, services }, []))
+        ? services.buildThrottle.acquire(
+            () => listBuildNodes({ request, history, services }, []),
+            request.stragglerMs,
+          )
         : undefined,
     history,
     output,

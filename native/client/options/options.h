@@ -64,6 +64,8 @@ struct options {
 	bool is_recipe;
 	/* True if the recipe command runs locally so that its cost can be measured. */
 	bool should_measure_locally;
+	/* The expected CPU time if the recipe command is a straggler (see recipe/stragglers.h), or 0. */
+	uint32_t straggler_ms;
 	/* True if a compiler shim has started dsh. */
 	bool is_compiler_shim;
 	/* False if placement must ignore the runtime history (DSH_NO_HISTORY). */

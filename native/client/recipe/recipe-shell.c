@@ -21,6 +21,7 @@
 #include "recipe-costs.h"
 #include "signals.h"
 #include "simple-command.h"
+#include "stragglers.h"
 
 /*
  * While a recipe command's cost is being measured, this environment variable passes the command's signature to
@@ -166,12 +167,19 @@ const struct options *prepare_or_exec_recipe(int argc, char *argv[], struct hist
 		setenv(measured_recipe_variable, text, true);
 		recipe_cost_start_measurement(history);
 		options->should_measure_locally = true;
+	} else if (options->uses_history) {
+		options->straggler_ms = find_straggler_ms(options->command);
 	}
 	return options;
 }
 
-_Noreturn void finish_recipe(struct history *history, const struct outcome *outcome)
+_Noreturn void finish_recipe(const struct options *options, struct history *history,
+                             const struct outcome *outcome)
 {
+	if (!options->should_measure_locally && outcome->kind == OUTCOME_EXITED && outcome->value == 0) {
+		history_reload(history);
+		record_straggler(options->command, outcome->cpu_ms, history->entry.cpu_ms);
+	}
 	/* On a remote node, the background processes would be killed when the recipe command exits. */
 	if (outcome->has_background_processes)
 		recipe_cost_pin_local(history);

@@ -21,6 +21,7 @@ bool is_recipe_shell(const char *program);
  */
 const struct options *prepare_or_exec_recipe(int argc, char *argv[], struct history *history);
 /* Records the cost of the recipe command, and exits with its outcome. */
-_Noreturn void finish_recipe(struct history *history, const struct outcome *outcome);
+_Noreturn void finish_recipe(const struct options *options, struct history *history,
+                             const struct outcome *outcome);
 
 #endif

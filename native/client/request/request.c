@@ -54,6 +54,7 @@ enum {
 	TAG_HISTORY_PATH = 71,
 	TAG_HISTORY_OFFSET = 72,
 	TAG_IS_BUILD = 73,
+	TAG_STRAGGLER_MS = 74,
 };
 
 static void put_terminal(struct buffer *buffer, const struct terminal *terminal)
@@ -249,6 +250,7 @@ static void put_request(struct request *request, const char *directory)
 	put_nonzero_number(buffer, TAG_REQUESTED_LEASE_MS, options->lease_ms);
 	if (options->uses_history && request->history->path[0] != '\0')
 		put_history(buffer, request->history);
+	put_nonzero_number(buffer, TAG_STRAGGLER_MS, options->straggler_ms);
 	put_client_pid(buffer);
 	put_remote_shell_environment(buffer);
 }

@@ -1,8 +1,8 @@
 /**
  * The build throttle for recipe commands, which makes any `make -j` value safe. It admits one
  * command per CPU in the cluster, plus two per node so that no node idles while its next command is
- * in transit. The other commands queue in the agent. As long as a node is cold, the local node gets
- * no extra slots, because more local commands would only slow down the warm-ups.
+ * in transit. The other commands queue in the agent, with stragglers at the front. As long as a node
+ * is cold, the local node gets no extra slots, because they would only slow down the warm-ups.
  *
  * While a CPU is idle, the throttle admits commands beyond that limit. The commands that hold the
  * slots may have been stopped by ^Z, or may be waiting for a command that is still queued.
@@ -15,8 +15,9 @@ export interface BuildThrottle {
    *
    * @param listNodes Returns the nodes that accept recipe commands. It may be called again later,
    *   and must not reject.
+   * @param stragglerMs See `Request`. Stragglers are admitted first, starting with the longest.
    */
-  acquire(listNodes: ListNodes): RecipeSlot;
+  acquire(listNodes: ListNodes, stragglerMs?: number): RecipeSlot;
   /** Counts the slots again at once if commands are queued. Call it when a node has become warm. */
   recount(): void;
 }
@@ -44,6 +45,12 @@ export interface NodeLoad {
 
 type ListNodes = () => Promise<readonly NodeLoad[]>;
 
+interface SlotRequest {
+  readonly listNodes: ListNodes;
+  readonly stragglerMs: number;
+  grant(): void;
+}
+
 const EXTRA_SLOTS_PER_NODE = 2;
 /** A node's load is averaged over about this long, so polling faster would gain nothing. */
 const POLL_INTERVAL_MS = 1000;
@@ -54,19 +61,16 @@ const RECOUNT_INTERVAL_MS = 30_000;
 
 /** Creates a throttle. It has one slot until it has counted the cluster's CPUs. */
 export function createBuildThrottle(): BuildThrottle {
-  /** The function that grants each waiting request, and the nodes that it can use. */
-  const queue = new Map<() => void, ListNodes>();
+  const queue: SlotRequest[] = [];
   let runningCount = 0;
   let slotCount = 1;
   let lastCountedAtMs = -Infinity;
   let isPolling = false;
 
   function admit(limit: number): void {
-    for (const grant of queue.keys()) {
-      if (runningCount >= limit) return;
-      queue.delete(grant);
+    while (queue.length > 0 && runningCount < limit) {
       runningCount += 1;
-      grant();
+      queue.shift()!.grant();
     }
   }
 
@@ -81,36 +85,34 @@ export function createBuildThrottle(): BuildThrottle {
     isPolling = true;
     // The first pass does not admit extra commands for idle CPUs, because the loads do not yet
     // include the commands that have just started.
-    for (let isFirst = true; isFirst || queue.size > 0; isFirst = false) {
-      const [listNextNodes = listNodes] = queue.values();
-      await countAndAdmit(listNextNodes, !isFirst);
+    for (let isFirst = true; isFirst || queue.length > 0; isFirst = false) {
+      await countAndAdmit(queue[0]?.listNodes ?? listNodes, !isFirst);
       await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS).unref());
     }
     isPolling = false;
   }
 
-  function enqueue(grant: () => void, listNodes: ListNodes): void {
-    queue.set(grant, listNodes);
+  function enqueue(request: SlotRequest): void {
+    const previous = queue.findLastIndex(({ stragglerMs }) => stragglerMs >= request.stragglerMs);
+    queue.splice(previous + 1, 0, request);
     admit(slotCount);
-    const needsPoll = queue.size > 0 || performance.now() - lastCountedAtMs > RECOUNT_INTERVAL_MS;
-    if (needsPoll && !isPolling) void poll(listNodes);
+    const needsPoll = queue.length > 0 || performance.now() - lastCountedAtMs > RECOUNT_INTERVAL_MS;
+    if (needsPoll && !isPolling) void poll(request.listNodes);
   }
 
   function recount(): void {
-    const [listNodes] = queue.values();
-    if (listNodes) void countAndAdmit(listNodes, false);
+    if (queue[0]) void countAndAdmit(queue[0].listNodes, false);
   }
 
   return {
     recount,
-    acquire(listNodes) {
-      let onGranted!: () => void;
+    acquire(listNodes, stragglerMs = 0) {
+      let request: SlotRequest;
       let isReleased = false;
-      const grant = (): void => onGranted();
       const waitForSlot = (list: ListNodes): Promise<void> =>
-        new Promise((resolve) => {
-          onGranted = resolve;
-          enqueue(grant, list);
+        new Promise((grant) => {
+          request = { listNodes: list, stragglerMs, grant };
+          enqueue(request);
         });
       return {
         granted: waitForSlot(listNodes),
@@ -122,7 +124,8 @@ export function createBuildThrottle(): BuildThrottle {
         },
         release() {
           isReleased = true;
-          if (!queue.delete(grant)) runningCount -= 1;
+          if (queue.includes(request)) queue.splice(queue.indexOf(request), 1);
+          else runningCount -= 1;
           admit(slotCount);
         },
       };
@@ -132,8 +135,11 @@ export function createBuildThrottle(): BuildThrottle {
 
 function countSlots(nodes: readonly NodeLoad[]): number {
   const usable = nodes.filter(({ isCold }) => !isCold);
-  const count = usable.reduce((sum, { cpus }) => sum + Math.ceil(cpus) + EXTRA_SLOTS_PER_NODE, 0);
-  return Math.max(1, count - (usable.length < nodes.length ? EXTRA_SLOTS_PER_NODE : 0));
+  const cpuSlots = usable.reduce((sum, { cpus }) => sum + Math.ceil(cpus), 0);
+  // On a fraction of a CPU, commands take longer, so fewer are in transit.
+  const nodeCount = usable.reduce((sum, { cpus }) => sum + Math.min(1, cpus), 0);
+  const extraSlots = EXTRA_SLOTS_PER_NODE * (nodeCount - (usable.length < nodes.length ? 1 : 0));
+  return Math.max(1, cpuSlots + Math.max(0, Math.round(extraSlots)));
 }
 
 function countIdleCpus(nodes: readonly NodeLoad[]): number {

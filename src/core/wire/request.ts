@@ -66,6 +66,7 @@ export const requestTags = {
   historyPath: 71,
   historyOffset: 72,
   isBuild: 73,
+  stragglerMs: 74,
 } as const;
 
 /** A client's request to run a command. */
@@ -139,6 +140,8 @@ export interface Request {
   readonly isStdinOwnerOnly?: true;
   /** Absent if placement must ignore the runtime history. */
   readonly history?: HistorySlot;
+  /** The CPU time of a recipe command's last run, if that was far above the average of similar ones. */
+  readonly stragglerMs?: number;
 }
 
 /** A command's place in the runtime history. */
@@ -175,6 +178,7 @@ export function decodeRequest(bytes: Uint8Array): Result<Request> {
     ...(gpus === 0 && gpuMemoryBytes > 0 && { gpus: 1, isFractional: true as const }),
     ...(limitMs > 0 && { limitMs }),
   };
+  const stragglerMs = number(requestTags.stragglerMs) ?? 0;
   const [entry] = all(requestTags.historyEntry);
   const history = entry?.length === HISTORY_ENTRY_BYTES && {
     entry,
@@ -211,6 +215,7 @@ export function decodeRequest(bytes: Uint8Array): Result<Request> {
       isUnderMake: number(requestTags.isUnderMake) === 1,
       ...(number(requestTags.hasDedicatedCpus) === 1 && { hasDedicatedCpus: true }),
       ...(history && { history }),
+      ...(stragglerMs > 0 && { stragglerMs }),
       ...(stdinPath && { stdinPath }),
       ...(stdinCopy && { stdinCopy }),
       ...(number(requestTags.isStdinOwnerOnly) === 1 && { isStdinOwnerOnly: true }),

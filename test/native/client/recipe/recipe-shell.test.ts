@@ -60,6 +60,26 @@ describe('a recipe command', () => {
     expect(await waitForExit(other)).toMatchObject({ status: 0 });
   });
 
+  test('is a straggler if its last successful run took far longer than similar ones', async () => {
+    await run(`${busy('first')}; true`);
+    for (const [name, stragglerMs, cpuMs, status] of [
+      ['large', undefined, 90_000, 0],
+      ['small', undefined, 50, 0],
+      ['small', undefined, 50, 0],
+      ['large', 90_000, 50, 1],
+      ['large', 90_000, 50, 0],
+      ['large', undefined, 50, 0],
+    ] as const) {
+      const recipe = startCommand(`${busy(name)}; true`);
+      const client = await agent.accept();
+      expect(client.request.stragglerMs).toBe(stragglerMs);
+      client.send({ type: 'started', pid: 7 });
+      client.send({ type: 'usage', cpuMs });
+      client.send({ type: 'exited', status });
+      await waitForExit(recipe);
+    }
+  });
+
   test('gets a longer lease only from DSH_RECIPE_LEASE', async () => {
     await run(`${busy('first')}; true`);
     for (const [environment, leaseMs] of [

@@ -23,13 +23,32 @@ function acquireSlots(nodes: readonly NodeLoad[]): readonly RecipeSlot[] {
 test('busy nodes get one slot per CPU plus two, and a released slot is granted again', async () => {
   const granted = acquireSlots([
     { cpus: 4, load: 6 },
-    { cpus: 0.4, load: 3 },
+    { cpus: 1, load: 3 },
   ]);
   await vi.advanceTimersByTimeAsync(60_000);
   expect(granted).toHaveLength(9);
   granted[0]!.release();
   await vi.advanceTimersByTimeAsync(0);
   expect(granted).toHaveLength(10);
+});
+
+test('nodes with a fraction of a CPU get that fraction of the extra slots', async () => {
+  const granted = acquireSlots(Array.from({ length: 4 }, () => ({ cpus: 0.25, load: 2 })));
+  await vi.advanceTimersByTimeAsync(60_000);
+  expect(granted).toHaveLength(6);
+});
+
+test('the longest stragglers leave the queue first, and other commands keep their order', async () => {
+  const throttle = createBuildThrottle();
+  const order: number[] = [];
+  const slots = [0, 0, 500, 0, 900, 700, 0].map((stragglerMs, index) => {
+    const slot = throttle.acquire(async () => [{ cpus: 1, load: 9 }], stragglerMs);
+    void slot.granted.then(() => order.push(index)).then(slot.release);
+    return slot;
+  });
+  slots[5]!.release();
+  await vi.advanceTimersByTimeAsync(0);
+  expect(order).toEqual([0, 4, 2, 1, 3, 6]);
 });
 
 test('a cold node leaves the local one a slot per CPU, and counts as soon as it is warm', async () => {
