@@ -124,7 +124,8 @@ export function createEngine(engineOptions: EngineOptions): Engine {
 
   return {
     dispatch(event) {
-      const needsCount = event.type === 'request' && needsRunnableCount(state, event.request);
+      const needsCount =
+        event.type === 'request' && needsRunnableCount(state, event.request, clock());
       dispatch(needsCount ? { ...event, runnable: countRunnable() } : event);
     },
     receive(from, bytes) {

@@ -32,7 +32,6 @@ import { requestReservation } from '../jobs/reservations.ts';
 import { cancelReservation } from '../load/reservation-table.ts';
 import { explainRefusal, recordPlacement, refuse } from './responses.ts';
 import { drawShortlist, findCheapest, evaluateNodes, selectCandidates } from './candidates.ts';
-import { currentLoad, isFreeLocalNode } from './current-load.ts';
 import {
   canSkipReply,
   EXTENDED_TIMEOUT_MS,
@@ -52,7 +51,7 @@ import {
   evaluateNode,
 } from './evaluate.ts';
 import type { NodeSelection, PlacementRequest } from './placement-state.ts';
-import { applyHistory, type HistoryVerdict } from './short-commands.ts';
+import { applyHistory, hasFreeLocalCpu, type HistoryVerdict } from './short-commands.ts';
 
 /**
  * Starts choosing a node for a job. The client gets its response either immediately, or once the
@@ -71,7 +70,8 @@ export function beginSelection(context: Context, request: PlacementRequest): voi
     state.requestsToEnqueue.push(request);
     return;
   }
-  if (request.profile?.mustBeLocal && !isFreeLocalNode(state, cheapest, request)) {
+  const isFreeLocally = cheapest?.node.self && hasFreeLocalCpu(cheapest.node, request.constraints);
+  if (request.profile?.mustBeLocal && !isFreeLocally) {
     refuse(context, request, 'the command needs an agent');
     return;
   }
@@ -118,8 +118,7 @@ function evaluateWithHistory(
   const evaluations = evaluateNodes(evaluationContext, random);
   if (!profile || resources.only.length > 0 || resources.wait) return { evaluations };
   const self = evaluateNode(evaluationContext, state.selfIndex);
-  const localLoad = currentLoad(state, request.runnable);
-  return applyHistory(evaluations, self, { profile, resources, policy: state.policy, localLoad });
+  return applyHistory(evaluations, self, { profile, resources, policy: state.policy });
 }
 
 /**

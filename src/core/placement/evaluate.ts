@@ -13,6 +13,7 @@ import {
 } from '../wire/load-report.ts';
 import type { JobConstraints } from '../wire/constraints.ts';
 import type { Candidate, JobResources } from './cost.ts';
+import { currentLoad } from './current-load.ts';
 import {
   type Exclusion,
   exclusionNotes,
@@ -54,10 +55,11 @@ export interface EvaluationContext {
 /** Prepares to evaluate nodes for a client's request at the time `nowMs`. */
 export function createEvaluationContext(
   state: DaemonState,
-  { client, constraints, warmNodes }: EvaluationRequest,
+  { client, constraints, warmNodes, runnable }: EvaluationRequest,
   nowMs: number,
   reservedIndex?: number,
 ): EvaluationContext {
+  const local = { ...localReport(state, nowMs), load: currentLoad(state, runnable) };
   return {
     state,
     constraints,
@@ -65,7 +67,7 @@ export function createEvaluationContext(
     nowMs,
     // Round the local metrics as the wire format rounds those of remote nodes. Without this, the
     // rounding error would decide every tie between the local node and a remote one.
-    local: decodeLoadReport(encodeLoadReport(localReport(state, nowMs)), 0),
+    local: decodeLoadReport(encodeLoadReport(local), 0),
     virtualLoad: sumVirtualLoads(state, nowMs),
     unreachable: state.clients.get(client)?.unreachable ?? new Map(),
     reservedIndex,

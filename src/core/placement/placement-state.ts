@@ -16,6 +16,8 @@ export interface EvaluationRequest {
   readonly constraints: JobConstraints;
   /** The names of the remote nodes that are warm for the client, or undefined if it cannot tell. */
   readonly warmNodes?: readonly string[] | undefined;
+  /** The local runnable processes when the request arrived, if they were counted. */
+  readonly runnable?: number | undefined;
 }
 
 /** A client's request to choose a node for a job. */
@@ -24,8 +26,6 @@ export interface PlacementRequest extends EvaluationRequest {
   readonly id: number;
   readonly label?: JobLabel | undefined;
   readonly profile?: CommandProfile | undefined;
-  /** The local runnable processes when the request arrived, if they were counted. */
-  readonly runnable?: number | undefined;
 }
 
 /**

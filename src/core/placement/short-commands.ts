@@ -21,8 +21,6 @@ export interface ProfiledJob {
   readonly profile: CommandProfile;
   readonly resources: JobResources;
   readonly policy: Policy;
-  /** The local node's load at this moment (`current-load.ts`). */
-  readonly localLoad: number;
 }
 
 /** A node with at least this RTT is _distant_. On a busy host, even loopback can show 2 or 3 ms. */
@@ -103,10 +101,9 @@ function findExclusion(self: Candidate, node: Candidate, job: ProfiledJob): Excl
   if (needsWarmUp(node, profile)) return 'cold';
   if (!pastRuns) return undefined;
   const localMs = estimateRunMs(self, pastRuns);
-  const current = { ...self, load: job.localLoad };
-  const isSlower = hasFreeLocalCpu(current, resources)
+  const isSlower = hasFreeLocalCpu(self, resources)
     ? estimateRemoteMs(self, node, profile) - localMs > toleratedLossMs(localMs, node)
-    : isWorthSharingCpu(current, node, profile);
+    : isWorthSharingCpu(self, node, profile);
   return isSlower && localMs <= SHORT_MS_MAX ? 'slower' : undefined;
 }
 

@@ -141,12 +141,21 @@ test('a drained local node gets no short command', async () => {
   expect(await run(script)).toBe('h2 h2');
 });
 
-// This test comes last, because its load lingers.
+// The remaining tests come last, because their load lingers.
+const setRunnable = (host: string, count: number): string =>
+  `echo '0 0 0 ${count + 1}/999 1' >new; mv new ${directory}/${host}/loadavg`;
+const overloadLocalNode = `${setRunnable('h1', 600)}
+  until dshctl status --json | grep -Eq '"load": ?[4-6][0-9]{2}'; do sleep .1; done`;
+
 test('a short command leaves a busy node, but not one that was busy a moment ago', async () => {
-  const setRunnable = (count: number): string =>
-    `echo '0 0 0 ${count + 1}/999 1' >new; mv new ${directory}/h1/loadavg`;
-  const script = `dsh sh where; ${setRunnable(60)}
-    until dshctl status --json | grep -Eq '"load": ?[4-6][0-9]'; do sleep .1; done
-    cold dsh sh where; ${setRunnable(2)}; cold dsh sh where; cold dsh -v sh where 2>/dev/null`;
+  const script = `dsh sh where; ${overloadLocalNode}; cold dsh sh where
+    ${setRunnable('h1', 2)}; cold dsh sh where; cold dsh -v sh where 2>/dev/null`;
   expect(await run(script)).toBe('h2 h2 h1 h1');
+});
+
+test('past load does not send a new command from an idle node to a cold one', async () => {
+  const script = `${setRunnable('h2', 32)}
+    until dshctl status | grep -Eq '^h2 +ok +[23][0-9]'; do sleep .1; done
+    ${overloadLocalNode}; dsh sh where 1; ${setRunnable('h1', 0)}; cold dsh sh where 2`;
+  expect(await run(script)).toBe('h2 h1');
 });

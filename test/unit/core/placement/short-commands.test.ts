@@ -33,15 +33,13 @@ const idle: Candidate = {
 
 interface Situation extends Partial<CommandProfile> {
   readonly local?: Partial<Candidate>;
-  /** The fresh count, if it differs from the moving average. */
-  readonly localLoad?: number;
   readonly remote?: Partial<Candidate>;
   readonly localState?: Partial<Evaluation>;
   readonly cost?: (candidate: Candidate) => number;
 }
 
 /** Returns why the remote node h2 is ruled out, or `usable`. By default, it has the files. */
-function judge({ local, localLoad, remote, localState, cost, ...profile }: Situation): string {
+function judge({ local, remote, localState, cost, ...profile }: Situation): string {
   const policy = cost ? { name: 'custom', cost } : builtinPolicies['fresh']!;
   const evaluate = (node: Candidate, nodeIndex: number): Evaluation => ({
     nodeIndex,
@@ -56,7 +54,6 @@ function judge({ local, localLoad, remote, localState, cost, ...profile }: Situa
     profile: { isBuild: false, cachedNodes: ['h2'], ...profile },
     resources,
     policy,
-    localLoad: localLoad ?? selfNode.load,
   });
   return evaluations[1]!.exclusion ?? 'usable';
 }
@@ -169,11 +166,9 @@ test('a command shares a CPU rather than wait a minute for its files', () => {
 });
 
 test.for([LAN, WIFI, VPN])('one passing process does not send tar away at %d ms', (rttMs) => {
-  for (const load of [1, 3]) {
-    const situation = { local: { cpus: 1, load }, localLoad: 1, remote: { rttMs } };
-    expect(judge({ ...situation, pastRuns: tar })).toBe('slower');
-    expect(judge({ ...situation, pastRuns: tsc })).toBe('usable');
-  }
+  const situation = { local: { cpus: 1, load: 1 }, remote: { rttMs } };
+  expect(judge({ ...situation, pastRuns: tar })).toBe('slower');
+  expect(judge({ ...situation, pastRuns: tsc })).toBe('usable');
 });
 
 describe('a build on a busy local node', () => {
