@@ -76,9 +76,11 @@ bool is_still_linked(const struct inode *inode)
  */
 static void revalidate_hard_link(struct filesystem *fs, struct inode *inode)
 {
+	bool was_open = inode->descriptor >= 0;
 	if (open_inode(fs, inode) == 0)
 		watch_inode(fs, inode);
 	revalidate_inode(fs, inode, 0);
+	close_unless_was_open(fs, inode, was_open);
 }
 
 void drop_stale_dentry(struct filesystem *fs, struct dentry *entry)

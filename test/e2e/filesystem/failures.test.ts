@@ -29,6 +29,12 @@ describe('file forwarding', { tags: forwardingTags }, () => {
     expect(await read(line)).toBe('below\nabove\nabove\nbelow\nbelow\n');
   });
 
+  test('does not keep a local disk busy after a cached file gets a hard link', async () => {
+    const line = `mkdir backup; mount -t tmpfs none backup; echo data >backup/f; dsh -H h2 cat backup/f
+      ln backup/f backup/g; dsh -H h2 true; umount backup && echo unmounted`;
+    expect(await read(line)).toBe('data\nunmounted\n');
+  });
+
   test('does not keep a local disk busy while a remote daemon runs', async () => {
     const line = `dsh -H h2 setsid -f sh -c 'until [ -e stop ]; do sleep 0.1; done; rm stop' >/dev/null 2>&1
       mkdir usb; mount -t tmpfs none usb; echo data >usb/f; dsh -H h2 cat usb/f; umount usb
