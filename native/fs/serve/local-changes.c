@@ -83,6 +83,20 @@ static void revalidate_hard_link(struct filesystem *fs, struct inode *inode)
 	close_unless_was_open(fs, inode, was_open);
 }
 
+/*
+ * Closes a file that has lost its last known name while no process runs in the mount. A disconnected node sends
+ * no FORGET, so the descriptor would hold the file's disk space for hours.
+ */
+static void close_if_unreachable(struct filesystem *fs, struct inode *inode)
+{
+	/* A stand-in must not close the descriptors that the blocked worker is using. */
+	if (fs->server->policy.is_suspended && fs->blocked_since_ms == 0 && inode->dentries == NULL &&
+	    inode->handles == NULL && S_ISREG(inode->cached_attributes.stx_mode)) {
+		unwatch_inode(fs, inode);
+		inode_close_descriptor(&fs->inodes, &inode->descriptor);
+	}
+}
+
 void drop_stale_dentry(struct filesystem *fs, struct dentry *entry)
 {
 	struct inode *inode = entry->inode;
@@ -90,9 +104,12 @@ void drop_stale_dentry(struct filesystem *fs, struct dentry *entry)
 		report_replaced(fs, inode);
 	invalidate_dentry(fs, entry->directory, entry->name);
 	dentry_remove(&fs->inodes, entry);
-	if (inode != NULL && is_still_linked(inode))
+	if (inode == NULL)
+		return;
+	close_if_unreachable(fs, inode);
+	if (is_still_linked(inode))
 		revalidate_hard_link(fs, inode);
-	else if (inode != NULL)
+	else
 		inode_unhash(&fs->inodes, inode);
 }
 

@@ -1,5 +1,6 @@
-/** Tests that listings and prefetching reveal no more to a node than its requests could. */
-import { writeFileSync } from 'node:fs';
+/** Tests that listings and prefetching reveal no more than requests could, and hold no disk space. */
+import { spawnSync } from 'node:child_process';
+import { renameSync, rmSync, writeFileSync } from 'node:fs';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { eventually } from '../../../fixtures/eventually.ts';
 import { encodeStruct, notificationCodes, opcodes } from '../../../fixtures/fuse-protocol.ts';
@@ -39,6 +40,19 @@ test('nothing is listed while no process runs in the mount', async () => {
   await attacker.node.sendControlCommand('begin 1');
   await list(home);
   expect(wasSent(notificationCodes.listing, '.ssh')).toBe(true);
+});
+
+test('an idle mount closes removed files, even if the node never forgets them', async () => {
+  const { home, node } = attacker;
+  const listOpenFiles = (): string =>
+    spawnSync('ls', ['-l', `/proc/${node.pid}/fd`], { encoding: 'utf8' }).stdout;
+  for (const name of ['large-removed', 'large-moved']) writeFileSync(`${home}/${name}`, 'text');
+  await list(await attacker.lookUpPath(home));
+  expect(listOpenFiles()).toContain('large-');
+  await node.sendControlCommand('release all');
+  rmSync(`${home}/large-removed`);
+  renameSync(`${home}/large-moved`, `${home}/large-in-trash`);
+  await eventually(() => expect(listOpenFiles()).not.toContain('large-'));
 });
 
 test('prefetching skips protected and owner-only files', async () => {
