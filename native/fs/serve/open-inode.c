@@ -102,8 +102,8 @@ static int open_by_path(struct filesystem *fs, struct inode *inode)
 	if (!was_open && (errno = open_root(fs, inode, O_DIRECTORY)) != 0)
 		return -1;
 	int descriptor = openat(inode->descriptor, path + at + 1, O_PATH | O_NOFOLLOW | O_CLOEXEC);
-	/* Handling a local change must not leave an unused filesystem busy. */
-	if (!was_open && !fs->needs_release)
+	/* Handling a local change must not leave an unused filesystem busy, even after a late request. */
+	if (!was_open && (!fs->needs_release || fs->server->policy.is_suspended))
 		inode_close_descriptor(&fs->inodes, &inode->descriptor);
 	return descriptor;
 }

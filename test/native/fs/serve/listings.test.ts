@@ -1,7 +1,7 @@
 /** Tests that listings and prefetching reveal no more than requests could, and hold no disk space. */
-import { spawnSync } from 'node:child_process';
-import { renameSync, rmSync, writeFileSync } from 'node:fs';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { execFileSync, spawnSync } from 'node:child_process';
+import { mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { eventually } from '../../../fixtures/eventually.ts';
 import { encodeStruct, notificationCodes, opcodes } from '../../../fixtures/fuse-protocol.ts';
 import { type MaliciousNode, startMaliciousNode } from '../../../fixtures/malicious-node.ts';
@@ -53,6 +53,22 @@ test('an idle mount closes removed files, even if the node never forgets them', 
   rmSync(`${home}/large-removed`);
   renameSync(`${home}/large-moved`, `${home}/large-in-trash`);
   await eventually(() => expect(listOpenFiles()).not.toContain('large-'));
+});
+
+test('a request that outlasts its command leaves no disk busy', { tags: ['root'] }, async () => {
+  const disk = `${attacker.home}/disk`;
+  mkdirSync(disk);
+  execFileSync('mount', ['-t', 'tmpfs', 'none', disk]);
+  onTestFinished(() => void spawnSync('umount', ['-l', disk]));
+  mkdirSync(`${disk}/sub`);
+  await attacker.node.sendControlCommand('sync');
+  const directory = await attacker.lookUpPath(`${disk}/sub`);
+  await list(directory);
+  await attacker.node.sendControlCommand('release all');
+  await list(directory);
+  writeFileSync(`${disk}/sub/new`, '');
+  await attacker.node.sendControlCommand('sync');
+  expect(spawnSync('umount', [disk], { encoding: 'utf8' }).stderr).toBe('');
 });
 
 test('prefetching skips protected and owner-only files', async () => {
