@@ -9,7 +9,8 @@ const cwd = createTemporaryDirectory();
 test('leaves only file operations', () => {
   const serve = `${projectDirectory}/native/fs/serve`;
   const sources = [`${import.meta.dirname}/sandbox-probe.c`, `${serve}/sandbox.c`];
-  execFileSync('cc', ['-D_GNU_SOURCE', `-I${serve}`, '-o', 'probe', ...sources], { cwd });
+  const includes = [`-I${serve}`, `-I${projectDirectory}/native/common`];
+  execFileSync('cc', ['-D_GNU_SOURCE', ...includes, '-o', 'probe', ...sources], { cwd });
   const [landlock, ...results] = execFileSync('./probe', { cwd }).toString().trim().split('\n');
   expect(results, landlock).toEqual([
     'rename: yes',
