@@ -74,6 +74,16 @@ void report_open(struct remote_fs *fs, uint64_t nodeid, uint32_t command)
 	wire_send(&fs->wire, MESSAGE_PREFETCH_OPENED, &opened, sizeof opened, NULL, 0);
 }
 
+/*
+ * The file server may hold no descriptor for a file that it has only listed, and needs one in case the file is
+ * replaced before the first read.
+ */
+static bool is_unread(const struct remote_fs *fs, uint64_t nodeid)
+{
+	const struct manifest *manifest = map_get(&fs->manifests.by_nodeid, nodeid);
+	return manifest != NULL ? manifest->is_unreported : map_get(&fs->written.by_nodeid, nodeid) == NULL;
+}
+
 /* Responds to an OPEN for reading. Returns false if the file server must open the file. */
 static bool try_open(struct remote_fs *fs, const struct fuse_in_header *header)
 {
@@ -92,7 +102,8 @@ static bool try_open(struct remote_fs *fs, const struct fuse_in_header *header)
 	const struct fuse_open_in *in = (const void *)(header + 1);
 	if (in->flags & O_TRUNC)
 		return false;
-	if (in->flags & EXECUTE_FLAG || has_hint(fs, header->nodeid, HINT_REPORT_OPEN))
+	if (in->flags & EXECUTE_FLAG || has_hint(fs, header->nodeid, HINT_REPORT_OPEN) ||
+	    is_unread(fs, header->nodeid))
 		report_open(fs, header->nodeid, find_origin(fs, (pid_t)header->pid).command);
 	/* During a long outage an open eventually waits, or a process could fill the send queue with those reports. */
 	if ((in->flags & O_ACCMODE) != O_RDONLY || wire_is_congested(&fs->wire) ||

@@ -53,12 +53,16 @@ static void close_unless_was_open(struct filesystem *fs, struct inode *inode, bo
 		inode_close_descriptor(&fs->inodes, &inode->descriptor);
 }
 
+/* What is below an unsearchable directory counts as changed, because it may become reachable again. */
 static void revalidate_inode(struct filesystem *fs, struct inode *inode, uint32_t mask)
 {
 	struct statx current;
 	bool was_open = inode->descriptor >= 0;
-	if (open_inode(fs, inode) == 0 && stat_file(inode->descriptor, "", &current) == 0)
+	int error = open_inode(fs, inode);
+	if (error == 0 && stat_file(inode->descriptor, "", &current) == 0)
 		invalidate_after_event(fs, inode, &current, mask);
+	else if (error == EACCES)
+		invalidate_inode(fs, inode);
 	close_unless_was_open(fs, inode, was_open);
 }
 
@@ -200,7 +204,7 @@ static void handle_path_event(struct filesystem *fs, const struct inotify_event 
 static void handle_name_event(struct filesystem *fs, struct inode *directory,
                               const struct inotify_event *event)
 {
-	const struct dentry *entry = dentry_find(&fs->inodes, directory, event->name);
+	struct dentry *entry = dentry_find(&fs->inodes, directory, event->name);
 	bool is_new = (event->mask & (IN_CREATE | IN_MOVED_TO)) != 0;
 	/* A dentry does not prove that the listing has the name, because a lookup can precede the event. */
 	if (is_new && (entry == NULL || !entry->is_created_remotely))
@@ -208,10 +212,13 @@ static void handle_name_event(struct filesystem *fs, struct inode *directory,
 	/* Most events concern files that the remote node has not cached, such as another compiler's output. */
 	if (!is_new && entry == NULL)
 		return;
-	if (open_inode(fs, directory) == 0)
+	int error = open_inode(fs, directory);
+	if (error == 0)
 		revalidate_dentry(fs, directory, event->name, event->mask);
 	else
 		revoke_listing(fs, directory);
+	if (error == EACCES && entry != NULL)
+		drop_stale_dentry(fs, entry);
 }
 
 static void handle_event(struct filesystem *fs, const struct inotify_event *event)

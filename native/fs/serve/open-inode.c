@@ -75,26 +75,28 @@ struct inode *get_inode(struct filesystem *fs, uint64_t nodeid)
 	return inode;
 }
 
-/* Opens an inode by its path from the nearest open ancestor. */
-static int open_by_path(struct filesystem *fs, struct inode *inode)
+/* Opens a name by its path from the nearest open ancestor. */
+static int open_by_path(struct filesystem *fs, const struct dentry *entry)
 {
+	struct inode *inode;
 	char path[PATH_MAX];
 	size_t at = sizeof path - 1;
 	path[at] = '\0';
 	do {
-		if (inode->dentries == NULL) {
+		if (entry == NULL) {
 			errno = ESTALE;
 			return -1;
 		}
-		size_t length = strlen(inode->dentries->name);
+		size_t length = strlen(entry->name);
 		if (length + 1 > at) {
 			errno = ENAMETOOLONG;
 			return -1;
 		}
 		at -= length;
-		memcpy(path + at, inode->dentries->name, length);
+		memcpy(path + at, entry->name, length);
 		path[--at] = '/';
-		inode = inode->dentries->directory;
+		inode = entry->directory;
+		entry = inode->dentries;
 	} while (inode->descriptor < 0 && inode->mount == NULL);
 	bool was_open = inode->descriptor >= 0;
 	lru_move(inode, &fs->inodes.open_inodes);
@@ -108,6 +110,17 @@ static int open_by_path(struct filesystem *fs, struct inode *inode)
 	return descriptor;
 }
 
+/* One hard link may be in a directory that has been moved or is no longer searchable. */
+static int open_by_any_name(struct filesystem *fs, const struct inode *inode)
+{
+	int descriptor = -1;
+	errno = ESTALE;
+	for (const struct dentry *entry = inode->dentries; entry != NULL && descriptor < 0;
+	     entry = entry->alias_next)
+		descriptor = open_by_path(fs, entry);
+	return descriptor;
+}
+
 /* Opens an inode through one of its handles, which follow renames, or else by its path. */
 static int reopen(struct filesystem *fs, struct inode *inode)
 {
@@ -116,7 +129,7 @@ static int reopen(struct filesystem *fs, struct inode *inode)
 	while (handle != NULL && handle->descriptor < 0)
 		handle = handle->next;
 	if (handle == NULL)
-		return open_by_path(fs, inode);
+		return open_by_any_name(fs, inode);
 	snprintf(link, sizeof link, "/proc/self/fd/%d", handle->descriptor);
 	return open(link, O_PATH | O_CLOEXEC);
 }

@@ -101,9 +101,9 @@ static void run_prefetch_hit(struct filesystem *fs, struct task *task)
 	struct inode *inode = inode_find(&fs->inodes, opened->nodeid);
 	/* With a descriptor, a running program keeps its content when its file is replaced. */
 	fs->needs_release = true;
-	bool is_open = inode != NULL && open_inode(fs, inode) == 0;
-	/* Without a watch, the node either has no content and is about to ask for it, or has asked already. */
-	if (is_open && inode->watch >= 0)
+	bool is_open = inode != NULL && !fs->server->policy.is_suspended && open_inode(fs, inode) == 0;
+	/* Otherwise the node either has no content and is about to ask for it, or has asked already. */
+	if (is_open && inode->watch >= 0 && inode->has_cached_content)
 		record_read(fs, inode, (uint32_t)opened->command);
 	else if (is_open)
 		record_program_use(fs, inode);

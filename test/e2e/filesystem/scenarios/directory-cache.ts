@@ -72,6 +72,28 @@ const scenarios: readonly Scenario[] = [
       mv a z; rm z/b/c/f; echo 2 >z/b/c/g; $on sh -c 'test -e z/b/c/f || cat z/b/c/g'`,
     expected: '2\n',
   },
+  // On a separate disk, the file server closes its descriptors between commands.
+  {
+    title: 'a file stays readable if its other hard link becomes unreachable',
+    script: `mount_tmpfs disk 8m; cd disk; mkdir a b; echo 1 >a/f; ln a/f b/f; $on cat a/f b/f
+      chmod 0 a; echo 2 >b/f; $on cat b/f; chmod 755 a; chmod 0 b; echo 3 >a/f; $on cat a/f`,
+    expected: '1\n1\n2\n3\n',
+  },
+  {
+    title: 'changes below an unsearchable directory show once it is searchable again',
+    script: `mount_tmpfs disk 8m; top=$PWD/disk; mkdir -p disk/a/b; echo 1 | tee disk/a/b/{f,g} >/dev/null
+      $on cat disk/a/b/{f,g}; (cd disk/a/b; chmod 0 $top/a; echo 2 >f; rm g); $on true
+      chmod 755 disk/a; $on sh -c 'cd disk/a/b; cat f; test -e g || ls'`,
+    expected: '1\n1\n2\nf\n',
+  },
+  {
+    title: 'a listed file that is replaced between its open and its first read keeps its content',
+    // A young file is held open anyway, in case another node delegates it.
+    script: `mount_tmpfs disk 8m; cd disk; echo old >f; echo new >g; sleep 11; $on test -e missed
+      { wait_for test -e ready; mv g f; echo; } | $on sh -c 'exec 3<f; : >ready; read _; cat - f <&3'`,
+    expected: 'old\nnew\n',
+    tags: ['full-suite'],
+  },
   {
     title: 'the names that a command creates, renames and removes agree with its listing',
     script: `touch old; $on sh -c 'test -e new; mkdir d; mv old d/new; ln d/new new; mv new d/new 2>&-
