@@ -265,10 +265,10 @@ function createAttempt(
   files: CommandFiles,
 ): Attempt {
   const command = appendLaunchParameters(request.command, {
-    ...files.launchParameters,
-    ...(gpus && { gpus: gpus.map(formatGpuLock), environmentOverrides: gpuEnvironment(gpus) }),
     resourceLock,
     minNice: isLocal ? 0 : nice,
+    ...files.launchParameters,
+    ...(gpus && { gpus: gpus.map(formatGpuLock), environmentOverrides: gpuEnvironment(gpus) }),
   });
   const leaseMs = request.leaseMs ?? (request.isRecipe ? SHORT_LEASE_MS : DEFAULT_LEASE_MS);
   return { channel, command, files, leaseMs, isDetached: request.detached !== undefined };

@@ -132,7 +132,7 @@ export function createFileForwarding(timeoutMs: number): FileForwarding {
         options.hasJournal && listUnobservedDirectories(sharing, options).length > 0;
       const profile = findProfile(options.context);
       const [session, rules] = await Promise.all([
-        getOrStartSession({ ...options, watchesMounts }, channel),
+        getOrStartSession({ watchesMounts, ...options }, channel),
         findRules(options.context, options.allowedPaths, sharing),
         profile.record(options.likelyPaths, []),
       ]);

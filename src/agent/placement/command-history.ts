@@ -78,7 +78,7 @@ export function createCommandHistory(
       if (!remoteRun) return undefined;
       if (cacheKey !== undefined) warmNodes.recordCached(remoteRun.node, cacheKey);
       const elapsedMs = performance.now() - remoteRun.startMs;
-      return { type: 'measurement', ...measureRemoteRun({ ...remoteRun, elapsedMs }, entry) };
+      return { type: 'measurement', ...measureRemoteRun({ elapsedMs, ...remoteRun }, entry) };
     },
     startLocalRun: () => void (localStartMs = performance.now()),
     finishLocalRun(hasOutcome) {

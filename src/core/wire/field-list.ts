@@ -26,27 +26,24 @@ export type Field = readonly [tag: number, value: Uint8Array | string | number |
  * integers.
  */
 export function encodeFields(fields: readonly Field[]): Uint8Array {
-  const encoded: (readonly [tag: number, value: Uint8Array])[] = [];
+  const present: (readonly [tag: number, value: Uint8Array | number, length: number])[] = [];
   let totalBytes = 0;
-  for (const [tag, value] of fields) {
-    if (value === undefined) continue;
-    let bytes = typeof value === 'string' ? utf8Encoder.encode(value) : value;
-    if (typeof bytes === 'number') {
-      const view = new DataView(new ArrayBuffer(NUMBER_BYTES));
-      view.setBigUint64(0, BigInt(bytes));
-      bytes = new Uint8Array(view.buffer);
-    }
-    encoded.push([tag, bytes]);
-    totalBytes += FIELD_HEADER_BYTES + bytes.byteLength;
+  for (const [tag, given] of fields) {
+    if (given === undefined) continue;
+    const value = typeof given === 'string' ? utf8Encoder.encode(given) : given;
+    const length = typeof value === 'number' ? NUMBER_BYTES : value.byteLength;
+    present.push([tag, value, length]);
+    totalBytes += FIELD_HEADER_BYTES + length;
   }
   const list = new Uint8Array(totalBytes);
   const view = new DataView(list.buffer);
   let at = 0;
-  for (const [tag, bytes] of encoded) {
+  for (const [tag, value, length] of present) {
     view.setUint16(at, tag);
-    view.setUint32(at + 2, bytes.byteLength);
-    list.set(bytes, at + FIELD_HEADER_BYTES);
-    at += FIELD_HEADER_BYTES + bytes.byteLength;
+    view.setUint32(at + 2, length);
+    if (typeof value === 'number') view.setBigUint64(at + FIELD_HEADER_BYTES, BigInt(value));
+    else list.set(value, at + FIELD_HEADER_BYTES);
+    at += FIELD_HEADER_BYTES + length;
   }
   return list;
 }
