@@ -267,8 +267,8 @@ export const mutations: readonly Mutation[] = [
     patches: [
       {
         file: 'placement/evaluate.ts',
-        find: 'local: decodeLoadReport(encodeLoadReport(localReport(state, nowMs)), 0),',
-        replace: 'local: localReport(state, nowMs),',
+        find: 'local: decodeLoadReport(encodeLoadReport(local), 0),',
+        replace: 'local,',
       },
     ],
   },
