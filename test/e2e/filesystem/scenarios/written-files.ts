@@ -87,16 +87,24 @@ thread = threading.Timer(0.05, lambda: os.close(os.open('log', os.O_WRONLY | os.
 while thread.is_alive(): os.write(f, b'x'); time.sleep(0.0005)
 os.write(f, b'x')`;
 
-/** Counts a directory's stale link counts, while files in every slot of `last_writes` are being written. */
+/**
+ * Counts a directory's stale link counts, while files in every slot of `last_writes` are being written. The
+ * writes are bounded, because each mkdir waits for the earlier ones, and a busy file server would never catch up.
+ */
 const changeWhileWriting = `from concurrent.futures import ThreadPoolExecutor
+from itertools import cycle, islice
 for path in ('d', 'even', 'odd'): os.mkdir(path)
 files = [os.open(f"{('even', 'odd')[i % 2]}/{i}", os.O_CREAT | os.O_WRONLY) for i in range(1024)]
 def is_stale(i): os.mkdir(f'd/{i}'); return os.stat('d').st_nlink != i + 3
+targets = cycle(files)
+def check_while_writing(i):
+    result = pool.submit(is_stale, i)
+    for f in islice(targets, 256):
+        os.write(f, b'x')
+        if result.done(): break
+    return result.result()
 with ThreadPoolExecutor(32) as pool:
-    count = pool.submit(lambda: sum(map(is_stale, range(100))))
-    while not count.done():
-        for f in files: os.write(f, b'x')
-    print(count.result()); pool.map(os.close, files)`;
+    print(sum(map(check_while_writing, range(100)))); pool.map(os.close, files)`;
 
 const readingBack: readonly Scenario[] = [
   {
