@@ -132,8 +132,13 @@ sanitized-simulations:
 $(SIMULATIONS): $(OUTPUT)/%: ../test/native/transport/%.c $(filter-out %/main.o,$(TRANSPORT:%.c=$(OUTPUT)/%.o))
 	$(CC) $(OPTIONS) -iquote transport $(CFLAGS) $(LDFLAGS) -o $@ $^
 
+# A file server that its test can stop in the middle of a request.
+breakpoints: $(OUTPUT)/dsh-files-breakpoints
+$(OUTPUT)/dsh-files-breakpoints: ../test/native/fs/serve/breakpoints.c $(REMOTE_FS:%.c=$(OUTPUT)/%.o)
+	$(CC) $(OPTIONS) $(CFLAGS) $(LINKING) $(LDFLAGS) -Wl,--wrap=statx -o $@ $^
+
 clean:
 	rm -rf $(BUILD)
 
-.PHONY: all sanitized fuzz-frames fuzz-server simulations sanitized-simulations clean
+.PHONY: all sanitized fuzz-frames fuzz-server simulations sanitized-simulations breakpoints clean
 -include $(wildcard $(OUTPUT)/*/*.d $(OUTPUT)/*/*/*.d $(OUTPUT)/*/*/*/*.d)

@@ -96,6 +96,14 @@ static int check_new_entry(struct filesystem *fs, struct request *request, const
 	return error != 0 ? error : check_creation(fs, request->inode, *name, mode);
 }
 
+/* Sends a new directory's listing, so that the lookups that precede the creation of its files cost nothing. */
+static void list_new_directory(struct filesystem *fs, struct inode *directory, struct fuse_entry_out *out)
+{
+	/* Listing reads the status again. The response follows any invalidation from that, so it must not be older. */
+	if (send_listing(fs, directory, LISTING_NAMES_MAX))
+		to_fuse_attributes(fs, directory, &directory->cached_attributes, &out->attr);
+}
+
 int do_make_entry(struct filesystem *fs, struct request *request)
 {
 	const char *name;
@@ -129,9 +137,8 @@ int do_make_entry(struct filesystem *fs, struct request *request)
 		if (request->header->opcode == FUSE_MKDIR)
 			offer_early_creates(fs, request, created);
 		refresh_and_push_attributes(fs, request->inode);
-		/* The lookups that precede the creation of files in a new directory then cost nothing. */
 		if (request->header->opcode == FUSE_MKDIR && request->inode->is_in_directory_cache)
-			send_listing(fs, created, LISTING_NAMES_MAX);
+			list_new_directory(fs, created, out);
 	}
 	return error;
 }

@@ -119,6 +119,8 @@ int do_create(struct filesystem *fs, struct request *request)
 	if (error != 0 || !is_descriptor_of(inode, descriptor)) {
 		if (inode != NULL)
 			forget_inode(fs, inode, 1);
+		/* The kernel still has its negative dentry, whose record the lookup has replaced. */
+		invalidate_dentry(fs, directory, name);
 		close(descriptor);
 		return error != 0 ? error : ESTALE;
 	}

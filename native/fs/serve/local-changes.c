@@ -251,11 +251,10 @@ static void handle_event(struct filesystem *fs, const struct inotify_event *even
 	bool was_open = inode->descriptor >= 0;
 	if (event->len > 0)
 		handle_name_event(fs, inode, event);
+	bool is_directory_write = (event->mask & (IN_CREATE | IN_DELETE | IN_MOVED_FROM | IN_MOVED_TO)) != 0;
 	/* Directories change often, so skip a directory whose attributes have already been invalidated. */
-	bool may_have_new_status =
-		event->len == 0 || event->mask & (IN_CREATE | IN_DELETE | IN_MOVED_FROM | IN_MOVED_TO);
-	if (may_have_new_status && (inode->is_cached_remotely || may_be_program(inode)))
-		revalidate_inode(fs, inode, event->mask);
+	if ((event->len == 0 || is_directory_write) && (inode->is_cached_remotely || may_be_program(inode)))
+		revalidate_inode(fs, inode, is_directory_write ? IN_MODIFY : event->mask);
 	close_unless_was_open(fs, inode, was_open);
 }
 

@@ -58,7 +58,7 @@ export default function testStaleness(lab: ScenarioLab): void {
 
   test('an invalidation does not overtake a response in the kernel', options, async () => {
     const output = await runFixture('race_responses.py');
-    expect(output).toBe('lookup 0\nlisting 0\nchmod 0\ncreate 0\nmkdir 0\n');
+    expect(output).toBe('lookup []\nlisting []\nchmod []\ncreate []\nmkdir []\n');
   });
 
   test('a damaged or full cache changes no result', options, async () => {

@@ -7,11 +7,11 @@ import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { createRandom, pick } from '../../../../tools/sim/random.ts';
-import type { CachedInode } from '../../../fixtures/fuse-cache-model.ts';
 import * as kernels from '../../../fixtures/fuse-kernel-model.ts';
 import { testSeed } from '../../../fixtures/seed.ts';
 import { createTemporaryDirectory } from '../../../fixtures/temporary-directory.ts';
 import { buildNativeProgram } from '../../program.ts';
+import { findStaleEntries, ignoreErrors } from './stale-entries.ts';
 
 const SEEDS = Number(process.env['DSH_FILES_SEEDS'] ?? 100);
 const ROUNDS = 20;
@@ -104,43 +104,3 @@ const localOperations = {
   rename: (from, to) => fs.renameSync(from, to),
   remove: (from) => fs.rmSync(from, { recursive: true }),
 } satisfies Record<string, Operation<void>>;
-
-/** Ignores system errors, because a random path may be missing or be a directory. */
-function ignoreErrors(action: () => void): void {
-  try {
-    action();
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === undefined) throw error;
-  }
-}
-
-/** Returns a description of each stale cache entry for a file and its descendants. */
-function findStaleEntries(file: CachedInode | null, path: string): readonly string[] {
-  const status = fs.lstatSync(path, { bigint: true, throwIfNoEntry: false });
-  if (!file || !status) return !file === !status ? [] : [`${path}: ${file ? 'removed' : 'new'}`];
-  const staleEntries: string[] = [];
-  const expectSame = <T extends string | number | bigint>(
-    field: string,
-    cached: T | undefined,
-    actual: T,
-  ): void => {
-    if (cached !== undefined && cached !== actual)
-      staleEntries.push(`${path}: ${field} ${cached}, not ${actual}`);
-  };
-  const { content, listing: listed, entries } = file;
-  for (const attributes of [file.attributes, file.prefetchedAttributes]) {
-    expectSame('inode', attributes?.inode, status.ino);
-    expectSame('size', attributes?.size, Number(status.size));
-    expectSame('mode', attributes?.mode, Number(status.mode));
-    expectSame('links', attributes?.links, Number(status.nlink));
-    expectSame('time', attributes?.mtimeNs, status.mtimeNs);
-  }
-  if (content) expectSame('content', String(content), fs.readFileSync(path, 'utf8'));
-  const isReal = (name: string): boolean => name !== '.' && name !== '..';
-  if (listed)
-    expectSame('names', String(listed.filter(isReal).toSorted()), String(fs.readdirSync(path)));
-  return [
-    ...staleEntries,
-    ...[...entries].flatMap(([name, each]) => findStaleEntries(each, join(path, name))),
-  ];
-}
