@@ -222,6 +222,7 @@ async function relayCommand(
     },
     ...createClockChecks(invocation, node, files),
     onFinalFrame(frame) {
+      if (frame.type === 'exited') reservation.markExited();
       // Report the outcome immediately, so that it reaches the client together with the last
       // output.
       if (!closeFiles && frame.type !== 'failed' && frame.type !== 'lost') reportOutcome(frame);

@@ -14,6 +14,7 @@ import {
 import type { ControlRequest } from '../core/wire/control-request.ts';
 import type { JobConstraints } from '../core/wire/constraints.ts';
 import { createLineSplitter } from './line-splitter.ts';
+import { createLineWriter } from './line-writer.ts';
 import { verifyPrivateDirectory, privatePaths } from './private-directory.ts';
 
 type PendingReply = Extract<ControlReply, { op: 'pending' }>;
@@ -209,27 +210,19 @@ interface InFlightRequest {
 function createRpcClient(path: string, socket: Socket): RpcClient {
   const inFlight = new Map<number, InFlightRequest>();
   const closeListeners: (() => void)[] = [];
+  const writer = createLineWriter(socket);
   let lastId = 0;
-  let unsentLines = '';
   let isClosed = false;
 
-  function flush(): void {
-    if (unsentLines !== '') socket.write(unsentLines);
-    unsentLines = '';
-  }
-
-  /** Queues a line. All lines queued in one event loop callback are sent in a single write. */
   function send(line: string): void {
-    if (isClosed) return;
-    if (unsentLines === '') process.nextTick(flush);
-    unsentLines += `${line}\n`;
+    if (!isClosed) writer.write(line);
   }
 
   function close(reason: string): void {
     if (isClosed) return;
     isClosed = true;
     // The last queued message often reports that a job has finished, so it must not be dropped.
-    flush();
+    writer.flush();
     socket.destroySoon();
     for (const { timer, reject } of inFlight.values()) {
       clearInterval(timer);

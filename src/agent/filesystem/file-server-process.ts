@@ -6,6 +6,7 @@
 import type { ChildProcessWithoutNullStreams } from 'node:child_process';
 import { formatDuration } from '../../core/text/quantity.ts';
 import { createLineSplitter } from '../../system/line-splitter.ts';
+import { createLineWriter } from '../../system/line-writer.ts';
 import { trackLastLine, spawnWithPipes } from '../transport/ssh.ts';
 
 /** Something that the file server reports about a command. */
@@ -56,6 +57,7 @@ export async function startFileServer(
   const pending = createPendingCommands(exited);
   const listeners = new Map<number, (event: FileEvent) => void>();
   const splitter = createLineSplitter(LINE_BYTES_MAX);
+  const writer = createLineWriter(child.stdin);
   let lastCommandId = 0;
 
   child.stdout.on('data', (chunk: Buffer) => {
@@ -82,10 +84,12 @@ export async function startFileServer(
     namespacePid,
     send(command) {
       lastCommandId += 1;
-      child.stdin.write(`${lastCommandId} ${command}\n`);
+      writer.write(`${lastCommandId} ${command}`);
       return pending.add(lastCommandId);
     },
-    post: (commands) => void child.stdin.write(commands.map((each) => `0 ${each}\n`).join('')),
+    post(commands) {
+      for (const command of commands) writer.write(`0 ${command}`);
+    },
     listeners,
     stop: () => void child.stdin.destroy(),
     exited,

@@ -57,6 +57,8 @@ export interface Reservation {
    * a runner started the command.
    */
   reportStarted(pid?: number): void;
+  /** Records that the command has exited. If its start is still unreported, `release` reports it. */
+  markExited(): void;
   /** Reports that the connection to the command's node was lost or restored, for `dshctl jobs`. */
   reportConnection(isConnected: boolean): void;
   /** Releases the reservation. `outcome` is what `dshctl jobs` shows for the job. */
@@ -125,6 +127,7 @@ export function createDaemonConnection(
         disconnectedAtMs: undefined,
       };
       let isStartReported = false;
+      let hasExited = false;
       trackedJobs.add(tracked);
       return {
         reportStarted(pid) {
@@ -133,10 +136,11 @@ export function createDaemonConnection(
           // Defer the report. If the command's exit arrives in the same event loop iteration,
           // `release` then reports both the start and the exit in one message.
           process.nextTick(() => {
-            isStartReported = true;
-            if (trackedJobs.has(tracked)) tracked.link.reportStarted(tracked.jobId, pid);
+            isStartReported = !hasExited && trackedJobs.has(tracked);
+            if (isStartReported) tracked.link.reportStarted(tracked.jobId, pid);
           });
         },
+        markExited: () => void (hasExited = true),
         reportConnection(isConnected) {
           tracked.disconnectedAtMs = isConnected ? undefined : Date.now();
           sendConnectionState(tracked);
@@ -236,7 +240,8 @@ function createReconnectingLink(
 
 function readInode(path: string): number | undefined {
   try {
-    return lstatSync(path).ino;
+    // The socket is often missing, and an exception would slow every command down.
+    return lstatSync(path, { throwIfNoEntry: false })?.ino;
   } catch {
     return undefined;
   }

@@ -100,6 +100,7 @@ export interface Placer {
 /** The reservation of a command that the daemon has not placed. */
 export const noReservation: Reservation = {
   reportStarted() {},
+  markExited() {},
   reportConnection() {},
   release() {},
   reportUnreachable() {},

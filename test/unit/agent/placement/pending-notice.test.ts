@@ -4,6 +4,7 @@ import { createPendingNotifier } from '../../../../src/agent/placement/pending-n
 
 const reservation = {
   reportStarted() {},
+  markExited() {},
   reportConnection() {},
   release() {},
   reportUnreachable() {},
