@@ -8,6 +8,7 @@
  */
 import { hostname } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { CommandProfile } from '../core/wire/command-profile.ts';
 import type { FinalFrame, Frame } from '../core/wire/frame.ts';
 import { createLostFrame, runAttempt } from './attempt.ts';
 import { type CommandState, createCommandState, notify, type Services } from './command-state.ts';
@@ -139,7 +140,7 @@ async function placeAndRun(invocation: CommandState): Promise<void> {
       excludedNodes,
       isLocalOnly,
       pendingNotifier,
-      history?.getProfile(),
+      getProfile(invocation),
     );
     if (placement.kind === 'refused') {
       if (skippedUnusableNodes.length === 0) return failOrRunLocally(invocation, placement.reason);
@@ -151,6 +152,7 @@ async function placeAndRun(invocation: CommandState): Promise<void> {
     const { node, reservation } = placement;
     invocation.reservation = reservation;
     if (invocation.isAbandoned) return reservation.release();
+    invocation.slot?.recordNode(node);
     pendingNotifier?.onPlaced(placement);
     if (history && placement.nodesToWarm)
       services.warmUps.start(placement.nodesToWarm, { request, history }, services.countClients());
@@ -172,6 +174,12 @@ async function placeAndRun(invocation: CommandState): Promise<void> {
       await sleep(Math.random() * REJECTION_PAUSE_MS_MAX);
     }
   }
+}
+
+function getProfile({ history, slot, services }: CommandState): CommandProfile | undefined {
+  const profile = history?.getProfile();
+  if (!profile || !slot) return profile;
+  return { ...profile, stragglerNode: services.buildThrottle.findStragglerNode() };
 }
 
 /**

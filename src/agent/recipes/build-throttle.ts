@@ -20,12 +20,16 @@ export interface BuildThrottle {
   acquire(listNodes: ListNodes, stragglerMs?: number): RecipeSlot;
   /** Counts the slots again at once if commands are queued. Call it when a node has become warm. */
   recount(): void;
+  /** Returns the node of the longest straggler that is running, if any is. */
+  findStragglerNode(): string | undefined;
 }
 
 /** A slot that a recipe command has requested, and that may not have been granted yet. */
 export interface RecipeSlot {
   /** Resolves when the command may start. */
   readonly granted: Promise<void>;
+  /** Records where the command has been placed. */
+  recordNode(node: string): void;
   /**
    * Gives a granted slot up, and resolves when the command may run again. The slots are recounted
    * first, so that the commands of a lost node do not overload the remaining ones.
@@ -48,6 +52,8 @@ type ListNodes = () => Promise<readonly NodeLoad[]>;
 interface SlotRequest {
   readonly listNodes: ListNodes;
   readonly stragglerMs: number;
+  /** Where the command has been placed. */
+  node?: string;
   grant(): void;
 }
 
@@ -62,15 +68,16 @@ const RECOUNT_INTERVAL_MS = 30_000;
 /** Creates a throttle. It has one slot until it has counted the cluster's CPUs. */
 export function createBuildThrottle(): BuildThrottle {
   const queue: SlotRequest[] = [];
-  let runningCount = 0;
+  const running = new Set<SlotRequest>();
   let slotCount = 1;
   let lastCountedAtMs = -Infinity;
   let isPolling = false;
 
   function admit(limit: number): void {
-    while (queue.length > 0 && runningCount < limit) {
-      runningCount += 1;
-      queue.shift()!.grant();
+    while (queue.length > 0 && running.size < limit) {
+      const request = queue.shift()!;
+      running.add(request);
+      request.grant();
     }
   }
 
@@ -78,7 +85,7 @@ export function createBuildThrottle(): BuildThrottle {
     const nodes = await listNodes();
     lastCountedAtMs = performance.now();
     slotCount = countSlots(nodes);
-    admit(usesIdleCpus ? Math.max(slotCount, runningCount + countIdleCpus(nodes)) : slotCount);
+    admit(usesIdleCpus ? Math.max(slotCount, running.size + countIdleCpus(nodes)) : slotCount);
   }
 
   async function poll(listNodes: ListNodes): Promise<void> {
@@ -106,6 +113,7 @@ export function createBuildThrottle(): BuildThrottle {
 
   return {
     recount,
+    findStragglerNode: () => findLongestStraggler(running)?.node,
     acquire(listNodes, stragglerMs = 0) {
       let request: SlotRequest;
       let isReleased = false;
@@ -116,21 +124,29 @@ export function createBuildThrottle(): BuildThrottle {
         });
       return {
         granted: waitForSlot(listNodes),
+        recordNode: (node) => void (request.node = node),
         async requeue(listRemainingNodes) {
           slotCount = countSlots(await listRemainingNodes());
           if (isReleased) return;
-          runningCount -= 1;
+          running.delete(request);
           await waitForSlot(listRemainingNodes);
         },
         release() {
           isReleased = true;
           if (queue.includes(request)) queue.splice(queue.indexOf(request), 1);
-          else runningCount -= 1;
+          else running.delete(request);
           admit(slotCount);
         },
       };
     },
   };
+}
+
+function findLongestStraggler(requests: Iterable<SlotRequest>): SlotRequest | undefined {
+  let longest: SlotRequest | undefined;
+  for (const each of requests)
+    if (each.node && each.stragglerMs > (longest?.stragglerMs ?? 0)) longest = each;
+  return longest;
 }
 
 function countSlots(nodes: readonly NodeLoad[]): number {

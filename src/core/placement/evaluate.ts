@@ -28,6 +28,8 @@ import {
  * resort_: it is chosen only if every other eligible node is a last resort too.
  */
 const FREE_MEMORY_FRACTION_MIN = 0.05;
+/** As many processes as the build throttle admits beyond a node's CPUs. */
+const STRAGGLER_LOAD = 2;
 
 /** The inputs shared by all evaluations of one request at one moment. */
 export interface EvaluationContext {
@@ -35,6 +37,8 @@ export interface EvaluationContext {
   readonly constraints: JobConstraints;
   /** The names of the remote nodes that are warm. If undefined, all nodes count as warm. */
   readonly warmNodes: ReadonlySet<string> | undefined;
+  /** See `CommandProfile`. */
+  readonly stragglerNode: string | undefined;
   readonly nowMs: number;
   /** The local node's current load report. */
   readonly local: LoadReport;
@@ -55,7 +59,7 @@ export interface EvaluationContext {
 /** Prepares to evaluate nodes for a client's request at the time `nowMs`. */
 export function createEvaluationContext(
   state: DaemonState,
-  { client, constraints, warmNodes, runnable }: EvaluationRequest,
+  { client, constraints, warmNodes, runnable, profile }: EvaluationRequest,
   nowMs: number,
   reservedIndex?: number,
 ): EvaluationContext {
@@ -64,6 +68,7 @@ export function createEvaluationContext(
     state,
     constraints,
     warmNodes: warmNodes && new Set(warmNodes),
+    stragglerNode: profile?.stragglerNode,
     nowMs,
     // Round the local metrics as the wire format rounds those of remote nodes. Without this, the
     // rounding error would decide every tie between the local node and a remote one.
@@ -79,11 +84,12 @@ export function createEvaluationContext(
  * as a last resort.
  */
 export function evaluateNode(evaluationContext: EvaluationContext, nodeIndex: number): Evaluation {
-  const { state, nowMs, constraints, local } = evaluationContext;
+  const { state, nowMs, constraints, local, stragglerNode } = evaluationContext;
   const isSelf = nodeIndex === state.selfIndex;
   const report = isSelf ? local : readReport(state.table, nodeIndex);
   const ageMs = isSelf ? nowMs - state.estimate.sampledMs : ageOf(state.table, nodeIndex, nowMs);
-  const node = toCandidate(evaluationContext, nodeIndex, report, ageMs);
+  const candidate = toCandidate(evaluationContext, nodeIndex, report, ageMs);
+  const node = candidate.name === stragglerNode ? protectStraggler(candidate) : candidate;
   const exclusion = findExclusion(evaluationContext, nodeIndex, node);
   const lastResort = findLastResort(evaluationContext, nodeIndex, node, report);
   if (exclusion !== undefined) return { nodeIndex, node, cost: Infinity, exclusion, lastResort };
@@ -194,6 +200,15 @@ function toCandidate(
     isWarm: self || (warmNodes?.has(name) ?? true),
     self,
   };
+}
+
+/**
+ * Makes a node look busier if one more job would take CPU time from a straggler, because the whole
+ * build would then take longer.
+ */
+function protectStraggler(node: Candidate): Candidate {
+  const wouldCompete = Math.round(node.load) >= node.cpus;
+  return wouldCompete ? { ...node, load: node.load + STRAGGLER_LOAD } : node;
 }
 
 function findExclusion(

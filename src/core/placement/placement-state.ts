@@ -18,6 +18,7 @@ export interface EvaluationRequest {
   readonly warmNodes?: readonly string[] | undefined;
   /** The local runnable processes when the request arrived, if they were counted. */
   readonly runnable?: number | undefined;
+  readonly profile?: CommandProfile | undefined;
 }
 
 /** A client's request to choose a node for a job. */
@@ -25,7 +26,6 @@ export interface PlacementRequest extends EvaluationRequest {
   /** The ID of the request, which the response repeats. */
   readonly id: number;
   readonly label?: JobLabel | undefined;
-  readonly profile?: CommandProfile | undefined;
 }
 
 /**

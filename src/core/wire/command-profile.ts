@@ -18,6 +18,8 @@ export const commandProfileSchema = v.object({
   ),
   /** The warm nodes that have the command's files, or in a build those of its compiler. */
   cachedNodes: v.pipe(v.array(v.string()), v.maxLength(WARM_NODES_MAX)),
+  /** In a build, the node on which the longest straggler is running. */
+  stragglerNode: v.optional(v.string()),
   /** The client has no agent, so the request is refused unless the command gets a free local CPU. */
   mustBeLocal: v.optional(v.boolean()),
 });

@@ -95,3 +95,16 @@ test('commands that use no CPU do not block the queue', async () => {
   expect(granted).toHaveLength(20);
   expect(vi.getTimerCount()).toBe(0);
 });
+
+test("the longest straggler's node is known until it finishes or is requeued", async () => {
+  const throttle = createBuildThrottle();
+  const listNodes = async () => [{ cpus: 4, load: 0 }];
+  const slots = [0, 500, 900].map((stragglerMs) => throttle.acquire(listNodes, stragglerMs));
+  await vi.advanceTimersByTimeAsync(0);
+  for (const [index, slot] of slots.entries()) slot.recordNode(`h${index}`);
+  expect(throttle.findStragglerNode()).toBe('h2');
+  await slots[2]!.requeue(listNodes);
+  expect(throttle.findStragglerNode()).toBe('h1');
+  slots[1]!.release();
+  expect(throttle.findStragglerNode()).toBeUndefined();
+});

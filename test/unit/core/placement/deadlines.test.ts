@@ -4,6 +4,7 @@ import { createRoundTrips } from '../../../../src/core/gossip/round-trips.ts';
 import { mergeReport } from '../../../../src/core/gossip/table.ts';
 import { LOAD_REPORT_BYTES } from '../../../../src/core/wire/load-report.ts';
 import { countLiveJobs } from '../../../../src/core/load/reservation-table.ts';
+import type { CommandProfile } from '../../../../src/core/wire/command-profile.ts';
 import type { JobConstraints } from '../../../../src/core/wire/constraints.ts';
 import type { ControlReply } from '../../../../src/core/wire/control.ts';
 import {
@@ -12,6 +13,7 @@ import {
   type VirtualCluster,
 } from '../../../fixtures/virtual-cluster.ts';
 
+type PlaceOptions = Partial<JobConstraints> & { warmNodes?: string[]; profile?: CommandProfile };
 type ByNode = { readonly [name: string]: number };
 
 /** Returns a settled cluster of four-CPU nodes with the given loads, in which h1 places the jobs. */
@@ -31,7 +33,7 @@ function setLoad(cluster: VirtualCluster, name: string, runnable: number): void 
 /** Places one job from h1. Returns its node, and the virtual time that the placement took. */
 function place(
   cluster: VirtualCluster,
-  { warmNodes, ...constraints }: Partial<JobConstraints> & { warmNodes?: string[] } = {},
+  { warmNodes, profile, ...constraints }: PlaceOptions = {},
 ): { readonly node: string; readonly elapsedMs: number } {
   const startMs = cluster.nowMs();
   let result: { node: string; elapsedMs: number } | undefined;
@@ -40,7 +42,7 @@ function place(
       result = { node: reply.node, elapsedMs: Math.round(cluster.nowMs() - startMs) };
   };
   const merged = { ...unconstrained, ...constraints };
-  cluster.send('h1', { op: 'place', id: 1, constraints: merged, warmNodes });
+  cluster.send('h1', { op: 'place', id: 1, constraints: merged, warmNodes, profile });
   for (let count = 0; count < 5000 && result === undefined; count += 1) cluster.run(1);
   return result!;
 }
@@ -195,4 +197,13 @@ it('the node list shows round-trip times, and warmth only if the request names t
     ['h2', 0, false],
   ]);
   expect(lists[1]!.map(({ isWarm }) => isWarm)).toEqual([undefined, undefined, undefined]);
+});
+
+it.for([
+  ['uses a free CPU', { h1: 9, h2: 3, h3: 4 }, 'h2'],
+  ['does not compete', { h1: 9, h2: 4, h3: 5 }, 'h3'],
+  ['competes if the others are far busier', { h1: 9, h2: 4, h3: 7 }, 'h2'],
+] as const)("on a straggler's node, a build command %s", ([, loads, expected]) => {
+  const profile = { isBuild: true, cachedNodes: [], stragglerNode: 'h2' };
+  expect(place(createCluster(loads), { profile }).node).toBe(expected);
 });
