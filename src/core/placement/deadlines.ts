@@ -4,6 +4,7 @@
  */
 import type { Context } from '../daemon-state.ts';
 import { linkDelayMs } from '../gossip/round-trips.ts';
+import { ageOf } from '../gossip/table.ts';
 import type { JobConstraints } from '../wire/constraints.ts';
 import { createEvaluationContext, evaluateNode } from './evaluate.ts';
 import type { Evaluation, NodeSelection } from './placement-state.ts';
@@ -33,12 +34,14 @@ export function setDeadline(context: Context, selection: NodeSelection, timeoutM
 
 /**
  * Returns the nodes whose replies are worth waiting for: the one with the reservation, those on
- * fast links, and the distant ones whose last reports beat every node that has replied.
+ * fast links, and the distant ones whose last reports are outdated or beat every node that has replied.
  */
 export function listAwaited(context: Context, selection: NodeSelection): number[] {
   const { request, reservation, outstanding, latenciesMs } = selection;
   const isAlwaysAwaited = (nodeIndex: number): boolean =>
-    nodeIndex === reservation?.nodeIndex || getDelayMs(context, nodeIndex) === 0;
+    nodeIndex === reservation?.nodeIndex ||
+    getDelayMs(context, nodeIndex) === 0 ||
+    isReportOutdated(context, nodeIndex);
   if ([...outstanding].every(isAlwaysAwaited)) return [...outstanding];
   const { state, nowMs } = context;
   const evaluationContext = createEvaluationContext(state, request, nowMs, reservation?.nodeIndex);
@@ -49,6 +52,15 @@ export function listAwaited(context: Context, selection: NodeSelection): number[
     (nodeIndex) =>
       isAlwaysAwaited(nodeIndex) || evaluateNode(evaluationContext, nodeIndex).cost < bestCost,
   );
+}
+
+/** Returns whether a node's last report may still count a job that this daemon has since released. */
+function isReportOutdated(context: Context, nodeIndex: number): boolean {
+  const { state, nowMs } = context;
+  const peer = state.roundTrips.peers.get(state.roster.nodes[nodeIndex]!.id);
+  // A report's age lacks its time in transit, and the release has had to travel too.
+  const ageMs = ageOf(state.table, nodeIndex, nowMs) + getDelayMs(context, nodeIndex);
+  return peer !== undefined && nowMs - peer.releasedMs <= ageMs;
 }
 
 /** Returns the time by which a node should have replied. */

@@ -70,6 +70,15 @@ describe.each([30, 120, 450])('a caller behind a link of %i ms', (rttMs) => {
     expect(countMissedProbes(cluster)).toBe(0);
   });
 
+  it('does not count a finished job against its node, whenever the next one comes', () => {
+    const cluster = createCluster({ h1: 4, h2: 3 }, link);
+    for (let pauseMs = 0; pauseMs < 2000; pauseMs += 25) {
+      expect(place(cluster).node, `before a pause of ${pauseMs} ms`).toBe('h2');
+      cluster.send('h1', { op: 'finished', job: cluster.states.get('h1')!.lastJobId });
+      cluster.run(pauseMs);
+    }
+  });
+
   it('finds the least loaded of several busy nodes, and confirms it in a second round trip', () => {
     const cluster = createCluster({ h1: 9, h2: 6, h3: 7 }, link);
     // The last reports say otherwise.
