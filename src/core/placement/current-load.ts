@@ -34,8 +34,7 @@ export function needsRunnableCount(
  * Returns the local node's load, lowered to what a fresh count of runnable processes allows.
  * Reservations are added to the count, because their jobs may not have started yet.
  */
-export function currentLoad(state: DaemonState, runnable?: number): number {
-  if (runnable === undefined) return localLoad(state);
+export function currentLoad(state: DaemonState, runnable: number): number {
   return Math.min(localLoad(state), runnable + countReservedCpus(state.reservations));
 }
 

@@ -63,7 +63,8 @@ export function createEvaluationContext(
   nowMs: number,
   reservedIndex?: number,
 ): EvaluationContext {
-  const local = { ...localReport(state, nowMs), load: currentLoad(state, runnable) };
+  const report = localReport(state, nowMs);
+  const local = runnable === undefined ? report : { ...report, load: currentLoad(state, runnable) };
   return {
     state,
     constraints,
