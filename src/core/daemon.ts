@@ -142,9 +142,8 @@ export function needsLocks({ reservations }: DaemonState): boolean {
  * lists them.
  */
 export function knownNodes(state: DaemonState, nowMs: number): NodeStatus[] {
-  return listNodes(state, { client: 0, constraints: defaultConstraints }, nowMs).filter(
-    (node) => node.state !== 'unknown',
-  );
+  const request = { client: 0, constraints: defaultConstraints, ignoresRtt: true };
+  return listNodes(state, request, nowMs).filter((node) => node.state !== 'unknown');
 }
 
 function handleEvent(context: Context, event: DaemonEvent): void {

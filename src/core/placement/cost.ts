@@ -27,7 +27,10 @@ export interface Candidate {
   readonly memoryWeight: number;
   /** Time since the metrics were measured. */
   readonly ageMs: number;
-  /** The round-trip time to the node: the minimum of the last few seconds. 0 for the local node. */
+  /**
+   * The round-trip time to the node: the minimum of the last few seconds. 0 for the local node, and
+   * for all nodes when the daemon responds on TCP port 8181 or 8282.
+   */
   readonly rttMs: number;
   /** Whether the job can start without a login or a mount. Always true for the local node. */
   readonly isWarm: boolean;

@@ -37,6 +37,8 @@ export interface EvaluationContext {
   readonly constraints: JobConstraints;
   /** The names of the remote nodes that are warm. If undefined, all nodes count as warm. */
   readonly warmNodes: ReadonlySet<string> | undefined;
+  /** See `EvaluationRequest`. */
+  readonly ignoresRtt: boolean;
   /** See `CommandProfile`. */
   readonly stragglerNode: string | undefined;
   readonly nowMs: number;
@@ -59,7 +61,7 @@ export interface EvaluationContext {
 /** Prepares to evaluate nodes for a client's request at the time `nowMs`. */
 export function createEvaluationContext(
   state: DaemonState,
-  { client, constraints, warmNodes, runnable, profile }: EvaluationRequest,
+  { client, constraints, warmNodes, runnable, profile, ignoresRtt = false }: EvaluationRequest,
   nowMs: number,
   reservedIndex?: number,
 ): EvaluationContext {
@@ -69,6 +71,7 @@ export function createEvaluationContext(
     state,
     constraints,
     warmNodes: warmNodes && new Set(warmNodes),
+    ignoresRtt,
     stragglerNode: profile?.stragglerNode,
     nowMs,
     // Round the local metrics as the wire format rounds those of remote nodes. Without this, the
@@ -172,11 +175,12 @@ function sumVirtualLoads({ virtualLoads }: DaemonState, nowMs: number): Map<numb
 }
 
 function toCandidate(
-  { state, virtualLoad, reservedIndex, constraints, warmNodes, nowMs }: EvaluationContext,
+  evaluationContext: EvaluationContext,
   nodeIndex: number,
   report: LoadReport,
   ageMs: number,
 ): Candidate {
+  const { state, virtualLoad, reservedIndex, constraints, warmNodes, nowMs } = evaluationContext;
   const { id, name, tags, speed, loadWeight, memoryWeight, cpus } = state.roster.nodes[nodeIndex]!;
   const self = nodeIndex === state.selfIndex;
   const virtual = virtualLoad.get(id);
@@ -197,7 +201,7 @@ function toCandidate(
     loadWeight,
     memoryWeight,
     ageMs,
-    rttMs: self ? 0 : estimateRttMs(state.roundTrips, id, nowMs),
+    rttMs: self || evaluationContext.ignoresRtt ? 0 : estimateRttMs(state.roundTrips, id, nowMs),
     isWarm: self || (warmNodes?.has(name) ?? true),
     self,
   };

@@ -19,6 +19,11 @@ export interface EvaluationRequest {
   /** The local runnable processes when the request arrived, if they were counted. */
   readonly runnable?: number | undefined;
   readonly profile?: CommandProfile | undefined;
+  /**
+   * Treats every round-trip time as 0. The clients of the TCP ports forward no files, and expect a
+   * ranking by load and memory alone, as in the original dsh.
+   */
+  readonly ignoresRtt?: boolean;
 }
 
 /** A client's request to choose a node for a job. */

@@ -100,7 +100,7 @@ const VIRTUAL_LOADS_MAX = 4096;
 export function respondWithBestNode(context: Context, request: PlacementRequest): void {
   const { state, nowMs, random, effects } = context;
   const { client, id, constraints } = request;
-  const evaluationContext = createEvaluationContext(state, request, nowMs);
+  const evaluationContext = createEvaluationContext(state, { ...request, ignoresRtt: true }, nowMs);
   const best = findCheapest(evaluateNodes(evaluationContext, random), random);
   if (!best) {
     refuse(context, request, explainRefusal(context, request));

@@ -20,3 +20,12 @@ test('only the daemon that chose the best node temporarily adds load to that nod
   cluster.run(4000);
   expect(loadsOf('h1')).toEqual([0, 0, 0, 0]);
 });
+
+test.each([0, 7, 30])('the TCP ports rank by memory weight at an RTT of %d ms', (rttMs) => {
+  const nodes = [{ name: 'h1' }, { name: 'h2', memoryWeight: 1.1 }];
+  const cluster = createVirtualCluster({ nodes, linkRttsMs: { h2: rttMs } });
+  cluster.run(5000);
+  const table = knownNodes(cluster.states.get('h1')!, cluster.nowMs());
+  expect.soft(table.map(({ name }) => name)).toEqual(['h2', 'h1']);
+  expect(countChoices(cluster, 'h1', 'best', 1)).toEqual({ h2: 1 });
+});
