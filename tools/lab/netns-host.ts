@@ -63,7 +63,7 @@ export function createNetnsBackend(host: HostInfo, initPid: number): HostBackend
       const [file, ...rest] = wrapCommand([program.file, ...program.arguments]);
       return findNsenterChild(startProgram({ ...program, file: file!, arguments: rest }), program);
     },
-    ...createPortProbes(initPid, host.address, PROBE_TIMEOUT_MS),
+    ...createPortProbes(initPid, host.address),
     processes,
     async signalAll(_, signal) {
       const targets = processes([]);
@@ -110,12 +110,6 @@ export function writeEntryScripts(
   const path = `${labDirectory}/bin:"\${PATH#${host.directory}/bin:}"`;
   writeScript(`${host.directory}/bin/dsh`, `PATH=${path} exec ${entryScript(host)} dsh "$@"`);
 }
-
-/**
- * The time limit of a port probe. It is long enough for a busy host under a CPU quota. A limit is
- * needed because a daemon that has received SIGSTOP never responds.
- */
-const PROBE_TIMEOUT_MS = 2000;
 
 function entryScript(host: HostInfo): string {
   return `${host.directory}/run`;

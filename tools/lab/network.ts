@@ -5,6 +5,7 @@
  */
 import { createSocket } from 'node:dgram';
 import { connect, createServer } from 'node:net';
+import { TIMEOUT_MS } from './wait.ts';
 
 /**
  * The ports on which every host listens. dshd serves its table of nodes on `status`, and the name
@@ -62,14 +63,14 @@ export function acceptsConnections(address: string, port: number): Promise<boole
 
 /**
  * Connects to a TCP port, and returns what the peer sends until it closes the connection or is idle
- * for a second.
+ * for `TIMEOUT_MS`.
  */
 export function readPort(address: string, port: number): Promise<string> {
   return new Promise((resolve) => {
     let text = '';
     const socket = connect(port, address);
     socket.setEncoding('utf8');
-    socket.setTimeout(IDLE_TIMEOUT_MS, () => socket.destroy());
+    socket.setTimeout(TIMEOUT_MS, () => socket.destroy());
     socket.on('data', (chunk) => {
       text += chunk;
     });
@@ -81,7 +82,6 @@ export function readPort(address: string, port: number): Promise<string> {
 
 /** The number of loopback networks to choose from: 127.1.0.0 to 127.254.0.0. */
 const NETWORK_COUNT = 254;
-const IDLE_TIMEOUT_MS = 1000;
 
 type CloseSocket = () => Promise<void>;
 

@@ -1,6 +1,10 @@
 /** Connects to ports from inside a network namespace, which Node.js itself cannot enter. */
 import { execa } from 'execa';
 import type { HostBackend } from './host-backend.ts';
+import { TIMEOUT_MS } from './wait.ts';
+
+/** A host that is still booting may drop a connection request, so callers give up and try again. */
+const CONNECT_TIMEOUT_MS = 5000;
 
 /**
  * Returns functions that probe the TCP ports of `address`. They connect from inside the network
@@ -9,19 +13,19 @@ import type { HostBackend } from './host-backend.ts';
 export function createPortProbes(
   pid: number,
   address: string,
-  timeoutMs: number,
 ): Pick<HostBackend, 'readPort' | 'acceptsConnections'> {
   const probe = execa({
     stdin: 'ignore',
     stripFinalNewline: false,
-    timeout: timeoutMs,
     killSignal: 'SIGKILL',
     reject: false,
   });
-  const connect = (command: string, port: number) =>
-    probe`nsenter --target ${pid} --net bash -c ${`${command} </dev/tcp/${address}/${port}`}`;
+  const connect = (command: string, port: number, timeoutMs: number) => {
+    const script = `${command} </dev/tcp/${address}/${port}`;
+    return probe({ timeout: timeoutMs })`nsenter --target ${pid} --net bash -c ${script}`;
+  };
   return {
-    readPort: async (port) => (await connect('exec cat', port)).stdout,
-    acceptsConnections: async (port) => !(await connect(':', port)).failed,
+    readPort: async (port) => (await connect('exec cat', port, TIMEOUT_MS)).stdout,
+    acceptsConnections: async (port) => !(await connect(':', port, CONNECT_TIMEOUT_MS)).failed,
   };
 }

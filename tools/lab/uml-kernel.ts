@@ -63,8 +63,7 @@ export function startKernel(
     arguments: rest,
     environment,
     log: `${host.directory}/host.log`,
-    isReady: () =>
-      createPortProbes(bridgePid, host.address, PROBE_TIMEOUT_MS).acceptsConnections(CONTROL_PORT),
+    isReady: () => createPortProbes(bridgePid, host.address).acceptsConnections(CONTROL_PORT),
   };
   const outermostProcess = startProgram(program);
   return {
@@ -90,7 +89,6 @@ export function setKernelPaused(outermostProcess: ProcessIdentity, isPaused: boo
  * possibly on a busy system.
  */
 const BOOT_TIMEOUT_MS = 120_000;
-const PROBE_TIMEOUT_MS = 5000;
 
 function kernelCommand(
   labDirectory: string,
@@ -162,7 +160,7 @@ export function createUmlBackend(
         environment: { ...process.env, [LAB_VARIABLE]: labDirectory, FIFO: fifo },
       });
     },
-    ...createPortProbes(bridgePid, host.address, PROBE_TIMEOUT_MS),
+    ...createPortProbes(bridgePid, host.address),
     // The processes of a UML kernel are not visible from this system.
     processes: () => [],
     async signalAll(_, signal) {
