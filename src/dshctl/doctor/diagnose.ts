@@ -13,7 +13,7 @@ import { exitError, exitStatuses } from '../exit-status.ts';
 import type { RemoteShell } from '../remote-shell.ts';
 import { mapWithProgress, type Host, parseRemoteJson, runOnHost } from '../remote-command.ts';
 import { formatCount } from '../../core/text/quantity.ts';
-import { installationRoot } from '../up/installation.ts';
+import { installationRoot } from '../../system/installation.ts';
 import { checks, type ExaminedNode, type Finding, findProblems } from './checks.ts';
 import {
   FACTS_PREFIX,
@@ -22,7 +22,7 @@ import {
   type ProbeRequest,
   readRootDirectoryId,
 } from './facts.ts';
-import { diagnoseSshFailure } from './ssh-errors.ts';
+import { diagnoseSshFailure } from './ssh-failure.ts';
 
 /** Defined by the build. */
 declare const DSH_VERSION: string;

@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto';
 import { lstatSync, readFileSync, readlinkSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
 import { verifyPrivateDirectory, privatePaths } from '../../system/private-directory.ts';
-import { installationPrefix, installationRoot } from '../up/installation.ts';
+import { installationPrefix, installationRoot } from '../../system/installation.ts';
 import {
   fileError,
   isAbsent,

@@ -2,18 +2,17 @@
 import { createHash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { formatSize } from '../../core/text/quantity.ts';
-import { PRIVATE_DIRECTORY_FUNCTION } from '../../core/text/private-directory-shell.ts';
-import { quoteForShell } from '../../core/text/shell-command.ts';
 import type { RemoteShell } from '../remote-shell.ts';
-import { diagnoseSshFailure } from '../doctor/ssh-errors.ts';
+import { diagnoseSshFailure } from '../doctor/ssh-failure.ts';
 import { type Host, runOnHost } from '../remote-command.ts';
 import {
-  canSendNodejs,
-  hasProgramsFor,
+  buildHostScript,
+  checkPlatform,
   installationDigest,
   installationPrefix,
   installationRoot,
-} from './installation.ts';
+} from '../../system/installation.ts';
+import { canSendNodejs } from './archive.ts';
 import { chooseNodejs, type HostNodejs } from './runtime.ts';
 
 /** The result of a successful preflight check. */
@@ -34,7 +33,7 @@ export interface ProbedHost {
 }
 
 /**
- * Returns all values of a fact about the host. packaging/probe-host.sh prints each value as a line
+ * Returns all values of a fact about the host. packaging/host/probe.sh prints each value as a line
  * `dsh-NAME VALUE`.
  */
 type FactLookup = (name: string) => readonly string[];
@@ -68,7 +67,7 @@ export async function probeHost(host: Host, shell: RemoteShell): Promise<ProbedH
   if (installedPrefix)
     return { ...common, prefix: installedPrefix, isInstalled: true, nodejsPath: undefined };
 
-  checkArchitecture(architecture);
+  checkPlatform('Linux', architecture);
   const nodejsPath = chooseNodejs({
     runtimes: facts('node').map(parseHostNodejs),
     libc: firstValue('libc'),
@@ -88,13 +87,9 @@ async function collectFacts(host: Host, shell: RemoteShell): Promise<FactLookup>
     local_nodejs: process.execPath,
     is_local: host.isLocal ? 'yes' : '',
   };
-  const script = [
-    ...Object.entries(shellVariables).map(([name, value]) => `${name}=${quoteForShell(value)}`),
-    PRIVATE_DIRECTORY_FUNCTION,
-    readFileSync(`${installationRoot()}/packaging/probe-host.sh`, 'utf8'),
-  ];
+  const script = buildHostScript(['probe'], shellVariables);
   // Pass the script on stdin, because all users of the host can see a command's arguments.
-  const result = await runOnHost(host, shell, 'exec sh -s', script.join('\n'));
+  const result = await runOnHost(host, shell, 'exec sh -s', script);
   const lines = [...result.stdout.matchAll(/^dsh-(\w+) (.*)$/gm)];
   const facts: FactLookup = (wanted) =>
     lines.flatMap(([, name, value]) => (name === wanted ? value! : []));
@@ -107,7 +102,7 @@ async function collectFacts(host: Host, shell: RemoteShell): Promise<FactLookup>
 
 /**
  * Returns the SHA-256 sums of the local cluster file, the cluster key and the systemd unit that
- * ships with dsh. With these sums, probe-host.sh recognizes identical files on a host. Returns ''
+ * ships with dsh. With these sums, host/probe.sh recognizes identical files on a host. Returns ''
  * unless the user is root.
  */
 function hashLocalFiles(): string {
@@ -116,14 +111,6 @@ function hashLocalFiles(): string {
     .filter((path) => existsSync(path))
     .map((path) => createHash('sha256').update(readFileSync(path)).digest('hex'))
     .join(' ');
-}
-
-function checkArchitecture(architecture: string): void {
-  if (hasProgramsFor(architecture)) return;
-  const fix = 'install dsh locally from the release archive, which supports x86_64 and aarch64';
-  throw new Error(
-    `this installation has no programs for the host's architecture, ${architecture}; ${fix}`,
-  );
 }
 
 /** Parses `VERSION PATH`, where VERSION may be empty. */

@@ -5,7 +5,7 @@ import { PRIVATE_DIRECTORY_FUNCTION } from '../../core/text/private-directory-sh
 import { dshexecCommand, quoteForShell } from '../../core/text/shell-command.ts';
 import type { RemoteShell } from '../remote-shell.ts';
 import { expectSuccess, type Host, parseRemoteJson, runOnHost } from '../remote-command.ts';
-import { installationRoot } from './installation.ts';
+import { installationRoot } from '../../system/installation.ts';
 import {
   RESPONSE_PREFIX,
   responseSchema,

@@ -11,7 +11,7 @@ import { cleanText } from '../../core/text/clean-text.ts';
 import type { RemoteShell } from '../remote-shell.ts';
 import { expectSuccess, mapWithProgress, type Host, runOnHost } from '../remote-command.ts';
 import { addNodes, type NewNode, singleUserClusterPort } from './cluster-files.ts';
-import { packInstallation } from './installation.ts';
+import { packInstallation } from './archive.ts';
 import { type ProbedHost, probeHost } from './preflight.ts';
 import { startDaemon } from './run-setup.ts';
 

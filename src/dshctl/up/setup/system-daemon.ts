@@ -12,7 +12,7 @@ import type { StartRequest } from './protocol.ts';
 const SOCKET = '/run/dsh/dshd.sock';
 const UNIT_FILE = '/etc/systemd/system/dshd.service';
 /**
- * Lists checksums of the files that dshctl wrote, so that packaging/probe-host.sh can distinguish
+ * Lists checksums of the files that dshctl wrote, so that packaging/host/probe.sh can distinguish
  * them from files that an administrator wrote.
  */
 const CHECKSUM_FILE = '/etc/dsh/up.sha256';

@@ -4,7 +4,7 @@ import { describe, expect, it, test } from 'vitest';
 import { checks, type ExaminedNode, findProblems } from '../../../../src/dshctl/doctor/checks.ts';
 import { formatFindings } from '../../../../src/dshctl/doctor/diagnose.ts';
 import type { NodeFacts } from '../../../../src/dshctl/doctor/facts.ts';
-import { diagnoseSshFailure } from '../../../../src/dshctl/doctor/ssh-errors.ts';
+import { diagnoseSshFailure } from '../../../../src/dshctl/doctor/ssh-failure.ts';
 import { fakeNodeStatus } from '../../../fixtures/fake-reports.ts';
 
 it('docs/guide/troubleshooting.md lists all checks in order', () => {

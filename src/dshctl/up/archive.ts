@@ -1,31 +1,10 @@
-/** Locates the files of the running dsh installation, and packs them for other hosts. */
-import { existsSync, readFileSync, realpathSync } from 'node:fs';
+/** Packs the running dsh installation for other hosts. */
+import { existsSync } from 'node:fs';
 import { machine as localArchitecture } from 'node:os';
 import { basename, dirname } from 'node:path';
 import { execa } from 'execa';
 import { isSelfContained } from '../../core/nodejs-version.ts';
-
-/** Returns the top directory of the running installation, which is the parent of `dist`. */
-export function installationRoot(): string {
-  return dirname(dirname(realpathSync(process.argv[1]!)));
-}
-
-/** Returns the PREFIX that packaging/install used, or '' for a build tree or the npm package. */
-export function installationPrefix(): string {
-  return /^(.*)\/lib\/dsh-[0-9a-f]+$/.exec(installationRoot())?.[1] ?? '';
-}
-
-/**
- * Returns the digest that identifies this build. Builds with identical files have the same digest.
- */
-export function installationDigest(): string {
-  return readFileSync(`${installationRoot()}/dist/digest`, 'latin1');
-}
-
-/** Returns whether there are native programs for an architecture, as `uname -m` names it. */
-export function hasProgramsFor(architecture: string): boolean {
-  return existsSync(`${installationRoot()}/dist/${architecture}/dsh`);
-}
+import { installationRoot } from '../../system/installation.ts';
 
 /** Returns whether there is a Node.js that can be copied to a host of that architecture. */
 export function canSendNodejs(architecture: string): boolean {

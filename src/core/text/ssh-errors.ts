@@ -1,26 +1,31 @@
 /** Diagnoses ssh failures from their error messages. */
-import { type Host, failureReason, type CommandResult } from '../remote-command.ts';
-import type { Finding } from './checks.ts';
 
-/**
- * Returns the finding (a problem and its fix, for `dshctl doctor` to print) for a remote command
- * that did not produce its expected output.
- */
-export function diagnoseSshFailure({ name, destination }: Host, result: CommandResult): Finding {
-  const reason = failureReason(result);
-  const { check, problem, fix } =
-    rules.find(({ pattern }) => pattern.test(result.stderr)) ??
-    (result.status === 127 ? notInstalledRule : fallbackRule);
-  const fillPlaceholders = (text: string): string =>
-    text.replaceAll('HOST', () => destination).replace('REASON', () => reason);
-  return { check, node: name, problem: fillPlaceholders(problem), fix: fillPlaceholders(fix) };
+/** Why ssh could not run a command, and what to do about it. Each text is one line. */
+export interface SshError {
+  /** The check of `dshctl doctor` that covers this error. */
+  readonly check: 'connection' | 'host-key' | 'login';
+  readonly problem: string;
+  readonly fix: string;
 }
 
 /**
- * A finding template. In `problem` and `fix`, HOST stands for the ssh destination, and REASON for
- * the last line of stderr.
+ * Explains a failure of ssh. Returns undefined unless `stderr` contains a known message.
+ *
+ * @param reason The line of `stderr` to quote.
  */
-interface Rule extends Omit<Finding, 'node'> {
+export function explainSshError(
+  destination: string,
+  stderr: string,
+  reason = stderr,
+): SshError | undefined {
+  const rule = rules.find(({ pattern }) => pattern.test(stderr));
+  const fill = (text: string): string =>
+    text.replaceAll('HOST', () => destination).replace('REASON', () => reason);
+  return rule && { check: rule.check, problem: fill(rule.problem), fix: fill(rule.fix) };
+}
+
+/** A template, in which HOST stands for the ssh destination, and REASON for the quoted line. */
+interface Rule extends SshError {
   /** Matches the stderr of ssh. */
   readonly pattern: RegExp;
 }
@@ -63,15 +68,3 @@ const rules: readonly Rule[] = [
     fix: 'check that the host is up, that sshd is running (systemctl status ssh), and that no firewall blocks it',
   },
 ];
-
-const notInstalledRule: Omit<Rule, 'pattern'> = {
-  check: 'runner',
-  problem: 'the login shell cannot find dshexec',
-  fix: 'run dshctl up HOST to install it; if it is installed, set DSH_EXEC to its path',
-};
-
-const fallbackRule: Omit<Rule, 'pattern'> = {
-  check: 'login',
-  problem: 'ssh HOST failed: REASON',
-  fix: 'run ssh HOST true; if it fails, prints a lot or is slow, check the startup files of your login shell on the host',
-};

@@ -1,0 +1,24 @@
+/** Turns the failure of a remote command into a finding. */
+import { explainSshError } from '../../core/text/ssh-errors.ts';
+import { type Host, failureReason, type CommandResult } from '../remote-command.ts';
+import type { Finding } from './checks.ts';
+
+/** Returns the problem and its fix for a remote command that did not produce its expected output. */
+export function diagnoseSshFailure(
+  { name: node, destination }: Host,
+  result: CommandResult,
+): Finding {
+  const reason = failureReason(result);
+  const sshError = explainSshError(destination, result.stderr, reason);
+  if (sshError) return { ...sshError, node };
+  if (result.status === 127) {
+    const fix = `run dshctl up ${destination} to install it; if it is installed, set DSH_EXEC to its path`;
+    return { check: 'runner', node, problem: 'the login shell cannot find dshexec', fix };
+  }
+  return {
+    check: 'login',
+    node,
+    problem: `ssh ${destination} failed: ${reason}`,
+    fix: `run ssh ${destination} true; if it fails, prints a lot or is slow, check the startup files of your login shell on the host`,
+  };
+}

@@ -1,0 +1,57 @@
+/** Locates the files of the running dsh installation. */
+import { existsSync, readFileSync, realpathSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { PRIVATE_DIRECTORY_FUNCTION } from '../core/text/private-directory-shell.ts';
+import { quoteForShell } from '../core/text/shell-command.ts';
+
+/** Returns the top directory of the running installation, which is the parent of `dist`. */
+export function installationRoot(): string {
+  return dirname(realpathSync(dirname(process.argv[1]!)));
+}
+
+/** Returns the PREFIX that packaging/install used, or '' for a build tree or the npm package. */
+export function installationPrefix(): string {
+  return /^(.*)\/lib\/dsh-[0-9a-f]+$/.exec(installationRoot())?.[1] ?? '';
+}
+
+/**
+ * Returns the digest that identifies this build. Builds with identical files have the same digest.
+ */
+export function installationDigest(): string {
+  return readFileSync(`${installationRoot()}/dist/digest`, 'latin1').trim();
+}
+
+/**
+ * Checks that this installation has programs for a host, given the output of `uname -s` and
+ * `uname -m` on that host.
+ *
+ * @throws A one-line error that names the fix.
+ */
+export function checkPlatform(system: string, architecture: string): void {
+  if (system !== 'Linux')
+    throw new Error(`the host runs ${system}, but dsh needs Linux; use plain ssh, or a Linux VM`);
+  if (/^\w+$/.test(architecture) && existsSync(`${installationRoot()}/dist/${architecture}/dsh`))
+    return;
+  const build = 'build dsh on that host with make && make install';
+  const fix = ['x86_64', 'aarch64'].includes(architecture)
+    ? `install dsh locally from the release archive, which has them, or ${build}`
+    : build;
+  throw new Error(
+    `this installation has no programs for the host's architecture, ${architecture}; ${fix}`,
+  );
+}
+
+/**
+ * Returns a shell script for a host that may lack dsh: the assignments of `variables`, the function
+ * `find_private_directory`, and the named files of `packaging/host`.
+ */
+export function buildHostScript(
+  names: readonly string[],
+  variables: Readonly<Record<string, string | number>>,
+): string {
+  return [
+    ...Object.entries(variables).map(([name, value]) => `${name}=${quoteForShell(String(value))}`),
+    PRIVATE_DIRECTORY_FUNCTION,
+    ...names.map((name) => readFileSync(`${installationRoot()}/packaging/host/${name}.sh`, 'utf8')),
+  ].join('\n');
+}
