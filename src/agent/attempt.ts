@@ -2,7 +2,7 @@
 import type { Frame } from '../core/wire/frame.ts';
 import { type CommandState, listBuildNodes, notify } from './command-state.ts';
 import { describeFence } from './filesystem/fence.ts';
-import type { ChosenNode, Placement, RunnerPlacement } from './placement/request-node.ts';
+import type { ChosenNode, Placement, RunnerPlacement } from './placement/placement.ts';
 import { prepareRetry } from './retry.ts';
 import { type AttemptResult, type FailedAttempt, runOnNode } from './run-on-node.ts';
 

@@ -13,9 +13,8 @@ import type { FinalFrame, Frame } from '../core/wire/frame.ts';
 import { createLostFrame, runAttempt } from './attempt.ts';
 import { type CommandState, createCommandState, notify, type Services } from './command-state.ts';
 import { isInRunOrDevShm } from './filesystem/shared-filesystems.ts';
-import { formatOutcome } from './placement/daemon-connection.ts';
+import { formatOutcome, noReservation } from './placement/daemon-connection.ts';
 import { createPendingNotifier } from './placement/pending-notice.ts';
-import { noReservation } from './placement/request-node.ts';
 import { isTerminationSignal } from './remote-job.ts';
 import type { JobRequest } from './request.ts';
 

@@ -7,6 +7,7 @@ import { formatGpuLock, gpuEnvironment } from '../core/gpus.ts';
 import { quoteForShell } from '../core/text/shell-command.ts';
 import { appendLaunchParameters } from '../core/wire/launch-parameters.ts';
 import type { FinalFrame, Frame } from '../core/wire/frame.ts';
+import { readLink } from '../system/read-files.ts';
 import type { Channel } from './transport/channel.ts';
 import type { ChannelPool } from './transport/channel-pool.ts';
 import { DEFAULT_LEASE_MS, SHORT_LEASE_MS } from './transport/leases.ts';
@@ -14,7 +15,7 @@ import { checkClockSkew } from './filesystem/clock-skew.ts';
 import { createOutageReporter } from './outage-reporter.ts';
 import type { CommandHistory } from './placement/command-history.ts';
 import { formatOutcome } from './placement/daemon-connection.ts';
-import type { RunnerPlacement } from './placement/request-node.ts';
+import type { RunnerPlacement } from './placement/placement.ts';
 import type { UnusableNodes } from './placement/unusable-nodes.ts';
 import type { WarmNodes } from './placement/warm-nodes.ts';
 import type { CommandFiles, Relay, RunHandlers } from './relay.ts';
@@ -27,6 +28,7 @@ import type { FileForwarding } from './filesystem/file-forwarding.ts';
 import {
   describeFence,
   fenceIfKilled,
+  getWatchablePid,
   CANCELED_TIMEOUT_MS,
   UNLIMITED_TIMEOUT_MS,
 } from './filesystem/fence.ts';
@@ -124,9 +126,12 @@ export async function runOnNode(
     },
   };
   const channel = await services.channels
-    .open(target, request.only.length === 1)
+    .open(target, request.only.length === 1, () => reportInstall(invocation, placement.node))
     .catch(returnError);
-  if (channel instanceof Error) return toUnreachableAttempt(channel);
+  if (channel instanceof Error) {
+    const hint = placement.similarNode ? ` (did you mean ${placement.similarNode}?)` : '';
+    return { kind: 'unreachable', reason: `${channel.message}${hint}` };
+  }
   if (placement.isLocal) {
     const launchParameters = planInputFile(request, () => true);
     return relayCommand(invocation, placement, channel, { launchParameters });
@@ -153,6 +158,13 @@ export async function runOnNode(
     if (result.kind !== 'files-unavailable' || !mayRepeat) return result;
     staleSharing = sharing;
   }
+}
+
+/** Explains the delay to a person. A script's stderr stays as it would be without dsh. */
+function reportInstall({ request, reply }: Invocation, node: string): void {
+  const stderrPath = readLink(`/proc/${getWatchablePid(request)}/fd/2`) ?? '';
+  if (request.verbosity > 0 || /^\/dev\/(?:pts\/|tty)/.test(stderrPath))
+    reply({ type: 'notice', message: `${node}: installing dsh on first use` });
 }
 
 /** Waits for a command's files under a short lease, because the command can still run elsewhere. */
@@ -212,7 +224,7 @@ async function relayCommand(
     reservation.release(formatOutcome(frame));
   }
 
-  history?.startRemoteRun(node, placement.rttMs ?? 0);
+  history?.startRemoteRun(node, channel.getRttMs());
   const result = await relay.run(createAttempt(request, placement, channel, files), {
     ...createOutageReporter(invocation, placement),
     observe: (frame) => history?.observe(frame),

@@ -13,7 +13,8 @@ import { readdir } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { basename, dirname } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { dshexecCommand, splitArguments } from '../core/text/shell-command.ts';
+import { splitArguments } from '../core/text/shell-command.ts';
+import { dshexecCommand } from '../system/remote-shell.ts';
 import { exitStatuses } from '../core/outcome.ts';
 
 /**
@@ -86,7 +87,7 @@ function formatRemoteCommand(args: readonly string[]): string {
   const quoted = args.map(
     (arg) => arg.replace(/[^\w/.,:@%+=\-\n\u0080-\uffff]/g, '\\$&').replace(/\n/g, "'\n'") || "''",
   );
-  return `${dshexecCommand(process.env['DSH_EXEC'])} ${quoted.join(' ')}`;
+  return `${dshexecCommand(process.env)} ${quoted.join(' ')}`;
 }
 
 /** Waits for the remote shell, forwarding signals to it, and returns its exit status. */

@@ -9,10 +9,12 @@ import { constants } from 'node:os';
 import type { Result as ExecaResult } from 'execa';
 import pMap from 'p-map';
 import { formatDuration, formatSize } from '../core/text/quantity.ts';
-import { remoteProgramCommand, quoteForShell } from '../core/text/shell-command.ts';
+import { remoteProgramCommand } from '../core/text/remote-programs.ts';
+import { quoteForShell } from '../core/text/shell-command.ts';
 import { cleanText } from '../core/text/clean-text.ts';
 import { remoteArgv } from '../system/remote-shell.ts';
 import { findNativeProgram } from '../system/native-programs.ts';
+import { extendTimeoutMs, listLoginMethods, readSshConfig } from '../system/ssh-config.ts';
 import { readUser } from '../system/user.ts';
 import type { RemoteShell } from './remote-shell.ts';
 import { startSpinner } from './progress.ts';
@@ -42,9 +44,22 @@ export async function runOnHost(
   script: string,
   input: string | Uint8Array = '',
 ): Promise<CommandResult> {
-  const [program, ...rest] = isLocal
-    ? ['sh', '-c', script]
-    : remoteArgv(argv, destination, `exec sh -c ${quoteForShell(script)}`);
+  if (isLocal) return runProgram(['sh', '-c', script], timeoutMs, input);
+  const [method] = listLoginMethods(await readSshConfig(argv, destination, process.env), true);
+  // The newline ends whatever the login scripts have printed.
+  const command = `exec sh -c ${quoteForShell(`echo; ${script}`)}`;
+  return runProgram(
+    remoteArgv(argv, destination, command, method),
+    extendTimeoutMs(timeoutMs, method),
+    input,
+  );
+}
+
+async function runProgram(
+  [program, ...rest]: readonly [string, ...string[]],
+  timeoutMs: number,
+  input: string | Uint8Array,
+): Promise<CommandResult> {
   const { execa } = await import('execa');
   const cancelSignal = AbortSignal.timeout(timeoutMs);
   const child = execa(program, rest, {

@@ -5,7 +5,6 @@
  */
 import { spawn } from 'node:child_process';
 import { connect } from 'node:net';
-import { dshexecCommand } from '../core/text/shell-command.ts';
 import {
   decodeTunnelLine,
   encodeTunnelLine,
@@ -14,7 +13,8 @@ import {
 } from '../core/wire/tunnel.ts';
 import { SYSTEM_SOCKET } from './control-client.ts';
 import { createLineSplitter } from './line-splitter.ts';
-import { remoteArgv } from './remote-shell.ts';
+import { dshexecCommand, remoteArgv } from './remote-shell.ts';
+import { listLoginMethods, readSshConfig } from './ssh-config.ts';
 
 interface TunnelOptions {
   /** The remote shell program and its options. */
@@ -97,18 +97,23 @@ while :; do
 done`;
 
 /** Starts a tunnel and resolves when it closes. The tunnel does not keep this process alive. */
-function runTunnel(
+async function runTunnel(
   tunnelSocketPath: string,
   destination: string,
   { shell, environment }: TunnelOptions,
 ): Promise<void> {
   // `own` selects the daemon of the user's single-user cluster.
   const daemonKind = tunnelSocketPath.startsWith(SYSTEM_SOCKET) ? 'system' : 'own';
-  const argv = remoteArgv(
-    shell,
-    destination,
-    `${dshexecCommand(environment['DSH_EXEC'])} --tunnel ${daemonKind}`,
-  );
+  const command = `${dshexecCommand(environment)} --tunnel ${daemonKind}`;
+  for (const method of listLoginMethods(await readSshConfig(shell, destination, environment)))
+    await runRelay(tunnelSocketPath, remoteArgv(shell, destination, command, method), environment);
+}
+
+function runRelay(
+  tunnelSocketPath: string,
+  argv: readonly string[],
+  environment: NodeJS.ProcessEnv,
+): Promise<void> {
   return new Promise((resolve) => {
     const done = (): void => resolve();
     const socket = connect(tunnelSocketPath, () => {

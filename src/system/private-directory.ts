@@ -19,12 +19,14 @@ export const HOME_STATE_DIRECTORY = '.local/state/dsh';
  * `verifyPrivateDirectory` before reading or writing in it.
  */
 export const privatePaths = {
-  /** A single-user cluster's secret key, socket and programs. */
+  /** The sockets and other runtime files of a single-user cluster. */
   temporary: () => `/tmp/dsh-${uid}`,
   /** The agent's socket, if XDG_RUNTIME_DIR is private. Otherwise it is in `temporary`. */
   runtime: () => `${env['XDG_RUNTIME_DIR']}/dsh`,
-  /** Detached jobs and the cache of file contents. */
+  /** Detached jobs, the cache of file contents, and the programs that dsh has installed. */
   persistent: () => `/var/tmp/dsh-${uid}`,
+  /** Those programs, if neither /var/tmp nor /tmp can hold them. Hosts may share the home directory. */
+  home: () => `${homedir()}/${HOME_STATE_DIRECTORY}/programs/${hostname()}`,
   /** The spool directory, where the Slurm-compatible commands keep their jobs. */
   slurm: () => env['DSH_SLURM_SPOOL'] || `${homedir()}/${HOME_STATE_DIRECTORY}/slurm/${hostname()}`,
   /**

@@ -7,10 +7,19 @@
  * of a core (Node 20, Linux 6.18, 2026).
  */
 import { closeSync, openSync, readdirSync, readFileSync, readlinkSync, readSync } from 'node:fs';
+import * as v from 'valibot';
 
 /** Returns a file's contents as UTF-8, or undefined on any error. */
 export function readText(path: string): string | undefined {
   return orUndefined(() => readFileSync(path, 'utf8'));
+}
+
+/** Returns the value in a JSON file, or undefined if the file is unreadable or invalid. */
+export function readJson<Schema extends v.GenericSchema>(
+  schema: Schema,
+  path: string,
+): v.InferOutput<Schema> | undefined {
+  return orUndefined(() => v.parse(schema, JSON.parse(readFileSync(path, 'utf8'))));
 }
 
 /** Returns the target of a symbolic link, or undefined on any error. */

@@ -3,6 +3,17 @@
  * program, or Slurm.
  */
 import { basename } from 'node:path';
+import { remoteProgramCommand } from '../core/text/remote-programs.ts';
+
+/** One way for ssh to log in to a host (`ssh-config.ts`). */
+export interface LoginMethod {
+  readonly connectTimeoutMs: number;
+  /** Whether to go through the user's ControlMaster instead of a new connection. */
+  readonly usesMaster: boolean;
+}
+
+/** The ConnectTimeout for a host that has neither its own nor a proxy. */
+export const DEFAULT_CONNECT_TIMEOUT_MS = 10_000;
 
 /**
  * Returns the argv that runs the shell command `command` on `destination`.
@@ -16,7 +27,11 @@ export function remoteArgv(
   shell: readonly string[],
   destination: string,
   command: string,
-  { outlastsOutages = false } = {},
+  {
+    outlastsOutages = false,
+    usesMaster = false,
+    connectTimeoutMs = DEFAULT_CONNECT_TIMEOUT_MS,
+  } = {},
 ): [string, ...string[]] {
   const slurmTarget = /^slurm:(\d+)@(.+)$/.exec(destination);
   if (slurmTarget) {
@@ -24,9 +39,25 @@ export function remoteArgv(
     return ['srun', `--jobid=${job}`, `--nodelist=${node}`, ...srunOptions, 'sh', '-c', command];
   }
   const [program = 'ssh', ...options] = shell;
-  if (basename(program) === 'ssh')
-    options.push(...unattendedSshOptions, `-oServerAliveInterval=${outlastsOutages ? 0 : 5}`);
+  if (isSsh(shell, destination)) {
+    options.push(
+      ...unattendedSshOptions,
+      `-oConnectTimeout=${connectTimeoutMs / 1000}`,
+      `-oServerAliveInterval=${outlastsOutages ? 0 : 5}`,
+      ...(usesMaster ? [] : ['-oControlPath=none']),
+    );
+  }
   return [program, ...options, destination, command];
+}
+
+/** Returns whether OpenSSH's options apply to the program that reaches `destination`. */
+export function isSsh([program = 'ssh']: readonly string[], destination: string): boolean {
+  return basename(program) === 'ssh' && !destination.startsWith('slurm:');
+}
+
+/** Returns the command line for the dshexec of a full installation, unless DSH_EXEC overrides it. */
+export function dshexecCommand(environment: NodeJS.ProcessEnv): string {
+  return environment['DSH_EXEC'] || remoteProgramCommand('dshexec');
 }
 
 /**
@@ -46,17 +77,15 @@ const srunOptions = [
 
 /**
  * Options that make ssh noninteractive, and make it exit soon after the host goes down. They also
- * override what ssh_config may set for interactive use: connection sharing, forwarded ports and a
+ * override what ssh_config may set for interactive use: becoming a master, forwarded ports and a
  * remote command. The user's own ssh options (`dsh -e`) take precedence over these, because they
  * come earlier on the command line and ssh uses the first value that it finds.
  */
 const unattendedSshOptions = [
   '-T',
   '-oBatchMode=yes',
-  '-oConnectTimeout=10',
   '-oServerAliveCountMax=3',
   '-oControlMaster=no',
-  '-oControlPath=none',
   '-oClearAllForwardings=yes',
   '-oRemoteCommand=none',
 ] as const;

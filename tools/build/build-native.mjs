@@ -21,6 +21,8 @@ mkdirSync(target, { recursive: true });
 for (const name of ['dsh', 'dsh-files', 'dsh-node', 'dsh-transport', 'dshexec-serve', 'sh']) {
   // Copy and then rename, because a running executable cannot be overwritten.
   copyFileSync(`build/native/${name}`, `${target}/${name}.new`);
+  // These programs are sent to other hosts, so only those in build/native keep their debug information.
+  await execa({ reject: false })`${process.env.STRIP || 'strip'} -g ${target}/${name}.new`;
   renameSync(`${target}/${name}.new`, `${target}/${name}`);
 }
 

@@ -285,8 +285,15 @@ const char *detach(const struct options *options, char *const argv[], struct out
 
 const struct options *build_remote_detach_options(const struct options *original, char *argv[])
 {
-	/* On the remote node, the shell's parent is the runner, and dsh is installed next to it. */
-	static const char script[] = "dsh=$(readlink /proc/$PPID/exe); exec \"${dsh%/*}/dsh\" \"$@\"";
+	/*
+	 * On the remote node, the shell's parent is the runner. dsh is next to it, unless that runner was installed
+	 * on first use. `dshctl up` may since have added the other programs.
+	 */
+	static const char script[] =
+		"runner=$(readlink /proc/$PPID/exe); "
+		"for dsh in \"${runner%/*}/dsh\" \"${runner%/lib/*}/bin/dsh\" /usr/local/lib/dsh/../../bin/dsh; do "
+		"[ ! -x \"$dsh\" ] || exec \"$dsh\" \"$@\"; done; "
+		"echo 'dsh: --detach=NODE needs a node of the cluster; run dshctl up NODE' >&2; exit 125";
 	static struct options options;
 	options = (struct options){
 		.command = build_shell_command(script, argv + 1),

@@ -67,6 +67,15 @@ export interface Reservation {
   reportUnreachable(): void;
 }
 
+/** The reservation of a command that the daemon has not placed. */
+export const noReservation: Reservation = {
+  reportStarted() {},
+  markExited() {},
+  reportConnection() {},
+  release() {},
+  reportUnreachable() {},
+};
+
 /** What a restarted daemon must know about a job, apart from its process ID and run time. */
 type JobDetails = Omit<RunningJob, 'runMs' | 'pid'>;
 

@@ -1,12 +1,7 @@
-/**
- * Requests a node for a command from dshd, and falls back to the local node if no daemon is
- * running.
- */
+/** Requests a node for a command from dshd. `without-daemon.ts` covers what dshd cannot place. */
 import { availableParallelism, hostname, loadavg } from 'node:os';
-import { DEFAULT_POOL } from '../../core/cluster/cluster.ts';
-import type { GrantedGpu } from '../../core/gpus.ts';
 import { toAllocation } from '../../core/load/reservation-table.ts';
-import { formatResourceLock, needsLock } from '../../core/load/resource-locks.ts';
+import { formatResourceLock } from '../../core/load/resource-locks.ts';
 import { needsWarmUp } from '../../core/placement/short-commands.ts';
 import type { CommandProfile } from '../../core/wire/command-profile.ts';
 import { LABEL_COMMAND_MAX } from '../../core/wire/constraints.ts';
@@ -18,54 +13,15 @@ import { readUser } from '../../system/user.ts';
 import {
   createDaemonConnection,
   type DaemonConnection,
-  type Reservation,
+  noReservation,
 } from './daemon-connection.ts';
 import type { NodeLoad } from '../recipes/build-throttle.ts';
 import type { JobRequest } from '../request.ts';
 import { createTunnelMaintainer } from '../transport/tunnels.ts';
 import type { PendingNotifier } from './pending-notice.ts';
+import type { Placement } from './placement.ts';
 import type { WarmNodes } from './warm-nodes.ts';
-
-/** The result of a placement request. */
-export type Placement =
-  | RunnerPlacement
-  | ClientPlacement
-  | { readonly kind: 'refused'; readonly reason: string };
-
-/** What every successful placement has. */
-export interface ChosenNode {
-  readonly node: string;
-  readonly reservation: Reservation;
-  /** The resource lock that the command must hold, as `formatResourceLock` returns it. */
-  readonly resourceLock?: string | undefined;
-  /** The lines that `dsh -v` or `-vv` prints to explain why this node was chosen. */
-  readonly explanation?: readonly string[];
-  /** A notice to show once per terminal session. */
-  readonly notice?: string;
-  /** The distant nodes that the command's build could use after a warm-up. */
-  readonly nodesToWarm?: readonly string[] | undefined;
-}
-
-/** A placement in which a runner starts the command. */
-export interface RunnerPlacement extends ChosenNode {
-  readonly kind: 'runner';
-  /** The node's name or address, as the remote shell expects it. */
-  readonly destination: string;
-  /** The round-trip time to a remote node, as the daemon has measured it. */
-  readonly rttMs?: number | undefined;
-  readonly nice?: number | undefined;
-  readonly gpus?: readonly GrantedGpu[] | undefined;
-  /**
-   * Whether this is the local node. A local GPU job also needs a runner, because only a runner can
-   * lock GPUs, and so does a retry. That runner is started without ssh.
-   */
-  readonly isLocal: boolean;
-}
-
-/** A placement on the local node, in which the client runs the command itself. */
-interface ClientPlacement extends ChosenNode {
-  readonly kind: 'client';
-}
+import { placeOnNamedHost, placeWithoutDaemon } from './without-daemon.ts';
 
 /** The agent's interface to the daemon's placement service. */
 export interface Placer {
@@ -96,15 +52,6 @@ export interface Placer {
   /** Closes the connections to daemons. A later request opens a new one. */
   close(): void;
 }
-
-/** The reservation of a command that the daemon has not placed. */
-export const noReservation: Reservation = {
-  reportStarted() {},
-  markExited() {},
-  reportConnection() {},
-  release() {},
-  reportUnreachable() {},
-};
 
 /**
  * Creates a placer, which connects to daemons on demand.
@@ -156,9 +103,9 @@ export function createPlacer(environment: NodeJS.ProcessEnv, warmNodes: WarmNode
       if (!response.link && pendingNotifier && pendingNotifier.waitedMs() > 0) {
         response = await daemon.requestAfterRestart(sendPlaceRequest, pendingNotifier.isCanceled);
       }
-      if (!response.link) return placeWithoutDaemon(request, response.reason);
+      if (!response.link) return placeWithoutDaemon(request, excluded, response.reason);
       const { link, reply } = response;
-      if (reply.op === 'refused') return { kind: 'refused', reason: reply.reason };
+      if (reply.op === 'refused') return handleRefusal(request, excluded, link, reply.reason);
       const { job, node, destination, gpus, isLocal, rttMs, nice, lock } = reply;
       const details = { node, ...allocation, ...(lock && { lockId: lock.id }), label };
       const chosen = {
@@ -211,19 +158,14 @@ function createLabel({ command, environment, clientPid, detached }: JobRequest):
 
 let userName: string | undefined;
 
-/**
- * Places a command when no daemon is running. Only the local node is known then, so the command
- * runs locally. It is refused instead if the user required a cluster, a queue or specific nodes.
- */
-function placeWithoutDaemon(request: JobRequest, reason: string): Placement {
-  const { requireCluster, wait, only } = request;
-  if (requireCluster || wait) return { kind: 'refused', reason };
-  if (only.length > 0) return { kind: 'refused', reason: `${reason}, so no node can be chosen` };
-  const notice = `${reason}; running locally (run dshctl doctor to find out why)`;
-  // Without a capacity, the lock always succeeds. It only informs the daemons on this node.
-  const grant = { id: 0, pool: DEFAULT_POOL, totalCpus: 0, totalBytes: 0 };
-  const resourceLock = needsLock(request) ? formatResourceLock(grant, request) : undefined;
-  return { kind: 'client', node: hostname(), reservation: noReservation, resourceLock, notice };
+async function handleRefusal(
+  request: JobRequest,
+  excluded: ReadonlySet<string>,
+  link: DaemonLink,
+  reason: string,
+): Promise<Placement> {
+  const nodes = request.only.length > 0 && (await link.nodes().catch(() => undefined));
+  return nodes ? placeOnNamedHost(request, excluded, nodes, reason) : { kind: 'refused', reason };
 }
 
 function selectBuildNodes(

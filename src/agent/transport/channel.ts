@@ -7,6 +7,7 @@ import {
   PROTOCOL_VERSION,
 } from '../../core/wire/frame.ts';
 import { appendLaunchParameters } from '../../core/wire/launch-parameters.ts';
+import { isSsh } from '../../system/remote-shell.ts';
 import { type Connection, monitorConnection } from './connection.ts';
 import { createFrameLink } from './frame-link.ts';
 import type { LeaseHolder } from './leases.ts';
@@ -61,7 +62,7 @@ export async function openChannel(
   idleLeaseMs: number,
 ): Promise<Channel> {
   const timeoutMs = context.timeoutMs + LOGIN_ROUND_TRIPS * Math.floor(target.rttMs ?? 0);
-  const { channel, version } = createChannel(
+  const { channel, version, measureLink } = createChannel(
     await startTransport(target, { ...context, timeoutMs }),
     idleLeaseMs,
   );
@@ -72,7 +73,11 @@ export async function openChannel(
   );
   const result = await Promise.race([version, channel.closed]);
   clearTimeout(timer);
-  if (result === PROTOCOL_VERSION) return channel;
+  if (result === PROTOCOL_VERSION) {
+    if (target.rttMs === undefined && isSsh(target.remoteShell, target.destination))
+      await measureLink(target);
+    return channel;
+  }
   if (typeof result === 'number') {
     channel.close(
       `its dshexec uses protocol version ${result}, but the local dsh uses ${PROTOCOL_VERSION}; ` +
@@ -82,11 +87,16 @@ export async function openChannel(
   throw new Error(await channel.closed);
 }
 
-/** Wraps a transport in a channel. `version` resolves when the runner's HELLO arrives. */
-function createChannel(
-  transport: Transport,
-  idleLeaseMs: number,
-): { channel: Channel; version: Promise<number> } {
+interface NewChannel {
+  readonly channel: Channel;
+  /** Resolves when the runner's HELLO arrives. */
+  readonly version: Promise<number>;
+  /** Adapts the channel to a link that no daemon has measured. */
+  measureLink(target: SshTarget): Promise<void>;
+}
+
+/** Wraps a transport in a channel. */
+function createChannel(transport: Transport, idleLeaseMs: number): NewChannel {
   /** The jobs by their number on this channel. Number 0 marks frames about the channel itself. */
   const jobs = new Map<number, ActiveJob>();
   let lastJobNumber = 0;
@@ -128,8 +138,8 @@ function createChannel(
     closed,
     getStreamArgv: transport.getStreamArgv,
     updateTarget(target) {
-      rttMs = target.rttMs ?? 0;
-      transport.updateTarget(target);
+      rttMs = target.rttMs ?? rttMs;
+      transport.updateTarget({ ...target, rttMs });
     },
     getRttMs: () => rttMs,
     jobCount: () => jobs.size,
@@ -147,7 +157,25 @@ function createChannel(
     },
     close,
   };
-  return { channel, version };
+  async function measureLink(target: SshTarget): Promise<void> {
+    channel.updateTarget({ ...target, rttMs: await measureRttMs(connection) });
+    void transport.startCompression();
+  }
+  return { channel, version, measureLink };
+}
+
+const RTT_SAMPLES = 3;
+const RTT_MS_MAX = 3000;
+
+/** Returns the shortest of a few round trips. The channel must have no other traffic. */
+async function measureRttMs(connection: Connection): Promise<number> {
+  let rttMs = RTT_MS_MAX;
+  for (let samples = 0; samples < RTT_SAMPLES; samples += 1) {
+    const sentMs = performance.now();
+    if (!(await connection.probe(RTT_MS_MAX))) break;
+    rttMs = Math.min(rttMs, performance.now() - sentMs);
+  }
+  return rttMs;
 }
 
 interface ActiveJob extends RemoteJob {

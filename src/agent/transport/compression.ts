@@ -5,8 +5,9 @@
  * transfers that it cannot shrink.
  */
 import { execFile } from 'node:child_process';
-import { basename, resolve } from 'node:path';
+import { resolve } from 'node:path';
 import { readText } from '../../system/read-files.ts';
+import { isSsh } from '../../system/remote-shell.ts';
 import { readUser } from '../../system/user.ts';
 import type { SshTarget } from './ssh.ts';
 
@@ -56,9 +57,8 @@ export function createCompressionPolicy(
   return {
     async apply(target) {
       const [program = 'ssh', ...options] = target.remoteShell;
-      const isSsh = basename(program) === 'ssh' && !target.destination.startsWith('slurm:');
       const isSuitable =
-        isSsh &&
+        isSsh(target.remoteShell, target.destination) &&
         (target.rttMs ?? 0) > SLOW_RTT_MS &&
         (await (isAllowed ??= allowsCompression(program, options, target).catch(() => false)));
       state = !isSuitable ? 'off' : isPauseDue() ? 'paused' : 'on';

@@ -47,7 +47,7 @@ const OUTAGE_SILENCE_MS = 4000;
  * @param idleLeaseMs How long an outage the transport survives without any other lease.
  */
 export function monitorConnection(
-  transport: Omit<Reconnector, 'updateTarget'> & Pick<Transport, 'stop'>,
+  transport: Omit<Reconnector, 'updateTarget' | 'startCompression'> & Pick<Transport, 'stop'>,
   send: (frame: Frame) => void,
   idleLeaseMs: number,
 ): Connection & ConnectionControl {

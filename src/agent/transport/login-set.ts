@@ -1,7 +1,14 @@
 /** Manages the logins of one transport: the one that carries it, and those that are trying to. */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { listLoginMethods, readSshConfig } from '../../system/ssh-config.ts';
 import type { CompressionPolicy } from './compression.ts';
-import { type Login, type LoginAction, type LoginExit, startLogin } from './login.ts';
+import {
+  type Login,
+  type LoginAction,
+  type LoginExit,
+  type LoginOptions,
+  startLogin,
+} from './login.ts';
 import { createReconnectSchedule } from './reconnect-schedule.ts';
 import type { SshTarget } from './ssh.ts';
 
@@ -17,6 +24,8 @@ export interface Reconnector {
   resume(): Promise<LoginExit | undefined>;
   /** Replaces ssh if its compression no longer suits the traffic. Call it regularly while commands run. */
   reviewCompression(): void;
+  /** Replaces ssh if it should compress, now that the target's round-trip time is known. */
+  startCompression(): Promise<void>;
   /** Records that the outage is over, so that the next one starts without backoff. */
   resetBackoff(): void;
   /** Makes later logins use this target's credentials, since those of an earlier caller may be gone. */
@@ -34,6 +43,9 @@ export interface LoginSet extends Reconnector {
    */
   close(shouldStopRemoteEnd: boolean): Promise<boolean>;
 }
+
+type LoginResult = Promise<LoginExit | undefined>;
+type AttemptOptions = Omit<LoginOptions, 'timeoutMs'>;
 
 /** How long ssh may take to deliver the last packets. It normally exits within one round trip. */
 const CLOSE_GRACE_MS = 500;
@@ -59,9 +71,11 @@ export function createLoginSet(
   let isClosed = false;
   let isRemoteEndGone = false;
 
-  async function logIn(action: LoginAction, mayPrompt = false): Promise<LoginExit | undefined> {
+  const logIn = withEachMethod(() => target, logInOnce);
+
+  async function logInOnce(action: LoginAction, options: AttemptOptions): LoginResult {
     const configured = await compression.apply(target);
-    const starting = startLogin(configured, action, id, timeoutMs, mayPrompt);
+    const starting = startLogin(configured, action, id, { ...options, timeoutMs });
     const login = await starting.catch((error: Error) => error);
     if (login instanceof Error) return { kind: 'failed', reason: login.message };
     running.add(login);
@@ -98,7 +112,11 @@ export function createLoginSet(
     },
     resume: () => logIn('resume', true),
     reviewCompression() {
-      if (current && compression.review(current.pid)) void logIn('resume');
+      if (current?.usesMaster === false && compression.review(current.pid)) void logIn('resume');
+    },
+    async startCompression() {
+      if (!current?.usesMaster && target !== (await compression.apply(target)))
+        void logIn('resume');
     },
     resetBackoff() {
       rejectionCount = 0;
@@ -111,12 +129,36 @@ export function createLoginSet(
     async close(shouldStopRemoteEnd) {
       isClosed = true;
       if (current) await Promise.race([current.exited, waitForClose()]);
-      for (const login of running) login.kill('the transport has ended');
-      await Promise.all([...running].map((login) => login.exited));
+      await killAll([...running]);
       if (shouldStopRemoteEnd) await logIn('stop');
       return isRemoteEndGone;
     },
   };
+}
+
+/** Wraps `attempt` in a function that tries each way to log in, and reports the last failure. */
+function withEachMethod(
+  getTarget: () => SshTarget,
+  attempt: (action: LoginAction, options: AttemptOptions) => LoginResult,
+): LoginSet['logIn'] {
+  let needsMaster = false;
+  return async (action, mayPrompt = false) => {
+    const { remoteShell, destination, environment } = getTarget();
+    const config = await readSshConfig(remoteShell, destination, environment);
+    let failure: LoginExit | undefined;
+    // A master may hang after an outage, so later logins avoid it unless nothing else gets in.
+    for (const method of listLoginMethods(config, action === 'start' ? undefined : needsMaster)) {
+      failure = await attempt(action, { method, mayPrompt });
+      if (!failure || failure.kind === 'gone') break;
+      needsMaster ||= failure.kind === 'rejected';
+    }
+    return failure;
+  };
+}
+
+async function killAll(logins: readonly Login[]): Promise<void> {
+  for (const login of logins) login.kill('the transport has ended');
+  await Promise.all(logins.map((login) => login.exited));
 }
 
 function waitForClose(): Promise<void> {

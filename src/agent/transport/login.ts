@@ -1,7 +1,11 @@
 /** One ssh login that carries a transport, or tries to. */
 import { exitStatuses } from '../../core/outcome.ts';
 import { formatDuration } from '../../core/text/quantity.ts';
+import { runnerCommand } from '../../core/text/remote-programs.ts';
+import { installationDigest } from '../../system/installation.ts';
 import { findNativeProgram } from '../../system/native-programs.ts';
+import type { LoginMethod } from '../../system/remote-shell.ts';
+import { extendTimeoutMs } from '../../system/ssh-config.ts';
 import {
   lastLineOf,
   type SshTarget,
@@ -14,6 +18,8 @@ import {
 /** A running ssh, or other remote shell. */
 export interface Login {
   readonly pid: number;
+  /** Whether the connection is that of the user's ControlMaster, whose options dsh cannot change. */
+  readonly usesMaster: boolean;
   /** Resolves with true once the remote end has responded, or with false if ssh exits first. */
   readonly responded: Promise<boolean>;
   /** Resolves when ssh has exited. */
@@ -41,6 +47,15 @@ export interface LoginExit {
 /** What a login does with the remote end (`native/transport/main.c`). */
 export type LoginAction = 'start' | 'resume' | 'stop';
 
+/** How to make one login. */
+export interface LoginOptions {
+  readonly method: LoginMethod;
+  /** How long the remote end may take to respond, unless the host is known to be slow to connect. */
+  readonly timeoutMs: number;
+  /** Whether ssh may ask the user. Nobody expects that in the middle of a command. */
+  readonly mayPrompt?: boolean;
+}
+
 /** Separates the login shell's output from the first packet (`native/transport/packet.h`). */
 const PREAMBLE = '\0dsh-transport-1\n';
 /** How much output may precede the preamble. */
@@ -52,18 +67,16 @@ const endedSlurmJobPattern = /^srun: .*(?:expired|invalid job|already complet)/i
 /**
  * Logs in to the target, for the transport `id`. A failure shows in the result's promises.
  *
- * @param timeoutMs How long the remote end may take to respond.
- * @param mayPrompt Whether ssh may ask the user. Nobody expects that in the middle of a command.
  * @throws If the target is invalid, or no process can be started.
  */
 export async function startLogin(
   target: SshTarget,
   action: LoginAction,
   id: string,
-  timeoutMs: number,
-  mayPrompt = false,
+  { method, mayPrompt = false, ...options }: LoginOptions,
 ): Promise<Login> {
-  const argv = sshArgv(target, `transport ${action} ${id}`, exitWithoutDshexec(id));
+  const timeoutMs = extendTimeoutMs(options.timeoutMs, method);
+  const argv = sshArgv(target, buildCommand(target, action, id), method);
   // ssh gets a socket to the local end, which copies the output up to the preamble to `stdout`.
   const wrapper = action === 'stop' ? [] : [findNativeProgram('dsh-transport'), 'login', id];
   const environment = mayPrompt
@@ -107,7 +120,14 @@ export async function startLogin(
       }
     });
   });
-  return { pid: child.pid!, responded, exited, kill };
+  return { pid: child.pid!, usesMaster: method.usesMaster, responded, exited, kill };
+}
+
+function buildCommand({ environment }: SshTarget, action: LoginAction, id: string): string {
+  // Any version can reach a remote end that is already running.
+  const getDigest = (): string => (action === 'start' ? installationDigest() : '*');
+  const dshexec = environment['DSH_EXEC'] || runnerCommand(getDigest(), exitWithoutDshexec(id));
+  return `${dshexec} --transport ${action} ${id}`;
 }
 
 /**

@@ -16,7 +16,9 @@ import {
   privatePaths,
   verifyPrivateDirectory,
 } from '../../system/private-directory.ts';
-import { startLogin } from './login.ts';
+import { listLoginMethods, readSshConfig } from '../../system/ssh-config.ts';
+import { recordUsedHost } from '../../system/used-hosts.ts';
+import { type LoginExit, startLogin } from './login.ts';
 import type { SshTarget } from './ssh.ts';
 
 /** The records of the agents that use one socket path. */
@@ -68,7 +70,7 @@ export function createTransportRecords(socketPath: string, timeoutMs: number): T
         ...record,
         environment: { ...environment, ...record.environment },
       };
-      const exit = target && (await (await startLogin(target, 'stop', id, timeoutMs)).exited);
+      const exit = target && (await stopRemoteEnd(target, id, timeoutMs));
       // After a rejection, more attempts would only provoke the node.
       if (isOld || (exit && exit.kind !== 'failed')) await rm(`${directory}/${id}`);
     } finally {
@@ -77,7 +79,9 @@ export function createTransportRecords(socketPath: string, timeoutMs: number): T
   }
 
   return {
-    add(id, { destination, remoteShell, environment: { DSH_EXEC = '' } }) {
+    add(id, { destination, remoteShell, environment: { DSH_EXEC = '', DSH_SOCKET } }) {
+      // With either variable, the user manages the hosts by hand.
+      if (!DSH_EXEC && !DSH_SOCKET) void recordUsedHost({ destination, remoteShell });
       const record = { socketPath, destination, remoteShell, environment: { DSH_EXEC } };
       const creation = createRecord(id, record).catch(() => undefined);
       return (isRemoteEndGone) => {
@@ -95,6 +99,12 @@ export function createTransportRecords(socketPath: string, timeoutMs: number): T
       );
     },
   };
+}
+
+async function stopRemoteEnd(target: SshTarget, id: string, timeoutMs: number): Promise<LoginExit> {
+  const config = await readSshConfig(target.remoteShell, target.destination, target.environment);
+  const [method] = listLoginMethods(config, true);
+  return (await startLogin(target, 'stop', id, { method, timeoutMs })).exited;
 }
 
 async function createRecord(

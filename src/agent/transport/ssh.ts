@@ -1,8 +1,7 @@
 /** The command line of the remote shell that runs dshexec on a node, and helpers for child processes. */
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import type { Readable } from 'node:stream';
-import { dshexecCommand } from '../../core/text/shell-command.ts';
-import { remoteArgv } from '../../system/remote-shell.ts';
+import { type LoginMethod, remoteArgv } from '../../system/remote-shell.ts';
 
 /** How to reach a node with the remote shell. */
 export interface SshTarget {
@@ -19,24 +18,20 @@ export interface SshTarget {
 }
 
 /**
- * Returns the argv that starts dshexec on the target.
+ * Returns the argv that runs a long-lived shell command on the target.
  *
- * @param mode The option that selects what dshexec does, without its leading dashes, followed by
- *   any arguments.
- * @param ifMissing See `remoteProgramCommand`.
  * @throws If ssh would parse the destination as an option. Destinations may come from other nodes'
  *   daemons, so they are untrusted.
  */
 export function sshArgv(
-  { destination, remoteShell, environment }: SshTarget,
-  mode: string,
-  ifMissing?: string,
+  { destination, remoteShell }: SshTarget,
+  command: string,
+  method?: LoginMethod,
 ): [string, ...string[]] {
   if (!/^[^-]/.test(destination)) {
     throw new Error(`'${destination}': expected a host that does not begin with '-'`);
   }
-  const command = `${dshexecCommand(environment['DSH_EXEC'], ifMissing)} --${mode}`;
-  return remoteArgv(remoteShell, destination, command, { outlastsOutages: true });
+  return remoteArgv(remoteShell, destination, command, { ...method, outlastsOutages: true });
 }
 
 /**

@@ -63,7 +63,7 @@ export async function startTransport(
   if (shutdown.aborted) onShutdown();
   const failure = await logins.logIn('start', true);
   if (failure) {
-    stop(explainFirstFailure(failure.reason));
+    stop(failure.reason);
     throw new Error(await exited);
   }
   closeRecord = records.add(id, target);
@@ -80,12 +80,6 @@ export async function startTransport(
     },
     stop,
   };
-}
-
-function explainFirstFailure(reason: string): string {
-  return reason.startsWith('dshexec: expected --serve')
-    ? 'the node runs an older version of dsh; run dshctl up'
-    : reason;
 }
 
 interface LocalEnd {

@@ -5,7 +5,7 @@
  */
 
 /**
- * Defines the shell function `find_private_directory temporary|persistent [create]`.
+ * Defines the shell function `find_private_directory temporary|persistent|home [create]`.
  *
  * The function sets `$private` to the user's private directory. It returns 0 if that path is a
  * directory (not a symbolic link) that the user owns with mode 0700; 1 if it does not exist; and 2,
@@ -17,9 +17,9 @@
  */
 export const PRIVATE_DIRECTORY_FUNCTION = [
   'find_private_directory() { private_uid=$(id -u)',
-  'case $1 in temporary) private=/tmp/dsh-$private_uid ;; *) private=/var/tmp/dsh-$private_uid ;; esac',
-  '[ -z "${2-}" ] || [ -e $private ] || [ -h $private ] || (umask 077 && mkdir $private) || [ -e $private ] || return 1',
-  'case $(stat -c %u%A $private 2>/dev/null) in "") return 1 ;; "$private_uid"drwx--[-S]---) return 0 ;; esac',
+  'case $1 in temporary) private=/tmp/dsh-$private_uid ;; persistent) private=/var/tmp/dsh-$private_uid ;; *) private=$HOME/.local/state/dsh/programs/$(uname -n) ;; esac',
+  '[ -e "$private" ] || [ -h "$private" ] || { [ -n "${2-}" ] && (umask 077 && mkdir -p "$private"); } || return 1',
+  'case $(stat -c %u%A "$private" 2>/dev/null) in "") return 1 ;; "$private_uid"drwx--[-S]---) return 0 ;; esac',
   'echo "$private is not a directory of yours with mode 0700; remove it" >&2',
   'return 2',
   '}',

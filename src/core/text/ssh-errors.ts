@@ -58,7 +58,14 @@ const rules: readonly Rule[] = [
     pattern: /Permission denied \(|Too many authentication failures/,
     check: 'login',
     problem: 'ssh HOST needs a password: REASON',
-    fix: 'run ssh-copy-id HOST; if your key is already installed, load it (ssh-add) and run chmod 700 ~/.ssh on the host',
+    fix: 'run ssh-copy-id HOST; if your key is already installed, load it (ssh-add) and run chmod 700 ~/.ssh on the host; if the host accepts no keys, open a ControlMaster first',
+  },
+  {
+    // The messages of cmd.exe and PowerShell.
+    pattern: /operable program|CommandNotFoundException/,
+    check: 'login',
+    problem: 'HOST runs Windows',
+    fix: 'dsh needs Linux, so connect to an sshd inside WSL 2',
   },
   {
     pattern:

@@ -120,6 +120,9 @@ export const nodeStates = [
   'unreachable',
 ] as const;
 
+/** The states in which a node's daemon is down or unreachable. */
+export const downStates: ReadonlySet<NodeState> = new Set(['down', 'unknown', 'unreachable']);
+
 /** The schema of a node's cost under the current policy. */
 export const costSchema = v.pipe(
   v.nullable(v.number()),

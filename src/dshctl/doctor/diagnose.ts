@@ -6,7 +6,8 @@ import { randomBytes } from 'node:crypto';
 import { accessSync, constants, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { validate } from '../../core/schema.ts';
-import { dshexecCommand, quoteForShell } from '../../core/text/shell-command.ts';
+import { quoteForShell } from '../../core/text/shell-command.ts';
+import { dshexecCommand } from '../../system/remote-shell.ts';
 import { connectDaemon } from '../../system/control-client.ts';
 import { openTunnels } from '../../system/open-tunnels.ts';
 import { exitError, exitStatuses } from '../exit-status.ts';
@@ -94,7 +95,7 @@ async function probeNode(
   sentinelDirectory: string | undefined,
 ): Promise<ExaminedNode | Finding> {
   const request: ProbeRequest = {
-    dshexec: dshexecCommand(process.env['DSH_EXEC']),
+    dshexec: dshexecCommand(process.env),
     directory: sentinelDirectory,
     rootDirectoryId: process.env['DSH_NODE_SYSTEM'] ? undefined : readRootDirectoryId(),
   };

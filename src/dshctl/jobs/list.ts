@@ -8,7 +8,7 @@
  */
 import { constants } from 'node:os';
 import * as v from 'valibot';
-import type { NodeStatus } from '../../core/wire/control.ts';
+import { downStates, type NodeStatus } from '../../core/wire/control.ts';
 import { type JobReport, jobReportSchema } from '../../core/wire/control-report.ts';
 import type { DaemonLink } from '../../system/control-client.ts';
 import { readUser } from '../../system/user.ts';
@@ -103,9 +103,6 @@ function formatOutcome(state: Exclude<JobState, { kind: 'running' }>): string {
   return names.find(([, number]) => number === state.signal)?.[0] ?? `signal ${state.signal}`;
 }
 
-/** The states in which a node's daemon is down or unreachable. */
-const downStates: ReadonlySet<NodeStatus['state']> = new Set(['down', 'unknown', 'unreachable']);
-
 /**
  * Returns the jobs of all nodes, sorted by the node from which they were submitted. Each node that
  * does not respond is reported on stderr.
@@ -142,7 +139,9 @@ async function queryNodeJobs(
 ): Promise<readonly JobReport[] | string> {
   const host = { name, destination, isLocal: false };
   const result = await runOnHost(host, shell, dshctlCommand(['jobs', '--json', ...filterArgs]));
-  return (result.status === 0 && parseJobList(result.stdout)) || failureReason(result);
+  // Login scripts may have printed other lines.
+  const line = result.stdout.split('\n').findLast((each) => each.startsWith('{')) ?? '';
+  return (result.status === 0 && parseJobList(line)) || failureReason(result);
 }
 
 /**

@@ -2,7 +2,8 @@
 import { readFileSync } from 'node:fs';
 import { validate } from '../../core/schema.ts';
 import { PRIVATE_DIRECTORY_FUNCTION } from '../../core/text/private-directory-shell.ts';
-import { dshexecCommand, quoteForShell } from '../../core/text/shell-command.ts';
+import { quoteForShell } from '../../core/text/shell-command.ts';
+import { dshexecCommand } from '../../system/remote-shell.ts';
 import type { RemoteShell } from '../remote-shell.ts';
 import { expectSuccess, type Host, parseRemoteJson, runOnHost } from '../remote-command.ts';
 import { installationRoot } from '../../system/installation.ts';
@@ -48,7 +49,7 @@ export async function sendInspectOrStop(
 ): Promise<SetupResponse> {
   const dshexec = host.isLocal
     ? quoteForShell(`${installationRoot()}/bin/dshexec`)
-    : dshexecCommand(process.env['DSH_EXEC']);
+    : dshexecCommand(process.env);
   const result = await runOnHost(
     host,
     shell,

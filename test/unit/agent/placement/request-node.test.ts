@@ -90,7 +90,6 @@ describe('without a daemon', () => {
 
   test.each([
     ['--fallback=fail', { requireCluster: true }],
-    ['-H', { only: ['h2'] }],
     ['-x with the local hostname', { exclude: [hostname()] }],
   ])('%s fails', async (_option, constraints) => {
     harness = await startHarness(programs, ['h2']);

@@ -11,18 +11,17 @@ import {
 } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import { type SshTarget, sshArgv } from '../../../../src/agent/transport/ssh.ts';
+import { remoteProgramCommand } from '../../../../src/core/text/remote-programs.ts';
 import { createTemporaryDirectory } from '../../../fixtures/temporary-directory.ts';
 
-function target(remoteShell: readonly string[], environment = {}): SshTarget {
-  return { destination: 'user@h2', remoteShell, environment };
+function target(remoteShell: readonly string[]): SshTarget {
+  return { destination: 'user@h2', remoteShell, environment: {} };
 }
 
 test('the batch mode options of ssh follow the options that the user gave', () => {
   const argv = sshArgv(target(['/usr/bin/ssh', '-p', '2222']), 'serve');
   expect(argv.slice(0, 5)).toEqual(['/usr/bin/ssh', '-p', '2222', '-T', '-oBatchMode=yes']);
-  const command = argv.at(-1)!;
-  expect(argv.at(-2)).toBe('user@h2');
-  expect(command).toMatch(/^sh -c '.*\.local\/bin.*dshexec "\$@"' sh --serve$/);
+  expect(argv.slice(-2)).toEqual(['user@h2', 'serve']);
 });
 
 test('programs in /tmp are not run through a symbolic link', { tags: ['root'] }, () => {
@@ -32,7 +31,7 @@ test('programs in /tmp are not run through a symbolic link', { tags: ['root'] },
   const privateDirectory = `/tmp/dsh-${uid}`;
   const directory = createTemporaryDirectory();
   const run = (): string => {
-    const command = sshArgv(target([]), 'serve').at(-1)!;
+    const command = remoteProgramCommand('dshexec');
     return spawnSync('sh', ['-c', command], { uid, encoding: 'utf8', env: { PATH: '/bin' } })
       .stdout;
   };
@@ -53,18 +52,18 @@ test('ssh is the default', () => {
 });
 
 test('another remote shell is invoked like rsh', () => {
-  const argv = sshArgv(target(['rsh', '-l', 'me'], { DSH_EXEC: '/opt/dshexec' }), 'serve');
-  expect(argv).toEqual(['rsh', '-l', 'me', 'user@h2', '/opt/dshexec --serve']);
+  const argv = sshArgv(target(['rsh', '-l', 'me']), 'serve');
+  expect(argv).toEqual(['rsh', '-l', 'me', 'user@h2', 'serve']);
 });
 
 test('a node of a Slurm job is reached with srun, regardless of the remote shell', () => {
   const slurmTarget = {
-    ...target(['ssh'], { DSH_EXEC: '/opt/dshexec' }),
+    ...target(['ssh']),
     destination: 'slurm:17@node4',
   };
   const argv = sshArgv(slurmTarget, 'serve');
   expect(argv.slice(0, 3)).toEqual(['srun', '--jobid=17', '--nodelist=node4']);
-  expect(argv.slice(-3)).toEqual(['sh', '-c', '/opt/dshexec --serve']);
+  expect(argv.slice(-3)).toEqual(['sh', '-c', 'serve']);
 });
 
 test.each(['-oProxyCommand=reboot', ''])('%j is rejected as a destination', (destination) => {

@@ -1,0 +1,65 @@
+# shellcheck shell=sh disable=SC2154
+# Installs the programs that a remote command needs, in PRIVATE/lib/dsh-runner-DIGEST. The directory appears atomically,
+# so installations may run concurrently or be interrupted. src/agent/transport/install-runner.ts prepends
+# choose-prefix.sh and these variables:
+#
+#   digest      the digest of the version to install
+#   files       PATH:BYTES for each file
+#   total_kib   their total size
+#
+# Standard input is the concatenation of the files, compressed with gzip. Minimal systems have no tar.
+
+main() {
+  umask 077
+  command -v gzip >/dev/null || fail 'the host has no gzip; install it'
+  choose_prefix $((2 * total_kib + 1024)) persistent temporary home || fail "$obstacles"
+  find_private_directory "$kind" create || exit 1
+  lib=$private/lib
+  name=dsh-runner-$digest
+  stage=$lib/dsh-runner-part-$$
+  trap 'rm -rf "$stage"' EXIT
+  trap 'exit 1' HUP INT PIPE TERM
+  remove_leftovers
+  unpack || exit 1
+  reason=$("$stage/$name/bin/dshexec" --version 2>&1) ||
+    fail "the programs do not run ($reason); build dsh on that host with make && make install"
+  mv "$stage/$name" "$lib" 2>/dev/null || is_complete || { rm -rf "${lib:?}/$name" && mv "$stage/$name" "$lib"; }
+}
+
+fail() {
+  printf '\n%s\n' "$1" >&2
+  exit 1
+}
+
+# Removes what killed installers have left, and old versions that no process has locked (native/common/installation.h).
+remove_leftovers() {
+  for old in "$lib"/dsh-runner-*; do
+    case ${old##*/} in
+      "$name") ;;
+      dsh-runner-part-*) [ "$old" != "$stage" ] && [ -d "/proc/${old##*-}" ] || rm -rf "$old" ;;
+      *) [ -z "$(find "$old" -prune -mtime +7)" ] || flock -n "$old/dist/digest" rm -rf "$old" ;;
+    esac 2>/dev/null
+  done
+}
+
+unpack() {
+  mkdir -p "$stage" && gzip -d >"$stage/all" || return 1
+  offset=1
+  for file in $files; do
+    path=$stage/$name/${file%:*}
+    mkdir -p "${path%/*}" || return 1
+    tail -c "+$offset" "$stage/all" 2>/dev/null | head -c "${file##*:}" >"$path" || return 1
+    chmod 700 "$path"
+    offset=$((offset + ${file##*:}))
+    set -- "$@" "$path"
+  done
+  # Otherwise, a power failure could leave truncated programs under the final name.
+  sync "$@"
+}
+
+# Tests whether a concurrent installer has won. If not, the directory is what a cleanup of old files has left.
+is_complete() {
+  for file in $files; do [ -s "$lib/$name/${file%:*}" ] || return 1; done
+}
+
+main

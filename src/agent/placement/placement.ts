@@ -1,0 +1,46 @@
+/** Describes where a command is to run. */
+import type { GrantedGpu } from '../../core/gpus.ts';
+import type { Reservation } from './daemon-connection.ts';
+
+/** The result of a placement request. */
+export type Placement =
+  | RunnerPlacement
+  | ClientPlacement
+  | { readonly kind: 'refused'; readonly reason: string };
+
+/** What every successful placement has. */
+export interface ChosenNode {
+  readonly node: string;
+  readonly reservation: Reservation;
+  /** The resource lock that the command must hold, as `formatResourceLock` returns it. */
+  readonly resourceLock?: string | undefined;
+  /** The lines that `dsh -v` or `-vv` prints to explain why this node was chosen. */
+  readonly explanation?: readonly string[];
+  /** A notice to show once per terminal session. */
+  readonly notice?: string;
+  /** The distant nodes that the command's build could use after a warm-up. */
+  readonly nodesToWarm?: readonly string[] | undefined;
+}
+
+/** A placement in which a runner starts the command. */
+export interface RunnerPlacement extends ChosenNode {
+  readonly kind: 'runner';
+  /** The node's name or address, as the remote shell expects it. */
+  readonly destination: string;
+  /** The round-trip time to a remote node, as the daemon has measured it. */
+  readonly rttMs?: number | undefined;
+  /** A node that the user may have meant, if the named host is not in the cluster. */
+  readonly similarNode?: string | undefined;
+  readonly nice?: number | undefined;
+  readonly gpus?: readonly GrantedGpu[] | undefined;
+  /**
+   * Whether this is the local node. A local GPU job also needs a runner, because only a runner can
+   * lock GPUs, and so does a retry. That runner is started without ssh.
+   */
+  readonly isLocal: boolean;
+}
+
+/** A placement on the local node, in which the client runs the command itself. */
+interface ClientPlacement extends ChosenNode {
+  readonly kind: 'client';
+}

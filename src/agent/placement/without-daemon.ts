@@ -1,0 +1,65 @@
+/** Places the commands that no daemon can place: on a host that the user has named, or locally. */
+import { hostname } from 'node:os';
+import { DEFAULT_POOL } from '../../core/cluster/cluster.ts';
+import { formatResourceLock, needsLock } from '../../core/load/resource-locks.ts';
+import { findNearest } from '../../core/text/nearest.ts';
+import { downStates, type NodeStatus } from '../../core/wire/control.ts';
+import type { JobRequest } from '../request.ts';
+import { noReservation } from './daemon-connection.ts';
+import type { ChosenNode, Placement } from './placement.ts';
+
+/**
+ * Places a command when the local daemon is not running. Without `-H`, the command runs locally,
+ * unless the user has required a cluster or a queue.
+ */
+export function placeWithoutDaemon(
+  request: JobRequest,
+  excluded: ReadonlySet<string>,
+  reason: string,
+): Placement {
+  if (request.only.length > 0) return placeOnNamedHost(request, excluded, [], reason);
+  if (request.requireCluster || request.wait) return { kind: 'refused', reason };
+  const notice = `${reason}; running locally (run dshctl doctor to find out why)`;
+  return { kind: 'client', ...choose(request, hostname()), notice };
+}
+
+/**
+ * Places a command on the first host of `-H` that has not been tried, if ssh may reach that host
+ * although the daemon cannot: it is not in the cluster, or its own daemon is down.
+ *
+ * @param reason Why the daemon has not placed the command.
+ */
+export function placeOnNamedHost(
+  request: JobRequest,
+  excluded: ReadonlySet<string>,
+  nodes: readonly NodeStatus[],
+  reason: string,
+): Placement {
+  const { only, wait, isWarmUp } = request;
+  const members = new Map(nodes.map((node) => [node.name, node]));
+  const outsiders = only.filter((name) => !members.has(name));
+  if (outsiders.length > 0 && (wait || outsiders.length < only.length)) {
+    const feature = wait ? 'to queue for it' : 'to compare it with nodes';
+    return { kind: 'refused', reason: `${reason} (${feature}, run dshctl up ${outsiders[0]})` };
+  }
+  const name = only.find(
+    (each) => !excluded.has(each) && downStates.has(members.get(each)?.state ?? 'unknown'),
+  );
+  if (name === undefined || wait || isWarmUp) return { kind: 'refused', reason };
+  const member = members.get(name);
+  if (!member && name === hostname()) return { kind: 'client', ...choose(request, name) };
+  return {
+    kind: 'runner',
+    ...choose(request, name),
+    destination: member?.destination ?? name,
+    isLocal: false,
+    similarNode: member ? undefined : findNearest(name, members.keys()),
+  };
+}
+
+function choose(request: JobRequest, node: string): ChosenNode {
+  // Without a capacity, the lock always succeeds. It only informs the daemons on that host.
+  const grant = { id: 0, pool: DEFAULT_POOL, totalCpus: 0, totalBytes: 0 };
+  const resourceLock = needsLock(request) ? formatResourceLock(grant, request) : undefined;
+  return { node, reservation: noReservation, resourceLock };
+}
