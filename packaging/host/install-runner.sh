@@ -12,7 +12,7 @@
 main() {
   umask 077
   command -v gzip >/dev/null || fail 'the host has no gzip; install it'
-  choose_prefix $((2 * total_kib + 1024)) persistent temporary home || fail "$obstacles"
+  choose_prefix $((2 * total_kib + 1024)) || fail "$obstacles"
   find_private_directory "$kind" create || exit 1
   lib=$private/lib
   name=dsh-runner-$digest

@@ -2,70 +2,83 @@
 # Prints the facts that `dshctl up` needs about a host that may have neither dsh nor Node.js. It changes nothing. Each
 # fact is a line `dsh-NAME VALUE`; the prefix distinguishes it from other output of the login shell.
 #
-# dshctl pipes this script to `sh -s`. It prepends the function `find_private_directory`, which sets
-# $private to the user's private directory and checks its owner and mode
-# (src/core/text/private-directory-shell.ts), and these variables:
+# src/dshctl/up/preflight.ts prepends choose-prefix.sh and these variables:
 #
+#   name, cluster_id  the node's name, and the ID of its cluster
+#   is_system         non-empty for a system-wide cluster
+#   is_local          non-empty if this host is the local node, where dshctl runs
 #   prefix            the installation prefix on this host, if known
-#   digest            the digest that identifies the version to install
 #   local_checksums   checksums of the cluster file, key and unit file on the local node
 #   given_nodejs      the value of $DSH_NODEJS on the local node
 #   local_nodejs      the path of Node.js on the local node
-#   is_local          non-empty if this host is the local node, where dshctl runs
 
 main() {
   arch=$(uname -m)
+  report system "$(uname -s)"
   report arch "$arch"
   report connection "${SSH_CONNECTION-}"
   report libc "$(getconf GNU_LIBC_VERSION 2>/dev/null)"
-  check_private_directory
-  target=$private
-  if [ "$(id -u)" -eq 0 ]; then
-    target=/usr/local
-    report_foreign_files
-  fi
-  report target "$target"
-  report_installation || report_runtimes
-  report_free_kib
+  [ "$(id -u)" -eq 0 ] || is_system=
+  if [ -n "$is_system" ]; then report_foreign_files; else check_private_directory; fi
+  report_membership /etc/dsh
+  report_membership "$HOME/.config/dsh"
+  report_installations
+  report_runtimes
+  report target "$(choose_target 40960)"
+  report target_with_nodejs "$(choose_target 204800)"
+  report identity "$(cat /proc/sys/kernel/random/boot_id) $(uname -n) $(stat -c %d:%i /tmp) $(id -u)"
 }
 
 report() { printf 'dsh-%s %s\n' "$1" "$2"; }
 
-# Sets $safe_private to the user's private directory if it is safe to run programs from it.
+# The daemon's socket is in the temporary directory, wherever the programs are.
 check_private_directory() {
-  safe_private=
   if find_private_directory temporary 2>/dev/null; then
-    safe_private=$private
+    report_membership "$private"
   elif [ $? -eq 2 ]; then
-    report unsafe "$private"
+    report obstacle "$private is not a directory that you own with mode 0700; remove it"
   fi
+}
+
+# Reports this node's membership record below the directory $1 (src/system/membership.ts).
+report_membership() {
+  record=$(grep -hsF "$cluster_id" "$1/nodes/$name" "$1/clusters/$cluster_id/nodes/$name")
+  [ -z "$record" ] || report membership "$record"
 }
 
 # Reports configuration files that `dshctl up` must not overwrite. A file is safe to replace if
 # `dshctl up` wrote it, or if the local node has an identical copy.
 report_foreign_files() {
-  set -- /etc/dsh/cluster /etc/dsh/key
+  set -- /etc/dsh/key
+  # Later edits to a cluster file that dshctl manages are merged.
+  [ -e /etc/dsh/up.json ] || set -- /etc/dsh/cluster "$@"
   [ ! -d /run/systemd/system ] || set -- "$@" /etc/systemd/system/dshd.service
   for file; do
     [ -e "$file" ] || continue
     case "$local_checksums $(cat /etc/dsh/up.sha256 2>/dev/null)" in
       *"$(sha256sum <"$file" | cut -d' ' -f1)"*) ;;
-      *) report foreign "$file" ;;
+      *) report obstacle "$file was not written by dshctl up; move it aside and run dshctl up again" ;;
     esac
   done
 }
 
-# Reports an existing installation of this version. An installation whose Node.js no longer runs is
-# ignored, so that `dshctl up` repairs it.
-report_installation() {
-  for candidate in "$prefix" /usr/local /usr "$HOME/.local" "$safe_private"; do
-    [ -n "$candidate" ] || continue
-    [ "$(cat "$candidate/lib/dsh/dist/digest" 2>/dev/null)" = "$digest" ] || continue
-    [ -n "$(node_version "$candidate/lib/dsh/dist/$arch/node")" ] || continue
-    report installed "$candidate"
-    return 0
+report_installations() {
+  previous=
+  for candidate in "$prefix" /usr/local /usr "$HOME/.local"; do report_installation "$candidate"; done
+  # The system-wide daemon does not run as root, so it cannot use root's private directories.
+  [ -z "$is_system" ] || { previous=/usr/local && return; }
+  for kind in persistent temporary home; do
+    find_private_directory $kind 2>/dev/null && report_installation "$private" && previous=$private
   done
-  return 1
+}
+
+# Reports `VERSION DIGEST PREFIX` for the prefix $1. An installation that is incomplete, or whose
+# Node.js no longer runs, is ignored, so that `dshctl up` repairs it.
+report_installation() {
+  [ -n "$1" ] && [ -s "$1/lib/dsh/dist/digest" ] || return 1
+  version=$(sed -n 's/^ *"version": "\(.*\)",$/\1/p' "$1/lib/dsh/package.json")
+  [ ! -x "$1/bin/dshd" ] || [ -z "$(node_version "$1/lib/dsh/dist/$arch/node")" ] ||
+    report installed "$version $(cat "$1/lib/dsh/dist/digest") $1"
 }
 
 # Reports the available Node.js binaries. A non-interactive login lacks the PATH that nvm or conda
@@ -78,9 +91,7 @@ report_runtimes() {
   # Try the local node's Node.js path on a remote host only if it is inside the home directory.
   # Elsewhere, another user may have put a malicious program at that path.
   case $local_nodejs in "$HOME"/*) ;; *) [ -n "$is_local" ] || local_nodejs= ;; esac
-  previous=
-  [ "$target" = "$private" ] && [ -z "$safe_private" ] || previous=$target/lib/dsh/dist/$arch/node
-  for node in "$previous" "$local_nodejs" "$(command -v node)" /usr/local/bin/node \
+  for node in "${previous:+$previous/lib/dsh/dist/$arch/node}" "$local_nodejs" "$(command -v node)" /usr/local/bin/node \
     "$HOME"/.nvm/versions/node/*/bin/node; do
     [ ! -e "$node" ] || report node "$(node_version "$node") $node"
   done
@@ -92,14 +103,15 @@ node_version() {
   NODE_OPTIONS='' "$1" --version </dev/null 2>/dev/null | grep -xm1 'v[0-9][^ ]*'
 }
 
-# Reports the free space at $target, or at its nearest existing ancestor.
-report_free_kib() {
-  until [ -d "${target:-/}" ]; do target=${target%/*}; done
-  df -Pk "${target:-/}" | {
-    read -r _
-    read -r _ _ _ free _
-    report free "$free"
-  }
+# Prints `KIND PREFIX` for a new installation of $1 KiB, or `none REASON`.
+choose_target() {
+  if [ -z "$is_system" ]; then
+    choose_prefix "$1" && echo "$kind $private" || echo "none $obstacles"
+  elif obstacle=$(check_directory /usr/local/lib "$1"); then
+    echo 'system /usr/local'
+  else
+    echo "none $obstacle; dsh needs $(($1 / 1024))MiB there"
+  fi
 }
 
 main

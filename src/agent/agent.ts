@@ -98,7 +98,8 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
         lastUsedMs = performance.now();
       const idleMs = performance.now() - lastUsedMs;
       const isUnused = clients.size === 0;
-      if (isUnused && lifetime.isOver(idleMs, channels.counts().channels > 0)) return undefined;
+      const isUseful = channels.counts().channels > 0 || placer.isWatching();
+      if (isUnused && lifetime.isOver(idleMs, isUseful)) return undefined;
       if (idleMs < LONG_IDLE_MS) return POLL_INTERVAL_MS;
       // This also stops the maintenance of tunnels, which could log in.
       placer.close();

@@ -1,10 +1,11 @@
 /** The state that a command keeps across all attempts to run it. */
 import type { FinalFrame, Frame } from '../core/wire/frame.ts';
+import { getWatchablePid } from './filesystem/fence.ts';
 import { createCommandHistory } from './placement/command-history.ts';
 import type { Reservation } from './placement/daemon-connection.ts';
 import type { Placer } from './placement/request-node.ts';
 import type { BuildThrottle, NodeLoad, RecipeSlot } from './recipes/build-throttle.ts';
-import { isOutputCaptured } from './recipes/local-processes.ts';
+import { findBuildPid, isOutputCaptured } from './recipes/local-processes.ts';
 import { createRecipeOutput } from './recipes/recipe-output.ts';
 import type { WarmUps } from './recipes/warm-up.ts';
 import { createRelay } from './relay.ts';
@@ -105,4 +106,12 @@ export function listBuildNodes(
 /** Shows a notice to the command's user. */
 export function notify({ reply }: Invocation, message: string): void {
   reply({ type: 'notice', message });
+}
+
+/** Shows a notice for each command, but only for the first of a build. */
+export function notifyOncePerBuild(invocation: Invocation, message: string): void {
+  const { request } = invocation;
+  if (request.isRecipe || request.isUnderMake || request.history?.isBuild)
+    invocation.notifyOnce(`${findBuildPid(getWatchablePid(request))} ${message}`, message);
+  else notify(invocation, message);
 }

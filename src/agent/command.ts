@@ -11,7 +11,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { CommandProfile } from '../core/wire/command-profile.ts';
 import type { FinalFrame, Frame } from '../core/wire/frame.ts';
 import { createLostFrame, runAttempt } from './attempt.ts';
-import { type CommandState, createCommandState, notify, type Services } from './command-state.ts';
+import {
+  type CommandState,
+  createCommandState,
+  notify,
+  notifyOncePerBuild,
+  type Services,
+} from './command-state.ts';
 import { isInRunOrDevShm } from './filesystem/shared-filesystems.ts';
 import { formatOutcome, noReservation } from './placement/daemon-connection.ts';
 import { createPendingNotifier } from './placement/pending-notice.ts';
@@ -163,7 +169,7 @@ async function placeAndRun(invocation: CommandState): Promise<void> {
     }
     excludedNodes.add(node);
     if (invocation.previousFailureNotice) notify(invocation, invocation.previousFailureNotice);
-    invocation.notifyOnce('dshd', placement.notice);
+    if (placement.notice) notifyOncePerBuild(invocation, placement.notice);
     invocation.notifyOnce('directories', unusableNodes.getNodesToSkip(request)?.message);
     const result = await runAttempt(invocation, placement);
     if (result === 'done') return;

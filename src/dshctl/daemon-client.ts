@@ -4,6 +4,7 @@ import type { NodeStatus } from '../core/wire/control.ts';
 import { connectDaemon, type DaemonLink, daemonSocketPaths } from '../system/control-client.ts';
 import { openTunnels } from '../system/open-tunnels.ts';
 import { verifyPrivateDirectory, privatePaths } from '../system/private-directory.ts';
+import { connectOrStartDaemon } from '../system/repairs.ts';
 import { exitError, exitStatuses } from './exit-status.ts';
 import { splitRemoteShellCommand } from './remote-shell.ts';
 
@@ -16,15 +17,14 @@ export async function withDaemon<Value>(
   use: (daemon: DaemonLink) => Promise<Value>,
 ): Promise<Value> {
   const paths = daemonSocketPaths(process.env);
-  const daemon = await connectDaemon(paths);
+  const daemon = await connectOrStartDaemon(process.env, paths);
   if (!daemon) {
     // `connectDaemon` ignores a socket in the user's private directory (/tmp/dsh-UID) if that
     // directory has the wrong owner or mode. In that case, the next line throws a more helpful
     // error.
     if (paths.length > 1) verifyPrivateDirectory(privatePaths.temporary());
     const locations = paths.join(' or ');
-    const fix =
-      'start it (systemctl start dshd, or dshd -b), or create a cluster: dshctl up HOST...';
+    const fix = 'run dshctl up [HOST...] to start or create a cluster';
     throw exitError(`dshd is not running at ${locations}; ${fix}`, exitStatuses.noDaemon);
   }
   try {
@@ -46,4 +46,12 @@ export async function findNode(daemon: DaemonLink, name: string | undefined): Pr
   if (found) return found;
   const names = nodes.map((node) => node.name);
   throw exitError(explainUnknownNode(name!, names), exitStatuses.usage);
+}
+
+/** Returns the address of the local daemon's web page, if it has one. */
+export async function findWebPage(): Promise<string | undefined> {
+  const daemon = await connectDaemon();
+  const about = await daemon?.about().catch(() => undefined);
+  daemon?.close();
+  return about?.webPage;
 }

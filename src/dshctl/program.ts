@@ -5,7 +5,13 @@
  */
 import type { Command } from '@commander-js/extra-typings';
 import { createProgram, formatExamples } from '../cli/program.ts';
-import { defineDoctor, defineDown, defineUp } from './cli/cluster.ts';
+import {
+  defineDoctor,
+  defineDown,
+  defineRepair,
+  defineUninstall,
+  defineUp,
+} from './cli/cluster.ts';
 import { defineCompletion } from './cli/completion.ts';
 import { defineJobs, defineKill, defineLogs, defineRerun, defineWait } from './cli/jobs.ts';
 import { defineDrain, defineResume, defineStatus, defineTop } from './cli/nodes.ts';
@@ -34,7 +40,7 @@ export function createDshctl(): Command {
 }
 
 const commandGroups = {
-  'Cluster:': [defineUp, defineDown, defineDoctor],
+  'Cluster:': [defineUp, defineDown, defineDoctor, defineUninstall, defineRepair],
   'Nodes:': [defineStatus, defineTop, defineDrain, defineResume],
   'Jobs:': [defineJobs, defineLogs, defineWait, defineKill, defineRerun],
   'Shell integration:': [defineShims, defineCompletion],

@@ -13,6 +13,7 @@ import { remoteProgramCommand } from '../core/text/remote-programs.ts';
 import { quoteForShell } from '../core/text/shell-command.ts';
 import { cleanText } from '../core/text/clean-text.ts';
 import { remoteArgv } from '../system/remote-shell.ts';
+import { findClusterId } from '../system/membership.ts';
 import { findNativeProgram } from '../system/native-programs.ts';
 import { extendTimeoutMs, listLoginMethods, readSshConfig } from '../system/ssh-config.ts';
 import { readUser } from '../system/user.ts';
@@ -145,7 +146,7 @@ export function expectSuccess(result: CommandResult): string {
 
 /** Returns the shell command that runs dshctl on another host. `args` must already be quoted. */
 export function dshctlCommand(args: readonly string[]): string {
-  return [remoteProgramCommand('dshctl'), ...args].join(' ');
+  return [remoteProgramCommand('dshctl', findClusterId(process.env)), ...args].join(' ');
 }
 
 const forwardedSignals = ['SIGTERM', 'SIGHUP'] as const;
@@ -199,7 +200,7 @@ export async function runDshctlOn(
 }
 
 /** The limit on concurrent connections, which protects both sshd and the local host. */
-const CONNECTIONS_MAX = 32;
+export const CONNECTIONS_MAX = 32;
 
 /**
  * Maps items concurrently, and returns the results in input order. Meanwhile, a spinner shows

@@ -1,11 +1,17 @@
 /** Implements `dshctl status`, which lists all nodes of the cluster. */
+import { cleanText } from '../core/text/clean-text.ts';
 import type { NodeStatus } from '../core/wire/control.ts';
+import { encodeVersion } from '../core/wire/packet.ts';
+import { needsRepair, readAttempt } from '../system/repairs.ts';
 import { withDaemon } from './daemon-client.ts';
 import { compareBy, type SortField } from './node-order.ts';
 import { formatForeignJobs, formatGpus, formatNodes, summarizeNodes } from './node-table.ts';
 import { printJson, printLines } from './output.ts';
 import { detectScreen } from './screen.ts';
 import { queryWarmNodes } from './warm-nodes.ts';
+
+/** Defined by the build. */
+declare const DSH_VERSION: string;
 
 interface StatusOptions {
   readonly sort: SortField;
@@ -35,6 +41,19 @@ function formatStatus(nodes: readonly NodeStatus[]): string[] {
     ...formatNodes(nodes, screen),
     screen.paint('dim', summarizeNodes(nodes)),
     ...formatForeignJobs(nodes),
+    ...nodes.flatMap(describeProblem),
     ...(gpus.length > 0 ? ['', ...gpus] : []),
   ];
+}
+
+/** Returns a line for a node that dsh could not repair, or that runs another version. */
+function describeProblem(node: NodeStatus): string[] {
+  const { name, version = DSH_VERSION } = node;
+  const problem = needsRepair(node) && readAttempt(name)?.problem;
+  if (problem) return [cleanText(`${name}: ${problem}`, Infinity)];
+  const lead = encodeVersion(version) - encodeVersion(DSH_VERSION);
+  const fix = lead > 0 ? `install ${version} locally, then run dshctl up` : 'run dshctl up';
+  return lead === 0
+    ? []
+    : [`${name}: its dshd is ${version}, but dshctl is ${DSH_VERSION}; ${fix}`];
 }

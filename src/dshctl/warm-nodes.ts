@@ -3,7 +3,7 @@ import { connect } from 'node:net';
 import { resolve as resolvePath } from 'node:path';
 import { PROTOCOL_VERSION } from '../core/wire/frame.ts';
 import { createFrameSplitter, encodeFrame } from '../core/wire/frame-codec.ts';
-import { privatePaths, verifyPrivateDirectory } from '../system/private-directory.ts';
+import { privatePaths, findPrivateDirectory } from '../system/private-directory.ts';
 
 /** A stopped agent must not block `dshctl status`. */
 const TIMEOUT_MS = 2000;
@@ -39,15 +39,10 @@ export async function queryWarmNodes(path = findAgentSocket()): Promise<string[]
 function findAgentSocket(): string | undefined {
   const { DSH_AGENT, XDG_RUNTIME_DIR = '' } = process.env;
   if (DSH_AGENT) return resolvePath(DSH_AGENT);
-  const hasRuntimeDirectory = XDG_RUNTIME_DIR.startsWith('/') && isPrivate(XDG_RUNTIME_DIR);
+  const hasRuntimeDirectory =
+    XDG_RUNTIME_DIR.startsWith('/') && findPrivateDirectory(XDG_RUNTIME_DIR);
   const directory = hasRuntimeDirectory ? privatePaths.runtime() : privatePaths.temporary();
-  return isPrivate(directory) ? `${directory}/agent-${PROTOCOL_VERSION}.sock` : undefined;
-}
-
-function isPrivate(directory: string): boolean {
-  try {
-    return verifyPrivateDirectory(directory) !== undefined;
-  } catch {
-    return false;
-  }
+  return findPrivateDirectory(directory)
+    ? `${directory}/agent-${PROTOCOL_VERSION}.sock`
+    : undefined;
 }

@@ -1,5 +1,5 @@
 /** The entry point of dshd. Parses the command line, then starts the daemon or generates a key. */
-import { accessSync, constants, mkdirSync } from 'node:fs';
+import { accessSync, constants, mkdirSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { printOrExit } from '../cli/program.ts';
 import { createDshd } from '../cli/programs/dshd.ts';
@@ -52,6 +52,7 @@ async function runDaemon(
   reportReadiness: ReturnType<typeof openReadinessPipe>,
 ): Promise<void> {
   keepHeapSmall();
+  setProcessName();
   try {
     const log = openLog(options.log);
     const daemon = await startDaemon(options, chooseSocketPath(options), log);
@@ -75,6 +76,17 @@ async function runDaemon(
     if (reportReadiness) reportReadiness(reason);
     else reportFailure(reason, exitStatuses.startupFailed);
     process.exitCode = exitStatuses.startupFailed;
+  }
+}
+
+/** Makes `ps` and `pgrep` show dshd and its options instead of Node.js. */
+function setProcessName(): void {
+  process.title = ['dshd', ...process.argv.slice(2)].join(' ');
+  try {
+    // The title has also set the short name, to its first 15 characters.
+    writeFileSync('/proc/self/comm', 'dshd');
+  } catch {
+    process.title = 'dshd';
   }
 }
 

@@ -86,6 +86,7 @@ export function describeDaemon(options: DshdOptions, { cluster, keys }: Settings
     keys: keys.map(({ id, secret }) => ({ id, fingerprint: fingerprintSecret(secret) })),
     trust: keys.length > 0 ? 'key' : trustsNetwork ? 'none' : 'loopback',
     clusterName,
+    ...(options.httpPort !== 0 && { webPage: `http://localhost:${options.httpPort}/` }),
     udpPort,
     statusPort,
     bestPort,

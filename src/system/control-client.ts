@@ -15,7 +15,7 @@ import type { ControlRequest } from '../core/wire/control-request.ts';
 import type { JobConstraints } from '../core/wire/constraints.ts';
 import { createLineSplitter } from './line-splitter.ts';
 import { createLineWriter } from './line-writer.ts';
-import { verifyPrivateDirectory, privatePaths } from './private-directory.ts';
+import { findPrivateDirectory, privatePaths } from './private-directory.ts';
 
 type PendingReply = Extract<ControlReply, { op: 'pending' }>;
 type RefusedReply = Extract<ControlReply, { op: 'refused' }>;
@@ -142,12 +142,7 @@ export function isTrustedSocket(path: string, environment: NodeJS.ProcessEnv): b
   // Only root can create directories in /run, so the system socket is trusted regardless of its
   // owner.
   if (path === environment['DSH_SOCKET'] || path === SYSTEM_SOCKET) return true;
-  try {
-    return verifyPrivateDirectory(dirname(path)) !== undefined;
-  } catch {
-    // Not an error, because the system-wide daemon may still serve this user.
-    return false;
-  }
+  return findPrivateDirectory(dirname(path)) !== undefined;
 }
 
 function connectSocket(path: string): Promise<Socket | undefined> {

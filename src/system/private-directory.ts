@@ -14,6 +14,9 @@ const { env } = process;
 /** dsh's state, relative to the home directory. */
 export const HOME_STATE_DIRECTORY = '.local/state/dsh';
 
+/** The configuration of single-user clusters, relative to the home directory. */
+export const HOME_CONFIG_DIRECTORY = '.config/dsh';
+
 /**
  * The paths of the private directories. Each function returns an unchecked path, so pass it to
  * `verifyPrivateDirectory` before reading or writing in it.
@@ -62,6 +65,15 @@ export function verifyPrivateDirectory(path: string, { create = false } = {}): s
   throw new Error(
     `${path} has mode 0${mode}; expected 0700: check its contents, then chmod 700 ${path}`,
   );
+}
+
+/** Returns `path` if it is a private directory. One that another user has planted counts as missing. */
+export function findPrivateDirectory(path: string): string | undefined {
+  try {
+    return verifyPrivateDirectory(path);
+  } catch {
+    return undefined;
+  }
 }
 
 function readStats(path: string): Stats | undefined {

@@ -4,6 +4,7 @@
  */
 import { basename } from 'node:path';
 import { remoteProgramCommand } from '../core/text/remote-programs.ts';
+import { findClusterId } from './membership.ts';
 
 /** One way for ssh to log in to a host (`ssh-config.ts`). */
 export interface LoginMethod {
@@ -57,7 +58,7 @@ export function isSsh([program = 'ssh']: readonly string[], destination: string)
 
 /** Returns the command line for the dshexec of a full installation, unless DSH_EXEC overrides it. */
 export function dshexecCommand(environment: NodeJS.ProcessEnv): string {
-  return environment['DSH_EXEC'] || remoteProgramCommand('dshexec');
+  return environment['DSH_EXEC'] || remoteProgramCommand('dshexec', findClusterId(environment));
 }
 
 /**

@@ -6,7 +6,11 @@
  * owner-only file under one of the home directory's dot-names cannot be read. The lists below name
  * the files that have the first property, and the exceptions to the second.
  */
-import { HOME_STATE_DIRECTORY, privatePaths } from '../../system/private-directory.ts';
+import {
+  HOME_CONFIG_DIRECTORY,
+  HOME_STATE_DIRECTORY,
+  privatePaths,
+} from '../../system/private-directory.ts';
 
 /** A rule, which covers the paths that match `path` and everything below them. */
 export interface Rule {
@@ -93,7 +97,8 @@ const secrets = words(`.ssh .gnupg .aws .azure .config/gcloud .config/gh .config
   .config/git/credentials .kube .my.cnf .netrc .password-store .pgpass .pypirc .vault-token
   .cargo/credentials* .local/share/keyrings .mozilla .config/google-chrome .config/chromium
   snap/firefox snap/chromium .cache/mozilla .cache/google-chrome .cache/chromium
-  .cache/huggingface/token .cache/huggingface/stored_tokens .mamba/auth ${HOME_STATE_DIRECTORY}`);
+  .cache/huggingface/token .cache/huggingface/stored_tokens .mamba/auth ${HOME_STATE_DIRECTORY}
+  ${HOME_CONFIG_DIRECTORY}/key* ${HOME_CONFIG_DIRECTORY}/clusters`);
 
 /** What ssh needs in a remote command. It gets its keys from a forwarded ssh-agent. */
 const publicSshFiles = words('.ssh/config* .ssh/known_hosts* .ssh/*.pub');
@@ -107,7 +112,7 @@ export const shellFiles = words(`.profile* .bashrc* .bash_profile .bash_login .b
 /** Other files that make the local node run a program without being asked, and dsh's own files. */
 const otherStartupFiles = words(`.pam_environment .xprofile .xinitrc .xsession* .forward .rhosts
   .shosts .k5login .config/autostart .config/environment.d .config/systemd .local/share/systemd
-  .config/direnv .local/share/direnv .config/dsh`);
+  .config/direnv .local/share/direnv ${HOME_CONFIG_DIRECTORY}`);
 
 /** Start-up files that commands must be able to read, whatever their mode. */
 const neededStartupFiles = words(`bin .local/bin .gitconfig .config/git/config .cargo/env*

@@ -6,12 +6,12 @@ import { lstatSync } from 'node:fs';
 import { constants } from 'node:os';
 import type { FinalFrame } from '../../core/wire/frame.ts';
 import {
-  connectDaemon,
   type DaemonLink,
   daemonSocketPaths,
   type PlaceReply,
   type RunningJob,
 } from '../../system/control-client.ts';
+import { connectOrStartDaemon } from '../../system/repairs.ts';
 
 /**
  * A connection to the local daemon that reconnects as needed. It may use several _links_ over time;
@@ -187,7 +187,7 @@ function createReconnectingLink(
 
   function connect(): Promise<DaemonLink | undefined> {
     preferredSocketInode = readInode(socketPaths[0]!);
-    const attempt = connectDaemon(socketPaths, environment).then((link) => {
+    const attempt = connectOrStartDaemon(environment, socketPaths).then((link) => {
       const clearAttempt = (): void => {
         if (connecting === attempt) connecting = undefined;
       };

@@ -16,7 +16,7 @@ export interface ChosenNode {
   readonly resourceLock?: string | undefined;
   /** The lines that `dsh -v` or `-vv` prints to explain why this node was chosen. */
   readonly explanation?: readonly string[];
-  /** A notice to show once per terminal session. */
+  /** Why the command runs locally although the user may expect otherwise. */
   readonly notice?: string;
   /** The distant nodes that the command's build could use after a warm-up. */
   readonly nodesToWarm?: readonly string[] | undefined;

@@ -17,7 +17,7 @@ import {
 } from './daemon-connection.ts';
 import type { NodeLoad } from '../recipes/build-throttle.ts';
 import type { JobRequest } from '../request.ts';
-import { createTunnelMaintainer } from '../transport/tunnels.ts';
+import { createClusterMaintenance } from './cluster-maintenance.ts';
 import type { PendingNotifier } from './pending-notice.ts';
 import type { Placement } from './placement.ts';
 import type { WarmNodes } from './warm-nodes.ts';
@@ -49,17 +49,21 @@ export interface Placer {
   ): Promise<readonly NodeLoad[]>;
   /** Returns the local node's name in the cluster, or the hostname if no daemon is running. */
   getLocalNodeName(request: JobRequest): Promise<string>;
+  /** Returns true while the agent should stay to repair the cluster. */
+  isWatching(): boolean;
   /** Closes the connections to daemons. A later request opens a new one. */
   close(): void;
 }
 
+const ISOLATED_NOTICE = 'no other node is reachable; running locally (see dshctl status)';
+
 /**
  * Creates a placer, which connects to daemons on demand.
  *
- * @param environment The base environment for the ssh processes of tunnels.
+ * @param environment The base environment for tunnels and repairs.
  */
 export function createPlacer(environment: NodeJS.ProcessEnv, warmNodes: WarmNodes): Placer {
-  const ensureTunnels = createTunnelMaintainer(environment);
+  const maintenance = createClusterMaintenance(environment);
   const daemonConnections = new Map<string, DaemonConnection>();
 
   /**
@@ -73,7 +77,9 @@ export function createPlacer(environment: NodeJS.ProcessEnv, warmNodes: WarmNode
   function getDaemonConnection(request: JobRequest): DaemonConnection {
     const { DSH_SOCKET } = request.environment;
     const key = [DSH_SOCKET, ...request.remoteShell].join('\0');
-    const daemon = daemonConnections.get(key) ?? createDaemonConnection({ DSH_SOCKET });
+    const daemon =
+      daemonConnections.get(key) ??
+      createDaemonConnection({ ...environment, ...request.environment });
     daemonConnections.set(key, daemon);
     return daemon;
   }
@@ -84,7 +90,7 @@ export function createPlacer(environment: NodeJS.ProcessEnv, warmNodes: WarmNode
       const daemon = getDaemonConnection(request);
       const label = createLabel(request);
       const sendPlaceRequest = async (link: DaemonLink) => {
-        await ensureTunnels(link, request);
+        await maintenance.prepare(link, request);
         const localNode = isLocalOnly && request.only.length === 0 ? (await link.about()).node : '';
         const only = localNode === '' || excluded.has(localNode) ? request.only : [localNode];
         const constraints = { only, exclude: [...excluded], ...allocation };
@@ -114,13 +120,14 @@ export function createPlacer(environment: NodeJS.ProcessEnv, warmNodes: WarmNode
         resourceLock: lock && formatResourceLock(lock, request),
         explanation: request.verbosity === 0 ? [] : await explain(request, link, reply),
         nodesToWarm: reply.nodesToWarm,
+        ...(reply.isIsolated && { notice: ISOLATED_NOTICE }),
       };
       if (isLocal && !gpus) return { kind: 'client', ...chosen };
       return { kind: 'runner', destination, rttMs, gpus, nice, isLocal, ...chosen };
     },
     async listNodes(request, excluded = [], profile) {
       const response = await getDaemonConnection(request).request(async (link) => {
-        await ensureTunnels(link, request);
+        await maintenance.prepare(link, request);
         return link.nodes(warmNodes.list());
       });
       if (!response.link) return [{ cpus: availableParallelism(), load: loadavg()[0]! }];
@@ -130,6 +137,7 @@ export function createPlacer(environment: NodeJS.ProcessEnv, warmNodes: WarmNode
       const response = await getDaemonConnection(request).request((link) => link.about());
       return response.link ? response.reply.node : hostname();
     },
+    isWatching: maintenance.isWatching,
     close() {
       for (const daemon of daemonConnections.values()) daemon.close();
       daemonConnections.clear();

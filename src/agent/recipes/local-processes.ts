@@ -6,6 +6,7 @@ import { constants, readlinkSync } from 'node:fs';
 import { lstat, readdir, readFile, readlink } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { readProcess } from '../../system/process-tree.ts';
+import { readText } from '../../system/read-files.ts';
 
 /** The files that other processes depend on. Paths have one character for each byte. */
 export interface FileUsers {
@@ -95,4 +96,12 @@ function readProcessLink(pid: string, name: string): string | undefined {
   } catch {
     return undefined;
   }
+}
+
+/** Returns the outermost build tool among a process's ancestors, or 0 if there is none. */
+export function findBuildPid(pid: number): number {
+  const parent = readProcess(String(pid))[0]?.parent;
+  if (!parent) return 0;
+  const isBuildTool = /^(?:g?make|ninja|cargo|go)$/m.test(readText(`/proc/${parent}/comm`) ?? '');
+  return findBuildPid(parent) || (isBuildTool ? parent : 0);
 }

@@ -9,7 +9,7 @@ import {
   type LoginOptions,
   startLogin,
 } from './login.ts';
-import { createReconnectSchedule } from './reconnect-schedule.ts';
+import { createReconnectSchedule, type ReconnectSchedule } from './reconnect-schedule.ts';
 import type { SshTarget } from './ssh.ts';
 
 /** The operations that keep a transport supplied with logins. */
@@ -81,10 +81,8 @@ export function createLoginSet(
     running.add(login);
     void login.exited.then(async (exit) => {
       running.delete(login);
-      if (current === login) {
-        current = undefined;
-        schedule.recordDisconnect(performance.now());
-      }
+      if (current === login) schedule.recordDisconnect(performance.now());
+      if (current === login) current = undefined;
       rejectionCount += exit.kind === 'rejected' ? 1 : 0;
       isRemoteEndGone ||= exit.kind === 'gone';
       // After the first rejection, the old ssh may still be about to recover.
@@ -106,9 +104,7 @@ export function createLoginSet(
     onLoginExit: (newListener) => void (listener = newListener),
     reconnect() {
       if (isClosed || isRemoteEndGone || !schedule.shouldLogIn(performance.now())) return;
-      void logIn('resume').then((failure) =>
-        schedule.recordResult(failure?.kind ?? 'responded', performance.now()),
-      );
+      void logIn('resume').then((failure) => recordResult(schedule, failure));
     },
     resume: () => logIn('resume', true),
     reviewCompression() {
@@ -128,8 +124,7 @@ export function createLoginSet(
     },
     async close(shouldStopRemoteEnd) {
       isClosed = true;
-      if (current) await Promise.race([current.exited, waitForClose()]);
-      await killAll([...running]);
+      await endLogins(running, current);
       if (shouldStopRemoteEnd) await logIn('stop');
       return isRemoteEndGone;
     },
@@ -156,9 +151,14 @@ function withEachMethod(
   };
 }
 
-async function killAll(logins: readonly Login[]): Promise<void> {
+function recordResult(schedule: ReconnectSchedule, failure: LoginExit | undefined): void {
+  schedule.recordResult(failure?.kind ?? 'responded', performance.now());
+}
+
+async function endLogins(logins: ReadonlySet<Login>, current: Login | undefined): Promise<void> {
+  if (current) await Promise.race([current.exited, waitForClose()]);
   for (const login of logins) login.kill('the transport has ended');
-  await Promise.all(logins.map((login) => login.exited));
+  await Promise.all([...logins].map((login) => login.exited));
 }
 
 function waitForClose(): Promise<void> {

@@ -3,6 +3,7 @@ import { exitStatuses } from '../../core/outcome.ts';
 import { formatDuration } from '../../core/text/quantity.ts';
 import { runnerCommand } from '../../core/text/remote-programs.ts';
 import { installationDigest } from '../../system/installation.ts';
+import { findClusterId } from '../../system/membership.ts';
 import { findNativeProgram } from '../../system/native-programs.ts';
 import type { LoginMethod } from '../../system/remote-shell.ts';
 import { extendTimeoutMs } from '../../system/ssh-config.ts';
@@ -126,7 +127,9 @@ export async function startLogin(
 function buildCommand({ environment }: SshTarget, action: LoginAction, id: string): string {
   // Any version can reach a remote end that is already running.
   const getDigest = (): string => (action === 'start' ? installationDigest() : '*');
-  const dshexec = environment['DSH_EXEC'] || runnerCommand(getDigest(), exitWithoutDshexec(id));
+  const dshexec =
+    environment['DSH_EXEC'] ||
+    runnerCommand(getDigest(), exitWithoutDshexec(id), findClusterId(environment));
   return `${dshexec} --transport ${action} ${id}`;
 }
 

@@ -51,6 +51,7 @@ import {
   evaluateNode,
 } from './evaluate.ts';
 import type { NodeSelection, PlacementRequest } from './placement-state.ts';
+import { isDown } from './reachability.ts';
 import { applyHistory, hasFreeLocalCpu, type HistoryVerdict } from './short-commands.ts';
 
 /**
@@ -71,7 +72,8 @@ export function beginSelection(context: Context, request: PlacementRequest): voi
     return;
   }
   const isFreeLocally = cheapest?.node.self && hasFreeLocalCpu(cheapest.node, request.constraints);
-  if (request.profile?.mustBeLocal && !isFreeLocally) {
+  // Only an agent can repair a node, or tell the user that all are down.
+  if (request.profile?.mustBeLocal && (!isFreeLocally || evaluations.some(isDown))) {
     refuse(context, request, 'the command needs an agent');
     return;
   }

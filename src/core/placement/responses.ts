@@ -23,6 +23,7 @@ import {
   exclusionNotes,
   type PlacementRequest,
 } from './placement-state.ts';
+import { isIsolated } from './reachability.ts';
 
 /**
  * Records that a client's job is placed on a node, and returns the placement to send to the client.
@@ -30,12 +31,13 @@ import {
  * @param queuedMs When the job entered the queue, if it was pending.
  */
 export function recordPlacement(
-  { state, nowMs: placedMs }: Context,
+  context: Context,
   { client, constraints, label }: Omit<PlacementRequest, 'id'>,
   nodeIndex: number,
   job: number,
   queuedMs?: number,
 ): Placement {
+  const { state, nowMs: placedMs } = context;
   const { id: node, name, destination, nice } = state.roster.nodes[nodeIndex]!;
   state.clients.get(client)?.jobs.add(job);
   const allocation = assignLockId(state, job, constraints);
@@ -48,6 +50,9 @@ export function recordPlacement(
     node: name,
     destination,
     isLocal,
+    ...(isLocal &&
+      constraints.only.length !== 1 &&
+      isIsolated(context, client) && { isIsolated: true }),
     ...(!isLocal && { rttMs: estimateRttMs(state.roundTrips, node, placedMs) }),
     ...(nice !== undefined && { nice }),
     ...(lockId !== undefined && { lock: grantLock(state, nodeIndex, lockId) }),

@@ -166,6 +166,8 @@ export const daemonInfoSchema = v.object({
    */
   trust: v.picklist(['key', 'none', 'loopback']),
   clusterName: v.string(),
+  /** The URL of the web page, unless that is disabled. */
+  webPage: v.exactOptional(v.string()),
   udpPort: unsigned,
   /** The TCP port that lists all nodes. */
   statusPort: unsigned,

@@ -79,6 +79,8 @@ const replySchema = v.variant('op', [
     destination,
     /** True if the chosen node is the daemon's own. */
     isLocal: v.boolean(),
+    /** Set if the job could have run on other nodes, but none of them is reachable. */
+    isIsolated: v.exactOptional(v.literal(true)),
     /** The round-trip time to a remote node. */
     rttMs: v.exactOptional(nonNegative),
     /** The node's `nice=` attribute in the cluster file. */

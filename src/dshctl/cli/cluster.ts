@@ -1,5 +1,6 @@
 /** Defines the commands that set up and check a cluster. */
 import type { Command } from '@commander-js/extra-typings';
+import { integer } from '../../cli/option-values.ts';
 import { formatExamples } from '../../cli/program.ts';
 import { hostTimeoutOption, jsonOption, rshOption } from './options.ts';
 
@@ -15,14 +16,23 @@ export function defineUp(program: Command): void {
         'dshctl up, for example after an error.\n\n' +
         'Hosts need sshd, sh, FUSE and user namespaces, but no open port other than ssh. If you ' +
         'are root, you get a system-wide cluster, which serves all users and starts at boot. ' +
-        'Other users get a single-user cluster, which lasts until dshctl down or a reboot.\n\n' +
+        'Other users get a single-user cluster, whose daemons dsh restarts after a reboot.\n\n' +
         'Without HOST, the first run creates a single-node cluster. Inside a Slurm job, it ' +
         'creates a cluster of the allocated nodes, which lasts until the Slurm job finishes.',
     )
     .argument('[HOST...]', 'ssh destination, such as newton or ann@newton')
     .option('--name <NAME>', 'name of the local node (default: its host name)')
+    .option(
+      '--submit-only',
+      'let the local node submit commands, but take none\n\nThis sets `cpus=0` in the cluster file. Remove that setting and run `dshctl up` to undo it.',
+    )
+    .option(
+      '--port <PORT>',
+      'use PORT and the next two ports (default: derived from the key)\n\nThis applies only to a single-user cluster, which remembers the choice.',
+      integer(1024, 65_533),
+    )
     .option('-n, --dry-run', 'inspect the hosts and print what would be done')
-    .addOption(jsonOption('{"hosts": [...], "findings": [...]}'))
+    .addOption(jsonOption('{"hosts": [...], "findings": [...], "webPage": "..."}'))
     .addOption(rshOption())
     .addOption(hostTimeoutOption('2m'))
     .addHelpText(
@@ -47,7 +57,8 @@ export function defineDown(program: Command): void {
       'Stop dshd on all nodes of the cluster that dshctl up created, or remove only the given ' +
         'nodes from it.\n\n' +
         'In a single-user cluster, this kills your foreground jobs and, with --force, your ' +
-        "detached jobs. It also deletes the cluster's files, except the logs of detached jobs. " +
+        "detached jobs. It also deletes the cluster's files, except the logs of detached jobs " +
+        'and a cluster file that you have edited. ' +
         'In a system-wide cluster, jobs continue and the files remain, so dshctl up can start ' +
         'the cluster again.',
     )
@@ -70,6 +81,40 @@ export function defineDown(program: Command): void {
     .action(async (nodes, options) => {
       const { down } = await import('../up/down.ts');
       process.exitCode = await down(nodes, options);
+    });
+}
+
+/** Adds `dshctl uninstall` to the program. */
+export function defineUninstall(program: Command): void {
+  program
+    .command('uninstall')
+    .summary('remove dsh from all hosts')
+    .description(
+      'Stop the cluster, and remove everything that dsh has set up: on its nodes, on the hosts ' +
+        'that dsh -H has used, and locally. That includes the cluster file, the key, caches, the ' +
+        'logs of detached jobs, shims and the programs. Your foreground jobs are killed.\n\n' +
+        'Hosts that cannot be reached are listed, and the exit status is 1. The local programs ' +
+        'then stay, so that you can repeat the command.',
+    )
+    .option('--force', 'also kill detached jobs, and give up on unreachable hosts')
+    .addOption(rshOption())
+    .addOption(hostTimeoutOption('1m'))
+    .addHelpText('after', formatExamples(['Remove dsh everywhere', 'dshctl uninstall']))
+    .action(async (options) => {
+      const { uninstall } = await import('../up/uninstall.ts');
+      process.exitCode = await uninstall(options);
+    });
+}
+
+/** Adds the hidden command with which dsh restarts daemons. SHELL is an argv in JSON. */
+export function defineRepair(program: Command): void {
+  program
+    .command('__repair', { hidden: true })
+    .argument('<SHELL>')
+    .argument('<NODE...>')
+    .action(async (shell, nodes) => {
+      const { repair } = await import('../up/repair.ts');
+      await repair(JSON.parse(shell) as string[], nodes);
     });
 }
 

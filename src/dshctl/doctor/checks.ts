@@ -4,6 +4,7 @@
  */
 import { describeSkew } from '../../core/text/quantity.ts';
 import type { DaemonInfo } from '../../core/wire/control-report.ts';
+import { encodeVersion } from '../../core/wire/packet.ts';
 import type { Host } from '../remote-command.ts';
 import type { NodeFacts } from './facts.ts';
 
@@ -94,7 +95,11 @@ function checkVersion({ name, facts }: ExaminedNode, version: string): Finding[]
     installed === version
       ? `dsh ${installed} is installed, but the running dshd is ${running}`
       : `dsh ${installed} is installed, but the local node has ${version}`;
-  return [{ check: 'version', node: name, problem, fix: `run dshctl up ${name}` }];
+  const newest = [installed, running].find((each) => encodeVersion(each) > encodeVersion(version));
+  const fix = newest
+    ? `install dsh ${newest} locally, then run dshctl up`
+    : `run dshctl up ${name}`;
+  return [{ check: 'version', node: name, problem, fix }];
 }
 
 function checkDaemon({ name, facts }: ExaminedNode): Finding[] {

@@ -1,4 +1,5 @@
 /** Implements `dshctl doctor`, which finds problems in the cluster and suggests fixes. */
+import { parseNodes } from '../../core/cluster/cluster-edits.ts';
 import { explainUnknownNode } from '../../core/cluster/cluster.ts';
 import type { NodeStatus } from '../../core/wire/control.ts';
 import { connectDaemon } from '../../system/control-client.ts';
@@ -6,7 +7,8 @@ import { exitError, exitStatuses } from '../exit-status.ts';
 import { resolveRemoteShell, type ShellOptions } from '../remote-shell.ts';
 import type { Host } from '../remote-command.ts';
 import { print, printJson } from '../output.ts';
-import { findLocalName, listMembers, readIfExists, readClusterFiles } from '../up/cluster-files.ts';
+import { readClusterConfig, readIfExists } from '../up/cluster-config.ts';
+import { listMembers } from '../up/members.ts';
 import { queryWarmNodes } from '../warm-nodes.ts';
 import { checks } from './checks.ts';
 import { formatFindings, diagnose } from './diagnose.ts';
@@ -44,10 +46,9 @@ function findHosts(
   names: readonly string[],
   statuses: readonly NodeStatus[] | undefined,
 ): readonly Host[] {
-  const clusterFileText = readClusterFiles().cluster || readIfExists('/etc/dsh/cluster');
   const all =
     statuses?.map(({ name, destination, self }) => ({ name, destination, isLocal: self })) ??
-    listMembers([], findLocalName(clusterFileText), clusterFileText);
+    listMembers(parseNodes(readClusterConfig().text || readIfExists('/etc/dsh/cluster')));
   const known = all.map(({ name }) => name);
   const unknownName = names.find((name) => !known.includes(name));
   if (unknownName !== undefined) {

@@ -10,9 +10,13 @@ import { uninstallShims } from './shim-set.ts';
 /**
  * Removes the shims of the given kinds, and returns the exit status. If `dir` is given, only the
  * shims in that directory are removed. One failure does not stop the other removals, and finding no
- * shims is not an error.
+ * shims is not an error. With `isQuiet`, it is not even mentioned.
  */
-export function removeShims(kinds: readonly ShimKind[], dir: string | undefined): number {
+export function removeShims(
+  kinds: readonly ShimKind[],
+  dir: string | undefined,
+  { isQuiet = false } = {},
+): number {
   const wanted = dir === undefined ? undefined : resolveLinks(dir);
   const selected: Manifest[] = [];
   let status = visitManifests(kinds, (manifest) => {
@@ -38,7 +42,9 @@ export function removeShims(kinds: readonly ShimKind[], dir: string | undefined)
     }
   }
   const isNothingFound = lines.length === 0 && status === exitStatuses.success;
-  printLines(isNothingFound ? ['There are no such shims; see dshctl shims list'] : lines);
+  printLines(
+    isNothingFound && !isQuiet ? ['There are no such shims; see dshctl shims list'] : lines,
+  );
   return status;
 }
 

@@ -1,10 +1,17 @@
 /** Packs the running dsh installation for other hosts. */
 import { existsSync } from 'node:fs';
+import { mkdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { machine as localArchitecture } from 'node:os';
 import { basename, dirname } from 'node:path';
 import { execa } from 'execa';
 import { isSelfContained } from '../../core/nodejs-version.ts';
-import { installationRoot } from '../../system/installation.ts';
+import { installationDigest, installationRoot } from '../../system/installation.ts';
+import {
+  findPrivateDirectory,
+  privatePaths,
+  verifyPrivateDirectory,
+} from '../../system/private-directory.ts';
+import { listNames } from '../../system/read-files.ts';
 
 /** Returns whether there is a Node.js that can be copied to a host of that architecture. */
 export function canSendNodejs(architecture: string): boolean {
@@ -12,14 +19,45 @@ export function canSendNodejs(architecture: string): boolean {
   return existsSync(`${installationRoot()}/dist/${architecture}/node.gz`);
 }
 
+const archives = new Map<string, Promise<Uint8Array>>();
+
 /**
  * Returns a gzipped tar archive of the files that packaging/install needs on a host. With
  * `withNodejs`, the archive includes Node.js, which then accounts for most of the archive's size.
+ * Compressing that takes seconds, so each archive is packed once, and cached for later commands.
  */
-export async function packInstallation(
-  architecture: string,
-  withNodejs: boolean,
-): Promise<Uint8Array> {
+export function getArchive(architecture: string, withNodejs: boolean): Promise<Uint8Array> {
+  const name = `${installationDigest()}${withNodejs ? `-${architecture}-${process.version}` : ''}.tar.gz`;
+  const archive =
+    archives.get(name) ?? readOrPack(name, () => packInstallation(architecture, withNodejs));
+  archives.set(name, archive);
+  return archive;
+}
+
+async function readOrPack(name: string, pack: () => Promise<Uint8Array>): Promise<Uint8Array> {
+  const parent = findPrivateDirectory(privatePaths.persistent());
+  const cached = parent && (await readFile(`${parent}/archives/${name}`).catch(() => undefined));
+  if (cached) return cached;
+  const archive = await pack();
+  await cacheArchive(name, archive).catch(() => {});
+  return archive;
+}
+
+async function cacheArchive(name: string, archive: Uint8Array): Promise<void> {
+  const directory = `${verifyPrivateDirectory(privatePaths.persistent(), { create: true })}/archives`;
+  await mkdir(directory, { recursive: true });
+  for (const old of listNames(directory))
+    if (!old.startsWith(installationDigest())) await rm(`${directory}/${old}`);
+  const temporary = `${directory}/${name}.new-${process.pid}`;
+  try {
+    await writeFile(temporary, archive, { flush: true });
+    await rename(temporary, `${directory}/${name}`);
+  } finally {
+    await rm(temporary, { force: true });
+  }
+}
+
+async function packInstallation(architecture: string, withNodejs: boolean): Promise<Uint8Array> {
   const excluded = ['dist/*/node', ...(withNodejs ? [] : ['dist/*/node.gz'])];
   const tarOperands = ['-C', installationRoot(), 'bin', 'dist', 'man', 'packaging', 'package.json'];
   if (withNodejs && architecture === localArchitecture()) {

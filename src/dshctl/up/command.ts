@@ -1,15 +1,23 @@
 /** Implements `dshctl up`, which creates a cluster or adds hosts to it. */
-import { randomBytes, randomInt } from 'node:crypto';
-import { exitStatuses } from '../exit-status.ts';
-import { resolveRemoteShell, type ShellOptions } from '../remote-shell.ts';
+import { parseNodes } from '../../core/cluster/cluster-edits.ts';
+import { formatCount } from '../../core/text/quantity.ts';
+import { findMembership } from '../../system/membership.ts';
+import { findWebPage } from '../daemon-client.ts';
 import { formatFindings, diagnose } from '../doctor/diagnose.ts';
+import { exitError, exitStatuses } from '../exit-status.ts';
 import { print, printJson } from '../output.ts';
-import { findLocalName, listMembers, readClusterFiles } from './cluster-files.ts';
+import type { Host } from '../remote-command.ts';
+import { resolveRemoteShell, type ShellOptions } from '../remote-shell.ts';
+import { type ClusterConfig, createClusterConfig, readClusterConfig } from './cluster-config.ts';
+import { formatResults } from './host-steps.ts';
+import { listMembers } from './members.ts';
 import { findSlurmJob } from './slurm.ts';
-import { bringUp, formatResults } from './steps.ts';
+import { bringUp } from './steps.ts';
 
 interface UpOptions extends ShellOptions {
   readonly name?: string;
+  readonly submitOnly?: boolean;
+  readonly port?: number;
   readonly dryRun?: boolean;
   readonly json?: boolean;
 }
@@ -18,30 +26,53 @@ interface UpOptions extends ShellOptions {
  * Sets up the hosts and runs the checks of `dshctl doctor` on them. Returns 1 if any host failed.
  */
 export async function up(destinations: readonly string[], options: UpOptions): Promise<number> {
+  const { dryRun: isDryRun, submitOnly: isSubmitOnly, json } = options;
   const shell = resolveRemoteShell(options);
-  const { cluster, key } = readClusterFiles();
-  const slurmJob =
-    destinations.length === 0 && cluster === '' ? await findSlurmJob(process.env) : undefined;
-  const localName = options.name ?? slurmJob?.localName ?? findLocalName(cluster);
-  const hosts = listMembers(slurmJob?.destinations ?? destinations, localName, cluster);
-  const isDryRun = options.dryRun ?? false;
-  const results = await bringUp({ hosts, shell, cluster, key: key || generateKey(), isDryRun });
-  if (!options.json) print(formatResults(results));
-  const succeededNames = results.filter(({ isDone }) => isDone).map(({ name }) => name);
-  const succeeded = hosts.filter(({ name }) => succeededNames.includes(name));
-  const shouldDiagnose = !isDryRun && succeeded.some(({ isLocal }) => !isLocal);
-  const findings = shouldDiagnose ? await diagnose(succeeded, shell) : [];
-  if (options.json) printJson({ hosts: results, findings });
-  else if (shouldDiagnose) print(formatFindings(findings, succeeded.length));
-  else if (!isDryRun && hosts.length === 1 && succeededNames.length === 1) print(SINGLE_NODE_HINT);
-  return succeededNames.length === results.length ? exitStatuses.success : exitStatuses.failure;
+  const { cluster, hosts } = await chooseCluster(destinations, options);
+  const results = await bringUp({ hosts, shell, cluster, isSubmitOnly, isDryRun });
+  const failedNames = results.filter(({ isDone }) => !isDone).map(({ name }) => name);
+  const succeeded = hosts.filter(({ name }) => !failedNames.includes(name));
+  const isRunning = !isDryRun && succeeded[0]?.isLocal && findMembership(process.env);
+  const webPage = isRunning ? await findWebPage() : undefined;
+  if (!json) print(formatResults(results) + (webPage ? `web page: ${webPage}\n` : ''));
+  const findings = isRunning && succeeded.length > 1 ? await diagnose(succeeded, shell) : undefined;
+  if (json) printJson({ hosts: results, findings: findings ?? [], webPage });
+  else if (failedNames.length > 0) {
+    if (findings?.length) print(formatFindings(findings, succeeded.length));
+    print(
+      `failed on ${failedNames.length} of ${formatCount(hosts.length, 'host')}: ${failedNames.join(', ')}\n`,
+    );
+  } else if (isRunning) print(findings ? formatFindings(findings, hosts.length) : SINGLE_NODE_HINT);
+  return failedNames.length === 0 ? exitStatuses.success : exitStatuses.failure;
 }
 
 const SINGLE_NODE_HINT = `Queue commands on this node with dsh --wait --cpus N COMMAND, and the builds of
 coding agents with dshctl shims agents. To add a node: dshctl up HOST
 `;
 
-/** Returns a new cluster key in the format of `dshd keygen`. */
-function generateKey(): string {
-  return `${randomInt(1, 256)} ${randomBytes(32).toString('hex')}\n`;
+/** A Slurm job gets a cluster of its own, even if a shared home directory describes another. */
+async function chooseCluster(
+  destinations: readonly string[],
+  { name, port }: UpOptions,
+): Promise<{ readonly cluster: ClusterConfig; readonly hosts: readonly Host[] }> {
+  const { path, ...stored } = readClusterConfig();
+  const membership = findMembership(process.env);
+  if (stored.isSystem && port !== undefined)
+    throw exitError(
+      '--port: set the ports of a system-wide cluster in /etc/default/dsh',
+      exitStatuses.usage,
+    );
+  if (membership && name !== undefined && name !== membership.name)
+    throw exitError(
+      `--name: this node is called ${membership.name}; run dshctl down first`,
+      exitStatuses.usage,
+    );
+  const slurmJob =
+    destinations.length === 0 && !membership ? await findSlurmJob(process.env) : undefined;
+  const cluster = { ...(slurmJob ? createClusterConfig() : stored), ...(port && { port }) };
+  const nodes = parseNodes(cluster.text, path);
+  return {
+    cluster,
+    hosts: listMembers(nodes, slurmJob?.destinations ?? destinations, name ?? slurmJob?.localName),
+  };
 }

@@ -1,17 +1,24 @@
 /** Implements `dshctl down`, which stops the cluster or removes nodes from it. */
+import { existsSync } from 'node:fs';
+import { parseNodes, removeNodes } from '../../core/cluster/cluster-edits.ts';
 import { explainUnknownNode } from '../../core/cluster/cluster.ts';
 import { type DetachedJob, listDetachedJobs, signalDetached } from '../../system/detached-jobs.ts';
+import { findMembership } from '../../system/membership.ts';
+import { recordUsedHost } from '../../system/used-hosts.ts';
 import { exitError, exitStatuses } from '../exit-status.ts';
 import { type RemoteShell, resolveRemoteShell, type ShellOptions } from '../remote-shell.ts';
 import { mapWithProgress, type Host } from '../remote-command.ts';
 import { formatCount } from '../../core/text/quantity.ts';
 import { terminateForegroundJobsOn } from '../jobs/kill.ts';
 import { print } from '../output.ts';
-import { findLocalName, listMembers, readClusterFiles, removeNodes } from './cluster-files.ts';
+import { readClusterConfig, type ClusterConfig } from './cluster-config.ts';
+import { formatResults } from './host-steps.ts';
+import { listMembers } from './members.ts';
+import { updateFile } from './setup/files.ts';
 import { sendInspectOrStop } from './run-setup.ts';
 import { listTransports } from './setup/jobs.ts';
 import type { InspectRequest, SetupResponse, StopRequest } from './setup/protocol.ts';
-import { bringUp, formatResults } from './steps.ts';
+import { bringUp } from './steps.ts';
 
 interface DownOptions extends ShellOptions {
   readonly force?: boolean;
@@ -20,28 +27,31 @@ interface DownOptions extends ShellOptions {
 /** Stops dshd on the named nodes, or on all nodes, and returns the exit status. */
 export async function down(nodeNames: readonly string[], options: DownOptions): Promise<number> {
   const shell = resolveRemoteShell(options);
-  const { cluster, key } = readClusterFiles();
-  if (cluster === '') {
-    throw exitError('you have no cluster to stop', exitStatuses.failure);
-  }
-  const members = listMembers([], findLocalName(cluster), cluster);
+  const { path, ...cluster } = readClusterConfig();
+  if (cluster.text === '') throw exitError('you have no cluster to stop', exitStatuses.failure);
+  const members = listMembers(parseNodes(cluster.text, path));
   const leaving = nodeNames.length === 0 ? members : findMembersToRemove(nodeNames, members);
-  const responses = await stopAll(leaving, members[0]!.name, options.force ?? false, shell);
+  const responses = await stopAll(
+    cluster,
+    leaving,
+    members[0]!.name,
+    options.force ?? false,
+    shell,
+  );
   print(formatResponses(responses));
   let hasSucceeded = responses.every(({ reason }) => reason === undefined);
-  if (nodeNames.length > 0) {
+  const text = removeNodes(cluster.text, nodeNames);
+  if (nodeNames.length > 0 && findMembership(process.env)) {
     const hosts = members.filter((member) => !leaving.includes(member));
-    const remainingCluster = removeNodes(cluster, nodeNames);
     const results = await bringUp({
       hosts,
       shell,
-      cluster: remainingCluster,
-      key,
-      isDryRun: false,
+      cluster: { ...cluster, text },
+      removedNames: nodeNames,
     });
     print(formatResults(results));
     hasSucceeded &&= results.every((result) => result.isDone);
-  }
+  } else if (nodeNames.length > 0 && existsSync(path)) updateFile(path, text, 0o644);
   return hasSucceeded ? exitStatuses.success : exitStatuses.failure;
 }
 
@@ -73,19 +83,26 @@ interface NodeResponse extends SetupResponse {
  * @throws If detached jobs are running and `isForced` is false. Nothing is stopped in that case.
  */
 async function stopAll(
+  { id: clusterId }: ClusterConfig,
   members: readonly Host[],
   localNode: string,
   isForced: boolean,
   shell: RemoteShell,
 ): Promise<readonly NodeResponse[]> {
-  const inspected = await sendToAll(members, shell, { op: 'inspect', requestingNode: localNode });
-  const jobs = listAffectedJobs(inspected, localNode);
-  if (jobs.length > 0 && !isForced) {
-    const names = jobs.join(', ');
-    const fix = 'wait for them, or kill them with --force';
-    throw exitError(`there are detached jobs: ${names}; ${fix}`, exitStatuses.failure);
-  }
-  await cancelLocalJobsOn(inspected.filter(({ reason }) => reason !== undefined));
+  const inspected = await sendToAll(members, shell, () => ({
+    op: 'inspect',
+    clusterId,
+    requestingNode: localNode,
+  }));
+  if (!isForced) refuseToKillJobs(listAffectedJobs(inspected, localNode));
+  const unreachable = inspected.filter(({ reason }) => reason !== undefined);
+  // `dshctl uninstall` must find these nodes even after the cluster file has lost them.
+  for (const {
+    member: { name, destination, isLocal },
+  } of unreachable)
+    if (!isLocal)
+      await recordUsedHost({ destination, remoteShell: shell.argv, node: { name, clusterId } });
+  await cancelLocalJobsOn(unreachable);
   const canStop = (response: NodeResponse): boolean =>
     response.reason === undefined && !response.isInOtherCluster;
   const stoppable = inspected.filter(canStop).map(({ member }) => member);
@@ -99,9 +116,25 @@ async function stopAll(
   // dshctl is running.
   for (const isLocal of [false, true]) {
     const next = stoppable.filter((member) => member.isLocal === isLocal);
-    stopped.push(...(await sendToAll(next, shell, { op: 'stop', transports })));
+    const keepsConfig = isLocal && [...inspected, ...stopped].some(({ reason }) => reason);
+    stopped.push(
+      ...(await sendToAll(next, shell, ({ name }) => ({
+        op: 'stop',
+        clusterId,
+        name,
+        transports,
+        keepsConfig,
+      }))),
+    );
   }
   return [...inspected.filter((response) => !canStop(response)), ...stopped];
+}
+
+/** Throws an error that lists the detached jobs, if there are any. */
+export function refuseToKillJobs(jobs: readonly string[]): void {
+  if (jobs.length === 0) return;
+  const fix = 'wait for them, or kill them with --force';
+  throw exitError(`there are detached jobs: ${jobs.join(', ')}; ${fix}`, exitStatuses.failure);
 }
 
 /**
@@ -142,11 +175,11 @@ async function cancelLocalJobsOn(nodes: readonly NodeResponse[]): Promise<void> 
 function sendToAll(
   members: readonly Host[],
   shell: RemoteShell,
-  request: InspectRequest | StopRequest,
+  getRequest: (member: Host) => InspectRequest | StopRequest,
 ): Promise<readonly NodeResponse[]> {
   return mapWithProgress('stopping dshd', members, async (member) => {
     try {
-      return { ...(await sendInspectOrStop(member, shell, request)), member };
+      return { ...(await sendInspectOrStop(member, shell, getRequest(member))), member };
     } catch (error) {
       return { member, reason: (error as Error).message };
     }
@@ -156,11 +189,16 @@ function sendToAll(
 function formatResponses(responses: readonly NodeResponse[]): string {
   const failed = responses.filter(({ reason }) => reason !== undefined);
   const skipped = responses.filter(({ isInOtherCluster }) => isInOtherCluster);
-  const stopped = responses.length - failed.length - skipped.length;
+  const stopped = responses.filter((each) => !failed.includes(each) && !skipped.includes(each));
   return [
-    ...failed.map(({ member, reason }) => `${member.name}  FAILED: ${reason}`),
+    ...failed.map(
+      ({ member, reason }) => `${member.name}  FAILED: ${reason}; run dshctl down on that node`,
+    ),
     ...skipped.map(({ member }) => `${member.name}  skipped: it belongs to another cluster`),
-    `stopped dshd on ${formatCount(stopped, 'node')}`,
+    ...stopped.flatMap(({ member, keptFile }) =>
+      keptFile ? `${member.name}  kept ${keptFile}, which has hand-written lines` : [],
+    ),
+    `stopped dshd on ${formatCount(stopped.length, 'node')}`,
   ]
     .map((line) => `${line}\n`)
     .join('');

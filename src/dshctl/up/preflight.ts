@@ -1,10 +1,8 @@
 /** Inspects a host before anything on it is changed, and decides how to install dsh. */
 import { createHash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
-import { formatSize } from '../../core/text/quantity.ts';
-import type { RemoteShell } from '../remote-shell.ts';
-import { diagnoseSshFailure } from '../doctor/ssh-failure.ts';
-import { type Host, runOnHost } from '../remote-command.ts';
+import { parseJson, validate } from '../../core/schema.ts';
+import { encodeVersion } from '../../core/wire/packet.ts';
 import {
   buildHostScript,
   checkPlatform,
@@ -12,119 +10,139 @@ import {
   installationPrefix,
   installationRoot,
 } from '../../system/installation.ts';
+import { type MembershipRecord, membershipSchema } from '../../system/membership.ts';
+import { diagnoseSshFailure } from '../doctor/ssh-failure.ts';
+import { type Host, runOnHost } from '../remote-command.ts';
+import type { RemoteShell } from '../remote-shell.ts';
 import { canSendNodejs } from './archive.ts';
-import { chooseNodejs, type HostNodejs } from './runtime.ts';
+import type { ClusterConfig } from './cluster-config.ts';
+import { chooseNodejs } from './runtime.ts';
 
-/** The result of a successful preflight check. */
+/** Defined by the build. */
+declare const DSH_VERSION: string;
+
+/** What packaging/host/probe.sh has found out. */
 export interface ProbedHost {
   readonly host: Host;
-  /** The architecture, as `uname -m` prints it. */
-  readonly architecture: string;
   /** The host's $SSH_CONNECTION: the address and port of the ssh client, then those of sshd. */
   readonly sshConnection: string;
-  /** The installation prefix, such as /usr/local, of the existing or planned installation. */
-  readonly prefix: string;
-  readonly isInstalled: boolean;
-  /**
-   * The path of the host's own Node.js, which the new installation will use. Undefined if the local
-   * Node.js must be sent to the host, or if dsh is already installed.
-   */
-  readonly nodejsPath: string | undefined;
+  /** Equal for two destinations that lead to the same account on the same host. */
+  readonly identity: string;
+  /** Present if `dshctl up` has added the host to this cluster, and nobody has removed it. */
+  readonly membership: MembershipRecord | undefined;
+  /** The values of each fact. */
+  readonly facts: (name: string) => readonly string[];
 }
 
-/**
- * Returns all values of a fact about the host. packaging/host/probe.sh prints each value as a line
- * `dsh-NAME VALUE`.
- */
-type FactLookup = (name: string) => readonly string[];
+/** An installation that exists, or how to create one. */
+export type InstallPlan =
+  | { readonly isInstalled: true; readonly prefix: string; readonly version: string }
+  | {
+      readonly isInstalled: false;
+      readonly prefix: string;
+      /** Which private directory the prefix is, or `system`. */
+      readonly kind: string;
+      /** As `uname -m` prints it. */
+      readonly architecture: string;
+      /** The host's own Node.js, or undefined if the local one must be sent. */
+      readonly nodejsPath: string | undefined;
+    };
+
+/** Signals that ssh could not even connect to a host. */
+export class OfflineError extends Error {}
 
 /**
- * The free disk space that an installation needs, with and without its own copy of Node.js. This is
- * enough for the installed files, plus a temporary second copy during unpacking.
- */
-const FREE_MIB_MIN = { withNodejs: 300, withoutNodejs: 50 };
-
-/**
- * Checks that dsh can be installed on a host, and plans the installation.
+ * Inspects a host.
  *
  * @throws With a one-line message that says what is wrong and how to fix it.
  */
-export async function probeHost(host: Host, shell: RemoteShell): Promise<ProbedHost> {
-  const facts = await collectFacts(host, shell);
-  const firstValue = (name: string): string => facts(name)[0] ?? '';
-  if (firstValue('unsafe')) {
-    throw new Error(
-      `${firstValue('unsafe')} is not a directory that you own with mode 0700; remove it`,
-    );
-  }
-  if (firstValue('foreign')) {
-    throw new Error(
-      `${firstValue('foreign')} was not written by dshctl up; move it aside and run dshctl up again`,
-    );
-  }
-  const [architecture, installedPrefix] = [firstValue('arch'), firstValue('installed')];
-  const common = { host, architecture, sshConnection: firstValue('connection') };
-  if (installedPrefix)
-    return { ...common, prefix: installedPrefix, isInstalled: true, nodejsPath: undefined };
-
-  checkPlatform('Linux', architecture);
-  const nodejsPath = chooseNodejs({
-    runtimes: facts('node').map(parseHostNodejs),
-    libc: firstValue('libc'),
-    canSend: canSendNodejs(architecture) && !process.env['DSH_NODEJS'],
-    localVersion: process.version,
-  });
-  checkFreeSpace(firstValue('target'), Number(firstValue('free')), nodejsPath === undefined);
-  return { ...common, prefix: firstValue('target'), isInstalled: false, nodejsPath };
-}
-
-async function collectFacts(host: Host, shell: RemoteShell): Promise<FactLookup> {
-  const shellVariables = {
+export async function probeHost(
+  host: Host,
+  shell: RemoteShell,
+  { id, isSystem }: Pick<ClusterConfig, 'id' | 'isSystem'>,
+): Promise<ProbedHost> {
+  const script = buildHostScript(['choose-prefix', 'probe'], {
+    name: host.name,
+    cluster_id: id,
+    is_system: isSystem ? 'yes' : '',
+    is_local: host.isLocal ? 'yes' : '',
     prefix: host.isLocal ? installationPrefix() : '',
-    digest: installationDigest(),
-    local_checksums: hashLocalFiles(),
+    local_checksums: isSystem ? hashLocalFiles() : '',
     given_nodejs: host.isLocal ? '' : (process.env['DSH_NODEJS'] ?? ''),
     local_nodejs: process.execPath,
-    is_local: host.isLocal ? 'yes' : '',
-  };
-  const script = buildHostScript(['probe'], shellVariables);
+  });
   // Pass the script on stdin, because all users of the host can see a command's arguments.
   const result = await runOnHost(host, shell, 'exec sh -s', script);
   const lines = [...result.stdout.matchAll(/^dsh-(\w+) (.*)$/gm)];
-  const facts: FactLookup = (wanted) =>
+  const facts = (wanted: string): string[] =>
     lines.flatMap(([, name, value]) => (name === wanted ? value! : []));
-  // The script prints the free space last, so if that line is present, the script ran to
-  // completion.
-  if (facts('free').length > 0) return facts;
-  const { problem, fix } = diagnoseSshFailure(host, result);
-  throw new Error(`${problem}; ${fix}`);
+  const [identity] = facts('identity');
+  // The script prints this fact last.
+  if (identity === undefined) {
+    const { check, problem, fix } = diagnoseSshFailure(host, result);
+    throw new (check === 'connection' ? OfflineError : Error)(`${problem}; ${fix}`);
+  }
+  const record = validate(membershipSchema, parseJson(facts('membership')[0] ?? ''));
+  const membership = record.ok ? record.value : undefined;
+  return { host, sshConnection: facts('connection')[0] ?? '', identity, membership, facts };
 }
 
-/**
- * Returns the SHA-256 sums of the local cluster file, the cluster key and the systemd unit that
- * ships with dsh. With these sums, host/probe.sh recognizes identical files on a host. Returns ''
- * unless the user is root.
- */
+/** Returns the SHA-256 sums with which probe.sh recognizes copies of the local system files. */
 function hashLocalFiles(): string {
-  if (process.getuid!() !== 0) return '';
   return ['/etc/dsh/cluster', '/etc/dsh/key', `${installationRoot()}/packaging/init/dshd.service`]
     .filter((path) => existsSync(path))
     .map((path) => createHash('sha256').update(readFileSync(path)).digest('hex'))
     .join(' ');
 }
 
-/** Parses `VERSION PATH`, where VERSION may be empty. */
-function parseHostNodejs(line: string): HostNodejs {
-  const [version = '', ...path] = line.split(' ');
-  return { version, path: path.join(' ') };
+/**
+ * Chooses the installation from which a host's daemon is to run. A newer version is never replaced.
+ *
+ * @param wanted What an existing installation must share with the local one. Two builds of one
+ *   version have no order, so only an explicit `dshctl up` replaces one with the other.
+ * @throws With a one-line message that says what is wrong and how to fix it.
+ */
+export function planInstall(
+  { facts, membership }: ProbedHost,
+  wanted: 'build' | 'version',
+): InstallPlan {
+  const [obstacle] = facts('obstacle');
+  if (obstacle) throw new Error(obstacle);
+  const installations = facts('installed').map((line) => {
+    const [version = '', digest, ...path] = line.split(' ');
+    const lead = encodeVersion(version) - encodeVersion(DSH_VERSION);
+    return { isInstalled: true, version, digest, prefix: path.join(' '), lead } as const;
+  });
+  const current = installations.find(({ prefix }) => prefix === membership?.prefix);
+  if (current && current.lead >= (wanted === 'build' ? 1 : 0)) return current;
+  // A host of another architecture can only have a build of its own.
+  const acceptsAnyBuild = !existsSync(`${installationRoot()}/dist/${facts('arch')[0]}`);
+  const same = installations.find(
+    ({ digest, lead }) => digest === installationDigest() || (acceptsAnyBuild && lead >= 0),
+  );
+  if (same) return same;
+  const plan = planNewInstall(facts);
+  return installations.find(({ prefix, lead }) => prefix === plan.prefix && lead > 0) ?? plan;
 }
 
-function checkFreeSpace(prefix: string, freeKib: number, withNodejs: boolean): void {
-  const free = freeKib * 1024;
-  const needed = FREE_MIB_MIN[withNodejs ? 'withNodejs' : 'withoutNodejs'] * 2 ** 20;
-  if (free < needed) {
-    throw new Error(
-      `only ${formatSize(free)} is free for ${prefix}; dsh needs ${formatSize(needed)}`,
-    );
-  }
+function planNewInstall(facts: ProbedHost['facts']): InstallPlan {
+  const first = (name: string): string => facts(name)[0] ?? '';
+  const architecture = first('arch');
+  checkPlatform(first('system'), architecture);
+  const nodejsPath = chooseNodejs({
+    runtimes: facts('node')
+      .map(splitFirstWord)
+      .map(([version, path]) => ({ version, path })),
+    libc: first('libc'),
+    canSend: canSendNodejs(architecture) && !process.env['DSH_NODEJS'],
+    localVersion: process.version,
+  });
+  const [kind, rest] = splitFirstWord(first(nodejsPath ? 'target' : 'target_with_nodejs'));
+  if (kind === 'none') throw new Error(rest);
+  return { isInstalled: false, prefix: rest, kind, architecture, nodejsPath };
+}
+
+function splitFirstWord(line: string): readonly [string, string] {
+  const [word = '', ...rest] = line.split(' ');
+  return [word, rest.join(' ')];
 }

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { type CommandResult, runOnHost } from '../../../src/dshctl/remote-command.ts';
 import { parseJobList } from '../../../src/dshctl/jobs/list.ts';
-import { formatResults } from '../../../src/dshctl/up/steps.ts';
+import { formatResults } from '../../../src/dshctl/up/host-steps.ts';
 
 const localHost = { name: 'h1', destination: 'h1', isLocal: true };
 

@@ -1,30 +1,129 @@
-/** Writes the configuration files of dshd. */
-import { chmodSync, renameSync, writeFileSync } from 'node:fs';
+/** Writes and removes a cluster's configuration on this host (`src/system/membership.ts`). */
+import { randomUUID } from 'node:crypto';
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  realpathSync,
+  renameSync,
+  rmdirSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
+import { hostname } from 'node:os';
+import { dirname } from 'node:path';
+import {
+  listLinesExcept,
+  mergeClusterFile,
+  nameInLine,
+} from '../../../core/cluster/cluster-edits.ts';
+import {
+  type ClusterDirectories,
+  type Membership,
+  type MembershipRecord,
+  readMachineId,
+  readMemberships,
+} from '../../../system/membership.ts';
 import { readText } from '../../../system/read-files.ts';
+import { type ClusterState, readClusterState, readIfExists } from '../cluster-config.ts';
 import type { StartRequest } from './protocol.ts';
 
 /**
- * Writes the cluster file and the cluster key. Returns the beginning of the summary that `dshctl
- * up` prints, such as `wrote key; `, or '' if nothing changed.
+ * Writes the cluster file, the key and the membership record. Returns the beginning of the summary
+ * that `dshctl up` prints, such as `wrote key; `, or '' if nothing changed.
  */
-export function writeClusterFiles(directory: string, { cluster, key }: StartRequest): string {
-  const written = [
-    ...(updateFile(`${directory}/cluster`, `${cluster.trimEnd()}\n`, 0o644) ? ['cluster'] : []),
-    ...(updateFile(`${directory}/key`, `${key.trimEnd()}\n`, 0o600) ? ['key'] : []),
-  ];
-  return written.length === 0 ? '' : `wrote ${written.join(', ')}; `;
+export function writeClusterFiles(directories: ClusterDirectories, request: StartRequest): string {
+  const { config, scope } = directories;
+  const { cluster, isLocal, removedNames } = request;
+  mkdirSync(`${config}/nodes`, { recursive: true, mode: scope === 'system' ? 0o755 : 0o700 });
+  const handWritten = listHandWrittenLines(config);
+  // The request has the local node's own file, with the changes that the user has asked for.
+  const text = isLocal ? cluster.text : mergeClusterFile(cluster.text, handWritten, removedNames);
+  const handWrittenNames = handWritten.map(nameInLine).filter(Boolean);
+  const generatedLines = listLinesExcept(text, handWritten).filter(
+    (line) => !handWrittenNames.includes(nameInLine(line)),
+  );
+  const isKeyChanged = updateFile(`${config}/key`, cluster.key, 0o600);
+  const isTextChanged = updateFile(`${config}/cluster`, text, 0o644);
+  const state: ClusterState = { id: cluster.id, port: cluster.port, generatedLines };
+  updateFile(`${config}/up.json`, JSON.stringify(state), 0o644);
+  writeMembership({ ...request, config, clusterId: cluster.id });
+  const written = [isTextChanged && 'cluster', isKeyChanged && 'key'].filter(Boolean);
+  const kept = listLinesExcept(text, cluster.text.split('\n')).map(nameInLine).filter(Boolean);
+  return (
+    (written.length > 0 ? `wrote ${written.join(', ')}; ` : '') +
+    (kept.length > 0 ? `kept its hand-written settings for ${kept.join(', ')}; ` : '')
+  );
+}
+
+function listHandWrittenLines(config: string): readonly string[] {
+  return listLinesExcept(
+    readIfExists(`${config}/cluster`),
+    readClusterState(config)?.generatedLines ?? [],
+  );
+}
+
+/** Writes this host's membership record. */
+export function writeMembership({
+  config,
+  name,
+  clusterId,
+  prefix,
+  isInSlurmJob,
+}: Pick<Membership, 'config' | 'name' | 'clusterId' | 'prefix' | 'isInSlurmJob'>): void {
+  const record: MembershipRecord = {
+    clusterId,
+    hostname: hostname(),
+    machineId: readMachineId(),
+    prefix,
+    isInSlurmJob,
+  };
+  updateFile(`${config}/nodes/${name}`, JSON.stringify(record), 0o644);
+}
+
+/**
+ * Removes a cluster's configuration, unless a host that shares it is still a member, or the cluster
+ * file has hand-written lines. Returns the path of that file in the latter case.
+ */
+export function removeClusterFiles(directories: ClusterDirectories): string | undefined {
+  const { config, scope, isDefault } = directories;
+  if (readMemberships(directories).length > 0) return undefined;
+  if (scope === 'home' && listHandWrittenLines(config).length > 0) return `${config}/cluster`;
+  removeEntries(config, ['nodes', 'cluster', 'key', 'up.json']);
+  if (!isDefault)
+    for (const parent of [dirname(config), dirname(dirname(config))]) removeEntries(parent, []);
+  return undefined;
+}
+
+/** Removes the named entries of a directory, and then the directory if it is empty. */
+export function removeEntries(directory: string, names: readonly string[]): void {
+  // A process that is exiting may still create a file.
+  for (const name of names)
+    rmSync(`${directory}/${name}`, { recursive: true, force: true, maxRetries: 3 });
+  try {
+    rmdirSync(directory);
+  } catch {
+    // The directory holds other files, or is already gone.
+  }
 }
 
 /**
  * Writes a file unless it already contains `text`, and returns whether the contents changed. The
- * file is replaced atomically, so that dshd never reads a partial file.
+ * file is replaced atomically, so that neither dshd nor a reboot finds a partial file. A symbolic
+ * link, as into a repository of dotfiles, is preserved.
  */
 export function updateFile(path: string, text: string, mode: number): boolean {
   const isChanged = readText(path)?.trimEnd() !== text.trimEnd();
   if (isChanged) {
-    const temporary = `${path}.new-${process.pid}`;
-    writeFileSync(temporary, text, { mode });
-    renameSync(temporary, path);
+    const target = existsSync(path) ? realpathSync(path) : path;
+    const temporary = `${target}.new-${randomUUID()}`;
+    try {
+      writeFileSync(temporary, `${text.trimEnd()}\n`, { mode, flush: true });
+      renameSync(temporary, target);
+    } catch (error) {
+      rmSync(temporary, { force: true });
+      throw new Error(`cannot write ${path}: ${(error as Error).message}`, { cause: error });
+    }
   }
   chmodSync(path, mode);
   return isChanged;

@@ -1,25 +1,25 @@
-/** Reports what stopping dsh on this host would affect. */
-import { verifyPrivateDirectory, privatePaths } from '../../../system/private-directory.ts';
+/** Reports what stopping a cluster on this host would affect. */
+import { nameInLine } from '../../../core/cluster/cluster-edits.ts';
 import { readText } from '../../../system/read-files.ts';
+import { findConfigs } from './directories.ts';
 import { listRunningJobs, listTransports } from './jobs.ts';
 import type { InspectRequest, SetupResponse } from './protocol.ts';
+import { ownsJobs } from './stop-user-cluster.ts';
 
 /**
- * Returns this host's running detached jobs and its transports. Also returns whether this host
- * belongs to another cluster, which is so if its cluster file does not list the node on which
- * `dshctl down` runs.
+ * Returns the running detached jobs and the transports that this host has started in the cluster,
+ * and whether this host's cluster file still lists the node on which `dshctl down` runs.
  */
-export function inspect({ requestingNode }: InspectRequest): SetupResponse {
-  const isRoot = process.getuid!() === 0;
-  const directory = isRoot ? '/etc/dsh' : verifyPrivateDirectory(privatePaths.temporary());
-  const clusterText = directory && readText(`${directory}/cluster`);
+export function inspect({ clusterId, requestingNode }: InspectRequest): SetupResponse {
+  const [directories] = findConfigs(clusterId);
   // Avoid the full cluster file parser, because a syntax error must not prevent `dshctl down`.
-  const nodeNames = clusterText?.split('\n').map((line) => line.trim().split(/[\s#]/)[0]);
-  // Stopping the system-wide daemon affects no jobs.
-  const jobs = isRoot ? [] : listRunningJobs();
+  const nodeNames =
+    directories && readText(`${directories.config}/cluster`)?.split('\n').map(nameInLine);
   return {
     isInOtherCluster: nodeNames !== undefined && !nodeNames.includes(requestingNode),
-    jobs: jobs.map(({ id }) => id),
-    transports: listTransports(),
+    ...(ownsJobs(clusterId) && {
+      jobs: listRunningJobs().map(({ id }) => id),
+      transports: listTransports(),
+    }),
   };
 }

@@ -6,10 +6,22 @@
  * The program therefore also works where another version of dsh is installed, and the cluster key
  * never appears in a command line. On failure, the program prints one line and exits with status 1.
  */
-import { RESPONSE_PREFIX, type SetupRequest, type SetupResponse } from './protocol.ts';
-import { startSystemDaemon, stopSystemDaemon } from './system-daemon.ts';
+import { mayRestartDaemon } from '../../../system/membership.ts';
+import { privatePaths, verifyPrivateDirectory } from '../../../system/private-directory.ts';
+import { readClusterState } from '../cluster-config.ts';
+import { chooseDirectories, findConfigs, findNode } from './directories.ts';
+import { removeClusterFiles, writeClusterFiles, writeMembership } from './files.ts';
 import { inspect } from './inspect.ts';
-import { startUserDaemon, stopUserCluster } from './user-daemon.ts';
+import {
+  RESPONSE_PREFIX,
+  type RestartRequest,
+  type SetupRequest,
+  type SetupResponse,
+  type StartRequest,
+} from './protocol.ts';
+import { stopUserCluster } from './stop-user-cluster.ts';
+import { claimSystemFiles, startSystemDaemon, stopSystemDaemon } from './system-daemon.ts';
+import { startUserDaemon } from './user-daemon.ts';
 
 /** dshctl prepends the definition of this variable to the program text. */
 declare const dshSetupRequest: SetupRequest;
@@ -23,15 +35,55 @@ try {
 }
 
 async function handle(request: SetupRequest): Promise<SetupResponse> {
-  const isRoot = process.getuid!() === 0;
   process.umask(0o022);
   switch (request.op) {
     case 'start':
-      return { summary: isRoot ? startSystemDaemon(request) : await startUserDaemon(request) };
+      return { summary: await start(request) };
+    case 'restart':
+      return { summary: await restart(request) };
     case 'inspect':
       return inspect(request);
     case 'stop':
-      await (isRoot ? stopSystemDaemon() : stopUserCluster(request.transports));
+      if (!findConfigs(request.clusterId).some(({ scope }) => scope === 'system'))
+        return stopUserCluster(request);
+      await stopSystemDaemon();
       return {};
   }
+}
+
+async function start(request: StartRequest): Promise<string> {
+  const { cluster, prefix, isInSlurmJob } = request;
+  if (!cluster.isSystem || process.getuid!() !== 0)
+    verifyPrivateDirectory(privatePaths.temporary(), { create: true });
+  const directories = chooseDirectories(request);
+  const filesSummary = writeClusterFiles(directories, request);
+  if (directories.scope === 'system') {
+    claimSystemFiles();
+    return filesSummary + startSystemDaemon(prefix);
+  }
+  // Earlier versions kept the configuration in /tmp.
+  for (const each of findConfigs(cluster.id))
+    if (each.scope === 'temporary') removeClusterFiles(each);
+  const summary = await startUserDaemon({
+    ...request,
+    ...directories,
+    clusterId: cluster.id,
+    port: cluster.port,
+  });
+  const isVolatile = directories.scope === 'temporary' && !isInSlurmJob;
+  return [
+    filesSummary + summary,
+    directories.isDefault ? '' : ' alongside that of another cluster',
+    isVolatile ? '; without a writable home directory, run dshctl up after each reboot' : '',
+  ].join('');
+}
+
+async function restart({ clusterId, name, prefix }: RestartRequest): Promise<string> {
+  const membership = findNode(clusterId, name);
+  const state = membership && readClusterState(membership.config);
+  if (!state || !mayRestartDaemon(membership))
+    throw new Error('its dshd was stopped; run dshctl up to start it');
+  if (prefix !== membership.prefix) writeMembership({ ...membership, prefix });
+  if (membership.scope === 'system') return startSystemDaemon(prefix);
+  return startUserDaemon({ ...membership, prefix, port: state.port, isSlurmStep: false });
 }

@@ -15,11 +15,16 @@ export interface HostProcess {
   readonly openFiles: readonly string[];
 }
 
-/**
- * Lists the processes in this PID namespace that the user may inspect, except the calling process
- * and its parent.
- */
+/** Lists the user's own processes, except the calling process and its parent. */
 export function listProcesses(): readonly HostProcess[] {
+  const pattern = new RegExp(`^Uid:\\s${process.getuid!()}\\s`, 'm');
+  return listVisibleProcesses().filter(({ pid }) =>
+    pattern.test(readText(`/proc/${pid}/status`) ?? ''),
+  );
+}
+
+/** Lists the processes in this PID namespace that the user may inspect, which for root is all. */
+function listVisibleProcesses(): readonly HostProcess[] {
   const namespace = readLink('/proc/self/ns/pid');
   return listNumericNames('/proc')
     .map(Number)
@@ -42,7 +47,9 @@ export function findListeners(socketPath: string): readonly HostProcess[] {
     .filter((columns) => columns[3] === LISTENING_FLAG && columns.slice(7).join(' ') === socketPath)
     .map((columns) => `socket:[${columns[6]}]`);
   if (sockets.length === 0) return [];
-  return listProcesses().filter(({ openFiles }) => sockets.some((id) => openFiles.includes(id)));
+  return listVisibleProcesses().filter(({ openFiles }) =>
+    sockets.some((id) => openFiles.includes(id)),
+  );
 }
 
 /** `__SO_ACCEPTCON` in the Flags column of /proc/net/unix. */

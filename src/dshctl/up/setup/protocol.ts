@@ -1,9 +1,10 @@
 /** The requests that dshctl sends to the setup program (`main.ts`), and their responses. */
 import * as v from 'valibot';
 import type { Infer } from '../../../core/schema.ts';
+import type { ClusterConfig } from '../cluster-config.ts';
 
 /** Any request to the setup program. */
-export type SetupRequest = StartRequest | InspectRequest | StopRequest;
+export type SetupRequest = StartRequest | RestartRequest | InspectRequest | StopRequest;
 
 /** A request to write the configuration, and to start or reload dshd. */
 export interface StartRequest {
@@ -12,20 +13,27 @@ export interface StartRequest {
   readonly name: string;
   /** Where dsh is installed on the host. */
   readonly prefix: string;
-  /** The contents of the cluster file and the key file. */
-  readonly cluster: string;
-  readonly key: string;
-  /**
-   * The first of the three consecutive ports that dshd uses if a user other than root starts it.
-   */
-  readonly port: number;
+  readonly cluster: ClusterConfig;
+  /** The nodes to delete from the host's cluster file, even if their lines are hand-written. */
+  readonly removedNames: readonly string[];
+  /** Whether dshctl runs on this host. */
+  readonly isLocal: boolean;
+  /** Whether the cluster ends with a Slurm job. */
+  readonly isInSlurmJob: boolean;
   /** Whether the setup program runs as a step of a Slurm job. */
   readonly isSlurmStep: boolean;
+}
+
+/** A request to start a member's daemon with its stored configuration, unless someone has stopped it. */
+export interface RestartRequest extends Pick<StartRequest, 'name' | 'prefix'> {
+  readonly op: 'restart';
+  readonly clusterId: string;
 }
 
 /** A request to report what `stop` would affect, without changing anything. */
 export interface InspectRequest {
   readonly op: 'inspect';
+  readonly clusterId: string;
   /** The node on which `dshctl down` runs. */
   readonly requestingNode: string;
 }
@@ -33,6 +41,11 @@ export interface InspectRequest {
 /** A request to stop dshd and, in a single-user cluster, the cluster's commands. */
 export interface StopRequest {
   readonly op: 'stop';
+  readonly clusterId: string;
+  /** The node's name. */
+  readonly name: string;
+  /** Whether to keep the cluster file, so that the command can be repeated for nodes that failed. */
+  readonly keepsConfig?: boolean;
   /** The IDs of the transports that the cluster's nodes have started. */
   readonly transports: readonly string[];
 }
@@ -49,6 +62,8 @@ export const responseSchema = v.object({
    * the requesting node's cluster file is out of date, because it still lists the host.
    */
   isInOtherCluster: v.exactOptional(v.boolean()),
+  /** For `stop`: the cluster file, if it was kept for its hand-written lines. */
+  keptFile: v.exactOptional(v.string()),
   /** For `inspect`: the IDs of the running detached jobs. */
   jobs: v.exactOptional(v.array(v.string())),
   /** For `inspect`: the IDs of the transports that this host has started. */
@@ -60,3 +75,6 @@ export const responseSchema = v.object({
  * lines.
  */
 export const RESPONSE_PREFIX = 'dsh-response ';
+
+/** The summary if the daemon only had to reload its configuration. */
+export const ALREADY_RUNNING = 'dshd is running';

@@ -3,11 +3,12 @@
  * init script rc.dsh.
  */
 import { createHash } from 'node:crypto';
-import { appendFileSync, existsSync, mkdirSync, readFileSync, realpathSync } from 'node:fs';
+import { appendFileSync, readFileSync, realpathSync, rmSync } from 'node:fs';
+import { hasSystemd } from '../../../system/membership.ts';
 import { readText } from '../../../system/read-files.ts';
-import { updateFile, writeClusterFiles } from './files.ts';
+import { updateFile } from './files.ts';
 import { findListeners, findInstallationRoot, runProgram, terminate } from './processes.ts';
-import type { StartRequest } from './protocol.ts';
+import { ALREADY_RUNNING } from './protocol.ts';
 
 const SOCKET = '/run/dsh/dshd.sock';
 const UNIT_FILE = '/etc/systemd/system/dshd.service';
@@ -17,26 +18,24 @@ const UNIT_FILE = '/etc/systemd/system/dshd.service';
  */
 const CHECKSUM_FILE = '/etc/dsh/up.sha256';
 
-/** Writes the configuration, and starts, restarts or reloads dshd. Returns a one-line summary. */
-export function startSystemDaemon(request: StartRequest): string {
-  mkdirSync('/etc/dsh', { recursive: true });
-  const filesSummary = writeClusterFiles('/etc/dsh', request);
+/** Gives the key to the daemon's user, and marks it as written by dshctl. */
+export function claimSystemFiles(): void {
   runProgram('chown', ['nobody', '/etc/dsh/key']);
-  recordChecksum('/etc/dsh/cluster');
   recordChecksum('/etc/dsh/key');
-  const { prefix } = request;
+}
+
+/** Starts, restarts or reloads dshd. Returns a one-line summary. */
+export function startSystemDaemon(prefix: string): string {
   const installationRoot = realpathSync(`${prefix}/lib/dsh`);
   const isRunningInstalledVersion = findListeners(SOCKET).some(
     (daemon) => findInstallationRoot(daemon) === installationRoot,
   );
-  return (
-    filesSummary +
-    (hasSystemd() ? startWithSystemd : startWithRcScript)(prefix, isRunningInstalledVersion)
-  );
+  return (hasSystemd() ? startWithSystemd : startWithRcScript)(prefix, isRunningInstalledVersion);
 }
 
 /** Stops dshd. The configuration remains, so that `dshctl up` can start the same cluster again. */
 export async function stopSystemDaemon(): Promise<void> {
+  rmSync('/etc/dsh/nodes', { recursive: true, force: true });
   if (hasSystemd()) runProgram('systemctl', ['disable', '--quiet', '--now', 'dshd']);
   else await terminate(findListeners(SOCKET).map(({ pid }) => pid));
 }
@@ -48,10 +47,6 @@ function recordChecksum(path: string): void {
     appendFileSync(CHECKSUM_FILE, line, { mode: 0o600 });
 }
 
-function hasSystemd(): boolean {
-  return existsSync('/run/systemd/system');
-}
-
 function startWithSystemd(prefix: string, isRunningInstalledVersion: boolean): string {
   const template = readFileSync(`${prefix}/lib/dsh/packaging/init/dshd.service`, 'utf8');
   const unit = template.replace(/^ExecStart=dshd/m, () => `ExecStart=${prefix}/bin/dshd`);
@@ -61,7 +56,7 @@ function startWithSystemd(prefix: string, isRunningInstalledVersion: boolean): s
   runProgram('systemctl', ['enable', '--quiet', 'dshd']);
   if (isRunningInstalledVersion && !isUnitChanged) {
     runProgram('systemctl', ['reload', 'dshd']);
-    return 'dshd is running';
+    return ALREADY_RUNNING;
   }
   try {
     runProgram('systemctl', ['restart', 'dshd']);
@@ -76,6 +71,6 @@ function startWithSystemd(prefix: string, isRunningInstalledVersion: boolean): s
 function startWithRcScript(prefix: string, isRunningInstalledVersion: boolean): string {
   const rc = `${prefix}/lib/dsh/packaging/init/rc.dsh`;
   runProgram(rc, [isRunningInstalledVersion ? 'reload' : 'restart']);
-  if (isRunningInstalledVersion) return 'dshd is running';
+  if (isRunningInstalledVersion) return ALREADY_RUNNING;
   return `dshd was started; to start it at boot without systemd, install ${rc}`;
 }

@@ -73,23 +73,35 @@ test('a rejection by the daemon is reported with its reason', async () => {
 });
 
 describe('without a daemon', () => {
-  test('commands run locally, with one notice per session', async () => {
+  test('commands run locally, with one notice for each command or build', async () => {
     harness = await startHarness(programs, ['h2']);
     await harness.daemon.close();
-    const first = harness.run('true', { session: 7 });
+    const first = harness.run('true', { session: 7, isUnderMake: true });
     expect(await first.take('run-local')).toMatchObject({ node: hostname() });
     expect(await first.take('notice')).toEqual({
       type: 'notice',
       message: `dshd is not running at ${harness.extraPathDirectory}; running locally (run dshctl doctor to find out why)`,
     });
-    const second = harness.run('true', { session: 7 });
+    const second = harness.run('true', { session: 7, isUnderMake: true });
     await second.take('run-local');
     expect(second.frames.all.some(({ type }) => type === 'notice')).toBe(false);
-    await harness.run('true', { session: 8 }).take('notice');
+    await harness.run('true', { session: 8, isUnderMake: true }).take('notice');
+    await harness.run('true', { session: 7 }).take('notice');
+    await harness.run('true', { session: 7 }).take('notice');
+  });
+
+  test('-H tries the named hosts in order', async () => {
+    harness = await startHarness(programs, []);
+    await harness.daemon.close();
+    const client = harness.run('exit 3', { only: ['refusing', 'ann@h2', 'h3'] });
+    expect(await client.take('placed')).toMatchObject({ node: 'ann@h2' });
+    expect(await client.takeFinalFrame()).toMatchObject({ status: 3 });
   });
 
   test.each([
     ['--fallback=fail', { requireCluster: true }],
+    ['-H with a GPU request', { only: ['h2'], wait: { gpus: 1, gpuMemoryBytes: 0 } }],
+    ['-H and -x with the same host', { only: ['h2'], exclude: ['h2'] }],
     ['-x with the local hostname', { exclude: [hostname()] }],
   ])('%s fails', async (_option, constraints) => {
     harness = await startHarness(programs, ['h2']);

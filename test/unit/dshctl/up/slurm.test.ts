@@ -2,6 +2,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { expect, test, vi } from 'vitest';
 import { projectDirectory } from '../../../../tools/lab/project-paths.ts';
+import { createClusterConfig } from '../../../../src/dshctl/up/cluster-config.ts';
 import { startDaemon } from '../../../../src/dshctl/up/run-setup.ts';
 import { createTemporaryDirectory } from '../../../fixtures/temporary-directory.ts';
 
@@ -16,8 +17,16 @@ async function start(srun: string, timeoutMs = 60_000): Promise<string> {
   writeFileSync(`${directory}/bin/srun`, `#!/bin/sh\n${srun}\n`, { mode: 0o755 });
   vi.stubEnv('PATH', `${directory}/bin:${process.env['PATH']}`);
   // The cluster key is long enough to make the input larger than a pipe buffer.
-  const settings = { name: 'n1', prefix: '/usr', cluster: '', key: 'x'.repeat(1_000_000), port: 1 };
-  return startDaemon(host, { argv: [], timeoutMs }, settings);
+  const cluster = createClusterConfig('x'.repeat(1_000_000));
+  const settings = {
+    name: 'n1',
+    prefix: '/usr',
+    cluster,
+    removedNames: [],
+    isLocal: false,
+    isInSlurmJob: true,
+  };
+  return startDaemon(host, { argv: [], timeoutMs }, { op: 'start', ...settings });
 }
 
 test('returns as soon as the job step has responded, without waiting for the step to exit', async () => {

@@ -1,0 +1,115 @@
+# shellcheck shell=sh disable=SC2154
+# Removes what dsh has put on a host, after `dshctl uninstall` has stopped the host's daemon. The host may have no
+# Node.js, and its account may be shared with other callers. On success, prints `dsh-summary TEXT`. The variables are:
+#
+#   cluster_id   the cluster whose configuration to remove, if any
+#   transports   the IDs of the caller's transports
+#   is_local     non-empty on the host where dshctl runs
+#   prefix       an installation to remove, if any
+
+main() {
+  state=$HOME/.local/state/dsh
+  config=$HOME/.config/dsh
+  summary='removed the files of dsh'
+  cd / || exit 1
+  stop_transports
+  [ -z "$cluster_id" ] || remove_config
+  if has_other_cluster; then
+    summary='kept the files that another cluster uses'
+  elif wait_until_unused; then
+    remove_private_files
+  elif [ -n "$is_local" ]; then
+    fail "process $user_pid is still using dsh; stop it, and run dshctl uninstall again"
+  else
+    summary="kept the files that process $user_pid of another caller uses"
+  fi
+  [ -z "$prefix" ] || [ ! -e "$prefix/lib/dsh" ] || PREFIX=$prefix "$prefix/lib/dsh/packaging/install" --remove || exit 1
+  rmdir "$config/clusters" "$config" "$state/programs" "$state/slurm" "$state" 2>/dev/null
+  echo "dsh-summary $summary"
+}
+
+fail() {
+  echo "$1" >&2
+  exit 1
+}
+
+remove() { rm -rf "$@" || exit 1; }
+
+# Prints the PIDs of this user's dsh processes, except dshctl. Each holds its installation's digest open.
+list_processes() {
+  set --
+  for process in /proc/[0-9]*; do
+    # shellcheck disable=SC3067 # Every sh on Linux has -O.
+    [ ! -O "$process" ] || [ "${process#/proc/}" = "$PPID" ] || set -- "$@" "$process/fd"
+  done
+  # shellcheck disable=SC2012 # Minimal systems have no find.
+  ls -l /dev/null "$@" 2>/dev/null | sed -n '\|^/proc/|h; \|/dist/digest|{ g; s/[^0-9]//gp; }'
+}
+
+# A transport whose agent has crashed would keep its commands until their leases expire.
+stop_transports() {
+  for pid in $(list_processes); do
+    for id in $transports; do
+      ! grep -qsF -e "$id" "/proc/$pid/cmdline" || kill "$pid" 2>/dev/null
+    done
+  done
+}
+
+remove_config() {
+  for directory in "$config" "$config/clusters/$cluster_id" /etc/dsh; do
+    grep -qsF "$cluster_id" "$directory/up.json" || continue
+    [ "$directory" != /etc/dsh ] || remove_system_files
+    remove "$directory/nodes" "$directory/cluster" "$directory/key" "$directory/up.json"
+    rmdir "$directory" 2>/dev/null
+  done
+}
+
+remove_system_files() {
+  unit=/etc/systemd/system/dshd.service
+  if [ -e $unit ] && grep -qsF "$(sha256sum <$unit)" /etc/dsh/up.sha256; then
+    remove $unit
+    systemctl daemon-reload
+  fi
+  [ ! -e /etc/dsh/up.installed ] || [ -n "$is_local" ] || prefix=/usr/local
+  remove /etc/dsh/up.sha256 /etc/dsh/up.installed /run/dsh /var/lib/dsh
+}
+
+has_other_cluster() {
+  grep -qsF "\"hostname\":\"$(uname -n)\"" "$config"/nodes/* "$config"/clusters/*/nodes/*
+}
+
+# The caller's own processes need a moment to exit. Sets $user_pid to a process that remains.
+wait_until_unused() {
+  for pause in 0 0.1 0.2 0.5 1 2 4; do
+    sleep $pause
+    user_pid=$(list_processes | head -n 1)
+    [ -n "$user_pid" ] || return 0
+  done
+  return 1
+}
+
+remove_private_files() {
+  keeps_jobs=
+  # Someone who has installed dsh on a remote host may have submitted jobs there that are not the caller's.
+  for own in "$HOME/.local" /usr/local /usr; do
+    [ -n "$is_local" ] || [ "$own" = "$prefix" ] || [ ! -e "$own/lib/dsh" ] || keeps_jobs=$own
+  done
+  for kind in temporary persistent home; do
+    find_private_directory $kind 2>/dev/null || continue
+    for entry in "$private"/* "$private"/.[!.]*; do
+      [ "${entry##*/}" = jobs ] && [ -n "$keeps_jobs" ] || remove "$entry"
+    done
+    rmdir "$private" 2>/dev/null
+  done
+  remove "${XDG_RUNTIME_DIR:-/run/user/$(id -u)}/dsh"
+  # shellcheck disable=SC3067 # Every sh on Linux has -O.
+  for drain in /dev/shm/dsh-drain-*; do [ ! -O "$drain" ] || remove "$drain"; done
+  if [ -n "$keeps_jobs" ]; then
+    summary="$summary, except its own installation in $keeps_jobs and any job logs"
+  else
+    remove "$state/slurm/$(uname -n)"
+    [ -n "$is_local" ] || remove "$state/hosts"
+  fi
+}
+
+main </dev/null

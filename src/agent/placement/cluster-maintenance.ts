@@ -1,0 +1,74 @@
+/**
+ * Does what a daemon cannot do without ssh credentials, for as long as the agent is connected to it:
+ * keeps its tunnels open, and repairs its peers.
+ */
+import type { DaemonLink } from '../../system/control-client.ts';
+import { openTunnels } from '../../system/open-tunnels.ts';
+import { findRepairableCluster, repairNodes } from '../../system/repairs.ts';
+import type { JobRequest } from '../request.ts';
+
+/** The background maintenance of the agent's daemon connections. */
+export interface ClusterMaintenance {
+  /** Call this before each request to a daemon. Only the first call for a link waits for tunnels. */
+  prepare(link: DaemonLink, request: JobRequest): Promise<void>;
+  /** Returns true while the agent should stay, because a repair may soon become due. */
+  isWatching(): boolean;
+}
+
+interface MaintainedLink {
+  /** An earlier request's login session may have closed, taking its credentials with it. */
+  latestRequest: JobRequest;
+  latestRequestMs: number;
+  readonly isRepairable: boolean;
+  firstCheck?: Promise<void>;
+}
+
+const POLL_INTERVAL_MS = 5000;
+/** Long enough for a node that has just failed to count as down, and for the shortest backoff. */
+const WATCH_MS = 20_000;
+
+/** Creates the maintenance. Each request's environment overrides `baseEnvironment` for ssh. */
+export function createClusterMaintenance(baseEnvironment: NodeJS.ProcessEnv): ClusterMaintenance {
+  const links = new Map<DaemonLink, MaintainedLink>();
+
+  async function check(link: DaemonLink, state: MaintainedLink): Promise<void> {
+    const { latestRequest, latestRequestMs: startedMs, isRepairable } = state;
+    const environment = { ...baseEnvironment, ...latestRequest.environment };
+    const context = { shell: latestRequest.remoteShell, environment, startedMs };
+    await openTunnels(link.path, context);
+    if (isRepairable)
+      link
+        .nodes()
+        .then((nodes) => repairNodes(nodes, context))
+        .catch(() => {});
+  }
+
+  function addLink(link: DaemonLink, latestRequest: JobRequest): MaintainedLink {
+    const runtime = findRepairableCluster(latestRequest.environment)?.runtime;
+    const state = {
+      latestRequest,
+      latestRequestMs: 0,
+      isRepairable: link.path === `${runtime}/dshd.sock`,
+    };
+    const timer = setInterval(() => void check(link, state), POLL_INTERVAL_MS).unref();
+    links.set(link, state);
+    link.onClose(() => {
+      clearInterval(timer);
+      links.delete(link);
+    });
+    return state;
+  }
+
+  return {
+    prepare(link, request) {
+      const state = links.get(link) ?? addLink(link, request);
+      state.latestRequest = request;
+      state.latestRequestMs = Date.now();
+      return (state.firstCheck ??= check(link, state));
+    },
+    isWatching: () =>
+      [...links.values()].some(
+        (each) => each.isRepairable && Date.now() - each.latestRequestMs < WATCH_MS,
+      ),
+  };
+}

@@ -1,0 +1,103 @@
+/** Reads the configuration of the cluster that `dshctl up` manages (`src/system/membership.ts`). */
+import { createHash, randomBytes, randomInt } from 'node:crypto';
+import { existsSync, readFileSync } from 'node:fs';
+import * as v from 'valibot';
+import { type Infer, unsigned } from '../../core/schema.ts';
+import {
+  clusterIdSchema,
+  findMembership,
+  listClusterDirectories,
+} from '../../system/membership.ts';
+import { verifyPrivateDirectory, privatePaths } from '../../system/private-directory.ts';
+import { readJson, readText } from '../../system/read-files.ts';
+
+/** What all nodes of a cluster have in common. */
+export interface ClusterConfig {
+  /** Tells this cluster from others on the same account. Unlike the key, it never changes. */
+  readonly id: string;
+  /** The first of the three consecutive ports of a single-user cluster. */
+  readonly port: number;
+  /** Whether this is root's system-wide cluster. */
+  readonly isSystem: boolean;
+  /** The content of the cluster file, which is empty for a new cluster. */
+  readonly text: string;
+  readonly key: string;
+}
+
+/** The content of `up.json`. */
+export type ClusterState = Infer<typeof stateSchema>;
+
+const stateSchema = v.object({
+  id: clusterIdSchema,
+  port: unsigned,
+  /** The lines that dshctl has put into the cluster file. All others are hand-written. */
+  generatedLines: v.array(v.string()),
+});
+
+/**
+ * Returns the local node's cluster, or else the one that `dshctl up` would join or create.
+ *
+ * @throws If a file is unreadable, or the user's private directory is not private.
+ */
+export function readClusterConfig(): ClusterConfig & { readonly path: string } {
+  const isRoot = process.getuid!() === 0;
+  if (!isRoot) verifyPrivateDirectory(privatePaths.temporary());
+  const found =
+    findMembership(process.env) ??
+    listClusterDirectories().find(({ scope, config, isDefault }) =>
+      isRoot ? scope === 'system' : isDefault && hasClusterFiles(config),
+    );
+  if (!found) return { ...createClusterConfig(), path: 'cluster file' };
+  const path = `${found.config}/cluster`;
+  const fresh = createClusterConfig(readIfExists(`${found.config}/key`) || undefined);
+  const { id, port } = readClusterState(found.config) ?? fresh;
+  return {
+    id,
+    port,
+    isSystem: found.scope === 'system',
+    text: readIfExists(path),
+    key: fresh.key,
+    path,
+  };
+}
+
+/**
+ * Returns an empty single-user cluster. Its ID and port follow from the key, so that a host can join
+ * with only a copy of the key and the cluster file. The port is below Linux's ephemeral range.
+ */
+export function createClusterConfig(key = generateKey()): ClusterConfig {
+  const secret = /^\s*\d+\s+(\w+)/m.exec(key)?.[1] ?? key;
+  const hash = createHash('sha256').update(`cluster ID ${secret}`).digest();
+  const port = 10_000 + 3 * (hash.readUInt32BE(6) % 7500);
+  return { id: hash.toString('hex', 0, 6), port, isSystem: false, text: '', key };
+}
+
+/** Returns a new cluster key in the format of `dshd keygen`. */
+function generateKey(): string {
+  return `${randomInt(1, 256)} ${randomBytes(32).toString('hex')}\n`;
+}
+
+/** Returns the state of the cluster in a directory, or undefined if there is not even a key. */
+export function readClusterState(config: string): ClusterState | undefined {
+  const state = readJson(stateSchema, `${config}/up.json`);
+  const key = readText(`${config}/key`);
+  if (state || !key) return state;
+  const { id, port } = createClusterConfig(key);
+  return { id, port, generatedLines: [] };
+}
+
+/** Returns whether a directory has a cluster file or a key. */
+export function hasClusterFiles(config: string): boolean {
+  return existsSync(`${config}/cluster`) || existsSync(`${config}/key`);
+}
+
+/** Returns the contents of a file, or '' if it does not exist. Throws on any other error. */
+export function readIfExists(path: string): string {
+  try {
+    return readFileSync(path, 'utf8');
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    if (code === 'ENOENT') return '';
+    throw new Error(`cannot read ${path}: ${code}`, { cause: error });
+  }
+}

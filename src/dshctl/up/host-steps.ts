@@ -1,0 +1,76 @@
+/** Runs steps on many hosts concurrently, shows each host's progress, and collects the failures. */
+import pMap from 'p-map';
+import { cleanText } from '../../core/text/clean-text.ts';
+import { startSpinner } from '../progress.ts';
+import { CONNECTIONS_MAX, type Host } from '../remote-command.ts';
+
+/** The outcome of a command for one host. */
+export interface HostResult {
+  readonly name: string;
+  /** Whether all steps succeeded. */
+  readonly isDone: boolean;
+  /** What was done, or why it failed. */
+  readonly text: string;
+}
+
+/** The steps of one command. */
+export interface HostSteps {
+  /** Runs a step on the hosts of `items`. Returns the results of those on which it did not throw. */
+  run<Item extends { readonly host: Host }, Out>(
+    title: string,
+    items: readonly Item[],
+    work: (item: Item) => Promise<Out>,
+  ): Promise<readonly Out[]>;
+}
+
+/** Returns the results of `runSteps`, followed by one for each step that has failed. */
+export async function withHostSteps(
+  hosts: readonly Host[],
+  runSteps: (steps: HostSteps) => Promise<readonly HostResult[]>,
+): Promise<readonly HostResult[]> {
+  const failures: HostResult[] = [];
+  const progress = new Map(hosts.map((host) => [host, 'connecting']));
+  const spinner = await startSpinner(formatProgress(progress));
+
+  function show(host: Host, text: string): void {
+    progress.set(host, text);
+    if (spinner) spinner.text = formatProgress(progress);
+  }
+
+  const run: HostSteps['run'] = async (title, items, work) => {
+    async function runOne(item: (typeof items)[number]) {
+      show(item.host, `${title}...`);
+      try {
+        const result = await work(item);
+        show(item.host, `${title}: done`);
+        return [result];
+      } catch (error) {
+        show(item.host, `${title}: FAILED`);
+        failures.push({ name: item.host.name, isDone: false, text: (error as Error).message });
+        return [];
+      }
+    }
+    return (await pMap(items, runOne, { concurrency: CONNECTIONS_MAX })).flat();
+  };
+  return [...(await runSteps({ run }).finally(() => spinner?.stop())), ...failures];
+}
+
+/** Lines that have scrolled away cannot be redrawn, so a large cluster shows only its busy hosts. */
+function formatProgress(progress: ReadonlyMap<Host, string>): string {
+  const rowsMax = Math.max(1, (process.stderr.rows || 24) - 2);
+  const rows = [...progress].map(([{ name }, text]) => ({ name, text, isDone: true }));
+  const shown = rows.length > rowsMax ? rows.filter(({ text }) => text.endsWith('...')) : rows;
+  return formatResults(shown.slice(0, rowsMax)).trimEnd().replaceAll('\n', '\n  ');
+}
+
+/**
+ * Formats one line per host. The lines may quote the output of other hosts, so they are sanitized.
+ */
+export function formatResults(results: readonly HostResult[]): string {
+  const width = Math.max(...results.map(({ name }) => name.length));
+  const lines = results.map(({ name, isDone, text }) => {
+    const line = `${name.padEnd(width)}  ${isDone ? '' : 'FAILED: '}${text}`;
+    return `${cleanText(line, Infinity)}\n`;
+  });
+  return lines.join('');
+}

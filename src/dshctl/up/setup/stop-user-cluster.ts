@@ -1,0 +1,147 @@
+/**
+ * Takes this host out of a single-user cluster. The account may be shared with other clusters and
+ * callers, whose processes and files must stay.
+ */
+import { realpathSync, rmSync } from 'node:fs';
+import { getClusterDirectories, listMemberships } from '../../../system/membership.ts';
+import {
+  findPrivateDirectory,
+  privatePaths,
+  verifyPrivateDirectory,
+} from '../../../system/private-directory.ts';
+import { listNames, readLink, readText } from '../../../system/read-files.ts';
+import { findConfigs, findRuntimeOwner } from './directories.ts';
+import { removeClusterFiles, removeEntries } from './files.ts';
+import { listRunningJobs } from './jobs.ts';
+import {
+  findInstallationRoot,
+  findListeners,
+  type HostProcess,
+  listProcesses,
+  sendSignal,
+  terminate,
+} from './processes.ts';
+import type { SetupResponse, StopRequest } from './protocol.ts';
+
+/** Stops the cluster's daemon and jobs on this host, and removes what nobody else needs. */
+export async function stopUserCluster(request: Omit<StopRequest, 'op'>): Promise<SetupResponse> {
+  const { clusterId, name, transports, keepsConfig } = request;
+  // If the directory is missing, create it, so that no other user can do so during the cleanup.
+  verifyPrivateDirectory(privatePaths.temporary(), { create: true });
+  const isDefault = ownsJobs(clusterId);
+  const { runtime } = getClusterDirectories('temporary', isDefault ? undefined : clusterId);
+  const configs = findConfigs(clusterId);
+  // From now on, nobody restarts the daemon.
+  for (const { config } of configs) rmSync(`${config}/nodes/${name}`, { force: true });
+  if (isDefault) await stopCommands();
+  const remoteEnds = listProcesses().filter((each) =>
+    transports.includes(getTransportId(each) ?? ''),
+  );
+  await terminate([...findListeners(`${runtime}/dshd.sock`), ...remoteEnds].map(pidOf));
+  for (const { pid } of listProcesses().filter(isObsoleteLockHolder)) sendSignal(pid, 'SIGKILL');
+  const keptFile = keepsConfig ? undefined : configs.map(removeClusterFiles).find(Boolean);
+  const runtimeFiles = listNames(runtime).filter((each) =>
+    /^(?:dshd|start|repairs)|epoch/.test(each),
+  );
+  removeEntries(runtime, runtimeFiles);
+  if (!isStillInUse()) await removeSharedFiles();
+  return keptFile === undefined ? {} : { keptFile };
+}
+
+/** Returns whether the commands that are started on this host belong to the cluster. */
+export function ownsJobs(clusterId: string): boolean {
+  verifyPrivateDirectory(privatePaths.temporary());
+  return findRuntimeOwner(privatePaths.temporary()) === clusterId;
+}
+
+/** Stops the user's agents and detached jobs on this host, and whatever would start new ones. */
+export async function stopCommands(): Promise<void> {
+  await terminate(listProcesses().filter(isBatchScheduler).map(pidOf));
+  await terminate([
+    ...listRunningJobs().map(({ group }) => -group),
+    ...listProcesses().filter(isAgent).map(pidOf),
+  ]);
+  await terminate(
+    listProcesses()
+      .filter(isRepair)
+      .map(({ pid }) => -pid),
+  );
+}
+
+function isStillInUse(): boolean {
+  return (
+    listMemberships().length > 0 ||
+    findListeners(`${privatePaths.temporary()}/dshd.sock`).length > 0 ||
+    listProcesses().some((each) => isAgent(each) || getTransportId(each) !== undefined)
+  );
+}
+
+/** Removes the programs and caches, but not the logs of detached jobs. */
+async function removeSharedFiles(): Promise<void> {
+  const [temporary, persistent, home] = [
+    privatePaths.temporary(),
+    privatePaths.persistent(),
+    privatePaths.home(),
+  ].map(findPrivateDirectory);
+  const prefixes = [temporary, persistent, home].flatMap((each) =>
+    each ? realpathSync(each) : [],
+  );
+  await terminate(
+    listProcesses()
+      .filter((each) => runsFrom(prefixes, each))
+      .map(pidOf),
+  );
+  for (const prefix of prefixes)
+    removeEntries(
+      prefix,
+      listNames(prefix).filter((name) => name !== 'jobs'),
+    );
+}
+
+function pidOf({ pid }: HostProcess): number {
+  return pid;
+}
+
+/**
+ * Returns whether a process is a batch scheduler of dsh-slurm, or the shell that restarts that
+ * scheduler. Both run in dsh-slurm's spool directory, and hold its `lock` file open.
+ */
+function isBatchScheduler({ pid, openFiles }: HostProcess): boolean {
+  return (
+    openFiles.includes(`${readLink(`/proc/${pid}/cwd`)}/lock`) &&
+    /(?:^|\0)DSH_SLURM_SPOOL=/.test(readText(`/proc/${pid}/environ`) ?? '')
+  );
+}
+
+function isAgent(candidate: HostProcess): boolean {
+  return candidate.argv[2] === `${findInstallationRoot(candidate)}/dist/agent.cjs`;
+}
+
+function isRepair(candidate: HostProcess): boolean {
+  return candidate.argv[3] === '__repair' && findInstallationRoot(candidate) !== undefined;
+}
+
+/** Returns the ID of the transport whose remote end a process is. */
+function getTransportId({ argv: [program = '', mode, id] }: HostProcess): string | undefined {
+  return program.endsWith('/dsh-transport') && mode === 'start' ? id : undefined;
+}
+
+/**
+ * Returns whether a process runs a program that is installed in one of the directories. Node.js
+ * programs that were read from stdin are excluded, because one of them may be the setup program
+ * running as a Slurm job step. That step exits by itself when the lock holder exits.
+ */
+function runsFrom(directories: readonly string[], candidate: HostProcess): boolean {
+  if (candidate.argv[2] === '--input-type=module') return false;
+  const paths = [readLink(`/proc/${candidate.pid}/exe`), findInstallationRoot(candidate)];
+  return directories.some((directory) => paths.some((path) => path?.startsWith(`${directory}/`)));
+}
+
+/** A lock holder (`user-daemon.ts`) would take up to a second to notice that its daemon is gone. */
+function isObsoleteLockHolder({ pid, argv: [program, option = ''] }: HostProcess): boolean {
+  return (
+    program === 'tail' &&
+    readLink(`/proc/${pid}/fd/0`) === realpathSync(privatePaths.temporary()) &&
+    !readText(`/proc/${option.replace('--pid=', '')}/cmdline`)
+  );
+}

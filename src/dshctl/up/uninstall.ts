@@ -1,0 +1,194 @@
+/** Implements `dshctl uninstall`, which undoes everything that dsh has set up, on all hosts. */
+import { accessSync, constants, existsSync } from 'node:fs';
+import { parseNodes } from '../../core/cluster/cluster-edits.ts';
+import {
+  buildHostScript,
+  installationPrefix,
+  installationRoot,
+} from '../../system/installation.ts';
+import {
+  clearUsedHosts,
+  listUsedHosts,
+  recordUsedHost,
+  type UsedHost,
+} from '../../system/used-hosts.ts';
+import { diagnoseSshFailure } from '../doctor/ssh-failure.ts';
+import { exitStatuses } from '../exit-status.ts';
+import { print } from '../output.ts';
+import { failureReason, type Host, runOnHost } from '../remote-command.ts';
+import { type RemoteShell, resolveRemoteShell, type ShellOptions } from '../remote-shell.ts';
+import { shimKinds } from '../shims/kinds.ts';
+import { removeShims } from '../shims/remove.ts';
+import { readClusterConfig } from './cluster-config.ts';
+import { refuseToKillJobs } from './down.ts';
+import { formatResults, type HostResult, type HostSteps, withHostSteps } from './host-steps.ts';
+import { listMembers } from './members.ts';
+import { sendInspectOrStop } from './run-setup.ts';
+import { listRunningJobs, listTransports } from './setup/jobs.ts';
+import { stopCommands } from './setup/stop-user-cluster.ts';
+
+interface UninstallOptions extends ShellOptions {
+  readonly force?: boolean;
+}
+
+interface Target {
+  readonly host: Host;
+  readonly shell: RemoteShell;
+  /** Undefined if the host is not a node. */
+  readonly clusterId: string | undefined;
+}
+
+/**
+ * Cleans up all reachable hosts, and returns the exit status. If one fails, the local programs and
+ * that host's record stay, so that the command can be repeated.
+ */
+export async function uninstall(options: UninstallOptions): Promise<number> {
+  const { force = false } = options;
+  const [local, ...remote] = listTargets(options);
+  const results = await withHostSteps(
+    remote.map(({ host }) => host),
+    (steps) => uninstallRemote(local, remote, force, steps),
+  );
+  print(formatResults(results));
+  const failed = remote.filter(({ host }) =>
+    results.some(({ name, isDone }) => name === host.name && !isDone),
+  );
+  const hasRemovedShims =
+    removeShims(shimKinds, undefined, { isQuiet: true }) === exitStatuses.success;
+  const isComplete = failed.length === 0 && hasRemovedShims;
+  await clearUsedHosts();
+  if (!force) for (const target of failed) await recordUsedHost(toUsedHost(target));
+  const localResult = await uninstallLocal(local, isComplete || force);
+  print(formatResults([localResult]));
+  if (failed.length > 0) {
+    const advice = force ? '' : '; run dshctl uninstall again later, or give up with --force';
+    print(`dsh remains on ${failed.map(({ host }) => host.name).join(', ')}${advice}\n`);
+  }
+  return isComplete && localResult.isDone ? exitStatuses.success : exitStatuses.failure;
+}
+
+/** Returns the local host, the other nodes of the cluster, and the hosts that `dsh -H` has used. */
+function listTargets(options: ShellOptions): readonly [Target, ...Target[]] {
+  const shell = resolveRemoteShell(options);
+  const { id, text, path } = readClusterConfig();
+  const used = listUsedHosts().map(({ destination, remoteShell, node }) => ({
+    host: { name: node?.name ?? destination, destination, isLocal: false },
+    shell: options.rsh === undefined ? { ...shell, argv: remoteShell } : shell,
+    clusterId: node?.clusterId,
+  }));
+  const members = listMembers(parseNodes(text, path)).map((host) => {
+    const known = used.filter((each) => each.host.destination === host.destination);
+    return {
+      host,
+      shell: known.length === 1 ? known[0]!.shell : shell,
+      clusterId: text ? id : undefined,
+    };
+  });
+  const all = [
+    ...members,
+    ...used.filter((each) => each.clusterId),
+    ...used.filter((each) => !each.clusterId),
+  ];
+  return [
+    all[0]!,
+    ...all.filter(
+      (target, index) => index > 0 && !all.slice(0, index).some((each) => covers(each, target)),
+    ),
+  ];
+}
+
+/** Returns whether cleaning up `first` leaves nothing to do for `second`. */
+function covers(first: Target, second: Target): boolean {
+  return (
+    first.host.destination === second.host.destination &&
+    String(first.shell.argv) === String(second.shell.argv) &&
+    (second.clusterId ?? first.clusterId) === first.clusterId
+  );
+}
+
+async function uninstallRemote(
+  local: Target,
+  remote: readonly Target[],
+  isForced: boolean,
+  steps: HostSteps,
+): Promise<readonly HostResult[]> {
+  const requestingNode = local.host.name;
+  const inspected = await steps.run('inspecting', remote, async (target) => {
+    const { host, shell, clusterId } = target;
+    const response = clusterId
+      ? await sendInspectOrStop(host, shell, { op: 'inspect', clusterId, requestingNode })
+      : {};
+    // A node that has been removed from a cluster must not take that cluster down.
+    return response.isInOtherCluster
+      ? { host, shell, clusterId: undefined }
+      : { ...target, ...response };
+  });
+  const all = [
+    { ...local, jobs: listRunningJobs().map(({ id }) => id), transports: listTransports() },
+    ...inspected,
+  ];
+  if (!isForced)
+    refuseToKillJobs(
+      all.flatMap((each) =>
+        ('jobs' in each ? each.jobs : []).map((id) => `${each.host.name}:${id}`),
+      ),
+    );
+  const transports = all.flatMap((each) => ('transports' in each ? each.transports : []));
+  await stopCommands();
+  const stopped = await steps.run('stopping dshd', inspected, (target) => stop(target, transports));
+  return steps.run('removing files', stopped, (target) =>
+    runScript(target, buildScript(target, transports)),
+  );
+}
+
+async function uninstallLocal(local: Target, removesPrograms: boolean): Promise<HostResult> {
+  const obstacle = removesPrograms ? explainUnremovablePrograms() : 'kept the programs';
+  // Stopping the node deletes this program if `dshctl up` has installed it, so read the script first.
+  const script = buildScript(local, [], obstacle ? '' : installationPrefix());
+  const result = await runScript(await stop(local, []), script);
+  return { ...result, text: obstacle ? `${result.text}; ${obstacle}` : result.text };
+}
+
+function explainUnremovablePrograms(): string | undefined {
+  const prefix = installationPrefix();
+  if (prefix === '') return `remove ${installationRoot()} yourself, or with npm uninstall -g`;
+  if (existsSync(`${prefix}/lib/dsh-cluster`))
+    return 'to remove the programs, run apt-get purge dsh-cluster';
+  try {
+    accessSync(`${prefix}/lib`, constants.W_OK);
+    return undefined;
+  } catch {
+    return `only root can remove the programs in ${prefix}`;
+  }
+}
+
+async function stop(target: Target, transports: readonly string[]): Promise<Target> {
+  const { host, shell, clusterId } = target;
+  if (clusterId)
+    await sendInspectOrStop(host, shell, { op: 'stop', clusterId, name: host.name, transports });
+  return target;
+}
+
+function buildScript(
+  { host, clusterId = '' }: Target,
+  transports: readonly string[],
+  prefix = '',
+): string {
+  const variables = { cluster_id: clusterId, is_local: host.isLocal ? 'yes' : '', prefix };
+  return buildHostScript(['uninstall'], { ...variables, transports: transports.join(' ') });
+}
+
+async function runScript({ host, shell }: Target, script: string): Promise<HostResult> {
+  const result = await runOnHost(host, shell, 'exec sh -s', script);
+  const text = /^dsh-summary (.*)$/m.exec(result.stdout)?.[1];
+  if (text) return { name: host.name, isDone: true, text };
+  const reason =
+    host.isLocal || result.status === 1
+      ? failureReason(result)
+      : diagnoseSshFailure(host, result).problem;
+  return { name: host.name, isDone: false, text: reason };
+}
+
+function toUsedHost({ host: { name, destination }, shell, clusterId }: Target): UsedHost {
+  return { destination, remoteShell: shell.argv, ...(clusterId && { node: { name, clusterId } }) };
+}

@@ -1,0 +1,153 @@
+/** Tests a user's whole time with dsh: first use, a cluster, reboots, upgrades and removal. */
+import { describe, expect, test } from 'vitest';
+import { bareHostsTags, useBareHosts } from '../../fixtures/bare-hosts.ts';
+
+const ALL = ['h1', 'h2', 'h3'];
+const NOTICE = 'dsh: no other node is reachable; running locally (see dshctl status)';
+
+/** Returns a script that installs a copy of dsh that has another version, and ends the old agent. */
+function installVersion(version: string): string {
+  return String.raw`cp -r ~/.local/lib/dsh/ new; rm new/dist/*/node; old=$(dsh --version | cut -d' ' -f2)
+    grep -rlF $old new/dist new/package.json | LC_ALL=C xargs sed -i "s/$(echo $old | sed 's/[.]/[.]/g')/${version}/g"
+    printf %012d ${version.replaceAll('.', '')} >new/dist/digest; new/packaging/install >/dev/null; rm -r new
+    while pkill -f agent[.]cjs; do sleep 0.1; done`;
+}
+
+describe('the life cycle', { tags: bareHostsTags }, () => {
+  const hosts = useBareHosts({ hasDsh: false });
+  const { check, run, sudo, waitForNodes } = hosts;
+  const install = (): Promise<void> => hosts.fresh.install('h1', 'anna');
+  const waitForStatus = (pattern: RegExp): Promise<void> =>
+    expect
+      .poll(() => check('dsh -H h1 true; dshctl status'), { timeout: 90_000, interval: 500 })
+      .toMatch(pattern);
+
+  /** Reboots hosts, and expects a single command to bring them all back. */
+  async function expectRecovery(rebooted: readonly string[]): Promise<void> {
+    for (const host of rebooted) await hosts.reboot(host);
+    await check('dsh -q -H h1 true');
+    for (const host of ALL) await check('wait_for pgrep -x dshd', host);
+    await waitForNodes(...ALL);
+    expect(await check('for node in h2 h3; do dsh -q --wait -H $node hostname; done')).toBe(
+      'h2\nh3',
+    );
+  }
+
+  test('goes from first use through reboots and an upgrade to uninstall, which leaves nothing', async () => {
+    await install();
+    expect(await check('dsh -H h2 hostname; dsh -H ben@h3 hostname')).toBe('h2\nh3');
+    const [, port] = /^web page: http:\/\/localhost:(\d+)\/$/m.exec(
+      await check('dshctl up h2 h3'),
+    )!;
+    const get = String.raw`exec 3<>/dev/tcp/localhost/${port}; printf 'GET / HTTP/1.0\r\nHost: localhost\r\n\r\n' >&3; head -n 1 <&3`;
+    expect(await check(get)).toContain('200');
+    expect(await check('ps -C dshd -o args=', 'h2')).toMatch(/^dshd .*--name h2/);
+    await check(`sed -i 's/^h2 /h2 3 /' .config/dsh/cluster; dshctl shims agents; dshctl shims slurm
+      dshctl wait $(cd /; dsh -q --detach=h2 true)`);
+    expect((await run('dsh -H h2 cat .config/dsh/key')).stdout).toBe('');
+
+    await expectRecovery(['h2']);
+    await expectRecovery(['h1']);
+    await sudo('h3', 'rm -r /var/tmp/dsh-1000');
+    await expectRecovery(ALL);
+
+    await check(installVersion('9.0.0'));
+    await waitForStatus(/(?:^h\d\*? +ok .* 9\.0\.0.*\n){3}/m);
+    await check(installVersion('8.0.0'));
+    const older = await check('dshctl up');
+    expect(older).toMatch(/^h2 +kept the newer dsh 9\.0\.0 .*dshd is running$/m);
+    expect(older).toContain('install dsh 9.0.0 locally, then run dshctl up');
+    expect(await check('dsh -H h2 grep -o "^h2 3" .config/dsh/cluster')).toBe('h2 3');
+
+    await check('dshctl uninstall');
+    for (const host of ALL) await hosts.expectClean(host);
+    expect(await sudo('h3', 'pgrep -u ben || find /tmp /var/tmp -user ben')).toBe('');
+    expect(await check('grep -rl dsh ~ || :')).toBe('');
+  });
+
+  test('does not restart a daemon that someone has stopped, or insist on a host that refuses', async () => {
+    await install();
+    await check('dshctl up h2 h3');
+    await check('pkill -x dshd', 'h2');
+    await check('pkill -KILL -x dshd; rm .ssh/authorized_keys', 'h3');
+    await waitForStatus(/^h2: its dshd was stopped; run dshctl up.*\nh3: ssh h3 needs a password/m);
+    const countRefusals = async () => Number(await sudo('h3', 'grep -c preauth /var/log/sshd'));
+    const before = await countRefusals();
+    expect(await check('for i in $(seq 30); do dsh true; done 2>&1 | uniq -c')).toBe(
+      `30 ${NOTICE}`,
+    );
+    expect((await countRefusals()) - before).toBeLessThan(6);
+    const build = String.raw`printf 'all: a b c\na b c:\n\t@dsh true\n' >Makefile; make -j3; make -j3`;
+    expect(await check(build)).toBe(`${NOTICE}\n${NOTICE}`);
+    // Without an agent, a command that is known to be short asks the daemon directly.
+    expect(await check('while pkill -f agent[.]cjs; do sleep 0.1; done; dsh true')).toBe(NOTICE);
+    expect(await check('dsh -H h2 hostname; ssh h2 pgrep -x dshd || :')).toBe('h2');
+  });
+
+  test('does not revive a cluster that was stopped while the caller was away', async () => {
+    await install();
+    await check('dshctl up h2');
+    await hosts.fresh.lab.host('h1').cut();
+    await run('/var/tmp/dsh-$UID/bin/dshctl down --timeout 10', 'h2');
+    for (const host of ['h1', 'h2']) await hosts.reboot(host);
+    await waitForStatus(/^h2: it has left the cluster/m);
+    expect(await check('pgrep -x dshd || ls -d /var/tmp/dsh-$UID 2>&- || :', 'h2')).toBe('');
+  });
+
+  test('keeps hand-written settings on every node, even through dshctl down', async () => {
+    await install();
+    await check(
+      `mkdir -p .config/dsh; echo 'h2 2 # slow' >.config/dsh/cluster; dshctl up --submit-only`,
+    );
+    await check(`sed -i 's/^h2 2/h2 5/' .config/dsh/cluster`, 'h2');
+    expect(await check('dshctl up h3')).toMatch(/^h2 .*kept its hand-written settings for h2/m);
+    await check('/var/tmp/dsh-$UID/bin/dshctl up', 'h2');
+    expect(await check('dsh hostname')).toMatch(/^h[23]$/);
+    await check('dshctl down');
+    expect(await check('cat .config/dsh/cluster')).toMatch(/^h2 2 .*# slow\nh1 .*cpus=0\nh3 /);
+    expect(await check('cat .config/dsh/cluster', 'h2')).toMatch(/^h2 5 /);
+    await hosts.expectClean('h3');
+    await hosts.reboot('h1');
+    expect(await check('dsh true')).toContain('dshd is not running');
+  });
+
+  test('works with a home directory that all hosts share', async () => {
+    const home = `${hosts.fresh.shared}/anna`;
+    await sudo('h1', `cp -a /home/anna ${home}`);
+    for (const host of ALL) await sudo(host, `mount --bind ${home} /home/anna`);
+    await install();
+    await check('dshctl up h2 h3');
+    await expectRecovery(ALL);
+    await check('dshctl down h3');
+    expect(await check('dsh true', 'h3')).toContain('dshd is not running');
+    expect(await check('dshctl doctor')).toMatch(/2 nodes, .* no problems$/);
+    await check('dshctl uninstall');
+    for (const host of ALL) await hosts.expectClean(host);
+  });
+
+  test('uninstall spares detached jobs, lists the hosts that it cannot reach, and can be repeated', async () => {
+    await install();
+    await check('dshctl up h2; dsh -q --detach -H h3 sleep 1000');
+    expect((await run('dshctl uninstall')).stderr).toContain('there are detached jobs: h1:d1');
+    await check('dshctl kill d1; dshctl wait d1 || :');
+    await check('mv .ssh/authorized_keys keys', 'h2');
+    expect(await run('dshctl uninstall')).toMatchObject({
+      status: 1,
+      stdout: expect.stringContaining('dsh remains on h2; '),
+    });
+    await hosts.expectClean('h3');
+    await check('mv keys .ssh/authorized_keys', 'h2');
+    await check('dshctl uninstall');
+    for (const host of ALL) await hosts.expectClean(host);
+  });
+
+  test('covers a system-wide cluster without systemd', async () => {
+    await hosts.fresh.install('h1');
+    await sudo('h1', 'dshctl up h2');
+    for (const host of ['h1', 'h2']) await hosts.reboot(host);
+    expect(await sudo('h1', 'dsh -q --wait -H h2 hostname')).toBe('h2');
+    await sudo('h1', 'dshctl uninstall');
+    const list = `pgrep dsh || find /etc /usr/local /root /run /tmp /var/tmp -name 'dsh-fresh-*' -prune -o -name '*dsh*' -print`;
+    for (const host of ['h1', 'h2']) expect(await sudo(host, list)).toBe('');
+  });
+});
