@@ -67,7 +67,7 @@ export type DaemonEvent =
   /** All resource locks in the local node's pool. See `needsLocks`. */
   | { readonly type: 'locks-read'; readonly locks: readonly ResourceLock[] }
   /**
-   * `from` is the ID of the node that owns the source address, or undefined for an unknown address.
+   * `from` is the ID of the claimed sender, or undefined if the source address is not that node's.
    */
   | { readonly type: 'datagram'; readonly from: number | undefined; readonly bytes: Uint8Array }
   /** A node that was unreachable can now receive packets. */

@@ -1,11 +1,12 @@
 /** Assembles the daemon: opens its components in order, and connects them. */
+import { randomInt } from 'node:crypto';
 import type { Effect } from '../core/daemon-state.ts';
+import type { HandshakeContext } from '../core/gossip/handshake.ts';
 import type { NodeStatus } from '../core/wire/control.ts';
 import { encodeVersion } from '../core/wire/packet.ts';
 import { formatStatusLine } from '../core/wire/status-line.ts';
 import { defaultConstraints } from '../core/wire/constraints.ts';
 import { hasActiveDrainFile } from '../system/drain-file.ts';
-import { createAddressResolver } from './address-resolver.ts';
 import { createPidFile } from './daemonize.ts';
 import { loadEpochFile } from './clock.ts';
 import { createEngine, type Engine } from './engine.ts';
@@ -15,15 +16,10 @@ import { type ControlSocket, openControlSocket } from './control-socket.ts';
 import { createLockReader } from './lock-reader.ts';
 import type { Log } from './log.ts';
 import { createMeasurer, type Measurer } from './measure.ts';
+import { type Membership, trackMembership } from './membership.ts';
 import { type Network, openNetwork } from './network.ts';
 import type { DshdOptions } from './options.ts';
-import {
-  describeDaemon,
-  describeSettings,
-  formatMissingKeyWarning,
-  readSettings,
-  type Settings,
-} from './settings.ts';
+import { describeDaemon, describeSettings, readSettings, type Settings } from './settings.ts';
 import { openTcpPort } from './tcp-ports.ts';
 
 declare const DSH_VERSION: string;
@@ -86,7 +82,7 @@ async function assemble(
   // The epoch is the start time by which peers tell this run of the daemon from earlier ones.
   const epochFile = loadEpochFile({ stateDirectory, socketPath, nodeName }, log);
 
-  const engine = register(
+  const engine: Engine = register(
     createEngine({
       cluster,
       policy,
@@ -109,11 +105,10 @@ async function assemble(
     else controlSocket.reply(effect.client, effect.reply);
   };
 
-  const onOpen = (node: number): void => engine.dispatch({ type: 'route-opened', node });
-  const endpoints = { port: options.udpPort, listen, socketPath, self: cluster.self.id };
-  const network: Network = register(
-    await openNetwork({ ...endpoints, onPacket: engine.receive, onOpen }),
-  );
+  const endpoints = { port: options.udpPort, listen, socketPath };
+  const { network, membership } = await openGossip(endpoints, engine, () => settings, log);
+  register(network);
+  register(membership);
   const controlSocket: ControlSocket = register(
     await openControlSocket(socketPath, {
       onOpen: (client) => engine.dispatch({ type: 'client-opened', client }),
@@ -122,11 +117,7 @@ async function assemble(
       describe: () => describeDaemon(options, settings),
     }),
   );
-  const peers = register(trackPeers(network, log));
-  peers.set(settings);
-  // The first event triggers the first tick, which must reach all peers. That is why the peers'
-  // addresses are set first.
-  engine.dispatch({ type: 'wakeup' });
+  membership.configure();
   register(await openStatusPort(options, engine));
   register(await openBestPort(options, engine));
   register(await startHttp({ options, engine, self: nodeName, version: DSH_VERSION }, log));
@@ -141,28 +132,34 @@ async function assemble(
     if (reloaded instanceof Error)
       return log(`${reloaded.message}; keeping the old cluster and keys`);
     settings = reloaded;
-    engine.dispatch({ type: 'configured', ...settings });
-    peers.set(settings);
+    membership.configure();
     log(`reloaded the cluster file and keys: ${describeSettings(options, settings)}`);
   };
 }
 
-/** Keeps the network's peer list and addresses in sync with the settings. */
-function trackPeers(network: Network, log: Log): Component & { set(settings: Settings): void } {
-  const resolver = createAddressResolver({
-    onChange: network.setAddresses,
-    onUnresolved: (name) => log(`cannot resolve the name of node '${name}'; retrying`),
-    onUntrusted: (names) => log(formatMissingKeyWarning(names)),
-  });
-  return {
-    set({ cluster, keys, allowsNonLoopback }) {
-      // Without a key, any local user could impersonate a node through a tunnel. So in that case,
-      // no peer may use a tunnel.
-      network.setPeers(keys.length > 0 ? cluster.peers : []);
-      resolver.setNodes(cluster.peers, allowsNonLoopback);
-    },
-    close: resolver.close,
+/** Opens the network, and the component that tells it and the core who the peers are. */
+async function openGossip(
+  endpoints: { port: number; listen: string | undefined; socketPath: string },
+  engine: Engine,
+  getSettings: () => Settings,
+  log: Log,
+): Promise<{ network: Network; membership: Membership }> {
+  const runId = randomInt(1, 2 ** 48);
+  const getHandshakeContext = (): HandshakeContext => {
+    const { cluster, authenticator } = getSettings();
+    return { self: cluster.self.id, authenticator, runId, nowMs: performance.now() };
   };
+  const network: Network = await openNetwork({
+    ...endpoints,
+    self: getSettings().cluster.self.id,
+    getHandshakeContext,
+    onPacket: engine.receive,
+    onOpen: (node) => engine.dispatch({ type: 'route-opened', node }),
+    onDescription: (handshake, source) => membership.discoverer.receive(handshake, source),
+    onSeen: (node) => membership.discoverer.markSeen(node),
+  });
+  const membership = trackMembership({ engine, network, log, getSettings, getHandshakeContext });
+  return { network, membership };
 }
 
 /** How often to sample the kernel's run queue. A one-second average consists of five samples. */

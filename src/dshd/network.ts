@@ -3,15 +3,29 @@
  * selects the route.
  */
 import type { ClusterNode } from '../core/cluster/cluster.ts';
-import { chooseRoute, createRoutes, recordDatagram } from '../core/gossip/routes.ts';
+import {
+  continueHandshake,
+  type HandshakeContext,
+  isValidHandshake,
+  startHandshake,
+} from '../core/gossip/handshake.ts';
+import {
+  chooseRoute,
+  createRoutes,
+  isAddressInUse,
+  recordDatagram,
+  recordHandshake,
+  type Routes,
+} from '../core/gossip/routes.ts';
 import { TICK_MS } from '../core/gossip/table.ts';
 import type { Route } from '../core/wire/control.ts';
-import { udpHandshakeMessages } from '../core/wire/tunnel.ts';
+import { decodeHandshake, type Handshake, LAST_STEP } from '../core/wire/handshake.ts';
 import { acceptTunnels, type TunnelOptions } from './tunnels.ts';
-import { openDatagramPort } from './udp.ts';
+import { type DatagramPort, openDatagramPort } from './udp.ts';
 
 /** The daemon's transport for gossip. Nodes are identified by their numeric IDs. */
 export interface Network {
+  readonly udp: DatagramPort;
   send(to: number, bytes: Uint8Array): void;
   routeOf(node: number): Route | undefined;
   /** Sets the peers that may be reached through tunnels. */
@@ -24,13 +38,12 @@ export interface Network {
 interface NetworkOptions extends Omit<TunnelOptions, 'routes'> {
   readonly port: number;
   readonly listen: string | undefined;
+  getHandshakeContext(): HandshakeContext;
+  /** Called with each valid handshake packet that belongs to discovery, and its source address. */
+  onDescription(handshake: Handshake, source: string): void;
+  /** Called when a valid gossip packet has arrived from a node over UDP. */
+  onSeen(node: number): void;
 }
-
-/**
- * The datagrams of the handshake that tests whether UDP works between two nodes
- * (`core/wire/tunnel.ts`).
- */
-const handshakeDatagrams = udpHandshakeMessages.map((text) => Buffer.from(text));
 
 /**
  * Opens the UDP port and the tunnel socket.
@@ -51,19 +64,11 @@ export async function openNetwork(options: NetworkOptions): Promise<Network> {
   isOpen = true;
   const timer = setInterval(() => {
     for (const node of routes.keys()) retryUdp(node);
-    tunnels.closeUnused();
+    tunnels.closeUnused(performance.now());
   }, TICK_MS);
 
-  function onDatagram(from: number | undefined, bytes: Uint8Array): void {
-    if (!isOpen) return;
-    const route = from === undefined ? undefined : routes.get(from);
-    const handshakeStep = handshakeDatagrams.findIndex(
-      (each) => each.length === bytes.length && each.equals(bytes),
-    );
-    if (route) recordDatagram(route, handshakeStep, performance.now());
-    if (handshakeStep < 0) options.onPacket(from, bytes);
-    else if (from !== undefined && handshakeStep + 1 < handshakeDatagrams.length)
-      udp.send(from, handshakeDatagrams[handshakeStep + 1]!);
+  function onDatagram(from: number | undefined, bytes: Uint8Array, source: string): void {
+    if (isOpen) receiveDatagram(options, udp, routes, { from, bytes, source });
   }
 
   function routeOf(node: number): Route | undefined {
@@ -73,16 +78,22 @@ export async function openNetwork(options: NetworkOptions): Promise<Network> {
 
   /** Starts the UDP handshake with a node, unless UDP already reaches that node. */
   function retryUdp(node: number): void {
-    if ((routeOf(node) ?? 'udp') !== 'udp') udp.send(node, handshakeDatagrams[0]!);
+    const address = udp.addressOf(node);
+    if (address !== undefined && (routeOf(node) ?? 'udp') !== 'udp')
+      udp.sendTo(address, startHandshake(options.getHandshakeContext(), node));
   }
 
   return {
+    udp,
     routeOf,
     send(to, bytes) {
       const route = routeOf(to) ?? 'udp';
-      // If neither UDP nor a tunnel is known to reach the peer, both are tried.
-      if (route !== 'ssh') udp.send(to, bytes);
       if (route !== 'udp') tunnels.send(to, bytes);
+      const address = udp.addressOf(to);
+      if (route === 'ssh' || address === undefined) return;
+      // Without a known route, UDP is tried too, unless the address has proved to be another node's.
+      if (route === 'udp' || !isAddressInUse(routes, address, performance.now()))
+        udp.sendTo(address, bytes);
     },
     setPeers(peers) {
       routes = createRoutes(peers, routes);
@@ -97,4 +108,28 @@ export async function openNetwork(options: NetworkOptions): Promise<Network> {
       tunnels.close();
     },
   };
+}
+
+/** Processes a datagram. Only a valid one counts as evidence that UDP reaches its sender. */
+function receiveDatagram(
+  options: NetworkOptions,
+  udp: DatagramPort,
+  routes: Routes,
+  { from, bytes, source }: { from: number | undefined; bytes: Uint8Array; source: string },
+): void {
+  const route = from === undefined ? undefined : routes.get(from);
+  const handshake = decodeHandshake(bytes);
+  if (!handshake) {
+    if (!options.onPacket(from, bytes) || from === undefined) return;
+    if (route) recordDatagram(route, source, performance.now());
+    return options.onSeen(from);
+  }
+  const context = options.getHandshakeContext();
+  if (!isValidHandshake(context, handshake, bytes)) return;
+  if (handshake.description !== '') return options.onDescription(handshake, source);
+  if (route) recordHandshake(route, handshake.step, source, context.nowMs);
+  // Respond to the address that gossip goes to, which may differ from `source`.
+  const address = from === undefined ? undefined : udp.addressOf(from);
+  if (address !== undefined && handshake.step < LAST_STEP)
+    udp.sendTo(address, continueHandshake(context, handshake));
 }

@@ -10,7 +10,8 @@ import {
   type ClusterNode,
   defaultNode,
 } from '../core/cluster/cluster.ts';
-import { parseClusterFile } from '../core/cluster/cluster-file.ts';
+import { type ClusterFile, parseClusterFile } from '../core/cluster/cluster-file.ts';
+import { isDescribable, SETTINGS_BYTES_MAX } from '../core/cluster/node-description.ts';
 import { describeError, type Log } from './log.ts';
 import type { Policy } from '../core/placement/cost.ts';
 import type { Authenticator } from '../core/wire/packet.ts';
@@ -28,7 +29,10 @@ const DEFAULT_CLUSTER_FILE = '/etc/dsh/cluster';
 
 /** The daemon's reloadable settings. */
 export interface Settings {
+  /** The local node and the listed ones, without those that were discovered. */
   readonly cluster: Cluster;
+  /** The broadcast address, if discovery is enabled. */
+  readonly broadcast: string | undefined;
   readonly policy: Policy;
   readonly authenticator: Authenticator;
   /** Whether to accept peers on non-loopback addresses. */
@@ -43,8 +47,14 @@ export interface Settings {
  */
 export async function readSettings(options: DshdOptions, log: Log): Promise<Settings> {
   const keys = options.trustsNetwork ? [] : readKeys(options.keyFile);
+  const file = readClusterFile(options.clusterFile);
+  const cluster = createCluster(file, options);
+  const { broadcast } = file;
+  const problem = broadcast && findDiscoveryProblem(options, cluster.self, keys);
+  if (problem) throw new Error(`broadcast=${broadcast} in the cluster file ${problem}`);
   return {
-    cluster: readCluster(options),
+    cluster,
+    broadcast,
     policy: await loadPolicy(options.policy, log),
     authenticator: createAuthenticator(keys, options.clusterName),
     allowsNonLoopback: options.trustsNetwork || keys.length > 0,
@@ -54,7 +64,7 @@ export async function readSettings(options: DshdOptions, log: Log): Promise<Sett
 
 /** Summarizes the settings in one line for the log. */
 export function describeSettings({ clusterFile }: DshdOptions, settings: Settings): string {
-  const { cluster, policy, allowsNonLoopback, keys } = settings;
+  const { cluster, policy, allowsNonLoopback, keys, broadcast } = settings;
   const { self, peers } = cluster;
   const file = clusterFile ?? DEFAULT_CLUSTER_FILE;
   const membership =
@@ -64,7 +74,8 @@ export function describeSettings({ clusterFile }: DshdOptions, settings: Setting
   const keyCountText = `${keys.length} key${keys.length > 1 ? 's' : ''}`;
   const trust =
     keys.length > 0 ? keyCountText : allowsNonLoopback ? 'no key' : 'no key, loopback only';
-  return `${membership}, policy ${policy.name}, ${trust}`;
+  const discovery = broadcast === undefined ? '' : `, discovery on ${broadcast}`;
+  return `${membership}${discovery}, policy ${policy.name}, ${trust}`;
 }
 
 /** Returns the warning that the daemon ignores the named nodes because it has no cluster key. */
@@ -74,7 +85,10 @@ export function formatMissingKeyWarning(names: readonly string[]): string {
 }
 
 /** Returns the daemon's response to an `about` request. */
-export function describeDaemon(options: DshdOptions, { cluster, keys }: Settings): DaemonInfo {
+export function describeDaemon(
+  options: DshdOptions,
+  { cluster, keys, broadcast }: Settings,
+): DaemonInfo {
   const { udpPort, statusPort, bestPort, clusterName, trustsNetwork } = options;
   return {
     version: DSH_VERSION,
@@ -91,6 +105,7 @@ export function describeDaemon(options: DshdOptions, { cluster, keys }: Settings
     statusPort,
     bestPort,
     listen: options.listen ?? null,
+    ...(broadcast !== undefined && { broadcast }),
   };
 }
 
@@ -102,42 +117,57 @@ function fingerprintSecret(secret: Uint8Array): string {
   return createHash('sha256').update(secret).digest('hex').slice(0, 8);
 }
 
-/** Reads the cluster file. If the default file is missing, the cluster has only the local node. */
-function readCluster({ clusterFile, name, listen }: DshdOptions): Cluster {
-  const nodes = readNodes(clusterFile);
-  const self = findLocalNode(nodes, name, listen) ?? defaultNode(name ?? hostname());
+function createCluster(file: ClusterFile, { name, listen }: DshdOptions): Cluster {
+  const self = findLocalNode(file, name, listen) ?? defaultNode(name ?? hostname());
   checkListenAddress(self, listen);
-  return { self, peers: nodes.filter(({ id }) => id !== self.id) };
+  return { self, peers: file.nodes.filter(({ id }) => id !== self.id) };
 }
 
-function readNodes(clusterFile: string | undefined): readonly ClusterNode[] {
+/** Returns what discovery requires that the daemon lacks, with the fix, or undefined. */
+function findDiscoveryProblem(
+  { trustsNetwork, keyFile = DEFAULT_KEY_FILE, listen }: DshdOptions,
+  self: ClusterNode,
+  keys: readonly Key[],
+): string | undefined {
+  if (trustsNetwork) return 'requires a cluster key: remove --auth none, or list the nodes instead';
+  if (keys.length === 0)
+    return `requires a cluster key: run dshd keygen ${keyFile} and copy that file to all nodes`;
+  if (listen?.includes(':') && listen !== '::')
+    return `requires IPv4: remove --listen ${listen}, or use an IPv4 address`;
+  if (isDescribable(self)) return undefined;
+  return `requires a valid node name and at most ${SETTINGS_BYTES_MAX} bytes of settings: rename '${self.name}' with --name, or shorten its line`;
+}
+
+/** Reads the cluster file. If the default file is missing, the cluster has only the local node. */
+function readClusterFile(clusterFile: string | undefined): ClusterFile {
   const path = clusterFile ?? DEFAULT_CLUSTER_FILE;
   let text: string;
   try {
     text = readConfigurationFile(path);
   } catch (error) {
     const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT';
-    if (isMissing && clusterFile === undefined) return [];
+    if (isMissing && clusterFile === undefined) return { nodes: [] };
     throw new Error(`cannot read cluster file ${path}: ${describeError(error)}`, { cause: error });
   }
   const parsed = parseClusterFile(text);
-  if (parsed.ok) return parsed.nodes;
+  if (parsed.ok) return parsed;
   throw new Error(`${path}, line ${parsed.error.line}: ${parsed.error.message}`);
 }
 
 /**
- * Finds the local node in the cluster file by --name, or else by host name, address or short host
- * name, in that order. Returns undefined if the file does not list the local node; the daemon then
- * still exchanges packets with the listed nodes.
+ * Finds the local node in the cluster file by --name, or else by host name, short host name or
+ * address, in that order. The address comes last, because it may have been another node's.
+ * Returns undefined if the file does not list the local node; the daemon then still exchanges
+ * packets with the listed nodes.
  */
 function findLocalNode(
-  nodes: readonly ClusterNode[],
+  { nodes, broadcast }: ClusterFile,
   name: string | undefined,
   listen: string | undefined,
 ): ClusterNode | undefined {
   if (name !== undefined) {
     const named = nodes.find((node) => node.name === name);
-    if (named || nodes.length === 0) return named;
+    if (named || nodes.length === 0 || broadcast !== undefined) return named;
     const shownNames = nodes.map((node) => node.name).slice(0, 8);
     const more = nodes.length > shownNames.length ? ', ...' : '';
     throw new Error(
@@ -147,12 +177,14 @@ function findLocalNode(
   const host = hostname();
   const shortName = (text: string): string => text.split('.')[0]!;
   const localAddresses = new Set(listen === undefined ? listInterfaceAddresses() : [listen]);
+  const hasLocalAddress = (node: ClusterNode): boolean =>
+    [node.name, ...addressesOf(node)].some((each) => localAddresses.has(each));
+  const namesakes = nodes.filter((node) => shortName(node.name) === shortName(host));
   return (
     nodes.find((node) => node.name === host) ??
-    nodes.find((node) =>
-      [node.name, ...addressesOf(node)].some((each) => localAddresses.has(each)),
-    ) ??
-    nodes.find((node) => shortName(node.name) === shortName(host))
+    namesakes.find(hasLocalAddress) ??
+    namesakes[0] ??
+    nodes.find(hasLocalAddress)
   );
 }
 

@@ -41,7 +41,7 @@ export interface TunnelOptions {
 interface Tunnels {
   send(to: number, bytes: Uint8Array): void;
   /** Closes the tunnels that are no longer needed. Call this once per tick. */
-  closeUnused(): void;
+  closeUnused(nowMs: number): void;
   close(): void;
 }
 
@@ -57,6 +57,8 @@ interface Tunnel {
    * ssh exits, because the relay keeps reconnecting, even while the node is down.
    */
   verifiedNode: number | undefined;
+  /** The value of the relay's `dsh-login` line. */
+  login?: string;
   lastActiveMs: number;
   /** The number of lines since the last valid packet. */
   linesSinceValidPacket: number;
@@ -73,8 +75,10 @@ interface TunnelState extends TunnelOptions {
   readonly waitingClients: Set<Socket>;
 }
 
-/** An unused tunnel is closed after this time, which is long enough for a slow ssh login. */
+/** An unused tunnel is closed after this time. */
 const IDLE_TIMEOUT_MS = 20_000;
+/** The time limit for a tunnel's first login. It allows for a ProxyCommand that takes two minutes. */
+const LOGIN_TIMEOUT_MS = 150_000;
 /**
  * A tunnel is closed after this many lines without a valid packet. The limit allows for a
  * login banner.
@@ -99,9 +103,10 @@ export async function acceptTunnels(options: TunnelOptions): Promise<Tunnels> {
   );
   return {
     send: (to, bytes) => send(state, to, bytes),
-    closeUnused() {
+    closeUnused(nowMs) {
       releaseWaitingClients(state);
-      for (const tunnel of state.openTunnels) if (!isNeeded(state, tunnel)) tunnel.socket.destroy();
+      for (const tunnel of state.openTunnels)
+        if (!isNeeded(state, tunnel, nowMs)) tunnel.socket.destroy();
     },
     close() {
       server.close();
@@ -140,17 +145,27 @@ function handleLine(state: TunnelState, tunnel: Tunnel, line: string): void {
   if (tunnel.linesSinceValidPacket > LINES_WITHOUT_PACKET_MAX) socket.destroy();
   else if (keyword === 'packet') receivePacket(state, tunnel, Buffer.from(value, 'base64'));
   else if (keyword === 'again') handleDisconnect(state, tunnel);
+  else if (keyword === 'login') tunnel.login = value;
   else if (keyword === 'node' && tunnel.claimedNode === undefined) {
+    if (isLoggingIn(tunnel)) tunnel.lastActiveMs = performance.now();
     tunnel.claimedNode = Number(value);
     writeOrDrop(socket, encodeTunnelLine('node', state.self));
     const route = state.routes().get(tunnel.claimedNode);
     if (route && chooseRoute(route, performance.now()) === 'none') state.onOpen(tunnel.claimedNode);
   } else if (keyword === 'query') {
-    const destinations = planTunnels(state.routes(), value, performance.now());
+    const logins = new Set([...state.openTunnels].filter(isLoggingIn).map(({ login }) => login));
+    const destinations = planTunnels(state.routes(), value, performance.now(), (destination) =>
+      logins.has(`${destination},${value}`),
+    );
     writeOrDrop(socket, destinations.map((each) => encodeTunnelLine('open', each)).join(''));
     state.waitingClients.add(socket);
     releaseWaitingClients(state);
   }
+}
+
+/** Returns whether a tunnel has yet to reach a daemon for the first time. */
+function isLoggingIn({ claimedNode, verifiedNode }: Tunnel): boolean {
+  return claimedNode === undefined && verifiedNode === undefined;
 }
 
 function receivePacket(state: TunnelState, tunnel: Tunnel, bytes: Uint8Array): void {
@@ -213,11 +228,10 @@ function writeOrDrop(socket: Socket, text: string): void {
   if (socket.writable && !socket.writableNeedDrain) socket.write(text);
 }
 
-function isNeeded({ routes }: TunnelState, { verifiedNode = 0, lastActiveMs }: Tunnel): boolean {
-  const route = routes().get(verifiedNode);
-  const nowMs = performance.now();
+function isNeeded({ routes }: TunnelState, tunnel: Tunnel, nowMs: number): boolean {
+  const route = routes().get(tunnel.verifiedNode ?? 0);
   return (
-    nowMs - lastActiveMs < IDLE_TIMEOUT_MS ||
+    nowMs - tunnel.lastActiveMs < (isLoggingIn(tunnel) ? LOGIN_TIMEOUT_MS : IDLE_TIMEOUT_MS) ||
     (route !== undefined && chooseRoute(route, nowMs) === 'none')
   );
 }

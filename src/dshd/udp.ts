@@ -4,10 +4,21 @@
 import { createSocket, type RemoteInfo, type Socket, type SocketOptions } from 'node:dgram';
 import { once } from 'node:events';
 import { isIPv6 } from 'node:net';
+import { readU32 } from '../core/wire/bytes.ts';
+import { packetOffsets } from '../core/wire/packet.ts';
 import { bindError } from './log.ts';
 
-interface DatagramPort {
-  send(to: number, bytes: Uint8Array): void;
+/** The bound UDP port. */
+export interface DatagramPort {
+  /** The socket's address, or undefined if it listens on all addresses. */
+  readonly boundAddress: string | undefined;
+  /** Returns the address to which a node's packets are sent, if the socket can reach any. */
+  addressOf(node: number): string | undefined;
+  /** Sends a datagram, or drops it if it cannot be sent. */
+  sendTo(address: string, bytes: Uint8Array): void;
+  /** Starts to send and receive broadcasts. May be called again, which retries after an error. */
+  enableBroadcast(address: string, onError: (error: Error) => void): void;
+  disableBroadcast(): void;
   /** Replaces the addresses of a node, preferred ones first. */
   setAddresses(node: number, addresses: readonly string[]): void;
   close(): void;
@@ -18,17 +29,15 @@ interface DatagramPortOptions {
   /** The address to listen on, from --listen. Undefined selects all addresses. */
   readonly listen: string | undefined;
   /**
-   * Handles a received datagram. `from` is the sender's node ID, or undefined if no node has the
-   * sender's address.
+   * Handles a received datagram.
+   *
+   * @param from The node ID in the datagram's header, if `source` is one of that node's addresses.
+   * @param source The source address, or an empty string if the source port is not the cluster's.
    */
-  onDatagram(from: number | undefined, bytes: Uint8Array): void;
+  onDatagram(from: number | undefined, bytes: Uint8Array, source: string): void;
 }
 
-interface Peer {
-  readonly addresses: readonly string[];
-  /** The destination address, or undefined if this socket cannot reach any of the addresses. */
-  readonly destination: string | undefined;
-}
+const wildcardAddresses = ['::', '0.0.0.0'];
 
 /**
  * Binds the UDP port, which has the same number on all nodes.
@@ -38,46 +47,73 @@ interface Peer {
 export async function openDatagramPort(options: DatagramPortOptions): Promise<DatagramPort> {
   const { port, listen, onDatagram } = options;
   const socket = await bind(listen, port);
-  const isIpv6Socket = isIPv6(socket.address().address);
-  const peers = new Map<number, Peer>();
-  const nodeByAddress = new Map<string, number>();
+  const local = socket.address().address;
+  const isIpv6Socket = isIPv6(local);
+  const boundAddress = wildcardAddresses.includes(local) ? undefined : local;
+  const addressesByNode = new Map<number, readonly string[]>();
 
-  socket.on('message', (bytes: Uint8Array, remote: RemoteInfo) => {
-    const from = remote.port === port ? nodeByAddress.get(unmapAddress(remote.address)) : undefined;
+  function onMessage(buffer: Uint8Array, remote: RemoteInfo): void {
     // Pass a plain Uint8Array, because slicing a Buffer takes several times as long.
-    onDatagram(from, new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength));
-  });
+    const bytes = new Uint8Array(buffer.buffer, buffer.byteOffset, buffer.byteLength);
+    const source = remote.port === port ? unmapAddress(remote.address) : '';
+    // Several nodes may seem to have the same address, so only the header can tell them apart.
+    const sender = readU32(bytes, packetOffsets.sender);
+    onDatagram(addressesByNode.get(sender)?.includes(source) ? sender : undefined, bytes, source);
+  }
+
+  socket.on('message', onMessage);
   // Ignore send errors. A peer is considered down once its load reports stop arriving.
   socket.on('error', () => {});
+  const broadcastListener = createBroadcastListener(port, onMessage);
 
   return {
-    send(to, bytes) {
-      const destination = peers.get(to)?.destination;
-      // Pass no callback, because Node.js would queue one for each packet. A packet that cannot be
-      // sent is dropped.
-      if (destination !== undefined) socket.send(bytes, port, destination);
+    boundAddress,
+    addressOf: (node) =>
+      addressesByNode.get(node)?.find((each) => isIpv6Socket || !each.includes(':')),
+    sendTo(address, bytes) {
+      const needsMapping = isIpv6Socket && !address.includes(':');
+      // Pass no callback, because Node.js would queue one for each packet.
+      socket.send(bytes, port, needsMapping ? `::ffff:${address}` : address);
+    },
+    enableBroadcast(address, onError) {
+      socket.setBroadcast(true);
+      if (boundAddress !== undefined) broadcastListener.open(address, onError);
+    },
+    disableBroadcast() {
+      socket.setBroadcast(false);
+      broadcastListener.close();
     },
     setAddresses(node, addresses) {
-      for (const address of peers.get(node)?.addresses ?? []) {
-        if (nodeByAddress.get(address) === node) nodeByAddress.delete(address);
-      }
-      for (const address of addresses) nodeByAddress.set(address, node);
-      peers.set(node, { addresses, destination: chooseDestination(addresses, isIpv6Socket) });
+      if (addresses.length > 0) addressesByNode.set(node, addresses);
+      else addressesByNode.delete(node);
     },
-    close: () => void socket.close(),
+    close() {
+      socket.close();
+      broadcastListener.close();
+    },
   };
 }
 
-/**
- * Returns the first address that the socket can send to. For an IPv6 socket, an IPv4 address is
- * returned in IPv4-mapped form.
- */
-function chooseDestination(
-  addresses: readonly string[],
-  isIpv6Socket: boolean,
-): string | undefined {
-  const address = addresses.find((each) => isIpv6Socket || !isIPv6(each));
-  return address !== undefined && isIpv6Socket && !isIPv6(address) ? `::ffff:${address}` : address;
+/** Manages a second socket, because one that is bound to a unicast address gets no broadcasts. */
+function createBroadcastListener(
+  port: number,
+  onMessage: (bytes: Uint8Array, remote: RemoteInfo) => void,
+): { open: DatagramPort['enableBroadcast']; close(): void } {
+  let socket: Socket | undefined;
+  const close = (): void => {
+    socket?.close();
+    socket = undefined;
+  };
+  return {
+    open(address, onError) {
+      if (socket) return;
+      // Daemons on other addresses of this host share the broadcast address.
+      socket = createSocket({ type: 'udp4', reuseAddr: true, lookup: createNoOpLookup(4) });
+      socket.on('message', onMessage).on('error', onError).on('error', close);
+      socket.bind({ address, port, exclusive: true });
+    },
+    close,
+  };
 }
 
 /**
@@ -90,7 +126,7 @@ function createNoOpLookup(family: 4 | 6): NonNullable<SocketOptions['lookup']> {
 
 /** Binds a socket. Without --listen, it is dual-stack if the node supports IPv6. */
 async function bind(listen: string | undefined, port: number): Promise<Socket> {
-  const addresses = listen === undefined ? ['::', '0.0.0.0'] : [listen];
+  const addresses = listen === undefined ? wildcardAddresses : [listen];
   let failure: unknown;
   for (const address of addresses) {
     const family = isIPv6(address) ? 6 : 4;

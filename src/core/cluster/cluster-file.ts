@@ -4,13 +4,14 @@
  *     nodename [loadweight [memweight]] [key=value ...]
  *
  * Blank lines and everything after `#` are ignored. The keys are address, ssh, cpus, speed, tags,
- * nice and pool.
+ * nice and pool. One line may instead be `broadcast=ADDRESS`, which enables discovery.
  */
 import * as v from 'valibot';
 import { addressesOf, type ClusterNode, defaultNode } from './cluster.ts';
 
 const CLUSTER_NODES_MAX = 16_384;
 const NODE_NAME_CHARACTERS_MAX = 253;
+const BROADCAST_PREFIX = 'broadcast=';
 
 interface ClusterFileError {
   /** Line number, starting at 1. */
@@ -19,8 +20,15 @@ interface ClusterFileError {
   readonly message: string;
 }
 
+/** The contents of a valid cluster file. */
+export interface ClusterFile {
+  readonly nodes: readonly ClusterNode[];
+  /** The IPv4 broadcast address of the subnet in which daemons discover each other. */
+  readonly broadcast?: string | undefined;
+}
+
 type ParsedClusterFile =
-  | { readonly ok: true; readonly nodes: readonly ClusterNode[] }
+  | ({ readonly ok: true } & ClusterFile)
   | { readonly ok: false; readonly error: ClusterFileError };
 
 /**
@@ -30,6 +38,7 @@ type ParsedClusterFile =
 export function parseClusterFile(text: string): ParsedClusterFile {
   const entriesById = new Map<number, NodeEntry>();
   const entriesByAddress = new Map<string, NodeEntry>();
+  let broadcast: string | undefined;
   for (const [index, content] of text.split('\n').entries()) {
     const fields = content
       .replace(/#.*/, '')
@@ -37,6 +46,12 @@ export function parseClusterFile(text: string): ParsedClusterFile {
       .filter((field) => field !== '');
     if (fields.length === 0) continue;
     const line = index + 1;
+    if (isBroadcastLine(fields)) {
+      const message = checkBroadcastLine(fields, broadcast);
+      if (message !== undefined) return { ok: false, error: { line, message } };
+      broadcast = fields[0]!.slice(BROADCAST_PREFIX.length);
+      continue;
+    }
     const node = parseNode(fields);
     if (typeof node === 'string') return { ok: false, error: { line, message: node } };
     const nodeAddresses = addressesOf(node);
@@ -54,12 +69,30 @@ export function parseClusterFile(text: string): ParsedClusterFile {
     entriesById.set(node.id, entry);
     for (const address of nodeAddresses) entriesByAddress.set(address, entry);
   }
-  return { ok: true, nodes: [...entriesById.values()].map(({ node }) => node) };
+  return { ok: true, nodes: [...entriesById.values()].map(({ node }) => node), broadcast };
 }
 
 interface NodeEntry {
   readonly node: ClusterNode;
   readonly line: number;
+}
+
+/** Also matches `broadcast ADDRESS`, so that this mistake gets a helpful message. */
+function isBroadcastLine([first, second = '']: readonly string[]): boolean {
+  return first!.startsWith(BROADCAST_PREFIX) || (first === 'broadcast' && isAddress(second));
+}
+
+/** Returns an error message if a broadcast line is invalid, or follows an earlier one. */
+function checkBroadcastLine(
+  fields: readonly string[],
+  earlier: string | undefined,
+): string | undefined {
+  if (earlier !== undefined)
+    return 'broadcast is set twice: list the nodes of other subnets by name';
+  const address = fields[0]!.slice(BROADCAST_PREFIX.length);
+  const isValid = v.is(v.pipe(v.string(), v.ipv4(), v.notValue('255.255.255.255')), address);
+  if (isValid && fields.length === 1) return undefined;
+  return `'${fields.join(' ')}': expected only a subnet's IPv4 broadcast address, as in 'broadcast=192.168.1.255'`;
 }
 
 /** Parses the fields of one line. Returns the node, or an error message. */

@@ -51,7 +51,7 @@ const PACKETS_PER_TICK_MAX = 30_000;
 /**
  * Processes one datagram and updates the packet counters.
  *
- * @param from The ID of the node that owns the source address, or undefined for an unknown address.
+ * @param from The ID of the claimed sender, or undefined if the source address is not that node's.
  */
 export function receive(context: Context, from: number | undefined, bytes: Uint8Array): void {
   const { counters, roster } = context.state;

@@ -28,10 +28,12 @@ export interface PeerRoute {
   readonly destination: string;
   /** A route that has delivered nothing for this long is considered broken. */
   readonly timeoutMs: number;
-  /** When a datagram last arrived. */
+  /** When a valid datagram last arrived. */
   lastUdpMs: number;
+  /** The address from which that datagram came. */
+  lastSource?: string;
   /**
-   * The peer has started the handshake that tests UDP (`../wire/tunnel.ts`) but has not confirmed
+   * The peer has started the handshake that tests UDP (`handshake.ts`) but has not confirmed
    * the response, so UDP may work in one direction only.
    */
   isOneWay: boolean;
@@ -79,16 +81,30 @@ export function chooseRoute(
   return nowMs - lastTunnelMs < timeoutMs ? 'ssh' : 'none';
 }
 
-/**
- * Records that a datagram arrived from the peer.
- *
- * @param handshakeStep The datagram's step in the UDP handshake (its index in `udpHandshakeMessages`), or -1
- *   for any other datagram.
- */
-export function recordDatagram(route: PeerRoute, handshakeStep: number, nowMs: number): void {
+/** Returns whether UDP currently reaches any peer at `address`. */
+export function isAddressInUse(routes: Routes, address: string, nowMs: number): boolean {
+  return [...routes.values()].some(
+    (route) => route.lastSource === address && chooseRoute(route, nowMs) === 'udp',
+  );
+}
+
+/** Records that a datagram, both authentic and new, arrived from the peer at the address `source`. */
+export function recordDatagram(route: PeerRoute, source: string, nowMs: number): void {
   route.lastUdpMs = nowMs;
-  if (handshakeStep >= 0) route.isOneWay = handshakeStep === 0;
-  if (handshakeStep > 0) markReached(route);
+  route.lastSource = source;
+}
+
+/** Records a valid step of a handshake with the peer. */
+export function recordHandshake(
+  route: PeerRoute,
+  step: number,
+  source: string,
+  nowMs: number,
+): void {
+  route.isOneWay = step === 0;
+  if (route.isOneWay) return;
+  recordDatagram(route, source, nowMs);
+  markReached(route);
 }
 
 /** Records that a valid packet arrived from the peer through a tunnel. */
@@ -108,12 +124,19 @@ function markReached(route: PeerRoute): void {
  *
  * @param loginId An opaque string that identifies the user and their ssh setup. Each login ID has
  *   its own backoff.
+ * @param isLoggingIn Returns whether the previous attempt for a destination is still in progress.
  */
-export function planTunnels(routes: Routes, loginId: string, nowMs: number): readonly string[] {
+export function planTunnels(
+  routes: Routes,
+  loginId: string,
+  nowMs: number,
+  isLoggingIn?: (destination: string) => boolean,
+): readonly string[] {
   const isIsolated = [...routes.values()].every((route) => chooseRoute(route, nowMs) === 'none');
   return [...routes.values()].flatMap((route) => {
     const { atMs = -Infinity, backoffMs = 0 } = route.attempts.get(loginId) ?? {};
     if (chooseRoute(route, nowMs) !== 'none' || nowMs < atMs + backoffMs) return [];
+    if (isLoggingIn?.(route.destination)) return [];
     if (route.attempts.size === LOGIN_IDS_MAX) route.attempts.clear();
     const nextBackoffMs = Math.min(BACKOFF_MS_MAX, Math.max(BACKOFF_MS_MIN, 2 * backoffMs));
     route.attempts.set(loginId, { atMs: nowMs, backoffMs: nextBackoffMs });

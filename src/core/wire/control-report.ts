@@ -175,4 +175,6 @@ export const daemonInfoSchema = v.object({
   bestPort: unsigned,
   /** The listen address. `null` means TCP on loopback and UDP on all addresses. */
   listen: v.nullable(v.string()),
+  /** The cluster file's broadcast address, if it has one. */
+  broadcast: v.exactOptional(v.string()),
 });

@@ -31,6 +31,7 @@
  *     FOREIGN  the foreign jobs on the sender; see foreign-job-list.ts
  *     PENDING  the sender's pending jobs that the receiver could run; see queue-packets.ts
  *     OFFER    what the sender has reserved for one of the receiver's jobs; see queue-packets.ts
+ *     HANDSHAKE  tests a route or discovers a node; see handshake.ts
  *
  * In STATE, `live jobs` counts the unfinished jobs that the sender placed on the receiver, and
  * `hash` is a hash of their IDs. These fields describe the whole set
@@ -153,6 +154,7 @@ export const packetTypes = {
   offer: 11,
   gpus: 13,
   foreign: 14,
+  handshake: 15,
 } as const;
 
 /**

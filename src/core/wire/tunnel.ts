@@ -1,10 +1,6 @@
 /**
- * The protocols for ssh-only networks: detecting that UDP is blocked, and tunneling packets over
- * ssh.
- *
- * Daemons test UDP with a three-way handshake whose datagrams are the strings in
- * `udpHandshakeMessages`. After the second datagram the initiator knows that both directions work,
- * and after the third its peer does too.
+ * The protocol that tunnels packets over ssh, between daemons whose UDP handshake (`handshake.ts`)
+ * fails.
  *
  * A tunnel is a user's ssh connection that joins two daemons. Each end of it connects to a daemon's
  * _tunnel socket_, a Unix socket next to the control socket. Both daemons send these lines:
@@ -14,6 +10,9 @@
  *
  * The user's process that runs ssh also sends these lines to the local daemon:
  *
+ *     dsh-login DESTINATION,LOGIN_ID
+ *                          ssh is about to start. While it logs in, the daemon does not ask for
+ *                          another tunnel with the same destination and login ID
  *     dsh-again            the ssh process has exited, and a new one may follow
  *     dsh-query LOGIN_ID  asks which tunnels this user should open. LOGIN_ID is an opaque string
  *                          that identifies the user and their ssh setup. The daemon responds with
@@ -23,15 +22,12 @@
  * Other lines are ignored, because a login shell may print anything.
  */
 
-/** The three datagrams of the UDP handshake, in order. */
-export const udpHandshakeMessages: readonly string[] = ['dsh-udp-1', 'dsh-udp-2', 'dsh-udp-3'];
-
 /** The suffix that turns the control socket's path into that of the tunnel socket. */
 export const TUNNEL_SUFFIX = '.ssh';
 /** The maximum length of a tunnel line. */
 export const TUNNEL_LINE_BYTES_MAX = 4096;
 
-type TunnelKeyword = 'node' | 'packet' | 'again' | 'query' | 'open';
+type TunnelKeyword = 'node' | 'packet' | 'login' | 'again' | 'query' | 'open';
 
 /** Returns a line of the tunnel protocol, including its newline. */
 export function encodeTunnelLine(keyword: TunnelKeyword, value: string | number): string {
@@ -43,6 +39,7 @@ export function encodeTunnelLine(keyword: TunnelKeyword, value: string | number)
  * `dsh-` is skipped, because the login shell's earlier output may lack a final newline.
  */
 export function decodeTunnelLine(line: string): readonly [TunnelKeyword, string] | undefined {
-  const [, keyword, value = ''] = /dsh-(node|packet|again|query|open)(?: (\S+))?$/.exec(line) ?? [];
+  const [, keyword, value = ''] =
+    /dsh-(node|packet|login|again|query|open)(?: (\S+))?$/.exec(line) ?? [];
   return keyword === undefined ? undefined : [keyword as TunnelKeyword, value];
 }

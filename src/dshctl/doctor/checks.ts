@@ -122,7 +122,7 @@ function checkDaemon({ name, facts }: ExaminedNode): Finding[] {
 /**
  * Finds the nodes that list `node` in their cluster file, but that `node` does not list in return.
  * A node's file need not list the whole cluster. But a daemon ignores the nodes that its file
- * omits, so two nodes can communicate only if each lists the other.
+ * omits, so two nodes can communicate only if each lists or has discovered the other.
  */
 function checkClusterFile(node: ExaminedNode, nodes: readonly ExaminedNode[]): Finding[] {
   const ignored = nodes.filter(
@@ -130,6 +130,14 @@ function checkClusterFile(node: ExaminedNode, nodes: readonly ExaminedNode[]): F
   );
   if (ignored.length === 0) return [];
   const names = ignored.map(({ name }) => name).join(', ');
+  const broadcast = [...ignored, node]
+    .map(fromDaemonInfo((about) => about.broadcast))
+    .find(Boolean);
+  if (broadcast !== undefined) {
+    const problem = `known to ${names}, but it has neither listed nor discovered ${names}`;
+    const fix = `put broadcast=${broadcast} in the cluster files of all these nodes, or add ${names} to that of ${node.name}; then run systemctl reload dshd`;
+    return [{ check: 'cluster-file', node: node.name, problem, fix }];
+  }
   return [
     {
       check: 'cluster-file',

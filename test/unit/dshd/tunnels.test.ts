@@ -1,6 +1,7 @@
 /** Tests that a local user cannot hijack a tunnel, and that failed tunnels back off. */
 import { once } from 'node:events';
 import { connect } from 'node:net';
+import { text as readText } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
 import { defaultNode } from '../../../src/core/cluster/cluster.ts';
 import { createRoutes, isTunnelAwaited, planTunnels } from '../../../src/core/gossip/routes.ts';
@@ -53,4 +54,26 @@ test('a node that is down delays only the first command, and is retried with bac
   );
   expect(attempts).toEqual(['awaited', 10, 30, 70, 150, 310, 610, 910]);
   expect(planTunnels(routes, 'ben', 1_000_000)).toEqual(['h2']);
+});
+
+test('a login may take two minutes, and is not duplicated until it times out', async () => {
+  const routes = createRoutes([peer]);
+  const handlers = { routes: () => routes, onOpen() {}, onPacket: () => true };
+  const tunnels = await acceptTunnels({ socketPath: `${directory}/slow`, self: 1, ...handlers });
+  onTestFinished(tunnels.close);
+  const query = (loginId: string): Promise<string> => {
+    // This has the effect of an expired backoff.
+    routes.get(peer.id)!.attempts.clear();
+    return readText(connect(`${directory}/slow.ssh`).end(`dsh-query ${loginId}\n`));
+  };
+  const startMs = performance.now();
+  const relay = connect(`${directory}/slow.ssh`);
+  relay.write('dsh-login h2,anna\n');
+  await once(relay, 'data');
+  tunnels.closeUnused(startMs + 125_000);
+  expect(await query('ben')).toContain('dsh-open h2');
+  expect(await query('anna')).not.toContain('dsh-open');
+  tunnels.closeUnused(performance.now() + 180_000);
+  await once(relay, 'close');
+  expect(await query('anna')).toContain('dsh-open h2');
 });

@@ -58,6 +58,11 @@ const invalid: [text: string, line: number, message: RegExp][] = [
     2,
     /address 10.0.0.1 is already used by 'a' on line 1/,
   ],
+  ['broadcast 10.0.0.255', 1, /as in 'broadcast=192.168.1.255'/],
+  ['broadcast=ff02::1', 1, /IPv4 broadcast address/],
+  ['broadcast=255.255.255.255', 1, /a subnet's/],
+  ['broadcast=10.0.0.255 cpus=1', 1, /expected only/],
+  ['broadcast=10.0.0.255\nbroadcast=10.0.1.255', 2, /broadcast is set twice/],
   ['a ssh=x ssh=y', 1, /'ssh=y': ssh is set twice/],
   ['a address=somewhere', 1, /address 'somewhere': expected an IPv4 or IPv6 address/],
 ];

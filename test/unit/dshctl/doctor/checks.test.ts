@@ -173,3 +173,14 @@ it('formats findings, followed by a summary line', () => {
     `h2: it is late [clock]\n    fix: set it\n2 nodes, ${all}: 1 finding\n`,
   );
 });
+
+test('one-sided discovery is not blamed on a cluster file that lists the node', () => {
+  const daemon = {
+    ...examined('h2').facts.daemon,
+    nodes: [fakeNodeStatus('h2'), fakeNodeStatus('h3')],
+  };
+  const first = examined('h1', daemonOf({ broadcast: '10.0.0.255' }));
+  expect(findingsOf(examined('h2', { daemon }), first)).toEqual([
+    'h2 cluster-file: known to h1, but it has neither listed nor discovered h1',
+  ]);
+});
