@@ -68,7 +68,7 @@ REMOTE_FS := $(wildcard fs/*.c fs/*/*.c) $(COMMON)
 TRANSPORT := $(wildcard transport/*.c) $(COMMON)
 LAUNCHER := launcher/main.c common/installation.c common/diagnostic.c common/memory.c
 FUZZ_COMMON := $(if $(LIBFUZZER),,fuzz/replay.c) $(COMMON)
-FUZZ_FRAMES := fuzz/frames.c runner/command.c $(FUZZ_COMMON)
+FUZZ_FRAMES := fuzz/frames.c runner/command.c runner/node-login.c $(FUZZ_COMMON)
 FUZZ_SERVER := $(filter-out fs/main.c,$(wildcard fuzz/server/*.c fs/*.c fs/serve/*.c)) $(FUZZ_COMMON)
 PROGRAMS := $(OUTPUT)/dsh $(OUTPUT)/dshexec-serve $(OUTPUT)/dsh-files $(OUTPUT)/dsh-transport $(OUTPUT)/dsh-node
 

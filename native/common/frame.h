@@ -135,6 +135,7 @@ enum command_tag {
 	TAG_LEASE_MS = 34,
 	TAG_RESOURCE_LOCK = 35,
 	TAG_SYNC_POINT = 36,
+	TAG_USES_NODE_LOGIN = 37,
 	TAG_COUNT,
 };
 

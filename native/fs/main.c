@@ -1,11 +1,13 @@
 /*
- * dsh-files: forwards the caller's files to commands on a remote node. The program has two modes:
+ * dsh-files: forwards the caller's files to commands on a remote node. The program has three modes:
  *
  *   dsh-files serve HOME_DIRECTORY COMMAND...
  *       The file server, on the local node. The agent starts one per remote node. HOME_DIRECTORY is the
  *       caller's home. COMMAND connects its standard input and output to `dshexec --files` on that node.
  *   dsh-files mount UID GIDS
  *       The remote filesystem. `dshexec --files` starts it on the remote node, with the caller's IDs.
+ *   dsh-files probe UID
+ *       Exits with status 0 if this node can mount for a caller with that ID, and otherwise with 1. dshd runs it.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -24,6 +26,9 @@ int main(int argc, char *argv[])
 		return run_server(argv + 2);
 	if (argc == 4 && strcmp(argv[1], "mount") == 0)
 		return run_mount((struct caller_ids){(uid_t)strtoul(argv[2], NULL, 10), argv[3]});
-	print_diagnostic("expected 'serve HOME_DIRECTORY COMMAND...' or 'mount UID GIDS'");
+	if (argc == 3 && strcmp(argv[1], "probe") == 0)
+		return namespace_probe((struct caller_ids){(uid_t)strtoul(argv[2], NULL, 10), argv[2]}) ? 0
+		                                                                                        : 1;
+	print_diagnostic("expected 'serve HOME_DIRECTORY COMMAND...', 'mount UID GIDS' or 'probe UID'");
 	return EXIT_NOT_STARTED;
 }

@@ -8,6 +8,7 @@
 #include "bytes.h"
 #include "host-variables.h"
 #include "memory.h"
+#include "node-login.h"
 
 enum {
 	FIELD_HEADER_BYTES = 6,
@@ -210,6 +211,7 @@ static void read_numbers(struct command *command, const struct field last_fields
 	command->namespace_pid = number_or_default(&last_fields[TAG_NAMESPACE_PID], 0);
 	command->id = (uint32_t)number_or_default(&last_fields[TAG_COMMAND_ID], 0);
 	command->sync_point = (uint32_t)number_or_default(&last_fields[TAG_SYNC_POINT], 0);
+	command->uses_node_login = number_or_default(&last_fields[TAG_USES_NODE_LOGIN], 0) == 1;
 	command->is_directory_check = number_or_default(&last_fields[TAG_DIRECTORY_CHECK], 0) == 1;
 }
 
@@ -280,6 +282,8 @@ const char *command_decode(const uint8_t *bytes, size_t length, struct command *
 		reason = "an argument with a NUL byte";
 	if (reason != NULL)
 		command_free(command);
+	else if (command->uses_node_login)
+		adopt_node_login(command);
 	return reason;
 }
 
@@ -291,4 +295,5 @@ void command_free(struct command *command)
 	free(command->gpus);
 	free(command->groups);
 	free(command->string_storage);
+	free(command->pwd_variable);
 }

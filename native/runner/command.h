@@ -50,6 +50,8 @@ struct command {
 	 * describe_directory instead.
 	 */
 	bool is_directory_check;
+	/* True if the command runs on this node's own filesystem (node-login.h). */
+	bool uses_node_login;
 	/* Both arrays are NULL-terminated, as execve(2) requires. */
 	char **arguments;
 	char **environment;
@@ -129,6 +131,8 @@ struct command {
 	size_t group_count;
 	/* The storage for all strings. */
 	char *string_storage;
+	/* The PWD entry that adopt_node_login has allocated, or NULL. */
+	char *pwd_variable;
 };
 
 /*

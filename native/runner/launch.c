@@ -118,8 +118,10 @@ static bool enter_directory(const struct command *command, struct failure *failu
 		return true;
 	const char *reason =
 		is_entered ? "that path is a different directory on the remote node" : strerror(errno);
-	failure_set(failure, FAILURE_NO_DIRECTORY, "cannot enter %s on %s: %s; share that directory",
-	            command->directory, host_name(), reason);
+	failure_set(failure, FAILURE_NO_DIRECTORY, "cannot enter %s on %s: %s; %s", command->directory,
+	            host_name(), reason,
+	            command->uses_node_login ? "copy the directory to that node, or change to one that it has"
+	                                     : "share that directory");
 	return false;
 }
 

@@ -21,6 +21,7 @@ import {
 import { isInRunOrDevShm } from './filesystem/shared-filesystems.ts';
 import { formatOutcome, noReservation } from './placement/daemon-connection.ts';
 import { createPendingNotifier } from './placement/pending-notice.ts';
+import { addSubmitOnlyFallback } from './placement/submit-only.ts';
 import { isTerminationSignal } from './remote-job.ts';
 import type { JobRequest } from './request.ts';
 
@@ -140,7 +141,9 @@ async function placeAndRun(invocation: CommandState): Promise<void> {
       // A recipe command that has been lost twice may be what brings its nodes down.
       (request.isRecipe && invocation.lostNodes.length > 1) ||
       (unusableNodes.getNodesToSkip(request)?.isClusterWideFailure ?? false);
-    const placement = await placer.requestNode(
+    // The skipped nodes get their last chance before a submit-only local node does.
+    const nextPlacer = skippedUnusableNodes.length > 0 ? placer : addSubmitOnlyFallback(placer);
+    const placement = await nextPlacer.requestNode(
       request,
       excludedNodes,
       isLocalOnly,

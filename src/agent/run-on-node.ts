@@ -136,6 +136,10 @@ export async function runOnNode(
     const launchParameters = planInputFile(request, () => true);
     return relayCommand(invocation, placement, channel, { launchParameters });
   }
+  if (request.skipsMount) {
+    const launchParameters = { ...planInputFile(request, () => false), usesNodeLogin: true };
+    return relayCommand(invocation, placement, channel, { launchParameters });
+  }
   let staleSharing: FilesystemSharing | undefined;
   for (;;) {
     const sharing = await services.sharingDetector

@@ -39,6 +39,7 @@ import {
 } from './wire/packet.ts';
 import type { ControlReply, Route } from './wire/control.ts';
 import type { Counters } from './wire/control-report.ts';
+import type { MountSupport } from './wire/load-report.ts';
 
 /** One sample of the local node's /proc files and cgroups. */
 export interface Measurement {
@@ -56,6 +57,8 @@ export interface Measurement {
    * A local user has drained the node temporarily, with a drain file (`../system/drain-file.ts`).
    */
   readonly isDrained?: boolean;
+  /** The result of the last mount probe. Default: `unknown`. */
+  readonly mountSupport?: MountSupport;
   /** Absent if the node has no GPUs. */
   readonly gpus?: readonly LocalGpu[];
 }

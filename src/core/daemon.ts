@@ -50,7 +50,7 @@ import { nextSchedulerDeadline, runScheduler } from './queue/scheduler.ts';
 import type { Authenticator } from './wire/packet.ts';
 import type { NodeStatus } from './wire/control.ts';
 import type { ControlRequest } from './wire/control-request.ts';
-import { defaultConstraints } from './wire/constraints.ts';
+import { classicConstraints, defaultConstraints } from './wire/constraints.ts';
 
 /** An input to `step`. */
 export type DaemonEvent =
@@ -142,7 +142,7 @@ export function needsLocks({ reservations }: DaemonState): boolean {
  * lists them.
  */
 export function knownNodes(state: DaemonState, nowMs: number): NodeStatus[] {
-  const request = { client: 0, constraints: defaultConstraints, ignoresRtt: true };
+  const request = { client: 0, constraints: classicConstraints, ignoresRtt: true };
   return listNodes(state, request, nowMs).filter((node) => node.state !== 'unknown');
 }
 
@@ -208,8 +208,9 @@ function handleRequest(context: Context, { client, request, runnable }: RequestE
       respondWithBestNode(context, { ...request, client });
       return;
     case 'nodes': {
-      const { warmNodes } = request;
-      const nodes = listNodes(state, { client, constraints: defaultConstraints, warmNodes }, nowMs);
+      const { warmNodes, mount } = request;
+      const constraints = { ...defaultConstraints, ...(mount && { mount }) };
+      const nodes = listNodes(state, { client, constraints, warmNodes }, nowMs);
       effects.push({ type: 'reply', client, reply: { op: 'nodes', id: request.id, nodes } });
       return;
     }

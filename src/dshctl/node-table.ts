@@ -62,6 +62,8 @@ const nodeColors: { readonly [S in NodeStatus['state']]: Color } = {
   ok: 'green',
   'low-memory': 'yellow',
   draining: 'yellow',
+  'submit-only': 'dim',
+  'cannot-mount': 'red',
   down: 'red',
   unknown: 'dim',
   unreachable: 'red',
@@ -115,6 +117,7 @@ const trailingColumns: readonly TextColumn<NodeStatus>[] = [
     dropPriority: 6,
     text: ({ isWarm }) => (isWarm === undefined ? '-' : isWarm ? 'yes' : 'no'),
   },
+  { title: 'mount', isNumber: false, dropPriority: 10, text: ({ mount }) => mount ?? '-' },
   metricColumn('cost', ({ cost }) => cost?.toFixed(2) ?? '-', 8),
   {
     title: 'via',

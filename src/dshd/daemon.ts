@@ -5,7 +5,7 @@ import type { HandshakeContext } from '../core/gossip/handshake.ts';
 import type { NodeStatus } from '../core/wire/control.ts';
 import { encodeVersion } from '../core/wire/packet.ts';
 import { formatStatusLine } from '../core/wire/status-line.ts';
-import { defaultConstraints } from '../core/wire/constraints.ts';
+import { classicConstraints } from '../core/wire/constraints.ts';
 import { hasActiveDrainFile } from '../system/drain-file.ts';
 import { createPidFile } from './daemonize.ts';
 import { loadEpochFile } from './clock.ts';
@@ -17,6 +17,7 @@ import { createLockReader } from './lock-reader.ts';
 import type { Log } from './log.ts';
 import { createMeasurer, type Measurer } from './measure.ts';
 import { type Membership, trackMembership } from './membership.ts';
+import { type MountMonitor, startMountMonitor } from './mount-monitor.ts';
 import { type Network, openNetwork } from './network.ts';
 import type { DshdOptions } from './options.ts';
 import { describeDaemon, describeSettings, readSettings, type Settings } from './settings.ts';
@@ -79,6 +80,7 @@ async function assemble(
   const pidFile = register(createPidFile(options.pidFile));
   const measurer = createMeasurer(options);
   const gpuMonitor = register(startGpuMonitor(options));
+  const mountMonitor = register(startMountMonitor(options));
   // The epoch is the start time by which peers tell this run of the daemon from earlier ones.
   const epochFile = loadEpochFile({ stateDirectory, socketPath, nodeName }, log);
 
@@ -99,7 +101,7 @@ async function assemble(
       onIdleEnd: () => sampler.sampleSoon(),
     }),
   );
-  const sampler = register(createSampler(engine, measurer, gpuMonitor));
+  const sampler = register(createSampler(engine, measurer, gpuMonitor, mountMonitor));
   const perform = (effect: Effect): void => {
     if (effect.type === 'send') network.send(effect.to, effect.bytes);
     else controlSocket.reply(effect.client, effect.reply);
@@ -180,7 +182,12 @@ interface Sampler {
  * Samples the local node's load periodically. Samples are less frequent while the daemon is idle,
  * because sampling accounts for most of an idle daemon's CPU use.
  */
-function createSampler(engine: Engine, measurer: Measurer, gpuMonitor: GpuMonitor): Sampler {
+function createSampler(
+  engine: Engine,
+  measurer: Measurer,
+  gpuMonitor: GpuMonitor,
+  mountMonitor: MountMonitor,
+): Sampler {
   let timer: NodeJS.Timeout | undefined;
 
   function schedule(ms: number): void {
@@ -192,6 +199,7 @@ function createSampler(engine: Engine, measurer: Measurer, gpuMonitor: GpuMonito
     const measurement = {
       ...measurer.sample(),
       gpus: gpuMonitor.read(),
+      mountSupport: mountMonitor.read(),
       isDrained: hasActiveDrainFile(),
     };
     engine.dispatch({ type: 'measured', measurement, clockMs: Date.now() });
@@ -213,7 +221,7 @@ function openStatusPort(
 /** Opens the port that reports the best node. The response is empty if no node is eligible. */
 function openBestPort({ bestPort: port, listen }: DshdOptions, engine: Engine): Promise<Component> {
   const text = (): string => {
-    const reply = engine.request({ op: 'best', constraints: defaultConstraints });
+    const reply = engine.request({ op: 'best', constraints: classicConstraints });
     return reply.op === 'best' ? statusLine(reply.node) : '';
   };
   return openTcpPort({ port, listen, option: '--best-port', text });

@@ -192,6 +192,8 @@ function findNodesWithGpuModel(
   // Match whole words, because an A10 is not an A100.
   const pattern = new RegExp(`\\b${normalize(gpuModel).split('').join('\\W?')}\\b`, 'i');
   const names = nodes
+    // A node that --host names alone would take the job even if it is submit-only.
+    .filter(({ state }) => state !== 'submit-only' || only.length === 1)
     .filter(({ gpus }) => gpus?.every(({ model }) => pattern.test(model)))
     .map(({ name }) => name)
     .filter((name) => only.length === 0 || only.includes(name));

@@ -15,6 +15,7 @@ import type { ControlRequest } from '../core/wire/control-request.ts';
 import type { JobConstraints } from '../core/wire/constraints.ts';
 import { createLineSplitter } from './line-splitter.ts';
 import { createLineWriter } from './line-writer.ts';
+import { getMountNeed, type MountNeed } from './mount-need.ts';
 import { findPrivateDirectory, privatePaths } from './private-directory.ts';
 
 type PendingReply = Extract<ControlReply, { op: 'pending' }>;
@@ -60,7 +61,7 @@ export interface DaemonLink {
   /** Registers a running job with a restarted daemon. The job then belongs to this connection. */
   resume(job: RunningJob): Promise<PlaceReply>;
   /** Returns every known node, best first for a user who has the given warm nodes. */
-  nodes(warmNodes?: readonly string[]): Promise<readonly NodeStatus[]>;
+  nodes(warmNodes?: readonly string[], need?: MountNeed): Promise<readonly NodeStatus[]>;
   /** Returns an explanation of how the job's node was chosen. */
   explain(job: number): Promise<ExplainReply>;
   /** Returns the daemon's event counters. */
@@ -160,7 +161,8 @@ function createDaemonLink(path: string, socket: Socket): DaemonLink {
     place: (constraints, context, onPending) =>
       request({ op: 'place', constraints, ...context }, ['placed', 'refused'], onPending),
     resume: (job) => request({ op: 'resume', ...job }, ['placed', 'refused']),
-    nodes: async (warmNodes) => (await request({ op: 'nodes', warmNodes }, ['nodes'])).nodes,
+    nodes: async (warmNodes, need = getMountNeed()) =>
+      (await request({ op: 'nodes', warmNodes, ...need }, ['nodes'])).nodes,
     about: async () => (await request({ op: 'about' }, ['about'])).about,
     explain: (job) => request({ op: 'explain', job }, ['explained', 'refused']),
     counters: async () => (await request({ op: 'counters' }, ['counters'])).counters,

@@ -130,8 +130,8 @@ function createLegend(): HTMLElement {
     return swatch;
   });
   const scale = h('span', { class: 'scale' }, 'idle ', ...swatches, ' overloaded');
-  const states = (['down', 'draining', 'low-memory'] as const).map((state) =>
-    h('span', {}, h('i', { class: 'swatch', 'data-state': state }), ` ${state}`),
+  const states = (['down', 'draining', 'low-memory', 'submit-only', 'cannot-mount'] as const).map(
+    (state) => h('span', {}, h('i', { class: 'swatch', 'data-state': state }), ` ${state}`),
   );
   return h('p', { class: 'legend', 'aria-hidden': true }, scale, ...states);
 }

@@ -159,6 +159,8 @@ const stateMessages: { readonly [State in NodeState]: StateMessage } = {
   ok: (previous) => (isDown(previous) ? 'back up' : 'ok again'),
   'low-memory': () => 'low on memory, used only as a last resort',
   draining: () => 'draining, used only as a last resort',
+  'submit-only': () => 'submit-only, takes no jobs',
+  'cannot-mount': () => "cannot mount callers' files",
   down: () => 'down, no longer used',
   unreachable: () => 'unreachable',
   // If the node was already down, the page has announced that, so do not repeat the message.

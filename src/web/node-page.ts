@@ -50,6 +50,7 @@ const statFields: readonly [title: string, text: (node: NodeRow) => string][] = 
   ['dsh jobs', ({ jobs }) => String(jobs)],
   ['cost of one more job', ({ cost }) => (cost === null ? 'not usable' : cost.toFixed(3))],
   ['weights', ({ loadWeight, memoryWeight }) => `load ${loadWeight}, memory ${memoryWeight}`],
+  ['can mount files', ({ mount }) => mount ?? 'unknown'],
   ['ssh destination', ({ destination }) => destination],
   ['dsh version', ({ version }) => version ?? 'unknown'],
   [

@@ -241,7 +241,8 @@ _Noreturn static void exit_with_job_id(const struct options *options)
 static void exit_if_program_missing(const struct options *options, struct outcome *outcome)
 {
 	struct failure failure;
-	bool uses_local_programs = !options->uses_node_system && options->node_directories.count == 0 &&
+	bool uses_local_programs = !options->uses_node_system && !options->skips_mount &&
+	                           options->node_directories.count == 0 &&
 	                           getenv_nonempty("DSH_NODE_DIRS") == NULL && getenv("PATH") != NULL;
 	if (!uses_local_programs || program_exists(options->command[0]))
 		return;
@@ -306,6 +307,7 @@ const struct options *build_remote_detach_options(const struct options *original
 		.coherence = original->coherence,
 		.coherence_timeout_ms = original->coherence_timeout_ms,
 		.node_directories = original->node_directories,
+		.skips_mount = original->skips_mount,
 		.remote_shell = original->remote_shell,
 	};
 	parse_nodes("--detach", original->detach_node, &options.allowed_nodes);

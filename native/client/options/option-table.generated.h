@@ -33,13 +33,14 @@ enum option_id {
 	OPTION_ALLOW,
 	OPTION_NODE_DIR,
 	OPTION_NODE_SYSTEM,
+	OPTION_NO_MOUNT,
 	OPTION_COHERENCE,
 	OPTION_COHERENCE_TIMEOUT,
 	OPTION_HELP,
 	OPTION_VERSION,
 };
 
-enum { OPTION_COUNT = 30 };
+enum { OPTION_COUNT = 31 };
 
 static const struct option_spec {
 	/* The short option, or 0 if there is none. */
@@ -76,6 +77,7 @@ static const struct option_spec {
 	[OPTION_ALLOW] = {0, "--allow", required_argument, "PATH", NULL},
 	[OPTION_NODE_DIR] = {0, "--node-dir", required_argument, "DIR", NULL},
 	[OPTION_NODE_SYSTEM] = {0, "--node-system", no_argument, NULL, NULL},
+	[OPTION_NO_MOUNT] = {0, "--no-mount", no_argument, NULL, NULL},
 	[OPTION_COHERENCE] = {0, "--coherence", required_argument, "WHEN", (const char *const[]){"auto", "on", "off", NULL}},
 	[OPTION_COHERENCE_TIMEOUT] = {0, "--coherence-timeout", required_argument, "DURATION", NULL},
 	[OPTION_HELP] = {'h', "--help", no_argument, NULL, NULL},
@@ -139,6 +141,8 @@ static const char *const dshctl_commands[] = {"up", "down", "doctor", "status", 
 	"                              PATH\n" \
 	"      --node-dir <DIR>        use the remote node's own DIR, such as /scratch\n" \
 	"      --node-system           use the remote node's own programs and libraries\n" \
+	"      --no-mount              run on the node's own filesystem, without your\n" \
+	"                              files\n" \
 	"      --coherence <WHEN>      wait until the local and the remote node see the\n" \
 	"                              same versions of files on a network filesystem\n" \
 	"                              such as NFS (choices: \"auto\", \"on\", \"off\")\n" \

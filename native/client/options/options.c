@@ -33,6 +33,7 @@ static const struct conflict {
 } conflicts[] = {
 	{OPTION_TERMINAL, OPTION_NO_TERMINAL, "remove one"},
 	{OPTION_DETACH, OPTION_TERMINAL, "a detached job has no terminal"},
+	{OPTION_NO_MOUNT, OPTION_COHERENCE, "on a shared filesystem, use --node-system"},
 	{OPTION_CPUS, OPTION_LOAD, "remove one"},
 	{OPTION_GPUS, OPTION_GPU_MEM, "to choose whole GPUs by size, use --min-gpu-mem"},
 	{OPTION_MIN_GPU_MEM, OPTION_GPU_MEM, "either request whole GPUs or share one"},
@@ -91,6 +92,7 @@ static void set_option(enum option_id id, char *value)
 	case OPTION_ALLOW:             string_list_add(&parsed.allowed_paths, value); break;
 	case OPTION_NODE_DIR:          string_list_add(&parsed.node_directories, value); break;
 	case OPTION_NODE_SYSTEM:       parsed.uses_node_system = true; break;
+	case OPTION_NO_MOUNT:          parsed.skips_mount = true; break;
 	case OPTION_COHERENCE:         parsed.coherence = parse_coherence(name, value); break;
 	case OPTION_COHERENCE_TIMEOUT: parsed.coherence_timeout_ms = parse_duration(name, value); break;
 	case OPTION_HELP:              print_and_exit(HELP_TEXT);
@@ -153,6 +155,11 @@ static void validate_and_complete_options(void)
 	if (parsed.is_detached) {
 		parsed.terminal = TERMINAL_NEVER;
 		parsed.has_null_stdin = true;
+	}
+	/* The node's files are not the caller's, so neither their versions nor past run times are comparable. */
+	if (parsed.skips_mount) {
+		parsed.coherence = COHERENCE_OFF;
+		parsed.uses_history = false;
 	}
 	parsed.should_queue = is_given[OPTION_WAIT] || needs_gpu();
 }

@@ -107,6 +107,8 @@ struct options {
 	struct string_list node_directories;
 	/* True if the command uses the remote node's own programs and libraries (--node-system). */
 	bool uses_node_system;
+	/* True if the command uses only the remote node's own files (--no-mount). */
+	bool skips_mount;
 	/*
 	 * The command that connects to a node, such as ssh (--rsh), as the user typed it. The agent splits it
 	 * into arguments.

@@ -55,6 +55,7 @@ enum {
 	TAG_HISTORY_OFFSET = 72,
 	TAG_IS_BUILD = 73,
 	TAG_STRAGGLER_MS = 74,
+	TAG_SKIPS_MOUNT = 75,
 };
 
 static void put_terminal(struct buffer *buffer, const struct terminal *terminal)
@@ -223,6 +224,7 @@ static void put_request(struct request *request, const char *directory)
 	          real_directory[0] != '\0' ? real_directory : directory);
 	put_paths(buffer, TAG_ALLOWED_PATH, &options->allowed_paths, "DSH_ALLOW", directory);
 	put_nonzero_number(buffer, TAG_NODE_SYSTEM, options->uses_node_system);
+	put_nonzero_number(buffer, TAG_SKIPS_MOUNT, options->skips_mount);
 	put_nodes(buffer, TAG_ONLY, &options->allowed_nodes);
 	put_nodes(buffer, TAG_EXCLUDE, &options->excluded_nodes);
 	put_number(buffer, TAG_CPUS, options->cpus);

@@ -22,7 +22,6 @@
 #include <unistd.h>
 
 #include "command-registry.h"
-#include "diagnostic.h"
 #include "descriptors.h"
 #include "mount.h"
 #include "private-directory.h"
@@ -75,9 +74,23 @@ static bool start_threads(struct remote_fs *fs)
 	return is_started;
 }
 
+/* Returns NULL, or the name of the step that failed and set errno. */
+static const char *mount_in_new_namespaces(struct remote_fs *fs, struct caller_ids caller)
+{
+	int device = openat(fs->dev, "fuse", O_RDWR | O_CLOEXEC);
+	if (device < 0)
+		return "/dev/fuse";
+	close(device);
+	if (!enter_namespaces(fs, caller))
+		return "new namespace";
+	bool is_mounted = enter_hidden_root() && create_command_registry(fs) && start_threads(fs) &&
+	                  open_connection(fs, 0, 0) != NULL &&
+	                  open_connection(fs, 0, SYSTEM_MOUNT_BIT) != NULL;
+	return is_mounted ? NULL : "mount";
+}
+
 int namespace_create(struct remote_fs *fs, struct caller_ids caller)
 {
-	static const char error_prefix[] = "cannot mount the remote filesystem";
 	struct private_directory private_directory;
 	outer_uid = getuid();
 	/*
@@ -88,23 +101,25 @@ int namespace_create(struct remote_fs *fs, struct caller_ids caller)
 		open_private_directory(&private_directory, PRIVATE_TEMPORARY, NULL, PRIVATE_CREATE);
 	has_private_directory = private_descriptor >= 0;
 	close_descriptor(&private_descriptor);
-	if (!enter_namespaces(fs, caller)) {
-		print_diagnostic(
-			"%s: unprivileged user namespaces are not available (%s); see NODE REQUIREMENTS in man dsh",
-			error_prefix, strerror(errno));
-		return -1;
-	}
-	int device = openat(fs->dev, "fuse", O_RDWR | O_CLOEXEC);
-	if (device < 0)
-		print_diagnostic("%s: /dev/fuse: %s; load the fuse module and give the device mode 0666",
-		                 error_prefix, strerror(errno));
-	else if (close(device) == 0 && enter_hidden_root() && create_command_registry(fs) &&
-	         start_threads(fs) && open_connection(fs, 0, 0) != NULL &&
-	         open_connection(fs, 0, SYSTEM_MOUNT_BIT) != NULL)
+	struct mount_obstacle obstacle = predict_mount_obstacle(caller);
+	const char *failed_step = mount_in_new_namespaces(fs, caller);
+	if (failed_step == NULL)
 		return 0;
-	else
-		print_diagnostic("%s: mount: %s", error_prefix, strerror(errno));
+	report_mount_failure(failed_step, obstacle);
 	return -1;
+}
+
+bool namespace_probe(struct caller_ids caller)
+{
+	static struct remote_fs fs;
+	char options[128];
+	if (!enter_namespaces(&fs, caller))
+		return false;
+	int device = open("/dev/fuse", O_RDWR | O_CLOEXEC);
+	snprintf(options, sizeof options, "fd=%d,rootmode=40000,user_id=%u,group_id=%u,allow_other", device,
+	         geteuid(), getegid());
+	return device >= 0 && enter_hidden_root() && mkdir("probe", 0755) == 0 &&
+	       mount("dsh", "probe", "fuse.dsh", MS_NOSUID | MS_NODEV, options) == 0;
 }
 
 static int bind_at_same_path(const char *tree, const char *path)

@@ -389,10 +389,25 @@ void prefetch_invalidate(struct prefetch_cache *prefetched, uint64_t nodeid);
  */
 bool enter_namespaces(struct remote_fs *fs, struct caller_ids caller);
 
+/* mount-advice.c */
+
+/* A property of this node that may prevent a mount, and what the user can do about it. */
+struct mount_obstacle {
+	const char *cause;
+	const char *fix;
+};
+
+/* Returns the likeliest cause, should a mount fail. Call it before mounting, because new namespaces hide the evidence. */
+struct mount_obstacle predict_mount_obstacle(struct caller_ids caller);
+/* Prints one line with the step that failed, errno, and the fix. */
+void report_mount_failure(const char *step, struct mount_obstacle obstacle);
+
 /* mount-namespace.c */
 
 /* Enters new namespaces, and starts the threads and the connections for `/`. Returns 0, or -1 after printing an error. */
 int namespace_create(struct remote_fs *fs, struct caller_ids caller);
+/* Returns whether the privileged steps of namespace_create succeed. Leaves no files. The process must then exit. */
+bool namespace_probe(struct caller_ids caller);
 /*
  * Makes the caller's `/` the root of the mount namespace and mounts the node-local paths over it. Returns 0 or
  * an errno value. It accesses the FUSE mounts, so another thread must be serving them.

@@ -69,11 +69,13 @@ interface SessionOptions extends ForwardingOptions {
 }
 
 /**
- * How long to wait before retrying a session that failed to start, for example because the node's
+ * The longest wait before retrying a session that failed to start, for example because the node's
  * kernel lacks FUSE. The delay applies per channel, so a new channel to the same node tries again
  * at once.
  */
 const RETRY_AFTER_MS = 60_000;
+/** The wait is this multiple of the failed attempt's duration, so that a fix takes effect soon. */
+const RETRY_FACTOR = 10;
 /** More than a mount takes. */
 const MOUNT_ROUND_TRIPS = 40;
 
@@ -112,6 +114,8 @@ export function createFileForwarding(timeoutMs: number): FileForwarding {
     const session = channelSessions.get(key) ?? startSession(options, channel, timeoutMs);
     if (channelSessions.has(key)) return session;
     channelSessions.set(key, session);
+    const startMs = performance.now();
+    const getRetryMs = () => Math.min(RETRY_AFTER_MS, RETRY_FACTOR * (performance.now() - startMs));
     session.then(
       // The next command starts a new session.
       ({ stopSignal }) => stopSignal.addEventListener('abort', () => channelSessions.delete(key)),
@@ -119,7 +123,7 @@ export function createFileForwarding(timeoutMs: number): FileForwarding {
       () =>
         setTimeout(
           () => channelSessions.delete(key),
-          channel.isConnected() ? RETRY_AFTER_MS : 0,
+          channel.isConnected() ? getRetryMs() : 0,
         ).unref(),
     );
     return session;

@@ -98,7 +98,8 @@ export async function prepareFiles(
     const hint = needsForwardingWithNodeSystem
       ? ''
       : '; the node shares your directories, so --node-system would work';
-    const reason = `${(error as Error).message}${hint}`;
+    // The hint precedes the node's own advice, which ends with a command to copy.
+    const reason = (error as Error).message.replace(/(?=; )|$/, hint);
     if (channel.isConnected()) unusableNodes.recordFailure(node, reason);
     throw new Error(reason, { cause: error });
   }

@@ -6,7 +6,7 @@ import type { Reservation } from './daemon-connection.ts';
 export type Placement =
   | RunnerPlacement
   | ClientPlacement
-  | { readonly kind: 'refused'; readonly reason: string };
+  | { readonly kind: 'refused'; readonly reason: string; readonly isSubmitOnly?: true };
 
 /** What every successful placement has. */
 export interface ChosenNode {

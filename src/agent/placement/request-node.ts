@@ -9,11 +9,13 @@ import type { NodeStatus } from '../../core/wire/control.ts';
 import type { JobLabel } from '../../core/wire/control-request.ts';
 import { peekArguments } from '../../core/wire/command.ts';
 import type { DaemonLink, PlaceReply } from '../../system/control-client.ts';
+import { getMountNeed } from '../../system/mount-need.ts';
 import { readUser } from '../../system/user.ts';
 import {
   createDaemonConnection,
   type DaemonConnection,
   noReservation,
+  type Reservation,
 } from './daemon-connection.ts';
 import type { NodeLoad } from '../recipes/build-throttle.ts';
 import type { JobRequest } from '../request.ts';
@@ -55,8 +57,6 @@ export interface Placer {
   close(): void;
 }
 
-const ISOLATED_NOTICE = 'no other node is reachable; running locally (see dshctl status)';
-
 /**
  * Creates a placer, which connects to daemons on demand.
  *
@@ -87,13 +87,14 @@ export function createPlacer(environment: NodeJS.ProcessEnv, warmNodes: WarmNode
   return {
     async requestNode(request, excluded, isLocalOnly, pendingNotifier, profile) {
       const allocation = toAllocation(request);
+      const needs = { ...allocation, ...getMountNeed(request) };
       const daemon = getDaemonConnection(request);
       const label = createLabel(request);
       const sendPlaceRequest = async (link: DaemonLink) => {
         await maintenance.prepare(link, request);
         const localNode = isLocalOnly && request.only.length === 0 ? (await link.about()).node : '';
         const only = localNode === '' || excluded.has(localNode) ? request.only : [localNode];
-        const constraints = { only, exclude: [...excluded], ...allocation };
+        const constraints = { only, exclude: [...excluded], ...needs };
         const context = { label, warmNodes: warmNodes.list(), profile };
         if (!pendingNotifier) return link.place(constraints, context);
         const wait = { ...request.wait!, waitedMs: pendingNotifier.waitedMs() };
@@ -111,24 +112,15 @@ export function createPlacer(environment: NodeJS.ProcessEnv, warmNodes: WarmNode
       }
       if (!response.link) return placeWithoutDaemon(request, excluded, response.reason);
       const { link, reply } = response;
-      if (reply.op === 'refused') return handleRefusal(request, excluded, link, reply.reason);
-      const { job, node, destination, gpus, isLocal, rttMs, nice, lock } = reply;
+      if (reply.op === 'refused') return handleRefusal(request, excluded, link, reply);
+      const { job, node, lock } = reply;
       const details = { node, ...allocation, ...(lock && { lockId: lock.id }), label };
-      const chosen = {
-        node,
-        reservation: daemon.trackReservation(link, job, details),
-        resourceLock: lock && formatResourceLock(lock, request),
-        explanation: request.verbosity === 0 ? [] : await explain(request, link, reply),
-        nodesToWarm: reply.nodesToWarm,
-        ...(reply.isIsolated && { notice: ISOLATED_NOTICE }),
-      };
-      if (isLocal && !gpus) return { kind: 'client', ...chosen };
-      return { kind: 'runner', destination, rttMs, gpus, nice, isLocal, ...chosen };
+      return toPlacement(request, link, reply, daemon.trackReservation(link, job, details));
     },
     async listNodes(request, excluded = [], profile) {
       const response = await getDaemonConnection(request).request(async (link) => {
         await maintenance.prepare(link, request);
-        return link.nodes(warmNodes.list());
+        return link.nodes(warmNodes.list(), getMountNeed(request));
       });
       if (!response.link) return [{ cpus: availableParallelism(), load: loadavg()[0]! }];
       return selectBuildNodes(response.reply, excluded, profile);
@@ -170,10 +162,31 @@ async function handleRefusal(
   request: JobRequest,
   excluded: ReadonlySet<string>,
   link: DaemonLink,
-  reason: string,
+  reply: Extract<PlaceReply, { op: 'refused' }>,
 ): Promise<Placement> {
   const nodes = request.only.length > 0 && (await link.nodes().catch(() => undefined));
-  return nodes ? placeOnNamedHost(request, excluded, nodes, reason) : { kind: 'refused', reason };
+  return nodes
+    ? placeOnNamedHost(request, excluded, nodes, reply.reason)
+    : { kind: 'refused', ...reply };
+}
+
+async function toPlacement(
+  request: JobRequest,
+  link: DaemonLink,
+  reply: Extract<PlaceReply, { op: 'placed' }>,
+  reservation: Reservation,
+): Promise<Placement> {
+  const { node, destination, gpus, isLocal, rttMs, nice, lock, nodesToWarm, isolation } = reply;
+  const chosen = {
+    node,
+    reservation,
+    resourceLock: lock && formatResourceLock(lock, request),
+    explanation: request.verbosity === 0 ? [] : await explain(request, link, reply),
+    nodesToWarm,
+    ...(isolation && { notice: `${isolation}; running locally (see dshctl status)` }),
+  };
+  if (isLocal && !gpus) return { kind: 'client', ...chosen };
+  return { kind: 'runner', destination, rttMs, gpus, nice, isLocal, ...chosen };
 }
 
 function selectBuildNodes(
@@ -183,8 +196,11 @@ function selectBuildNodes(
 ): NodeLoad[] {
   // If the local node is draining, commands go to cold nodes too.
   const skipsColdNodes = profile && nodes.some(({ self, state }) => self && state === 'ok');
+  const isUsable = ({ name, state }: NodeStatus) => state === 'ok' && !excluded.includes(name);
   return nodes
-    .filter(({ name, state, self }) => self || (state === 'ok' && !excluded.includes(name)))
+    .filter((node) =>
+      node.self ? node.state !== 'submit-only' || !nodes.some(isUsable) : isUsable(node),
+    )
     .map(({ name, self, cpus, load, rttMs = 0 }) => ({
       cpus,
       load,

@@ -13,7 +13,7 @@ export interface UnusableNodes {
   recordSuccess(node: string): void;
   /**
    * Returns the nodes that placement should skip, or undefined if there are none. No node is
-   * skipped if the user requested specific nodes.
+   * skipped if the user requested specific nodes or --no-mount.
    */
   getNodesToSkip(request: JobRequest): SkippedNodes | undefined;
 }
@@ -47,8 +47,8 @@ export function createUnusableNodes(): UnusableNodes {
       failures.delete(node);
       hasAnySucceeded = true;
     },
-    getNodesToSkip({ only }) {
-      if (failures.size === 0 || only.length > 0) return undefined;
+    getNodesToSkip({ only, skipsMount }) {
+      if (failures.size === 0 || only.length > 0 || skipsMount) return undefined;
       const oldestMs = performance.now() - RETRY_AFTER_MS;
       for (const [node, { atMs }] of failures) if (atMs < oldestMs) failures.delete(node);
       const nodes = [...failures.keys()];

@@ -183,6 +183,14 @@ By default, the command sees the local node's DIR. This option may be repeated, 
 
 This applies to \`/usr\`, \`/etc\`, \`/opt\` and similar directories. Use it when the nodes have identical software, or to run a program that is installed only on the remote node.`,
     )
+    .option(
+      '--no-mount',
+      `run on the node's own filesystem, without your files
+
+Use this option for a node that cannot mount your files, such as a rented container, and copy the files yourself. A working directory in your home directory becomes the same relative path in the home directory on the node; any other keeps its path. The command does not start on a node that lacks the directory.
+
+\`HOME\`, \`USER\`, \`LOGNAME\`, \`SHELL\`, \`PATH\`, \`LD_LIBRARY_PATH\`, \`TMPDIR\` and the four XDG home directories come from your login on the node. The other environment variables are yours.`,
+    )
     .addOption(
       new Option(
         '--coherence <WHEN>',

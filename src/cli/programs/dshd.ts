@@ -98,6 +98,12 @@ function addPlacementOptions<Options extends OptionValues>(dshd: Command<[], Opt
       integer(2, 10_000),
       5,
     )
+    .option(
+      '--skip-mount-probe',
+      `do not test whether this node can mount callers' files
+
+Placement then assumes that it can. Use this option if dshd runs in a sandbox that users' logins do not have, or if the nodes share all files.`,
+    )
     .option('--path.procfs <DIR>', 'read procfs from DIR', absolutePath, '/proc')
     .option('--path.sysfs <DIR>', 'read sysfs from DIR', absolutePath, '/sys');
 }

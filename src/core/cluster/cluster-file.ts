@@ -171,10 +171,10 @@ const attributeDefinitions: {
     ),
   },
   cpus: {
-    expected: 'a number above 0',
+    expected: 'a number above 0, or 0 for a submit-only node',
     schema: v.pipe(
-      positiveNumber,
-      v.transform((cpus) => ({ cpus })),
+      v.union([v.literal('0'), positiveNumber]),
+      v.transform((cpus): Attribute => (cpus === '0' ? { isSubmitOnly: true } : { cpus })),
     ),
   },
   speed: {

@@ -24,6 +24,8 @@ export interface ClusterNode {
   readonly destination: string;
   /** CPUs that jobs may use. Overrides the number that the node measures. */
   readonly cpus?: number;
+  /** Set by `cpus=0`. `cpus` is then absent, because a job that names the node uses its real CPUs. */
+  readonly isSubmitOnly?: true;
   /** Speed of one CPU, relative to other nodes. Default: 1. */
   readonly speed: number;
   readonly tags: readonly string[];

@@ -32,6 +32,8 @@ export function localReport(state: DaemonState, nowMs: number): LoadReport {
     hasMemoryPressure: measurement.memoryPressure > MEMORY_PRESSURE_MAX,
     hasGpus: (measurement.gpus?.length ?? 0) > 0,
     hasForeignJobs: reservations.foreignLocks.length > 0,
+    mountSupport: measurement.mountSupport ?? 'unknown',
+    isSubmitOnly: state.cluster.self.isSubmitOnly === true,
   };
 }
 

@@ -30,7 +30,7 @@ import { sendPacket } from '../gossip/send.ts';
 import { TICK_MS } from '../gossip/table.ts';
 import { requestReservation } from '../jobs/reservations.ts';
 import { cancelReservation } from '../load/reservation-table.ts';
-import { explainRefusal, recordPlacement, refuse } from './responses.ts';
+import { recordPlacement, refuse, refuseWithoutNode } from './responses.ts';
 import { drawShortlist, findCheapest, evaluateNodes, selectCandidates } from './candidates.ts';
 import {
   canSkipReply,
@@ -78,7 +78,7 @@ export function beginSelection(context: Context, request: PlacementRequest): voi
     return;
   }
   if (!cheapest) {
-    refuse(context, request, explainRefusal(context, request));
+    refuseWithoutNode(context, request);
     return;
   }
   const others = [...shortlist].filter((node) => node !== cheapest && node !== self);

@@ -22,6 +22,7 @@ import {
   type LastResort,
   lastResortNotes,
 } from './placement-state.ts';
+import { findRestriction } from './restrictions.ts';
 
 /**
  * If the job would leave less than this fraction of a node's memory free, the node is a _last
@@ -228,6 +229,8 @@ function findExclusion(
   if (backoff && backoff.untilMs > nowMs) return 'unreachable';
   const userExclusion = findUserExclusion(constraints, node.name);
   if (userExclusion !== undefined) return userExclusion;
+  const restriction = findRestriction(state, nodeIndex, constraints);
+  if (restriction !== undefined) return restriction;
   return constraints.memoryBytes > node.freeBytes ? 'too-little-memory' : undefined;
 }
 

@@ -124,6 +124,8 @@ export const exclusionNotes = {
   unreachable: 'unreachable by the remote shell',
   excluded: 'excluded by -x or a failed attempt',
   'not-named': 'not selected by -H',
+  'submit-only': 'takes no jobs (cpus=0)',
+  'cannot-mount': 'cannot mount your files: run dshctl doctor, or use dsh --no-mount',
   'too-little-memory': 'too little free memory for --mem',
   policy: 'rejected by the policy',
   slower: 'slower than the local node for this command',

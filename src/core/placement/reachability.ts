@@ -2,19 +2,33 @@
 import type { Context } from '../daemon-state.ts';
 import { usableAgeMs } from '../gossip/peers.ts';
 import { ageOf } from '../gossip/table.ts';
+import type { JobConstraints } from '../wire/constraints.ts';
 import type { Evaluation } from './placement-state.ts';
+import { findRestriction } from './restrictions.ts';
 
-/** Returns whether the cluster has other nodes that take work, but a client can reach none of them. */
-export function isIsolated({ state, nowMs }: Context, client: number): boolean {
+/** Returns the reason if there are other nodes for a client's job, but none of them is usable. */
+export function explainIsolation(
+  { state, nowMs }: Context,
+  client: number,
+  constraints: JobConstraints,
+): string | undefined {
   const { roster, table, selfIndex, clients } = state;
-  let hasWorkers = false;
-  for (const [nodeIndex, { id, cpus }] of roster.nodes.entries()) {
-    if (nodeIndex === selfIndex || cpus === 0) continue;
+  let reason: string | undefined;
+  for (const [nodeIndex, { id, name }] of roster.nodes.entries()) {
+    if (
+      nodeIndex === selfIndex ||
+      (constraints.only.length > 0 && !constraints.only.includes(name))
+    )
+      continue;
+    const restriction = findRestriction(state, nodeIndex, constraints);
+    if (restriction === 'submit-only') continue;
     const isAvoided = (clients.get(client)?.unreachable.get(id)?.untilMs ?? -Infinity) > nowMs;
-    if (!isAvoided && ageOf(table, nodeIndex, nowMs) <= usableAgeMs(state)) return false;
-    hasWorkers = true;
+    if (isAvoided || ageOf(table, nodeIndex, nowMs) > usableAgeMs(state))
+      reason ??= 'no other node is reachable';
+    else if (restriction) reason = 'no reachable node can mount your files';
+    else return undefined;
   }
-  return hasWorkers;
+  return reason;
 }
 
 /** Returns whether an evaluated node has no recent load report. */

@@ -23,7 +23,8 @@ import {
   exclusionNotes,
   type PlacementRequest,
 } from './placement-state.ts';
-import { isIsolated } from './reachability.ts';
+import { explainIsolation } from './reachability.ts';
+import { getMountSupport } from './restrictions.ts';
 
 /**
  * Records that a client's job is placed on a node, and returns the placement to send to the client.
@@ -45,14 +46,13 @@ export function recordPlacement(
   state.jobs.set(job, { client, node, ...allocation, queuedMs, isStarted: false });
   registerJob(state.registry, { job, node: name, cpus: constraints.cpus, placedMs }, label);
   const isLocal = nodeIndex === state.selfIndex;
+  const isolation = isLocal && explainIsolation(context, client, constraints);
   return {
     job,
     node: name,
     destination,
     isLocal,
-    ...(isLocal &&
-      constraints.only.length !== 1 &&
-      isIsolated(context, client) && { isIsolated: true }),
+    ...(isolation && { isolation }),
     ...(!isLocal && { rttMs: estimateRttMs(state.roundTrips, node, placedMs) }),
     ...(nice !== undefined && { nice }),
     ...(lockId !== undefined && { lock: grantLock(state, nodeIndex, lockId) }),
@@ -64,9 +64,18 @@ export function refuse(
   { state, effects }: Context,
   { client, id }: Pick<PlacementRequest, 'client' | 'id'>,
   reason: string,
+  details: { readonly isSubmitOnly?: true } = {},
 ): void {
   state.counters.refusals += 1;
-  effects.push({ type: 'reply', client, reply: { op: 'refused', id, reason } });
+  effects.push({ type: 'reply', client, reply: { op: 'refused', id, reason, ...details } });
+}
+
+/** Refuses a job for which no node is eligible. */
+export function refuseWithoutNode(context: Context, request: PlacementRequest): void {
+  const { state, nowMs } = context;
+  const self = evaluateNode(createEvaluationContext(state, request, nowMs), state.selfIndex);
+  const details = self.exclusion === 'submit-only' ? ({ isSubmitOnly: true } as const) : {};
+  refuse(context, request, explainRefusal(context, request), details);
 }
 
 /** How many nodes a refusal lists. */
@@ -156,6 +165,7 @@ function toNodeStatus(evaluationContext: EvaluationContext, evaluation: Evaluati
   const version = decodeVersion(self ? state.version : state.table.versions[nodeIndex]!);
   const gpus = listReportedGpus(state, nodeIndex);
   const foreignJobs = listForeignJobs(state, nodeIndex);
+  const mount = getMountSupport(state, nodeIndex);
   const route = state.routeOf?.(state.roster.nodes[nodeIndex]!.id);
   return {
     name,
@@ -172,6 +182,7 @@ function toNodeStatus(evaluationContext: EvaluationContext, evaluation: Evaluati
     ageSeconds: node.ageMs / 1000,
     ...(isUp && { rttMs: node.rttMs }),
     ...(warmNodes && { isWarm: node.isWarm }),
+    ...(mount !== 'unknown' && { mount }),
     cost: isEligible ? cost : null,
     ...(isEligible && state.policy.terms && { terms: state.policy.terms(node, constraints) }),
     self,
@@ -187,6 +198,7 @@ function stateOf({ exclusion, lastResort }: Evaluation): NodeState {
   if (exclusion === 'never-seen') return 'unknown';
   if (exclusion === 'stale') return 'down';
   if (exclusion === 'unreachable') return 'unreachable';
+  if (exclusion === 'submit-only' || exclusion === 'cannot-mount') return exclusion;
   if (lastResort === 'draining') return 'draining';
   return lastResort === undefined || lastResort === 'unresponsive' ? 'ok' : 'low-memory';
 }

@@ -7,7 +7,8 @@ import { TICK_MS } from '../gossip/table.ts';
 import type { Gpu } from '../gpus.ts';
 import { getCapacity } from '../jobs/reservations.ts';
 import { explainRefusal } from '../placement/responses.ts';
-import type { PlacementRequest } from '../placement/placement-state.ts';
+import { exclusionNotes, type PlacementRequest } from '../placement/placement-state.ts';
+import { findRestriction } from '../placement/restrictions.ts';
 import {
   createEvaluationContext,
   findUserExclusion,
@@ -65,10 +66,18 @@ export function unsatisfiableReason(
     .map((_, nodeIndex) => nodeIndex)
     .filter((nodeIndex) => findUserExclusion(constraints, nodes[nodeIndex]!.name) === undefined);
   const reported = allowed.filter((nodeIndex) => hasReported(state, nodeIndex));
-  if (reported.some((nodeIndex) => hasCapacity(state, nodeIndex, resources))) return undefined;
+  const isLargeEnough = (nodeIndex: number) => hasCapacity(state, nodeIndex, resources);
+  const getRestriction = (nodeIndex: number) => findRestriction(state, nodeIndex, constraints);
+  if (reported.some((each) => isLargeEnough(each) && !getRestriction(each))) return undefined;
   // The nodes that have not reported yet may still be booting.
   if (reported.length < allowed.length && uptimeMs < BOOT_WINDOW_MS) return undefined;
   if (reported.length === 0) return explainRefusal(context, request);
+  const large = reported.filter(isLargeEnough);
+  const restricted = large.find((each) => getRestriction(each) === 'cannot-mount') ?? large[0];
+  if (restricted !== undefined) {
+    const note = exclusionNotes[getRestriction(restricted)!];
+    return `no usable node has ${describeResources(resources)}; ${nodes[restricted]!.name} ${note}`;
+  }
   const subject = constraints.only.length > 0 ? constraints.only.join(' or ') : 'any node';
   return `unsatisfiable request for ${describeResources(resources)}: more than ${subject} has`;
 }

@@ -100,6 +100,8 @@ export const commandTags = {
   resourceLock: 35,
   /** With file forwarding, the sync point that the node must reach first (`launch-parameters.ts`). */
   syncPoint: 36,
+  /** Set for `--no-mount` (`native/runner/node-login.h`). */
+  usesNodeLogin: 37,
 } as const;
 
 /** One bit for each of the file descriptors 0, 1 and 2. */

@@ -41,6 +41,16 @@ const queueOptionsSchema = v.object({
   waitedMs: v.pipe(unsigned, v.description('Time already spent pending in earlier attempts.')),
 });
 
+/** The schema of the kind of mount that a job needs on a remote node. */
+export const mountNeedSchema = v.exactOptional(
+  v.pipe(
+    v.picklist(['optional', 'as-root']),
+    v.description(
+      'optional: the job may work without a mount. as-root: the caller is root. Missing if the node must mount for an ordinary user.',
+    ),
+  ),
+);
+
 /** The schema of `JobConstraints`. */
 export const constraintsSchema = v.pipe(
   v.object({
@@ -51,6 +61,7 @@ export const constraintsSchema = v.pipe(
     hasDedicatedCpus: v.exactOptional(
       v.pipe(v.literal(true), v.description('The CPUs stay reserved even while the job is idle.')),
     ),
+    mount: mountNeedSchema,
     wait: v.exactOptional(
       v.pipe(
         queueOptionsSchema,
@@ -68,6 +79,9 @@ export const defaultConstraints: JobConstraints = {
   cpus: 1,
   memoryBytes: 0,
 };
+
+/** The same for the clients of TCP ports 8181 and 8282, which mount nothing. */
+export const classicConstraints: JobConstraints = { ...defaultConstraints, mount: 'optional' };
 
 /** The maximum length of the user name in a job's label. Longer values are truncated. */
 export const LABEL_USER_MAX = 32;

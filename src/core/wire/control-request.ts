@@ -8,6 +8,7 @@ import { cleanText } from '../text/clean-text.ts';
 import { commandProfileSchema } from './command-profile.ts';
 import {
   cpusSchema,
+  mountNeedSchema,
   LABEL_COMMAND_MAX,
   LABEL_OUTCOME_MAX,
   LABEL_USER_MAX,
@@ -134,7 +135,7 @@ const requestSchema = v.variant('op', [
   }),
   /** Asks how the node was chosen for a job that this daemon placed recently. */
   v.object({ op: v.literal('explain'), id, job }),
-  v.object({ op: v.literal('nodes'), id, warmNodes }),
+  v.object({ op: v.literal('nodes'), id, warmNodes, mount: mountNeedSchema }),
   v.object({ op: v.literal('jobs'), id }),
   v.object({ op: v.literal('counters'), id }),
   v.object({ op: v.literal('about'), id }),

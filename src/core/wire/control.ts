@@ -79,8 +79,8 @@ const replySchema = v.variant('op', [
     destination,
     /** True if the chosen node is the daemon's own. */
     isLocal: v.boolean(),
-    /** Set if the job could have run on other nodes, but none of them is reachable. */
-    isIsolated: v.exactOptional(v.literal(true)),
+    /** If the job runs locally because no other node is usable, the reason. */
+    isolation: v.exactOptional(v.string()),
     /** The round-trip time to a remote node. */
     rttMs: v.exactOptional(nonNegative),
     /** The node's `nice=` attribute in the cluster file. */
@@ -100,7 +100,13 @@ const replySchema = v.variant('op', [
    * `finished`.
    */
   v.object({ op: v.literal('pending'), id, job: unsigned, reason: v.string() }),
-  v.object({ op: v.literal('refused'), id, reason: v.string() }),
+  /** `isSubmitOnly` is set if the local node is submit-only and the request does not exclude it. */
+  v.object({
+    op: v.literal('refused'),
+    id,
+    reason: v.string(),
+    isSubmitOnly: v.exactOptional(v.literal(true)),
+  }),
   v.object({ op: v.literal('best'), id, node: uncheckedNodeStatus }),
   v.object({ op: v.literal('nodes'), id, nodes: v.array(uncheckedNodeStatus) }),
   v.object({ op: v.literal('explained'), id, decision: v.custom<DecisionReport>(isObject) }),
@@ -117,6 +123,8 @@ export const nodeStates = [
   'ok',
   'low-memory',
   'draining',
+  'submit-only',
+  'cannot-mount',
   'down',
   'unknown',
   'unreachable',
@@ -145,7 +153,8 @@ export const nodeStatusSchema = v.pipe(
       v.picklist(nodeStates),
       v.description(
         'low-memory, draining: chosen only as a last resort. down: its load report is too old. ' +
-          'unknown: no load report. unreachable: the remote shell could not connect.',
+          'unknown: no load report. unreachable: the remote shell could not connect. ' +
+          'submit-only: it has cpus=0. cannot-mount: it takes only commands that need no mount.',
       ),
     ),
     destination: v.pipe(v.string(), v.description('The ssh destination.')),
@@ -168,6 +177,12 @@ export const nodeStatusSchema = v.pipe(
           'Whether the user can start a command there without a login or a mount. ' +
             'Missing if the request is not for a particular user.',
         ),
+      ),
+    ),
+    mount: v.exactOptional(
+      v.pipe(
+        v.picklist(['yes', 'root-only', 'no']),
+        v.description("Whether the node can mount callers' files. Missing if unknown."),
       ),
     ),
     cost: costSchema,

@@ -40,6 +40,8 @@ export interface LaunchParameters {
    * whether both nodes share that directory (`native/runner/directory-check.h`).
    */
   readonly isDirectoryCheck?: boolean;
+  /** If true, the home directory and the search paths are those of the login on the node. */
+  readonly usesNodeLogin?: boolean;
   /** The minimum nice value, from 0 to 19. If absent, the remote node decides. */
   readonly minNice?: number | undefined;
   /** If stdin is a regular file, the path under which the node should find it. */
@@ -69,6 +71,7 @@ export function appendLaunchParameters(
     [commandTags.minNice, parameters.minNice],
     [commandTags.inputPath, parameters.inputPath],
     [commandTags.inputCopy, parameters.inputCopy],
+    [commandTags.usesNodeLogin, parameters.usesNodeLogin ? 1 : undefined],
     [commandTags.directoryCheck, parameters.isDirectoryCheck ? 1 : undefined],
   ]);
   const combined = new Uint8Array(command.byteLength + fields.byteLength);

@@ -1,5 +1,5 @@
 /**
- * The wire encoding of a node's load report, in 19 big-endian bytes:
+ * The wire encoding of a node's load report, in 20 big-endian bytes:
  *
  *     id            4 bytes
  *     sequence      4 bytes  see below
@@ -11,10 +11,11 @@
  *     flags         4 bits   1: draining, 2: memory pressure, 4: has GPUs, 8: has foreign jobs
  *     total memory  2 bytes  in KiB; 11-bit mantissa and 5-bit exponent, rounded down
  *     jobs          1 byte   5-bit mantissa and 3-bit exponent, rounded down
+ *     abilities     1 byte   bits 0 and 1: index in `mountSupports`; 4: submit-only; the rest is 0
  *
  * Age, loads and CPUs are minifloats with a 9-bit mantissa and a 3-bit exponent: exact up to 511
  * units, then accurate to 1 in 256, and saturating at the maximum. At this size, 64 relayed reports
- * fit in an unfragmented datagram, and the reports of 10,000 nodes take 190 kB.
+ * fit in an unfragmented datagram, and the reports of 10,000 nodes take 200 kB.
  *
  * The sequence number is the time since 1970 in quarter milliseconds, modulo 2^32, or the previous
  * number plus 1 if the clock has not advanced. Because the number follows the clock, the reports of
@@ -25,7 +26,12 @@
 import { readU32, writeU16, writeU32 } from './bytes.ts';
 
 /** The size of an encoded load report. */
-export const LOAD_REPORT_BYTES = 19;
+export const LOAD_REPORT_BYTES = 20;
+
+/** All values of `MountSupport`, in the order of their codes. */
+export const mountSupports = ['unknown', 'yes', 'root-only', 'no'] as const;
+/** Whether a node can mount callers' files. `unknown` means that its daemon cannot tell. */
+export type MountSupport = (typeof mountSupports)[number];
 
 /** The metrics that a node gossips about itself. */
 export interface LoadReport {
@@ -50,6 +56,9 @@ export interface LoadReport {
   readonly hasGpus: boolean;
   /** Their owners are sent in a FOREIGN packet. */
   readonly hasForeignJobs: boolean;
+  readonly mountSupport: MountSupport;
+  /** The node's own cluster file gives it `cpus=0`. */
+  readonly isSubmitOnly: boolean;
 }
 
 /**
@@ -86,6 +95,7 @@ export function encodeLoadReport(report: LoadReport): Uint8Array {
   writeU16(bytes, 14, (cpus << 4) | flags);
   writeU16(bytes, 16, total);
   bytes[18] = encodeMinifloat(report.jobs, COUNT_FORMAT, Math.floor);
+  bytes[19] = mountSupports.indexOf(report.mountSupport) | (report.isSubmitOnly ? SUBMIT_ONLY : 0);
   return bytes;
 }
 
@@ -108,6 +118,8 @@ export function decodeLoadReport(bytes: Uint8Array, at: number): LoadReport {
     hasMemoryPressure: (flags & MEMORY_PRESSURE) !== 0,
     hasGpus: (flags & HAS_GPUS) !== 0,
     hasForeignJobs: (flags & HAS_FOREIGN_JOBS) !== 0,
+    mountSupport: readMountSupport(bytes, at),
+    isSubmitOnly: readIsSubmitOnly(bytes, at),
   };
 }
 
@@ -162,6 +174,19 @@ export function readTotalBytes(bytes: Uint8Array, at: number): number {
 function readJobs(bytes: Uint8Array, at: number): number {
   return decodeMinifloat(bytes[at + 18]!, COUNT_FORMAT);
 }
+
+/** Returns the mount support in the encoded report at offset `at`. */
+export function readMountSupport(bytes: Uint8Array, at: number): MountSupport {
+  return mountSupports[bytes[at + 19]! & MOUNT_SUPPORT_MASK]!;
+}
+
+/** Returns whether the encoded report at offset `at` describes a submit-only node. */
+export function readIsSubmitOnly(bytes: Uint8Array, at: number): boolean {
+  return (bytes[at + 19]! & SUBMIT_ONLY) !== 0;
+}
+
+const MOUNT_SUPPORT_MASK = 3;
+const SUBMIT_ONLY = 4;
 
 const DRAINING = 1;
 /** The flag bit of a node whose processes are stalling on memory. */

@@ -38,8 +38,8 @@
  * rather than a change to it, so the effect of a lost packet is corrected within a tick. `version`
  * is the sender's dsh version, one byte per component.
  *
- * `load-report.ts` specifies a load report. A STATE with one report is 71 bytes, or 99 with IPv4
- * and UDP headers (119 with IPv6). One with 65 reports is 1,287 bytes.
+ * `load-report.ts` specifies a load report. A STATE with one report is 72 bytes, or 100 with IPv4
+ * and UDP headers (120 with IPv6). One with 65 reports is 1,352 bytes.
  */
 import type { LoadReport } from './load-report.ts';
 
@@ -50,7 +50,7 @@ import type { LoadReport } from './load-report.ts';
  * node is upgraded. It would not help if new daemons accepted the previous version, because old
  * daemons would still refuse the new one. Prefer adding packet types, which old daemons ignore.
  */
-export const PACKET_VERSION = 9;
+export const PACKET_VERSION = 10;
 /** The maximum size of a packet. */
 export const PACKET_BYTES_MAX = 1400;
 /** The size of the header, including the MAC. */

@@ -67,6 +67,7 @@ export const requestTags = {
   historyOffset: 72,
   isBuild: 73,
   stragglerMs: 74,
+  skipsMount: 75,
 } as const;
 
 /** A client's request to run a command. */
@@ -111,6 +112,8 @@ export interface Request {
    * instead of forwarded ones.
    */
   readonly usesNodeSystem: boolean;
+  /** The command runs on the node's own filesystem (`--no-mount`). */
+  readonly skipsMount?: true;
   /** Present if the job may be queued. Also holds its GPU request. */
   readonly wait?: Omit<QueueOptions, 'waitedMs'>;
   /**
@@ -207,6 +210,7 @@ export function decodeRequest(bytes: Uint8Array): Result<Request> {
       nodeDirectories: texts(requestTags.nodeDirectory),
       allowedPaths: texts(requestTags.allowedPath),
       usesNodeSystem: number(requestTags.usesNodeSystem) === 1,
+      ...(number(requestTags.skipsMount) === 1 && { skipsMount: true }),
       ...(wait && { wait }),
       handsOverDetachedJob: number(requestTags.handsOverDetachedJob) === 1,
       ...(detached !== undefined && { detached }),

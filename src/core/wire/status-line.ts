@@ -3,7 +3,7 @@
  * best node on port 8282. The columns are separated by spaces:
  *
  *      1 name
- *      2 state           ok, low-memory, draining, down, unknown or unreachable
+ *      2 state           ok, low-memory, draining, submit-only, down, unknown or unreachable
  *      3 load            runnable processes, including jobs that are about to start
  *      4 cpus            CPUs that jobs may use
  *      5 loadavg         the kernel's one-minute load average

@@ -240,9 +240,12 @@ function checkFiles(
   localUid: number | undefined,
 ): Finding[] {
   const { directoryError, forwardingError, uid } = facts;
+  if (facts.daemon.nodes?.some(({ self, state }) => self && state === 'submit-only')) return [];
   if (forwardingError !== '') {
-    const fix = 'enable FUSE and user namespaces on that node; see NODE REQUIREMENTS in man dsh';
-    return [{ check: 'files', node: name, problem: forwardingError, fix }];
+    // The node appends the fix for its system (native/fs/mount/mount-advice.c).
+    const [problem = '', fix = 'see NODE REQUIREMENTS in man dsh'] =
+      forwardingError.split(/; (.*)/);
+    return [{ check: 'files', node: name, problem, fix }];
   }
   // ENOENT only means that the node does not share the directory, which is not a problem. A write
   // error is also ignored if the user has a different ID on the node, because the `user` check

@@ -96,6 +96,7 @@ async function probeNode(
 ): Promise<ExaminedNode | Finding> {
   const request: ProbeRequest = {
     dshexec: dshexecCommand(process.env),
+    callerIds: `${process.getuid!()} ${process.getgid!()}`,
     directory: sentinelDirectory,
     rootDirectoryId: process.env['DSH_NODE_SYSTEM'] ? undefined : readRootDirectoryId(),
   };

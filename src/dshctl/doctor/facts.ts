@@ -14,6 +14,8 @@ export const FACTS_PREFIX = 'dsh-doctor-facts:';
 export interface ProbeRequest {
   /** The shell command that starts dshexec on the probed node. */
   readonly dshexec: string;
+  /** The caller's user and group ID, as `UID GID`. They decide whether a mount needs a user namespace. */
+  readonly callerIds: string;
   /**
    * A temporary directory that dshctl has created. The probed node sees it only if that node shares
    * the filesystem. The probe tries to write a file there, and skips that check if this is

@@ -27,7 +27,12 @@ const PEER_WAIT_MS = 4500;
 const POLL_INTERVAL_MS = 250;
 const TOOL_TIMEOUT_MS = 15_000;
 
-async function probe({ dshexec, directory, rootDirectoryId }: ProbeRequest): Promise<NodeFacts> {
+async function probe({
+  dshexec,
+  callerIds,
+  directory,
+  rootDirectoryId,
+}: ProbeRequest): Promise<NodeFacts> {
   const daemon = await queryDaemon();
   const version = runTool(['sh', '-c', `${dshexec} --version`]);
   const directoryError = directory === undefined ? '' : checkWritable(directory);
@@ -42,7 +47,7 @@ async function probe({ dshexec, directory, rootDirectoryId }: ProbeRequest): Pro
     daemon,
     directoryError,
     forwardingError:
-      hasSameSystemFiles && directoryError !== 'ENOENT' ? '' : checkForwarding(dshexec),
+      hasSameSystemFiles && directoryError !== 'ENOENT' ? '' : checkForwarding(dshexec, callerIds),
     isKilledAtLogout: isKilledAtLogout(),
     clockMs: Date.now(),
     elapsedMs: performance.now(),
@@ -142,8 +147,8 @@ function areSystemFilesDeclaredIdentical(): boolean {
 }
 
 /** Returns why the node cannot mount forwarded files, or '' if it can. */
-function checkForwarding(dshexec: string): string {
-  const { status, stderr } = runTool(['sh', '-c', `${dshexec} --files`]);
+function checkForwarding(dshexec: string, callerIds: string): string {
+  const { status, stderr } = runTool(['sh', '-c', `${dshexec} --files ${callerIds}`]);
   if (status === 0) return '';
   const reason = stderr.trim().split('\n').at(-1)!.replace('dsh-files: ', '');
   return reason || `dshexec --files: status ${status}`;

@@ -73,7 +73,7 @@ export async function sinfo(args: readonly string[]): Promise<readonly string[]>
 }
 
 function slurmStateOf({ state, jobs, cpus }: NodeStatus): keyof typeof stateAbbreviations {
-  if (state === 'draining') return 'drained';
+  if (state === 'draining' || state === 'submit-only' || state === 'cannot-mount') return 'drained';
   if (state !== 'ok' && state !== 'low-memory') return 'down';
   return jobs === 0 ? 'idle' : jobs < cpus ? 'mixed' : 'allocated';
 }

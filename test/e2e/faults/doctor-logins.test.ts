@@ -69,7 +69,7 @@ describe('dshctl doctor', { tags: ['root', 'openssh-server', 'gcc'] }, () => {
         `exec unshare --mount sh -c 'mount -t tmpfs none ${directory}/shared; mount --bind /dev/null /dev/fuse; ${COMMAND}'`,
       'files',
       /^cannot mount the remote filesystem: mount/,
-      /NODE REQUIREMENTS in man dsh/,
+      /^use dsh --no-mount, or /,
     ],
     [
       'a read-only directory',

@@ -145,9 +145,9 @@ describe('the first use of a host', { tags: bareHostsTags }, () => {
     expect(await check('dsh -H h2 hostname; ssh h2 ls -A /var/tmp/dsh-1000')).toBe('h2');
   });
 
-  test('compresses on a slow link, although no daemon has measured it', { tags: ['tap-devices'] }, async ({
-    onTestFinished,
-  }) => {
+  test('compresses on a slow link, although no daemon has measured it', {
+    tags: ['tap-devices'],
+  }, async ({ onTestFinished }) => {
     await hosts.fresh.lab.host('h1').setLink('wifi');
     onTestFinished(() => hosts.fresh.lab.host('h1').setLink('none'));
     await check(`dsh -H h2 true; wait_for pgrep -f 'Compression[=]yes'`);

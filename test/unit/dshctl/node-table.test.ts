@@ -44,7 +44,7 @@ describe('the node table', () => {
     const titles = (columns: number): string[] =>
       stripVTControlCharacters(formatNodes(nodes, terminal(columns))[0]!).split(/ +/);
     expect(titles(200)).toEqual(
-      'node load state load cpus free jobs age rtt warm cost via version note'.split(' '),
+      'node load state load cpus free jobs age rtt warm mount cost via version note'.split(' '),
     );
     expect(titles(62)).toEqual('node load state load cpus free jobs note'.split(' '));
     expect(titles(40)).toEqual('node state load free jobs'.split(' '));
@@ -61,7 +61,7 @@ describe('the node table', () => {
 
   test('shows no metrics for a node that has never reported', () => {
     const lines = formatNodes(nodes, detectScreen({}, {}));
-    expect(lines[4]).toMatch(/^h3 +unknown( +-){10} +never seen$/);
+    expect(lines[4]).toMatch(/^h3 +unknown( +-){11} +never seen$/);
     expect(lines[2]).toContain('-');
     expect(lines[2]!.split(/ +/)).toContain('h2*');
   });

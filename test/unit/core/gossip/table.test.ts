@@ -30,6 +30,8 @@ function merge(table: Table, nodeIndex: number, sequence: number, ageMs = 0, now
     hasMemoryPressure: false,
     hasGpus: false,
     hasForeignJobs: false,
+    mountSupport: 'unknown' as const,
+    isSubmitOnly: false,
   };
   return mergeReport(table, nodeIndex, encodeLoadReport(report), 0, nowMs);
 }

@@ -8,6 +8,7 @@ import {
   encodeLoadReport,
   type LoadReport,
   LOAD_REPORT_BYTES,
+  mountSupports,
   readAgeMs,
   readSequence,
   writeAge,
@@ -31,6 +32,8 @@ const measured: fc.Arbitrary<LoadReport> = fc.record({
   hasMemoryPressure: fc.boolean(),
   hasGpus: fc.boolean(),
   hasForeignJobs: fc.boolean(),
+  mountSupport: fc.constantFrom(...mountSupports),
+  isSubmitOnly: fc.boolean(),
 });
 
 describe('a load report', () => {
@@ -53,6 +56,8 @@ describe('a load report', () => {
         hasMemoryPressure: report.hasMemoryPressure,
         hasGpus: report.hasGpus,
         hasForeignJobs: report.hasForeignJobs,
+        mountSupport: report.mountSupport,
+        isSubmitOnly: report.isSubmitOnly,
       });
       expect(decoded.ageMs).toBeGreaterThanOrEqual(report.ageMs);
       expect(decoded.ageMs).toBeLessThanOrEqual(report.ageMs * 1.008 + 4);

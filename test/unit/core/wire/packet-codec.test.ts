@@ -112,8 +112,8 @@ describe('packets', () => {
   });
 
   it.each([
-    { reports: 1, bytes: 99 },
-    { reports: 1 + RELAYED_REPORTS_MAX, bytes: 1315 },
+    { reports: 1, bytes: 100 },
+    { reports: 1 + RELAYED_REPORTS_MAX, bytes: 1380 },
   ])('take $bytes bytes on the wire for a STATE with $reports reports', ({ reports, bytes }) => {
     const sent = encodePacket({
       sender: 1,

@@ -1,0 +1,77 @@
+/* Rewrites the working directory and the environment of a command for dsh --no-mount. */
+#include "node-login.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "host-variables.h"
+#include "memory.h"
+
+/* The caller's values would name an account or directories that this node lacks. dsh(1) has the same list. */
+static const char *const login_variables[] = {
+	"HOME",   "USER",           "LOGNAME",         "SHELL",         "PATH",           "LD_LIBRARY_PATH",
+	"TMPDIR", "XDG_CACHE_HOME", "XDG_CONFIG_HOME", "XDG_DATA_HOME", "XDG_STATE_HOME",
+};
+enum { LOGIN_VARIABLE_COUNT = sizeof login_variables / sizeof login_variables[0] };
+
+/* Returns the `NAME=value` entry, or NULL. */
+static char *find_variable(char *const *environment, const char *name)
+{
+	while (*environment != NULL && !has_same_variable_name(*environment, name))
+		environment += 1;
+	return *environment;
+}
+
+static bool is_replaced(const char *variable)
+{
+	for (size_t i = 0; i < LOGIN_VARIABLE_COUNT; i += 1)
+		if (has_same_variable_name(variable, login_variables[i]))
+			return true;
+	return has_same_variable_name(variable, "PWD");
+}
+
+/* Returns the length of the caller's home directory if it contains the working directory, and otherwise 0. */
+static size_t measure_home_prefix(const struct command *command)
+{
+	const char *variable = find_variable(command->environment, "HOME");
+	if (variable == NULL || strncmp(variable, "HOME=/", 6) != 0)
+		return 0;
+	const char *home = variable + strlen("HOME="), *directory = command->directory;
+	size_t length = strlen(home);
+	while (length > 0 && home[length - 1] == '/')
+		length -= 1;
+	bool is_inside = strncmp(directory, home, length) == 0 &&
+	                 (directory[length] == '/' || directory[length] == '\0');
+	return is_inside ? length : 0;
+}
+
+static void translate_directory(struct command *command)
+{
+	const char *node_home = getenv("HOME");
+	size_t prefix_length = node_home != NULL && node_home[0] == '/' ? measure_home_prefix(command) : 0;
+	const char *start = prefix_length > 0 ? node_home : "", *rest = command->directory + prefix_length;
+	command->pwd_variable = allocate(1, sizeof "PWD=" + strlen(start) + strlen(rest));
+	sprintf(command->pwd_variable, "PWD=%s%s", start, rest);
+	command->directory = command->pwd_variable + strlen("PWD=");
+}
+
+void adopt_node_login(struct command *command)
+{
+	translate_directory(command);
+	char **environment = allocate(command->environment_count + LOGIN_VARIABLE_COUNT + 2, sizeof(char *));
+	size_t count = 0;
+	for (char **each = command->environment; *each != NULL; each += 1)
+		if (!is_replaced(*each))
+			environment[count++] = *each;
+	for (size_t i = 0; i < LOGIN_VARIABLE_COUNT; i += 1) {
+		char *variable = find_variable(environ, login_variables[i]);
+		if (variable != NULL)
+			environment[count++] = variable;
+	}
+	environment[count++] = command->pwd_variable;
+	free(command->environment);
+	command->environment = environment;
+	command->environment_count = count;
+}

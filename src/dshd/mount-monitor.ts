@@ -1,0 +1,83 @@
+/**
+ * Finds out whether the local node can mount callers' files, by mounting a FUSE filesystem in
+ * throwaway namespaces. When in doubt, the result is `unknown`, so that the node keeps taking jobs.
+ */
+import { spawn } from 'node:child_process';
+import { statSync } from 'node:fs';
+import type { MountSupport } from '../core/wire/load-report.ts';
+import { findNativeProgram } from '../system/native-programs.ts';
+import { readText } from '../system/read-files.ts';
+import { isLoopback } from './address-resolver.ts';
+import type { DshdOptions } from './options.ts';
+
+/** A source of the latest probe result. */
+export interface MountMonitor {
+  read(): MountSupport;
+  close(): void;
+}
+
+/** After a failure, the interval doubles up to a limit, because the kernel may log each denial. */
+const RETRY_MS_MIN = 1000;
+const RETRY_MS_MAX = 30_000;
+const RECHECK_MS = 300_000;
+const PROBE_TIMEOUT_MS = 10_000;
+const NOBODY_UID = 65_534;
+const CAP_SYS_ADMIN = 1n << 21n;
+
+/** Probes now and then periodically, so that a fix takes effect without a restart. */
+export function startMountMonitor({
+  listen,
+  skipMountProbe,
+}: Pick<DshdOptions, 'listen' | 'skipMountProbe'>): MountMonitor {
+  let support: MountSupport = 'unknown';
+  let timer: NodeJS.Timeout | undefined;
+  let isClosed = false;
+
+  async function update(retryMs: number): Promise<void> {
+    support = await probeSupport().catch(() => 'unknown' as const);
+    if (isClosed) return;
+    const delayMs = support === 'yes' ? RECHECK_MS : retryMs;
+    timer = setTimeout(() => void update(Math.min(2 * retryMs, RETRY_MS_MAX)), delayMs);
+  }
+
+  // Nodes on loopback addresses are all on one host, so they need no mount.
+  if (!skipMountProbe && !isLoopback(listen ?? '')) void update(RETRY_MS_MIN);
+  return {
+    read: () => support,
+    close() {
+      isClosed = true;
+      clearTimeout(timer);
+    },
+  };
+}
+
+async function probeSupport(): Promise<MountSupport> {
+  // This line makes --node-system the default, with which shared directories need no mount.
+  if (/^\/$/m.test(readText('/etc/dsh/directories') ?? '')) return 'unknown';
+  if (await canMountFor(NOBODY_UID)) return 'yes';
+  const uid = process.getuid!();
+  if (uid === 0) return (await canMountFor(0)) ? 'root-only' : 'no';
+  const device = statSync('/dev/fuse', { throwIfNoEntry: false });
+  if (!device) return 'no';
+  // The users of a system-wide daemon may be in the device's group, although the daemon is not.
+  if (uid === NOBODY_UID && (device.mode & 0o066) === 0o060) return 'unknown';
+  return mayRootMount() ? 'root-only' : 'no';
+}
+
+/** Runs the probe for a caller with this user ID. Rejects if the probe gives no result. */
+function canMountFor(uid: number): Promise<boolean> {
+  return new Promise((resolve, reject) => {
+    const options = { stdio: 'ignore', timeout: PROBE_TIMEOUT_MS } as const;
+    spawn(findNativeProgram('dsh-files'), ['probe', String(uid)], options)
+      .on('error', reject)
+      .on('exit', (status) =>
+        status === 0 || status === 1 ? resolve(status === 0) : reject(new Error('no result')),
+      );
+  });
+}
+
+/** Root needs no user namespace, but it needs a capability that containers usually drop. */
+function mayRootMount(): boolean {
+  const bounds = /^CapBnd:\s*(\w+)/m.exec(readText('/proc/self/status') ?? '')?.[1];
+  return bounds === undefined || (BigInt(`0x${bounds}`) & CAP_SYS_ADMIN) !== 0n;
+}
