@@ -121,7 +121,8 @@ export function failureReason({ stderr, status }: CommandResult): string {
   return cleanText(last || `exited with status ${status}`, TEXT_LENGTH_MAX);
 }
 
-const TEXT_LENGTH_MAX = 300;
+/** Enough for a message that ends with a command to copy. */
+const TEXT_LENGTH_MAX = 600;
 
 /** Parses JSON from another host and sanitizes its strings. Returns undefined if it is invalid. */
 export function parseRemoteJson(text: string): unknown {

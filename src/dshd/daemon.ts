@@ -16,7 +16,7 @@ import { type ControlSocket, openControlSocket } from './control-socket.ts';
 import { createLockReader } from './lock-reader.ts';
 import type { Log } from './log.ts';
 import { createMeasurer, type Measurer } from './measure.ts';
-import { type Membership, trackMembership } from './membership.ts';
+import { type PeerTracker, trackPeers } from './peer-tracker.ts';
 import { type MountMonitor, startMountMonitor } from './mount-monitor.ts';
 import { type Network, openNetwork } from './network.ts';
 import type { DshdOptions } from './options.ts';
@@ -108,9 +108,9 @@ async function assemble(
   };
 
   const endpoints = { port: options.udpPort, listen, socketPath };
-  const { network, membership } = await openGossip(endpoints, engine, () => settings, log);
+  const { network, peers } = await openGossip(endpoints, engine, () => settings, log);
   register(network);
-  register(membership);
+  register(peers);
   const controlSocket: ControlSocket = register(
     await openControlSocket(socketPath, {
       onOpen: (client) => engine.dispatch({ type: 'client-opened', client }),
@@ -119,7 +119,7 @@ async function assemble(
       describe: () => describeDaemon(options, settings),
     }),
   );
-  membership.configure();
+  peers.configure();
   register(await openStatusPort(options, engine));
   register(await openBestPort(options, engine));
   register(await startHttp({ options, engine, self: nodeName, version: DSH_VERSION }, log));
@@ -134,7 +134,7 @@ async function assemble(
     if (reloaded instanceof Error)
       return log(`${reloaded.message}; keeping the old cluster and keys`);
     settings = reloaded;
-    membership.configure();
+    peers.configure();
     log(`reloaded the cluster file and keys: ${describeSettings(options, settings)}`);
   };
 }
@@ -145,7 +145,7 @@ async function openGossip(
   engine: Engine,
   getSettings: () => Settings,
   log: Log,
-): Promise<{ network: Network; membership: Membership }> {
+): Promise<{ network: Network; peers: PeerTracker }> {
   const runId = randomInt(1, 2 ** 48);
   const getHandshakeContext = (): HandshakeContext => {
     const { cluster, authenticator } = getSettings();
@@ -157,11 +157,11 @@ async function openGossip(
     getHandshakeContext,
     onPacket: engine.receive,
     onOpen: (node) => engine.dispatch({ type: 'route-opened', node }),
-    onDescription: (handshake, source) => membership.discoverer.receive(handshake, source),
-    onSeen: (node) => membership.discoverer.markSeen(node),
+    onDescription: (handshake, source) => peers.discoverer.receive(handshake, source),
+    onSeen: (node) => peers.discoverer.markSeen(node),
   });
-  const membership = trackMembership({ engine, network, log, getSettings, getHandshakeContext });
-  return { network, membership };
+  const peers = trackPeers({ engine, network, log, getSettings, getHandshakeContext });
+  return { network, peers };
 }
 
 /** How often to sample the kernel's run queue. A one-second average consists of five samples. */

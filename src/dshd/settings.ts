@@ -19,6 +19,7 @@ import { DEFAULT_KEY_FILE, type Key, readKeys } from './key-file.ts';
 import { createAuthenticator } from './authenticator.ts';
 import type { DshdOptions } from './options.ts';
 import { loadPolicy } from './policy-module.ts';
+import { getClusterDirectories, readMemberships } from '../system/membership.ts';
 import { readConfigurationFile } from '../system/read-files.ts';
 import type { DaemonInfo } from '../core/wire/control-report.ts';
 
@@ -117,10 +118,23 @@ function fingerprintSecret(secret: Uint8Array): string {
   return createHash('sha256').update(secret).digest('hex').slice(0, 8);
 }
 
-function createCluster(file: ClusterFile, { name, listen }: DshdOptions): Cluster {
+function createCluster(file: ClusterFile, options: DshdOptions): Cluster {
+  const { name = findAssignedName(file, options), listen } = options;
   const self = findLocalNode(file, name, listen) ?? defaultNode(name ?? hostname());
   checkListenAddress(self, listen);
   return { self, peers: file.nodes.filter(({ id }) => id !== self.id) };
+}
+
+/** Returns the name that root's `dshctl up` has given this host, which may be a mere ssh alias. */
+function findAssignedName(
+  { nodes }: ClusterFile,
+  { clusterFile }: DshdOptions,
+): string | undefined {
+  const memberships =
+    clusterFile === undefined ? readMemberships(getClusterDirectories('system')) : [];
+  return memberships.find(
+    (each) => each.hostname === hostname() && nodes.some(({ name }) => name === each.name),
+  )?.name;
 }
 
 /** Returns what discovery requires that the daemon lacks, with the fix, or undefined. */

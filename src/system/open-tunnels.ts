@@ -100,23 +100,32 @@ done`;
 async function runTunnel(
   tunnelSocketPath: string,
   destination: string,
-  { shell, environment }: TunnelOptions,
+  options: TunnelOptions,
 ): Promise<void> {
+  const { shell, environment } = options;
+  const login = `${destination},${formatLoginKey(options)}`;
   // `own` selects the daemon of the user's single-user cluster.
   const daemonKind = tunnelSocketPath.startsWith(SYSTEM_SOCKET) ? 'system' : 'own';
   const command = `${dshexecCommand(environment)} --tunnel ${daemonKind}`;
   for (const method of listLoginMethods(await readSshConfig(shell, destination, environment)))
-    await runRelay(tunnelSocketPath, remoteArgv(shell, destination, command, method), environment);
+    await runRelay(
+      tunnelSocketPath,
+      login,
+      remoteArgv(shell, destination, command, method),
+      environment,
+    );
 }
 
 function runRelay(
   tunnelSocketPath: string,
+  login: string,
   argv: readonly string[],
   environment: NodeJS.ProcessEnv,
 ): Promise<void> {
   return new Promise((resolve) => {
     const done = (): void => resolve();
     const socket = connect(tunnelSocketPath, () => {
+      socket.write(encodeTunnelLine('login', login));
       const child = spawn('/bin/sh', ['-c', tunnelScript, 'dsh-tunnel', ...argv], {
         stdio: [socket, socket, 'ignore'],
         env: environment,

@@ -143,9 +143,12 @@ describe('the life cycle', { tags: bareHostsTags }, () => {
 
   test('covers a system-wide cluster without systemd', async () => {
     await hosts.fresh.install('h1');
-    await sudo('h1', 'dshctl up h2');
+    await sudo(
+      'h1',
+      String.raw`printf 'Host box\n HostName 127.0.0.1\n ProxyJump h2\n' >>.ssh/config; dshctl up box`,
+    );
     for (const host of ['h1', 'h2']) await hosts.reboot(host);
-    expect(await sudo('h1', 'dsh -q --wait -H h2 hostname')).toBe('h2');
+    expect(await sudo('h1', 'dsh -q --wait -H box hostname')).toBe('h2');
     await sudo('h1', 'dshctl uninstall');
     const list = `pgrep dsh || find /etc /usr/local /root /run /tmp /var/tmp -name 'dsh-fresh-*' -prune -o -name '*dsh*' -print`;
     for (const host of ['h1', 'h2']) expect(await sudo(host, list)).toBe('');

@@ -9,14 +9,14 @@ import type { Network } from './network.ts';
 import { formatMissingKeyWarning, type Settings } from './settings.ts';
 
 /** The component that tracks the daemon's peers. */
-export interface Membership {
+export interface PeerTracker {
   readonly discoverer: Discoverer;
   /** Applies the current settings. Call this at startup and after each reload. */
   configure(): void;
   close(): void;
 }
 
-interface MembershipOptions {
+interface PeerTrackerOptions {
   readonly engine: Engine;
   readonly network: Network;
   readonly log: Log;
@@ -24,8 +24,8 @@ interface MembershipOptions {
   getHandshakeContext(): HandshakeContext;
 }
 
-/** Returns a membership tracker, which `configure` starts. */
-export function trackMembership(options: MembershipOptions): Membership {
+/** Returns a tracker, which `configure` starts. */
+export function trackPeers(options: PeerTrackerOptions): PeerTracker {
   const { engine, network, log, getSettings } = options;
   let discovered: readonly ClusterNode[] = [];
   const resolver = createAddressResolver({
