@@ -45,6 +45,7 @@ const packagesByBenchmark = {
   links: [sourceUnpacker, rootBuilder],
   nfs: nfsPackages,
   outages: [{ name: 'nftables', program: 'nft' }, rootBuilder],
+  setup: [{ name: 'nftables', program: 'nft' }, rootBuilder],
   // Compares the CPU usage of dsh with that of distcc.
   usage: distributedCompilers.slice(0, 1),
 };
@@ -93,7 +94,9 @@ async function listMissingRequirements(args) {
   });
   const missingPrivileges = process.getuid?.() === 0 ? [] : ['root'];
   const missingFilesystems =
-    !['build', 'outages'].some(isSelected) || (await ensureDebianRoots()) ? [] : ['debian-root'];
+    !['build', 'outages', 'setup'].some(isSelected) || (await ensureDebianRoots())
+      ? []
+      : ['debian-root'];
   return [
     ...missingPrivileges,
     ...missingFilesystems,

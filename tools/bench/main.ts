@@ -25,6 +25,7 @@ import { type BenchOptions, createContext, type BenchContext } from './context.t
 import { benchNfs } from './benchmarks/nfs.ts';
 import { benchOutages } from './benchmarks/outages.ts';
 import { benchIdenticalBuilds } from './benchmarks/identical-builds.ts';
+import { benchSetup } from './benchmarks/setup.ts';
 import { benchStream } from './benchmarks/stream.ts';
 import { benchThroughput } from './benchmarks/throughput.ts';
 import { benchWorkloads } from './benchmarks/workloads.ts';
@@ -46,6 +47,7 @@ const benchmarks: Readonly<
   daemon: benchDaemon,
   nfs: benchNfs,
   outages: benchOutages,
+  setup: benchSetup,
   usage: benchCpuOverhead,
   workloads: benchWorkloads,
 };

@@ -19,11 +19,14 @@ const SOURCE_DIRECTORY_ON_H1 = '/root/source';
 
 /**
  * Starts hosts h1 to hN, each with its own minimal Debian. Installs dsh on h1, and runs `dshctl up`
- * on h1 to add the other hosts. The lab is destroyed when the context closes.
+ * on h1 to add the other hosts, unless `isBare` is set. The lab is destroyed when the context closes.
  */
 export async function startLabWithSeparateRoots(
   context: BenchContext,
-  options: { readonly hosts: number } & Pick<NetnsOptions, 'quotaPercent' | 'rootfs'>,
+  options: { readonly hosts: number; readonly isBare?: boolean } & Pick<
+    NetnsOptions,
+    'quotaPercent' | 'rootfs'
+  >,
 ): Promise<NetnsLab> {
   const directory = `${context.directory}/separate`;
   context.defer(() => destroyLab(directory));
@@ -42,7 +45,9 @@ export async function startLabWithSeparateRoots(
   // Most distributions default to CUBIC, which fills a deep queue. BBR would flatter dsh.
   const useCubic = 'ip route replace 10.77.0.0/24 dev eth0 congctl cubic'.split(' ');
   for (const { name } of lab.hosts) await runOn(lab, name, useCubic);
-  await installCluster(lab, context.checkout ?? projectDirectory);
+  await installOnFirstHost(lab, context.checkout ?? projectDirectory);
+  const others = lab.hosts.slice(1).map(({ name }) => name);
+  if (!options.isBare) await runOn(lab, 'h1', ['dshctl', 'up', ...others], { timeoutMs: 300_000 });
   return lab;
 }
 
@@ -76,15 +81,13 @@ function withoutLabVariables(lab: NetnsLab): NetnsLab {
   };
 }
 
-async function installCluster(lab: Lab, checkout: string): Promise<void> {
+async function installOnFirstHost(lab: Lab, checkout: string): Promise<void> {
   const stagingDirectory = `${lab.directory}/installation`;
   mkdirSync(stagingDirectory);
   await execa({ cwd: checkout })`make -s install DESTDIR=${stagingDirectory}`;
-  const others = lab.hosts.slice(1).map(({ name }) => name);
   const script = [
     `cp -a ${stagingDirectory}/usr/local/. /usr/local && rm -r ${stagingDirectory}`,
     `install -D -m 600 ${lab.directory}/ssh_config /root/.ssh/config`,
-    `dshctl up ${others.join(' ')}`,
   ];
   await runOn(lab, 'h1', ['sh', '-c', script.join(' && ')], { timeoutMs: 300_000 });
 }
