@@ -16,7 +16,8 @@
 #include "descriptors.h"
 #include "diagnostic.h"
 
-enum { CHANNEL_DESCRIPTOR = 3 };
+/* The agent's socket: the channel for the local end, and `report` for a login. */
+enum { AGENT_DESCRIPTOR = 3 };
 
 /* The text of a request that carries a login. Any other text is the arguments of a new stream. */
 static const char login_request[] = "login";
@@ -25,11 +26,17 @@ static const char login_request[] = "login";
 struct login {
 	/* The remote shell's input and output, or -1 if this slot is free. */
 	int socket;
-	/* Receives a copy of the output up to the end of the preamble, which tells the agent how the login went. */
+	/*
+	 * A socket to the agent. It receives a copy of the output up to the end of the preamble, which shows how the
+	 * login went. What the agent sends is the remote shell's input, with which it can install the remote end.
+	 */
 	int report;
 	/* How much of the preamble has arrived. */
 	size_t matched_bytes;
 	int watch_index;
+	/* Whether the agent's input is waiting for room in `socket`. */
+	bool is_input_blocked;
+	int input_watch_index;
 };
 
 struct local_end {
@@ -43,7 +50,7 @@ static void close_login(struct login *login)
 {
 	close_descriptor(&login->socket);
 	close_descriptor(&login->report);
-	login->watch_index = -1;
+	login->watch_index = login->input_watch_index = -1;
 }
 
 static void switch_to_login(struct local_end *self, const struct login *login)
@@ -74,13 +81,33 @@ static void read_login(struct local_end *self, struct login *login)
 		switch_to_login(self, login);
 }
 
+static void forward_input(struct login *login)
+{
+	static char bytes[65536];
+	ssize_t available = recv(login->report, bytes, sizeof bytes, MSG_PEEK);
+	ssize_t sent = available > 0 ? send(login->socket, bytes, (size_t)available, MSG_DONTWAIT) : 0;
+	login->is_input_blocked = sent < 0 && errno == EAGAIN;
+	if (!login->is_input_blocked && (sent <= 0 || read(login->report, bytes, (size_t)sent) != sent))
+		close_login(login);
+}
+
+static void watch_login(struct watch_list *list, struct login *login)
+{
+	login->watch_index = login->input_watch_index = -1;
+	if (login->socket < 0)
+		return;
+	login->watch_index = watch_add(list, login->socket, POLLIN);
+	login->input_watch_index = login->is_input_blocked ? watch_add(list, login->socket, POLLOUT)
+	                                                   : watch_add(list, login->report, POLLIN);
+}
+
 static void handle_request(struct local_end *self, struct control_request *request)
 {
 	close(request->socket);
 	if (strcmp(request->text, login_request) == 0) {
 		struct login *login = &self->logins[self->login_count++ % PENDING_LOGINS_MAX];
 		close_login(login);
-		*login = (struct login){request->descriptors[0], request->descriptors[1], 0, -1};
+		*login = (struct login){request->descriptors[0], request->descriptors[1], 0, -1, false, -1};
 		set_nonblocking(login->report);
 		return;
 	}
@@ -98,12 +125,14 @@ static bool poll_once(struct local_end *self, int listener, const char *id)
 	list->count = 0;
 	int listener_index = watch_add(list, listener, POLLIN);
 	for (struct login *each = self->logins; each < self->logins + PENDING_LOGINS_MAX; each += 1)
-		each->watch_index = each->socket < 0 ? -1 : watch_add(list, each->socket, POLLIN);
+		watch_login(list, each);
 	if (!transport_poll(&self->transport))
 		return false;
 	for (struct login *each = self->logins; each < self->logins + PENDING_LOGINS_MAX; each += 1)
 		if (watch_is_ready(list, each->watch_index))
 			read_login(self, each);
+		else if (watch_is_ready(list, each->input_watch_index))
+			forward_input(each);
 	if (watch_is_ready(list, listener_index) && control_accept(listener, id, &request))
 		handle_request(self, &request);
 	return true;
@@ -132,7 +161,7 @@ int run_local_end(const char *id)
 	for (size_t i = 0; i < PENDING_LOGINS_MAX; i += 1)
 		self.logins[i] = (struct login){.socket = -1, .report = -1};
 	transport_init(&self.transport);
-	add_stream(&self.transport, CHANNEL_STREAM, CHANNEL_DESCRIPTOR)->error_output = STDERR_FILENO;
+	add_stream(&self.transport, CHANNEL_STREAM, AGENT_DESCRIPTOR)->error_output = STDERR_FILENO;
 	while (poll_once(&self, listener, id))
 		continue;
 	transport_finish(&self.transport);
@@ -149,8 +178,9 @@ int exec_login(const char *id, char *const argv[])
 {
 	int ends[2];
 	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) < 0 ||
-	    control_send(END_LOCAL, id, login_request, (int[]){ends[0], STDOUT_FILENO}) < 0)
+	    control_send(END_LOCAL, id, login_request, (int[]){ends[0], AGENT_DESCRIPTOR}) < 0)
 		return report_unreachable_end();
+	close(AGENT_DESCRIPTOR);
 	dup2(ends[1], STDIN_FILENO);
 	dup2(ends[1], STDOUT_FILENO);
 	ignore_sigterm_if_nested();

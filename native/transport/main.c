@@ -5,7 +5,8 @@
  * On the local node, the agent runs:
  *
  *   dsh-transport local ID              the local end; descriptor 3 is the socket of the channel
- *   dsh-transport login ID SSH...       executes ssh as a new connection of the local end
+ *   dsh-transport login ID SSH...       executes ssh as a new connection of the local end; descriptor 3 is a socket
+ *                                       to that ssh until the remote end responds
  *   dsh-transport open ID ARGUMENTS     connects standard input to `dshexec ARGUMENTS` on the remote node
  *   dsh-transport lock                  locks the file on standard input, or fails if it is locked
  *

@@ -1,15 +1,32 @@
 # shellcheck shell=sh disable=SC2154
-# Installs the programs that a remote command needs, in PRIVATE/lib/dsh-runner-DIGEST. The directory appears atomically,
-# so installations may run concurrently or be interrupted. src/agent/transport/install-runner.ts prepends
-# choose-prefix.sh and these variables:
+# Installs the programs that a remote command needs, in PRIVATE/lib/dsh-runner-DIGEST, and executes their dshexec with
+# this script's arguments. The directory appears atomically, so installations may run concurrently or be interrupted.
+# src/agent/transport/install-runner.ts prepends choose-prefix.sh and these variables:
 #
 #   digest      the digest of the version to install
 #   files       PATH:BYTES for each file
 #   total_kib   their total size
+#   input_bytes their compressed size
 #
-# Standard input is the concatenation of the files, compressed with gzip. Minimal systems have no tar.
+# Standard input begins with the concatenation of the files, compressed with gzip. Minimal systems have no tar.
 
 main() {
+  print_heartbeats &
+  # The subshell keeps the installer's umask and traps from the runner.
+  root=$(install)
+  status=$?
+  { kill $! && wait $!; } 2>/dev/null
+  [ $status -eq 0 ] || exit $status
+  exec "$root/bin/dshexec" "$@"
+}
+
+# Lets the caller tell a slow link from a dead one, for ten minutes at most.
+print_heartbeats() {
+  count=0
+  while [ $((count += 1)) -le 600 ] && sleep 1 >/dev/null && kill -0 $$; do echo; done 2>/dev/null
+}
+
+install() {
   umask 077
   command -v gzip >/dev/null || fail 'the host has no gzip; install it'
   choose_prefix $((2 * total_kib + 1024)) || fail "$obstacles"
@@ -18,12 +35,13 @@ main() {
   name=dsh-runner-$digest
   stage=$lib/dsh-runner-part-$$
   trap 'rm -rf "$stage"' EXIT
-  trap 'exit 1' HUP INT PIPE TERM
+  trap 'exit 2' HUP INT PIPE TERM
   remove_leftovers
   unpack || exit 1
   reason=$("$stage/$name/bin/dshexec" --version 2>&1) ||
     fail "the programs do not run ($reason); build dsh on that host with make && make install"
-  mv "$stage/$name" "$lib" 2>/dev/null || is_complete || { rm -rf "${lib:?}/$name" && mv "$stage/$name" "$lib"; }
+  mv "$stage/$name" "$lib" 2>/dev/null || is_complete || { rm -rf "${lib:?}/$name" && mv "$stage/$name" "$lib"; } || exit 1
+  echo "$lib/$name"
 }
 
 fail() {
@@ -36,14 +54,15 @@ remove_leftovers() {
   for old in "$lib"/dsh-runner-*; do
     case ${old##*/} in
       "$name") ;;
-      dsh-runner-part-*) [ "$old" != "$stage" ] && [ -d "/proc/${old##*-}" ] || rm -rf "$old" ;;
+      dsh-runner-part-*) { [ "$old" != "$stage" ] && [ -d "/proc/${old##*-}" ]; } || rm -rf "$old" ;;
       *) [ -z "$(find "$old" -prune -mtime +7)" ] || flock -n "$old/dist/digest" rm -rf "$old" ;;
     esac 2>/dev/null
   done
 }
 
 unpack() {
-  mkdir -p "$stage" && gzip -d >"$stage/all" || return 1
+  mkdir -p "$stage" || return 1
+  reason=$({ head -c "$input_bytes" | gzip -d >"$stage/all"; } 2>&1) || fail "$reason; try again"
   offset=1
   for file in $files; do
     path=$stage/$name/${file%:*}
@@ -62,4 +81,4 @@ is_complete() {
   for file in $files; do [ -s "$lib/$name/${file%:*}" ] || return 1; done
 }
 
-main
+main "$@"

@@ -118,6 +118,7 @@ export async function runOnNode(
   const target = {
     destination: placement.destination,
     rttMs: placement.rttMs,
+    onInstall: () => reportInstall(invocation, placement.node),
     remoteShell: placement.isLocal ? localShell : request.remoteShell,
     environment: {
       ...(placement.isLocal && { DSH_EXEC: getInstalledDshexec() }),
@@ -126,7 +127,7 @@ export async function runOnNode(
     },
   };
   const channel = await services.channels
-    .open(target, request.only.length === 1, () => reportInstall(invocation, placement.node))
+    .open(target, request.only.length === 1)
     .catch(returnError);
   if (channel instanceof Error) {
     const hint = placement.similarNode ? ` (did you mean ${placement.similarNode}?)` : '';
@@ -165,7 +166,8 @@ export async function runOnNode(
 }
 
 /** Explains the delay to a person. A script's stderr stays as it would be without dsh. */
-function reportInstall({ request, reply }: Invocation, node: string): void {
+function reportInstall({ request, reply, isAbandoned }: Invocation, node: string): void {
+  if (isAbandoned) return;
   const stderrPath = readLink(`/proc/${getWatchablePid(request)}/fd/2`) ?? '';
   if (request.verbosity > 0 || /^\/dev\/(?:pts\/|tty)/.test(stderrPath))
     reply({ type: 'notice', message: `${node}: installing dsh on first use` });

@@ -12,7 +12,7 @@ import { formatDuration, formatSize } from '../core/text/quantity.ts';
 import { remoteProgramCommand } from '../core/text/remote-programs.ts';
 import { quoteForShell } from '../core/text/shell-command.ts';
 import { cleanText } from '../core/text/clean-text.ts';
-import { remoteArgv } from '../system/remote-shell.ts';
+import { isSsh, remoteArgv } from '../system/remote-shell.ts';
 import { findClusterId } from '../system/membership.ts';
 import { findNativeProgram } from '../system/native-programs.ts';
 import { extendTimeoutMs, listLoginMethods, readSshConfig } from '../system/ssh-config.ts';
@@ -41,16 +41,21 @@ export interface CommandResult {
 /** Runs `sh -c SCRIPT` on a host with `input` as its stdin. Failures are returned, not thrown. */
 export async function runOnHost(
   { isLocal, destination }: Host,
-  { argv, timeoutMs }: RemoteShell,
+  { argv, timeoutMs, connect }: RemoteShell,
   script: string,
   input: string | Uint8Array = '',
 ): Promise<CommandResult> {
   if (isLocal) return runProgram(['sh', '-c', script], timeoutMs, input);
   const [method] = listLoginMethods(await readSshConfig(argv, destination, process.env), true);
+  const shared =
+    isSsh(argv, destination) && !method.usesMaster
+      ? await connect?.(destination, method)
+      : undefined;
+  if (shared && 'status' in shared) return shared;
   // The newline ends whatever the login scripts have printed.
   const command = `exec sh -c ${quoteForShell(`echo; ${script}`)}`;
   return runProgram(
-    remoteArgv(argv, destination, command, method),
+    remoteArgv(shared?.argv ?? argv, destination, command, method),
     extendTimeoutMs(timeoutMs, method),
     input,
   );

@@ -1,5 +1,6 @@
 /** Selects the remote shell from `--rsh`, `$DSH_RSH` and `--timeout`. */
 import { splitArguments } from '../core/text/shell-command.ts';
+import type { LoginMethod } from '../system/remote-shell.ts';
 import { exitError, exitStatuses } from './exit-status.ts';
 
 /** The ssh-compatible command with which dshctl reaches other hosts. */
@@ -8,7 +9,17 @@ export interface RemoteShell {
   readonly argv: readonly string[];
   /** The time limit per host. */
   readonly timeoutMs: number;
+  /** Returns the connection that all commands to a host share, if any (`shared-connections.ts`). */
+  readonly connect?: (
+    destination: string,
+    method: LoginMethod,
+  ) => Promise<SharedConnection> | undefined;
 }
+
+/** The remote shell that goes through a shared connection, or the result of the failed login. */
+export type SharedConnection =
+  | Pick<RemoteShell, 'argv'>
+  | { readonly stdout: string; readonly stderr: string; readonly status: number | null };
 
 /** The values of `--rsh` and `--timeout`. */
 export interface ShellOptions {

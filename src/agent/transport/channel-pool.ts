@@ -2,7 +2,6 @@
 import { setMaxListeners } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { HEARTBEAT_MS } from '../../core/wire/frame.ts';
-import { bootstrapChannel } from './bootstrap.ts';
 import { type Channel, openChannel } from './channel.ts';
 import type { TransportRecords } from './orphans.ts';
 import type { SshTarget } from './ssh.ts';
@@ -15,9 +14,8 @@ export interface ChannelPool {
    *
    * @param isOnlyChoice Whether the command can run nowhere else. It then waits longer for a channel
    *   that is reconnecting.
-   * @param onInstall Called if this request has to install the runner on the host.
    */
-  open(target: SshTarget, isOnlyChoice: boolean, onInstall?: () => void): Promise<Channel>;
+  open(target: SshTarget, isOnlyChoice: boolean): Promise<Channel>;
   /** Returns the number of open channels, and the total number of jobs running on them. */
   counts(): { readonly channels: number; readonly jobs: number };
   /**
@@ -62,10 +60,12 @@ export function createChannelPool(
     if (channelAttempts.get(key) === attempt) channelAttempts.delete(key);
   }
 
-  function startAttempt(key: string, target: SshTarget, onInstall?: () => void): Promise<Channel> {
-    const open = (): Promise<Channel> =>
-      openChannel(target, { timeoutMs, shutdown: shutdown.signal, records }, idleLeaseMs);
-    const attempt = bootstrapChannel(target, open, shutdown.signal, onInstall);
+  function startAttempt(key: string, target: SshTarget): Promise<Channel> {
+    const attempt = openChannel(
+      target,
+      { timeoutMs, shutdown: shutdown.signal, records },
+      idleLeaseMs,
+    );
     channelAttempts.set(key, attempt);
     const whenClosed = attempt.then(async (channel) => {
       openChannels.add(channel);
@@ -78,13 +78,13 @@ export function createChannelPool(
   }
 
   const pool: ChannelPool = {
-    async open(target, isOnlyChoice, onInstall) {
+    async open(target, isOnlyChoice) {
       const { remoteShell, destination, environment } = target;
       const key = JSON.stringify([remoteShell, destination, environment['DSH_EXEC']]);
       // The loop runs at most twice, because a newly opened channel has just received a frame and
       // so counts as responsive.
       for (;;) {
-        const attempt = channelAttempts.get(key) ?? startAttempt(key, target, onInstall);
+        const attempt = channelAttempts.get(key) ?? startAttempt(key, target);
         const channel = await attempt;
         channel.updateTarget(target);
         const isResponsive = channel.hasLeases()

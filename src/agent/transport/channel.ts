@@ -55,8 +55,24 @@ export interface RemoteJob {
 /** More than a login takes, even through a jump host. */
 const LOGIN_ROUND_TRIPS = 30;
 
-/** Opens a channel. Rejects with the reason why the node is unreachable. */
-export async function openChannel(
+const versionSkewPattern = /^dshexec: expected --serve|^its dshexec uses protocol version/;
+
+/**
+ * Opens a channel, and installs the runner on the host if it has no compatible one. Rejects with the
+ * reason why the host is unreachable.
+ */
+export function openChannel(
+  target: SshTarget,
+  context: TransportContext,
+  idleLeaseMs: number,
+): Promise<Channel> {
+  return connect(target, context, idleLeaseMs).catch((error: Error) => {
+    if (!versionSkewPattern.test(error.message) || target.environment['DSH_EXEC']) throw error;
+    return connect({ ...target, hasIncompatibleDsh: true }, context, idleLeaseMs);
+  });
+}
+
+async function connect(
   target: SshTarget,
   context: TransportContext,
   idleLeaseMs: number,

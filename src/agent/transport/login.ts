@@ -1,12 +1,18 @@
 /** One ssh login that carries a transport, or tries to. */
+import type { Duplex } from 'node:stream';
 import { exitStatuses } from '../../core/outcome.ts';
 import { formatDuration } from '../../core/text/quantity.ts';
-import { runnerCommand } from '../../core/text/remote-programs.ts';
+import {
+  parseInstallerRequest,
+  REQUEST_INSTALLER,
+  runnerCommand,
+} from '../../core/text/remote-programs.ts';
 import { installationDigest } from '../../system/installation.ts';
 import { findClusterId } from '../../system/membership.ts';
 import { findNativeProgram } from '../../system/native-programs.ts';
 import type { LoginMethod } from '../../system/remote-shell.ts';
 import { extendTimeoutMs } from '../../system/ssh-config.ts';
+import { prepareInstaller } from './install-runner.ts';
 import {
   lastLineOf,
   type SshTarget,
@@ -32,7 +38,7 @@ export interface Login {
 /** How a login has ended. */
 export interface LoginExit {
   /**
-   * - `gone`: the node is reachable, but the transport's remote end no longer exists.
+   * - `gone`: the node is reachable, but the transport's remote end does not exist.
    * - `rejected`: authentication has failed, or the remote end is running but dshexec cannot.
    * - `failed`: anything else, such as a network error.
    */
@@ -78,18 +84,20 @@ export async function startLogin(
 ): Promise<Login> {
   const timeoutMs = extendTimeoutMs(options.timeoutMs, method);
   const argv = sshArgv(target, buildCommand(target, action, id), method);
-  // ssh gets a socket to the local end, which copies the output up to the preamble to `stdout`.
   const wrapper = action === 'stop' ? [] : [findNativeProgram('dsh-transport'), 'login', id];
   const environment = mayPrompt
     ? target.environment
     : { ...target.environment, SSH_ASKPASS_REQUIRE: 'never' };
-  const child = await spawnWithPipes([...wrapper, ...argv] as typeof argv, environment);
+  const child = await spawnWithPipes([...wrapper, ...argv] as typeof argv, environment, 4);
+  // ssh gets a socket to the local end, which relays to descriptor 3 until the preamble arrives.
+  const shell = (action === 'stop' ? child.stdout : child.stdio[3]) as Duplex;
   const getLastErrorLine = trackLastLine(child.stderr);
   const timer = setTimeout(() => {
     hasTimedOut = true;
     kill(`no response within ${formatDuration(timeoutMs)}`);
   }, timeoutMs);
   let hasTimedOut = false;
+  let isInstalling = false;
   let killReason: string | undefined;
   let noise = Buffer.alloc(0);
 
@@ -98,8 +106,22 @@ export async function startLogin(
     child.kill('SIGKILL');
   }
 
+  function installIfRequested(): void {
+    const platform = !isInstalling && parseInstallerRequest(noise.toString('latin1'));
+    isInstalling ||= !!platform;
+    // The installer prints a heartbeat, so a slow link is no reason to time out.
+    if (isInstalling) timer.refresh();
+    if (platform)
+      prepareInstaller(target, platform).then(
+        (input) => shell.write(input),
+        ({ message }: Error) => kill(message),
+      );
+  }
+
   const exited = waitForExit(child).then((description): LoginExit => {
     clearTimeout(timer);
+    if (isInstalling)
+      return explainFailedInstall(killReason ?? (child.exitCode === 1 && getLastErrorLine()));
     const output = getLastErrorLine().replace(/^dsh-transport: /, '') || lastLineOf(noise);
     const kind = classifyExit(child.exitCode, output);
     const isClean = child.exitCode === 0;
@@ -109,28 +131,40 @@ export async function startLogin(
   });
   const responded = new Promise<boolean>((resolve) => {
     void exited.then(() => resolve(false));
-    child.stdout.on('data', (chunk: Buffer) => {
+    shell.on('error', () => {});
+    shell.on('data', (chunk: Buffer) => {
       noise = Buffer.concat([noise, chunk]);
       if (noise.includes(PREAMBLE)) {
         noise = Buffer.alloc(0);
+        isInstalling = false;
         clearTimeout(timer);
         resolve(true);
       } else if (noise.length > NOISE_BYTES_MAX) {
-        child.stdout.destroy();
+        shell.destroy();
         kill('received unexpected output instead of a response from dshexec');
-      }
+      } else if (action === 'start') installIfRequested();
     });
   });
   return { pid: child.pid!, usesMaster: method.usesMaster, responded, exited, kill };
 }
 
-function buildCommand({ environment }: SshTarget, action: LoginAction, id: string): string {
+function buildCommand(
+  { environment, hasIncompatibleDsh }: SshTarget,
+  action: LoginAction,
+  id: string,
+): string {
+  const args = `--transport ${action} ${id}`;
+  if (environment['DSH_EXEC']) return `${environment['DSH_EXEC']} ${args}`;
   // Any version can reach a remote end that is already running.
-  const getDigest = (): string => (action === 'start' ? installationDigest() : '*');
-  const dshexec =
-    environment['DSH_EXEC'] ||
-    runnerCommand(getDigest(), exitWithoutDshexec(id), findClusterId(environment));
-  return `${dshexec} --transport ${action} ${id}`;
+  const search =
+    action === 'start'
+      ? {
+          digest: installationDigest(),
+          ifMissing: REQUEST_INSTALLER,
+          skipsPath: hasIncompatibleDsh,
+        }
+      : { digest: '*', ifMissing: exitWithoutDshexec(id) };
+  return `${runnerCommand({ ...search, clusterId: findClusterId(environment) })} ${args}`;
 }
 
 /**
@@ -140,7 +174,16 @@ function buildCommand({ environment }: SshTarget, action: LoginAction, id: strin
  */
 function exitWithoutDshexec(id: string): string {
   const isRunning = `grep -qs @dsh-transport/r${id.slice(0, id.length / 2)} /proc/net/unix`;
-  return `${isRunning} && exit ${exitStatuses.notExecutable}; exit ${exitStatuses.notFound}`;
+  const complain = 'echo dshexec is not installed on that node >&2';
+  return `${complain}; ${isRunning} && exit ${exitStatuses.notExecutable}; exit ${exitStatuses.notFound}`;
+}
+
+/** @param reason What the installer or this process has said, if either has ended the login. */
+function explainFailedInstall(reason: string | false): LoginExit {
+  return {
+    kind: 'gone',
+    reason: `cannot install dsh: ${reason || 'the installation was interrupted; try again'}`,
+  };
 }
 
 function classifyExit(status: number | null, output: string): LoginExit['kind'] {

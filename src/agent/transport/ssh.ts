@@ -15,6 +15,10 @@ export interface SshTarget {
    * The remote shell's environment. DSH_EXEC overrides the command that starts dshexec on the node.
    */
   readonly environment: NodeJS.ProcessEnv;
+  /** Whether the host's own installation of dsh has turned out to be incompatible. */
+  readonly hasIncompatibleDsh?: boolean;
+  /** Called when a login begins to install the runner on the host. */
+  readonly onInstall?: () => void;
 }
 
 /**

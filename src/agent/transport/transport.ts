@@ -4,6 +4,7 @@
  */
 import { once } from 'node:events';
 import type { Duplex } from 'node:stream';
+import { explainSshError } from '../../core/text/ssh-errors.ts';
 import { findNativeProgram } from '../../system/native-programs.ts';
 import { randomName } from '../filesystem/sentinel-files.ts';
 import { createCompressionPolicy } from './compression.ts';
@@ -63,7 +64,7 @@ export async function startTransport(
   if (shutdown.aborted) onShutdown();
   const failure = await logins.logIn('start', true);
   if (failure) {
-    stop(failure.reason);
+    stop(appendFix(target.destination, failure.reason));
     throw new Error(await exited);
   }
   closeRecord = records.add(id, target);
@@ -80,6 +81,12 @@ export async function startTransport(
     },
     stop,
   };
+}
+
+/** ssh's own message is enough for a network error, but does not say that dsh cannot prompt. */
+function appendFix(destination: string, reason: string): string {
+  const { check = 'connection', fix } = explainSshError(destination, reason) ?? {};
+  return check === 'connection' ? reason : `${reason.replace(/\.$/, '')}; ${fix}`;
 }
 
 interface LocalEnd {

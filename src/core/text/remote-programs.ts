@@ -21,15 +21,22 @@ export function remoteProgramCommand(name: string, clusterId?: string): string {
   ]);
 }
 
+interface RunnerSearch {
+  /** A digest, or a shell pattern for it. */
+  readonly digest: string;
+  /** Shell code to run if no dshexec is found. */
+  readonly ifMissing: string;
+  readonly clusterId: string | undefined;
+  /** Whether to ignore the host's own installation. */
+  readonly skipsPath?: boolean | undefined;
+}
+
 /**
  * Returns the command line for the dshexec that serves a transport. Among the copies that dsh has
  * installed, only one with the given digest qualifies, so callers with different versions do not
  * disturb each other. Failing that, the host's own installation is used.
- *
- * @param digest A digest, or a shell pattern for it.
- * @param ifMissing Shell code that exits. It follows a message for `parseMissingRunner`.
  */
-export function runnerCommand(digest: string, ifMissing: string, clusterId?: string): string {
+export function runnerCommand({ digest, ifMissing, clusterId, skipsPath }: RunnerSearch): string {
   const roots = `"$private"/lib/dsh-${digest} "$private"/lib/dsh-runner-${digest}`;
   const skipIncomplete = `for file in ${listRunnerFiles('$arch').join(' ')}; do [ -s "$root/$file" ] || continue 2; done`;
   return joinScript([
@@ -37,14 +44,18 @@ export function runnerCommand(digest: string, ifMissing: string, clusterId?: str
     'arch=$(uname -m)',
     `${FOR_EACH_PREFIX}; for root in ${roots}; do ${skipIncomplete}`,
     '[ -x "$root/bin/dshexec" ] && exec "$root/bin/dshexec" "$@"; done; done',
-    execFromPath('dshexec'),
-    `echo "dshexec is not installed on that node ($(uname -s) $arch)" >&2; ${ifMissing}`,
+    ...(skipsPath ? [] : [execFromPath('dshexec')]),
+    ifMissing,
   ]);
 }
 
-/** Returns the host's system and architecture if `line` is the message of `runnerCommand`. */
-export function parseMissingRunner(line: string): readonly [string, string] | undefined {
-  const match = /dshexec is not installed on that node \((\S+) (\S+)\)$/.exec(line);
+/** Shell code that prints the host's platform, and runs the script that the caller then sends. */
+export const REQUEST_INSTALLER =
+  'echo "dsh-install $(uname -s) $arch"; read -r bytes && eval "$(dd bs=1 count="$bytes" 2>/dev/null)"';
+
+/** Returns the host's system and architecture if a login's output contains that request. */
+export function parseInstallerRequest(output: string): readonly [string, string] | undefined {
+  const match = /dsh-install ([\w./-]+) ([\w .-]+)\n/.exec(output);
   return match ? [match[1]!, match[2]!] : undefined;
 }
 

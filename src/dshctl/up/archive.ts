@@ -3,6 +3,8 @@ import { existsSync } from 'node:fs';
 import { mkdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { machine as localArchitecture } from 'node:os';
 import { basename, dirname } from 'node:path';
+import { promisify } from 'node:util';
+import { gzip } from 'node:zlib';
 import { execa } from 'execa';
 import { isSelfContained } from '../../core/nodejs-version.ts';
 import { installationDigest, installationRoot } from '../../system/installation.ts';
@@ -70,13 +72,25 @@ async function packInstallation(architecture: string, withNodejs: boolean): Prom
     );
   }
   const exclusions = excluded.map((pattern) => `--exclude=${pattern}`);
-  const tar = await execa('tar', ['-I', 'gzip -1', '-cf', '-', ...exclusions, ...tarOperands], {
+  const tar = await execa('tar', ['-cf', '-', ...exclusions, ...tarOperands], {
     encoding: 'buffer',
     cleanup: false,
     maxBuffer: PACKED_BYTES_MAX,
     stripFinalNewline: false,
   });
-  return tar.stdout;
+  return compress(tar.stdout);
 }
 
-const PACKED_BYTES_MAX = 256 * 1024 * 1024;
+/** Compresses on several CPUs. gzip(1) reads the concatenated members as one stream (RFC 1952). */
+async function compress(bytes: Uint8Array): Promise<Uint8Array> {
+  const members = Array.from({ length: Math.ceil(bytes.length / MEMBER_BYTES) }, (_, index) =>
+    promisify(gzip)(bytes.subarray(index * MEMBER_BYTES, (index + 1) * MEMBER_BYTES), {
+      level: 3,
+      chunkSize: 2 ** 20,
+    }),
+  );
+  return Buffer.concat(await Promise.all(members));
+}
+
+const MEMBER_BYTES = 8 * 1024 * 1024;
+const PACKED_BYTES_MAX = 512 * 1024 * 1024;

@@ -7,7 +7,8 @@ import { formatFindings, diagnose } from '../doctor/diagnose.ts';
 import { exitError, exitStatuses } from '../exit-status.ts';
 import { print, printJson } from '../output.ts';
 import type { Host } from '../remote-command.ts';
-import { resolveRemoteShell, type ShellOptions } from '../remote-shell.ts';
+import { type RemoteShell, resolveRemoteShell, type ShellOptions } from '../remote-shell.ts';
+import { withSharedConnections } from '../shared-connections.ts';
 import { type ClusterConfig, createClusterConfig, readClusterConfig } from './cluster-config.ts';
 import { formatResults } from './host-steps.ts';
 import { listMembers } from './members.ts';
@@ -26,8 +27,17 @@ interface UpOptions extends ShellOptions {
  * Sets up the hosts and runs the checks of `dshctl doctor` on them. Returns 1 if any host failed.
  */
 export async function up(destinations: readonly string[], options: UpOptions): Promise<number> {
-  const { dryRun: isDryRun, submitOnly: isSubmitOnly, json } = options;
   const shell = resolveRemoteShell(options);
+  const run = (each: RemoteShell): Promise<number> => setUpHosts(destinations, each, options);
+  return options.dryRun ? run(shell) : withSharedConnections(shell, run);
+}
+
+async function setUpHosts(
+  destinations: readonly string[],
+  shell: RemoteShell,
+  options: UpOptions,
+): Promise<number> {
+  const { dryRun: isDryRun, submitOnly: isSubmitOnly, json } = options;
   const { cluster, hosts } = await chooseCluster(destinations, options);
   const results = await bringUp({ hosts, shell, cluster, isSubmitOnly, isDryRun });
   const failedNames = results.filter(({ isDone }) => !isDone).map(({ name }) => name);

@@ -72,7 +72,7 @@ describe('the first use of a host', { tags: bareHostsTags }, () => {
 
   test.each([
     ['the connection breaks', 'head -c 99999 >/dev/null; pkill -KILL -u anna -x sshd; exit 1'],
-    ['the installer is killed', 'head -c 99999; kill -KILL $PPID'],
+    ['the installer is killed', 'head -c 99999; pkill -KILL -s 0'],
     ['the data is cut short', 'head -c 99999 | /bin/gzip -d'],
   ])('can be repeated after %s', async (_, gzip) => {
     await fakeOnH2('gzip', gzip);

@@ -48,7 +48,9 @@ async function attack(packets: readonly Packet[], { isChannelRead = true } = {})
   const channel = local.stdio[3] as Duplex;
   if (isChannelRead) channel.resume();
   await once(local.stdout!, 'data');
-  spawn(program, ['login', id, 'sh', '-c', 'cat "$0"; cat >/dev/null', file]);
+  spawn(program, ['login', id, 'sh', '-c', 'cat "$0"; cat >/dev/null', file], {
+    stdio: ['ignore', 'ignore', 'ignore', 'pipe'],
+  });
   const [[status], stderr] = await result;
   channel.destroy();
   return { status, stderr };
