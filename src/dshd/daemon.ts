@@ -7,7 +7,7 @@ import { encodeVersion } from '../core/wire/packet.ts';
 import { formatStatusLine } from '../core/wire/status-line.ts';
 import { classicConstraints } from '../core/wire/constraints.ts';
 import { hasActiveDrainFile } from '../system/drain-file.ts';
-import { createPidFile } from './daemonize.ts';
+import { createPidFile } from './pid-file.ts';
 import { loadEpochFile } from './clock.ts';
 import { createEngine, type Engine } from './engine.ts';
 import { type GpuMonitor, startGpuMonitor } from './gpu-monitor.ts';

@@ -6,7 +6,8 @@ import { createDshd } from '../cli/programs/dshd.ts';
 import { daemonSocketPaths } from '../system/control-client.ts';
 import { verifyPrivateDirectory, privatePaths } from '../system/private-directory.ts';
 import { keepHeapSmall } from '../system/small-heap.ts';
-import { openReadinessPipe, startInBackground } from './daemonize.ts';
+import { openReadinessPipe, startInBackground } from '../system/daemonize.ts';
+import { findNativeProgram } from '../system/native-programs.ts';
 import { generateKey } from './key-file.ts';
 import { describeError, openLog } from './log.ts';
 import { applyConfigFile, type DshdOptions, readOptions } from './options.ts';
@@ -42,7 +43,7 @@ function runKeygen(file: string | undefined): void {
 }
 
 async function launchInBackground(options: DshdOptions): Promise<void> {
-  const started = await startInBackground(process.argv.slice(2));
+  const started = await startInBackground(findNativeProgram('dsh-node'), process.argv.slice(1));
   if (!started.ok) reportFailure(started.reason, exitStatuses.startupFailed);
   else if (options.printPid) printOrExit('dshd', `${started.pid}\n`);
 }

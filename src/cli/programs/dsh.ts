@@ -23,7 +23,7 @@ export function createDsh(): Command {
       'after',
       formatExamples(
         ['Show which node runs a command', 'dsh -v hostname'],
-        ['Run on a particular node', 'dsh -H h2 make -j8'],
+        ['Run on any ssh host, with your files', 'dsh -H h2 make -j8'],
         ['Queue for a GPU in the background', 'dsh --detach --gpus 1 python train.py'],
       ),
     );
@@ -43,7 +43,12 @@ export function createDsh(): Command {
 function addPlacementOptions(dsh: Command): void {
   dsh
     .optionsGroup('Placement:')
-    .option('-H, --host <NODE,...>', 'use only these nodes')
+    .option(
+      '-H, --host <NODE,...>',
+      `use only these nodes, or any ssh destination
+
+A host that is not in the cluster needs no setup, because dsh installs its programs there on first use. Several such hosts are tried in order. They cannot be combined with nodes, \`--wait\` or a GPU request.`,
+    )
     .option('-x, --exclude <NODE,...>', 'never use these nodes')
     .option(
       '--wait [DURATION]',
@@ -56,7 +61,7 @@ Without this option, the command starts immediately on the least loaded node. Wi
         '--fallback <MODE>',
         `what to do if the cluster cannot run the command: run it locally, or fail
 
-The cluster cannot run a command in three cases: no daemon is running, a sandbox forbids sockets, or no node is eligible. Without this option, dsh runs the command locally in the first two cases, and fails in the third. With \`-H\`, \`--wait\` or a GPU request, it fails in all three.
+The cluster cannot run a command in three cases: no daemon is running, a sandbox forbids sockets, or no node is eligible. Without this option, dsh runs the command locally in the first two cases, and fails in the third. With \`--wait\` or a GPU request, it fails in all three. With \`-H\`, it needs no daemon, and fails if it reaches none of the hosts.
 
 With \`local\`, dsh prints a notice and runs the command locally in all three cases. With \`fail\`, it exits with status 125. \`local\` cannot be combined with a GPU request or \`--detach\`.`,
       ).choices(['local', 'fail']),

@@ -1,6 +1,7 @@
 /** Starts this host's daemon in a single-user cluster, which needs no root privileges. */
 import { spawn } from 'node:child_process';
 import { closeSync, mkdirSync, openSync, realpathSync, rmSync } from 'node:fs';
+import { startInBackground } from '../../../system/daemonize.ts';
 import {
   type ClusterDirectories,
   readBootId,
@@ -40,7 +41,7 @@ export async function startUserDaemon(settings: DaemonSettings): Promise<string>
     const current = daemons.find((daemon) => isUpToDate(daemon, settings));
     if (current && sendSignal(current.pid, 'SIGHUP')) return ALREADY_RUNNING;
     await terminate(daemons.map(({ pid }) => pid));
-    launchDaemon(settings);
+    await launchDaemon(settings);
     return 'dshd was started';
   } finally {
     closeSync(lock);
@@ -55,12 +56,17 @@ function isUpToDate(daemon: HostProcess, { prefix, port, runtime }: DaemonSettin
   );
 }
 
-function launchDaemon(settings: DaemonSettings): void {
+async function launchDaemon(settings: DaemonSettings): Promise<void> {
   const { clusterId, name, port, runtime } = settings;
-  const pid = runDaemon(settings);
+  const started = await startInBackground(`${settings.prefix}/bin/dshd`, daemonArguments(settings));
+  if (!started.ok) {
+    // A daemon that could not start must not look as if someone had stopped it.
+    rmSync(`${runtime}/started.json`, { force: true });
+    throw new Error(started.reason.replace(/--\w+-port\b.*$/, 'dshctl up --port'));
+  }
   const record: StartRecord = { clusterId, port, bootId: readBootId() };
   updateFile(`${runtime}/started.json`, JSON.stringify(record), 0o600);
-  const lockHolder = startLockHolder(privatePaths.temporary(), pid);
+  const lockHolder = startLockHolder(privatePaths.temporary(), String(started.pid));
   // Slurm kills dshd when the job step that started dshd exits. In a Slurm job, this process is
   // that step, so it must live as long as dshd. It stays alive by waiting for its child
   // `lockHolder`, which exits when dshd does. When the Slurm job finishes, Slurm sends SIGTERM
@@ -68,18 +74,6 @@ function launchDaemon(settings: DaemonSettings): void {
   if (settings.isSlurmStep)
     process.once('SIGTERM', () => void stopUserCluster({ clusterId, name, transports: [] }));
   else lockHolder.unref();
-}
-
-/** Returns the PID of the new daemon. */
-function runDaemon(settings: DaemonSettings): string {
-  try {
-    return runProgram(`${settings.prefix}/bin/dshd`, ['-b', '-p', ...daemonArguments(settings)]);
-  } catch (error) {
-    // A daemon that could not start must not look as if someone had stopped it.
-    rmSync(`${settings.runtime}/started.json`, { force: true });
-    const reason = (error as Error).message.replace(/--\w+-port\b.*$/, 'dshctl up --port');
-    throw new Error(reason, { cause: error });
-  }
 }
 
 function daemonArguments({ name, port, config, runtime }: DaemonSettings): readonly string[] {

@@ -1,16 +1,14 @@
 /**
- * Daemonizes dshd (`dshd -b`) and manages its pid file.
+ * Daemonizes dshd for `dshd -b` and `dshctl up`.
  *
  * The daemon starts as a child process in a new session. The parent exits only when the child has
  * reported readiness or a startup error, so that a script can rely on the exit status.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { openSync, rmSync, writeFileSync } from 'node:fs';
+import { openSync } from 'node:fs';
 import { Socket } from 'node:net';
-import { stdioWithoutInheritedDescriptors } from '../system/inherited-descriptors.ts';
-import { findNativeProgram } from '../system/native-programs.ts';
-import { describeError } from './log.ts';
+import { stdioWithoutInheritedDescriptors } from './inherited-descriptors.ts';
 
 /** The environment variable that tells the child on which file descriptor to report readiness. */
 const REPORT_FD_VARIABLE = 'DSHD_REPORT_FD';
@@ -21,10 +19,13 @@ type StartResult =
   | { readonly ok: true; readonly pid: number }
   | { readonly ok: false; readonly reason: string };
 
-/** Re-executes this program with `args` in the background, and waits until it is ready or fails. */
-export async function startInBackground(args: readonly string[]): Promise<StartResult> {
+/** Runs dshd in the background, and waits until it is ready or fails. */
+export async function startInBackground(
+  program: string,
+  args: readonly string[],
+): Promise<StartResult> {
   const devNull = openSync('/dev/null', 'r');
-  const child = spawn(findNativeProgram('dsh-node'), [process.argv[1]!, ...args], {
+  const child = spawn(program, args, {
     detached: true,
     env: { ...process.env, [REPORT_FD_VARIABLE]: String(REPORT_FD) },
     stdio: [
@@ -68,39 +69,4 @@ async function readAll(stream: Socket): Promise<string> {
   stream.on('data', (chunk: Buffer) => chunks.push(chunk));
   await once(stream, 'close');
   return Buffer.concat(chunks).toString('utf8');
-}
-
-/**
- * The daemon's pid file. It is written when startup is complete. It is removed only after the ports
- * have been released, because restart scripts start the next daemon as soon as the file disappears.
- */
-export interface PidFile {
-  /** Writes the current PID, or throws if the file is not writable. */
-  write(): void;
-  close(): void;
-}
-
-/**
- * Returns a handle for the pid file, without writing the file yet. If `path` is undefined, the
- * handle does nothing.
- */
-export function createPidFile(path: string | undefined): PidFile {
-  let isWritten = false;
-  return {
-    write() {
-      if (path === undefined) return;
-      try {
-        writeFileSync(path, `${process.pid}\n`);
-      } catch (error) {
-        throw new Error(
-          `cannot write pid file ${path}: ${describeError(error)}: choose another with --pid-file`,
-          { cause: error },
-        );
-      }
-      isWritten = true;
-    },
-    close() {
-      if (isWritten) rmSync(path!, { force: true });
-    },
-  };
 }
