@@ -57,9 +57,10 @@ removes everything afterwards. It needs neither root nor ssh. The local node is 
 
 const conclusion = `
 The simulated nodes share this machine's CPUs and files, so the demo shows placement, not a speed-up.
-Everything is stopped and removed. To set up a cluster of your own machines (docs/guide/install.md):
+Everything is stopped and removed. To use your own machines (docs/guide/install.md):
 
   make install PREFIX=~/.local
+  ~/.local/bin/dsh -H HOST hostname
   ~/.local/bin/dshctl up HOST...`;
 
 async function runSteps(lab: Lab, programDirectory: string, cleanup: Cleanup): Promise<void> {

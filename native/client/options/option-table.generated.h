@@ -94,7 +94,7 @@ static const char *const dshctl_commands[] = {"up", "down", "doctor", "uninstall
 	"cluster.\n" \
 	"\n" \
 	"Placement:\n" \
-	"  -H, --host <NODE,...>       use only these nodes\n" \
+	"  -H, --host <NODE,...>       use only these nodes, or any ssh destination\n" \
 	"  -x, --exclude <NODE,...>    never use these nodes\n" \
 	"      --wait[=DURATION]       queue until the resources are free, but no longer\n" \
 	"                              than DURATION\n" \
@@ -162,7 +162,7 @@ static const char *const dshctl_commands[] = {"up", "down", "doctor", "uninstall
 	"  # Show which node runs a command\n" \
 	"  dsh -v hostname\n" \
 	"\n" \
-	"  # Run on a particular node\n" \
+	"  # Run on any ssh host, with your files\n" \
 	"  dsh -H h2 make -j8\n" \
 	"\n" \
 	"  # Queue for a GPU in the background\n" \

@@ -29,9 +29,16 @@ describe('an ordinary user who follows the README', {
     await addProgram('kepler', 'nvidia-smi', fakeNvidiaSmi);
     await provideNodeJs();
     await provideClone();
-    installOutput = await runScript(`umask 077; cd '${CLONE}'\n${readBlocks('Install').join('')}`);
+    installOutput = await runScript(
+      `umask 077; cd '${CLONE}'\nmake && make install; PATH=~/.local/bin:$PATH\n${readBlocks('Quick start').join('')}`,
+    );
   });
   afterAll(async () => fresh.close());
+
+  test('first runs commands without a cluster', () => {
+    expect(readBlocks('Quick start')[0]).toMatch(/^dsh -H /);
+    expect(installOutput).toMatch(/^kepler\n[^]*^README\.md$[^]*no problems/m);
+  });
 
   test('gets a working cluster from the installation commands', () => {
     expect(installOutput).toMatch(/^3 nodes, \d+ checks: no problems$/m);

@@ -45,11 +45,12 @@ describe('a new user', { tags: requirements }, () => {
     const printed = await runScript(INSTALL + blocks.join(''));
     const report = text.split('```\n').find((block) => block.startsWith('newton '))!;
     expect(report).toContain(`2 nodes, ${checkCount} checks: no problems\n`);
-    expect(/^newton {2}[^]*?no problems\n/m.exec(printed)?.[0]).toBe(report);
+    expect(printed.replace(/localhost:\d+/, 'localhost:21413')).toContain(report);
     expect(printed).toContain('\nkepler\nHELLO\n');
     expect(printed).toContain('\nhello, cluster\n');
     expect(printed).toMatch(/ anna +kepler +\S+ +0 +cc .* -c /);
-    const listLeftovers = 'ps -eo user,args | grep ^anna; find ~ /tmp -name "*dsh*" -user anna';
+    const listLeftovers =
+      'ps -eo user,args | grep ^anna; find ~anna /tmp /var/tmp -name "*dsh*" -user anna';
     expect((await fresh.run('kepler', listLeftovers)).stdout).toBe('');
     const listLocalFiles =
       'find ~ /tmp -name "*dsh*" -not -name "*.tar" -not -path "*/dsh-*/*" -user anna';

@@ -112,7 +112,7 @@ describe('on an ssh-only network', { tags: ['full-suite', ...requirements] }, ()
         await runOk(`seq 6 | xargs -P6 -I{} dsh -H h2 sh -c '${lowered}'`);
         await setActiveUser('anna');
         expect(await runOk(printPriority)).toBe(normalPriority);
-        await runOk(`sed -i '/^h2/s/$/ nice=18/' /tmp/dsh-1000/cluster; dshctl up`);
+        await runOk(`sed -i '/^h2/s/$/ nice=18/' ~/.config/dsh/cluster; dshctl up`);
         expect(await runOk(printPriority)).toMatch(/^18 SCHED_OTHER/);
       });
     }

@@ -46,7 +46,7 @@ describe('a per-user cluster', {
     for (const from of hosts) {
       const commands = hosts.map((to) => `dsh -H ${to} hostname`).join('; ');
       // On hosts where dshctl installed dsh, it is not in PATH.
-      const path = 'PATH=$PATH:/tmp/dsh-$(id -u)/bin';
+      const path = 'PATH=$PATH:/var/tmp/dsh-$(id -u)/bin';
       expect(await runOk(from, `${path}; ${commands}`), from).toBe(`${hosts.join('\n')}\n`);
     }
     expect(await runOk('h1', 'dshctl doctor')).toMatch(/no problems/);
@@ -108,7 +108,7 @@ describe('a per-user cluster', {
   });
 
   test('leaves nothing behind after dshctl down, not even the commands of crashed callers', async () => {
-    const command = `/tmp/dsh-$(id -u)/bin/dsh -H h1 sh -c 'echo; exec sleep 1000'`;
+    const command = `/var/tmp/dsh-$(id -u)/bin/dsh -H h1 sh -c 'echo; exec sleep 1000'`;
     for (const host of ['h2', 'h4']) {
       await runOk(host, `{ ${command} 2>/dev/null & } | head -n 1`);
       await runOk(

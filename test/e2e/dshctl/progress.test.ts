@@ -21,14 +21,14 @@ async function onTerminal(line: string, input = ''): Promise<string> {
 
 test('the spinner shows progress and leaves typed input for the next command', async () => {
   const screen = await onTerminal(`${probe}; read -r line; echo "got $line"`, 'typed\n');
-  expect(screen).toContain('probing hosts: 0 of 2 done');
+  expect(screen).toMatch(/^ {2}h2 +(?:connecting|probing)/m);
   expect(screen).toContain(CYAN);
   expect(screen).toContain('got typed');
 });
 
 test("NO_COLOR disables the spinner's color", async () => {
   const screen = await onTerminal(`NO_COLOR=1 ${probe}`);
-  expect(screen).toContain('probing hosts');
+  expect(screen).toContain('connecting');
   expect(screen).not.toContain(CYAN);
 });
 
@@ -39,22 +39,18 @@ test.each([
 ])('no spinner is shown on %s', async (_, line) => {
   const screen = await onTerminal(line);
   expect(screen).toMatch(/h2 +FAILED/);
-  expect(screen).not.toContain('probing hosts');
+  expect(screen).not.toContain('connecting');
 });
 
 test('Ctrl-C interrupts dshctl while the spinner runs', async () => {
-  writeFileSync(
-    `${directory}/rsh`,
-    '#!/bin/sh\necho "connecting $PPID." >/dev/tty\nexec sleep 1000\n',
-    {
-      mode: 0o755,
-    },
-  );
+  writeFileSync(`${directory}/rsh`, '#!/bin/sh\necho "rsh $PPID." >/dev/tty\nexec sleep 1000\n', {
+    mode: 0o755,
+  });
   const line = `stty cols 80; exec ${dshctl} up --dry-run -e ${directory}/rsh h2`;
   const terminal = execa({ env: { TERM: 'xterm' }, reject: false })`script -qec ${line} /dev/null`;
   let status = '';
   terminal.stdout.on('data', (chunk: Buffer) => {
-    const pid = /connecting (\d+)\./.exec(String(chunk))?.[1];
+    const pid = /rsh (\d+)\./.exec(String(chunk))?.[1];
     if (pid === undefined) return;
     status = readFileSync(`/proc/${pid}/status`, 'utf8');
     terminal.stdin.write('\x03');

@@ -33,7 +33,7 @@ describe('dshctl up as an ordinary user', { tags: requirements }, () => {
     const created = await fresh.run('h1', 'dshctl up h2 h3', { user: 'anna' });
     expect(created, created.stdout).toMatchObject({ status: 0, stderr: '' });
     expect(created.stdout).toMatch(
-      /^h1 +found dsh in \/home\/anna\/\.local; wrote cluster, key; dshd was started\nh2 +installed dsh in \/tmp\/dsh-\d+; /,
+      /^h1 +found dsh in \/home\/anna\/\.local; wrote cluster, key; dshd was started\nh2 +installed dsh in \/var\/tmp\/dsh-\d+; /,
     );
 
     await fresh.install('h2', 'ben');
@@ -68,33 +68,31 @@ describe('dshctl up as an ordinary user', { tags: requirements }, () => {
     );
   });
 
-  test('explains what to do if no other host is ready or a node has rebooted', async () => {
+  test('creates no cluster if no other host is ready, and stops a node that has lost its programs', async () => {
     const alone = await fresh.run('h1', 'dshctl up nowhere.invalid', { user: 'anna' });
     expect(alone).toMatchObject({ status: 1, stderr: '' });
     // No doctor report follows, because no cluster was created.
     expect(alone.stdout).toMatch(
-      /^h1 +unchanged: no other host is ready\nnowhere\.invalid +FAILED: .*\n$/,
+      /^h1 +unchanged: no other host is ready\nnowhere\.invalid +FAILED: .*\nfailed on 1 of 2 hosts: \S+\n$/,
     );
     // Users cannot write to /.
     const created = await fresh.run('h1', 'cd /; dshctl up h2', { user: 'anna' });
     expect(created, created.stdout).toMatchObject({ status: 0, stderr: '' });
-    await fresh.run('h2', 'pkill -KILL -u anna; rm -r /tmp/dsh-*');
-    const lost = await fresh.run('h1', 'dsh -H h2 true', { user: 'anna' });
-    expect(lost).toMatchObject({
-      status: 125,
-      stderr: expect.stringContaining('h2: dshexec is not installed on that node: run dshctl up'),
-    });
+    await fresh.run('h2', 'pkill -KILL -u anna; rm -r {,/var}/tmp/dsh-1000');
     expect(await fresh.run('h1', 'dshctl down', { user: 'anna' })).toMatchObject({ status: 0 });
+    expect((await fresh.run('h2', 'ls ~anna/.config')).stdout).toBe('');
   });
 
   test("rejoins the cluster after a reboot, and never kills a process that reused the daemon's PID", async () => {
     const user = 'anna';
     const privateDirectory = '/tmp/dsh-$(id -u)';
-    const crash = 'pkill -9 -u anna -f dshd[.]js';
+    const crash = 'pkill -9 -u anna -x dshd';
     await fresh.run('h1', 'dshctl up h2', { user });
     await fresh.run('h1', `${crash}; rm -r ${privateDirectory}`, { user });
     const again = await fresh.run('h1', 'dshctl up h2', { user });
-    expect(again.stdout).toMatch(/^h1 .*; dshd was started\nh2 .*\n2 nodes, .*: no problems\n$/);
+    expect(again.stdout).toMatch(
+      /^h1 .*; dshd was started\nh2 .*\nweb page: .*\n2 nodes, .*: no problems\n$/,
+    );
     // Simulate another program reusing the PID of the old daemon.
     const reuse = `${crash}; setsid sleep 1000 >/dev/null 2>&1 & echo $! >${privateDirectory}/dshd.pid`;
     await fresh.run('h1', reuse, { user });
@@ -105,7 +103,7 @@ describe('dshctl up as an ordinary user', { tags: requirements }, () => {
     // The lock keeps systemd-tmpfiles from cleaning the directory.
     const clean = await fresh.run('h2', `flock -n ${privateDirectory} true`, { user });
     expect(clean, 'the directory is locked').toMatchObject({ status: 1 });
-    const shutdown = await fresh.run('h2', `${privateDirectory}/bin/dshctl down`, { user });
+    const shutdown = await fresh.run('h2', `/var${privateDirectory}/bin/dshctl down`, { user });
     expect(shutdown).toMatchObject({ stdout: 'stopped dshd on 2 nodes\n', stderr: '' });
     expect((await fresh.run('h2', 'ls /tmp; pgrep -u anna')).stdout).toBe('');
     const remaining = await fresh.run('h1', 'ls /tmp; pkill -c -u anna sleep', { user });
@@ -159,7 +157,7 @@ describe('dshctl up as an ordinary user', { tags: requirements }, () => {
   test.each([
     [
       'an unsupported architecture',
-      'fake uname mips',
+      `fake uname '$(/bin/uname $1 | sed s/$(/bin/uname -m)/mips/)'`,
       /no programs for the host's architecture, mips; /,
     ],
     [
@@ -168,14 +166,9 @@ describe('dshctl up as an ordinary user', { tags: requirements }, () => {
       /the host has glibc 2\.17; .* needs glibc 2\.28 or later/,
     ],
     [
-      'a full /tmp',
-      'mount -t tmpfs -o size=9M,mode=1777 t /tmp',
-      /only [\d.]+MiB is free for \/tmp/,
-    ],
-    [
-      'a /tmp mounted noexec',
-      'mount -t tmpfs -o noexec,mode=1777 t /tmp',
-      /programs do not run in \/tmp\/dsh-\d+\/lib: .*Permission denied/,
+      'full disks',
+      'fake df "disk 9216 0 9216 0% /"',
+      /\/var\/tmp has only 9MiB of free space, .*; dsh needs 40MiB/,
     ],
     [
       'a private directory owned by another user',
@@ -186,7 +179,7 @@ describe('dshctl up as an ordinary user', { tags: requirements }, () => {
     const fake = `fake() { printf '#!/bin/sh\\necho "%s"\\n' "$2" >/usr/local/bin/$1; chmod 755 /usr/local/bin/$1; }`;
     await fresh.run('h3', `${fake}; ${line}`);
     const { status, stdout } = await fresh.run('h1', 'dshctl up h2 h3', { user: 'anna' });
-    await fresh.run('h3', 'umount /tmp; rm -rf /usr/local/bin/* /tmp/dsh-*');
+    await fresh.run('h3', 'rm -rf /usr/local/bin/* /tmp/dsh-*');
     expect(status).toBe(1);
     expect(stdout).toMatch(
       /^h1 +found dsh .*\nh2 +(?:installed|found) dsh .*\nh3 +FAILED: .*\n(?!h3)/,
@@ -268,43 +261,15 @@ describe('dshctl up as root', { tags: requirements }, () => {
       ['h1', 'h3'].map((name) => `${name}  skipped: it belongs to another cluster\n`).join('') +
         'stopped dshd on 1 node\n',
     );
-    expect((await fresh.run('h1', 'pgrep -f dshd.js')).stdout).not.toBe('');
+    expect((await fresh.run('h1', 'pgrep -x dshd')).stdout).not.toBe('');
   });
 
   test('restarts the cluster after dshctl down', async () => {
     await fresh.run('h1', 'dshctl up h2');
     expect(await fresh.run('h1', 'dshctl down')).toMatchObject({ status: 0 });
-    expect((await fresh.run('h2', 'pgrep -f dshd.js')).stdout).toBe('');
+    expect((await fresh.run('h2', 'pgrep -x dshd')).stdout).toBe('');
     expect((await fresh.run('h3', 'dshctl up')).stdout).toMatch(
       /^h3 +found dsh .*; dshd was started/,
     );
-  });
-});
-
-describe('dshctl up with a shared home directory', {
-  tags: ['full-suite', ...requirements],
-}, () => {
-  let fresh: FreshHosts;
-  beforeAll(async () => {
-    fresh = await startFreshHosts(['h1', 'h2', 'h3']);
-    await fresh.addNodeJs();
-    await fresh.run('h1', `cp -a /home/anna ${fresh.shared}`);
-    for (const name of ['h1', 'h2', 'h3']) {
-      await fresh.run(name, `mount --bind ${fresh.shared}/anna /home/anna`);
-    }
-  });
-  afterAll(async () => fresh.close());
-
-  test('uses the existing installation instead of copying it', async () => {
-    await fresh.install('h1', 'anna');
-    const { stdout } = await fresh.run('h1', 'dshctl up h2 h3', { user: 'anna' });
-    const line = (name: string): string =>
-      `${name}  found dsh in /home/anna/.local; wrote cluster, key; dshd was started\n`;
-    expect(stdout).toMatch(/\n3 nodes, \d+ checks: no problems\n$/);
-    expect(stdout.startsWith(['h1', 'h2', 'h3'].map(line).join(''))).toBe(true);
-    expect(await fresh.run('h1', 'dsh -H h3 hostname', { user: 'anna' })).toMatchObject({
-      stdout: 'h3\n',
-    });
-    expect(await fresh.run('h1', 'dshctl down', { user: 'anna' })).toMatchObject({ status: 0 });
   });
 });

@@ -10,7 +10,7 @@ import { type FreshHosts, startFreshHosts } from '../../fixtures/fresh-hosts.ts'
 const tags = ['namespaces', 'iproute2', 'openssh-server', 'debian-root'];
 const user = 'anna';
 const localRuntime = `~/.local/lib/dsh/dist/${machine()}/node`;
-const remoteRuntime = `/tmp/dsh-$(id -u)/lib/dsh/dist/${machine()}/node`;
+const remoteRuntime = `/var/tmp/dsh-$(id -u)/lib/dsh/dist/${machine()}/node`;
 
 let fresh: FreshHosts;
 
@@ -60,7 +60,7 @@ describe('a self-contained Node.js', { tags }, () => {
   });
 
   test('is not copied again with a new version of dsh', async () => {
-    const identify = `readlink /tmp/dsh-$(id -u)/lib/dsh; stat -c %i ${remoteRuntime}`;
+    const identify = `readlink /var/tmp/dsh-$(id -u)/lib/dsh; stat -c %i ${remoteRuntime}`;
     const [, inode] = (await runOk('h2', identify)).split('\n');
     await runOk(
       'h1',
@@ -109,7 +109,9 @@ describe('a shared-library Node.js', { tags: [...tags, 'conda-node'] }, () => {
   test('that was removed causes a one-line error in each program', async () => {
     await fresh.run('h2', 'mv /opt/bin/node /opt/bin/moved');
     for (const line of ['dsh true', 'dshd --version', 'dshctl status']) {
-      const { status, stderr } = await fresh.run('h2', `/tmp/dsh-$(id -u)/bin/${line}`, { user });
+      const { status, stderr } = await fresh.run('h2', `/var/tmp/dsh-$(id -u)/bin/${line}`, {
+        user,
+      });
       expect(status, line).toBeGreaterThan(0);
       expect(stderr, line).toMatch(
         /^dsh: .*cannot run Node\.js at \/opt\/bin\/node: No such file or directory; restore it, or reinstall dsh\n$/,

@@ -85,11 +85,11 @@ export default function defineTests(lab: OutageLab): void {
 
   test('a missing dshexec is not mistaken for a reboot', { tags: ['full-suite'] }, async () => {
     const finish = await startCommand();
-    await lab.check('cd /tmp/dsh-$UID; mv bin hidden', { host: 'h2' });
+    await lab.check('cd /var/tmp/dsh-$UID; mv lib hidden', { host: 'h2' });
     lab.killSsh('h1');
     await lab
       .waitForFile('notices', 'not installed')
-      .finally(() => lab.check('cd /tmp/dsh-$UID; mv hidden bin', { host: 'h2' }));
+      .finally(() => lab.check('cd /var/tmp/dsh-$UID; mv hidden lib', { host: 'h2' }));
     await finish(/^dsh: h2: connection lost.*\n.*not installed.*\n.*restored\n$/);
   });
 

@@ -26,7 +26,7 @@ export default function defineTests(lab: OutageLab): void {
       dshctl shims slurm --dir shims`);
     // Slurm jobs wait for idle CPUs, which a busy machine lacks.
     const editCluster = (edit: string) =>
-      lab.check(`sed -i '${edit}' /tmp/dsh-$UID/cluster; dshctl up`);
+      lab.check(`sed -i '${edit}' ~/.config/dsh/cluster; dshctl up`);
     await editCluster('/^h2/s/$/ cpus=64/');
     onTestFinished(async () => void (await editCluster('s/ cpus=64//')));
     const slurm = 'PATH=$PWD/shims:$PATH;';
