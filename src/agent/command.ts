@@ -21,6 +21,7 @@ import {
 import { isInRunOrDevShm } from './filesystem/shared-filesystems.ts';
 import { formatOutcome, noReservation } from './placement/daemon-connection.ts';
 import { createPendingNotifier } from './placement/pending-notice.ts';
+import type { ChosenNode } from './placement/placement.ts';
 import { addSubmitOnlyFallback } from './placement/submit-only.ts';
 import { isTerminationSignal } from './remote-job.ts';
 import type { JobRequest } from './request.ts';
@@ -171,9 +172,7 @@ async function placeAndRun(invocation: CommandState): Promise<void> {
       return failOrRunLocally(invocation, `${node} is excluded, and no other node was found`);
     }
     excludedNodes.add(node);
-    if (invocation.previousFailureNotice) notify(invocation, invocation.previousFailureNotice);
-    if (placement.notice) notifyOncePerBuild(invocation, placement.notice);
-    invocation.notifyOnce('directories', unusableNodes.getNodesToSkip(request)?.message);
+    showNotices(invocation, placement);
     const result = await runAttempt(invocation, placement);
     if (result === 'done') return;
     if (result === 'rejected' && (request.wait || ++rejections < REJECTIONS_MAX)) {
@@ -182,6 +181,14 @@ async function placeAndRun(invocation: CommandState): Promise<void> {
       await sleep(Math.random() * REJECTION_PAUSE_MS_MAX);
     }
   }
+}
+
+function showNotices(invocation: CommandState, { notice, reminder }: ChosenNode): void {
+  const { previousFailureNotice, request, services } = invocation;
+  if (previousFailureNotice) notify(invocation, previousFailureNotice);
+  if (notice) notifyOncePerBuild(invocation, notice);
+  invocation.notifyOnce('dshd', reminder);
+  invocation.notifyOnce('directories', services.unusableNodes.getNodesToSkip(request)?.message);
 }
 
 function getProfile({ history, slot, services }: CommandState): CommandProfile | undefined {

@@ -24,7 +24,7 @@ export async function withDaemon<Value>(
     // error.
     if (paths.length > 1) verifyPrivateDirectory(privatePaths.temporary());
     const locations = paths.join(' or ');
-    const fix = 'run dshctl up [HOST...] to start or create a cluster';
+    const fix = 'start your cluster with dshctl up, or create one with dshctl up HOST...';
     throw exitError(`dshd is not running at ${locations}; ${fix}`, exitStatuses.noDaemon);
   }
   try {

@@ -18,6 +18,8 @@ export interface ChosenNode {
   readonly explanation?: readonly string[];
   /** Why the command runs locally although the user may expect otherwise. */
   readonly notice?: string;
+  /** A notice to show once per terminal session. */
+  readonly reminder?: string;
   /** The distant nodes that the command's build could use after a warm-up. */
   readonly nodesToWarm?: readonly string[] | undefined;
 }

@@ -4,6 +4,7 @@ import { DEFAULT_POOL } from '../../core/cluster/cluster.ts';
 import { formatResourceLock, needsLock } from '../../core/load/resource-locks.ts';
 import { findNearest } from '../../core/text/nearest.ts';
 import { downStates, type NodeStatus } from '../../core/wire/control.ts';
+import { findMembership } from '../../system/membership.ts';
 import type { JobRequest } from '../request.ts';
 import { noReservation } from './daemon-connection.ts';
 import type { ChosenNode, Placement } from './placement.ts';
@@ -20,7 +21,9 @@ export function placeWithoutDaemon(
   if (request.only.length > 0) return placeOnNamedHost(request, excluded, [], reason);
   if (request.requireCluster || request.wait) return { kind: 'refused', reason };
   const notice = `${reason}; running locally (run dshctl doctor to find out why)`;
-  return { kind: 'client', ...choose(request, hostname()), notice };
+  // Someone who has no cluster knows that commands run locally.
+  const message = findMembership(request.environment) ? { notice } : { reminder: notice };
+  return { kind: 'client', ...choose(request, hostname()), ...message };
 }
 
 /**

@@ -73,21 +73,19 @@ test('a rejection by the daemon is reported with its reason', async () => {
 });
 
 describe('without a daemon', () => {
-  test('commands run locally, with one notice for each command or build', async () => {
+  test('commands run locally, with one notice per session', async () => {
     harness = await startHarness(programs, ['h2']);
     await harness.daemon.close();
-    const first = harness.run('true', { session: 7, isUnderMake: true });
+    const first = harness.run('true', { session: 7 });
     expect(await first.take('run-local')).toMatchObject({ node: hostname() });
     expect(await first.take('notice')).toEqual({
       type: 'notice',
       message: `dshd is not running at ${harness.extraPathDirectory}; running locally (run dshctl doctor to find out why)`,
     });
-    const second = harness.run('true', { session: 7, isUnderMake: true });
+    const second = harness.run('true', { session: 7 });
     await second.take('run-local');
     expect(second.frames.all.some(({ type }) => type === 'notice')).toBe(false);
-    await harness.run('true', { session: 8, isUnderMake: true }).take('notice');
-    await harness.run('true', { session: 7 }).take('notice');
-    await harness.run('true', { session: 7 }).take('notice');
+    await harness.run('true', { session: 8 }).take('notice');
   });
 
   test('-H tries the named hosts in order', async () => {
