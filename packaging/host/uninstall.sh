@@ -6,10 +6,12 @@
 #   transports   the IDs of the caller's transports
 #   is_local     non-empty on the host where dshctl runs
 #   prefix       an installation to remove, if any
+#   home_state   the state directory, relative to the home directory
+#   home_config  the configuration directory, likewise
 
 main() {
-  state=$HOME/.local/state/dsh
-  config=$HOME/.config/dsh
+  state=$HOME/$home_state
+  config=$HOME/$home_config
   summary='removed the files of dsh'
   cd / || exit 1
   stop_transports
@@ -43,7 +45,7 @@ list_processes() {
     [ ! -O "$process" ] || [ "${process#/proc/}" = "$PPID" ] || set -- "$@" "$process/fd"
   done
   # shellcheck disable=SC2012 # Minimal systems have no find.
-  ls -l /dev/null "$@" 2>/dev/null | sed -n '\|^/proc/|h; \|/dist/digest|{ g; s/[^0-9]//gp; }'
+  ls -l /dev/null "$@" 2>/dev/null | sed -n '\|^/proc/|h; s/ (deleted)$//; \|/dist/digest$|{ g; s/[^0-9]//gp; }'
 }
 
 # A transport whose agent has crashed would keep its commands until their leases expire.
@@ -92,8 +94,12 @@ remove_private_files() {
   keeps_jobs=
   # Someone who has installed dsh on a remote host may have submitted jobs there that are not the caller's.
   for own in "$HOME/.local" /usr/local /usr; do
-    [ -n "$is_local" ] || [ "$own" = "$prefix" ] || [ ! -e "$own/lib/dsh" ] || keeps_jobs=$own
+    [ -n "$is_local" ] || [ "$own" = "$prefix" ] || [ ! -e "$own/lib/dsh" ] || keeps_jobs="its own installation in $own and any job logs"
   done
+  # Only a node can hold the caller's jobs.
+  if [ -z "$is_local$cluster_id$keeps_jobs" ] && find_private_directory persistent 2>/dev/null; then
+    [ -z "$(ls "$private/jobs" 2>/dev/null)" ] || keeps_jobs="the job logs in $private/jobs"
+  fi
   for kind in temporary persistent home; do
     find_private_directory $kind 2>/dev/null || continue
     for entry in "$private"/* "$private"/.[!.]*; do
@@ -105,7 +111,7 @@ remove_private_files() {
   # shellcheck disable=SC3067 # Every sh on Linux has -O.
   for drain in /dev/shm/dsh-drain-*; do [ ! -O "$drain" ] || remove "$drain"; done
   if [ -n "$keeps_jobs" ]; then
-    summary="$summary, except its own installation in $keeps_jobs and any job logs"
+    summary="$summary, except $keeps_jobs"
   else
     remove "$state/slurm/$(uname -n)"
     [ -n "$is_local" ] || remove "$state/hosts"

@@ -16,7 +16,6 @@ import { formatResults } from './host-steps.ts';
 import { listMembers } from './members.ts';
 import { updateFile } from './setup/files.ts';
 import { sendInspectOrStop } from './run-setup.ts';
-import { listTransports } from './setup/jobs.ts';
 import type { InspectRequest, SetupResponse, StopRequest } from './setup/protocol.ts';
 import { bringUp } from './steps.ts';
 
@@ -31,13 +30,7 @@ export async function down(nodeNames: readonly string[], options: DownOptions): 
   if (cluster.text === '') throw exitError('you have no cluster to stop', exitStatuses.failure);
   const members = listMembers(parseNodes(cluster.text, path));
   const leaving = nodeNames.length === 0 ? members : findMembersToRemove(nodeNames, members);
-  const responses = await stopAll(
-    cluster,
-    leaving,
-    members[0]!.name,
-    options.force ?? false,
-    shell,
-  );
+  const responses = await stopAll(cluster, members, leaving, options.force ?? false, shell);
   print(formatResponses(responses));
   let hasSucceeded = responses.every(({ reason }) => reason === undefined);
   const text = removeNodes(cluster.text, nodeNames);
@@ -78,22 +71,24 @@ interface NodeResponse extends SetupResponse {
 }
 
 /**
- * Stops dshd on the members.
+ * Stops dshd on the members that are leaving.
  *
  * @throws If detached jobs are running and `isForced` is false. Nothing is stopped in that case.
  */
 async function stopAll(
   { id: clusterId }: ClusterConfig,
   members: readonly Host[],
-  localNode: string,
+  leaving: readonly Host[],
   isForced: boolean,
   shell: RemoteShell,
 ): Promise<readonly NodeResponse[]> {
-  const inspected = await sendToAll(members, shell, () => ({
+  const localNode = members[0]!.name;
+  const all = await sendToAll(members, shell, () => ({
     op: 'inspect',
     clusterId,
     requestingNode: localNode,
   }));
+  const inspected = all.filter(({ member }) => leaving.includes(member));
   if (!isForced) refuseToKillJobs(listAffectedJobs(inspected, localNode));
   const unreachable = inspected.filter(({ reason }) => reason !== undefined);
   // `dshctl uninstall` must find these nodes even after the cluster file has lost them.
@@ -106,11 +101,8 @@ async function stopAll(
   const canStop = (response: NodeResponse): boolean =>
     response.reason === undefined && !response.isInOtherCluster;
   const stoppable = inspected.filter(canStop).map(({ member }) => member);
-  // The local node's transports count even if only other nodes are stopped.
-  const transports = [
-    ...listTransports(),
-    ...inspected.filter(canStop).flatMap((response) => response.transports ?? []),
-  ];
+  // The members that stay have transports on the leaving ones too.
+  const transports = all.filter(canStop).flatMap((response) => response.transports ?? []);
   const stopped: NodeResponse[] = [];
   // The local node goes last, because stopping it may delete the installation from which this
   // dshctl is running.

@@ -6,6 +6,7 @@ import {
   installationPrefix,
   installationRoot,
 } from '../../system/installation.ts';
+import { HOME_CONFIG_DIRECTORY, HOME_STATE_DIRECTORY } from '../../system/private-directory.ts';
 import {
   clearUsedHosts,
   listUsedHosts,
@@ -174,8 +175,14 @@ function buildScript(
   transports: readonly string[],
   prefix = '',
 ): string {
-  const variables = { cluster_id: clusterId, is_local: host.isLocal ? 'yes' : '', prefix };
-  return buildHostScript(['uninstall'], { ...variables, transports: transports.join(' ') });
+  return buildHostScript(['uninstall'], {
+    cluster_id: clusterId,
+    transports: transports.join(' '),
+    is_local: host.isLocal ? 'yes' : '',
+    prefix,
+    home_state: HOME_STATE_DIRECTORY,
+    home_config: HOME_CONFIG_DIRECTORY,
+  });
 }
 
 async function runScript({ host, shell }: Target, script: string): Promise<HostResult> {

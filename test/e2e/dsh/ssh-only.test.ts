@@ -55,7 +55,8 @@ describe('on an ssh-only network', { tags: ['full-suite', ...requirements] }, ()
     ['anna', 13_002],
   ] as const)('a cluster owned by %s', (owner, port) => {
     test('starts with one node and can be extended', async () => {
-      expect(await runOk('dshctl up', owner)).toContain('To add a node');
+      const up = owner === 'root' ? 'dshctl up' : 'dshctl up --port 13000';
+      expect(await runOk(up, owner)).toContain('To add a node');
       expect(await runOk('! dsh --wait --cpus 999 true 2>&1')).toContain('more than any node has');
       expect(await runOk('dsh --wait --cpus 1 hostname')).toBe('h1\n');
       expect(await runOk('dshctl up h2 h3', owner)).toContain('no problems');

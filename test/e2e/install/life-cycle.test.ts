@@ -57,7 +57,7 @@ describe('the life cycle', { tags: bareHostsTags }, () => {
     const older = await check('dshctl up');
     expect(older).toMatch(/^h2 +kept the newer dsh 9\.0\.0 .*dshd is running$/m);
     expect(older).toContain('install dsh 9.0.0 locally, then run dshctl up');
-    expect(await check('dsh -H h2 grep -o "^h2 3" .config/dsh/cluster')).toBe('h2 3');
+    expect(await check('dsh -H h2 grep -o "^h2 3" <.config/dsh/cluster')).toBe('h2 3');
 
     await check('dshctl uninstall');
     for (const host of ALL) await hosts.expectClean(host);
@@ -139,6 +139,14 @@ describe('the life cycle', { tags: bareHostsTags }, () => {
     await check('mv keys .ssh/authorized_keys', 'h2');
     await check('dshctl uninstall');
     for (const host of ALL) await hosts.expectClean(host);
+  });
+
+  test('uninstall keeps the job logs on a host that is not a node', async () => {
+    await install();
+    await check('dsh -H h2 true');
+    await check('cd /var/tmp/dsh-$UID; mkdir -p jobs/d1; echo result >jobs/d1/log', 'h2');
+    expect(await check('dshctl uninstall')).toContain('except the job logs in /var/tmp/dsh-1000');
+    expect(await check('cd /var/tmp/dsh-$UID; ls; cat jobs/d1/log', 'h2')).toBe('jobs\nresult');
   });
 
   test('covers a system-wide cluster without systemd', async () => {

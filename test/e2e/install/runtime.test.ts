@@ -35,7 +35,7 @@ async function failToAddH2(environment = ''): Promise<string | undefined> {
   const { status, stdout, stderr } = await fresh.run('h1', `${environment} dshctl up h2`, { user });
   expect({ status, stderr }).toEqual({ status: 1, stderr: '' });
   expect(await runOk('h2', 'ls -A /tmp'), 'h2 is unchanged').toBe('');
-  return /^h1 .*\nh2 +FAILED: (.*)\n$/.exec(stdout)?.[1];
+  return /^h1 .*\nh2 +FAILED: (.*)\nfailed on 1 of 2 hosts: h2\n$/.exec(stdout)?.[1];
 }
 
 const fix =
@@ -122,13 +122,11 @@ describe('a shared-library Node.js', { tags: [...tags, 'conda-node'] }, () => {
   test('that was removed makes dshctl down suggest a fix that works', async () => {
     expect(await fresh.run('h1', 'dshctl down', { user })).toMatchObject({
       status: 1,
-      stdout: expect.stringContaining(
-        'h2  FAILED: dsh or its Node.js is missing on that node; repair it with dshctl up h2, then run dshctl down again\n',
-      ),
+      stdout: expect.stringContaining(`h2  FAILED: /usr/bin/node does not run; ${fix}`),
     });
     await fresh.run('h2', 'ln -sf /opt/bin/moved /usr/bin/node');
-    await runOk('h1', 'dshctl up h2; dshctl down');
-    expect((await fresh.run('h2', 'ls -A /tmp; pgrep -u anna')).stdout).toBe('');
+    await runOk('h1', 'dshctl down');
+    expect((await fresh.run('h2', 'find /tmp /var/tmp -user anna; pgrep -u anna')).stdout).toBe('');
   });
 
   test('in a home directory is rejected for a system-wide installation', async () => {
