@@ -10,6 +10,7 @@ import { openReadinessPipe, startInBackground } from '../system/daemonize.ts';
 import { findNativeProgram } from '../system/native-programs.ts';
 import { generateKey } from './key-file.ts';
 import { describeError, openLog } from './log.ts';
+import { probeMountSupport } from './mount-monitor.ts';
 import { applyConfigFile, type DshdOptions, readOptions } from './options.ts';
 import { startDaemon } from './daemon.ts';
 
@@ -26,6 +27,7 @@ async function main(): Promise<void> {
   dshd.on('option:config', (path: string) => applyConfigFile(dshd, path));
   dshd.action(async () => {
     const options = readOptions(dshd);
+    if (options.probeMount) return printOrExit('dshd', `${await probeMountSupport()}\n`);
     const reportReadiness = openReadinessPipe();
     await (options.background && !reportReadiness
       ? launchInBackground(options)

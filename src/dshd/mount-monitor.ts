@@ -4,7 +4,7 @@
  */
 import { spawn } from 'node:child_process';
 import { statSync } from 'node:fs';
-import type { MountSupport } from '../core/wire/load-report.ts';
+import { type MountSupport, mountSupports } from '../core/wire/load-report.ts';
 import { findNativeProgram } from '../system/native-programs.ts';
 import { readText } from '../system/read-files.ts';
 import { isLoopback } from './address-resolver.ts';
@@ -28,13 +28,16 @@ const CAP_SYS_ADMIN = 1n << 21n;
 export function startMountMonitor({
   listen,
   skipMountProbe,
-}: Pick<DshdOptions, 'listen' | 'skipMountProbe'>): MountMonitor {
+  mountProbeFile,
+}: Pick<DshdOptions, 'listen' | 'skipMountProbe' | 'mountProbeFile'>): MountMonitor {
+  if (mountProbeFile && !skipMountProbe)
+    return { read: () => readProbeFile(mountProbeFile), close() {} };
   let support: MountSupport = 'unknown';
   let timer: NodeJS.Timeout | undefined;
   let isClosed = false;
 
   async function update(retryMs: number): Promise<void> {
-    support = await probeSupport().catch(() => 'unknown' as const);
+    support = await probeMountSupport();
     if (isClosed) return;
     const delayMs = support === 'yes' ? RECHECK_MS : retryMs;
     timer = setTimeout(() => void update(Math.min(2 * retryMs, RETRY_MS_MAX)), delayMs);
@@ -51,7 +54,17 @@ export function startMountMonitor({
   };
 }
 
-async function probeSupport(): Promise<MountSupport> {
+function readProbeFile(path: string): MountSupport {
+  const result = readText(path)?.trim();
+  return mountSupports.find((support) => support === result) ?? 'unknown';
+}
+
+/** Probes once. Never rejects. */
+export function probeMountSupport(): Promise<MountSupport> {
+  return runProbes().catch(() => 'unknown');
+}
+
+async function runProbes(): Promise<MountSupport> {
   // This line makes --node-system the default, with which shared directories need no mount.
   if (/^\/$/m.test(readText('/etc/dsh/directories') ?? '')) return 'unknown';
   if (await canMountFor(NOBODY_UID)) return 'yes';

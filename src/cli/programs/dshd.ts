@@ -102,7 +102,20 @@ function addPlacementOptions<Options extends OptionValues>(dshd: Command<[], Opt
       '--skip-mount-probe',
       `do not test whether this node can mount callers' files
 
-Placement then assumes that it can. Use this option if dshd runs in a sandbox that users' logins do not have, or if the nodes share all files.`,
+Placement then assumes that it can. Use this option if the nodes share all files.`,
+    )
+    .option(
+      '--probe-mount',
+      `print whether this node can mount callers' files, and exit
+
+The result is yes, no, root-only or unknown.`,
+    )
+    .option(
+      '--mount-probe-file <FILE>',
+      `read the output of --probe-mount from FILE
+
+Use this option if dshd runs in a sandbox that users' logins do not have, and update FILE from outside the sandbox.`,
+      absolutePath,
     )
     .option('--path.procfs <DIR>', 'read procfs from DIR', absolutePath, '/proc')
     .option('--path.sysfs <DIR>', 'read sysfs from DIR', absolutePath, '/sys');

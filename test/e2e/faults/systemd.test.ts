@@ -14,7 +14,9 @@ const TIMEOUT_MS = 400_000;
  */
 const unneeded = ['getty.target', 'systemd-logind.service', 'systemd-user-sessions.service'];
 
-describe('dshd under systemd', { tags: ['root', 'user-mode-linux', 'systemd', 'make'] }, () => {
+const tags = ['root', 'user-mode-linux', 'systemd', 'make', 'kmod'];
+
+describe('dshd under systemd', { tags }, () => {
   const directory = createTemporaryDirectory();
   let facts: readonly string[];
 
@@ -101,6 +103,12 @@ describe('dshd under systemd', { tags: ['root', 'user-mode-linux', 'systemd', 'm
 
   test('enforces the memory limit of a job', () => {
     expect([fact('limit-30M'), fact('limit-90M')]).toEqual(['killed 0', 'fits 0']);
+  });
+
+  test('advertises the mount support outside its sandbox, even after a restart', () => {
+    expect(fact('mount-without-fuse')).toBe('"mount":"no"');
+    expect(fact('mount')).toBe('"mount":"yes"');
+    expect(fact('probe')).toBe('inactive');
   });
 
   test('keeps its PID on reload', () => {

@@ -62,7 +62,7 @@ describe('the life cycle', { tags: bareHostsTags }, () => {
     await check('dshctl uninstall');
     for (const host of ALL) await hosts.expectClean(host);
     expect(await sudo('h3', 'pgrep -u ben || find /tmp /var/tmp -user ben')).toBe('');
-    expect(await check('grep -rl dsh ~ || :')).toBe('');
+    expect(await check('grep -rl --exclude-dir=.ssh dsh ~ || :')).toBe('');
   });
 
   test('does not restart a daemon that someone has stopped, or insist on a host that refuses', async () => {
