@@ -76,8 +76,11 @@ remove_system_files() {
   remove /etc/dsh/up.sha256 /etc/dsh/up.installed /run/dsh /var/lib/dsh
 }
 
+# The machine ID covers a host that has been renamed.
 has_other_cluster() {
-  grep -qsF "\"hostname\":\"$(uname -n)\"" "$config"/nodes/* "$config"/clusters/*/nodes/*
+  machine_id=$(cat /etc/machine-id 2>/dev/null)
+  grep -qsF -e "\"hostname\":\"$(uname -n)\"" -e "\"machineId\":\"${machine_id:-none}\"" \
+    "$config"/nodes/* "$config"/clusters/*/nodes/*
 }
 
 # The caller's own processes need a moment to exit. Sets $user_pid to a process that remains.

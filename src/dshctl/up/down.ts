@@ -91,12 +91,7 @@ async function stopAll(
   const inspected = all.filter(({ member }) => leaving.includes(member));
   if (!isForced) refuseToKillJobs(listAffectedJobs(inspected, localNode));
   const unreachable = inspected.filter(({ reason }) => reason !== undefined);
-  // `dshctl uninstall` must find these nodes even after the cluster file has lost them.
-  for (const {
-    member: { name, destination, isLocal },
-  } of unreachable)
-    if (!isLocal)
-      await recordUsedHost({ destination, remoteShell: shell.argv, node: { name, clusterId } });
+  await recordForUninstall(unreachable, clusterId, shell);
   await cancelLocalJobsOn(unreachable);
   const canStop = (response: NodeResponse): boolean =>
     response.reason === undefined && !response.isInOtherCluster;
@@ -155,6 +150,17 @@ function listLocalJobsOn(nodes: readonly NodeResponse[]): readonly DetachedJob[]
     ({ state, node }) =>
       state.kind === 'running' && nodes.some(({ member }) => member.name === node),
   );
+}
+
+/** Lets `dshctl uninstall` find nodes after they have been removed from the cluster file. */
+async function recordForUninstall(
+  nodes: readonly NodeResponse[],
+  clusterId: string,
+  shell: RemoteShell,
+): Promise<void> {
+  for (const { name, destination, isLocal } of nodes.map(({ member }) => member))
+    if (!isLocal)
+      await recordUsedHost({ destination, remoteShell: shell.argv, node: { name, clusterId } });
 }
 
 /** Cancels the jobs that would otherwise wait for unreachable nodes until their leases expire. */
