@@ -189,7 +189,8 @@ async function toPlacement(
   return { kind: 'runner', destination, rttMs, gpus, nice, isLocal, ...chosen };
 }
 
-function selectBuildNodes(
+/** Returns the nodes whose CPUs the build throttle counts. */
+export function selectBuildNodes(
   nodes: readonly NodeStatus[],
   excluded: readonly string[],
   profile: CommandProfile | undefined,
