@@ -61,6 +61,13 @@ const rules: readonly Rule[] = [
     fix: 'run ssh-copy-id HOST; if your key is already installed, load it (ssh-add) and run chmod 700 ~/.ssh on the host; if the host accepts no keys, open a ControlMaster first',
   },
   {
+    // The end of ssh's usage message.
+    pattern: /destination \[command|\[-Q query_option\]/,
+    check: 'login',
+    problem: "ssh rejects the destination 'HOST' or an option",
+    fix: 'ssh expects [USER@]HOST or ssh://[USER@]HOST[:PORT]',
+  },
+  {
     // The messages of cmd.exe and PowerShell.
     pattern: /operable program|CommandNotFoundException/,
     check: 'login',

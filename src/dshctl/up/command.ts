@@ -1,7 +1,9 @@
 /** Implements `dshctl up`, which creates a cluster or adds hosts to it. */
+import { openSync } from 'node:fs';
 import { parseNodes } from '../../core/cluster/cluster-edits.ts';
 import { formatCount } from '../../core/text/quantity.ts';
 import { findMembership } from '../../system/membership.ts';
+import { privatePaths, verifyPrivateDirectory } from '../../system/private-directory.ts';
 import { findWebPage } from '../daemon-client.ts';
 import { formatFindings, diagnose } from '../doctor/diagnose.ts';
 import { exitError, exitStatuses } from '../exit-status.ts';
@@ -12,6 +14,7 @@ import { withSharedConnections } from '../shared-connections.ts';
 import { type ClusterConfig, createClusterConfig, readClusterConfig } from './cluster-config.ts';
 import { formatResults } from './host-steps.ts';
 import { listMembers } from './members.ts';
+import { runProgram } from './setup/processes.ts';
 import { findSlurmJob } from './slurm.ts';
 import { bringUp } from './steps.ts';
 
@@ -28,8 +31,16 @@ interface UpOptions extends ShellOptions {
  */
 export async function up(destinations: readonly string[], options: UpOptions): Promise<number> {
   const shell = resolveRemoteShell(options);
+  const addsHosts = !options.dryRun && listMembers([], destinations).length > 1;
+  if (addsHosts) lockUntilExit();
   const run = (each: RemoteShell): Promise<number> => setUpHosts(destinations, each, options);
   return options.dryRun ? run(shell) : withSharedConnections(shell, run);
+}
+
+/** Two concurrent commands would each create a key, or drop each other's new nodes. */
+function lockUntilExit(): void {
+  const directory = verifyPrivateDirectory(privatePaths.temporary(), { create: true });
+  runProgram('flock', ['0'], { stdio: [openSync(`${directory}/up.lock`, 'w'), 'ignore', 'pipe'] });
 }
 
 async function setUpHosts(

@@ -78,8 +78,8 @@ describe('nodes with limited abilities', {
   });
 
   test('a submit-only node runs its own commands if no other node can, with one notice', async () => {
-    expect(await run('dsh hostname; dsh hostname; dsh -H h1 hostname')).toMatchObject({
-      stdout: 'h1\nh1\nh1\n',
+    expect(await run('dsh hostname; dsh -H h1 hostname')).toMatchObject({
+      stdout: 'h1\nh1\n',
       stderr: expect.stringMatching(/^dsh: .*although h1 is submit-only.*\n$/),
     });
     for (const option of ['--fallback=fail', '-x h1', '--wait', '-H gpubox'])

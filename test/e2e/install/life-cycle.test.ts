@@ -67,7 +67,9 @@ describe('the life cycle', { tags: bareHostsTags }, () => {
 
   test('does not restart a daemon that someone has stopped, or insist on a host that refuses', async () => {
     await install();
-    await check('dshctl up h2 h3');
+    // Concurrent commands must create a single cluster.
+    await check('dshctl up h2 & dshctl up h3; wait $!');
+    await waitForNodes(...ALL);
     await check('pkill -x dshd', 'h2');
     await check('pkill -KILL -x dshd; rm .ssh/authorized_keys', 'h3');
     await waitForStatus(/^h2: its dshd was stopped; run dshctl up.*\nh3: ssh h3 needs a password/m);
