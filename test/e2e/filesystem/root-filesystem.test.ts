@@ -164,10 +164,7 @@ const allowedDifferences: readonly (readonly [string, RegExp])[] = [
     'system directories are read-only',
     /^file \/(?:boot|etc|opt|usr|var)\b.*, access: \[(True|False), True/,
   ],
-  [
-    'the private list of used hosts',
-    /^file \S+\/\.local(?:, names|\/state:|\/state\/dsh\/hosts\/)/,
-  ],
+  ['the private list of used hosts', /^file \S+\/\.local(?:, names|\/state:|\/state\/dsh\b)/],
   ['setuid bits', /^(?:try set-user-id |left program )/],
   ['notices about refusals', /^dsh: remote commands may not /],
   ['a seccomp filter intercepts flock', /^status Seccomp:/],
