@@ -1,6 +1,6 @@
 # Builds the native programs: the client (client/), the runner (runner/), the remote filesystem (fs/), the
-# transport (transport/) and the Node.js launcher (launcher/), with their shared code (common/).
-# They need only a C11 compiler and libc (glibc or musl).
+# transport (transport/), the Node.js launcher (launcher/) and the build hook (hook/), with their shared
+# code (common/). They need only a C11 compiler and libc (glibc or musl).
 #
 #   make -C native                  build the programs in build/native
 #   make -C native STATIC=          link dynamically against the system's C library
@@ -46,8 +46,8 @@ else ifneq ($(STATIC),)
 OPTIONS += -fPIE
 LINKING := $(STATIC)
 
-# Startup time matters for the client, which starts once per command, and as `sh` once per recipe
-# command. Of the 1.5 ms before main, glibc's initialization takes 0.7 ms, whereas musl's takes 0.1
+# Startup time matters for the client, which starts once per command, including the recipe
+# commands of a build. Of the 1.5 ms before main, glibc's initialization takes 0.7 ms, whereas musl's takes 0.1
 # ms (measured on a virtual machine with shadow page tables, 2026-12-22). So the client uses musl
 # if it is installed for this architecture (musl-tools on Debian). MUSL is the directory of musl's
 # libraries.
@@ -67,12 +67,14 @@ RUNNER := $(wildcard runner/*.c) $(COMMON)
 REMOTE_FS := $(wildcard fs/*.c fs/*/*.c) $(COMMON)
 TRANSPORT := $(wildcard transport/*.c) $(COMMON)
 LAUNCHER := launcher/main.c common/installation.c common/diagnostic.c common/memory.c
+HOOK := $(wildcard hook/*.c) common/clock.c $(addprefix client/history/,history-table.c signature.c) \
+	$(addprefix client/recipe/,build-context.c build-log.c command-words.c programs.c recipe-costs.c)
 FUZZ_COMMON := $(if $(LIBFUZZER),,fuzz/replay.c) $(COMMON)
 FUZZ_FRAMES := fuzz/frames.c runner/command.c runner/node-login.c $(FUZZ_COMMON)
 FUZZ_SERVER := $(filter-out fs/main.c,$(wildcard fuzz/server/*.c fs/*.c fs/serve/*.c)) $(FUZZ_COMMON)
 PROGRAMS := $(OUTPUT)/dsh $(OUTPUT)/dshexec-serve $(OUTPUT)/dsh-files $(OUTPUT)/dsh-transport $(OUTPUT)/dsh-node
 
-all: $(PROGRAMS) $(OUTPUT)/sh
+all: $(PROGRAMS) $(OUTPUT)/dsh-hook.so
 
 ifeq ($(HAS_MUSL),yes)
 $(OUTPUT)/dsh: $(CLIENT:%.c=$(OUTPUT)/musl/%.o) $(OUTPUT)/musl/client/musl/hardening.o
@@ -89,9 +91,14 @@ $(OUTPUT)/dsh-node: $(LAUNCHER:%.c=$(OUTPUT)/%.o)
 $(PROGRAMS) $(OUTPUT)/fuzz-frames $(OUTPUT)/fuzz-server:
 	$(CC) -pthread $(LINKING) $(RELRO) $(LDFLAGS) -o $@ $^
 
-# The recipe shell is the client under another name (client/recipe/recipe-shell.h).
-$(OUTPUT)/sh: $(OUTPUT)/dsh
-	ln -f $< $@
+# The hook uses the C library of the program that loads it, whichever that is. So it links none, and does
+# without the fortified and the 64-bit variants of functions. Before glibc 2.34, dlsym is in libdl.
+LIBDL = $(filter /%,$(shell $(CC) -print-file-name=libdl.so.2))
+$(OUTPUT)/dsh-hook.so: $(HOOK) $(wildcard hook/*.h client/history/*.h client/recipe/*.h) Makefile
+	@mkdir -p $(@D)
+	$(CC) -O2 -g -std=c11 -iquote common -iquote client -D_GNU_SOURCE -U_FORTIFY_SOURCE $(WARNINGS) \
+		-fstack-protector-strong -fPIC -fvisibility=hidden -shared -nostdlib $(RELRO) \
+		-o $@ $(HOOK) -lgcc -Wl,--no-as-needed $(LIBDL)
 
 $(OUTPUT)/fs/%.o: OPTIONS += -iquote fs
 $(OUTPUT)/client/%.o $(OUTPUT)/musl/client/%.o: OPTIONS += -iquote client

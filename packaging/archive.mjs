@@ -23,7 +23,7 @@ import { installedPaths, writeDigest } from '../tools/build/digest.mjs';
 import { architectures } from './architectures.mjs';
 import { extractFile, findVerifiedTarball } from './node-tarballs.mjs';
 
-const programs = ['dsh', 'dsh-files', 'dsh-node', 'dsh-transport', 'dshexec-serve', 'sh'];
+const programs = ['dsh', 'dsh-files', 'dsh-node', 'dsh-transport', 'dshexec-serve', 'dsh-hook.so'];
 const { version } = JSON.parse(readFileSync('package.json', 'utf8'));
 const name = `dsh-${version}`;
 

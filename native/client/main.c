@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "agent/connect.h"
+#include "build/run-build.h"
 #include "descriptors.h"
 #include "detach/detach.h"
 #include "diagnostic.h"
@@ -17,7 +18,7 @@
 #include "options/hints.h"
 #include "options/options.h"
 #include "outcome.h"
-#include "recipe/recipe-shell.h"
+#include "recipe/recipe-client.h"
 #include "remote/coherence.h"
 #include "remote/relay.h"
 #include "request/request.h"
@@ -142,15 +143,12 @@ int main(int argc, char *argv[])
 	static struct outcome foreground_outcome;
 	static struct history history;
 	struct outcome *outcome = &foreground_outcome;
-	const struct options *options = is_recipe_shell(argv[0])
-	                                        ? prepare_or_exec_recipe(argc, argv, &history)
-	                                        : read_options(argc, argv);
+	run_build_if_requested(argv);
+	bool is_recipe = strcmp(argv[0], RECIPE_CLIENT_NAME) == 0;
+	const struct options *options =
+		is_recipe ? prepare_recipe(argv + 1, &history) : read_options(argc, argv);
 	if (options->detach_node != NULL)
 		options = build_remote_detach_options(options, argv);
-	/*
-	 * Take the lock only now, so that short recipe commands avoid its cost. For those,
-	 * prepare_or_exec_recipe does not return.
-	 */
 	lock_installation();
 	const char *job_id = options->is_detached ? detach(options, argv, &outcome) : NULL;
 	run(options, job_id, &history, outcome);

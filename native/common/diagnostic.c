@@ -7,11 +7,18 @@
 #include <string.h>
 #include <unistd.h>
 
+static const char *prefix = program_name;
+
+void set_diagnostic_prefix(const char *name)
+{
+	prefix = name;
+}
+
 void print_diagnostic(const char *format, ...)
 {
 	char text[DIAGNOSTIC_BYTES_MAX];
 	va_list values;
-	size_t length = (size_t)snprintf(text, sizeof text, "%s: ", program_name);
+	size_t length = (size_t)snprintf(text, sizeof text, "%s: ", prefix);
 	va_start(values, format);
 	vsnprintf(text + length, sizeof text - length, format, values);
 	va_end(values);

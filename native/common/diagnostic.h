@@ -18,6 +18,8 @@ enum { DIAGNOSTIC_BYTES_MAX = 8192 };
 /* The prefix of every message. Each program defines it. */
 extern const char program_name[];
 
+/* Replaces `program_name` in later messages, for a program with several names. */
+void set_diagnostic_prefix(const char *name);
 /* Prints "PROGRAM: MESSAGE" and a newline to stderr. A message that is too long is truncated. */
 __attribute__((format(printf, 1, 2))) void print_diagnostic(const char *format, ...);
 

@@ -29,12 +29,7 @@ enum { LOCK_DESCRIPTOR_MIN = 63 };
  */
 static char disable_debugger_option[] = "--inspect-port=[ff02::1]:0";
 
-/*
- * Builds the path of the installed file `name`, starting from this program's real path (not from a symbolic
- * link to it). `levels_up` is the number of path components to remove: 1 for a file in dist/ARCHITECTURE, and 2
- * for a file in dist. Does not check that the file exists.
- */
-static bool build_installed_path(int levels_up, const char *name, char path[PATH_MAX])
+bool build_installed_path(int levels_up, const char *name, char path[PATH_MAX])
 {
 	ssize_t length = readlink("/proc/self/exe", path, PATH_MAX - 1);
 	if (length < 0)

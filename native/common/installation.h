@@ -5,6 +5,16 @@
 #ifndef DSH_INSTALLATION_H
 #define DSH_INSTALLATION_H
 
+#include <limits.h>
+#include <stdbool.h>
+
+/*
+ * Builds the path of the installed file `name`, starting from this program's real path (not from a symbolic
+ * link to it). `levels_up` is the number of path components to remove: 1 for a file in dist/ARCHITECTURE, and 2
+ * for a file in dist. Does not check that the file exists.
+ */
+bool build_installed_path(int levels_up, const char *name, char path[PATH_MAX]);
+
 /*
  * Marks this installation as in use, so that an upgrade does not remove it. The mark is a shared flock(2) on
  * the file dist/digest. packaging/install checks for that lock, which is visible across users, containers and

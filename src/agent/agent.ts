@@ -146,6 +146,7 @@ function createServices(
     transportRecords,
     placer: createPlacer(withoutRequestVariables(environment), warmNodes),
     buildThrottle: createBuildThrottle(),
+    localThrottle: createBuildThrottle(),
     channels: createChannelPool(connectTimeoutMs, idleTimeoutMs, transportRecords),
     sharingDetector: createSharingDetector(
       createSentinelFiles(socketPath),

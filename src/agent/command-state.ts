@@ -20,6 +20,8 @@ export interface Services extends NodeServices {
   readonly placer: Placer;
   readonly transportRecords: TransportRecords;
   readonly buildThrottle: BuildThrottle;
+  /** The throttle for recipe commands that must run locally. */
+  readonly localThrottle: BuildThrottle;
   readonly warmUps: WarmUps;
   /** Returns the number of connected clients. */
   countClients(): number;
@@ -65,13 +67,7 @@ export function createCommandState(
   const relay = createRelay(reply, replay);
   const history = createCommandHistory(request, services.warmNodes);
   const invocation: CommandState = {
-    slot:
-      request.isRecipe && !request.isWarmUp
-        ? services.buildThrottle.acquire(
-            () => listBuildNodes({ request, history, services }, []),
-            request.stragglerMs,
-          )
-        : undefined,
+    slot: acquireSlot({ request, history, services }),
     history,
     output,
     replay,
@@ -94,13 +90,30 @@ export function createCommandState(
   return invocation;
 }
 
+type NewCommand = Pick<CommandState, 'request' | 'history' | 'services'>;
+
+function acquireSlot(command: NewCommand): RecipeSlot | undefined {
+  const { request, services } = command;
+  if (!request.isRecipe || request.isWarmUp) return undefined;
+  if (request.isLocalOnly)
+    return services.localThrottle.acquire(
+      async () => [await services.placer.getLocalLoad(request)],
+      request.stragglerMs,
+    );
+  return services.buildThrottle.acquire(() => listBuildNodes(command, []), request.stragglerMs);
+}
+
 /** Returns the nodes whose CPUs count for the build throttle. */
 export function listBuildNodes(
-  { request, history, services }: Pick<CommandState, 'request' | 'history' | 'services'>,
+  { request, history, services }: NewCommand,
   lostNodes: readonly string[],
 ): Promise<readonly NodeLoad[]> {
   const unusable = services.unusableNodes.getNodesToSkip(request)?.nodes ?? [];
-  return services.placer.listNodes(request, [...unusable, ...lostNodes], history?.getProfile());
+  return services.placer.listNodes(
+    request,
+    [...request.exclude, ...unusable, ...lostNodes],
+    history?.getProfile(),
+  );
 }
 
 /** Shows a notice to the command's user. */

@@ -122,6 +122,7 @@ async function placeAndRun(invocation: CommandState): Promise<void> {
     ...request.environment,
   }));
   await invocation.slot?.granted;
+  if (request.isLocalOnly) return invocation.reply({ type: 'run-local', node: hostname() });
   if (request.detached !== undefined) {
     const node = await placer.getLocalNodeName(request);
     invocation.sendAccepted = () => invocation.reply({ type: 'accepted', node });

@@ -18,7 +18,14 @@ if ((await make`make --no-print-directory -s ${jobsOption} -C native`).failed) p
 
 const target = `dist/${machine()}`;
 mkdirSync(target, { recursive: true });
-for (const name of ['dsh', 'dsh-files', 'dsh-node', 'dsh-transport', 'dshexec-serve', 'sh']) {
+for (const name of [
+  'dsh',
+  'dsh-files',
+  'dsh-node',
+  'dsh-transport',
+  'dshexec-serve',
+  'dsh-hook.so',
+]) {
   // Copy and then rename, because a running executable cannot be overwritten.
   copyFileSync(`build/native/${name}`, `${target}/${name}.new`);
   // These programs are sent to other hosts, so only those in build/native keep their debug information.

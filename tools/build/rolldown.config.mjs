@@ -89,5 +89,8 @@ const inspectNodejs = {
   input: { 'inspect-node': 'src/dshctl/up/inspect-nodejs.ts' },
 };
 
+// A build waits for its summary, so the reporter also gets the format that starts faster.
+const buildReport = { ...agent, input: { 'build-report': 'src/build-report/main.ts' } };
+
 /** The bundles that `npm run build` produces. */
-export default [programs, daemon, tools, agent, doctorProbe, upSetup, inspectNodejs];
+export default [programs, daemon, tools, agent, doctorProbe, upSetup, inspectNodejs, buildReport];

@@ -249,8 +249,10 @@ function createFieldFormatter(options: LabOptions): (host: HostInfo, index: numb
 /** Symlinks the programs into `directory` under their installed names. */
 function linkPrograms(directory: string): void {
   mkdirSync(directory);
-  symlinkSync(`${nativeProgramDirectory}/dsh`, `${directory}/dsh`);
-  for (const name of ['dshd', 'dshctl', 'dshexec', 'dsh-classic', 'dsh-make']) {
+  for (const name of ['dsh', 'dsh-make', 'dsh-build']) {
+    symlinkSync(`${nativeProgramDirectory}/dsh`, `${directory}/${name}`);
+  }
+  for (const name of ['dshd', 'dshctl', 'dshexec', 'dsh-classic']) {
     symlinkSync(`${projectDirectory}/bin/${name}`, `${directory}/${name}`);
   }
 }

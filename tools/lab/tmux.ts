@@ -20,6 +20,8 @@ export interface Screen {
   waitFor(pattern: RegExp): Promise<string>;
   /** Returns the screen's lines unmodified, including the escape sequences for colors. */
   capture(): Promise<readonly string[]>;
+  /** Returns the text of the scrollback and the screen, with wrapped lines joined. */
+  readScrollback(): Promise<string>;
   resize(columns: number, rows: number): Promise<void>;
   close(): Promise<void>;
 }
@@ -76,6 +78,7 @@ export async function openScreen(
     async capture() {
       return (await tmux('capture-pane', '-ep')).replace(/\n$/, '').split('\n');
     },
+    readScrollback: () => tmux('capture-pane', '-pJ', '-S', '-'),
     async resize(width, height) {
       await tmux('resize-window', '-x', `${width}`, '-y', `${height}`);
     },

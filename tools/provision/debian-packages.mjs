@@ -76,6 +76,7 @@ export const testPackages = [
   { name: 'ninja-build', program: 'ninja' },
   { name: 'meson', program: 'meson' },
   { name: 'ccache', program: 'ccache' },
+  { name: 'sccache', program: 'sccache' },
   { name: 'perl', program: 'prove' },
   { name: 'procps', program: 'ps' },
   { name: 'python3', program: 'python3' },

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "history-location.h"
 #include "request/caller.h"
 #include "signature.h"
 
@@ -19,7 +20,7 @@ void find_command_history(struct history *history, const struct options *options
 	    options->hands_over_detached_job)
 		return;
 	if (options->is_compiler_shim)
-		history_open(history, compiler_signature(options->command), true);
+		history_open(history, recipe_signature(options->command), true);
 	else
 		history_open(history, hash_command(options->command, physical_directory()), false);
 }
@@ -65,7 +66,7 @@ void record_run(struct history *history, const struct outcome *outcome)
 		history_reload(history);
 	struct history_entry entry = history->entry;
 	bool is_success = outcome->kind == OUTCOME_EXITED && outcome->value == 0;
-	if (entry.state == HISTORY_PINNED)
+	if (entry.state == HISTORY_PINNED || entry.state == HISTORY_RECURSIVE)
 		return;
 	/* For a build, the CPU time is enough. */
 	if (is_success && (outcome->measurement != MEASURED_NOWHERE || history->is_build))

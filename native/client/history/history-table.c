@@ -5,17 +5,21 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <sys/resource.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
-#include "options/option-values.h"
-#include "private-directory.h"
+#include "clock.h"
 
 enum {
 	/* Builds have their own part, so that thousands of one-time commands cannot evict their entries. */
 	BUILD_ENTRY_COUNT = 8192,
 	COMMAND_ENTRY_COUNT = 16384,
 	TABLE_BYTES = (BUILD_ENTRY_COUNT + COMMAND_ENTRY_COUNT) * sizeof(struct history_entry),
+	DAY_MS = 24 * 60 * 60 * 1000,
+	/* Makefiles change, so what a build has learned expires. A mark is never renewed, and so expires sooner. */
+	MEASUREMENT_DAYS = 30,
+	MARK_DAYS = 1,
+	/* The unit of `written_ticks`. It is fine enough to time a running measurement, and wraps after 198 days. */
+	TICK_MS = 4,
 };
 
 /* Under a low `ulimit -f`, a write would kill the client with SIGXFSZ. */
@@ -37,6 +41,22 @@ static bool allocate_table(int file)
 	return ftruncate(file, is_supported ? 0 : TABLE_BYTES) == 0 && !is_supported;
 }
 
+static uint32_t now_ticks(void)
+{
+	return (uint32_t)(wall_clock_ms() / TICK_MS);
+}
+
+uint64_t history_age_ms(const struct history_entry *entry)
+{
+	return (uint64_t)(now_ticks() - entry->written_ticks) * TICK_MS;
+}
+
+static bool is_expired(const struct history_entry *entry)
+{
+	return history_age_ms(entry) / DAY_MS >=
+	       (entry->state == HISTORY_MEASURED ? MEASUREMENT_DAYS : MARK_DAYS);
+}
+
 static bool read_entry(struct history *history)
 {
 	struct history_entry entry = {0};
@@ -47,41 +67,14 @@ static bool read_entry(struct history *history)
 	bool is_usable =
 		pread(file, &entry, sizeof entry, history->offset) == sizeof entry || allocate_table(file);
 	close(file);
-	bool is_found = entry.check == check && entry.state != HISTORY_EMPTY;
+	bool is_found = entry.check == check && entry.state != HISTORY_EMPTY &&
+	                !(history->is_build && is_expired(&entry));
 	history->entry =
 		is_found ? entry : (struct history_entry){.check = check, .first_trips = TRIPS_UNKNOWN};
 	return is_usable;
 }
 
-static bool open_persistent_table(struct history *history)
-{
-	struct private_directory directory;
-	/* Inside a remote command, the directory is the caller's, and the export policy protects it. */
-	if (access("/.dsh/node", F_OK) == 0)
-		return false;
-	int descriptor = open_private_directory(&directory, PRIVATE_PERSISTENT, NULL, PRIVATE_CREATE);
-	if (descriptor < 0)
-		return false;
-	close(descriptor);
-	snprintf(history->path, sizeof history->path, "%.64s/history", directory.path);
-	return read_entry(history);
-}
-
-static bool open_table_beside_socket(struct history *history)
-{
-	struct outcome ignored;
-	struct stat status;
-	char socket_path[SOCKET_PATH_BYTES];
-	if (!find_agent_socket(socket_path, &ignored))
-		return false;
-	/* Leave nothing behind if DSH_AGENT names some other file by mistake. */
-	if (!history->is_build && lstat(socket_path, &status) == 0 && !S_ISSOCK(status.st_mode))
-		return false;
-	snprintf(history->path, sizeof history->path, "%s.history", socket_path);
-	return read_entry(history);
-}
-
-bool history_open(struct history *history, uint64_t key, bool is_build)
+bool history_open_at(struct history *history, const char *path, uint64_t key, bool is_build)
 {
 	uint64_t index = is_build ? key % BUILD_ENTRY_COUNT : BUILD_ENTRY_COUNT + key % COMMAND_ENTRY_COUNT;
 	*history = (struct history){
@@ -89,9 +82,8 @@ bool history_open(struct history *history, uint64_t key, bool is_build)
 		.is_build = is_build,
 		.entry.check = (uint32_t)(key >> 32),
 	};
-	/* A separate agent has a separate history. */
-	bool is_open = (getenv_nonempty("DSH_AGENT") == NULL && open_persistent_table(history)) ||
-	               open_table_beside_socket(history);
+	snprintf(history->path, sizeof history->path, "%s", path);
+	bool is_open = read_entry(history);
 	if (!is_open)
 		history->path[0] = '\0';
 	return is_open;
@@ -102,8 +94,15 @@ void history_reload(struct history *history)
 	read_entry(history);
 }
 
-void history_write(const struct history *history)
+void history_mark(struct history *history, enum history_state state)
 {
+	history->entry.state = state;
+	history_write(history);
+}
+
+void history_write(struct history *history)
+{
+	history->entry.written_ticks = now_ticks();
 	int file = may_write() ? open(history->path, O_WRONLY | O_NOFOLLOW | O_CLOEXEC) : -1;
 	if (file < 0)
 		return;

@@ -15,10 +15,12 @@
 enum history_state {
 	HISTORY_EMPTY,
 	HISTORY_MEASURED,
-	/* The first recipe command with this signature has been running since `marked_ms`. */
+	/* The first recipe command with this signature is running. */
 	HISTORY_MEASURING,
-	/* At `marked_ms`, a recipe command with this signature turned out to need the local node. */
+	/* A recipe command with this signature has turned out to need the local node. */
 	HISTORY_PINNED,
+	/* A recipe command with this signature has started a build tool. */
+	HISTORY_RECURSIVE,
 };
 
 /* The value of `first_trips` for a command that has only run locally. */
@@ -29,8 +31,8 @@ struct history_entry {
 	/* The upper half of the key. The lower half determines the entry's position. */
 	uint32_t check;
 	uint32_t state;
-	/* The low 32 bits of now_ms. */
-	uint32_t marked_ms;
+	/* When the entry was written; see history_age_ms. */
+	uint32_t written_ticks;
 	uint32_t run_ms;
 	uint32_t cpu_ms;
 	uint32_t system_ms;
@@ -50,10 +52,14 @@ struct history {
 };
 
 /* Reads the entry for `key`, and creates the table if necessary. Returns false if there can be no table. */
-bool history_open(struct history *history, uint64_t key, bool is_build);
+bool history_open_at(struct history *history, const char *path, uint64_t key, bool is_build);
 /* Reads the entry again, because a concurrent command may have changed it. */
 void history_reload(struct history *history);
 /* Stores `history->entry`. If two processes write the same place at once, one of them wins. */
-void history_write(const struct history *history);
+void history_write(struct history *history);
+/* Stores the entry with a new state. */
+void history_mark(struct history *history, enum history_state state);
+/* Returns the time since an entry was written. */
+uint64_t history_age_ms(const struct history_entry *entry);
 
 #endif

@@ -5,16 +5,13 @@
 #include <stddef.h>
 #include <string.h>
 
-#include "buffer.h"
+#include "recipe/command-words.h"
 
 enum {
 	/* How much of a short option is hashed: `-D` of -DNAME, `-W` of -Wall. */
 	SHORT_OPTION_PREFIX_BYTES = 2,
 	TOKENS_MAX = 64,
 };
-
-static const char delimiters[] = " \t\n;|&(){}<>'\"`=,:";
-static const char command_separators[] = "\n;|&({`";
 
 static uint64_t hash(const char *bytes, size_t length)
 {
@@ -25,69 +22,36 @@ static uint64_t hash(const char *bytes, size_t length)
 	return value;
 }
 
-static const char *find_last(const char *word, size_t length, char character)
-{
-	for (const char *at = word + length; at > word; at -= 1)
-		if (at[-1] == character)
-			return at - 1;
-	return NULL;
-}
-
 /*
  * Hashes the part of a shell word that similar commands share: an option, a program name or a file extension.
  * Returns 0 if there is none.
  */
-static uint64_t hash_token(const char *word, size_t length, bool is_program)
+static uint64_t hash_token(struct word word, bool is_program)
 {
-	if (word[0] == '-')
-		return hash(word, word[1] == '-' || length < SHORT_OPTION_PREFIX_BYTES
-		                          ? length
-		                          : SHORT_OPTION_PREFIX_BYTES);
-	const char *slash = find_last(word, length, '/');
-	const char *name = slash == NULL ? word : slash + 1;
-	size_t name_length = length - (size_t)(name - word);
-	const char *dot = find_last(name, name_length, '.');
-	if (is_program)
-		return hash(name, name_length);
-	return dot == NULL ? 0 : hash(dot, name_length - (size_t)(dot - name));
+	if (word.text[0] == '-') {
+		size_t length = word.text[1] == '-' ? strcspn(word.text, "= ") : SHORT_OPTION_PREFIX_BYTES;
+		return hash(word.text, length < word.length ? length : word.length);
+	}
+	struct word token = is_program ? word_basename(word) : word_extension(word);
+	return token.length == 0 ? 0 : hash(token.text, token.length);
 }
 
-uint64_t recipe_signature(const char *command)
+uint64_t recipe_signature(char *const argv[])
 {
 	uint64_t token_hashes[TOKENS_MAX], signature = 1;
 	size_t count = 0;
-	bool is_program = true;
-	while (*command != '\0') {
-		size_t length = strcspn(command, delimiters);
-		uint64_t token_hash = length == 0 ? 0 : hash_token(command, length, is_program);
+	for (struct command_words words = {.argv = argv}; count < TOKENS_MAX && next_word(&words);) {
+		uint64_t token_hash = hash_token(words.word, words.word.text == words.program.text);
 		size_t i = 0;
 		while (i < count && token_hashes[i] != token_hash)
 			i += 1;
-		if (token_hash != 0 && i == count && count < TOKENS_MAX) {
+		if (i == count) {
 			token_hashes[count++] = token_hash;
 			/* Use a sum, because the order of options and files matters little. */
 			signature += token_hash;
 		}
-		command += length;
-		is_program = is_program && length == 0;
-		if (*command == '\0')
-			break;
-		is_program = is_program || strchr(command_separators, *command) != NULL;
-		command += 1;
 	}
 	return signature;
-}
-
-uint64_t compiler_signature(char *const argv[])
-{
-	struct buffer command = {0};
-	for (; *argv != NULL; argv += 1) {
-		buffer_append(&command, *argv, strlen(*argv));
-		buffer_append(&command, argv[1] != NULL ? " " : "", 1);
-	}
-	uint64_t signature = recipe_signature((const char *)buffer_front(&command));
-	buffer_free(&command);
-	return ~signature;
 }
 
 uint64_t hash_command(char *const argv[], const char *directory)
@@ -100,10 +64,7 @@ uint64_t hash_command(char *const argv[], const char *directory)
 	return value;
 }
 
-bool recipe_mentions_make(const char *command)
+uint64_t hash_text(const char *text)
 {
-	for (const char *at = strstr(command, "make"); at != NULL; at = strstr(at + 1, "make"))
-		if (at[4] == '\0' || strchr(delimiters, at[4]) != NULL)
-			return true;
-	return false;
+	return hash(text, strlen(text));
 }

@@ -5,22 +5,16 @@
 #ifndef DSH_SIGNATURE_H
 #define DSH_SIGNATURE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /*
  * Returns a nonzero hash that is equal for commands with the same programs, options and file extensions,
  * whatever the files are called.
  */
-uint64_t recipe_signature(const char *command);
-/*
- * Like recipe_signature, for the arguments of a compiler shim. The result differs from that of a recipe command
- * which calls the shim, because such a command does not include the compiler's CPU time.
- */
-uint64_t compiler_signature(char *const argv[]);
+uint64_t recipe_signature(char *const argv[]);
 /* Returns a hash that is equal only for the same arguments in the same directory. */
 uint64_t hash_command(char *const argv[], const char *directory);
-/* Returns whether the command mentions a program such as make or gmake. */
-bool recipe_mentions_make(const char *command);
+/* Returns the hash of a string. */
+uint64_t hash_text(const char *text);
 
 #endif

@@ -18,6 +18,7 @@
 #include "installation.h"
 #include "options/hints.h"
 #include "program.h"
+#include "recipe/recipe-client.h"
 #include "resource-locks.h"
 
 /* Stands in for "no timeout": 35 years. */
@@ -53,6 +54,8 @@ static void exec_command(const struct relay *relay, struct outcome *outcome)
 		outcome_not_started(outcome, "/dev/null: %s", strerror(errno));
 		return;
 	}
+	if (options->is_recipe)
+		pass_build_hook(options->build, options->command[0]);
 	limit_memory(options->memory_limit);
 	signals_unblock(relay->signals);
 	exec_program(options->command, &failure);
@@ -217,7 +220,7 @@ static bool spawn_command(struct process_tree *tree, const struct relay *relay, 
 		setsid();
 	/*
 	 * Close inherited descriptors, so that a pipe's other end notices when the command closes its copy. The
-	 * recipe shell saves that time, because make waits for its exit anyway.
+	 * recipe client saves that time, because make waits for its exit anyway.
 	 */
 	for (int descriptor = 0; !relay->options->is_recipe && descriptor < AGENT_SOCKET_DESCRIPTOR_MIN;
 	     descriptor += 1)
@@ -285,6 +288,8 @@ static bool needs_supervision(const struct relay *relay)
 
 void run_local(struct relay *relay, struct history *history, struct outcome *outcome)
 {
+	if (relay->options->is_recipe)
+		report_recipe_start(NULL);
 	if (needs_supervision(relay)) {
 		run_supervised(relay, outcome);
 		/* The daemon checks the lock as soon as it hears of the exit. */

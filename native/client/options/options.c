@@ -113,6 +113,9 @@ static void apply_defaults(void)
 	const char *coherence = getenv_nonempty("DSH_COHERENCE");
 	const char *timeout = getenv_nonempty("DSH_COHERENCE_TIMEOUT");
 	const char *lease = getenv_nonempty("DSH_LEASE");
+	const char *excluded = getenv_nonempty("DSH_EXCLUDE");
+	if (!is_given[OPTION_HOST] && excluded != NULL)
+		parse_nodes("DSH_EXCLUDE", excluded, &parsed.excluded_nodes);
 	if (parsed.remote_shell == NULL)
 		parsed.remote_shell = remote_shell != NULL ? remote_shell : "ssh";
 	if (!is_given[OPTION_COHERENCE])

@@ -60,8 +60,12 @@ struct options {
 	bool waits_for_eof;
 	/* True if the command runs locally when it cannot be placed (--fallback=local). */
 	bool allows_local_fallback;
-	/* True if the client runs as the recipe shell (see recipe/recipe-shell.h). */
+	/* True if the client runs a recipe command (see recipe/recipe-client.h). */
 	bool is_recipe;
+	/* The build of a recipe command. */
+	const struct build_context *build;
+	/* True if the recipe command needs the agent only to wait for a local CPU (see recipe/local-rules.h). */
+	bool is_local_only;
 	/* True if the recipe command runs locally so that its cost can be measured. */
 	bool should_measure_locally;
 	/* The expected CPU time if the recipe command is a straggler (see recipe/stragglers.h), or 0. */

@@ -1,10 +1,11 @@
-/* Interprets and marks a recipe command's entry in the runtime history. */
+/* Interprets a recipe command's words and its entry in the runtime history. */
 #include "recipe-costs.h"
 
 #include <poll.h>
-#include <unistd.h>
 
-#include "clock.h"
+#include "command-words.h"
+#include "history/signature.h"
+#include "programs.h"
 
 enum {
 	/*
@@ -13,72 +14,61 @@ enum {
 	 * remote node. A distant node needs more (src/core/placement/short-commands.ts).
 	 */
 	LONG_COST_MS_MIN = 20,
-	/*
-	 * If the first measurement of a signature is still running after this time, commands with that
-	 * signature count as COST_LONG.
-	 */
+	/* Any real compiler takes this long, and one tiny source file says nothing about the next. */
+	LONG_COMPILATION_MS_MIN = 5,
+	/* Beyond this elapsed time, measuring a command costs next to nothing, and the user may see it running. */
+	SHORT_RUN_MS_MAX = 100,
+	/* If the first measurement of a signature is still running after this time, the signature counts as long. */
 	MEASUREMENT_AGE_MS_MAX = 20,
 	MEASUREMENT_POLL_MS = 2,
-	/* The history outlives reboots, and neither a pin nor a killed measurement should last forever. */
-	MARK_AGE_MS_MAX = 24 * 60 * 60 * 1000,
-	/* One in this many short commands is measured again. */
-	REMEASURE_ONE_IN = 32,
 };
 
-static uint32_t mark_age_ms(const struct history_entry *entry)
+struct recipe_traits find_recipe_traits(char *const argv[])
 {
-	return (uint32_t)now_ms() - entry->marked_ms;
+	struct recipe_traits traits = {0};
+	bool has_option = false, has_source = false;
+	for (struct command_words words = {.argv = argv}; next_word(&words);) {
+		struct word word = words.word;
+		enum program_kind kind =
+			words.may_be_program ? classify_program_name(word.text, word.length) : PROGRAM_OTHER;
+		traits.is_recursive |= delegates_work(kind);
+		traits.uses_sccache |= kind == PROGRAM_SCCACHE;
+		/* The second argument of a shell is `-c` too. */
+		has_option |=
+			is_word_in(word, "-c") &&
+			classify_program_name(words.program.text, words.program.length) == PROGRAM_OTHER;
+		has_source |= is_word_in(word_extension(word), ".c .cc .cpp .cxx .C");
+	}
+	traits.is_compilation = has_option && has_source;
+	return traits;
 }
 
-static enum history_state current_state(const struct history_entry *entry)
+uint64_t recipe_key(const struct build_context *context, char *const argv[], char *const environment[])
 {
-	bool is_marked = entry->state == HISTORY_MEASURING || entry->state == HISTORY_PINNED;
-	return is_marked && mark_age_ms(entry) > MARK_AGE_MS_MAX ? HISTORY_EMPTY : entry->state;
+	/* Under another PATH, the same name may be another program, such as ccache instead of gcc. */
+	const char *search_path = find_variable(environment, "PATH=");
+	return context->project + recipe_signature(argv) + hash_text(search_path != NULL ? search_path : "");
 }
 
-/* Without this wait, all the commands that `make -j` starts at once would run locally, past the build throttle. */
-static void await_first_measurement(struct history *history)
+enum recipe_cost recipe_cost(const struct history_entry *entry, struct recipe_traits traits)
+{
+	if (traits.is_recursive || entry->state == HISTORY_RECURSIVE)
+		return COST_RECURSIVE;
+	/* The CPU time of sccache's server cannot be measured. */
+	if (traits.uses_sccache || entry->state == HISTORY_EMPTY)
+		return COST_UNKNOWN;
+	if (entry->state == HISTORY_MEASURING ||
+	    entry->cpu_ms >= (traits.is_compilation ? LONG_COMPILATION_MS_MIN : LONG_COST_MS_MIN))
+		return COST_LONG;
+	return entry->state == HISTORY_MEASURED && entry->run_ms <= SHORT_RUN_MS_MAX ? COST_SHORT
+	                                                                             : COST_UNKNOWN;
+}
+
+void await_first_measurement(struct history *history)
 {
 	while (history->entry.state == HISTORY_MEASURING &&
-	       mark_age_ms(&history->entry) < MEASUREMENT_AGE_MS_MAX) {
+	       history_age_ms(&history->entry) < MEASUREMENT_AGE_MS_MAX) {
 		poll(NULL, 0, MEASUREMENT_POLL_MS);
 		history_reload(history);
 	}
-}
-
-enum recipe_cost recipe_cost(struct history *history)
-{
-	const struct history_entry *entry = &history->entry;
-	await_first_measurement(history);
-	switch (current_state(entry)) {
-	case HISTORY_PINNED:
-		return COST_SHORT;
-	case HISTORY_MEASURING:
-		return COST_LONG;
-	case HISTORY_MEASURED:
-		if (entry->cpu_ms >= LONG_COST_MS_MIN)
-			return COST_LONG;
-		return getpid() % REMEASURE_ONE_IN == 0 ? COST_UNKNOWN : COST_SHORT;
-	default:
-		return COST_UNKNOWN;
-	}
-}
-
-static void mark(struct history *history, enum history_state state)
-{
-	history->entry.state = state;
-	history->entry.marked_ms = (uint32_t)now_ms();
-	history_write(history);
-}
-
-void recipe_cost_start_measurement(struct history *history)
-{
-	history_reload(history);
-	if (current_state(&history->entry) == HISTORY_EMPTY)
-		mark(history, HISTORY_MEASURING);
-}
-
-void recipe_cost_pin_local(struct history *history)
-{
-	mark(history, HISTORY_PINNED);
 }

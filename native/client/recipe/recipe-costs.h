@@ -1,37 +1,42 @@
 /*
  * Classifies recipe commands by their cost, which is the CPU time that the runtime history has recorded for their
- * signature (see history/signature.h).
+ * signature (see history/signature.h) in the same project.
  */
 #ifndef DSH_RECIPE_COSTS_H
 #define DSH_RECIPE_COSTS_H
 
+#include "build-context.h"
 #include "history/history-table.h"
 
 /* The expected cost of a recipe command. */
 enum recipe_cost {
-	/* Unknown, or due to be measured again. */
+	/* The command runs locally, and is measured. It is new, or it waits rather than computes. */
 	COST_UNKNOWN,
-	/*
-	 * The command runs locally. Either dispatching it would cost the local node as much as running it, or
-	 * its signature is pinned to the local node (see recipe_cost_pin_local).
-	 */
+	/* Dispatching the command would cost the local node as much as running it. */
 	COST_SHORT,
 	/* Worth running on another node, at least on a fast link. */
 	COST_LONG,
+	/* The command starts a build tool or dsh. It runs locally and unthrottled, to share the jobserver. */
+	COST_RECURSIVE,
 };
 
-/* Returns the expected cost of a command with this signature. Waits briefly if its first measurement is running. */
-enum recipe_cost recipe_cost(struct history *history);
+/* What a command's words say about it. */
+struct recipe_traits {
+	bool is_recursive;
+	bool uses_sccache;
+	bool is_compilation;
+};
+
+/* Returns the traits of a command. */
+struct recipe_traits find_recipe_traits(char *const argv[]);
+/* Returns a command's key in the runtime history. */
+uint64_t recipe_key(const struct build_context *context, char *const argv[], char *const environment[]);
+/* Returns the expected cost of a command. */
+enum recipe_cost recipe_cost(const struct history_entry *entry, struct recipe_traits traits);
 /*
- * Records that the first measurement of this signature has started. Does nothing if the signature already has
- * a cost. If the first measurement does not finish soon, other commands with this signature count as
- * COST_LONG.
+ * Waits briefly if the first measurement of this signature is running. Otherwise all the commands that `make -j`
+ * starts at once would count as long.
  */
-void recipe_cost_start_measurement(struct history *history);
-/*
- * Makes commands with this signature run on the local node for a day, whatever their cost. Use it for a command
- * that calls `make` or leaves a background process running.
- */
-void recipe_cost_pin_local(struct history *history);
+void await_first_measurement(struct history *history);
 
 #endif

@@ -1,7 +1,7 @@
 /* Gives each straggler an entry in the runtime history. Other recipe commands get none, or they would flood it. */
 #include "stragglers.h"
 
-#include "history/history-table.h"
+#include "history/history-location.h"
 #include "history/signature.h"
 #include "request/caller.h"
 

@@ -9,6 +9,7 @@
 #include "detach/detach.h"
 #include "diagnostic.h"
 #include "memory.h"
+#include "recipe/recipe-client.h"
 #include "resource-locks.h"
 #include "signal-handlers.h"
 
@@ -137,6 +138,8 @@ static void start_streams(struct relay *relay, uint32_t remote_pid)
 {
 	relay->remote_pid = remote_pid;
 	detach_notify_started(relay->node);
+	if (relay->options->is_recipe)
+		report_recipe_start(relay->node);
 	if (!relay->streams.is_open)
 		streams_open(&relay->streams, relay->stdio, relay->terminal);
 }

@@ -56,6 +56,7 @@ enum {
 	TAG_IS_BUILD = 73,
 	TAG_STRAGGLER_MS = 74,
 	TAG_SKIPS_MOUNT = 75,
+	TAG_IS_LOCAL_ONLY = 76,
 };
 
 static void put_terminal(struct buffer *buffer, const struct terminal *terminal)
@@ -240,6 +241,7 @@ static void put_request(struct request *request, const char *directory)
 	if (request->job_id != NULL)
 		put_text(buffer, TAG_DETACHED, request->job_id);
 	put_nonzero_number(buffer, TAG_IS_RECIPE, options->is_recipe);
+	put_nonzero_number(buffer, TAG_IS_LOCAL_ONLY, options->is_local_only);
 	put_nonzero_number(buffer, TAG_HAS_DEDICATED_CPUS, options->has_dedicated_cpus);
 	put_nonzero_number(buffer, TAG_ALLOWS_LOCAL_FALLBACK, options->allows_local_fallback);
 	put_nonzero_number(buffer, TAG_IS_UNDER_MAKE, getenv("MAKELEVEL") != NULL);

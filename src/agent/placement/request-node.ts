@@ -49,6 +49,8 @@ export interface Placer {
     excluded?: readonly string[],
     profile?: CommandProfile,
   ): Promise<readonly NodeLoad[]>;
+  /** Returns the local node's CPUs and load, even if it accepts no commands from the daemon. */
+  getLocalLoad(request: JobRequest): Promise<NodeLoad>;
   /** Returns the local node's name in the cluster, or the hostname if no daemon is running. */
   getLocalNodeName(request: JobRequest): Promise<string>;
   /** Returns true while the agent should stay to repair the cluster. */
@@ -122,8 +124,12 @@ export function createPlacer(environment: NodeJS.ProcessEnv, warmNodes: WarmNode
         await maintenance.prepare(link, request);
         return link.nodes(warmNodes.list(), getMountNeed(request));
       });
-      if (!response.link) return [{ cpus: availableParallelism(), load: loadavg()[0]! }];
+      if (!response.link) return [measureLocalLoad()];
       return selectBuildNodes(response.reply, excluded, profile);
+    },
+    async getLocalLoad(request) {
+      const response = await getDaemonConnection(request).request((link) => link.nodes());
+      return (response.link && response.reply.find(({ self }) => self)) || measureLocalLoad();
     },
     async getLocalNodeName(request) {
       const response = await getDaemonConnection(request).request((link) => link.about());
@@ -135,6 +141,10 @@ export function createPlacer(environment: NodeJS.ProcessEnv, warmNodes: WarmNode
       daemonConnections.clear();
     },
   };
+}
+
+function measureLocalLoad(): NodeLoad {
+  return { cpus: availableParallelism(), load: loadavg()[0]! };
 }
 
 /**

@@ -2,7 +2,7 @@
  * An entry of the runtime history, which the client stores and sends with its request. It is eight
  * 32-bit numbers in the host's byte order, as in `native/client/history/history-table.h`:
  *
- *     check, state, markedMs, runMs, cpuMs, systemMs, firstTrips, repeatTrips
+ *     check, state, writtenTicks, runMs, cpuMs, systemMs, firstTrips, repeatTrips
  *
  * The overhead of running remotely is counted in _trips_: a time divided by that of one file
  * request. So a measurement from one link also applies to another.

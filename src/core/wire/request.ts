@@ -68,6 +68,7 @@ export const requestTags = {
   isBuild: 73,
   stragglerMs: 74,
   skipsMount: 75,
+  isLocalOnly: 76,
 } as const;
 
 /** A client's request to run a command. */
@@ -114,6 +115,8 @@ export interface Request {
   readonly usesNodeSystem: boolean;
   /** The command runs on the node's own filesystem (`--no-mount`). */
   readonly skipsMount?: true;
+  /** The recipe command must run locally, and only waits for a local CPU. */
+  readonly isLocalOnly?: true;
   /** Present if the job may be queued. Also holds its GPU request. */
   readonly wait?: Omit<QueueOptions, 'waitedMs'>;
   /**
@@ -211,6 +214,7 @@ export function decodeRequest(bytes: Uint8Array): Result<Request> {
       allowedPaths: texts(requestTags.allowedPath),
       usesNodeSystem: number(requestTags.usesNodeSystem) === 1,
       ...(number(requestTags.skipsMount) === 1 && { skipsMount: true }),
+      ...(number(requestTags.isLocalOnly) === 1 && { isLocalOnly: true }),
       ...(wait && { wait }),
       handsOverDetachedJob: number(requestTags.handsOverDetachedJob) === 1,
       ...(detached !== undefined && { detached }),

@@ -24,7 +24,7 @@ const directory = createTemporaryDirectory();
 const { version } = JSON.parse(readFileSync(`${projectDirectory}/package.json`, 'utf8')) as {
   version: string;
 };
-const programs = ['dsh', 'dsh-classic', 'dsh-make', 'dshctl', 'dshd', 'dshexec'];
+const programs = ['dsh', 'dsh-build', 'dsh-classic', 'dsh-make', 'dshctl', 'dshd', 'dshexec'];
 
 // Packages are large, and building one takes minutes on a busy host.
 vi.setConfig({ testTimeout: 600_000 });

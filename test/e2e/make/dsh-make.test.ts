@@ -48,7 +48,9 @@ describe('dsh-make', { tags: ['full-suite', ...forwardingTags, 'make'] }, () => 
       const outcomeOf = (make: string) =>
         run(`mkdir work; cd work; MAKE='${make} --no-print-directory -f ${lab().directory}/rules.mk'
         (${invocation}); echo $?; cd ..; rm -r work`);
-      expect(await outcomeOf('dsh-make')).toEqual(await outcomeOf('make'));
+      const actual = await outcomeOf('dsh-make');
+      const stderr = actual.stderr.replaceAll(/^dsh: recipe failed on h\d.*\n/gm, '');
+      expect({ ...actual, stderr }).toEqual(await outcomeOf('make'));
     },
   );
 

@@ -1,25 +1,23 @@
 /**
- * Runs GNU make's test suite under `dsh-make` three times: with /bin/sh instead of the recipe
- * shell, with the real recipe shell, and with a shell that sends every recipe command to a remote
- * node. Each test must have the same outcome in all runs. For tests that always fail because SHELL
- * is set, make's output must be the same as well.
+ * Runs GNU make's test suite three times: under plain make, under `dsh-make`, and under `dsh-make`
+ * with every recipe command sent to a remote node. Each test must have the same outcome in all runs.
+ * For tests that always fail, make's output must be the same as well.
  */
-import { chmodSync, cpSync, mkdirSync, writeFileSync } from 'node:fs';
-import { machine } from 'node:os';
+import { chmodSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { unpackSource } from '../../tools/bench/source-tree.ts';
 import type { Lab } from '../../tools/lab/cluster.ts';
 import { runCommand } from '../../tools/lab/run-command.ts';
 import { startLoopbackLab } from '../../tools/lab/loopback.ts';
 import { writeProcfs } from '../../tools/lab/procfs.ts';
-import { nativeProgramDirectory, projectDirectory } from '../../tools/lab/project-paths.ts';
+import { nativeProgramDirectory } from '../../tools/lab/project-paths.ts';
+import { makeVersions } from '../fixtures/make-versions.ts';
 import { createTemporaryDirectory } from '../fixtures/temporary-directory.ts';
 
 const TIMEOUT_MS = 1_200_000;
 
 const directory = createTemporaryDirectory();
 
-/** With /bin/sh as SHELL, 108 of the 123 tests pass (December 2026). */
 const RESULTS_MIN = 120;
 const PASSES_MIN = 100;
 
@@ -40,7 +38,7 @@ sed -i 's/^ *.timeout and .test_timeout = .timeout;//' tests/run_make_tests.pl
 grep -q DSH_RSH tests/test_driver.pl && grep -q 'timeout = 60' tests/test_driver.pl`;
 
 /**
- * Runs the suite, with one directory per process, and normalizes PIDs and the path of the shell in
+ * Runs the suite, with one directory per process, and normalizes PIDs in
  * its output.
  */
 const suiteScript = `rm -rf part.*
@@ -48,13 +46,7 @@ const suiteScript = `rm -rf part.*
 part=part.$(echo "$1" | tr / -)
 cp -r tests $part && cd $part && perl run_make_tests.pl -srcdir .. -make "$0" "$@" >suite-output 2>&1' "$program"
 { cat part.*/suite-output; grep -r '' part.*/work --include='*.log*' | sort -s -t: -k1,1; } |
-sed -E "s|$root/dist/[^/]*/sh|/bin/sh|g; s|$root/|/|g; s/[0-9]{4,}/N/g"`;
-
-/** Parses the `--as` option, through which dsh-make passes the Makefile's own SHELL. */
-const parseShellOption = `shell=/bin/sh
-case $1 in
---as=*) shell=\${1#--as=}; shift ;;
-esac`;
+sed -E "s/[0-9]{4,}/N/g"`;
 
 describe("GNU make's test suite", {
   tags: [
@@ -83,44 +75,48 @@ describe("GNU make's test suite", {
   });
   afterAll(() => lab.close());
 
-  test(
-    'has the same outcomes with every recipe shell',
-    async () => {
-      const expected = await runSuite(createRoot('local', 'exec "$shell" "$@"'));
+  test.each(makeVersions)(
+    'has the same outcomes with and without dsh for $name',
+    async ({ pathPrefix }) => {
+      const expected = await runSuite('exec make', pathPrefix);
       const results = expected.filter((line) => /^\w+\/\S+ \.\.\.+ /.test(line));
       expect(results.length).toBeGreaterThan(RESULTS_MIN);
       const passes = results.filter((line) => line.includes('... ok '));
       expect(passes.length).toBeGreaterThan(PASSES_MIN);
-      expect(await runSuite(projectDirectory)).toEqual(expected);
-      const remoteScript = `exec ${nativeProgramDirectory}/dsh -H h2 -- "$shell" "$@"`;
-      expect(omitUnstableLines(await runSuite(createRoot('remote', remoteScript)))).toEqual(
+      expect(await runSuite('exec dsh-make', pathPrefix)).toEqual(expected);
+      expect(omitUnstableLines(await runSuite(createRemoteCommand(), pathPrefix))).toEqual(
         omitUnstableLines(expected),
       );
+      rmSync(`${directory}/was-remote`);
     },
     TIMEOUT_MS,
   );
 
-  /**
-   * Creates an installation root in which dsh-make uses `script` as its recipe shell, and returns
-   * its path.
-   */
-  function createRoot(name: string, script: string): string {
-    const root = `${directory}/${name}`;
-    mkdirSync(`${root}/dist/${machine()}`, { recursive: true });
-    cpSync(`${projectDirectory}/bin`, `${root}/bin`, { recursive: true });
-    writeProgram(`${root}/dist/${machine()}/sh`, `${parseShellOption}\n${script}`);
-    return root;
+  /** Returns a call of dsh-make in a build context whose recipe client sends everything to h2. */
+  function createRemoteCommand(): string {
+    const client = `${directory}/remote-client`;
+    writeProgram(
+      client,
+      `unset DSH_BUILD_CONTEXT; : >${directory}/was-remote\nexec ${nativeProgramDirectory}/dsh -H h2 -- "$@"`,
+    );
+    const context = [
+      0,
+      0,
+      1,
+      client,
+      `${nativeProgramDirectory}/dsh-hook.so`,
+      `${directory}/history`,
+      '',
+    ];
+    return `DSH_BUILD_CONTEXT='${context.join('\n')}' exec dsh-make`;
   }
 
-  /**
-   * Runs the suite with `root`/bin/dsh-make. Returns the outcome of each test and make's output for
-   * the failed ones.
-   */
-  async function runSuite(root: string): Promise<readonly string[]> {
+  /** Runs the suite with a shell command as make. Returns the outcome of each test and make's output for the failed ones. */
+  async function runSuite(command: string, pathPrefix: string): Promise<readonly string[]> {
     const program = `${directory}/bin/make`;
     mkdirSync(`${directory}/bin`, { recursive: true });
     // The suite queries make for its own name, so dsh-make must be reachable as `make`.
-    writeProgram(program, `PATH=\${PATH#*:} exec ${root}/bin/dsh-make "$@"`);
+    writeProgram(program, `PATH=\${PATH#*:} ${command} "$@"`);
     const { DSH_SOCKET, DSH_AGENT, DSH_RSH, DSH_EXEC, PATH } = lab.environment('h1');
     const { stdout } = await runCommand(['sh', '-c', suiteScript], {
       directory: tree,
@@ -130,10 +126,9 @@ describe("GNU make's test suite", {
         DSH_AGENT,
         DSH_RSH,
         DSH_EXEC,
-        PATH: `${directory}/bin:${PATH}`,
+        PATH: `${directory}/bin:${pathPrefix}${PATH}`,
         HOME: tree,
         program,
-        root,
         excluded: exclusions.join('|'),
       },
     });

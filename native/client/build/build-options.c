@@ -1,0 +1,116 @@
+/* Parses the options that start with --dsh-, a prefix that no build tool uses. */
+#include "build-options.h"
+
+#include <spawn.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "diagnostic.h"
+#include "options/option-values.h"
+
+static const char build_usage[] =
+	"Usage: dsh-build [OPTION...] COMMAND [ARGUMENT...]\n\n"
+	"Distribute the build of COMMAND across the cluster. COMMAND is make, ninja or\n"
+	"cargo, or a program that runs one of them, such as cmake --build.\n";
+static const char make_usage[] = "\ndsh-make runs make, and distributes its recipes across the cluster.\n";
+static const char shared_help[] =
+	"A large -j, such as -j100, is safe: recipes queue until a CPU is free.\n\n"
+	"dsh options:\n"
+	"  --dsh-exclude=NODES         Do not use these nodes (comma-separated).\n"
+	"  --dsh-trace=FILE            Write a Chrome trace of the build, for Perfetto.\n\n"
+	"A recipe with DSH_LOCAL=1 in its command or environment runs locally.\n"
+	"See dsh-make(1).\n";
+
+static _Noreturn void print_and_exit(const char *first, const char *second)
+{
+	exit(printf("%s%s", first, second) < 0 || fflush(stdout) != 0 ? EXIT_NOT_STARTED : 0);
+}
+
+static _Noreturn void print_make_help(void)
+{
+	pid_t pid;
+	if (posix_spawnp(&pid, "make", NULL, NULL, (char *[]){"make", "--help", NULL}, environ) == 0)
+		waitpid(pid, NULL, 0);
+	print_and_exit(make_usage, shared_help);
+}
+
+static bool is_help(const char *argument)
+{
+	return strcmp(argument, "--help") == 0 || strcmp(argument, "-h") == 0;
+}
+
+/* Returns what follows `prefix` in `text`, or NULL. */
+static const char *skip_prefix(const char *text, const char *prefix)
+{
+	return strncmp(text, prefix, strlen(prefix)) == 0 ? text + strlen(prefix) : NULL;
+}
+
+static void exclude_nodes(const char *nodes)
+{
+	static struct string_list validated;
+	const char *others = getenv_nonempty("DSH_EXCLUDE");
+	parse_nodes("--dsh-exclude", nodes, &validated);
+	char all[strlen(nodes) + (others != NULL ? strlen(others) : 0) + 2];
+	snprintf(all, sizeof all, "%s%s%s", nodes, others != NULL ? "," : "", others != NULL ? others : "");
+	setenv("DSH_EXCLUDE", all, true);
+}
+
+static void set_option(struct build_options *options, const char *argument)
+{
+	const char *nodes = skip_prefix(argument, "--dsh-exclude="),
+		   *trace = skip_prefix(argument, "--dsh-trace=");
+	if (nodes != NULL)
+		exclude_nodes(nodes);
+	else if (trace != NULL && trace[0] != '\0')
+		options->trace_path = trace;
+	else
+		usage_error("%s: expected --dsh-exclude=NODES or --dsh-trace=FILE", argument);
+}
+
+static bool makes_hint_pointless(const char *argument)
+{
+	static const char *const prefixes[] = {"--jobs", "--parallel", "--version", "--dry-run",
+	                                       "--question"};
+	for (size_t i = 0; i < sizeof prefixes / sizeof prefixes[0]; i += 1)
+		if (skip_prefix(argument, prefixes[i]) != NULL)
+			return true;
+	/* The letters before it must be options that take no value. */
+	return argument[0] == '-' && strspn(argument + 1 + strspn(argument + 1, "BdeiksrRw"), "jJnqv") > 0;
+}
+
+static void check_command(const char *program)
+{
+	if (program != NULL && is_help(program))
+		print_and_exit(build_usage, shared_help);
+	if (program != NULL && strcmp(program, "--version") == 0)
+		print_and_exit("dsh-build ", DSH_VERSION "\n");
+	if (program == NULL || program[0] == '-')
+		usage_error("expected a build command, as in dsh-build ninja -j100; see dsh-build --help");
+}
+
+struct build_options read_build_options(const char *name, char *argv[])
+{
+	const char *flags = getenv("MAKEFLAGS");
+	struct build_options options = {name, argv,
+	                                .has_job_count = flags != NULL && strchr(flags, 'j') != NULL};
+	bool is_make = strcmp(name, "dsh-make") == 0, has_options_ended = false;
+	char **end = argv;
+	if (is_make)
+		*end++ = "make";
+	for (char **next = argv + 1; *next != NULL; next += 1) {
+		has_options_ended |= strcmp(*next, "--") == 0;
+		options.has_job_count |= makes_hint_pointless(*next);
+		if (!has_options_ended && is_make && is_help(*next))
+			print_make_help();
+		if (!has_options_ended && skip_prefix(*next, "--dsh-") != NULL)
+			set_option(&options, *next);
+		else if (end != argv || strcmp(*next, "--") != 0)
+			*end++ = *next;
+	}
+	*end = NULL;
+	check_command(argv[0]);
+	return options;
+}

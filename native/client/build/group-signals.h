@@ -1,0 +1,17 @@
+/*
+ * Tells a signal for this process from a signal for its process group. The build tool is in that group, and must not
+ * get a signal twice, because the second one would kill make before it has deleted its unfinished targets.
+ */
+#ifndef DSH_GROUP_SIGNALS_H
+#define DSH_GROUP_SIGNALS_H
+
+#include <stdbool.h>
+
+/* Starts the witness. The signals must be blocked. `name` is the program's name within its own arguments. */
+void start_signal_witness(const char *name);
+/* Returns whether a signal that this process has just received went to its whole group. */
+bool was_sent_to_group(int number);
+/* Stops and reaps the witness. */
+void stop_signal_witness(void);
+
+#endif

@@ -1,0 +1,95 @@
+/* Waits for the build tool, and meanwhile forwards signals to it and refreshes the status line. */
+#include "supervisor.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/signalfd.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "clock.h"
+#include "group-signals.h"
+#include "installation.h"
+#include "options/option-values.h"
+#include "reporter.h"
+#include "signals.h"
+#include "status-line.h"
+
+enum {
+	REFRESH_INTERVAL_MS = 250,
+	/* The status with which make reports any error. */
+	EXIT_TRACE_FAILED = 2,
+};
+
+static struct signals signals;
+
+static void handle_signals(pid_t tool)
+{
+	for (int number; (number = signals_next(&signals)) != 0;) {
+		if (number == SIGWINCH)
+			refresh_status_line();
+		if (number != SIGCHLD && !was_sent_to_group(number))
+			kill(tool, number);
+	}
+}
+
+/* Returns the tool's wait status. */
+static int wait_for_tool(pid_t tool, struct rusage *usage)
+{
+	int64_t refresh_ms = now_ms() + REFRESH_INTERVAL_MS;
+	for (int status;;) {
+		if (wait4(tool, &status, WNOHANG | WUNTRACED, usage) == tool) {
+			hide_status_line();
+			if (!WIFSTOPPED(status))
+				return status;
+			stop_by_signal(WSTOPSIG(status), false);
+			kill(tool, SIGCONT);
+		}
+		struct pollfd watched[] = {{signals.descriptor, POLLIN, 0},
+		                           {reporter_descriptor(), POLLIN, 0}};
+		poll(watched, 2, ms_until(refresh_ms));
+		handle_signals(tool);
+		if (watched[1].revents != 0)
+			read_from_reporter(set_status_line);
+		if (ms_until(refresh_ms) == 0) {
+			request_status(terminal_size().ws_col);
+			refresh_ms = now_ms() + REFRESH_INTERVAL_MS;
+		}
+	}
+}
+
+static _Noreturn void supervise(pid_t tool, const struct build_options *options)
+{
+	struct rusage usage;
+	lock_installation();
+	sigaddset(&signals.watched, SIGCHLD);
+	sigprocmask(SIG_BLOCK, &signals.watched, NULL);
+	signalfd(signals.descriptor, &signals.watched, 0);
+	start_signal_witness(options->name);
+	int status = wait_for_tool(tool, &usage);
+	stop_signal_witness();
+	bool is_reported = finish_report(cpu_ms(&usage), status == 0);
+	if (WIFSIGNALED(status))
+		die_by_signal(WTERMSIG(status));
+	_exit(status == 0 && !is_reported && options->trace_path != NULL ? EXIT_TRACE_FAILED
+	                                                                 : WEXITSTATUS(status));
+}
+
+void fork_build_supervisor(const struct build_options *options, struct build_context *build)
+{
+	build->log_path = prepare_reporter(options);
+	build->is_traced = options->trace_path != NULL;
+	/* If the caller ignores SIGCHLD, the kernel would reap the tool first. */
+	void (*child_handler)(int) = signal(SIGCHLD, SIG_DFL);
+	pid_t tool = signals_block(&signals) ? fork() : -1;
+	if (tool < 0)
+		usage_error("cannot start %s: %s", options->command[0], strerror(errno));
+	if (tool > 0)
+		supervise(tool, options);
+	/* SIGKILL cannot be forwarded. */
+	prctl(PR_SET_PDEATHSIG, SIGKILL);
+	signal(SIGCHLD, child_handler);
+	signals_unblock(&signals);
+}

@@ -1,0 +1,43 @@
+/*
+ * The build context: what the processes of one build pass on to each other. It travels in the environment variable
+ * DSH_BUILD_CONTEXT, beside LD_PRELOAD for the build hook. Each process removes both on startup, and adds them only for a
+ * child that will do the same, so no Makefile or recipe sees them.
+ */
+#ifndef DSH_BUILD_CONTEXT_H
+#define DSH_BUILD_CONTEXT_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+/* The argv[0] that makes the client run a recipe command. */
+#define RECIPE_CLIENT_NAME "dsh-recipe"
+/* bin/launch cannot set argv[0], so it passes the name dsh-make or dsh-build in this option. */
+#define BUILD_NAME_OPTION "--dsh-name="
+
+/* The context. Its strings contain no newline. */
+struct build_context {
+	/* A hash of the outermost build tool's directory, or 0 until that tool has started a command. */
+	uint64_t project;
+	/* The history key of the recipe command that this process is part of, or 0. */
+	uint64_t enclosing_recipe;
+	/* True if a trace is being recorded, so that short commands must be timed too. */
+	bool is_traced;
+	const char *client_path, *hook_path, *history_path;
+	/* Empty if nothing reads the build log. */
+	const char *log_path;
+};
+
+/* Moves the context out of this process's environment, and restores LD_PRELOAD. Returns false if there is none. */
+bool take_build_context(struct build_context *context);
+/* Returns the number of pointers that add_build_context needs as storage. */
+size_t measure_build_environment(const struct build_context *context, char *const environment[]);
+/* Returns a copy of `environment` in `storage`, with the context and optionally with the build hook. */
+char **add_build_context(const struct build_context *context, bool has_hook, char *const environment[],
+                         char **storage);
+/* Returns the value of a variable, or NULL. `prefix` is its name followed by `=`. */
+const char *find_variable(char *const environment[], const char *prefix);
+/* Returns the length of a NULL-terminated array. A NULL array is empty. */
+size_t count_strings(char *const strings[]);
+
+#endif

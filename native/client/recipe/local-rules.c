@@ -1,0 +1,163 @@
+/* Searches a recipe command for signs that it depends on the local node. */
+#include "local-rules.h"
+
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "command-words.h"
+#include "options/option-values.h"
+#include "programs.h"
+#include "request/caller.h"
+
+/* Returns whether a text has an option of GCC, Clang, rustc, nvcc or icc that tunes code for the running CPU or GPU. */
+static bool has_native_option(const char *text)
+{
+	static const char *const options[] = {"arch=native", "tune=native", "cpu=native", "fpu=native",
+	                                      "-xHost"};
+	for (size_t i = 0; i < sizeof options / sizeof options[0]; i += 1)
+		if (strstr(text, options[i]) != NULL)
+			return true;
+	return false;
+}
+
+static bool has_native_option_in_any(char *const strings[])
+{
+	while (*strings != NULL && !has_native_option(*strings))
+		strings += 1;
+	return *strings != NULL;
+}
+
+/* Searches the start of a script or a response file. The search ends at the first NUL of a binary. */
+static bool has_native_option_in_file(const char *path)
+{
+	static char text[65536];
+	enum { FIRST_READ_BYTES = 256 };
+	struct stat status;
+	/* Even opening a pipe or a device has effects. */
+	int file =
+		stat(path, &status) == 0 && S_ISREG(status.st_mode) ? open(path, O_RDONLY | O_CLOEXEC) : -1;
+	if (file < 0)
+		return false;
+	ssize_t length = pread(file, text, FIRST_READ_BYTES, 0);
+	if (length == FIRST_READ_BYTES && memchr(text, '\0', FIRST_READ_BYTES) == NULL)
+		length = pread(file, text, sizeof text - 1, 0);
+	close(file);
+	text[length > 0 ? length : 0] = '\0';
+	return has_native_option(text);
+}
+
+static bool names_file_with_native_option(const struct command_words *words)
+{
+	char name[PATH_MAX], path[PATH_MAX];
+	struct word word = words->word;
+	bool is_program = word.text == words->program.text;
+	bool is_script = words->may_be_program && is_word_in(word_extension(word), ".sh .py .pl");
+	if ((word.text[0] != '@' && !is_program && !is_script) ||
+	    is_word_in(word, "set cd echo printf test trap rm mv"))
+		return false;
+	snprintf(name, sizeof name, "%.*s", (int)word.length, word.text);
+	if (is_program)
+		return find_executable(name, getenv("PATH"), path) && has_native_option_in_file(path);
+	return has_native_option_in_file(name + (name[0] == '@'));
+}
+
+/* Returns the absolute path in a word such as /run/x or --output=/run/x, or an empty word. */
+static struct word find_absolute_path(struct word word)
+{
+	const char *assigned = memmem(word.text, word.length, "=/", 2);
+	if (assigned != NULL)
+		return (struct word){assigned + 1, word.length - (size_t)(assigned + 1 - word.text)};
+	return (struct word){word.text, word.text[0] == '/' ? word.length : 0};
+}
+
+/* Returns whether a path is in one of the directories in a list that is separated by spaces. */
+static bool is_within_any(struct word path, const char *directories)
+{
+	for (size_t length = 1; length <= path.length; length += 1)
+		if ((length == path.length || path.text[length] == '/') &&
+		    is_word_in((struct word){path.text, length}, directories))
+			return true;
+	return false;
+}
+
+static bool is_node_local(struct word path)
+{
+	return is_within_any(path, "/run /var/run /var/lock /sys /proc /dev") &&
+	       !is_within_any(path,
+	                      "/run/media /proc/self /dev/null /dev/zero /dev/full /dev/random /dev/urandom "
+	                      "/dev/stdin /dev/stdout /dev/stderr");
+}
+
+/* The agent also reruns a command whose write was refused, but not every command can be rolled back. */
+static bool writes_system_directory(const struct command_words *words, struct word previous, struct word path)
+{
+	bool is_output = words->is_redirected || is_word_in(previous, "-o") ||
+	                 (path.text != words->program.text &&
+	                  is_word_in(word_basename(words->program), "install cp mv ln mkdir rm touch tee"));
+	return is_output && is_within_any(path, "/usr /opt /etc /var/lib /bin /sbin /lib /lib64 /boot") &&
+	       !has_word_prefix(path, physical_directory());
+}
+
+/* Returns whether a word is the number in `>&3` or `<&3`, and that descriptor is inherited. */
+static bool is_inherited_descriptor(const struct command_words *words)
+{
+	struct word word = words->word;
+	return word.text != words->argv[words->index - 1] && word.text[-1] == '&' &&
+	       is_word_in(word, "3 4 5 6 7 8 9") && fcntl(word.text[0] - '0', F_GETFD) == 0;
+}
+
+static const char *check_word(const struct command_words *words, struct word previous)
+{
+	struct word word = words->word, path = find_absolute_path(word);
+	/* A macro's value is not used during the build. */
+	if (has_word_prefix(word, "-D") ||
+	    (has_word_prefix(previous, "-D") && previous.text[previous.length - 1] == '='))
+		return NULL;
+	if (is_word_in(word, "DSH_LOCAL=1"))
+		return "requested";
+	if (names_file_with_native_option(words))
+		return "native";
+	if (is_node_local(path) || writes_system_directory(words, previous, path))
+		return "paths";
+	if (memmem(word.text, word.length, "localhost", 9) != NULL ||
+	    memmem(word.text, word.length, "127.0.0.1", 9) != NULL)
+		return "localhost";
+	if (words->may_be_program && classify_program_name(word.text, word.length) == PROGRAM_ISOLATOR)
+		return "privileges";
+	return is_inherited_descriptor(words) ? "input" : NULL;
+}
+
+/*
+ * Returns whether stdin is a pipe or the like with unread data. dsh would forward more input than the command reads,
+ * and the rest may be meant for another process, as in `ls | while read directory; do dsh-make -C $directory; done`.
+ * `make -j` gives its stdin to one command at a time.
+ */
+static bool has_unread_stdin(void)
+{
+	int bytes = 0;
+	struct stat status;
+	return ioctl(STDIN_FILENO, FIONREAD, &bytes) == 0 && bytes != 0 &&
+	       (fstat(STDIN_FILENO, &status) < 0 || !S_ISREG(status.st_mode));
+}
+
+const char *find_local_reason(char *const argv[])
+{
+	if (getenv_nonempty("DSH_LOCAL") != NULL)
+		return "requested";
+	if (getenv_nonempty("FAKEROOTKEY") != NULL)
+		return "privileges";
+	if (has_native_option_in_any(argv) || has_native_option_in_any(environ))
+		return "native";
+	struct word previous = {"", 0};
+	for (struct command_words words = {.argv = argv}; next_word(&words); previous = words.word) {
+		const char *reason = check_word(&words, previous);
+		if (reason != NULL)
+			return reason;
+	}
+	return has_unread_stdin() ? "input" : NULL;
+}

@@ -1,0 +1,149 @@
+/* Classifies programs by a table of names, and reads the headers of scripts and ELF files. */
+#include "programs.h"
+
+#include <fcntl.h>
+#include <link.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "command-words.h"
+
+enum { SEGMENTS_MAX = 32, INTERPRETER_DEPTH_MAX = 4 };
+
+/* The linker defines this symbol as the ELF header of the program or library that contains this code. */
+extern const ElfW(Ehdr) __ehdr_start __attribute__((visibility("hidden")));
+
+static const char *const names_by_kind[] = {
+	[PROGRAM_LAUNCHER] = "sh ash bash dash ksh mksh zsh csh tcsh fish perl python ruby "
+			     "env nice ionice nohup timeout time flock xargs find stdbuf taskset setarch "
+			     "cmake ctest rustup",
+	[PROGRAM_ISOLATOR] = "sudo doas su runuser chroot unshare bwrap fakeroot docker podman ssh",
+	[PROGRAM_SCCACHE] = "sccache",
+	[PROGRAM_DISTRIBUTOR] = "dsh distcc icecc",
+	[PROGRAM_MAKE] = "make gmake gnumake remake",
+	[PROGRAM_NINJA] = "ninja ninja-build",
+	[PROGRAM_CARGO] = "cargo",
+	[PROGRAM_CCACHE] = "ccache",
+	[PROGRAM_DSH_BUILD] = "dsh-make dsh-build",
+};
+
+enum program_kind classify_program_name(const char *name, size_t length)
+{
+	struct word base = word_basename((struct word){name, length});
+	while (base.length > 0 && strchr("0123456789.-", base.text[base.length - 1]) != NULL)
+		base.length -= 1;
+	for (enum program_kind kind = PROGRAM_LAUNCHER; kind <= PROGRAM_DSH_BUILD; kind += 1)
+		if (is_word_in(base, names_by_kind[kind]))
+			return kind;
+	return PROGRAM_OTHER;
+}
+
+enum program_kind classify_proc_link(const char *link)
+{
+	char target[PATH_MAX];
+	ssize_t length = readlink(link, target, sizeof target);
+	return length < 0 ? PROGRAM_OTHER : classify_program_name(target, (size_t)length);
+}
+
+bool delegates_work(enum program_kind kind)
+{
+	return is_build_tool(kind) || kind == PROGRAM_DISTRIBUTOR;
+}
+
+bool is_build_tool(enum program_kind kind)
+{
+	return kind >= PROGRAM_MAKE;
+}
+
+/* Returns whether a program needs GCC's AddressSanitizer, which aborts unless it is the first library. */
+static bool needs_asan(int file, const ElfW(Phdr) * dynamic, size_t base_address)
+{
+	ElfW(Dyn) entries[64] = {0};
+	size_t strings = 0;
+	char name[sizeof "libasan"] = "";
+	if (pread(file, entries, sizeof entries, (off_t)dynamic->p_offset) < 0)
+		return false;
+	for (size_t i = 0; i < sizeof entries / sizeof entries[0] && entries[i].d_tag != DT_NULL; i += 1)
+		if (entries[i].d_tag == DT_STRTAB)
+			strings = entries[i].d_un.d_ptr - base_address;
+	return pread(file, name, sizeof name - 1, (off_t)(strings + entries[0].d_un.d_val)) > 0 &&
+	       strcmp(name, "libasan") == 0;
+}
+
+static bool can_preload(int file, const ElfW(Ehdr) * header)
+{
+	ElfW(Phdr) segments[SEGMENTS_MAX] = {0};
+	bool is_dynamic = false;
+	if (header->e_ident[EI_CLASS] != __ehdr_start.e_ident[EI_CLASS] ||
+	    header->e_machine != __ehdr_start.e_machine ||
+	    pread(file, segments, sizeof segments, (off_t)header->e_phoff) < 0)
+		return false;
+	for (size_t i = 0; i < header->e_phnum && i < SEGMENTS_MAX; i += 1) {
+		is_dynamic |= segments[i].p_type == PT_INTERP;
+		if (segments[i].p_type == PT_DYNAMIC &&
+		    needs_asan(file, &segments[i], segments[0].p_vaddr - segments[0].p_offset))
+			return false;
+	}
+	return is_dynamic;
+}
+
+static struct executable inspect_elf(int file, const char *path, const ElfW(Ehdr) * header)
+{
+	char link[32];
+	snprintf(link, sizeof link, "/proc/self/fd/%d", file);
+	/* A multi-call program, such as busybox or rustup, goes by the name of its link. */
+	enum program_kind kind = classify_program_name(path, strlen(path));
+	if (kind == PROGRAM_OTHER)
+		kind = classify_proc_link(link);
+	bool wants_hook = kind == PROGRAM_LAUNCHER || (is_build_tool(kind) && kind != PROGRAM_DSH_BUILD);
+	return (struct executable){kind, .is_valid = true,
+	                           .accepts_hook = wants_hook && can_preload(file, header)};
+}
+
+static struct executable inspect_at_depth(const char *path, int depth)
+{
+	union {
+		char text[256];
+		ElfW(Ehdr) elf;
+	} header = {0};
+	struct executable executable = {0};
+	int file = access(path, X_OK) == 0 ? open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC) : -1;
+	if (file < 0)
+		return executable;
+	if (pread(file, &header, sizeof header - 1, 0) > 0 && memcmp(&header, ELFMAG, SELFMAG) == 0)
+		executable = inspect_elf(file, path, &header.elf);
+	close(file);
+	if (memcmp(&header, "#!", 2) != 0 || depth == INTERPRETER_DEPTH_MAX)
+		return executable;
+	char *interpreter = header.text + 2 + strspn(header.text + 2, " \t");
+	interpreter[strcspn(interpreter, " \t\n")] = '\0';
+	return inspect_at_depth(interpreter, depth + 1);
+}
+
+struct executable inspect_executable(const char *path)
+{
+	return inspect_at_depth(path, 0);
+}
+
+/* Avoids stat(2), which glibc before 2.33 does not export. */
+static bool is_directory(const char *path)
+{
+	int directory = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
+	return directory >= 0 && close(directory) == 0;
+}
+
+bool find_executable(const char *name, const char *search_path, char path[PATH_MAX])
+{
+	if (strchr(name, '/') != NULL)
+		return snprintf(path, PATH_MAX, "%s", name) < PATH_MAX;
+	for (const char *element = search_path != NULL ? search_path : "/bin:/usr/bin"; element != NULL;) {
+		int length = (int)strcspn(element, ":");
+		snprintf(path, PATH_MAX, "%.*s/%s", length > 0 ? length : 1, length > 0 ? element : ".",
+		         name);
+		if (access(path, X_OK) == 0 && !is_directory(path))
+			return true;
+		element = element[length] == ':' ? element + length + 1 : NULL;
+	}
+	return false;
+}

@@ -1,0 +1,171 @@
+/*
+ * Decides how to run a recipe command, based on the cost (CPU time) of earlier commands with the same signature
+ * (see history/signature.h). A long command is submitted to the agent. Any other runs locally, and is measured.
+ */
+#include "recipe-client.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "buffer.h"
+#include "build-log.h"
+#include "diagnostic.h"
+#include "history/command-history.h"
+#include "host-variables.h"
+#include "local-rules.h"
+#include "memory.h"
+#include "programs.h"
+#include "recipe-costs.h"
+#include "signals.h"
+#include "stragglers.h"
+
+static struct {
+	struct build_context build;
+	/* Why the command runs locally if it does, for the build log. */
+	const char *local_reason;
+	/* The remote node of the last attempt, or NULL. */
+	const char *node;
+} recipe;
+
+/*
+ * Returns the lease of a recipe command, or 0 for the agent's default. A build waits that long for a node that
+ * has disappeared, so DSH_LEASE, which users raise for their long jobs, can only shorten it.
+ */
+static uint64_t choose_recipe_lease_ms(uint64_t general_lease_ms)
+{
+	/* Mirrors the agent's default for recipe commands. */
+	enum { DEFAULT_RECIPE_LEASE_MS = 15000 };
+	const char *lease = getenv_nonempty("DSH_RECIPE_LEASE");
+	if (lease != NULL)
+		return parse_lease("DSH_RECIPE_LEASE", lease);
+	return general_lease_ms < DEFAULT_RECIPE_LEASE_MS ? general_lease_ms : 0;
+}
+
+struct options *read_recipe_options(char *argv[])
+{
+	static struct options options;
+	static char *placeholder[] = {"dsh", "recipe", NULL};
+	options = *read_options(2, placeholder);
+	options.command = argv;
+	options.is_recipe = options.allows_local_fallback = true;
+	/* The agent runs the second rerun locally, so a third would gain nothing. */
+	options.retries = getenv_nonempty("DSH_NO_RERUN") != NULL ? 0 : 2;
+	options.lease_ms = choose_recipe_lease_ms(options.lease_ms);
+	return &options;
+}
+
+static void log_submission(char *argv[])
+{
+	struct buffer text = {0};
+	for (; recipe.build.is_traced && *argv != NULL; argv += 1) {
+		buffer_append(&text, " ", 1);
+		buffer_append(&text, *argv, strlen(*argv));
+	}
+	buffer_append(&text, "", 1);
+	log_build_event(&recipe.build, "submit%s", (const char *)buffer_front(&text));
+	buffer_free(&text);
+}
+
+static void prepare_measurement(struct options *options, struct history *history, struct recipe_traits traits)
+{
+	options->should_measure_locally = true;
+	if (history->entry.state == HISTORY_EMPTY) {
+		history_mark(history, HISTORY_MEASURING);
+		recipe.local_reason = "new";
+	} else {
+		recipe.local_reason = history->entry.state == HISTORY_PINNED ? "pinned" : "short";
+	}
+	if (traits.uses_sccache)
+		recipe.local_reason = "sccache";
+}
+
+static void prepare_submission(struct options *options, const struct history *history)
+{
+	const char *reason =
+		history->entry.state == HISTORY_PINNED ? "pinned" : find_local_reason(options->command);
+	options->is_local_only = reason != NULL;
+	recipe.local_reason = reason != NULL ? reason : "placement";
+	if (options->uses_history)
+		options->straggler_ms = find_straggler_ms(options->command);
+}
+
+const struct options *prepare_recipe(char *argv[], struct history *history)
+{
+	struct build_context *build = &recipe.build;
+	if (argv[0] == NULL || !take_build_context(build))
+		usage_error(RECIPE_CLIENT_NAME " is internal; use dsh-make or dsh-build");
+	struct options *options = read_recipe_options(argv);
+	struct recipe_traits traits = find_recipe_traits(argv);
+	options->build = build;
+	log_submission(argv);
+	build->enclosing_recipe = recipe_key(build, argv, environ);
+	history_open_at(history, build->history_path, build->enclosing_recipe, true);
+	await_first_measurement(history);
+	if (recipe_cost(&history->entry, traits) == COST_LONG)
+		prepare_submission(options, history);
+	else
+		prepare_measurement(options, history, traits);
+	return options;
+}
+
+bool pass_build_hook(const struct build_context *build, const char *program)
+{
+	char path[PATH_MAX];
+	if (!find_executable(program, getenv("PATH"), path) || !inspect_executable(path).accepts_hook)
+		return false;
+	char **storage = allocate(measure_build_environment(build, environ), sizeof *storage);
+	environ = add_build_context(build, true, environ, storage);
+	return true;
+}
+
+void report_recipe_start(const char *node)
+{
+	recipe.node = node != NULL && strcmp(node, host_name()) != 0 ? node : NULL;
+	log_build_event(&recipe.build, "start %s", recipe.node != NULL ? node : "");
+}
+
+static void record_cost(const struct options *options, struct history *history, const struct outcome *outcome)
+{
+	if (!options->should_measure_locally && outcome->kind == OUTCOME_EXITED && outcome->value == 0)
+		record_straggler(options->command, outcome->cpu_ms, history->entry.cpu_ms);
+	record_run(history, outcome);
+	/* On a remote node, the background processes would be killed when the recipe command exits. */
+	if (outcome->has_background_processes)
+		history_mark(history, HISTORY_PINNED);
+}
+
+static void report_outcome(const struct outcome *outcome)
+{
+	bool has_failed = outcome->kind != OUTCOME_EXITED || outcome->value != 0;
+	log_build_event(&recipe.build, "finish %d %" PRIu32 " %s", has_failed, outcome->cpu_ms,
+	                recipe.local_reason);
+	if (recipe.node == NULL || !has_failed)
+		return;
+	if (outcome->kind == OUTCOME_EXITED)
+		print_diagnostic("recipe failed on %s with status %d", recipe.node, outcome->value);
+	/* These signals stop a whole build. */
+	else if (outcome->kind == OUTCOME_SIGNALED && outcome->value != SIGINT && outcome->value != SIGTERM &&
+	         outcome->value != SIGHUP && outcome->value != SIGQUIT && outcome->value != SIGPIPE)
+		print_diagnostic("recipe failed on %s: %s", recipe.node, strsignal(outcome->value));
+}
+
+_Noreturn void finish_recipe(const struct options *options, struct history *history,
+                             const struct outcome *outcome)
+{
+	history_reload(history);
+	if (history->entry.state == HISTORY_RECURSIVE)
+		recipe.local_reason = "recursive";
+	else
+		record_cost(options, history, outcome);
+	report_outcome(outcome);
+	if (outcome->kind != OUTCOME_LOST)
+		outcome_exit(outcome);
+	/*
+	 * The connection was lost, so the target file may be half written, and the next build would use it. Die
+	 * by a signal, because only then does `make` remove the target.
+	 */
+	print_diagnostic("%s", outcome->message);
+	die_by_signal(SIGHUP);
+}

@@ -1,0 +1,77 @@
+/**
+ * The reporter, which `dsh-make` and `dsh-build` start (`native/client/build/reporter.h`) as
+ *
+ *     build-report NAME "START_TIME LOG_DESCRIPTOR TRACE_DESCRIPTOR IS_TERMINAL"
+ *
+ * TRACE_DESCRIPTOR is -1 if there is no trace. Each line on stdin is a request:
+ *
+ *     status TIME COLUMNS                 the response is a tab and the status line
+ *     finish TIME LOCAL_CPU SUCCEEDED     the reporter writes the trace and the summary, and exits
+ *
+ * Any other output is shown after the build. Times are as in the build log.
+ */
+import { closeSync, fstatSync, readSync, writeFileSync } from 'node:fs';
+import { createInterface } from 'node:readline';
+import { decodeBuildEvent } from '../core/wire/build-log.ts';
+import { connectDaemon } from '../system/control-client.ts';
+import { applyEvent, countFinished, createProgress, type FinishedBuild } from './progress.ts';
+import { formatStatusLine } from './status-line.ts';
+import { type ClusterNodes, explainLocalBuild, formatSummary, isMostlyLocal } from './summary.ts';
+import { createTrace } from './trace.ts';
+
+const STATUS_COLUMNS_MAX = 500;
+
+const [name, numbers = ''] = process.argv.slice(2);
+const [startMs = 0, logFile = -1, traceFile = -1, isTerminal] = numbers.split(' ').map(Number);
+const progress = createProgress();
+let logOffset = 0;
+
+createInterface(process.stdin).on('line', (line) => {
+  const [, nowMs = 0, value = 0, hasSucceeded] = line.split(' ').map(Number);
+  readNewEvents();
+  if (line.startsWith('status')) {
+    const columns = Math.min(value, STATUS_COLUMNS_MAX);
+    process.stdout.write(`\t${formatStatusLine(progress, nowMs - startMs, columns)}\n`);
+  } else void finish({ ...progress, startMs, endMs: nowMs, localCpuMs: value }, hasSucceeded === 1);
+});
+
+function readNewEvents(): void {
+  const bytes = Buffer.alloc(fstatSync(logFile).size - logOffset);
+  readSync(logFile, bytes, 0, bytes.length, logOffset);
+  const completeBytes = bytes.lastIndexOf('\n') + 1;
+  logOffset += completeBytes;
+  for (const line of bytes.toString('utf8', 0, completeBytes).split('\n')) {
+    const event = decodeBuildEvent(line);
+    if (event) applyEvent(progress, event);
+  }
+}
+
+async function finish(build: FinishedBuild, hasSucceeded: boolean): Promise<void> {
+  if (isTerminal && countFinished(build) > 0) {
+    print(formatSummary(build));
+    // After a failure, the error matters more, and the build may have stopped before it spread out.
+    if (hasSucceeded && isMostlyLocal(build)) print(explainLocalBuild(build, await listNodes()));
+  }
+  process.exit(traceFile < 0 || writeTrace(build) ? 0 : 1);
+}
+
+function print(message: string): void {
+  process.stdout.write(`${name}: ${message}\n`);
+}
+
+async function listNodes(): Promise<ClusterNodes> {
+  const excluded = process.env['DSH_EXCLUDE']?.split(',') ?? [];
+  const nodes = await (await connectDaemon())?.nodes().catch(() => undefined);
+  return nodes?.filter((node) => node.self || !excluded.includes(node.name));
+}
+
+function writeTrace(build: FinishedBuild): boolean {
+  try {
+    writeFileSync(traceFile, JSON.stringify(createTrace(build)));
+    closeSync(traceFile);
+    return true;
+  } catch (error) {
+    print(`--dsh-trace: cannot write the trace: ${(error as Error).message}`);
+    return false;
+  }
+}

@@ -1,0 +1,60 @@
+/**
+ * Converts a build to the Trace Event Format of Chrome, which Perfetto opens. Each node is a process.
+ * Slices on one thread must not overlap, so a node has a thread for each concurrent command.
+ *
+ * @see https://perfetto.dev/docs/getting-started/other-formats
+ */
+import { type FinishedBuild, type FinishedRecipe, formatNode, sumRemoteCpuMs } from './progress.ts';
+
+const NAME_CHARACTERS_MAX = 60;
+
+/** Returns the trace as a JSON value. Its times are in microseconds since the start of the build. */
+export function createTrace(build: FinishedBuild) {
+  const recipes = build.finished.toSorted((one, other) => one.startMs - other.startMs);
+  const traceEvents = [...build.finishedCounts.keys()].toSorted().flatMap((node, index) => {
+    const pid = index + 1;
+    const slices = createSlices(
+      recipes.filter((each) => each.node === node),
+      build.startMs,
+    );
+    return [
+      { ph: 'M', name: 'process_name', pid, args: { name: formatNode(node) } },
+      ...slices.map((slice) => ({ pid, ...slice })),
+    ];
+  });
+  return {
+    traceEvents,
+    otherData: { localCpuMs: build.localCpuMs, remoteCpuMs: sumRemoteCpuMs(build) },
+  };
+}
+
+function createSlices(recipes: readonly FinishedRecipe[], originMs: number) {
+  const threadEndsMs: number[] = [];
+  return recipes.map(({ command, node, submittedMs, startMs, endMs, cpuMs, hasFailed, reason }) => {
+    const free = threadEndsMs.findIndex((each) => each <= startMs);
+    const thread = free < 0 ? threadEndsMs.length : free;
+    threadEndsMs[thread] = endMs;
+    return {
+      ph: 'X',
+      name: nameCommand(command),
+      tid: thread + 1,
+      ts: (startMs - originMs) * 1000,
+      dur: (endMs - startMs) * 1000,
+      args: {
+        command,
+        cpuMs,
+        pendingMs: startMs - submittedMs,
+        hasFailed,
+        ...(!node && { localReason: reason }),
+      },
+    };
+  });
+}
+
+/** Build tools do not reveal a command's target, so this guesses it. */
+function nameCommand(command: string): string {
+  const script = command.replace(/^\S*sh .*?-\w*c /, '');
+  const target =
+    /(?: --crate-name| -o) +([^\s;]+)/.exec(script) ?? / (\S+\.(?:c|cc|cpp|cxx))\b/.exec(script);
+  return target?.[1] ?? script.slice(0, NAME_CHARACTERS_MAX);
+}
