@@ -8,9 +8,8 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { unpackSource } from '../../tools/bench/source-tree.ts';
 import type { Lab } from '../../tools/lab/cluster.ts';
 import { runCommand } from '../../tools/lab/run-command.ts';
-import { startLoopbackLab } from '../../tools/lab/loopback.ts';
-import { writeProcfs } from '../../tools/lab/procfs.ts';
 import { nativeProgramDirectory } from '../../tools/lab/project-paths.ts';
+import { startBusyCallerLab } from '../fixtures/busy-caller-lab.ts';
 import { makeVersions } from '../fixtures/make-versions.ts';
 import { createTemporaryDirectory } from '../fixtures/temporary-directory.ts';
 
@@ -63,11 +62,7 @@ describe("GNU make's test suite", {
   let lab: Lab;
   let tree: string;
   beforeAll(async () => {
-    const procfs = (host: string): string => `${directory}/proc-${host}`;
-    // With h1 busy and h2 idle, every command that is worth dispatching goes to h2.
-    writeProcfs(procfs('h1'), { runnable: 8, loadavg: 8 });
-    writeProcfs(procfs('h2'), { cpus: 64 });
-    lab = await startLoopbackLab({ hosts: 2, procfs });
+    lab = await startBusyCallerLab(directory);
     tree = await unpackSource('make-dfsg', `${directory}/make`);
     expect(await runCommand(['sh', '-c', patchScript], { directory: tree })).toMatchObject({
       status: 0,

@@ -14,7 +14,7 @@ const INTRODUCTION = `<!-- ${GENERATED_NOTICE} -->
 # CLI reference
 
 Every program prints its help with \`-h\` or \`--help\`, and its version with \`--version\`. \`dsh-make\`
-passes all options to make, and [Slurm's commands](../guide/slurm.md) use Slurm's syntax.
+and \`dsh-build\` pass all options but [their own](../guide/builds.md) to the build tool, and [Slurm's commands](../guide/slurm.md) use Slurm's syntax.
 
 - A **SIZE** is a number with the unit K, M, G or T: \`512M\`, \`1.5G\`. Units are powers of 1024, are
   case-insensitive, and may be followed by B or iB. A size must be 0 or at least 1M.

@@ -68,12 +68,31 @@ static void log_submission(char *argv[])
 	buffer_free(&text);
 }
 
+/*
+ * Takes one of the slots in which new commands start without the agent, until this process exits. Each slot is a
+ * locked byte of the history. Without a limit, `-j100` could start a hundred different test programs at once.
+ */
+static bool acquire_measurement_slot(const struct history *history)
+{
+	enum { SLOT_COUNT = 4 };
+	int file = open(history->path, O_WRONLY | O_NOFOLLOW | O_CLOEXEC);
+	int descriptor = fcntl(file, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
+	close(file);
+	for (off_t slot = 0; slot < SLOT_COUNT; slot += 1)
+		if (fcntl(descriptor, F_OFD_SETLK,
+		          &(struct flock){.l_type = F_WRLCK, .l_start = slot, .l_len = 1}) == 0)
+			return true;
+	return false;
+}
+
 static void prepare_measurement(struct options *options, struct history *history, struct recipe_traits traits)
 {
 	options->should_measure_locally = true;
 	if (history->entry.state == HISTORY_EMPTY) {
 		history_mark(history, HISTORY_MEASURING);
 		recipe.local_reason = "new";
+		options->should_measure_locally = acquire_measurement_slot(history);
+		options->is_local_only = true;
 	} else {
 		recipe.local_reason = history->entry.state == HISTORY_PINNED ? "pinned" : "short";
 	}

@@ -65,9 +65,9 @@ describe('documented recipes', {
     readFileSync(`${directory}/log`, 'utf8').trim().split('\n').toSorted();
 
   test('make builds with dsh-make, with a CC override and with shims in PATH', async () => {
-    const builds = readDocSection('docs/guide/builds.md', 'make').blocks.map(
-      (block) => `${block}./program\nrm program *.o\n`,
-    );
+    const builds = ['make', 'Compiler prefixes and shims']
+      .flatMap((heading) => readDocSection('docs/guide/builds.md', heading).blocks)
+      .map((block) => `${block}./program\nrm program *.o\n`);
     const printed = await run('make', builds.join(''));
     expect(builds).toHaveLength(3);
     expect(printed.split(PROGRAM_OUTPUT)).toHaveLength(4);
@@ -135,7 +135,7 @@ enable_testing()
 add_test(NAME one COMMAND program)
 `;
     test.each(['', ' -G Ninja'])('builds and tests through dsh with cmake%s', async (generator) => {
-      const { blocks, spans } = readDocSection('docs/guide/builds.md', 'CMake and ninja');
+      const { blocks, spans } = readDocSection('docs/guide/builds.md', 'CMake launchers');
       const build = blocks[0]!.replace('\n', `${generator}\n`);
       const older = build.replace(
         'CMAKE_TEST_LAUNCHER',
@@ -166,7 +166,7 @@ foreach word : words
 endforeach
 test('one', executable('program', sources))
 `;
-      const script = `${readDocSection('docs/guide/builds.md', 'Meson').blocks.join('')}dshctl jobs --finished\n`;
+      const script = `${readDocSection('docs/guide/builds.md', 'Meson wrappers').blocks.join('')}dshctl jobs --finished\n`;
       const printed = await run('meson', script, { 'meson.build': project });
       expect(printed).toMatch(/Ok: +1/);
       expect(jobs(printed)).toContain('gcc -Iprogram.p');

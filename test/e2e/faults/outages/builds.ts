@@ -130,7 +130,7 @@ END
       terminal: 'echo one; hang; echo two',
     });
     const evaluate = (name: string): string =>
-      `echo 'all: ; @echo $(shell sh job ${name}.o) $(.SHELLSTATUS)' | ${make} -f -`;
+      `echo 'all: ; @echo $(shell $(MAKE) -s ${name}.o) $(.SHELLSTATUS)' | ${make} -f -`;
     const builds = Promise.all([
       lab.run(evaluate('value')),
       lab.run(evaluate('differs')),
