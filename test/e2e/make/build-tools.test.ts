@@ -62,7 +62,7 @@ describe('a traced build', { tags: ['make', 'gcc', 'openssh-server', 'openssh-cl
     [cmake, `${cmakeProject}; cmake -B build`],
     [
       meson,
-      `printf "project('p', 'c')\\nexecutable('program'%s)" "$(printf ", '%s'" *.c)" >meson.build; meson setup build 2>&1`,
+      `printf "project('p', 'c')\\nexecutable('program'%s)" "$(printf ", '%s'" *.c)" >meson.build; CC=gcc meson setup build 2>&1`,
     ],
   ] as const)(
     'is distributed by %s',
