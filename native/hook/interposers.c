@@ -9,9 +9,12 @@
 #include <errno.h>
 #include <spawn.h>
 #include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "launch.h"
+#include "recipe/build-context.h"
 
 #define EXPORTED __attribute__((visibility("default")))
 
@@ -20,6 +23,7 @@ static struct {
 	__typeof__(posix_spawn) *posix_spawn, *posix_spawnp;
 	__typeof__(posix_spawn_file_actions_adddup2) *adddup2;
 	__typeof__(dup2) *dup2;
+	__typeof__(system) *system;
 } real;
 
 /* The descriptor that is to become the next program's stdout, or -1 if that is inherited. */
@@ -37,6 +41,7 @@ __attribute__((constructor)) static void initialize(void)
 	real.posix_spawnp = dlsym(RTLD_NEXT, "posix_spawnp");
 	real.adddup2 = dlsym(RTLD_NEXT, "posix_spawn_file_actions_adddup2");
 	real.dup2 = dlsym(RTLD_NEXT, "dup2");
+	real.system = dlsym(RTLD_NEXT, "system");
 	join_build();
 	errno = error;
 }
@@ -60,6 +65,40 @@ static int start_by_spawn(const struct launch *launch)
 	return (launch->searches_path ? real.posix_spawnp : real.posix_spawn)(
 		launch->pid, launch->file, launch->actions, launch->attributes, launch->argv,
 		launch->environment);
+}
+
+static char *append_quoted(char *end, const char *prefix, const char *text)
+{
+	end = stpcpy(stpcpy(end, prefix), "'");
+	for (; *text != '\0'; text += 1)
+		end = stpcpy(end, *text == '\'' ? "'\\''" : (char[]){*text, '\0'});
+	return stpcpy(end, "' ");
+}
+
+/* system(3) takes no environment, so its shell sets the variables for a second one. */
+static int start_by_system(const struct launch *launch)
+{
+	enum { TEXT_BYTES_MAX = 16384, QUOTED_BYTES_PER_BYTE_MAX = 4, SYNTAX_BYTES = 128 };
+	const char *command = launch->argv[count_strings(launch->argv) - 1];
+	const char *context = find_variable(launch->environment, CONTEXT_PREFIX);
+	const char *preload = find_variable(launch->environment, PRELOAD_PREFIX);
+	size_t length =
+		context != NULL && preload != NULL ? strlen(command) + strlen(context) + strlen(preload) : 0;
+	if (length == 0 || length > TEXT_BYTES_MAX)
+		return real.system(command);
+	char script[length * QUOTED_BYTES_PER_BYTE_MAX + SYNTAX_BYTES];
+	char *end = append_quoted(append_quoted(script, CONTEXT_PREFIX, context), PRELOAD_PREFIX, preload);
+	stpcpy(append_quoted(end, "exec /bin/sh -c ", command), "sh");
+	return real.system(script);
+}
+
+EXPORTED int system(const char *command)
+{
+	char *argv[] = {"sh", "-c", (char *)command, NULL};
+	initialize();
+	return command == NULL ? real.system(NULL)
+	                       : intercept((struct launch){"/bin/sh", argv, environ, .start = start_by_system,
+	                                                   .is_never_recipe = true});
 }
 
 EXPORTED int execve(const char *file, char *const argv[], char *const environment[])

@@ -31,7 +31,8 @@ void join_build(void)
 {
 	if (!take_build_context(&build))
 		return;
-	own_kind = classify_proc_link("/proc/self/exe");
+	own_kind = inspect_executable("/proc/self/exe").kind;
+	build.ninja_stderr = 0;
 	if (!is_build_tool(own_kind))
 		return;
 	/* Cargo runs each command in another directory, whereas make and ninja have yet to apply -C. */
@@ -66,7 +67,13 @@ static int start_recipe_client(struct launch launch)
 	memcpy(argv + 1, launch.argv, (count + 1) * sizeof *argv);
 	launch.file = build.client_path;
 	launch.argv = argv;
-	return start_with_context(launch, false);
+	if (own_kind != PROGRAM_NINJA)
+		return start_with_context(launch, false);
+	build.ninja_stderr = fcntl(STDERR_FILENO, F_DUPFD, STDERR_FILENO + 1);
+	int result = start_with_context(launch, false);
+	close(build.ninja_stderr);
+	build.ninja_stderr = 0;
+	return result;
 }
 
 /* make waits for $(shell), whose value often describes the machine. It is the only command that gets a pipe. */
@@ -74,6 +81,19 @@ static bool is_shell_function(const struct launch *launch)
 {
 	return own_kind == PROGRAM_MAKE && launch->output >= 0 && lseek(launch->output, 0, SEEK_CUR) < 0 &&
 	       errno == ESPIPE;
+}
+
+/* make lets a command inherit the jobserver's pipe only if it has `+` or $(MAKE). By default, make 4.4 has no such pipe. */
+static bool inherits_jobserver(const struct launch *launch)
+{
+	const char *flags =
+		own_kind == PROGRAM_MAKE ? find_variable(launch->environment, "MAKEFLAGS=") : NULL;
+	const char *option = flags != NULL ? strstr(flags, "--jobserver-auth=") : NULL;
+	int descriptor = 0;
+	for (const char *digit = option != NULL ? strchr(option, '=') + 1 : "";
+	     *digit >= '0' && *digit <= '9'; digit += 1)
+		descriptor = descriptor * 10 + *digit - '0';
+	return descriptor > STDERR_FILENO && fcntl(descriptor, F_GETFD) == 0;
 }
 
 /* Apart from rustc, Cargo starts programs that belong on the local node: build scripts, git and `cargo run`. */
@@ -142,13 +162,14 @@ int launch_program(struct launch launch)
 	if (delegates_work(executable.kind))
 		mark_enclosing_recipe();
 	/* If a program cannot be executed, the build tool must get the error itself. */
-	if (!is_build_tool(own_kind) || !executable.is_valid)
+	if (!is_build_tool(own_kind) || launch.is_never_recipe || !executable.is_valid)
 		return start_directly(launch, executable);
 	identify_project();
 	struct recipe_traits traits = find_recipe_traits(launch.argv);
 	traits.is_recursive |= delegates_work(executable.kind);
 	if (is_shell_function(&launch) && !traits.is_recursive)
 		return launch.start(&launch);
+	traits.is_recursive |= !traits.is_compilation && inherits_jobserver(&launch);
 	bool is_recipe = own_kind != PROGRAM_CARGO || compiles_crate(launch.argv);
 	if (is_recipe && needs_recipe_client(&launch, traits) && is_found_by_name(&launch, path) &&
 	    start_recipe_client(launch) == 0)

@@ -5,7 +5,7 @@
 #include <spawn.h>
 #include <stdbool.h>
 
-/* A call of exec(3) or posix_spawn(3). */
+/* A call of exec(3), posix_spawn(3) or system(3). */
 struct launch {
 	const char *file;
 	char *const *argv;
@@ -19,6 +19,8 @@ struct launch {
 	const posix_spawnattr_t *attributes;
 	/* The descriptor to which the program's stdout is redirected, or -1. */
 	int output;
+	/* True if `start` can only run the original program. */
+	bool is_never_recipe;
 };
 
 /* Takes the build context from the environment. Without one, the hook changes nothing. */

@@ -16,10 +16,12 @@ import { decodeBuildEvent } from '../core/wire/build-log.ts';
 import { connectDaemon } from '../system/control-client.ts';
 import { applyEvent, countFinished, createProgress, type FinishedBuild } from './progress.ts';
 import { formatStatusLine } from './status-line.ts';
-import { type ClusterNodes, explainLocalBuild, formatSummary, isMostlyLocal } from './summary.ts';
+import { explainLocalBuild, formatSummary, isMostlyLocal } from './summary.ts';
 import { createTrace } from './trace.ts';
 
 const STATUS_COLUMNS_MAX = 500;
+/** After this long without a recipe, the status line disappears, as during `cargo run`. */
+const IDLE_MS = 2000;
 
 const [name, numbers = ''] = process.argv.slice(2);
 const [startMs = 0, logFile = -1, traceFile = -1, isTerminal] = numbers.split(' ').map(Number);
@@ -30,8 +32,11 @@ createInterface(process.stdin).on('line', (line) => {
   const [, nowMs = 0, value = 0, hasSucceeded] = line.split(' ').map(Number);
   readNewEvents();
   if (line.startsWith('status')) {
+    const isIdle = progress.active.size === 0 && nowMs - progress.lastEventMs > IDLE_MS;
     const columns = Math.min(value, STATUS_COLUMNS_MAX);
-    process.stdout.write(`\t${formatStatusLine(progress, nowMs - startMs, columns)}\n`);
+    process.stdout.write(
+      `\t${isIdle ? '' : formatStatusLine(progress, nowMs - startMs, columns)}\n`,
+    );
   } else void finish({ ...progress, startMs, endMs: nowMs, localCpuMs: value }, hasSucceeded === 1);
 });
 
@@ -47,22 +52,29 @@ function readNewEvents(): void {
 }
 
 async function finish(build: FinishedBuild, hasSucceeded: boolean): Promise<void> {
-  if (isTerminal && countFinished(build) > 0) {
-    print(formatSummary(build));
-    // After a failure, the error matters more, and the build may have stopped before it spread out.
-    if (hasSucceeded && isMostlyLocal(build)) print(explainLocalBuild(build, await listNodes()));
-  }
+  if (isTerminal) await printSummary(build, hasSucceeded);
   process.exit(traceFile < 0 || writeTrace(build) ? 0 : 1);
+}
+
+async function printSummary(build: FinishedBuild, hasSucceeded: boolean): Promise<void> {
+  if (countFinished(build) === 0) {
+    if (hasSucceeded) print('nothing was distributed: no recipe of make, ninja or cargo was seen');
+    return;
+  }
+  print(formatSummary(build));
+  // After a failure, the error matters more, and the build may have stopped before it spread out.
+  const needsReason = hasSucceeded && isMostlyLocal(build);
+  const excluded = process.env['DSH_EXCLUDE']?.split(',').filter(Boolean) ?? [];
+  if (!needsReason && excluded.length === 0) return;
+  const nodes = await (await connectDaemon())?.nodes().catch(() => undefined);
+  const unknown = excluded.find((each) => nodes?.every((node) => node.name !== each));
+  if (unknown) print(`could not exclude ${unknown}: no node has that name (see dshctl status)`);
+  const remaining = nodes?.filter((node) => node.self || !excluded.includes(node.name));
+  if (needsReason) print(explainLocalBuild(build, remaining));
 }
 
 function print(message: string): void {
   process.stdout.write(`${name}: ${message}\n`);
-}
-
-async function listNodes(): Promise<ClusterNodes> {
-  const excluded = process.env['DSH_EXCLUDE']?.split(',') ?? [];
-  const nodes = await (await connectDaemon())?.nodes().catch(() => undefined);
-  return nodes?.filter((node) => node.self || !excluded.includes(node.name));
 }
 
 function writeTrace(build: FinishedBuild): boolean {

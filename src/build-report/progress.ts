@@ -11,6 +11,7 @@ export interface Progress {
   readonly finishedCounts: Map<string, number>;
   /** The largest size that `active` has had. */
   activeMax: number;
+  lastEventMs: number;
 }
 
 interface ActiveRecipe {
@@ -42,13 +43,20 @@ export interface FinishedBuild extends Progress {
 
 /** Returns the state of a build that has run nothing. */
 export function createProgress(): Progress {
-  return { active: new Map(), finished: [], finishedCounts: new Map(), activeMax: 0 };
+  return {
+    active: new Map(),
+    finished: [],
+    finishedCounts: new Map(),
+    activeMax: 0,
+    lastEventMs: 0,
+  };
 }
 
 /** Updates `progress`. A command that starts a build tool does not count, because that tool's commands do. */
 export function applyEvent(progress: Progress, event: BuildEvent): void {
   const { active } = progress;
   const recipe = active.get(event.pid);
+  progress.lastEventMs = event.atMs;
   if (event.type === 'short') addTo(progress.finishedCounts, LOCAL_NODE, 1);
   else if (event.type === 'submit') {
     active.set(event.pid, { command: event.command, submittedMs: event.atMs });

@@ -28,5 +28,6 @@ export function formatStatusLine(progress: Progress, elapsedMs: number, columns:
     const line = `${totals} | running/done: ${cells.slice(0, count).join(', ')}${rest}`;
     if (line.length <= columns) return line;
   }
-  return totals.slice(0, columns);
+  const compact = `${totals}, ${active.size - pendingCount} running`;
+  return compact.length <= columns ? compact : totals.slice(0, columns);
 }

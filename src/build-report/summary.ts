@@ -19,12 +19,13 @@ const explanations: Record<Exclude<LocalReason, 'recursive'>, string> = {
   new: 'the first recipe of each kind runs locally, so that it can be measured',
   placement: 'the other nodes were busier, slower to reach or still warming up (see dshctl status)',
   pinned: 'similar recipes have left a process running or needed the local node in the last day',
+  background: 'the recipes start background processes',
   requested: 'DSH_LOCAL is set',
   native: 'options such as -march=native depend on the local CPU; name the CPU instead',
   paths: 'the recipes write to system directories, or use node-local ones such as /run',
   localhost: 'the recipes refer to localhost',
   privileges: 'the recipes use fakeroot, sudo, ssh or a container',
-  input: 'the recipes have unread input or use inherited descriptors',
+  input: 'the recipes have unread input or use the jobserver or other inherited descriptors',
   sccache: 'sccache compiles in its local server; use ccache or no cache to distribute the build',
 };
 
@@ -47,9 +48,7 @@ export function isMostlyLocal(build: FinishedBuild): boolean {
 }
 
 /** The cluster after the build, without the nodes that the user has excluded. Undefined if no daemon is running. */
-export type ClusterNodes =
-  | readonly Pick<NodeStatus, 'name' | 'self' | 'state' | 'cpus'>[]
-  | undefined;
+type ClusterNodes = readonly Pick<NodeStatus, 'name' | 'self' | 'state' | 'cpus'>[] | undefined;
 
 /** Returns one line with the main reason why a build was mostly local. */
 export function explainLocalBuild(build: FinishedBuild, nodes: ClusterNodes): string {

@@ -104,6 +104,7 @@ describe("GNU make's test suite", {
       `${nativeProgramDirectory}/dsh-hook.so`,
       `${directory}/history`,
       '',
+      0,
     ];
     return `DSH_BUILD_CONTEXT='${context.join('\n')}' exec dsh-make`;
   }

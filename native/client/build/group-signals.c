@@ -16,9 +16,9 @@
 static int witness_socket = -1;
 static pid_t witness_pid;
 
-static _Noreturn void answer_requests(int socket)
+static void answer_requests(int socket)
 {
-	close_descriptors_except(&socket, 1);
+	close_descriptors_except((int[]){socket, STDERR_FILENO}, 2);
 	for (int number; read(socket, &number, sizeof number) > 0;) {
 		sigset_t set;
 		sigemptyset(&set);
@@ -26,10 +26,9 @@ static _Noreturn void answer_requests(int socket)
 		bool is_pending = sigtimedwait(&set, NULL, &(struct timespec){0}) == number;
 		send(socket, &is_pending, sizeof is_pending, MSG_NOSIGNAL);
 	}
-	_exit(0);
 }
 
-void start_signal_witness(const char *name)
+void start_signal_witness(const char *name, void (*on_orphaned)(void))
 {
 	int sockets[2];
 	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, sockets) < 0)
@@ -39,6 +38,8 @@ void start_signal_witness(const char *name)
 		prctl(PR_SET_NAME, "witness");
 		memset((char *)name, '-', strlen(name));
 		answer_requests(sockets[1]);
+		on_orphaned();
+		_exit(0);
 	}
 	close(sockets[1]);
 	witness_socket = sockets[0];

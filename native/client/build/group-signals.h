@@ -7,8 +7,11 @@
 
 #include <stdbool.h>
 
-/* Starts the witness. The signals must be blocked. `name` is the program's name within its own arguments. */
-void start_signal_witness(const char *name);
+/*
+ * Starts the witness. The signals must be blocked. `name` is the program's name within its own arguments.
+ * The witness calls `on_orphaned` if this process is killed.
+ */
+void start_signal_witness(const char *name, void (*on_orphaned)(void));
 /* Returns whether a signal that this process has just received went to its whole group. */
 bool was_sent_to_group(int number);
 /* Stops and reaps the witness. */

@@ -19,7 +19,7 @@
 #include "options/option-values.h"
 #include "recipe/build-log.h"
 
-enum { FINISH_TIMEOUT_MS = 30000 };
+enum { FINISH_TIMEOUT_MS = 30000, REPORTED_CPU_MS_MIN = 1000 };
 
 static struct {
 	const char *name;
@@ -124,7 +124,8 @@ static void ignore_status(const char *text)
 bool finish_report(uint32_t local_cpu_ms, bool has_succeeded)
 {
 	int status = 1;
-	if (reporter.trace >= 0)
+	/* A command that has worked hard without running a recipe needs an explanation too. */
+	if (reporter.trace >= 0 || local_cpu_ms >= REPORTED_CPU_MS_MIN)
 		start_reporter();
 	if (reporter.pid <= 0)
 		return false;

@@ -1,6 +1,7 @@
 /* Draws the status line with VT100 sequences. Each update is one write that leaves the cursor where it was. */
 #include "status-line.h"
 
+#include <signal.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
@@ -23,6 +24,8 @@ enum { ROWS_MIN = 4, TEXT_BYTES = 1024 };
 static char current_text[TEXT_BYTES];
 /* The terminal's size when the line was drawn, or zeros if it is hidden. */
 static struct winsize drawn_size;
+/* Stays true while a full-screen program runs, because that restores the old screen when it exits. */
+static bool needs_erasing;
 
 struct winsize terminal_size(void)
 {
@@ -43,11 +46,16 @@ static bool has_interactive_program(void)
 	return tcgetattr(STDERR_FILENO, &modes) < 0 || (modes.c_lflag & ICANON) == 0;
 }
 
-static bool may_draw(void)
+static bool is_enabled(void)
 {
 	const char *type = getenv_nonempty("TERM");
 	return type != NULL && strcmp(type, "dumb") != 0 && getenv_nonempty("DSH_NO_STATUS") == NULL &&
-	       tcgetpgrp(STDERR_FILENO) == getpgrp() && !has_interactive_program();
+	       terminal_size().ws_row >= ROWS_MIN;
+}
+
+static bool is_in_foreground(void)
+{
+	return tcgetpgrp(STDERR_FILENO) == getpgrp();
 }
 
 void set_status_line(const char *text)
@@ -60,7 +68,7 @@ void refresh_status_line(void)
 {
 	char sequence[2 * TEXT_BYTES];
 	struct winsize size = terminal_size();
-	if (current_text[0] == '\0' || size.ws_row < ROWS_MIN || !may_draw()) {
+	if (current_text[0] == '\0' || !is_enabled() || !is_in_foreground() || has_interactive_program()) {
 		hide_status_line();
 		return;
 	}
@@ -69,12 +77,25 @@ void refresh_status_line(void)
 	         size.ws_row - 1, size.ws_row, current_text);
 	write_sequence(sequence);
 	drawn_size = size;
+	needs_erasing = true;
 }
 
 void hide_status_line(void)
 {
-	bool is_screen_taken = has_interactive_program() && tcgetpgrp(STDERR_FILENO) == getpgrp();
-	if (drawn_size.ws_row != 0)
-		write_sequence(is_screen_taken ? RESET_REGION : RESET_REGION CLEAR_BELOW);
+	bool is_screen_taken = has_interactive_program() && is_in_foreground();
+	if (is_screen_taken && drawn_size.ws_row != 0) {
+		write_sequence(RESET_REGION);
+		/* The program has drawn its first screen into the smaller region, so make it redraw. */
+		kill(0, SIGWINCH);
+	} else if (!is_screen_taken && needs_erasing) {
+		restore_terminal();
+	}
+	needs_erasing &= is_screen_taken;
 	drawn_size = (struct winsize){0};
+}
+
+void restore_terminal(void)
+{
+	if (is_enabled())
+		write_sequence(RESET_REGION CLEAR_BELOW);
 }

@@ -44,8 +44,11 @@ static int wait_for_tool(pid_t tool, struct rusage *usage)
 			hide_status_line();
 			if (!WIFSTOPPED(status))
 				return status;
-			stop_by_signal(WSTOPSIG(status), false);
-			kill(tool, SIGCONT);
+			/* Whoever has sent SIGSTOP to the tool alone will not continue this process. */
+			if (WSTOPSIG(status) != SIGSTOP) {
+				stop_by_signal(WSTOPSIG(status), false);
+				kill(tool, SIGCONT);
+			}
 		}
 		struct pollfd watched[] = {{signals.descriptor, POLLIN, 0},
 		                           {reporter_descriptor(), POLLIN, 0}};
@@ -67,9 +70,14 @@ static _Noreturn void supervise(pid_t tool, const struct build_options *options)
 	sigaddset(&signals.watched, SIGCHLD);
 	sigprocmask(SIG_BLOCK, &signals.watched, NULL);
 	signalfd(signals.descriptor, &signals.watched, 0);
-	start_signal_witness(options->name);
+	start_signal_witness(options->name, restore_terminal);
 	int status = wait_for_tool(tool, &usage);
 	stop_signal_witness();
+	/* The signal that has ended the build must not suppress the summary, but another one may. */
+	while (signals_next(&signals) != 0)
+		continue;
+	signal(SIGPIPE, SIG_IGN);
+	signals_unblock(&signals);
 	bool is_reported = finish_report(cpu_ms(&usage), status == 0);
 	if (WIFSIGNALED(status))
 		die_by_signal(WTERMSIG(status));

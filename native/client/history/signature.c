@@ -33,7 +33,9 @@ static uint64_t hash_token(struct word word, bool is_program)
 		return hash(word.text, length < word.length ? length : word.length);
 	}
 	struct word token = is_program ? word_basename(word) : word_extension(word);
-	return token.length == 0 ? 0 : hash(token.text, token.length);
+	bool is_serial_number =
+		!is_program && token.length > 1 && token.text[1] >= '0' && token.text[1] <= '9';
+	return token.length == 0 || is_serial_number ? 0 : hash(token.text, token.length);
 }
 
 uint64_t recipe_signature(char *const argv[])

@@ -10,6 +10,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
+/* The starts of the two variables. */
+#define CONTEXT_PREFIX "DSH_BUILD_CONTEXT="
+#define PRELOAD_PREFIX "LD_PRELOAD="
 /* The argv[0] that makes the client run a recipe command. */
 #define RECIPE_CLIENT_NAME "dsh-recipe"
 /* bin/launch cannot set argv[0], so it passes the name dsh-make or dsh-build in this option. */
@@ -23,6 +26,8 @@ struct build_context {
 	uint64_t enclosing_recipe;
 	/* True if a trace is being recorded, so that short commands must be timed too. */
 	bool is_traced;
+	/* If positive, the recipe client's parent is ninja, and this descriptor is that process's stderr. */
+	int ninja_stderr;
 	const char *client_path, *hook_path, *history_path;
 	/* Empty if nothing reads the build log. */
 	const char *log_path;

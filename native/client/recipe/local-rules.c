@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "build-context.h"
 #include "command-words.h"
 #include "options/option-values.h"
 #include "programs.h"
@@ -51,19 +52,50 @@ static bool has_native_option_in_file(const char *path)
 	return has_native_option(text);
 }
 
-static bool names_file_with_native_option(const struct command_words *words)
+/* `directory` is where a `cd` in the command may have gone. */
+static bool has_native_option_below(const char *directory, const char *name)
 {
-	char name[PATH_MAX], path[PATH_MAX];
-	struct word word = words->word;
-	bool is_program = word.text == words->program.text;
-	bool is_script = words->may_be_program && is_word_in(word_extension(word), ".sh .py .pl");
-	if ((word.text[0] != '@' && !is_program && !is_script) ||
-	    is_word_in(word, "set cd echo printf test trap rm mv"))
-		return false;
-	snprintf(name, sizeof name, "%.*s", (int)word.length, word.text);
-	if (is_program)
-		return find_executable(name, getenv("PATH"), path) && has_native_option_in_file(path);
-	return has_native_option_in_file(name + (name[0] == '@'));
+	char path[2 * PATH_MAX];
+	snprintf(path, sizeof path, "%s%s", directory, name);
+	return has_native_option_in_file(name) || (directory[0] != '\0' && has_native_option_in_file(path));
+}
+
+static bool has_native_option_in_files(char *const argv[])
+{
+	/* In `nice -n 5 sh script`, the script is the fourth word that may be a program. */
+	enum { CANDIDATES_MAX = 4 };
+	char name[PATH_MAX], path[PATH_MAX], directory[PATH_MAX] = "";
+	int candidate_count = 0;
+	for (struct command_words words = {.argv = argv}; next_word(&words);) {
+		struct word word = words.word;
+		bool is_program = word.text == words.program.text;
+		candidate_count = is_program ? 1 : candidate_count + words.may_be_program;
+		if (!is_program && is_word_in(words.program, "cd")) {
+			size_t length = word.text[0] == '/' ? 0 : strlen(directory);
+			snprintf(directory + length, sizeof directory - length, "%.*s/", (int)word.length,
+			         word.text);
+		}
+		bool is_candidate = words.may_be_program && candidate_count <= CANDIDATES_MAX &&
+		                    !is_word_in(word, "/bin/sh set cd echo printf test trap rm mv");
+		if (word.text[0] != '@' && !is_candidate)
+			continue;
+		snprintf(name, sizeof name, "%.*s", (int)word.length, word.text);
+		if (has_native_option_below(directory, name + (name[0] == '@')) ||
+		    (strchr(name, '/') == NULL && find_executable(name, getenv("PATH"), path) &&
+		     has_native_option_in_file(path)))
+			return true;
+	}
+	return false;
+}
+
+/* Returns whether a script has the operator `&`, and no `wait` after it. */
+static bool starts_background_process(const char *script)
+{
+	for (const char *at = strchr(script, '&'); at != NULL; at = strchr(at + 1, '&'))
+		if (at > script && strchr("&|<>\\", at[-1]) == NULL && strchr(" \t\n)", at[1]) != NULL &&
+		    strstr(at, "wait") == NULL)
+			return true;
+	return false;
 }
 
 /* Returns the absolute path in a word such as /run/x or --output=/run/x, or an empty word. */
@@ -111,6 +143,12 @@ static bool is_inherited_descriptor(const struct command_words *words)
 	       is_word_in(word, "3 4 5 6 7 8 9") && fcntl(word.text[0] - '0', F_GETFD) == 0;
 }
 
+static bool has_host_name(struct word word, const char *name)
+{
+	const char *found = memmem(word.text, word.length, name, strlen(name));
+	return found != NULL && strspn(found + strlen(name), "._-") == 0;
+}
+
 static const char *check_word(const struct command_words *words, struct word previous)
 {
 	struct word word = words->word, path = find_absolute_path(word);
@@ -118,18 +156,15 @@ static const char *check_word(const struct command_words *words, struct word pre
 	if (has_word_prefix(word, "-D") ||
 	    (has_word_prefix(previous, "-D") && previous.text[previous.length - 1] == '='))
 		return NULL;
-	if (is_word_in(word, "DSH_LOCAL=1"))
+	if (has_word_prefix(word, "DSH_LOCAL=") && word.text[strlen("DSH_LOCAL=")] != ' ')
 		return "requested";
-	if (names_file_with_native_option(words))
-		return "native";
 	if (is_node_local(path) || writes_system_directory(words, previous, path))
 		return "paths";
-	if (memmem(word.text, word.length, "localhost", 9) != NULL ||
-	    memmem(word.text, word.length, "127.0.0.1", 9) != NULL)
+	if (has_host_name(word, "localhost") || has_host_name(word, "127.0.0.1"))
 		return "localhost";
 	if (words->may_be_program && classify_program_name(word.text, word.length) == PROGRAM_ISOLATOR)
 		return "privileges";
-	return is_inherited_descriptor(words) ? "input" : NULL;
+	return is_inherited_descriptor(words) || is_word_in(word, "-flto=jobserver") ? "input" : NULL;
 }
 
 /*
@@ -151,8 +186,11 @@ const char *find_local_reason(char *const argv[])
 		return "requested";
 	if (getenv_nonempty("FAKEROOTKEY") != NULL)
 		return "privileges";
-	if (has_native_option_in_any(argv) || has_native_option_in_any(environ))
+	if (has_native_option_in_any(argv) || has_native_option_in_any(environ) ||
+	    has_native_option_in_files(argv))
 		return "native";
+	if (starts_background_process(argv[count_strings(argv) - 1]))
+		return "background";
 	struct word previous = {"", 0};
 	for (struct command_words words = {.argv = argv}; next_word(&words); previous = words.word) {
 		const char *reason = check_word(&words, previous);

@@ -9,15 +9,20 @@
 
 #include "command-words.h"
 
-enum { SEGMENTS_MAX = 32, INTERPRETER_DEPTH_MAX = 4 };
+enum {
+	SEGMENTS_MAX = 32,
+	DYNAMIC_ENTRIES_MAX = 64,
+	STRING_TABLE_BYTES_MAX = 16384,
+	INTERPRETER_DEPTH_MAX = 4
+};
 
 /* The linker defines this symbol as the ELF header of the program or library that contains this code. */
 extern const ElfW(Ehdr) __ehdr_start __attribute__((visibility("hidden")));
 
 static const char *const names_by_kind[] = {
-	[PROGRAM_LAUNCHER] = "sh ash bash dash ksh mksh zsh csh tcsh fish perl python ruby "
+	[PROGRAM_LAUNCHER] = "sh ash bash dash ksh mksh zsh csh tcsh fish perl python ruby node "
 			     "env nice ionice nohup timeout time flock xargs find stdbuf taskset setarch "
-			     "cmake ctest rustup",
+			     "setsid prlimit chrt numactl cmake ctest rustup",
 	[PROGRAM_ISOLATOR] = "sudo doas su runuser chroot unshare bwrap fakeroot docker podman ssh",
 	[PROGRAM_SCCACHE] = "sccache",
 	[PROGRAM_DISTRIBUTOR] = "dsh distcc icecc",
@@ -39,13 +44,6 @@ enum program_kind classify_program_name(const char *name, size_t length)
 	return PROGRAM_OTHER;
 }
 
-enum program_kind classify_proc_link(const char *link)
-{
-	char target[PATH_MAX];
-	ssize_t length = readlink(link, target, sizeof target);
-	return length < 0 ? PROGRAM_OTHER : classify_program_name(target, (size_t)length);
-}
-
 bool delegates_work(enum program_kind kind)
 {
 	return is_build_tool(kind) || kind == PROGRAM_DISTRIBUTOR;
@@ -56,49 +54,69 @@ bool is_build_tool(enum program_kind kind)
 	return kind >= PROGRAM_MAKE;
 }
 
-/* Returns whether a program needs GCC's AddressSanitizer, which aborts unless it is the first library. */
-static bool needs_asan(int file, const ElfW(Phdr) * dynamic, size_t base_address)
+/* What the headers of a native ELF file say. */
+struct elf_traits {
+	bool is_dynamic;
+	/* GCC's AddressSanitizer aborts unless it is the first library. */
+	bool needs_asan;
+	/* GNU make exports the functions of its plugin interface, whatever its file is called. */
+	bool is_make;
+};
+
+static void read_string_table(int file, const ElfW(Phdr) * dynamic, size_t base_address,
+                              struct elf_traits *traits)
 {
-	ElfW(Dyn) entries[64] = {0};
-	size_t strings = 0;
-	char name[sizeof "libasan"] = "";
+	ElfW(Dyn) entries[DYNAMIC_ENTRIES_MAX] = {0};
+	char strings[STRING_TABLE_BYTES_MAX];
+	size_t offset = 0, size = 0;
 	if (pread(file, entries, sizeof entries, (off_t)dynamic->p_offset) < 0)
-		return false;
-	for (size_t i = 0; i < sizeof entries / sizeof entries[0] && entries[i].d_tag != DT_NULL; i += 1)
-		if (entries[i].d_tag == DT_STRTAB)
-			strings = entries[i].d_un.d_ptr - base_address;
-	return pread(file, name, sizeof name - 1, (off_t)(strings + entries[0].d_un.d_val)) > 0 &&
-	       strcmp(name, "libasan") == 0;
+		return;
+	for (size_t i = 0; i < DYNAMIC_ENTRIES_MAX && entries[i].d_tag != DT_NULL; i += 1) {
+		offset = entries[i].d_tag == DT_STRTAB ? entries[i].d_un.d_ptr - base_address : offset;
+		size = entries[i].d_tag == DT_STRSZ ? entries[i].d_un.d_val : size;
+	}
+	traits->needs_asan = pread(file, strings, 7, (off_t)(offset + entries[0].d_un.d_val)) == 7 &&
+	                     memcmp(strings, "libasan", 7) == 0;
+	traits->is_make = size <= sizeof strings &&
+	                  pread(file, strings, size, (off_t)offset) == (ssize_t)size &&
+	                  memmem(strings, size, "gmk_expand", sizeof "gmk_expand") != NULL;
 }
 
-static bool can_preload(int file, const ElfW(Ehdr) * header)
+static struct elf_traits read_elf_traits(int file, const ElfW(Ehdr) * header)
 {
 	ElfW(Phdr) segments[SEGMENTS_MAX] = {0};
-	bool is_dynamic = false;
+	struct elf_traits traits = {0};
 	if (header->e_ident[EI_CLASS] != __ehdr_start.e_ident[EI_CLASS] ||
 	    header->e_machine != __ehdr_start.e_machine ||
 	    pread(file, segments, sizeof segments, (off_t)header->e_phoff) < 0)
-		return false;
+		return traits;
 	for (size_t i = 0; i < header->e_phnum && i < SEGMENTS_MAX; i += 1) {
-		is_dynamic |= segments[i].p_type == PT_INTERP;
-		if (segments[i].p_type == PT_DYNAMIC &&
-		    needs_asan(file, &segments[i], segments[0].p_vaddr - segments[0].p_offset))
-			return false;
+		traits.is_dynamic |= segments[i].p_type == PT_INTERP;
+		if (segments[i].p_type == PT_DYNAMIC)
+			read_string_table(file, &segments[i], segments[0].p_vaddr - segments[0].p_offset,
+			                  &traits);
 	}
-	return is_dynamic;
+	return traits;
+}
+
+static enum program_kind classify_real_path(int file)
+{
+	char link[32], target[PATH_MAX];
+	snprintf(link, sizeof link, "/proc/self/fd/%d", file);
+	ssize_t length = readlink(link, target, sizeof target);
+	return length < 0 ? PROGRAM_OTHER : classify_program_name(target, (size_t)length);
 }
 
 static struct executable inspect_elf(int file, const char *path, const ElfW(Ehdr) * header)
 {
-	char link[32];
-	snprintf(link, sizeof link, "/proc/self/fd/%d", file);
+	struct elf_traits traits = read_elf_traits(file, header);
 	/* A multi-call program, such as busybox or rustup, goes by the name of its link. */
-	enum program_kind kind = classify_program_name(path, strlen(path));
+	enum program_kind kind = traits.is_make ? PROGRAM_MAKE : classify_program_name(path, strlen(path));
 	if (kind == PROGRAM_OTHER)
-		kind = classify_proc_link(link);
+		kind = classify_real_path(file);
 	bool wants_hook = kind == PROGRAM_LAUNCHER || (is_build_tool(kind) && kind != PROGRAM_DSH_BUILD);
 	return (struct executable){kind, .is_valid = true,
-	                           .accepts_hook = wants_hook && can_preload(file, header)};
+	                           .accepts_hook = wants_hook && traits.is_dynamic && !traits.needs_asan};
 }
 
 static struct executable inspect_at_depth(const char *path, int depth)

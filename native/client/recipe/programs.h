@@ -38,8 +38,6 @@ struct executable {
 
 /* Returns the kind of a program name or path, which may have a version suffix and need not end in a NUL. */
 enum program_kind classify_program_name(const char *name, size_t length);
-/* Returns the kind of the file that a link in /proc points to. */
-enum program_kind classify_proc_link(const char *link);
 /* Returns whether the children of such a program are recipe commands. */
 bool is_build_tool(enum program_kind kind);
 /* Returns whether such a program only starts work that is placed separately. */

@@ -23,6 +23,7 @@
 
 static struct {
 	struct build_context build;
+	pid_t tool_pid;
 	/* Why the command runs locally if it does, for the build log. */
 	const char *local_reason;
 	/* The remote node of the last attempt, or NULL. */
@@ -115,9 +116,12 @@ const struct options *prepare_recipe(char *argv[], struct history *history)
 	struct build_context *build = &recipe.build;
 	if (argv[0] == NULL || !take_build_context(build))
 		usage_error(RECIPE_CLIENT_NAME " is internal; use dsh-make or dsh-build");
+	if (build->ninja_stderr > 0)
+		fcntl(build->ninja_stderr, F_SETFD, FD_CLOEXEC);
 	struct options *options = read_recipe_options(argv);
 	struct recipe_traits traits = find_recipe_traits(argv);
 	options->build = build;
+	recipe.tool_pid = getppid();
 	log_submission(argv);
 	build->enclosing_recipe = recipe_key(build, argv, environ);
 	history_open_at(history, build->history_path, build->enclosing_recipe, true);
@@ -183,8 +187,14 @@ _Noreturn void finish_recipe(const struct options *options, struct history *hist
 		outcome_exit(outcome);
 	/*
 	 * The connection was lost, so the target file may be half written, and the next build would use it. Die
-	 * by a signal, because only then does `make` remove the target.
+	 * by a signal, because only then does `make` remove the target. ninja does so only if it is
+	 * interrupted itself, and then discards the command's output.
 	 */
+	bool is_under_ninja = recipe.build.ninja_stderr > 0 && getppid() == recipe.tool_pid;
+	if (is_under_ninja)
+		dup2(recipe.build.ninja_stderr, STDERR_FILENO);
 	print_diagnostic("%s", outcome->message);
+	if (is_under_ninja)
+		kill(recipe.tool_pid, SIGTERM);
 	die_by_signal(SIGHUP);
 }

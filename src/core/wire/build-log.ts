@@ -17,6 +17,7 @@ const localReasons = [
   'placement',
   'recursive',
   'pinned',
+  'background',
   'requested',
   'native',
   'paths',

@@ -121,8 +121,8 @@ describe('a traced build', { tags: ['make', 'gcc', 'openssh-server', 'openssh-cl
   });
 
   test.each([
-    ['of one kind', 'running-', 3],
-    ['that are all new', 'running.', 7],
+    ['of one kind', 'running.', 3],
+    ['that are all new', 'running.x', 7],
   ])('queues local recipes %s for the local CPU', async (_, prefix, concurrencyMax) => {
     const recipe = `mkdir ${prefix}$@; ls | grep -c running; gcc -march=native -c -o $@.o eight.c; rmdir ${prefix}$@`;
     writeFileSync(`${directory}/Makefile`, `all: $(shell seq 12)\n$(shell seq 0 12): ; @${recipe}`);

@@ -77,7 +77,7 @@ describe('dsh-make on a terminal', {
   test('follows the size of the window', async () => {
     await startBuild('seq 40; dsh-make -j9');
     for (const [columns, rows, pattern] of [
-      [40, 12, /\n40\n\S+ 1 done, 0 pending\n$/],
+      [40, 12, /\n40\n\S+ 1 done, 0 pending, 2 running\n$/],
       [120, 60, bothRunning],
       [30, 60, /\n40\n\S+ 1 done, 0 pending\n$/],
     ] as const) {
@@ -116,6 +116,23 @@ describe('dsh-make on a terminal', {
     await screen.waitFor(/make: .* a\] Error 1/);
     await expectRestoredTerminal(143);
     expect(['a', 'b'].filter(hasFile)).toEqual([]);
+  });
+
+  test('gives the terminal back after SIGKILL', async () => {
+    await startBuild(`sh -c 'echo $$ >pid; exec dsh-make -j9'`);
+    process.kill(Number(readFileSync(`${directory}/pid`, 'utf8')), 'SIGKILL');
+    resume('a');
+    resume('b');
+    await expectRestoredTerminal(137);
+  });
+
+  test('leaves the screen to a pager', { tags: ['less'] }, async () => {
+    await screen.enter('dsh-make -j9 -o first a');
+    await screen.waitFor(/pending/);
+    resume('a', 'seq 100 | less');
+    await screen.waitFor(/^1\n.*\n23\n:\n$/s);
+    await screen.press('q');
+    await expectRestoredTerminal(0);
   });
 
   test('gives the terminal back after Ctrl-Z, and takes it again after fg', async () => {

@@ -1,6 +1,6 @@
 /** Tests which recipe commands dsh-make runs locally, and which it submits to the agent. */
 import { execFileSync, spawn } from 'node:child_process';
-import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, rmSync, copyFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { type ClientResult, waitForExit, prepareClient } from '../client.ts';
@@ -157,10 +157,11 @@ describe('a long recipe command', () => {
     recurse: `${work}; make -v`,
     shim: `${work}; ${dsh.path} --version`,
     sccache: work,
+    serve: '[ -z "$SERVES" ] || { sleep 2 >/dev/null 2>&1 & }',
     'custom-shell': 'exec sh "$@"',
   }))
     writeFileSync(`${dsh.directory}/${name}`, `#!/bin/sh\n${text}\n`, { mode: 0o755 });
-  symlinkSync(
+  copyFileSync(
     execFileSync('sh', ['-c', 'command -v make']).toString().trim(),
     `${dsh.directory}/mk`,
   );
@@ -185,6 +186,12 @@ describe('a long recipe command', () => {
     ['local', ': -march=native'],
     ['local', ': -C target-cpu=native'],
     ['local', './tuned-cc'],
+    ['local', 'mkdir -p sub; cd sub && nice sh ../tuned-cc'],
+    ['local', 'DSH_LOCAL="yes" true'],
+    ['local', '[ -d . ] || { true & }'],
+    ['anywhere', 'true & wait'],
+    ['local', ': -flto=jobserver'],
+    ['anywhere', ': localhost.c'],
     ['local', ': @tuned-cc'],
     ['local', 'DSH_LOCAL=1 ./snakemake'],
     ['local', 'true || true >/opt/x'],
@@ -192,7 +199,7 @@ describe('a long recipe command', () => {
     ['local', ': --output=/dev/shm/x'],
     ['local', ': http://localhost:80'],
     ['local', 'true || sudo true'],
-    ['local', 'sleep 2 >/dev/null 2>&1 &'],
+    ['local', 'SERVES=1 ./serve'],
     ['not submitted', 'true || if true; then A="b c" nice gmake; fi'],
     ['not submitted', './mk -v'],
     ['not submitted', './recurse'],
@@ -224,12 +231,36 @@ describe('a long recipe command', () => {
     expect(await placeKnown(work, {}, '$M -f outer.mk')).toBe('anywhere');
   });
 
+  test('is distributed below system(3)', { tags: ['python3'] }, async () => {
+    writeFileSync(`${dsh.directory}/setup.py`, `import os; exit(os.system("'make' half") != 0)`);
+    expect(await placeKnown(work, {}, '${M%make}build python3 setup.py')).toBe('anywhere');
+  });
+
+  test('is never submitted if it inherits the jobserver', async () => {
+    const script = '$M -j2 $(make -h | grep -o -- --jobserver-style= | sed s/$/pipe/)';
+    expect(await placeKnown(`+${work}`, {}, script)).toBe('not submitted');
+  });
+
+  test('leaves no partial output under ninja if it is lost', {
+    tags: ['ninja-build'],
+  }, async () => {
+    writeFileSync(`${dsh.directory}/build.ninja`, 'rule r\n command = ./snakemake\nbuild out: r\n');
+    const build = () => waitForExit(dsh.shell('$DSH-build ninja'));
+    await build();
+    const result = build();
+    const client = await agent.accept();
+    writeFileSync(`${dsh.directory}/out`, '');
+    client.send({ type: 'lost', pid: 7, message: 'h2: connection lost' });
+    expect((await result).stderr).toBe('dsh: h2: connection lost\n');
+    expect(existsSync(`${dsh.directory}/out`)).toBe(false);
+  });
+
   test('is never submitted from $(shell)', async () => {
     expect(await placeKnown(':', { HEADER: 'X := $(shell ./snakemake)' })).toBe('not submitted');
   });
 
   test('is learned per project, and forgotten', async () => {
-    const command = `${work}; [ -z "$SERVES" ] || { sleep 2 >/dev/null 2>&1 & }`;
+    const command = `${work}; ${dsh.directory}/serve`;
     mkdirSync(`${dsh.directory}/other`);
     await place(command, { SERVES: '1' });
     const placeInOther = () => place(command, {}, '$M -C other -f ../Makefile');
