@@ -45,8 +45,8 @@ function defineCompilers(shims: Command): void {
         'A shim such as gcc removes its own directory from PATH, and then runs the real gcc ' +
         'through dsh. If PATH has no real gcc, the shim exits with status 127. Run this command ' +
         'again after installing a compiler.\n\n' +
-        'Do not combine these shims with ccache: they hide compiler upgrades from ccache, which ' +
-        'then returns stale object files. To use ccache with dsh, set CCACHE_PREFIX=dsh.',
+        'ccache in front of a shim notices compiler upgrades, but runs the preprocessor for each ' +
+        'cache hit. CCACHE_PREFIX=dsh without shims is faster.',
     )
     .argument(
       '[NAME...]',
