@@ -34,6 +34,8 @@ struct outcome {
 	uint32_t repeat_trips;
 	/* True if processes that a local command started are still running. */
 	bool has_background_processes;
+	/* True if a recipe command could not get its local result on a remote node. */
+	bool needs_local_node;
 	/* The error message, for OUTCOME_NOT_STARTED and OUTCOME_LOST only. */
 	char message[2 * MESSAGE_BYTES_MAX];
 };

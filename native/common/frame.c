@@ -56,6 +56,7 @@ static const struct payload_rule rules[] = {
 	[FRAME_CONTINUED] = {"continued", 0, 0, false},
 	[FRAME_FILE_WAIT] = {"file-wait", 12, 12, false},
 	[FRAME_MEASUREMENT] = {"measurement", 12, 12, false},
+	[FRAME_NEEDS_LOCAL] = {"needs-local", 0, 0, false},
 	[FRAME_FRAGMENT] = {"fragment", 1, 1 + DATA_BYTES_MAX, true},
 };
 

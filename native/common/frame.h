@@ -84,6 +84,7 @@ enum frame_type {
 	FRAME_CONTINUED = 40,
 	FRAME_FILE_WAIT = 43,
 	FRAME_MEASUREMENT = 44,
+	FRAME_NEEDS_LOCAL = 45,
 };
 
 /* How a command got the regular file on the caller's stdin (runner/input-file.h): INPUT_OFFSET's first byte. */

@@ -3,6 +3,7 @@ import type { Frame } from '../core/wire/frame.ts';
 import { type CommandState, listBuildNodes, notify } from './command-state.ts';
 import { describeFence } from './filesystem/fence.ts';
 import type { ChosenNode, Placement, RunnerPlacement } from './placement/placement.ts';
+import { ILLEGAL_INSTRUCTION } from './recipes/local-need.ts';
 import { prepareRetry } from './retry.ts';
 import { type AttemptResult, type FailedAttempt, runOnNode } from './run-on-node.ts';
 
@@ -27,7 +28,9 @@ export async function runAttempt(
   const mayContinue =
     result.kind === 'lost'
       ? await handleLostAttempt(invocation, placement, result)
-      : handleFailedStart(invocation, placement, result);
+      : result.kind === 'needs-local'
+        ? await prepareLocalRerun(invocation, placement, result)
+        : handleFailedStart(invocation, placement, result);
   if (!mayContinue) invocation.reply(invocation.failure!);
   return mayContinue ? result.kind : 'done';
 }
@@ -87,6 +90,33 @@ async function handleLostAttempt(
   lostNodes.push(node);
   notify(invocation, `${cause}; retrying the command`);
   await invocation.slot?.requeue(() => listBuildNodes(invocation, lostNodes));
+  return true;
+}
+
+/** Like `handleLostAttempt`, for a recipe command that needs the local node. */
+async function prepareLocalRerun(
+  invocation: CommandState,
+  { node, reservation }: ChosenNode,
+  attempt: FailedAttempt,
+): Promise<boolean> {
+  const { relay, request } = invocation;
+  reservation.release('canceled');
+  const cause = `${node}: ${attempt.reason}`;
+  // For a lost command, make deletes the target, which may be incomplete.
+  const failure = { type: 'lost', pid: relay.pid, message: cause } as const;
+  invocation.failure = failure;
+  if (invocation.isAbandoned || request.isWarmUp) return false;
+  invocation.reply({ type: 'needs-local' });
+  const obstacle =
+    request.retries === 0 ? 'DSH_NO_RERUN is set' : await prepareRetry(invocation, attempt);
+  if (obstacle !== undefined) {
+    const message = `${cause}; the recipe was not rerun locally because ${obstacle}; set DSH_LOCAL=1 in its environment or command to keep it local`;
+    invocation.failure = { ...failure, message };
+    return false;
+  }
+  // A refused command is stopped before it can complain, but a shell has already reported SIGILL.
+  if (request.verbosity > 0 || attempt.reason === ILLEGAL_INSTRUCTION)
+    notify(invocation, `${cause}; rerunning it locally`);
   return true;
 }
 

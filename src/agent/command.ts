@@ -176,12 +176,36 @@ async function placeAndRun(invocation: CommandState): Promise<void> {
     showNotices(invocation, placement);
     const result = await runAttempt(invocation, placement);
     if (result === 'done') return;
+    if (result === 'needs-local') return rerunLocally(invocation);
     if (result === 'rejected' && (request.wait || ++rejections < REJECTIONS_MAX)) {
       // Nothing is wrong with the node, so it stays eligible.
       excludedNodes.delete(node);
       await sleep(Math.random() * REJECTION_PAUSE_MS_MAX);
     }
   }
+}
+
+/** Runs a recipe command where make would have, even if the local node is excluded or draining. */
+async function rerunLocally(invocation: CommandState): Promise<void> {
+  const { request, services } = invocation;
+  const offer = await services.placer.requestNode(
+    { ...request, only: [] },
+    new Set(),
+    true,
+    undefined,
+  );
+  const placement =
+    offer.kind === 'refused'
+      ? ({
+          kind: 'client',
+          node: await services.placer.getLocalNodeName(request),
+          reservation: noReservation,
+        } as const)
+      : offer;
+  invocation.reservation = placement.reservation;
+  if (invocation.isAbandoned) return placement.reservation.release();
+  invocation.slot?.recordNode(placement.node);
+  if ((await runAttempt(invocation, placement)) !== 'done') invocation.reply(invocation.failure!);
 }
 
 function showNotices(invocation: CommandState, { notice, reminder }: ChosenNode): void {

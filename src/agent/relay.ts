@@ -29,6 +29,8 @@ export interface CommandFiles {
   readonly unobservedDirectory?: string | undefined;
   /** Aborted, with a one-line reason, if file forwarding stops. The command is then lost. */
   readonly stopSignal?: AbortSignal;
+  /** Aborted, with a one-line reason, if a recipe command is refused what it could do locally. */
+  readonly refusalSignal?: AbortSignal;
   /** Records that the command has left processes running, which still need its files. Resolves when
    * they have exited. */
   retain?(): Promise<void>;
@@ -98,7 +100,7 @@ export interface RunHandlers extends Omit<LeaseHolder, 'onLost'> {
  * an outcome that does not come from the node, because a signal or --timeout has canceled the command
  * during an outage.
  */
-type RunResult =
+export type RunResult =
   | { readonly kind: 'finished'; readonly frame: FinalFrame; readonly isUnconfirmed?: true }
   | { readonly kind: 'lost'; readonly reason: string }
   | { readonly kind: 'not-sent' };

@@ -6,6 +6,7 @@ import { constants } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
   type FinalFrame,
+  type Frame,
   isFinalFrame,
   type Stream,
   STREAM_WINDOW_BYTES,
@@ -46,6 +47,7 @@ const signalTimeoutsMs = new Map([
 /** Starts the job like `Channel.start`. Returns undefined if its channel or its files are gone. */
 export function startRemoteJob(attempt: Attempt, handlers: AttemptHandlers): RemoteJob | undefined {
   const { channel, command, files, leaseMs } = attempt;
+  const fileSignals = [files.stopSignal, files.refusalSignal];
   let hasEnded = false;
   if (files.stopSignal?.aborted) return undefined;
   const timeout = createOutageTimeout(command, () => cancel({ type: 'timed-out' }));
@@ -54,15 +56,13 @@ export function startRemoteJob(attempt: Attempt, handlers: AttemptHandlers): Rem
   /** Returns true the first time that it is called. */
   function end(): boolean {
     timeout.stop();
-    files.stopSignal?.removeEventListener('abort', onFilesLost);
+    for (const signal of fileSignals) signal?.removeEventListener('abort', onFilesLost);
     return !hasEnded && (hasEnded = true);
   }
 
   // Without its files, the command might continue and appear to succeed.
-  function onFilesLost(): void {
-    void job
-      ?.abandon()
-      .then((reason) => end() && handlers.onLost(reason ?? String(files.stopSignal?.reason)));
+  function onFilesLost(this: AbortSignal): void {
+    void job?.abandon().then((reason) => end() && handlers.onLost(reason ?? String(this.reason)));
   }
 
   async function cancelIfUnreachable(signal: number): Promise<void> {
@@ -80,13 +80,14 @@ export function startRemoteJob(attempt: Attempt, handlers: AttemptHandlers): Rem
 
   const job = channel.start(command, leaseMs, {
     ...handlers,
-    onFrame(frame) {
+    onFrame: orderAfterRefusal(files, (frame) => {
+      if (hasEnded) return;
       if (frame.type === 'background') return retainFiles(attempt);
       if (frame.type === 'started') timeout.onStarted();
       if (frame.type === 'exit-pending') timeout.stop();
       if (isFinalFrame(frame)) end();
       handlers.onFrame(frame);
-    },
+    }),
     onConnectionChange(isConnected) {
       timeout.onConnectionChange(isConnected);
       handlers.onConnectionChange?.(isConnected);
@@ -94,7 +95,7 @@ export function startRemoteJob(attempt: Attempt, handlers: AttemptHandlers): Rem
     onLost: (reason) => end() && handlers.onLost(reason),
   });
   if (!job) return undefined;
-  files.stopSignal?.addEventListener('abort', onFilesLost);
+  for (const signal of fileSignals) signal?.addEventListener('abort', onFilesLost);
   const send = files.flushInvalidations
     ? orderAfterInvalidations(job, files.flushInvalidations)
     : job.send;
@@ -115,6 +116,27 @@ export function startRemoteJob(attempt: Attempt, handlers: AttemptHandlers): Rem
 /** Returns true for a signal that cancels a command which it cannot reach. */
 export function isTerminationSignal(signal: number): boolean {
   return signalTimeoutsMs.has(signal);
+}
+
+/**
+ * Returns a frame handler that drops what a recipe command prints about a refusal. The file server
+ * reports the refusal first, but through another pipe. So output, and each frame behind it, waits until
+ * the event loop has polled once more.
+ */
+function orderAfterRefusal(
+  { refusalSignal }: CommandFiles,
+  onFrame: (frame: Frame) => void,
+): (frame: Frame) => void {
+  if (!refusalSignal) return onFrame;
+  let waitingCount = 0;
+  return (frame) => {
+    if (frame.type !== 'data' && waitingCount === 0) return onFrame(frame);
+    waitingCount += 1;
+    setImmediate(setImmediate, () => {
+      waitingCount -= 1;
+      if (!refusalSignal.aborted) onFrame(frame);
+    });
+  };
 }
 
 /** Passes the command's lease on to the processes that it has left running. */

@@ -40,9 +40,10 @@ export async function prepareRetry(
   if (!fence || unobservedDirectory !== undefined)
     return `dsh cannot tell what it has changed in ${unobservedDirectory ?? request.directory}, which is not forwarded`;
   if (!fence.journal.ok) return fence.journal.reason;
-  const files = fence.journal.value;
+  const changes = fence.journal.value;
   try {
-    if (files.length > 0) await rollBack(files, await findFileUsers(request.clientPid));
+    if (changes.created.length + changes.backups.length > 0)
+      await rollBack(changes, await findFileUsers(request.clientPid));
   } catch (error) {
     return (error as Error).message;
   }

@@ -18,7 +18,7 @@ import { formatOutcome } from './placement/daemon-connection.ts';
 import type { RunnerPlacement } from './placement/placement.ts';
 import type { UnusableNodes } from './placement/unusable-nodes.ts';
 import type { WarmNodes } from './placement/warm-nodes.ts';
-import type { CommandFiles, Relay, RunHandlers } from './relay.ts';
+import type { CommandFiles, Relay, RunHandlers, RunResult } from './relay.ts';
 import type { Attempt } from './remote-job.ts';
 import type { ReplayBuffer } from './replay-buffer.ts';
 import type { JobRequest } from './request.ts';
@@ -34,6 +34,7 @@ import {
 } from './filesystem/fence.ts';
 import { watchFiles } from './filesystem/file-events.ts';
 import { planInputFile } from './filesystem/input-file.ts';
+import { findLocalNeed } from './recipes/local-need.ts';
 import type { LostFiles } from './retry.ts';
 
 /** One invocation of `dsh`: a command that a client is waiting for. */
@@ -76,7 +77,7 @@ export interface NodeServices {
 /** `finished` means that the client has received the command's outcome. */
 export type AttemptResult = { readonly kind: 'finished' } | FailedAttempt;
 
-/** An attempt that produced no outcome. The command has not run, unless `kind` is `lost`. */
+/** An attempt that produced no outcome. The command has not run, unless `kind` is `lost` or `needs-local`. */
 export interface FailedAttempt extends LostFiles {
   /**
    * - `unreachable`: no channel to the node could be opened.
@@ -84,8 +85,9 @@ export interface FailedAttempt extends LostFiles {
    * - `rejected`: another job has locked the CPUs, memory or GPUs without the daemon's knowledge, or
    *   the command arrived too late.
    * - `lost`: the command was sent, but its outcome is unknown, as when its lease has expired.
+   * - `needs-local`: a recipe command has run, but can get make's result only on the local node.
    */
-  readonly kind: 'unreachable' | 'files-unavailable' | 'rejected' | 'lost';
+  readonly kind: 'unreachable' | 'files-unavailable' | 'rejected' | 'lost' | 'needs-local';
   readonly reason: string;
   /** Set if no final frame has arrived, so that `reason` does not say what became of the command. */
   readonly isUnconfirmed?: true;
@@ -230,6 +232,9 @@ async function relayCommand(
     reservation.release(formatOutcome(frame));
   }
 
+  const findNeed = (frame?: FinalFrame): string | undefined =>
+    request.isRecipe && !placement.isLocal ? findLocalNeed(files, frame) : undefined;
+
   history?.startRemoteRun(node, channel.getRttMs());
   const result = await relay.run(createAttempt(request, placement, channel, files), {
     ...createOutageReporter(invocation, placement),
@@ -243,10 +248,30 @@ async function relayCommand(
       if (frame.type === 'exited') reservation.markExited();
       // Report the outcome immediately, so that it reaches the client together with the last
       // output.
-      if (!closeFiles && frame.type !== 'failed' && frame.type !== 'lost') reportOutcome(frame);
+      if (!closeFiles && frame.type !== 'failed' && frame.type !== 'lost' && !findNeed(frame))
+        reportOutcome(frame);
     },
   });
+  return concludeAttempt(invocation, result, { files, closeFiles, findNeed, reportOutcome });
+}
+
+interface RelayedAttempt {
+  readonly files: CommandFiles;
+  readonly closeFiles: ReturnType<typeof watchFiles>;
+  /** Returns why the command must run again on the local node, if it must. */
+  readonly findNeed: (frame?: FinalFrame) => string | undefined;
+  readonly reportOutcome: (frame: FinalFrame) => void;
+}
+
+/** Closes or fences the files of an attempt that has ended, and reports its outcome if it has one. */
+async function concludeAttempt(
+  invocation: Invocation,
+  result: RunResult,
+  { files, closeFiles, findNeed, reportOutcome }: RelayedAttempt,
+): Promise<AttemptResult> {
   if (result.kind === 'lost') {
+    const need = findNeed();
+    if (need) return toLocalRerun(invocation, files, need);
     const lostFiles = await fenceLostFiles(invocation, files);
     const reason = `connection lost: ${result.reason}`;
     return { kind: 'lost', reason, isUnconfirmed: true, ...lostFiles };
@@ -262,15 +287,18 @@ async function relayCommand(
   }
   if (result.isUnconfirmed) {
     const fence = describeFence(await files.fence?.(CANCELED_TIMEOUT_MS));
-    const message = `${node} is not responding; ${describeCancellation(frame)}${fence}`;
+    const message = `${invocation.node} is not responding; ${describeCancellation(frame)}${fence}`;
     invocation.reply({ type: 'error', message });
     reportOutcome(frame);
     return { kind: 'finished' };
   }
   const outcome =
-    closeFiles && frame.type !== 'lost'
+    closeFiles && frame.type !== 'lost' && !findNeed(frame)
       ? await closeFiles(await fenceIfKilled(frame, files, invocation.reply))
       : frame;
+  // A refusal may arrive while the files are being closed.
+  const need = findNeed(frame);
+  if (need) return toLocalRerun(invocation, files, need);
   if (outcome.type === 'lost')
     return { kind: 'lost', reason: outcome.message, ...(await fenceLostFiles(invocation, files)) };
   if (closeFiles || outcome.type === 'failed') reportOutcome(outcome);
@@ -309,6 +337,14 @@ function createClockChecks(
     onNodeClock: (timeMs) => (files.hasLocalTimestamps ? undefined : check(node, timeMs)),
     onNfsTimestamp: (timestampMs) => check(undefined, timestampMs),
   };
+}
+
+async function toLocalRerun(
+  invocation: Invocation,
+  files: CommandFiles,
+  reason: string,
+): Promise<FailedAttempt> {
+  return { kind: 'needs-local', reason, ...(await fenceLostFiles(invocation, files)) };
 }
 
 async function fenceLostFiles(invocation: Invocation, files: CommandFiles): Promise<LostFiles> {

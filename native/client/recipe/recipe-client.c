@@ -155,7 +155,7 @@ static void record_cost(const struct options *options, struct history *history, 
 		record_straggler(options->command, outcome->cpu_ms, history->entry.cpu_ms);
 	record_run(history, outcome);
 	/* On a remote node, the background processes would be killed when the recipe command exits. */
-	if (outcome->has_background_processes)
+	if (outcome->has_background_processes || outcome->needs_local_node)
 		history_mark(history, HISTORY_PINNED);
 }
 

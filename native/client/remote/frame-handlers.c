@@ -65,6 +65,9 @@ static bool decode_outcome(const struct frame *frame, struct outcome *outcome)
 		outcome->value = frame->payload[0];
 		copy_message(outcome, frame->payload + 1, frame->length - 1);
 		return true;
+	case FRAME_NEEDS_LOCAL:
+		outcome->needs_local_node = true;
+		return false;
 	case FRAME_USAGE:
 		outcome->cpu_ms = read_u32(frame->payload);
 		return false;
@@ -166,6 +169,7 @@ static bool handle_frame(struct relay *relay, const struct frame *frame)
 		return true;
 	case FRAME_PLACED:
 		out_of_memory_status = EXIT_LOST;
+		relay->has_exited = false;
 		/* A retry ends the outage of the previous attempt. */
 		terminal_set_disconnected(relay->terminal, false);
 		record_node(relay, frame);

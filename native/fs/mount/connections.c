@@ -15,7 +15,7 @@
 
 static unsigned long get_mount_flags(const struct connection *connection)
 {
-	return MS_NOSUID | MS_NODEV | MS_NOATIME | (connection->system_bit != 0 ? MS_RDONLY : 0);
+	return MS_NOSUID | MS_NODEV | MS_NOATIME | (connection->is_read_only ? MS_RDONLY : 0);
 }
 
 /*
@@ -64,6 +64,7 @@ static struct connection *add_connection(struct remote_fs *fs, uint64_t filesyst
 	*connection = (struct connection){
 		.device = open_fuse_device(fs),
 		.filesystem = filesystem,
+		.is_read_only = system_bit != 0 && !fs->is_for_recipes,
 		.system_bit = system_bit,
 		.request_bits = (uint64_t)index << CONNECTION_SHIFT | system_bit,
 		.anchor = filesystem << FILESYSTEM_SHIFT | system_bit,

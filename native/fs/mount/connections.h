@@ -98,6 +98,7 @@ struct connection {
 	dev_t device_number;
 	/* The number of the caller's filesystem, as in the upper bits of its nodeids. */
 	uint64_t filesystem;
+	bool is_read_only;
 	/* SYSTEM_MOUNT_BIT for a system mount, otherwise 0. */
 	uint64_t system_bit;
 	/* The bits that are set in the ID of each request, so that its response finds this connection. */

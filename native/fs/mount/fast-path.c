@@ -25,7 +25,9 @@ enum { EXECUTE_FLAG = 0x20 };
 static void respond_to_init(struct remote_fs *fs, const struct fuse_in_header *header)
 {
 	const struct fuse_init_in *offered = (const void *)(header + 1);
-	uint32_t lock_flags = is_system_mount(header) ? 0 : FUSE_POSIX_LOCKS | FUSE_FLOCK_LOCKS;
+	/* These need OPEN requests. Without one, the kernel would apply O_TRUNC only to its cache. */
+	uint32_t open_flags =
+		is_system_mount(header) ? 0 : FUSE_POSIX_LOCKS | FUSE_FLOCK_LOCKS | FUSE_ATOMIC_O_TRUNC;
 	struct fuse_init_out negotiated = {
 		.major = FUSE_KERNEL_VERSION,
 		.minor = 31,
@@ -34,7 +36,7 @@ static void respond_to_init(struct remote_fs *fs, const struct fuse_in_header *h
 	                 (FUSE_ASYNC_READ | FUSE_BIG_WRITES | FUSE_PARALLEL_DIROPS | FUSE_MAX_PAGES |
 	                  FUSE_CACHE_SYMLINKS | FUSE_DO_READDIRPLUS | FUSE_EXPLICIT_INVAL_DATA |
 	                  FUSE_HANDLE_KILLPRIV | FUSE_HANDLE_KILLPRIV_V2 | FUSE_POSIX_ACL | FUSE_DONT_MASK |
-	                  FUSE_ATOMIC_O_TRUNC | lock_flags),
+	                  open_flags),
 		.max_background = 64,
 		.congestion_threshold = 48,
 		.max_write = DATA_BYTES_MAX,

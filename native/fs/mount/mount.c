@@ -195,10 +195,11 @@ static bool poll_once(struct remote_fs *fs)
 	return wire_flush(wire);
 }
 
-int run_mount(struct caller_ids caller)
+int run_mount(struct caller_ids caller, bool is_for_recipes)
 {
 	struct remote_fs fs = {.wire = {.input = STDIN_FILENO, .output = STDOUT_FILENO}};
 	fs.wire.deferred = (struct fair_queue){.on_commit = commit_deferred_request, .sender = &fs};
+	fs.is_for_recipes = is_for_recipes;
 	umask(022);
 	signal(SIGPIPE, SIG_IGN);
 	signal(SIGHUP, SIG_IGN);

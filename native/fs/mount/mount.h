@@ -101,6 +101,8 @@ struct caller_ids {
 /* The state of the remote filesystem. */
 struct remote_fs {
 	struct connections connections;
+	/* True if the system mounts pass changes on to the file server, which refuses them (serve/recipe-refusals.h). */
+	bool is_for_recipes;
 	/* The socket to the watchdog. Only the main thread holds it, so it closes when that thread exits. */
 	int watchdog_socket;
 	/*
@@ -169,7 +171,7 @@ struct remote_fs {
  * Mounts and serves the remote filesystem, then exits the process when the file server disconnects. All forwarded
  * files become inaccessible at that point. Returns an exit status only if setup fails.
  */
-int run_mount(struct caller_ids caller);
+int run_mount(struct caller_ids caller, bool is_for_recipes);
 
 /* passthrough.c */
 

@@ -45,6 +45,8 @@ struct command {
 	/* True once the user has been told about substitute IDs (owner-changes.c). */
 	atomic_bool has_ownership_notice;
 	struct reported_refusals refusals;
+	/* True if a refusal has stopped the command (recipe-refusals.h). */
+	atomic_bool is_refused;
 	/* NULL unless the command may have to be rolled back (journal.h). */
 	struct journal *journal;
 	/* Guarded by the server's lock. */

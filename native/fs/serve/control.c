@@ -39,10 +39,14 @@
  *
  *   0 notice COMMAND TEXT     show TEXT to the command's user
  *   0 failure COMMAND TEXT    the same, and the command must not appear to have succeeded
+ *   0 refused COMMAND TEXT    the recipe command has been fenced, and must run on the local node; TEXT says why
  *   0 open-file COMMAND PATH  the command had PATH open for writing when it was fenced, or when this process exited
  *   0 used COMMAND PATH       the command has needed this file, or this directory if PATH ends with a slash
  *   0 created COMMAND TYPE DEVICE INODE SIZE CTIME_NS HEX_PATH
  *                             an entry of a journal; TYPE is `d` for a directory, `r` for a renamed one, or `f`
+ *   0 backup COMMAND DIRECTORY_DEVICE DIRECTORY_INODE OCTAL_MODE GID MTIME_S MTIME_NS HEX_PATH
+ *                             a file that a rollback must restore
+ *   0 content COMMAND HEX     the next part of that file
  *   0 journal COMMAND TEXT    the end of a journal; TEXT is empty, or says why no rollback is possible
  */
 #include "control.h"
@@ -270,6 +274,10 @@ static void complete_barrier(struct control *control, const struct barrier *barr
 {
 	struct server *server = control->server;
 	uint64_t invalidation_count = server->invalidation_count;
+	/* A refused command may exit before the agent has read the event. */
+	if (barrier->kind == BARRIER_END && barrier->command->is_refused &&
+	    is_fence_complete(barrier->command))
+		report_journal(server, barrier->command);
 	if (barrier->kind == BARRIER_END)
 		end_command(server, barrier->command->id);
 	if (barrier->kind == BARRIER_FENCE)

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "fence.h"
+#include "recipe-refusals.h"
 
 static int do_ioctl(struct filesystem *fs, struct request *request)
 {
@@ -133,7 +134,8 @@ void dispatch_request(struct filesystem *fs, struct task *task)
 	};
 	fs->refusal.action = NULL;
 	int error = run_handler(fs, &request);
-	if (error == EACCES || error == EPERM)
+	bool is_denied = error == EACCES || error == EPERM || error == EROFS;
+	if (is_denied && !stop_refused_recipe(fs, &request, error))
 		report_refusal(fs, task->command);
 	if (error == SUSPENDED)
 		return;

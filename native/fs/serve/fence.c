@@ -87,11 +87,21 @@ static int refuse_write(struct filesystem *fs, struct request *request)
 	return 0;
 }
 
+/* Nothing changes through the system mount, even in a working directory. */
+static int refuse_system_change(struct filesystem *fs, struct request *request)
+{
+	if (request->header->opcode == FUSE_WRITE)
+		drop_refused_data(fs, request->inode);
+	return EROFS;
+}
+
 int run_unless_fenced(struct filesystem *fs, struct request *request, request_handler *handler)
 {
 	struct command *command = request->command;
 	if (is_harmless(request))
 		return handler(fs, request);
+	if (fs->is_system_mount && (is_change_request(request) || request->header->opcode == OPCODE_TMPFILE))
+		return refuse_system_change(fs, request);
 	if (!begin_change(fs->server, command, request->header))
 		return request->header->opcode == FUSE_WRITE ? refuse_write(fs, request) : EIO;
 	int result = run_with_journal(fs, request, handler);

@@ -4,6 +4,7 @@
  */
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "journal.h"
@@ -17,6 +18,7 @@ struct operand {
 	/* The file's status before and after the request. `stx_nlink` is 0 if no name leads to the file. */
 	struct statx before;
 	struct statx after;
+	struct backup *backup;
 };
 
 /* A request that changes files. */
@@ -29,7 +31,7 @@ struct change {
 	bool is_uncertain;
 };
 
-static bool is_change(const struct request *request)
+bool is_change_request(const struct request *request)
 {
 	switch (request->header->opcode) {
 	case FUSE_OPEN:
@@ -97,6 +99,17 @@ static void find_operands(struct filesystem *fs, const struct request *request, 
 	}
 }
 
+void find_changed_path(struct filesystem *fs, const struct request *request, char *path)
+{
+	struct change change = {0};
+	find_operands(fs, request, &change);
+	const char *name = change.source.inode == request->inode ? change.source.name : change.target.name;
+	if (name != NULL && name[0] != '\0')
+		entry_path(request->inode, name, path);
+	else
+		inode_path(request->inode, path);
+}
+
 /* Reads an operand's status. Returns false if it is unknown whether the file exists. */
 static bool read_status(struct filesystem *fs, const struct operand *operand, struct statx *status)
 {
@@ -120,7 +133,6 @@ static bool inspect_operand(struct filesystem *fs, struct operand *operand)
 		return true;
 	if (operand->name[0] != '\0')
 		return entry_path(operand->inode, operand->name, operand->path);
-	/* This path appears only in messages. */
 	inode_path(operand->inode, operand->path);
 	return true;
 }
@@ -145,6 +157,12 @@ static void record_file_change(struct journal *journal, const struct request *re
 	const struct fuse_write_in *in = request->in;
 	uint64_t size = file->before.stx_size;
 	expect_own_operand(journal, file);
+	/* A file that is restored in place would keep the attribute. */
+	if (request->header->opcode == FUSE_SETXATTR)
+		for (const struct backup *each = journal->backups; each != NULL; each = each->next)
+			if (is_same_file(&each->status, &file->before))
+				set_obstacle(journal, "it has changed %s, which it did not create",
+				             file->path);
 	if (request->header->opcode == FUSE_WRITE) {
 		uint64_t end = (in->flags & O_APPEND ? size : in->offset) + in->size;
 		expect_size(journal, file, end > size ? end : size);
@@ -225,6 +243,25 @@ static struct inode *open_linked_file(struct filesystem *fs, const struct operan
 	return inode != NULL && open_inode(fs, inode) == 0 ? inode : NULL;
 }
 
+/* A file that is only written to gets no backup, because it is often a log that other commands append to. */
+static void back_up_operand(struct filesystem *fs, const struct request *request, struct journal *journal,
+                            struct operand *operand)
+{
+	uint32_t opcode = request->header->opcode;
+	if (opcode == FUSE_OPEN || opcode == FUSE_SETATTR || opcode == FUSE_UNLINK || opcode == FUSE_RENAME ||
+	    opcode == FUSE_RENAME2)
+		operand->backup = read_backup(fs, journal, &operand->before, operand->path);
+}
+
+/* The agent rewrites a file that has a backup, so only a change that the export policy has permitted may add one. */
+static void settle_backup(struct journal *journal, const struct operand *operand, int error)
+{
+	if (error == 0)
+		add_backup(journal, operand->backup);
+	else
+		free(operand->backup);
+}
+
 static int observe_change(struct filesystem *fs, struct request *request, request_handler *handler,
                           struct journal *journal)
 {
@@ -232,6 +269,9 @@ static int observe_change(struct filesystem *fs, struct request *request, reques
 	struct statx linked_status = {0};
 	find_operands(fs, request, &change);
 	change.is_uncertain = !inspect_operand(fs, &change.source) || !inspect_operand(fs, &change.target);
+	back_up_operand(fs, request, journal, &change.source);
+	if (!is_same_file(&change.source.before, &change.target.before))
+		back_up_operand(fs, request, journal, &change.target);
 	struct inode *linked =
 		open_linked_file(fs, change.target.inode != NULL ? &change.target : &change.source);
 	int error = handler(fs, request);
@@ -241,7 +281,12 @@ static int observe_change(struct filesystem *fs, struct request *request, reques
 	if (linked != NULL && error <= 0 && open_inode(fs, linked) == 0)
 		stat_file(linked->descriptor, "", &linked_status);
 	pthread_mutex_lock(&journal->lock);
-	record_change(journal, request, &change, error);
+	settle_backup(journal, &change.source, error);
+	settle_backup(journal, &change.target, error);
+	bool is_refused =
+		error == EROFS || ((error == EACCES || error == EPERM) && fs->refusal.action != NULL);
+	if (!is_refused)
+		record_change(journal, request, &change, error);
 	update_entries(journal, &linked_status);
 	pthread_mutex_unlock(&journal->lock);
 	return error;
@@ -264,22 +309,14 @@ static void blame_other_mappers(const struct request *request)
 	}
 }
 
-static bool is_recording(struct journal *journal)
-{
-	pthread_mutex_lock(&journal->lock);
-	bool has_obstacle = journal->obstacle != NULL;
-	pthread_mutex_unlock(&journal->lock);
-	return !has_obstacle;
-}
-
 int run_with_journal(struct filesystem *fs, struct request *request, request_handler *handler)
 {
 	struct journal *journal = request->command->journal;
-	if (!is_change(request))
+	if (!is_change_request(request))
 		return handler(fs, request);
 	if (request->command->id == 0)
 		fs->server->unattributed_change_count += 1;
 	blame_other_mappers(request);
-	return journal != NULL && is_recording(journal) ? observe_change(fs, request, handler, journal)
-	                                                : handler(fs, request);
+	return is_journal_recording(journal) ? observe_change(fs, request, handler, journal)
+	                                     : handler(fs, request);
 }

@@ -38,17 +38,42 @@ void free_journal(struct journal *journal)
 		return;
 	while (journal->entries != NULL)
 		free_entry(journal, &journal->entries);
+	for (struct backup *each = journal->backups, *next; each != NULL; each = next) {
+		next = each->next;
+		free(each);
+	}
 	pthread_mutex_destroy(&journal->lock);
 	free(journal->obstacle);
 	free(journal);
+}
+
+bool is_journal_recording(struct journal *journal)
+{
+	if (journal == NULL)
+		return false;
+	pthread_mutex_lock(&journal->lock);
+	bool has_obstacle = journal->obstacle != NULL;
+	pthread_mutex_unlock(&journal->lock);
+	return !has_obstacle;
+}
+
+const char *encode_hex(const void *bytes, size_t length, char *hex)
+{
+	static const char digits[] = "0123456789abcdef";
+	const uint8_t *input = bytes;
+	for (size_t i = 0; i < length; i += 1) {
+		hex[2 * i] = digits[input[i] >> 4];
+		hex[2 * i + 1] = digits[input[i] & 15];
+	}
+	hex[2 * length] = '\0';
+	return hex;
 }
 
 static void report_entry(uint32_t command, const struct journal_entry *entry)
 {
 	char path[2 * ENTRY_PATH_BYTES_MAX + 1] = "";
 	const struct statx *status = &entry->status;
-	for (size_t i = 0; entry->path[i] != '\0'; i += 1)
-		snprintf(path + 2 * i, 3, "%02x", (unsigned char)entry->path[i]);
+	encode_hex(entry->path, strlen(entry->path), path);
 	send_to_agent(0, "created %u %c %llu %llu %llu %lld%09u %s", command,
 	              !S_ISDIR(status->stx_mode) ? 'f'
 	              : entry->is_renamed        ? 'r'
@@ -75,6 +100,9 @@ void report_journal(const struct server *server, const struct command *command)
 		set_obstacle(journal, "a background process on the node has changed files");
 	for (const struct journal_entry *each = journal->entries; each != NULL; each = each->next)
 		report_entry(command->id, each);
+	for (const struct backup *each = journal->backups; each != NULL && journal->obstacle == NULL;
+	     each = each->next)
+		report_backup(command->id, each);
 	send_to_agent(0, "journal %u %s", command->id, journal->obstacle == NULL ? "" : journal->obstacle);
 	pthread_mutex_unlock(&journal->lock);
 }
@@ -91,11 +119,17 @@ void set_obstacle(struct journal *journal, const char *format, ...)
 		free_entry(journal, &journal->entries);
 }
 
-void expect_own_file(struct journal *journal, const struct statx *status, const char *path)
+const struct journal_entry *find_journal_entry(const struct journal *journal, const struct statx *status)
 {
 	const struct journal_entry *entry = journal->entries;
 	while (entry != NULL && !is_same_file(&entry->status, status))
 		entry = entry->next;
+	return entry;
+}
+
+void expect_own_file(struct journal *journal, const struct statx *status, const char *path)
+{
+	const struct journal_entry *entry = find_journal_entry(journal, status);
 	if (entry == NULL)
 		set_obstacle(journal, "it has changed %s, which it did not create", path);
 	/* A directory changes with its names, and the agent never removes one that is not empty. */

@@ -1,6 +1,6 @@
 /*
- * The journal of a recipe command: the files that it has created, and whether it has changed any other file. If the
- * command is lost, the agent uses the journal to roll it back (src/agent/recipes/rollback.ts).
+ * The journal of a recipe command: the files that it has created or replaced, and whether it has changed any other.
+ * If the command is lost or refused, the agent uses the journal to roll it back (src/agent/recipes/rollback.ts).
  */
 #ifndef DSH_JOURNAL_H
 #define DSH_JOURNAL_H
@@ -17,12 +17,27 @@ struct journal_entry {
 	char *path;
 };
 
+/* The memory for one command's backups. It also bounds the time that copying adds to the command. */
+enum { BACKUP_BYTES_MAX = 4 * 1024 * 1024 };
+
+/* A file as it was before the command first changed it. */
+struct backup {
+	struct backup *next;
+	struct statx status;
+	struct statx directory;
+	char path[PATH_BYTES];
+	uint8_t content[];
+};
+
 /* A journal. Requests on different filesystems run concurrently, so `lock` guards all members. */
 struct journal {
 	pthread_mutex_t lock;
 	/* The entries, newest first, and the memory that they take. */
 	struct journal_entry *entries;
 	size_t bytes;
+	/* A file that has a backup counts as created by the command. */
+	struct backup *backups;
+	size_t backup_bytes;
 	/* Why the command cannot be rolled back, or NULL. Once this is set, the journal has no entries. */
 	char *obstacle;
 	bool is_reported;
@@ -41,11 +56,17 @@ void free_journal(struct journal *journal);
  * none, or has sent it before.
  */
 void report_journal(const struct server *server, const struct command *command);
+/* Returns true if there is a journal, and it has no obstacle. */
+bool is_journal_recording(struct journal *journal);
+/* Writes bytes as a string of hexadecimal digits to `hex`, and returns it. */
+const char *encode_hex(const void *bytes, size_t length, char *hex);
 
 /* The caller of the remaining functions in journal.c must hold the journal's lock. */
 
 /* Records why the command cannot be rolled back, unless a reason is known already. */
 __attribute__((format(printf, 2, 3))) void set_obstacle(struct journal *journal, const char *format, ...);
+/* Returns an entry for the file with this status, or NULL. */
+const struct journal_entry *find_journal_entry(const struct journal *journal, const struct statx *status);
 /* Checks that the command has created the file with this status, and that no other process has changed it. */
 void expect_own_file(struct journal *journal, const struct statx *status, const char *path);
 /* Stores the status that a file has after a change by the command. */
@@ -57,8 +78,22 @@ void remove_entry(struct journal *journal, const char *path);
 /* Follows a rename, in the entries at and below `from`. With `is_exchange`, also in the opposite direction. */
 void rename_entries(struct journal *journal, const char *from, const char *to, bool is_exchange);
 
+/* journal-backups.c */
+
+/* Copies a file that is about to change. Returns NULL if it needs no backup, or cannot have one. */
+struct backup *read_backup(struct filesystem *fs, struct journal *journal, const struct statx *status,
+                           const char *path);
+/* Passes a backup to the journal, whose lock the caller holds. Accepts NULL. */
+void add_backup(struct journal *journal, struct backup *backup);
+/* Sends a backup to the agent. */
+void report_backup(uint32_t command, const struct backup *backup);
+
 /* journal-requests.c */
 
+/* Returns true if the request changes a file or a name. */
+bool is_change_request(const struct request *request);
+/* Writes the path that a request would change to a buffer of PATH_BYTES. The request's inode must be open. */
+void find_changed_path(struct filesystem *fs, const struct request *request, char *path);
 /* Runs `handler`, and records what it changes in the journal of the request's command, if that has one. */
 int run_with_journal(struct filesystem *fs, struct request *request, request_handler *handler);
 

@@ -5,6 +5,7 @@
  * If the remote user namespace has a single UID and GID, these are the only possible substitutes. Another user's
  * file is then shown as the local user's where necessary, and as nobody's otherwise.
  */
+#include <string.h>
 #include <sys/xattr.h>
 #include <unistd.h>
 
@@ -74,6 +75,20 @@ static bool is_removable(const struct id_map *ids, const struct inode *inode, co
 	return false;
 }
 
+/* Matches what ssh_config includes on common systems: ssh_config.d/NAME, and openssh.txt of the crypto policies. */
+static bool may_configure_ssh(const struct inode *inode)
+{
+	const struct dentry *entry = inode->dentries,
+			    *parent = entry == NULL ? NULL : entry->directory->dentries;
+	return parent != NULL &&
+	       (strstr(entry->name, "openssh.") != NULL || strncmp(parent->name, "ssh", 3) == 0);
+}
+
+static bool is_mounted_read_only(const struct filesystem *fs)
+{
+	return fs->is_system_mount && !fs->server->is_for_recipes;
+}
+
 /* Returns true if the remote kernel would treat another user's file wrongly unless it is shown as the user's. */
 static bool must_show_as_own(const struct filesystem *fs, const struct inode *inode,
                              const struct statx *status)
@@ -86,8 +101,8 @@ static bool must_show_as_own(const struct filesystem *fs, const struct inode *in
 		return exceeds_mode && !state->has_acl && ids->own_ids[USER_ID] != 0;
 	if (exceeds_mode || state->has_acl)
 		return true;
-	/* ssh and zsh reject configuration files that nobody owns. The system mount is read-only anyway. */
-	if (fs->is_system_mount)
+	/* ssh and zsh reject configuration files that nobody owns. On a read-only mount, owning them grants nothing. */
+	if (is_mounted_read_only(fs) || (fs->is_system_mount && may_configure_ssh(inode)))
 		return (status->stx_mode >> 6 & (R_OK | X_OK) & ~state->permissions) == 0;
 	return (state->permissions & W_OK && !S_ISLNK(status->stx_mode)) || is_removable(ids, inode, status);
 }
@@ -101,7 +116,7 @@ static void map_owner(struct filesystem *fs, const struct inode *inode, const st
 	if (!is_own(ids, status) && must_show_as_own(fs, inode, status)) {
 		attributes->uid = ids->own_ids[USER_ID];
 		/* The owner's bits now decide. Keep those that make no difference. */
-		uint32_t kept = ids->own_ids[USER_ID] == 0 ? 7 : fs->is_system_mount ? W_OK : 0;
+		uint32_t kept = ids->own_ids[USER_ID] == 0 ? 7 : is_mounted_read_only(fs) ? W_OK : 0;
 		uint32_t bits = (status->stx_mode >> 6 & kept) | (inode->identity.permissions & ~kept);
 		attributes->mode = (status->stx_mode & ~0700u) | bits << 6;
 	}

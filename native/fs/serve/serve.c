@@ -191,11 +191,12 @@ static int init_server(struct server *server, int shell_socket, const char *home
 	return add_root_mount(server);
 }
 
-int run_server(char *const argv[])
+int run_server(char *const argv[], bool is_for_recipes)
 {
 	/* Static, because workers use the server until the process has exited. */
 	static struct session session = {.control.server = &session.server, .barrier_deadline_ms = NEVER};
 	signal(SIGPIPE, SIG_IGN);
+	session.server.is_for_recipes = is_for_recipes;
 	session.mountinfo = open("/proc/self/mountinfo", O_RDONLY | O_CLOEXEC);
 	int shell_socket = start_remote_shell(argv + 1);
 	umask(0);

@@ -73,6 +73,8 @@ struct server {
 	atomic_uint pending_program_changes;
 	/* The number of changes that were made by processes that belong to no command (journal.h). */
 	_Atomic uint64_t unattributed_change_count;
+	/* True if all commands are recipe commands, whose changes to system directories reach the server. */
+	bool is_for_recipes;
 	/* Whether lookups of watched mount points count, and the path of the first that has, or NULL (mount-points.c). */
 	atomic_bool is_watching_mounts;
 	const char *_Atomic entered_mount;
@@ -110,7 +112,7 @@ struct server {
  * directory, followed by the remote shell command that starts `dsh-files mount`. Returns an exit status only if
  * setup fails.
  */
-int run_server(char *const argv[]);
+int run_server(char *const argv[], bool is_for_recipes);
 
 /* remote-shell.c */
 

@@ -79,7 +79,7 @@ static _Noreturn void become_file_server(int wire, int control)
 	node_socket = wire;
 	if (counter_count > 0)
 		memset(__start___sancov_cntrs, 0, counter_count);
-	_Exit(run_server((char *[]){home, home, NULL}));
+	_Exit(run_server((char *[]){home, home, NULL}, false));
 }
 
 static void run_input(void)

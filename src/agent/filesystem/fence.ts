@@ -47,7 +47,7 @@ export function getWatchablePid(
 }
 
 /** Sends the control commands that fence one command. */
-interface Fencer {
+export interface Fencer {
   /** Whether `drain` has been called, so that the command must be fenced before it ends. */
   isDraining: boolean;
   /**

@@ -16,7 +16,7 @@ import { findNativeProgram } from '../../system/native-programs.ts';
 import type { Channel } from '../transport/channel.ts';
 import { type FileEvent, startFileServer } from './file-server-process.ts';
 import type { CommandContext } from './command-grants.ts';
-import { awaitFence, createFencer, isFenceEvent } from './fence.ts';
+import { awaitFence, createFencer, type Fence, type Fencer, isFenceEvent } from './fence.ts';
 import { createRuleFinder, type CommandRules, type RuleFinder } from './export-policy.ts';
 import { createSessionRules, type SessionRules } from './session-rules.ts';
 import { isWithin } from './mount-table.ts';
@@ -61,6 +61,7 @@ export interface ForwardingOptions extends MountOptions {
   readonly clientPid: number;
   /** Whether the file server records what the command changes, for a rollback. */
   readonly hasJournal: boolean;
+  readonly isRecipe: boolean;
 }
 
 interface SessionOptions extends ForwardingOptions {
@@ -102,6 +103,7 @@ export function createFileForwarding(timeoutMs: number): FileForwarding {
    * Returns the session for a command, starting one if necessary. Commands on one channel share a
    * session if they have the same --node-system, --node-dir and --allow settings.
    * Watching a mount makes its first use wait for the local node, so that gets a session of its own.
+   * So do recipe commands, whose system directories are mounted differently (decision 49).
    */
   function getOrStartSession(options: SessionOptions, channel: Channel): Promise<Session> {
     const channelSessions = getSessions(channel);
@@ -110,6 +112,7 @@ export function createFileForwarding(timeoutMs: number): FileForwarding {
       options.nodeDirectories,
       options.allowedPaths,
       options.watchesMounts,
+      options.isRecipe,
     ]);
     const session = channelSessions.get(key) ?? startSession(options, channel, timeoutMs);
     if (channelSessions.has(key)) return session;
@@ -208,10 +211,10 @@ async function joinSession(
     },
     hasLocalTimestamps: !isShared(sharing, directory),
     stopSignal: session.stopSignal,
+    ...(options.isRecipe && { refusalSignal: events.refusal.signal }),
     flushInvalidations: () => runControlCommand('sync'),
     subscribe: (listener) => void (events.onOther = listener),
-    fence: (timeoutMs) =>
-      fencer.drain().then(() => awaitFence(fencer.send(), events.ofFence, timeoutMs)),
+    fence: (timeoutMs) => fenceCommand(fencer, events, ending, timeoutMs),
     retain() {
       hasBackgroundProcesses = true;
       return namespaceUser.retain();
@@ -224,17 +227,31 @@ async function joinSession(
   };
 }
 
+async function fenceCommand(
+  fencer: Fencer,
+  events: CommandEvents,
+  ending: Promise<void> | undefined,
+  timeoutMs: number | undefined,
+): Promise<Fence> {
+  // The file server fences a refused command itself, and reports the journal at its end.
+  const response = events.refusal.signal.aborted ? ending?.then(() => '') : undefined;
+  if (!response) await fencer.drain();
+  return awaitFence(response ?? fencer.send(), events.ofFence, timeoutMs);
+}
+
 /** A command's events, sorted by who needs them. */
 interface CommandEvents {
   readonly usedPaths: string[];
   readonly ofFence: FileEvent[];
+  readonly refusal: AbortController;
   onOther?: (event: FileEvent) => void;
 }
 
 function collectEvents({ listeners }: Session, commandId: number): CommandEvents {
-  const events: CommandEvents = { usedPaths: [], ofFence: [] };
+  const events: CommandEvents = { usedPaths: [], ofFence: [], refusal: new AbortController() };
   listeners.set(commandId, (event) => {
     if (event.kind === 'used') events.usedPaths.push(event.message);
+    else if (event.kind === 'refused') events.refusal.abort(event.message);
     else if (isFenceEvent(event)) events.ofFence.push(event);
     else events.onOther?.(event);
   });
@@ -274,9 +291,12 @@ async function startSession(
 ): Promise<Session> {
   const program = findNativeProgram('dsh-files');
   const groups = new Set([process.getgid!(), ...process.getgroups!()]);
-  const streamArgv = channel.getStreamArgv(`--files ${process.getuid!()} ${[...groups].join(',')}`);
+  const mode = options.isRecipe ? ['--recipes'] : [];
+  const streamArgv = channel.getStreamArgv(
+    ['--files', process.getuid!(), [...groups].join(','), ...mode].join(' '),
+  );
   const server = await startFileServer(
-    [program, 'serve', options.home, ...streamArgv],
+    [program, 'serve', ...mode, options.home, ...streamArgv],
     timeoutMs + MOUNT_ROUND_TRIPS * Math.floor(channel.getRttMs()),
   );
   const stopped = new AbortController();

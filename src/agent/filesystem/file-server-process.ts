@@ -13,10 +13,20 @@ import { trackLastLine, spawnWithPipes } from '../transport/ssh.ts';
 export interface FileEvent {
   /**
    * A `failure` means that the command must not appear to have succeeded. An `open-file` is one that
-   * the command had open for writing when it was lost or killed. `created` and `journal` make up
-   * its journal (`journal.ts`). `used` names a path for its prefetch profile.
+   * the command had open for writing when it was lost or killed. `created`, `backup`, `content` and
+   * `journal` make up its journal (`journal.ts`). `used` names a path for its prefetch profile. A
+   * `refused` recipe command has been fenced, and must run on the local node.
    */
-  readonly kind: 'notice' | 'failure' | 'open-file' | 'created' | 'journal' | 'used';
+  readonly kind:
+    | 'notice'
+    | 'failure'
+    | 'open-file'
+    | 'created'
+    | 'backup'
+    | 'content'
+    | 'journal'
+    | 'refused'
+    | 'used';
   /** One line for the user, the path of a file, or a line of the journal. */
   readonly message: string;
 }

@@ -1,6 +1,6 @@
 /**
- * Parses a command's _journal_: the file server's record of the files that the command has created,
- * and of whether it has changed any others. native/fs/serve/control.c describes the format.
+ * Parses a command's _journal_: the file server's record of the files that the command has created
+ * or replaced, and of whether it has changed any others. native/fs/serve/control.c describes the format.
  */
 import type { Result } from '../../core/result.ts';
 import type { FileEvent } from './file-server-process.ts';
@@ -18,8 +18,24 @@ export interface CreatedFile {
   readonly ctimeNs: bigint;
 }
 
-/** The files that a command has created, or the reason why removing them would not undo it. */
-export type Journal = Result<readonly CreatedFile[]>;
+/** A regular file as it was before the command overwrote, removed, renamed or touched it. */
+export interface Backup extends Pick<CreatedFile, 'path'> {
+  readonly directoryDevice: bigint;
+  readonly directoryInode: bigint;
+  readonly mode: number;
+  readonly group: number;
+  readonly mtimeSeconds: number;
+  readonly content: Buffer;
+}
+
+/** What a rollback removes and restores. A file that was overwritten is in both lists. */
+export interface Changes {
+  readonly created: readonly CreatedFile[];
+  readonly backups: readonly Backup[];
+}
+
+/** A command's changes, or the reason why they cannot be undone. */
+export type Journal = Result<Changes>;
 
 /** Returns the journal among the events that the file server has sent about a fenced command. */
 export function parseJournal(events: readonly FileEvent[]): Journal {
@@ -27,7 +43,26 @@ export function parseJournal(events: readonly FileEvent[]): Journal {
   if (obstacle !== '')
     return { ok: false, reason: obstacle ?? 'the file server did not report what it has changed' };
   const entries = events.filter(({ kind }) => kind === 'created');
-  return { ok: true, value: entries.map(({ message }) => parseCreatedFile(message)) };
+  const created = entries.map(({ message }) => parseCreatedFile(message));
+  const backups: string[][] = [];
+  for (const { kind, message } of events) {
+    if (kind === 'backup') backups.push([message]);
+    else if (kind === 'content') backups.at(-1)!.push(message);
+  }
+  return { ok: true, value: { created, backups: backups.map(parseBackup) } };
+}
+
+function parseBackup([header, ...content]: readonly string[]): Backup {
+  const [device, inode, mode, group, seconds, nanoseconds, path] = header!.split(' ');
+  return {
+    path: Buffer.from(path!, 'hex').toString('latin1'),
+    directoryDevice: BigInt(device!),
+    directoryInode: BigInt(inode!),
+    mode: Number.parseInt(mode!, 8),
+    group: Number(group),
+    mtimeSeconds: Number(seconds) + Number(nanoseconds) / 1e9,
+    content: Buffer.from(content.join(''), 'hex'),
+  };
 }
 
 function parseCreatedFile(text: string): CreatedFile {

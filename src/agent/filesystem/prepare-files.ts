@@ -80,6 +80,7 @@ export async function prepareFiles(
     context,
     likelyPaths: request.likelyPaths ?? [],
     clientPid: getWatchablePid(request),
+    isRecipe: request.isRecipe,
     hasJournal: isRerunnable && unobservedDirectory === undefined,
   };
   try {

@@ -1,19 +1,17 @@
 /**
- * Rolls a lost recipe command back, by removing the files that it has created. All paths in this
- * file have one character for each byte (`CreatedFile.path`).
+ * Rolls a recipe command back, by removing the files that it has created and restoring those that it
+ * has replaced. All paths in this file have one character for each byte (`CreatedFile.path`).
  */
-import { type BigIntStats, constants } from 'node:fs';
-import { lstat, open, readdir, rmdir, unlink } from 'node:fs/promises';
-import { basename, dirname } from 'node:path';
-import type { CreatedFile } from '../filesystem/journal.ts';
+import type { BigIntStats } from 'node:fs';
+import { lstat, readdir, rmdir, unlink } from 'node:fs/promises';
+import type { Backup, Changes, CreatedFile } from '../filesystem/journal.ts';
 import { isWithin } from '../filesystem/mount-table.ts';
+import { expectVacant, restoreFile, restoreInPlace } from './backups.ts';
 import type { FileUsers } from './local-processes.ts';
-
-/** Opens a directory even if it may not be read. Node.js does not define this flag. */
-const O_PATH = 0o10000000;
+import { formatPath, toBytes, withPinnedParent } from './pinned-paths.ts';
 
 /**
- * Removes the files, unless that would destroy the work of another process.
+ * Undoes the changes, unless that would destroy the work of another process.
  *
  * A directory stays if another recipe command has put a file in it or is going to. Both commands
  * then create that directory on demand, so the rerun must tolerate it: the other might have come first.
@@ -21,7 +19,30 @@ const O_PATH = 0o10000000;
  * @throws An error whose message says why the command cannot be rolled back. Nothing has then been
  *   removed, unless the obstacle appeared during the removal.
  */
-export async function rollBack(files: readonly CreatedFile[], users: FileUsers): Promise<void> {
+export async function rollBack({ created, backups }: Changes, users: FileUsers): Promise<void> {
+  const removable = await findRemovableFiles(created, users);
+  const missing = new Map<string, Backup>();
+  for (const backup of backups) {
+    // A second backup of a path is of a file that another process has put there meanwhile.
+    if (missing.has(backup.path))
+      throw new Error(`another process has changed ${formatPath(backup)}`);
+    if (!removable.has(backup.path)) await expectVacant(backup);
+    missing.set(backup.path, backup);
+  }
+  for (const backup of backups) {
+    const file = removable.get(backup.path);
+    if (!file || !(await restoreInPlace(backup, file.inode))) continue;
+    removable.delete(file.path);
+    missing.delete(file.path);
+  }
+  await removeFiles(removable.values());
+  for (const backup of missing.values()) await restoreFile(backup);
+}
+
+async function findRemovableFiles(
+  files: readonly CreatedFile[],
+  users: FileUsers,
+): Promise<Map<string, CreatedFile>> {
   const childrenFirst = files.toSorted((one, other) => other.path.length - one.path.length);
   const removable = new Map<string, CreatedFile>();
   for (const file of childrenFirst) {
@@ -30,37 +51,18 @@ export async function rollBack(files: readonly CreatedFile[], users: FileUsers):
     else if (!file.isDirectory || file.isRenamedDirectory)
       throw new Error(`another process is using ${formatPath(file)}`);
   }
+  return removable;
+}
+
+async function removeFiles(files: Iterable<CreatedFile>): Promise<void> {
   const unlinkedInodes = new Set<bigint>();
-  for (const file of removable.values()) {
+  for (const file of files) {
     await withPinnedParent(file, async (path) => {
       // Removing one hard link changes the ctime of the others.
       await expectUnchanged(file, path, !unlinkedInodes.has(file.inode));
       await (file.isDirectory ? removeIfEmpty(file, path) : unlink(path));
     });
     unlinkedInodes.add(file.inode);
-  }
-}
-
-/**
- * Calls `use` with a path to the file that resolves its directory only once. Otherwise a hostile
- * node could redirect a removal, by replacing the directory with a symbolic link after the check.
- */
-async function withPinnedParent(
-  file: CreatedFile,
-  use: (path: Buffer) => Promise<void>,
-): Promise<void> {
-  try {
-    const parent = await open(toBytes(dirname(file.path)), O_PATH | constants.O_DIRECTORY);
-    const path = toBytes(`/proc/self/fd/${parent.fd}/${basename(file.path)}`);
-    await use(path).finally(() => parent.close());
-  } catch (error) {
-    const { code } = error as NodeJS.ErrnoException;
-    if (code === undefined) throw error;
-    const reason =
-      code === 'ENOENT' || code === 'ENOTDIR'
-        ? `another process has moved or removed ${formatPath(file)}`
-        : `${formatPath(file)} cannot be removed (${code})`;
-    throw new Error(reason, { cause: error });
   }
 }
 
@@ -101,15 +103,4 @@ async function removeIfEmpty(directory: CreatedFile, path: Buffer): Promise<void
   await rmdir(path).catch((error: NodeJS.ErrnoException) => {
     if (error.code !== 'ENOTEMPTY' || directory.isRenamedDirectory) throw error;
   });
-}
-
-function toBytes(path: string): Buffer {
-  return Buffer.from(path, 'latin1');
-}
-
-/** Returns the path for a message. The node chose it, so it must not control the user's terminal. */
-function formatPath({ path }: CreatedFile): string {
-  return toBytes(path)
-    .toString()
-    .replace(/\p{Cc}/gu, '?');
 }

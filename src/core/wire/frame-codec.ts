@@ -60,6 +60,7 @@ const layouts: { readonly [T in FrameType]: { readonly [field: string]: FieldKin
   background: {},
   continued: {},
   'list-warm': {},
+  'needs-local': {},
   warm: { node: 'text' },
   'input-offset': { method: 1, offset: 8 },
   connection: { isConnected: 1 },

@@ -110,7 +110,7 @@ export type Frame =
   | { readonly type: 'error'; readonly message: string }
   | { readonly type: 'abandon' | 'ping' | 'pong' | 'keys' | 'background' | 'continued' }
   | { readonly type: 'timed-out' }
-  | { readonly type: 'list-warm' }
+  | { readonly type: 'list-warm' | 'needs-local' }
   | { readonly type: 'exit-pending'; readonly final: FinalFrame }
   | { readonly type: 'heartbeat'; readonly leaseMs: number; readonly idleLeaseMs: number }
   | { readonly type: 'clock'; readonly timeMs: number }
@@ -216,6 +216,8 @@ export const frameTypes: { readonly [T in FrameType]: number } = {
   'file-wait': 43,
   /** From the agent to the client, before the final frame: what to store in the runtime history. */
   measurement: 44,
+  /** From the agent to the client: this recipe command, and so similar ones, must run locally. */
+  'needs-local': 45,
 };
 
 /** Returns the time between SIGTERM and SIGKILL for a command whose lease has expired. */

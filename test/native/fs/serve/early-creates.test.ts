@@ -67,14 +67,13 @@ test('the journal lists a new file, and a lookup finds its nodeid', async () => 
   expect(await end()).toContain(Buffer.from(`${root}/new`).toString('hex'));
 });
 
-test('the journal does not claim a file that another process created first', async () => {
+test('the journal backs up a file that another process created first', async () => {
   fs.writeFileSync(`${root}/new`, 'a local file');
   await remote.lookUpPath(`${root}/new`);
   expect(await close(await create(`${root}/new`, O_TRUNC))).toBe(0);
   expect(fs.readFileSync(`${root}/new`, 'utf8')).toBe('remote');
   const events = await end();
-  expect(events).toMatch(/^journal .*\/new/m);
-  expect(events).not.toMatch(/^created/m);
+  expect(events).toContain(Buffer.from('a local file').toString('hex'));
 });
 
 test('a fenced command creates nothing, and is not blamed for that', async () => {

@@ -30,7 +30,10 @@ beforeEach(begin);
 async function begin(): Promise<void> {
   root = fs.mkdtempSync(join(remote.home, 'work/'));
   fs.mkdirSync(join(root, 'dir'));
-  for (const path of ['old', 'dir/old']) fs.writeFileSync(join(root, path), 'content');
+  for (const path of ['old', 'dir/old']) {
+    fs.writeFileSync(join(root, path), 'content');
+    fs.utimesSync(join(root, path), 1, 1000.5);
+  }
   remote.node.command = lastCommand += 1;
   await remote.node.sendControlCommand(`begin ${lastCommand} 0 journal`);
 }
@@ -58,14 +61,16 @@ async function undo({ written = [''], mentioned = [''] } = {}): Promise<string |
   );
 }
 
-/** Describes every file below the root. Changing a file in any way changes its ctime. */
+/** Describes every file below the root. A restored file has another inode and ctime. */
 function snapshot(directory = root): object[] {
   return fs.readdirSync(directory).flatMap((name) => {
     const path = join(directory, name);
     const status = fs.lstatSync(path, { bigint: true });
-    const { ino, mode, nlink, size, mtimeNs, ctimeNs } = status;
+    const { ino, mode, nlink, mtimeNs } = status;
     if (status.isDirectory()) return [{ path, ino, mode }, ...snapshot(path)];
-    return [{ path, ino, mode, nlink, size, mtimeNs, ctimeNs }];
+    return [
+      { path, mode, nlink, mtimeNs, content: status.isFile() && fs.readFileSync(path, 'hex') },
+    ];
   });
 }
 
@@ -190,7 +195,7 @@ test('a rollback restores the tree exactly, or removes nothing', async () => {
   );
 });
 
-test.for(Object.keys(changes) as (keyof typeof changes)[])(
+test.for(['write', 'append', 'allocate', 'setxattr', 'link'] as const)(
   '%s of an existing file is an obstacle',
   async (name) => {
     await changes[name]('old', 'new').catch(() => {});
@@ -198,14 +203,42 @@ test.for(Object.keys(changes) as (keyof typeof changes)[])(
   },
 );
 
-test('so is a rename over an existing file, but not opening it or failing to remove it', async () => {
+test('opening a file or failing to remove it is no obstacle', async () => {
   await withHandle('old', O_RDWR, () => {});
   await expect(operations.rmdir('dir')).rejects.toThrow('error');
   expect(await undo()).toBeUndefined();
-  await begin();
-  await creations.create('new');
-  await changes.rename('new', 'old');
+});
+
+test.for(['openTruncating', 'truncate', 'chmod', 'touch', 'unlink', 'rename'] as const)(
+  '%s of an existing file is undone',
+  async (name) => {
+    fs.writeFileSync(join(root, 'old'), 'long text'.repeat(1000));
+    fs.utimesSync(join(root, 'old'), 1, 2);
+    const before = snapshot();
+    await changes[name]('old', 'dir/old');
+    expect(await undo()).toBeUndefined();
+    expect(snapshot()).toEqual(before);
+  },
+);
+
+test.for([
+  ['is large', (path: string) => fs.truncateSync(path, 5_000_000)],
+  ['has another link', (path: string) => fs.linkSync(path, `${path}.link`)],
+] as const)('replacing a file that %s is an obstacle', async ([, prepare]) => {
+  prepare(join(root, 'old'));
+  await changes.openTruncating('old');
   expect(await undo()).toContain(`${root}/old, which it did not create`);
+});
+
+test('a backup is not restored over a new file, or into another directory', async () => {
+  await changes.unlink('old');
+  fs.writeFileSync(join(root, 'old'), 'newer');
+  expect(await undo()).toBe(`another process has changed ${root}/old`);
+  await begin();
+  await changes.unlink('dir/old');
+  fs.renameSync(join(root, 'dir'), join(root, 'moved'));
+  fs.symlinkSync(remote.home, join(root, 'dir'));
+  expect(await undo()).toBe(`another process has moved or removed ${root}/dir/old`);
 });
 
 const interferences = {
@@ -290,5 +323,7 @@ test('the file server reports its journals when the node disconnects', async () 
   await node.request(opcodes.mkdir, await lookUpPath(home), request);
   node.socket.destroy();
   await node.exited;
-  expect(takeJournal({ ...remote, node })).toMatchObject({ value: [{ path: join(home, 'new') }] });
+  expect(takeJournal({ ...remote, node })).toMatchObject({
+    value: { created: [{ path: join(home, 'new') }] },
+  });
 });

@@ -1,0 +1,69 @@
+/** Restores the files that a recipe command has replaced, from the backups in its journal. */
+import { constants } from 'node:fs';
+import { type FileHandle, lstat, open } from 'node:fs/promises';
+import type { Backup } from '../filesystem/journal.ts';
+import { formatPath, withPinnedParent } from './pinned-paths.ts';
+
+const READ_FLAGS = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
+
+/** Creates the file again. Throws if its name is taken. */
+export function restoreFile(backup: Backup): Promise<void> {
+  return inOriginalDirectory(backup, async (path) => {
+    const file = await open(path, 'wx', 0o600);
+    try {
+      await file.writeFile(backup.content);
+      await restoreAttributes(file, backup);
+    } finally {
+      await file.close();
+    }
+  });
+}
+
+/**
+ * Restores a file whose content has not changed, as after `touch`, without removing it: other recipe
+ * commands may be reading or locking it. Resolves to false for any other file.
+ */
+export function restoreInPlace(backup: Backup, inode: bigint): Promise<boolean> {
+  return inOriginalDirectory(backup, async (path) => {
+    const file = await open(path, READ_FLAGS).catch(() => undefined);
+    if (!file) return false;
+    try {
+      const status = await file.stat({ bigint: true });
+      const isIntact =
+        status.isFile() &&
+        status.ino === inode &&
+        status.nlink === 1n &&
+        status.size === BigInt(backup.content.length) &&
+        backup.content.equals(await file.readFile());
+      if (isIntact) await restoreAttributes(file, backup);
+      return isIntact;
+    } finally {
+      await file.close();
+    }
+  });
+}
+
+/** Throws if another process has taken the name of a file that the command has removed. */
+export function expectVacant(backup: Backup): Promise<void> {
+  return inOriginalDirectory(backup, async (path) => {
+    if (await lstat(path).catch(() => undefined))
+      throw new Error(`another process has changed ${formatPath(backup)}`);
+  });
+}
+
+/** The export policy has permitted a change in that directory, but not wherever its path leads now. */
+function inOriginalDirectory<T>(backup: Backup, use: (path: Buffer) => Promise<T>): Promise<T> {
+  return withPinnedParent(backup, async (path, parent) => {
+    const { dev, ino } = await parent.stat({ bigint: true });
+    if (dev !== backup.directoryDevice || ino !== backup.directoryInode)
+      throw new Error(`another process has moved or removed ${formatPath(backup)}`);
+    return use(path);
+  });
+}
+
+async function restoreAttributes(file: FileHandle, backup: Backup): Promise<void> {
+  await file.chown(-1, backup.group);
+  await file.chmod(backup.mode);
+  // Node.js replaces a negative number, but not a string, with the current time.
+  await file.utimes(new Date(), String(backup.mtimeSeconds));
+}

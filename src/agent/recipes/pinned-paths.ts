@@ -1,0 +1,49 @@
+/**
+ * Accesses the paths of a journal, which an untrusted node has chosen. They have one character for
+ * each byte (`CreatedFile.path`).
+ */
+import { constants } from 'node:fs';
+import { type FileHandle, open } from 'node:fs/promises';
+import { basename, dirname } from 'node:path';
+
+interface NamedFile {
+  readonly path: string;
+}
+
+/** Opens a directory even if it may not be read. Node.js does not define this flag. */
+const O_PATH = 0o10000000;
+
+/**
+ * Calls `use` with a path to the file that resolves its directory only once. Otherwise a hostile
+ * node could redirect a removal, by replacing the directory with a symbolic link after the check.
+ */
+export async function withPinnedParent<T>(
+  file: NamedFile,
+  use: (path: Buffer, parent: FileHandle) => Promise<T>,
+): Promise<T> {
+  try {
+    const parent = await open(toBytes(dirname(file.path)), O_PATH | constants.O_DIRECTORY);
+    const path = toBytes(`/proc/self/fd/${parent.fd}/${basename(file.path)}`);
+    return await use(path, parent).finally(() => parent.close());
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    if (code === undefined) throw error;
+    const reason =
+      code === 'ENOENT' || code === 'ENOTDIR'
+        ? `another process has moved or removed ${formatPath(file)}`
+        : `${formatPath(file)} cannot be rolled back (${code})`;
+    throw new Error(reason, { cause: error });
+  }
+}
+
+/** Returns the path for a system call. */
+export function toBytes(path: string): Buffer {
+  return Buffer.from(path, 'latin1');
+}
+
+/** Returns the path for a message. The node chose it, so it must not control the user's terminal. */
+export function formatPath({ path }: NamedFile): string {
+  return toBytes(path)
+    .toString()
+    .replace(/\p{Cc}/gu, '?');
+}
