@@ -185,29 +185,6 @@ async function placeAndRun(invocation: CommandState): Promise<void> {
   }
 }
 
-/** Runs a recipe command where make would have, even if the local node is excluded or draining. */
-async function rerunLocally(invocation: CommandState): Promise<void> {
-  const { request, services } = invocation;
-  const offer = await services.placer.requestNode(
-    { ...request, only: [] },
-    new Set(),
-    true,
-    undefined,
-  );
-  const placement =
-    offer.kind === 'refused'
-      ? ({
-          kind: 'client',
-          node: await services.placer.getLocalNodeName(request),
-          reservation: noReservation,
-        } as const)
-      : offer;
-  invocation.reservation = placement.reservation;
-  if (invocation.isAbandoned) return placement.reservation.release();
-  invocation.slot?.recordNode(placement.node);
-  if ((await runAttempt(invocation, placement)) !== 'done') invocation.reply(invocation.failure!);
-}
-
 function showNotices(invocation: CommandState, { notice, reminder }: ChosenNode): void {
   const { previousFailureNotice, request, services } = invocation;
   if (previousFailureNotice) notify(invocation, previousFailureNotice);
@@ -241,10 +218,16 @@ async function failOrRunLocally(invocation: CommandState, message: string): Prom
   if (request.isRecipe) invocation.notifyOnce('recipe', notice);
   else notify(invocation, notice);
   if (!relay.hasStarted) return reply({ type: 'run-local', node: hostname() });
+  await rerunLocally(invocation);
+}
+
+/** Makes a last attempt on the local node, even if it is excluded or draining. */
+async function rerunLocally(invocation: CommandState): Promise<void> {
+  if (invocation.isAbandoned) return;
   const result = await runAttempt(invocation, {
     kind: 'client',
     node: hostname(),
     reservation: noReservation,
   });
-  if (result !== 'done') reply(invocation.failure!);
+  if (result !== 'done') invocation.reply(invocation.failure!);
 }

@@ -157,6 +157,8 @@ static void record_cost(const struct options *options, struct history *history, 
 	/* On a remote node, the background processes would be killed when the recipe command exits. */
 	if (outcome->has_background_processes || outcome->needs_local_node)
 		history_mark(history, HISTORY_PINNED);
+	if (outcome->needs_local_node)
+		recipe.local_reason = "pinned";
 }
 
 static void report_outcome(const struct outcome *outcome)
