@@ -45,7 +45,7 @@ function defineCompilers(shims: Command): void {
         'A shim such as gcc removes its own directory from PATH, and then runs the real gcc ' +
         'through dsh. If PATH has no real gcc, the shim exits with status 127. Run this command ' +
         'again after installing a compiler.\n\n' +
-        'ccache in front of a shim notices compiler upgrades, but runs the preprocessor for each ' +
+        'In front of a shim, ccache notices compiler upgrades, but runs the preprocessor for each ' +
         'cache hit. CCACHE_PREFIX=dsh without shims is faster.',
     )
     .argument(

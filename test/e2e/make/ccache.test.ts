@@ -42,6 +42,7 @@ describe('ccache in front of a shim', { tags: ['openssh-server', 'gcc', 'ccache'
 
   test.for([
     ['ccache gcc a.c', cached],
+    ['dsh-build ccache gcc a.c', cached],
     ['ccache $PWD/shims/gcc -MD -Wall -Werror a.c', cached],
     ['env PATH=$PWD/links:$PATH gcc a.c', cached],
     ['env CCACHE_PREFIX=dsh ccache gcc a.c', cached],
