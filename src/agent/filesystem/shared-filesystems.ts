@@ -10,7 +10,6 @@
  */
 import { readFileSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { isInPersistentDirectory } from '../../system/private-directory.ts';
 import { readUser } from '../../system/user.ts';
 import type { Channel } from '../transport/channel.ts';
@@ -135,17 +134,18 @@ async function compareMounts(
 ): Promise<FilesystemSharing> {
   const remoteNode = await readRemoteNodeInfo(channel);
   const remoteMounts = parseMountTable(remoteNode.mountinfo);
-  const checkShared = createSharingCheck(channel, localMounts, remoteMounts, remoteNode, context);
+  const { timedOut, withDeviceLock } = startInactivityTimeout(context);
+  const checkShared = createSharingCheck(channel, localMounts, remoteMounts, remoteNode, {
+    ...context,
+    withDeviceLock,
+  });
   const isSharedByMountPoint = new Map<string, boolean>();
   const paths = new Set(['/', '/run', '/dev/shm', ...localMounts.keys(), ...remoteMounts.keys()]);
   await Promise.all(
     [...paths].map(async (path) => {
       if (isNodeLocalPath(path) && path !== '/run' && path !== '/dev/shm') return;
       const check = checkShared(path);
-      const checkResult = await Promise.race([
-        check,
-        sleep(context.timeoutMs, 'timed-out', { ref: false }),
-      ]);
+      const checkResult = await Promise.race([check, timedOut]);
       if (checkResult !== undefined) isSharedByMountPoint.set(path, checkResult === true);
       if (checkResult === 'timed-out')
         void check.then(
@@ -162,6 +162,25 @@ async function compareMounts(
     readOnlyMountPoints: [...isSharedByMountPoint.keys()].filter(
       (path) => remoteMounts.get(findMountPoint(remoteMounts.keys(), path))?.isReadOnly,
     ),
+  };
+}
+
+/**
+ * Starts a timeout, and returns it with a mutex that restarts it after each file operation. A busy
+ * local node must not pass for an unresponsive filesystem, because correcting the result later costs
+ * a build a second mount, with empty caches.
+ */
+function startInactivityTimeout({ timeoutMs, withDeviceLock }: ComparisonContext): {
+  timedOut: Promise<'timed-out'>;
+  withDeviceLock: DeviceMutex;
+} {
+  let timer: NodeJS.Timeout;
+  return {
+    timedOut: new Promise((resolve) => {
+      timer = setTimeout(resolve, timeoutMs, 'timed-out').unref();
+    }),
+    withDeviceLock: (device, operation) =>
+      withDeviceLock(device, operation).finally(() => timer.refresh()),
   };
 }
 
