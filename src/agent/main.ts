@@ -5,6 +5,7 @@
  * AMD EPYC, Node.js 20.20, 2026-11-25).
  */
 import { writeSync } from 'node:fs';
+import { setFlagsFromString } from 'node:v8';
 import { exitStatuses } from '../core/outcome.ts';
 import { keepHeapSmall } from '../system/small-heap.ts';
 import { runAgent } from './agent.ts';
@@ -17,4 +18,6 @@ function fail(message: string): never {
 const socketPath = process.argv[3];
 if (process.argv[2] !== '--agent' || socketPath === undefined) fail('expected --agent SOCKET');
 keepHeapSmall();
+// The agent has no hot loops, so the optimizing compiler takes more CPU time than it saves.
+setFlagsFromString('--no-turbofan');
 runAgent({ socketPath, environment: process.env }).catch((error: Error) => fail(error.message));

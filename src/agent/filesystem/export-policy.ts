@@ -12,7 +12,7 @@ import { isWithin } from './mount-table.ts';
 import { applyAliases, isRestriction } from './path-aliases.ts';
 import { type Alias, resolveLinks } from './protected-paths.ts';
 
-/** A command's rules, each as `KIND PATTERN`. Equal commands usually get the same array. */
+/** A command's rules, each as `KIND PATTERN`. Similar commands usually get the same array. */
 export type CommandRules = readonly string[];
 
 /**
@@ -27,12 +27,28 @@ export type RuleFinder = (
   mountState: object,
 ) => Promise<CommandRules>;
 
+interface CacheEntry {
+  readonly surveyor: Surveyor;
+  survey?: Survey;
+  /** The `ResolvedPaths` that the rules were derived from, as JSON. */
+  pathsKey?: string;
+  rules?: CommandRules;
+}
+
+/** The inputs that come from the filesystem. Nothing watches them, so each command resolves them. */
+interface ResolvedPaths {
+  readonly workingTree: string;
+  readonly spool: string | undefined;
+  readonly restrictions: readonly Rule[];
+  readonly allowRules: CommandRules;
+}
+
 const CACHED_CONTEXTS_MAX = 200;
 
 /** Creates the finder for a home directory, whose path must be free of symbolic links. */
 export function createRuleFinder(home: string): RuleFinder {
   const surveyors = new Map<string, Surveyor>();
-  const cache = new Map<string, { surveyor: Surveyor; survey?: Survey; rules?: CommandRules }>();
+  const cache = new Map<string, CacheEntry>();
 
   function getSurveyor(context: CommandContext): Surveyor {
     const relocated = listRelocations(context, home);
@@ -42,18 +58,16 @@ export function createRuleFinder(home: string): RuleFinder {
   }
 
   return async (context, allowedPaths, mountState) => {
-    const key = JSON.stringify([context, allowedPaths]);
+    // The commands of a build differ only in their arguments, on which no rule depends.
+    const key = JSON.stringify([{ ...context, argv: undefined }, allowedPaths]);
     if (cache.size > CACHED_CONTEXTS_MAX) cache.clear();
     const entry = cache.get(key) ?? { surveyor: getSurveyor(context) };
     cache.set(key, entry);
     const survey = await entry.surveyor(mountState);
-    if (entry.survey !== survey) {
-      const rules = [
-        ...(await findRules(context, home, survey)),
-        ...(await findAllowRules(allowedPaths, home)),
-      ];
-      Object.assign(entry, { survey, rules });
-    }
+    const paths = await resolveCommandPaths(context, allowedPaths, home, survey);
+    const pathsKey = JSON.stringify(paths);
+    if (entry.survey !== survey || entry.pathsKey !== pathsKey)
+      Object.assign(entry, { survey, pathsKey, rules: deriveRules(context, home, survey, paths) });
     return entry.rules!;
   };
 }
@@ -77,16 +91,34 @@ function listRelocations({ variables, directory }: CommandContext, home: string)
   ].filter(({ from, to }) => from !== to);
 }
 
-async function findRules(
+async function resolveCommandPaths(
+  context: CommandContext,
+  allowedPaths: readonly string[],
+  home: string,
+  survey: Survey,
+): Promise<ResolvedPaths> {
+  const { directory, variables } = context;
+  const [spool] = await resolvePaths([variables['DSH_SLURM_SPOOL']]);
+  return {
+    workingTree: isPrivate(survey, directory)
+      ? await withFileTimeout(findWorkingTree(directory, survey), directory)
+      : directory,
+    spool,
+    restrictions: await listNamedRestrictions(context, spool),
+    allowRules: await findAllowRules(allowedPaths, home),
+  };
+}
+
+function isPrivate({ rules }: Survey, path: string): boolean {
+  return rules.some((rule) => rule.kind === 'private' && covers(rule.path, path));
+}
+
+function deriveRules(
   context: CommandContext,
   home: string,
   survey: Survey,
-): Promise<CommandRules> {
-  const { directory, variables } = context;
-  const privatePatterns = survey.rules.filter(({ kind }) => kind === 'private');
-  const isPrivate = (path: string): boolean =>
-    privatePatterns.some((rule) => covers(rule.path, path));
-  const workingTree = await withFileTimeout(findWorkingTree(directory, isPrivate), directory);
+  { workingTree, spool, restrictions, allowRules }: ResolvedPaths,
+): CommandRules {
   const readable = context.hasPrivateUmask
     ? [
         ...toRules('readable', shellFiles, home),
@@ -95,19 +127,18 @@ async function findRules(
       ]
     : [];
   const wanted = [...listGrants(context, home, workingTree), ...readable];
-  const grants = applyAliases(wanted, survey.aliases, home).filter(({ path }) => isPrivate(path));
-  const [spool] = await resolvePaths([variables['DSH_SLURM_SPOOL']]);
-  const restrictions = await listNamedRestrictions(context, spool);
+  const grants = applyAliases(wanted, survey.aliases, home).filter(({ path }) =>
+    isPrivate(survey, path),
+  );
   const batchJobGrants = spool ? listBatchJobGrants(context, spool) : [];
-  return formatRules([...survey.rules, ...restrictions, ...grants, ...batchJobGrants]);
+  return formatRules([...survey.rules, ...restrictions, ...grants, ...batchJobGrants]).concat(
+    allowRules,
+  );
 }
 
 /** Returns the enclosing repository. It matters only as far as it lies in a private tree. */
-async function findWorkingTree(
-  directory: string,
-  isPrivate: (path: string) => boolean,
-): Promise<string> {
-  for (let path = directory; isPrivate(path); path = dirname(path))
+async function findWorkingTree(directory: string, survey: Survey): Promise<string> {
+  for (let path = directory; isPrivate(survey, path); path = dirname(path))
     if (await lstat(`${path}/.git`).catch(() => false)) return path;
   return directory;
 }

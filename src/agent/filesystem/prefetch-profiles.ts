@@ -85,7 +85,11 @@ function createProfile(parent: string, program: string, context: CommandContext)
       const paths = usedPaths.filter((path) => !named.has(path));
       if (paths.length === 0) return;
       written = Promise.all([loaded, written])
-        .then(([ages]) => writeProfile(parent, name, addPaths(ages, paths)))
+        .then(async ([ages]) => {
+          // In a build, each node reports the same headers.
+          if (paths.some((path) => ages.get(path) !== 0))
+            await writeProfile(parent, name, addPaths(ages, paths));
+        })
         .catch(() => {});
       await Promise.race([written, delay(WRITE_TIMEOUT_MS, undefined, { ref: false })]);
     },

@@ -130,3 +130,18 @@ test('sends a file server only the differences between commands', () => {
   apply(['a', 'c'])();
   expect(sent).toEqual(['remove-rule b', 'add-rule c', 'remove-rule c']);
 });
+
+test('commands with different arguments share their rules until a named link changes', async () => {
+  const finder = createRuleFinder(home);
+  const context = {
+    directory: home,
+    variables: { KRB5CCNAME: `${home}-tickets` },
+    programDirectory: '',
+    isJupyter: false,
+    hasPrivateUmask: false,
+  };
+  const find = (word: string) => finder({ ...context, argv: [Buffer.from(word)] }, [], context);
+  expect(await find('a.c')).toBe(await find('b.c'));
+  symlinkSync(`${home}-moved`, `${home}-tickets`);
+  expect(await find('b.c')).toContain(`secret ${home}-moved`);
+});
