@@ -305,7 +305,7 @@ static int64_t flush_responses(struct control *control)
 		control->flush_deadline_ms = now_ms() + RESPONSE_BATCH_MS;
 	if (now_ms() < control->flush_deadline_ms)
 		return control->flush_deadline_ms;
-	fflush(stdout);
+	flush_agent_lines();
 	return NEVER;
 }
 

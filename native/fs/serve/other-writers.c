@@ -28,9 +28,10 @@ enum {
 
 bool can_detect_writers(const struct filesystem *fs, const struct inode *inode)
 {
+	uint32_t user = fs->server->identity.ids.own_ids[USER_ID];
 	/* Root could test every file, but each local program opens files in the system directories. */
 	return S_ISREG(inode->cached_attributes.stx_mode) &&
-	       (geteuid() == 0 ? !fs->is_system_mount : inode->cached_attributes.stx_uid == geteuid());
+	       (user == 0 ? !fs->is_system_mount : inode->cached_attributes.stx_uid == user);
 }
 
 static void set_suspect(struct filesystem *fs, struct inode *inode, bool is_suspect)

@@ -6,6 +6,9 @@
 
 #include "server.h"
 
+/* Whether stdout holds more than queued events, which are not worth a wakeup of the agent. */
+static atomic_bool has_unsent_lines;
+
 void send_message(struct server *server, enum message_type type, const void *header, size_t header_length,
                   const void *rest, size_t rest_length)
 {
@@ -106,6 +109,13 @@ void send_to_agent(uint32_t id, const char *format, ...)
 	va_end(arguments);
 	mask_control_characters(text);
 	printf("%u %s\n", id, text);
+	has_unsent_lines = true;
 	if (id == 0)
+		fflush(stdout);
+}
+
+void flush_agent_lines(void)
+{
+	if (atomic_exchange(&has_unsent_lines, false))
 		fflush(stdout);
 }

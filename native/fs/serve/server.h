@@ -146,6 +146,8 @@ __attribute__((format(printf, 2, 3))) void send_to_agent(uint32_t id, const char
 
 /* Like send_to_agent with the ID 0, for an event that can wait until the next response is flushed. */
 void queue_agent_event(const char *kind, uint32_t command, const char *text);
+/* Sends the buffered lines to the agent, unless all of them come from queue_agent_event. */
+void flush_agent_lines(void);
 
 /* route.c */
 
