@@ -7,7 +7,10 @@
 
 #include <stdint.h>
 
-/* Returns the CPU time of the command's last run in this directory if it was a straggler, and otherwise 0. */
+/*
+ * Returns the CPU time of the command's last run in this directory if it was a straggler. Otherwise returns a low
+ * estimate if the command names a large source file, or else 0.
+ */
 uint32_t find_straggler_ms(char *const argv[]);
 /* Records whether a successful run was a straggler. `average_cpu_ms` is that of its signature. */
 void record_straggler(char *const argv[], uint32_t cpu_ms, uint32_t average_cpu_ms);

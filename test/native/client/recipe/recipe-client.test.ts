@@ -69,6 +69,23 @@ describe('a recipe command', () => {
     }
   });
 
+  test('is presumed to be a straggler if its source file is large', async () => {
+    await run(`${busy('first')}; true`);
+    for (const [kibibytes, stragglerMs] of [
+      [31, undefined],
+      [80, 80],
+    ] as const) {
+      writeFileSync(`${dsh.directory}/sized.c`, Buffer.alloc(kibibytes * 1024));
+      const recipe = startCommand(`${busy('sized')}; true`);
+      const client = await agent.accept();
+      expect(client.request.stragglerMs).toBe(stragglerMs);
+      client.send({ type: 'started', pid: 7 });
+      client.send({ type: 'usage', cpuMs: 50 });
+      client.send({ type: 'exited', status: 0 });
+      await waitForExit(recipe);
+    }
+  });
+
   test('gets a longer lease only from DSH_RECIPE_LEASE', async () => {
     await run(`${busy('first')}; true`);
     for (const [environment, leaseMs] of [
