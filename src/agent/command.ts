@@ -196,7 +196,7 @@ function showNotices(invocation: CommandState, { notice, reminder }: ChosenNode)
 function getProfile({ history, slot, services }: CommandState): CommandProfile | undefined {
   const profile = history?.getProfile();
   if (!profile || !slot) return profile;
-  return { ...profile, stragglerNode: services.buildThrottle.findStragglerNode() };
+  return { ...profile, ...services.buildThrottle.getActivity() };
 }
 
 /**

@@ -215,6 +215,7 @@ export function selectBuildNodes(
     .map(({ name, self, cpus, load, rttMs = 0 }) => ({
       cpus,
       load,
+      self,
       isCold: !self && !!skipsColdNodes && needsWarmUp({ name, rttMs }, profile),
     }));
 }

@@ -7,6 +7,7 @@
  * While a CPU is idle, the throttle admits commands beyond that limit. The commands that hold the
  * slots may have been stopped by ^Z, or may be waiting for a command that is still queued.
  */
+import { type BuildActivity, RECIPE_NODES_MAX } from '../../core/wire/command-profile.ts';
 
 /** Limits how many recipe commands run at once. */
 export interface BuildThrottle {
@@ -20,8 +21,8 @@ export interface BuildThrottle {
   acquire(listNodes: ListNodes, stragglerMs?: number): RecipeSlot;
   /** Counts the slots again at once if commands are queued. Call it when a node has become warm. */
   recount(): void;
-  /** Returns the node of the longest straggler that is running, if any is. */
-  findStragglerNode(): string | undefined;
+  /** Describes the other recipe commands, for the placement of one that has been granted a slot. */
+  getActivity(): BuildActivity;
 }
 
 /** A slot that a recipe command has requested, and that may not have been granted yet. */
@@ -43,6 +44,8 @@ export interface RecipeSlot {
 export interface NodeLoad {
   readonly cpus: number;
   readonly load: number;
+  /** Set for the local node. */
+  readonly self?: boolean;
   /** Set for a node that gets no commands until it has warmed up. */
   readonly isCold?: boolean;
 }
@@ -64,12 +67,17 @@ const POLL_INTERVAL_MS = 1000;
  * The slots are recounted this often even if no command is queued, because nodes join and leave.
  */
 const RECOUNT_INTERVAL_MS = 30_000;
+/**
+ * While the local node is overloaded, idle CPUs count only once in this many polls. They are
+ * probably waiting for its logins and files, and more commands would add to that work.
+ */
+const OVERLOADED_POLLS = 15;
 
-/** Creates a throttle. It has one slot until it has counted the cluster's CPUs. */
+/** Creates a throttle. It has no slots until it has counted the cluster's CPUs. */
 export function createBuildThrottle(): BuildThrottle {
   const queue: SlotRequest[] = [];
   const running = new Set<SlotRequest>();
-  let slotCount = 1;
+  let slotCount = 0;
   let lastCountedAtMs = -Infinity;
   let isPolling = false;
 
@@ -81,10 +89,12 @@ export function createBuildThrottle(): BuildThrottle {
     }
   }
 
-  async function countAndAdmit(listNodes: ListNodes, usesIdleCpus: boolean): Promise<void> {
+  async function countAndAdmit(listNodes: ListNodes, pass = 0): Promise<void> {
     const nodes = await listNodes();
     lastCountedAtMs = performance.now();
     slotCount = countSlots(nodes);
+    const usesIdleCpus =
+      pass > 0 && (pass % OVERLOADED_POLLS === 0 || !nodes.some(isOverloadedLocalNode));
     admit(usesIdleCpus ? Math.max(slotCount, running.size + countIdleCpus(nodes)) : slotCount);
   }
 
@@ -92,8 +102,8 @@ export function createBuildThrottle(): BuildThrottle {
     isPolling = true;
     // The first pass does not admit extra commands for idle CPUs, because the loads do not yet
     // include the commands that have just started.
-    for (let isFirst = true; isFirst || queue.length > 0; isFirst = false) {
-      await countAndAdmit(queue[0]?.listNodes ?? listNodes, !isFirst);
+    for (let pass = 0; pass === 0 || queue.length > 0; pass += 1) {
+      await countAndAdmit(queue[0]?.listNodes ?? listNodes, pass);
       await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS).unref());
     }
     isPolling = false;
@@ -108,12 +118,12 @@ export function createBuildThrottle(): BuildThrottle {
   }
 
   function recount(): void {
-    if (queue[0]) void countAndAdmit(queue[0].listNodes, false);
+    if (queue[0]) void countAndAdmit(queue[0].listNodes);
   }
 
   return {
     recount,
-    findStragglerNode: () => findLongestStraggler(running)?.node,
+    getActivity: () => describeActivity(running, queue.length),
     acquire(listNodes, stragglerMs = 0) {
       let request: SlotRequest;
       let isReleased = false;
@@ -142,6 +152,16 @@ export function createBuildThrottle(): BuildThrottle {
   };
 }
 
+function describeActivity(running: ReadonlySet<SlotRequest>, queuedCount: number): BuildActivity {
+  const counts = new Map<string, number>();
+  for (const { node } of running) if (node) counts.set(node, (counts.get(node) ?? 0) + 1);
+  return {
+    stragglerNode: findLongestStraggler(running)?.node,
+    otherRecipeCount: Math.max(0, running.size + queuedCount - 1),
+    recipesByNode: [...counts].slice(0, RECIPE_NODES_MAX),
+  };
+}
+
 function findLongestStraggler(requests: Iterable<SlotRequest>): SlotRequest | undefined {
   let longest: SlotRequest | undefined;
   for (const each of requests)
@@ -156,6 +176,10 @@ function countSlots(nodes: readonly NodeLoad[]): number {
   const nodeCount = usable.reduce((sum, { cpus }) => sum + Math.min(1, cpus), 0);
   const extraSlots = EXTRA_SLOTS_PER_NODE * (nodeCount - (usable.length < nodes.length ? 1 : 0));
   return Math.max(1, cpuSlots + Math.max(0, Math.round(extraSlots)));
+}
+
+function isOverloadedLocalNode({ self, cpus, load }: NodeLoad): boolean {
+  return self === true && load > cpus + 1;
 }
 
 function countIdleCpus(nodes: readonly NodeLoad[]): number {

@@ -8,7 +8,7 @@ import { estimateRttMs, FAST_RTT_MS } from '../gossip/round-trips.ts';
 import { localLoad } from '../load/local-load.ts';
 import { countReservedCpus } from '../load/reservation-table.ts';
 import type { ControlRequest } from '../wire/control-request.ts';
-import { hasFreeLocalCpu } from './short-commands.ts';
+import { hasFreeLocalCpu, isSerialStep } from './short-commands.ts';
 
 /** A smaller load outweighs no slow link. */
 const NEGLIGIBLE_LOAD = 0.01;
@@ -21,7 +21,8 @@ export function needsRunnableCount(
 ): boolean {
   if (request.op !== 'place') return false;
   const { profile, constraints, warmNodes } = request;
-  if (profile?.isBuild || constraints.only.length > 0 || constraints.wait) return false;
+  if (profile?.isBuild && !isSerialStep(profile)) return false;
+  if (constraints.only.length > 0 || constraints.wait) return false;
   const cpus = state.cluster.self.cpus ?? state.measurement.cpus;
   const isFreeAt = (load: number): boolean => hasFreeLocalCpu({ cpus, load }, constraints);
   const [loadMin, load] = [currentLoad(state, 0), localLoad(state)];

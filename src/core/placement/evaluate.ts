@@ -12,6 +12,8 @@ import {
   LOAD_REPORT_BYTES,
 } from '../wire/load-report.ts';
 import type { JobConstraints } from '../wire/constraints.ts';
+import type { BuildActivity } from '../wire/command-profile.ts';
+import { addBuildLoad } from './build-load.ts';
 import type { Candidate, JobResources } from './cost.ts';
 import { currentLoad } from './current-load.ts';
 import {
@@ -29,8 +31,6 @@ import { findRestriction } from './restrictions.ts';
  * resort_: it is chosen only if every other eligible node is a last resort too.
  */
 const FREE_MEMORY_FRACTION_MIN = 0.05;
-/** As many processes as the build throttle admits beyond a node's CPUs. */
-const STRAGGLER_LOAD = 2;
 
 /** The inputs shared by all evaluations of one request at one moment. */
 export interface EvaluationContext {
@@ -40,8 +40,7 @@ export interface EvaluationContext {
   readonly warmNodes: ReadonlySet<string> | undefined;
   /** See `EvaluationRequest`. */
   readonly ignoresRtt: boolean;
-  /** See `CommandProfile`. */
-  readonly stragglerNode: string | undefined;
+  readonly build: BuildActivity | undefined;
   readonly nowMs: number;
   /** The local node's current load report. */
   readonly local: LoadReport;
@@ -73,7 +72,7 @@ export function createEvaluationContext(
     constraints,
     warmNodes: warmNodes && new Set(warmNodes),
     ignoresRtt,
-    stragglerNode: profile?.stragglerNode,
+    build: profile,
     nowMs,
     // Round the local metrics as the wire format rounds those of remote nodes. Without this, the
     // rounding error would decide every tie between the local node and a remote one.
@@ -89,12 +88,12 @@ export function createEvaluationContext(
  * as a last resort.
  */
 export function evaluateNode(evaluationContext: EvaluationContext, nodeIndex: number): Evaluation {
-  const { state, nowMs, constraints, local, stragglerNode } = evaluationContext;
+  const { state, nowMs, constraints, local, build } = evaluationContext;
   const isSelf = nodeIndex === state.selfIndex;
   const report = isSelf ? local : readReport(state.table, nodeIndex);
   const ageMs = isSelf ? nowMs - state.estimate.sampledMs : ageOf(state.table, nodeIndex, nowMs);
   const candidate = toCandidate(evaluationContext, nodeIndex, report, ageMs);
-  const node = candidate.name === stragglerNode ? protectStraggler(candidate) : candidate;
+  const node = build ? addBuildLoad(candidate, build) : candidate;
   const exclusion = findExclusion(evaluationContext, nodeIndex, node);
   const lastResort = findLastResort(evaluationContext, nodeIndex, node, report);
   if (exclusion !== undefined) return { nodeIndex, node, cost: Infinity, exclusion, lastResort };
@@ -206,15 +205,6 @@ function toCandidate(
     isWarm: self || (warmNodes?.has(name) ?? true),
     self,
   };
-}
-
-/**
- * Makes a node look busier if one more job would take CPU time from a straggler, because the whole
- * build would then take longer.
- */
-function protectStraggler(node: Candidate): Candidate {
-  const wouldCompete = Math.round(node.load) >= node.cpus;
-  return wouldCompete ? { ...node, load: node.load + STRAGGLER_LOAD } : node;
 }
 
 function findExclusion(

@@ -83,6 +83,11 @@ export function hasFreeLocalCpu(
   return self.load + cpus < Math.max(self.cpus, cpus) + FREE_CPU_LOAD_MAX;
 }
 
+/** Returns whether a command is the only recipe command, so that the whole build waits for it. */
+export function isSerialStep({ otherRecipeCount }: CommandProfile): boolean {
+  return otherRecipeCount === 0;
+}
+
 /** Returns whether a node is distant, and lacks the files that a build command needs. */
 export function needsWarmUp(
   { name, rttMs }: Pick<Candidate, 'name' | 'rttMs'>,
@@ -101,8 +106,9 @@ function findExclusion(self: Candidate, node: Candidate, job: ProfiledJob): Excl
   if (needsWarmUp(node, profile)) return 'cold';
   if (!pastRuns) return undefined;
   const localMs = estimateRunMs(self, pastRuns);
+  const lossMsMax = isSerialStep(profile) ? 0 : toleratedLossMs(localMs, node);
   const isSlower = hasFreeLocalCpu(self, resources)
-    ? estimateRemoteMs(self, node, profile) - localMs > toleratedLossMs(localMs, node)
+    ? estimateRemoteMs(self, node, profile) - localMs > lossMsMax
     : isWorthSharingCpu(self, node, profile);
   return isSlower && localMs <= SHORT_MS_MAX ? 'slower' : undefined;
 }

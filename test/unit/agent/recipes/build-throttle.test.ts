@@ -48,7 +48,7 @@ test('the longest stragglers leave the queue first, and other commands keep thei
   });
   slots[5]!.release();
   await vi.advanceTimersByTimeAsync(0);
-  expect(order).toEqual([0, 4, 2, 1, 3, 6]);
+  expect(order).toEqual([4, 2, 0, 1, 3, 6]);
 });
 
 test('a cold node leaves the local one a slot per CPU, and counts as soon as it is warm', async () => {
@@ -102,9 +102,32 @@ test("the longest straggler's node is known until it finishes or is requeued", a
   const slots = [0, 500, 900].map((stragglerMs) => throttle.acquire(listNodes, stragglerMs));
   await vi.advanceTimersByTimeAsync(0);
   for (const [index, slot] of slots.entries()) slot.recordNode(`h${index}`);
-  expect(throttle.findStragglerNode()).toBe('h2');
+  expect(throttle.getActivity().stragglerNode).toBe('h2');
   await slots[2]!.requeue(listNodes);
-  expect(throttle.findStragglerNode()).toBe('h1');
+  expect(throttle.getActivity().stragglerNode).toBe('h1');
   slots[1]!.release();
-  expect(throttle.findStragglerNode()).toBeUndefined();
+  expect(throttle.getActivity().stragglerNode).toBeUndefined();
+});
+
+test('while the local node is overloaded, idle CPUs admit commands only rarely', async () => {
+  const granted = acquireSlots([
+    { cpus: 1, load: 5, self: true },
+    { cpus: 1, load: 0 },
+  ]);
+  await vi.advanceTimersByTimeAsync(14_500);
+  expect(granted).toHaveLength(6);
+  await vi.advanceTimersByTimeAsync(1000);
+  expect(granted).toHaveLength(7);
+});
+
+test('counts the other commands, and those on each node', async () => {
+  const throttle = createBuildThrottle();
+  const slots = Array.from({ length: 5 }, () =>
+    throttle.acquire(async () => [{ cpus: 1, load: 9 }]),
+  );
+  await vi.advanceTimersByTimeAsync(0);
+  for (const slot of slots.slice(0, 2)) slot.recordNode('h2');
+  expect(throttle.getActivity()).toEqual({ otherRecipeCount: 4, recipesByNode: [['h2', 2]] });
+  for (const slot of slots.slice(0, 4)) slot.release();
+  expect(throttle.getActivity()).toEqual({ otherRecipeCount: 0, recipesByNode: [] });
 });

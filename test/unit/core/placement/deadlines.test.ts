@@ -216,3 +216,13 @@ it.for([
   const profile = { isBuild: true, cachedNodes: [], stragglerNode: 'h2' };
   expect(place(createCluster(loads), { profile }).node).toBe(expected);
 });
+
+it.for([
+  ['counts commands that are not runnable yet', { h1: 9, h2: 0, h3: 1 }, 'h3'],
+  ['leaves the local node for last', { h1: 0, h2: 2, h3: 0.5 }, 'h3'],
+  ['still uses the local node', { h1: 0, h2: 2, h3: 1 }, 'h1'],
+] as const)('a parallel build %s', ([, loads, expected]) => {
+  const recipesByNode: [string, number][] = [['h2', 2]];
+  const profile = { isBuild: true, cachedNodes: [], otherRecipeCount: 2, recipesByNode };
+  expect(place(createCluster(loads), { profile }).node).toBe(expected);
+});

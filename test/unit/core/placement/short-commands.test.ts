@@ -198,3 +198,12 @@ describe('a build on a busy local node', () => {
     expect(judge({ ...situation, local: { load: 16 } })).toBe('usable');
   });
 });
+
+test("a build's only command takes a free local CPU, unless another node is faster", () => {
+  const pastRuns = { runMs: 500, cpuMs: 500, firstTrips: 0, repeatTrips: 0 };
+  const link = { isBuild: true, pastRuns, otherRecipeCount: 0 };
+  expect(judge(link)).toBe('slower');
+  expect(judge({ ...link, otherRecipeCount: 1 })).toBe('usable');
+  expect(judge({ ...link, local: { load: 4 } })).toBe('usable');
+  expect(judge({ ...link, remote: { speed: 2 } })).toBe('usable');
+});
