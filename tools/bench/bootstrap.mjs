@@ -7,18 +7,12 @@ import { ensureBuild, runTool } from '../build/build.mjs';
 import {
   formatMissingPackagesMessage,
   labPackages,
-  kernelPackages,
   listMissingPackages,
   nfsPackages,
 } from '../provision/debian-packages.mjs';
 import { ensureDebianRoots, ensureWorkloadRoot } from '../provision/debian-root.mjs';
 import { ensureDebianSources } from '../provision/debian-sources.mjs';
 import { exitWithError, log } from '../build/process.mjs';
-
-const distributedCompilers = [
-  { name: 'distcc', program: 'distccd' },
-  { name: 'icecc', program: 'iceccd' },
-];
 
 const sourceUnpacker = { name: 'dpkg-dev', program: 'dpkg-source' };
 const rootBuilder = { name: 'mmdebstrap', program: 'mmdebstrap' };
@@ -34,20 +28,16 @@ const packagesByBenchmark = {
     { name: 'parallel', program: 'parallel' },
     { name: 'slurm-wlm', program: 'slurmd' },
   ],
-  build: [sourceUnpacker, rootBuilder, ...distributedCompilers],
-  kernel: [...kernelPackages, ...distributedCompilers],
-  // A kernel build with added network latency, as if the hosts were far apart.
-  apart: kernelPackages,
+  build: [sourceUnpacker, rootBuilder],
+  kernel: [{ name: 'linux-source' }, rootBuilder],
   // Checks that dsh-make produces the same files as make.
-  same: ['build-essential', 'debhelper', 'cmake', 'bison', 'help2man', 'texinfo'].map((name) => ({
-    name,
-  })),
+  same: [sourceUnpacker, rootBuilder],
   links: [sourceUnpacker, rootBuilder],
   nfs: nfsPackages,
   outages: [{ name: 'nftables', program: 'nft' }, rootBuilder],
   setup: [{ name: 'nftables', program: 'nft' }, rootBuilder],
   // Compares the CPU usage of dsh with that of distcc.
-  usage: distributedCompilers.slice(0, 1),
+  usage: [{ name: 'distcc', program: 'distccd' }],
 };
 
 /**
@@ -58,7 +48,7 @@ const packagesByBenchmark = {
 const sourcesByBenchmark = {
   build: ['lua5.4'],
   links: ['lua5.4'],
-  same: ['lua5.4', 'zlib', 'bash', 'hello', 'cjson', 'tree'],
+  same: 'bzip2 cmark dnsmasq fribidi gperf jansson json-c libuv1 libyaml pkgconf'.split(' '),
 };
 
 try {
@@ -74,7 +64,7 @@ await runTool('bench');
  *
  *   - `root`, if the current user is not the superuser
  *   - `debian-root`, if the minimal Debian root filesystems for lab hosts cannot be created
- *   - `workload-root`, if the root filesystem for the links benchmark cannot be created
+ *   - `workload-root`, if the root filesystem for builds and slow links cannot be created
  *   - the name of a Debian package that is not installed
  *   - `source:NAME`, for a Debian source package that cannot be downloaded
  *
@@ -94,13 +84,12 @@ async function listMissingRequirements(args) {
   });
   const missingPrivileges = process.getuid?.() === 0 ? [] : ['root'];
   const missingFilesystems =
-    !['build', 'outages', 'setup'].some(isSelected) || (await ensureDebianRoots())
-      ? []
-      : ['debian-root'];
+    !['outages', 'setup'].some(isSelected) || (await ensureDebianRoots()) ? [] : ['debian-root'];
+  const needsWorkloadRoot = ['build', 'kernel', 'links', 'same'].some(isSelected);
   return [
     ...missingPrivileges,
     ...missingFilesystems,
-    ...(!isSelected('links') || (await ensureWorkloadRoot()) ? [] : ['workload-root']),
+    ...(!needsWorkloadRoot || (await ensureWorkloadRoot()) ? [] : ['workload-root']),
     ...missingPackages,
     ...missingSources.map((name) => `source:${name}`),
   ];

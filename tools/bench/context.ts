@@ -4,6 +4,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import type { ResultRow } from './result-row.ts';
 
 /** The command-line options that limit what is measured. */
 export interface BenchOptions {
@@ -15,6 +16,10 @@ export interface BenchOptions {
   readonly only?: string | undefined;
   /** In the build benchmarks, the only value of `-j` to use. */
   readonly jobs?: number | undefined;
+  /** In the build benchmarks, how many builds to time with each tool. */
+  readonly rounds?: number | undefined;
+  /** Writes a benchmark's rows so far to the `--json` file, so that an interruption loses none. */
+  readonly saveRows?: (rows: readonly ResultRow[]) => void;
   /** In the links benchmark, the only link profiles to measure. */
   readonly links?: readonly string[] | undefined;
   /** In the links benchmark, the only workloads to measure. */

@@ -9,7 +9,6 @@ import prettyBytes from 'pretty-bytes';
 import { cleanUpOnSignal } from '../lab/signal-cleanup.ts';
 import { createProgram, formatExamples } from '../../src/cli/program.ts';
 import { integer } from '../../src/cli/option-values.ts';
-import { benchKernelLatency } from './benchmarks/kernel-latency.ts';
 import { benchLinks } from './benchmarks/links.ts';
 import { LINKS, WORKLOADS } from './links/results.ts';
 import { formatLinkResults } from './links/tables.ts';
@@ -37,8 +36,6 @@ const benchmarks: Readonly<
   throughput: benchThroughput,
   build: benchLuaBuild,
   kernel: benchKernel,
-  // A kernel build with added network latency, as if the hosts were far apart.
-  apart: benchKernelLatency,
   // Checks that dsh-make produces the same files as make.
   same: benchIdenticalBuilds,
   files: benchFiles,
@@ -59,7 +56,7 @@ const program = createProgram('bench')
   )
   .option('--json <file>', 'also write the results to this file')
   .option('--quick', 'only check that the benchmarks work; the results are meaningless')
-  .option('--only <name>', 'in kernel, build and outages, measure only this tool or part')
+  .option('--only <name>', 'in kernel, build, same and outages, measure only this tool or part')
   .option('--checkout <directory>', 'in outages and links, measure this built checkout')
   .addOption(new Option('--link <name...>', 'in links, use only these links').choices(LINKS))
   .addOption(new Option('--workload <name...>', 'in links, run only these').choices(WORKLOADS))
@@ -69,6 +66,7 @@ const program = createProgram('bench')
     'in the kernel and build benchmarks, pass this -j to make',
     integer(1, 100_000),
   )
+  .option('--rounds <n>', 'in kernel and build, time each tool this often', integer(1, 100))
   .addHelpText(
     'after',
     formatExamples(
@@ -76,10 +74,10 @@ const program = createProgram('bench')
       ['Measure one tool in one build', 'npm run bench -- build --only dsh-make --jobs 10'],
     ),
   )
-  .action((names, { json, quick = false, only, jobs, checkout, link, workload, limit }) => {
+  .action((names, { json, quick = false, link, workload, limit, ...rest }) => {
     const selected = names.includes('all') ? Object.keys(benchmarks) : names;
     const linkOptions = { links: link, workloads: workload, limitSeconds: limit };
-    return runBenchmarks(selected, { isQuick: quick, only, jobs, checkout, ...linkOptions }, json);
+    return runBenchmarks(selected, { isQuick: quick, ...rest, ...linkOptions }, json);
   });
 
 program
@@ -95,24 +93,33 @@ async function runBenchmarks(
 ): Promise<void> {
   const flags = [
     ...(options.isQuick ? ['--quick'] : []),
+    ...(options.only ? ['--only', options.only] : []),
+    ...(options.jobs ? ['--jobs', String(options.jobs)] : []),
+    ...(options.rounds ? ['--rounds', String(options.rounds)] : []),
     ...(options.links ? ['--link', ...options.links] : []),
     ...(options.workloads ? ['--workload', ...options.workloads] : []),
     ...(options.limitSeconds ? ['--limit', String(options.limitSeconds)] : []),
   ];
-  const rows: RecordedRow[] = [];
+  const rowsByBenchmark = new Map<string, readonly RecordedRow[]>();
   for (const name of names) {
-    const results = await runBenchmark(name, options).catch((error: Error) => {
+    const run = describeRun([name, ...flags]);
+    const saveRows = (rows: readonly ResultRow[]): void => {
+      rowsByBenchmark.set(
+        name,
+        rows.map((row) => ({ ...row, run })),
+      );
+      const allRows = [...rowsByBenchmark.values()].flat();
+      if (jsonFile !== undefined) writeFileSync(jsonFile, `${JSON.stringify(allRows, null, 2)}\n`);
+    };
+    const results = await runBenchmark(name, { ...options, saveRows }).catch((error: Error) => {
       // Continue, because the other benchmarks may still work.
       process.stderr.write(`bench: ${name}: ${error.message}\n`);
       process.exitCode = 1;
-      return [];
+      return rowsByBenchmark.get(name) ?? [];
     });
     const format = name === 'links' ? formatLinkResults : formatTable;
     if (results.length > 0) process.stdout.write(`${format(results)}\n`);
-    const runDescription = describeRun([name, ...flags]);
-    rows.push(...results.map((row) => ({ ...row, run: runDescription })));
-    // Write after each benchmark, so that a failure does not lose hours of results.
-    if (jsonFile !== undefined) writeFileSync(jsonFile, `${JSON.stringify(rows, null, 2)}\n`);
+    saveRows(results);
   }
   process.stdout.write(`${describeRun(process.argv.slice(2))}\n`);
 }

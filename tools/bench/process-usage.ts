@@ -1,4 +1,4 @@
-/** Reads the CPU time, state and memory of a process from /proc. */
+/** Reads the CPU time and memory of a process from /proc. */
 import { readdirSync, readFileSync } from 'node:fs';
 
 /**
@@ -11,16 +11,6 @@ export function readCpuNanoseconds(pid: number): number {
     const text = readFileSync(`/proc/${pid}/task/${task}/schedstat`, 'utf8');
     return sum + Number(text.split(' ')[0]);
   }, 0);
-}
-
-/** Returns whether a process's main thread is running or waiting for a CPU. */
-export function isRunnable(pid: number): boolean {
-  try {
-    return / R [^)]*$/.test(readFileSync(`/proc/${pid}/stat`, 'utf8'));
-  } catch {
-    // The process has exited.
-    return false;
-  }
 }
 
 /** Returns a process's RSS: all its resident pages, including those shared with other processes. */

@@ -7,12 +7,13 @@
  *
  * The table between the markers is replaced. If no FILE has results for a benchmark, its
  * table stays as it is. Results of `links` also become a chart, which the guide to slow links shows
- * between the same markers.
+ * between the same markers. The build comparisons get a chart each.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { projectDirectory } from '../lab/project-paths.ts';
+import { drawBuildChart } from './builds/chart.ts';
 import { drawLinkChart } from './links/chart.ts';
 import { formatLinkReport } from './links/tables.ts';
 import type { Statistic } from './statistics.ts';
@@ -21,6 +22,10 @@ import type { RecordedRow } from './result-row.ts';
 const MARKED_TABLE = /(<!-- results: (\w+) -->\n)[\s\S]*?(<!-- end of results -->)/g;
 const CHART_FILE = 'links.svg';
 const CHART_DESCRIPTION = 'The times of everyday commands on three links, with and without dsh';
+const buildChartFiles = new Map([
+  ['build', 'lua-build.svg'],
+  ['kernel', 'kernel-build.svg'],
+]);
 
 /**
  * Rewrites the tables from result files.
@@ -41,6 +46,7 @@ export async function writeReport(files: readonly string[]): Promise<void> {
   }
   const linkRows = rows.filter(({ bench }) => bench === 'links');
   if (linkRows.length > 0) writeLinkChart(linkRows);
+  writeBuildCharts(rows);
   const filled = fillTables(text, rows);
   if (filled === text) return;
   writeFileSync(path, filled);
@@ -53,6 +59,13 @@ function writeLinkChart(rows: readonly RecordedRow[]): void {
   const guide = join(projectDirectory, 'docs/guide/slow-links.md');
   const image = `\n![${CHART_DESCRIPTION}](../${CHART_FILE})\n\n`;
   writeFileSync(guide, readFileSync(guide, 'utf8').replace(MARKED_TABLE, `$1${image}$3`));
+}
+
+function writeBuildCharts(rows: readonly RecordedRow[]): void {
+  for (const [bench, file] of buildChartFiles) {
+    const times = rows.find((row) => row.bench === bench);
+    if (times) writeFileSync(join(projectDirectory, 'docs', file), drawBuildChart(times));
+  }
 }
 
 /**
@@ -75,10 +88,12 @@ function fillTables(text: string, rows: readonly RecordedRow[]): string {
   return text.replace(MARKED_TABLE, (block, head: string, bench: string, tail: string) => {
     const benchRows = rows.filter((row) => row.bench === bench);
     if (benchRows.length === 0) return block;
+    const chart = buildChartFiles.get(bench);
+    const image = chart ? `![The build time with each tool](${chart})\n\n` : '';
     const results =
       bench === 'links'
         ? `![${CHART_DESCRIPTION}](${CHART_FILE})\n\n${formatLinkReport(benchRows)}`
-        : formatResultsTable(benchRows);
+        : image + formatResultsTable(benchRows);
     const runDescriptions = new Set(benchRows.map(({ run }) => `\`${run}\``));
     return `${head}\n${results}\n\n${[...runDescriptions].join('\n')}\n\n${tail}`;
   });

@@ -12,10 +12,8 @@ import { type NetnsLab, type NetnsOptions, startNetnsLab } from '../lab/netns.ts
 import { projectDirectory } from '../lab/project-paths.ts';
 import { runOn } from './bench-lab.ts';
 import type { BenchContext } from './context.ts';
-import type { SourceTree } from './source-tree.ts';
 
 const PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
-const SOURCE_DIRECTORY_ON_H1 = '/root/source';
 
 /**
  * Starts hosts h1 to hN, each with its own minimal Debian. Installs dsh on h1, and runs `dshctl up`
@@ -49,19 +47,6 @@ export async function startLabWithSeparateRoots(
   const others = lab.hosts.slice(1).map(({ name }) => name);
   if (!options.isBare) await runOn(lab, 'h1', ['dshctl', 'up', ...others], { timeoutMs: 300_000 });
   return lab;
-}
-
-/** Copies a source tree to h1's own filesystem, where no other host can see it. */
-export async function copyToFirstHost(lab: Lab, tree: SourceTree): Promise<SourceTree> {
-  const stagingDirectory = `${lab.directory}/source`;
-  await execa`cp -R ${tree.directory} ${stagingDirectory}`;
-  await runOn(lab, 'h1', ['mv', stagingDirectory, SOURCE_DIRECTORY_ON_H1]);
-  return {
-    ...tree,
-    directory: SOURCE_DIRECTORY_ON_H1,
-    clean: async () =>
-      void (await runOn(lab, 'h1', ['make', '-s', 'clean'], { directory: SOURCE_DIRECTORY_ON_H1 })),
-  };
 }
 
 /**

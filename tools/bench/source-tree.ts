@@ -3,37 +3,6 @@ import { readdirSync, rmSync } from 'node:fs';
 import { execa } from 'execa';
 import { projectDirectory } from '../lab/project-paths.ts';
 
-/** The unpacked source of a program that make can build. */
-export interface SourceTree {
-  /** The directory in which make runs. */
-  readonly directory: string;
-  /** Returns the command line that builds the tree. */
-  makeCommand(options: MakeOptions): readonly string[];
-  /** Removes the build's outputs. */
-  clean(): Promise<unknown>;
-  /** The file that a complete build writes last, relative to `directory`. */
-  readonly finalOutput: string;
-}
-
-/** The variable parts of a make(1) invocation. */
-export interface MakeOptions {
-  readonly jobs: number;
-  /** The make program. Default: `make`. */
-  readonly program?: string;
-  /** A wrapper to put before the compiler, such as `distcc`. */
-  readonly compilerWrapper?: string;
-}
-
-/** Returns the command line that builds `target`. `compiler` is the tree's default CC. */
-export function makeCommand(
-  { jobs, program = 'make', compilerWrapper }: MakeOptions,
-  target: string,
-  compiler: string,
-): readonly string[] {
-  const assignments = compilerWrapper === undefined ? [] : [`CC=${compilerWrapper} ${compiler}`];
-  return [program, '-s', `-j${jobs}`, target, ...assignments];
-}
-
 /** The time limit of a build: one hour, so that only a hung build reaches it. */
 export const BUILD_TIMEOUT_MS = 3_600_000;
 
@@ -54,18 +23,7 @@ export async function unpackSource(name: string, target: string): Promise<string
   return target;
 }
 
-/** The compiler that Lua's Makefile uses. */
-const LUA_COMPILER = 'gcc -std=gnu99';
-
-/**
- * Unpacks Lua 5.4. Its build compiles 34 files in one directory, and most of them compile quickly.
- */
-export async function unpackLua(target: string): Promise<SourceTree> {
-  const directory = `${await unpackSource('lua5.4', target)}/src`;
-  return {
-    directory,
-    makeCommand: (options) => makeCommand(options, 'linux', LUA_COMPILER),
-    clean: () => execa({ cwd: directory })`make -s clean`,
-    finalOutput: 'luac',
-  };
+/** Unpacks Lua 5.4, and returns the directory in which make compiles its 34 files. */
+export async function unpackLua(target: string): Promise<string> {
+  return `${await unpackSource('lua5.4', target)}/src`;
 }

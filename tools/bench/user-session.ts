@@ -21,10 +21,13 @@ export interface UserSession {
   reset(): Promise<void>;
 }
 
-const USER = 'anna';
-const WORKING_DIRECTORY = `/home/${USER}/work`;
 const TIMEOUT_MS = 120_000;
-const asUser = ['setpriv', `--reuid=${USER}`, `--regid=${USER}`, '--init-groups'];
+/** The user's login name. */
+export const USER = 'anna';
+/** Where the user's scripts start, on every host. */
+export const WORKING_DIRECTORY = `/home/${USER}/work`;
+/** The prefix that runs a command as the user. */
+export const asUser = ['setpriv', `--reuid=${USER}`, `--regid=${USER}`, '--init-groups'];
 
 /** Creates the user on all hosts. */
 export async function startUserSession(lab: NetnsLab): Promise<UserSession> {

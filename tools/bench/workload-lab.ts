@@ -42,6 +42,9 @@ export interface WorkloadLab {
   clearCaches(): Promise<void>;
 }
 
+/** The daemons' estimate of the RTT follows a slower link within 12 s. */
+export const LINK_SETTLING_MS = 13_000;
+
 /** Where `time` keeps the script's output. A command's stdout is not a forwarded file. */
 const OUTPUT_FILE = '/dev/shm/output';
 const TIMEOUT_STATUS = 124;

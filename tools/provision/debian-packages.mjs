@@ -26,14 +26,6 @@ export const labPackages = [
   { name: 'xz-utils', program: 'xz' },
 ];
 
-/** The additional packages needed to build the Linux kernel. */
-export const kernelPackages = [
-  { name: 'linux-source' },
-  { name: 'flex', program: 'flex' },
-  { name: 'bison', program: 'bison' },
-  { name: 'bc', program: 'bc' },
-];
-
 /** The additional packages that `npm run fuzz` needs. */
 export const fuzzPackages = [{ name: 'clang', program: 'clang' }, { name: 'libclang-rt-dev' }];
 

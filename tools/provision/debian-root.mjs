@@ -26,10 +26,12 @@ const buildPackages = ['gcc', 'libc6-dev', 'make', 'systemd-standalone-tmpfiles'
 const developerTools = 'ed g++ git python3-venv rsync sqlite3 unzip vim-tiny xz-utils zip'.split(
   ' ',
 );
-// What the workloads of `tools/lab/workloads.ts` need, and the tools that dsh is compared with.
+// What the workloads of `tools/lab/workloads.ts` need, what the build benchmarks need, and the tools
+// that dsh is compared with.
 const workloadPackages = [
   ...'autoconf cargo g++ gcc git libc6-dev make python3-pandas python3-pytest'.split(' '),
-  ...'distcc rsync sshfs'.split(' '),
+  ...'automake bc bison cmake flex libtool meson xz-utils'.split(' '),
+  ...'distcc distcc-pump icecc rsync sshfs'.split(' '),
 ];
 
 /** Suffix of the file that records which packages a root filesystem was created with. */

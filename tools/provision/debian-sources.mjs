@@ -10,7 +10,16 @@ import { projectDirectory, readOutput, run, log } from '../build/process.mjs';
  * The source packages to download. A package's name may differ from its program's name: the source
  * of `make` is in `make-dfsg`.
  */
-export const sourceNames = ['bash', 'gawk', 'lua5.4', 'make-dfsg', 'sed', 'zlib'];
+export const sourceNames = [
+  'bash',
+  'bzip2',
+  'gawk',
+  'lua5.4',
+  'make-dfsg',
+  'pkgconf',
+  'sed',
+  'zlib',
+];
 
 /**
  * Downloads missing source packages into `directory`/sources, and returns the names of those that

@@ -8,7 +8,7 @@ import type { Lab } from '../../lab/cluster.ts';
 import { hideDirectoryOn, startBenchLab, warmUp } from '../bench-lab.ts';
 import { type Statistic, median } from '../statistics.ts';
 import { measureHostUsage } from '../host-usage.ts';
-import { startCompilers } from '../baselines/compilers.ts';
+import { startDistcc } from '../baselines/distcc.ts';
 import { multiplexedSsh, openMasters } from '../baselines/ssh.ts';
 import { makeRow, type ResultRow } from '../result-row.ts';
 import type { BenchContext } from '../context.ts';
@@ -64,11 +64,13 @@ async function createCases(
   const compile = ['gcc', '-c', 'a.c'];
   const dsh = ['dsh', '-H', 'h2'];
   const ssh = [...multiplexedSsh(lab), 'h2'];
-  const [distcc] = await startCompilers(context, { lab, nodes: ['h2'], jobCounts: [1] }, [
-    'distcc',
-  ]);
-  const { environment = {} } = distcc?.variants[0] ?? {};
-  const assignments = Object.entries(environment).map(([name, value]) => `${name}=${value}`);
+  const hasDistcc = context.hasRequirements('distcc', ['distcc']);
+  if (hasDistcc) await startDistcc(lab);
+  const assignments = [
+    `DISTCC_DIR=${context.directory}`,
+    `DISTCC_HOSTS=${lab.host('h2').address}`,
+    'DISTCC_FALLBACK=0',
+  ];
   const compileCase = { direct: compile, count: context.fullOrQuick(20, 3) };
   return [
     {
@@ -85,7 +87,7 @@ async function createCases(
       tools: {
         dsh: [...dsh, ...compile],
         'ssh, ControlMaster': [...ssh, `cd ${sharedDirectory} && ${compile.join(' ')}`],
-        ...(distcc && { distcc: ['env', ...assignments, 'distcc', ...compile] }),
+        ...(hasDistcc && { distcc: ['env', ...assignments, 'distcc', ...compile] }),
       },
     },
     {

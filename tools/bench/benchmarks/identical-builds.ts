@@ -1,95 +1,93 @@
 /**
- * Checks that dsh-make produces the same files as make. It builds real programs twice: with make,
- * and with dsh-make on hosts that do not share the source tree. On the command line, this benchmark
- * is called `same`.
+ * Checks that dsh does not change what a build produces. It builds Debian source packages twice:
+ * locally, and with dsh on hosts that share nothing. On the command line, this benchmark is called
+ * `same`.
  */
-import { mkdirSync } from 'node:fs';
-import type { Lab } from '../../lab/cluster.ts';
-import { hideDirectoryOn, runOn, startBenchLab, warmUp } from '../bench-lab.ts';
-import { singleSample } from '../statistics.ts';
-import { measureHostUsage } from '../host-usage.ts';
-import { compareBuildOutputs, readBuildOutputs, type BuildOutputs } from '../build-outputs.ts';
-import { makeRow, type ResultRow } from '../result-row.ts';
+import * as v from 'valibot';
+import type { BuildLab } from '../builds/build-lab.ts';
+import { buildLabRequirements, installSource, startBuildLab } from '../builds/build-lab.ts';
+import { type BuildOutputs, compareBuildOutputs, readBuildOutputs } from '../builds/outputs.ts';
 import type { BenchContext } from '../context.ts';
-import { unpackSource } from '../source-tree.ts';
+import { makeRow, type ResultRow } from '../result-row.ts';
+import { singleSample } from '../statistics.ts';
 
-interface Program {
-  readonly title: string;
-  /** The name of the Debian source package. */
-  readonly source: string;
-  /** The shell commands that configure and build the program. `$MAKE` is `make` or `dsh-make`. */
-  readonly configure?: string;
-  readonly build: string;
-  /** A command that runs make again after the build, and should find nothing to do. */
-  readonly rebuild: string;
-}
+const CMAKE = 'cmake -B out -DCMAKE_BUILD_TYPE=RelWithDebInfo';
+const MESON = 'meson setup out --buildtype=debugoptimized';
 
-/** The commands for a program that is built directly with make. */
-const makeCommands = { build: '$MAKE -j16', rebuild: 'make' };
-/** The commands for a program that is built as a Debian package. */
-const debianCommands = {
-  build: 'DEB_BUILD_OPTIONS=parallel=16 dpkg-buildpackage -b -uc',
-  rebuild: 'make -C "$(ls -d obj-* || echo .)"',
+const autotools = { system: 'autotools', configure: 'autoreconf -fi; ./configure', build: 'make' };
+const cmake = { system: 'CMake and make', configure: CMAKE, build: 'cmake --build out' };
+const meson = { system: 'meson', build: 'ninja -C out' };
+const handwritten = { system: 'handwritten Makefile', configure: ':', build: 'make' };
+
+/** The shell commands that configure and build each source package. `bootstrap.mjs` fetches them. */
+const packages = {
+  bzip2: handwritten,
+  dnsmasq: handwritten,
+  gperf: { ...autotools, configure: './configure' },
+  jansson: autotools,
+  libyaml: autotools,
+  cmark: { ...cmake, configure: `${CMAKE} -DCMARK_STATIC=OFF -DCMARK_TESTS=OFF` },
+  'json-c': cmake,
+  libuv1: {
+    ...cmake,
+    system: 'CMake and ninja',
+    configure: `${CMAKE} -GNinja -DBUILD_TESTING=OFF`,
+  },
+  fribidi: { ...meson, configure: `${MESON} -Ddocs=false`, build: 'meson compile -C out' },
+  pkgconf: { ...meson, configure: `${MESON} -Dtests=false` },
 };
 
-const programs: readonly Program[] = [
-  { title: 'Lua', source: 'lua5.4', ...makeCommands },
-  { title: 'zlib', source: 'zlib', configure: './configure', ...makeCommands },
-  { title: 'bash', source: 'bash', configure: './configure CFLAGS=-O1', ...makeCommands },
-  { title: 'hello (Debian package, autotools)', source: 'hello', ...debianCommands },
-  { title: 'cjson (Debian package, CMake)', source: 'cjson', ...debianCommands },
-  { title: 'tree (Debian package, handwritten Makefile)', source: 'tree', ...debianCommands },
-];
+type PackageName = keyof typeof packages;
 
-const TIMEOUT_MS = 1_800_000;
+const traceSchema = v.object({
+  otherData: v.object({ localCpuMs: v.number(), remoteCpuMs: v.number() }),
+});
 
-/**
- * Reports, for each program, how many outputs differ and what share of the CPU time was spent on
- * remote nodes.
- */
+/** Compares the builds of all packages, or of the one that `--only` names. */
 export async function benchIdenticalBuilds(context: BenchContext): Promise<readonly ResultRow[]> {
-  const requirements = ['root', 'iproute2', 'debhelper', 'cmake', 'bison', 'help2man', 'texinfo'];
-  if (
-    !context.hasRequirements('same', [
-      ...requirements,
-      ...programs.map(({ source }) => `source:${source}`),
-    ])
-  )
+  const all = Object.keys(packages) as PackageName[];
+  const names = all.filter((name) => name === (context.only ?? (context.isQuick ? all[0] : name)));
+  if (names.length === 0) throw new Error(`--only must be one of ${all.join(', ')}`);
+  const sources = names.map((name) => `source:${name}`);
+  if (!context.hasRequirements('same', [...buildLabRequirements, 'dpkg-dev', ...sources]))
     return [];
-  const lab = await startBenchLab(context, { hosts: 3, quotaPercent: 100 });
-  const directory = `${context.directory}/unshared`;
-  mkdirSync(directory);
-  await hideDirectoryOn(lab, ['h2', 'h3'], directory);
-  await warmUp(lab, 'h1', ['h2', 'h3']);
+  const lab = await startBuildLab(context, { hosts: 3, quotaPercent: 50 });
   const rows: ResultRow[] = [];
-  for (const program of programs.slice(0, context.fullOrQuick(programs.length, 1))) {
-    context.log(program.title);
-    rows.push(...(await compareBuildsOfProgram(lab, `${directory}/${program.source}`, program)));
+  for (const name of names) {
+    context.log(name);
+    rows.push(...(await comparePackageBuilds(lab, name)));
+    context.saveRows?.(rows);
   }
   return rows;
 }
 
-async function compareBuildsOfProgram(
-  lab: Lab,
-  directory: string,
-  program: Program,
-): Promise<readonly ResultRow[]> {
-  const { title, source, configure = ':', build, rebuild } = program;
-  const run = async (script: string): Promise<BuildOutputs> => {
-    await runOn(lab, 'h1', ['sh', '-ec', script], { directory, timeoutMs: TIMEOUT_MS });
-    return readBuildOutputs(`${directory}/work`);
-  };
-  mkdirSync(`${directory}/work`, { recursive: true });
-  await unpackSource(source, `${directory}/work/source`);
-  await run(`(cd work/source; ${configure}); cp -a work fresh`);
-  const buildWith = (make: string): Promise<BuildOutputs> =>
-    run(`rm -r work; cp -a fresh work; cd work/source; export MAKE=${make}; ${build}`);
-  const local = await buildWith('make');
-  const { result: distributed, cpuMs } = await measureHostUsage(lab, () => buildWith('dsh-make'));
-  const rebuilt = await run(`cd work/source; ${rebuild}`);
-  const percent = 100 * (1 - cpuMs[0]! / cpuMs.reduce((sum, each) => sum + each));
+/**
+ * Builds a package without and with dsh. Returns two rows: the number of object files that differ
+ * or that a third build replaces, and the percentage of the CPU time that was spent on remote nodes.
+ */
+export async function comparePackageBuilds(
+  lab: BuildLab,
+  name: PackageName,
+): Promise<readonly [mismatches: ResultRow, remoteShare: ResultRow]> {
+  const { system, configure, build } = packages[name];
+  const readOutputs = (): BuildOutputs => readBuildOutputs(lab.locateTree());
+  await installSource(lab, name);
+  await lab.runWithoutQuota(`${configure}; rm -rf ../configured; cp -a . ../configured`);
+  const local = await lab.runWithoutQuota(`${build} -j2`).then(readOutputs);
+  // Both builds use the same directory, because debug information contains its path.
+  await lab.runWithoutQuota('find . -mindepth 1 -delete; cp -a ../configured/. .');
+  // All packages use that directory too, so dsh would apply the previous package's history.
+  await lab.runWithoutQuota('rm -f /var/tmp/dsh-$UID/history');
+  const option = '--dsh-trace=../trace.json';
+  const command = build === 'make' ? `dsh-make ${option}` : `dsh-build ${option} ${build}`;
+  const distributed = await lab.run(`${command} -j8`).then(readOutputs);
+  const rebuilt = await lab.runWithoutQuota(build).then(readOutputs);
+  const trace = v.parse(traceSchema, JSON.parse(await lab.run('cat ../trace.json')));
+  const { localCpuMs, remoteCpuMs } = trace.otherData;
+  const totalMs = localCpuMs + remoteCpuMs;
+  const shareName = `${name}: remote share of ${(totalMs / 1_000).toFixed(1)} s of CPU time`;
   return [
-    compareBuildOutputs(['same', title], { local, distributed, rebuilt }),
-    makeRow(['same', `${title}: share of CPU time on remote nodes`], singleSample(percent), '%'),
+    compareBuildOutputs(['same', `${name} (${system})`], { local, distributed, rebuilt }),
+    makeRow(['same', shareName], singleSample((100 * remoteCpuMs) / totalMs), '%'),
   ];
 }

@@ -4,16 +4,14 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type WorkloadName, workloads } from '../../lab/workloads.ts';
+import { startDistcc } from '../baselines/distcc.ts';
 import type { BenchContext } from '../context.ts';
-import { addLua, measureBeside, measureCluster, measureLua, startDistcc } from '../links/builds.ts';
+import { addLua, measureBeside, measureCluster, measureLua } from '../links/builds.ts';
 import { addCommand, measureCommand, prepareAlternatives } from '../links/commands.ts';
 import { createRecorder, type Recorder } from '../links/recorder.ts';
 import { type Cell, LINKS, WORKLOADS } from '../links/results.ts';
 import type { ResultRow } from '../result-row.ts';
-import { startWorkloadLab, type WorkloadLab } from '../workload-lab.ts';
-
-/** The daemons' estimate of the RTT follows a slower link within 12 s. */
-const SETTLING_MS = 13_000;
+import { LINK_SETTLING_MS, startWorkloadLab, type WorkloadLab } from '../workload-lab.ts';
 
 /** Measures the cells that docs/benchmarks.md describes. */
 export async function benchLinks(context: BenchContext): Promise<readonly ResultRow[]> {
@@ -53,7 +51,7 @@ async function measureLinks(
   await prepareAlternatives(lab);
   for (const name of commands) await addCommand(lab, name);
   if (names.includes('beside')) await lab.add('beside', workloads.gcc);
-  if (names.includes('lua')) await Promise.all([addLua(lab), startDistcc(lab)]);
+  if (names.includes('lua')) await Promise.all([addLua(lab), startDistcc(lab.lab)]);
   for (const link of links) {
     await setLink(lab, link);
     for (const name of commands) await measureCommand(lab, recorder, link, name);
@@ -64,5 +62,5 @@ async function measureLinks(
 
 async function setLink({ lab }: WorkloadLab, link: Cell['link']): Promise<void> {
   await lab.host('h1').setLink(link);
-  await sleep(SETTLING_MS);
+  await sleep(LINK_SETTLING_MS);
 }

@@ -1,7 +1,6 @@
 /** The scenarios of the `links` benchmark in which several commands run at once. */
 import { type Workload, workloads } from '../../lab/workloads.ts';
 import { waitUntil } from '../../lab/wait.ts';
-import { runOn } from '../bench-lab.ts';
 import { unpackLua } from '../source-tree.ts';
 import type { WorkloadLab } from '../workload-lab.ts';
 import type { Recorder, Run } from './recorder.ts';
@@ -14,7 +13,7 @@ const DISTCC = `DISTCC_FALLBACK=0 DISTCC_HOSTS='localhost/1 h2/3,lzo h3/3,lzo' \
 
 /** Adds the workload `lua`. */
 export async function addLua(lab: WorkloadLab): Promise<void> {
-  const { directory } = await unpackLua(`${lab.lab.directory}/lua`);
+  const directory = await unpackLua(`${lab.lab.directory}/lua`);
   const lua: Workload = {
     setup: `cp -R ${directory}/. .`,
     reset: 'make -s clean',
@@ -22,14 +21,6 @@ export async function addLua(lab: WorkloadLab): Promise<void> {
     check: `[ "$(./lua -e 'print(6 * 7)')" = 42 ] && ./luac -v`,
   };
   await lab.add('lua', lua);
-}
-
-/** Starts distccd on h2 and h3. */
-export async function startDistcc({ lab }: WorkloadLab): Promise<void> {
-  const options = '--daemon --allow 10.77.0.0/24 --enable-tcp-insecure --jobs 3 --nice 0';
-  for (const node of ['h2', 'h3']) {
-    await runOn(lab, node, ['sh', '-c', `distccd ${options} >/dev/null 2>&1`]);
-  }
 }
 
 /** The scenario `lua`: builds Lua on three hosts. */

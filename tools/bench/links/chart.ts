@@ -5,6 +5,7 @@
 import { linkProfiles } from '../../lab/link.ts';
 import { workloads } from '../../lab/workloads.ts';
 import type { ResultRow } from '../result-row.ts';
+import { drawDocument, drawText } from '../svg-chart.ts';
 import { type Cell, findCell, LINKS, type Method } from './results.ts';
 
 /** How a method is drawn. `lane` is its distance from the middle of the row, so marks stay apart. */
@@ -24,11 +25,7 @@ const marks: Readonly<Record<Method, Mark>> = {
   distcc: { label: 'distcc', shape: '<path class="other" d="M0-4l4 4-4 4-4-4z"/>', lane: 8 },
 };
 
-const STYLE = `svg { --page: #fff; --stripe: #f3f5f7; --grid: #d1d9e0; --text: #1f2328;
-  --dsh: #0072b2; --host: #d55e00; --other: #6e7781; --sshfs: #009e73 }
-@media (prefers-color-scheme: dark) { svg { --page: #0d1117; --stripe: #171d26; --grid: #3d444d;
-  --text: #e6edf3; --dsh: #56b4e9; --host: #e69f00; --other: #9198a1; --sshfs: #2fc49b } }
-text { fill: var(--text) } .page { fill: var(--page) } .stripe { fill: var(--stripe) }
+const STYLE = `.stripe { fill: var(--stripe) }
 .grid { fill: none; stroke: var(--grid) } .local { stroke: var(--text); stroke-width: 2 }
 .auto { fill: var(--dsh) } .warm { fill: var(--host) } .other { fill: var(--other) }
 .cold { fill: none; stroke: var(--host); stroke-width: 1.5 } .sshfs { fill: var(--sshfs) }
@@ -47,16 +44,12 @@ const MORE = '<path class="more" d="M6-3l3 3-3 3"/>';
 /** Returns the SVG document. */
 export function drawLinkChart(rows: readonly ResultRow[]): string {
   const caption = 'Seconds, on a logarithmic scale: further left is faster.';
-  return [
-    `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${WIDTH} ${HEIGHT}" width="${WIDTH}" height="${HEIGHT}" font-family="sans-serif" font-size="12">`,
-    `<style>${STYLE}</style>`,
-    `<rect class="page" width="${WIDTH}" height="${HEIGHT}"/>`,
+  return drawDocument([WIDTH, HEIGHT], STYLE, [
     ...drawLegend(),
     ...ROWS.flatMap(drawRowLabel),
     ...LINKS.flatMap((link, index) => drawPanel(rows, link, index)),
     drawText(WIDTH / 2, HEIGHT - 10, caption),
-    '</svg>\n',
-  ].join('\n');
+  ]);
 }
 
 function drawLegend(): string[] {
@@ -106,8 +99,4 @@ function describeLink(link: Cell['link']): string {
 
 function place(shape: string, x: number, y: number): string {
   return `<g transform="translate(${Math.round(x)} ${y})">${shape}</g>`;
-}
-
-function drawText(x: number, y: number, text: string, anchor = 'middle'): string {
-  return `<text x="${Math.round(x)}" y="${y}" text-anchor="${anchor}">${text}</text>`;
 }

@@ -1,6 +1,6 @@
 /**
  * The script of the recorded session: the same build on one node and on five. The upper terminal
- * shows the shell, and the lower one `dshctl top`.
+ * shows the shell with dsh-make's status line, and the lower one `dshctl top`.
  */
 import type { Lab } from '../../lab/cluster.ts';
 import { startNetnsLab } from '../../lab/netns.ts';
@@ -38,8 +38,8 @@ export async function recordSession(context: BenchContext): Promise<readonly Fra
   await warmUp(lab, 'newton', hostNames);
   const tree = await unpackLua(`${context.directory}/lua`);
 
-  const shell = await openShell(context, lab, tree.directory, ROWS.shell);
-  const top = await openShell(context, lab, tree.directory, ROWS.top);
+  const shell = await openShell(context, lab, tree, ROWS.shell);
+  const top = await openShell(context, lab, tree, ROWS.top);
   await top.enter('dshctl top --sort name');
   await top.waitFor(/5 of 5 nodes usable/);
   const recorder = createRecorder([shell, top], PROMPT);
@@ -78,6 +78,6 @@ async function performSession(recorder: Recorder): Promise<void> {
   await recorder.type(`time make -s -j2 linux    # on one node`);
   const singleNodeMs = await recorder.run(() => SINGLE_NODE_PLAYBACK_MS);
   await recorder.recordStill(1_500);
-  await recorder.type(`make -s clean; time make -s -j10 linux CC="dsh gcc"    # on all five`);
+  await recorder.type(`make -s clean; time dsh-make -s -j12 linux    # on all five`);
   await recorder.run((elapsedMs) => (elapsedMs * SINGLE_NODE_PLAYBACK_MS) / singleNodeMs);
 }

@@ -1,16 +1,16 @@
 /** Hashes the outputs of a build, to check that dsh-make produces the same files as make. */
 import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
-import { singleSample } from './statistics.ts';
-import { makeRow, type ResultRow } from './result-row.ts';
+import { singleSample } from '../statistics.ts';
+import { makeRow, type ResultRow } from '../result-row.ts';
 
-/** The hash and mtime of each object file and Debian package, by path. */
+/** The hash and mtime of each object file, by path. */
 export type BuildOutputs = ReadonlyMap<string, { readonly hash: string; readonly mtimeMs: number }>;
 
-/** Reads all object files and Debian packages below `directory`. */
+/** Reads all object files below `directory`. */
 export function readBuildOutputs(directory: string): BuildOutputs {
   const paths = readdirSync(directory, { recursive: true, withFileTypes: true })
-    .filter((entry) => entry.isFile() && /\.(?:o|lo|deb)$/.test(entry.name))
+    .filter((entry) => entry.isFile() && entry.name.endsWith('.o'))
     .map(({ parentPath, name }) => `${parentPath}/${name}`);
   return new Map(
     paths.map((path) => {

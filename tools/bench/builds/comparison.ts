@@ -1,0 +1,187 @@
+/**
+ * Compares dsh-make with distcc, icecream and a single host on one source tree.
+ * docs/benchmarks.md describes the method.
+ */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { execa } from 'execa';
+import type { LinkName } from '../../lab/link.ts';
+import { startDistccContender } from '../baselines/distcc.ts';
+import { createIcecreamContender } from '../baselines/icecc.ts';
+import type { BenchContext } from '../context.ts';
+import { measureHostUsage } from '../host-usage.ts';
+import type { ResultRow } from '../result-row.ts';
+import { LINK_SETTLING_MS } from '../workload-lab.ts';
+import type { BuildLab } from './build-lab.ts';
+import type { BuildTarget, Contender, Variant } from './contender.ts';
+import { describeVariant, timeBuild, timeScript } from './contender.ts';
+import { type BuildOutputs, compareBuildOutputs, readBuildOutputs } from './outputs.ts';
+import { type BuildResults, createResults, DSH_MAKE, SINGLE_HOST } from './results.ts';
+
+/** What a benchmark builds. */
+export interface BuildPlan {
+  /** The benchmark's name on the command line. */
+  readonly bench: string;
+  readonly title: string;
+  readonly target: BuildTarget;
+  /** The target on which each tool's fastest variant is found. */
+  readonly sweepTarget: BuildTarget;
+  /** The links on which dsh-make builds in addition to `lan`. */
+  readonly slowLinks: readonly LinkName[];
+  /** How often to time a build with nothing to do. */
+  readonly noOpRounds: number;
+}
+
+interface Comparison extends BuildPlan {
+  readonly context: BenchContext;
+  readonly lab: BuildLab;
+  readonly results: BuildResults;
+}
+
+/** Every tool is tried with each of these values of `-j`. */
+const JOB_COUNTS = [8, 12, 16];
+/** With three samples, the quartiles in a row are the minimum and the maximum. */
+const ROUNDS = 3;
+/** A baseline that takes this many times as long as the other in round one is not repeated. */
+const CLEARLY_SLOWER = 1.15;
+
+/** Runs the comparison on h1's source tree. Every sample is logged and saved as it is taken. */
+export async function compareBuilds(
+  context: BenchContext,
+  lab: BuildLab,
+  plan: BuildPlan,
+): Promise<readonly ResultRow[]> {
+  const comparison = { ...plan, context, lab, results: createResults(context, plan) };
+  const contenders = await startContenders(comparison);
+  await lab.lab.host('h1').setLink('lan');
+  const variants: Variant[] = [];
+  for (const contender of contenders) {
+    const variant = await findFastestVariant(comparison, contender);
+    const slowLinks = variant.name === DSH_MAKE ? plan.slowLinks : [];
+    variants.push(variant, ...slowLinks.map((link) => ({ ...variant, link })));
+  }
+  const localOutputs = context.only === undefined ? await timeSingleHosts(comparison) : undefined;
+  await timeRounds(comparison, variants, localOutputs);
+  return comparison.results.toRows();
+}
+
+async function startContenders({ lab, context: { only } }: Comparison): Promise<Contender[]> {
+  const all: Contender[] = [
+    { name: DSH_MAKE, modes: [{ make: () => DSH_MAKE }], clearCaches: lab.clearCaches },
+    createIcecreamContender(lab.lab),
+    await startDistccContender(lab.lab),
+  ];
+  const selected = all.filter(({ name }) => name === (only ?? name));
+  if (selected.length > 0) return selected;
+  throw new Error(`--only must be one of ${all.map(({ name }) => name).join(', ')}`);
+}
+
+/** Sweeps `-j` in the tool's usual mode, and then tries its other modes with the best value. */
+async function findFastestVariant(comparison: Comparison, contender: Contender): Promise<Variant> {
+  const { context, lab, sweepTarget, results } = comparison;
+  const fixedJobs = context.jobs ?? (context.isQuick ? JOB_COUNTS[0] : undefined);
+  const jobCounts = fixedJobs === undefined ? JOB_COUNTS : [fixedJobs];
+  const [usualMode, ...otherModes] = contender.modes;
+  let best: Variant = { ...contender, mode: usualMode, jobs: jobCounts[0]! };
+  if (jobCounts.length === 1 && otherModes.length === 0) return best;
+  // On a small target, the time to fill the caches would hide the effect of -j.
+  if (contender.clearCaches) await timeBuild(lab, sweepTarget, best, { isCold: true });
+  let bestSeconds = Infinity;
+  const tryVariant = async (variant: Variant): Promise<void> => {
+    const sample = await timeBuild(lab, sweepTarget, variant);
+    results.addTrial(describeVariant(variant), sample);
+    if (sample.seconds < bestSeconds) [best, bestSeconds] = [variant, sample.seconds];
+  };
+  for (const jobs of jobCounts) await tryVariant({ ...best, jobs });
+  for (const mode of otherModes) {
+    const variant = { ...best, mode };
+    await tryVariant(variant).catch((error: Error) => logFailure(context, variant, error));
+  }
+  return best;
+}
+
+/**
+ * Times make on several hosts at once, each with its own copy of the tree, because these builds are
+ * by far the longest. Returns the outputs on h1.
+ */
+async function timeSingleHosts(comparison: Comparison): Promise<BuildOutputs> {
+  const { context, lab, target, results } = comparison;
+  const hosts = lab.lab.hosts.slice(0, context.fullOrQuick(ROUNDS, 2)).map(({ name }) => name);
+  await lab.runWithoutQuota(target.clean('make'));
+  for (const host of hosts.slice(1)) {
+    await lab.replaceTree((tree) => execa`cp -a ${lab.locateTree()}/. ${tree}`, host);
+  }
+  const timeOn = async (host: string, index: number): Promise<void> => {
+    const { result: seconds, cpuMs } = await measureHostUsage(lab.lab, () =>
+      timeScript((script) => lab.run(script, host), `make -s -j2 ${target.arguments}`),
+    );
+    await lab.runWithoutQuota(target.check, host);
+    results.addBuild(SINGLE_HOST, { seconds, cpuSeconds: cpuMs[index]! / 1_000, remotePercent: 0 });
+  };
+  await Promise.all(hosts.map(timeOn));
+  for (const host of hosts.slice(1)) await execa`rm -r ${lab.locateTree(host)}`;
+  return readBuildOutputs(lab.locateTree());
+}
+
+/** Interleaves the variants, so that a drift in the speed of this system affects them equally. */
+async function timeRounds(
+  comparison: Comparison,
+  variants: readonly Variant[],
+  localOutputs: BuildOutputs | undefined,
+): Promise<void> {
+  const { context } = comparison;
+  const firstRound = new Map<Variant, number>();
+  for (const variant of variants) {
+    const seconds = await timeColdBuild(comparison, variant);
+    if (seconds === undefined) continue;
+    firstRound.set(variant, seconds);
+    if (variant.name === DSH_MAKE && !variant.link)
+      await examineFinishedBuild(comparison, variant, localOutputs);
+  }
+  const baselines = [...firstRound].filter(([{ name }]) => name !== DSH_MAKE);
+  const limit = CLEARLY_SLOWER * Math.min(...baselines.map(([, seconds]) => seconds));
+  const repeated = [...firstRound].filter(([{ name }, time]) => name === DSH_MAKE || time < limit);
+  for (let round = 2; round <= (context.rounds ?? context.fullOrQuick(ROUNDS, 1)); round += 1) {
+    for (const [variant] of repeated) await timeColdBuild(comparison, variant);
+  }
+}
+
+/** Records one build, and returns its seconds. After a failure, the other tools can continue. */
+async function timeColdBuild(
+  { context, lab, target, results }: Comparison,
+  variant: Variant,
+): Promise<number | undefined> {
+  await lab.lab.host('h1').setLink(variant.link ?? 'lan');
+  if (variant.link) await sleep(LINK_SETTLING_MS);
+  try {
+    const sample = await timeBuild(lab, target, variant, { isCold: true });
+    results.addBuild(describeVariant(variant), sample);
+    return sample.seconds;
+  } catch (error) {
+    logFailure(context, variant, error as Error);
+    process.exitCode = 1;
+    return undefined;
+  }
+}
+
+/** After a build by dsh-make, times builds with nothing to do, and compares the object files. */
+async function examineFinishedBuild(
+  { context, lab, target, results, bench, noOpRounds }: Comparison,
+  { jobs }: Variant,
+  local: BuildOutputs | undefined,
+): Promise<void> {
+  const distributed = readBuildOutputs(lab.locateTree());
+  for (let round = context.fullOrQuick(noOpRounds, 1); round > 0; round -= 1) {
+    for (const make of ['make', DSH_MAKE]) {
+      // A quota pauses a host for most of every 100 ms, which would hide a difference of 20 ms.
+      const command = `${make} -s -j${jobs} ${target.arguments}`;
+      results.addNoOp(make, await timeScript(lab.runWithoutQuota, command));
+    }
+  }
+  const rebuilt = readBuildOutputs(lab.locateTree());
+  if (local)
+    results.addRow(compareBuildOutputs([bench, DSH_MAKE], { local, distributed, rebuilt }));
+}
+
+function logFailure(context: BenchContext, variant: Variant, { message }: Error): void {
+  context.log(`${describeVariant(variant)} failed: ${message.slice(-2_000)}`);
+}
