@@ -59,20 +59,25 @@ export async function compareBuilds(
     const slowLinks = variant.name === DSH_MAKE ? plan.slowLinks : [];
     variants.push(variant, ...slowLinks.map((link) => ({ ...variant, link })));
   }
-  const localOutputs = context.only === undefined ? await timeSingleHosts(comparison) : undefined;
+  const localOutputs = isSelected(context, 'make') ? await timeSingleHosts(comparison) : undefined;
   await timeRounds(comparison, variants, localOutputs);
   return comparison.results.toRows();
 }
 
-async function startContenders({ lab, context: { only } }: Comparison): Promise<Contender[]> {
+async function startContenders({ lab, context }: Comparison): Promise<Contender[]> {
   const all: Contender[] = [
     { name: DSH_MAKE, modes: [{ make: () => DSH_MAKE }], clearCaches: lab.clearCaches },
     createIcecreamContender(lab.lab),
     await startDistccContender(lab.lab),
   ];
-  const selected = all.filter(({ name }) => name === (only ?? name));
-  if (selected.length > 0) return selected;
-  throw new Error(`--only must be one of ${all.map(({ name }) => name).join(', ')}`);
+  const names = ['make', ...all.map(({ name }) => name)];
+  if (context.only?.split(',').some((name) => !names.includes(name)))
+    throw new Error(`--only must be a subset of ${names.join(',')}`);
+  return all.filter(({ name }) => isSelected(context, name));
+}
+
+function isSelected({ only }: BenchContext, name: string): boolean {
+  return only?.split(',').includes(name) ?? true;
 }
 
 /** Sweeps `-j` in the tool's usual mode, and then tries its other modes with the best value. */
