@@ -99,7 +99,9 @@ void invalidate_if_being_written(struct filesystem *fs, struct inode *inode)
 		invalidate_inode(fs, inode);
 	if (was_open)
 		return;
-	inode_close_descriptor(&fs->inodes, &inode->descriptor);
+	/* Keep the descriptor, unless it would leave an unused filesystem busy. */
+	if (is_released_when_idle(fs, inode) && (!fs->needs_release || fs->server->policy.is_suspended))
+		inode_close_descriptor(&fs->inodes, &inode->descriptor);
 	if (++inode->reopen_count % REOPEN_COUNT_MAX == 0)
 		evict_file_watch(fs, inode);
 }

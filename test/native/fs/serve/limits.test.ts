@@ -7,6 +7,8 @@ import { constants } from 'node:os';
 import { join } from 'node:path';
 import * as fc from 'fast-check';
 import { afterEach, expect, test } from 'vitest';
+import { readLink } from '../../../../src/system/read-files.ts';
+import { waitUntil } from '../../../../tools/lab/wait.ts';
 import { type MaliciousNode, startMaliciousNode } from '../../../fixtures/malicious-node.ts';
 import {
   encodeStruct,
@@ -38,6 +40,28 @@ test('a listing caches more directories than the descriptor limit', async () => 
     ([name, entry]) => /^\d/.test(name) && entry.isCached,
   );
   expect(cached).toHaveLength(300);
+});
+
+// Other file servers would take each new open for a possible writer, and open the file in turn.
+test('a file that was reopened to test for writers stays open', async () => {
+  remote = await startMaliciousNode(program, tempDirectory, { launcher: 'ulimit -n 64; exec' });
+  const paths = Array.from({ length: 100 }, (_, index) => join(remote.home, `work/${index}.h`));
+  for (const path of paths) fs.writeFileSync(path, 'text');
+  await remote.node.request(
+    opcodes.read,
+    await remote.lookUpPath(paths[0]!),
+    listRequest(0n, 4096),
+  );
+  for (const path of paths) await remote.lookUpPath(path);
+  const descriptors = `/proc/${remote.node.pid}/fd`;
+  const isOpen = () =>
+    fs.readdirSync(descriptors).some((name) => readLink(`${descriptors}/${name}`) === paths[0]);
+  expect(isOpen()).toBe(false);
+  await waitUntil('the file to stay open', async () => {
+    fs.readFileSync(paths[0]!);
+    await remote.node.sendControlCommand('sync-point').catch(() => {});
+    return isOpen();
+  });
 });
 
 test('more files can be written concurrently than the descriptor limit', async () => {
