@@ -2,6 +2,8 @@
 import { formatDuration } from '../core/text/quantity.ts';
 import { addTo, countFinished, formatNode, type Progress } from './progress.ts';
 
+const LEGEND = 'running/done: ';
+
 /**
  * Returns a line of at most `columns` characters, such as
  * `12s, 97 done, 80 pending | running/done: local 2/29, curie 4/31, kepler 4/37`. Nodes keep their
@@ -23,9 +25,13 @@ export function formatStatusLine(progress: Progress, elapsedMs: number, columns:
       (node) =>
         `${formatNode(node)} ${runningCounts.get(node) ?? 0}/${finishedCounts.get(node) ?? 0}`,
     );
+  // Showing every node matters more than the legend.
+  const unlabeled = `${totals} | ${cells.join(', ')}`;
+  const spareColumns = columns - unlabeled.length;
+  if (spareColumns >= 0 && spareColumns < LEGEND.length) return unlabeled;
   for (let count = Math.min(cells.length, columns); count > 0; count -= 1) {
     const rest = count < cells.length ? `, +${cells.length - count}` : '';
-    const line = `${totals} | running/done: ${cells.slice(0, count).join(', ')}${rest}`;
+    const line = `${totals} | ${LEGEND}${cells.slice(0, count).join(', ')}${rest}`;
     if (line.length <= columns) return line;
   }
   const compact = `${totals}, ${active.size - pendingCount} running`;
