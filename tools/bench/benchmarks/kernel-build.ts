@@ -43,6 +43,7 @@ export async function benchKernel(context: BenchContext): Promise<readonly Resul
     target: context.isQuick ? subtree : wholeKernel,
     sweepTarget: subtree,
     slowLinks: ['wifi'],
+    hasWarmBuilds: false,
     noOpRounds: 3,
   });
 }

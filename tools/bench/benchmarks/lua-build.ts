@@ -24,10 +24,11 @@ export async function benchLuaBuild(context: BenchContext): Promise<readonly Res
   await installSource(lab, 'lua5.4');
   return compareBuilds(context, lab, {
     bench: 'build',
-    title: `Lua, 5 nodes with ${quotaPercent} % of a CPU each, cold caches`,
+    title: `Lua, 5 nodes with ${quotaPercent} % of a CPU each, cold caches unless marked`,
     target: lua,
     sweepTarget: lua,
     slowLinks: [],
+    hasWarmBuilds: true,
     noOpRounds: 15,
   });
 }

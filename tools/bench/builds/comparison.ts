@@ -27,6 +27,8 @@ export interface BuildPlan {
   readonly sweepTarget: BuildTarget;
   /** The links on which dsh-make builds in addition to `lan`. */
   readonly slowLinks: readonly LinkName[];
+  /** Whether each tool with a cache also builds a second time in each round. */
+  readonly hasWarmBuilds: boolean;
   /** How often to time a build with nothing to do. */
   readonly noOpRounds: number;
 }
@@ -38,11 +40,13 @@ interface Comparison extends BuildPlan {
 }
 
 /** Every tool is tried with each of these values of `-j`. */
-const JOB_COUNTS = [8, 12, 16];
+const JOB_COUNTS = [10, 20, 40];
 /** With three samples, the quartiles in a row are the minimum and the maximum. */
 const ROUNDS = 3;
 /** A baseline that takes this many times as long as the other in round one is not repeated. */
 const CLEARLY_SLOWER = 1.15;
+/** A build this short is repeated in any case. */
+const SHORT_BUILD_SECONDS = 120;
 
 /** Runs the comparison on h1's source tree. Every sample is logged and saved as it is taken. */
 export async function compareBuilds(
@@ -57,7 +61,9 @@ export async function compareBuilds(
   for (const contender of contenders) {
     const variant = await findFastestVariant(comparison, contender);
     const slowLinks = variant.name === DSH_MAKE ? plan.slowLinks : [];
-    variants.push(variant, ...slowLinks.map((link) => ({ ...variant, link })));
+    variants.push(variant);
+    if (plan.hasWarmBuilds && variant.clearCaches) variants.push({ ...variant, isWarm: true });
+    variants.push(...slowLinks.map((link) => ({ ...variant, link })));
   }
   const localOutputs = isSelected(context, 'make') ? await timeSingleHosts(comparison) : undefined;
   await timeRounds(comparison, variants, localOutputs);
@@ -136,29 +142,31 @@ async function timeRounds(
   const { context } = comparison;
   const firstRound = new Map<Variant, number>();
   for (const variant of variants) {
-    const seconds = await timeColdBuild(comparison, variant);
+    const seconds = await recordBuild(comparison, variant);
     if (seconds === undefined) continue;
     firstRound.set(variant, seconds);
-    if (variant.name === DSH_MAKE && !variant.link)
+    if (variant.name === DSH_MAKE && !variant.link && !variant.isWarm)
       await examineFinishedBuild(comparison, variant, localOutputs);
   }
   const baselines = [...firstRound].filter(([{ name }]) => name !== DSH_MAKE);
   const limit = CLEARLY_SLOWER * Math.min(...baselines.map(([, seconds]) => seconds));
-  const repeated = [...firstRound].filter(([{ name }, time]) => name === DSH_MAKE || time < limit);
+  const repeated = [...firstRound].filter(
+    ([{ name }, time]) => name === DSH_MAKE || time < Math.max(limit, SHORT_BUILD_SECONDS),
+  );
   for (let round = 2; round <= (context.rounds ?? context.fullOrQuick(ROUNDS, 1)); round += 1) {
-    for (const [variant] of repeated) await timeColdBuild(comparison, variant);
+    for (const [variant] of repeated) await recordBuild(comparison, variant);
   }
 }
 
 /** Records one build, and returns its seconds. After a failure, the other tools can continue. */
-async function timeColdBuild(
+async function recordBuild(
   { context, lab, target, results }: Comparison,
   variant: Variant,
 ): Promise<number | undefined> {
   await lab.lab.host('h1').setLink(variant.link ?? 'lan');
   if (variant.link) await sleep(LINK_SETTLING_MS);
   try {
-    const sample = await timeBuild(lab, target, variant, { isCold: true });
+    const sample = await timeBuild(lab, target, variant, { isCold: !variant.isWarm });
     results.addBuild(describeVariant(variant), sample);
     return sample.seconds;
   } catch (error) {

@@ -25,6 +25,8 @@ export interface Variant extends Contender {
   readonly jobs: number;
   /** The link of h1. Default: `lan`. */
   readonly link?: LinkName;
+  /** The build keeps the caches of the previous one. */
+  readonly isWarm?: true;
 }
 
 /** Something that make can build in the lab's source tree. */
@@ -74,6 +76,6 @@ export async function timeScript(run: BuildLab['run'], command: string): Promise
 }
 
 /** Returns a label such as `distcc, -j12, pump mode`. */
-export function describeVariant({ name, jobs, mode, link }: Variant): string {
-  return [name, `-j${jobs}`, mode.note, link].filter(Boolean).join(', ');
+export function describeVariant({ name, jobs, mode, link, isWarm }: Variant): string {
+  return [name, `-j${jobs}`, mode.note, link, isWarm && 'warm'].filter(Boolean).join(', ');
 }

@@ -66,7 +66,7 @@ function summarizeBuilds(
   const distributed = seconds.filter(isDistributed);
   const singleHost = seconds.find((each) => !isDistributed(each));
   const [rival] = distributed
-    .filter((each) => !isDsh(each))
+    .filter((each) => !isDsh(each) && !each[0].endsWith(', warm'))
     .sort((a, b) => a[1].value - b[1].value);
   const dshOnLan = distributed.filter(isDsh).slice(0, 1);
   const remotePercent = summarize('remotePercent').filter(isDistributed);
