@@ -6,7 +6,9 @@ import { projectDirectory } from '../../../tools/lab/project-paths.ts';
 import { fakeMetrics } from '../../fixtures/fake-metrics.ts';
 
 const directory = `${projectDirectory}/man`;
-const pages = readdirSync(directory);
+const pages = readdirSync(directory, { withFileTypes: true })
+  .filter((entry) => entry.isFile())
+  .map(({ name }) => name);
 
 describe('man --warnings', { tags: ['man-db'] }, () => {
   it.each(pages)('reports no warnings for %s', async (page) => {
