@@ -4,7 +4,7 @@ import { homedir } from 'node:os';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import type { Lab } from '../../../tools/lab/cluster.ts';
 import { writeProgram } from '../../../tools/lab/demo-program.ts';
-import { startBusyCallerLab } from '../../fixtures/busy-caller-lab.ts';
+import { startBusyCallerLab, withoutCaller } from '../../fixtures/busy-caller-lab.ts';
 import { readDocSection } from '../../fixtures/doc-section.ts';
 import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
 
@@ -30,6 +30,7 @@ describe('a traced build', { tags: ['make', 'gcc', 'openssh-server', 'openssh-cl
 
   async function run(script: string): Promise<string> {
     const environment = {
+      ...withoutCaller,
       HOME: `${directory}/..`,
       RUSTUP_HOME: process.env['RUSTUP_HOME'] ?? `${homedir()}/.rustup`,
       CARGO_TERM_QUIET: 'true',
@@ -110,7 +111,7 @@ describe('a traced build', { tags: ['make', 'gcc', 'openssh-server', 'openssh-cl
   test('avoids an excluded node, and keeps a marked target local', async () => {
     writeFileSync(
       `${directory}/Makefile`,
-      'all: eight.o small.o files.o were.o\nfiles.o: export DSH_LOCAL = 1\nwere.o: export DSH_EXCLUDE = h3',
+      'all: eight.o small.o files.o were.o\nfiles.o: export DSH_LOCAL = 1\nwere.o: export DSH_EXCLUDE = h1,h3',
     );
     expect(await trace('dsh-make --dsh-exclude=h2')).toEqual([
       'local eight.o',

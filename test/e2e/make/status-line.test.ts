@@ -6,7 +6,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } fr
 import type { Lab } from '../../../tools/lab/cluster.ts';
 import { openScreen, type Screen } from '../../../tools/lab/tmux.ts';
 import { waitUntil } from '../../../tools/lab/wait.ts';
-import { startBusyCallerLab } from '../../fixtures/busy-caller-lab.ts';
+import { startBusyCallerLab, withoutCaller } from '../../fixtures/busy-caller-lab.ts';
 import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
 
 /** Each step computes, creates its target, and waits for the test to write a script for it. */
@@ -36,7 +36,7 @@ describe('dsh-make on a terminal', {
     directory = mkdtempSync(`${root}/project-`);
     writeFileSync(`${directory}/step`, step, { mode: 0o755 });
     writeFileSync(`${directory}/Makefile`, rules);
-    screen = await openScreen(directory, lab.environment('h1'));
+    screen = await openScreen(directory, { ...lab.environment('h1'), ...withoutCaller });
   });
   afterEach(() => screen.close());
 
@@ -148,7 +148,10 @@ describe('dsh-make on a terminal', {
   test.each([
     ['DSH_LOCAL=1 dsh-make -j9', 'DSH_LOCAL is set'],
     ['dsh-make -j9 CFLAGS=-march=native', 'options such as -march=native'],
-    ['dsh-make -j9 --dsh-exclude=h2', 'the cluster has no other node, or all are excluded'],
+    [
+      'DSH_EXCLUDE= dsh-make -j9 --dsh-exclude=h2',
+      'the cluster has no other node, or all are excluded',
+    ],
     ['DSH_SOCKET=/missing dsh-make -j9', 'dshd is not running'],
   ])('says why %s distributes nothing', async (command, reason) => {
     await startBuild(command, /local 2\/1\n$/);
