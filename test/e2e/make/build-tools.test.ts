@@ -32,6 +32,7 @@ describe('a traced build', { tags: ['make', 'gcc', 'openssh-server', 'openssh-cl
     const environment = {
       ...withoutCaller,
       HOME: `${directory}/..`,
+      CCACHE_DIR: `${directory}/../ccache`,
       RUSTUP_HOME: process.env['RUSTUP_HOME'] ?? `${homedir()}/.rustup`,
       CARGO_TERM_QUIET: 'true',
     };
