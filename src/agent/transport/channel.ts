@@ -174,24 +174,10 @@ function createChannel(transport: Transport, idleLeaseMs: number): NewChannel {
     close,
   };
   async function measureLink(target: SshTarget): Promise<void> {
-    channel.updateTarget({ ...target, rttMs: await measureRttMs(connection) });
+    channel.updateTarget({ ...target, rttMs: await connection.measureRttMs() });
     void transport.startCompression();
   }
   return { channel, version, measureLink };
-}
-
-const RTT_SAMPLES = 3;
-const RTT_MS_MAX = 3000;
-
-/** Returns the shortest of a few round trips. The channel must have no other traffic. */
-async function measureRttMs(connection: Connection): Promise<number> {
-  let rttMs = RTT_MS_MAX;
-  for (let samples = 0; samples < RTT_SAMPLES; samples += 1) {
-    const sentMs = performance.now();
-    if (!(await connection.probe(RTT_MS_MAX))) break;
-    rttMs = Math.min(rttMs, performance.now() - sentMs);
-  }
-  return rttMs;
 }
 
 interface ActiveJob extends RemoteJob {

@@ -4,7 +4,7 @@
  */
 import type { Frame } from '../../core/wire/frame.ts';
 import { createDormancy, DORMANT_LEASE_MS } from './dormancy.ts';
-import { createHeartbeatMonitor } from './heartbeat.ts';
+import { type HeartbeatMonitor, createHeartbeatMonitor } from './heartbeat.ts';
 import { createLeases, type LeaseHolder, type Leases } from './leases.ts';
 import type { Reconnector } from './login-set.ts';
 import type { Transport } from './transport.ts';
@@ -33,12 +33,16 @@ export interface Connection {
 export interface ConnectionControl {
   /** Records that a frame has arrived from the runner. */
   recordFrame(frame: Frame): void;
+  /** Resolves with the shortest of a few round trips. No probe may be pending. */
+  measureRttMs(): Promise<number>;
   /** Ends all leases and stops the timer. */
   close(reason: string): void;
 }
 
 /** An outage begins after this much silence, or when ssh exits. */
 const OUTAGE_SILENCE_MS = 4000;
+const RTT_SAMPLES = 3;
+const RTT_MS_MAX = 3000;
 
 /**
  * Starts monitoring a transport.
@@ -98,6 +102,7 @@ export function monitorConnection(
     isResponsive: async (timeoutMs) => isFresh() || probe(timeoutMs),
     wake: async (timeoutMs) => isFresh() || ((await dormancy.wake(timeoutMs)) && !isClosed),
     probe,
+    measureRttMs: () => measureRttMs(send, heartbeat),
     acquireLease(leaseMs, holder) {
       dormancy.recordUse();
       if (!isConnected) holder.onConnectionChange?.(false);
@@ -105,7 +110,7 @@ export function monitorConnection(
     },
     hasLeases,
     recordFrame(frame) {
-      heartbeat.recordFrame(frame.type === 'heartbeat');
+      heartbeat.recordFrame(frame.type);
       // Frames that arrive after ssh has exited were sent before that.
       if (isConnected || !transport.hasLogin()) return;
       lastError = '';
@@ -123,4 +128,19 @@ function createHeartbeat(leases: Leases, idleLeaseMs: number): Frame {
   return leases.getHolders().length > 0
     ? { type: 'heartbeat', leaseMs: leases.getChannelLeaseMs(), idleLeaseMs: 0 }
     : { type: 'heartbeat', leaseMs: DORMANT_LEASE_MS, idleLeaseMs };
+}
+
+async function measureRttMs(
+  send: (frame: Frame) => void,
+  heartbeat: HeartbeatMonitor,
+): Promise<number> {
+  let rttMs = RTT_MS_MAX;
+  for (let samples = 0; samples < RTT_SAMPLES; samples += 1) {
+    const sentMs = performance.now();
+    send({ type: 'ping' });
+    // The echo of a heartbeat may arrive first, and would make the link look fast.
+    if (!(await heartbeat.waitForFrame(RTT_MS_MAX, 'pong'))) break;
+    rttMs = Math.min(rttMs, performance.now() - sentMs);
+  }
+  return rttMs;
 }

@@ -5,18 +5,18 @@
  * Silence is counted in intervals rather than read from a clock, so the time for which the agent
  * itself was suspended does not count against the node.
  */
-import { HEARTBEAT_MS } from '../../core/wire/frame.ts';
+import { type Frame, HEARTBEAT_MS } from '../../core/wire/frame.ts';
 
 /** Monitors one channel's peer. */
 export interface HeartbeatMonitor {
   /** Records that a frame has arrived from the peer. */
-  recordFrame(isHeartbeat: boolean): void;
+  recordFrame(type: Frame['type']): void;
   /** Returns true if a frame has arrived so recently that a START would hardly be lost. */
   hasRecentFrame(): boolean;
   /** Returns the time since the last frame, including any for which the agent was suspended. */
   getElapsedMs(): number;
-  /** Resolves with whether another frame arrives in time. */
-  waitForFrame(timeoutMs: number): Promise<boolean>;
+  /** Resolves with whether another frame arrives in time. By default, any type counts. */
+  waitForFrame(timeoutMs: number, type?: Frame['type']): Promise<boolean>;
   /** Changes to one heartbeat per DORMANT_HEARTBEAT_MS, which is too rare to maintain a command's lease. */
   slowDown(): void;
   /**
@@ -45,7 +45,7 @@ const CATCH_UP_COUNT = 2;
 
 /** Creates a monitor, sends the first heartbeat and starts the timer. */
 export function createHeartbeatMonitor(handlers: HeartbeatHandlers): HeartbeatMonitor {
-  const waiters = new Set<(hasFrame: boolean) => void>();
+  const waiters = new Map<(hasFrame: boolean) => void, Frame['type'] | undefined>();
   let silentIntervals = 0;
   // Only the wall clock advances while the computer is suspended.
   let lastFrameMs = Date.now();
@@ -69,12 +69,12 @@ export function createHeartbeatMonitor(handlers: HeartbeatHandlers): HeartbeatMo
   }
 
   return {
-    recordFrame(isHeartbeat) {
+    recordFrame(type) {
       silentIntervals = 0;
       if (!isDormant && Date.now() - lastFrameMs >= RECENT_MS) exchange.catchUp();
       lastFrameMs = Date.now();
-      for (const resolve of waiters) resolve(true);
-      if (isHeartbeat) exchange.recordEcho();
+      for (const [resolve, awaitedType = type] of waiters) if (awaitedType === type) resolve(true);
+      if (type === 'heartbeat') exchange.recordEcho();
     },
     hasRecentFrame: () =>
       !isStopped &&
@@ -87,7 +87,7 @@ export function createHeartbeatMonitor(handlers: HeartbeatHandlers): HeartbeatMo
       return exchange.renew();
     },
     getElapsedMs: () => Date.now() - lastFrameMs,
-    waitForFrame(timeoutMs) {
+    waitForFrame(timeoutMs, type) {
       if (isStopped) return Promise.resolve(false);
       return new Promise((resolve) => {
         // If the agent itself was delayed, the frame may be waiting, so poll for input once more.
@@ -97,13 +97,13 @@ export function createHeartbeatMonitor(handlers: HeartbeatHandlers): HeartbeatMo
           waiters.delete(finish);
           resolve(hasFrame);
         }
-        waiters.add(finish);
+        waiters.set(finish, type);
       });
     },
     stop() {
       isStopped = true;
       clearInterval(timer);
-      for (const resolve of waiters) resolve(false);
+      for (const resolve of waiters.keys()) resolve(false);
       exchange.cancelRenewal();
     },
   };

@@ -100,6 +100,17 @@ test('the time for which the agent was suspended expires nothing, but calls for 
   expect({ isResponsive: await isResponsive, events }).toEqual({ isResponsive: true, events: [] });
 });
 
+test('the echo of a heartbeat does not shorten the measured round trip', async () => {
+  const rttMs = connection.measureRttMs();
+  for (const delayMs of [7, 5, 6]) {
+    echo();
+    await vi.advanceTimersByTimeAsync(delayMs);
+    connection.recordFrame({ type: 'pong' });
+    await vi.advanceTimersByTimeAsync(0);
+  }
+  expect(await rttMs).toBe(5);
+});
+
 test('a channel is closed when its last lease expires', () => {
   acquire(SHORT_LEASE_MS);
   vi.advanceTimersByTime(SHORT_LEASE_MS + 6000);
