@@ -17,6 +17,7 @@
 
 #include "clock.h"
 #include "memory.h"
+#include "path-search.h"
 
 enum {
 	TEXT_BYTES = 4096,
@@ -82,19 +83,7 @@ void limit_memory(uint64_t bytes)
 bool program_exists(const char *name)
 {
 	char path[PATH_MAX];
-	struct stat status;
-	const char *element = getenv("PATH");
-	if (strchr(name, '/') != NULL)
-		return access(name, F_OK) == 0;
-	while (name[0] != '\0' && element != NULL) {
-		int length = (int)strcspn(element, ":");
-		snprintf(path, sizeof path, "%.*s%s%s", length, element, length > 0 ? "/" : "", name);
-		/* access(2) also succeeds for a directory, for example if `name` is `.`, so check the type. */
-		if (access(path, X_OK) == 0 && stat(path, &status) == 0 && S_ISREG(status.st_mode))
-			return true;
-		element = element[length] == ':' ? element + length + 1 : NULL;
-	}
-	return false;
+	return find_executable(name, getenv("PATH"), path) && access(path, F_OK) == 0;
 }
 
 void describe_missing_program(const char *name, struct failure *failure)

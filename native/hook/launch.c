@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "history/signature.h"
+#include "path-search.h"
 #include "recipe/build-log.h"
 #include "recipe/programs.h"
 #include "recipe/recipe-costs.h"

@@ -98,3 +98,8 @@ struct word word_extension(struct word word)
 	const char *dot = memrchr(name.text, '.', name.length);
 	return suffix_from(name, dot == NULL ? name.text + name.length : dot);
 }
+
+bool is_source_file(struct word word)
+{
+	return is_word_in(word_extension(word), ".c .cc .cpp .cxx .C");
+}

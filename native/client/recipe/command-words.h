@@ -40,5 +40,7 @@ bool has_word_prefix(struct word word, const char *prefix);
 struct word word_basename(struct word word);
 /* Returns a file name's extension, including the dot, or an empty word. */
 struct word word_extension(struct word word);
+/* Returns whether a word names a C or C++ source file. */
+bool is_source_file(struct word word);
 
 #endif

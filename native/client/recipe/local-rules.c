@@ -12,6 +12,7 @@
 #include "build-context.h"
 #include "command-words.h"
 #include "options/option-values.h"
+#include "path-search.h"
 #include "programs.h"
 #include "request/caller.h"
 

@@ -2,7 +2,6 @@
 #ifndef DSH_PROGRAMS_H
 #define DSH_PROGRAMS_H
 
-#include <limits.h>
 #include <stdbool.h>
 #include <stddef.h>
 
@@ -44,7 +43,5 @@ bool is_build_tool(enum program_kind kind);
 bool delegates_work(enum program_kind kind);
 /* Inspects a file, and sees through symbolic links such as /usr/lib/ccache/gcc. */
 struct executable inspect_executable(const char *path);
-/* Finds the file that execvp(3) would execute for `name`. `search_path` is the value of PATH, or NULL. */
-bool find_executable(const char *name, const char *search_path, char path[PATH_MAX]);
 
 #endif

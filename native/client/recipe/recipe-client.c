@@ -16,6 +16,7 @@
 #include "host-variables.h"
 #include "local-rules.h"
 #include "memory.h"
+#include "path-search.h"
 #include "programs.h"
 #include "recipe-costs.h"
 #include "signals.h"

@@ -37,7 +37,7 @@ struct recipe_traits find_recipe_traits(char *const argv[])
 		has_option |=
 			is_word_in(word, "-c") &&
 			classify_program_name(words.program.text, words.program.length) == PROGRAM_OTHER;
-		has_source |= is_word_in(word_extension(word), ".c .cc .cpp .cxx .C");
+		has_source |= is_source_file(word);
 	}
 	traits.is_compilation = has_option && has_source;
 	return traits;

@@ -30,7 +30,7 @@ static uint32_t guess_straggler_ms(char *const argv[])
 	for (struct command_words words = {.argv = argv}; next_word(&words);) {
 		char path[PATH_MAX];
 		struct stat status;
-		if (!is_word_in(word_extension(words.word), ".c .cc .cpp .cxx .C"))
+		if (!is_source_file(words.word))
 			continue;
 		snprintf(path, sizeof path, "%.*s", (int)words.word.length, words.word.text);
 		if (stat(path, &status) == 0)
