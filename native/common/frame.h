@@ -12,7 +12,7 @@
 
 /* The protocol's version and limits. */
 enum {
-	PROTOCOL_VERSION = 7,
+	PROTOCOL_VERSION = 8,
 	/*
 	 * The job number (see `struct frame`) that a client and the agent use in their frames. It is constant
 	 * because their connection carries only one command.

@@ -65,7 +65,7 @@ import type { FileWait, Measurement } from './history-entry.ts';
  * also part of the name of the agent's socket, so incrementing it keeps new clients from using an
  * agent that was started before an upgrade.
  */
-export const PROTOCOL_VERSION = 7;
+export const PROTOCOL_VERSION = 8;
 /** The size of a frame's length, job and type. */
 export const FRAME_HEADER_BYTES = 9;
 /**
