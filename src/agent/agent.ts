@@ -3,7 +3,8 @@
  * `dsh` clients on a Unix socket, requests a node for each command from dshd, and keeps one ssh
  * connection open to each node in use.
  *
- * A command passes through `client-connection.ts`, `command.ts`, `run-on-node.ts` and `relay.ts`.
+ * A command passes through `client-connection.ts`, `command.ts`, `run-on-node.ts`, `relay-command.ts`
+ * and `relay.ts`.
  */
 import { createChannelPool } from './transport/channel-pool.ts';
 import { type Client, serveClient } from './client-connection.ts';
@@ -11,11 +12,8 @@ import { startCommand } from './command.ts';
 import type { Services } from './command-state.ts';
 import { createBuildThrottle } from './recipes/build-throttle.ts';
 import { createWarmUps } from './recipes/warm-up.ts';
-import {
-  createSentinelFiles,
-  createDeviceMutex,
-  removeStaleSentinels,
-} from './filesystem/sentinel-files.ts';
+import { createDeviceMutex } from './filesystem/device-mutex.ts';
+import { createSentinelFiles, removeStaleSentinels } from './filesystem/sentinel-files.ts';
 import { createPlacer } from './placement/request-node.ts';
 import { createUnusableNodes } from './placement/unusable-nodes.ts';
 import { createWarmNodes } from './placement/warm-nodes.ts';

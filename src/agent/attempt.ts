@@ -5,7 +5,8 @@ import { describeFence } from './filesystem/fence.ts';
 import type { ChosenNode, Placement, RunnerPlacement } from './placement/placement.ts';
 import { ILLEGAL_INSTRUCTION } from './recipes/local-need.ts';
 import { prepareRetry } from './retry.ts';
-import { type AttemptResult, type FailedAttempt, runOnNode } from './run-on-node.ts';
+import type { AttemptResult, FailedAttempt } from './invocation.ts';
+import { runOnNode } from './run-on-node.ts';
 
 /**
  * Makes one attempt. Resolves to `done` if the client needs nothing more, and otherwise to the
@@ -25,14 +26,20 @@ export async function runAttempt(
         );
   if (result.kind === 'finished') return 'done';
   invocation.isBetweenAttempts = true;
-  const mayContinue =
-    result.kind === 'lost'
-      ? await handleLostAttempt(invocation, placement, result)
-      : result.kind === 'needs-local'
-        ? await prepareLocalRerun(invocation, placement, result)
-        : handleFailedStart(invocation, placement, result);
+  const mayContinue = await handleFailure(invocation, placement, result);
   if (!mayContinue) invocation.reply(invocation.failure!);
   return mayContinue ? result.kind : 'done';
+}
+
+/** Returns whether the command may be placed again. */
+function handleFailure(
+  invocation: CommandState,
+  placement: ChosenNode,
+  attempt: FailedAttempt,
+): boolean | Promise<boolean> {
+  if (attempt.kind === 'lost') return handleLostAttempt(invocation, placement, attempt);
+  if (attempt.kind === 'needs-local') return prepareLocalRerun(invocation, placement, attempt);
+  return handleFailedStart(invocation, placement, attempt);
 }
 
 /** Tells the client to run the command itself, once it holds the command's resource lock. */

@@ -12,7 +12,8 @@ import { createRelay } from './relay.ts';
 import { createReplayBuffer } from './replay-buffer.ts';
 import type { JobRequest } from './request.ts';
 import type { LostCommand } from './retry.ts';
-import type { Invocation, NodeServices } from './run-on-node.ts';
+import type { Invocation } from './invocation.ts';
+import type { NodeServices } from './run-on-node.ts';
 import type { TransportRecords } from './transport/orphans.ts';
 
 /** The agent-wide services that all commands share. */

@@ -2,7 +2,7 @@
 import { formatDuration } from '../core/text/quantity.ts';
 import type { RunnerPlacement } from './placement/placement.ts';
 import type { JobRequest } from './request.ts';
-import type { Invocation } from './run-on-node.ts';
+import type { Invocation } from './invocation.ts';
 import { DEFAULT_LEASE_MS, type LeaseHolder } from './transport/leases.ts';
 
 /** Returns the handlers that report the outages of one attempt. */

@@ -16,7 +16,7 @@
 static int witness_socket = -1;
 static pid_t witness_pid;
 
-static void answer_requests(int socket)
+static void serve_requests(int socket)
 {
 	close_descriptors_except((int[]){socket, STDERR_FILENO}, 2);
 	for (int number; read(socket, &number, sizeof number) > 0;) {
@@ -37,7 +37,7 @@ void start_signal_witness(const char *name, void (*on_orphaned)(void))
 		/* `pkill dsh-make` must not look like a signal for the group. */
 		prctl(PR_SET_NAME, "witness");
 		memset((char *)name, '-', strlen(name));
-		answer_requests(sockets[1]);
+		serve_requests(sockets[1]);
 		on_orphaned();
 		_exit(0);
 	}

@@ -6,24 +6,6 @@ import { closeSync, openSync, readSync } from 'node:fs';
 import { open, readdir, readlink, rm, symlink } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 
-/** Runs `work` after all earlier work for the same device has settled. */
-export type DeviceMutex = <T>(device: bigint, work: () => Promise<T>) => Promise<T>;
-
-/**
- * Creates a mutex that serializes file operations per filesystem.
- *
- * Node.js has four threads for file operations. Without the mutex, a hung NFS server would soon
- * block all four, which would also stall commands that do not use that filesystem.
- */
-export function createDeviceMutex(): DeviceMutex {
-  const lastWorkByDevice = new Map<bigint, Promise<unknown>>();
-  return (device, work) => {
-    const result = (lastWorkByDevice.get(device) ?? Promise.resolve()).then(work, work);
-    lastWorkByDevice.set(device, result);
-    return result;
-  };
-}
-
 /**
  * Manages sentinel files, which have random names and exist only briefly.
  *

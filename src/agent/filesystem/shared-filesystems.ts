@@ -19,7 +19,8 @@ import {
   type RemoteNodeInfo,
   readRemoteNodeInfo,
 } from './remote-stat.ts';
-import type { DeviceMutex, SentinelFiles } from './sentinel-files.ts';
+import { type DeviceMutex, startInactivityTimeout } from './device-mutex.ts';
+import type { SentinelFiles } from './sentinel-files.ts';
 import { findMountPoint, type MountTable, parseMountTable } from './mount-table.ts';
 
 /** The result of comparing the local mounts with those of a remote node. */
@@ -134,7 +135,10 @@ async function compareMounts(
 ): Promise<FilesystemSharing> {
   const remoteNode = await readRemoteNodeInfo(channel);
   const remoteMounts = parseMountTable(remoteNode.mountinfo);
-  const { timedOut, withDeviceLock } = startInactivityTimeout(context);
+  const { timedOut, withDeviceLock } = startInactivityTimeout(
+    context.timeoutMs,
+    context.withDeviceLock,
+  );
   const checkShared = createSharingCheck(channel, localMounts, remoteMounts, remoteNode, {
     ...context,
     withDeviceLock,
@@ -162,25 +166,6 @@ async function compareMounts(
     readOnlyMountPoints: [...isSharedByMountPoint.keys()].filter(
       (path) => remoteMounts.get(findMountPoint(remoteMounts.keys(), path))?.isReadOnly,
     ),
-  };
-}
-
-/**
- * Starts a timeout, and returns it with a mutex that restarts it after each file operation. A busy
- * local node must not pass for an unresponsive filesystem, because correcting the result later costs
- * a build a second mount, with empty caches.
- */
-function startInactivityTimeout({ timeoutMs, withDeviceLock }: ComparisonContext): {
-  timedOut: Promise<'timed-out'>;
-  withDeviceLock: DeviceMutex;
-} {
-  let timer: NodeJS.Timeout;
-  return {
-    timedOut: new Promise((resolve) => {
-      timer = setTimeout(resolve, timeoutMs, 'timed-out').unref();
-    }),
-    withDeviceLock: (device, operation) =>
-      withDeviceLock(device, operation).finally(() => timer.refresh()),
   };
 }
 

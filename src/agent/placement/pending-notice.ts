@@ -47,7 +47,7 @@ const UPDATE_INTERVAL_MS = 30_000;
 const ACCEPT_DELAY_MS = 20;
 
 /**
- * The parts of an `Invocation` (`run-on-node.ts`) that the notifier uses, plus the command's
+ * The parts of an `Invocation` (`invocation.ts`) that the notifier uses, plus the command's
  * reservation.
  */
 interface PendingInvocation {

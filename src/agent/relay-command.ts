@@ -1,0 +1,181 @@
+/** The last step of an attempt: runs the command on a prepared node, and determines its outcome. */
+import { formatGpuLock, gpuEnvironment } from '../core/gpus.ts';
+import { appendLaunchParameters } from '../core/wire/launch-parameters.ts';
+import type { FinalFrame } from '../core/wire/frame.ts';
+import type { Channel } from './transport/channel.ts';
+import { DEFAULT_LEASE_MS, SHORT_LEASE_MS } from './transport/leases.ts';
+import { checkClockSkew } from './filesystem/clock-skew.ts';
+import { createOutageReporter } from './outage-reporter.ts';
+import { formatOutcome } from './placement/daemon-connection.ts';
+import type { RunnerPlacement } from './placement/placement.ts';
+import type { CommandFiles, RunHandlers, RunResult } from './relay.ts';
+import type { Attempt } from './remote-job.ts';
+import type { JobRequest } from './request.ts';
+import {
+  describeFence,
+  fenceIfKilled,
+  CANCELED_TIMEOUT_MS,
+  UNLIMITED_TIMEOUT_MS,
+} from './filesystem/fence.ts';
+import { watchFiles } from './filesystem/file-events.ts';
+import { findLocalNeed } from './recipes/local-need.ts';
+import type { LostFiles } from './retry.ts';
+import type { AttemptResult, FailedAttempt, Invocation } from './invocation.ts';
+
+/** Sends the command to the runner and relays its frames until it exits. */
+export async function relayCommand(
+  invocation: Invocation,
+  placement: RunnerPlacement,
+  channel: Channel,
+  files: CommandFiles,
+): Promise<AttemptResult> {
+  const { node, reservation } = placement;
+  const { request, relay } = invocation;
+  const history = placement.isLocal ? undefined : invocation.history;
+  if (invocation.node !== node) {
+    invocation.node = node;
+    invocation.reply({ type: 'placed', node });
+    // Queued frames are flushed by process.nextTick, so yielding here sends PLACED to the client
+    // before START goes to the runner. So if the agent is killed and the client has not received
+    // PLACED, the client can be sure that nothing was started.
+    await new Promise(process.nextTick);
+  }
+  if (invocation.isAbandoned) return { kind: 'finished' };
+  invocation.isBetweenAttempts = false;
+  const closeFiles = watchFiles(files, invocation);
+
+  function reportOutcome(frame: FinalFrame): void {
+    const measurement = frame.type === 'exited' && frame.status === 0 && history?.finishRemoteRun();
+    if (measurement) invocation.reply(measurement);
+    const hasReason = frame.type === 'failed';
+    invocation.reply(hasReason ? { ...frame, message: `${node}: ${frame.message}` } : frame);
+    reservation.release(formatOutcome(frame));
+  }
+
+  const findNeed = (frame?: FinalFrame): string | undefined =>
+    request.isRecipe && !placement.isLocal ? findLocalNeed(files, frame) : undefined;
+
+  history?.startRemoteRun(node, channel.getRttMs());
+  const result = await relay.run(createAttempt(request, placement, channel, files), {
+    ...createOutageReporter(invocation, placement),
+    observe: (frame) => history?.observe(frame),
+    onStarted(pid) {
+      invocation.sendAccepted?.();
+      reservation.reportStarted(pid);
+    },
+    ...createClockChecks(invocation, node, files),
+    onFinalFrame(frame) {
+      if (frame.type === 'exited') reservation.markExited();
+      // Report the outcome immediately, so that it reaches the client together with the last
+      // output.
+      if (!closeFiles && frame.type !== 'failed' && frame.type !== 'lost' && !findNeed(frame))
+        reportOutcome(frame);
+    },
+  });
+  return concludeAttempt(invocation, result, { files, closeFiles, findNeed, reportOutcome });
+}
+
+interface RelayedAttempt {
+  readonly files: CommandFiles;
+  readonly closeFiles: ReturnType<typeof watchFiles>;
+  /** Returns why the command must run again on the local node, if it must. */
+  readonly findNeed: (frame?: FinalFrame) => string | undefined;
+  readonly reportOutcome: (frame: FinalFrame) => void;
+}
+
+/** Closes or fences the files of an attempt that has ended, and reports its outcome if it has one. */
+async function concludeAttempt(
+  invocation: Invocation,
+  result: RunResult,
+  { files, closeFiles, findNeed, reportOutcome }: RelayedAttempt,
+): Promise<AttemptResult> {
+  if (result.kind === 'lost') {
+    const need = findNeed();
+    if (need) return toLocalRerun(invocation, files, need);
+    const lostFiles = await fenceLostFiles(invocation, files);
+    const reason = `connection lost: ${result.reason}`;
+    return { kind: 'lost', reason, isUnconfirmed: true, ...lostFiles };
+  }
+  if (result.kind === 'not-sent') return { kind: 'unreachable', reason: 'the connection was lost' };
+  const { frame } = result;
+  if (frame.type === 'failed' && frame.reason === 'no-directory') {
+    return { kind: 'files-unavailable', reason: frame.message };
+  }
+  // The runner sends `no-node` if it could not lock the job's resources, or if an outage delayed START.
+  if (frame.type === 'failed' && frame.reason === 'no-node') {
+    return { kind: 'rejected', reason: frame.message };
+  }
+  if (result.isUnconfirmed) {
+    const fence = describeFence(await files.fence?.(CANCELED_TIMEOUT_MS));
+    const message = `${invocation.node} is not responding; ${describeCancellation(frame)}${fence}`;
+    invocation.reply({ type: 'error', message });
+    reportOutcome(frame);
+    return { kind: 'finished' };
+  }
+  const outcome =
+    closeFiles && frame.type !== 'lost' && !findNeed(frame)
+      ? await closeFiles(await fenceIfKilled(frame, files, invocation.reply))
+      : frame;
+  // A refusal may arrive while the files are being closed.
+  const need = findNeed(frame);
+  if (need) return toLocalRerun(invocation, files, need);
+  if (outcome.type === 'lost')
+    return { kind: 'lost', reason: outcome.message, ...(await fenceLostFiles(invocation, files)) };
+  if (closeFiles || outcome.type === 'failed') reportOutcome(outcome);
+  return { kind: 'finished' };
+}
+
+function createAttempt(
+  request: JobRequest,
+  { gpus, nice, isLocal, resourceLock }: RunnerPlacement,
+  channel: Channel,
+  files: CommandFiles,
+): Attempt {
+  const command = appendLaunchParameters(request.command, {
+    resourceLock,
+    minNice: isLocal ? 0 : nice,
+    ...files.launchParameters,
+    ...(gpus && { gpus: gpus.map(formatGpuLock), environmentOverrides: gpuEnvironment(gpus) }),
+  });
+  const leaseMs = request.leaseMs ?? (request.isRecipe ? SHORT_LEASE_MS : DEFAULT_LEASE_MS);
+  return { channel, command, files, leaseMs, isDetached: request.detached !== undefined };
+}
+
+/** Returns the handlers that warn about clock skew. Call it when START is sent. */
+function createClockChecks(
+  invocation: Invocation,
+  node: string,
+  files: CommandFiles,
+): Pick<RunHandlers, 'onNodeClock' | 'onNfsTimestamp'> {
+  const startSentMs = Date.now();
+  const check = (clockOwner: string | undefined, timeMs: number): void =>
+    invocation.notifyOnce(
+      'clock',
+      checkClockSkew(invocation.request.command, clockOwner, timeMs, startSentMs),
+    );
+  return {
+    onNodeClock: (timeMs) => (files.hasLocalTimestamps ? undefined : check(node, timeMs)),
+    onNfsTimestamp: (timestampMs) => check(undefined, timestampMs),
+  };
+}
+
+async function toLocalRerun(
+  invocation: Invocation,
+  files: CommandFiles,
+  reason: string,
+): Promise<FailedAttempt> {
+  return { kind: 'needs-local', reason, ...(await fenceLostFiles(invocation, files)) };
+}
+
+async function fenceLostFiles(invocation: Invocation, files: CommandFiles): Promise<LostFiles> {
+  invocation.isBetweenAttempts = true;
+  // A detached job is retried as soon as it is reported as lost, so it must wait for any disk.
+  const timeoutMs = invocation.request.detached === undefined ? undefined : UNLIMITED_TIMEOUT_MS;
+  return { fence: await files.fence?.(timeoutMs), unobservedDirectory: files.unobservedDirectory };
+}
+
+function describeCancellation({ type }: FinalFrame): string {
+  return type === 'timed-out'
+    ? '--timeout has expired, and the outcome of the command is unknown'
+    : 'the command will be stopped when it does, or when its lease expires';
+}
