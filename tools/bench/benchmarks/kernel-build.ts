@@ -44,7 +44,7 @@ export async function benchKernel(context: BenchContext): Promise<readonly Resul
     sweepTarget: subtree,
     slowLinks: ['wifi'],
     hasWarmBuilds: false,
-    noOpRounds: 3,
+    noOpRounds: 9,
   });
 }
 
