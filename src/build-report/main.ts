@@ -58,7 +58,10 @@ async function finish(build: FinishedBuild, hasSucceeded: boolean): Promise<void
 
 async function printSummary(build: FinishedBuild, hasSucceeded: boolean): Promise<void> {
   if (countFinished(build) === 0) {
-    if (hasSucceeded) print('nothing was distributed: no recipe of make, ninja or cargo was seen');
+    if (hasSucceeded)
+      print(
+        'nothing was distributed: make, ninja and cargo ran no recipe, or only recursive ones (+)',
+      );
     return;
   }
   print(formatSummary(build));

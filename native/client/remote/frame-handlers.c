@@ -135,6 +135,9 @@ static void record_node(struct relay *relay, const struct frame *frame)
 	relay->node[frame->length] = '\0';
 	if (relay->options->verbosity > 0)
 		print_diagnostic("%s", relay->node);
+	/* Only the first attempt brings a STARTED frame. */
+	if (relay->options->is_recipe && relay->remote_pid != 0)
+		report_recipe_start(relay->node);
 }
 
 static void start_streams(struct relay *relay, uint32_t remote_pid)

@@ -90,6 +90,11 @@ void report_refusal(struct filesystem *fs, struct command *command)
 	const char *quote = strpbrk(refusal->path, " \"$&()*;<>?[\\`|") == NULL ? "" : "'";
 	if (count == sizeof command->refusals.hashes / sizeof command->refusals.hashes[0])
 		notify_command(command, "more protected files were refused; see --allow in dsh(1)");
+	else if (count >= 0 && fs->server->is_for_recipes)
+		notify_command(
+			command,
+			"remote commands may not %s %s; set DSH_LOCAL=1 for the recipe, or add %.*s to DSH_ALLOW",
+			refusal->action, refusal->path, (int)refusal->allow_length, refusal->path);
 	else if (count >= 0)
 		notify_command(
 			command,

@@ -45,6 +45,17 @@ export default function testLocalReruns(lab: ScenarioLab): void {
     expect(await run(script)).toBe('h2\n1\n2\n3\n4\n5\n6\n');
   });
 
+  test('attributes a rerun, and its failure, to the node of the last attempt', async () => {
+    const script = `again() { dsh-make -sB --dsh-trace=trace </dev/null 2>&1; }
+      build 'touch $own/new; exit 3'; grep -oE '"(h2|local|pinned)"' trace`;
+    expect(await run(script)).toMatch(/^make: .* Error 3\n"local"\n"pinned"\n$/);
+  });
+
+  test('names DSH_LOCAL if a refused read comes too late for a rerun', async () => {
+    const script = `echo | tee log >~/.pgpass; build 'echo >>log; cat ~/.pgpass 2>&-'; rm ~/.pgpass`;
+    expect(await run(script)).toMatch(/may not read \S+pgpass; set DSH_LOCAL=1 for the recipe/);
+  });
+
   test('reruns a recipe that reads a secret, and pins it', async () => {
     const script = `echo secret >~/.pgpass; build 'cat ~/.pgpass 2>&-'; rm ~/.pgpass; again`;
     expect(await run(script)).toBe('secret\nh1\nh1\n');
