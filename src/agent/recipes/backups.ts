@@ -1,22 +1,40 @@
 /** Restores the files that a recipe command has replaced, from the backups in its journal. */
 import { constants } from 'node:fs';
-import { type FileHandle, lstat, open } from 'node:fs/promises';
+import { type FileHandle, lstat, open, rename, unlink } from 'node:fs/promises';
+import { dirname } from 'node:path';
 import type { Backup } from '../filesystem/journal.ts';
+import { randomName } from '../filesystem/sentinel-files.ts';
 import { formatPath, withPinnedParent } from './pinned-paths.ts';
 
 const READ_FLAGS = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
 
-/** Creates the file again. Throws if its name is taken. */
-export function restoreFile(backup: Backup): Promise<void> {
-  return inOriginalDirectory(backup, async (path) => {
-    const file = await open(path, 'wx', 0o600);
-    try {
-      await file.writeFile(backup.content);
-      await restoreAttributes(file, backup);
-    } finally {
-      await file.close();
-    }
-  });
+/** A backup that has been written to a temporary file in its original directory. */
+export interface StagedBackup extends Backup {
+  readonly temporaryName: string;
+}
+
+/** Writes all backups to disk. If that fails, as on a full disk, it leaves no file behind and throws. */
+export async function stageBackups(backups: readonly Backup[]): Promise<StagedBackup[]> {
+  const staged = backups.map((each) => ({
+    ...each,
+    temporaryName: `.dsh-backup-${randomName(8)}`,
+  }));
+  try {
+    for (const backup of staged)
+      await withTemporaryPath(backup, (path) => writeBackup(backup, path));
+    return staged;
+  } catch (error) {
+    await Promise.allSettled(
+      staged.map((backup) => withTemporaryPath(backup, (path) => unlink(path))),
+    );
+    throw error;
+  }
+}
+
+/** Gives a staged backup its original name. Throws if that name is taken. */
+export async function commitBackup(backup: StagedBackup): Promise<void> {
+  await expectVacant(backup);
+  await withTemporaryPath(backup, rename);
 }
 
 /**
@@ -51,6 +69,15 @@ export function expectVacant(backup: Backup): Promise<void> {
   });
 }
 
+function withTemporaryPath(
+  backup: StagedBackup,
+  use: (temporaryPath: string, originalPath: Buffer) => Promise<void>,
+): Promise<void> {
+  return inOriginalDirectory(backup, (path) =>
+    use(`${dirname(path.toString())}/${backup.temporaryName}`, path),
+  );
+}
+
 /** The export policy has permitted a change in that directory, but not wherever its path leads now. */
 function inOriginalDirectory<T>(backup: Backup, use: (path: Buffer) => Promise<T>): Promise<T> {
   return withPinnedParent(backup, async (path, parent) => {
@@ -59,6 +86,17 @@ function inOriginalDirectory<T>(backup: Backup, use: (path: Buffer) => Promise<T
       throw new Error(`another process has moved or removed ${formatPath(backup)}`);
     return use(path);
   });
+}
+
+async function writeBackup(backup: Backup, path: string): Promise<void> {
+  const file = await open(path, 'wx', 0o600);
+  try {
+    await file.writeFile(backup.content);
+    await restoreAttributes(file, backup);
+    await file.sync();
+  } finally {
+    await file.close();
+  }
 }
 
 async function restoreAttributes(file: FileHandle, backup: Backup): Promise<void> {

@@ -12,20 +12,27 @@ import { readText } from '../../system/read-files.ts';
 export interface FileUsers {
   /** The files that are open for writing, locally or through the file server of any node. */
   readonly writtenPaths: ReadonlySet<string>;
+  /** The files that a local process has open only for reading, or that a remote one has locked. */
+  readonly readPaths: ReadonlySet<string>;
   /** The working directories of the running recipe commands, and each of their words as a path. */
   readonly recipePaths: readonly string[];
 }
 
 interface ScannedProcess {
   readonly pid: string;
-  readonly writtenPaths: readonly string[];
+  readonly openFiles: readonly OpenFile[];
   readonly recipePaths: readonly string[];
+}
+
+interface OpenFile {
+  readonly path: string;
+  readonly isWritable: boolean;
 }
 
 let latestScan: Promise<unknown> = Promise.resolve();
 let queuedScan: Promise<ScannedProcess[]> | undefined;
 
-/** Scans the user's processes, except the lost command's client and its ancestors, such as make. */
+/** Scans the user's processes. Of the lost command's client and its ancestors, such as make, only the written files count. */
 export async function findFileUsers(clientPid: number): Promise<FileUsers> {
   // A node takes many commands with it, so they share a scan, but never one that has already begun.
   latestScan = queuedScan ??= latestScan.then(scanProcesses, scanProcesses);
@@ -33,9 +40,15 @@ export async function findFileUsers(clientPid: number): Promise<FileUsers> {
   const lineage = listLineage(clientPid);
   const others = processes.filter(({ pid }) => !lineage.includes(pid));
   return {
-    writtenPaths: new Set(others.flatMap(({ writtenPaths }) => writtenPaths)),
+    writtenPaths: collectPaths(processes, true),
+    readPaths: collectPaths(others, false),
     recipePaths: others.flatMap(({ recipePaths }) => recipePaths),
   };
+}
+
+function collectPaths(processes: readonly ScannedProcess[], isWritable: boolean): Set<string> {
+  const files = processes.flatMap(({ openFiles }) => openFiles);
+  return new Set(files.filter((file) => file.isWritable === isWritable).map(({ path }) => path));
 }
 
 async function scanProcesses(): Promise<ScannedProcess[]> {
@@ -43,22 +56,30 @@ async function scanProcesses(): Promise<ScannedProcess[]> {
   const processes: ScannedProcess[] = [];
   for (const pid of (await readdir('/proc')).filter((name) => /^\d+$/.test(name))) {
     // A process may exit at any time, or belong to another user.
-    const writtenPaths = await listWrittenPaths(pid).catch(() => []);
-    processes.push({ pid, writtenPaths, recipePaths: await listRecipePaths(pid).catch(() => []) });
+    const openFiles = await listOpenFiles(pid).catch(() => []);
+    processes.push({ pid, openFiles, recipePaths: await listRecipePaths(pid).catch(() => []) });
   }
   return processes;
 }
 
-async function listWrittenPaths(pid: string): Promise<string[]> {
-  async function readIfWritable(descriptor: string): Promise<string[]> {
+async function listOpenFiles(pid: string): Promise<OpenFile[]> {
+  // A file server also keeps descriptors that no command uses.
+  const isFileServer = readText(`/proc/${pid}/comm`) === 'dsh-files\n';
+  async function inspect(descriptor: string): Promise<OpenFile[]> {
     const link = `/proc/${pid}/fd/${descriptor}`;
     // The link's mode is the descriptor's access mode.
-    return (await lstat(link)).mode & constants.S_IWUSR ? [await readlink(link, 'latin1')] : [];
+    const { mode } = await lstat(link);
+    const isWritable = (mode & constants.S_IWUSR) !== 0;
+    const isUsed =
+      isWritable || (mode & constants.S_IRUSR && (!isFileServer || hasLock(pid, descriptor)));
+    return isUsed ? [{ path: await readlink(link, 'latin1'), isWritable }] : [];
   }
   const descriptors = await readdir(`/proc/${pid}/fd`);
-  return (
-    await Promise.all(descriptors.map((each) => readIfWritable(each).catch(() => [])))
-  ).flat();
+  return (await Promise.all(descriptors.map((each) => inspect(each).catch(() => [])))).flat();
+}
+
+function hasLock(pid: string, descriptor: string): boolean {
+  return /^lock:.* (?:FLOCK|OFDLCK) /m.test(readText(`/proc/${pid}/fdinfo/${descriptor}`) ?? '');
 }
 
 async function listRecipePaths(pid: string): Promise<string[]> {

@@ -2,11 +2,17 @@
  * Rolls a recipe command back, by removing the files that it has created and restoring those that it
  * has replaced. All paths in this file have one character for each byte (`CreatedFile.path`).
  */
-import type { BigIntStats } from 'node:fs';
-import { lstat, readdir, rmdir, unlink } from 'node:fs/promises';
+import { type BigIntStats, constants } from 'node:fs';
+import { access, lstat, readdir, rmdir, unlink } from 'node:fs/promises';
 import type { Backup, Changes, CreatedFile } from '../filesystem/journal.ts';
 import { isWithin } from '../filesystem/mount-table.ts';
-import { expectVacant, restoreFile, restoreInPlace } from './backups.ts';
+import {
+  commitBackup,
+  expectVacant,
+  restoreInPlace,
+  stageBackups,
+  type StagedBackup,
+} from './backups.ts';
 import type { FileUsers } from './local-processes.ts';
 import { formatPath, toBytes, withPinnedParent } from './pinned-paths.ts';
 
@@ -17,7 +23,8 @@ import { formatPath, toBytes, withPinnedParent } from './pinned-paths.ts';
  * then create that directory on demand, so the rerun must tolerate it: the other might have come first.
  *
  * @throws An error whose message says why the command cannot be rolled back. Nothing has then been
- *   removed, unless the obstacle appeared during the removal.
+ *   removed, unless the obstacle appeared during the removal. Even then, every replaced file is
+ *   either restored, or kept under a temporary name that the message gives.
  */
 export async function rollBack({ created, backups }: Changes, users: FileUsers): Promise<void> {
   const removable = await findRemovableFiles(created, users);
@@ -35,8 +42,8 @@ export async function rollBack({ created, backups }: Changes, users: FileUsers):
     removable.delete(file.path);
     missing.delete(file.path);
   }
-  await removeFiles(removable.values());
-  for (const backup of missing.values()) await restoreFile(backup);
+  for (const file of removable.values()) await expectRemovable(file, users);
+  await replaceFiles(removable, await stageBackups([...missing.values()]));
 }
 
 async function findRemovableFiles(
@@ -54,16 +61,47 @@ async function findRemovableFiles(
   return removable;
 }
 
-async function removeFiles(files: Iterable<CreatedFile>): Promise<void> {
+async function expectRemovable(file: CreatedFile, { readPaths }: FileUsers): Promise<void> {
+  // If this is a lock file, the rerun would lock a new one, and exclude nobody.
+  if (!file.isDirectory && readPaths.has(file.path))
+    throw new Error(`another process is using ${formatPath(file)}`);
+  await withPinnedParent(file, (_path, parent) =>
+    access(`/proc/self/fd/${parent.fd}`, constants.W_OK),
+  );
+}
+
+/** Restores the backups first, so that a failure to remove some other file cannot affect them. */
+async function replaceFiles(
+  removable: Map<string, CreatedFile>,
+  backups: readonly StagedBackup[],
+): Promise<void> {
   const unlinkedInodes = new Set<bigint>();
-  for (const file of files) {
-    await withPinnedParent(file, async (path) => {
-      // Removing one hard link changes the ctime of the others.
-      await expectUnchanged(file, path, !unlinkedInodes.has(file.inode));
-      await (file.isDirectory ? removeIfEmpty(file, path) : unlink(path));
-    });
-    unlinkedInodes.add(file.inode);
+  const failures: string[] = [];
+  for (const backup of backups) {
+    try {
+      for (const file of removable.values()) {
+        if (!isWithin(file.path, backup.path)) continue;
+        await removeFile(file, unlinkedInodes);
+        removable.delete(file.path);
+      }
+      await commitBackup(backup);
+    } catch (error) {
+      failures.push(
+        `${(error as Error).message} (the original ${formatPath(backup)} is now ${backup.temporaryName})`,
+      );
+    }
   }
+  if (failures.length > 0) throw new Error(failures.join(', and '));
+  for (const file of removable.values()) await removeFile(file, unlinkedInodes);
+}
+
+async function removeFile(file: CreatedFile, unlinkedInodes: Set<bigint>): Promise<void> {
+  await withPinnedParent(file, async (path) => {
+    // Removing one hard link changes the ctime of the others.
+    await expectUnchanged(file, path, !unlinkedInodes.has(file.inode));
+    await (file.isDirectory ? removeIfEmpty(file, path) : unlink(path));
+  });
+  unlinkedInodes.add(file.inode);
 }
 
 async function expectUnchanged(

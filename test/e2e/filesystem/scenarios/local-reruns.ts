@@ -13,6 +13,7 @@ const functions = String.raw`export own=/opt/$(basename $PWD)
     printf '#!/bin/sh\ni=0; while [ $i -lt 60000 ]; do i=$((i+1)); done\n' >$job; chmod +x $job; again
     printf '#!/bin/sh\n%s\nhostname\n' "$1" >$job; again
   }`;
+const separateAgent = 'export DSH_AGENT=$(mktemp -d)/agent DSH_AGENT_IDLE=5';
 const setup = 'own=/opt/$(basename $PWD); mkdir $own; echo old >$own/file; chown -R $user: $own';
 
 /** Defines the tests. */
@@ -68,6 +69,35 @@ export default function testLocalReruns(lab: ScenarioLab): void {
     expect(await run(script)).toBe('h1\n2\n11\n1000\n');
   });
 
+  test('removes nothing if one of the files cannot be removed', async () => {
+    const script = `echo old >source.txt
+      build 'sed -i s/old/new/ source.txt; mkdir d; touch d/f; chmod 555 d; touch $own/new'
+      chmod 755 d; cat source.txt`;
+    expect(await run(script)).toMatch(/d\/f cannot be rolled back \(EACCES\)[^]*\nnew\n$/);
+  });
+
+  test('removes nothing if a backup does not fit on the disk', async () => {
+    const script = `${separateAgent}; seq 30000 >disk/file
+      build 'echo new >disk/file; seq 30000 >disk/other; touch $own/new'
+      ls -A disk; cat disk/file`;
+    const output = await run(script, {
+      setup: `${setup}; mkdir disk; mount -t tmpfs -o size=256k tmpfs disk`,
+    });
+    expect(output).toMatch(/file cannot be rolled back \(ENOSPC\)[^]*\nfile\nother\nnew\n$/);
+  });
+
+  test.for(['', 'dsh -H h2'])('keeps a lock file that another process holds %s', async (prefix) => {
+    const wait = (name: string) => `until [ -e ${name} ]; do sleep 0.1; done`;
+    const script = `(${wait('lock')}; ${prefix} flock lock sh -c 'touch held; ${wait('over')}') &
+      build 'flock lock true; ${wait('held')}; touch $own/new'; touch over; wait`;
+    expect(await run(script)).toMatch(/because another process is using \S+\/lock;/);
+  });
+
+  test("keeps a file that make's caller has open for writing", async () => {
+    const script = `exec 7>>log; build 'echo new >log; touch $own/new'; echo later >&7; cat log`;
+    expect(await run(script)).toMatch(/is using \S+log;[^]*\nnew\nlater\n$/);
+  });
+
   test.for([
     ['', String.raw`it has changed \S+/log, which it did not create`],
     ['DSH_NO_RERUN=1', 'DSH_NO_RERUN is set'],
@@ -113,8 +143,7 @@ export default function testLocalReruns(lab: ScenarioLab): void {
     beforeAll(() => lab.runAsRoot('h2', 'mv /usr/bin/newuidmap /usr/bin/newuidmap.off'));
     afterAll(() => lab.runAsRoot('h2', 'mv /usr/bin/newuidmap.off /usr/bin/newuidmap'));
     test('system files do not seem writable either', async () => {
-      const agent = 'export DSH_AGENT=$(mktemp -d)/agent DSH_AGENT_IDLE=5';
-      expect(await run(`${agent}; ${probes}`, includes)).toBe('644\nh2\nh1\n');
+      expect(await run(`${separateAgent}; ${probes}`, includes)).toBe('644\nh2\nh1\n');
     });
   });
 }

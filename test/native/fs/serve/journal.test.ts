@@ -1,6 +1,7 @@
 /** Tests the file server's journals together with the agent's rollback, without a kernel. */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
+import { setImmediate } from 'node:timers/promises';
 import fc from 'fast-check';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import type { FileEvent } from '../../../../src/agent/filesystem/file-server-process.ts';
@@ -55,7 +56,7 @@ async function undo({ written = [''], mentioned = [''] } = {}): Promise<string |
   if (!journal.ok) return journal.reason;
   const writtenPaths = new Set(written.map((path) => join(root, path)));
   const recipePaths = mentioned.map((path) => join(root, path));
-  return rollBack(journal.value, { writtenPaths, recipePaths }).then(
+  return rollBack(journal.value, { writtenPaths, readPaths: new Set(), recipePaths }).then(
     () => undefined,
     (error: Error) => error.message,
   );
@@ -239,6 +240,20 @@ test('a backup is not restored over a new file, or into another directory', asyn
   fs.renameSync(join(root, 'dir'), join(root, 'moved'));
   fs.symlinkSync(remote.home, join(root, 'dir'));
   expect(await undo()).toBe(`another process has moved or removed ${root}/dir/old`);
+});
+
+test('an original is kept and named if it cannot get its name back', async () => {
+  await changes.unlink('old');
+  await creations.mkdir('old');
+  const journal = await fence();
+  if (!journal.ok) throw new Error(journal.reason);
+  const users = { writtenPaths: new Set<string>(), readPaths: new Set<string>(), recipePaths: [] };
+  const rollback = rollBack(journal.value, users).catch((error: Error) => error.message);
+  // Staging takes several more turns of the event loop after its file has appeared.
+  while (!fs.readdirSync(root).some((name) => name.startsWith('.dsh'))) await setImmediate();
+  fs.writeFileSync(join(root, 'old/late'), '');
+  const [, name] = /the original \S+old is now (\S+)\)/.exec(String(await rollback))!;
+  expect(fs.readFileSync(join(root, name!), 'utf8')).toBe('content');
 });
 
 const interferences = {
