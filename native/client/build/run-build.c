@@ -43,7 +43,7 @@ static const char *create_context(struct build_context *build, struct history *s
 	snprintf(key, sizeof key, "%d session", getsid(0));
 	*build = (struct build_context){.client_path = client_path, hook_path, session->path, .log_path = ""};
 	if (!history_open(session, hash_text(key), true))
-		return "cannot create the runtime history; check the owner and free space of /var/tmp/dsh-$UID, and ulimit -f";
+		return "cannot create the runtime history; check ownership and free space in /var/tmp, and ulimit -f";
 	if (!build_installed_path(1, "dsh", client_path) || !find_hook(session, hook_path))
 		return "cannot load dsh-hook.so; reinstall dsh";
 	return NULL;

@@ -153,7 +153,7 @@ END
     });
     expect(terminal).toMatchObject({
       status: 0,
-      stdout: expect.stringMatching(/^one\r\n(dsh: .*\r\n)+two\r\n$/),
+      stdout: expect.stringMatching(/^one\r\n(dsh: .*\r\n)+two\r\n(dsh-make: .*\r\n)+$/),
     });
   });
 
