@@ -37,7 +37,7 @@ import {
   type VersionNumber,
   nullAuthenticator,
 } from './wire/packet.ts';
-import type { ControlReply, Route } from './wire/control.ts';
+import type { ControlReply, Placement, Route } from './wire/control.ts';
 import type { Counters } from './wire/control-report.ts';
 import type { MountSupport } from './wire/load-report.ts';
 
@@ -71,6 +71,11 @@ export interface PlacedJob extends Allocation {
   readonly node: number;
   /** When the job entered the queue. Undefined if it was placed without queueing. */
   readonly queuedMs: number | undefined;
+  readonly user: string;
+  /** Set until the detached job with this ID takes the placement over (`jobs/handover.ts`). */
+  readonly provisional:
+    | { readonly detached: string | undefined; readonly placement: Placement }
+    | undefined;
   isStarted: boolean;
 }
 

@@ -30,6 +30,7 @@ import {
 import { explainJob } from './placement/explain.ts';
 import { disseminate, sendStateTo, schedulePush } from './gossip/dissemination.ts';
 import { remapReplayState } from './gossip/replay-protection.ts';
+import { tryHandover } from './jobs/handover.ts';
 import { renewReservations } from './jobs/reservations.ts';
 import type { ResourceLock } from './load/resource-locks.ts';
 import { listJobs } from './jobs/job-registry.ts';
@@ -201,6 +202,7 @@ function handleRequest(context: Context, { client, request, runnable }: RequestE
   }
   switch (request.op) {
     case 'place':
+      if (tryHandover(context, { ...request, client })) return;
       if (mustQueue(state, request.constraints)) enqueueJob(context, { ...request, client });
       else beginSelection(context, { ...request, client, runnable });
       return;

@@ -31,6 +31,7 @@ export interface PlacementRequest extends EvaluationRequest {
   /** The ID of the request, which the response repeats. */
   readonly id: number;
   readonly label?: JobLabel | undefined;
+  readonly isProvisional?: true;
 }
 
 /**

@@ -30,24 +30,25 @@ import { getMountSupport } from './restrictions.ts';
  * Records that a client's job is placed on a node, and returns the placement to send to the client.
  *
  * @param queuedMs When the job entered the queue, if it was pending.
+ * @param granted What the job's node has offered, if the request does not determine it.
  */
 export function recordPlacement(
   context: Context,
-  { client, constraints, label }: Omit<PlacementRequest, 'id'>,
+  { client, constraints, label, isProvisional }: Omit<PlacementRequest, 'id'>,
   nodeIndex: number,
   job: number,
   queuedMs?: number,
+  granted?: Pick<Placement, 'cpus' | 'gpus'>,
 ): Placement {
   const { state, nowMs: placedMs } = context;
   const { id: node, name, destination, nice } = state.roster.nodes[nodeIndex]!;
   state.clients.get(client)?.jobs.add(job);
   const allocation = assignLockId(state, job, constraints);
   const { lockId } = allocation;
-  state.jobs.set(job, { client, node, ...allocation, queuedMs, isStarted: false });
   registerJob(state.registry, { job, node: name, cpus: constraints.cpus, placedMs }, label);
   const isLocal = nodeIndex === state.selfIndex;
   const isolation = isLocal && explainIsolation(context, client, constraints);
-  return {
+  const placement = {
     job,
     node: name,
     destination,
@@ -56,7 +57,20 @@ export function recordPlacement(
     ...(!isLocal && { rttMs: estimateRttMs(state.roundTrips, node, placedMs) }),
     ...(nice !== undefined && { nice }),
     ...(lockId !== undefined && { lock: grantLock(state, nodeIndex, lockId) }),
+    ...granted,
   };
+  const { user = '', detached } = label ?? {};
+  const provisional = isProvisional && { detached, placement };
+  state.jobs.set(job, {
+    client,
+    node,
+    ...allocation,
+    queuedMs,
+    user,
+    provisional,
+    isStarted: false,
+  });
+  return placement;
 }
 
 /** Sends a `refused` response to the client and counts the refusal. */

@@ -15,6 +15,7 @@ import {
   type EvaluationContext,
   evaluateNode,
 } from '../placement/evaluate.ts';
+import type { JobConstraints } from '../wire/constraints.ts';
 import { HAS_GPUS, LOAD_REPORT_BYTES, readFlags, readNodeId } from '../wire/load-report.ts';
 import {
   describeResources,
@@ -95,6 +96,17 @@ export function createQueueEvaluationContext(
     { client, constraints: { ...constraints, memoryBytes: 0 } },
     nowMs,
   );
+}
+
+/** Returns a job's constraints on a particular node, where an exclusive job needs all CPUs. */
+export function resolveConstraints(
+  state: DaemonState,
+  nodeIndex: number,
+  constraints: JobConstraints,
+): JobConstraints {
+  if (!constraints.isExclusive) return constraints;
+  const { totalCpus } = getCapacity(state, nodeIndex);
+  return { ...constraints, cpus: Math.ceil(Math.max(constraints.cpus, totalCpus)) };
 }
 
 /** Returns whether a report from the node has arrived since this daemon started. */

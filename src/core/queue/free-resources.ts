@@ -114,8 +114,8 @@ function applyGrant(gpus: readonly LocalGpu[], { id, share }: GrantedGpu): reado
  * Returns the GPUs that a request would get (an empty list if it needs none), or undefined if the
  * request does not fit.
  *
- * GPU jobs skip the CPU check. They often keep several CPUs busy, and busy CPUs should not leave a
- * GPU idle.
+ * GPU jobs skip the CPU check unless they are exclusive. They often keep several CPUs busy, and busy
+ * CPUs should not leave a GPU idle.
  */
 export function tryFit(
   free: FreeResources,
@@ -126,7 +126,7 @@ export function tryFit(
   const cpus = resources.hasDedicatedCpus
     ? Math.min(Math.round(free.cpus), free.undedicatedCpus)
     : free.cpus;
-  if (resources.gpus === 0 && resources.cpus > cpus) return undefined;
+  if ((resources.gpus === 0 || resources.isExclusive) && resources.cpus > cpus) return undefined;
   if (resources.memoryBytes > free.memoryBytes) return undefined;
   const gpus = chooseGpus(free, resources);
   return gpus.length === resources.gpus ? gpus : undefined;
@@ -147,7 +147,8 @@ export function subtractRequest(
   if (resources.gpus === 0) free.cpus -= resources.cpus;
   if (resources.hasDedicatedCpus) free.undedicatedCpus -= resources.cpus;
   free.memoryBytes -= resources.memoryBytes;
-  free.gpus = granted.reduce(applyGrant, free.gpus);
+  // GPU jobs do not wait for CPUs, so they could otherwise starve an exclusive job.
+  free.gpus = resources.isExclusive ? [] : granted.reduce(applyGrant, free.gpus);
   closeSharedGpus(free, resources, resources.gpus - granted.length);
 }
 

@@ -22,6 +22,7 @@ import {
   unsatisfiableReason,
   createQueueEvaluationContext,
   getJobClass,
+  resolveConstraints,
   type JobClassCache,
 } from './capacity.ts';
 import { acceptOffer, addOffer, declineOffer, findBestOffer } from './offers.ts';
@@ -167,18 +168,21 @@ export function chooseOffers(context: Context): void {
 
 function placePendingJob(context: Context, pending: PendingJob, node: number): void {
   const { state, effects } = context;
-  const { request, job } = pending;
-  const { client, id } = request;
+  const { job, sinceMs, offers } = pending;
   const nodeIndex = state.roster.indexById.get(node)!;
+  const constraints = resolveConstraints(state, nodeIndex, pending.request.constraints);
+  const request = { ...pending.request, constraints };
+  const { client, id } = request;
   state.pendingJobs.delete(job);
-  acceptOffer(context, node, pending);
+  acceptOffer(context, node, { ...pending, request });
   state.counters.placements += 1;
-  const placement = recordPlacement(context, request, nodeIndex, job, pending.sinceMs);
+  const gpus = offers.get(node)!;
+  const placement = recordPlacement(context, request, nodeIndex, job, sinceMs, {
+    ...(gpus.length > 0 && { gpus }),
+    ...(constraints.isExclusive && { cpus: constraints.cpus }),
+  });
   recordOfferDecision(context, request, nodeIndex, job);
-  const gpus = pending.offers.get(node)!;
-  const granted = gpus.length > 0 && { gpus };
-  const reply = { op: 'placed', id, ...placement, ...granted } as const;
-  effects.push({ type: 'reply', client, reply });
+  effects.push({ type: 'reply', client, reply: { op: 'placed', id, ...placement } });
 }
 
 /**
@@ -298,7 +302,7 @@ function sendPendingRequestsTo(context: Context, nodeIndex: number): void {
   } of state.pendingJobs.values()) {
     if (pendingRequests.length === PENDING_REQUESTS_MAX) break;
     if (pendingRequests.length >= OLDEST_JOBS_MAX && isServableByClass.has(classKey)) continue;
-    const resources = toResourceRequest(request.constraints);
+    const resources = toResourceRequest(resolveConstraints(state, nodeIndex, request.constraints));
     const isServable =
       isServableByClass.get(classKey) ??
       canServe(createQueueEvaluationContext(context, request), nodeIndex, resources);

@@ -20,6 +20,7 @@ export function describeResources({
   gpus,
   gpuMemoryBytes,
   isFractional,
+  isExclusive,
 }: ResourceRequest): string {
   const size = gpuMemoryBytes > 0 ? ` of ${formatSize(gpuMemoryBytes)}` : '';
   const gpu = isFractional
@@ -27,6 +28,7 @@ export function describeResources({
     : `${formatCount(gpus, 'GPU')}${size}`;
   const parts = [
     ...(gpus > 0 ? [gpu] : []),
+    ...(isExclusive ? ['all CPUs of a node'] : []),
     ...(cpus > 1 ? [`${cpus} CPUs`] : []),
     ...(memoryBytes > 0 ? [`${formatSize(memoryBytes)} of memory`] : []),
   ];

@@ -7,6 +7,8 @@ export interface ResourceRequest {
   readonly memoryBytes: number;
   /** The CPUs stay reserved even while the job is idle (`--cpus`). */
   readonly hasDedicatedCpus?: true;
+  /** The job waits for all CPUs of a node, even if it has GPUs. */
+  readonly isExclusive?: true;
   readonly gpus: number;
   /** The memory that each GPU must have. */
   readonly gpuMemoryBytes: number;
@@ -36,6 +38,7 @@ export function toResourceRequest({
   cpus,
   memoryBytes,
   hasDedicatedCpus,
+  isExclusive,
   wait,
 }: JobConstraints): ResourceRequest {
   return {
@@ -45,6 +48,7 @@ export function toResourceRequest({
     gpuMemoryBytes: wait?.gpuMemoryBytes ?? 0,
     ...(wait?.isFractional && { isFractional: true }),
     ...(hasDedicatedCpus && { hasDedicatedCpus }),
+    ...(isExclusive && { isExclusive }),
   };
 }
 
@@ -52,6 +56,6 @@ export function toResourceRequest({
  * Returns whether a request may have to wait for several jobs to finish before it fits. A request
  * that is not large fits as soon as one CPU or GPU is released.
  */
-export function isLarge({ cpus, memoryBytes, gpus }: ResourceRequest): boolean {
-  return gpus > 1 || cpus > 1 || memoryBytes > 0;
+export function isLarge({ cpus, memoryBytes, gpus, isExclusive }: ResourceRequest): boolean {
+  return gpus > 1 || cpus > 1 || memoryBytes > 0 || isExclusive === true;
 }

@@ -61,6 +61,9 @@ export const constraintsSchema = v.pipe(
     hasDedicatedCpus: v.exactOptional(
       v.pipe(v.literal(true), v.description('The CPUs stay reserved even while the job is idle.')),
     ),
+    isExclusive: v.exactOptional(
+      v.pipe(v.literal(true), v.description('The queued job needs all CPUs of its node.')),
+    ),
     mount: mountNeedSchema,
     wait: v.exactOptional(
       v.pipe(

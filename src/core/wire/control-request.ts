@@ -93,6 +93,8 @@ const requestSchema = v.variant('op', [
     id,
     constraints: v.pipe(constraintsSchema, v.transform(dropInapplicableFractionalFlag)),
     label,
+    /** The next ordinary request with the same `label.user` and `label.detached` takes the job over. */
+    isProvisional: v.exactOptional(v.literal(true)),
     warmNodes,
     profile: ignoreIfInvalid(commandProfileSchema),
   }),

@@ -85,6 +85,8 @@ const replySchema = v.variant('op', [
     rttMs: v.exactOptional(nonNegative),
     /** The node's `nice=` attribute in the cluster file. */
     nice: v.exactOptional(unsigned),
+    /** The CPUs that an exclusive job has received. */
+    cpus: v.exactOptional(unsigned),
     /** The only GPUs that the job may use. */
     gpus: v.exactOptional(v.array(grantedGpuSchema)),
     /** Present if the job must take a resource lock. */

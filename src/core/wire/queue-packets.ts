@@ -9,7 +9,7 @@
  *     memory      2  encoded by `encodeMemory`
  *     GPUs        1
  *     flags       1  1: claim (the receiver must set freed resources aside until the job fits),
- *                    2: dedicated CPUs, 4: fractional GPU
+ *                    2: dedicated CPUs, 4: fractional GPU, 8: exclusive
  *     GPU memory  2  per GPU
  *
  * OFFER says what a node has reserved for a pending job. It has the dispatcher's epoch (its start
@@ -30,6 +30,7 @@ const PENDING_REQUEST_BYTES = 16;
 const CLAIM = 1;
 const DEDICATED_CPUS = 2;
 const FRACTIONAL = 4;
+const EXCLUSIVE = 8;
 /** The most pending requests in one PENDING packet. */
 export const PENDING_REQUESTS_MAX = 64;
 
@@ -45,7 +46,8 @@ export function encodePendingRequests(pendingRequests: readonly PendingRequest[]
     writer.u8(
       (hasClaim ? CLAIM : 0) |
         (resources.hasDedicatedCpus ? DEDICATED_CPUS : 0) |
-        (resources.isFractional ? FRACTIONAL : 0),
+        (resources.isFractional ? FRACTIONAL : 0) |
+        (resources.isExclusive ? EXCLUSIVE : 0),
     );
     writer.u16(encodeMemory(resources.gpuMemoryBytes));
   }
@@ -68,6 +70,7 @@ export function decodePendingRequests(bytes: Uint8Array): PendingRequest[] | und
       gpuMemoryBytes,
       ...((flags & DEDICATED_CPUS) !== 0 && { hasDedicatedCpus: true as const }),
       ...((flags & FRACTIONAL) !== 0 && { isFractional: true as const }),
+      ...((flags & EXCLUSIVE) !== 0 && { isExclusive: true as const }),
     };
     return { job, resources, waitedMs, hasClaim: (flags & CLAIM) !== 0 };
   });

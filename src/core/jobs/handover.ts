@@ -1,0 +1,44 @@
+/**
+ * Hands a _provisional_ placement over to the client that runs the job. The job service waits for
+ * resources on behalf of a detached job, so that a pending job needs no process of its own.
+ */
+import type { Context, PlacedJob } from '../daemon-state.ts';
+import { findUserExclusion } from '../placement/evaluate.ts';
+import type { PlacementRequest } from '../placement/placement-state.ts';
+import { finishJob } from './client-jobs.ts';
+import { registerJob } from './job-registry.ts';
+
+/**
+ * Responds to a request with the provisional placement of the same detached job. Returns false if
+ * there is none, or if the client cannot use its node, in which case the placement is released.
+ */
+export function tryHandover(context: Context, request: PlacementRequest): boolean {
+  const { state, nowMs, effects } = context;
+  const { client, id, constraints, label } = request;
+  const placed = findProvisionalJob(context, request);
+  if (!placed?.provisional) return false;
+  const { placement } = placed.provisional;
+  const { job, node } = placement;
+  const { jobs, unreachable } = state.clients.get(client)!;
+  const isBackingOff = (unreachable.get(placed.node)?.untilMs ?? -Infinity) > nowMs;
+  if (isBackingOff || findUserExclusion(constraints, node)) {
+    finishJob(context, placed.client, job, 'not started');
+    return false;
+  }
+  state.clients.get(placed.client)?.jobs.delete(job);
+  jobs.add(job);
+  state.jobs.set(job, { ...placed, client, provisional: undefined });
+  registerJob(state.registry, { job, node, cpus: placed.cpus, placedMs: nowMs }, label);
+  effects.push({ type: 'reply', client, reply: { op: 'placed', id, ...placement } });
+  return true;
+}
+
+function findProvisionalJob(
+  { state }: Context,
+  { label, isProvisional }: PlacementRequest,
+): PlacedJob | undefined {
+  if (isProvisional || label?.detached === undefined) return undefined;
+  return [...state.jobs.values()].find(
+    ({ user, provisional }) => user === label.user && provisional?.detached === label.detached,
+  );
+}
