@@ -9,6 +9,7 @@ import { type Cluster, type Roster, rosterOf } from './cluster/cluster.ts';
 import { createReplayState, type ReplayState } from './gossip/replay-protection.ts';
 import { createRoundTrips, type RoundTrips } from './gossip/round-trips.ts';
 import { createJobRegistry, type JobRegistry } from './jobs/job-registry.ts';
+import type { PublishedJobs } from './jobs/published-jobs.ts';
 import {
   updateLoadEstimate,
   LOAD_TAU_MS,
@@ -147,6 +148,7 @@ export interface DaemonState {
   readonly jobs: Map<number, PlacedJob>;
   /** Running, pending and recently finished jobs, for display only. */
   readonly registry: JobRegistry;
+  readonly publishedJobs: PublishedJobs;
   /**
    * Placements in progress. Each is keyed by a nonce, which the candidate nodes echo in their
    * replies.
@@ -277,6 +279,7 @@ export function createDaemonState(options: DaemonOptions, nowMs: number): Daemon
     clients: new Map(),
     jobs: new Map(),
     registry: createJobRegistry(),
+    publishedJobs: { clients: new Map(), finished: new Map() },
     selections: new Map(),
     requestsToEnqueue: [],
     gpus: new Map(),

@@ -32,7 +32,8 @@ import { disseminate, sendStateTo, schedulePush } from './gossip/dissemination.t
 import { remapReplayState } from './gossip/replay-protection.ts';
 import { renewReservations } from './jobs/reservations.ts';
 import type { ResourceLock } from './load/resource-locks.ts';
-import { listJobs } from './jobs/job-registry.ts';
+import { listJobs } from './jobs/job-list.ts';
+import { publishJobs } from './jobs/published-jobs.ts';
 import { updateLoadEstimate } from './load/load-estimate.ts';
 import {
   releaseDispatcherReservations,
@@ -218,10 +219,12 @@ function handleRequest(context: Context, { client, request, runnable }: RequestE
       effects.push({ type: 'reply', client, reply: explainJob(context, request) });
       return;
     case 'jobs': {
-      const jobs = listJobs(state.registry, nowMs);
+      const jobs = listJobs(state, nowMs);
       effects.push({ type: 'reply', client, reply: { op: 'jobs', id: request.id, jobs } });
       return;
     }
+    case 'publish':
+      return publishJobs(state.publishedJobs, client, request, nowMs);
     case 'counters': {
       const counters = { ...state.counters, refused: { ...state.counters.refused } };
       effects.push({ type: 'reply', client, reply: { op: 'counters', id: request.id, counters } });

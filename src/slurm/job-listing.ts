@@ -84,9 +84,9 @@ async function listDisconnectedJobs(): Promise<readonly JobReport[]> {
   return jobs.filter((job) => job.user === user && job.disconnectedSecondsAgo !== undefined);
 }
 
-function executesRun({ detached, clientPid }: JobReport, { job, run }: JobRun): boolean {
+function executesRun({ id, clientPid }: JobReport, { job, run }: JobRun): boolean {
   if (run.state !== 'RUNNING') return false;
-  if (!job.foregroundSrun) return detached !== undefined && detached === run.detached?.id;
+  if (!job.foregroundSrun) return id === run.detached?.id;
   return listProcessTree(job.foregroundSrun.pid).some(({ pid }) => pid === clientPid);
 }
 

@@ -1,6 +1,7 @@
 /** The client of the daemon's control socket. `core/wire/control.ts` defines the protocol. */
 import { connect, type Socket } from 'node:net';
 import { dirname } from 'node:path';
+import { completeReport } from '../core/jobs/job-state.ts';
 import { formatDuration } from '../core/text/quantity.ts';
 import type { DaemonInfo, Counters, JobReport } from '../core/wire/control-report.ts';
 import {
@@ -12,7 +13,7 @@ import {
   type NodeStatus,
 } from '../core/wire/control.ts';
 import type { ControlRequest } from '../core/wire/control-request.ts';
-import type { JobConstraints } from '../core/wire/constraints.ts';
+import { type JobConstraints, LABEL_COMMAND_MAX } from '../core/wire/constraints.ts';
 import { createLineSplitter } from './line-splitter.ts';
 import { createLineWriter } from './line-writer.ts';
 import { getMountNeed, type MountNeed } from './mount-need.ts';
@@ -66,8 +67,10 @@ export interface DaemonLink {
   explain(job: number): Promise<ExplainReply>;
   /** Returns the daemon's event counters. */
   counters(): Promise<Counters>;
-  /** Returns the jobs that this daemon placed, newest first. */
+  /** Returns the jobs that were submitted on the daemon's node, in the order of `orderJobs`. */
   jobs(): Promise<readonly JobReport[]>;
+  /** Adds or replaces a user's detached jobs in the job list, and removes those with given IDs. */
+  publish(user: string, jobs: readonly JobReport[], removed: readonly string[]): void;
   /**
    * Starts or stops draining the daemon's own node. Requires a connection from
    * `connectAdminSocket`.
@@ -166,7 +169,8 @@ function createDaemonLink(path: string, socket: Socket): DaemonLink {
     about: async () => (await request({ op: 'about' }, ['about'])).about,
     explain: (job) => request({ op: 'explain', job }, ['explained', 'refused']),
     counters: async () => (await request({ op: 'counters' }, ['counters'])).counters,
-    jobs: async () => (await request({ op: 'jobs' }, ['jobs'])).jobs,
+    jobs: async () => (await request({ op: 'jobs' }, ['jobs'])).jobs.map(completeReport),
+    publish: (user, jobs, removed) => splitPublication(user, jobs, removed).forEach(notify),
     setDraining: (isDraining) =>
       request({ op: isDraining ? 'drain' : 'undrain' }, ['done', 'refused']),
     reportStarted: (job, pid) => notify({ op: 'started', job, pid }),
@@ -176,6 +180,29 @@ function createDaemonLink(path: string, socket: Socket): DaemonLink {
     onClose,
     close: () => close('the connection was closed by the client'),
   };
+}
+
+/** This many jobs with texts of the maximum length fit in one request. */
+const PUBLISHED_JOBS_PER_REQUEST = 12;
+
+/** Splits a publication into requests that stay below the size limit. */
+function splitPublication(
+  user: string,
+  jobs: readonly JobReport[],
+  removed: readonly string[],
+): ControlRequest[] {
+  const truncate = (_: string, value: unknown): unknown =>
+    typeof value === 'string' ? value.slice(0, LABEL_COMMAND_MAX) : value;
+  const split = <Item>(items: readonly Item[], size = PUBLISHED_JOBS_PER_REQUEST): Item[][] =>
+    Array.from({ length: Math.ceil(items.length / size) }, (_, index) =>
+      JSON.parse(JSON.stringify(items.slice(index * size, (index + 1) * size), truncate)),
+    );
+  // With an `id`, the error response of an older daemon does not close the connection.
+  const empty = { op: 'publish', id: 0, user, jobs: [], removed: [] } as const;
+  return [
+    ...split(removed).map((chunk) => ({ ...empty, removed: chunk })),
+    ...split(jobs).map((chunk) => ({ ...empty, jobs: chunk })),
+  ];
 }
 
 type FinalReply = Exclude<ControlReply, { op: 'error' } | PendingReply>;

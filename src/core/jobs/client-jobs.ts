@@ -26,6 +26,7 @@ export function closeClient(context: Context, client: number): void {
   const { jobs } = context.state.clients.get(client) ?? { jobs: [] };
   for (const job of jobs) finishJob(context, client, job);
   context.state.clients.delete(client);
+  context.state.publishedJobs.clients.delete(client);
 }
 
 /**

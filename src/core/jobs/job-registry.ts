@@ -4,8 +4,9 @@
  */
 import type { JobReport } from '../wire/control-report.ts';
 import type { JobLabel } from '../wire/control-request.ts';
+import { completeReport } from './job-state.ts';
 
-/** The jobs that `dshctl jobs` lists. */
+/** The placements, from which `job-list.ts` builds the job list. */
 export interface JobRegistry {
   /** Running and pending jobs, by job ID. */
   readonly unfinished: Map<number, RegisteredJob>;
@@ -22,6 +23,7 @@ interface RegisteredJob {
   readonly node: string;
   readonly label: JobLabel;
   readonly cpus: number;
+  readonly gpus?: number | undefined;
   readonly placedMs: number;
   startedMs: number | undefined;
   /** When the current outage began. Undefined while the job is connected. */
@@ -37,10 +39,10 @@ export function createJobRegistry(): JobRegistry {
   return { unfinished: new Map(), finished: [], nextIndex: 0 };
 }
 
-/** Adds a placed or pending job, replacing any entry with the same ID. */
+/** Adds a placed or pending job, replacing any entry with the same ID but keeping its GPUs. */
 export function registerJob(
   { unfinished }: JobRegistry,
-  placed: Pick<RegisteredJob, 'job' | 'node' | 'cpus' | 'placedMs'>,
+  placed: Pick<RegisteredJob, 'job' | 'node' | 'cpus' | 'gpus' | 'placedMs'>,
   label: JobLabel = noLabel,
 ): void {
   unfinished.set(placed.job, {
@@ -48,6 +50,7 @@ export function registerJob(
     node: placed.node,
     label,
     cpus: placed.cpus,
+    gpus: placed.gpus || unfinished.get(placed.job)?.gpus,
     placedMs: placed.placedMs,
     startedMs: undefined,
     disconnectedMs: undefined,
@@ -98,7 +101,7 @@ export function registerFinish(
 }
 
 /** Returns the running and pending jobs followed by the finished ones, each group newest first. */
-export function listJobs(
+export function listPlacements(
   { unfinished, finished, nextIndex }: JobRegistry,
   nowMs: number,
 ): JobReport[] {
@@ -110,19 +113,21 @@ export function listJobs(
 const noLabel: JobLabel = { user: '', command: '' };
 
 function toJobReport(entry: RegisteredJob, nowMs: number): JobReport {
-  const { job, node, label, cpus, placedMs, startedMs, disconnectedMs, finishedMs, outcome, pid } =
-    entry;
-  const secondsAgo = (ms: number): number => (nowMs - ms) / 1000;
-  return {
+  const { job, node, cpus, gpus, placedMs, outcome, pid } = entry;
+  const { detached, ...label } = entry.label;
+  const secondsAgo = (ms: number | undefined) => (ms === undefined ? ms : (nowMs - ms) / 1000);
+  return completeReport({
+    ...(detached && /^\d/.test(detached) && { id: detached }),
     job,
     node,
     ...label,
     cpus,
-    placedSecondsAgo: secondsAgo(placedMs),
-    ...(startedMs === undefined ? {} : { startedSecondsAgo: secondsAgo(startedMs) }),
-    ...(disconnectedMs === undefined ? {} : { disconnectedSecondsAgo: secondsAgo(disconnectedMs) }),
-    ...(finishedMs === undefined ? {} : { finishedSecondsAgo: secondsAgo(finishedMs) }),
-    ...(outcome === undefined ? {} : { outcome }),
-    ...(pid === undefined ? {} : { pid }),
-  };
+    gpus,
+    placedSecondsAgo: (nowMs - placedMs) / 1000,
+    startedSecondsAgo: secondsAgo(entry.startedMs),
+    disconnectedSecondsAgo: secondsAgo(entry.disconnectedMs),
+    finishedSecondsAgo: secondsAgo(entry.finishedMs),
+    outcome,
+    pid,
+  });
 }

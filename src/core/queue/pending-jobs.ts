@@ -106,7 +106,8 @@ export function enqueueJob(context: Context, request: PlacementRequest): void {
     chooseAtMs: Infinity,
   });
   state.clients.get(client)?.jobs.add(job);
-  registerJob(state.registry, { job, node: '', cpus: constraints.cpus, placedMs: sinceMs }, label);
+  const { cpus, gpus } = toResourceRequest(constraints);
+  registerJob(state.registry, { job, node: '', cpus, gpus, placedMs: sinceMs }, label);
   effects.push({ type: 'reply', client, reply: { op: 'pending', id, job, reason } });
   if (!canDeferAnnouncement) sendPendingRequests(context, new Map());
 }

@@ -18,6 +18,8 @@ export interface TextColumn<Row> {
    * column without a `dropPriority` is never dropped.
    */
   readonly dropPriority?: number;
+  /** For the last column: other columns are dropped before it is truncated below this width. */
+  readonly widthMin?: number;
 }
 
 /** A color or text style that a cell can have. */
@@ -68,6 +70,7 @@ const LAST_COLUMN_WIDTH_MIN = 8;
 
 interface FilledColumn {
   readonly dropPriority?: number;
+  readonly widthMin?: number;
   readonly cells: readonly string[];
 }
 
@@ -78,7 +81,8 @@ function fitColumns<Column extends FilledColumn>(
   let columns = all.map((column) => ({ column, width: widthOf(column) }));
   const widthLeftForLastColumn = (): number =>
     columns.slice(0, -1).reduce((rest, { width }) => rest - width - GAP_WIDTH, maxWidth);
-  while (widthLeftForLastColumn() < Math.min(columns.at(-1)!.width, LAST_COLUMN_WIDTH_MIN)) {
+  const { widthMin = LAST_COLUMN_WIDTH_MIN } = all.at(-1)!;
+  while (widthLeftForLastColumn() < Math.min(columns.at(-1)!.width, widthMin)) {
     const highestPriority = Math.max(...columns.map(({ column }) => column.dropPriority ?? 0));
     if (highestPriority === 0) break;
     columns = columns.filter(({ column }) => column.dropPriority !== highestPriority);

@@ -30,47 +30,56 @@ export type DaemonInfo = Infer<typeof daemonInfoSchema>;
 /** The schema of `JobReport`. Times are relative, so that clocks need not agree. */
 export const jobReportSchema = v.pipe(
   v.object({
-    job: v.pipe(unsigned, v.description('Job ID. Each daemon numbers its jobs from 1.')),
+    id: v.pipe(
+      v.string(),
+      v.description(
+        'Job ID: 41, the array task 41_4, the pending tasks 41_[5-99], or the foreground ' +
+          'command f17. Each user has their own IDs for detached jobs.',
+      ),
+    ),
+    job: v.pipe(unsigned, v.description('Number of the latest placement; 0 if there is none.')),
+    state: v.pipe(
+      v.picklist(['pending', 'running', 'succeeded', 'failed', 'canceled', 'finished']),
+      v.description('finished: a foreground command whose outcome is unknown.'),
+    ),
     node: v.pipe(v.string(), v.description('The node that runs the job; empty while pending.')),
     user: v.pipe(v.string(), v.description('User name as dsh reports it; empty if hidden.')),
     command: v.pipe(v.string(), v.description('Start of the command line; empty if hidden.')),
-    clientPid: v.optional(
-      v.pipe(unsigned, v.description('Process ID of dsh on the submitting node.')),
-    ),
-    detached: v.optional(v.pipe(v.string(), v.description('ID of a detached job, such as d3.'))),
-    isDismissed: v.exactOptional(
-      v.pipe(v.boolean(), v.description('Set by dshctl: the user killed or reran the job.')),
-    ),
+    name: optionalField(v.string(), 'Name that the user gave the job.'),
+    reason: optionalField(v.string(), 'Why the job is pending.'),
+    isBlocked: optionalField(v.boolean(), 'The job is pending, but not waiting for resources.'),
+    position: optionalField(unsigned, 'Estimated position in the GPU or CPU queue, from 1.'),
+    taskCount: optionalField(unsigned, 'Number of pending array tasks that this row represents.'),
+    clientPid: optionalField(unsigned, 'Process ID of dsh on the submitting node.'),
     cpus: v.pipe(nonNegative, v.description('CPUs reserved for the job.')),
-    placedSecondsAgo: v.pipe(nonNegative, v.description('Time since placement or queueing.')),
-    startedSecondsAgo: v.exactOptional(
-      v.pipe(nonNegative, v.description('Time since the job started.')),
+    gpus: optionalField(nonNegative, 'GPUs reserved for the job.'),
+    placedSecondsAgo: v.pipe(
+      nonNegative,
+      v.description('Time since placement or queueing; for a detached job, since submission.'),
     ),
-    disconnectedSecondsAgo: v.exactOptional(
-      v.pipe(
-        nonNegative,
-        v.description(
-          "Present during an outage: time since the connection to the job's node was lost.",
-        ),
-      ),
+    startedSecondsAgo: optionalField(nonNegative, 'Time since the job started.'),
+    disconnectedSecondsAgo: optionalField(
+      nonNegative,
+      "Present during an outage: time since the connection to the job's node was lost.",
     ),
-    finishedSecondsAgo: v.exactOptional(
-      v.pipe(nonNegative, v.description('Time since the job finished.')),
+    finishedSecondsAgo: optionalField(nonNegative, 'Time since the job finished.'),
+    outcome: optionalField(
+      v.string(),
+      'An exit status, a signal name, "lost", "not started", "timed out" or "canceled". ' +
+        'Missing if dsh was killed, or replaced itself with the command (exec).',
     ),
-    outcome: v.exactOptional(
-      v.pipe(
-        v.string(),
-        v.description(
-          'An exit status, a signal name, "lost", "not started", "timed out" or "canceled". ' +
-            'Missing if dsh was killed, or replaced itself with the command (exec).',
-        ),
-      ),
-    ),
-    pid: v.exactOptional(v.pipe(unsigned, v.description('Process ID of a remote command.'))),
+    pid: optionalField(unsigned, 'Process ID of a remote command.'),
+    attempts: optionalField(unsigned, 'How often the job has been started.'),
+    cpuSeconds: optionalField(nonNegative, 'CPU time that the job used.'),
+    peakMemoryBytes: optionalField(nonNegative, 'Peak memory use of the job.'),
   }),
-  v.description('A pending, running or recent job that this daemon placed.'),
+  v.description('A pending, running or recent job that was submitted on this node.'),
   v.metadata({ ref: 'JobReport' }),
 );
+
+function optionalField<Schema extends v.GenericSchema>(schema: Schema, description: string) {
+  return v.optional(v.pipe(schema, v.description(description)));
+}
 
 const excludedNodesSchema = v.object({
   reason: v.pipe(v.string(), v.description('Why these nodes were excluded.')),

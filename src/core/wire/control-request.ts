@@ -6,6 +6,7 @@ import * as v from 'valibot';
 import { type Infer, parseJson, unsigned, validate } from '../schema.ts';
 import { cleanText } from '../text/clean-text.ts';
 import { commandProfileSchema } from './command-profile.ts';
+import { jobReportSchema } from './control-report.ts';
 import {
   cpusSchema,
   mountNeedSchema,
@@ -67,7 +68,7 @@ const labelSchema = v.object({
    * since have replaced itself with the command (exec).
    */
   clientPid: pid,
-  /** The ID of a detached job, such as `d3`. */
+  /** The ID of a detached job, such as `41_4`. */
   detached: ignoreIfInvalid(displayText(LABEL_USER_MAX)),
 });
 
@@ -85,6 +86,17 @@ const label = ignoreIfInvalid(
  * missing, the client cannot tell, and no node is penalized for being cold.
  */
 const warmNodes = v.optional(v.pipe(v.array(v.string()), v.maxLength(WARM_NODES_MAX)));
+
+const publishedText = displayText(LABEL_COMMAND_MAX);
+const publishedJob = v.object({
+  ...jobReportSchema.entries,
+  id: v.pipe(publishedText, v.regex(/^\d/)),
+  node: publishedText,
+  command: publishedText,
+  name: v.optional(publishedText),
+  reason: v.optional(publishedText),
+  outcome: v.optional(displayText(LABEL_OUTCOME_MAX)),
+});
 
 /** The variants are tried in order, so the requests that every job makes come first. */
 const requestSchema = v.variant('op', [
@@ -132,6 +144,19 @@ const requestSchema = v.variant('op', [
     runMs: unsigned,
     pid,
     label,
+  }),
+  /**
+   * Removes the detached jobs with the IDs in `removed` from the job list, and then adds or replaces
+   * `jobs`. Invalid jobs are skipped. Unfinished jobs stay listed until the connection closes.
+   */
+  v.object({
+    op: v.literal('publish'),
+    user: displayText(LABEL_USER_MAX),
+    jobs: v.pipe(
+      v.array(ignoreIfInvalid(publishedJob)),
+      v.transform((jobs) => jobs.filter((each) => each !== undefined)),
+    ),
+    removed: v.array(publishedText),
   }),
   /** Asks how the node was chosen for a job that this daemon placed recently. */
   v.object({ op: v.literal('explain'), id, job }),

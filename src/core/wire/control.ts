@@ -2,10 +2,10 @@
  * The control protocol on the daemon's Unix socket: one JSON object per line, in both directions.
  *
  * Every request (`control-request.ts`) has an `op`. The requests `started`, `connection`,
- * `finished` and `unreachable` get no response. Every other request carries an `id` and gets one
- * response with the same `id`. Responses may arrive in any order. A `place` request may get
- * `pending` responses before its final one. A malformed line gets an `error` response. Closing the
- * connection releases all jobs that were placed through it.
+ * `finished`, `unreachable` and `publish` get no response. Every other request carries an `id` and
+ * gets one response with the same `id`. Responses may arrive in any order. A `place` request may
+ * get `pending` responses before its final one. A malformed line gets an `error` response. Closing
+ * the connection releases all jobs that were placed through it.
  *
  * There are two sockets. Any local user may connect to the control socket. The administrator's
  * socket has the same path plus `.admin`. Only root and the user that the daemon runs as can open
@@ -23,9 +23,9 @@ import type { ControlRequest } from './control-request.ts';
 export const CONTROL_REQUEST_BYTES_MAX = 65_536;
 /**
  * The maximum length of a response line. It is enough for the node list of the largest allowed
- * cluster.
+ * cluster, and for the longest job list.
  */
-export const CONTROL_REPLY_BYTES_MAX = 16 * 1024 * 1024;
+export const CONTROL_REPLY_BYTES_MAX = 48 * 1024 * 1024;
 
 /** The suffix that turns the control socket's path into that of the administrator's socket. */
 export const ADMIN_SUFFIX = '.admin';

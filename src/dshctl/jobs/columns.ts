@@ -1,94 +1,112 @@
 /** The columns of the job tables in `dshctl jobs` and `dshctl top`. */
-import { formatCpus, formatDuration } from '../../core/text/quantity.ts';
-import type { Color, TextColumn } from '../../core/text/text-table.ts';
+import { elapsedSeconds, isFinished } from '../../core/jobs/job-state.ts';
+import { formatCpus, formatDuration, formatSize } from '../../core/text/quantity.ts';
+import { type Color, type TextColumn, truncateText } from '../../core/text/text-table.ts';
 import type { JobReport } from '../../core/wire/control-report.ts';
 import { formatTimeOfDay } from '../output.ts';
-import type { JobWithSubmittingNode } from './list.ts';
 
-/** Returns a job's ID: `newton:d3` for a detached job, and otherwise its number. */
-export function jobIdOf({ job, detached }: JobReport): string {
-  return detached ?? String(job);
-}
-
-/** Returns whether a job has finished, as opposed to being pending or running. */
-export function isFinished({ finishedSecondsAgo }: JobReport): boolean {
-  return finishedSecondsAgo !== undefined;
-}
-
-/**
- * Returns whether a job counts as failed. A canceled job does not count. Neither does a dismissed
- * job, which is one that the user has killed with dshctl or has rerun.
- */
-export function isFailure({ outcome = '0', isDismissed }: JobReport): boolean {
-  return outcome !== '0' && outcome !== 'canceled' && !isDismissed;
-}
+export { isFinished };
 
 /** The column for the node from which a job was submitted. */
-export const fromColumn: TextColumn<JobWithSubmittingNode> = {
+export const fromColumn: TextColumn<JobReport & { readonly from?: string }> = {
   title: 'from',
   isNumber: false,
   text: ({ from = '' }) => from,
 };
 
+type Column = TextColumn<JobReport>;
+
+const stateColors: Partial<Record<JobReport['state'], Color>> = {
+  pending: 'yellow',
+  running: 'cyan',
+  succeeded: 'green',
+  failed: 'red',
+  canceled: 'dim',
+};
+
+const idColumn: Column = { title: 'job', isNumber: false, text: ({ id }) => id };
+const userColumn: Column = {
+  title: 'user',
+  isNumber: false,
+  text: ({ user }) => user,
+  dropPriority: 1,
+};
+const stateColumn: Column = {
+  title: 'state',
+  isNumber: false,
+  text: ({ state }) => state,
+  color: ({ state }) => stateColors[state],
+};
+const nodeColumn: Column = {
+  title: 'node',
+  isNumber: false,
+  text: nodeText,
+  color: (job) => (job.disconnectedSecondsAgo === undefined ? undefined : 'yellow'),
+};
+const elapsedColumn: Column = {
+  title: 'elapsed',
+  isNumber: true,
+  text: (job) => formatSeconds(elapsedSeconds(job)),
+};
+const commandColumn: Column = { title: 'command', isNumber: false, text: commandText };
+
 /** The columns for running and pending jobs. */
-export const unfinishedColumns: readonly TextColumn<JobReport>[] = [
-  { title: 'job', isNumber: true, text: jobIdOf },
-  { title: 'user', isNumber: false, text: ({ user }) => user, dropPriority: 2 },
-  { title: 'node', isNumber: false, text: nodeText, color: outageColor },
-  { title: 'cpus', isNumber: true, text: ({ cpus }) => formatCpus(cpus), dropPriority: 4 },
-  {
-    title: 'elapsed',
-    isNumber: true,
-    text: ({ placedSecondsAgo }) => formatDuration(placedSecondsAgo * 1000),
-  },
-  {
-    title: 'pid',
-    isNumber: true,
-    text: ({ pid }) => (pid === undefined ? '-' : String(pid)),
-    dropPriority: 3,
-  },
-  { title: 'command', isNumber: false, text: ({ command }) => command },
+export const unfinishedColumns: readonly Column[] = [
+  idColumn,
+  userColumn,
+  stateColumn,
+  numberColumn('pos', 'position', String, 0),
+  nodeColumn,
+  numberColumn('cpus', 'cpus', formatCpus, 2),
+  numberColumn('gpus', 'gpus', String, 3),
+  elapsedColumn,
+  numberColumn('pid', 'pid', String, 4),
+  { ...commandColumn, widthMin: 28 },
 ];
 
 /** The columns for finished jobs. */
-export const finishedColumns: readonly TextColumn<JobReport>[] = [
+export const finishedColumns: readonly Column[] = [
   {
     title: 'started',
     isNumber: false,
-    text: ({ placedSecondsAgo }) => formatTimeOfDay(Date.now() - placedSecondsAgo * 1000),
+    text: (job) =>
+      formatTimeOfDay(Date.now() - (job.startedSecondsAgo ?? job.placedSecondsAgo) * 1000),
+    dropPriority: 4,
   },
-  { title: 'job', isNumber: true, text: jobIdOf, dropPriority: 3 },
-  { title: 'user', isNumber: false, text: ({ user }) => user, dropPriority: 2 },
-  { title: 'node', isNumber: false, text: ({ node }) => node || '-' },
-  { title: 'elapsed', isNumber: true, text: elapsedText },
-  { title: 'outcome', isNumber: false, text: outcomeText, color: outcomeColor },
-  { title: 'command', isNumber: false, text: ({ command }) => command },
+  idColumn,
+  { ...userColumn, dropPriority: 3 },
+  stateColumn,
+  nodeColumn,
+  elapsedColumn,
+  numberColumn('cpu', 'cpuSeconds', formatSeconds, 2),
+  numberColumn('memory', 'peakMemoryBytes', formatSize, 2),
+  { title: 'outcome', isNumber: false, text: ({ outcome = '-' }) => outcome },
+  commandColumn,
 ];
 
-function nodeText(job: JobReport): string {
-  const outage = outageText(job);
-  return outage ? `${job.node} (${outage})` : job.node || 'pending';
+function numberColumn(
+  title: string,
+  field: 'position' | 'cpus' | 'gpus' | 'pid' | 'cpuSeconds' | 'peakMemoryBytes',
+  format: (value: number) => string,
+  dropPriority: number,
+): Column {
+  const text = ({ [field]: value }: JobReport) => (value === undefined ? '-' : format(value));
+  return { title, isNumber: true, text, dropPriority };
 }
 
-function outageText({ disconnectedSecondsAgo: seconds }: JobReport): string | undefined {
-  return seconds === undefined ? undefined : `disconnected for ${formatDuration(seconds * 1000)}`;
+function nodeText({ node, disconnectedSecondsAgo: seconds }: JobReport): string {
+  if (seconds === undefined) return node || '-';
+  return `${node} (disconnected for ${formatSeconds(seconds)})`;
 }
 
-function outageColor({ disconnectedSecondsAgo }: JobReport): Color | undefined {
-  return disconnectedSecondsAgo === undefined ? undefined : 'yellow';
+/** The command of a pending job is cut to this width, so that its pending reason stays visible. */
+const PENDING_COMMAND_WIDTH = 24;
+
+function commandText({ name, command, reason }: JobReport): string {
+  const title = name || command;
+  return reason ? `${truncateText(title, PENDING_COMMAND_WIDTH)} (${reason})` : title;
 }
 
-/** Formats the time from a job's placement until it finished, or until now. */
-function elapsedText({ placedSecondsAgo, finishedSecondsAgo = 0 }: JobReport): string {
-  return formatDuration((placedSecondsAgo - finishedSecondsAgo) * 1000);
-}
-
-function outcomeText(job: JobReport): string {
-  if (!isFinished(job)) return job.node === '' ? 'pending' : (outageText(job) ?? 'running');
-  return job.outcome ?? '-';
-}
-
-function outcomeColor(job: JobReport): Color | undefined {
-  if (!isFinished(job)) return outageColor(job) ?? 'cyan';
-  return job.outcome === undefined || job.outcome === '0' ? undefined : 'red';
+function formatSeconds(seconds: number): string {
+  return formatDuration(seconds * 1000);
 }

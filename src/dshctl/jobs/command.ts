@@ -13,14 +13,7 @@ import { detectScreen } from '../screen.ts';
 import { isDetached, type JobId } from './job-id.ts';
 import { listClusterJobs, listJobs } from './list.ts';
 import { runOnSubmittingNodes } from './submitting-node.ts';
-import {
-  finishedColumns,
-  fromColumn,
-  isFailure,
-  isFinished,
-  jobIdOf,
-  unfinishedColumns,
-} from './columns.ts';
+import { finishedColumns, fromColumn, isFinished, unfinishedColumns } from './columns.ts';
 
 interface JobsOptions extends ShellOptions {
   readonly finished?: boolean;
@@ -79,7 +72,7 @@ function filterJobs(jobs: readonly JobReport[], options: JobsOptions): readonly 
   const matching = jobs.filter(
     (job) =>
       isFinished(job) === finished &&
-      (!failed || isFailure(job)) &&
+      (!failed || job.state === 'failed') &&
       (user === undefined || job.user === user) &&
       (node === undefined || job.node === node),
   );
@@ -95,7 +88,7 @@ export function explainJob(id: JobId, { json = false }): Promise<number> {
   return runOnSubmittingNodes([id], json ? ['jobs', '--json'] : ['jobs'], (localId, localNode) =>
     withDaemon(async (daemon) => {
       const name = isDetached(localId) ? `${localNode}:${localId}` : localId;
-      const job = (await listJobs(daemon)).find((each) => jobIdOf(each) === name);
+      const job = (await listJobs(daemon)).find((each) => each.id === name);
       if (!job)
         throw new Error(`no job ${name} was submitted from this node; see dshctl jobs --all`);
       // The daemon's job number, `job.job`, is 0 for a detached job of which the daemon has no

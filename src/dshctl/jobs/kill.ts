@@ -41,9 +41,8 @@ export function kill(ids: readonly JobId[], signal: NodeJS.Signals): Promise<num
 export async function terminateForegroundJobsOn(nodes: readonly string[]): Promise<void> {
   // Without a daemon, no jobs are known.
   const jobs = await withDaemon((daemon) => daemon.jobs()).catch(() => []);
-  for (const { job, node, detached } of jobs)
-    if (detached === undefined && nodes.includes(node))
-      await killForegroundJob(jobs, job, 'SIGTERM');
+  for (const { job, node, id } of jobs)
+    if (id.startsWith('f') && nodes.includes(node)) await killForegroundJob(jobs, job, 'SIGTERM');
 }
 
 /** The process that currently has the PID of a job's client. */

@@ -6,14 +6,11 @@
  * they have no login. To list a remote node's jobs, dshctl therefore logs in as the user and runs
  * `dshctl jobs` on that node.
  */
-import { constants } from 'node:os';
 import * as v from 'valibot';
 import { downStates, type NodeStatus } from '../../core/wire/control.ts';
 import { type JobReport, jobReportSchema } from '../../core/wire/control-report.ts';
 import type { DaemonLink } from '../../system/control-client.ts';
-import { readUser } from '../../system/user.ts';
 import type { RemoteShell } from '../remote-shell.ts';
-import { findNode } from '../daemon-client.ts';
 import {
   dshctlCommand,
   mapWithProgress,
@@ -23,12 +20,6 @@ import {
 } from '../remote-command.ts';
 import { compareNames } from '../node-order.ts';
 import { printDiagnostic } from '../output.ts';
-import {
-  type DetachedJob,
-  type JobState,
-  listDetachedJobs,
-  readJobStrings,
-} from '../../system/detached-jobs.ts';
 
 /** A job in a list that may cover several nodes. */
 export interface JobWithSubmittingNode extends JobReport {
@@ -40,67 +31,7 @@ export interface JobWithSubmittingNode extends JobReport {
  * Returns the jobs that the local daemon placed, and the user's detached jobs on the local node.
  */
 export async function listJobs(daemon: DaemonLink): Promise<readonly JobReport[]> {
-  const { name } = await findNode(daemon, undefined);
-  const user = readUser().name;
-  const daemonJobs = await daemon.jobs();
-  // The daemon also lists the user's detached jobs, but the directory in which each detached job is
-  // recorded holds more data and outlasts the daemon's entry. So only the job number, CPUs, PID
-  // and connection state come from the daemon. The daemon may list a job once for each placement
-  // attempt, newest first, and the newest attempt is used.
-  const isOwnDetachedJob = (job: JobReport): boolean =>
-    job.detached !== undefined && job.user === user;
-  const newestAttempts = new Map(
-    daemonJobs
-      .filter(isOwnDetachedJob)
-      .toReversed()
-      .map((job) => [job.detached, job]),
-  );
-  const detached = listDetachedJobs().map((job) => {
-    const {
-      job: number = 0,
-      cpus = 1,
-      pid,
-      disconnectedSecondsAgo,
-    } = newestAttempts.get(job.id) ?? {};
-    const fromDaemon = {
-      job: number,
-      cpus,
-      ...(pid !== undefined && { pid }),
-      ...(disconnectedSecondsAgo !== undefined && { disconnectedSecondsAgo }),
-    };
-    return { ...fromDaemon, detached: `${name}:${job.id}`, user, ...toJobReport(job) };
-  });
-  const others = daemonJobs.filter((job) => !isOwnDetachedJob(job)).map(withoutDetachedId);
-  return [...others, ...detached];
-}
-
-/** Removes the detached job ID, which is meaningful only to the job's owner. */
-function withoutDetachedId(job: JobReport): JobReport {
-  const { detached: _, ...rest } = job;
-  return rest;
-}
-
-function toJobReport(job: DetachedJob): Omit<JobReport, 'job' | 'cpus' | 'user'> {
-  const { node, submittedMs, startedMs, finishedMs, state, isDismissed } = job;
-  const secondsAgo = (ms: number): number => Math.max(0, Date.now() - ms) / 1000;
-  return {
-    node,
-    command: readJobStrings(job, 'command').join(' '),
-    placedSecondsAgo: secondsAgo(startedMs ?? submittedMs),
-    ...(startedMs !== undefined && { startedSecondsAgo: secondsAgo(startedMs) }),
-    ...(finishedMs !== undefined && { finishedSecondsAgo: secondsAgo(finishedMs) }),
-    ...(state.kind !== 'running' && { outcome: formatOutcome(state) }),
-    ...(isDismissed && { isDismissed }),
-  };
-}
-
-/** Formats the outcome of a detached job as the daemon does for other jobs. */
-function formatOutcome(state: Exclude<JobState, { kind: 'running' }>): string {
-  if (state.kind === 'unknown') return 'lost';
-  if (state.kind === 'exited') return String(state.status);
-  if (state.kind !== 'killed') return state.kind.replace('-', ' ');
-  const names = Object.entries(constants.signals);
-  return names.find(([, number]) => number === state.signal)?.[0] ?? `signal ${state.signal}`;
+  return daemon.jobs();
 }
 
 /**

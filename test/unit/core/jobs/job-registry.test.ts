@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import {
   createJobRegistry,
   FINISHED_JOBS_MAX,
-  listJobs,
+  listPlacements,
   registerFinish,
   registerJob,
   registerStart,
@@ -24,13 +24,15 @@ describe('the job registry', () => {
   it('reports when a job was placed, started and finished, and its outcome', () => {
     const registry = createJobRegistry();
     registerJob(registry, place(1), label);
-    expect(listJobs(registry, 2000)).toEqual([
-      { job: 1, node: 'h2', ...label, cpus: 1, placedSecondsAgo: 1 },
+    expect(listPlacements(registry, 2000)).toEqual([
+      { id: 'f1', state: 'running', job: 1, node: 'h2', ...label, cpus: 1, placedSecondsAgo: 1 },
     ]);
     registerStart(registry, 1, 4711, 2500);
     registerFinish(registry, 1, 'SIGKILL', 3000);
-    expect(listJobs(registry, 4000)).toEqual([
+    expect(listPlacements(registry, 4000)).toEqual([
       {
+        id: 'f1',
+        state: 'failed',
         job: 1,
         node: 'h2',
         ...label,
@@ -49,7 +51,7 @@ describe('the job registry', () => {
     for (const job of [1, 2, 3, 4]) registerJob(registry, place(job));
     registerFinish(registry, 3, '0', 9000);
     registerFinish(registry, 1, undefined, 9500);
-    expect(listJobs(registry, 9999).map(({ job }) => job)).toEqual([4, 2, 1, 3]);
+    expect(listPlacements(registry, 9999).map(({ job }) => job)).toEqual([4, 2, 1, 3]);
   });
 
   it(`retains all running jobs and the last ${FINISHED_JOBS_MAX} finished ones`, () => {
@@ -59,7 +61,7 @@ describe('the job registry', () => {
       registerJob(registry, place(job));
       if (job > 5) registerFinish(registry, job, '0', 1000 * job);
     }
-    const jobs = listJobs(registry, 0).map(({ job }) => job);
+    const jobs = listPlacements(registry, 0).map(({ job }) => job);
     expect(jobs.slice(0, 7)).toEqual([5, 4, 3, 2, 1, total, total - 1]);
     expect(jobs).toHaveLength(5 + FINISHED_JOBS_MAX);
     expect(jobs.at(-1)).toBe(total - FINISHED_JOBS_MAX + 1);
@@ -69,7 +71,7 @@ describe('the job registry', () => {
     const registry = createJobRegistry();
     registerStart(registry, 7, 1, 0);
     registerFinish(registry, 7, '0', 0);
-    expect(listJobs(registry, 0)).toEqual([]);
+    expect(listPlacements(registry, 0)).toEqual([]);
   });
 });
 
@@ -90,7 +92,7 @@ describe('a daemon', () => {
       disconnectedSecondsAgo: expect.anything(),
     });
     expect(replies).toMatchObject([
-      { jobs: [{ job: 3, disconnectedSecondsAgo: 7 }, connected, connected] },
+      { jobs: [connected, { job: 3, disconnectedSecondsAgo: 7 }, connected] },
     ]);
   });
 

@@ -1,0 +1,60 @@
+/** Derives the ID and the state of a job, for the daemon and for every view of the job list. */
+import type { JobReport } from '../wire/control-report.ts';
+
+/**
+ * Adds the ID and state of a foreground job to a report that has none. Reports from older daemons
+ * lack both.
+ */
+export function completeReport(report: Omit<JobReport, 'id' | 'state'>): JobReport {
+  return { id: `f${report.job}`, state: deriveState(report), ...report };
+}
+
+function deriveState(report: Omit<JobReport, 'id' | 'state'>): JobReport['state'] {
+  const { node, finishedSecondsAgo, outcome } = report;
+  if (finishedSecondsAgo === undefined) return node === '' ? 'pending' : 'running';
+  if (outcome === undefined) return 'finished';
+  if (outcome === 'canceled') return 'canceled';
+  return outcome === '0' ? 'succeeded' : 'failed';
+}
+
+/** Returns whether a job has finished, as opposed to being pending or running. */
+export function isFinished({ state }: Pick<JobReport, 'state'>): boolean {
+  return state !== 'pending' && state !== 'running';
+}
+
+/** Returns whether a job is a foreground command, as opposed to a detached job. */
+export function isForeground({ id }: Pick<JobReport, 'id'>): boolean {
+  return id.startsWith('f');
+}
+
+/** Returns a key that is unique in a daemon's job list, where each user has their own job IDs. */
+export function jobKey({ user, id }: Pick<JobReport, 'user' | 'id'>): string {
+  return `${user}/${id}`;
+}
+
+/** Counts the jobs in a state, including each task of an array. */
+export function countJobs(jobs: readonly JobReport[], state: JobReport['state']): number {
+  return jobs.reduce((sum, job) => sum + (job.state === state ? (job.taskCount ?? 1) : 0), 0);
+}
+
+/** Returns how long a job has run, or if it has not started, how long it has waited. */
+export function elapsedSeconds(job: JobReport): number {
+  const { placedSecondsAgo, startedSecondsAgo = placedSecondsAgo, finishedSecondsAgo = 0 } = job;
+  // A short foreground command reports its start only when it finishes.
+  const isStartLate = isForeground(job) && startedSecondsAgo === finishedSecondsAgo;
+  return Math.max(0, (isStartLate ? placedSecondsAgo : startedSecondsAgo) - finishedSecondsAgo);
+}
+
+/** Returns a report as it would be `seconds` later. */
+export function ageReport(report: JobReport, seconds: number): JobReport {
+  const aged = { ...report };
+  for (const field of ageFields) if (aged[field] !== undefined) aged[field] += seconds;
+  return aged;
+}
+
+const ageFields = [
+  'placedSecondsAgo',
+  'startedSecondsAgo',
+  'disconnectedSecondsAgo',
+  'finishedSecondsAgo',
+] as const;
