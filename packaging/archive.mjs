@@ -20,6 +20,7 @@ import { availableParallelism, machine as localArchitecture } from 'node:os';
 import { resolve } from 'node:path';
 import { execa, ExecaError } from 'execa';
 import { installedPaths, writeDigest } from '../tools/build/digest.mjs';
+import { copySqliteAddon } from '../tools/build/sqlite-addon.mjs';
 import { architectures } from './architectures.mjs';
 import { extractFile, findVerifiedTarball } from './node-tarballs.mjs';
 
@@ -71,6 +72,7 @@ function copyPortableFiles() {
 async function addCurrentBuild() {
   const built = `dist/${localArchitecture()}`;
   await addPrograms(built, `${tree}/${built}`, 'strip');
+  copySqliteAddon(`${tree}/${built}`);
   const { stdout } = await execa`${built}/node dist/inspect-node.cjs`;
   if (stdout.startsWith('shared ')) return;
   copyFileSync(`${built}/node`, `${tree}/${built}/node`);
@@ -81,12 +83,14 @@ async function addCurrentBuild() {
 async function addAllArchitectures(tarballDirectory) {
   const targets = architectures.map(({ unameName, nodejsName }) => ({
     architecture: unameName,
+    nodejsName,
     tarball: findVerifiedTarball(tarballDirectory, nodejsName),
   }));
   for (const { architecture } of targets) await checkCompiler(architecture);
-  for (const { architecture, tarball } of targets) {
+  for (const { architecture, nodejsName, tarball } of targets) {
     const target = `${tree}/dist/${architecture}`;
     await addPrograms(await compile(architecture), target, `${architecture}-linux-gnu-strip`);
+    copySqliteAddon(target, nodejsName, 'glibc');
     await extractFile(tarball, 'LICENSE', `${tree}/dist/licenses/LICENSE.node`);
     await extractFile(tarball, 'bin/node', `${target}/node`);
     await execa`gzip -n ${target}/node`;

@@ -24,7 +24,8 @@ for (const { unameName } of included) {
 const manifest = JSON.parse(readFileSync('package.json', 'utf8'));
 manifest.cpu = included.map(({ nodejsName }) => nodejsName);
 // The dependencies are already bundled into dist/.
-for (const key of ['dependencies', 'devDependencies', 'scripts']) delete manifest[key];
+for (const key of ['dependencies', 'optionalDependencies', 'devDependencies', 'scripts'])
+  delete manifest[key];
 writeFileSync(`${tree}/package.json`, `${JSON.stringify(manifest, null, 2)}\n`);
 
 const { stdout } = await execa`npm pack --silent --pack-destination build ./${tree}`;

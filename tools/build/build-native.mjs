@@ -10,6 +10,7 @@ import { execa } from 'execa';
 import { writeDigest } from './digest.mjs';
 import { copyLicenses } from './licenses.mjs';
 import { projectDirectory } from './process.mjs';
+import { copySqliteAddon } from './sqlite-addon.mjs';
 
 // If a parent make has already set the number of jobs, inherit it.
 const jobsOption = process.env.MAKEFLAGS?.includes('-j') ? [] : [`-j${availableParallelism()}`];
@@ -37,4 +38,5 @@ symlinkSync(process.execPath, `${target}/node.new`);
 renameSync(`${target}/node.new`, `${target}/node`);
 
 copyLicenses();
+copySqliteAddon(target);
 writeDigest(projectDirectory);
