@@ -24,8 +24,9 @@ struct outcome {
 	enum outcome_kind kind;
 	/* The exit status, the signal number or the failure_reason, depending on `kind`. */
 	int value;
-	/* The CPU time that the command used. */
-	uint32_t cpu_ms;
+	/* The command's resource usage (usage.h), or 0 if it is unknown. */
+	uint64_t cpu_ms;
+	uint64_t peak_memory_bytes;
 	/* Which of the next four figures are known. src/core/wire/history-entry.ts describes them. */
 	enum { MEASURED_NOWHERE, MEASURED_LOCALLY, MEASURED_REMOTELY } measurement;
 	uint32_t run_ms;

@@ -42,8 +42,7 @@ int min_timeout_ms(int one, int other)
 	return one < other ? one : other;
 }
 
-uint32_t cpu_ms(const struct rusage *usage)
+uint32_t clamp_ms(uint64_t ms)
 {
-	const struct timeval *user = &usage->ru_utime, *system = &usage->ru_stime;
-	return (uint32_t)((user->tv_sec + system->tv_sec) * 1000 + (user->tv_usec + system->tv_usec) / 1000);
+	return ms < UINT32_MAX ? (uint32_t)ms : UINT32_MAX;
 }

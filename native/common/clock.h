@@ -3,7 +3,6 @@
 #define DSH_CLOCK_H
 
 #include <stdint.h>
-#include <sys/resource.h>
 
 /* A deadline that never expires. */
 #define NEVER INT64_MAX
@@ -18,7 +17,7 @@ int64_t wall_clock_ms(void);
 int ms_until(int64_t deadline_ms);
 /* Returns the shorter of two poll(2) timeouts, where -1 means no limit. */
 int min_timeout_ms(int one, int other);
-/* Returns the sum of the user and system CPU time in `usage`. */
-uint32_t cpu_ms(const struct rusage *usage);
+/* Limits a duration to 32 bits, which hold 49 days. */
+uint32_t clamp_ms(uint64_t ms);
 
 #endif

@@ -12,7 +12,7 @@
 
 /* The protocol's version and limits. */
 enum {
-	PROTOCOL_VERSION = 8,
+	PROTOCOL_VERSION = 9,
 	/*
 	 * The job number (see `struct frame`) that a client and the agent use in their frames. It is constant
 	 * because their connection carries only one command.
@@ -72,7 +72,6 @@ enum frame_type {
 	FRAME_CLOCK = 26,
 	FRAME_MODES = 27,
 	FRAME_USAGE = 28,
-	FRAME_ACCEPTED = 29,
 	FRAME_BACKGROUND = 30,
 	FRAME_INPUT_OFFSET = 31,
 	FRAME_ERROR = 32,

@@ -163,8 +163,9 @@ static void on_supervisor_lost(struct job *job, struct link *link)
 
 static void send_usage(const struct job *job, const struct supervisor_message *message, struct link *link)
 {
-	uint8_t usage[4], wait[12];
-	write_u32(usage, message->cpu_ms);
+	uint8_t usage[16], wait[12];
+	write_u64(usage, message->usage.cpu_us / 1000);
+	write_u64(usage + 8, message->usage.peak_memory_bytes);
 	link_send(link, job->number, FRAME_USAGE, usage, sizeof usage);
 	write_u32(wait, message->file_wait.wait_ms);
 	write_u32(wait + 4, message->file_wait.request_count);
@@ -219,6 +220,7 @@ static void on_supervisor_message(struct job *job, const struct supervisor_messa
 		link_send(link, job->number, FRAME_INPUT_OFFSET, message->text, message->text_length);
 		break;
 	case MESSAGE_TIMED_OUT:
+		send_usage(job, message, link);
 		set_outcome(job, FRAME_TIMED_OUT, 0, link);
 		break;
 	}

@@ -26,7 +26,7 @@ static void send_message(const struct supervisor *self, enum supervisor_message_
 	struct supervisor_message message = {
 		.type = type,
 		.value = value,
-		.cpu_ms = self->cpu_ms,
+		.usage = self->usage,
 		.file_wait = type == MESSAGE_EXITED ? get_file_wait() : (struct file_wait){0},
 		.is_reusable = self->is_reusable,
 		.text_length = (uint32_t)length,

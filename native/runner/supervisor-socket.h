@@ -14,6 +14,7 @@
 
 #include "command-registry.h"
 #include "frame.h"
+#include "usage.h"
 
 /* The largest START payload that can be sent to an idle supervisor. */
 enum { MESSAGE_START_BYTES_MAX = 65536 };
@@ -30,7 +31,7 @@ enum supervisor_message_type {
 	MESSAGE_CONTINUED,
 	/*
 	 * The command has exited, on its own or after MESSAGE_TERMINATE. `value` is its wait(2) status, and
-	 * `cpu_ms` and `file_wait` are set.
+	 * `file_wait` is set.
 	 */
 	MESSAGE_EXITED,
 	/* The command has reached its time limit, and all of its processes have exited. */
@@ -76,14 +77,14 @@ struct supervisor_message {
 	int32_t type;
 	int32_t value;
 	int32_t target;
-	/* The CPU time of the command and of the children that it has waited for. */
-	uint32_t cpu_ms;
 	struct file_wait file_wait;
 	/*
 	 * With MESSAGE_EXITED: the command has left no process or state behind, so the supervisor can run
 	 * another command.
 	 */
 	uint32_t is_reusable;
+	/* The usage of the command and of its orphans that have exited. */
+	struct usage usage;
 	uint32_t text_length;
 	char text[MESSAGE_BYTES_MAX];
 };

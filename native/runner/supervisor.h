@@ -50,9 +50,9 @@ struct supervisor {
 	 * run another command.
 	 */
 	bool is_reusable;
-	/* The command's wait(2) status and CPU time. */
+	/* The command's wait(2) status and resource usage. */
 	int status;
-	uint32_t cpu_ms;
+	struct usage usage;
 	/*
 	 * True while the process tree is being terminated. The next two fields give the reason: the client has
 	 * abandoned the job (MESSAGE_TERMINATE), or the time limit has expired.

@@ -79,6 +79,8 @@ static bool reap_children(struct supervisor *self)
 	struct rusage usage;
 	bool was_reaped = self->is_reaped;
 	while ((pid = wait4(-1, &status, WNOHANG | WUNTRACED | WCONTINUED, &usage)) > 0) {
+		if (WIFEXITED(status) || WIFSIGNALED(status))
+			usage_add(&self->usage, &usage);
 		if (pid != self->command_pid)
 			continue;
 		if (WIFSTOPPED(status)) {
@@ -91,7 +93,6 @@ static bool reap_children(struct supervisor *self)
 		}
 		self->is_reaped = true;
 		self->status = status;
-		self->cpu_ms = cpu_ms(&usage);
 	}
 	bool is_childless = pid < 0 && errno == ECHILD;
 	if (self->is_reaped && !was_reaped)

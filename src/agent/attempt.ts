@@ -57,7 +57,6 @@ async function runInClient(
   }
   reservation.reportStarted();
   invocation.history?.startLocalRun();
-  invocation.sendAccepted?.();
   invocation.reply({ type: 'run-local', node });
   return { kind: 'finished' };
 }

@@ -123,10 +123,6 @@ async function placeAndRun(invocation: CommandState): Promise<void> {
   }));
   await invocation.slot?.granted;
   if (request.isLocalOnly) return invocation.reply({ type: 'run-local', node: hostname() });
-  if (request.detached !== undefined) {
-    const node = await placer.getLocalNodeName(request);
-    invocation.sendAccepted = () => invocation.reply({ type: 'accepted', node });
-  }
   const pendingNotifier = request.wait && createPendingNotifier(invocation);
   // A node counts as unusable if it recently could not access the caller's files, or if it has a
   // different architecture.

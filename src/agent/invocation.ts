@@ -19,11 +19,6 @@ export interface Invocation {
    * `message` is undefined.
    */
   notifyOnce(topic: string, message: string | undefined): void;
-  /**
-   * Notifies a detached job's client that the job is running or pending, so that `dsh --detach` can
-   * return. Undefined for other jobs.
-   */
-  sendAccepted?: (() => void) | undefined;
   /** The node that the command was last sent to. */
   node: string;
   /** Whether the client has disconnected, or the agent has given up on the command. */

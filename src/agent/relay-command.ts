@@ -59,10 +59,7 @@ export async function relayCommand(
   const result = await relay.run(createAttempt(request, placement, channel, files), {
     ...createOutageReporter(invocation, placement),
     observe: (frame) => history?.observe(frame),
-    onStarted(pid) {
-      invocation.sendAccepted?.();
-      reservation.reportStarted(pid);
-    },
+    onStarted: (pid) => reservation.reportStarted(pid),
     ...createClockChecks(invocation, node, files),
     onFinalFrame(frame) {
       if (frame.type === 'exited') reservation.markExited();

@@ -1,4 +1,4 @@
-/** Parses signal names and numbers from the command line. */
+/** Converts between signal names and numbers. */
 import { constants } from 'node:os';
 
 /** Parses `USR1`, `SIGUSR1` or `10`, in any case. Returns undefined for an unknown signal. */
@@ -7,4 +7,9 @@ export function parseSignal(text: string): NodeJS.Signals | undefined {
   return Object.entries(constants.signals).find(
     ([name, number]) => name === wanted || name === `SIG${wanted}` || String(number) === wanted,
   )?.[0] as NodeJS.Signals | undefined;
+}
+
+/** Returns a signal's usual name, such as `SIGTERM`, or `signal 40` if it has none. */
+export function signalName(number: number): string {
+  return parseSignal(String(number)) ?? `signal ${number}`;
 }

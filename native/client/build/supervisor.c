@@ -16,6 +16,7 @@
 #include "reporter.h"
 #include "signals.h"
 #include "status-line.h"
+#include "usage.h"
 
 enum {
 	REFRESH_INTERVAL_MS = 250,
@@ -78,7 +79,9 @@ static _Noreturn void supervise(pid_t tool, const struct build_options *options)
 		continue;
 	signal(SIGPIPE, SIG_IGN);
 	signals_unblock(&signals);
-	bool is_reported = finish_report(cpu_ms(&usage), status == 0);
+	struct usage total = {0};
+	usage_add(&total, &usage);
+	bool is_reported = finish_report(clamp_ms(total.cpu_us / 1000), status == 0);
 	if (WIFSIGNALED(status))
 		die_by_signal(WTERMSIG(status));
 	_exit(status == 0 && !is_reported && options->trace_path != NULL ? EXIT_TRACE_FAILED

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "clock.h"
 #include "history-location.h"
 #include "request/caller.h"
 #include "signature.h"
@@ -33,10 +34,11 @@ static uint32_t average(uint32_t earlier, uint32_t sample)
 static struct history_entry add_success(const struct history *history, const struct outcome *outcome)
 {
 	struct history_entry entry = history->entry;
+	uint32_t cpu_ms = clamp_ms(outcome->cpu_ms);
 	bool is_averaged = history->is_build && entry.state == HISTORY_MEASURED;
 	entry.state = HISTORY_MEASURED;
 	entry.run_ms = outcome->run_ms;
-	entry.cpu_ms = is_averaged ? average(entry.cpu_ms, outcome->cpu_ms) : outcome->cpu_ms;
+	entry.cpu_ms = is_averaged ? average(entry.cpu_ms, cpu_ms) : cpu_ms;
 	if (outcome->measurement == MEASURED_LOCALLY)
 		entry.system_ms = outcome->system_ms;
 	if (outcome->measurement == MEASURED_REMOTELY) {

@@ -20,6 +20,7 @@
 #include "program.h"
 #include "recipe/recipe-client.h"
 #include "resource-locks.h"
+#include "usage.h"
 
 /* Stands in for "no timeout": 35 years. */
 #define TIMEOUT_MS_MAX (UINT64_C(1) << 40)
@@ -90,7 +91,7 @@ struct process_tree {
 	sigset_t signals;
 	bool has_exited;
 	int status;
-	struct rusage usage;
+	struct usage usage;
 };
 
 /*
@@ -139,12 +140,14 @@ static bool wait_for_exit(struct process_tree *tree, bool waits_for_all, uint64_
 		int status;
 		struct rusage usage;
 		/* Also reap the command's orphans. */
-		while ((exited = wait4(-1, &status, WNOHANG, &usage)) > 0)
+		while ((exited = wait4(-1, &status, WNOHANG, &usage)) > 0) {
+			if (exited == tree->command_pid || tree->root_pid == getpid())
+				usage_add(&tree->usage, &usage);
 			if (exited == tree->command_pid) {
 				tree->has_exited = true;
 				tree->status = status;
-				tree->usage = usage;
 			}
+		}
 		if (waits_for_all ? signal_tree(tree, 0) == 0 : tree->has_exited)
 			return true;
 		int remaining_ms = ms_until(deadline_ms);
@@ -240,8 +243,6 @@ static void run_supervised(const struct relay *relay, struct outcome *outcome)
 	if (!spawn_command(&tree, relay, outcome))
 		return;
 	if (wait_for_exit(&tree, false, timeout_ms > 0 ? timeout_ms : TIMEOUT_MS_MAX)) {
-		outcome->cpu_ms = cpu_ms(&tree.usage);
-		outcome->system_ms = cpu_ms(&(struct rusage){.ru_stime = tree.usage.ru_stime});
 		outcome->has_background_processes = waitpid(-1, NULL, WNOHANG) == 0;
 		bool is_signaled = WIFSIGNALED(tree.status);
 		outcome->kind = is_signaled ? OUTCOME_SIGNALED : OUTCOME_EXITED;
@@ -250,8 +251,10 @@ static void run_supervised(const struct relay *relay, struct outcome *outcome)
 		outcome->kind = OUTCOME_TIMED_OUT;
 		terminate_tree(&tree);
 	}
-	int64_t run_ms = now_ms() - start_ms;
-	outcome->run_ms = run_ms < UINT32_MAX ? (uint32_t)run_ms : UINT32_MAX;
+	outcome->cpu_ms = tree.usage.cpu_us / 1000;
+	outcome->system_ms = clamp_ms(tree.usage.system_us / 1000);
+	outcome->peak_memory_bytes = tree.usage.peak_memory_bytes;
+	outcome->run_ms = clamp_ms((uint64_t)(now_ms() - start_ms));
 	outcome->measurement = MEASURED_LOCALLY;
 }
 

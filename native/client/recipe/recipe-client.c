@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "clock.h"
 #include "buffer.h"
 #include "build-log.h"
 #include "diagnostic.h"
@@ -153,7 +154,7 @@ void report_recipe_start(const char *node)
 static void record_cost(const struct options *options, struct history *history, const struct outcome *outcome)
 {
 	if (!options->should_measure_locally && outcome->kind == OUTCOME_EXITED && outcome->value == 0)
-		record_straggler(options->command, outcome->cpu_ms, history->entry.cpu_ms);
+		record_straggler(options->command, clamp_ms(outcome->cpu_ms), history->entry.cpu_ms);
 	record_run(history, outcome);
 	/* On a remote node, the background processes would be killed when the recipe command exits. */
 	if (outcome->has_background_processes || outcome->needs_local_node)
@@ -165,7 +166,7 @@ static void record_cost(const struct options *options, struct history *history, 
 static void report_outcome(const struct outcome *outcome)
 {
 	bool has_failed = outcome->kind != OUTCOME_EXITED || outcome->value != 0;
-	log_build_event(&recipe.build, "finish %d %" PRIu32 " %s", has_failed, outcome->cpu_ms,
+	log_build_event(&recipe.build, "finish %d %" PRIu64 " %s", has_failed, outcome->cpu_ms,
 	                recipe.local_reason);
 	if (recipe.node == NULL || !has_failed)
 		return;

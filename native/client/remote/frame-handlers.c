@@ -69,7 +69,8 @@ static bool decode_outcome(const struct frame *frame, struct outcome *outcome)
 		outcome->needs_local_node = true;
 		return false;
 	case FRAME_USAGE:
-		outcome->cpu_ms = read_u32(frame->payload);
+		outcome->cpu_ms = read_u64(frame->payload);
+		outcome->peak_memory_bytes = read_u64(frame->payload + 8);
 		return false;
 	case FRAME_MEASUREMENT:
 		outcome->measurement = MEASURED_REMOTELY;
@@ -110,7 +111,7 @@ static bool handle_exit_pending(struct relay *relay, const struct frame *frame, 
 	relay->has_exited = true;
 	if (!was_killed_on_request(relay, &pending_outcome))
 		return true;
-	*outcome = pending_outcome;
+	decode_outcome(&final, outcome);
 	relay->is_finished = true;
 	return true;
 }
@@ -184,9 +185,6 @@ static bool handle_frame(struct relay *relay, const struct frame *frame)
 		relay->is_placed_locally = true;
 		record_node(relay, frame);
 		detach_notify_started(relay->node);
-		return true;
-	case FRAME_ACCEPTED:
-		detach_notify_accepted(frame->payload, frame->length);
 		return true;
 	case FRAME_STARTED:
 		start_streams(relay, read_u32(frame->payload));

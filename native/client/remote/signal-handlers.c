@@ -70,7 +70,8 @@ static void forward_signal(struct relay *relay, int number, struct outcome *outc
 {
 	relay->sent_signals |= UINT64_C(1) << (number - 1);
 	if (relay->has_exited) {
-		*outcome = (struct outcome){.kind = OUTCOME_SIGNALED, .value = number};
+		outcome->kind = OUTCOME_SIGNALED;
+		outcome->value = number;
 		relay->is_finished = true;
 		return;
 	}

@@ -57,6 +57,7 @@ enum {
 	TAG_STRAGGLER_MS = 74,
 	TAG_SKIPS_MOUNT = 75,
 	TAG_IS_LOCAL_ONLY = 76,
+	TAG_JOB_AGE_MS = 77,
 };
 
 static void put_terminal(struct buffer *buffer, const struct terminal *terminal)
@@ -240,6 +241,7 @@ static void put_request(struct request *request, const char *directory)
 	put_nonzero_number(buffer, TAG_HANDS_OVER_DETACHED_JOB, options->hands_over_detached_job);
 	if (request->job_id != NULL)
 		put_text(buffer, TAG_DETACHED, request->job_id);
+	put_nonzero_number(buffer, TAG_JOB_AGE_MS, request->job_age_ms);
 	put_nonzero_number(buffer, TAG_IS_RECIPE, options->is_recipe);
 	put_nonzero_number(buffer, TAG_IS_LOCAL_ONLY, options->is_local_only);
 	put_nonzero_number(buffer, TAG_HAS_DEDICATED_CPUS, options->has_dedicated_cpus);

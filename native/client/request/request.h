@@ -23,6 +23,8 @@ struct request {
 	const struct history *history;
 	/* The job ID of a detached job, or NULL if the job is not detached. */
 	const char *job_id;
+	/* For a detached job, the time since its submission. */
+	uint64_t job_age_ms;
 	const struct stdio_setup *stdio;
 	struct terminal *terminal;
 	struct signals *signals;

@@ -2,21 +2,16 @@
  * The agent's connection to dshd, and the reservations made through it. Both survive a restart of
  * the daemon: the agent reconnects and registers its running jobs again.
  */
-import { lstatSync } from 'node:fs';
-import { constants } from 'node:os';
 import type { FinalFrame } from '../../core/wire/frame.ts';
 import {
   type DaemonLink,
   daemonSocketPaths,
-  type PlaceReply,
   type RunningJob,
 } from '../../system/control-client.ts';
-import { connectOrStartDaemon } from '../../system/repairs.ts';
+import { createReconnectingLink, type ReconnectingLink } from '../../system/reconnecting-link.ts';
+import { signalName } from '../../system/signals.ts';
 
-/**
- * A connection to the local daemon that reconnects as needed. It may use several _links_ over time;
- * a `DaemonLink` is a single socket connection.
- */
+/** A connection to the local daemon that also tracks the reservations made through it. */
 export interface DaemonConnection extends ReconnectingLink {
   /**
    * Tracks a job that dshd has placed, so that the job can be registered again if dshd restarts.
@@ -24,28 +19,6 @@ export interface DaemonConnection extends ReconnectingLink {
    */
   trackReservation(link: DaemonLink, job: number, details: JobDetails): Reservation;
 }
-
-interface ReconnectingLink {
-  /** Sends a request, connecting first if necessary. Never rejects. */
-  request<Reply>(send: DaemonRequest<Reply>): Promise<DaemonResponse<Reply>>;
-  /**
-   * Retries a request until a restarted daemon responds, `isCanceled` returns true, or `attemptsMax`
-   * attempts have failed. By default, they take a minute.
-   */
-  requestAfterRestart(
-    send: DaemonRequest<PlaceReply>,
-    isCanceled: () => boolean,
-    attemptsMax?: number,
-  ): Promise<DaemonResponse<PlaceReply>>;
-  close(): void;
-}
-
-type DaemonRequest<Reply> = (link: DaemonLink) => Promise<Reply>;
-
-/** The daemon's reply and the link that delivered it, or the reason why no reply arrived. */
-type DaemonResponse<Reply> =
-  | { readonly link: DaemonLink; readonly reply: Reply }
-  | { readonly link: undefined; readonly reason: string };
 
 /**
  * The resources reserved for a command on its node. They are freed by whichever of `release` and
@@ -88,10 +61,6 @@ interface TrackedJob {
   /** When the current outage began. Undefined while the command is connected. */
   disconnectedAtMs: number | undefined;
 }
-
-/** Retry for a minute, which is enough for the daemon to be upgraded or restarted. */
-const RECONNECT_INTERVAL_MS = 500;
-const RECONNECT_ATTEMPTS = 120;
 
 /**
  * Creates a connection that is opened on first use.
@@ -174,95 +143,13 @@ function sendConnectionState({ link, jobId, disconnectedAtMs }: TrackedJob): voi
   link.reportConnection(jobId, disconnectedAtMs && Math.max(0, Date.now() - disconnectedAtMs));
 }
 
-/** Maintains one current link to the daemon, and opens a new link after the current one closes. */
-function createReconnectingLink(
-  environment: NodeJS.ProcessEnv,
-  socketPaths: readonly string[],
-  onClose: (link: DaemonLink) => void,
-): ReconnectingLink {
-  const links = new Set<DaemonLink>();
-  let connecting: Promise<DaemonLink | undefined> | undefined;
-  let preferredSocketInode: number | undefined;
-  let isClosed = false;
-
-  function connect(): Promise<DaemonLink | undefined> {
-    preferredSocketInode = readInode(socketPaths[0]!);
-    const attempt = connectOrStartDaemon(environment, socketPaths).then((link) => {
-      const clearAttempt = (): void => {
-        if (connecting === attempt) connecting = undefined;
-      };
-      if (link) links.add(link);
-      else clearAttempt();
-      link?.onClose(() => {
-        links.delete(link);
-        clearAttempt();
-        onClose(link);
-      });
-      return link;
-    });
-    return attempt;
-  }
-
-  async function request<Reply>(send: DaemonRequest<Reply>): Promise<DaemonResponse<Reply>> {
-    let reason = '';
-    // If the preferred socket has changed since the last connection attempt, `dshctl up` has
-    // created a new cluster, so connect to that cluster's daemon. The old link stays open, because
-    // jobs that were placed through it may still be running.
-    if (socketPaths.length > 1 && readInode(socketPaths[0]!) !== preferredSocketInode)
-      connecting = undefined;
-    // A broken connection may only mean that the daemon was restarted, so try twice.
-    for (let attempts = 0; attempts < 2; attempts += 1) {
-      connecting ??= connect();
-      const attempt = connecting;
-      const link = await attempt;
-      if (!link)
-        return { link: undefined, reason: `dshd is not running at ${socketPaths.join(' or ')}` };
-      try {
-        return { link, reply: await send(link) };
-      } catch (error) {
-        reason = (error as Error).message;
-        // Retry only if the link has closed. In that case, `connecting` has been reset.
-        if (connecting === attempt) break;
-      }
-    }
-    return { link: undefined, reason };
-  }
-
-  return {
-    request,
-    async requestAfterRestart(send, isCanceled, attemptsMax = RECONNECT_ATTEMPTS) {
-      let response: DaemonResponse<PlaceReply> = { link: undefined, reason: '' };
-      const shouldGiveUp = (): boolean => isClosed || isCanceled();
-      for (let tries = 0; !response.link && tries < attemptsMax && !shouldGiveUp(); tries += 1) {
-        await new Promise((resolve) => setTimeout(resolve, RECONNECT_INTERVAL_MS));
-        if (!shouldGiveUp()) response = await request(send);
-      }
-      return response;
-    },
-    close() {
-      isClosed = true;
-      for (const link of links) link.close();
-      void connecting?.then((link) => link?.close());
-    },
-  };
-}
-
-function readInode(path: string): number | undefined {
-  try {
-    // The socket is often missing, and an exception would slow every command down.
-    return lstatSync(path, { throwIfNoEntry: false })?.ino;
-  } catch {
-    return undefined;
-  }
-}
-
 /** Returns a command's outcome in one or two words, as dshd displays it. */
 export function formatOutcome(frame: FinalFrame): string {
   switch (frame.type) {
     case 'exited':
       return String(frame.status);
     case 'signaled':
-      return signalNames.get(frame.signal) ?? `signal ${frame.signal}`;
+      return signalName(frame.signal);
     case 'failed':
       return 'not started';
     case 'timed-out':
@@ -271,11 +158,3 @@ export function formatOutcome(frame: FinalFrame): string {
       return 'lost';
   }
 }
-
-const signalNames = new Map(
-  // Some signals have two names, and the usual one is listed first. A Map keeps the last entry for
-  // a key, so reverse the list.
-  Object.entries(constants.signals)
-    .toReversed()
-    .map(([name, number]) => [number, name]),
-);

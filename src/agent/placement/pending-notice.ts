@@ -39,12 +39,6 @@ const BRIEF_NOTICE_DELAY_MS = 3000;
  * terminal, and each released GPU changes the pending reason of every one.
  */
 const UPDATE_INTERVAL_MS = 30_000;
-/**
- * How long a detached job is pending before the agent calls `sendAccepted`, which lets `dsh
- * --detach` return. The delay gives a node with free resources time to make an offer, so that a job
- * that can start at once is not reported as pending.
- */
-const ACCEPT_DELAY_MS = 20;
 
 /**
  * The parts of an `Invocation` (`invocation.ts`) that the notifier uses, plus the command's
@@ -54,7 +48,6 @@ interface PendingInvocation {
   readonly request: Pick<JobRequest, 'wait' | 'verbosity' | 'isUnderMake'>;
   reply(frame: { readonly type: 'notice'; readonly message: string }): void;
   reservation: Reservation | undefined;
-  readonly sendAccepted?: (() => void) | undefined;
   readonly isAbandoned: boolean;
 }
 
@@ -68,7 +61,6 @@ export function createPendingNotifier(invocation: PendingInvocation): PendingNot
   let isEnabled = isDetailed || !isUnderMake;
   let pendingSinceMs: number | undefined;
   let noticeTimer: NodeJS.Timeout | undefined;
-  let acceptTimer: NodeJS.Timeout | undefined;
   let reason = '';
   let reportedReason: string | undefined;
 
@@ -93,8 +85,6 @@ export function createPendingNotifier(invocation: PendingInvocation): PendingNot
     onPending(reservation, newReason) {
       pendingSinceMs ??= performance.now();
       reason = newReason;
-      if (invocation.sendAccepted)
-        acceptTimer ??= setTimeout(invocation.sendAccepted, ACCEPT_DELAY_MS);
       if (invocation.isAbandoned) reservation.release();
       else invocation.reservation = reservation;
       const firstDelayMs = isDetailed ? DETAILED_NOTICE_DELAY_MS : BRIEF_NOTICE_DELAY_MS;
@@ -105,8 +95,6 @@ export function createPendingNotifier(invocation: PendingInvocation): PendingNot
     },
     onPlaced({ node, gpus }) {
       clearTimeout(noticeTimer);
-      clearTimeout(acceptTimer);
-      acceptTimer = undefined;
       // Reset the notices, because the command may become pending again. That happens if another
       // job locks the chosen resources before the command starts.
       noticeTimer = undefined;

@@ -1,13 +1,14 @@
 /** Requests a node for a command from dshd. `without-daemon.ts` covers what dshd cannot place. */
-import { availableParallelism, hostname, loadavg } from 'node:os';
+import { availableParallelism, loadavg } from 'node:os';
 import { toAllocation } from '../../core/load/reservation-table.ts';
 import { formatResourceLock } from '../../core/load/resource-locks.ts';
 import { needsWarmUp } from '../../core/placement/short-commands.ts';
 import type { CommandProfile } from '../../core/wire/command-profile.ts';
-import { LABEL_COMMAND_MAX } from '../../core/wire/constraints.ts';
+import { LABEL_COMMAND_MAX, type QueueOptions } from '../../core/wire/constraints.ts';
 import type { NodeStatus } from '../../core/wire/control.ts';
 import type { JobLabel } from '../../core/wire/control-request.ts';
 import { peekArguments } from '../../core/wire/command.ts';
+import { createClusterMaintenance } from '../../system/cluster-maintenance.ts';
 import type { DaemonLink, PlaceReply } from '../../system/control-client.ts';
 import { getMountNeed } from '../../system/mount-need.ts';
 import { readUser } from '../../system/user.ts';
@@ -19,7 +20,6 @@ import {
 } from './daemon-connection.ts';
 import type { NodeLoad } from '../recipes/build-throttle.ts';
 import type { JobRequest } from '../request.ts';
-import { createClusterMaintenance } from './cluster-maintenance.ts';
 import type { PendingNotifier } from './pending-notice.ts';
 import type { Placement } from './placement.ts';
 import type { WarmNodes } from './warm-nodes.ts';
@@ -51,8 +51,6 @@ export interface Placer {
   ): Promise<readonly NodeLoad[]>;
   /** Returns the local node's CPUs and load, even if it accepts no commands from the daemon. */
   getLocalLoad(request: JobRequest): Promise<NodeLoad>;
-  /** Returns the local node's name in the cluster, or the hostname if no daemon is running. */
-  getLocalNodeName(request: JobRequest): Promise<string>;
   /** Returns true while the agent should stay to repair the cluster. */
   isWatching(): boolean;
   /** Closes the connections to daemons. A later request opens a new one. */
@@ -99,7 +97,7 @@ export function createPlacer(environment: NodeJS.ProcessEnv, warmNodes: WarmNode
         const constraints = { only, exclude: [...excluded], ...needs };
         const context = { label, warmNodes: warmNodes.list(), profile };
         if (!pendingNotifier) return link.place(constraints, context);
-        const wait = { ...request.wait!, waitedMs: pendingNotifier.waitedMs() };
+        const wait = toQueueOptions(request, pendingNotifier.waitedMs());
         return link.place({ ...constraints, wait }, context, ({ job, reason }) =>
           pendingNotifier.onPending(
             { ...noReservation, release: () => link.reportFinished(job) },
@@ -131,15 +129,20 @@ export function createPlacer(environment: NodeJS.ProcessEnv, warmNodes: WarmNode
       const response = await getDaemonConnection(request).request((link) => link.nodes());
       return (response.link && response.reply.find(({ self }) => self)) || measureLocalLoad();
     },
-    async getLocalNodeName(request) {
-      const response = await getDaemonConnection(request).request((link) => link.about());
-      return response.link ? response.reply.node : hostname();
-    },
     isWatching: maintenance.isWatching,
     close() {
       for (const daemon of daemonConnections.values()) daemon.close();
       daemonConnections.clear();
     },
+  };
+}
+
+/** A detached job's age counts for its position in the queue, but not against its wait limit. */
+function toQueueOptions({ wait, jobAgeMs = 0 }: JobRequest, waitedMs: number): QueueOptions {
+  return {
+    ...wait!,
+    waitedMs: waitedMs + jobAgeMs,
+    ...(wait?.limitMs !== undefined && { limitMs: wait.limitMs + jobAgeMs }),
   };
 }
 

@@ -43,7 +43,7 @@
  * carries keyboard input from the client's terminal. The client sends KEYS when keystrokes are
  * available. The runner responds with KEYS once a process is waiting to read them, and only then
  * does the client forward the keystrokes. MODES reports that the command changed its terminal
- * settings. USAGE precedes the final frame and reports the command's CPU time.
+ * settings. USAGE precedes the final frame and reports the command's CPU time and peak memory.
  *
  * Flow control is credit-based. A sender may have STREAM_WINDOW_BYTES of a stream in flight, and
  * each CREDIT allows more, so a slow reader blocks only its own stream and costs bounded memory.
@@ -65,7 +65,7 @@ import type { FileWait, Measurement } from './history-entry.ts';
  * also part of the name of the agent's socket, so incrementing it keeps new clients from using an
  * agent that was started before an upgrade.
  */
-export const PROTOCOL_VERSION = 8;
+export const PROTOCOL_VERSION = 9;
 /** The size of a frame's length, job and type. */
 export const FRAME_HEADER_BYTES = 9;
 /**
@@ -92,7 +92,7 @@ export type Stream = 0 | 1 | 2 | 3;
 export type Frame =
   | { readonly type: 'hello'; readonly version: number; readonly capabilities: number }
   | { readonly type: 'request' | 'start' | 'changed' | 'modes'; readonly fields: Uint8Array }
-  | { readonly type: 'placed' | 'run-local' | 'accepted' | 'warm'; readonly node: string }
+  | { readonly type: 'placed' | 'run-local' | 'warm'; readonly node: string }
   | { readonly type: 'lock'; readonly lock: string }
   | { readonly type: 'lock-result'; readonly isAcquired: number }
   | { readonly type: 'started'; readonly pid: number }
@@ -116,7 +116,7 @@ export type Frame =
   | { readonly type: 'clock'; readonly timeMs: number }
   | { readonly type: 'input-offset'; readonly method: number; readonly offset: number }
   | { readonly type: 'connection'; readonly isConnected: 0 | 1 }
-  | { readonly type: 'usage'; readonly cpuMs: number }
+  | { readonly type: 'usage'; readonly cpuMs: number; readonly peakMemoryBytes: number }
   | ({ readonly type: 'file-wait' } & FileWait)
   | ({ readonly type: 'measurement' } & Measurement);
 
@@ -174,11 +174,6 @@ export const frameTypes: { readonly [T in FrameType]: number } = {
   /** Terminal settings, encoded like `Command.modes`. */
   modes: 27,
   usage: 28,
-  /**
-   * A detached job was accepted, and is now running or pending. Carries the name of the client's
-   * node.
-   */
-  accepted: 29,
   /**
    * To the agent, before the final frame: the command left processes running in its mount
    * namespace.

@@ -69,6 +69,7 @@ export const requestTags = {
   stragglerMs: 74,
   skipsMount: 75,
   isLocalOnly: 76,
+  jobAgeMs: 77,
 } as const;
 
 /** A client's request to run a command. */
@@ -127,6 +128,8 @@ export interface Request {
   readonly handsOverDetachedJob: boolean;
   /** For a detached job, its ID without the node prefix: `d3` rather than `newton:d3`. */
   readonly detached?: string;
+  /** For a detached job, the time since its submission. */
+  readonly jobAgeMs?: number;
   /** The command is a recipe command from `dsh-make`. */
   readonly isRecipe: boolean;
   /** The command runs locally if it cannot be placed. */
@@ -217,7 +220,7 @@ export function decodeRequest(bytes: Uint8Array): Result<Request> {
       ...(number(requestTags.isLocalOnly) === 1 && { isLocalOnly: true }),
       ...(wait && { wait }),
       handsOverDetachedJob: number(requestTags.handsOverDetachedJob) === 1,
-      ...(detached !== undefined && { detached }),
+      ...(detached !== undefined && { detached, jobAgeMs: number(requestTags.jobAgeMs) ?? 0 }),
       isRecipe: number(requestTags.isRecipe) === 1,
       allowsLocalFallback: number(requestTags.allowsLocalFallback) === 1,
       isUnderMake: number(requestTags.isUnderMake) === 1,

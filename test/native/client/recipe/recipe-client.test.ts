@@ -44,7 +44,7 @@ describe('a recipe command', () => {
       `${busy('second')}; true`,
     ]);
     client.send({ type: 'started', pid: 7 });
-    client.send({ type: 'usage', cpuMs: 1 });
+    client.send({ type: 'usage', cpuMs: 1, peakMemoryBytes: 0 });
     client.send({ type: 'exited', status: 0 });
     expect(await waitForExit(other)).toMatchObject({ status: 0 });
   });
@@ -63,7 +63,7 @@ describe('a recipe command', () => {
       const client = await agent.accept();
       expect(client.request.stragglerMs).toBe(stragglerMs);
       client.send({ type: 'started', pid: 7 });
-      client.send({ type: 'usage', cpuMs });
+      client.send({ type: 'usage', cpuMs, peakMemoryBytes: 0 });
       client.send({ type: 'exited', status });
       await waitForExit(recipe);
     }
@@ -80,7 +80,7 @@ describe('a recipe command', () => {
       const client = await agent.accept();
       expect(client.request.stragglerMs).toBe(stragglerMs);
       client.send({ type: 'started', pid: 7 });
-      client.send({ type: 'usage', cpuMs: 50 });
+      client.send({ type: 'usage', cpuMs: 50, peakMemoryBytes: 0 });
       client.send({ type: 'exited', status: 0 });
       await waitForExit(recipe);
     }

@@ -20,6 +20,18 @@ test('the constraints of a request reach the daemon', async () => {
   expect(request).toMatchObject({ constraints });
 });
 
+test.each([
+  [{}, { waitedMs: 2 ** 33 }],
+  [{ limitMs: 500 }, { waitedMs: 2 ** 33, limitMs: 2 ** 33 + 500 }],
+])("a detached job's age is added to the queue options %o", async (limit, expected) => {
+  harness = await startHarness(programs, ['h2']);
+  const gpus = { gpus: 0, gpuMemoryBytes: 0 };
+  const job = { detached: '41_4', jobAgeMs: 2 ** 33, wait: { ...gpus, ...limit } };
+  await harness.run('true', job).takeFinalFrame();
+  const request = await harness.daemon.placementRequests.take(({ op }) => op === 'place', 'place');
+  expect(request).toHaveProperty('constraints.wait', { ...gpus, ...expected });
+});
+
 describe('the command in a job label', () => {
   const user = userInfo().username;
   test.each([

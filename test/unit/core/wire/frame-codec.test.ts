@@ -25,7 +25,7 @@ const frame: fc.Arbitrary<Frame> = fc.oneof(
     fields: bytes,
   }),
   fc.record({
-    type: fc.constantFrom('placed' as const, 'run-local' as const, 'accepted' as const),
+    type: fc.constantFrom('placed' as const, 'run-local' as const),
     node: text,
   }),
   fc.record({ type: of('started'), pid: u32 }),
@@ -48,7 +48,7 @@ const frame: fc.Arbitrary<Frame> = fc.oneof(
   fc.record({ type: of('error'), message: text }),
   fc.record({ type: of('input-offset'), method: fc.nat(3), offset: fc.maxSafeNat() }),
   fc.record({ type: of('connection'), isConnected: fc.constantFrom(0 as const, 1 as const) }),
-  fc.record({ type: of('usage'), cpuMs: fc.nat() }),
+  fc.record({ type: of('usage'), cpuMs: fc.maxSafeNat(), peakMemoryBytes: fc.maxSafeNat() }),
   fc.record({ type: of('file-wait'), waitMs: u32, requestCount: u32, changeCount: u32 }),
   fc.record({ type: of('measurement'), runMs: u32, firstTrips: u32, repeatTrips: u32 }),
   fc.record({ type: of('modes'), fields: fc.uint8Array({ minLength: 49, maxLength: 49 }) }),

@@ -1,23 +1,28 @@
 /**
- * Does what a daemon cannot do without ssh credentials, for as long as the agent is connected to it:
+ * Does what a daemon cannot do without ssh credentials, for as long as a client is connected to it:
  * keeps its tunnels open, and repairs its peers.
  */
-import type { DaemonLink } from '../../system/control-client.ts';
-import { openTunnels } from '../../system/open-tunnels.ts';
-import { findRepairableCluster, repairNodes } from '../../system/repairs.ts';
-import type { JobRequest } from '../request.ts';
+import type { DaemonLink } from './control-client.ts';
+import { openTunnels } from './open-tunnels.ts';
+import { findRepairableCluster, repairNodes } from './repairs.ts';
 
-/** The background maintenance of the agent's daemon connections. */
+/** The background maintenance of a process's daemon connections. */
 export interface ClusterMaintenance {
   /** Call this before each request to a daemon. Only the first call for a link waits for tunnels. */
-  prepare(link: DaemonLink, request: JobRequest): Promise<void>;
-  /** Returns true while the agent should stay, because a repair may soon become due. */
+  prepare(link: DaemonLink, request: LoginSettings): Promise<void>;
+  /** Returns true while the process should stay, because a repair may soon become due. */
   isWatching(): boolean;
+}
+
+/** The parts of a request that determine how to log in to other nodes. */
+interface LoginSettings {
+  readonly environment: NodeJS.ProcessEnv;
+  readonly remoteShell: readonly string[];
 }
 
 interface MaintainedLink {
   /** An earlier request's login session may have closed, taking its credentials with it. */
-  latestRequest: JobRequest;
+  latestRequest: LoginSettings;
   latestRequestMs: number;
   readonly isRepairable: boolean;
   firstCheck?: Promise<void>;
@@ -43,7 +48,7 @@ export function createClusterMaintenance(baseEnvironment: NodeJS.ProcessEnv): Cl
         .catch(() => {});
   }
 
-  function addLink(link: DaemonLink, latestRequest: JobRequest): MaintainedLink {
+  function addLink(link: DaemonLink, latestRequest: LoginSettings): MaintainedLink {
     const runtime = findRepairableCluster(latestRequest.environment)?.runtime;
     const state = {
       latestRequest,
