@@ -8,11 +8,12 @@
 #include "agent/connect.h"
 #include "build/run-build.h"
 #include "descriptors.h"
-#include "detach/detach.h"
+#include "detach/job-supervisor.h"
+#include "detach/service-connection.h"
+#include "detach/submit.h"
 #include "diagnostic.h"
 #include "history/command-history.h"
 #include "history/direct-placement.h"
-#include "host-variables.h"
 #include "installation.h"
 #include "local/run-local.h"
 #include "options/hints.h"
@@ -86,7 +87,7 @@ static enum relay_result run_via_agent(struct relay *relay, const struct request
 	return result;
 }
 
-static void run(const struct options *options, const char *job_id, struct history *history,
+static void run(const struct options *options, const struct job_launch *job, struct history *history,
                 struct outcome *outcome)
 {
 	static struct request request;
@@ -106,7 +107,8 @@ static void run(const struct options *options, const char *job_id, struct histor
 	request = (struct request){
 		.options = options,
 		.history = history,
-		.job_id = job_id,
+		.job_id = job != NULL ? job->id : options->parent_job_id,
+		.job_age_ms = job != NULL ? job->age_ms : 0,
 		.stdio = &stdio,
 		.terminal = &terminal,
 		.signals = &signals,
@@ -144,17 +146,23 @@ int main(int argc, char *argv[])
 	static struct history history;
 	struct outcome *outcome = &foreground_outcome;
 	run_build_if_requested(argv);
+	if (strcmp(argv[0], SERVICE_STARTER_NAME) == 0) {
+		open_job_directory(PRIVATE_CREATE);
+		start_job_service(outcome);
+		outcome_exit(outcome);
+	}
 	bool is_recipe = strcmp(argv[0], RECIPE_CLIENT_NAME) == 0;
-	const struct options *options =
-		is_recipe ? prepare_recipe(argv + 1, &history) : read_options(argc, argv);
+	bool is_supervisor = argc == 2 && strcmp(argv[0], JOB_SUPERVISOR_NAME) == 0;
+	const struct job_launch *job = is_supervisor ? supervise_job(argv[1], &outcome) : NULL;
+	const struct options *options = is_recipe     ? prepare_recipe(argv + 1, &history)
+	                                : job != NULL ? read_options(job->argc, job->argv)
+	                                              : read_options(argc, argv);
 	if (options->detach_node != NULL)
 		options = build_remote_detach_options(options, argv);
 	lock_installation();
-	const char *job_id = options->is_detached ? detach(options, argv, &outcome) : NULL;
-	run(options, job_id, &history, outcome);
-	/* If the connection was lost, a detached job may have run, so it must not be reported as rejected. */
-	if (outcome->kind == OUTCOME_LOST)
-		detach_notify_accepted((const uint8_t *)host_name(), strlen(host_name()));
+	if (options->is_detached && job == NULL)
+		submit_job(options);
+	run(options, job, &history, outcome);
 	if (options->is_recipe)
 		finish_recipe(options, &history, outcome);
 	record_run(&history, outcome);

@@ -106,7 +106,7 @@ remove_private_files() {
   for kind in temporary persistent home; do
     find_private_directory $kind 2>/dev/null || continue
     for entry in "$private"/* "$private"/.[!.]*; do
-      { [ "${entry##*/}" = jobs ] && [ -n "$keeps_jobs" ]; } || remove "$entry"
+      { [ "${entry#"$private"/jobs}" != "$entry" ] && [ -n "$keeps_jobs" ]; } || remove "$entry"
     done
     rmdir "$private" 2>/dev/null
   done

@@ -7,6 +7,7 @@
 import { writeSync } from 'node:fs';
 import { setFlagsFromString } from 'node:v8';
 import { exitStatuses } from '../core/outcome.ts';
+import { resumeJobService } from '../system/job-client.ts';
 import { keepHeapSmall } from '../system/small-heap.ts';
 import { runAgent } from './agent.ts';
 
@@ -20,4 +21,5 @@ if (process.argv[2] !== '--agent' || socketPath === undefined) fail('expected --
 keepHeapSmall();
 // The agent has no hot loops, so the optimizing compiler takes more CPU time than it saves.
 setFlagsFromString('--no-turbofan');
+void resumeJobService();
 runAgent({ socketPath, environment: process.env }).catch((error: Error) => fail(error.message));

@@ -9,6 +9,7 @@ import { print, printLines } from './output.ts';
 
 /** A user is waiting at the prompt, so a stalled daemon must not block for long. */
 const CANDIDATES_TIMEOUT_MS = 2000;
+const FINISHED_CANDIDATES_MAX = 100;
 
 /** Prints the completion script for dsh and dshctl in the syntax of `shell`. */
 export function printScript(shell: Shell, dshctl: CommandUnknownOpts): void {
@@ -22,13 +23,9 @@ export async function printCandidates(kind: 'nodes' | 'jobs'): Promise<void> {
   if (!daemon) return;
   try {
     if (kind === 'nodes') return printLines((await daemon.nodes()).map(({ name }) => name));
-    const [{ listJobs }, { jobIdOf }] = await Promise.all([
-      import('./jobs/list.ts'),
-      import('./jobs/columns.ts'),
-    ]);
-    const ids = (await listJobs(daemon)).map(jobIdOf);
-    // A detached job also has a short ID: `d3` for `newton:d3`.
-    printLines([...new Set(ids.flatMap((id) => [id, id.replace(/.*:/, '')]))]);
+    const { listJobs } = await import('./jobs/list.ts');
+    const jobs = await listJobs(daemon, { sinceMs: 0, limit: FINISHED_CANDIDATES_MAX });
+    printLines([...new Set(jobs.map(({ id }) => id.replace(/_\[.*/, '')))]);
   } finally {
     daemon.close();
   }

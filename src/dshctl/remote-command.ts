@@ -179,7 +179,7 @@ export async function runDshctlOn(
   const { execa } = await import('execa');
   const child = execa(
     findNativeProgram('dsh'),
-    [...nodeLocalOptions, '-H', node, '--sh', dshctlCommand(args)],
+    [...nodeLocalOptions, '-H', node, '--sh', dshctlCommand(args.map(quoteForShell))],
     {
       stdio: ['inherit', onOutput ? 'pipe' : 'inherit', 'inherit'],
       // Use `/` as the working directory, because it exists on every node.

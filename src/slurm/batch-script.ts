@@ -1,102 +1,155 @@
 /**
  * Runs a batch job's script on its node, and delivers signals to the script, to its steps or to
  * both.
- *
- * A _run_ is one execution of the script; a job array has one per index. The _scheduler_ is the
- * background process on the submitting node that starts the runs (`scheduler.ts`). The _spool_ is
- * the directory of job records (`spool.ts`).
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { readFileSync, writeSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync, writeSync } from 'node:fs';
 import { constants, hostname } from 'node:os';
+import { resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { JobTask } from '../core/detached/job.ts';
+import { KILL_GRACE_MS } from '../core/detached/transitions.ts';
+import type { JobSignal } from '../core/wire/job-service.ts';
+import { installationRoot } from '../system/installation.ts';
+import { privatePaths, verifyPrivateDirectory } from '../system/private-directory.ts';
 import { listProcessTree, signalProcess, type ProcessIdentity } from '../system/process-tree.ts';
-import { findRuns, type JobRun, rawJobId, type Signal } from './job.ts';
-import { KILL_GRACE_MS } from './scheduling-rules.ts';
-import { readJob, readSignals, spoolDirectory } from './spool.ts';
+import { readText } from '../system/read-files.ts';
+import { holdAllocation } from './allocation.ts';
+import { serveChannel } from './channel.ts';
 import {
-  applyExport,
+  expandFilenamePattern,
+  jobEnvironment,
+  openFilesLimit,
   openStreams,
-  jobIdentityEnvironment,
-  taskEnvironment,
 } from './environment.ts';
+import { callService, getBatchOptions } from './job.ts';
 import { formatTimestamp } from './value-formats.ts';
 
 const LEFTOVER_GRACE_MS = 2000;
 const POLL_INTERVAL_MS = 100;
+const NOTICE_TIMEOUT_MS = 5000;
+const { SIGKILL, SIGTERM } = constants.signals;
 
-/**
- * Executes the batch script for a run ID such as `17` or `17_3`, and returns the script's exit
- * status. The scheduler starts this internal command through `dsh --detach`.
- */
-export async function runBatchScript([runId = '']: readonly string[]): Promise<number> {
-  const [jobRun] = findRuns(runId, readJob);
-  if (!jobRun) throw new Error(`no such job ${runId} in ${spoolDirectory}`);
+/** The PID of this process's parent, a dsh process that adopts the job's orphaned processes. */
+const parentPid = process.ppid;
+/** A shell that kills the script and removes its directory if this process is killed. */
+let guardShell: ChildProcess;
+let scriptPid: number | undefined;
+/** The step of an allocation, which is not a descendant of `parentPid`. */
+let stepPid: number | undefined;
+/** Set by SIGTERM. Resolves once the output file says why. */
+let termination: Promise<void> | undefined;
+
+/** Runs the job, and exits as its script does. The job service starts this internal command. */
+export async function runBatchScript([attemptName = '']: readonly string[]): Promise<never> {
   // Cleaning up after the job kills all descendants of this process's parent. If the parent were
   // not dsh, those descendants would include unrelated processes.
-  if (!readFileSync(`/proc/${parentPid}/comm`, 'latin1').startsWith('dsh'))
+  if (!attemptName || !readFileSync(`/proc/${parentPid}/comm`, 'latin1').startsWith('dsh'))
     throw new Error('this internal command must be started by dsh');
-  const { job, run } = jobRun;
-  const env = {
-    ...applyExport(process.env, job.exported),
-    ...jobIdentityEnvironment(jobRun),
-    ...taskEnvironment(0),
-  };
-  process.umask(job.umask);
-  const stdio = openStreams(
-    { ...job.streams, isAppended: job.streams.isAppended || run.restarts > 0 },
-    env,
-  );
-  let isTerminating = false;
-  let deliveredSignalCount = 0;
-  process.on('SIGTERM', () => {
-    isTerminating = true;
-    deliverSignal({ signal: 'SIGTERM', target: 'all' }, script.pid);
-    setTimeout(
-      () => deliverSignal({ signal: 'SIGKILL', target: 'all' }, undefined),
-      KILL_GRACE_MS,
-    ).unref();
-    try {
-      writeSync(stdio[2], formatCancellationNotice(jobRun));
-    } catch {
-      // Ignore the error. A crash caused by a full disk would cut short the grace period in which
-      // the script may write a checkpoint.
-    }
+  const umask = process.umask(0o077);
+  const directory = createJobDirectory(attemptName);
+  await serveChannel(`${directory}/socket`, deliverSignal);
+  const { job, script } = await callService({ op: 'describe' });
+  writeFileSync(`${directory}/script`, script, { encoding: 'latin1', mode: 0o700 });
+  if (script) process.umask(umask);
+  const jobTask = { job, task: job.tasks[0]! };
+  const outcome = await (script
+    ? runScript(jobTask, `${directory}/script`)
+    : runAllocation(jobTask));
+  await Promise.all([termination, terminateLeftovers()]);
+  rmSync(directory, { recursive: true, force: true });
+  guardShell.kill('SIGKILL');
+  if (typeof outcome === 'number') process.exit(outcome);
+  // Only these signals are safe to raise: others would start the Node.js debugger or dump core.
+  if (/KILL|TERM|INT|HUP|USR2/.test(outcome))
+    process.removeAllListeners(outcome).kill(process.pid, outcome);
+  process.exit(128 + constants.signals[outcome]);
+}
+
+function createJobDirectory(name: string): string {
+  const directory = `${verifyPrivateDirectory(privatePaths.temporary(), { create: true })}/${name}`;
+  const guard = 'read group; read _; [ -z "$group" ] || kill -KILL -$group; command -p rm -rf "$0"';
+  guardShell = spawn('/bin/sh', ['-c', guard, directory], {
+    stdio: ['pipe', 'ignore', 'ignore'],
+    detached: true,
   });
-  // SIGCONT means that the scheduler has queued a signal in the spool, for this process to deliver.
-  // The scheduler uses SIGCONT because that signal is harmless even if this process has not
-  // installed its handlers yet.
-  process.on('SIGCONT', () => {
-    const signals = readSignals(jobRun);
-    for (const signal of signals.slice(deliveredSignalCount)) deliverSignal(signal, script.pid);
-    deliveredSignalCount = signals.length;
-  });
+  mkdirSync(directory);
+  process.env['DSH_SLURM_JOB'] = name;
+  return directory;
+}
+
+async function runScript({ job, task }: JobTask, path: string): Promise<number | NodeJS.Signals> {
+  const { streams, command } = getBatchOptions(job);
+  const env = jobEnvironment({ job, task });
+  const isAppended = streams.isAppended || task.earlierAttempts.length > 0;
+  const stdio = openStreams({ ...streams, input: streams.input || '/dev/null', isAppended }, env);
+  await callService({ op: 'output', path: resolve(expandFilenamePattern(streams.output!, env)) });
+  // The directory may be mounted with noexec, so the kernel cannot be left to read the #! line.
+  const [, interpreter = '', argument] = /^#![ \t]*(\S*)[ \t]*(.*\S)?/.exec(
+    readFileSync(path, 'utf8'),
+  )!;
+  if (!existsSync(interpreter)) {
+    writeSync(
+      stdio[2],
+      `dsh: cannot run the script: ${interpreter} does not exist; check its #! line\n`,
+    );
+    return 1;
+  }
+  handleSigterm(stdio[2]);
+  const args = [
+    '--exec',
+    openFilesLimit,
+    interpreter,
+    argument ?? [],
+    path,
+    command.slice(1),
+  ].flat();
   // The script gets its own session, so that it receives no signal meant for this process.
-  const script = spawn(`${spoolDirectory}/${job.id}/script`, job.command.slice(1), {
+  const script = spawn(`${installationRoot()}/packaging/shims/dsh-slurm`, args, {
     env,
     stdio,
     detached: true,
   });
-  // If this process is killed, the guard shell reads EOF and kills the script's process group.
-  guardShell = spawn('/bin/sh', ['-c', `read _; kill -KILL -${script.pid}`], {
-    stdio: ['pipe', 'ignore', 'ignore'],
-    detached: true,
-  });
-  const [status, signal] = (await once(script, 'exit').catch(({ code }: NodeJS.ErrnoException) => {
-    writeSync(stdio[2], `dsh: cannot run the script: ${code}; check its #! line\n`);
-    return [1, null];
-  })) as [number | null, NodeJS.Signals | null];
-  await terminateLeftovers(isTerminating);
-  guardShell.kill('SIGKILL');
-  process.removeAllListeners('SIGTERM');
-  // If a signal killed the script, die of the same signal. Only the signals listed below are safe
-  // to raise: others would start the Node.js debugger or dump core.
-  if (signal && /KILL|TERM|INT|HUP|USR2/.test(signal)) process.kill(process.pid, signal);
-  return status ?? 128 + constants.signals[signal!];
+  scriptPid = script.pid;
+  guardShell.stdin!.write(`${scriptPid ?? ''}\n`);
+  const [status, signal] = (await once(script, 'exit')) as [number | null, NodeJS.Signals];
+  return status ?? signal;
 }
 
-function deliverSignal({ signal, target }: Signal, scriptPid: number | undefined): void {
+async function runAllocation(jobTask: JobTask): Promise<number | NodeJS.Signals> {
+  const status = await holdAllocation(jobEnvironment(jobTask), (pid) => {
+    stepPid = pid;
+    handleSigterm(2);
+  });
+  stepPid = undefined;
+  return status ?? 'SIGKILL';
+}
+
+function handleSigterm(errorDescriptor: number): void {
+  process.on('SIGTERM', () => {
+    deliverSignal({ signal: SIGTERM, target: 'all' });
+    setTimeout(() => deliverSignal({ signal: SIGKILL, target: 'all' }), KILL_GRACE_MS);
+    // An outage or a full disk must not cut short the time in which the script writes a checkpoint.
+    termination ??= writeCancellationNotice(errorDescriptor).catch(() => {});
+  });
+}
+
+async function writeCancellationNotice(descriptor: number): Promise<void> {
+  const { job } = await callService(
+    { op: 'describe' },
+    { signal: AbortSignal.timeout(NOTICE_TIMEOUT_MS) },
+  );
+  const task = job.tasks[0]!;
+  const causes = { cancel: '', timeout: ' DUE TO TIME LIMIT', requeue: ' DUE TO JOB REQUEUE' };
+  const details = `${formatTimestamp(Date.now())}${causes[task.termination?.cause ?? 'cancel']}`;
+  writeSync(
+    descriptor,
+    `dsh: *** JOB ${task.number} ON ${hostname()} CANCELLED AT ${details} ***\n`,
+  );
+}
+
+function deliverSignal({ signal, target }: JobSignal): void {
   for (const candidate of listJobProcesses()) {
     const isTarget =
       target === 'all' ||
@@ -105,46 +158,25 @@ function deliverSignal({ signal, target }: Signal, scriptPid: number | undefined
   }
 }
 
-/** The PID of this process's parent, a dsh process that adopts the job's orphaned processes. */
-const parentPid = process.ppid;
-/** A shell that kills the script if this process is killed. */
-let guardShell: ChildProcess | undefined;
-
 function listJobProcesses(): readonly ProcessIdentity[] {
-  return listProcessTree(process.ppid === parentPid ? parentPid : process.pid).filter(
-    ({ pid }) => ![parentPid, process.pid, guardShell?.pid].includes(pid),
+  return listProcessTree(stepPid ?? (process.ppid === parentPid ? parentPid : process.pid)).filter(
+    ({ pid }) => ![parentPid, process.pid, guardShell.pid].includes(pid),
   );
 }
 
 function belongsToStep({ pid }: ProcessIdentity): boolean {
-  try {
-    return readFileSync(`/proc/${pid}/environ`).includes('SLURM_STEP_ID=');
-  } catch {
-    return false;
-  }
+  return readText(`/proc/${pid}/environ`)?.includes('SLURM_STEP_ID=') ?? false;
 }
 
-function formatCancellationNotice(jobRun: JobRun): string {
-  const state = readJob(jobRun.job.id)?.runs[jobRun.run.position]?.termination?.state;
-  const cause =
-    state === 'TIMEOUT' ? ' DUE TO TIME LIMIT' : state === 'PENDING' ? ' DUE TO JOB REQUEUE' : '';
-  return `dsh: *** JOB ${rawJobId(jobRun)} ON ${hostname()} CANCELLED AT ${formatTimestamp(Date.now())}${cause} ***\n`;
-}
-
-/**
- * Terminates the processes that remain after the script has exited.
- *
- * @param isTerminating Whether those processes have already received SIGTERM and may be writing a
- *   checkpoint.
- */
-async function terminateLeftovers(isTerminating: boolean): Promise<void> {
-  if (!isTerminating) deliverSignal({ signal: 'SIGTERM', target: 'all' }, undefined);
+/** Terminates what the script has left running. After a cancellation, that may be writing a checkpoint. */
+async function terminateLeftovers(): Promise<void> {
+  if (!termination) deliverSignal({ signal: SIGTERM, target: 'all' });
   for (
-    let remainingMs = isTerminating ? KILL_GRACE_MS : LEFTOVER_GRACE_MS;
+    let remainingMs = termination ? KILL_GRACE_MS : LEFTOVER_GRACE_MS;
     listJobProcesses().length > 0;
     remainingMs -= POLL_INTERVAL_MS
   ) {
-    if (remainingMs <= 0) return deliverSignal({ signal: 'SIGKILL', target: 'all' }, undefined);
+    if (remainingMs <= 0) return deliverSignal({ signal: SIGKILL, target: 'all' });
     await sleep(POLL_INTERVAL_MS);
   }
 }

@@ -2,21 +2,28 @@
 import { mkdirSync, openSync, constants } from 'node:fs';
 import { hostname } from 'node:os';
 import { dirname } from 'node:path';
+import { parseArray } from '../core/detached/array-indices.ts';
+import type { JobTask } from '../core/detached/job.ts';
 import { readUser } from '../system/user.ts';
-import { arrayIndex, type JobRun, rawJobId, type Streams } from './job.ts';
+import { getBatchOptions, type Streams } from './job.ts';
 import type { ParsedOptions } from './options.ts';
 import type { Resources } from './resources.ts';
-import { spoolDirectory } from './spool.ts';
 
 type Environment = NodeJS.ProcessEnv;
 
+const user = readUser().name;
+
+/** The caller's soft limit on open files, which the shim has saved because Node.js raises it. */
+export const openFilesLimit = process.env['DSH_OPEN_FILES'] ?? '1024';
+delete process.env['DSH_OPEN_FILES'];
+
 /**
- * Returns the environment for a new job, based on the current one. If sbatch or srun runs inside a
- * job, the variables that describe that outer job are omitted.
+ * Returns the environment for a new job, based on the current one. If sbatch runs inside a job, the
+ * variables that describe that outer job are omitted.
  */
-export function submissionEnvironment(name: string, resources: Resources): Environment {
-  const outerJobVariablePattern = process.env['DSH_SLURM_SPOOL']
-    ? /^SLURMD?_|_VISIBLE_DEVICES$|^DSH_HOLDS_CPUS$/
+export function submissionEnvironment(resources: Resources): Environment {
+  const outerJobVariablePattern = process.env['DSH_SLURM_JOB']
+    ? /^SLURMD?_|_VISIBLE_DEVICES$/
     : /^SLURM_JOB_?ID$/;
   return {
     ...Object.fromEntries(
@@ -24,37 +31,59 @@ export function submissionEnvironment(name: string, resources: Resources): Envir
     ),
     ...resources.allocationEnvironment,
     DSH_SLURM: '1',
-    DSH_SLURM_SPOOL: spoolDirectory,
     SLURM_CLUSTER_NAME: 'dsh',
-    SLURM_JOB_NAME: name,
-    SLURM_JOB_USER: readUser().name,
+    SLURM_JOB_USER: user,
     SLURM_SUBMIT_DIR: process.cwd(),
     SLURM_SUBMIT_HOST: hostname(),
   };
 }
 
-/**
- * Returns the SLURM_* environment variables that identify a job and, in a job array, the index that
- * is being run.
- */
-export function jobIdentityEnvironment(jobRun: JobRun): Environment {
-  const { id, array, name, partition } = jobRun.job;
-  const [first = 0, second = first + 1] = array?.indices ?? [];
-  return withSlurmPrefix({
-    JOB_ID: rawJobId(jobRun),
-    JOBID: rawJobId(jobRun),
-    JOB_NAME: name,
-    JOB_PARTITION: partition,
-    ...(jobRun.run.restarts > 0 && { RESTART_COUNT: jobRun.run.restarts }),
-    ...(array && {
-      ARRAY_JOB_ID: id,
-      ARRAY_TASK_ID: arrayIndex(jobRun)!,
-      ARRAY_TASK_COUNT: array.indices.length,
-      ARRAY_TASK_MIN: first,
-      ARRAY_TASK_MAX: array.indices.at(-1)!,
-      ARRAY_TASK_STEP: second - first,
+/** Returns the environment of a batch script. Call it on the job's node. */
+export function jobEnvironment({ job, task }: JobTask): Environment {
+  const { cpus } = task.grant ?? job.constraints;
+  const { exported, partition } = getBatchOptions(job);
+  const { indices } = parseArray(job.array ?? '') ?? {};
+  const [first = 0, second = first + 1] = indices ?? [];
+  return {
+    ...withThreadCount(applyExport(process.env, exported), cpus),
+    ...jobIdentityEnvironment({ job, task }),
+    ...taskEnvironment(0),
+    ...withSlurmPrefix({
+      JOBID: task.number,
+      JOB_PARTITION: partition,
+      CPUS_ON_NODE: cpus,
+      JOB_CPUS_PER_NODE: cpus,
+      ...(task.earlierAttempts.length > 0 && { RESTART_COUNT: task.earlierAttempts.length }),
+      ...(indices && {
+        ARRAY_TASK_COUNT: indices.length,
+        ARRAY_TASK_MIN: first,
+        ARRAY_TASK_MAX: indices.at(-1)!,
+        ARRAY_TASK_STEP: second - first,
+      }),
     }),
-  });
+  };
+}
+
+/**
+ * Sets OMP_NUM_THREADS, which nproc and most numerical libraries obey, unless the user has set it.
+ * DSH_THREADS tells steps and nested jobs which value is dsh's own.
+ */
+export function withThreadCount(environment: Environment, cpus: number): Environment {
+  const { OMP_NUM_THREADS: current, DSH_THREADS: own } = environment;
+  if (current && current !== own) return environment;
+  return { ...environment, OMP_NUM_THREADS: String(cpus), DSH_THREADS: String(cpus) };
+}
+
+/** Returns the variables that identify a job in filename patterns. */
+export function jobIdentityEnvironment({ job, task: { number, index } }: JobTask): Environment {
+  return {
+    SLURM_JOB_ID: String(number),
+    SLURM_JOB_NAME: job.name,
+    ...(index !== undefined && {
+      SLURM_ARRAY_JOB_ID: String(job.id),
+      SLURM_ARRAY_TASK_ID: String(index),
+    }),
+  };
 }
 
 /**
@@ -161,7 +190,7 @@ export function expandFilenamePattern(pattern: string, environment: Environment)
     n: '0',
     s: step ?? 'batch',
     t: environment['SLURM_PROCID'],
-    u: readUser().name,
+    u: user,
     x: environment['SLURM_JOB_NAME'],
   };
   return pattern.replace(/%(\d{0,2})(.)/g, (whole, width: string, letter: string) => {

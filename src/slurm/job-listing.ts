@@ -1,174 +1,149 @@
-/**
- * Selects the runs that match a Slurm command's filter options, and computes each run's printable
- * fields. A _run_ is an ordinary job or one index of a job array (`job.ts`).
- */
-import { resolve } from 'node:path';
-import type { JobReport } from '../core/wire/control-report.ts';
-import { connectDaemon } from '../system/control-client.ts';
-import { listProcessTree } from '../system/process-tree.ts';
+/** Selects the tasks that match a Slurm command's filters, and formats their fields as Slurm does. */
+import { basename, resolve } from 'node:path';
+import { JOB_ID_PATTERN, type Job, type JobTask, type Task } from '../core/detached/job.ts';
+import { MEBIBYTE } from '../core/gpus.ts';
+import { cleanText } from '../core/text/clean-text.ts';
+import { formatRowId, type JobRow } from '../system/job-reports.ts';
 import { readUser } from '../system/user.ts';
-import {
-  findRuns,
-  isFinished,
-  arrayIndex,
-  isDispatched,
-  type Job,
-  type JobRun,
-  listRuns,
-  formatRunId,
-  rawJobId,
-  stateCodes,
-} from './job.ts';
-import type { ParsedOptions } from './options.ts';
-import { isOnSubmittingNode } from './scheduler-requests.ts';
-import { createPendingReasonLookup, type SpoolSnapshot } from './scheduling-rules.ts';
-import type { SpoolContents } from './spool.ts';
 import { expandFilenamePattern, jobIdentityEnvironment } from './environment.ts';
+import { callService, getBatchOptions, getExitCode, getSlurmState, stateCodes } from './job.ts';
+import type { ParsedOptions } from './options.ts';
 import { formatDuration, formatTimestamp, parseHosts, splitHostList } from './value-formats.ts';
 
 const user = readUser().name;
 
 /**
- * Returns the runs that match filters such as --user, --name and --states. If `ids` is not empty,
- * only those jobs are considered.
+ * Returns jobs with only the tasks that match filters such as --user, --name and --states.
+ *
+ * @param idLists If empty, the unfinished tasks are considered, and those finished since `sinceMs`.
  */
-export function selectRuns(
-  { allJobs, findJob }: SpoolContents,
-  ids: readonly string[],
+export async function selectJobs(
+  idLists: readonly string[],
   options: ParsedOptions,
-): readonly JobRun[] {
-  const runsMatchingIds = splitHostList(ids.join(',')).flatMap((id) => findRuns(id, findJob));
-  const runs =
-    ids.length === 0
-      ? listRuns(allJobs)
-      : [...new Map(runsMatchingIds.map((jobRun) => [jobRun.run, jobRun])).values()];
+  sinceMs?: number,
+): Promise<readonly Job[]> {
+  const ids = idLists.length > 0 ? splitHostList(idLists.join(',')) : undefined;
+  const invalid = ids?.find((id) => !JOB_ID_PATTERN.test(id));
+  if (invalid) throw new Error(`Invalid job id ${invalid}`);
   const states = options.list('states').map((state) => state.toUpperCase());
   const nodes = options.read('nodelist', parseHosts, 'nodes such as a,b[1-3]') ?? [];
   const matches = (wanted: readonly string[], ...values: readonly string[]): boolean =>
     wanted.length === 0 || values.some((value) => wanted.includes(value));
-  return runs.filter(
-    ({ job, run }) =>
-      matches(options.list('user'), user, String(process.getuid!())) &&
-      matches([...options.list('name'), ...options.list('jobname')], job.name) &&
-      matches(options.list('partition'), ...job.partition.split(',')) &&
-      matches(states, run.state, stateCodes[run.state], 'ALL') &&
-      matches(nodes, run.node ?? ''),
-  );
+  const isWantedJob = (job: Job): boolean =>
+    matches(options.list('user'), user, String(process.getuid!())) &&
+    matches([...options.list('name'), ...options.list('jobname')], getName(job)) &&
+    matches(options.list('partition'), ...getBatchOptions(job).partition.split(','));
+  const isWantedTask = (task: Task): boolean =>
+    matches(states, getSlurmState(task), stateCodes[getSlurmState(task)], 'ALL') &&
+    matches(nodes, task.node ?? '');
+  const jobs = await callService({ op: 'list', ids, sinceMs });
+  return jobs.filter(isWantedJob).map((job) => ({ ...job, tasks: job.tasks.filter(isWantedTask) }));
 }
 
-/** The printable fields of one run, formatted as Slurm formats them. */
-export type RunFields = ReturnType<typeof describeRun>;
-
-/** Returns the printable fields of each run, including its pending reason. */
-export async function describeRuns(
-  runs: readonly JobRun[],
-  spool: SpoolSnapshot,
-): Promise<readonly RunFields[]> {
-  const reasonLookups = new Map(
-    [...new Set(runs.map(({ job }) => job))].map((job) => [job, createReasonLookup(job, spool)]),
-  );
-  const isAnyRunning = runs.some(({ run }) => run.state === 'RUNNING');
-  const disconnected = isAnyRunning && isOnSubmittingNode ? await listDisconnectedJobs() : [];
-  return runs.map((jobRun) => {
-    const fields = describeRun(jobRun, reasonLookups.get(jobRun.job)!(jobRun));
-    const seconds = disconnected.find((each) => executesRun(each, jobRun))?.disconnectedSecondsAgo;
-    return seconds === undefined ? fields : withOutage(fields, Date.now() - seconds * 1000);
-  });
+function getName({ name, command }: Job): string {
+  return name ?? basename(command.split(/\s/)[0]!);
 }
 
-/** Returns the user's jobs that are in an outage, or none if the daemon does not respond. */
-async function listDisconnectedJobs(): Promise<readonly JobReport[]> {
-  const daemon = await connectDaemon();
-  const jobs = (await daemon?.jobs().catch(() => [])) ?? [];
-  daemon?.close();
-  return jobs.filter((job) => job.user === user && job.disconnectedSecondsAgo !== undefined);
-}
+/** The printable fields of a row. */
+export type JobFields = ReturnType<typeof describeRow>;
 
-function executesRun({ id, clientPid }: JobReport, { job, run }: JobRun): boolean {
-  if (run.state !== 'RUNNING') return false;
-  if (!job.foregroundSrun) return id === run.detached?.id;
-  return listProcessTree(job.foregroundSrun.pid).some(({ pid }) => pid === clientPid);
-}
-
-/** Slurm has no state for an outage, so the run stays RUNNING and gets a reason. */
-function withOutage(fields: RunFields, sinceMs: number): RunFields {
+/** Returns the printable fields of a row. */
+export function describeRow(row: JobRow) {
+  const { job, task, group } = row;
+  const { partition, comment, command } = getBatchOptions(job);
+  const reason = cleanText(getReason(task), Infinity);
   return {
-    ...fields,
-    reason: 'Disconnected',
-    nodeOrReason: `${fields.node}(Disconnected)`,
-    disconnectTime: formatTimestamp(sinceMs),
-  };
-}
-
-function createReasonLookup(job: Job, spool: SpoolSnapshot): (jobRun: JobRun) => string {
-  const pendingReasonOf = createPendingReasonLookup(job, spool, Date.now());
-  const isAtConcurrencyLimit =
-    job.runs.filter(isDispatched).length >= (job.array?.concurrencyLimit || Infinity);
-  return ({ run }) => {
-    if (run.reason !== undefined) return run.reason;
-    if (run.state === 'FAILED') return 'NonZeroExitCode';
-    if (run.state !== 'PENDING') return run.state === 'TIMEOUT' ? 'TimeLimit' : 'None';
-    return isDispatched(run)
-      ? 'Resources'
-      : (pendingReasonOf(run) ?? (isAtConcurrencyLimit ? 'JobArrayTaskLimit' : 'Priority'));
-  };
-}
-
-function describeRun(jobRun: JobRun, reason: string) {
-  const { job, run } = jobRun;
-  const { resources, streams, limitSeconds } = job;
-  const { memoryMebibytes: memory, gpus, cpus } = resources;
-  const endMs = isFinished(run) ? run.finishedMs! : Date.now();
-  const seconds = Math.max(0, Math.floor((endMs - (run.startedMs ?? endMs)) / 1000));
-  const environment = {
-    ...jobIdentityEnvironment(jobRun),
-    SLURMD_NODENAME: run.node,
-    SLURM_PROCID: '0',
-  };
-  const resolveFilenamePattern = (pattern = '/dev/null'): string =>
-    resolve(job.directory, expandFilenamePattern(pattern, environment));
-  const memoryText = memory === 0 ? '0' : memory % 1024 === 0 ? `${memory / 1024}G` : `${memory}M`;
-  return {
-    id: formatRunId(jobRun),
-    rawId: String(rawJobId(jobRun)),
+    id: formatRowId(row),
+    rawId: String(group ? job.id : task.number),
     arrayId: String(job.id),
-    arrayIndex: String(arrayIndex(jobRun) ?? 'N/A'),
-    name: job.name,
+    arrayIndex: String(group?.indices ?? task.index ?? 'N/A'),
+    name: cleanText(getName(job), Infinity),
     user,
-    partition: job.partition,
-    comment: job.comment,
-    state: run.state,
-    stateCode: stateCodes[run.state],
+    partition,
+    comment,
+    state: getSlurmState(task),
+    stateCode: stateCodes[getSlurmState(task)],
     reason,
-    exitCode: run.exitCode ?? '0:0',
-    restarts: String(run.restarts),
+    exitCode: getExitCode(task).join(':'),
+    restarts: String(task.earlierAttempts.length),
     dependency: job.dependency || '(null)',
-    node: run.node ?? '',
-    nodeOrReason: run.node ?? `(${reason})`,
-    nodeCount: '1',
-    priority: run.isHeld ? '0' : '1',
-    detachedJobId: run.detached?.id ?? '(null)',
-    tasks: String(resources.tasks),
-    cpus: String(cpus),
-    memory: memoryText,
-    gres: gpus > 0 ? `gres:gpu:${gpus}` : 'N/A',
-    tres: `cpu=${cpus},${gpus > 0 ? `gres/gpu=${gpus},` : ''}mem=${memoryText},node=1`,
-    submit: formatTimestamp(job.submittedMs),
-    start: formatTimestamp(run.startedMs),
-    end: formatTimestamp(run.finishedMs),
-    disconnectTime: '',
-    elapsedSeconds: String(seconds),
-    elapsed: formatDuration(seconds),
-    cpuTime: formatDuration(seconds * cpus),
-    timeLimit: limitSeconds > 0 ? formatDuration(limitSeconds) : 'UNLIMITED',
-    timeLeft: limitSeconds > 0 ? formatDuration(Math.max(0, limitSeconds - seconds)) : 'UNLIMITED',
-    command: job.command[0] ?? '(null)',
+    node: task.node ?? '',
+    nodeOrReason: task.node && !task.disconnectedMs ? task.node : `${task.node ?? ''}(${reason})`,
+    priority: task.isHeld ? '0' : '1',
+    command: cleanText(command[0] ?? '(null)', Infinity),
     directory: job.directory,
-    input: resolveFilenamePattern(streams.input),
-    output: resolveFilenamePattern(streams.output),
-    error: resolveFilenamePattern(streams.error ?? streams.output),
     /** Placeholders for the fields that dsh neither records nor measures. */
     emptyPlaceholder: '',
     nullPlaceholder: '(null)',
+    ...describeResources(row),
+    ...describeTimes(row),
+    ...describeStreams(row),
   };
+}
+
+const pendingReasons = {
+  held: 'JobHeldUser',
+  begin: 'BeginTime',
+  dependency: 'Dependency',
+  unsatisfiable: 'DependencyNeverSatisfied',
+  'array-limit': 'JobArrayTaskLimit',
+  resources: 'Resources',
+  priority: 'Priority',
+};
+
+function getReason(task: Task): string {
+  const { pendingReason, disconnectedMs, result, state } = task;
+  if (pendingReason)
+    return pendingReason.kind === 'error' ? pendingReason.text : pendingReasons[pendingReason.kind];
+  // Slurm has no state for an outage, so the job stays RUNNING and gets a reason.
+  if (disconnectedMs) return 'Disconnected';
+  if (state !== 'failed') return 'None';
+  return getSlurmState(task) === 'TIMEOUT' ? 'TimeLimit' : (result?.message ?? 'NonZeroExitCode');
+}
+
+function describeResources({ job, task }: JobTask) {
+  const { cpus } = task.grant ?? job.constraints;
+  const { memoryBytes, wait } = job.constraints;
+  const gpus = wait && !wait.isFractional ? wait.gpus : 0;
+  const mebibytes = Math.ceil(memoryBytes / MEBIBYTE);
+  const memory =
+    mebibytes === 0 ? '0' : mebibytes % 1024 === 0 ? `${mebibytes / 1024}G` : `${mebibytes}M`;
+  return {
+    nodeCount: '1',
+    tasks: String(getBatchOptions(job).tasks),
+    cpus: String(cpus),
+    memory,
+    gres: gpus > 0 ? `gres:gpu:${gpus}` : 'N/A',
+    tres: `cpu=${cpus},${gpus > 0 ? `gres/gpu=${gpus},` : ''}mem=${memory},node=1`,
+  };
+}
+
+function describeTimes({ job, task }: JobTask) {
+  const limitSeconds = job.batch?.limitSeconds ?? 0;
+  const endMs = task.finishedMs ?? Date.now();
+  const seconds = Math.max(0, Math.floor((endMs - (task.startedMs ?? endMs)) / 1000));
+  return {
+    submit: formatTimestamp(job.submittedMs),
+    start: formatTimestamp(task.startedMs),
+    end: formatTimestamp(task.finishedMs),
+    disconnectTime: task.disconnectedMs ? formatTimestamp(task.disconnectedMs) : '',
+    elapsedSeconds: String(seconds),
+    elapsed: formatDuration(seconds),
+    cpuTime: formatDuration(seconds * (task.grant ?? job.constraints).cpus),
+    timeLimit: limitSeconds > 0 ? formatDuration(limitSeconds) : 'UNLIMITED',
+    timeLeft: limitSeconds > 0 ? formatDuration(Math.max(0, limitSeconds - seconds)) : 'UNLIMITED',
+  };
+}
+
+function describeStreams({ job, task }: JobTask) {
+  const { input, output, error } = getBatchOptions(job).streams;
+  const environment = {
+    SLURMD_NODENAME: task.node,
+    SLURM_PROCID: '0',
+    ...jobIdentityEnvironment({ job, task }),
+  };
+  const toPath = (pattern: string | undefined): string =>
+    pattern ? resolve(job.directory, expandFilenamePattern(pattern, environment)) : '/dev/null';
+  const outputPath = toPath(output);
+  return { input: toPath(input), output: outputPath, error: error ? toPath(error) : outputPath };
 }

@@ -1,15 +1,7 @@
 /**
- * The entry point of the Slurm-compatible commands, which are built on `dsh --detach`
- * (docs/internals/decisions/0025-slurm-commands.md).
- *
- *     sbatch ──▶ spool ◀──▶ scheduler ──▶ dsh --detach ══▶ batch ──▶ the script ──▶ srun ──▶ step
- *                  └──▶ squeue, sacct                      (on the node)
- *
- * The spool is the directory that stores the jobs (`spool.ts`). `scheduler` and `batch` are
- * internal commands of this program. `scheduler` is a background process that decides when a job
- * is passed to dsh. `batch` runs the job's script on the node that dsh has chosen.
+ * The entry point of the Slurm-compatible commands, which translate between Slurm's syntax and the
+ * job service (docs/internals/jobs.md). `batch` and `step` are internal, and run on the job's node.
  */
-import { verifyPrivateDirectory } from '../system/private-directory.ts';
 import { printLine } from '../system/print.ts';
 import { runBatchScript } from './batch-script.ts';
 import { sacct } from './commands/sacct.ts';
@@ -18,9 +10,7 @@ import { scancel } from './commands/scancel.ts';
 import { scontrol } from './commands/scontrol.ts';
 import { sinfo } from './commands/sinfo.ts';
 import { squeue } from './commands/squeue.ts';
-import { srun } from './commands/srun.ts';
-import { runScheduler } from './scheduler.ts';
-import { spoolDirectory } from './spool.ts';
+import { runAllocationStep, srun } from './commands/srun.ts';
 
 /**
  * A Slurm command, which returns its exit status or the lines to print. The message of a thrown
@@ -36,7 +26,7 @@ const programs: Readonly<Record<string, Program>> = {
   sacct,
   sinfo,
   scontrol,
-  scheduler: runScheduler,
+  step: runAllocationStep,
   batch: runBatchScript,
 };
 
@@ -50,7 +40,6 @@ function main(name: string, args: readonly string[]): ReturnType<Program> {
   if (!Object.hasOwn(programs, name)) throw new Error('dsh does not provide this Slurm command');
   if (args[0] === '--version' || args[0] === '-V') return Promise.resolve([VERSION]);
   if (name === 'sbatch' || name === 'srun') checkUtf8(args);
-  verifyPrivateDirectory(spoolDirectory);
   return programs[name]!(args);
 }
 

@@ -1,44 +1,35 @@
-/** Parses the resource requests of sbatch and srun, and translates them into dsh options. */
-import * as v from 'valibot';
-import type { Infer } from '../core/schema.ts';
-import { connectDaemon, daemonSocketPaths } from '../system/control-client.ts';
+/** Parses the resource requests of sbatch and srun, and translates them into constraints. */
+import { MEBIBYTE } from '../core/gpus.ts';
+import { type JobConstraints, toQueueOptions } from '../core/wire/constraints.ts';
 import type { NodeStatus } from '../core/wire/control.ts';
+import { getMountNeed } from '../system/mount-need.ts';
+import { connectOrStartDaemon } from '../system/repairs.ts';
 import type { ParsedOptions, OptionTable } from './options.ts';
 import { parseCount, parseHosts, parseMemoryMebibytes } from './value-formats.ts';
 
 /** A job's resource request. All of it must fit on one node. */
-export type Resources = Infer<typeof resourcesSchema>;
-
-/** Validates `Resources`. */
-export const resourcesSchema = v.object({
-  tasks: v.number(),
-  cpus: v.number(),
-  memoryMebibytes: v.number(),
-  gpus: v.number(),
+export interface Resources {
+  readonly tasks: number;
+  readonly cpus: number;
+  readonly memoryMebibytes: number;
+  readonly gpus: number;
   /** Part of the GPU model's name, such as `a100`, or empty for any model. */
-  gpuModel: v.string(),
-  /**
-   * The requested GPU memory. If `gpus` is positive, this value is passed to dsh as --min-gpu-mem.
-   * If `gpus` is 0, it is passed as --gpu-mem, which requests a fractional GPU.
-   */
-  gpuMebibytes: v.number(),
+  readonly gpuModel: string;
+  /** The memory of each GPU, or if `gpus` is 0, the size of a fractional GPU. */
+  readonly gpuMebibytes: number;
   /** From --nodelist: the nodes that the job may run on, or empty for any node. */
-  only: v.array(v.string()),
+  readonly only: readonly string[];
   /** From --exclude: the nodes that the job must not run on. */
-  excluded: v.array(v.string()),
+  readonly excluded: readonly string[];
   /** The environment variables through which Slurm reports the allocation to a job. */
-  allocationEnvironment: v.record(v.string(), v.string()),
-});
-
-/** The error message for --exclusive. */
-export const NO_WHOLE_NODES_MESSAGE =
-  'dsh does not allocate whole nodes; request their CPUs with --cpus-per-task';
+  readonly allocationEnvironment: Readonly<Record<string, string>>;
+}
 
 /** The options that sbatch and srun have in common. */
 export const commonOptions = {
   supported: `J|job-name= D|chdir= o|output= e|error= i|input= open-mode= export= t|time= N|nodes= n|ntasks=
     ntasks-per-node= tasks-per-node= c|cpus-per-task= cpus-per-gpu= mem= mem-per-cpu= mem-per-gpu= gres= G|gpus=
-    gpus-per-node= gpus-per-task= ntasks-per-gpu= gpu-bind= w|nodelist= x|exclude= Q|quiet`,
+    gpus-per-node= gpus-per-task= ntasks-per-gpu= gpu-bind= w|nodelist= x|exclude= exclusive? Q|quiet`,
   ignored: `A|account= p|partition= q|qos= M|clusters= reservation= wckey= comment= nice? priority= time-min= hint=
     m|distribution= threads-per-core= ntasks-per-core= mem-bind= gres-flags= s|oversubscribe k|no-kill? v|verbose
     mail-type= mail-user=`,
@@ -90,8 +81,6 @@ export function parseResources(options: ParsedOptions): Resources {
     TASKS_PER_NODE: tasks,
     CPUS_PER_TASK: readCount('cpus-per-task'),
     CPUS_PER_GPU: readCount('cpus-per-gpu'),
-    CPUS_ON_NODE: cpus,
-    JOB_CPUS_PER_NODE: cpus,
     MEM_PER_NODE: readMebibytes('mem'),
     MEM_PER_CPU: readMebibytes('mem-per-cpu'),
     GPUS: options.get('gpus'),
@@ -159,29 +148,29 @@ function parseGpus(text: string): { readonly model?: string; readonly count: num
   return model === undefined ? undefined : { model, count: Number(count) };
 }
 
-/**
- * Returns the dsh options that make a job wait in dsh's queue until the given resources are free.
- */
-export async function toDshOptions(
-  resources: Resources,
-  environment: NodeJS.ProcessEnv,
-): Promise<readonly string[]> {
+/** Returns the constraints with which the job waits in dsh's queue. */
+export async function toConstraints(options: ParsedOptions): Promise<JobConstraints> {
+  const resources = parseResources(options);
   const { cpus, memoryMebibytes, gpus, gpuModel, gpuMebibytes, excluded } = resources;
-  const nodes = gpuModel === '' && excluded.length === 0 ? [] : await listNodes(environment);
-  const allowedNodes = gpuModel === '' ? resources.only : findNodesWithGpuModel(nodes, resources);
-  return [
-    '--wait',
-    // A GPU job gets --load (its expected CPU use) instead of --cpus (dedicated CPUs). With --cpus,
-    // the job would also have to wait for free CPUs, which could leave a free GPU idle.
-    gpus > 0 || gpuMebibytes > 0 ? `--load=${cpus}` : `--cpus=${cpus}`,
-    ...(memoryMebibytes > 0 ? [`--mem=${memoryMebibytes}M`] : []),
-    ...(gpus > 0 ? [`--gpus=${gpus}`] : []),
-    ...(gpuMebibytes > 0 ? [`--${gpus > 0 ? 'min-gpu-mem' : 'gpu-mem'}=${gpuMebibytes}M`] : []),
-    ...allowedNodes.map((node) => `--host=${node}`),
-    // Pass on only those excluded nodes that exist, because a script written for another cluster
-    // may name nodes that this cluster lacks.
-    ...nodes.filter(({ name }) => excluded.includes(name)).map(({ name }) => `--exclude=${name}`),
-  ];
+  const nodes = gpuModel === '' && excluded.length === 0 ? [] : await listNodes();
+  const only = gpuModel === '' ? resources.only : findNodesWithGpuModel(nodes, resources);
+  const wait = { ...toQueueOptions(gpus, gpuMebibytes * MEBIBYTE, 0), waitedMs: 0 };
+  const isExclusive = options.has('exclusive');
+  return {
+    only,
+    exclude: [
+      // A script that was written for another cluster may name nodes that this one lacks.
+      ...nodes.map(({ name }) => name).filter((name) => excluded.includes(name)),
+      ...(only.length > 0 ? [] : (process.env['DSH_EXCLUDE']?.match(/[^,]+/g) ?? [])),
+    ],
+    cpus,
+    memoryBytes: memoryMebibytes * MEBIBYTE,
+    // A GPU job does not wait for free CPUs, because that could leave a GPU idle.
+    ...((wait.gpus === 0 || isExclusive) && { hasDedicatedCpus: true }),
+    ...(isExclusive && { isExclusive }),
+    ...getMountNeed(),
+    wait,
+  };
 }
 
 function findNodesWithGpuModel(
@@ -201,12 +190,9 @@ function findNodesWithGpuModel(
   throw new Error(`no node has only GPUs of model ${gpuModel}; see dshctl status`);
 }
 
-/**
- * Returns all nodes of the cluster, as reported by the daemon. If `environment` sets DSH_SOCKET,
- * that variable selects the daemon.
- */
-export async function listNodes(environment: NodeJS.ProcessEnv): Promise<readonly NodeStatus[]> {
-  const daemon = await connectDaemon(daemonSocketPaths(environment), environment);
+/** Returns all nodes of the cluster, as reported by the daemon. */
+export async function listNodes(): Promise<readonly NodeStatus[]> {
+  const daemon = await connectOrStartDaemon(process.env);
   if (!daemon) throw new Error('dshd is not running; start a cluster with dshctl up');
   return daemon.nodes().finally(daemon.close);
 }

@@ -10,17 +10,18 @@ import { constants, hostname } from 'node:os';
 import { createInterface } from 'node:readline';
 import type { Writable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { KILL_GRACE_MS } from '../core/detached/transitions.ts';
 import { printLine, writeAll } from '../system/print.ts';
 import type { ParsedOptions } from './options.ts';
 import { parseResources } from './resources.ts';
-import { KILL_GRACE_MS } from './scheduling-rules.ts';
-import { spoolDirectory } from './spool.ts';
+import { findJobDirectory } from './job.ts';
 import {
   applyExport,
   openStreams,
   parseStreams,
   taskEnvironment,
   withSlurmPrefix,
+  withThreadCount,
 } from './environment.ts';
 import { parseTimeLimit } from './value-formats.ts';
 
@@ -96,13 +97,16 @@ async function prepareTasks(options: ParsedOptions): Promise<readonly NodeJS.Pro
     TASKS_PER_NODE: taskCount,
     STEP_TASKS_PER_NODE: taskCount,
   };
+  const threads = Number(
+    stepEnvironment['SLURM_CPUS_PER_TASK'] ?? Math.ceil(countAllocatedToJob('CPUS') / taskCount),
+  );
   const visibleDevices = process.env['CUDA_VISIBLE_DEVICES']?.split(',') ?? [];
   return Array.from({ length: taskCount }, (_, rank) => {
     const taskGpus =
       gpusPerTask > 0 ? gpuIndices.slice(rank * gpusPerTask, (rank + 1) * gpusPerTask) : gpuIndices;
     const taskDevices = taskGpus.map((index) => visibleDevices[index]).join(',');
     return {
-      ...applyExport(process.env, options.get('export') ?? 'ALL'),
+      ...withThreadCount(applyExport(process.env, options.get('export') ?? 'ALL'), threads),
       SLURM_CPUS_PER_TASK: stepEnvironment['SLURM_CPUS_PER_TASK'],
       ...withSlurmPrefix({ ...stepVariables, ...counts }),
       ...taskEnvironment(rank),
@@ -137,7 +141,7 @@ async function reserveResources(
     const held = new Map<number, Server>();
     for (let index = 0; index < allocated && held.size < count; index += 1) {
       const server = createServer()
-        .listen(`\0dsh-step/${process.env['DSH_SLURM_RUN']}/${kind}/${index}`)
+        .listen(`\0dsh-step/${process.env['DSH_SLURM_JOB']}/${kind}/${index}`)
         .unref();
       await once(server, 'listening').then(
         () => held.set(index, server),
@@ -153,8 +157,7 @@ async function reserveResources(
 }
 
 function allocateStepId(): number {
-  const { SLURM_JOB_ID: id, SLURM_ARRAY_JOB_ID: spoolJobId = id } = process.env;
-  const directory = `${spoolDirectory}/${spoolJobId}/steps-${id}`;
+  const directory = `${findJobDirectory()}/steps`;
   mkdirSync(directory, { recursive: true });
   let stepId = readdirSync(directory).length;
   // A recursive mkdirSync returns the path only if it created the directory.

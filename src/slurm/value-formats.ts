@@ -2,9 +2,7 @@
  * Parses and formats values in Slurm's syntax: sizes, times, index ranges and host lists. Each
  * `parse` function returns undefined for invalid text.
  */
-
-/** The most tasks in one job array, reported as MaxArraySize. */
-export const ARRAY_TASKS_MAX = 10_001;
+import { parseIndices } from '../core/detached/array-indices.ts';
 
 /** Parses a positive integer of up to six digits. */
 export function parseCount(text: string): number | undefined {
@@ -65,32 +63,6 @@ export function parseTimestamp(text: string, nowMs = Date.now()): number | undef
 export function formatTimestamp(ms: number | undefined): string {
   if (ms === undefined) return 'Unknown';
   return new Date(ms - new Date(ms).getTimezoneOffset() * 60_000).toISOString().slice(0, 19);
-}
-
-/**
- * Parses ranges such as `1,3,10-20:2` into sorted, unique indices. The text is invalid if it
- * expands to more than ARRAY_TASKS_MAX indices.
- */
-export function parseIndices(text: string): readonly number[] | undefined {
-  const indices = new Set<number>();
-  for (const range of text.split(',')) {
-    const [, first, last = first, step = '1'] =
-      /^(\d{1,9})(?:-(\d{1,9})(?::([1-9]\d*))?)?$/.exec(range) ?? [];
-    if (first === undefined || Number(last) < Number(first)) return undefined;
-    for (let index = Number(first); index <= Number(last); index += Number(step)) {
-      if (indices.add(index).size > ARRAY_TASKS_MAX) return undefined;
-    }
-  }
-  return [...indices].toSorted((a, b) => a - b);
-}
-
-/** Formats sorted indices as ranges such as `1,3-5`, without steps. */
-export function formatIndices(indices: readonly number[]): string {
-  const pieces = indices.map((index, position) => {
-    if (indices[position - 1] !== index - 1) return `,${index}`;
-    return indices[position + 1] === index + 1 ? '' : `-${index}`;
-  });
-  return pieces.join('').slice(1);
 }
 
 /** Splits a host list at the commas outside brackets: `gpu[1,3],newton` has two parts. */

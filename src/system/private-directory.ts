@@ -30,8 +30,8 @@ export const privatePaths = {
   persistent: () => `/var/tmp/dsh-${uid}`,
   /** Those programs, if neither /var/tmp nor /tmp can hold them. Hosts may share the home directory. */
   home: () => `${homedir()}/${HOME_STATE_DIRECTORY}/programs/${hostname()}`,
-  /** The spool directory, where the Slurm-compatible commands keep their jobs. */
-  slurm: () => env['DSH_SLURM_SPOOL'] || `${homedir()}/${HOME_STATE_DIRECTORY}/slurm/${hostname()}`,
+  /** The job service's database, socket and logs. Verify `persistent` first. */
+  jobs: () => `/var/tmp/dsh-${uid}/jobs${env['DSH_JOB_STORE'] ? `-${env['DSH_JOB_STORE']}` : ''}`,
   /**
    * The default directories for shims, and the manifests that record which shims `dshctl shims`
    * installed.

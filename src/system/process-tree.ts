@@ -45,8 +45,22 @@ export function killTree(pid: number): void {
 /** The maximum number of scans, in case the tree keeps growing. The runner uses the same limit. */
 const SCANS_MAX = 30;
 
+/** Returns the identity of a process, or undefined if it has exited. */
+export function identifyProcess(pid: number): ProcessIdentity | undefined {
+  const [found] = readProcess(String(pid));
+  return found && found.state !== 'Z' ? { pid, startTicks: found.startTicks } : undefined;
+}
+
+/** Returns whether a process is still running. */
+export function isAlive({ pid, startTicks }: ProcessIdentity): boolean {
+  return identifyProcess(pid)?.startTicks === startTicks;
+}
+
 /** Sends a signal to a process, unless it has exited or its process ID has been reused. */
-export function signalProcess({ pid, startTicks }: ProcessIdentity, signal: NodeJS.Signals): void {
+export function signalProcess(
+  { pid, startTicks }: ProcessIdentity,
+  signal: NodeJS.Signals | number,
+): void {
   if (readProcess(String(pid))[0]?.startTicks !== startTicks) return;
   try {
     process.kill(pid, signal);
@@ -73,7 +87,8 @@ function findDescendants(root: number): ProcessStatus[] {
 
 interface ProcessStatus extends ProcessIdentity {
   readonly parent: number;
-  readonly isStopped: boolean;
+  /** A letter, such as T for stopped or Z for a zombie. */
+  readonly state: string;
 }
 
 function listProcesses(): ProcessStatus[] {
@@ -97,7 +112,7 @@ export function readProcess(pid: string): ProcessStatus[] {
       {
         pid: Number(pid),
         parent: Number(fields[4 - 3]),
-        isStopped: fields[0] === 'T',
+        state: fields[0]!,
         startTicks: fields[22 - 3]!,
       },
     ];

@@ -55,6 +55,7 @@ const programs = createBundleConfig('dist', {
 // The daemon is bundled separately, so that it does not load the many small chunks that it would
 // otherwise share with dshctl.
 const daemon = createBundleConfig('dist', { dshd: 'src/dshd/main.ts' });
+const jobService = createBundleConfig('dist', { 'job-service': 'src/job-service/main.ts' });
 
 // These two scripts are sent to remote hosts over ssh, so each must be a single file.
 const doctorProbe = createBundleConfig('dist', { 'doctor-probe': 'src/dshctl/doctor/probe.ts' });
@@ -93,4 +94,14 @@ const inspectNodejs = {
 const buildReport = { ...agent, input: { 'build-report': 'src/build-report/main.ts' } };
 
 /** The bundles that `npm run build` produces. */
-export default [programs, daemon, tools, agent, doctorProbe, upSetup, inspectNodejs, buildReport];
+export default [
+  programs,
+  daemon,
+  jobService,
+  tools,
+  agent,
+  doctorProbe,
+  upSetup,
+  inspectNodejs,
+  buildReport,
+];

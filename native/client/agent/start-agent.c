@@ -163,7 +163,15 @@ static void filter_environment(void)
 	*next_retained = NULL;
 }
 
-/* Executes the agent in a new session, so that neither ^C nor a terminal hangup reaches it. */
+void detach_from_caller(void)
+{
+	setsid();
+	lift_limits();
+	reset_signals();
+	umask(077);
+	filter_environment();
+}
+
 _Noreturn static void exec_agent(const char *socket_path, int log_descriptor)
 {
 	int retained[] = {STDERR_FILENO};
@@ -177,11 +185,7 @@ _Noreturn static void exec_agent(const char *socket_path, int log_descriptor)
 	int reopened = open("/proc/self/fd/2", O_WRONLY | O_APPEND);
 	dup2(reopened, STDERR_FILENO);
 	close(reopened);
-	setsid();
-	lift_limits();
-	reset_signals();
-	umask(077);
-	filter_environment();
+	detach_from_caller();
 	/* The current directory may be unmounted or removed while the agent runs. */
 	if (open_missing_standard_descriptors() && chdir("/") == 0)
 		exec_script("agent.cjs", (char *[]){"--agent", (char *)socket_path, NULL});
@@ -226,11 +230,7 @@ bool start_agent(const char *socket_path, int log_descriptor, long *pid, struct 
 	return is_started;
 }
 
-/*
- * Returns the log line that explains the failure: a message from dsh, or what Node.js prints before a dump or a
- * stack trace. Defaults to the last line.
- */
-static const char *find_error_line(char *text)
+const char *find_error_line(char *text)
 {
 	static const char *const markers[] = {"dsh: ",  "Error: ", "Error [",
 	                                      "Fatal ", "FATAL ",  "Assertion failed"};

@@ -31,4 +31,12 @@ bool start_agent(const char *socket_path, int log_descriptor, long *pid, struct 
  */
 void outcome_agent_start_failed(int log_descriptor, struct outcome *outcome);
 
+/* Starts a new session, and resets the inherited limits, signals, umask and environment. */
+void detach_from_caller(void);
+/*
+ * Returns the log line that explains the failure: a message from dsh, or what Node.js prints before a dump or a
+ * stack trace. Defaults to the last line.
+ */
+const char *find_error_line(char *text);
+
 #endif

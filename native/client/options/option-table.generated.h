@@ -20,10 +20,13 @@ enum option_id {
 	OPTION_MIN_GPU_MEM,
 	OPTION_GPU_MEM,
 	OPTION_SH,
-	OPTION_DETACH,
 	OPTION_TIMEOUT,
 	OPTION_LEASE,
 	OPTION_RETRY,
+	OPTION_DETACH,
+	OPTION_NAME,
+	OPTION_ARRAY,
+	OPTION_AFTER,
 	OPTION_NO_STDIN,
 	OPTION_TERMINAL,
 	OPTION_NO_TERMINAL,
@@ -40,7 +43,7 @@ enum option_id {
 	OPTION_VERSION,
 };
 
-enum { OPTION_COUNT = 31 };
+enum { OPTION_COUNT = 34 };
 
 static const struct option_spec {
 	/* The short option, or 0 if there is none. */
@@ -64,10 +67,13 @@ static const struct option_spec {
 	[OPTION_MIN_GPU_MEM] = {0, "--min-gpu-mem", required_argument, "SIZE", NULL},
 	[OPTION_GPU_MEM] = {0, "--gpu-mem", required_argument, "SIZE", NULL},
 	[OPTION_SH] = {0, "--sh", required_argument, "SCRIPT", NULL},
-	[OPTION_DETACH] = {0, "--detach", optional_argument, "NODE", NULL},
 	[OPTION_TIMEOUT] = {0, "--timeout", required_argument, "DURATION", NULL},
 	[OPTION_LEASE] = {0, "--lease", required_argument, "DURATION", NULL},
 	[OPTION_RETRY] = {0, "--retry", required_argument, "N", NULL},
+	[OPTION_DETACH] = {0, "--detach", optional_argument, "NODE", NULL},
+	[OPTION_NAME] = {0, "--name", required_argument, "NAME", NULL},
+	[OPTION_ARRAY] = {0, "--array", required_argument, "INDICES", NULL},
+	[OPTION_AFTER] = {0, "--after", required_argument, "JOB,...", NULL},
 	[OPTION_NO_STDIN] = {'n', "--no-stdin", no_argument, NULL, NULL},
 	[OPTION_TERMINAL] = {'t', "--terminal", no_argument, NULL, NULL},
 	[OPTION_NO_TERMINAL] = {'T', "--no-terminal", no_argument, NULL, NULL},
@@ -118,14 +124,20 @@ static const char *const dshctl_commands[] = {"up", "down", "doctor", "uninstall
 	"Execution:\n" \
 	"      --sh <SCRIPT>           run SCRIPT with /bin/sh; arguments become $1, $2\n" \
 	"                              and so on\n" \
-	"      --detach[=NODE]         run in the background and print the job ID; if\n" \
-	"                              NODE is given, that node submits and supervises\n" \
-	"                              the job, which may still run anywhere\n" \
 	"      --timeout <DURATION>    kill the command after DURATION, such as 30, 1.5,\n" \
 	"                              2m or 1h\n" \
 	"      --lease <DURATION>      let the command survive an outage of up to\n" \
 	"                              DURATION (default: $DSH_LEASE, or 24h)\n" \
 	"      --retry <N>             retry up to N times if the command is lost\n" \
+	"\n" \
+	"Detached jobs:\n" \
+	"      --detach[=NODE]         run in the background and print the job ID; if\n" \
+	"                              NODE is given, that node submits and supervises\n" \
+	"                              the job, which may still run anywhere\n" \
+	"      --name <NAME>           show NAME instead of the command in job lists\n" \
+	"      --array <INDICES>       run one task for each of INDICES, such as 1-100 or\n" \
+	"                              0-90:10,95; with %N appended, at most N at a time\n" \
+	"      --after <JOB,...>       start only after these jobs have succeeded\n" \
 	"\n" \
 	"Input and output:\n" \
 	"  -n, --no-stdin              read standard input from /dev/null\n" \

@@ -24,7 +24,6 @@ enum {
 
 static struct options parsed;
 static bool is_given[OPTION_COUNT];
-static const char *shell_script;
 
 /* Options that cannot be combined, with advice for the error message. */
 static const struct conflict {
@@ -78,8 +77,11 @@ static void set_option(enum option_id id, char *value)
 	case OPTION_GPUS:              parsed.gpus = parse_count(name, value, 1, GPUS_MAX); break;
 	case OPTION_MIN_GPU_MEM:
 	case OPTION_GPU_MEM:           parsed.gpu_memory_bytes = parse_size(name, value); break;
-	case OPTION_SH:                shell_script = value; break;
+	case OPTION_SH:                parsed.shell_script = value; break;
 	case OPTION_DETACH:            parsed.detach_node = value; parsed.is_detached = true; break;
+	case OPTION_NAME:              parsed.job_name = value; break;
+	case OPTION_ARRAY:             parsed.array = value; break;
+	case OPTION_AFTER:             string_list_add(&parsed.dependencies, value); break;
 	case OPTION_TIMEOUT:           parsed.timeout_ms = parse_duration(name, value); break;
 	case OPTION_LEASE:             parsed.lease_ms = parse_lease(name, value); break;
 	case OPTION_RETRY:             parsed.retries = parse_count(name, value, 0, COUNT_MAX); break;
@@ -127,6 +129,8 @@ static void apply_defaults(void)
 	/* packaging/shims/dsh-compiler sets this variable for dsh alone. */
 	parsed.is_compiler_shim = getenv_nonempty("DSH_COMPILER_SHIM") != NULL;
 	unsetenv("DSH_COMPILER_SHIM");
+	parsed.parent_job_id = getenv_nonempty("DSH_PARENT_JOB");
+	unsetenv("DSH_PARENT_JOB");
 	if (!is_given[OPTION_COHERENCE_TIMEOUT])
 		parsed.coherence_timeout_ms = timeout != NULL
 		                                      ? parse_duration("DSH_COHERENCE_TIMEOUT", timeout)
@@ -155,16 +159,20 @@ static void validate_and_complete_options(void)
 		parsed.gpus = 1;
 	if (parsed.allows_local_fallback && (needs_gpu() || parsed.is_detached))
 		usage_error("--fallback=local cannot be used with GPUs or --detach; remove it");
-	if (parsed.is_detached) {
-		parsed.terminal = TERMINAL_NEVER;
-		parsed.has_null_stdin = true;
-	}
+	if (!parsed.is_detached &&
+	    (is_given[OPTION_NAME] || is_given[OPTION_ARRAY] || is_given[OPTION_AFTER]))
+		usage_error("--name, --array and --after apply only to detached jobs; add --detach");
+	if (parsed.memory_bytes < parsed.memory_limit)
+		parsed.memory_bytes = parsed.memory_limit;
 	/* The node's files are not the caller's, so neither their versions nor past run times are comparable. */
 	if (parsed.skips_mount) {
 		parsed.coherence = COHERENCE_OFF;
 		parsed.uses_history = false;
 	}
-	parsed.should_queue = is_given[OPTION_WAIT] || needs_gpu();
+	/* Hosts outside the cluster have no queue, so there only %N can keep all tasks from starting at once. */
+	bool is_queued_array =
+		parsed.array != NULL && !(is_given[OPTION_HOST] && strchr(parsed.array, '%') != NULL);
+	parsed.should_queue = is_given[OPTION_WAIT] || needs_gpu() || is_queued_array;
 }
 
 /*
@@ -187,9 +195,11 @@ static void configure_cpus(void)
 const struct options *read_options(int argc, char *argv[])
 {
 	char **rest = parse_options(argc, argv, set_option);
-	if (shell_script == NULL && rest[0] != NULL && rest > argv + 1)
+	if (parsed.shell_script == NULL && rest[0] != NULL && rest > argv + 1)
 		reject_separated_value(rest[-1], rest[0]);
-	parsed.command = shell_script == NULL ? rest : build_shell_command(shell_script, rest);
+	parsed.command = parsed.shell_script == NULL ? rest : build_shell_command(parsed.shell_script, rest);
+	/* See src/job-service/orphans.ts. */
+	parsed.is_local_only = strcmp(argv[0], "dsh-stop-orphans") == 0;
 	apply_defaults();
 	validate_and_complete_options();
 	if (parsed.detach_node == NULL)

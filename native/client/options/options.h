@@ -46,8 +46,16 @@ struct options {
 	 * (--fallback=fail).
 	 */
 	bool requires_cluster;
-	/* True if the client continues in the background. */
+	/* The value of --sh, or NULL. */
+	const char *shell_script;
+	/* True if the client submits a detached job, or runs one for its supervisor. */
 	bool is_detached;
+	/* The values of --name, --array and --after, which the job service parses. */
+	const char *job_name;
+	const char *array;
+	struct string_list dependencies;
+	/* The job under which dshd lists this command, if srun has started it, or NULL. */
+	const char *parent_job_id;
 	/* The NODE of --detach=NODE, or NULL. It points into argv, just after the `=`. */
 	char *detach_node;
 	/*
@@ -78,7 +86,7 @@ struct options {
 	uint64_t cpus;
 	/* True if the CPUs stay reserved until the command exits (--cpus rather than --load). */
 	bool has_dedicated_cpus;
-	/* The memory to reserve (--mem). */
+	/* The memory to reserve: the larger of --mem and --mem-limit. */
 	uint64_t memory_bytes;
 	/* --mem-limit in bytes, or 0 for no limit. */
 	uint64_t memory_limit;

@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "bytes.h"
-#include "detach/detach.h"
+#include "detach/job-supervisor.h"
 #include "diagnostic.h"
 #include "memory.h"
 #include "recipe/recipe-client.h"
@@ -144,7 +144,7 @@ static void record_node(struct relay *relay, const struct frame *frame)
 static void start_streams(struct relay *relay, uint32_t remote_pid)
 {
 	relay->remote_pid = remote_pid;
-	detach_notify_started(relay->node);
+	report_job_start(relay->node, remote_pid);
 	if (relay->options->is_recipe)
 		report_recipe_start(relay->node);
 	if (!relay->streams.is_open)
@@ -184,7 +184,7 @@ static bool handle_frame(struct relay *relay, const struct frame *frame)
 	case FRAME_RUN_LOCAL:
 		relay->is_placed_locally = true;
 		record_node(relay, frame);
-		detach_notify_started(relay->node);
+		report_job_start(relay->node, 0);
 		return true;
 	case FRAME_STARTED:
 		start_streams(relay, read_u32(frame->payload));
@@ -215,6 +215,7 @@ static bool handle_frame(struct relay *relay, const struct frame *frame)
 		relay->pong_deadline_ms = 0;
 		return true;
 	case FRAME_CONNECTION:
+		report_job_connection(frame->payload[0] != 0);
 		handle_connection(relay, frame->payload[0] != 0);
 		return true;
 	case FRAME_STOPPED:

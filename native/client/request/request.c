@@ -230,10 +230,7 @@ static void put_request(struct request *request, const char *directory)
 	put_nodes(buffer, TAG_ONLY, &options->allowed_nodes);
 	put_nodes(buffer, TAG_EXCLUDE, &options->excluded_nodes);
 	put_number(buffer, TAG_CPUS, options->cpus);
-	/* Reserve the larger of --mem and --mem-limit, because the command may use up to its limit. */
-	put_nonzero_number(buffer, TAG_MEMORY,
-	                   options->memory_bytes > options->memory_limit ? options->memory_bytes
-	                                                                 : options->memory_limit);
+	put_nonzero_number(buffer, TAG_MEMORY, options->memory_bytes);
 	put_nonzero_number(buffer, TAG_GPUS, options->gpus);
 	put_nonzero_number(buffer, TAG_GPU_MEMORY, options->gpu_memory_bytes);
 	if (options->should_queue)
@@ -251,7 +248,7 @@ static void put_request(struct request *request, const char *directory)
 	put_nonzero_number(buffer, TAG_VERBOSITY, options->verbosity);
 	put_nonzero_number(buffer, TAG_REQUIRE_CLUSTER, options->requires_cluster);
 	put_text(buffer, TAG_REMOTE_SHELL, options->remote_shell);
-	/* The agent must not retry a detached job, because the job's supervisor does that. */
+	/* The agent must not retry a detached job, because the job service does that. */
 	put_nonzero_number(buffer, TAG_RETRIES, options->is_detached ? 0 : options->retries);
 	put_nonzero_number(buffer, TAG_REQUESTED_LEASE_MS, options->lease_ms);
 	if (options->uses_history && request->history->path[0] != '\0')

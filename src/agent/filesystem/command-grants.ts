@@ -25,7 +25,7 @@ export interface CommandContext {
 
 const treeVariable =
   /^(?:VIRTUAL_ENV|CONDA_(?:PREFIX|ENVS_PATH|PKGS_DIRS)|MAMBA_ROOT_PREFIX|(?:CARGO|RUSTUP|JAVA|MAVEN|HF|CUDA)_HOME|CARGO_TARGET_DIR|GO(?:ROOT|PATH)|CCACHE_DIR|TMPDIR|(?:PYTHON|LD_LIBRARY_|NODE_|JUPYTER_)PATH|PYTHONUSERBASE|\w*CACHE(?:_?DIR|_HOME)?|npm_config_cache)$/;
-const otherVariable = /^(?:PATH|ZDOTDIR|KRB5CCNAME|XDG_RUNTIME_DIR|DSH_SLURM_(?:SPOOL|RUN))$/;
+const otherVariable = /^(?:PATH|ZDOTDIR|KRB5CCNAME|XDG_RUNTIME_DIR)$/;
 
 /** Extracts the context from an encoded `Command`. */
 export function readCommandContext(command: Uint8Array, directory: string): CommandContext {
@@ -88,17 +88,4 @@ function listToolchainParts(directory: string): string[] {
   const parts =
     'bin lib lib64 libexec include share conf etc pkg src versions conda-meta pyvenv.cfg';
   return [directory, ...parts.split(' ').map((part) => `${dirname(directory)}/${part}`)];
-}
-
-/**
- * Returns the grants of a batch job, which reads its script from the spool, and reaches the
- * scheduler through it (src/slurm/spool.ts). The environments of other jobs stay secret.
- */
-export function listBatchJobGrants({ variables }: CommandContext, spool: string): Rule[] {
-  const id = Number.parseInt(variables['DSH_SLURM_RUN'] ?? '', 10);
-  if (Number.isNaN(id)) return [];
-  return [
-    ...toRules('readable', ['*/job', '*/runs', `${id}`], spool),
-    ...toRules('allow', ['requests', `${id}/steps-*`], spool),
-  ];
 }

@@ -5,7 +5,7 @@
  */
 import { lstat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { type CommandContext, listBatchJobGrants, listGrants } from './command-grants.ts';
+import { type CommandContext, listGrants } from './command-grants.ts';
 import { covers, relocations, type Rule, shellFiles, toolState, toRules } from './export-rules.ts';
 import { createSurveyor, type Survey, type Surveyor, withFileTimeout } from './home-survey.ts';
 import { isWithin } from './mount-table.ts';
@@ -38,7 +38,6 @@ interface CacheEntry {
 /** The inputs that come from the filesystem. Nothing watches them, so each command resolves them. */
 interface ResolvedPaths {
   readonly workingTree: string;
-  readonly spool: string | undefined;
   readonly restrictions: readonly Rule[];
   readonly allowRules: CommandRules;
 }
@@ -97,14 +96,12 @@ async function resolveCommandPaths(
   home: string,
   survey: Survey,
 ): Promise<ResolvedPaths> {
-  const { directory, variables } = context;
-  const [spool] = await resolvePaths([variables['DSH_SLURM_SPOOL']]);
+  const { directory } = context;
   return {
     workingTree: isPrivate(survey, directory)
       ? await withFileTimeout(findWorkingTree(directory, survey), directory)
       : directory,
-    spool,
-    restrictions: await listNamedRestrictions(context, spool),
+    restrictions: await listNamedRestrictions(context),
     allowRules: await findAllowRules(allowedPaths, home),
   };
 }
@@ -117,7 +114,7 @@ function deriveRules(
   context: CommandContext,
   home: string,
   survey: Survey,
-  { workingTree, spool, restrictions, allowRules }: ResolvedPaths,
+  { workingTree, restrictions, allowRules }: ResolvedPaths,
 ): CommandRules {
   const readable = context.hasPrivateUmask
     ? [
@@ -130,10 +127,7 @@ function deriveRules(
   const grants = applyAliases(wanted, survey.aliases, home).filter(({ path }) =>
     isPrivate(survey, path),
   );
-  const batchJobGrants = spool ? listBatchJobGrants(context, spool) : [];
-  return formatRules([...survey.rules, ...restrictions, ...grants, ...batchJobGrants]).concat(
-    allowRules,
-  );
+  return formatRules([...survey.rules, ...restrictions, ...grants]).concat(allowRules);
 }
 
 /** Returns the enclosing repository. It matters only as far as it lies in a private tree. */
@@ -144,14 +138,11 @@ async function findWorkingTree(directory: string, survey: Survey): Promise<strin
 }
 
 /** Returns the rules for protected files that only an environment variable points to. */
-async function listNamedRestrictions(
-  { variables }: CommandContext,
-  spool: string | undefined,
-): Promise<Rule[]> {
+async function listNamedRestrictions({ variables }: CommandContext): Promise<Rule[]> {
   const below = (name: string, rest: string): string =>
     variables[name] ? join(variables[name], rest) : '';
   const tickets = variables['KRB5CCNAME']?.replace(/^(?:FILE|DIR)::?/, '');
-  const secrets = await resolvePaths([spool, tickets, below('XDG_RUNTIME_DIR', 'dsh')]);
+  const secrets = await resolvePaths([tickets, below('XDG_RUNTIME_DIR', 'dsh')]);
   const startupFiles = await resolvePaths([
     below('XDG_DATA_HOME', 'dsh-shims'),
     ...shellFiles.filter((name) => name.startsWith('.z')).map((name) => below('ZDOTDIR', name)),

@@ -32,6 +32,7 @@ export function createDsh(): Command {
     addPlacementOptions,
     addResourceOptions,
     addExecutionOptions,
+    addDetachOptions,
     addStreamOptions,
     addFileOptions,
   ]) {
@@ -121,12 +122,6 @@ function addExecutionOptions(dsh: Command): void {
     .optionsGroup('Execution:')
     .option('--sh <SCRIPT>', 'run SCRIPT with /bin/sh; arguments become $1, $2 and so on')
     .option(
-      '--detach [NODE]',
-      `run in the background and print the job ID; if NODE is given, that node submits and supervises the job, which may still run anywhere
-
-The job has no standard input and no terminal, and continues after you log out. Pass its ID, such as \`newton:d3\`, to \`dshctl logs\`, \`wait\`, \`kill\` or \`rerun\`. Without NODE, the job pauses at its next file access while the local node is suspended, and is lost if that node is shut down. With NODE, the job does not depend on the local node. The working directory must then be on a filesystem that is shared with NODE, or be named by \`--node-dir\`, and the job uses the programs installed on NODE.`,
-    )
-    .option(
       '--timeout <DURATION>',
       `kill the command after DURATION, such as 30, 1.5, 2m or 1h
 
@@ -143,6 +138,30 @@ While the remote node is unreachable, the command keeps running and dsh keeps re
       `retry up to N times if the command is lost
 
 A command is lost when its lease expires or its node reboots. To move on soon after a node fails, also pass a short \`--lease\`. dsh retries on another node, which may be the local one. It does so only if the command has printed no output, read no input and received no signal. A detached job is retried unconditionally, on any node.`,
+    );
+}
+
+function addDetachOptions(dsh: Command): void {
+  dsh
+    .optionsGroup('Detached jobs:')
+    .option(
+      '--detach [NODE]',
+      `run in the background and print the job ID; if NODE is given, that node submits and supervises the job, which may still run anywhere
+
+The job has no standard input and no terminal, and continues after you log out. Pass its ID, such as \`41\`, to \`dshctl logs\`, \`wait\`, \`kill\` or \`rerun\`. Without NODE, a running job pauses at its next file access while the local node is suspended, and is lost if that node is shut down; a pending job survives a reboot. With NODE, the job does not depend on the local node. The working directory must then be on a filesystem that is shared with NODE, or be named by \`--node-dir\`, and the job uses the programs installed on NODE.`,
+    )
+    .option('--name <NAME>', 'show NAME instead of the command in job lists')
+    .option(
+      '--array <INDICES>',
+      `run one task for each of INDICES, such as 1-100 or 0-90:10,95; with %N appended, at most N at a time
+
+Each task finds its index in \`DSH_ARRAY_INDEX\`, and has an ID such as \`41_4\`. This option implies \`--wait\`, unless both %N and \`-H\` are given.`,
+    )
+    .option(
+      '--after <JOB,...>',
+      `start only after these jobs have succeeded
+
+If one of them fails or is canceled, this job fails without starting. Slurm's conditions work too, such as \`afterany:41\` and \`afternotok:41\`.`,
     );
 }
 

@@ -75,6 +75,23 @@ export const constraintsSchema = v.pipe(
   v.metadata({ ref: 'JobConstraints' }),
 );
 
+/**
+ * Converts the options of dsh. GPU memory without a number of GPUs means a fractional GPU, and a
+ * `limitMs` of 0 means no limit.
+ */
+export function toQueueOptions(
+  gpus: number,
+  gpuMemoryBytes: number,
+  limitMs: number,
+): Omit<QueueOptions, 'waitedMs'> {
+  return {
+    gpus,
+    gpuMemoryBytes,
+    ...(gpus === 0 && gpuMemoryBytes > 0 && { gpus: 1, isFractional: true }),
+    ...(limitMs > 0 && { limitMs }),
+  };
+}
+
 /** One CPU on any node. Used to rank nodes when there is no particular job. */
 export const defaultConstraints: JobConstraints = {
   only: [],

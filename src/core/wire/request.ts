@@ -4,7 +4,7 @@
  * agent can forward a command without decoding it.
  */
 import type { Result } from '../result.ts';
-import type { QueueOptions } from './constraints.ts';
+import { type QueueOptions, toQueueOptions } from './constraints.ts';
 import { readFields } from './field-list.ts';
 import { HISTORY_ENTRY_BYTES } from './history-entry.ts';
 
@@ -181,12 +181,7 @@ export function decodeRequest(bytes: Uint8Array): Result<Request> {
   const limitMs = number(requestTags.waitMs);
   const gpus = number(requestTags.gpus) ?? 0;
   const gpuMemoryBytes = number(requestTags.gpuMemoryBytes) ?? 0;
-  const wait = limitMs !== undefined && {
-    gpus,
-    gpuMemoryBytes,
-    ...(gpus === 0 && gpuMemoryBytes > 0 && { gpus: 1, isFractional: true as const }),
-    ...(limitMs > 0 && { limitMs }),
-  };
+  const wait = limitMs !== undefined && toQueueOptions(gpus, gpuMemoryBytes, limitMs);
   const stragglerMs = number(requestTags.stragglerMs) ?? 0;
   const [entry] = all(requestTags.historyEntry);
   const history = entry?.length === HISTORY_ENTRY_BYTES && {

@@ -12,19 +12,20 @@ export function defineJobs(program: Command): void {
     .command('jobs')
     .summary('list jobs, or explain the placement of one')
     .description(
-      'List the running and pending jobs that were submitted from the local node.\n\n' +
+      'List the running and pending jobs that were submitted from the local node. ' +
+        'Detached and batch jobs have IDs such as 41, array tasks 41_4, and foreground commands f17.\n\n' +
         "With JOB, show that job's state and explain its placement: what it requested, which " +
         'nodes were excluded and why, and the placement cost of each eligible node. For a ' +
-        'pending job, show who holds the resources that it needs.',
+        'pending job, show who holds the resources that it needs. For an array, list its tasks.',
     )
-    .argument('[JOB]', 'job ID, such as 17, newton:17 or newton:d3', parseJobArgument)
+    .argument('[JOB]', 'job ID, such as 41, 41_4, f17 or newton:41', parseJobArgument)
     .optionsGroup('Filters:')
-    .option('--finished', 'list finished jobs, with their outcomes')
+    .option('--finished', 'list finished jobs, with their outcomes, CPU time and peak memory')
     // The option's former name, for scripts that use it.
     .addOption(new Option('--ended').implies({ finished: true }).hideHelp())
     .option(
       '--failed',
-      'list failed jobs\n\nA detached job that you have killed or rerun does not count as failed.',
+      'list failed jobs\n\nA detached job that you have killed does not count as failed.',
     )
     .option('-u, --user <USER>', 'list only the jobs of USER')
     .option('--node <NODE>', 'list only the jobs placed on NODE')
@@ -71,7 +72,8 @@ export function defineLogs(program: Command): void {
     .summary('print the output of detached jobs')
     .description(
       'Print the combined standard output and standard error of jobs started with dsh --detach. ' +
-        'Logs are retained for 30 days, up to 1 GiB per job and 4 GiB for all finished jobs.',
+        'For a batch job, print its output file. Logs are retained for 30 days, and up to 4 GiB in total. ' +
+        'A log that exceeds 1 GiB keeps its beginning and its end.',
     )
     .argument('<JOB...>', DETACHED_ID_HELP, collectJobArguments)
     .option(
@@ -111,8 +113,8 @@ export function defineWait(program: Command): void {
     .addHelpText(
       'after',
       formatExamples(
-        ['Continue only if two jobs succeed', 'dshctl wait d3 d4 && ./report'],
-        ['Wait for at most an hour', 'dshctl wait --timeout 1h newton:d3'],
+        ['Continue only if two jobs succeed', 'dshctl wait 41 42 && ./report'],
+        ['Wait for at most an hour', 'dshctl wait --timeout 1h newton:41'],
       ),
     )
     .action(async (jobs, options) => {
@@ -127,11 +129,12 @@ export function defineKill(program: Command): void {
     .command('kill')
     .summary('send a signal to jobs')
     .description(
-      'Send a signal to jobs, wherever they run. Only root can signal the jobs of other users. ' +
+      'Send a signal to jobs, wherever they run. TERM, INT and KILL also cancel a detached job. ' +
+        'Each user numbers their own detached jobs, so root must use sudo -u for those of others. ' +
         'For a job submitted from another node, put the name of that node before the ID, as in ' +
         'newton:17.',
     )
-    .argument('<JOB...>', 'job ID, such as 17, newton:17 or newton:d3', collectJobArguments)
+    .argument('<JOB...>', 'job ID, such as 41, 41_4, f17 or newton:41', collectJobArguments)
     .addOption(
       new Option(
         '-s, --signal <SIGNAL>',
@@ -143,7 +146,7 @@ export function defineKill(program: Command): void {
     .addHelpText(
       'after',
       formatExamples(
-        ['Terminate two jobs', 'dshctl kill 17 newton:d3'],
+        ['Terminate two jobs', 'dshctl kill f17 newton:41'],
         ['Kill a job that ignores SIGTERM', 'dshctl kill -s KILL 17'],
       ),
     )
@@ -160,16 +163,15 @@ export function defineRerun(program: Command): void {
     .summary('run finished detached jobs again')
     .description(
       'Run finished detached jobs again, with their original options, working directory and ' +
-        'environment, and print the new job IDs. The original job retains its log, and no longer ' +
-        'counts as failed.',
+        'environment, and print their IDs. A job keeps its ID, and appends to its log.',
     )
     .argument('[JOB...]', DETACHED_ID_HELP, collectJobArguments)
     .option(
       '--failed',
       'rerun all failed jobs started in or below the current directory\n\n' +
-        'Jobs that you have killed or already rerun are skipped.',
+        'Jobs that you have killed are skipped.',
     )
-    .addOption(jsonOption('{"jobs": [{"id": ..., "rerunOf": ...}]}'))
+    .addOption(jsonOption('{"jobs": [{"id": ...}]}'))
     .addHelpText(
       'after',
       formatExamples([
@@ -186,12 +188,12 @@ export function defineRerun(program: Command): void {
     });
 }
 
-const DETACHED_ID_HELP = 'ID of a detached job, such as d3 or newton:d3';
+const DETACHED_ID_HELP = 'ID of a detached job, such as 41, 41_4 or newton:41';
 
 function parseJobArgument(text: string): JobId {
   const id = parseJobId(text);
   if (id) return id;
-  throw new InvalidArgumentError('expected a job ID such as 17, newton:17 or newton:d3');
+  throw new InvalidArgumentError('expected a job ID such as 41, 41_4, f17 or newton:41');
 }
 
 function collectJobArguments(text: string, previous: readonly JobId[] = []): readonly JobId[] {

@@ -1,19 +1,21 @@
 /** Implements `dshctl jobs`, which lists running or finished jobs, or explains one placement. */
+import { isFinished, isForeground } from '../../core/jobs/job-state.ts';
 import { formatDecision } from '../../core/placement/decision-table.ts';
 import { quoteForShell } from '../../core/text/shell-command.ts';
 import { formatTable } from '../../core/text/text-table.ts';
 import type { JobReport } from '../../core/wire/control-report.ts';
 import type { DaemonLink } from '../../system/control-client.ts';
+import { toJobReport } from '../../system/job-reports.ts';
 import { exitStatuses } from '../exit-status.ts';
 import { resolveRemoteShell, type ShellOptions } from '../remote-shell.ts';
 import { findNode, withDaemon } from '../daemon-client.ts';
 import { formatForeignJobs } from '../node-table.ts';
 import { printDiagnostic, printJson, printLines } from '../output.ts';
 import { detectScreen } from '../screen.ts';
-import { isDetached, type JobId } from './job-id.ts';
-import { listClusterJobs, listJobs } from './list.ts';
+import type { JobId } from './job-id.ts';
+import { findOwnTasks, type History, listClusterJobs, listJobs } from './list.ts';
 import { runOnSubmittingNodes } from './submitting-node.ts';
-import { finishedColumns, fromColumn, isFinished, unfinishedColumns } from './columns.ts';
+import { finishedColumns, fromColumn, unfinishedColumns } from './columns.ts';
 
 interface JobsOptions extends ShellOptions {
   readonly finished?: boolean;
@@ -31,17 +33,40 @@ const FINISHED_LIMIT_DEFAULT = 20;
 export async function showJobs(options: JobsOptions): Promise<number> {
   const { finished, failed, node, all, json } = options;
   const shell = resolveRemoteShell(options);
-  const found = await withDaemon(async (daemon) => {
-    if (node !== undefined) await findNode(daemon, node);
-    if (all && !finished && !failed) await printForeignJobs(daemon, options);
-    if (all) return listClusterJobs(daemon, shell, remoteFilterArgs(options));
-    return { jobs: await listJobs(daemon), isComplete: true };
-  });
+  const history = getHistory(options);
+  const found = await (all || node ? withDaemon : withOptionalDaemon)(
+    async (daemon?: DaemonLink) => {
+      if (node !== undefined) await findNode(daemon!, node);
+      if (all && !finished && !failed) await printForeignJobs(daemon!, options);
+      if (all) return listClusterJobs(daemon!, shell, remoteFilterArgs(options), history);
+      return { jobs: await listJobs(daemon, history), isComplete: true };
+    },
+  );
   const jobs = filterJobs(found.jobs, options);
   const columns = finished || failed ? finishedColumns : unfinishedColumns;
   if (json) printJson({ jobs });
   else printLines(formatTable(all ? [fromColumn, ...columns] : columns, jobs, detectScreen()));
   return found.isComplete ? exitStatuses.success : exitStatuses.failure;
+}
+
+function getHistory({
+  finished,
+  failed,
+  node,
+  limit = FINISHED_LIMIT_DEFAULT,
+}: JobsOptions): History {
+  return finished || failed ? { sinceMs: 0, limit: failed || node ? undefined : limit } : {};
+}
+
+/** Detached jobs need no daemon, so a user who has some gets them listed without one. */
+function withOptionalDaemon<Value>(use: (daemon?: DaemonLink) => Promise<Value>): Promise<Value> {
+  return withDaemon(use).catch(async (error: Error & { status?: number }) => {
+    const hasJobs =
+      error.status === exitStatuses.noDaemon &&
+      (await listJobs(undefined, { sinceMs: 0, limit: 1 })).length > 0;
+    if (!hasJobs) throw error;
+    return use();
+  });
 }
 
 /**
@@ -83,27 +108,27 @@ function compareFinishTimes(a: JobReport, b: JobReport): number {
   return b.finishedSecondsAgo! - a.finishedSecondsAgo!;
 }
 
-/** Prints a job's state or outcome, and explains its placement. */
-export function explainJob(id: JobId, { json = false }): Promise<number> {
-  return runOnSubmittingNodes([id], json ? ['jobs', '--json'] : ['jobs'], (localId, localNode) =>
-    withDaemon(async (daemon) => {
-      const name = isDetached(localId) ? `${localNode}:${localId}` : localId;
-      const job = (await listJobs(daemon)).find((each) => each.id === name);
-      if (!job)
-        throw new Error(`no job ${name} was submitted from this node; see dshctl jobs --all`);
-      // The daemon's job number, `job.job`, is 0 for a detached job of which the daemon has no
-      // record.
-      const reply = job.job === 0 ? undefined : await daemon.explain(job.job);
+/** Prints the state or outcome of a job's tasks. For a single one, also explains its placement. */
+export function explainJob(jobId: JobId, { json = false }): Promise<number> {
+  return runOnSubmittingNodes([jobId], json ? ['jobs', '--json'] : ['jobs'], (id) =>
+    withOptionalDaemon(async (daemon) => {
+      const published = (await daemon?.jobs()) ?? [];
+      const jobs = isForeground({ id })
+        ? published.filter((each) => each.id === id)
+        : (await findOwnTasks(id)).map((row) => toJobReport(row, Date.now()));
+      const [job] = jobs;
+      if (!job) throw new Error(`no job ${id} was submitted from this node; see dshctl jobs --all`);
+      const placement = published.find((each) => each.id === id && each.user === job.user)?.job;
+      const reply = placement ? await daemon!.explain(placement) : undefined;
       const decision = reply?.op === 'explained' ? reply.decision : undefined;
-      if (json) printJson({ job, ...(decision && { decision }) });
-      else {
-        const screen = detectScreen();
-        const explanation = decision ? formatDecision(decision, screen) : [];
-        // The daemon has no explanation if the job is still pending, or was placed too long ago.
-        if (reply?.op === 'refused')
-          explanation.push(reply.reason.replace(/^job \d+/, `job ${name}`));
-        printLines([...formatTable(finishedColumns, [job], screen), ...explanation]);
-      }
+      const screen = detectScreen();
+      const explanation = decision ? formatDecision(decision, screen) : [];
+      // The daemon has no decision if the job is still pending, or was placed too long ago.
+      if (reply?.op === 'refused')
+        explanation.push(reply.reason.replace(/^job f?\d+/, `job ${id}`));
+      else if (job.reason && jobs.length === 1) explanation.push(`job ${id}: ${job.reason}`);
+      if (json) printJson({ job, decision, ...(job.id !== id && { tasks: jobs }) });
+      else printLines([...formatTable(finishedColumns, jobs, screen), ...explanation]);
       return exitStatuses.success;
     }),
   );

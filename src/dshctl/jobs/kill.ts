@@ -1,7 +1,7 @@
 /**
  * Implements `dshctl kill`, which sends a signal to jobs.
  *
- * dshctl signals the job's client process, as a shell's `kill` would. For a remote job, the client
+ * The job service signals detached jobs. For a foreground job, dshctl signals the client, as a shell's `kill` would. For a remote job, the client
  * forwards the signal; for a local job, the client has replaced itself with the command by calling
  * exec. If SIGKILL kills a client, its agent notices and kills the remote command. One mechanism
  * therefore covers local and remote jobs, the kernel checks permissions, and neither the daemon nor
@@ -12,27 +12,40 @@
  * started after the job was placed, or if it belongs to another user.
  */
 import { readFileSync, statSync } from 'node:fs';
+import { constants } from 'node:os';
+import { formatTaskId } from '../../core/detached/job.ts';
+import { isFinished, isForeground } from '../../core/jobs/job-state.ts';
 import { cleanText } from '../../core/text/clean-text.ts';
 import { LABEL_USER_MAX } from '../../core/wire/constraints.ts';
 import type { JobReport } from '../../core/wire/control-report.ts';
+import { callJobService } from '../../system/job-client.ts';
 import { listProcessTree, signalProcess, type ProcessIdentity } from '../../system/process-tree.ts';
 import { exitStatuses } from '../exit-status.ts';
 import { withDaemon } from '../daemon-client.ts';
 import { printDiagnostic } from '../output.ts';
-import { dismiss, readDetachedJob, signalDetached } from '../../system/detached-jobs.ts';
-import { isDetached, type JobId } from './job-id.ts';
+import type { JobId } from './job-id.ts';
+import { findOwnTasks } from './list.ts';
 import { runOnSubmittingNodes } from './submitting-node.ts';
-import { isFinished } from './columns.ts';
 
 /** Sends a signal to each job, and returns the first nonzero exit status. */
-export function kill(ids: readonly JobId[], signal: NodeJS.Signals): Promise<number> {
-  return runOnSubmittingNodes(ids, ['kill', '-s', signal], async (job, localNode) => {
-    const reason = isDetached(job)
-      ? killDetached(job, signal)
-      : await killForegroundJob(await withDaemon((daemon) => daemon.jobs()), Number(job), signal);
+export async function kill(ids: readonly JobId[], signal: NodeJS.Signals): Promise<number> {
+  // Cancel the local jobs together, or the pending ones would start as the running ones exit.
+  const localIds = ids.filter(({ node }) => node === undefined).map(({ job }) => job);
+  const signaled = new Set(
+    await signalTasks(
+      localIds.filter((id) => !isForeground({ id })),
+      signal,
+    ),
+  );
+  return runOnSubmittingNodes(ids, ['kill', '-s', signal], async (id) => {
+    const reason = isForeground({ id })
+      ? await killForegroundJob(await withDaemon((daemon) => daemon.jobs()), id, signal)
+      : await findUnsignaledReason(
+          id,
+          localIds.includes(id) ? signaled : new Set(await signalTasks([id], signal)),
+        );
     if (reason === undefined) return exitStatuses.success;
-    const name = isDetached(job) ? `${localNode}:${job}` : job;
-    printDiagnostic(`job ${name}: ${reason}`);
+    printDiagnostic(`job ${id}: ${reason}`);
     return exitStatuses.failure;
   });
 }
@@ -41,8 +54,8 @@ export function kill(ids: readonly JobId[], signal: NodeJS.Signals): Promise<num
 export async function terminateForegroundJobsOn(nodes: readonly string[]): Promise<void> {
   // Without a daemon, no jobs are known.
   const jobs = await withDaemon((daemon) => daemon.jobs()).catch(() => []);
-  for (const { job, node, id } of jobs)
-    if (id.startsWith('f') && nodes.includes(node)) await killForegroundJob(jobs, job, 'SIGTERM');
+  for (const { node, id } of jobs)
+    if (isForeground({ id }) && nodes.includes(node)) await killForegroundJob(jobs, id, 'SIGTERM');
 }
 
 /** The process that currently has the PID of a job's client. */
@@ -77,10 +90,10 @@ export function validateKillTarget(
 /** Signals a foreground job. Returns why that failed, or undefined on success. */
 async function killForegroundJob(
   jobs: readonly JobReport[],
-  jobNumber: number,
+  id: string,
   signal: NodeJS.Signals,
 ): Promise<string | undefined> {
-  const job = jobs.find((each) => each.job === jobNumber);
+  const job = jobs.find((each) => each.id === id);
   if (!job) return 'no such job; see dshctl jobs --all';
   const tree = job.clientPid === undefined ? [] : listProcessTree(job.clientPid);
   const [client] = tree;
@@ -98,14 +111,24 @@ async function killForegroundJob(
   return undefined;
 }
 
-/** Signals a detached job. Returns why that failed, or undefined on success. */
-function killDetached(jobId: string, signal: NodeJS.Signals): string | undefined {
-  const job = readDetachedJob(jobId);
-  if (!job) return 'no such job; see dshctl jobs';
-  if (!signalDetached(job, signal)) return 'already finished';
-  // Dismiss a job that the user has killed, so that it does not count as failed.
-  if (['SIGINT', 'SIGTERM', 'SIGKILL'].includes(signal)) dismiss(job);
-  return undefined;
+/** Signals detached jobs, and returns the IDs of the tasks that got the signal or were canceled. */
+async function signalTasks(
+  ids: readonly string[],
+  signal: NodeJS.Signals,
+): Promise<readonly string[]> {
+  const cancels = ['SIGINT', 'SIGTERM', 'SIGKILL'].includes(signal);
+  const change = { signal: constants.signals[signal], target: 'all', cancels } as const;
+  return ids.length === 0 ? [] : callJobService({ op: 'change', ids, change });
+}
+
+async function findUnsignaledReason(
+  id: string,
+  signaled: ReadonlySet<string>,
+): Promise<string | undefined> {
+  if (signaled.has(id)) return undefined;
+  const tasks = await findOwnTasks(id);
+  if (tasks.some((each) => signaled.has(formatTaskId(each)))) return undefined;
+  return tasks.every(({ task }) => task.finishedMs) ? 'already finished' : 'still pending';
 }
 
 /**

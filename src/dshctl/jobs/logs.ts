@@ -1,102 +1,84 @@
 /** Implements `dshctl logs`, which prints the output of detached jobs. */
-import { closeSync, openSync, readSync, statSync, watch } from 'node:fs';
-import { type DetachedJob, watchExit } from '../../system/detached-jobs.ts';
+import { closeSync, openSync, readSync, statSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { formatTaskId, isFinished, type JobTask } from '../../core/detached/job.ts';
+import { formatSize } from '../../core/text/quantity.ts';
+import { getLogDirectory, listLogSegments } from '../../system/job-log.ts';
 import { exitStatuses } from '../exit-status.ts';
 import { printBytes, printDiagnostic } from '../output.ts';
 import type { JobId } from './job-id.ts';
+import { findOwnTasks } from './list.ts';
 import { runOnSubmittingNodes } from './submitting-node.ts';
-import { explainResults, findDetachedJob, readWaitResult } from './wait.ts';
+import { explainResults, toWaitResult } from './wait.ts';
 
-/** Prints the log of each job. With `follow`, returns the status of the first job that failed. */
+const POLL_INTERVAL_MS = 200;
+const chunk = Buffer.alloc(65_536);
+
+/** How much of a task's output has been printed. */
+interface Position {
+  /** The next byte, by path. */
+  readonly offsets: Map<string, number>;
+  segment: number;
+}
+
+/** Prints the log of each task. With `follow`, returns the status of the first one that failed. */
 export function logs(ids: readonly JobId[], { follow = false }): Promise<number> {
-  return runOnSubmittingNodes(ids, follow ? ['logs', '-f'] : ['logs'], async (jobId, localNode) => {
-    await printLog(findDetachedJob(localNode, jobId), follow);
-    const result = readWaitResult(localNode, jobId);
-    // With --follow, the job can still be running at this point only if the reader of stdout has
-    // closed the pipe.
-    if (!follow || result.status === null) return exitStatuses.success;
-    // A failed job's log normally explains the failure, so only an unknown exit status needs a
-    // message.
-    if (result.state === 'unknown') explainResults([result]);
-    return result.status;
+  return runOnSubmittingNodes(ids, follow ? ['logs', '-f'] : ['logs'], async (id) => {
+    const results = [];
+    for (const each of await findOwnTasks(id))
+      results.push(toWaitResult(await printLog(each, follow)));
+    if (!follow) return exitStatuses.success;
+    // Otherwise the log itself explains a failure.
+    explainResults(results.filter(({ state }) => state === 'unknown' || state === 'not-started'));
+    return results.find(({ status }) => status !== 0)?.status ?? exitStatuses.success;
   });
 }
 
-/** Prints a job's log. With `shouldFollow`, continues until the job finishes. */
-async function printLog(job: DetachedJob, shouldFollow: boolean): Promise<void> {
-  const changes = watchDirectory(job.directory);
-  let isFinished = !shouldFollow;
-  const exitWatcher = watchExit(job, () => {
-    isFinished = true;
-    changes.notify();
-  });
-  let offset = 0;
-  try {
-    for (;;) {
-      // Read `isFinished` before the log, so that the job's last output is not missed.
-      const isLastPass = isFinished;
-      const newOffset = copyLog(job.directory, offset);
-      if (newOffset === undefined) return;
-      if (isLastPass) return warnIfTruncated(job);
-      offset = newOffset;
-      await changes.next();
-    }
-  } finally {
-    changes.close();
-    exitWatcher.close();
+/** Returns the task's last known state, which was read before its last output. */
+async function printLog(initial: JobTask, shouldFollow: boolean): Promise<JobTask> {
+  const position = { offsets: new Map(), segment: 0 };
+  let current = initial;
+  printNewOutput(current, position);
+  for (let polls = 0; shouldFollow && !isFinished(current.task); polls += 1) {
+    await sleep(Math.min(POLL_INTERVAL_MS, 10 * polls));
+    current = (await findOwnTasks(String(current.task.number)))[0]!;
+    printNewOutput(current, position);
   }
+  if (current.task.isLogIncomplete)
+    printDiagnostic(
+      `${formatTaskId(current)}: the log is incomplete, because the disk was full or newer logs needed the space`,
+    );
+  return current;
 }
 
-function warnIfTruncated({ id, directory }: DetachedJob): void {
-  // The supervisor marks a truncated log by removing its write permission.
-  if ((statSync(`${directory}/output`).mode & 0o200) !== 0) return;
-  printDiagnostic(
-    `${id}: the log is incomplete, because the disk was full or the size limit was reached`,
-  );
+/** The log of a batch job has only dsh's messages, so its output file is printed too. */
+function printNewOutput({ task: { number, outputPath } }: JobTask, position: Position): void {
+  const directory = getLogDirectory(number);
+  for (const segment of listLogSegments(number).filter((each) => each >= position.segment)) {
+    const omittedBytes =
+      (segment - position.segment - 1) * (position.offsets.get(`${directory}/0`) ?? 0);
+    if (omittedBytes > 0)
+      printBytes(
+        Buffer.from(
+          `\ndsh: ${formatSize(omittedBytes)} of output omitted; see DSH_LOG_LIMIT in dsh(1)\n`,
+        ),
+      );
+    if (copyFile(`${directory}/${segment}`, position)) position.segment = segment;
+  }
+  if (outputPath) copyFile(outputPath, position);
 }
 
-interface DirectoryWatcher {
-  notify(): void;
-  /** Resolves on the next change, or immediately if there was one since the previous call. */
-  next(): Promise<void>;
-  close(): void;
-}
-
-function watchDirectory(directory: string): DirectoryWatcher {
-  let hasChanged = false;
-  let wake: () => void = () => {};
-  const notify = (): void => {
-    hasChanged = true;
-    wake();
-  };
-  const watcher = watch(directory, notify);
-  return {
-    notify,
-    async next() {
-      if (!hasChanged) await new Promise<void>((resolve) => (wake = resolve));
-      hasChanged = false;
-    },
-    close: () => watcher.close(),
-  };
-}
-
-const CHUNK_BYTES = 65_536;
-
-/**
- * Copies the log to stdout from an offset. Returns the new offset, or undefined if stdout is
- * closed.
- */
-function copyLog(directory: string, startOffset: number): number | undefined {
-  const chunk = Buffer.alloc(CHUNK_BYTES);
-  const file = openSync(`${directory}/output`, 'r');
-  let offset = startOffset;
-  let length = -1;
-  let hasReader = true;
-  while (length !== 0 && hasReader) {
-    length = readSync(file, chunk, 0, CHUNK_BYTES, offset);
-    hasReader = printBytes(chunk.subarray(0, length));
-    offset += length;
+/** Prints the rest of a file. Returns false if it is gone. */
+function copyFile(path: string, { offsets }: Position): boolean {
+  if (!statSync(path, { throwIfNoEntry: false })?.isFile()) return false;
+  const file = openSync(path, 'r');
+  for (let length = -1; length !== 0; ) {
+    const offset = offsets.get(path) ?? 0;
+    length = readSync(file, chunk, 0, chunk.length, offset);
+    offsets.set(path, offset + length);
+    // The reader has closed the pipe.
+    if (!printBytes(chunk.subarray(0, length))) process.exit(exitStatuses.success);
   }
   closeSync(file);
-  return hasReader ? offset : undefined;
+  return true;
 }

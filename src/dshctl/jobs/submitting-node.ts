@@ -15,13 +15,13 @@ import type { JobId } from './job-id.ts';
 export async function runOnSubmittingNodes(
   ids: readonly JobId[],
   args: readonly string[],
-  handleLocal: (job: string, localNode: string) => Promise<number>,
+  handleLocal: (job: string) => Promise<number>,
 ): Promise<number> {
-  const localNode = await findLocalNodeName();
+  const localNode = await findLocalNodeName(ids);
   let firstNonzeroStatus = 0;
   for (const { node = localNode, job } of ids) {
     const status = await (node === localNode
-      ? handleLocal(job, localNode)
+      ? handleLocal(job)
       : runDshctlOn(node, [...args, job]));
     firstNonzeroStatus ||= status;
   }
@@ -54,9 +54,9 @@ export async function queryJobsOn<Job>(
     : new ReportedFailure(status);
 }
 
-/** Returns the local node's name, or the host name if no daemon is running. */
-export async function findLocalNodeName(): Promise<string> {
-  const daemon = await connectDaemon();
+/** Returns the local node's name, or the host name if no daemon is running or no ID names a node. */
+export async function findLocalNodeName(ids: readonly JobId[]): Promise<string> {
+  const daemon = ids.some(({ node }) => node) ? await connectDaemon() : undefined;
   const nodes = await daemon?.nodes();
   daemon?.close();
   return nodes?.find(({ self }) => self)?.name ?? hostname();

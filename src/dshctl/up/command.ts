@@ -2,6 +2,7 @@
 import { openSync } from 'node:fs';
 import { parseNodes } from '../../core/cluster/cluster-edits.ts';
 import { formatCount } from '../../core/text/quantity.ts';
+import { resumeJobService } from '../../system/job-client.ts';
 import { findMembership } from '../../system/membership.ts';
 import { privatePaths, verifyPrivateDirectory } from '../../system/private-directory.ts';
 import { findWebPage } from '../daemon-client.ts';
@@ -54,6 +55,7 @@ async function setUpHosts(
   const failedNames = results.filter(({ isDone }) => !isDone).map(({ name }) => name);
   const succeeded = hosts.filter(({ name }) => !failedNames.includes(name));
   const isRunning = !isDryRun && succeeded[0]?.isLocal && findMembership(process.env);
+  if (isRunning) await resumeJobService();
   const webPage = isRunning ? await findWebPage() : undefined;
   if (!json) print(formatResults(results) + (webPage ? `web page: ${webPage}\n` : ''));
   const findings = isRunning && succeeded.length > 1 ? await diagnose(succeeded, shell) : undefined;

@@ -2,7 +2,8 @@
 import { existsSync } from 'node:fs';
 import { parseNodes, removeNodes } from '../../core/cluster/cluster-edits.ts';
 import { explainUnknownNode } from '../../core/cluster/cluster.ts';
-import { type DetachedJob, listDetachedJobs, signalDetached } from '../../system/detached-jobs.ts';
+import { formatTaskId, listTasks } from '../../core/detached/job.ts';
+import { callJobService, hasJobFile, resumeJobService } from '../../system/job-client.ts';
 import { findMembership } from '../../system/membership.ts';
 import { recordUsedHost } from '../../system/used-hosts.ts';
 import { exitError, exitStatuses } from '../exit-status.ts';
@@ -83,13 +84,14 @@ async function stopAll(
   shell: RemoteShell,
 ): Promise<readonly NodeResponse[]> {
   const localNode = members[0]!.name;
+  await resumeJobService();
   const all = await sendToAll(members, shell, () => ({
     op: 'inspect',
     clusterId,
     requestingNode: localNode,
   }));
   const inspected = all.filter(({ member }) => leaving.includes(member));
-  if (!isForced) refuseToKillJobs(listAffectedJobs(inspected, localNode));
+  if (!isForced) refuseToKillJobs(await listAffectedJobs(inspected, localNode));
   const unreachable = inspected.filter(({ reason }) => reason !== undefined);
   await recordForUninstall(unreachable, clusterId, shell);
   await cancelLocalJobsOn(unreachable);
@@ -129,14 +131,14 @@ export function refuseToKillJobs(jobs: readonly string[]): void {
  * jobs that were submitted from those nodes, and the jobs that run on those nodes but were
  * submitted from the local node.
  */
-function listAffectedJobs(
+async function listAffectedJobs(
   inspected: readonly NodeResponse[],
   localNode: string,
-): readonly string[] {
+): Promise<readonly string[]> {
   const submittedFromInspected = inspected.flatMap(({ jobs = [], member }) =>
     jobs.map((id) => `${member.name}:${id}`),
   );
-  const submittedLocally = listLocalJobsOn(inspected).map(({ id }) => `${localNode}:${id}`);
+  const submittedLocally = (await listLocalJobsOn(inspected)).map((id) => `${localNode}:${id}`);
   return [...new Set([...submittedFromInspected, ...submittedLocally])];
 }
 
@@ -144,12 +146,11 @@ function listAffectedJobs(
  * Returns the detached jobs that were submitted from the local node and run on one of `nodes`. For
  * root there are none, because stopping a system-wide cluster kills no jobs.
  */
-function listLocalJobsOn(nodes: readonly NodeResponse[]): readonly DetachedJob[] {
-  if (process.getuid!() === 0) return [];
-  return listDetachedJobs().filter(
-    ({ state, node }) =>
-      state.kind === 'running' && nodes.some(({ member }) => member.name === node),
-  );
+async function listLocalJobsOn(nodes: readonly NodeResponse[]): Promise<readonly string[]> {
+  if (process.getuid!() === 0 || !hasJobFile('socket')) return [];
+  return listTasks(await callJobService({ op: 'list' }))
+    .filter(({ task }) => nodes.some(({ member }) => member.name === task.node))
+    .map(formatTaskId);
 }
 
 /** Lets `dshctl uninstall` find nodes after they have been removed from the cluster file. */
@@ -166,7 +167,7 @@ async function recordForUninstall(
 /** Cancels the jobs that would otherwise wait for unreachable nodes until their leases expire. */
 async function cancelLocalJobsOn(nodes: readonly NodeResponse[]): Promise<void> {
   if (nodes.length === 0 || process.getuid!() === 0) return;
-  for (const job of listLocalJobsOn(nodes)) signalDetached(job, 'SIGTERM');
+  await callJobService({ op: 'change', ids: await listLocalJobsOn(nodes), change: 'cancel' });
   await terminateForegroundJobsOn(nodes.map(({ member }) => member.name));
 }
 

@@ -18,12 +18,11 @@ interface SlurmJob {
 /**
  * Returns the Slurm job in which dshctl is running, if any. Returns undefined for root, because a
  * system-wide cluster must outlive any Slurm job. Also returns undefined inside a job of dsh's own
- * Slurm emulation, dsh-slurm, which sets DSH_SLURM_SPOOL.
+ * Slurm emulation, dsh-slurm, which sets DSH_SLURM_JOB.
  */
 export async function findSlurmJob(environment: NodeJS.ProcessEnv): Promise<SlurmJob | undefined> {
   const { SLURM_JOB_ID: id, SLURM_JOB_NODELIST: hostlist } = environment;
-  if (!id || !hostlist || environment['DSH_SLURM_SPOOL'] || process.getuid!() === 0)
-    return undefined;
+  if (!id || !hostlist || environment['DSH_SLURM_JOB'] || process.getuid!() === 0) return undefined;
   // Expand Slurm's hostlist syntax, such as `node[1-3,7]`.
   const listing = await execa({
     reject: false,

@@ -25,7 +25,7 @@ import { refuseToKillJobs } from './down.ts';
 import { formatResults, type HostResult, type HostSteps, withHostSteps } from './host-steps.ts';
 import { listMembers } from './members.ts';
 import { sendInspectOrStop } from './run-setup.ts';
-import { listRunningJobs, listTransports } from './setup/jobs.ts';
+import { listUnfinishedJobs, listTransports } from './setup/jobs.ts';
 import { stopCommands } from './setup/stop-user-cluster.ts';
 
 interface UninstallOptions extends ShellOptions {
@@ -125,7 +125,7 @@ async function uninstallRemote(
       : { ...target, ...response };
   });
   const all = [
-    { ...local, jobs: listRunningJobs().map(({ id }) => id), transports: listTransports() },
+    { ...local, jobs: await listUnfinishedJobs(), transports: listTransports() },
     ...inspected,
   ];
   if (!isForced)

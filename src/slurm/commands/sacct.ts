@@ -1,10 +1,7 @@
-/**
- * Implements sacct, which lists jobs, including finished ones. It prints one line per _run_, which
- * is an ordinary job or one index of a job array. It does not list steps.
- */
-import { describeRuns, type RunFields, selectRuns } from '../job-listing.ts';
+/** Implements sacct, which lists jobs, including finished ones. It does not list steps. */
+import { listTasks } from '../../core/detached/job.ts';
+import { describeRow, type JobFields, selectJobs } from '../job-listing.ts';
 import { type OptionTable, parseOptions } from '../options.ts';
-import { readCurrentSpool } from '../scheduler-requests.ts';
 import { parseTimestamp } from '../value-formats.ts';
 
 const optionTable: OptionTable = {
@@ -16,7 +13,7 @@ const optionTable: OptionTable = {
 };
 
 /** An output column. A negative width aligns it to the left. */
-type Column = readonly [title: string, width: number, key: keyof RunFields];
+type Column = readonly [title: string, width: number, key: keyof JobFields];
 
 const availableColumns: readonly Column[] = [
   ['JobID', -12, 'id'],
@@ -64,13 +61,12 @@ export async function sacct(args: readonly string[]): Promise<readonly string[]>
   const ids = [...options.list('jobs'), ...options.operands].map((id) => id.replace(/\.\w+$/, ''));
   const fromMs = readTimeOption('starttime') ?? (ids.length > 0 ? 0 : parseTimestamp('today')!);
   const toMs = readTimeOption('endtime') ?? Infinity;
-  const contents = await readCurrentSpool();
-  const runs = selectRuns(contents, ids, options).filter(
-    ({ job, run }) => job.submittedMs <= toMs && (run.finishedMs ?? Infinity) >= fromMs,
+  const tasks = listTasks(await selectJobs(ids, options, fromMs)).filter(
+    ({ job, task }) => job.submittedMs <= toMs && (task.finishedMs ?? Infinity) >= fromMs,
   );
-  const rows = (await describeRuns(runs, contents)).map((row) =>
-    columns.map(([, , key]) => row[key] || (key === 'node' ? 'None assigned' : '')),
-  );
+  const rows = tasks
+    .map(describeRow)
+    .map((row) => columns.map(([, , key]) => row[key] || (key === 'node' ? 'None assigned' : '')));
   const header = options.has('noheader') ? [] : [columns.map(([title]) => title)];
   if (options.has('parsable') || options.has('parsable2')) {
     const delimiter = options.get('delimiter') ?? '|';

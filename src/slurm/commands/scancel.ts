@@ -1,13 +1,10 @@
-/**
- * Implements scancel, which cancels or signals jobs. It acts on _runs_: a run is an ordinary job or
- * one index of a job array.
- */
+/** Implements scancel, which cancels or signals jobs. */
+import { constants } from 'node:os';
+import { listTasks } from '../../core/detached/job.ts';
 import { parseSignal } from '../../system/signals.ts';
-import { isFinished, isDispatched, rawJobId } from '../job.ts';
-import { selectRuns } from '../job-listing.ts';
+import { selectJobs } from '../job-listing.ts';
+import { callService } from '../job.ts';
 import { type OptionTable, parseOptions } from '../options.ts';
-import { sendRequest, isOnSubmittingNode, readCurrentSpool } from '../scheduler-requests.ts';
-import { sendSigtermToRun } from '../run-control.ts';
 
 const optionTable: OptionTable = {
   supported:
@@ -34,23 +31,11 @@ export async function scancel(args: readonly string[]): Promise<number> {
   );
   const signal = options.read('signal', parseSignal, 'a signal such as USR1') ?? 'SIGKILL';
   const target = options.has('full') ? 'all' : options.has('batch') ? 'script' : 'steps';
-  const runs = selectRuns(await readCurrentSpool(), options.operands, options).filter(
-    ({ run }) => !isFinished(run),
+  const ids = listTasks(await selectJobs(options.operands, options)).map(({ task }) =>
+    String(task.number),
   );
-  const change = signal === 'SIGKILL' ? 'cancel' : ({ signal, target } as const);
-  if (runs.length === 0) return 0;
-  try {
-    // Cancel the newest runs first. Otherwise pending runs would start as the older ones free their
-    // resources.
-    return await sendRequest({ type: 'change', change, numbers: runs.map(rawJobId).toReversed() });
-  } catch (error) {
-    // The request may have failed because one of these jobs has filled the disk that holds the
-    // spool (the directory of job records). Signal the runs directly, which needs no disk space.
-    const directlyCancelableRuns = runs.filter(
-      ({ run }) => isOnSubmittingNode && change === 'cancel' && isDispatched(run),
-    );
-    for (const jobRun of directlyCancelableRuns) sendSigtermToRun(jobRun);
-    if (directlyCancelableRuns.length < runs.length) throw error;
-    return 0;
-  }
+  const change =
+    signal === 'SIGKILL' ? 'cancel' : ({ signal: constants.signals[signal], target } as const);
+  await callService({ op: 'change', ids, change });
+  return 0;
 }

@@ -1,12 +1,10 @@
-/**
- * Implements scontrol, which shows, requeues, holds and releases jobs. It acts on _runs_: a run is
- * an ordinary job or one index of a job array.
- */
-import { rawJobId } from '../job.ts';
-import { describeRuns, type RunFields, selectRuns } from '../job-listing.ts';
+/** Implements scontrol, which shows, requeues, holds and releases jobs. */
+import { ARRAY_TASKS_MAX } from '../../core/detached/array-indices.ts';
+import { listTasks } from '../../core/detached/job.ts';
+import { describeRow, type JobFields, selectJobs } from '../job-listing.ts';
+import { callService } from '../job.ts';
 import { type OptionTable, parseOptions } from '../options.ts';
-import { sendRequest, readCurrentSpool } from '../scheduler-requests.ts';
-import { ARRAY_TASKS_MAX, parseHosts } from '../value-formats.ts';
+import { parseHosts } from '../value-formats.ts';
 import { MIN_JOB_AGE_MS } from './squeue.ts';
 
 const optionTable: OptionTable = {
@@ -35,46 +33,49 @@ export async function scontrol(args: readonly string[]): Promise<number | readon
       'expected show job, show hostnames, show config, or requeue, hold or release with a job',
     );
   }
-  const contents = await readCurrentSpool();
-  const runs = selectRuns(contents, rest, options);
-  if (runs.length === 0 && rest.length > 0) throw new Error('Invalid job id specified');
+  const tasks = listTasks(await selectJobs(rest, options, Date.now() - MIN_JOB_AGE_MS));
+  if (tasks.length === 0 && rest.length > 0) throw new Error('Invalid job id specified');
   if (isChange) {
+    if (tasks.some(({ job }) => job.batch?.owner))
+      throw new Error(`cannot ${verb} a job that srun has started`);
     // A job may requeue itself, which sends SIGTERM to this process too. Ignore the signal, so that
     // the command still succeeds.
     process.on('SIGTERM', () => {});
-    return sendRequest({ type: 'change', change: verb, numbers: runs.map(rawJobId) });
+    await callService({
+      op: 'change',
+      change: verb,
+      ids: tasks.map(({ task }) => String(task.number)),
+    });
+    return 0;
   }
-  const visible = runs.filter(
-    ({ run }) => rest.length > 0 || (run.finishedMs ?? Infinity) > Date.now() - MIN_JOB_AGE_MS,
-  );
-  if (visible.length === 0) return ['No jobs in the system'];
-  return (await describeRuns(visible, contents))
+  if (tasks.length === 0) return ['No jobs in the system'];
+  return tasks
+    .map(describeRow)
     .map(formatJob)
     .map((lines) => (options.has('oneliner') ? lines.join(' ') : `${lines.join('\n   ')}\n`));
 }
 
-function formatJob(run: RunFields): readonly string[] {
+function formatJob(job: JobFields): readonly string[] {
   const arrayFields =
-    run.arrayIndex === 'N/A' ? '' : ` ArrayJobId=${run.arrayId} ArrayTaskId=${run.arrayIndex}`;
+    job.arrayIndex === 'N/A' ? '' : ` ArrayJobId=${job.arrayId} ArrayTaskId=${job.arrayIndex}`;
   return [
-    `JobId=${run.rawId}${arrayFields} JobName=${run.name}`,
-    `UserId=${run.user}(${process.getuid!()})`,
-    `JobState=${run.state} Reason=${run.reason.replaceAll(' ', '_')} Dependency=${run.dependency}`,
-    `Restarts=${run.restarts} BatchFlag=1 ExitCode=${run.exitCode}`,
-    `RunTime=${run.elapsed} TimeLimit=${run.timeLimit}`,
-    `SubmitTime=${run.submit}`,
-    `StartTime=${run.start} EndTime=${run.end}`,
-    `Partition=${run.partition}`,
-    `NodeList=${run.node || '(null)'}`,
-    ...(run.node ? [`BatchHost=${run.node}`] : []),
-    `NumNodes=1 NumCPUs=${run.cpus} NumTasks=${run.tasks}`,
-    `TRES=${run.tres}`,
-    `Command=${run.command}`,
-    `WorkDir=${run.directory}`,
-    `StdErr=${run.error}`,
-    `StdIn=${run.input}`,
-    `StdOut=${run.output}`,
-    `DshJob=${run.detachedJobId}`,
-    ...(run.disconnectTime ? [`DshDisconnectTime=${run.disconnectTime}`] : []),
+    `JobId=${job.rawId}${arrayFields} JobName=${job.name}`,
+    `UserId=${job.user}(${process.getuid!()})`,
+    `JobState=${job.state} Reason=${job.reason.replaceAll(' ', '_')} Dependency=${job.dependency}`,
+    `Restarts=${job.restarts} BatchFlag=1 ExitCode=${job.exitCode}`,
+    `RunTime=${job.elapsed} TimeLimit=${job.timeLimit}`,
+    `SubmitTime=${job.submit}`,
+    `StartTime=${job.start} EndTime=${job.end}`,
+    `Partition=${job.partition}`,
+    `NodeList=${job.node || '(null)'}`,
+    ...(job.node ? [`BatchHost=${job.node}`] : []),
+    `NumNodes=1 NumCPUs=${job.cpus} NumTasks=${job.tasks}`,
+    `TRES=${job.tres}`,
+    `Command=${job.command}`,
+    `WorkDir=${job.directory}`,
+    `StdErr=${job.error}`,
+    `StdIn=${job.input}`,
+    `StdOut=${job.output}`,
+    ...(job.disconnectTime ? [`DshDisconnectTime=${job.disconnectTime}`] : []),
   ];
 }

@@ -47,7 +47,7 @@ export async function sinfo(args: readonly string[]): Promise<readonly string[]>
   const options = parseOptions('sinfo', optionTable, args);
   const names = options.read('nodes', parseHosts, 'nodes such as a,b[1-3]');
   const states = options.list('states').map((state) => state.toLowerCase());
-  const nodes = (await listNodes(process.env))
+  const nodes = (await listNodes())
     .filter(({ name }) => names?.includes(name) ?? true)
     .filter(
       (node) => states.length === 0 || states.some((state) => slurmStateOf(node).startsWith(state)),

@@ -1,14 +1,10 @@
-/**
- * Implements squeue, which lists pending and running jobs. Each row describes a _run_, which is an
- * ordinary job or one index of a job array.
- */
-import { type Field, createRowFormatter } from '../output-format.ts';
-import { isFinished } from '../job.ts';
-import { describeRuns, type RunFields, selectRuns } from '../job-listing.ts';
+/** Implements squeue, which lists pending and running jobs in the order of `dshctl jobs`. */
+import { listTasks } from '../../core/detached/job.ts';
+import { orderJobs } from '../../core/jobs/job-order.ts';
+import { toJobReport, toRows } from '../../system/job-reports.ts';
+import { describeRow, type JobFields, selectJobs } from '../job-listing.ts';
 import { type OptionTable, parseOptions } from '../options.ts';
-import { readCurrentSpool } from '../scheduler-requests.ts';
-import type { SpoolSnapshot } from '../scheduling-rules.ts';
-import { formatIndices } from '../value-formats.ts';
+import { type Field, createRowFormatter } from '../output-format.ts';
 
 const optionTable: OptionTable = {
   supported:
@@ -17,7 +13,7 @@ const optionTable: OptionTable = {
   example: ['List pending jobs', 'squeue -t pending'],
 };
 
-const fields: readonly Field<keyof RunFields>[] = [
+const fields: readonly Field<keyof JobFields>[] = [
   ['i', 'jobarrayid', 'JOBID', 'id'],
   ['A', 'jobid', 'JOBID', 'rawId'],
   ['F', 'arrayjobid', 'ARRAY_JOB_ID', 'arrayId'],
@@ -66,20 +62,18 @@ export async function squeue(args: readonly string[]): Promise<readonly string[]
     process.env['SQUEUE_FORMAT'] || (options.has('long') ? LONG_FORMAT : DEFAULT_FORMAT),
     fields,
   );
-  const contents = await readCurrentSpool();
-  const runs = selectRuns(contents, [...options.list('jobs'), ...options.operands], options).filter(
-    ({ run }) =>
-      !isFinished(run) || (options.has('states') && run.finishedMs! > Date.now() - MIN_JOB_AGE_MS),
-  );
-  const rows = (await describeRuns(runs, contents)).map(shortenDurations);
-  const lines = (options.has('array') ? rows : collapsePending(rows, contents)).map((row) =>
-    formatRow(row),
-  );
+  const nowMs = Date.now();
+  const sinceMs = options.has('states') ? nowMs - MIN_JOB_AGE_MS : Number.MAX_SAFE_INTEGER;
+  const jobs = await selectJobs([...options.list('jobs'), ...options.operands], options, sinceMs);
+  const reports = (options.has('array') ? listTasks(jobs) : jobs.flatMap(toRows))
+    .filter(({ task }) => (task.finishedMs ?? Infinity) >= sinceMs)
+    .map((row) => Object.assign(toJobReport(row, nowMs), { row }));
+  const lines = orderJobs(reports).map(({ row }) => formatRow(shortenDurations(describeRow(row))));
   return options.has('noheader') ? lines : [formatRow(), ...lines];
 }
 
 /** Removes leading zeros from a row's durations, so that `00:05:07` becomes `5:07`. */
-function shortenDurations(row: RunFields): RunFields {
+function shortenDurations(row: JobFields): JobFields {
   const shorten = (text: string): string => text.replace(/^(00:)?0?/, '');
   return {
     ...row,
@@ -87,23 +81,4 @@ function shortenDurations(row: RunFields): RunFields {
     timeLimit: shorten(row.timeLimit),
     timeLeft: shorten(row.timeLeft),
   };
-}
-
-/** Collapses the pending runs of each job array into one row, such as `17_[3-9%2]`. */
-function collapsePending(
-  rows: readonly RunFields[],
-  { findJob }: SpoolSnapshot,
-): readonly RunFields[] {
-  const isPendingArrayTask = ({ state, arrayIndex }: RunFields): boolean =>
-    state === 'PENDING' && arrayIndex !== 'N/A';
-  const pending = rows.filter(isPendingArrayTask);
-  const collapsed = [...new Set(pending.map(({ arrayId }) => arrayId))].map((jobId) => {
-    const tasks = pending.filter(({ arrayId }) => arrayId === jobId);
-    const { concurrencyLimit } = findJob(Number(jobId))!.array!;
-    const indices =
-      formatIndices(tasks.map((row) => Number(row.arrayIndex))) +
-      (concurrencyLimit > 0 ? `%${concurrencyLimit}` : '');
-    return { ...tasks[0]!, id: `${jobId}_[${indices}]`, rawId: jobId, arrayIndex: indices };
-  });
-  return [...collapsed, ...rows.filter((row) => !isPendingArrayTask(row))];
 }

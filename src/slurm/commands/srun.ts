@@ -1,29 +1,24 @@
-/**
- * Implements srun. Inside a job, srun runs a step. Outside a job, it submits a _foreground job_:
- * the job is recorded like a batch job, but srun itself invokes dsh and waits for dsh to exit. dsh
- * runs srun again on the chosen node. That second srun is inside the job, so it runs the step.
- */
+/** Implements srun, which runs a step. Outside a job, it first submits an allocation (`../allocation.ts`). */
 import { spawn } from 'node:child_process';
 import { hostname } from 'node:os';
+import { formatAttemptName, type JobTask, listTasks } from '../../core/detached/job.ts';
+import { installationRoot } from '../../system/installation.ts';
 import { findNativeProgram } from '../../system/native-programs.ts';
+import { printLine } from '../../system/print.ts';
 import { listProcessTree, readProcess } from '../../system/process-tree.ts';
-import { listRuns } from '../job.ts';
+import { joinAllocation } from '../allocation.ts';
+import { callService, findJobDirectory } from '../job.ts';
 import { type ParsedOptions, type OptionTable, parseOptions } from '../options.ts';
-import { sendRequest, isOnSubmittingNode, selfArgv } from '../scheduler-requests.ts';
-import {
-  commonOptions,
-  toDshOptions,
-  NO_WHOLE_NODES_MESSAGE,
-  parseResources,
-} from '../resources.ts';
-import { readJob, readEnclosingJob } from '../spool.ts';
+import { commonOptions, parseResources } from '../resources.ts';
 import { waitForExitStatus, forwardSignals, runStep } from '../step.ts';
-import { submissionEnvironment, jobIdentityEnvironment } from '../environment.ts';
-import { parseSubmission } from './sbatch.ts';
+import { submit } from '../submission.ts';
+
+const QUEUED_NOTICE_DELAY_MS = 3000;
+const RELEASE_TIMEOUT_MS = 10_000;
 
 const optionTable: OptionTable = {
   ...commonOptions,
-  supported: `${commonOptions.supported} l|label K|kill-on-bad-exit? pty overlap O|overcommit exclusive? mpi=`,
+  supported: `${commonOptions.supported} l|label K|kill-on-bad-exit? pty overlap O|overcommit mpi=`,
   ignored: `${commonOptions.ignored} u|unbuffered exact cpu-bind= cpu_bind= W|wait= E|preserve-env`,
   example: ['Run a command on a GPU', 'srun --gres=gpu:1 nvidia-smi'],
 };
@@ -33,40 +28,46 @@ export async function srun(args: readonly string[]): Promise<number> {
   const options = parseOptions('srun', optionTable, args);
   if (options.operands.length === 0) throw new Error('no command was given; try srun hostname');
   options.read('mpi', (text) => /^none$/.exec(text)?.[0], 'none; start MPI programs with mpirun');
-  const job = process.env['SLURM_JOB_ID'] ? readEnclosingJob() : undefined;
-  if (!job) return runForegroundJob(options, args);
-  if (job.foregroundSrun && job.runs[0]!.state === 'PENDING')
-    await sendRequest({ type: 'started', id: job.id, node: hostname() });
-  else if (
-    parseResources(options).only.some((node) => ![hostname(), ...job.resources.only].includes(node))
-  ) {
-    throw new Error(`--nodelist: this job has only ${hostname()}`);
+  if (!process.env['SLURM_JOB_ID'] || !findJobDirectory())
+    return runInAllocation(await allocate(options), args);
+  const otherNodes = parseResources(options).only.filter((node) => node !== hostname());
+  if (otherNodes.length > 0) {
+    const { job } = await callService({ op: 'describe' });
+    if (otherNodes.some((node) => node !== job.tasks[0]!.node))
+      throw new Error(`--nodelist: this job has only ${hostname()}`);
   }
   return runStep(options);
 }
 
-async function runForegroundJob(options: ParsedOptions, args: readonly string[]): Promise<number> {
-  if (options.has('exclusive')) throw new Error(`--exclusive: ${NO_WHOLE_NODES_MESSAGE}`);
-  if (!isOnSubmittingNode) throw new Error('use sbatch to start a job from inside another job');
-  const submission = {
-    ...parseSubmission(options),
-    foregroundSrun: readProcess(String(process.pid))[0],
-  };
-  const environment = submissionEnvironment(submission.name, submission.resources);
-  const dshOptions = [
-    ...(await toDshOptions(submission.resources, environment)),
-    ...(options.has('quiet') ? ['-q'] : []),
-  ];
-  const id = await sendRequest({ type: 'submit', submission, script: '', environment });
-  const jobRun = listRuns([readJob(id)!])[0]!;
-  const dsh = spawn(findNativeProgram('dsh'), [...dshOptions, ...selfArgv, 'srun', ...args], {
-    env: { ...environment, ...jobIdentityEnvironment(jobRun), DSH_SLURM_RUN: jobRun.run.token },
+/** Implements the internal command that runs an allocation's step on its node. */
+export function runAllocationStep(args: readonly string[]): Promise<number> {
+  return joinAllocation(() => runStep(parseOptions('srun', optionTable, args)));
+}
+
+async function allocate(options: ParsedOptions): Promise<JobTask> {
+  const id = String(await submit(options));
+  const timer = setTimeout(() => {
+    if (!options.has('quiet')) printLine(2, `srun: job ${id} queued and waiting for resources`);
+  }, QUEUED_NOTICE_DELAY_MS);
+  const [started] = listTasks(await callService({ op: 'wait', ids: [id], until: 'started' }));
+  clearTimeout(timer);
+  if (started?.task.state === 'running') return started;
+  throw new Error(started?.task.result?.message ?? `job ${id} has been canceled`);
+}
+
+async function runInAllocation({ job, task }: JobTask, args: readonly string[]): Promise<number> {
+  const id = String(job.id);
+  const step = [`${installationRoot()}/packaging/shims/dsh-slurm`, '--run', 'step', ...args];
+  const dsh = spawn(findNativeProgram('dsh'), ['-H', task.node!, ...step], {
+    env: { ...process.env, DSH_SLURM_JOB: formatAttemptName({ job, task }), DSH_PARENT_JOB: id },
     stdio: 'inherit',
   });
   forwardSignals([dsh]);
   suspendTogetherWithDsh(dsh.pid!);
   const status = await waitForExitStatus(dsh);
-  await sendRequest({ type: 'exited', id, status });
+  // The job ends with its step. If the step has not reached it, this process's exit cancels it.
+  const signal = AbortSignal.timeout(dsh.signalCode ? 0 : RELEASE_TIMEOUT_MS);
+  await callService({ op: 'wait', ids: [id], until: 'finished' }, { signal }).catch(() => {});
   return status;
 }
 
@@ -80,6 +81,6 @@ function suspendTogetherWithDsh(dshPid: number): void {
     if (listProcessTree(dshPid).length > 1) process.kill(process.pid, 'SIGSTOP');
   });
   process.on('SIGCHLD', () => {
-    if (readProcess(String(dshPid))[0]?.isStopped) process.kill(process.pid, 'SIGSTOP');
+    if (readProcess(String(dshPid))[0]?.state === 'T') process.kill(process.pid, 'SIGSTOP');
   });
 }

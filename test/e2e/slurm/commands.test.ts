@@ -98,14 +98,14 @@ describe('batch jobs', { tags: batchTags }, () => {
     ],
     ['a reader that exits early', 'srun -w h1 -l yes | head -n 1', '0: y'],
     [
-      'a scheduler started by a process that holds GPU locks',
+      'a job service started by a process that holds GPU locks',
       `exec 100>lock; flock 100; sbatch -Qb now+1hour --wrap true; exec 100>&-; flock lock scancel 1; echo free`,
       'free',
     ],
     [
-      'a killed scheduler',
+      'a killed job service',
       `sbatch -Qw h1 --wrap 'until [ -e go ]; do sleep 0.1; done'; sbatch -Qd afterok:1 -o o --wrap 'echo next'
-      kill -9 $(pgrep -nf 'slurm[.]js scheduler$'); touch go; await '[ -s o ]'; cat o`,
+      await '[ -e slurm-1.out ]'; kill_service; touch go; await '[ -s o ]'; cat o`,
       'next',
     ],
     [
@@ -120,31 +120,71 @@ describe('batch jobs', { tags: batchTags }, () => {
       scancel 1 && flock lock rm small/fill && outcome 1; umount -l small`,
       'JobState=CANCELLED ExitCode=0:15',
     ],
+    [
+      'a job service that is killed while a job on another node waits for it',
+      `sbatch -Qw h2 -o o --wrap 'sbatch -QHW --wrap "exit 4"; echo $?'; await '[ "$(squeue -hj 2)" ]'
+      kill_service; scontrol release 2; wait_job 1; cat o; sacct -nPo jobid`,
+      '4\n1\n2',
+    ],
+    [
+      'a killed srun',
+      `srun -Qw h2 sh -c 'exec 3>lock; flock 3; touch runs; sleep 999' & await '[ -e runs ]'
+      kill -9 $!; flock lock true; outcome 1 | cut -d' ' -f1`,
+      'JobState=CANCELLED',
+    ],
     ['an exported function', scripts['exported functions'], 'loaded 1 2\nloaded 1 2'],
   ])('tolerate %s', async ([, script, line], { expect }) => {
     const { stdout, stderr } = await sh(script!);
     expect(stdout, stderr).toBe(`${line}\n`);
   });
 
-  test('are rejected with the remedy if the spool has an invalid record', async ({ expect }) => {
-    const { stdout, stderr } = await sh(`spool=.local/state/dsh/slurm/h1
-      sbatch -QW -w h1 --wrap true; printf '\\n{}' >>$spool/1/runs
-      flock $spool/lock true; sbatch --wrap true; echo $?; flock $spool/lock echo exited`);
-    expect(stdout).toBe('1\nexited\n');
-    expect(stderr).toMatch(/^sbatch: .*\/1\/runs is damaged .*, then remove \S+\/h1\n$/);
+  test('see their CPUs in nproc, and all CPUs of the node with --exclusive', async ({ expect }) => {
+    const { stdout, stderr } =
+      await sh(`srun -Qc1 nproc; sbatch -QW -c3 -o a --wrap 'nproc; srun -c1 nproc'
+      sbatch -Q --exclusive -w h3 -o b --wrap 'nproc; until [ -e go ]; do sleep 0.1; done'; await '[ -s b ]'
+      dsh --wait=1 --cpus 1 -H h3 true; echo $?; squeue -ho %C; touch go; wait_job 3; cat a b`);
+    expect(stdout, stderr).toBe('1\n125\n64\n3\n1\n64\n');
   });
 
-  test('fail if they were running when the local node crashed, and start if they were pending', async ({
-    expect,
-  }) => {
-    const before = await sh(`sbatch -Q -w h2 -G2 --wrap 'touch runs; sleep 200'; await '[ -e runs ]'
-      sbatch -Q -w h2 -G1 --wrap true; sbatch -Q -d afternotok:1 --wrap true; printf %s $HOME`);
+  test('have one ID, record and output in the Slurm commands and in dshctl', async ({ expect }) => {
+    const { stdout, stderr } =
+      await sh(`ulimit -Sn 500; sbatch -QW -a 4 --wrap 'ulimit -n; [ -e fixed ]'
+      touch fixed; dshctl logs -f $(dshctl rerun --failed); dshctl kill $(submit -H --wrap true)
+      scancel $(dsh -q --detach sleep 999); wait_job 4; sacct -nPo jobid,jobname,state`);
+    expect(stdout, stderr).toBe(
+      '500\n500\n1_4|wrap|COMPLETED\n3|wrap|CANCELLED\n4|sleep|CANCELLED\n',
+    );
+  });
+
+  test('get distinct IDs from job stores that share a home directory', async ({ expect }) => {
+    const { stdout } = await sh(
+      'submit -W --wrap :; DSH_JOB_STORE=other submit -W --wrap :; submit -W --wrap :',
+    );
+    expect(stdout).toBe('1\n2\n3\n');
+  });
+
+  const survivor = `--wrap '[ "$SLURM_RESTART_COUNT" ] || { touch runs$SLURM_JOB_ID; sleep 200; }'`;
+  const enterAgain = 'echo HOME=$HOME DSH_JOB_STORE=$DSH_JOB_STORE';
+
+  test('are requeued by default if their node fails', async ({ expect }) => {
+    const before = await sh(`sbatch -Qw h3 ${survivor}; sbatch -Qw h3 --no-requeue ${survivor}
+      await '[ -e runs1 -a -e runs2 ]'; ${enterAgain}`);
+    await lab().host('h3').kill('all');
+    await lab().host('h3').start();
+    const { stdout } = await sh(`${before.stdout} wait_job 1,2; sacct -nP -o state`);
+    expect(stdout).toBe('COMPLETED\nNODE_FAIL\n');
+  });
+
+  test('are requeued or stay pending if the submitting node crashes', async ({ expect }) => {
+    const before =
+      await sh(`sbatch -Qw h2 -G1 --no-requeue ${survivor}; sbatch -Qw h2 -G1 ${survivor}
+      await '[ -e runs1 -a -e runs2 ]'; sbatch -Qw h2 -G1 --wrap true; sbatch -Qd afternotok:1 --wrap true; ${enterAgain}`);
     await lab().host('h1').kill('all');
     await lab().host('h1').start();
     await lab().host('h1').kill('dshd');
-    await sh(`HOME=${before.stdout}; await 'squeue | grep "PD .*dshd is not running"'`);
+    await sh(`${before.stdout} await 'squeue | grep "PD .*dshd is not running"'`);
     await lab().host('h1').startDaemon();
-    const { stdout } = await sh(`HOME=${before.stdout}; wait_job 2,3; sacct -nP -j 1,2,3 -o state`);
-    expect(stdout).toBe('NODE_FAIL\nCOMPLETED\nCOMPLETED\n');
+    const { stdout } = await sh(`${before.stdout} wait_job 2,3,4; sacct -nP -o state`);
+    expect(stdout).toBe(`NODE_FAIL\n${'COMPLETED\n'.repeat(3)}`);
   });
 });

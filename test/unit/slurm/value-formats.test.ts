@@ -1,10 +1,9 @@
 /** Tests the parsing and formatting of Slurm's time limits, sizes and index ranges. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { formatIndices, parseIndices } from '../../../src/core/detached/array-indices.ts';
 import {
   formatDuration,
-  formatIndices,
-  parseIndices,
   parseTimeLimit,
   parseMemoryMebibytes,
 } from '../../../src/slurm/value-formats.ts';

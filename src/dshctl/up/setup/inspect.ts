@@ -2,15 +2,18 @@
 import { nameInLine } from '../../../core/cluster/cluster-edits.ts';
 import { readText } from '../../../system/read-files.ts';
 import { findConfigs } from './directories.ts';
-import { listRunningJobs, listTransports } from './jobs.ts';
+import { listUnfinishedJobs, listTransports } from './jobs.ts';
 import type { InspectRequest, SetupResponse } from './protocol.ts';
 import { ownsJobs } from './stop-user-cluster.ts';
 
 /**
- * Returns the running detached jobs and the transports that this host has started in the cluster,
+ * Returns the unfinished detached jobs and the transports that this host has started in the cluster,
  * and whether this host's cluster file still lists the node on which `dshctl down` runs.
  */
-export function inspect({ clusterId, requestingNode }: InspectRequest): SetupResponse {
+export async function inspect({
+  clusterId,
+  requestingNode,
+}: InspectRequest): Promise<SetupResponse> {
   const [directories] = findConfigs(clusterId);
   // Avoid the full cluster file parser, because a syntax error must not prevent `dshctl down`.
   const nodeNames =
@@ -18,7 +21,7 @@ export function inspect({ clusterId, requestingNode }: InspectRequest): SetupRes
   return {
     isInOtherCluster: nodeNames !== undefined && !nodeNames.includes(requestingNode),
     ...(ownsJobs(clusterId) && {
-      jobs: listRunningJobs().map(({ id }) => id),
+      jobs: await listUnfinishedJobs(),
       transports: listTransports(),
     }),
   };

@@ -1,14 +1,36 @@
-/** Reads the user's persistent directory on this host. */
-import { listDetachedJobs } from '../../../system/detached-jobs.ts';
+/** Finds and cancels what the user has started from this host. */
+import { callJobService, jobFiles } from '../../../system/job-client.ts';
 import { findPrivateDirectory, privatePaths } from '../../../system/private-directory.ts';
 import { listNames } from '../../../system/read-files.ts';
 
-/** Returns the ID and the process group of each running detached job. */
-export function listRunningJobs(): readonly { readonly id: string; readonly group: number }[] {
-  if (findPrivateDirectory(privatePaths.persistent()) === undefined) return [];
-  return listDetachedJobs().flatMap(({ id, state }) =>
-    state.kind === 'running' ? [{ id, group: state.pid }] : [],
-  );
+const TIMEOUT_MS = 5000;
+
+/** Returns the IDs of the unfinished detached jobs. */
+export async function listUnfinishedJobs(): Promise<readonly string[]> {
+  return (await Promise.all(listServiceSockets().map(listJobIds))).flat();
+}
+
+/** Cancels all detached jobs, and waits briefly for them to exit. */
+export async function cancelJobs(): Promise<void> {
+  for (const socketPath of listServiceSockets()) {
+    const ids = await listJobIds(socketPath);
+    const options = { socketPath, signal: AbortSignal.timeout(TIMEOUT_MS) };
+    await callJobService({ op: 'change', ids, change: 'cancel' }, options)
+      .then(() => callJobService({ op: 'wait', ids, until: 'finished' }, options))
+      .catch(() => {});
+  }
+}
+
+function listServiceSockets(): readonly string[] {
+  const directory = findPrivateDirectory(privatePaths.persistent());
+  const stores = directory ? listNames(directory).filter((name) => name.startsWith('jobs')) : [];
+  return stores.map((name) => `${directory}/${name}/${jobFiles.socket}`);
+}
+
+/** A service that is not running has no running jobs. */
+async function listJobIds(socketPath: string): Promise<string[]> {
+  const jobs = await callJobService({ op: 'list' }, { socketPath }).catch(() => []);
+  return jobs.map(({ id }) => String(id));
 }
 
 /**

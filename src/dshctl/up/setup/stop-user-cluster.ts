@@ -9,10 +9,11 @@ import {
   privatePaths,
   verifyPrivateDirectory,
 } from '../../../system/private-directory.ts';
+import { killTree } from '../../../system/process-tree.ts';
 import { listNames, readLink, readText } from '../../../system/read-files.ts';
 import { findConfigs, findRuntimeOwner } from './directories.ts';
 import { removeClusterFiles, removeEntries } from './files.ts';
-import { listRunningJobs } from './jobs.ts';
+import { cancelJobs } from './jobs.ts';
 import {
   findInstallationRoot,
   findListeners,
@@ -56,11 +57,13 @@ export function ownsJobs(clusterId: string): boolean {
 
 /** Stops the user's agents and detached jobs on this host, and whatever would start new ones. */
 export async function stopCommands(): Promise<void> {
-  await terminate(listProcesses().filter(isBatchScheduler).map(pidOf));
-  await terminate([
-    ...listRunningJobs().map(({ group }) => -group),
-    ...listProcesses().filter(isAgent).map(pidOf),
-  ]);
+  await cancelJobs();
+  for (const { pid } of listProcesses().filter(isJobSupervisor)) killTree(pid);
+  await terminate(
+    listProcesses()
+      .filter((each) => isAgent(each) || isJobService(each))
+      .map(pidOf),
+  );
   await terminate(
     listProcesses()
       .filter(isRepair)
@@ -94,7 +97,7 @@ async function removeSharedFiles(): Promise<void> {
   for (const prefix of prefixes)
     removeEntries(
       prefix,
-      listNames(prefix).filter((name) => name !== 'jobs'),
+      listNames(prefix).filter((name) => !name.startsWith('jobs')),
     );
 }
 
@@ -102,15 +105,12 @@ function pidOf({ pid }: HostProcess): number {
   return pid;
 }
 
-/**
- * Returns whether a process is a batch scheduler of dsh-slurm, or the shell that restarts that
- * scheduler. Both run in dsh-slurm's spool directory, and hold its `lock` file open.
- */
-function isBatchScheduler({ pid, openFiles }: HostProcess): boolean {
-  return (
-    openFiles.includes(`${readLink(`/proc/${pid}/cwd`)}/lock`) &&
-    /(?:^|\0)DSH_SLURM_SPOOL=/.test(readText(`/proc/${pid}/environ`) ?? '')
-  );
+function isJobSupervisor(candidate: HostProcess): boolean {
+  return candidate.argv[0] === 'dsh-job' && findInstallationRoot(candidate) !== undefined;
+}
+
+function isJobService(candidate: HostProcess): boolean {
+  return candidate.argv[2] === `${findInstallationRoot(candidate)}/dist/job-service.js`;
 }
 
 function isAgent(candidate: HostProcess): boolean {

@@ -1,0 +1,237 @@
+/* Supervises one attempt of a detached job, and restarts the job service if it dies meanwhile. */
+#include "job-supervisor.h"
+
+#include <inttypes.h>
+#include <poll.h>
+#include <signal.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/signalfd.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "clock.h"
+#include "descriptors.h"
+#include "installation.h"
+#include "job-log.h"
+#include "service-connection.h"
+
+enum {
+	/* The largest capacity that a pipe can be given, so that one read drains it. */
+	CHUNK_BYTES = 1 << 20,
+	/* A service may exit in order to be replaced by a submitter, who must get to start the new one. */
+	RECONNECT_DELAY_MS = 1000,
+};
+
+/* Written by the client, which then sends the supervisor SIGUSR1. */
+static struct {
+	char node[MESSAGE_BYTES_MAX + 1];
+	uint32_t pid;
+	bool is_disconnected;
+	struct outcome outcome;
+} * shared;
+
+static struct job_launch launch;
+static struct job_log job_log;
+static FILE *service;
+static int64_t reconnect_at_ms;
+/* The service opens the other ends of the last two pipes through /proc. */
+static int output[2], requests[2], responses[2];
+static pid_t supervisor, client;
+static int client_status;
+static bool has_client_exited, is_shutting_down;
+
+void report_job_start(const char *node, uint32_t pid)
+{
+	if (shared == NULL)
+		return;
+	snprintf(shared->node, sizeof shared->node, "%s", node);
+	shared->pid = pid;
+	report_job_connection(true);
+}
+
+void report_job_connection(bool is_connected)
+{
+	if (shared == NULL || getppid() != supervisor)
+		return;
+	shared->is_disconnected = !is_connected;
+	kill(supervisor, SIGUSR1);
+}
+
+static void put_result(const struct outcome *outcome)
+{
+	static const char *const kinds[] = {
+		[OUTCOME_EXITED] = "exited",
+		[OUTCOME_SIGNALED] = "exited",
+		[OUTCOME_NOT_STARTED] = "not-started",
+		[OUTCOME_TIMED_OUT] = "timed-out",
+		[OUTCOME_LOST] = "lost",
+	};
+	int signal = WIFSIGNALED(client_status) ? WTERMSIG(client_status) : 0;
+	fputs("\"result\":{", service);
+	put_json_field(service, "kind", signal != 0 ? "killed" : kinds[outcome->kind]);
+	if (outcome->kind == OUTCOME_NOT_STARTED || outcome->kind == OUTCOME_LOST)
+		put_json_field(service, "message", outcome->message);
+	fprintf(service, "\"status\":%d,\"cpuMs\":%" PRIu64 ",\"peakMemoryBytes\":%" PRIu64 "},",
+	        signal != 0 ? 128 + signal : WEXITSTATUS(client_status), outcome->cpu_ms,
+	        outcome->peak_memory_bytes);
+}
+
+/* Sends the whole state, so that a restarted service needs no earlier report. */
+static void send_report(void)
+{
+	if (service == NULL)
+		return;
+	fprintf(service,
+	        "{\"op\":\"report\",\"key\":\"-\",\"task\":%s,\"supervisorPid\":%d,\"clientPid\":%d,",
+	        job_log.task, supervisor, client);
+	put_json_field(service, "node", shared->node);
+	if (launch.has_channel)
+		fprintf(service, "\"channel\":[%d,%d],", requests[0], responses[1]);
+	if (has_client_exited)
+		put_result(&shared->outcome);
+	fprintf(service, "\"pid\":%u,\"isDisconnected\":%d,\"isLogIncomplete\":%d}\n", shared->pid,
+	        shared->is_disconnected, job_log.is_incomplete);
+	fflush(service);
+}
+
+static void reconnect(void)
+{
+	struct stat directory;
+	/* A service that started during a shutdown would start pending jobs, only to lose them. */
+	bool may_start =
+		!is_shutting_down && fstat(job_log.directory, &directory) == 0 && directory.st_nlink > 0;
+	service = connect_to_job_service();
+	if (service == NULL && may_start && start_job_service(&(struct outcome){0}))
+		service = connect_to_job_service();
+	if (service == NULL && !may_start && (client == 0 || has_client_exited))
+		_exit(1);
+	reconnect_at_ms = now_ms() + RECONNECT_DELAY_MS;
+	send_report();
+}
+
+/* Returns the result of read(2). */
+static ssize_t copy_output(void)
+{
+	static char chunk[CHUNK_BYTES];
+	bool was_incomplete = job_log.is_incomplete;
+	ssize_t length = read(output[0], chunk, sizeof chunk);
+	if (length > 0)
+		job_log_append(&job_log, chunk, (size_t)length);
+	if (job_log.is_incomplete && !was_incomplete)
+		send_report();
+	return length;
+}
+
+static void handle_signals(int signals)
+{
+	struct signalfd_siginfo info;
+	while (read(signals, &info, sizeof info) > 0)
+		is_shutting_down |= info.ssi_signo == SIGTERM;
+	if (client == 0 || has_client_exited)
+		return;
+	if (waitpid(client, &client_status, WNOHANG) == client) {
+		copy_output();
+		has_client_exited = true;
+		/* A job that a shutdown has killed is lost rather than failed, so that it can be retried. */
+		if (is_shutting_down && client_status != 0)
+			_exit(1);
+	}
+	send_report();
+}
+
+/* Reports to the service until it responds. Returns the body, or NULL if the service rejects the report. */
+static char *wait_for_response(int signals)
+{
+	for (;;) {
+		if (service == NULL && ms_until(reconnect_at_ms) == 0)
+			reconnect();
+		struct pollfd watched[] = {
+			{output[0], POLLIN, 0},
+			{signals, POLLIN, 0},
+			{service != NULL ? fileno(service) : -1, POLLIN, 0},
+		};
+		poll(watched, 3, service != NULL ? -1 : ms_until(reconnect_at_ms));
+		if (watched[0].revents != 0)
+			copy_output();
+		if (watched[1].revents != 0)
+			handle_signals(signals);
+		if (watched[2].revents == 0)
+			continue;
+		int status;
+		char *body = read_response(service, &status);
+		if (body != NULL)
+			return status == 0 ? body : NULL;
+		fclose(service);
+		service = NULL;
+		reconnect_at_ms = now_ms() + RECONNECT_DELAY_MS;
+	}
+}
+
+/* Blocks all signals, so that the supervisor survives to report the exit status. Returns their signalfd. */
+static int set_up_supervisor(const char *task)
+{
+	sigset_t all;
+	sigfillset(&all);
+	sigprocmask(SIG_SETMASK, &all, NULL);
+	sigdelset(&all, SIGPIPE);
+	close_descriptors_except((int[]){STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}, 3);
+	lock_installation();
+	supervisor = getpid();
+	job_log = (struct job_log){
+		.directory = open_job_directory(PRIVATE_MUST_EXIST), .task = task, .file = -1};
+	shared = mmap(NULL, sizeof *shared, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	int signals = signalfd(-1, &all, SFD_NONBLOCK);
+	if (shared == MAP_FAILED || signals < 0 || pipe(output) < 0 || pipe(requests) < 0 ||
+	    pipe(responses) < 0)
+		_exit(1);
+	set_nonblocking(output[0]);
+	return signals;
+}
+
+static void set_up_client(void)
+{
+	sigset_t none;
+	setpgid(0, 0);
+	/* Terminate if the supervisor dies, because the job would otherwise keep running unobserved. */
+	prctl(PR_SET_PDEATHSIG, SIGTERM);
+	if (getppid() != supervisor)
+		_exit(1);
+	if (launch.has_channel)
+		dup2(responses[0], STDIN_FILENO);
+	dup2(launch.has_channel ? requests[1] : output[1], STDOUT_FILENO);
+	dup2(output[1], STDERR_FILENO);
+	fclose(service);
+	close_descriptors_except((int[]){STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}, 3);
+	sigemptyset(&none);
+	sigprocmask(SIG_SETMASK, &none, NULL);
+	job_launch_apply(&launch, &shared->outcome);
+}
+
+const struct job_launch *supervise_job(const char *task, struct outcome **outcome)
+{
+	int signals = set_up_supervisor(task);
+	char *body = wait_for_response(signals);
+	if (body == NULL)
+		_exit(0);
+	job_launch_decode(&launch, body);
+	job_log.segment = launch.log_segment;
+	job_log.limit_bytes = launch.log_limit_bytes;
+	while ((client = fork()) < 0)
+		sleep(1);
+	if (client == 0) {
+		set_up_client();
+		*outcome = &shared->outcome;
+		return &launch;
+	}
+	send_report();
+	wait_for_response(signals);
+	fclose(service);
+	service = NULL;
+	/* The command's background processes may keep writing output, as they do under nohup(1). */
+	close(output[1]);
+	while (copy_output() != 0)
+		poll(&(struct pollfd){output[0], POLLIN, 0}, 1, -1);
+	_exit(0);
+}

@@ -1,0 +1,16 @@
+/* Implements --detach, which submits the command to the job service (src/job-service). */
+#ifndef DSH_SUBMIT_H
+#define DSH_SUBMIT_H
+
+#include "options/options.h"
+
+/* Submits a job, prints its ID and exits. If the job is rejected, exits as dsh would without --detach. */
+_Noreturn void submit_job(const struct options *options);
+
+/*
+ * Implements --detach=NODE. Returns the options for running `dsh --detach ...` on NODE as an ordinary remote
+ * command. Removes "=NODE" from `argv`.
+ */
+const struct options *build_remote_detach_options(const struct options *original, char *argv[]);
+
+#endif

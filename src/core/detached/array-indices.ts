@@ -1,0 +1,41 @@
+/** Parses and formats the indices of a job array, in Slurm's syntax. */
+
+/** The most tasks in one job array. */
+export const ARRAY_TASKS_MAX = 10_001;
+/** Describes a valid array, for error messages. */
+export const ARRAY_SYNTAX = `at most ${ARRAY_TASKS_MAX} indices, such as 0-99%8`;
+
+/** Parses an array such as `0-99%8`, or returns undefined. A `concurrencyLimit` of 0 means none. */
+export function parseArray(
+  text: string,
+): { readonly indices: readonly number[]; readonly concurrencyLimit: number } | undefined {
+  const [, ranges = '', limit = '0'] = /^\[?([^%\]]*)\]?(?:%(\d{1,9}))?$/.exec(text) ?? [];
+  const indices = parseIndices(ranges);
+  return indices && { indices, concurrencyLimit: Number(limit) };
+}
+
+/**
+ * Parses ranges such as `1,3,10-20:2` into sorted, unique indices. The text is invalid if it
+ * expands to more than ARRAY_TASKS_MAX indices.
+ */
+export function parseIndices(text: string): readonly number[] | undefined {
+  const indices = new Set<number>();
+  for (const range of text.split(',')) {
+    const [, first, last = first, step = '1'] =
+      /^(\d{1,9})(?:-(\d{1,9})(?::([1-9]\d*))?)?$/.exec(range) ?? [];
+    if (first === undefined || Number(last) < Number(first)) return undefined;
+    for (let index = Number(first); index <= Number(last); index += Number(step)) {
+      if (indices.add(index).size > ARRAY_TASKS_MAX) return undefined;
+    }
+  }
+  return [...indices].toSorted((a, b) => a - b);
+}
+
+/** Formats sorted indices as ranges such as `1,3-5`, without steps. */
+export function formatIndices(indices: readonly number[]): string {
+  const pieces = indices.map((index, position) => {
+    if (indices[position - 1] !== index - 1) return `,${index}`;
+    return indices[position + 1] === index + 1 ? '' : `-${index}`;
+  });
+  return pieces.join('').slice(1);
+}

@@ -1,0 +1,72 @@
+/** Parses and evaluates the conditions of `dsh --after` and `sbatch --dependency`. */
+import { findTasks, isFinished, type Job, type JobFinder, type Task } from './job.ts';
+
+/** Whether a condition holds now, may hold later, or can never hold. */
+type Satisfaction = 'yes' | 'later' | 'never';
+type Check = (job: Job, task: Task) => Satisfaction;
+
+interface Condition {
+  /** The dependency type, such as `afterok` or `singleton`. */
+  readonly kind: string;
+  /** The ID of the prerequisite. Empty for `singleton`. */
+  readonly jobId: string;
+}
+
+/**
+ * Returns a function that evaluates a task's dependency. It caches its results, so it is valid only
+ * until a task changes.
+ */
+export function createDependencyCheck(unfinishedJobs: readonly Job[], findJob: JobFinder): Check {
+  const checksByText = new Map<string, readonly Check[]>();
+  const isOldestOfItsName: Check = (job) =>
+    unfinishedJobs.find(({ name }) => name === job.name) === job ? 'yes' : 'later';
+  return (job, task) => {
+    if (job.dependency === '') return 'yes';
+    const checks =
+      checksByText.get(job.dependency) ??
+      parseDependency(job.dependency)!.map((condition) =>
+        condition.kind === 'singleton' ? isOldestOfItsName : createCheck(condition, findJob),
+      );
+    checksByText.set(job.dependency, checks);
+    const results = checks.map((check) => check(job, task));
+    const precedence = job.dependency.includes('?') ? anyOf : allOf;
+    return precedence.find((each) => results.includes(each)) ?? 'yes';
+  };
+}
+
+const anyOf = ['yes', 'later', 'never'] as const;
+const allOf = anyOf.toReversed();
+
+/**
+ * Parses conditions such as `afterok:1:2,singleton`. With `?` as the separator, any one condition
+ * suffices. Returns undefined if the text is invalid.
+ */
+export function parseDependency(text: string): readonly Condition[] | undefined {
+  const conditions: Condition[] = [];
+  for (const part of text.split(text.includes('?') ? '?' : ',').filter(Boolean)) {
+    const partWithKind = /^\d/.test(part)
+      ? `${conditions.at(-1)?.kind ?? 'afterany'}:${part}`
+      : part;
+    if (!/^(singleton|after(any|ok|notok|corr)?(:\d+(_\d+|_\*)?)+)$/.test(partWithKind))
+      return undefined;
+    const [kind = '', first = '', ...others] = partWithKind.split(':');
+    conditions.push(...[first, ...others].map((jobId) => ({ kind, jobId })));
+  }
+  return conditions;
+}
+
+function createCheck({ kind, jobId }: Condition, findJob: JobFinder): Check {
+  const prerequisites = findTasks(jobId, findJob).map(({ task }) => task);
+  const overall = evaluate(kind, prerequisites);
+  if (kind !== 'aftercorr') return () => overall;
+  const byIndex = new Map(prerequisites.map((task) => [task.index, evaluate(kind, [task])]));
+  return (_, { index }) => byIndex.get(index) ?? overall;
+}
+
+function evaluate(kind: string, tasks: readonly Task[]): Satisfaction {
+  if (tasks.length === 0) return 'never';
+  if (kind === 'after') return tasks.some(({ state }) => state === 'pending') ? 'later' : 'yes';
+  if (!tasks.every(isFinished)) return 'later';
+  const isOk = tasks.every(({ state }) => state === 'succeeded');
+  return kind === 'afterany' || isOk !== (kind === 'afternotok') ? 'yes' : 'never';
+}

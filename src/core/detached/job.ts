@@ -1,0 +1,139 @@
+/**
+ * The record of a detached job, whether `dsh --detach` or `sbatch` has submitted it. A _job_ has one
+ * _task_, or as an array one per index. Each time that a task runs is an _attempt_.
+ *
+ * The job service stores these records, so an incompatible change needs a migration
+ * (`src/job-service/database.ts`). Times are in milliseconds since 1970.
+ */
+import type { AttemptResult, Submission } from '../wire/job-service.ts';
+import { parseIndices } from './array-indices.ts';
+
+/** A submitted job. */
+export interface Job extends Submission {
+  readonly id: number;
+  /** The key of the request that submitted the job. */
+  readonly key: string;
+  readonly submittedMs: number;
+  /** How many tasks may run at once, or 0 for all. */
+  readonly concurrencyLimit: number;
+  /** The submitter's DSH_SOCKET and DSH_SHOW, or empty. */
+  readonly daemonSocket: string;
+  readonly visibility: string;
+  readonly tasks: Task[];
+}
+
+/** A task, with the fields of its current attempt. */
+export interface Task extends Attempt {
+  /** The job's ID. The tasks of an array have the numbers that follow it. */
+  readonly number: number;
+  readonly index?: number | undefined;
+  readonly state: 'pending' | 'running' | 'succeeded' | 'failed' | 'canceled';
+  readonly earlierAttempts: readonly Attempt[];
+  readonly isHeld?: boolean | undefined;
+  /** Set after an attempt was lost or did not start. The counts restart with a rerun. */
+  readonly retry?: Retry | undefined;
+  /** The key of the last request that changed the task. */
+  readonly changeKey?: string | undefined;
+  readonly logBytes?: number | undefined;
+  readonly isLogIncomplete?: boolean | undefined;
+  /** Not stored, but added to the pending tasks of a listing. */
+  readonly pendingReason?: PendingReason;
+}
+
+interface Attempt {
+  /** Present until the result is known. */
+  readonly supervisor?: (Process & { readonly bootId: string }) | undefined;
+  readonly client?: Process | undefined;
+  /** The node that an exclusive job has been given. */
+  readonly grant?: { readonly node: string; readonly cpus: number } | undefined;
+  readonly node?: string | undefined;
+  readonly pid?: number | undefined;
+  /** The output file of a batch script. */
+  readonly outputPath?: string;
+  readonly startedMs?: number | undefined;
+  readonly disconnectedMs?: number | undefined;
+  readonly finishedMs?: number | undefined;
+  readonly result?: AttemptResult | undefined;
+  /** Whether the signal before the time limit has been sent. */
+  readonly isWarned?: boolean;
+  readonly termination?: Termination | undefined;
+}
+
+interface Process {
+  readonly pid: number;
+  readonly startTicks: string;
+}
+
+interface Retry {
+  readonly atMs: number;
+  readonly cause: AttemptResult;
+  readonly losses: number;
+  readonly failedStarts: number;
+}
+
+/** A request to end an attempt. */
+export interface Termination {
+  readonly cause: 'cancel' | 'timeout' | 'requeue';
+  /** The signal that is yet to be sent, or 0. */
+  readonly signal: number;
+  readonly killAtMs?: number | undefined;
+}
+
+/** Why a task has not started. */
+export interface PendingReason {
+  readonly kind:
+    | 'held'
+    | 'begin'
+    | 'dependency'
+    | 'unsatisfiable'
+    | 'array-limit'
+    | 'error'
+    | 'resources'
+    | 'priority';
+  readonly text: string;
+}
+
+/** A task together with its job. */
+export interface JobTask {
+  readonly job: Job;
+  readonly task: Task;
+}
+
+/** Returns the job that has the given ID or task number. */
+export type JobFinder = (number: number) => Job | undefined;
+
+/** Returns all tasks of the given jobs, in order. */
+export function listTasks(jobs: readonly Job[]): JobTask[] {
+  return jobs.flatMap((job) => job.tasks.map((task) => ({ job, task })));
+}
+
+/** Returns whether a task is in a final state. */
+export function isFinished({ state }: Task): boolean {
+  return state !== 'pending' && state !== 'running';
+}
+
+/** Returns a task's ID: `17`, or `17_3` in an array. */
+export function formatTaskId({ job, task }: JobTask): string {
+  return task.index === undefined ? String(job.id) : `${job.id}_${task.index}`;
+}
+
+/** Returns a file name for the current attempt that no other user or submitting node uses. */
+export function formatAttemptName({ job, task }: JobTask): string {
+  return `job-${job.key}-${task.number}-${task.earlierAttempts.length}`;
+}
+
+/** Matches `17`, `17_3` and `17_[1-5%2]`, and captures the number and the indices. */
+export const JOB_ID_PATTERN = /^(\d{1,15})(?:_\[?([\d,:-]+)(?:%\d+)?\]?|_\*)?$/;
+
+/** Returns the tasks that an ID selects. A malformed ID selects none. */
+export function findTasks(id: string, findJob: JobFinder): JobTask[] {
+  const [, digits, ranges] = JOB_ID_PATTERN.exec(id) ?? [];
+  const job = digits === undefined ? undefined : findJob(Number(digits));
+  if (!job) return [];
+  if (job.id !== Number(digits))
+    return ranges ? [] : [{ job, task: job.tasks[Number(digits) - job.id - 1]! }];
+  const indices = ranges && new Set(parseIndices(ranges));
+  return job.tasks
+    .filter(({ index }) => !indices || indices.has(index!))
+    .map((task) => ({ job, task }));
+}

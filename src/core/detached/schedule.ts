@@ -1,0 +1,85 @@
+/**
+ * Decides which pending tasks compete for nodes. Tasks with the same constraints form a _class_, and
+ * start in order. So only the oldest of each class, the _candidates_, need a request in dshd's queue.
+ */
+import { createDependencyCheck } from './dependencies.ts';
+import type { Job, JobFinder, JobTask, PendingReason, Task } from './job.ts';
+
+/** The result of `planSchedule`. */
+export interface Schedule {
+  /** Oldest first. */
+  readonly candidates: readonly JobTask[];
+  /** The tasks that must finish because their dependency cannot be satisfied. */
+  readonly unsatisfiable: readonly JobTask[];
+  /** Returns why a pending task is not a candidate. */
+  explain(job: Job, task: Task): PendingReason;
+}
+
+const CANDIDATES_PER_CLASS = 32;
+/** Beyond this many candidates, each further class gets only one. */
+const CANDIDATES_MAX = 512;
+
+/** Plans which tasks to start next. `jobs` are the unfinished jobs, oldest first. */
+export function planSchedule(jobs: readonly Job[], findJob: JobFinder, nowMs: number): Schedule {
+  const findBlocker = createBlockerLookup(jobs, findJob, nowMs);
+  const candidates: JobTask[] = [];
+  const unsatisfiable: JobTask[] = [];
+  const classSizes = new Map<string, number>();
+  const throttled = new Set<Job>();
+  for (const job of jobs) {
+    let classSize = classSizes.get(getClassKey(job)) ?? 0;
+    const classSizeMax = candidates.length < CANDIDATES_MAX ? CANDIDATES_PER_CLASS : 1;
+    let slots = countFreeSlots(job);
+    let failing = 0;
+    for (const task of job.tasks) {
+      if (task.state !== 'pending') continue;
+      const blocker = task.supervisor ? undefined : findBlocker(job, task);
+      if (blocker?.kind === 'unsatisfiable' && job.ifUnsatisfiable !== 'pending')
+        unsatisfiable.push({ job, task });
+      // While some tasks of an array cannot start, the others would most likely fail too.
+      if (blocker?.kind === 'error') failing += 1;
+      const hasRoom = slots > 0 && classSize < classSizeMax && failing < CANDIDATES_PER_CLASS;
+      if (blocker || !(hasRoom || task.supervisor)) continue;
+      candidates.push({ job, task });
+      classSize += 1;
+      if (!task.supervisor) slots -= 1;
+    }
+    classSizes.set(getClassKey(job), classSize);
+    if (slots <= 0) throttled.add(job);
+  }
+  const explain = (job: Job, task: Task): PendingReason =>
+    findBlocker(job, task) ??
+    (throttled.has(job)
+      ? { kind: 'array-limit', text: `limited to ${job.concurrencyLimit} at a time` }
+      : { kind: 'priority', text: 'waiting for earlier jobs' });
+  return { candidates, unsatisfiable, explain };
+}
+
+function createBlockerLookup(jobs: readonly Job[], findJob: JobFinder, nowMs: number) {
+  const checkDependency = createDependencyCheck(jobs, findJob);
+  return (job: Job, task: Task): PendingReason | undefined => {
+    if (task.isHeld) return { kind: 'held', text: 'held' };
+    if ((job.beginMs ?? 0) > nowMs) return { kind: 'begin', text: 'waiting for its begin time' };
+    if (task.retry && task.retry.atMs > nowMs)
+      return { kind: 'error', text: `will retry: ${task.retry.cause.message}` };
+    const satisfaction = checkDependency(job, task);
+    if (satisfaction === 'yes') return undefined;
+    return satisfaction === 'later'
+      ? { kind: 'dependency', text: `waiting for ${job.dependency}` }
+      : { kind: 'unsatisfiable', text: `the dependency ${job.dependency} cannot be satisfied` };
+  };
+}
+
+function countFreeSlots({ concurrencyLimit, tasks }: Job): number {
+  if (concurrencyLimit === 0) return Infinity;
+  return concurrencyLimit - tasks.filter(({ supervisor }) => supervisor).length;
+}
+
+const classKeys = new WeakMap<Job, string>();
+
+/** Returns a string that is equal for the jobs of one class. */
+export function getClassKey(job: Job): string {
+  if (!classKeys.has(job))
+    classKeys.set(job, JSON.stringify([job.daemonSocket, job.remoteShell, job.constraints]));
+  return classKeys.get(job)!;
+}

@@ -1,0 +1,211 @@
+/**
+ * The protocol of the job service's Unix socket, and of a batch job's channel to the service.
+ *
+ * A request is one line of JSON, with an `op` and a unique `key`. A client that loses its connection
+ * repeats the request with the same key, and the service applies it only once.
+ *
+ * A response is the line `KEY STATUS BODY`, which C can parse. If STATUS is 0, BODY is JSON.
+ * Otherwise STATUS is an exit status of dsh, and BODY is an error message.
+ *
+ * Supervisors outlive upgrades, and submissions are stored, so new fields must be optional.
+ */
+import * as v from 'valibot';
+import { type Infer, unsigned } from '../schema.ts';
+import { constraintsSchema } from './constraints.ts';
+
+/** A request to the job service, without its key. */
+export type JobRequest<Op = string> = Extract<Infer<typeof requestSchema>, { readonly op: Op }>;
+/** The part of a job that the service schedules by, and that clients may list. */
+export type Submission = Infer<typeof submissionSchema>;
+/** The part of a job that only its supervisor gets. Its strings hold one byte per character. */
+export type Launch = Infer<typeof launchSchema>;
+/** A signal, and which processes of a batch job receive it. */
+export type JobSignal = Infer<typeof signalSchema>;
+/** What to do with a task. */
+export type Change = JobRequest<'change'>['change'];
+/** How an attempt has ended. */
+export type AttemptResult = Infer<typeof resultSchema>;
+
+/** The maximum length of a request line, which may contain a batch script. */
+export const JOB_REQUEST_BYTES_MAX = 32 * 1024 * 1024;
+
+const flag = v.pipe(
+  unsigned,
+  v.transform((value) => value > 0),
+);
+const bytes = v.pipe(v.string(), v.excludes('\0'));
+const ids = v.array(v.string());
+const caller = v.object({ pid: unsigned, pidNamespace: unsigned });
+
+const signalSchema = v.object({
+  signal: v.pipe(unsigned, v.minValue(1), v.maxValue(31)),
+  /** The batch script's shell, the steps that srun has started, or all processes. */
+  target: v.picklist(['script', 'steps', 'all']),
+});
+
+const submissionSchema = v.object({
+  name: v.optional(v.string()),
+  /** The start of the command line. Like `directory`, it is for display only. */
+  command: v.string(),
+  directory: v.string(),
+  constraints: constraintsSchema,
+  remoteShell: v.string(),
+  /** The indices of a job array, such as `0-99%8`. */
+  array: v.optional(v.string()),
+  /** The conditions for starting, such as `afterok:17`. May be empty. */
+  dependency: v.string(),
+  /** The state of a task whose dependency cannot be satisfied. */
+  ifUnsatisfiable: v.picklist(['pending', 'canceled', 'failed']),
+  /** How often a lost task is requeued. */
+  retries: unsigned,
+  isHeld: v.optional(v.boolean()),
+  /** The earliest start, in milliseconds since 1970. */
+  beginMs: v.optional(v.number()),
+  /** Present if the command is `src/slurm/batch-script.ts`. */
+  batch: v.optional(
+    v.object({
+      /** The time limit, or 0 for none. */
+      limitSeconds: unsigned,
+      /** The signal to send `seconds` before the time limit. */
+      warning: v.optional(v.object({ ...signalSchema.entries, seconds: unsigned })),
+      /** The srun process whose exit cancels the job. */
+      owner: v.optional(v.object({ pid: unsigned, startTicks: v.string() })),
+      /** Only `src/slurm` interprets these. */
+      options: v.unknown(),
+    }),
+  ),
+});
+
+const launchSchema = v.object({
+  /** The arguments of dsh itself. Empty for a batch job. */
+  arguments: v.array(bytes),
+  /** `NAME=value` entries. */
+  environment: v.array(bytes),
+  directory: bytes,
+  umask: unsigned,
+  nice: v.number(),
+  /** The soft and hard value of each resource limit, in the kernel's order; -1 means unlimited. */
+  limits: v.array(v.tuple([v.number(), v.number()])),
+  script: v.optional(v.string()),
+});
+
+const resultSchema = v.object({
+  /** `unknown` means that the supervisor has died, as in a reboot. */
+  kind: v.picklist(['exited', 'killed', 'lost', 'timed-out', 'not-started', 'unknown']),
+  /** The exit status as a shell reports it. */
+  status: unsigned,
+  message: v.optional(v.string()),
+  cpuMs: v.optional(unsigned),
+  peakMemoryBytes: v.optional(unsigned),
+});
+
+/** Validates the fields that all requests have. */
+export const envelopeSchema = v.object({
+  key: v.pipe(v.string(), v.regex(/^[\w-]{1,40}$/)),
+  /** The `NAME=value` entries that locate the ssh credentials of the client's login. */
+  credentials: v.optional(v.array(bytes), []),
+});
+
+/** Validates a `JobRequest`. */
+export const requestSchema = v.variant('op', [
+  /**
+   * A supervisor's state. Only two reports get a response: the first, whose `clientPid` is 0, gets
+   * the launch (`encodeLaunch`), and the one with a `result` is confirmed once that is stored.
+   */
+  v.object({
+    op: v.literal('report'),
+    task: unsigned,
+    supervisorPid: unsigned,
+    clientPid: unsigned,
+    /** Empty until the command has started. */
+    node: v.string(),
+    pid: unsigned,
+    isDisconnected: flag,
+    isLogIncomplete: flag,
+    /** The supervisor's descriptors for a batch job's requests, and for the responses. */
+    channel: v.optional(v.tuple([unsigned, unsigned])),
+    result: v.optional(resultSchema),
+  }),
+  /** Adds a job, and responds with its ID. */
+  v.object({ op: v.literal('submit'), caller, submission: submissionSchema, launch: launchSchema }),
+  /** The same for `dsh --detach`, which sends its parsed options. Lists are comma-separated. */
+  v.object({
+    op: v.literal('detach'),
+    caller,
+    ...v.entriesFromList(
+      ['shellScript', 'name', 'array', 'after', 'only', 'exclude'],
+      v.optional(v.string()),
+    ),
+    ...v.entriesFromList(
+      ['commandLength', 'cpus', 'memoryBytes', 'gpus', 'gpuMemoryBytes', 'retries'],
+      unsigned,
+    ),
+    remoteShell: v.string(),
+    hasDedicatedCpus: flag,
+    isMountOptional: flag,
+    waitMs: v.optional(unsigned),
+  }),
+  /**
+   * Responds with jobs, each with only its selected tasks. Without `ids`, these are the unfinished
+   * tasks, and the last `limit` that have finished since `sinceMs`.
+   */
+  v.object({
+    op: v.literal('list'),
+    ids: v.optional(ids),
+    sinceMs: v.optional(v.number()),
+    limit: v.optional(unsigned),
+  }),
+  /** Like `list`, but responds only when all selected tasks have started or finished. */
+  v.object({ op: v.literal('wait'), ids, until: v.picklist(['started', 'finished']) }),
+  /** Responds with the IDs of the tasks to which the change has applied. */
+  v.object({
+    op: v.literal('change'),
+    ids,
+    change: v.union([
+      v.picklist(['cancel', 'requeue', 'rerun', 'rerun-failed', 'hold', 'release']),
+      /** With `cancels`, the task also counts as canceled, whenever it exits. */
+      v.object({ ...signalSchema.entries, cancels: v.optional(v.boolean()) }),
+    ]),
+  }),
+  /** On a channel, responds with the channel's own job, task and script. */
+  v.object({ op: v.literal('describe') }),
+  /** On a channel, records the script's output file. */
+  v.object({ op: v.literal('output'), path: bytes }),
+]);
+
+/** On a channel, a response with this key carries a `JobSignal`. */
+export const SIGNAL_KEY = 'signal';
+/** On a channel, a response with this key means that the service has restarted. */
+export const RESET_KEY = 'reset';
+
+/** Formats a successful response, with its newline. */
+export function encodeResponse(key: string, body: unknown): string {
+  return `${key} 0 ${JSON.stringify(body)}\n`;
+}
+
+/** Splits a response line. The key of a malformed line is empty. */
+export function decodeResponse(line: string): { key: string; isOk: boolean; body: string } {
+  const [prefix = '', key = '', status] = /^(\S+) (\d+) /.exec(line) ?? [];
+  return { key, isOk: status === '0', body: line.slice(prefix.length) };
+}
+
+/** What a supervisor needs besides the `Launch`. */
+interface AttemptSettings {
+  readonly id: string;
+  readonly ageMs: number;
+  readonly logSegment: number;
+  readonly logLimitBytes: number;
+}
+
+/** Encodes a launch as NUL-terminated strings. The response holds them in hexadecimal. */
+export function encodeLaunch(launch: Launch, attempt: AttemptSettings): string {
+  const { id, ageMs, logSegment, logLimitBytes } = attempt;
+  const hasChannel = launch.script === undefined ? 0 : 1;
+  const fields = [
+    [id, ageMs, logSegment, logLimitBytes, hasChannel],
+    [launch.umask, launch.nice, launch.limits.flat().join(' '), launch.directory],
+    [launch.arguments.length + 1, 'dsh', launch.arguments],
+    [launch.environment.length, launch.environment],
+  ];
+  return `${fields.flat(2).join('\0')}\0`;
+}

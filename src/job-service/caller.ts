@@ -1,0 +1,132 @@
+/** Inspects the process that submits a job, so that the job runs as if that process had started it. */
+import { readFileSync, readlinkSync, statSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { type JobConstraints, toQueueOptions } from '../core/wire/constraints.ts';
+import type { JobRequest, Launch } from '../core/wire/job-service.ts';
+import { getMountNeed } from '../system/mount-need.ts';
+import {
+  describeCaller,
+  fromBytes,
+  readAttributes,
+  readStatusField,
+} from '../system/process-attributes.ts';
+import { readLink } from '../system/read-files.ts';
+import type { Service } from './service-state.ts';
+import type { NewJob } from './submit.ts';
+
+const installedMs = readInstallationTime('self');
+
+/**
+ * Jobs are children of the service, and inherit what it cannot change about itself. If the caller's
+ * job would suffer from that, the service exits, and the caller starts a better one.
+ *
+ * @throws If the caller and the unfinished jobs need different services.
+ */
+export function checkCaller(
+  { store }: Service,
+  { pid, pidNamespace }: JobRequest<'submit'>['caller'],
+): void {
+  const isCompatible =
+    pidNamespace === describeCaller().pidNamespace && readContext(pid) === readContext('self');
+  if (!isCompatible && store.listUnfinished().length > 0) {
+    throw new Error(
+      'your unfinished jobs were submitted with another primary group or from another sandbox; set DSH_JOB_STORE to any name to use a separate job store',
+    );
+  }
+  if (isCompatible && !hasMorePrivileges(pid) && !(readInstallationTime(pid) > installedMs)) return;
+  store.commit();
+  process.exit(0);
+}
+
+function readContext(pid: number | 'self'): string {
+  const links = ['ns/mnt', 'ns/net', 'root'].map((name) => readLink(`/proc/${pid}/${name}`));
+  return [...links, readStatusField(pid, 'Gid')].join();
+}
+
+function hasMorePrivileges(pid: number): boolean {
+  const [own, theirs] = [readAttributes('self'), readAttributes(pid)];
+  const readGroups = (process: number | 'self'): string[] =>
+    readStatusField(process, 'Groups').match(/\d+/g) ?? [];
+  const ownGroups = readGroups('self');
+  const toNumber = (limit: number): number => (limit < 0 ? Infinity : limit);
+  return (
+    own.nice > Math.max(0, theirs.nice) ||
+    own.limits.some(
+      ([, hard], resource) => toNumber(hard) < toNumber(theirs.limits[resource]![1]),
+    ) ||
+    readGroups(pid).some((group) => !ownGroups.includes(group))
+  );
+}
+
+/** Returns when a process's version of dsh was installed or built, or NaN if that is unknown. */
+function readInstallationTime(pid: number | 'self'): number {
+  // Node.js may be a symbolic link out of the installation, but is started by its path in it.
+  const [name = ''] = readStrings(pid, 'cmdline').map(fromBytes);
+  const program = name.endsWith('/node') ? name : readlinkSync(`/proc/${pid}/exe`);
+  return statSync(`${dirname(program)}/../digest`, { throwIfNoEntry: false })?.ctimeMs ?? NaN;
+}
+
+function readStrings(pid: number | 'self', file: 'cmdline' | 'environ'): string[] {
+  return readFileSync(`/proc/${pid}/${file}`, 'latin1').split('\0').slice(0, -1);
+}
+
+/** Builds the job that a `dsh --detach` process describes. */
+export function readDetachRequest(request: JobRequest<'detach'>): NewJob {
+  const {
+    caller,
+    name,
+    array,
+    after = '',
+    shellScript,
+    commandLength,
+    remoteShell,
+    retries,
+  } = request;
+  const args = readStrings(caller.pid, 'cmdline').slice(1);
+  const directory = readlinkSync(`/proc/${caller.pid}/cwd`, 'latin1');
+  const environment = readStrings(caller.pid, 'environ');
+  // With --sh, the command is `/bin/sh -c SCRIPT sh ARGUMENT...`.
+  const operandCount = commandLength - (shellScript === undefined ? 0 : 4);
+  const command = [shellScript ?? [], args.slice(args.length - operandCount).map(fromBytes)];
+  return {
+    launch: { ...readAttributes(caller.pid), arguments: args, environment, directory },
+    submission: {
+      name,
+      command: command.flat().join(' '),
+      directory: fromBytes(directory),
+      constraints: toConstraints(request),
+      remoteShell,
+      array,
+      dependency: after.replaceAll(/(?<=^|[,?])(?=\d)/g, 'afterok:'),
+      ifUnsatisfiable: 'failed',
+      retries,
+    },
+  };
+}
+
+function toConstraints(request: JobRequest<'detach'>): JobConstraints {
+  const { only, exclude, cpus, memoryBytes, hasDedicatedCpus, gpus, gpuMemoryBytes, waitMs } =
+    request;
+  return {
+    only: only?.split(',') ?? [],
+    exclude: exclude?.split(',') ?? [],
+    cpus,
+    memoryBytes,
+    ...(hasDedicatedCpus && { hasDedicatedCpus }),
+    ...getMountNeed({ usesNodeSystem: request.isMountOptional }),
+    ...(waitMs !== undefined && {
+      wait: { ...toQueueOptions(gpus, gpuMemoryBytes, waitMs), waitedMs: 0 },
+    }),
+  };
+}
+
+/** Gives a job that a remote node has submitted the credentials and sockets of the submitting job. */
+export function inheritHostVariables(launch: Launch, parent: Launch): Launch {
+  const pattern =
+    /^(?:SSH_|KRB5|(?:XDG_RUNTIME_DIR|DBUS_SESSION_BUS_ADDRESS|DSH_AGENT|DSH_SOCKET)=)/;
+  const environment = [
+    ...launch.environment.filter((entry) => !pattern.test(entry)),
+    ...parent.environment.filter((entry) => pattern.test(entry)),
+  ];
+  return { ...launch, environment };
+}

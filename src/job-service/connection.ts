@@ -1,0 +1,134 @@
+/** Serves the requests of a client, a supervisor or a batch job's channel. */
+import { constants, openSync } from 'node:fs';
+import { Socket } from 'node:net';
+import * as v from 'valibot';
+import { findTasks } from '../core/detached/job.ts';
+import { exitStatuses } from '../core/outcome.ts';
+import { parseJson, validate } from '../core/schema.ts';
+import { cleanText } from '../core/text/clean-text.ts';
+import {
+  encodeResponse,
+  envelopeSchema,
+  JOB_REQUEST_BYTES_MAX,
+  type JobRequest,
+  RESET_KEY,
+  requestSchema,
+} from '../core/wire/job-service.ts';
+import { createLineSplitter } from '../system/line-splitter.ts';
+import { checkCaller, inheritHostVariables, readDetachRequest } from './caller.ts';
+import { listJobs, waitForJobs } from './queries.ts';
+import { type Service, waitForCycle } from './service-state.ts';
+import { submitJob } from './submit.ts';
+import { changeTasks, handleReport } from './supervision.ts';
+
+const MESSAGE_CHARACTERS_MAX = 2000;
+
+/**
+ * Handles each request on `input` until it closes.
+ *
+ * @param channelTask For a channel, the number of its task.
+ */
+export function serveConnection(
+  service: Service,
+  input: Socket,
+  output: Socket,
+  channelTask?: number,
+): void {
+  async function serve(value: unknown): Promise<void> {
+    // After a restart, a channel may begin with the rest of a line.
+    const envelope = v.safeParse(envelopeSchema, value);
+    if (!envelope.success) return;
+    const { key, credentials } = envelope.output;
+    if (!channelTask && credentials.length > 0) service.credentials = credentials;
+    try {
+      const request = validate(requestSchema, value);
+      if (!request.ok) throw new Error(`invalid request to the job service: ${request.reason}`);
+      const body = await (channelTask
+        ? handleChannelRequest(service, output, key, request.value, channelTask)
+        : handleRequest(service, output, key, request.value));
+      if (body !== undefined) output.write(encodeResponse(key, body));
+    } catch (error) {
+      const { message, status = exitStatuses.notStarted } = error as Error & { status?: number };
+      output.write(`${key} ${status} ${cleanText(message, MESSAGE_CHARACTERS_MAX)}\n`);
+    }
+  }
+  const splitter = createLineSplitter(JOB_REQUEST_BYTES_MAX);
+  input.on('data', (chunk) => {
+    for (const line of splitter.push(chunk)) void serve(parseJson(line));
+    if (splitter.error) input.destroy();
+  });
+  input.on('error', () => {}).on('close', () => output.destroy());
+  output.on('error', () => {}).on('close', () => input.destroy());
+}
+
+async function handleRequest(
+  service: Service,
+  client: Socket,
+  key: string,
+  request: JobRequest,
+): Promise<unknown> {
+  switch (request.op) {
+    case 'report':
+      if (request.channel && !request.result) openChannel(service, request);
+      return handleReport(service, client, request);
+    case 'submit':
+    case 'detach':
+      checkCaller(service, request.caller);
+      return submitJob(
+        service,
+        client,
+        key,
+        request.op === 'submit' ? request : readDetachRequest(request),
+      );
+    case 'list':
+      await waitForCycle(service, client);
+      return listJobs(service, request);
+    case 'wait':
+      return waitForJobs(service, client, request);
+    case 'change':
+      return changeTasks(service, client, key, request);
+    case 'describe':
+    case 'output':
+      throw new Error('the caller is not a batch job');
+  }
+}
+
+/** A channel comes from a remote node, which must not name local processes or read their environment. */
+function handleChannelRequest(
+  service: Service,
+  client: Socket,
+  key: string,
+  request: JobRequest,
+  taskNumber: number,
+): unknown {
+  if (['list', 'wait', 'change'].includes(request.op))
+    return handleRequest(service, client, key, request);
+  const { job, task } = findTasks(String(taskNumber), service.store.find)[0]!;
+  if (request.op === 'output') {
+    service.store.update(job, { ...task, outputPath: request.path });
+    return waitForCycle(service, client).then(() => null);
+  }
+  const own = service.store.readLaunch(job);
+  if (request.op === 'describe') return { job: { ...job, tasks: [task] }, script: own.script };
+  if (request.op !== 'submit' || request.submission.batch?.owner)
+    throw new Error('use sbatch to start a job from inside another job');
+  return submitJob(service, client, key, {
+    ...request,
+    launch: inheritHostVariables(request.launch, own),
+  });
+}
+
+function openChannel(
+  service: Service,
+  { task, supervisorPid, channel }: JobRequest<'report'>,
+): void {
+  if (service.channels.has(task)) return;
+  const open = (descriptor: number, mode: number): number =>
+    openSync(`/proc/${supervisorPid}/fd/${descriptor}`, mode | constants.O_NONBLOCK);
+  const input = new Socket({ fd: open(channel![0], constants.O_RDONLY), writable: false });
+  const output = new Socket({ fd: open(channel![1], constants.O_WRONLY), readable: false });
+  service.channels.set(task, output);
+  serveConnection(service, input, output, task);
+  if (service.dispatches.get(task)?.supervisorPid !== supervisorPid)
+    output.write(`\n${encodeResponse(RESET_KEY, null)}`);
+}

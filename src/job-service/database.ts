@@ -1,0 +1,77 @@
+/** Opens the job database, migrates its schema, and reserves the space that a full disk would deny. */
+import { statSync } from 'node:fs';
+import { type Database, openDatabase } from './sqlite.ts';
+
+/**
+ * Entry N upgrades version N, which `user_version` holds. Never edit an entry: append one, and add a
+ * fixture to test/fixtures/job-stores. `record` and `launch` hold the JSON of `Job`, `Task` and `Launch`.
+ */
+export const migrations = [
+  `CREATE TABLE jobs (
+     id INTEGER PRIMARY KEY, key TEXT NOT NULL UNIQUE, record TEXT NOT NULL, launch TEXT NOT NULL
+   );
+   CREATE TABLE tasks (
+     number INTEGER PRIMARY KEY AUTOINCREMENT,
+     job INTEGER NOT NULL REFERENCES jobs ON DELETE CASCADE,
+     finished_ms INTEGER, log_bytes INTEGER, record TEXT NOT NULL
+   );
+   CREATE INDEX tasks_by_job ON tasks (job);
+   CREATE INDEX tasks_by_finish ON tasks (finished_ms, job, log_bytes);
+   CREATE TABLE reserve (bytes BLOB);`,
+];
+
+/** Half of this is enough to record the outcomes of several thousand tasks. */
+const RESERVE_BYTES = 4 * 1024 * 1024;
+const PAGE_BYTES = 4096;
+
+/**
+ * Opens or creates the database.
+ *
+ * @throws If it is damaged, or a newer version of dsh has written it.
+ */
+export function openJobDatabase(path: string): Database {
+  const database = openDatabase(path);
+  // In exclusive mode, SQLite needs no shared memory file, and so can read on a full disk.
+  database.exec(`PRAGMA locking_mode = EXCLUSIVE; PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL;
+    PRAGMA wal_autocheckpoint = 128; PRAGMA temp_store = MEMORY; PRAGMA foreign_keys = ON`);
+  const version = readPragma(database, 'user_version');
+  if (version > migrations.length) throw new Error('a newer version of dsh has written it');
+  for (let next = version; next < migrations.length; next += 1)
+    transact(database, () =>
+      database.exec(`${migrations[next]}; PRAGMA user_version = ${next + 1}`),
+    );
+  return database;
+}
+
+/** Calls `write` in a transaction, which is durable when this function returns. */
+export function transact(database: Database, write: () => void): void {
+  database.exec('BEGIN');
+  try {
+    write();
+    database.exec('COMMIT');
+  } catch (error) {
+    try {
+      database.exec('ROLLBACK');
+    } catch {
+      // After some errors, SQLite has already rolled back.
+    }
+    throw error;
+  }
+}
+
+/**
+ * Grows the database and its write-ahead log, so that later updates only overwrite existing blocks.
+ *
+ * @throws If the disk is full.
+ */
+export function reserveSpace(database: Database, path: string): void {
+  const freeBytes = readPragma(database, 'freelist_count') * PAGE_BYTES;
+  if (freeBytes > RESERVE_BYTES / 2 && statSync(`${path}-wal`).size > RESERVE_BYTES) return;
+  transact(database, () =>
+    database.exec(`INSERT INTO reserve VALUES (zeroblob(${RESERVE_BYTES})); DELETE FROM reserve`),
+  );
+}
+
+function readPragma(database: Database, name: string): number {
+  return (database.prepare(`PRAGMA ${name}`).get() as Record<string, number>)[name]!;
+}

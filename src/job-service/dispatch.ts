@@ -1,0 +1,164 @@
+/**
+ * Queues the candidates at dshd, and starts a supervisor for each one that gets a node. The job's
+ * agent then takes over the reservation, so no process exists while a job is pending.
+ */
+import { spawn } from 'node:child_process';
+import { statfsSync } from 'node:fs';
+import { formatTaskId, type JobTask } from '../core/detached/job.ts';
+import { getClassKey } from '../core/detached/schedule.ts';
+import { finishTask, notStarted } from '../core/detached/transitions.ts';
+import { splitArguments } from '../core/text/shell-command.ts';
+import { createClusterMaintenance } from '../system/cluster-maintenance.ts';
+import type { DaemonLink, PlaceReply } from '../system/control-client.ts';
+import { findNativeProgram } from '../system/native-programs.ts';
+import { readEnvironment } from './launch.ts';
+import { stopOrphans } from './orphans.ts';
+import { getDaemon, getPublicLabel } from './publish.ts';
+import type { Dispatch, Service } from './service-state.ts';
+
+/** With less free space, a job would lose its output, and the store could not renew its reserve. */
+const FREE_BYTES_MIN = 16 * 1024 * 1024;
+/** However short its --wait, a task gives the nodes this long to make an offer. */
+const OFFER_TIME_MS = 500;
+const ORPHAN_INTERVAL_MS = 60_000;
+
+const maintenance = createClusterMaintenance({});
+
+/** Acts on the latest schedule. */
+export function updateDispatches(service: Service): void {
+  const { schedule, dispatches } = service;
+  for (const { job, task } of schedule.unsatisfiable)
+    giveUp(service, { job, task }, schedule.explain(job, task).text, job.ifUnsatisfiable);
+  const diskProblem = schedule.candidates.length > 0 && findDiskProblem(service);
+  if (diskProblem)
+    service.schedule = { ...schedule, explain: () => ({ kind: 'error', text: diskProblem }) };
+  const candidates = schedule.candidates.filter(({ task }) => !diskProblem || task.supervisor);
+  const wanted = new Set(candidates.map(({ task }) => task.number));
+  for (const number of dispatches.keys()) if (!wanted.has(number)) endDispatch(service, number);
+  for (const candidate of candidates) advance(service, candidate);
+}
+
+function giveUp(
+  service: Service,
+  { job, task }: JobTask,
+  reason: string,
+  state: typeof task.state,
+): void {
+  service.store.update(job, finishTask(task, state, notStarted(reason), Date.now()));
+  service.wake();
+}
+
+/** Returns why no job may be added or started, if the disk is the reason. */
+export function findDiskProblem({ commitError }: Service): string | undefined {
+  if (commitError) return `cannot write to ${process.cwd()}: ${commitError}`;
+  const { bsize, bavail, blocks } = statfsSync('.');
+  return blocks > 0 && bavail * bsize < FREE_BYTES_MIN
+    ? `the disk of ${process.cwd()} is full`
+    : undefined;
+}
+
+/** Removes a task's dispatch, if it has one. */
+export function endDispatch({ dispatches }: Service, number: number): void {
+  dispatches.get(number)?.release?.();
+  dispatches.delete(number);
+}
+
+/** Lets the next cycle repeat the refused requests. Repeating them together preserves their order. */
+export function retryRefusedDispatches({ dispatches }: Service): void {
+  for (const dispatch of dispatches.values())
+    if (dispatch.state === 'refused') dispatch.state = 'new';
+}
+
+function advance(service: Service, candidate: JobTask): void {
+  const { job, task } = candidate;
+  const dispatch: Dispatch = service.dispatches.get(task.number) ?? {
+    classKey: getClassKey(job),
+    sinceMs: Date.now(),
+    state: task.supervisor ? 'launched' : 'new',
+    reason: 'starting',
+  };
+  service.dispatches.set(task.number, dispatch);
+  if (dispatch.state === 'launched' || task.supervisor) return;
+  if (dispatch.state === 'queued') stopOrphans(service, job, ORPHAN_INTERVAL_MS);
+  if (dispatch.state === 'placed' || (dispatch.state === 'new' && !job.constraints.wait))
+    startSupervisor(task.number, dispatch);
+  else if (isOverdue(candidate, dispatch))
+    giveUp(service, candidate, `--wait has expired: ${dispatch.reason}`, 'failed');
+  else if (dispatch.state === 'new') void requestNode(service, candidate, dispatch);
+}
+
+function isOverdue({ job, task }: JobTask, { sinceMs }: Dispatch): boolean {
+  const wasBlocked = job.dependency || job.concurrencyLimit > 0 || task.changeKey || task.retry;
+  const deadlineMs =
+    (wasBlocked ? sinceMs : job.submittedMs) + (job.constraints.wait?.limitMs ?? Infinity);
+  return Date.now() > Math.max(deadlineMs, sinceMs + OFFER_TIME_MS);
+}
+
+async function requestNode(
+  service: Service,
+  candidate: JobTask,
+  dispatch: Dispatch,
+): Promise<void> {
+  function update(link: DaemonLink, job: number, fields: Partial<Dispatch>): void {
+    Object.assign(dispatch, fields, { release: () => link.reportFinished(job) });
+    if (service.dispatches.get(candidate.task.number) !== dispatch) dispatch.release!();
+    service.wake();
+  }
+  dispatch.state = 'requested';
+  const environment = readEnvironment(service, candidate.job);
+  const response = await getDaemon(service, candidate.job).connection.request((link) =>
+    place(link, candidate, environment, ({ job, reason }) =>
+      update(link, job, { state: 'queued', reason: `waiting for ${reason}` }),
+    ),
+  );
+  const reply = response.link
+    ? response.reply
+    : ({ op: 'refused', reason: response.reason } as const);
+  if (reply.op === 'placed') {
+    const { job, node, cpus } = reply;
+    return update(response.link!, job, {
+      state: 'placed',
+      reason: `starting on ${node}`,
+      ...(cpus && { grant: { node, cpus } }),
+    });
+  }
+  Object.assign(dispatch, { state: 'refused', reason: reply.reason });
+  service.wake();
+}
+
+async function place(
+  link: DaemonLink,
+  { job, task }: JobTask,
+  environment: NodeJS.ProcessEnv,
+  onPending: Parameters<DaemonLink['place']>[2],
+): Promise<PlaceReply> {
+  const remoteShell = splitArguments(job.remoteShell);
+  if (!remoteShell.ok) throw new Error(`-e ${job.remoteShell}: ${remoteShell.reason}`);
+  await maintenance.prepare(link, { environment, remoteShell: remoteShell.value });
+  const { limitMs: _, ...wait } = {
+    ...job.constraints.wait!,
+    waitedMs: Math.max(0, Date.now() - job.submittedMs),
+  };
+  const label = { ...getPublicLabel(job), detached: formatTaskId({ job, task }) };
+  return link.place({ ...job.constraints, wait }, { label, isProvisional: true }, onPending);
+}
+
+/** The supervisor runs nothing until it has reported and that is stored (`handleReport`). */
+function startSupervisor(taskNumber: number, dispatch: Dispatch): void {
+  function fail(cause: unknown): void {
+    dispatch.release?.();
+    Object.assign(dispatch, {
+      state: 'refused',
+      reason: `the job's supervisor has failed: ${String(cause)}`,
+    });
+  }
+  dispatch.state = 'launched';
+  try {
+    const options = { argv0: 'dsh-job', detached: true, stdio: 'ignore', cwd: '/' } as const;
+    const child = spawn(findNativeProgram('dsh'), [String(taskNumber)], options);
+    child.on('error', fail).on('exit', (status, signal) => status === 0 || fail(signal ?? status));
+    dispatch.supervisorPid = child.pid;
+  } catch (error) {
+    fail(error);
+  }
+}

@@ -1,0 +1,90 @@
+/** Completes a job's stored launch for one attempt. */
+import { existsSync } from 'node:fs';
+import { formatAttemptName, formatTaskId, type Job, type JobTask } from '../core/detached/job.ts';
+import { parseSizeBytes } from '../core/text/quantity.ts';
+import { encodeLaunch, type Launch } from '../core/wire/job-service.ts';
+import { installationRoot } from '../system/installation.ts';
+import { listLogSegments } from '../system/job-log.ts';
+import {
+  fromBytes,
+  fromEnvironmentEntries,
+  isCredential,
+  toBytes,
+} from '../system/process-attributes.ts';
+import type { Service } from './service-state.ts';
+
+/** Returns the response to a new supervisor. */
+export function buildLaunch(service: Service, { job, task }: JobTask): string {
+  const launch = readLaunch(service, job);
+  const id = formatTaskId({ job, task });
+  const environment = [
+    ...launch.environment.filter(
+      (entry) => !/^DSH_(?:JOB_ID|ARRAY_INDEX|SUBMITTING_NODE)=/.test(entry),
+    ),
+    `DSH_JOB_ID=${id}`,
+    ...(task.index === undefined ? [] : [`DSH_ARRAY_INDEX=${task.index}`]),
+    // Python buffers output that goes to a pipe, which would delay the log.
+    ...(launch.environment.some((entry) => entry.startsWith('PYTHONUNBUFFERED='))
+      ? []
+      : ['PYTHONUNBUFFERED=1']),
+  ];
+  const args = job.batch ? buildBatchArguments({ job, task }).map(toBytes) : launch.arguments;
+  const encoded = encodeLaunch(
+    { ...launch, environment, arguments: args },
+    {
+      id,
+      ageMs: Math.max(0, Date.now() - job.submittedMs),
+      logSegment: listLogSegments(task.number).at(-1) ?? 0,
+      logLimitBytes: getLogLimit(launch)!,
+    },
+  );
+  return Buffer.from(encoded, 'latin1').toString('hex');
+}
+
+/** These are not stored, because the installation that has submitted the job may be gone by now. */
+function buildBatchArguments({ job, task }: JobTask): string[] {
+  const { only, exclude, cpus, hasDedicatedCpus, memoryBytes, wait } = job.constraints;
+  const { gpus, gpuMemoryBytes, isFractional } = wait!;
+  return [
+    ['--detach', '--wait', `--mem=${memoryBytes}`],
+    `--${hasDedicatedCpus ? 'cpus' : 'load'}=${task.grant?.cpus ?? cpus}`,
+    gpus > 0 && !isFractional ? `--gpus=${gpus}` : [],
+    gpuMemoryBytes > 0 ? `--${isFractional ? 'gpu-mem' : 'min-gpu-mem'}=${gpuMemoryBytes}` : [],
+    (task.grant ? [task.grant.node] : only).map((node) => `--host=${node}`),
+    exclude.map((node) => `--exclude=${node}`),
+    [
+      `${installationRoot()}/packaging/shims/dsh-slurm`,
+      '--run',
+      'batch',
+      formatAttemptName({ job, task }),
+    ],
+  ].flat();
+}
+
+/** If the submitter's login has ended, substitutes the credentials of a later one. */
+function readLaunch({ store, credentials }: Service, job: Job): Launch {
+  const launch = store.readLaunch(job);
+  const paths = launch.environment.filter(isCredential).map((entry) => entry.replace(/^[^/]*/, ''));
+  if (credentials.length === 0 || paths.every((path) => !path || existsSync(path))) return launch;
+  return {
+    ...launch,
+    environment: [...launch.environment.filter((entry) => !isCredential(entry)), ...credentials],
+  };
+}
+
+/** Returns the environment with which to reach a job's cluster. */
+export function readEnvironment(service: Service, job: Job): NodeJS.ProcessEnv {
+  return fromEnvironmentEntries(readLaunch(service, job).environment);
+}
+
+/** Returns the size limit of each task's log in bytes, or undefined if DSH_LOG_LIMIT is invalid. */
+export function getLogLimit(launch: Launch): number | undefined {
+  return parseSizeBytes(getVariable(launch, 'DSH_LOG_LIMIT') || '1G');
+}
+
+/** Returns one of a job's environment variables, or an empty string. */
+export function getVariable({ environment }: Launch, name: string): string {
+  return fromBytes(
+    environment.find((entry) => entry.startsWith(`${name}=`))?.slice(name.length + 1) ?? '',
+  );
+}

@@ -1,0 +1,127 @@
+/**
+ * The job service: owns the detached jobs of one user on one submitting node
+ * (docs/internals/jobs.md). `native/client/detach/service-connection.c` starts it in the job
+ * directory, and has locked that directory.
+ */
+import { appendFileSync, existsSync, rmSync } from 'node:fs';
+import { createServer, type Socket } from 'node:net';
+import { resolve } from 'node:path';
+import { planSchedule } from '../core/detached/schedule.ts';
+import { parseDurationMs } from '../core/text/quantity.ts';
+import { jobFiles } from '../system/job-client.ts';
+import { writeAll } from '../system/print.ts';
+import { keepHeapSmall } from '../system/small-heap.ts';
+import { serveConnection } from './connection.ts';
+import { retryRefusedDispatches, updateDispatches } from './dispatch.ts';
+import { publishJobs } from './publish.ts';
+import { removeExpired } from './retention.ts';
+import type { Service } from './service-state.ts';
+import { JobStore } from './store.ts';
+import { checkProcesses, sendDueSignals } from './supervision.ts';
+
+/** Ticks enforce deadlines, and notice processes that have died. */
+const TICK_MS = 1000;
+const IDLE_TICKS = 5;
+const CLEANUP_TICKS = 60;
+const PUBLISH_DELAY_MS = 250;
+const DEFAULT_RETRY_DELAY_MS = 5000;
+
+const clients = new Set<Socket>();
+let isCycleDue = false;
+let planningMs = 0;
+let publishTimer: NodeJS.Timeout | undefined;
+let ticks = 0;
+let lastBusyTick = 0;
+
+function openService(): Service {
+  try {
+    const store = new JobStore(resolve(jobFiles.database));
+    return {
+      store,
+      schedule: planSchedule([], store.find, 0),
+      dispatches: new Map(),
+      channels: new Map(),
+      daemons: new Map(),
+      waiters: new Set(),
+      credentials: [],
+      retryDelayMs: parseDurationMs(process.env['DSH_RETRY_DELAY'] ?? '') ?? DEFAULT_RETRY_DELAY_MS,
+      wake,
+    };
+  } catch (error) {
+    const message = `cannot open ${resolve(jobFiles.database)}: ${(error as Error).message}`;
+    throw new Error(`${message}; see "Job service" in dshctl(1)`, { cause: error });
+  }
+}
+
+/** A long queue takes longer to plan, so its cycles are spaced out to leave time for requests. */
+function wake(): void {
+  if (isCycleDue) return;
+  isCycleDue = true;
+  if (planningMs < 1) setImmediate(runCycle);
+  else setTimeout(runCycle, Math.min(TICK_MS, 4 * planningMs));
+}
+
+function runCycle(): void {
+  isCycleDue = false;
+  const startMs = performance.now();
+  const jobs = service.store.listUnfinished();
+  service.schedule = planSchedule(jobs, service.store.find, Date.now());
+  planningMs = performance.now() - startMs;
+  updateDispatches(service);
+  service.commitError = catchError(() => service.store.commit());
+  // A signal follows the commit, so that a crash cannot turn a canceled job into a failed one.
+  sendDueSignals(service, jobs);
+  for (const waiter of service.waiters) waiter();
+  if (jobs.length > 0 || clients.size > 0 || service.commitError) lastBusyTick = ticks;
+  publishTimer ??= setTimeout(
+    () => void publishJobs(service).then(() => (publishTimer = undefined)),
+    PUBLISH_DELAY_MS + 100 * planningMs,
+  );
+}
+
+function tick(): void {
+  // The job directory has been deleted.
+  if (!existsSync(jobFiles.socket)) process.exit(1);
+  ticks += 1;
+  const isIdle = ticks > lastBusyTick + IDLE_TICKS && clients.size === 0 && !isCycleDue;
+  if (isIdle || ticks % CLEANUP_TICKS === 0)
+    catchError(() => removeExpired(service.store, Date.now()));
+  if (isIdle) {
+    rmSync(jobFiles.socket);
+    process.exit(0);
+  }
+  checkProcesses(service);
+  retryRefusedDispatches(service);
+  wake();
+}
+
+function catchError(action: () => void): string | undefined {
+  try {
+    action();
+    return undefined;
+  } catch (error) {
+    return (error as Error).message;
+  }
+}
+
+function accept(socket: Socket): void {
+  clients.add(socket.on('close', () => clients.delete(socket)));
+  serveConnection(service, socket, socket);
+}
+
+process.on('uncaughtException', ({ message, stack }) => {
+  catchError(() => appendFileSync(jobFiles.log, `${new Date().toISOString()} ${stack}\n`));
+  writeAll(2, Buffer.from(`dsh: ${message}\n`));
+  process.exit(1);
+});
+// The starter would take Node.js 22's warning about node:sqlite for an error.
+process.removeAllListeners('warning');
+keepHeapSmall();
+const service = openService();
+checkProcesses(service);
+rmSync(jobFiles.socket, { force: true });
+createServer(accept).listen({ path: jobFiles.socket, backlog: 4096 }, () => {
+  writeAll(2, Buffer.of(0));
+  setInterval(tick, TICK_MS);
+  wake();
+});

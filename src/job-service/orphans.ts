@@ -1,0 +1,23 @@
+/**
+ * After a crash of the agent or of this node, remote commands may keep running as _orphans_. An agent
+ * stops them when it gets a command, but pending jobs send it none, however long an orphan blocks them.
+ */
+import { spawn } from 'node:child_process';
+import type { Job } from '../core/detached/job.ts';
+import { findNativeProgram } from '../system/native-programs.ts';
+import { privatePaths } from '../system/private-directory.ts';
+import { listNames } from '../system/read-files.ts';
+import { readEnvironment } from './launch.ts';
+import type { Service } from './service-state.ts';
+
+let lastRequestMs = -Infinity;
+
+/** Sends the job's agent a command that does nothing, unless that was done within `intervalMs`. */
+export function stopOrphans(service: Service, job: Job, intervalMs: number): void {
+  if (performance.now() < lastRequestMs + intervalMs) return;
+  lastRequestMs = performance.now();
+  if (listNames(`${privatePaths.persistent()}/transports`).length === 0) return;
+  const env = { ...readEnvironment(service, job), DSH_NO_HISTORY: '1' };
+  const options = { argv0: 'dsh-stop-orphans', env, cwd: '/', stdio: 'ignore' } as const;
+  spawn(findNativeProgram('dsh'), ['--sh', ':'], options).on('error', () => {});
+}

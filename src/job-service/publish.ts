@@ -1,0 +1,91 @@
+/** Publishes the jobs to dshd, so that the web page, `dshctl top` and other users see the queue. */
+import type { Job } from '../core/detached/job.ts';
+import { LABEL_COMMAND_MAX } from '../core/wire/constraints.ts';
+import type { JobReport } from '../core/wire/control-report.ts';
+import { type DaemonLink, daemonSocketPaths } from '../system/control-client.ts';
+import { formatRowId, type JobRow, toJobReport, toRows } from '../system/job-reports.ts';
+import { createReconnectingLink } from '../system/reconnecting-link.ts';
+import { readUser } from '../system/user.ts';
+import { readEnvironment } from './launch.ts';
+import { listJobs } from './queries.ts';
+import type { Daemon, Service } from './service-state.ts';
+
+const FINISHED_TASKS_MAX = 200;
+const FINISHED_AGE_MS_MAX = 86_400_000;
+const user = readUser().name;
+
+/** Sends each daemon the rows that have changed. A daemon that is down catches up later. */
+export async function publishJobs(service: Service): Promise<void> {
+  const jobs = listJobs(service, {
+    sinceMs: Date.now() - FINISHED_AGE_MS_MAX,
+    limit: FINISHED_TASKS_MAX,
+  });
+  for (const job of jobs) getDaemon(service, job);
+  for (const [socket, daemon] of service.daemons) {
+    const rows = jobs.filter(({ daemonSocket }) => daemonSocket === socket).flatMap(toRows);
+    await daemon.connection.request(async (link) => sendChanges(daemon, link, rows));
+  }
+}
+
+/** Returns the daemon that was in use where a job was submitted. */
+export function getDaemon(service: Service, job: Job): Daemon {
+  if (!service.daemons.has(job.daemonSocket)) {
+    const environment = readEnvironment(service, job);
+    const connection = createReconnectingLink(
+      environment,
+      daemonSocketPaths(environment),
+      service.wake,
+    );
+    service.daemons.set(job.daemonSocket, { connection });
+  }
+  return service.daemons.get(job.daemonSocket)!;
+}
+
+function sendChanges(daemon: Daemon, link: DaemonLink, rows: readonly JobRow[]): void {
+  const previous =
+    daemon.published?.link === link ? daemon.published.versions : new Map<string, string>();
+  const versions = new Map(rows.map((row) => [formatRowId(row), getVersion(row)]));
+  const changed = rows.filter(
+    (row) => previous.get(formatRowId(row)) !== versions.get(formatRowId(row)),
+  );
+  const removed = [...previous.keys()].filter((id) => !versions.has(id));
+  if (changed.length + removed.length > 0) link.publish(user, changed.map(toPublicReport), removed);
+  daemon.published = { link, versions };
+}
+
+function getVersion({ task, group }: JobRow): string {
+  return [
+    task.startedMs,
+    task.disconnectedMs,
+    task.finishedMs,
+    task.pendingReason?.text,
+    group?.size,
+  ].join();
+}
+
+/** Error messages may name the owner's files, so they are not published. */
+function toPublicReport(row: JobRow): JobReport {
+  const { pendingReason } = row.task;
+  const reason =
+    pendingReason?.kind === 'error' ? 'will retry after an error' : pendingReason?.text;
+  return { ...toJobReport(row, Date.now()), ...getPublicLabel(row.job), reason };
+}
+
+/** Returns as much of a job's name and command as its DSH_SHOW reveals. */
+export function getPublicLabel({
+  visibility,
+  name,
+  command,
+}: Job): Pick<JobReport, 'user' | 'name' | 'command'> {
+  if (visibility === '' || visibility === 'command')
+    return {
+      user,
+      name: name?.slice(0, LABEL_COMMAND_MAX),
+      command: command.slice(0, LABEL_COMMAND_MAX),
+    };
+  return {
+    user,
+    name: undefined,
+    command: visibility === 'program' ? command.split(/[\s=]/)[0]! : '',
+  };
+}

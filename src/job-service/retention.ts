@@ -1,0 +1,38 @@
+/** Deletes old jobs and logs, so that they do not fill the disk. */
+import { rmSync } from 'node:fs';
+import { parseDependency } from '../core/detached/dependencies.ts';
+import { findTasks, type Job, listTasks } from '../core/detached/job.ts';
+import { getLogDirectory } from '../system/job-log.ts';
+import type { JobStore } from './store.ts';
+
+const RETENTION_MS = 30 * 86_400_000;
+const LOG_BYTES_MAX = 4 * 2 ** 30;
+
+/** Deletes the jobs that finished 30 days ago and have no dependents, and all but the newest logs. */
+export function removeExpired(store: JobStore, nowMs: number): void {
+  store.commit();
+  for (const number of store.listLogsBeyond(LOG_BYTES_MAX)) {
+    const { job, task } = findTasks(String(number), store.find)[0]!;
+    removeLog(number);
+    store.update(job, { ...task, logBytes: 0, isLogIncomplete: true });
+  }
+  const conditions = store
+    .listUnfinished()
+    .flatMap(({ dependency }) => parseDependency(dependency)!);
+  const needed = new Set(conditions.map(({ jobId }) => store.find(Number(jobId.split('_')[0]))));
+  removeJobs(
+    store,
+    store.listFinishedBefore(nowMs - RETENTION_MS).filter((job) => !needed.has(job)),
+  );
+  store.evictFinished();
+}
+
+/** Deletes jobs and their logs. */
+export function removeJobs(store: JobStore, jobs: readonly Job[]): void {
+  for (const { task } of listTasks(jobs)) removeLog(task.number);
+  store.remove(jobs);
+}
+
+function removeLog(taskNumber: number): void {
+  rmSync(getLogDirectory(taskNumber), { recursive: true, force: true });
+}

@@ -1,0 +1,46 @@
+/**
+ * Keeps the IDs of batch jobs distinct among submitting nodes that share a home directory, because
+ * two jobs with one ID would overwrite each other's `slurm-ID.out`. The counter is the name of an
+ * empty file, since a rename is atomic on NFS and works on a full disk.
+ */
+import { mkdir, mkdtemp, readdir, rename, rm, writeFile } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { HOME_STATE_DIRECTORY } from '../system/private-directory.ts';
+
+/**
+ * Claims `count` consecutive IDs from `minimum` up, and returns the first. Returns `minimum` if the
+ * home directory is not writable.
+ */
+export async function claimSharedIds(
+  home: string,
+  minimum: number,
+  count: number,
+): Promise<number> {
+  const counter = `${home}/${HOME_STATE_DIRECTORY}/next-job-id`;
+  const read = async () =>
+    (await readdir(counter).catch(() => [])).find((name) => /^\d{1,12}$/.test(name));
+  for (;;) {
+    const next = await read();
+    const first = Math.max(minimum, Number(next ?? 0));
+    try {
+      await (next
+        ? rename(`${counter}/${next}`, `${counter}/${first + count}`)
+        : createCounter(counter, first + count));
+      return first;
+    } catch {
+      // If the counter has changed, another process won the race.
+      if ((await read()) === next) return minimum;
+    }
+  }
+}
+
+async function createCounter(path: string, value: number): Promise<void> {
+  await mkdir(dirname(path), { recursive: true });
+  const temporary = await mkdtemp(`${path}-`);
+  try {
+    await writeFile(`${temporary}/${value}`, '');
+    await rename(temporary, path);
+  } finally {
+    await rm(temporary, { recursive: true, force: true });
+  }
+}

@@ -1,0 +1,158 @@
+/**
+ * The job store: the database, and a cache that holds at least all unfinished jobs. Tasks change in
+ * the cache, and `commit` writes all changes in one transaction.
+ */
+import { isFinished, type Job, type Task } from '../core/detached/job.ts';
+import type { Launch } from '../core/wire/job-service.ts';
+import { openJobDatabase, reserveSpace, transact } from './database.ts';
+import type { Database } from './sqlite.ts';
+
+/** The jobs of one user on one submitting node. */
+export class JobStore {
+  readonly #path: string;
+  readonly #database: Database;
+  readonly #statements = new Map<string, ReturnType<Database['prepare']>>();
+  readonly #cache = new Map<number, Job>();
+  /** The job of each task whose change is not committed, by task number. */
+  readonly #dirty = new Map<number, Job>();
+
+  constructor(path: string) {
+    this.#path = path;
+    this.#database = openJobDatabase(path);
+    this.#selectJobs('SELECT DISTINCT job FROM tasks WHERE finished_ms IS NULL');
+  }
+
+  /** Returns the job that has the given ID or task number. */
+  readonly find = (number: number): Job | undefined =>
+    this.#load(number) ?? this.#selectJobs('SELECT job FROM tasks WHERE number = ?', number)[0];
+
+  /** Returns the job that the request with this key has submitted. */
+  findByKey(key: string): Job | undefined {
+    return this.#selectJobs('SELECT id FROM jobs WHERE key = ?', key)[0];
+  }
+
+  /** Returns the jobs that have an unfinished task, oldest first. */
+  listUnfinished(): Job[] {
+    return [...this.#cache.values()]
+      .filter(({ tasks }) => !tasks.every(isFinished))
+      .toSorted((a, b) => a.id - b.id);
+  }
+
+  /** Returns the jobs of the last `limit` tasks that have finished since a time. May return more. */
+  listFinished(sinceMs: number, limit = -1): Job[] {
+    const latest = 'SELECT job FROM tasks WHERE finished_ms >= ? ORDER BY finished_ms DESC LIMIT ?';
+    return [
+      ...this.#selectJobs(`SELECT DISTINCT job FROM (${latest})`, sinceMs, limit),
+      ...this.#dirty.values(),
+    ];
+  }
+
+  /** Returns the jobs whose tasks had all finished by a time. */
+  listFinishedBefore(ms: number): Job[] {
+    const jobs = this.#selectJobs('SELECT DISTINCT job FROM tasks WHERE finished_ms < ?', ms);
+    return jobs.filter(({ tasks }) => tasks.every(({ finishedMs = ms }) => finishedMs < ms));
+  }
+
+  /** Returns the numbers of the finished tasks whose logs are not among the newest `bytes`. */
+  listLogsBeyond(bytes: number): number[] {
+    const totals = `SELECT number, sum(log_bytes) OVER (ORDER BY finished_ms DESC, number) - log_bytes AS newer
+      FROM tasks WHERE log_bytes > 0 AND finished_ms IS NOT NULL`;
+    return this.#select(`SELECT number FROM (${totals}) WHERE newer >= ?`, bytes);
+  }
+
+  readLaunch({ id }: Job): Launch {
+    return JSON.parse(this.#select<string>('SELECT launch FROM jobs WHERE id = ?', id)[0]!);
+  }
+
+  /** Returns the lowest ID above all that were ever used. */
+  getNextId(): number {
+    return (this.#select<number>('SELECT seq FROM sqlite_sequence')[0] ?? 0) + 1;
+  }
+
+  /** Stores a new job durably, or throws. */
+  add(job: Job, launch: Launch): void {
+    const { tasks, ...record } = job;
+    reserveSpace(this.#database, this.#path);
+    transact(this.#database, () => {
+      this.#prepare('INSERT INTO jobs VALUES (?, ?, ?, ?)').run(
+        job.id,
+        job.key,
+        JSON.stringify(record),
+        JSON.stringify(launch),
+      );
+      for (const task of tasks) this.#write(job, task);
+    });
+    this.#cache.set(job.id, job);
+  }
+
+  /** Replaces the task that has the same number. */
+  update(job: Job, task: Task): void {
+    job.tasks[task.number - job.tasks[0]!.number] = task;
+    this.#dirty.set(task.number, job);
+  }
+
+  /** Stores all updates durably. If it throws, the next call tries again. */
+  commit(): void {
+    if (this.#dirty.size === 0) return;
+    transact(this.#database, () => {
+      for (const [number, job] of this.#dirty)
+        this.#write(job, job.tasks[number - job.tasks[0]!.number]!);
+    });
+    this.#dirty.clear();
+  }
+
+  /** Deletes jobs with their tasks. */
+  remove(jobs: readonly Job[]): void {
+    this.commit();
+    transact(this.#database, () => {
+      for (const { id } of jobs) this.#prepare('DELETE FROM jobs WHERE id = ?').run(id);
+    });
+    for (const { id } of jobs) this.#cache.delete(id);
+  }
+
+  /** Evicts finished jobs from the cache. So do not hold a `Job` across an `await`. */
+  evictFinished(): void {
+    this.commit();
+    for (const { id, tasks } of this.#cache.values())
+      if (tasks.every(isFinished)) this.#cache.delete(id);
+  }
+
+  #load(id: number): Job | undefined {
+    if (this.#cache.has(id)) return this.#cache.get(id);
+    const [record] = this.#select<string>('SELECT record FROM jobs WHERE id = ?', id);
+    if (record === undefined) return undefined;
+    const tasks = this.#select<string>(
+      'SELECT record FROM tasks WHERE job = ? ORDER BY number',
+      id,
+    );
+    this.#cache.set(id, { ...JSON.parse(record), tasks: tasks.map((each) => JSON.parse(each)) });
+    return this.#cache.get(id);
+  }
+
+  #write(job: Job, task: Task): void {
+    const { number, finishedMs = null, logBytes = null } = task;
+    this.#prepare('REPLACE INTO tasks VALUES (?, ?, ?, ?, ?)').run(
+      number,
+      job.id,
+      finishedMs,
+      logBytes,
+      JSON.stringify(task),
+    );
+  }
+
+  #selectJobs(sql: string, ...parameters: (number | string)[]): Job[] {
+    return this.#select<number>(sql, ...parameters).map((id) => this.#load(id)!);
+  }
+
+  /** Returns the first column of each row. */
+  #select<Value>(sql: string, ...parameters: (number | string)[]): Value[] {
+    return this.#prepare(sql)
+      .all(...parameters)
+      .map((row) => Object.values(row as object)[0]);
+  }
+
+  #prepare(sql: string) {
+    if (!this.#statements.has(sql)) this.#statements.set(sql, this.#database.prepare(sql));
+    return this.#statements.get(sql)!;
+  }
+}

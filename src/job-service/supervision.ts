@@ -1,0 +1,178 @@
+/** Follows running attempts through their supervisors' reports, and signals them. */
+import { statSync } from 'node:fs';
+import type { Writable } from 'node:stream';
+import {
+  findTasks,
+  formatTaskId,
+  type Job,
+  type JobTask,
+  type Task,
+} from '../core/detached/job.ts';
+import {
+  applyChange,
+  checkTimeLimit,
+  finishAttempt,
+  isLost,
+  terminate,
+} from '../core/detached/transitions.ts';
+import { exitStatuses } from '../core/outcome.ts';
+import {
+  type AttemptResult,
+  encodeResponse,
+  type JobRequest,
+  type JobSignal,
+  SIGNAL_KEY,
+} from '../core/wire/job-service.ts';
+import { getLogDirectory, listLogSegments } from '../system/job-log.ts';
+import { identifyProcess, isAlive, killTree, signalProcess } from '../system/process-tree.ts';
+import { readText } from '../system/read-files.ts';
+import { endDispatch } from './dispatch.ts';
+import { buildLaunch } from './launch.ts';
+import { stopOrphans } from './orphans.ts';
+import { selectTasks } from './queries.ts';
+import { type Service, waitForCycle } from './service-state.ts';
+
+const SIGKILL = 9;
+const bootId = readText('/proc/sys/kernel/random/boot_id')?.trim() ?? '';
+
+/**
+ * Records a supervisor's report, and returns the response if one is due. A response follows the
+ * commit, so no command starts unrecorded, and no result is dropped before it is stored.
+ *
+ * @throws If the task does not belong to this supervisor, which then exits.
+ */
+export async function handleReport(
+  service: Service,
+  client: Writable,
+  report: JobRequest<'report'>,
+): Promise<string | undefined> {
+  const [found] = findTasks(String(report.task), service.store.find);
+  const adopted = found && adoptSupervisor(service, found.task, report.supervisorPid);
+  if (!adopted) throw new Error('unknown supervisor');
+  const current = { job: found.job, task: applyReport(adopted, report) };
+  if (report.result) finish(service, current, report.result);
+  else service.store.update(current.job, current.task);
+  if (report.node || adopted.termination) service.wake();
+  if (report.clientPid !== 0 && !report.result) return undefined;
+  await waitForCycle(service, client, () => service.commitError === undefined);
+  return report.result ? 'stored' : buildLaunch(service, current);
+}
+
+function adoptSupervisor({ dispatches }: Service, task: Task, pid: number): Task | undefined {
+  if (task.supervisor) return task.supervisor.pid === pid ? task : undefined;
+  const { supervisorPid, grant } = dispatches.get(task.number) ?? {};
+  const isExpected = supervisorPid === pid && task.state === 'pending' && !task.isHeld;
+  const identity = isExpected ? identifyProcess(pid) : undefined;
+  return identity && { ...task, supervisor: { ...identity, bootId }, grant };
+}
+
+function applyReport(
+  task: Task,
+  { clientPid, node, pid, isDisconnected, isLogIncomplete }: JobRequest<'report'>,
+): Task {
+  return {
+    ...task,
+    client: task.client ?? (clientPid > 0 ? identifyProcess(clientPid) : undefined),
+    disconnectedMs: isDisconnected ? (task.disconnectedMs ?? Date.now()) : undefined,
+    ...(isLogIncomplete && { isLogIncomplete }),
+    ...(node && { state: 'running', node, pid, startedMs: task.startedMs ?? Date.now() }),
+  };
+}
+
+function finish(service: Service, { job, task }: JobTask, result: AttemptResult): void {
+  const { number } = task;
+  const logBytes = listLogSegments(number)
+    .map((segment) => statSync(`${getLogDirectory(number)}/${segment}`, { throwIfNoEntry: false }))
+    .reduce((sum, stats) => sum + (stats?.size ?? 0), 0);
+  service.store.update(job, {
+    ...finishAttempt({ job, task }, result, Date.now(), service.retryDelayMs),
+    logBytes,
+  });
+  if (isLost(result)) stopOrphans(service, job, 0);
+  endDispatch(service, number);
+  service.channels.get(number)?.destroy();
+  service.channels.delete(number);
+}
+
+/** Ends the attempts whose supervisor has died, and cancels the jobs whose srun has. */
+export function checkProcesses(service: Service): void {
+  const jobs = service.store.listUnfinished();
+  for (const job of jobs.filter(({ batch }) => batch?.owner && !isAlive(batch.owner)))
+    service.store.update(job, applyChange({ job, task: job.tasks[0]! }, 'cancel', Date.now())!);
+  for (const { job, task } of listSupervised(jobs)) {
+    const { supervisor, client } = task;
+    // A client that has lost its supervisor gets SIGTERM, and must be gone before any retry.
+    if (supervisor!.bootId === bootId && (isAlive(supervisor!) || (client && isAlive(client))))
+      continue;
+    const message = 'the submitting node was rebooted, or the supervisor was killed';
+    finish(service, { job, task }, { kind: 'unknown', status: exitStatuses.lost, message });
+  }
+}
+
+function listSupervised(jobs: readonly Job[]): JobTask[] {
+  const found: JobTask[] = [];
+  for (const job of jobs)
+    for (const task of job.tasks) if (task.supervisor) found.push({ job, task });
+  return found;
+}
+
+/** Enforces time limits, and sends the signals that terminations require. */
+export function sendDueSignals(service: Service, jobs: readonly Job[]): void {
+  const nowMs = Date.now();
+  function update(job: Job, task: Task): void {
+    service.store.update(job, task);
+    service.wake();
+  }
+  for (const { job, task } of listSupervised(jobs)) {
+    const { termination } = task;
+    const action = checkTimeLimit({ job, task }, nowMs);
+    if (action === 'timeout') update(job, terminate(task, 'timeout', nowMs));
+    if (action === 'warn' && sendSignal(service, { job, task }, job.batch!.warning!))
+      update(job, { ...task, isWarned: true });
+    if (termination?.signal && signalClient(task, termination.signal))
+      update(job, { ...task, termination: { ...termination, signal: 0 } });
+    if (nowMs > (termination?.killAtMs ?? Infinity)) signalClient(task, SIGKILL);
+  }
+}
+
+/** Returns false if the task cannot be reached yet. */
+function sendSignal({ channels }: Service, { job, task }: JobTask, signal: JobSignal): boolean {
+  if (!job.batch) return signalClient(task, signal.signal);
+  channels.get(task.number)?.write(encodeResponse(SIGNAL_KEY, signal));
+  return channels.has(task.number);
+}
+
+/** The client forwards the signal to the command. */
+function signalClient({ client }: Task, signal: number): boolean {
+  if (!client) return false;
+  if (signal !== SIGKILL) signalProcess(client, signal);
+  else if (isAlive(client)) killTree(client.pid);
+  return true;
+}
+
+/** Applies a user's change, and returns the IDs of the tasks to which it has applied. */
+export async function changeTasks(
+  service: Service,
+  client: Writable,
+  key: string,
+  { ids, change }: Omit<JobRequest<'change'>, 'op'>,
+): Promise<string[]> {
+  const isSignal = typeof change === 'object' && !change.cancels;
+  const isReachable = ({ job, task }: JobTask): boolean =>
+    !job.batch || task.state !== 'running' || service.channels.has(task.number);
+  if (isSignal)
+    await waitForCycle(service, client, () => selectTasks(service, ids).every(isReachable));
+  const changed = selectTasks(service, ids).filter(({ job, task }) => {
+    if (task.changeKey === key) return true;
+    const next = applyChange({ job, task }, change, Date.now());
+    if (next) service.store.update(job, { ...next, changeKey: key });
+    if (next && isSignal) sendSignal(service, { job, task }, change);
+    return next;
+  });
+  await waitForCycle(service, client);
+  if (service.commitError)
+    throw new Error(
+      `the change has been made, but not yet stored: ${service.commitError}; free some space in ${process.cwd()}`,
+    );
+  return changed.map(formatTaskId);
+}

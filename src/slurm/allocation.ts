@@ -1,0 +1,49 @@
+/**
+ * The job of an srun outside any job is an _allocation_: a batch job without a script. srun runs its
+ * step on the job's node through a foreground dsh, and that step joins the allocation. It sends its
+ * process ID, receives the job's environment, and finally sends its exit status.
+ */
+import { once } from 'node:events';
+import { existsSync } from 'node:fs';
+import { connect, createServer, type Socket } from 'node:net';
+import { createInterface } from 'node:readline';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { listProcessTree, signalProcess } from '../system/process-tree.ts';
+import { findJobDirectory } from './job.ts';
+
+const POLL_INTERVAL_MS = 20;
+const JOIN_TIMEOUT_MS = 60_000;
+
+/** Waits for the step, and returns its exit status, or undefined if it was killed. */
+export async function holdAllocation(
+  environment: NodeJS.ProcessEnv,
+  onJoin: (pid: number) => void,
+): Promise<number | undefined> {
+  const server = createServer().listen(`${findJobDirectory()}/join`);
+  const [step] = (await once(server, 'connection')) as [Socket];
+  const lines = createInterface(step)[Symbol.asyncIterator]();
+  onJoin(Number((await lines.next()).value));
+  step.write(`${JSON.stringify(environment)}\n`);
+  const { value } = await lines.next();
+  return value && Number(value);
+}
+
+/** Calls `runStep` as a part of the allocation that DSH_SLURM_JOB names, and returns its exit status. */
+export async function joinAllocation(runStep: () => Promise<number>): Promise<number> {
+  for (let waitedMs = 0; !existsSync(`${findJobDirectory()}/join`); waitedMs += POLL_INTERVAL_MS) {
+    if (waitedMs > JOIN_TIMEOUT_MS) throw new Error('the job has ended before its step started');
+    await sleep(POLL_INTERVAL_MS);
+  }
+  const job = connect(`${findJobDirectory()}/join`).on('end', killStep);
+  job.write(`${process.pid}\n`);
+  const [line] = (await once(createInterface(job), 'line')) as [string];
+  Object.assign(process.env, JSON.parse(line));
+  const status = await runStep();
+  job.off('end', killStep).end(`${status}\n`).unref();
+  return status;
+}
+
+/** The step must not keep using resources that are no longer reserved. */
+function killStep(): void {
+  for (const member of listProcessTree(process.pid).toReversed()) signalProcess(member, 'SIGKILL');
+}

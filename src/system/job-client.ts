@@ -1,0 +1,135 @@
+/** The client of the job service. `core/wire/job-service.ts` defines the protocol. */
+import { spawn } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { connect } from 'node:net';
+import { text } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Job } from '../core/detached/job.ts';
+import { parseJson } from '../core/schema.ts';
+import { decodeResponse, type JobRequest } from '../core/wire/job-service.ts';
+import { createLineSplitter } from './line-splitter.ts';
+import { findNativeProgram } from './native-programs.ts';
+import { isInRemoteCommand, privatePaths, verifyPrivateDirectory } from './private-directory.ts';
+import { isCredential, toEnvironmentEntries } from './process-attributes.ts';
+
+interface Responses {
+  submit: number;
+  list: readonly Job[];
+  wait: readonly Job[];
+  change: readonly string[];
+  output: null;
+  describe: { readonly job: Job; readonly script: string };
+}
+
+interface CallOptions {
+  /** A socket that leads to the service. With it, the service is not started. */
+  readonly socketPath?: string | undefined;
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** The names of the service's files in the job directory. */
+export const jobFiles = {
+  socket: 'service.sock',
+  database: 'jobs.db',
+  log: 'service.log',
+} as const;
+
+const CONNECT_ATTEMPTS_MAX = 500;
+const CONNECT_PAUSE_MS = 20;
+const REQUESTS_MAX = 20;
+/** A service may exit in order to be replaced by a submitter, who must get to start the new one. */
+const RECONNECT_DELAY_MS = 300;
+
+/**
+ * Sends a request and returns the response. Starts the service if necessary, and repeats the request
+ * if the service exits.
+ *
+ * @throws A one-line error if the request is rejected, or `signal` is aborted.
+ */
+export async function callJobService<Op extends keyof Responses>(
+  request: JobRequest & { readonly op: Op },
+  { socketPath, signal }: CallOptions = {},
+): Promise<Responses[Op]> {
+  if (!socketPath && request.op !== 'submit' && !hasJobFile('database')) return [] as never;
+  const key = `${process.pid}-${Date.now().toString(36)}-${Math.random().toString(36).slice(2)}`;
+  const credentials = toEnvironmentEntries(process.env).filter(isCredential);
+  const line = JSON.stringify({ ...request, key, credentials });
+  for (let count = 0; count < REQUESTS_MAX || request.op === 'wait'; count += 1) {
+    const response = decodeResponse(await deliver(line, { socketPath, signal }));
+    if (response.key && !response.isOk) throw new Error(response.body);
+    const body = parseJson(response.body);
+    if (body !== undefined) return body as Responses[Op];
+    if (request.op !== 'submit') await sleep(RECONNECT_DELAY_MS);
+  }
+  throw new Error(`the job service keeps exiting; see ${privatePaths.jobs()}/${jobFiles.log}`);
+}
+
+/**
+ * Returns whether one of the service's files exists.
+ *
+ * @throws If the job directory is not private.
+ */
+export function hasJobFile(file: keyof typeof jobFiles): boolean {
+  const parent = !isInRemoteCommand() && verifyPrivateDirectory(privatePaths.persistent());
+  const directory = parent && verifyPrivateDirectory(privatePaths.jobs());
+  return Boolean(directory) && existsSync(`${directory}/${jobFiles[file]}`);
+}
+
+/** Resolves to the response line, or to an empty string if the connection was lost. */
+async function deliver(line: string, { socketPath, signal }: CallOptions): Promise<string> {
+  const path = socketPath ?? `${privatePaths.jobs()}/${jobFiles.socket}`;
+  for (let attempt = 0; attempt < CONNECT_ATTEMPTS_MAX; attempt += 1) {
+    const response =
+      socketPath || hasJobFile('socket') ? await exchange(path, line, signal) : undefined;
+    signal?.throwIfAborted();
+    if (response !== undefined) return response;
+    if (socketPath) break;
+    if (attempt > 0) await sleep(CONNECT_PAUSE_MS);
+    await startJobService();
+  }
+  throw new Error(`the job service does not respond at ${path}`);
+}
+
+/** Like `deliver`, but resolves to undefined if nothing listens. */
+function exchange(
+  path: string,
+  line: string,
+  signal: AbortSignal | undefined,
+): Promise<string | undefined> {
+  return new Promise((resolve) => {
+    const splitter = createLineSplitter(Infinity);
+    let response: string | undefined;
+    const socket = connect({ path, ...(signal && { signal }) }, () => (response = ''));
+    socket.on('data', (chunk) => {
+      [response = ''] = splitter.push(chunk);
+      if (response) socket.destroy();
+    });
+    socket.on('error', () => {}).on('close', () => resolve(response));
+    socket.write(`${line}\n`);
+  });
+}
+
+async function startJobService(): Promise<void> {
+  if (isInRemoteCommand())
+    throw new Error('the filesystem is forwarded from another node; submit the job on that node');
+  const starter = spawn(findNativeProgram('dsh'), {
+    argv0: 'dsh-start-job-service',
+    stdio: ['ignore', 'ignore', 'pipe'],
+  });
+  const message = await new Promise<string>((resolve, reject) => {
+    text(starter.on('error', reject).stderr).then(resolve, reject);
+  });
+  if (message) throw new Error(message.trim().replace(/^dsh: /, ''));
+}
+
+/**
+ * Restarts a service that had work left when it stopped, as in a reboot. Only such a service leaves
+ * its socket behind. Never rejects.
+ */
+export async function resumeJobService(): Promise<void> {
+  try {
+    if (hasJobFile('socket')) await startJobService();
+  } catch {
+    // The next command that needs the service reports the problem.
+  }
+}

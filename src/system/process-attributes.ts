@@ -1,0 +1,52 @@
+/** Reads the attributes that a job inherits from the process that submits it. */
+import { readFileSync, statSync } from 'node:fs';
+import type { Launch } from '../core/wire/job-service.ts';
+
+/** Reads a process's umask, nice value and resource limits from /proc. */
+export function readAttributes(pid: number | 'self'): Pick<Launch, 'umask' | 'nice' | 'limits'> {
+  const read = (name: string): string => readFileSync(`/proc/${pid}/${name}`, 'latin1');
+  const limits = read('limits')
+    .replaceAll('unlimited', '-1')
+    .matchAll(/ (-?\d+) +(-?\d+) /g);
+  return {
+    umask: Number.parseInt(readStatusField(pid, 'Umask') || '22', 8),
+    nice: Number(read('stat').split(') ').at(-1)!.split(' ')[19 - 3]),
+    limits: [...limits].map(([, soft, hard]) => [Number(soft), Number(hard)]),
+  };
+}
+
+/** Returns a field of /proc/PID/status, or an empty string. */
+export function readStatusField(pid: number | 'self', name: string): string {
+  const status = readFileSync(`/proc/${pid}/status`, 'latin1');
+  return new RegExp(`^${name}:(.*)`, 'm').exec(status)?.[1]!.trim() ?? '';
+}
+
+/** Identifies this process to the job service. */
+export function describeCaller(): { readonly pid: number; readonly pidNamespace: number } {
+  return { pid: process.pid, pidNamespace: statSync('/proc/self/ns/pid').ino };
+}
+
+/** Returns whether a `NAME=value` entry locates the ssh credentials of a login. */
+export function isCredential(entry: string): boolean {
+  return /^(?:SSH_AUTH_SOCK|KRB5CCNAME)=/.test(entry);
+}
+
+/** Converts an environment to the `NAME=value` entries of a `Launch`. */
+export function toEnvironmentEntries(environment: NodeJS.ProcessEnv): string[] {
+  return Object.entries(environment).map(([name, value]) => toBytes(`${name}=${value}`));
+}
+
+/** The inverse of `toEnvironmentEntries`. */
+export function fromEnvironmentEntries(entries: readonly string[]): NodeJS.ProcessEnv {
+  return Object.fromEntries(entries.map((entry) => fromBytes(entry).split(/=(.*)/s, 2)));
+}
+
+/** Returns a string that has one character for each UTF-8 byte of `text`. */
+export function toBytes(text: string): string {
+  return Buffer.from(text).toString('latin1');
+}
+
+/** The inverse of `toBytes`. Invalid UTF-8 becomes U+FFFD. */
+export function fromBytes(bytes: string): string {
+  return Buffer.from(bytes, 'latin1').toString();
+}
