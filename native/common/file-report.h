@@ -19,7 +19,6 @@ enum {
 	 * supervisor.
 	 */
 	REPORT_PATH_BYTES_MAX = 4000,
-	REPORT_BYTES_MAX = REPORT_HEADER_BYTES + REPORT_PATH_BYTES_MAX,
 	/* The buffer size for describe_report. */
 	REPORT_DESCRIPTION_BYTES = 96,
 };

@@ -87,11 +87,3 @@ const char *format_private_temporary_path(uid_t user, char path[PRIVATE_TEMPORAR
 	snprintf(path, PRIVATE_TEMPORARY_PATH_BYTES, "%s%u", temporary_prefix, user);
 	return path;
 }
-
-bool is_private_temporary_path(const char *path)
-{
-	if (strncmp(path, temporary_prefix, strlen(temporary_prefix)) != 0)
-		return false;
-	const char *user = path + strlen(temporary_prefix);
-	return user[strspn(user, "0123456789")] == '\0';
-}

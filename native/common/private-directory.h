@@ -52,7 +52,5 @@ enum { PRIVATE_TEMPORARY_PATH_BYTES = 32 };
  * only to name a mount point.
  */
 const char *format_private_temporary_path(uid_t user, char path[PRIVATE_TEMPORARY_PATH_BYTES]);
-/* Returns whether `path` is /tmp/dsh-UID for any UID. */
-bool is_private_temporary_path(const char *path);
 
 #endif

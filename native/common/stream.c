@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <limits.h>
 #include <sys/ioctl.h>
+#include <sys/param.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -17,11 +18,6 @@ enum {
 	/* The result of read_packet if the terminal delivered only a status byte and no output. */
 	STATUS_ONLY = -2,
 };
-
-static size_t min_size(size_t one, size_t other)
-{
-	return one < other ? one : other;
-}
 
 void source_init(struct source *source, int descriptor, uint32_t job, uint8_t stream)
 {
@@ -83,9 +79,9 @@ static ssize_t read_packet(struct source *source, uint8_t *bytes, size_t length)
 
 void source_read(struct source *source, struct link *link)
 {
-	size_t wanted = min_size(DATA_BYTES_MAX, source->credit_bytes);
+	size_t wanted = MIN(DATA_BYTES_MAX, source->credit_bytes);
 	if (source->is_reading_final_bytes)
-		wanted = min_size(wanted, source->remaining_bytes);
+		wanted = MIN(wanted, source->remaining_bytes);
 	/* The payload of DATA begins with the stream number. */
 	static uint8_t payload[1 + DATA_BYTES_MAX];
 	uint8_t *bytes = payload + 1;
@@ -163,7 +159,7 @@ static ssize_t write_once(const struct sink *sink, const uint8_t *bytes, size_t 
 	case DESCRIPTOR_SOCKET:
 		return send(sink->descriptor, bytes, length, MSG_DONTWAIT | MSG_NOSIGNAL);
 	case DESCRIPTOR_BLOCKING:
-		return write(sink->descriptor, bytes, min_size(length, PIPE_BUF));
+		return write(sink->descriptor, bytes, MIN(length, PIPE_BUF));
 	case DESCRIPTOR_PLAIN:
 		break;
 	}

@@ -5,9 +5,10 @@
  * The monotonic clock of Node.js stops during suspend. With that clock, a laptop that resumes would
  * treat hours-old load reports as fresh, and gossip about nodes that have since gone down.
  */
-import { accessSync, constants, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { accessSync, constants, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { uptime } from 'node:os';
 import { join } from 'node:path';
+import { readText } from '../system/read-files.ts';
 import { describeError, type Log } from './log.ts';
 
 /** The system clocks from which `createClock` derives its time. */
@@ -129,10 +130,6 @@ function isWritableDirectory(directory: string | undefined): boolean {
 }
 
 function readEpoch(path: string): number | undefined {
-  try {
-    const value = Number(readFileSync(path, 'utf8'));
-    return Number.isSafeInteger(value) && value > 0 && value < 2 ** 48 ? value : undefined;
-  } catch {
-    return undefined;
-  }
+  const value = Number(readText(path));
+  return Number.isSafeInteger(value) && value > 0 && value < 2 ** 48 ? value : undefined;
 }

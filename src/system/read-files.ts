@@ -6,7 +6,16 @@
  * and replaced files. Keeping them open would save only 80 microseconds with cold caches, or 0.04 %
  * of a core (Node 20, Linux 6.18, 2026).
  */
-import { closeSync, openSync, readdirSync, readFileSync, readlinkSync, readSync } from 'node:fs';
+import {
+  accessSync,
+  closeSync,
+  constants,
+  openSync,
+  readdirSync,
+  readFileSync,
+  readlinkSync,
+  readSync,
+} from 'node:fs';
 import * as v from 'valibot';
 
 /** Returns a file's contents as UTF-8, or undefined on any error. */
@@ -38,6 +47,16 @@ export function listNumericNames(directory: string): string[] {
 /** Returns a directory's entries, or none on any error. */
 export function listNames(directory: string): string[] {
   return orUndefined(() => readdirSync(directory)) ?? [];
+}
+
+/** Returns whether this process may write to a file, or create files in a directory. */
+export function isWritable(path: string): boolean {
+  try {
+    accessSync(path, constants.W_OK);
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 function orUndefined<T>(read: () => T): T | undefined {

@@ -5,7 +5,7 @@
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { accessSync, constants, mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import {
   isRepairDue,
   type RepairAttempt,
@@ -22,7 +22,7 @@ import {
   privatePaths,
   verifyPrivateDirectory,
 } from './private-directory.ts';
-import { listNames, readJson, readText } from './read-files.ts';
+import { isWritable, listNames, readJson, readText } from './read-files.ts';
 
 /** Defined by the build. */
 declare const DSH_VERSION: string;
@@ -62,12 +62,7 @@ export async function connectOrStartDaemon(
 export function findRepairableCluster(environment: NodeJS.ProcessEnv): Membership | undefined {
   const membership = isInRemoteCommand() ? undefined : findMembership(environment);
   if (!membership?.isDefault || membership.isInSlurmJob) return undefined;
-  try {
-    accessSync(membership.config, constants.W_OK);
-    return membership;
-  } catch {
-    return undefined;
-  }
+  return isWritable(membership.config) ? membership : undefined;
 }
 
 /** Starts to repair the nodes that are down or outdated, unless that was tried recently. */

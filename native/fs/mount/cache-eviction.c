@@ -9,6 +9,7 @@
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <time.h>
@@ -33,22 +34,16 @@ struct cache_file {
 	char name[CACHE_NAME_LENGTH + 1];
 };
 
-static int64_t smaller(int64_t one, int64_t other)
-{
-	return one < other ? one : other;
-}
-
 /* Returns the size limit and updates the minimum charge, given what the cache currently holds. */
 static int64_t update_limits(struct disk_cache *cache, int64_t used_bytes, size_t file_count)
 {
 	struct statvfs disk;
 	if (cache->directory < 0 || fstatvfs(cache->directory, &disk) < 0)
 		return 0;
-	int64_t limit = smaller(((int64_t)(disk.f_bavail * disk.f_frsize) + used_bytes) / 10, bytes_max);
+	int64_t limit = MIN(((int64_t)(disk.f_bavail * disk.f_frsize) + used_bytes) / 10, bytes_max);
 	/* Some filesystems, such as Btrfs, have no inode limit and report 0. */
-	int64_t files_limit = disk.f_files == 0
-	                              ? FILES_MAX
-	                              : smaller((int64_t)((disk.f_favail + file_count) / 10), FILES_MAX);
+	int64_t files_limit =
+		disk.f_files == 0 ? FILES_MAX : MIN((int64_t)((disk.f_favail + file_count) / 10), FILES_MAX);
 	cache->charge_min_bytes = limit / (files_limit + 1) + 1;
 	return limit;
 }

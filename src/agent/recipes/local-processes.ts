@@ -2,11 +2,11 @@
  * Finds out from /proc what the rest of a build is doing, so that a lost recipe command can be rerun.
  * The agent's own records would not do, because most local recipe commands never contact it.
  */
-import { constants, readlinkSync } from 'node:fs';
+import { constants } from 'node:fs';
 import { lstat, readdir, readFile, readlink } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { readProcess } from '../../system/process-tree.ts';
-import { readText } from '../../system/read-files.ts';
+import { readLink, readText } from '../../system/read-files.ts';
 
 /** The files that other processes depend on. Paths have one character for each byte. */
 export interface FileUsers {
@@ -112,11 +112,7 @@ export function isOutputCaptured(clientPid: number): boolean {
 }
 
 function readProcessLink(pid: string, name: string): string | undefined {
-  try {
-    return readlinkSync(`/proc/${pid}/${name}`);
-  } catch {
-    return undefined;
-  }
+  return readLink(`/proc/${pid}/${name}`);
 }
 
 /** Returns the outermost build tool among a process's ancestors, or 0 if there is none. */

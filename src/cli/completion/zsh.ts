@@ -1,4 +1,5 @@
 /** Generates the completion script for zsh, as specifications for `_arguments`. */
+import { quoteForShell } from '../../core/text/shell-command.ts';
 import {
   type CommandSpec,
   flattenCommands,
@@ -45,7 +46,7 @@ function formatFunction(command: CommandSpec): string {
   const operands = hasSubcommands
     ? [`1:command:((${subcommands.join(' ')}))`, '*:: :->subcommand']
     : command.arguments.map(formatArgument);
-  const specs = [...command.options.flatMap(formatOption), ...operands].map(quote);
+  const specs = [...command.options.flatMap(formatOption), ...operands].map(quoteForShell);
   // After the first operand, options belong to the subcommand or to the command that dsh runs.
   const stopsAtOperand = hasSubcommands || valueKindOf(command.arguments[0]) === 'command';
   const call = [`_arguments -s -S${stopsAtOperand ? " -A '-*'" : ''}`, ...specs].join(' \\\n    ');
@@ -83,8 +84,4 @@ function formatValue(value: ValueSpec): string {
 
 function escapeText(text: string): string {
   return text.replaceAll(/[\\[\]:"$`]/g, String.raw`\$&`);
-}
-
-function quote(text: string): string {
-  return `'${text.replaceAll("'", String.raw`'\''`)}'`;
 }

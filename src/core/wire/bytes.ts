@@ -10,8 +10,6 @@ export interface ByteReader {
   u32(): number;
   /** Enough for milliseconds since 1970 until the year 10889. */
   u48(): number;
-  /** An unsigned 64-bit field as a number; values above 2^53 - 1 count as a failure. */
-  u64(): number;
   bytes(length: number): Uint8Array;
   remaining(): number;
   hasFailed(): boolean;
@@ -24,7 +22,6 @@ export interface ByteWriter {
   u16(value: number): void;
   u32(value: number): void;
   u48(value: number): void;
-  u64(value: number): void;
   bytes(value: Uint8Array): void;
   /**
    * Returns the bytes written so far. They alias the writer's buffer, so copy them before writing
@@ -65,14 +62,6 @@ export function createReader(input: Uint8Array): ByteReader {
     u48() {
       const at = consume(6);
       return at < 0 ? 0 : view.getUint16(at) * 2 ** 32 + view.getUint32(at + 2);
-    },
-    u64() {
-      const at = consume(8);
-      if (at < 0) return 0;
-      const value = view.getUint32(at) * 2 ** 32 + view.getUint32(at + 4);
-      if (Number.isSafeInteger(value)) return value;
-      failed = true;
-      return 0;
     },
     bytes(length) {
       const at = consume(length);
@@ -119,11 +108,6 @@ export function createWriter(initialBytes = 256): ByteWriter {
       const at = reserve(6);
       view.setUint16(at, Math.floor(value / 2 ** 32));
       view.setUint32(at + 2, value % 2 ** 32);
-    },
-    u64(value) {
-      const at = reserve(8);
-      view.setUint32(at, Math.floor(value / 2 ** 32));
-      view.setUint32(at + 4, value % 2 ** 32);
     },
     bytes(value) {
       const at = reserve(value.byteLength);

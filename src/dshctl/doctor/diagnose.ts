@@ -3,10 +3,11 @@
  * collects to the checks of `dshctl doctor`.
  */
 import { randomBytes } from 'node:crypto';
-import { accessSync, constants, mkdirSync, readFileSync, rmSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { validate } from '../../core/schema.ts';
 import { quoteForShell } from '../../core/text/shell-command.ts';
+import { isWritable } from '../../system/read-files.ts';
 import { dshexecCommand } from '../../system/remote-shell.ts';
 import { connectDaemon } from '../../system/control-client.ts';
 import { openTunnels } from '../../system/open-tunnels.ts';
@@ -63,14 +64,7 @@ export async function diagnose(
  * neither is writable.
  */
 function findWritableDirectory(): string | undefined {
-  return [process.cwd(), homedir()].find((directory) => {
-    try {
-      accessSync(directory, constants.W_OK);
-      return true;
-    } catch {
-      return false;
-    }
-  });
+  return [process.cwd(), homedir()].find(isWritable);
 }
 
 /**

@@ -1,5 +1,5 @@
 /** Implements `dshctl uninstall`, which undoes everything that dsh has set up, on all hosts. */
-import { accessSync, constants, existsSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { parseNodes } from '../../core/cluster/cluster-edits.ts';
 import {
   buildHostScript,
@@ -7,6 +7,7 @@ import {
   installationRoot,
 } from '../../system/installation.ts';
 import { HOME_CONFIG_DIRECTORY, HOME_STATE_DIRECTORY } from '../../system/private-directory.ts';
+import { isWritable } from '../../system/read-files.ts';
 import {
   clearUsedHosts,
   listUsedHosts,
@@ -155,12 +156,7 @@ function explainUnremovablePrograms(): string | undefined {
   if (prefix === '') return `remove ${installationRoot()} yourself, or with npm uninstall -g`;
   if (existsSync(`${prefix}/lib/dsh-cluster`))
     return 'to remove the programs, run apt-get purge dsh-cluster';
-  try {
-    accessSync(`${prefix}/lib`, constants.W_OK);
-    return undefined;
-  } catch {
-    return `only root can remove the programs in ${prefix}`;
-  }
+  return isWritable(`${prefix}/lib`) ? undefined : `only root can remove the programs in ${prefix}`;
 }
 
 async function stop(target: Target, transports: readonly string[]): Promise<Target> {

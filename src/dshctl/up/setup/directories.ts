@@ -1,5 +1,5 @@
 /** Decides where a cluster's files are on this host, so that no cluster replaces another's. */
-import { accessSync, constants, existsSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
 import {
   type ClusterDirectories,
@@ -11,7 +11,7 @@ import {
   readMemberships,
   readStartRecord,
 } from '../../../system/membership.ts';
-import { listNames } from '../../../system/read-files.ts';
+import { isWritable, listNames } from '../../../system/read-files.ts';
 import { hasClusterFiles, readClusterState } from '../cluster-config.ts';
 import { findListeners } from './processes.ts';
 import type { StartRequest } from './protocol.ts';
@@ -70,12 +70,7 @@ function isHomeUsable(): boolean {
   if (!isHomeOwned()) return false;
   let directory = getClusterDirectories('home').config;
   while (!existsSync(directory)) directory = dirname(directory);
-  try {
-    accessSync(directory, constants.W_OK);
-    return true;
-  } catch {
-    return false;
-  }
+  return isWritable(directory);
 }
 
 /** Returns whether a cluster can become this account's default without displacing anything. */

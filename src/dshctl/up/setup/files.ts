@@ -6,7 +6,6 @@ import {
   mkdirSync,
   realpathSync,
   renameSync,
-  rmdirSync,
   rmSync,
   writeFileSync,
 } from 'node:fs';
@@ -25,6 +24,7 @@ import {
   readMemberships,
 } from '../../../system/membership.ts';
 import { readText } from '../../../system/read-files.ts';
+import { removeIfEmpty } from '../../shims/files.ts';
 import { type ClusterState, readClusterState, readIfExists } from '../cluster-config.ts';
 import type { StartRequest } from './protocol.ts';
 
@@ -100,11 +100,7 @@ export function removeEntries(directory: string, names: readonly string[]): void
   // A process that is exiting may still create a file.
   for (const name of names)
     rmSync(`${directory}/${name}`, { recursive: true, force: true, maxRetries: 3 });
-  try {
-    rmdirSync(directory);
-  } catch {
-    // The directory holds other files, or is already gone.
-  }
+  removeIfEmpty(directory);
 }
 
 /**
