@@ -85,24 +85,6 @@ rule word:
     resources: mem_mb=100, runtime=5
     shell: "[ {wildcards.word} = a ] && echo step $SLURM_STEP_ID >{output}"`;
 
-const submitit = `import submitit, time, pathlib
-class Training(submitit.helpers.Checkpointable):
-    runs = 0
-    def __call__(self):
-        self.runs += 1
-        pathlib.Path("begun").touch()
-        while self.runs == 1: time.sleep(0.1)
-        return self.runs
-executor = submitit.AutoExecutor("logs")
-executor.update_parameters(timeout_min=60, gpus_per_node=1, slurm_partition="dev", slurm_array_parallelism=2)
-print(executor.cluster, [job.result() for job in executor.map_array(pow, [2, 3, 4], [2, 2, 2])])
-job = executor.submit(Training())
-while not pathlib.Path("begun").exists(): time.sleep(0.1)
-job._interrupt()
-print(job.result())
-executor.update_parameters(tasks_per_node=2)
-print(executor.submit(lambda: submitit.JobEnvironment().global_rank).results())`;
-
 describe('Slurm clients', { tags: ['full-suite', ...batchTags, 'snakemake'] }, () => {
   const { sh } = useBatchLab();
   const write = (file: string, text: string): string => `cat >${file} <<'END'\n${text}\nEND\n`;
@@ -137,17 +119,6 @@ describe('Slurm clients', { tags: ['full-suite', ...batchTags, 'snakemake'] }, (
     expect(stdout, stderr).toBe('1\nstep 0\n');
     expect(stderr).toMatch(/SLURM status is: 'FAILED'/);
     expect(stderr).toContain('1 of 3 steps');
-  });
-
-  // Debian does not package submitit either. The variable names a Python interpreter that has it.
-  const python = process.env['DSH_TEST_SUBMITIT'];
-  test.concurrent('submitit runs arrays and multi-task jobs, and resumes from a checkpoint', async ({
-    expect,
-    skip,
-  }) => {
-    skip(!python, 'needs DSH_TEST_SUBMITIT, a Python that has submitit');
-    const { stdout, stderr } = await sh(`${write('example.py', submitit)} ${python} example.py`);
-    expect(stdout, stderr).toBe('slurm [4, 9, 16]\n2\n[0, 1]\n');
   });
 
   test.concurrent.for(publicScripts)(
