@@ -28,6 +28,10 @@ const packagesByBenchmark = {
     { name: 'parallel', program: 'parallel' },
     { name: 'slurm-wlm', program: 'slurmd' },
   ],
+  jobs: [
+    { name: 'slurm-wlm', program: 'slurmd' },
+    { name: 'task-spooler', program: 'tsp' },
+  ],
   build: [sourceUnpacker, rootBuilder],
   kernel: [{ name: 'linux-source' }, rootBuilder],
   // Checks that dsh-make produces the same files as make.

@@ -17,6 +17,7 @@ import { benchCpuOverhead } from './benchmarks/cpu-overhead.ts';
 import { benchDaemon } from './benchmarks/daemon.ts';
 import { benchDispatch } from './benchmarks/dispatch.ts';
 import { benchFiles } from './benchmarks/file-forwarding.ts';
+import { benchJobs } from './benchmarks/jobs.ts';
 import { benchKernel } from './benchmarks/kernel-build.ts';
 import { writeReport } from './report.ts';
 import { formatTable, type RecordedRow, type ResultRow } from './result-row.ts';
@@ -34,6 +35,7 @@ const benchmarks: Readonly<
 > = {
   dispatch: benchDispatch,
   throughput: benchThroughput,
+  jobs: benchJobs,
   build: benchLuaBuild,
   kernel: benchKernel,
   // Checks that dsh-make produces the same files as make.
