@@ -49,7 +49,7 @@ function openService(): Service {
     };
   } catch (error) {
     const message = `cannot open ${resolve(jobFiles.database)}: ${(error as Error).message}`;
-    throw new Error(`${message}; see "Job service" in dshctl(1)`, { cause: error });
+    throw new Error(`${message}; see FILES in dshctl(1)`, { cause: error });
   }
 }
 
