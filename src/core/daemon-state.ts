@@ -39,6 +39,7 @@ import {
 } from './wire/packet.ts';
 import type { ControlReply, Placement, Route } from './wire/control.ts';
 import type { Counters } from './wire/control-report.ts';
+import type { JobLabel } from './wire/control-request.ts';
 import type { MountSupport } from './wire/load-report.ts';
 
 /** One sample of the local node's /proc files and cgroups. */
@@ -71,11 +72,12 @@ export interface PlacedJob extends Allocation {
   readonly node: number;
   /** When the job entered the queue. Undefined if it was placed without queueing. */
   readonly queuedMs: number | undefined;
-  readonly user: string;
-  /** Set until the detached job with this ID takes the placement over (`jobs/handover.ts`). */
-  readonly provisional:
-    | { readonly detached: string | undefined; readonly placement: Placement }
-    | undefined;
+  /** The ID of the job's fair-share account, if it has one (`queue/accounts.ts`). */
+  readonly account: number | undefined;
+  /** The job's GPUs, or its CPUs if it has none. */
+  readonly held: number;
+  /** Set until the detached job with this label takes the placement over (`jobs/handover.ts`). */
+  readonly provisional: { readonly label: JobLabel; readonly placement: Placement } | undefined;
   isStarted: boolean;
 }
 

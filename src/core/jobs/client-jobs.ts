@@ -7,6 +7,7 @@ import { sendPacket } from '../gossip/send.ts';
 import { markFinished, markStarted, toAllocation } from '../load/reservation-table.ts';
 import { addJobToHash, emptyDigest, type JobDigest } from '../load/reconcile.ts';
 import { recordPlacement } from '../placement/responses.ts';
+import { endTurn } from '../queue/announcements.ts';
 import { withdrawJob } from '../queue/pending-jobs.ts';
 import type { ControlRequest } from '../wire/control-request.ts';
 import { defaultConstraints } from '../wire/constraints.ts';
@@ -96,8 +97,9 @@ export function finishJob(
     state.clients.get(client)?.unreachable.delete(placed.node);
     registerStart(state.registry, job, pid, nowMs);
   }
-  if (outcome === 'not started') retainQueueTime(state.clients.get(client), placed);
   state.jobs.delete(job);
+  if (outcome === 'not started') retainQueueTime(state.clients.get(client), placed);
+  else endTurn(context, placed);
   registerFinish(state.registry, job, outcome, nowMs);
   state.clients.get(client)?.jobs.delete(job);
   if (placed.node === state.cluster.self.id)

@@ -39,6 +39,7 @@ function findProvisionalJob(
 ): PlacedJob | undefined {
   if (isProvisional || label?.detached === undefined) return undefined;
   return [...state.jobs.values()].find(
-    ({ user, provisional }) => user === label.user && provisional?.detached === label.detached,
+    ({ provisional }) =>
+      provisional?.label.user === label.user && provisional.label.detached === label.detached,
   );
 }

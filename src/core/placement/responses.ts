@@ -7,6 +7,7 @@ import { estimateRttMs } from '../gossip/round-trips.ts';
 import { registerJob } from '../jobs/job-registry.ts';
 import { assignLockId, grantLock } from '../jobs/reservations.ts';
 import { describeForeignJobs, listForeignJobs } from '../load/foreign-jobs.ts';
+import { countGpus, getAccountId, isAccounted } from '../queue/accounts.ts';
 import { listReportedGpus } from '../queue/free-resources.ts';
 import type { NodeStatus, NodeState, Placement } from '../wire/control.ts';
 import { decodeVersion } from '../wire/packet.ts';
@@ -59,15 +60,16 @@ export function recordPlacement(
     ...(lockId !== undefined && { lock: grantLock(state, nodeIndex, lockId) }),
     ...granted,
   };
-  const { user = '', detached } = label ?? {};
-  const provisional = isProvisional && { detached, placement };
+  const gpus = countGpus(granted?.gpus);
+  const hasAccount = gpus > 0 || isAccounted({ constraints, label });
   state.jobs.set(job, {
     client,
     node,
     ...allocation,
     queuedMs,
-    user,
-    provisional,
+    account: hasAccount ? getAccountId(label?.user ?? '', gpus) : undefined,
+    held: gpus || constraints.cpus,
+    provisional: isProvisional && label && { label, placement },
     isStarted: false,
   });
   return placement;

@@ -19,7 +19,8 @@ import type { ResourceRequest } from './resource-request.ts';
  */
 const OVERSUBSCRIBED_CPUS = 1;
 
-interface FreeResources {
+/** What the local node can still offer. */
+export interface FreeResources {
   /** How many more processes the node can run, counting OVERSUBSCRIBED_CPUS as extra CPUs. */
   cpus: number;
   /** The node's actual CPUs, minus those that are dedicated to jobs. */

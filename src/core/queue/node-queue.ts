@@ -2,7 +2,7 @@
  * A node's queue of the pending jobs that are waiting for its resources. Each entry is a _pending
  * request_: a job's resource request, as announced by the job's dispatcher.
  *
- * The node offers free resources to the job that has been pending longest, and reserves them
+ * The node offers free resources in fair-share order (`fair-share.ts`), and reserves them
  * briefly. The job's dispatcher accepts with a RESERVE packet, or declines with RELEASE if the job
  * was placed elsewhere first.
  */
@@ -12,6 +12,8 @@ import { cancelReservation, reserve, toAllocation } from '../load/reservation-ta
 import { localReport } from '../load/local-load.ts';
 import type { PendingRequest } from './resource-request.ts';
 import type { Offer, Queue, QueueEntry } from './queue-state.ts';
+import { countGpus } from './accounts.ts';
+import { markOvertaken, takeTurns, type Turn } from './fair-share.ts';
 import { closeSharedGpus, tryFit, getFreeResources, subtractRequest } from './free-resources.ts';
 
 /**
@@ -36,7 +38,7 @@ const PENDING_REQUEST_TTL_MS = 7500;
  * A pending job normally _closes_ only one shared GPU, which then accepts no new fractional jobs
  * (jobs that use --gpu-mem). But a job that is already on that GPU may run for days. Once a
  * job has been pending for this long, it therefore closes every suitable shared GPU to the
- * fractional jobs that were queued after it.
+ * fractional jobs that are behind it in the queue.
  */
 const STARVATION_MS = 3_600_000;
 
@@ -49,10 +51,14 @@ export function receivePendingRequests(
   const { queue } = state;
   if (pendingRequests.length > 0) state.lastRequestMs = nowMs;
   const others = queue.entries.filter((entry) => entry.dispatcher !== dispatcher);
+  const own = queue.entries.filter((entry) => entry.dispatcher === dispatcher);
+  const previous = new Map(own.map((entry) => [entry.job, entry]));
   const refreshed = pendingRequests.map((pendingRequest) => ({
     ...pendingRequest,
     dispatcher,
-    sinceMs: nowMs - pendingRequest.waitedMs,
+    submittedMs: nowMs - pendingRequest.waitedMs,
+    sinceMs: previous.get(pendingRequest.job)?.sinceMs ?? nowMs,
+    overtakenMs: previous.get(pendingRequest.job)?.overtakenMs,
     refreshedMs: nowMs,
   }));
   queue.entries = [...others, ...refreshed].toSorted(byAge);
@@ -72,8 +78,13 @@ export function makeOffers({ state, nowMs }: Context): readonly Offer[] {
   if (hasMemoryPressure || state.draining) return [];
   const free = getFreeResources(state, nowMs);
   const newOffers: Offer[] = [];
-  for (const { dispatcher, job, resources, hasClaim, sinceMs } of listByPriority(queue)) {
-    if (reservations.jobs.get(dispatcher)?.has(job)) continue;
+  for (const turn of listByPriority(queue, nowMs)) {
+    const { dispatcher, job, resources, hasClaim, sinceMs } = turn.entry;
+    const offered = reservations.jobs.get(dispatcher)?.get(job);
+    if (offered) {
+      turn.account.held += countGpus(offered.gpus) || offered.cpus;
+      continue;
+    }
     // A node that its user has drained still runs locally submitted jobs (see `canServe`).
     if (draining && dispatcher !== state.cluster.self.id) continue;
     const gpus = tryFit(free, resources);
@@ -88,8 +99,12 @@ export function makeOffers({ state, nowMs }: Context): readonly Offer[] {
       if (!reserve(reservations, reservation, nowMs)) continue;
       const delayMs = linkDelayMs(state.roundTrips, dispatcher, nowMs);
       newOffers.push({ dispatcher, job, gpus, untilMs: nowMs + OFFER_TIMEOUT_MS + 2 * delayMs });
+      markOvertaken(turn, free, nowMs);
     }
-    if (gpus || hasClaim) subtractRequest(free, resources, gpus);
+    if (gpus || hasClaim) {
+      subtractRequest(free, resources, gpus);
+      turn.account.held += countGpus(gpus) || resources.gpus || resources.cpus;
+    }
     if (!gpus && resources.gpus > 0 && nowMs - sinceMs > STARVATION_MS)
       closeSharedGpus(free, resources, Infinity);
   }
@@ -147,12 +162,13 @@ export function nextQueueDeadline({ offers }: Queue): number {
   return offers.reduce((first, { untilMs }) => Math.min(first, untilMs), Infinity);
 }
 
-function listByPriority({ entries, demotedUntilMs }: Queue): readonly QueueEntry[] {
-  if (demotedUntilMs.size === 0) return entries;
+function* listByPriority({ entries, demotedUntilMs }: Queue, nowMs: number): Generator<Turn> {
   const isDemoted = ({ dispatcher }: QueueEntry): boolean => demotedUntilMs.has(dispatcher);
-  return [...entries.filter((entry) => !isDemoted(entry)), ...entries.filter(isDemoted)];
+  const responsive = entries.filter((entry) => !isDemoted(entry));
+  yield* takeTurns(responsive, nowMs);
+  yield* takeTurns(entries.filter(isDemoted), nowMs);
 }
 
 function byAge(a: QueueEntry, b: QueueEntry): number {
-  return a.sinceMs - b.sinceMs || a.dispatcher - b.dispatcher || a.job - b.job;
+  return a.submittedMs - b.submittedMs || a.dispatcher - b.dispatcher || a.job - b.job;
 }

@@ -6,7 +6,6 @@
  * dispatcher accepts one of the resulting offers and declines the rest.
  */
 import { formatDuration } from '../text/quantity.ts';
-import { sendPacket } from '../gossip/send.ts';
 import type { Context, DaemonState } from '../daemon-state.ts';
 import type { GrantedGpu } from '../gpus.ts';
 import { registerFinish, registerJob } from '../jobs/job-registry.ts';
@@ -14,34 +13,22 @@ import { needsLock } from '../load/resource-locks.ts';
 import { recordPlacement, refuse } from '../placement/responses.ts';
 import { recordOfferDecision } from '../placement/explain.ts';
 import type { PlacementRequest } from '../placement/placement-state.ts';
-import { encodePendingRequests, PENDING_REQUESTS_MAX } from '../wire/queue-packets.ts';
+import { PENDING_REQUESTS_MAX } from '../wire/queue-packets.ts';
 import type { JobConstraints } from '../wire/constraints.ts';
 import {
-  canServe,
   computeJobClass,
   unsatisfiableReason,
-  createQueueEvaluationContext,
   getJobClass,
   resolveConstraints,
   type JobClassCache,
 } from './capacity.ts';
 import { acceptOffer, addOffer, declineOffer, findBestOffer } from './offers.ts';
-import { receivePendingRequests } from './node-queue.ts';
-import { describeResources, describePendingReason } from './pending-reasons.ts';
-import { isLarge, toResourceRequest, type PendingRequest } from './resource-request.ts';
+import { getAccountId, resolveSubmissionTime } from './accounts.ts';
+import { sendPendingRequests, sendPendingRequestsTo } from './announcements.ts';
+import { describeResources } from './pending-reasons.ts';
+import { toResourceRequest } from './resource-request.ts';
 import type { PendingJob } from './queue-state.ts';
 
-/**
- * In a large cluster, the pending requests of each _job class_ (jobs with the same client and
- * constraints) go to a sample of this many suitable nodes per tick.
- */
-const SAMPLED_NODES_MAX = 32;
-/**
- * How many entries of a PENDING packet are filled with the oldest jobs. The remaining entries are
- * filled with one job from each class that the packet does not include yet, because such a job may
- * fit where the oldest jobs do not.
- */
-const OLDEST_JOBS_MAX = PENDING_REQUESTS_MAX - 24;
 /**
  * For this long after startup, the daemon trusts what clients say about how long their jobs have
  * already waited. That is long enough, because agents notice within a second that the daemon has
@@ -78,27 +65,21 @@ export function enqueueJob(context: Context, request: PlacementRequest): void {
   const { waitedMs = 0, limitMs = Infinity } = constraints.wait ?? {};
   state.lastJobId += 1;
   const job = state.lastJobId;
-  const sinceMs = resolveQueueTime(context, client, waitedMs);
-  const { availability } = computeJobClass(context, request);
-  const reason = describePendingReason(
-    toResourceRequest(constraints),
-    state.pendingJobs.size,
-    availability,
-  );
+  const isDetached = label?.detached !== undefined;
+  const sinceMs = resolveQueueTime(context, client, waitedMs, isDetached);
+  const resources = toResourceRequest(constraints);
+  const reason = describeResources(resources) + computeJobClass(context, request).availability;
+  const account = getAccountId(label?.user ?? '', resources.gpus);
   // The class includes the client, because that client's remote shell may not reach every node.
-  const classKey = JSON.stringify([
-    client,
-    { ...constraints, wait: toResourceRequest(constraints) },
-  ]);
-  // A node gets a fresh list of pending requests after each of its offers, so only the first job of
-  // a class has to be announced now.
-  const canDeferAnnouncement =
-    state.pendingJobs.size > PENDING_REQUESTS_MAX ||
-    [...state.pendingJobs.values()].some((pending) => pending.classKey === classKey);
+  const classKey = JSON.stringify([client, account, { ...constraints, wait: resources }]);
+  const isDeferred = canDeferAnnouncement(state, classKey);
   state.pendingJobs.set(job, {
     request,
     classKey,
     job,
+    account,
+    submittedMs: isDetached ? resolveSubmissionTime(context, request) : sinceMs,
+    turnMs: sinceMs,
     sinceMs,
     untilMs: nowMs - waitedMs + limitMs,
     claimedNode: undefined,
@@ -109,7 +90,20 @@ export function enqueueJob(context: Context, request: PlacementRequest): void {
   state.clients.get(client)?.jobs.add(job);
   registerJob(state.registry, { job, node: '', cpus: constraints.cpus, placedMs: sinceMs }, label);
   effects.push({ type: 'reply', client, reply: { op: 'pending', id, job, reason } });
-  if (!canDeferAnnouncement) sendPendingRequests(context, new Map());
+  if (!isDeferred) sendPendingRequests(context, new Map());
+}
+
+/**
+ * A node gets a fresh list of pending requests after each of its offers, so only the first job of a
+ * class has to be announced immediately. With very many classes, even that would cost too much.
+ */
+function canDeferAnnouncement({ pendingJobs }: DaemonState, classKey: string): boolean {
+  const classKeys = new Set<string>();
+  for (const pending of pendingJobs.values()) {
+    classKeys.add(pending.classKey);
+    if (pending.classKey === classKey || classKeys.size > PENDING_REQUESTS_MAX) return true;
+  }
+  return false;
 }
 
 /**
@@ -118,10 +112,15 @@ export function enqueueJob(context: Context, request: PlacementRequest): void {
  * A client could lie about how long it has waited, so `waitedMs` is trusted only while a restarted
  * daemon rebuilds its queue. After that, a job keeps an earlier time only if it is a retry: when a
  * queued job is placed but fails to start, the daemon retains that job's queue time for the same
- * client.
+ * client. The `waitedMs` of a detached job is never trusted, because it is not time in this queue.
  */
-function resolveQueueTime({ state, nowMs }: Context, client: number, waitedMs: number): number {
-  if (nowMs - state.startedMs < RECOVERY_MS) return nowMs - waitedMs;
+function resolveQueueTime(
+  { state, nowMs }: Context,
+  client: number,
+  waitedMs: number,
+  isDetached: boolean,
+): number {
+  if (!isDetached && nowMs - state.startedMs < RECOVERY_MS) return nowMs - waitedMs;
   return (waitedMs > 0 && state.clients.get(client)!.retainedQueueTimes.shift()) || nowMs;
 }
 
@@ -147,10 +146,12 @@ export function receiveOffer(
   const { id: node } = state.roster.nodes[nodeIndex]!;
   const pending = state.pendingJobs.get(job);
   if (pending) addOffer(context, pending, node, gpus);
-  else if (state.jobs.get(job)?.node !== node) declineOffer(context, node, job);
+  else {
+    // The node's list is outdated. Replace it first, or the node would repeat the offer.
+    sendPendingRequestsTo(context, nodeIndex);
+    if (state.jobs.get(job)?.node !== node) declineOffer(context, node, job);
+  }
   chooseOffers(context);
-  // Resend the pending requests to the node, so that the node knows which job is next.
-  sendPendingRequestsTo(context, nodeIndex);
 }
 
 /** Places each pending job that has finished collecting offers, and declines its other offers. */
@@ -161,6 +162,8 @@ export function chooseOffers(context: Context): void {
     const best = findBestOffer(state, pending);
     placePendingJob(context, pending, best);
     for (const node of pending.offers.keys()) {
+      // Tell the node which job is next.
+      sendPendingRequestsTo(context, state.roster.indexById.get(node)!);
       if (node !== best) declineOffer(context, node, pending.job);
     }
   }
@@ -195,27 +198,6 @@ export function refreshPendingJobs(context: Context): void {
   reportPendingReasons(context, classes);
 }
 
-/**
- * Sends pending requests to the nodes that could run the jobs. Also updates the nodes whose queues
- * still hold earlier requests from this dispatcher.
- */
-function sendPendingRequests(context: Context, classes: JobClassCache): void {
-  const { state, random } = context;
-  if (state.pendingJobs.size === 0 && state.nodesWithPendingRequests.size === 0) return;
-  const targets = new Set<number>();
-  for (const pending of state.pendingJobs.values()) getJobClass(context, classes, pending);
-  for (const { nodeIndexes } of classes.values()) {
-    for (const nodeIndex of sample(nodeIndexes, SAMPLED_NODES_MAX, random)) targets.add(nodeIndex);
-  }
-  for (const id of assignClaims(context, classes)) targets.add(state.roster.indexById.get(id)!);
-  for (const id of state.nodesWithPendingRequests) {
-    const nodeIndex = state.roster.indexById.get(id);
-    if (nodeIndex === undefined) state.nodesWithPendingRequests.delete(id);
-    else targets.add(nodeIndex);
-  }
-  for (const nodeIndex of targets) sendPendingRequestsTo(context, nodeIndex);
-}
-
 /** Refuses the pending jobs whose time limit has passed. */
 export function expirePendingJobs(context: Context): void {
   const { state, nowMs } = context;
@@ -239,20 +221,14 @@ export function expirePendingJobs(context: Context): void {
  */
 function reportPendingReasons(context: Context, classes: JobClassCache): void {
   const { state, effects } = context;
-  let jobsAhead = 0;
   for (const pending of state.pendingJobs.values()) {
     const { request, job } = pending;
     const { client, id, constraints } = request;
     // Jobs that need only a free CPU get no updates, because they wait only briefly and hundreds of
     // them may be pending.
-    const hasGpus = constraints.wait?.gpus !== 0;
-    if (!hasGpus && !needsLock(constraints)) continue;
-    const reason = describePendingReason(
-      toResourceRequest(constraints),
-      jobsAhead,
-      getJobClass(context, classes, pending).availability,
-    );
-    if (hasGpus) jobsAhead += 1;
+    if (constraints.wait?.gpus === 0 && !needsLock(constraints)) continue;
+    const { availability } = getJobClass(context, classes, pending);
+    const reason = describeResources(toResourceRequest(constraints)) + availability;
     if (reason === pending.reason) continue;
     pending.reason = reason;
     effects.push({ type: 'reply', client, reply: { op: 'pending', id, job, reason } });
@@ -282,84 +258,4 @@ function dequeueAndRefuse(
   for (const node of offers.keys()) declineOffer(context, node, job);
   registerFinish(state.registry, job, 'not started', nowMs);
   refuse(context, request, reason);
-}
-
-/**
- * Sends a node the pending requests of the oldest jobs that it could run. An empty list removes
- * this dispatcher's jobs from the node's queue.
- */
-function sendPendingRequestsTo(context: Context, nodeIndex: number): void {
-  const { state, nowMs } = context;
-  const { id } = state.roster.nodes[nodeIndex]!;
-  const isServableByClass = new Map<string, boolean>();
-  const pendingRequests: PendingRequest[] = [];
-  for (const {
-    request,
-    classKey,
-    job,
-    sinceMs,
-    claimedNode: claimed,
-  } of state.pendingJobs.values()) {
-    if (pendingRequests.length === PENDING_REQUESTS_MAX) break;
-    if (pendingRequests.length >= OLDEST_JOBS_MAX && isServableByClass.has(classKey)) continue;
-    const resources = toResourceRequest(resolveConstraints(state, nodeIndex, request.constraints));
-    const isServable =
-      isServableByClass.get(classKey) ??
-      canServe(createQueueEvaluationContext(context, request), nodeIndex, resources);
-    isServableByClass.set(classKey, isServable);
-    if (!isServable) continue;
-    pendingRequests.push({ job, resources, waitedMs: nowMs - sinceMs, hasClaim: claimed === id });
-  }
-  if (pendingRequests.length === 0) state.nodesWithPendingRequests.delete(id);
-  else state.nodesWithPendingRequests.add(id);
-  if (nodeIndex === state.selfIndex) receivePendingRequests(context, id, pendingRequests);
-  else
-    sendPacket(context, id, { type: 'pending', encoded: encodePendingRequests(pendingRequests) });
-}
-
-/**
- * Gives each job that could starve a _claim_ on one node, and returns the IDs of the claimed nodes.
- * As other jobs finish on a claimed node, the node sets their resources aside until the claiming
- * job fits.
- *
- * A job could starve if it must wait for several other jobs to finish: either its request is large
- * (`isLarge`), or it is waiting for a shared GPU.
- */
-function assignClaims(context: Context, classes: JobClassCache): Iterable<number> {
-  const { roster, pendingJobs } = context.state;
-  const claimCounts = new Map<number, number>();
-  const countClaim = (id: number): unknown => claimCounts.set(id, (claimCounts.get(id) ?? 0) + 1);
-  const unclaimed: PendingJob[] = [];
-  for (const pending of pendingJobs.values()) {
-    const { nodeIndexes, emptiestGpuNodeIndex } = getJobClass(context, classes, pending);
-    if (emptiestGpuNodeIndex !== undefined)
-      pending.claimedNode = roster.nodes[emptiestGpuNodeIndex]!.id;
-    else if (!isLarge(toResourceRequest(pending.request.constraints))) continue;
-    const nodeIndex =
-      pending.claimedNode === undefined ? undefined : roster.indexById.get(pending.claimedNode);
-    if (nodeIndex !== undefined && nodeIndexes.includes(nodeIndex))
-      countClaim(pending.claimedNode!);
-    else unclaimed.push(pending);
-  }
-  for (const pending of unclaimed) {
-    const ids = getJobClass(context, classes, pending).nodeIndexes.map(
-      (nodeIndex) => roster.nodes[nodeIndex]!.id,
-    );
-    const [leastClaimed] = ids.toSorted(
-      (a, b) => (claimCounts.get(a) ?? 0) - (claimCounts.get(b) ?? 0),
-    );
-    pending.claimedNode = leastClaimed;
-    if (leastClaimed !== undefined) countClaim(leastClaimed);
-  }
-  return claimCounts.keys();
-}
-
-function sample(
-  nodeIndexes: readonly number[],
-  count: number,
-  random: () => number,
-): readonly number[] {
-  const remaining = [...nodeIndexes];
-  while (remaining.length > count) remaining.splice(Math.floor(random() * remaining.length), 1);
-  return remaining;
 }

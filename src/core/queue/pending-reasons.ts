@@ -35,22 +35,6 @@ export function describeResources({
   return parts.length === 0 ? 'a CPU' : parts.join(' and ');
 }
 
-/**
- * Describes what a job is waiting for. For a GPU job, adds its position in the queue and where GPUs
- * are free.
- *
- * @param jobsAhead How many jobs that were submitted on the local node were queued earlier.
- */
-export function describePendingReason(
-  resources: ResourceRequest,
-  jobsAhead: number,
-  availability: string,
-): string {
-  const position =
-    jobsAhead === 0 ? '' : `, behind ${formatCount(jobsAhead, 'other job')} from this node`;
-  return `${describeResources(resources)}${resources.gpus === 0 ? '' : position}${availability}`;
-}
-
 /** Describes the free GPUs of the given nodes, as a suffix for a pending reason. */
 export function describeAvailability(
   { state }: Context,

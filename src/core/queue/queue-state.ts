@@ -19,10 +19,24 @@ export interface Queue {
 /** A pending request in the local queue, with the node ID of its dispatcher. */
 export interface QueueEntry extends PendingRequest {
   readonly dispatcher: number;
-  /** When the job became pending, on the local clock. */
+  /** When the job was submitted, on the local clock. */
+  readonly submittedMs: number;
+  /** When the dispatcher first sent the request. */
   readonly sinceMs: number;
   /** When the dispatcher last sent the request. */
   readonly refreshedMs: number;
+  /** When a smaller job of another account first overtook this one. */
+  overtakenMs: number | undefined;
+}
+
+/** One user's pending GPU jobs or pending CPU jobs, and their fair-share priority. */
+export interface Account<Job> {
+  /** The GPUs or CPUs that the account's placed jobs hold. */
+  held: number;
+  /** Since when the account has waited for its turn. */
+  turnMs: number;
+  /** Oldest first. */
+  readonly jobs: Job[];
 }
 
 /** A provisional reservation for a pending job, which expires at `untilMs`. */
@@ -39,6 +53,11 @@ export interface PendingJob {
   /** Identifies the job's class (`JobClass`). Jobs of one class can run on the same nodes. */
   readonly classKey: string;
   readonly job: number;
+  readonly account: number;
+  /** Orders the jobs of one account. For a detached job, the client supplies this time. */
+  readonly submittedMs: number;
+  /** `sinceMs`, or when a job of the same account last finished, if that is later. */
+  turnMs: number;
   readonly sinceMs: number;
   readonly untilMs: number;
   /**

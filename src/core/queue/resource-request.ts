@@ -22,8 +22,8 @@ export interface PendingRequest {
   readonly job: number;
   readonly resources: ResourceRequest;
   /**
-   * How long the job has been pending. Sending a duration instead of a time avoids comparing the
-   * clocks of two nodes.
+   * The time since the job's submission, which orders the jobs of one account. Sending a duration
+   * instead of a time avoids comparing the clocks of two nodes.
    */
   readonly waitedMs: number;
   /**
@@ -31,7 +31,16 @@ export interface PendingRequest {
    * set their resources aside until this job fits.
    */
   readonly hasClaim: boolean;
+  /** The ID of the job's account (`accounts.ts`). */
+  readonly account: number;
+  /** The GPUs or CPUs that the account holds through this dispatcher, on all nodes. */
+  readonly held: number;
+  /** How long the account has waited for its turn. */
+  readonly accountWaitedMs: number;
 }
+
+/** Holdings are multiples of 1 / HELD_SCALE, so that equal ones are still equal after a packet. */
+export const HELD_SCALE = 1024;
 
 /** Extracts the resource request from a job's constraints. */
 export function toResourceRequest({

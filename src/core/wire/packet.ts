@@ -50,7 +50,7 @@ import type { LoadReport } from './load-report.ts';
  * node is upgraded. It would not help if new daemons accepted the previous version, because old
  * daemons would still refuse the new one. Prefer adding packet types, which old daemons ignore.
  */
-export const PACKET_VERSION = 10;
+export const PACKET_VERSION = 11;
 /** The maximum size of a packet. */
 export const PACKET_BYTES_MAX = 1400;
 /** The size of the header, including the MAC. */

@@ -1,7 +1,7 @@
 /**
  * The bodies of the PENDING and OFFER packets, with sizes in bytes.
  *
- * PENDING lists the resource requests of a dispatcher's pending jobs, oldest first:
+ * PENDING lists the resource requests of a dispatcher's pending jobs:
  *
  *     job         4
  *     waited      4  milliseconds
@@ -11,6 +11,9 @@
  *     flags       1  1: claim (the receiver must set freed resources aside until the job fits),
  *                    2: dedicated CPUs, 4: fractional GPU, 8: exclusive
  *     GPU memory  2  per GPU
+ *     account     4
+ *     held        4  the account's GPUs or CPUs, in 1024ths
+ *     waited      4  milliseconds for which the account has waited for its turn
  *
  * OFFER says what a node has reserved for a pending job. It has the dispatcher's epoch (its start
  * time, 6 bytes) and the job ID (4), followed by an entry for each GPU:
@@ -22,24 +25,26 @@
  *     id        1  length, followed by the text
  */
 import { type GrantedGpu, MEBIBYTE } from '../gpus.ts';
-import type { PendingRequest } from '../queue/resource-request.ts';
+import { HELD_SCALE, type PendingRequest } from '../queue/resource-request.ts';
 import { createReader, createWriter } from './bytes.ts';
 import { decodeMemory, encodeMemory } from './load-report.ts';
 
-const PENDING_REQUEST_BYTES = 16;
+const PENDING_REQUEST_BYTES = 28;
 const CLAIM = 1;
 const DEDICATED_CPUS = 2;
 const FRACTIONAL = 4;
 const EXCLUSIVE = 8;
 /** The most pending requests in one PENDING packet. */
-export const PENDING_REQUESTS_MAX = 64;
+export const PENDING_REQUESTS_MAX = 48;
 
 /** Encodes the body of a PENDING packet. */
 export function encodePendingRequests(pendingRequests: readonly PendingRequest[]): Uint8Array {
   const writer = createWriter(pendingRequests.length * PENDING_REQUEST_BYTES);
-  for (const { job, resources, waitedMs, hasClaim } of pendingRequests) {
+  const toU32 = (value: number): number => Math.min(2 ** 32 - 1, Math.max(0, Math.round(value)));
+  for (const request of pendingRequests) {
+    const { job, resources, waitedMs, hasClaim, account, held, accountWaitedMs } = request;
     writer.u32(job);
-    writer.u32(Math.min(2 ** 32 - 1, Math.max(0, Math.round(waitedMs))));
+    writer.u32(toU32(waitedMs));
     writer.u16(Math.min(0xffff, Math.round(resources.cpus * 8)));
     writer.u16(encodeMemory(resources.memoryBytes));
     writer.u8(resources.gpus);
@@ -50,6 +55,9 @@ export function encodePendingRequests(pendingRequests: readonly PendingRequest[]
         (resources.isExclusive ? EXCLUSIVE : 0),
     );
     writer.u16(encodeMemory(resources.gpuMemoryBytes));
+    writer.u32(account);
+    writer.u32(toU32(held * HELD_SCALE));
+    writer.u32(toU32(accountWaitedMs));
   }
   return writer.finish();
 }
@@ -72,7 +80,9 @@ export function decodePendingRequests(bytes: Uint8Array): PendingRequest[] | und
       ...((flags & FRACTIONAL) !== 0 && { isFractional: true as const }),
       ...((flags & EXCLUSIVE) !== 0 && { isExclusive: true as const }),
     };
-    return { job, resources, waitedMs, hasClaim: (flags & CLAIM) !== 0 };
+    const [account, held] = [reader.u32(), reader.u32() / HELD_SCALE];
+    const hasClaim = (flags & CLAIM) !== 0;
+    return { job, resources, waitedMs, hasClaim, account, held, accountWaitedMs: reader.u32() };
   });
 }
 

@@ -1,0 +1,156 @@
+/** Decides which pending requests a dispatcher announces to which nodes, in PENDING packets. */
+import type { Context, PlacedJob } from '../daemon-state.ts';
+import { sendPacket } from '../gossip/send.ts';
+import { encodePendingRequests, PENDING_REQUESTS_MAX } from '../wire/queue-packets.ts';
+import { listAccounts } from './accounts.ts';
+import {
+  canServe,
+  createQueueEvaluationContext,
+  getJobClass,
+  type JobClassCache,
+  resolveConstraints,
+} from './capacity.ts';
+import { receivePendingRequests } from './node-queue.ts';
+import type { Account, PendingJob } from './queue-state.ts';
+import { isLarge, type PendingRequest, toResourceRequest } from './resource-request.ts';
+
+/**
+ * In a large cluster, the pending requests of each _job class_ (jobs with the same client and
+ * constraints) go to a sample of this many suitable nodes per tick.
+ */
+const SAMPLED_NODES_MAX = 32;
+/**
+ * The fraction of an account's entries in a PENDING packet that is filled with its oldest jobs. The
+ * remaining entries are filled with one job from each class that the packet does not include yet,
+ * because such a job may fit where the oldest jobs do not.
+ */
+const OLDEST_JOBS_FRACTION = 2 / 3;
+
+/**
+ * Sends pending requests to the nodes that could run the jobs. Also updates the nodes whose queues
+ * still hold earlier requests from this dispatcher.
+ */
+export function sendPendingRequests(context: Context, classes: JobClassCache): void {
+  const { state, random } = context;
+  if (state.pendingJobs.size === 0 && state.nodesWithPendingRequests.size === 0) return;
+  const targets = new Set<number>();
+  for (const pending of state.pendingJobs.values()) getJobClass(context, classes, pending);
+  for (const { nodeIndexes } of classes.values()) {
+    for (const nodeIndex of sample(nodeIndexes, SAMPLED_NODES_MAX, random)) targets.add(nodeIndex);
+  }
+  for (const id of assignClaims(context, classes)) targets.add(state.roster.indexById.get(id)!);
+  for (const id of state.nodesWithPendingRequests) {
+    const nodeIndex = state.roster.indexById.get(id);
+    if (nodeIndex === undefined) state.nodesWithPendingRequests.delete(id);
+    else targets.add(nodeIndex);
+  }
+  const accounts = listAccounts(state);
+  for (const nodeIndex of targets) sendPendingRequestsTo(context, nodeIndex, accounts);
+}
+
+/**
+ * Sends a node the pending requests that it could run. Every account gets an equal part of the
+ * packet. An empty list removes this dispatcher's jobs from the node's queue.
+ */
+export function sendPendingRequestsTo(
+  context: Context,
+  nodeIndex: number,
+  accounts = listAccounts(context.state),
+): void {
+  const { state } = context;
+  const { id } = state.roster.nodes[nodeIndex]!;
+  const countMax = Math.max(1, Math.floor(PENDING_REQUESTS_MAX / accounts.length));
+  const requests = accounts
+    .flatMap((account) => selectRequests(context, nodeIndex, account, countMax))
+    .slice(0, PENDING_REQUESTS_MAX);
+  if (requests.length === 0) state.nodesWithPendingRequests.delete(id);
+  else state.nodesWithPendingRequests.add(id);
+  if (nodeIndex === state.selfIndex) receivePendingRequests(context, id, requests);
+  else sendPacket(context, id, { type: 'pending', encoded: encodePendingRequests(requests) });
+}
+
+/**
+ * Moves the account of a finished job behind those that hold as much, and tells the job's node.
+ * Call this before the node releases the job's resources, because it offers them again immediately.
+ */
+export function endTurn(context: Context, { account, node }: PlacedJob): void {
+  const { state, nowMs } = context;
+  if (account === undefined) return;
+  const siblings = [...state.pendingJobs.values()].filter((each) => each.account === account);
+  for (const pending of siblings) pending.turnMs = nowMs;
+  const nodeIndex = state.roster.indexById.get(node);
+  if (siblings.length > 0 && nodeIndex !== undefined) sendPendingRequestsTo(context, nodeIndex);
+}
+
+function selectRequests(
+  context: Context,
+  nodeIndex: number,
+  { jobs, held, turnMs }: Account<PendingJob>,
+  countMax: number,
+): PendingRequest[] {
+  const { state, nowMs } = context;
+  const isServableByClass = new Map<string, boolean>();
+  const requests: PendingRequest[] = [];
+  for (const { request, classKey, job, account, submittedMs, claimedNode } of jobs) {
+    if (requests.length === countMax) break;
+    if (requests.length >= countMax * OLDEST_JOBS_FRACTION && isServableByClass.has(classKey))
+      continue;
+    const resources = toResourceRequest(resolveConstraints(state, nodeIndex, request.constraints));
+    const isServable =
+      isServableByClass.get(classKey) ??
+      canServe(createQueueEvaluationContext(context, request), nodeIndex, resources);
+    isServableByClass.set(classKey, isServable);
+    if (!isServable) continue;
+    const hasClaim = claimedNode === state.roster.nodes[nodeIndex]!.id;
+    const [waitedMs, accountWaitedMs] = [nowMs - submittedMs, nowMs - turnMs];
+    requests.push({ job, resources, waitedMs, hasClaim, account, held, accountWaitedMs });
+  }
+  return requests;
+}
+
+/**
+ * Gives each job that could starve a _claim_ on one node, and returns the IDs of the claimed nodes.
+ * As other jobs finish on a claimed node, the node sets their resources aside until the claiming
+ * job fits.
+ *
+ * A job could starve if it must wait for several other jobs to finish: either its request is large
+ * (`isLarge`), or it is waiting for a shared GPU.
+ */
+function assignClaims(context: Context, classes: JobClassCache): Iterable<number> {
+  const { roster, pendingJobs } = context.state;
+  const claimCounts = new Map<number, number>();
+  const countClaim = (id: number): unknown => claimCounts.set(id, (claimCounts.get(id) ?? 0) + 1);
+  const unclaimed: PendingJob[] = [];
+  for (const pending of pendingJobs.values()) {
+    const { nodeIndexes, emptiestGpuNodeIndex } = getJobClass(context, classes, pending);
+    if (emptiestGpuNodeIndex !== undefined)
+      pending.claimedNode = roster.nodes[emptiestGpuNodeIndex]!.id;
+    else if (!isLarge(toResourceRequest(pending.request.constraints))) continue;
+    const nodeIndex =
+      pending.claimedNode === undefined ? undefined : roster.indexById.get(pending.claimedNode);
+    if (nodeIndex !== undefined && nodeIndexes.includes(nodeIndex))
+      countClaim(pending.claimedNode!);
+    else unclaimed.push(pending);
+  }
+  for (const pending of unclaimed) {
+    const ids = getJobClass(context, classes, pending).nodeIndexes.map(
+      (nodeIndex) => roster.nodes[nodeIndex]!.id,
+    );
+    const [leastClaimed] = ids.toSorted(
+      (a, b) => (claimCounts.get(a) ?? 0) - (claimCounts.get(b) ?? 0),
+    );
+    pending.claimedNode = leastClaimed;
+    if (leastClaimed !== undefined) countClaim(leastClaimed);
+  }
+  return claimCounts.keys();
+}
+
+function sample(
+  nodeIndexes: readonly number[],
+  count: number,
+  random: () => number,
+): readonly number[] {
+  const remaining = [...nodeIndexes];
+  while (remaining.length > count) remaining.splice(Math.floor(random() * remaining.length), 1);
+  return remaining;
+}
