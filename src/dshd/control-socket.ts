@@ -1,8 +1,8 @@
 /**
  * Serves the control protocol (`core/wire/control.ts`) to local clients over Unix sockets.
  *
- * Node.js cannot read a peer's credentials. Requests that are restricted to root and the daemon's
- * own user therefore use a second socket, which no other user can open.
+ * Requests that are restricted to root and the daemon's own user use a second socket, which no
+ * other user can open.
  */
 import { once } from 'node:events';
 import { chmodSync, existsSync, lstatSync, mkdirSync, unlinkSync } from 'node:fs';
@@ -22,6 +22,7 @@ import {
 import { createLineSplitter } from '../system/line-splitter.ts';
 import { checkSocketPath } from '../system/socket-path.ts';
 import { bindError, describeError } from './log.ts';
+import { applyPeerUser, identifyPeer, needsPeerUser, type PeerUser } from './peer-user.ts';
 import type { DaemonInfo } from '../core/wire/control-report.ts';
 
 /**
@@ -35,6 +36,7 @@ const CLIENTS_MAX = 4096;
  * daemon for a fresh load report waits only 20 ms.
  */
 const TIME_SLICE_MS = 2;
+const UNIDENTIFIED = 'dshd cannot run dsh-files to identify you: check its installation';
 
 interface ControlSocketHandlers {
   onOpen(client: number): void;
@@ -74,7 +76,7 @@ export async function openControlSocket(
     lastClientId += 1;
     const client = lastClientId;
     const unregister = (): void => void clients.delete(client);
-    clients.set(client, serveConnection(socket, { client, isAdmin, handlers, unregister }));
+    clients.set(client, serveConnection(socket, { client, isAdmin, path, handlers, unregister }));
   };
   // Every local user may request a placement; ssh decides who may run a command on the chosen node.
   const servers = [
@@ -141,18 +143,21 @@ interface Connection {
 interface ConnectionOptions {
   readonly client: number;
   readonly isAdmin: boolean;
+  readonly path: string;
   readonly handlers: ControlSocketHandlers;
   unregister(): void;
 }
 
 function serveConnection(
   socket: Socket,
-  { client, isAdmin, handlers, unregister }: ConnectionOptions,
+  { client, isAdmin, path, handlers, unregister }: ConnectionOptions,
 ): Connection {
   const splitter = createLineSplitter(CONTROL_REQUEST_BYTES_MAX);
   let bufferedLines: string[] = [];
   const idsAwaitingResponse = new Set<number | undefined>();
   let isInputClosed = false;
+  let peer: PeerUser | undefined;
+  let isIdentifying = false;
 
   function reply(response: ControlReply): void {
     idsAwaitingResponse.delete(response.id);
@@ -167,6 +172,7 @@ function serveConnection(
    * later ones. Otherwise, one pending job would keep all jobs of a dead client registered.
    */
   function closeIfDone(): void {
+    if (isIdentifying) return;
     if (isInputClosed && idsAwaitingResponse.size === 0 && bufferedLines.length === 0) socket.end();
   }
 
@@ -175,12 +181,26 @@ function serveConnection(
     if (decoded.ok) {
       const { request } = decoded;
       if ('id' in request) idsAwaitingResponse.add(request.id);
-      if (request.op !== 'about') handlers.onRequest(client, request);
-      else reply({ op: 'about', id: request.id, about: handlers.describe() });
+      if (request.op === 'about')
+        reply({ op: 'about', id: request.id, about: handlers.describe() });
+      else if (!peer && needsPeerUser(request)) void identifyAndHandle(request);
+      else handlers.onRequest(client, applyPeerUser(request, peer));
       return;
     }
     const { id, reason } = decoded;
     socket.write(`${JSON.stringify({ op: 'error', id, reason } satisfies ErrorReply)}\n`);
+  }
+
+  /** Handles a request once the connection's user is known. Later requests wait behind it. */
+  async function identifyAndHandle(request: ControlRequest): Promise<void> {
+    isIdentifying = true;
+    peer = await identifyPeer(socket, path);
+    isIdentifying = false;
+    if (socket.destroyed) return;
+    if (peer) handlers.onRequest(client, applyPeerUser(request, peer));
+    else if ('id' in request) reply({ op: 'refused', id: request.id, reason: UNIDENTIFIED });
+    else socket.destroy();
+    handleLines();
   }
 
   /**
@@ -194,6 +214,7 @@ function serveConnection(
     let handled = 0;
     while (
       handled < bufferedLines.length &&
+      !isIdentifying &&
       isClientKeepingUp() &&
       performance.now() < deadlineMs
     ) {
@@ -205,7 +226,7 @@ function serveConnection(
     else if (bufferedLines.length === 0) socket.resume();
     else {
       socket.pause();
-      if (isClientKeepingUp()) setImmediate(handleLines);
+      if (isClientKeepingUp() && !isIdentifying) setImmediate(handleLines);
     }
     closeIfDone();
   }

@@ -61,7 +61,9 @@ function measureMix(mix: Mix, seeds: readonly number[]): Row[] {
   ];
 }
 
-interface GpuJob {
+/** A job and its time of submission. */
+export interface GpuJob {
+  readonly user?: string;
   readonly atMs: number;
   /** Index of the node from which the job is submitted. */
   readonly submittingNode: number;
@@ -109,7 +111,7 @@ export const mixes: readonly Mix[] = [
 /**
  * The first job arrives after this warm-up, because a newly started daemon makes no offers for 3 s.
  */
-const WARM_UP_MS = 10_000;
+export const WARM_UP_MS = 10_000;
 
 /** Returns `count` jobs that arrive as a Poisson process, from uniformly random nodes. */
 export function drawJobs({ nodes, load, kinds }: Mix, count: number, random: Random): GpuJob[] {
@@ -132,7 +134,16 @@ const END_MS = 1e9;
 
 /** Runs the jobs on simulated daemons, and returns their wait times and the GPU utilization. */
 export function runDsh(mix: Mix, jobs: readonly GpuJob[], seed: number): QueueResult {
-  const nodes = mix.nodes.map((gpus) => ({ cpus: CPUS, speed: 1, totalBytes: TOTAL_BYTES, gpus }));
+  return summarize(mix, jobs, simulateStarts(mix.nodes, jobs, seed));
+}
+
+/** Runs the jobs on simulated nodes with the given numbers of GPUs, until all jobs have started. */
+export function simulateStarts(
+  gpuCounts: readonly number[],
+  jobs: readonly GpuJob[],
+  seed: number,
+): StartTimes {
+  const nodes = gpuCounts.map((gpus) => ({ cpus: CPUS, speed: 1, totalBytes: TOTAL_BYTES, gpus }));
   const world = createWorld({ seed, nodes });
   const startTimes: StartTimes = new Map();
   for (const job of jobs) {
@@ -141,7 +152,7 @@ export function runDsh(mix: Mix, jobs: readonly GpuJob[], seed: number): QueueRe
     );
   }
   world.clock.run(END_MS, () => startTimes.size === jobs.length);
-  return summarize(mix, jobs, startTimes);
+  return startTimes;
 }
 
 function submit(world: World, job: GpuJob, onStart: () => void): void {
@@ -150,7 +161,8 @@ function submit(world: World, job: GpuJob, onStart: () => void): void {
     ...defaultConstraints,
     wait: { gpus: job.gpus, gpuMemoryBytes: 0, waitedMs: 0 },
   };
-  daemon.requestNode(AGENT_CLIENT_ID, { op: 'place', constraints }, (reply) => {
+  const label = { user: job.user ?? '', command: '' };
+  daemon.requestNode(AGENT_CLIENT_ID, { op: 'place', constraints, label }, (reply) => {
     if (reply?.op !== 'placed') throw new Error(`not placed: ${JSON.stringify(reply)}`);
     onStart();
     holdGpus(world, job, reply);

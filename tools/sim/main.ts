@@ -15,6 +15,7 @@ import { runAsWorker, runFaultSuite, WORKER_COMMAND } from './faults/suite.ts';
 import { selectWorkloads, runPlacementSuite } from './placement/suite.ts';
 import { workloads } from './placement/workloads.ts';
 import { formatRows, type Row } from './report.ts';
+import { runFairShareSuite } from './fair-share.ts';
 import { runGpuQueueSuite } from './gpu-queue.ts';
 
 const parsePositiveInteger = integer(1, 999_999_999);
@@ -42,6 +43,10 @@ addSeededSuite('placement', 'compare placement strategies on synthetic workloads
 
 addSeededSuite('gpu-queue', 'compare GPU queueing with an ideal central queue', 10).action(
   (options) => reportResults(runGpuQueueSuite(options, log), options),
+);
+
+addSeededSuite('fair-share', 'compare fair share with first come, first served', 5).action(
+  (options) => reportResults(runFairShareSuite(options, log), options),
 );
 
 addSeededSuite('build', 'compare the build throttle with fixed values of make -j', 5).action(

@@ -115,8 +115,8 @@ export function createPlacer(environment: NodeJS.ProcessEnv, warmNodes: WarmNode
       if (!response.link) return placeWithoutDaemon(request, excluded, response.reason);
       const { link, reply } = response;
       if (reply.op === 'refused') return handleRefusal(request, excluded, link, reply);
-      const { job, node, lock } = reply;
-      const details = { node, ...allocation, ...(lock && { lockId: lock.id }), label };
+      const { job, node, lock, gpus } = reply;
+      const details = { node, ...allocation, ...(lock && { lockId: lock.id }), gpus, label };
       return toPlacement(request, link, reply, daemon.trackReservation(link, job, details));
     },
     async listNodes(request, excluded = [], profile) {

@@ -54,7 +54,7 @@ A host that is not in the cluster needs no setup, because dsh installs its progr
       '--wait [DURATION]',
       `queue until the resources are free, but no longer than DURATION
 
-Without this option, the command starts immediately on the least loaded node. With it, the command that has been pending longest starts first. After three seconds, dsh prints the pending reason, except when run by \`make\`. If DURATION expires, dsh exits with status 125; by default there is no limit. With \`--wait=0\`, the command starts only if the resources are already free.`,
+Without this option, the command starts immediately on the least loaded node. With it, the user who holds the fewest GPUs or CPUs goes next (fair share), and each user's oldest command goes first. After three seconds, dsh prints the pending reason, except when run by \`make\`. If DURATION expires, dsh exits with status 125; by default there is no limit. With \`--wait=0\`, the command starts only if the resources are already free.`,
     )
     .addOption(
       new Option(

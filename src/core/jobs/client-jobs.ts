@@ -188,6 +188,8 @@ export function resumeJob(
     { client, constraints, ...(label && { label }) },
     nodeIndex,
     job,
+    undefined,
+    request.gpus && { gpus: request.gpus },
   );
   registerStart(state.registry, job, pid, nowMs - runMs);
   markJobStarted(context, client, job, pid);

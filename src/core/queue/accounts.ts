@@ -51,7 +51,7 @@ export function isAccounted({
 /** Returns the number of GPUs in a grant. A share counts as its fraction of the GPU's memory. */
 export function countGpus(gpus: readonly GrantedGpu[] = []): number {
   const share = gpus[0]?.share;
-  if (!share) return gpus.length;
+  if (!share || share.bytes >= share.capacityBytes) return gpus.length;
   return Math.ceil((HELD_SCALE * share.bytes) / share.capacityBytes) / HELD_SCALE;
 }
 

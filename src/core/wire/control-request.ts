@@ -3,6 +3,7 @@
  * they are untrusted.
  */
 import * as v from 'valibot';
+import { grantedGpuSchema } from '../gpus.ts';
 import { type Infer, parseJson, unsigned, validate } from '../schema.ts';
 import { cleanText } from '../text/clean-text.ts';
 import { commandProfileSchema } from './command-profile.ts';
@@ -46,8 +47,8 @@ export type ControlRequest =
   | { readonly op: 'best'; readonly id: number; readonly constraints: JobConstraints };
 
 /**
- * Who started a job and what it runs, for display. The client supplies these values and nothing
- * verifies them, so no decision may depend on them.
+ * Who started a job and what it runs. The client supplies these values. dshd verifies only `user`,
+ * and only where a decision depends on it (`dshd/peer-user.ts`).
  */
 export type JobLabel = Infer<typeof labelSchema>;
 
@@ -142,6 +143,8 @@ const requestSchema = v.variant('op', [
     hasDedicatedCpus: v.exactOptional(v.literal(true)),
     /** The ID of the resource lock that the job holds. */
     lockId: v.exactOptional(v.pipe(unsigned, v.minValue(1), v.maxValue(2 ** 32 - 1))),
+    /** The job's GPUs, which count toward its user's fair share. */
+    gpus: v.optional(v.array(grantedGpuSchema)),
     /** How long the job has been running. */
     runMs: unsigned,
     pid,

@@ -78,7 +78,8 @@ function submit(users: GpuUsersState, request: GpuRequest): void {
   const waitedMs = Math.round(world.clock.nowMs() - submittedMs);
   const constraints = { ...defaultConstraints, wait: { gpus, gpuMemoryBytes: 0, waitedMs } };
   submittingNode.daemon.openClient(client);
-  submittingNode.daemon.requestNode(client, { op: 'place', constraints }, (reply) => {
+  const label = { user: `user${client % 3}`, command: '' };
+  submittingNode.daemon.requestNode(client, { op: 'place', constraints, label }, (reply) => {
     if (reply?.op === 'placed')
       users.world.clock.after(START_DELAY_MS, () => start(users, request, reply));
     else retry();

@@ -73,7 +73,8 @@ function submit(users: Users, job: Job): void {
   const wait = { gpus: 0, gpuMemoryBytes: 0, waitedMs: 0, limitMs };
   const constraints = { ...defaultConstraints, only, ...toRequest(cpus, memoryBytes), wait };
   submittingNode.daemon.openClient(client);
-  submittingNode.daemon.requestNode(client, { op: 'place', constraints }, (reply) => {
+  const label = { user: `user${client % 3}`, command: '' };
+  submittingNode.daemon.requestNode(client, { op: 'place', constraints, label }, (reply) => {
     job.dispatcher = submittingNode.daemon.state();
     if (reply?.op === 'placed') world.clock.after(START_DELAY_MS, () => start(users, job, reply));
     else world.clock.after(RETRY_MS, () => resubmit(users, job));

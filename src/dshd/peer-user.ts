@@ -1,0 +1,64 @@
+/**
+ * Identifies the user of a control connection, so that nobody can queue, take over or publish jobs
+ * under another name. That takes a child process, because Node.js cannot read SO_PEERCRED.
+ */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { statSync } from 'node:fs';
+import type { Socket } from 'node:net';
+import { dirname } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { isAccounted } from '../core/queue/accounts.ts';
+import { cleanText } from '../core/text/clean-text.ts';
+import { LABEL_USER_MAX } from '../core/wire/constraints.ts';
+import type { ControlRequest } from '../core/wire/control-request.ts';
+import { findNativeProgram } from '../system/native-programs.ts';
+
+/** The user at the other end of a connection. A `trusted` one may claim any name. */
+export type PeerUser = 'trusted' | { readonly name: string };
+
+const LOOKUP_TIMEOUT_MS = 10_000;
+/** Lookups run one at a time, so that a flood of connections cannot cause a flood of processes. */
+let lastLookup: Promise<PeerUser | undefined> = Promise.resolve(undefined);
+
+/** Returns the user who opened a connection to the socket at `path`, or undefined on failure. */
+export function identifyPeer(socket: Socket, path: string): Promise<PeerUser | undefined> {
+  lastLookup = lastLookup.then(() => lookUpPeer(socket, path)).catch(() => undefined);
+  return lastLookup;
+}
+
+/** Returns whether a decision depends on the request's user. Plain commands need no lookup. */
+export function needsPeerUser(request: ControlRequest): boolean {
+  if (request.op === 'place') return isAccounted(request);
+  return request.op === 'resume' || request.op === 'publish';
+}
+
+/** Replaces the user that a request claims with the connection's user, if that is known. */
+export function applyPeerUser(request: ControlRequest, peer: PeerUser | undefined): ControlRequest {
+  if (peer === undefined || peer === 'trusted') return request;
+  if (request.op === 'publish') return { ...request, user: peer.name };
+  if (request.op !== 'place' && request.op !== 'resume') return request;
+  return { ...request, label: { command: '', ...request.label, user: peer.name } };
+}
+
+async function lookUpPeer(socket: Socket, path: string): Promise<PeerUser | undefined> {
+  // No other user can reach the socket of a single-user cluster.
+  const directory = statSync(dirname(path));
+  if (directory.uid === process.getuid!() && (directory.mode & 0o077) === 0) return 'trusted';
+  const uid = await readOutput(findNativeProgram('dsh-files'), ['peer'], socket);
+  if (uid === '') return undefined;
+  if (uid === '0' || Number(uid) === process.getuid!()) return 'trusted';
+  // Unlike /etc/passwd, `id` also knows the users of a directory service.
+  const name = await readOutput('id', ['-nu', uid]).catch(() => '');
+  return { name: cleanText(name || uid, LABEL_USER_MAX) };
+}
+
+/** Passes the socket as descriptor 3, because `spawn` makes descriptors 0 to 2 blocking. */
+async function readOutput(program: string, args: string[], socket?: Socket): Promise<string> {
+  const child = spawn(program, args, {
+    stdio: ['ignore', 'pipe', 'ignore', socket ?? 'ignore'],
+    timeout: LOOKUP_TIMEOUT_MS,
+  });
+  await once(child, 'spawn');
+  return (await text(child.stdout!)).trim();
+}

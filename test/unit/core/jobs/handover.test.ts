@@ -1,0 +1,77 @@
+/** Tests provisional placements, their handover to the job's own client, and exclusive jobs. */
+import { expect, test } from 'vitest';
+import type { JobConstraints } from '../../../../src/core/wire/constraints.ts';
+import type { ControlRequest } from '../../../../src/core/wire/control-request.ts';
+import { createGpuCluster } from '../../../fixtures/gpu-cluster.ts';
+import { unconstrained } from '../../../fixtures/virtual-cluster.ts';
+
+const label = { user: 'anna', command: '', detached: '41_4' };
+const wait = { gpus: 1, gpuMemoryBytes: 0, waitedMs: 0 };
+const SERVICE = 2;
+
+/** Places a job on g2 for the job service. `lab.send` acts as the agent. */
+function placeProvisionally(more: Partial<JobConstraints>) {
+  const lab = createGpuCluster([0, 1]);
+  const constraints = { ...unconstrained, only: ['g2'], ...more };
+  const sendAsService = (request: ControlRequest): void =>
+    lab.cluster.feed('g1', { type: 'request', client: SERVICE, request });
+  lab.cluster.feed('g1', { type: 'client-opened', client: SERVICE });
+  sendAsService({ op: 'place', id: 1, constraints, label, isProvisional: true });
+  lab.run(10);
+  const countReservations = (): number => {
+    lab.run(10);
+    return lab.cluster.states.get('g2')!.reservations.liveJobCount;
+  };
+  return { lab, constraints, sendAsService, countReservations };
+}
+
+test.each([
+  ['queued', { wait, hasDedicatedCpus: true }],
+  ['direct', {}],
+] as const)('a %s placement moves to the agent', (_, more) => {
+  const { lab, constraints, sendAsService, countReservations } = placeProvisionally(more);
+  lab.send('g1', { op: 'place', id: 2, constraints, label });
+  expect(lab.placed(2)).toEqual({ ...lab.placed(1), id: 2 });
+  const { job } = lab.placed(2)!;
+  sendAsService({ op: 'finished', job });
+  lab.cluster.feed('g1', { type: 'client-closed', client: SERVICE });
+  expect(countReservations()).toBe(1);
+  lab.send('g1', { op: 'finished', job });
+  expect(countReservations()).toBe(0);
+});
+
+test.each([{ user: 'bob' }, { detached: '41_5' }])(
+  'a request with %o takes nothing over',
+  (other) => {
+    const { lab, constraints } = placeProvisionally({ wait });
+    lab.send('g1', { op: 'place', id: 2, constraints, label: { ...label, ...other } });
+    expect(lab.lastReply(2)?.op).toBe('pending');
+  },
+);
+
+test.each(['excluded', 'unreachable'])('a placement on an %s node is released', (cause) => {
+  const { lab, constraints, countReservations } = placeProvisionally({});
+  if (cause === 'unreachable') {
+    lab.send('g1', { op: 'place', id: 3, constraints });
+    lab.send('g1', { op: 'unreachable', job: lab.placed(3)!.job });
+  }
+  const exclude = cause === 'excluded' ? ['g2'] : [];
+  lab.send('g1', { op: 'place', id: 2, constraints: { ...unconstrained, exclude }, label });
+  expect(countReservations()).toBe(0);
+  expect(lab.placed(2)?.node).toBe('g1');
+});
+
+test.each([0, 1])('an exclusive job with %i GPUs waits for all CPUs, and holds them', (gpus) => {
+  const small = { hasDedicatedCpus: true, wait: { ...wait, gpus: 0 } } as const;
+  const { lab, constraints, sendAsService } = placeProvisionally(small);
+  lab.cluster.measure('g1', { cpus: 16 });
+  const exclusive = { ...constraints, isExclusive: true, wait: { ...wait, gpus } } as const;
+  lab.send('g1', { op: 'place', id: 2, constraints: exclusive });
+  lab.send('g1', { op: 'place', id: 3, constraints });
+  lab.run(2000);
+  expect(lab.placed(2)).toBeUndefined();
+  sendAsService({ op: 'finished', job: lab.placed(1)!.job });
+  lab.run(2000);
+  expect(lab.placed(2)?.cpus).toBe(4);
+  expect(lab.placed(3)).toBeUndefined();
+});
