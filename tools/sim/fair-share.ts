@@ -48,15 +48,15 @@ export const scenarios: readonly Scenario[] = [
     ],
   },
   {
-    title: '16 GPUs, twice 20 jobs behind 500',
+    title: '16 GPUs, twice 20 jobs behind 200',
     nodes: [4, 4, 4, 4],
-    batches: [500, 20, 20].map((count) => ({ count, gpus: 1 })),
+    batches: [200, 20, 20].map((count) => ({ count, gpus: 1 })),
   },
   {
-    title: '16 GPUs, a 4-GPU job behind 500',
+    title: '16 GPUs, a 4-GPU job behind 200',
     nodes: [4, 4, 4, 4],
     batches: [
-      { count: 500, gpus: 1 },
+      { count: 200, gpus: 1 },
       { count: 1, gpus: 4 },
     ],
   },

@@ -54,12 +54,12 @@ export function receivePendingRequests(
   const own = queue.entries.filter((entry) => entry.dispatcher === dispatcher);
   const previous = new Map(own.map((entry) => [entry.job, entry]));
   const refreshed = pendingRequests.map((pendingRequest) => ({
-    ...pendingRequest,
     dispatcher,
     submittedMs: nowMs - pendingRequest.waitedMs,
     sinceMs: previous.get(pendingRequest.job)?.sinceMs ?? nowMs,
     overtakenMs: previous.get(pendingRequest.job)?.overtakenMs,
     refreshedMs: nowMs,
+    ...pendingRequest,
   }));
   queue.entries = [...others, ...refreshed].toSorted(byAge);
 }
