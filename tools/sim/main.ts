@@ -45,7 +45,7 @@ addSeededSuite('gpu-queue', 'compare GPU queueing with an ideal central queue', 
   (options) => reportResults(runGpuQueueSuite(options, log), options),
 );
 
-addSeededSuite('fair-share', 'compare fair share with first come, first served', 5).action(
+addSeededSuite('fair-share', 'compare fair share with first come, first served', 3).action(
   (options) => reportResults(runFairShareSuite(options, log), options),
 );
 
