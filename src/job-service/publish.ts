@@ -68,7 +68,8 @@ function toPublicReport(row: JobRow): JobReport {
   const { pendingReason } = row.task;
   const reason =
     pendingReason?.kind === 'error' ? 'will retry after an error' : pendingReason?.text;
-  return { ...toJobReport(row, Date.now()), ...getPublicLabel(row.job), reason };
+  const report = toJobReport(row, Date.now());
+  return { ...report, ...getPublicLabel({ ...row.job, name: report.name }), reason };
 }
 
 /** Returns as much of a job's name and command as its DSH_SHOW reveals. */

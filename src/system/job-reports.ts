@@ -57,7 +57,8 @@ export function toJobReport(row: JobRow, nowMs: number): JobReport {
     job: 0,
     user,
     state,
-    name: clean(job.name),
+    // Slurm's default name for `sbatch --wrap` says less than the command.
+    name: job.batch && job.name === 'wrap' ? undefined : clean(job.name),
     command: clean(job.command)!,
     node: task.node ?? '',
     cpus: task.grant?.cpus ?? job.constraints.cpus,

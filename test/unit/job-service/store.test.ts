@@ -1,0 +1,76 @@
+/** Tests the job store on real databases: stored schema versions, IDs and retention. */
+import { copyFileSync, existsSync, mkdirSync, readFileSync } from 'node:fs';
+import { expect, test, vi } from 'vitest';
+import { listTasks } from '../../../src/core/detached/job.ts';
+import { validate } from '../../../src/core/schema.ts';
+import { requestSchema } from '../../../src/core/wire/job-service.ts';
+import { migrations } from '../../../src/job-service/database.ts';
+import { removeExpired } from '../../../src/job-service/retention.ts';
+import { openDatabase } from '../../../src/job-service/sqlite.ts';
+import { JobStore } from '../../../src/job-service/store.ts';
+import { getLogDirectory } from '../../../src/system/job-log.ts';
+import { toJobReport } from '../../../src/system/job-reports.ts';
+import { privatePaths } from '../../../src/system/private-directory.ts';
+import { projectDirectory } from '../../../tools/lab/project-paths.ts';
+import { createJob } from '../../fixtures/fake-jobs.ts';
+import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
+
+const directory = createTemporaryDirectory();
+const launch = { arguments: [], environment: [], directory: '/', umask: 0, nice: 0, limits: [] };
+
+function openStore(name: string, sql = ''): JobStore {
+  const database = openDatabase(`${directory}/${name}`);
+  database.exec(sql);
+  database.close();
+  return new JobStore(`${directory}/${name}`);
+}
+
+test.each(migrations.map((_, index) => `v${index + 1}.sql`))('reads the stored %s', (name) => {
+  const store = openStore(name, readFileSync(`${projectDirectory}/test/fixtures/job-stores/${name}`, 'utf8'));
+  const jobs = [...store.listFinished(0), ...store.listUnfinished()];
+  expect(listTasks(jobs).map((row) => toJobReport(row, 0))).toMatchObject([
+    { id: '1_1', state: 'succeeded', name: 'sweep', peakMemoryBytes: 1_634_304 },
+    { id: '1_2', state: 'failed', outcome: '1', attempts: 2 },
+    { id: '4', state: 'pending', command: 'echo batch', cpus: 2 },
+    { id: '5', state: 'pending', command: 'echo é' },
+    { id: '6', state: 'running', node: 'h1' },
+  ]);
+  for (const job of jobs) {
+    const request = { op: 'submit', caller: { pid: 1, pidNamespace: 1 }, submission: job, launch: store.readLaunch(job) };
+    expect(validate(requestSchema, request)).toMatchObject({ ok: true });
+  }
+  expect(store.getNextId()).toBe(7);
+});
+
+test('refuses a database of a later version', () => {
+  expect(() => openStore('later', `PRAGMA user_version = ${migrations.length + 1}`)).toThrow('newer version');
+});
+
+test('after a crash, has exactly the committed changes, and reuses no ID', () => {
+  const store = openStore('crash');
+  const [kept, removed] = [createJob(1, ['pending', 'pending']), createJob(4, ['pending'])];
+  for (const job of [kept, removed]) store.add(job, launch);
+  store.remove([removed]);
+  store.update(kept, { ...kept.tasks[0]!, state: 'running' });
+  store.commit();
+  store.update(kept, { ...kept.tasks[1]!, state: 'running' });
+  for (const suffix of ['', '-wal']) copyFileSync(`${directory}/crash${suffix}`, `${directory}/copy${suffix}`);
+  const recovered = new JobStore(`${directory}/copy`);
+  expect(listTasks(recovered.listUnfinished()).map(({ task }) => task.state)).toEqual(['running', 'pending']);
+  expect(recovered.getNextId()).toBe(5);
+});
+
+test('retains the newest 4 GiB of logs, and jobs for 30 days or while others depend on them', () => {
+  vi.spyOn(privatePaths, 'jobs').mockReturnValue(directory);
+  const store = openStore('retention');
+  const ids = [1, 2, 3, 4, 5];
+  for (const job of ids.map((id) => createJob(id, ['succeeded']))) {
+    store.add({ ...job, tasks: [{ ...job.tasks[0]!, logBytes: 2 ** 31 }] }, launch);
+    mkdirSync(getLogDirectory(job.id), { recursive: true });
+  }
+  store.add(createJob(6, ['pending'], { dependency: 'afterok:2' }), launch);
+  removeExpired(store, 30 * 86_400_000 + 3);
+  expect(ids.filter((id) => store.find(id))).toEqual([2, 3, 4, 5]);
+  expect(ids.filter((id) => existsSync(getLogDirectory(id)))).toEqual([4, 5]);
+  expect(store.find(3)!.tasks[0]!.isLogIncomplete).toBe(true);
+});
