@@ -94,6 +94,7 @@ describe('an installation', { tags: ['openssh-server'] }, () => {
     await expectToWork(`${directory}/npm/bin`);
     const root = `${directory}/npm/lib/node_modules/dsh-cluster`;
     expectLicenses(`${root}/dist/licenses`);
+    await run('node', '-e', '0', '-r', `${root}/dist/${machine()}/sqlite.node`);
     expect(existsSync(`${root}/node_modules`), 'the libraries are bundled').toBe(false);
     // Simulates nvm, which keeps Node.js in npm's prefix.
     writeFileSync(`${directory}/npm/bin/node`, '#!/bin/sh\necho beside npm\n', { mode: 0o755 });
@@ -174,7 +175,8 @@ describe('on a fresh host', {
       printf bbbbbbbbbbbb >next/usr/lib/dsh-cluster/dist/digest
       dpkg-deb -Znone --build next next.deb >/dev/null
       dpkg -i ${fresh.shared}/dsh.deb >/dev/null; old=$(readlink -f /usr/lib/dsh)
-      ls /usr/share/doc/dsh-cluster/licenses/ | grep -c ^LICENSE
+      /usr/lib/dsh/dist/*/node -e 0 -r /usr/lib/dsh/dist/*/sqlite.node &&
+        ls /usr/share/doc/dsh-cluster/licenses/ | grep -c ^LICENSE
       coproc runner { exec setpriv --reuid=anna dshexec --serve; }; read -rn1 <&\${runner[0]}
       dpkg -i next.deb >/dev/null; readlink /usr/lib/dsh; $old/bin/dshctl --version
       kill $runner_PID; wait

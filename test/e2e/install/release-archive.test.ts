@@ -25,6 +25,7 @@ import {
   expectHardenedObject,
   expectLicenses,
   nativePrograms,
+  readElf,
 } from '../../fixtures/release-checks.ts';
 import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
 
@@ -98,6 +99,11 @@ describe('the release archive', { tags: ['gcc-aarch64-linux-gnu'] }, () => {
     // Remove the archive, so that it cannot be mistaken for a real release.
     rmSync(`${projectDirectory}/${archive}`);
   }, 600_000);
+
+  test('has the SQLite addon for each architecture', () => {
+    expect(readElf('--file-header', `${dist}/x86_64/sqlite.node`)).toContain('X86-64');
+    expect(readElf('--file-header', `${dist}/aarch64/sqlite.node`)).toContain('AArch64');
+  });
 
   test('has the licenses, including that of Node.js from the tarball', () => {
     expectLicenses(`${dist}/licenses`);

@@ -89,10 +89,10 @@ describe('the runner', () => {
 
   it('rejects an agent with a different protocol version', async () => {
     const runner = await startRunner(nativeRunner);
-    runner.channel.send({ type: 'hello', version: 9, capabilities: 0 });
+    runner.channel.send({ type: 'hello', version: 99, capabilities: 0 });
     expect(await runner.exited).toEqual({
       status: 125,
-      stderr: 'dshexec: protocol error: the agent speaks version 9, expected 8\n',
+      stderr: 'dshexec: protocol error: the agent speaks version 99, expected 9\n',
     });
   });
 
