@@ -49,6 +49,21 @@ test.each([{ user: 'bob' }, { detached: '41_5' }])(
   },
 );
 
+test('a GPU job does not take over a placement without a GPU', () => {
+  const { lab, constraints } = placeProvisionally({});
+  lab.send('g1', { op: 'place', id: 2, constraints: { ...constraints, wait }, label });
+  lab.run(10);
+  expect(lab.placed(2)?.gpus).toHaveLength(1);
+});
+
+test('an exclusive placement moves to a request for its CPUs', () => {
+  const dedicated = { wait, hasDedicatedCpus: true } as const;
+  const { lab } = placeProvisionally({ ...dedicated, isExclusive: true });
+  const constraints = { ...unconstrained, ...dedicated, cpus: lab.placed(1)!.cpus! };
+  lab.send('g1', { op: 'place', id: 2, constraints, label });
+  expect(lab.placed(2)?.job).toBe(lab.placed(1)!.job);
+});
+
 test.each(['excluded', 'unreachable'])('a placement on an %s node is released', (cause) => {
   const { lab, constraints, countReservations } = placeProvisionally({});
   if (cause === 'unreachable') {
