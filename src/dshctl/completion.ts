@@ -26,7 +26,7 @@ export async function printCandidates(kind: 'nodes' | 'jobs'): Promise<void> {
       import('./jobs/list.ts'),
       import('./jobs/columns.ts'),
     ]);
-    const ids = (await listJobs(daemon)).map(jobIdOf);
+    const ids = (await listJobs(daemon)).map(({ id }) => id);
     // A detached job also has a short ID: `d3` for `newton:d3`.
     printLines([...new Set(ids.flatMap((id) => [id, id.replace(/.*:/, '')]))]);
   } finally {
