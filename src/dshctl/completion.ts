@@ -22,13 +22,7 @@ export async function printCandidates(kind: 'nodes' | 'jobs'): Promise<void> {
   if (!daemon) return;
   try {
     if (kind === 'nodes') return printLines((await daemon.nodes()).map(({ name }) => name));
-    const [{ listJobs }, { jobIdOf }] = await Promise.all([
-      import('./jobs/list.ts'),
-      import('./jobs/columns.ts'),
-    ]);
-    const ids = (await listJobs(daemon)).map(({ id }) => id);
-    // A detached job also has a short ID: `d3` for `newton:d3`.
-    printLines([...new Set(ids.flatMap((id) => [id, id.replace(/.*:/, '')]))]);
+    printLines([...new Set((await daemon.jobs()).map(({ id }) => id))]);
   } finally {
     daemon.close();
   }
