@@ -7,6 +7,8 @@ export interface ResourceRequest {
   readonly memoryBytes: number;
   /** The CPUs stay reserved even while the job is idle (`--cpus`). */
   readonly hasDedicatedCpus?: true;
+  /** The job waits for all CPUs of a node, even if it has GPUs. */
+  readonly isExclusive?: true;
   readonly gpus: number;
   /** The memory that each GPU must have. */
   readonly gpuMemoryBytes: number;
@@ -20,8 +22,8 @@ export interface PendingRequest {
   readonly job: number;
   readonly resources: ResourceRequest;
   /**
-   * How long the job has been pending. Sending a duration instead of a time avoids comparing the
-   * clocks of two nodes.
+   * The time since the job's submission, which orders the jobs of one account. Sending a duration
+   * instead of a time avoids comparing the clocks of two nodes.
    */
   readonly waitedMs: number;
   /**
@@ -29,13 +31,23 @@ export interface PendingRequest {
    * set their resources aside until this job fits.
    */
   readonly hasClaim: boolean;
+  /** The ID of the job's account (`accounts.ts`). */
+  readonly account: number;
+  /** The GPUs or CPUs that the account holds through this dispatcher, on all nodes. */
+  readonly held: number;
+  /** How long the account has waited for its turn. */
+  readonly accountWaitedMs: number;
 }
+
+/** Holdings are multiples of 1 / HELD_SCALE, so that equal ones are still equal after a packet. */
+export const HELD_SCALE = 1024;
 
 /** Extracts the resource request from a job's constraints. */
 export function toResourceRequest({
   cpus,
   memoryBytes,
   hasDedicatedCpus,
+  isExclusive,
   wait,
 }: JobConstraints): ResourceRequest {
   return {
@@ -45,6 +57,7 @@ export function toResourceRequest({
     gpuMemoryBytes: wait?.gpuMemoryBytes ?? 0,
     ...(wait?.isFractional && { isFractional: true }),
     ...(hasDedicatedCpus && { hasDedicatedCpus }),
+    ...(isExclusive && { isExclusive }),
   };
 }
 
@@ -52,6 +65,6 @@ export function toResourceRequest({
  * Returns whether a request may have to wait for several jobs to finish before it fits. A request
  * that is not large fits as soon as one CPU or GPU is released.
  */
-export function isLarge({ cpus, memoryBytes, gpus }: ResourceRequest): boolean {
-  return gpus > 1 || cpus > 1 || memoryBytes > 0;
+export function isLarge({ cpus, memoryBytes, gpus, isExclusive }: ResourceRequest): boolean {
+  return gpus > 1 || cpus > 1 || memoryBytes > 0 || isExclusive === true;
 }
