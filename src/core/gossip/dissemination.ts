@@ -102,6 +102,7 @@ export function receiveState(context: Context, nodeIndex: number, body: StateBod
   // The packet came directly from the node, so the node is responsive again.
   state.unresponsive.delete(nodeIndex);
   state.table.versions[nodeIndex] = version;
+  state.table.reservedCpus[nodeIndex] = body.reservedCpus;
   if (liveJobs === 0) state.jobsConfirmedMs.delete(id);
   else state.jobsConfirmedMs.set(id, nowMs);
   reconcile(state.reservations, id, body, nowMs, TICK_MS);
@@ -116,7 +117,13 @@ export function sendStateTo(context: Context, id: number): void {
   advanceSequence(context);
   const reports = encodeLoadReport(localReport(state, nowMs));
   const digest = buildDigests(state.jobs).get(id) ?? emptyDigest;
-  sendPacket(context, id, { type: 'state', ...digest, version: state.version, reports });
+  sendPacket(context, id, {
+    type: 'state',
+    reservedCpus: countReservedCpus(state.reservations),
+    ...digest,
+    version: state.version,
+    reports,
+  });
   sendGpus(context, [state.roster.indexById.get(id)!]);
 }
 
@@ -141,7 +148,13 @@ function sendStatePackets(context: Context, relayedReportCount: number): void {
   for (const nodeIndex of recipients) {
     const { id } = state.roster.nodes[nodeIndex]!;
     const digest = digests.get(id) ?? emptyDigest;
-    sendPacket(context, id, { type: 'state', ...digest, version, reports });
+    sendPacket(context, id, {
+      type: 'state',
+      reservedCpus: countReservedCpus(state.reservations),
+      ...digest,
+      version,
+      reports,
+    });
   }
   if (localGpus(state).length > 0) sendGpus(context, recipients);
   sendForeignJobs(context, recipients);
@@ -151,7 +164,13 @@ function sendStatePackets(context: Context, relayedReportCount: number): void {
     const nodeIndex = state.roster.indexById.get(id);
     if (nodeIndex === undefined || nodeIndex === state.selfIndex || recipients.has(nodeIndex))
       continue;
-    sendPacket(context, id, { type: 'state', ...digest, version, reports: ownReport });
+    sendPacket(context, id, {
+      type: 'state',
+      reservedCpus: countReservedCpus(state.reservations),
+      ...digest,
+      version,
+      reports: ownReport,
+    });
   }
 }
 

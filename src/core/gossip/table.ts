@@ -41,6 +41,8 @@ export interface Table {
    * from that node.
    */
   readonly versions: Uint32Array;
+  /** The reserved CPUs in the last STATE packet that came directly from each node. */
+  readonly reservedCpus: Float32Array;
   /** The number of nodes that are currently in the table. */
   size: number;
 }
@@ -59,6 +61,7 @@ export function createTable(roster: Roster, previous?: Table): Table {
     measuredMs: new Float64Array(count).fill(-Infinity),
     known: new Uint8Array(count),
     versions: new Uint32Array(count),
+    reservedCpus: new Float32Array(count),
     size: 0,
   };
   if (!previous) return table;
@@ -73,6 +76,7 @@ export function createTable(roster: Roster, previous?: Table): Table {
     table.measuredMs[nodeIndex] = previous.measuredMs[old]!;
     if (previous.known[old] === 0) continue;
     table.versions[nodeIndex] = previous.versions[old]!;
+    table.reservedCpus[nodeIndex] = previous.reservedCpus[old]!;
     table.known[nodeIndex] = 1;
     table.size += 1;
   }

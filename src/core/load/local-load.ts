@@ -18,11 +18,13 @@ const MEMORY_PRESSURE_MAX = 0.1;
 /** Returns the local node's current load report, including reservations. */
 export function localReport(state: DaemonState, nowMs: number): LoadReport {
   const { measurement, reservations } = state;
+  const load = localLoad(state);
   return {
     id: state.cluster.self.id,
     sequence: state.sequence % 2 ** 32,
     ageMs: 0,
-    load: localLoad(state),
+    load,
+    idleShare: load > state.estimate.runnable ? 1 - state.estimate.runnable / load : 0,
     loadavg: Math.max(0, measurement.loadavg + unmeasuredLoad(reservations, LOADAVG_TAU_MS)),
     cpus: state.cluster.self.cpus ?? measurement.cpus,
     freeBytes: availableMemoryBytes(reservations, measurement, nowMs),

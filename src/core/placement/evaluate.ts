@@ -102,7 +102,8 @@ export function evaluateNode(evaluationContext: EvaluationContext, nodeIndex: nu
   return { nodeIndex, node, cost: Infinity, exclusion: 'policy', lastResort };
 }
 
-function readReport({ reports, known }: Table, nodeIndex: number): LoadReport {
+/** Returns a remote node's load report, or zeros if there is none. */
+export function readReport({ reports, known }: Table, nodeIndex: number): LoadReport {
   return known[nodeIndex] === 1
     ? decodeLoadReport(reports, nodeIndex * LOAD_REPORT_BYTES)
     : emptyReport;

@@ -7,6 +7,7 @@ import { estimateRttMs } from '../gossip/round-trips.ts';
 import { registerJob } from '../jobs/job-registry.ts';
 import { assignLockId, grantLock } from '../jobs/reservations.ts';
 import { describeForeignJobs, listForeignJobs } from '../load/foreign-jobs.ts';
+import { countReservedCpus } from '../load/reservation-table.ts';
 import { countGpus, getAccountId, isAccounted } from '../queue/accounts.ts';
 import { listReportedGpus } from '../queue/free-resources.ts';
 import type { NodeStatus, NodeState, Placement } from '../wire/control.ts';
@@ -17,6 +18,7 @@ import {
   describeExclusion,
   type EvaluationContext,
   evaluateNode,
+  readReport,
 } from './evaluate.ts';
 import {
   type Evaluation,
@@ -182,6 +184,7 @@ function toNodeStatus(evaluationContext: EvaluationContext, evaluation: Evaluati
   const gpus = listReportedGpus(state, nodeIndex);
   const foreignJobs = listForeignJobs(state, nodeIndex);
   const mount = getMountSupport(state, nodeIndex);
+  const report = self ? evaluationContext.local : readReport(state.table, nodeIndex);
   const route = state.routeOf?.(state.roster.nodes[nodeIndex]!.id);
   return {
     name,
@@ -190,6 +193,10 @@ function toNodeStatus(evaluationContext: EvaluationContext, evaluation: Evaluati
     load,
     loadavg,
     cpus,
+    usedCpus: report.load * (1 - (report.idleShare ?? 0)),
+    reservedCpus: self
+      ? countReservedCpus(state.reservations)
+      : state.table.reservedCpus[nodeIndex]!,
     freeBytes,
     totalBytes,
     jobs,

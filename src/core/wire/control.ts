@@ -163,6 +163,8 @@ export const nodeStatusSchema = v.pipe(
     load: v.pipe(nonNegative, v.description('Runnable processes, plus jobs about to start.')),
     loadavg: v.pipe(nonNegative, v.description('One-minute load average, plus reservations.')),
     cpus: v.pipe(nonNegative, v.description('CPUs that jobs may use; 0 if unknown.')),
+    usedCpus: v.exactOptional(v.pipe(nonNegative, v.description('The load without reservations.'))),
+    reservedCpus: v.exactOptional(v.pipe(nonNegative, v.description('CPUs that jobs requested.'))),
     freeBytes: v.pipe(v.number(), v.description('Memory for jobs; negative if overcommitted.')),
     totalBytes: v.pipe(nonNegative, v.description('Total memory.')),
     jobs: v.pipe(unsigned, v.description('Running dsh jobs.')),

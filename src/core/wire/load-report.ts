@@ -11,7 +11,8 @@
  *     flags         4 bits   1: draining, 2: memory pressure, 4: has GPUs, 8: has foreign jobs
  *     total memory  2 bytes  in KiB; 11-bit mantissa and 5-bit exponent, rounded down
  *     jobs          1 byte   5-bit mantissa and 3-bit exponent, rounded down
- *     abilities     1 byte   bits 0 and 1: index in `mountSupports`; 4: submit-only; the rest is 0
+ *     abilities     1 byte   bits 0 and 1: index in `mountSupports`; 4: submit-only;
+ *                            bits 3 to 7: the idle share of the load, in 1/31
  *
  * Age, loads and CPUs are minifloats with a 9-bit mantissa and a 3-bit exponent: exact up to 511
  * units, then accurate to 1 in 256, and saturating at the maximum. At this size, 64 relayed reports
@@ -42,6 +43,8 @@ export interface LoadReport {
   readonly ageMs: number;
   /** Runnable processes, averaged over a second, plus the node's reservations. */
   readonly load: number;
+  /** The fraction of `load` that is reserved but unused, for display. Default: 0. */
+  readonly idleShare?: number;
   /** The kernel's one-minute load average, plus the node's reservations. */
   readonly loadavg: number;
   readonly cpus: number;
@@ -95,7 +98,10 @@ export function encodeLoadReport(report: LoadReport): Uint8Array {
   writeU16(bytes, 14, (cpus << 4) | flags);
   writeU16(bytes, 16, total);
   bytes[18] = encodeMinifloat(report.jobs, COUNT_FORMAT, Math.floor);
-  bytes[19] = mountSupports.indexOf(report.mountSupport) | (report.isSubmitOnly ? SUBMIT_ONLY : 0);
+  bytes[19] =
+    mountSupports.indexOf(report.mountSupport) |
+    (report.isSubmitOnly ? SUBMIT_ONLY : 0) |
+    (Math.round((report.idleShare ?? 0) * IDLE_SHARE_MAX) << 3);
   return bytes;
 }
 
@@ -109,6 +115,7 @@ export function decodeLoadReport(bytes: Uint8Array, at: number): LoadReport {
     sequence: readSequence(bytes, at),
     ageMs: readAgeMs(bytes, at),
     load: readLoad(bytes, at),
+    idleShare: (bytes[at + 19]! >> 3) / IDLE_SHARE_MAX,
     loadavg: readLoadavg(bytes, at),
     cpus: readCpus(bytes, at),
     freeBytes: readFreeBytes(bytes, at),
@@ -187,6 +194,7 @@ export function readIsSubmitOnly(bytes: Uint8Array, at: number): boolean {
 
 const MOUNT_SUPPORT_MASK = 3;
 const SUBMIT_ONLY = 4;
+const IDLE_SHARE_MAX = 31;
 
 const DRAINING = 1;
 /** The flag bit of a node whose processes are stalling on memory. */

@@ -79,7 +79,7 @@ export function decodePacket(bytes: Uint8Array): Packet | undefined {
 
 /** Body lengths, excluding load reports. */
 const fixedBodyBytes = {
-  state: 7,
+  state: 9,
   probe: 4,
   reply: 4,
   reserve: 17,
@@ -107,6 +107,7 @@ function writeBody(bytes: Uint8Array, at: number, body: PacketBody): void {
       writeU16(bytes, at + 2, body.jobsHash);
       writeU16(bytes, at + 4, body.version >>> 8);
       bytes[at + 6] = body.version;
+      writeU16(bytes, at + 7, clampToU16(Math.round(body.reservedCpus * 8)));
       bytes.set(body.reports, at + fixedBodyBytes.state);
       return;
     case 'probe':
@@ -157,6 +158,7 @@ function readBody(type: number, bytes: Uint8Array, at: number): PacketBody | und
         type: 'state',
         liveJobs: readU16(bytes, at),
         jobsHash: readU16(bytes, at + 2),
+        reservedCpus: readU16(bytes, at + 7) / 8,
         version: (readU16(bytes, at + 4) << 8) | bytes[at + 6]!,
         reports,
       };

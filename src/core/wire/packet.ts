@@ -15,8 +15,8 @@
  *
  * The body depends on the type. Each field name below is followed by its size in bytes:
  *
- *     STATE    live jobs 2, hash 2, version 3, then load reports: the sender's own and
- *              up to 64 relayed ones
+ *     STATE    live jobs 2, hash 2, version 3, the sender's reserved CPUs 2 (in eighths), then
+ *              load reports: the sender's own and up to 64 relayed ones
  *     PROBE    nonce 4; requests the receiver's current load report. With nonce 0, it is not part of
  *              a placement, and only measures the round-trip time
  *     REPLY    nonce 4, one load report; the response to PROBE and RESERVE
@@ -38,8 +38,8 @@
  * rather than a change to it, so the effect of a lost packet is corrected within a tick. `version`
  * is the sender's dsh version, one byte per component.
  *
- * `load-report.ts` specifies a load report. A STATE with one report is 72 bytes, or 100 with IPv4
- * and UDP headers (120 with IPv6). One with 65 reports is 1,352 bytes.
+ * `load-report.ts` specifies a load report. A STATE with one report is 74 bytes, or 102 with IPv4
+ * and UDP headers (122 with IPv6). One with 65 reports is 1,354 bytes.
  */
 import type { LoadReport } from './load-report.ts';
 
@@ -50,7 +50,7 @@ import type { LoadReport } from './load-report.ts';
  * node is upgraded. It would not help if new daemons accepted the previous version, because old
  * daemons would still refuse the new one. Prefer adding packet types, which old daemons ignore.
  */
-export const PACKET_VERSION = 11;
+export const PACKET_VERSION = 12;
 /** The maximum size of a packet. */
 export const PACKET_BYTES_MAX = 1400;
 /** The size of the header, including the MAC. */
@@ -84,6 +84,8 @@ export interface StateBody {
   readonly liveJobs: number;
   readonly jobsHash: number;
   readonly version: VersionNumber;
+  /** The CPUs that jobs have reserved on the sender, for display. */
+  readonly reservedCpus: number;
   /** Encoded load reports, LOAD_REPORT_BYTES each: the sender's own, then the relayed ones. */
   readonly reports: Uint8Array;
 }

@@ -37,7 +37,7 @@ describe('a large cluster', () => {
     cluster.run(4 * TICK_MS);
     const sent = cluster.states.get('n1')!.counters.packetsSent - before;
     expect(sent).toBeLessThanOrEqual(6 * 32);
-    expect(Math.max(...sizes)).toBeLessThanOrEqual(1353);
+    expect(Math.max(...sizes)).toBeLessThanOrEqual(1354);
   });
 
   it('drops a dead node and lists it again after it restarts', () => {

@@ -37,6 +37,7 @@ const body: fc.Arbitrary<PacketBody> = fc.oneof(
     type: fc.constant('state' as const),
     liveJobs: u16,
     jobsHash: u16,
+    reservedCpus: u16.map((eighths) => eighths / 8),
     version: fc.nat(0xffffff),
     reports: reportBytes(1, 1 + RELAYED_REPORTS_MAX),
   }),
@@ -112,8 +113,8 @@ describe('packets', () => {
   });
 
   it.each([
-    { reports: 1, bytes: 100 },
-    { reports: 1 + RELAYED_REPORTS_MAX, bytes: 1380 },
+    { reports: 1, bytes: 102 },
+    { reports: 1 + RELAYED_REPORTS_MAX, bytes: 1382 },
   ])('take $bytes bytes on the wire for a STATE with $reports reports', ({ reports, bytes }) => {
     const sent = encodePacket({
       sender: 1,
@@ -123,6 +124,7 @@ describe('packets', () => {
       echo: 0,
       body: {
         type: 'state',
+        reservedCpus: 0,
         ...emptyDigest,
         version: 0,
         reports: new Uint8Array(reports * LOAD_REPORT_BYTES),
